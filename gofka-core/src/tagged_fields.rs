@@ -1,9 +1,9 @@
-//! Questions of Gofka's own, as tagged fields of Kafka's requests (KIP-482), and the name of one
-//! who asks.
+//! Questions of Gofka's own, as tagged fields of Kafka's requests (KIP-482), and the name of a
+//! client that asks.
 //!
-//! Who asks sends the field empty, and finds the answer under the same number; Apache Kafka and
-//! every client pass over numbers that they do not know. The answers are JSON. Asked by
-//! commands, and by brokers among themselves.
+//! The client sends the field empty, and finds the answer under the same number; Apache Kafka and
+//! every client pass over numbers that they do not know. The answers are JSON. Asked by commands,
+//! and by brokers among themselves.
 
 /// In DescribeGroups from version 5 on, and in each group of its answer: why the group rebalanced
 /// last, as an array of `coordinator::Change`, the newest first.

@@ -110,7 +110,7 @@ impl Election {
         timeout.saturating_sub(self.silence_of_leader())
     }
 
-    /// How much longer than the first voter this one waits before it stands.
+    /// How much longer than the first voter this voter waits before it stands.
     fn turn(&self) -> Duration {
         let metrics = self.node.raft.metrics();
         let metrics = metrics.borrow();

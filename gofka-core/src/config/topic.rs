@@ -152,8 +152,8 @@ impl Default for TopicConfig {
 impl TopicConfig {
     /// The settings in force where `layers` are given.
     ///
-    /// A value that is no value of its setting cannot have passed the checks at the door; should
-    /// one be there nevertheless, the default holds.
+    /// A value that is no value of its setting cannot have passed validation; should one be there
+    /// nevertheless, the default holds.
     #[must_use]
     pub fn resolve(layers: &ConfigLayers<'_>) -> Self {
         let read = Reader { layers };

@@ -170,7 +170,7 @@ impl Shard {
         self.groups.insert(id, group);
     }
 
-    /// Ends the shard: everyone who waits hears `error`.
+    /// Ends the shard: every waiting request is answered with `error`.
     pub fn stop(self, error: ErrorCode) -> Vec<Answer> {
         let waiting = self.groups.values().flat_map(ClassicGroup::waiting);
         let answer = |to| Answer { to, reply: Reply::Unavailable(error), wait: Wait::No };

@@ -1,6 +1,6 @@
 //! What a follower does with the answer to a fetch, and where a leader finds that the logs part.
 //!
-//! The answer is to be for where the log ends now: whoever fetches drops one that comes late.
+//! An answer has to be for the present end of the log: the fetcher drops an answer that comes late.
 
 use std::ops::RangeInclusive;
 
@@ -133,8 +133,8 @@ pub fn diverging(
 }
 
 /// Compares the log of a follower, which ends at `asked`, with the leader's `own`: what
-/// [`diverging`] finds, and an error also where it does not end within that one. Where nothing
-/// parts them, the fetch tells how far the follower is.
+/// [`diverging`] finds, and an error also where the follower's log does not end within the
+/// leader's. Where nothing parts them, the fetch tells how far the follower is.
 pub fn compare_logs(
     asked: Position,
     own: &RangeInclusive<Offset>,

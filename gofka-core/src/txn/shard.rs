@@ -51,7 +51,7 @@ enum Decided {
 }
 
 impl Decided {
-    /// Who begins or ends a transaction is refused.
+    /// Refuses a producer that begins or ends a transaction.
     fn refuse(error: ErrorCode) -> Self {
         Self::Answer(Reply::Producer(Err(error)))
     }
@@ -237,8 +237,8 @@ impl Shard {
             return Decided::refuse(ErrorCode::ConcurrentTransactions);
         }
         if transaction.state == State::Ongoing {
-            // Where an earlier process is fenced, its epoch is given to nobody. Who goes on after
-            // an error gets the next one when it asks again.
+            // Where an earlier process is fenced, its epoch is given to nobody. A producer that
+            // goes on after an error gets the next epoch when it asks again.
             let reply = Reply::Producer(Err(ErrorCode::ConcurrentTransactions));
             return Decided::Store(transaction.fenced(init.current.is_some(), now), reply);
         }

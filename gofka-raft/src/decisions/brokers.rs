@@ -113,7 +113,8 @@ fn check(image: &MetadataImage, registration: &BrokerRegistration) -> Result<(),
     let refuse = |code, text: String| Err(ApiError::new(code, text));
     let id = registration.id;
     let live = image.brokers.get(&id).filter(|broker| !broker.fenced);
-    // A directory has one process at a time: whoever has the earlier one's comes after it.
+    // A directory has one process at a time: a process with a directory of the earlier process is
+    // its successor.
     let succeeds = |live: &BrokerImage| {
         live.incarnation == registration.incarnation
             || live.log_dirs.iter().any(|dir| registration.log_dirs.contains(dir))
@@ -257,7 +258,7 @@ impl End {
 }
 
 impl Draft {
-    /// Sees to it that all nodes have the same [`AGREED_SETTINGS`]. The first value that one was
+    /// Sees to it that all nodes have the same [`AGREED_SETTINGS`]. The first value that a node was
     /// started with holds for all, unless a newcomer would make the others less careful.
     fn agree(&mut self, environment: Environment<'_>, registration: &BrokerRegistration) {
         let resource = ConfigResource::all_brokers();

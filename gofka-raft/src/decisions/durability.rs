@@ -30,8 +30,8 @@ pub fn began_to_sync(image: &MetadataImage, offset: Offset) -> bool {
 }
 
 impl Draft {
-    /// Which topics, or whether `only` this one, may have records acknowledged that are in memory
-    /// only.
+    /// The topics whose acknowledged records may be in memory only. With `only`, no other topic is
+    /// looked at.
     pub(super) fn cached(&self, environment: Environment<'_>, only: Option<&str>) -> Vec<String> {
         let mut names: Vec<&str> = match only {
             Some(topic) => vec![topic],

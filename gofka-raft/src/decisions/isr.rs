@@ -107,7 +107,7 @@ fn check_epochs(
     Err(refused.into())
 }
 
-/// Nobody gets into the ISR, or stays there, who was given up in the meantime.
+/// A replica that was given up in the meantime neither gets into the ISR nor stays there.
 fn check_member(
     image: &MetadataImage,
     partition: &PartitionImage,

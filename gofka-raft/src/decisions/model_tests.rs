@@ -1,5 +1,5 @@
-//! Random lives of brokers: whoever leads has everything that was acknowledged, except after a loss
-//! of power that left nobody who is known to have it.
+//! Random lives of brokers: the leader has everything that was acknowledged, except after a loss of
+//! power that left no replica that is known to have it.
 
 use std::collections::BTreeSet;
 
@@ -78,8 +78,8 @@ struct World {
     /// it kept in memory only.
     cached: [bool; BROKERS as usize],
     incarnation: u128,
-    /// Who is known to have everything, and has: those in sync when something was acknowledged
-    /// last, or could have been (KIP-966).
+    /// The replicas that have everything, and are known to: those in sync when something was
+    /// acknowledged last, or could have been (KIP-966).
     complete: BTreeSet<NodeId>,
     /// There was a loss that left none of them, and nobody leads since.
     nobody_knows: bool,
@@ -227,7 +227,7 @@ impl World {
         self.nobody_knows |= self.complete.is_empty();
     }
 
-    /// Who leaves the ISR while enough others are in it may miss what comes next.
+    /// A replica that leaves the ISR while enough others are in it may miss what comes next.
     fn note_complete(&mut self) {
         let now = self.partition();
         if now.isr.len() >= self.min_insync().min(now.copies()) {

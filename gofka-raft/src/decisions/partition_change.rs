@@ -1,5 +1,5 @@
-//! Who leads a partition, and who is in sync: the one place where a partition's change is worked
-//! out, as Kafka's `PartitionChangeBuilder` does it.
+//! A partition's leader and its in-sync replicas: the one place where a partition's change is
+//! worked out, as Kafka's `PartitionChangeBuilder` does it.
 //!
 //! A caller says what a partition shall become. What follows from that is added here: the end of a
 //! reassignment, the eligible leaders outside the ISR (KIP-966), the leader, and its epoch.
@@ -14,13 +14,13 @@ use crate::record::{MetadataRecord, PartitionChange};
 /// How a leader is looked for.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Election {
-    /// The present one stays if it can; else anyone who misses nothing.
+    /// The present leader stays if it can; else any replica that misses nothing leads.
     Online,
     /// The first replica, if it misses nothing.
     Preferred,
-    /// Rather one who may miss records than none.
+    /// A leader that may miss records is better than no leader.
     Unclean,
-    /// Even one whose copy is only being made.
+    /// Even a replica whose copy is still being made may lead.
     Forced,
 }
 
@@ -88,7 +88,8 @@ impl Revision<'_> {
         self.lost = Some(node);
     }
 
-    /// Gives up `node`, which has nothing any more, and leads nobody to that who has more.
+    /// Gives up `node`, which has nothing any more, and must not make a replica with more records
+    /// its follower.
     pub(super) fn bereave(&mut self, node: NodeId) {
         self.give_up(node);
         self.is_bare = true;
@@ -114,8 +115,8 @@ impl Revision<'_> {
 
     /// Takes out `node`, which has everything that it had; it is on the disk unless the topic is
     /// synced since `epoch` or later. What was acknowledged before may be in its memory only then:
-    /// whoever asks later takes it for synced, as its registration is new. So it is given up,
-    /// unless nobody else is left who misses nothing.
+    /// a later decision takes the replica for synced, as its registration is new. So the replica is
+    /// given up, unless no other one is left that misses nothing.
     pub(super) fn take_out_whole(&mut self, node: NodeId, epoch: i64) {
         let mut complete = self.now.isr.iter().chain(&self.now.elr);
         match self.rules.synced_since {
@@ -148,8 +149,8 @@ impl Revision<'_> {
         let (now, next) = (self.now, &self.next);
         let changed = |now: &Vec<NodeId>, next: &Vec<NodeId>| (now != next).then(|| next.clone());
         let replicas = changed(&now.replicas, &next.replicas);
-        // Who is no replica any more must not be taken for one: the epoch rises for that too. It
-        // does not rise when only the ISR shrinks (KAFKA-15021).
+        // A broker that is no replica any more must not be taken for one: the epoch rises for that
+        // too. It does not rise when only the ISR shrinks (KAFKA-15021).
         let someone_left = now.replicas.iter().any(|node| !next.replicas.contains(node));
         let moved = replicas.is_some() || now.directories != next.directories;
         let change = PartitionChange {
@@ -187,8 +188,8 @@ impl Revision<'_> {
         next.removing.clear();
     }
 
-    /// With too few in sync nothing is acknowledged (KIP-966), so that whoever was in sync until
-    /// then misses nothing, and may lead.
+    /// With too few in sync nothing is acknowledged (KIP-966), so that a replica that was in sync
+    /// until then misses nothing, and may lead.
     fn find_eligible(&mut self) {
         let (now, next) = (self.now, &mut self.next);
         next.elr.clear();
@@ -225,7 +226,7 @@ impl Revision<'_> {
         if let Some(bare) = self.lost.filter(|_| self.is_bare && next.replicas.len() > 1) {
             next.last_known_elr.retain(|node| *node != bare);
             if leader.is_none() {
-                // Who has more comes first, should a person have anyone elected.
+                // Replicas with more records come first, in case an operator forces an election.
                 next.replicas.retain(|node| *node != bare);
                 next.replicas.push(bare);
             }
@@ -233,7 +234,7 @@ impl Revision<'_> {
         next.leader = leader;
     }
 
-    /// Someone who has everything that was acknowledged.
+    /// A replica that has everything that was acknowledged.
     fn complete_leader(&self) -> Option<NodeId> {
         let next = &self.next;
         let complete = if next.isr.is_empty() { &next.elr } else { &next.isr };
@@ -246,8 +247,8 @@ impl Revision<'_> {
         }
     }
 
-    /// Someone who may miss records: the last leader when nobody else is left who knows more, or
-    /// anyone, where that is allowed.
+    /// A replica that may miss records: the last leader when no replica with more is left, or any
+    /// replica, where that is allowed.
     fn incomplete_leader(&self) -> Option<NodeId> {
         let next = &self.next;
         let may_lead = |node: &NodeId| self.rules.image.is_live(*node) && !self.has_lost(*node);

@@ -1,4 +1,5 @@
-//! Who leads after what, and in which epoch: the cases of Kafka's `PartitionChangeBuilder`.
+//! Which replica leads after a change, and in which epoch: the cases of Kafka's
+//! `PartitionChangeBuilder`.
 
 use gofka_core::error::ErrorCode;
 use gofka_core::ids::{NodeId, TopicPartition};

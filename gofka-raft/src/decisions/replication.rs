@@ -185,7 +185,7 @@ impl Load {
     }
 
     /// The replicas of `now` that are registered, and as many others as make `copies`, in racks
-    /// that have none yet where there are such. Whoever is preferred by the fewest partitions comes
+    /// that have none yet where there are such. The broker that the fewest partitions prefer comes
     /// first.
     fn grow(&mut self, image: &MetadataImage, now: &PartitionImage, copies: usize) -> Vec<NodeId> {
         let rack = |node: &NodeId| image.brokers.get(node).and_then(|b| b.rack.as_deref());

@@ -104,8 +104,8 @@ impl Cluster {
         self.image.partition(topic, PartitionIndex(0)).unwrap()
     }
 
-    /// Who leads the first partition of `topic` in which epoch, and who could: what is empty is
-    /// left out.
+    /// The leader of the first partition of `topic`, its epoch, and the replicas that could lead:
+    /// what is empty is left out.
     pub(crate) fn state(&self, topic: &str) -> String {
         let partition = self.partition(topic);
         let leader = partition.leader.map_or("nobody".to_owned(), |leader| leader.to_string());

@@ -2,8 +2,9 @@
 //!
 //! openraft takes any error of its storage for its end, and the process ends with it. But nothing
 //! was written then, and the same write succeeds later. Until it does, nothing that it holds is
-//! confirmed. Raft's core waits with it, so that this member is as one that is cut off: whoever
-//! cannot write its log is of no use to an election either, since a leader needs it to.
+//! confirmed. Raft's core waits with it, so that this member acts as if it were cut off: a member
+//! that cannot write its log is of no use to an election either, since a leader needs its voters to
+//! write.
 
 use std::io;
 use std::path::{Path, PathBuf};

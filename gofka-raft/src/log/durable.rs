@@ -21,7 +21,7 @@ const QUORUM_STATE: &str = "quorum-state";
 const COMMITTED: &str = "committed";
 const PURGED: &str = "purged";
 
-/// Who this node is and how it voted.
+/// This node's identity and its vote.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
 pub(crate) struct QuorumState {
@@ -81,7 +81,8 @@ impl QuorumStateFile {
         let text = match fs::read(&self.path) {
             Ok(text) => text,
             Err(error) if error.kind() == io::ErrorKind::NotFound => {
-                // It is there before the mark is. Who starts without it could vote twice.
+                // This file is written before the mark. A node that starts without the file could
+                // vote twice.
                 let is_lost = self.path.with_file_name(COMMITTED).exists();
                 return if is_lost { Err(corrupt("it is missing".to_owned())) } else { Ok(None) };
             }

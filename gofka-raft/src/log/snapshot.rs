@@ -39,7 +39,7 @@ pub(super) struct Stored {
     pub(super) path: PathBuf,
 }
 
-/// The newest snapshot of this member. Who reads it keeps it from being removed.
+/// The newest snapshot of this member. A reader keeps the snapshot from being removed.
 #[derive(Debug)]
 pub(super) struct Newest(Mutex<Option<Stored>>);
 

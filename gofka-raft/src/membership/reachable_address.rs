@@ -1,4 +1,4 @@
-//! Addresses at which other machines reach the members of this one.
+//! Addresses at which other machines reach the members on this machine.
 //!
 //! Members of one machine find each other over loopback. A node of another machine would look for
 //! them there on its own machine. So `members.rs` asks here before it takes a node in, and

@@ -1,4 +1,4 @@
-//! Changes of the members of the quorum, one at a time, and who of them votes: members that have
+//! Changes of the members of the quorum, one at a time, and which members vote: members that have
 //! caught up, as many as survive the loss of one.
 //!
 //! Used where the leading controller is, by `members.rs`, `leader_tasks.rs` and `quorum_view.rs`.
@@ -41,7 +41,7 @@ impl Voters {
         Self { node, changing: Mutex::default() }
     }
 
-    /// Changes who belongs to the cluster.
+    /// Changes the members of the cluster.
     pub(crate) async fn change(
         &self,
         change: ChangeMembers<u64, Member>,
@@ -49,7 +49,7 @@ impl Voters {
         self.change_members(change, false).await.map_err(NotAdmitted::NotYet)
     }
 
-    /// Changes who belongs to the quorum, after other changes; an error is a sentence. With
+    /// Changes the members of the quorum, after other changes; an error is a sentence. With
     /// `retain`, a member that loses its vote still follows.
     pub(crate) async fn change_members(
         &self,

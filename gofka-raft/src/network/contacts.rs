@@ -1,5 +1,5 @@
-//! When each member was last heard of: what the leading controller knows of who is alive, and what
-//! a follower knows of its leader.
+//! When each member was last heard of: how the leading controller knows which members are alive,
+//! and what a follower knows of its leader.
 //!
 //! Written by the way to the others (`mod.rs`) and by what they ask of this node.
 
@@ -32,7 +32,7 @@ impl Contacts {
         self.members.lock().insert(member, Contact::Heard(now));
     }
 
-    /// Notes that `member` follows this one, and has answered a message that was sent at `sent`.
+    /// Notes that `member` follows this node, and has answered a message that was sent at `sent`.
     pub(crate) fn followed(&self, member: NodeId, sent: MonotonicMs) {
         let mut answered = self.answered.lock();
         let last = answered.entry(member).or_default();

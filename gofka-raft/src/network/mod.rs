@@ -48,7 +48,7 @@ const ALONE: bool = true;
 pub(crate) struct Envelope {
     /// The number of the node that sends it, see [`raft_id`].
     pub(crate) from: u64,
-    /// The directory that it is meant for; nil for whoever is there.
+    /// The directory that it is meant for; nil for any node at that address.
     pub(crate) directory: Uuid,
 }
 
@@ -81,7 +81,7 @@ pub(crate) fn answer<T: Serialize>(result: &Result<T, Refusal>) -> Vec<u8> {
     postcard::to_stdvec(result).expect("an answer is plain data")
 }
 
-/// The bytes of a message from a node that is no member yet, for whoever is there.
+/// The bytes of a message from a node that is no member yet, for any node at the address.
 pub fn message<T: Serialize>(directory: Uuid, message: &T) -> Vec<u8> {
     let envelope = Envelope { from: raft_id(NodeId::NONE), directory };
     postcard::to_stdvec(&(envelope, message)).expect("a message is plain data")

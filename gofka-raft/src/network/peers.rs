@@ -29,7 +29,7 @@ pub enum PeerApi {
     Request = 20_004,
     /// A node wants to become a member, or has moved.
     Join = 20_005,
-    /// Who is there, and how far its log is committed.
+    /// Which node is there, and how far its log is committed.
     Greet = 20_006,
     /// How the quorum stands, or a change of its voters.
     Quorum = 20_007,

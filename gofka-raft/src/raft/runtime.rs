@@ -1,9 +1,9 @@
 //! The runtime that openraft runs on: tokio, but for how long it waits for an answer.
 //!
 //! openraft gives up an append after a heartbeat's interval and a vote after an election's. Ours
-//! are short, so that a lost leader is missed soon; who answers, however, has to sync its disk
-//! first, and a busy disk takes longer than that each time. A cluster on such disks would never
-//! have a leader.
+//! are short, so that a lost leader is missed soon; a member that answers, however, has to sync its
+//! disk first, and a busy disk takes longer than that each time. A cluster on such disks would
+//! never have a leader.
 
 use std::future::Future;
 use std::time::Duration;
@@ -13,7 +13,7 @@ use openraft::{AsyncRuntime, OptionalSend, TokioRuntime};
 /// For a member to answer. Kafka's `controller.quorum.request.timeout.ms` is as long.
 pub(crate) const ANSWER_LIMIT: Duration = Duration::from_secs(2);
 
-/// Tokio, with patience.
+/// Tokio, with longer time-outs for answers.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub(crate) struct Runtime;
 

@@ -8,7 +8,7 @@ use super::BrokerEpoch;
 /// A broker's sign of life, sent again and again.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct BrokerHeartbeat {
-    /// Who sends it.
+    /// The broker that sends the heartbeat.
     pub id: NodeId,
     /// Its registration.
     pub epoch: BrokerEpoch,

@@ -150,7 +150,7 @@ pub struct BrokerRegistration {
 /// A password of a user changes.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct UserChange {
-    /// Who.
+    /// The user's name.
     pub user: String,
     /// What the password serves for.
     pub mechanism: ScramMechanism,

@@ -45,7 +45,7 @@ pub struct IsrMember {
 /// A partition after a change of its in-sync replicas.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct PartitionState {
-    /// Who leads, if anyone.
+    /// The leader, if there is one.
     pub leader: Option<NodeId>,
     /// In which epoch.
     pub leader_epoch: LeaderEpoch,

@@ -264,7 +264,7 @@ impl<C: CoordinatorType> ShardRuntime<C> {
         self.shared.reload.notify_one();
     }
 
-    /// Sends every client who waits to look for the coordinator elsewhere.
+    /// Sends every waiting client to look for the coordinator elsewhere.
     pub(super) fn stop(&self) {
         self.stop_locked(&mut self.state.lock(), ErrorCode::NotCoordinator);
     }

@@ -34,7 +34,7 @@ impl Delayed {
         })
     }
 
-    /// Ends the waiting, whoever comes first.
+    /// Ends the wait. The first call counts.
     pub fn complete(&self) {
         self.done.store(true, Ordering::Release);
         self.wake.notify_one();

@@ -144,7 +144,7 @@ fn speaks_of_topics(join: &Join) -> bool {
     join.reason.as_ref().is_some_and(|reason| reason.to_lowercase().contains("metadata"))
 }
 
-/// Who joins, and why in its words.
+/// The member that joins, and the reason that its client gives.
 pub(super) fn detail(member: &MemberId, join: &Join) -> String {
     let reason = join.reason.as_deref().filter(|reason| !reason.is_empty());
     format!("{member}; client reason: {}", reason.unwrap_or("not provided"))

@@ -63,7 +63,7 @@ pub(super) fn note(
     }
 }
 
-/// Whether the follower's log is the same as this one up to where it ends.
+/// Whether the follower's log is the same as the leader's up to where it ends.
 fn is_a_beginning(partition: &Partition, target: &FetchTarget) -> bool {
     if partition.check_leader(target.current_leader_epoch).is_err() {
         return false;
