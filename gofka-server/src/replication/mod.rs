@@ -14,55 +14,20 @@ mod fetcher;
 mod isr;
 mod leader_lease;
 mod links;
+mod options;
 mod remote_lag;
 mod repair;
 mod session;
 mod wire;
 
 use std::sync::Arc;
-use std::time::Duration;
 
-use gofka_core::ids::{BrokerEpoch, NodeId};
 use tokio_util::sync::CancellationToken;
 use tokio_util::task::TaskTracker;
 
-use crate::clock::Clock;
-use crate::partition::Partitions;
-
 pub use links::{Links, Reply};
+pub use options::{ReplicationOptions, ReplicationSettings};
 pub use remote_lag::{Oldest, Reader, RemoteLag};
-
-/// How followers fetch: Kafka's settings of the same names.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct ReplicationSettings {
-    /// `replica.fetch.wait.max.ms`
-    pub wait_max: Duration,
-    /// `replica.fetch.min.bytes`
-    pub min_bytes: i32,
-    /// `replica.fetch.response.max.bytes`
-    pub response_max_bytes: i32,
-    /// `replica.fetch.max.bytes`
-    pub partition_max_bytes: i32,
-    /// `replica.fetch.backoff.ms`
-    pub backoff_max: Duration,
-}
-
-/// What replication is started with.
-#[derive(Clone, Debug)]
-pub struct ReplicationOptions {
-    /// This broker.
-    pub node: NodeId,
-    /// Its registration.
-    pub epoch: BrokerEpoch,
-    /// How it fetches.
-    pub settings: ReplicationSettings,
-    /// The partitions held here.
-    pub partitions: Partitions,
-    /// The way to other brokers and to the controller.
-    pub links: Arc<dyn Links>,
-    /// Reads both clocks.
-    pub clock: Clock,
-}
 
 /// The running tasks.
 #[derive(Debug)]

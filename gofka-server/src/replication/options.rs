@@ -1,0 +1,44 @@
+//! What replication is started with.
+//!
+//! Made by `broker/`, and read by each task here.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use gofka_core::ids::{BrokerEpoch, NodeId};
+
+use super::links::Links;
+use crate::clock::Clock;
+use crate::partition::Partitions;
+
+/// How followers fetch: Kafka's settings of the same names.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct ReplicationSettings {
+    /// `replica.fetch.wait.max.ms`
+    pub wait_max: Duration,
+    /// `replica.fetch.min.bytes`
+    pub min_bytes: i32,
+    /// `replica.fetch.response.max.bytes`
+    pub response_max_bytes: i32,
+    /// `replica.fetch.max.bytes`
+    pub partition_max_bytes: i32,
+    /// `replica.fetch.backoff.ms`
+    pub backoff_max: Duration,
+}
+
+/// What replication is started with.
+#[derive(Clone, Debug)]
+pub struct ReplicationOptions {
+    /// This broker.
+    pub node: NodeId,
+    /// Its registration.
+    pub epoch: BrokerEpoch,
+    /// How it fetches.
+    pub settings: ReplicationSettings,
+    /// The partitions held here.
+    pub partitions: Partitions,
+    /// The way to other brokers and to the controller.
+    pub links: Arc<dyn Links>,
+    /// Reads both clocks.
+    pub clock: Clock,
+}
