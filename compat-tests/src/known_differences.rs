@@ -43,6 +43,7 @@ const OF_AUTHORIZERS: &str = "Kafka's broker knows no settings of its authorizer
 const AT_START: &str = "listeners are opened at the start";
 const COLLISION: &str = "names that collide do so within one request, too";
 const NO_RATE: &str = "a rate is not below zero";
+const FIRST_USER: &str = "without an authorizer, a client that is nobody changes no users";
 const NAN: &str = "what is no number is within no bounds";
 
 /// Every intended difference.
@@ -79,6 +80,7 @@ pub const KNOWN_DIFFERENCES: &[KnownDifference] = &[
     known("describe-configs/all-keys", 4..=4, "BROKER allow.everyone", OF_AUTHORIZERS),
     known("describe-configs/all-keys", 4..=4, "BROKER bootstrap:", OURS),
     known("describe-configs/all-keys", 4..=4, "BROKER cluster.secret", OURS),
+    known("describe-configs/all-keys", 4..=4, "BROKER cluster.token", OURS),
     known("describe-configs/all-keys", 4..=4, "BROKER console.access", OURS),
     known("describe-configs/all-keys", 4..=4, "BROKER durability", OURS),
     known("describe-configs/all-keys", 4..=4, "BROKER http.addr", OURS),
@@ -95,6 +97,7 @@ pub const KNOWN_DIFFERENCES: &[KnownDifference] = &[
     known("describe-configs/all-keys", 4..=4, "BROKER sasl.", AT_START),
     known("describe-configs/all-keys", 4..=4, "BROKER ssl.", AT_START),
     known("describe-configs/all-keys", 4..=4, "BROKER super.users", OF_AUTHORIZERS),
+    known("describe-configs/all-keys", 4..=4, "BROKER tls.", OURS),
     known("describe-configs/all-keys", 4..=4, "TOPIC durability", OURS),
     known("describe-configs/all-keys", 4..=4, "TOPIC flush.ms", "flushed within a second"),
     known("describe-groups/all", 0..=6, "twice/Groups:", "answers are bounded: once is enough"),
@@ -117,6 +120,8 @@ pub const KNOWN_DIFFERENCES: &[KnownDifference] = &[
     known("produce/bad-shape", 3..=13, "bytes after/", ONE_BATCH),
     known("produce/bad-shape", 3..=13, "length", "a bad partition does not fail the others"),
     known("produce/bad-shape", 3..=13, "null", "Kafka never answers, Gofka refuses"),
+    known("scram/first", 0..=0, "a password/", FIRST_USER),
+    known("scram/first", 0..=0, "removes it/", FIRST_USER),
 ];
 
 /// Whether only the text of an error message differs. Gofka may explain an error where Kafka gives

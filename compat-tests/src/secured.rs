@@ -80,12 +80,31 @@ impl Secured {
             broker.set(name, value);
         }
         broker.resume();
+        let secured = Self { dir, broker, login, certificate, astray };
+        secured.make_first_user(settings.iter().any(|(_, value)| *value == STANDARD_AUTHORIZER));
+        secured
+    }
+
+    fn make_first_user(&self, has_authorizer: bool) {
         let (user, password) = USERS[0];
         let mut known = kafka_command("org.apache.kafka.tools.ConfigCommand");
-        known.args(["--bootstrap-server", &broker.bootstrap(), "--entity-type", "users"]);
+        if has_authorizer {
+            known.args(["--bootstrap-server", &self.broker.bootstrap()]);
+        } else {
+            // Gofka then takes no users from a client that is nobody.
+            let text = format!(
+                "security.protocol=SASL_SSL\nsasl.mechanism=PLAIN\n\
+                 sasl.jaas.config={SASL}.plain.PlainLoginModule required username=\"{user}\" \
+                 password=\"{password}\";\nssl.truststore.location={}\n\
+                 ssl.truststore.password={STORE_PASSWORD}\n",
+                self.path("trust.p12").display()
+            );
+            let file = self.file("first.properties", &text);
+            known.args(["--bootstrap-server", &self.login, "--command-config"]).arg(file);
+        }
+        known.args(["--entity-type", "users"]);
         known.args(["--entity-name", user, "--alter", "--add-config"]);
         done(known.arg(format!("SCRAM-SHA-512=[password={password}]")));
-        Self { dir, broker, login, certificate, astray }
     }
 
     /// Gives the broker another key and certificate while it runs, and clients who trusts that.

@@ -444,7 +444,10 @@ printf '%s\n' "${COMPREPLY[@]}"
 fn shells_and_man_know_the_commands() {
     let completions = gofka_command().args(["completions", "bash"]).output().expect("it runs");
     let script = String::from_utf8(completions.stdout).expect("text") + PRESS_TAB;
-    let offered = Command::new("bash").args(["-c", &script]).output().expect("bash");
+    // It is longer than an argument may be.
+    let file = tempfile::NamedTempFile::new().expect("a file");
+    fs::write(&file, script).expect("its own file");
+    let offered = Command::new("bash").arg(file.path()).output().expect("bash");
     let offered = String::from_utf8(offered.stdout).expect("text");
     assert!(offered.lines().any(|word| word == "create"), "{offered}");
 

@@ -8,6 +8,7 @@ use std::thread;
 use compat_tests::answers::{self, ask, complaints, part, unasked};
 use compat_tests::broker::{Broker, Kind};
 use compat_tests::known_differences::KNOWN_DIFFERENCES;
+use compat_tests::secured::STANDARD_AUTHORIZER;
 use compat_tests::setup::Tool;
 
 /// Old timestamps make the records the same in every run; nothing may expire by them.
@@ -15,8 +16,12 @@ const SETTINGS: [(&str, &str); 2] =
     [("log.retention.ms", "-1"), ("offsets.topic.num.partitions", "4")];
 
 /// With these the brokers are started again, for the cases that are about them.
-const RESTRICTED: [(&str, &str); 2] =
-    [("delete.topic.enable", "false"), ("auto.create.topics.enable", "false")];
+const RESTRICTED: [(&str, &str); 4] = [
+    ("delete.topic.enable", "false"),
+    ("auto.create.topics.enable", "false"),
+    ("authorizer.class.name", STANDARD_AUTHORIZER),
+    ("super.users", "User:ANONYMOUS"),
+];
 
 /// The answers of both brokers, Kafka's first.
 fn ask_both(kafka: &Broker, gofka: &Broker, more: &[&str]) -> [String; 2] {

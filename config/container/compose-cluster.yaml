@@ -1,4 +1,5 @@
-# Three nodes, for clients on this machine: localhost:9092, 9093 and 9094.
+# Three nodes, for clients on this machine: localhost:9092, 9093 and 9094. Users log in at
+# localhost:9192, 9193 and 9194 after: docker compose exec gofka-1 gofka user add alice --admin
 name: gofka-cluster
 x-node: &node
   # As compose.yaml builds it.
@@ -14,8 +15,10 @@ services:
     command:
       - --raft.addr=gofka-1:19093
       - --advertised.listeners=PLAINTEXT://localhost:9092
+      - --tls.advertised.addr=localhost:9192
     ports:
       - 127.0.0.1:9092:9092
+      - 127.0.0.1:9192:9094
     volumes:
       - data-1:/var/lib/gofka
   gofka-2:
@@ -24,8 +27,10 @@ services:
       - --raft.addr=gofka-2:19093
       - --join=gofka-1:19093
       - --advertised.listeners=PLAINTEXT://localhost:9093
+      - --tls.advertised.addr=localhost:9193
     ports:
       - 127.0.0.1:9093:9092
+      - 127.0.0.1:9193:9094
     volumes:
       - data-2:/var/lib/gofka
   gofka-3:
@@ -34,8 +39,10 @@ services:
       - --raft.addr=gofka-3:19093
       - --join=gofka-1:19093
       - --advertised.listeners=PLAINTEXT://localhost:9094
+      - --tls.advertised.addr=localhost:9194
     ports:
       - 127.0.0.1:9094:9092
+      - 127.0.0.1:9194:9094
     volumes:
       - data-3:/var/lib/gofka
 

@@ -1,4 +1,5 @@
-# One node, for clients on this machine: localhost:9092.
+# One node, for clients on this machine: localhost:9092. Users log in at localhost:9094 after:
+#   docker compose exec gofka gofka user add alice --admin
 name: gofka
 services:
   gofka:
@@ -8,10 +9,12 @@ services:
       dockerfile: config/container/Containerfile
     command:
       - --advertised.listeners=PLAINTEXT://localhost:9092
+      - --tls.advertised.addr=localhost:9094
       # To the container, browsers on this machine come from elsewhere. Nobody else reaches the port.
       - --console.access=localhost
     ports:
       - 127.0.0.1:9092:9092
+      - 127.0.0.1:9094:9094
       - 127.0.0.1:8080:8080
     volumes:
       - data:/var/lib/gofka

@@ -1,6 +1,7 @@
 # A cluster of three nodes, for Kubernetes 1.28 or later. Nodes know each other by a secret:
 #   kubectl create secret generic gofka --from-literal=cluster.secret="$(openssl rand -hex 32)"
 #   kubectl apply --filename config/kubernetes/gofka.yaml
+# Users log in at gofka:9094 after: kubectl exec gofka-0 -- gofka user add alice --admin
 apiVersion: apps/v1
 kind: StatefulSet
 metadata:
@@ -55,15 +56,26 @@ spec:
                 secretKeyRef:
                   name: gofka
                   key: cluster.secret
+            # Only while the secret changes.
+            - name: GOFKA_CLUSTER_SECRET_PREVIOUS
+              valueFrom:
+                secretKeyRef:
+                  name: gofka
+                  key: cluster.secret.previous
+                  optional: true
           args:
             - --node.id=$(NODE)
             - --raft.addr=gofka-$(NODE).$(DOMAIN):19093
             - --advertised.listeners=PLAINTEXT://gofka-$(NODE).$(DOMAIN):9092
+            # The names of the service below, for the certificate.
+            - --tls.names=gofka,gofka.$(NAMESPACE),gofka.$(NAMESPACE).svc,gofka.$(NAMESPACE).svc.cluster.local
             # The first of these forms the cluster, unless another one knows of it already.
             - --controller.quorum.voters=0@gofka-0.$(DOMAIN):19093,1@gofka-1.$(DOMAIN):19093,2@gofka-2.$(DOMAIN):19093
           ports:
             - name: kafka
               containerPort: 9092
+            - name: tls
+              containerPort: 9094
             - name: internal
               containerPort: 19093
             - name: http
@@ -125,6 +137,8 @@ spec:
   ports:
     - name: kafka
       port: 9092
+    - name: tls
+      port: 9094
 ---
 # Machines are drained one at a time: two of three nodes are a majority.
 apiVersion: policy/v1

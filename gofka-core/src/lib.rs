@@ -25,6 +25,7 @@ pub mod rate;
 pub mod record;
 pub mod replica;
 pub mod sasl;
+pub mod security;
 pub mod tagged_fields;
 pub mod time;
 pub mod topic_name;

@@ -24,6 +24,10 @@ pub const CONSOLE: &str = "gofka-console";
 /// null where the member's release does not tell.
 pub const VERSIONS: i32 = 7_004;
 
+/// In AlterUserScramCredentials: a [`crate::security::SecurityRequest`], in the place of an empty
+/// field. The answer is a [`crate::security::SecurityStatus`], or why the request is refused.
+pub const SECURITY: i32 = 7_005;
+
 /// What only a node itself can tell of how it does.
 #[derive(Debug, serde::Serialize, serde::Deserialize)]
 pub struct NodeFacts {

@@ -4,6 +4,7 @@
 //! own. `controller/requests.rs` has the requests, which are decided here or sent to the leader.
 
 mod requests;
+mod security;
 #[cfg(test)]
 mod tests;
 

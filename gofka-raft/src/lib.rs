@@ -28,11 +28,13 @@ mod start_error;
 mod tests;
 
 pub use controller::Controller;
-pub use decisions::{AGREED_SETTINGS, NODE_NAME_CONFIG, began_to_sync, list_reassignments};
+pub use decisions::{
+    AGREED_SETTINGS, NODE_NAME_CONFIG, SECURITY_FEATURE, began_to_sync, list_reassignments,
+};
 pub use image::{
     BrokerImage, ConfigResource, Endpoint, MetadataImage, PartitionImage, ResourceKind, TopicImage,
 };
-pub use log::RemovedTopics;
+pub use log::{RemovedTopics, replace_file};
 pub use membership::outward_address;
 pub use network::messages::{
     Admission, Greeting, JoinRequest, MemberView, NodeWish, NotAdmitted, QuorumView, VoterChange,
@@ -45,7 +47,7 @@ pub use request_types::{
     AlterOp, AlterPartitions, BrokerEpoch, BrokerHeartbeat, BrokerRegistration, ConfigAlteration,
     CreatedTopic, ElectionKind, FeatureRange, HeartbeatAnswer, IsrChange, IsrMember, NewPartitions,
     NewTopic, OngoingReassignment, PartitionState, ProducerIdBlock, QuotaAlteration, Reassignment,
-    TopicRef, UserChange,
+    TopicRef, TrustChange, UserChange,
 };
 pub use rpc_server::RpcServer;
 pub use start::{Identity, identity, node_number};

@@ -132,9 +132,8 @@ impl Proposer {
         let decided: Result<Decided<R::Answer>, Refusal> = match called {
             Ok(answer) => answer,
             Err(PeerError::NoAnswer(_)) => return Err(NotDecided::Unknown),
-            Err(PeerError::Gone | PeerError::Stranger | PeerError::Unreachable(_)) => {
-                return Err(NotDecided::NotLeader);
-            }
+            // Nothing was asked.
+            Err(_) => return Err(NotDecided::NotLeader),
         };
         decided.unwrap_or(Err(NotDecided::NotLeader))
     }

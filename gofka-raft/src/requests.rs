@@ -6,17 +6,19 @@
 use gofka_core::authorizer::{Acl, AclFilter};
 use gofka_core::error::ApiError;
 use gofka_core::ids::{
-    LeaderEpoch, NodeId, PartitionIndex, ProducerId, TopicId, TopicName, TopicPartition,
+    LeaderEpoch, NodeId, Offset, PartitionIndex, ProducerId, TopicId, TopicName, TopicPartition,
+    Uuid,
 };
+use gofka_core::time::TimestampMs;
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 
 use crate::decisions::{self, Decision, Environment};
-use crate::image::MetadataImage;
+use crate::image::{Endpoint, MetadataImage};
 use crate::request_types::{
     AlterPartitions, BrokerEpoch, BrokerHeartbeat, BrokerRegistration, ConfigAlteration,
     CreatedTopic, ElectionKind, HeartbeatAnswer, NewPartitions, NewTopic, PartitionState,
-    ProducerIdBlock, QuotaAlteration, Reassignment, TopicRef, UserChange,
+    ProducerIdBlock, QuotaAlteration, Reassignment, TopicRef, TrustChange, UserChange,
 };
 
 /// One kind of request.
@@ -240,4 +242,27 @@ requests! {
             let mut values = request.alterations.iter().flat_map(|it| &it.values);
             !request.validate_only && values.any(|(_, value)| value.is_some())
         };
+    /// Keeps earlier releases out from now on.
+    RaiseSecurityFeature {} -> (),
+        |_, image, _| decisions::raise_security_feature(image),
+        repeats true;
+    /// Changes whom the cluster trusts.
+    ChangeTrust { change: TrustChange } -> Result<(), ApiError>,
+        |request, image, _| decisions::change_trust(image, &request.change),
+        repeats true;
+    /// Does what follows from who the members are, unless the metadata has changed since it was
+    /// `seen`: they may be others by then.
+    ReviewTrust { members: Vec<Uuid>, now: TimestampMs, seen: Offset } -> (),
+        |request, image, _| {
+            let mut decision = decisions::review_trust(image, &request.members, request.now);
+            decision.records.retain(|_| image.offset == request.seen);
+            decision
+        };
+    /// Changes where a broker is reached.
+    SetEndpoints { broker: NodeId, epoch: BrokerEpoch, endpoints: Vec<Endpoint> }
+        -> Result<(), ApiError>,
+        |request, image, _| {
+            decisions::set_endpoints(image, (request.broker, request.epoch), &request.endpoints)
+        },
+        repeats true;
 }

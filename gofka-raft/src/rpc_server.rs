@@ -19,6 +19,7 @@ use serde::de::DeserializeOwned;
 use tokio::sync::Notify;
 
 use crate::election::Election;
+use crate::image::trust::Encryption;
 use crate::membership::{Members, Quorum};
 use crate::network::messages::{
     Admission, Greeting, JoinRequest, NotDecided, PreVote, QuorumRequest,
@@ -94,6 +95,13 @@ impl RpcServer {
         self.process
     }
 
+    /// Whether the metadata here says that members speak nothing but TLS.
+    pub fn requires_tls(&self) -> bool {
+        let requires =
+            |it: &Services| it.node.images.borrow().trust.policy.encryption == Encryption::Required;
+        self.services.get().is_some_and(requires)
+    }
+
     /// To be called when a connection of another member has ended.
     pub fn hung_up(&self) {
         self.hang_ups.notify_one();
@@ -102,6 +110,11 @@ impl RpcServer {
     /// Told when a connection of another member has ended.
     pub(crate) fn hang_ups(&self) -> Arc<Notify> {
         self.hang_ups.clone()
+    }
+
+    /// To be called when another member looks here for a member that this node is not.
+    pub fn note_sought(&self) {
+        self.sought.notify_one();
     }
 
     /// Waits for at most `time` until another member looks here for a member that this node is not;
@@ -121,7 +134,7 @@ impl RpcServer {
             return services.answer(api, &body, connection).await;
         }
         if is_for_another(self.directory, &body) {
-            self.sought.notify_one();
+            self.note_sought();
         }
         if api == PeerApi::Greet {
             let greeting = Greeting::of(self.directory, self.process, self.place.clone());

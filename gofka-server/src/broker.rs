@@ -18,11 +18,12 @@ mod start;
 mod state_metrics;
 mod stop_signal;
 mod systemd;
+mod tls_listener;
 
 use std::sync::Arc;
 
 use gofka_core::ids::NodeId;
-use gofka_raft::Controller;
+use gofka_raft::{Controller, MetadataImage};
 use gofka_storage::LogDirs;
 use tokio_util::sync::CancellationToken;
 
@@ -31,12 +32,14 @@ use crate::client_quotas::ClientQuotas;
 use crate::clock::Clock;
 use crate::cluster::lifecycle::Lifecycle;
 use crate::cluster::readiness::Readiness;
+use crate::cluster::trust::keeper::TrustKeeper;
 use crate::config::ServerConfig;
 use crate::coordinator::{GroupCoordinator, TransactionCoordinator};
 use crate::logging::Logging;
 use crate::metrics::Metrics;
 use crate::net::LogLimiter;
 use crate::partition::{FetchSessionTable, Partitions, ProducerIds};
+use crate::plain_clients::PlainClients;
 use crate::replication::Replication;
 
 pub use run::run;
@@ -80,9 +83,21 @@ pub struct Broker {
     pub hints: LogLimiter,
     /// Lines and counters about who gets in, and who may do what.
     pub audit: Audit,
+    /// This node's keys and certificates.
+    pub trust: TrustKeeper,
+    /// The clients of other machines that neither log in nor speak TLS.
+    pub plain_clients: PlainClients,
     /// Set when the broker stops: what waits for something to happen answers with what there is.
     pub stopping: CancellationToken,
     raft_lock: Option<LogDirs>,
+}
+
+impl Broker {
+    /// Whether a client that does not log in may administer the cluster that has this metadata.
+    pub fn is_unguarded(&self, image: &MetadataImage) -> bool {
+        let has_users = image.has_users() || image.trust.policy.has_tls_listener;
+        self.config.authorizer.is_none() && !has_users
+    }
 }
 
 /// Why a broker does not run: one line for a person.

@@ -18,4 +18,5 @@ pub mod logging;
 pub mod metrics;
 pub mod net;
 pub mod partition;
+pub mod plain_clients;
 pub mod replication;

@@ -31,7 +31,7 @@ fn every_error_is_one_line_that_says_what_to_do() {
         ("transaction describe nobody", "gofka transaction list"),
         ("produce orders /does/not/exist", "/does/not/exist"),
         ("user passwd nobody", "gofka user list"),
-        ("user add ann --topics orders --read", "authorizer.class.name"),
+        ("user add ann --topics orders", "--read"),
         ("acl list", "authorizer.class.name"),
         ("acl explain ann read", "--topic"),
     ] {

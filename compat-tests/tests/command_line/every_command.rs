@@ -42,6 +42,10 @@ const COMMANDS: &[Row] = &[
     ("acl explain", "reader-full read --topic orders", Output, ""),
     ("acl list", "--topic orders", Output, ""),
     ("acl remove", "--principal reader-OWN --yes", Output, "--principal nobody --yes"),
+    ("cert renew", "", Output, ""),
+    ("cert replace", "", Output, ""),
+    ("cert show", "", Output, ""),
+    ("cluster invite", "", Output, ""),
     ("cluster status", "", Output, ""),
     ("completions", "bash", Output, ""),
     ("config delete", "--topic orders retention.ms", Nothing, "--topic nothing retention.ms"),
@@ -55,6 +59,9 @@ const COMMANDS: &[Row] = &[
     ("group lag", "readers", Output, "nobody"),
     ("group list", "", Output, ""),
     ("group reset", "readers --to end --dry-run", Output, "readers --to end --topic nothing"),
+    ("listener clients", "", Nothing, ""),
+    ("listener close", "", Nothing, ""),
+    ("listener open", "", Nothing, ""),
     ("log dump", "DATA/orders-0", Output, "DATA/nothing-0"),
     ("log export", "--log.dirs DATA --to /dev/null", Complaint, "--log.dirs DATA/nothing --to x"),
     ("man", "/dev/null/pages", Complaint, ""),
@@ -88,6 +95,7 @@ fn each_ends_with_one_line_and_its_exit_code() {
         ("auto.create.topics.enable", "false"),
         ("authorizer.class.name", STANDARD_AUTHORIZER),
         ("super.users", "User:ANONYMOUS"),
+        ("tls.addr", "127.0.0.1:0"),
     ];
     let shell = Shell { broker: Broker::start(Kind::Gofka, &settings) };
     prepare(&shell);

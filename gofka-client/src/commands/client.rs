@@ -12,7 +12,8 @@ use bytes::{Buf, Bytes, BytesMut};
 use gofka_core::error::ErrorCode;
 use gofka_core::user_messages;
 use kafka_protocol::messages::{
-    ApiKey, ApiVersionsRequest, RequestHeader, SaslAuthenticateRequest, SaslHandshakeRequest,
+    ApiKey, ApiVersionsRequest, ApiVersionsResponse, RequestHeader, SaslAuthenticateRequest,
+    SaslHandshakeRequest,
 };
 use kafka_protocol::protocol::{Decodable, Encodable, HeaderVersion, Request, StrBytes};
 
@@ -75,14 +76,31 @@ impl Client {
         address: &str,
     ) -> Result<Self, String> {
         let address = if address.contains(':') { address } else { &format!("{address}:9092") };
-        let stream = dial(address)?;
+        let dialled = dial(address);
+        // After the port: a node that starts has its socket before that.
+        if let Some(socket) = access.sockets.connect(address) {
+            let mut owner = Self::new(id, access, address, Stream::Plain(socket));
+            let limited = owner.stream.socket().set_read_timeout(Some(GREETING_TIMEOUT));
+            limited.map_err(|error| user_messages::plain(&error))?;
+            match owner.try_ask(0, &ApiVersionsRequest::default()) {
+                // It does not take this process for its owner.
+                Err(NoAnswer::Broken(_)) => {}
+                answer => return owner.greeted(answer),
+            }
+        }
         let stream = match &access.tls {
-            Some(tls) => tls.on(stream, address)?,
-            None => Stream::Plain(stream),
+            Some(tls) => tls.on(dialled?, address)?,
+            None => Stream::Plain(dialled?),
         };
+        let mut new = Self::new(id, access, address, stream);
+        let answer = new.try_ask(0, &ApiVersionsRequest::default());
+        new.greeted(answer)
+    }
+
+    fn new(id: &'static str, access: &Access, address: &str, stream: Stream) -> Self {
         let (address, newest) = (address.to_owned(), BTreeMap::new());
         let login = access.login.clone();
-        let new = Self {
+        Self {
             id,
             address,
             stream,
@@ -93,13 +111,12 @@ impl Client {
             is_lost: false,
             requests: 0,
             newest,
-        };
-        new.greeted()
+        }
     }
 
     /// Learns what the broker speaks.
-    fn greeted(mut self) -> Result<Self, String> {
-        let answer = self.try_ask(0, &ApiVersionsRequest::default()).map_err(|why| {
+    fn greeted(mut self, answer: Result<ApiVersionsResponse, NoAnswer>) -> Result<Self, String> {
+        let answer = answer.map_err(|why| {
             let address = &self.address;
             if matches!(why, NoAnswer::Late) {
                 return format!(

@@ -8,12 +8,14 @@ use std::fs::{self, OpenOptions};
 use std::io::{self, Write as _};
 use std::os::unix::fs::OpenOptionsExt as _;
 use std::path::{Path, PathBuf};
+use std::time::Duration;
 
 use gofka_core::sasl::ScramMechanism;
 use gofka_core::user_messages;
 use kafka_protocol::messages::describe_configs_response::DescribeConfigsResourceResult;
 
 use super::access::Access;
+use super::client::Client;
 use super::config;
 use super::nodes::Nodes;
 use super::scram_users::MECHANISMS;
@@ -24,8 +26,12 @@ const ADVERTISED: &str = "advertised.listeners";
 const PROTOCOLS: &str = "listener.security.protocol.map";
 const CONTROLLERS: &str = "controller.listener.names";
 const ENABLED: &str = "sasl.enabled.mechanisms";
+/// For all brokers to hear of a new user. A refusal takes its time, and is the pause between tries.
+const SPREAD_TIMEOUT: Duration = Duration::from_secs(5);
 /// Stands where no broker tells of such a listener.
 const SOMEWHERE: &str = "HOST:PORT";
+/// The file with the cluster's own authority.
+pub(super) const AUTHORITY_FILE: &str = "ca.pem";
 
 /// Where users log in, and how.
 pub(super) struct Entrance {
@@ -41,16 +47,23 @@ pub(super) struct ClientSettings {
     pub(super) password: String,
     /// The file that says who signs for the brokers.
     pub(super) signers: Option<PathBuf>,
+    /// The cluster's own authority as PEM, which that file is going to hold.
+    pub(super) authority: Option<String>,
 }
 
 /// A listener of clients that asks for a login.
-struct Door<'a> {
+struct LoginListener<'a> {
     listener: &'a str,
     address: &'a str,
     has_tls: bool,
 }
 
 impl Entrance {
+    /// At the ports that Gofka has opened by itself.
+    pub(super) fn own(addresses: &[String]) -> Self {
+        Self { servers: addresses.join(","), has_tls: true, mechanism: MECHANISMS[0].name() }
+    }
+
     /// As the user of this command has come in, or as a broker's settings say, if they may be read.
     pub(super) fn find(nodes: &mut Nodes, access: &Access) -> Result<Self, String> {
         if let Some(login) = &access.login {
@@ -70,13 +83,13 @@ impl Entrance {
             "" => value(&told, LISTENERS),
             advertised => advertised,
         };
-        let doors = with_login(listeners, value(&told, PROTOCOLS), value(&told, CONTROLLERS));
-        if doors.is_empty() && access.login.is_none() {
+        let found = with_login(listeners, value(&told, PROTOCOLS), value(&told, CONTROLLERS));
+        if found.is_empty() && access.login.is_none() {
             // It may open when there are users.
             let (servers, mechanism) = (SOMEWHERE.to_owned(), MECHANISMS[0].name());
             return Ok(Self { servers, has_tls: true, mechanism });
         }
-        for Door { listener, address, has_tls } in doors {
+        for LoginListener { listener, address, has_tls } in found {
             let own = format!("listener.name.{}.{ENABLED}", listener.to_ascii_lowercase());
             let of_listener = config::of_one_broker(nodes, &brokers, &[&own])?.unwrap_or_default();
             let enabled = match value(&of_listener, &own) {
@@ -115,25 +128,29 @@ fn reachable(address: &str, here: &str) -> String {
 }
 
 /// Where clients log in: first where that is encrypted, as it should be.
-fn with_login<'a>(listeners: &'a str, protocols: &str, controllers: &str) -> Vec<Door<'a>> {
+fn with_login<'a>(
+    listeners: &'a str,
+    protocols: &str,
+    controllers: &str,
+) -> Vec<LoginListener<'a>> {
     let speaks = |name: &str, wanted: &str| {
         let mut known = protocols.split(',').filter_map(|pair| pair.trim().split_once(':'));
         // A listener that the map does not have is called by its protocol.
         known.find(|(known, _)| *known == name).map_or(name, |(_, protocol)| protocol) == wanted
     };
     let is_controller = |name: &str| controllers.split(',').any(|known| known.trim() == name);
-    let mut doors = Vec::new();
+    let mut found = Vec::new();
     for (protocol, has_tls) in [("SASL_SSL", true), ("SASL_PLAINTEXT", false)] {
         let all = listeners.split(',').filter_map(|it| it.trim().split_once("://"));
         let its = all.filter(|(name, _)| speaks(name, protocol) && !is_controller(name));
-        doors.extend(its.map(|(listener, address)| Door { listener, address, has_tls }));
+        found.extend(its.map(|(listener, address)| LoginListener { listener, address, has_tls }));
     }
-    doors
+    found
 }
 
 impl ClientSettings {
-    /// A file for each kind of program: its name, and what is in it.
-    pub(super) fn files(&self) -> [(&'static str, String); 2] {
+    /// A file for each kind of program: its name, and what is in it. Java's is the first one.
+    pub(super) fn files(&self) -> Vec<(&'static str, String)> {
         let Self { entrance: Entrance { servers, has_tls, mechanism }, user, password, .. } = self;
         let protocol = if *has_tls { "SASL_SSL" } else { "SASL_PLAINTEXT" };
         let unknown = if servers == SOMEWHERE { "# Where brokers ask for a login:\n" } else { "" };
@@ -151,7 +168,11 @@ impl ClientSettings {
             "{begin}sasl.mechanisms={mechanism}\nsasl.username={user}\nsasl.password={password}\n\
              {trusted}"
         );
+        let authority = self.authority.clone().map(|pem| (AUTHORITY_FILE, pem));
         [("java.properties", java), ("librdkafka.conf", librdkafka)]
+            .into_iter()
+            .chain(authority)
+            .collect()
     }
 
     /// Who signs for the brokers, for Java and for librdkafka. Where that is not known, the system
@@ -159,18 +180,23 @@ impl ClientSettings {
     fn trusted(&self) -> [String; 2] {
         let (mark, file) = match &self.signers {
             Some(file) => ("", file.display().to_string()),
-            None => ("#", "ca.pem".to_owned()),
+            None => ("#", AUTHORITY_FILE.to_owned()),
         };
-        let in_java = escaped(&file);
+        let in_java = match &self.authority {
+            // So the file serves wherever it is copied to. Those of librdkafka cannot hold PEM.
+            Some(pem) => format!("certificates={}", pem.trim().replace('\n', " \\\n  ")),
+            None => format!("location={}", escaped(&file)),
+        };
         [
-            format!("{mark}ssl.truststore.type=PEM\n{mark}ssl.truststore.location={in_java}\n"),
+            format!("{mark}ssl.truststore.type=PEM\n{mark}ssl.truststore.{in_java}\n"),
             format!("{mark}ssl.ca.location={file}\n"),
         ]
     }
 
-    /// Both, one below the other.
+    /// All files, one below the other.
     pub(super) fn to_text(&self) -> String {
-        self.files().map(|(name, text)| format!("# {name}\n{text}")).join("\n")
+        let files = self.files().into_iter().map(|(name, text)| format!("# {name}\n{text}"));
+        files.collect::<Vec<_>>().join("\n")
     }
 
     /// What somebody has still to do about them, if anything.
@@ -182,10 +208,11 @@ impl ClientSettings {
         (self.entrance.has_tls && self.signers.is_none()).then_some(why)
     }
 
-    /// Writes both into a folder, for nobody else to read, and gives their paths. What is there
+    /// Writes all into a folder, for nobody else to read, and gives their paths. What is there
     /// already stays as it is, and nothing stays of what cannot be written.
-    pub(super) fn write(&self, dir: &Path) -> Result<[PathBuf; 2], String> {
-        let files = self.files().map(|(name, text)| (dir.join(name), text));
+    pub(super) fn write(&self, dir: &Path) -> Result<Vec<PathBuf>, String> {
+        let files = self.files().into_iter().map(|(name, text)| (dir.join(name), text));
+        let files: Vec<(PathBuf, String)> = files.collect();
         if let Some((path, _)) = files.iter().find(|(path, _)| path.exists()) {
             let path = path.display();
             return Err(format!("{path} is there already; --settings may name another folder"));
@@ -194,18 +221,42 @@ impl ClientSettings {
             format!("{}: {}", path.display(), user_messages::plain(error))
         };
         fs::create_dir_all(dir).map_err(|error| failed(dir, &error))?;
-        let [(first, java), (second, librdkafka)] = files;
-        create(&first, &java).map_err(|error| failed(&first, &error))?;
-        if let Err(error) = create(&second, &librdkafka) {
-            let _ = fs::remove_file(&first);
-            return Err(failed(&second, &error));
+        let mut written: Vec<PathBuf> = Vec::new();
+        for (path, text) in files {
+            if let Err(error) = create(&path, &text) {
+                for path in written {
+                    let _ = fs::remove_file(path);
+                }
+                return Err(failed(&path, &error));
+            }
+            written.push(path);
         }
-        Ok([first, second])
+        Ok(written)
+    }
+
+    /// Logs in at each broker as a program with these settings does; where that was.
+    pub(super) fn prove(&self) -> Result<&str, String> {
+        let (name, text) = &self.files()[0];
+        let access = Access::of_text(name, text)?;
+        let since = crate::clock::timer_now();
+        for address in self.entrance.servers.split(',') {
+            loop {
+                let mut client = Client::connect("gofka", &access, address)?;
+                match client.log_in() {
+                    Ok(()) => break,
+                    Err(why) if !client.is_refused || since.elapsed() > SPREAD_TIMEOUT => {
+                        return Err(why);
+                    }
+                    Err(_) => {}
+                }
+            }
+        }
+        Ok(&self.entrance.servers)
     }
 }
 
 /// Makes a file that only its owner can read, with all of `text` or not at all.
-fn create(path: &Path, text: &str) -> io::Result<()> {
+pub(super) fn create(path: &Path, text: &str) -> io::Result<()> {
     let mut file = OpenOptions::new().write(true).create_new(true).mode(0o600).open(path)?;
     let written = file.write_all(text.as_bytes());
     if written.is_err() {
@@ -249,7 +300,7 @@ mod tests {
         let entrance =
             Entrance { servers: "a:1".to_owned(), has_tls, mechanism: MECHANISMS[0].name() };
         let (user, password) = ("ann".to_owned(), password.to_owned());
-        ClientSettings { entrance, user, password, signers: None }
+        ClientSettings { entrance, user, password, signers: None, authority: None }
     }
 
     #[test]
@@ -308,8 +359,8 @@ mod tests {
             ("PLAINTEXT://a:1,SSL://a:2", "", ""),
             ("", "", ""),
         ] {
-            let doors = with_login(listeners, protocols, "CONTROLLER").into_iter();
-            let shown = doors.map(|it| format!("{} {} {}", it.listener, it.address, it.has_tls));
+            let found = with_login(listeners, protocols, "CONTROLLER").into_iter();
+            let shown = found.map(|it| format!("{} {} {}", it.listener, it.address, it.has_tls));
             assert_eq!(shown.take(1).collect::<String>(), expected, "{listeners}");
         }
     }

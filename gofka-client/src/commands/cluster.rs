@@ -17,6 +17,7 @@ use kafka_protocol::messages::{
 use kafka_protocol::protocol::StrBytes;
 use serde_json::{Value, json};
 
+use super::invite::Invite;
 use super::nodes::{Nodes, address};
 use super::output::{self, Format, List, Output};
 use super::{Reach, Stop};
@@ -42,12 +43,22 @@ enum Action {
     ///
     /// Example: gofka cluster status -b localhost:9092
     Status,
+    /// Make a token with which one more node joins
+    ///
+    /// From the first token on, nodes speak TLS with each other, and a new one needs a token or
+    /// cluster.secret: gofka --join=HOST:19093 --token-file=node4.token
+    ///
+    /// Example: gofka cluster invite --token-file node4.token
+    Invite(Invite),
 }
 
 impl Line {
     pub(super) fn run(self) -> Result<(), Stop> {
-        let Action::Status = self.action;
-        let status = Status::ask(&mut Nodes::connect(&self.reach.access()?)?)?;
+        let mut nodes = Nodes::connect(&self.reach.access()?)?;
+        let status = match self.action {
+            Action::Status => Status::ask(&mut nodes)?,
+            Action::Invite(invite) => return invite.run(&mut nodes),
+        };
         let text = match self.output.format() {
             Format::Json => format!("{}\n", status.to_json()),
             // A line for each node.

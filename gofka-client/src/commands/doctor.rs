@@ -7,6 +7,7 @@ use std::collections::BTreeMap;
 
 use bytes::Bytes;
 use clap::Parser;
+use gofka_core::security::SecurityRequest;
 use gofka_core::tagged_fields::{NODE_FACTS, NodeFacts};
 use kafka_protocol::messages::describe_configs_request::DescribeConfigsResource;
 use kafka_protocol::messages::metadata_response::MetadataResponseTopic;
@@ -18,7 +19,7 @@ use kafka_protocol::protocol::StrBytes;
 use super::client::{Client, dial};
 use super::nodes::{Nodes, name_of};
 use super::output::{List, Output};
-use super::{Reach, Stop, cluster, progress};
+use super::{Reach, Stop, cluster, progress, security};
 use crate::clock;
 
 /// Records are kept and found by their times: nodes should agree on them.
@@ -44,7 +45,7 @@ pub(super) struct Line {
 impl Line {
     pub(super) fn run(self) -> Result<(), Stop> {
         let mut findings = Findings { list: List::new(&["check", "result", "detail"]), wrong: 0 };
-        let mut nodes = Nodes::connect(&self.reach.access()?)?;
+        let mut nodes = Nodes::connect(&self.reach.as_a_client()?)?;
         let ids = nodes.ids()?;
         findings.well("bootstrap", format!("{} answers", nodes.any().address()));
         for id in progress::over("nodes", ids) {
@@ -73,6 +74,11 @@ struct Findings {
 impl Findings {
     fn well(&mut self, check: impl Into<String>, detail: impl Into<String>) {
         self.list.push([check.into().into(), "ok".into(), detail.into().into()]);
+    }
+
+    /// For what may be meant: the command does not fail by it.
+    fn warn(&mut self, check: impl Into<String>, detail: impl Into<String>) {
+        self.list.push([check.into().into(), "warning".into(), detail.into().into()]);
     }
 
     fn wrong(&mut self, check: impl Into<String>, detail: impl Into<String>) {
@@ -127,8 +133,24 @@ fn look_at_node(nodes: &mut Nodes, id: i32, findings: &mut Findings) -> Result<(
     look_at_disks(id, &answer, findings);
     if let Some(facts) = facts {
         look_at_facts(id, &facts, (before_ms, after_ms), findings);
+        look_at_access(id, client, findings);
     }
     Ok(())
+}
+
+/// Whether a node of Gofka serves other machines without a login.
+fn look_at_access(id: i32, client: &mut Client, findings: &mut Findings) {
+    let Ok(Some(status)) = security::try_ask(client, &SecurityRequest::Describe) else { return };
+    if status.exposed.is_empty() {
+        return;
+    }
+    let helps = if status.is_unguarded { "gofka user add" } else { "gofka listener close" };
+    let detail = format!(
+        "whoever reaches {} needs no password, and is served in plain text; {helps} is the way to \
+         change that",
+        status.exposed.join(" and ")
+    );
+    findings.warn(format!("node {id}: access"), detail);
 }
 
 fn cluster_id(client: &mut Client) -> Result<Option<StrBytes>, String> {

@@ -1,13 +1,15 @@
 //! `gofka COMMAND`: daily work with a running cluster.
 //!
 //! Called by the server's `cli/` when the first argument names a command. A command speaks Kafka's
-//! protocol only, so that it works with Apache Kafka too. It writes what was asked for to stdout
-//! and everything else to stderr. The web console shows the same lists (`console_api.rs`).
+//! protocol only, so that it works with Apache Kafka too, unless it is about Gofka's own
+//! certificates (`security.rs`). It writes what was asked for to stdout and everything else to
+//! stderr. The web console shows the same lists (`console_api.rs`).
 
 mod access;
 mod acl;
 mod acls;
 mod blocker;
+mod cert;
 mod client;
 mod client_settings;
 mod cluster;
@@ -24,6 +26,8 @@ mod explain;
 mod export;
 mod group;
 mod interrupt;
+mod invite;
+mod listener;
 mod log;
 mod members;
 mod nodes;
@@ -34,9 +38,12 @@ mod password;
 mod produce;
 mod progress;
 mod quotas;
+mod reach;
 mod reader;
 mod records;
 mod scram_users;
+mod security;
+mod stop;
 mod topic;
 mod transaction;
 mod unread;
@@ -49,12 +56,11 @@ use std::path::{Path, PathBuf};
 use std::process::ExitCode;
 
 use clap::error::{ContextKind, ContextValue, ErrorKind};
-use clap::{Arg, Args, CommandFactory, Parser, Subcommand};
+use clap::{Arg, CommandFactory, Parser, Subcommand};
 pub use export::{Export, Prepare};
 use gofka_core::user_messages;
-
-/// What a shell expects of a process that Ctrl-C ended.
-const INTERRUPTED: u8 = 130;
+use reach::Reach;
+use stop::{INTERRUPTED, Stop};
 
 /// A Kafka-compatible message broker, and what works with it or any other.
 ///
@@ -82,7 +88,11 @@ enum Command {
     User(user::Line),
     /// What users may do with topics, groups and the cluster
     Acl(acl::Line),
-    /// Nodes, who leads, and whether everything is replicated
+    /// The cluster's own certificates: show, renew, replace the authority
+    Cert(cert::Line),
+    /// Clients that come without TLS and a login, and an end to that
+    Listener(listener::Line),
+    /// Nodes, who leads, whether everything is replicated; tokens for new nodes
     Cluster(cluster::Line),
     Doctor(doctor::Line),
     /// Segment files of a stopped or running broker
@@ -101,61 +111,6 @@ enum Command {
         /// The folder
         dir: PathBuf,
     },
-}
-
-/// Which cluster is meant.
-#[derive(Args, Debug)]
-struct Reach {
-    /// Brokers of the cluster; one that answers is enough [default: 127.0.0.1:9092]
-    ///
-    /// They are stronger than bootstrap.servers in the file of --command-config.
-    #[arg(short = 'b', long = "bootstrap-server", value_name = "HOST:PORT,...", global = true)]
-    servers: Option<String>,
-    /// A file with what brokers want that speak TLS or ask for a password
-    ///
-    /// Its names are those of Kafka's own tools, whose files can be used, or of librdkafka:
-    ///
-    ///   security.protocol=SASL_SSL
-    ///   sasl.mechanism=SCRAM-SHA-512
-    ///   sasl.username=ann
-    ///   sasl.password=...
-    ///   ssl.ca.location=ca.pem
-    ///
-    /// Example: gofka topic list -b broker1:9093 --command-config client.properties
-    #[arg(long, value_name = "FILE", global = true, verbatim_doc_comment)]
-    command_config: Option<PathBuf>,
-}
-
-impl Reach {
-    fn access(&self) -> Result<access::Access, String> {
-        access::Access::new(self.servers.as_deref(), self.command_config.as_deref())
-    }
-}
-
-/// Why a command ended before it had done everything.
-#[derive(Debug)]
-enum Stop {
-    /// A line for a person.
-    Failed(String),
-    /// Nobody reads the output any more: `gofka consume t | head`.
-    ReaderGone,
-    /// Ctrl-C.
-    Interrupted,
-}
-
-impl From<String> for Stop {
-    fn from(why: String) -> Self {
-        Self::Failed(why)
-    }
-}
-
-impl From<io::Error> for Stop {
-    fn from(error: io::Error) -> Self {
-        match error.kind() {
-            io::ErrorKind::BrokenPipe => Self::ReaderGone,
-            _ => Self::Failed(format!("cannot write the output: {}", user_messages::plain(&error))),
-        }
-    }
 }
 
 /// Whether `name` is a command; everything else is for the broker.
@@ -207,6 +162,8 @@ pub fn run(flags: fn() -> Vec<Arg>, export: Prepare) -> ExitCode {
         Command::Config(line) => line.run(),
         Command::User(line) => line.run(),
         Command::Acl(line) => line.run(),
+        Command::Cert(line) => line.run(),
+        Command::Listener(line) => line.run(),
         Command::Cluster(line) => line.run(),
         Command::Doctor(line) => line.run(),
         Command::Log(line) => line.run(export),

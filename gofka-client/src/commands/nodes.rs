@@ -10,7 +10,7 @@ use kafka_protocol::protocol::{Request, StrBytes};
 
 use gofka_core::error::ErrorCode;
 
-use super::access::Access;
+use super::access::{Access, OwnerSockets};
 use super::client::Client;
 use super::errors::{check, passes_within};
 
@@ -54,7 +54,10 @@ impl Nodes {
                 Ok(mut first) => match first.log_in() {
                     Ok(()) => {
                         let (addresses, connected) = (BTreeMap::new(), BTreeMap::new());
-                        let (access, lacks_one) = (access.clone(), false);
+                        let (mut access, lacks_one) = (access.clone(), false);
+                        if access.sockets == OwnerSockets::AsDialled {
+                            access.sockets = OwnerSockets::All;
+                        }
                         return Ok(Self { id, access, first, addresses, connected, lacks_one });
                     }
                     // The others know no other password, and may lock the account.

@@ -6,18 +6,19 @@ use std::path::{Path, PathBuf};
 use clap::{Args, Parser, Subcommand};
 use gofka_core::authorizer::{Acl, AclFilter, CLUSTER_NAME, Operation, ResourceType, WILDCARD};
 use gofka_core::principal::Principal;
+use gofka_core::security::{SecurityRequest, SecurityStatus};
 use gofka_core::user_messages;
 use kafka_protocol::messages::ListTransactionsRequest;
 use serde_json::json;
 
 use super::access::Access;
-use super::client_settings::{ClientSettings, Entrance, is_plain};
+use super::client_settings::{AUTHORITY_FILE, ClientSettings, Entrance, is_plain};
 use super::nodes::Nodes;
 use super::output::{self, Format, List, Output};
 use super::password::Source;
 use super::progress::say;
 use super::scram_users::{self, MECHANISMS};
-use super::{Reach, Stop, acls, confirm, quotas};
+use super::{Reach, Stop, acls, confirm, quotas, security};
 
 #[derive(Parser, Debug)]
 pub(super) struct Line {
@@ -33,7 +34,9 @@ pub(super) struct Line {
 enum Action {
     /// Make a user with a password, and let it use topics
     ///
-    /// Prints its rights, and the settings with which its programs log in.
+    /// Prints its rights, and the settings with which its programs log in. For the first user,
+    /// Gofka makes certificates and opens a port with TLS on each node, unless it has one with
+    /// logins.
     ///
     /// In lists, a name that ends in * means all that begin so, and * alone means all.
     ///
@@ -77,7 +80,8 @@ struct Add {
     rights: Rights,
     #[command(flatten)]
     source: Source,
-    /// Write the settings into java.properties and librdkafka.conf there, instead of showing them
+    /// Write the settings into java.properties, librdkafka.conf and ca.pem there, instead of
+    /// showing them
     #[arg(long, value_name = "DIR")]
     settings: Option<PathBuf>,
     /// Who signs for the brokers, in PEM, where the system does not know it [default: what
@@ -104,6 +108,9 @@ struct Rights {
     /// It may write to these topics, and create them
     #[arg(long, requires = "topics")]
     write: bool,
+    /// It may do everything, also with users, rights and settings
+    #[arg(long, conflicts_with = "topics")]
+    admin: bool,
 }
 
 impl Line {
@@ -195,6 +202,9 @@ impl Add {
         // Since Kafka 3.0, who may write may do it without duplicates (KIP-679).
         let is_old = !nodes.any().serves::<ListTransactionsRequest>(0);
         let acls = rights.acls(name, is_old)?;
+        let (password, signers) = (self.source.password()?, self.signers(access)?);
+        let own = security::try_ask(nodes.any(), &SecurityRequest::PrepareForUsers)?;
+        let own = own.filter(|status| !status.tls_addresses.is_empty());
         match acls::find(nodes, &about(name)) {
             Ok(earlier) if !earlier.is_empty() => say(&format!(
                 "{name} has rights from before; gofka acl list --principal {name} shows them"
@@ -203,12 +213,17 @@ impl Add {
             Err(why) if !acls.is_empty() => return Err(Stop::Failed(why)),
             _ => {}
         }
-        let password = self.source.password()?;
+        let authority = own.as_ref().map(SecurityStatus::trusted);
+        let own_signers = || self.settings.clone().unwrap_or_default().join(AUTHORITY_FILE);
         let mut settings = ClientSettings {
-            entrance: Entrance::find(nodes, access)?,
+            entrance: match &own {
+                Some(status) => Entrance::own(&status.tls_addresses),
+                None => Entrance::find(nodes, access)?,
+            },
             user: name.clone(),
             password: password.text.clone(),
-            signers: self.signers(access)?,
+            signers: if authority.is_some() { Some(own_signers()) } else { signers },
+            authority,
         };
         let files = self.settings.as_deref().map(|dir| settings.write(dir)).transpose()?;
         if let Err(why) = make(nodes, name, &password.text, &acls) {
@@ -218,6 +233,7 @@ impl Add {
             }
             return Err(Stop::Failed(why));
         }
+        let proof = settings.gap().is_none().then(|| settings.prove().map(str::to_owned));
         if !password.is_new {
             // Who has chosen it knows it.
             "...".clone_into(&mut settings.password);
@@ -227,6 +243,22 @@ impl Add {
             Some(_) if password.is_new => unseen(stop, name),
             _ => stop,
         })?;
+        match proof {
+            Some(Ok(servers)) if output.is_table() => {
+                say(&format!("{name} has logged in with these settings at {servers}"));
+            }
+            Some(Err(why)) => {
+                say(&format!("{name} is made, but does not get in with these settings: {why}"));
+            }
+            _ => {}
+        }
+        self.advise(&settings);
+        own.map_or(Ok(()), |status| tell_plain_access(nodes, &status))
+    }
+
+    /// Says what the new user still lacks.
+    fn advise(&self, settings: &ClientSettings) {
+        let Self { name, rights, .. } = self;
         if let (Some(dir), Some(gap)) = (&self.settings, settings.gap()) {
             say(&format!("{}: {gap}", dir.display()));
         }
@@ -236,7 +268,6 @@ impl Add {
                  --group GROUP"
             ));
         }
-        Ok(())
     }
 
     /// The file that says who signs for the brokers, wherever programs are started.
@@ -253,8 +284,8 @@ impl Add {
 impl Rights {
     /// The ACLs that give them to a user. Where a broker `is_old`, writing takes one more.
     fn acls(&self, user: &str, is_old: bool) -> Result<Vec<Acl>, String> {
-        use Operation::{Create, Describe, IdempotentWrite, Read, Write};
-        let Self { topics, groups, transactional_ids, read, write } = self;
+        use Operation::{All, Create, Describe, IdempotentWrite, Read, Write};
+        let Self { topics, groups, transactional_ids, read, write, admin } = self;
         if !topics.is_empty() && !read && !write {
             return Err("what may it do with the topics? --read and --write say it".to_owned());
         }
@@ -267,6 +298,12 @@ impl Rights {
             let of_name = |name: &String| acls::allowing(&principal, operations, kind, name);
             acls.extend(names.iter().flat_map(of_name));
         };
+        if *admin {
+            for kind in [ResourceType::Topic, ResourceType::Group, ResourceType::TransactionalId] {
+                allow(&[All], kind, &[WILDCARD.to_owned()]);
+            }
+            allow(&[All], ResourceType::Cluster, &[CLUSTER_NAME.to_owned()]);
+        }
         if *read {
             allow(&[Read, Describe], ResourceType::Topic, topics);
             allow(&[Read], ResourceType::Group, groups);
@@ -292,6 +329,26 @@ fn make(nodes: &mut Nodes, name: &str, password: &str, acls: &[Acl]) -> Result<(
     scram_users::set_password(nodes, name, second, password)
         .and_then(|()| acls::create(nodes, acls))
         .map_err(|why| format!("{why}; gofka user remove {name} takes back what was made"))
+}
+
+/// Says who can still come without a login, and who does.
+fn tell_plain_access(nodes: &mut Nodes, status: &SecurityStatus) -> Result<(), Stop> {
+    if status.exposed.is_empty() {
+        return Ok(());
+    }
+    let exposed = status.exposed.join(" and ");
+    let clients = security::plain_clients(nodes)?;
+    let who = if clients.is_empty() {
+        "None has come since the nodes have started.".to_owned()
+    } else {
+        format!(
+            "These have come, and are served as before:\n{}",
+            output::table(&clients).trim_end()
+        )
+    };
+    say(&format!("clients of other machines still need no password at {exposed}. {who}"));
+    say("gofka listener close shuts them out");
+    Ok(())
 }
 
 /// Prints the rights of a new user, and the settings of its programs where no files have them.
@@ -328,6 +385,7 @@ mod tests {
             transactional_ids: names("t"),
             read: true,
             write: true,
+            admin: false,
         };
         let shown = |rights: &Rights, is_old: bool| {
             let acls = rights.acls("ann", is_old).unwrap();

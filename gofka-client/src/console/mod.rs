@@ -55,11 +55,13 @@ pub enum Access {
 }
 
 /// The console of one broker.
-#[derive(Clone, Debug)]
+#[derive(Clone)]
 pub struct Console {
     /// This node, as its clients on this machine reach it.
     servers: Arc<str>,
     access: Access,
+    /// Whether `access` is set aside for now, and only browsers on this machine are served.
+    is_local: Arc<dyn Fn() -> bool + Send + Sync>,
     questions: Arc<Semaphore>,
     queue_timeout: Duration,
 }
@@ -67,12 +69,19 @@ pub struct Console {
 impl Console {
     pub fn new(servers: &str, access: Access) -> Self {
         let questions = Arc::new(Semaphore::new(QUESTIONS_MAX));
-        Self { servers: servers.into(), access, questions, queue_timeout: QUEUE_TIMEOUT }
+        let is_local = Arc::new(|| false);
+        Self { servers: servers.into(), access, is_local, questions, queue_timeout: QUEUE_TIMEOUT }
+    }
+
+    /// The same for browsers on this machine alone while the cluster `has_users`: the console asks
+    /// for no password.
+    pub fn local_while(self, has_users: impl Fn() -> bool + Send + Sync + 'static) -> Self {
+        Self { is_local: Arc::new(has_users), ..self }
     }
 
     /// Whether a client may use it.
     pub fn welcomes(&self, peer: IpAddr, headers: &HeaderMap) -> bool {
-        match self.access {
+        match if (self.is_local)() { Access::Local } else { self.access } {
             Access::All => true,
             Access::Localhost => is_local(headers),
             Access::Local => peer.to_canonical().is_loopback() && is_local(headers),
@@ -180,7 +189,8 @@ async fn guard(
 ) -> Response {
     let mut response = if !console.welcomes(peer.ip(), request.headers()) {
         let why = "the console answers browsers on this machine only, at localhost, for it shows \
-                   every record; console.access=all lets in whoever reaches this port";
+                   every record; until gofka user add has made a user, console.access=all lets in \
+                   whoever reaches this port";
         refused(StatusCode::FORBIDDEN, why)
     } else if is_of_another_site(request.headers()) {
         refused(StatusCode::FORBIDDEN, "another site's page asks")

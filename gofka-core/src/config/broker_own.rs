@@ -44,6 +44,20 @@ pub(super) const OWN: &[ConfigKey] = &[
          too. `none` where there was no secret. To be taken away once all nodes have the new one.",
     ),
     ConfigKey::new(
+        "cluster.token",
+        Kind::Password,
+        None,
+        "What `gofka cluster invite` has made for this node to join with. Better given by \
+         `GOFKA_CLUSTER_TOKEN` or `cluster.token.file` than by a flag. A node that has joined does \
+         not need it again.",
+    ),
+    ConfigKey::new(
+        "cluster.token.file",
+        Kind::Text,
+        None,
+        "File with `cluster.token`; `--token-file` says the same.",
+    ),
+    ConfigKey::new(
         "console.access",
         Kind::OneOf(&["local", "localhost", "all", "none"]),
         Some("local"),
@@ -110,4 +124,26 @@ pub(super) const OWN: &[ConfigKey] = &[
     )
     .unit(Unit::Bytes)
     .dynamic(Dynamic::ClusterWide),
+    ConfigKey::new(
+        "tls.addr",
+        Kind::NonEmptyText,
+        Some(":9094"),
+        "Where users log in with TLS once `gofka user add` has made the first one, as `host:port`. \
+         Unless it is set, the host is that of the first listener, or every address where that is \
+         loopback, and when the port is taken the next free one is used.",
+    ),
+    ConfigKey::new(
+        "tls.advertised.addr",
+        Kind::Text,
+        None,
+        "What users connect to for `tls.addr`, as `host:port`, such as a port that a container \
+         publishes. Unless it is set, the host is the one that the first listener advertises.",
+    ),
+    ConfigKey::new(
+        "tls.names",
+        Kind::List,
+        None,
+        "Further names and addresses for the certificate that the cluster makes for this node, \
+         such as that of a load balancer. Those of the machine and of all settings are in it.",
+    ),
 ];

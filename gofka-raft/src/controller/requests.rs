@@ -8,7 +8,8 @@ use gofka_core::ids::{
 };
 
 use super::Controller;
-use crate::membership::{is_near, wait_for_right_clock};
+use crate::image::Endpoint;
+use crate::membership::wait_for_right_clock;
 use crate::network::messages::{QuorumRequest, QuorumView, VoterChange};
 use crate::raft::{Member, MemberRole};
 use crate::request_types::{
@@ -19,8 +20,8 @@ use crate::request_types::{
 use crate::requests::{
     AllocateProducerIds, AlterConfigs, AlterIsr, AlterQuotas, AlterReassignments, AlterUsers,
     ControllerRequest, CreateAcls, CreatePartitions, CreateTopics, DeleteAcls, DeleteTopics,
-    ElectLeaders, Heartbeat, LoseReplicas, RegisterBroker, SkipLeaderEpochs, SkipProducerIds,
-    StepAside, UnregisterBroker,
+    ElectLeaders, Heartbeat, LoseReplicas, RegisterBroker, SetEndpoints, SkipLeaderEpochs,
+    SkipProducerIds, StepAside, UnregisterBroker,
 };
 
 impl Controller {
@@ -94,43 +95,6 @@ impl Controller {
         each(count, self.request(DeleteAcls { filters }).await)
     }
 
-    /// Whether there may be `what`, which goes to all members: it must not cross a network, where
-    /// nothing is encrypted between them yet, and earlier releases fail on it.
-    async fn check_for_security(&self, what: &str) -> Result<(), ApiError> {
-        if let Some(far) = self.far_address() {
-            let text = format!(
-                "{what} are refused while nodes talk over a network, which is not encrypted yet: \
-                 raft.addr of a node is {far}, and not one of its machine alone, such as \
-                 localhost:19093"
-            );
-            return Err(ApiError::new(ErrorCode::PolicyViolation, text));
-        }
-        if self.image().is_secured() {
-            return Ok(());
-        }
-        self.check_releases(what).await
-    }
-
-    /// Refuses `what` until all members run and tell their version: earlier releases fail on its
-    /// records, and tell none.
-    async fn check_releases(&self, what: &str) -> Result<(), ApiError> {
-        let versions = self.versions().await;
-        if versions.values().flatten().count() < self.inner.node.members().len() {
-            let text =
-                format!("{what} are refused until all nodes run, with a release that knows them");
-            return Err(ApiError::new(ErrorCode::PolicyViolation, text));
-        }
-        Ok(())
-    }
-
-    /// Where a member can be reached from other machines, if one can.
-    fn far_address(&self) -> Option<String> {
-        let node = &self.inner.node;
-        let others = node.members().into_iter().filter(|(id, _)| *id != node.id);
-        let others = others.map(|(_, member)| member.address);
-        others.chain([node.own.address.clone()]).find(|address| !is_near(address))
-    }
-
     /// A thousand producer ids that no producer was given before.
     pub async fn allocate_producer_ids(&self, broker: NodeId) -> Result<ProducerIdBlock, ApiError> {
         self.request(AllocateProducerIds { broker }).await
@@ -159,6 +123,15 @@ impl Controller {
     ) -> Result<BrokerEpoch, ApiError> {
         wait_for_right_clock(&self.inner.node).await;
         self.request(RegisterBroker { registration }).await?
+    }
+
+    /// Changes where this node's broker is reached.
+    pub async fn set_endpoints(
+        &self,
+        epoch: BrokerEpoch,
+        endpoints: Vec<Endpoint>,
+    ) -> Result<(), ApiError> {
+        self.request(SetEndpoints { broker: self.node(), epoch, endpoints }).await?
     }
 
     /// Tells that a broker wants to serve, or to end.
@@ -223,11 +196,7 @@ impl Controller {
         let count = alterations.len();
         let sets = |it: &QuotaAlteration| it.values.iter().any(|(_, value)| value.is_some());
         let writes = !validate_only && alterations.iter().any(sets);
-        // Where there are quotas already, all members know them.
-        if writes
-            && self.image().quotas.is_empty()
-            && let Err(refused) = self.check_releases("Quotas").await
-        {
+        if writes && let Err(refused) = self.check_releases("Quotas").await {
             return each(count, Err(refused));
         }
         each(count, self.request(AlterQuotas { alterations, validate_only }).await)

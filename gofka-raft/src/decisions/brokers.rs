@@ -4,8 +4,8 @@ use gofka_core::error::{ApiError, ErrorCode};
 use gofka_core::ids::{NodeId, Uuid};
 use std::sync::Arc;
 
-use super::{AGREED_SETTINGS, Decision, Draft, Environment, partition_change};
-use crate::image::{BrokerImage, ConfigResource, MetadataImage, PartitionImage};
+use super::{AGREED_SETTINGS, Decision, Draft, Environment, SECURITY_FEATURE, partition_change};
+use crate::image::{BrokerImage, ConfigResource, Endpoint, MetadataImage, PartitionImage};
 use crate::record::MetadataRecord;
 use crate::request_types::{BrokerEpoch, BrokerHeartbeat, BrokerRegistration, HeartbeatAnswer};
 
@@ -32,6 +32,29 @@ fn feature_levels(image: &MetadataImage, features: &[(&str, i16)]) -> Vec<Metada
         level: *level,
     };
     missing.map(record).collect()
+}
+
+/// Finalizes [`SECURITY_FEATURE`]. The caller has found that all members know it.
+pub(crate) fn raise_security_feature(image: &MetadataImage) -> Decision<()> {
+    let raise = || MetadataRecord::FeatureLevel { name: SECURITY_FEATURE.to_owned(), level: 1 };
+    let records = (!image.features.contains_key(SECURITY_FEATURE)).then(raise);
+    Decision { records: records.into_iter().collect(), answer: () }
+}
+
+/// Changes where a broker is reached, and nothing else of its registration.
+pub(crate) fn set_endpoints(
+    image: &MetadataImage,
+    (id, epoch): (NodeId, BrokerEpoch),
+    endpoints: &[Endpoint],
+) -> Decision<Result<(), ApiError>> {
+    let found = registered(image, id, epoch);
+    let changed = found.iter().filter(|broker| broker.endpoints != endpoints);
+    let changed =
+        changed.map(|broker| BrokerImage { endpoints: endpoints.into(), ..(*broker).clone() });
+    Decision {
+        records: changed.map(MetadataRecord::RegisterBroker).collect(),
+        answer: found.map(drop),
+    }
 }
 
 /// Remembers that `node` is the number of the word `name`.

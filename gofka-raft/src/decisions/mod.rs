@@ -34,6 +34,7 @@ mod topic_name;
 mod topics;
 #[cfg(test)]
 mod topics_tests;
+mod trust;
 mod users;
 
 use gofka_core::config::StaticConfig;
@@ -44,7 +45,10 @@ use crate::image::MetadataImage;
 use crate::record::MetadataRecord;
 
 pub(crate) use acls::{create_acls, delete_acls};
-pub(crate) use brokers::{FIRST_NAMED_NODE, finalize_features, name_node, unregister_broker};
+pub(crate) use brokers::{
+    FIRST_NAMED_NODE, finalize_features, name_node, raise_security_feature, set_endpoints,
+    unregister_broker,
+};
 pub use brokers::{NODE_NAME_CONFIG, fence_broker, heartbeat, register_broker};
 pub use configs::alter_configs;
 pub(crate) use directories::{lose_replicas, step_aside};
@@ -59,6 +63,7 @@ pub(crate) use quotas::alter_quotas;
 pub use reassignments::{alter_reassignments, list_reassignments};
 pub(crate) use replication::raise_replication;
 pub use topics::{create_topics, delete_topics};
+pub(crate) use trust::{change_trust, review_trust};
 pub(crate) use users::alter_users;
 
 /// What is acknowledged, and who may lead after that, depends on these settings of topics: all
@@ -68,6 +73,10 @@ pub const AGREED_SETTINGS: [&str; 2] = ["min.insync.replicas", "durability"];
 /// Features as they are finalized once all brokers know them: Kafka 4.3's metadata records are what
 /// is written, and each end of a transaction raises its producer's epoch (KIP-890).
 pub(crate) const FEATURES: &[(&str, i16)] = &[("metadata.version", 30), ("transaction.version", 2)];
+
+/// Finalized before the first record of users, ACLs, quotas or certificates, on which earlier
+/// releases fail. It is between members: clients are not told of it.
+pub const SECURITY_FEATURE: &str = "gofka.security.version";
 
 /// ACLs or quotas that one request may change.
 const CHANGES_MAX: usize = 10_000;

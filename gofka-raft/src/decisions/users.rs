@@ -80,6 +80,6 @@ mod tests {
         assert_eq!(names, ["", "ann"]);
         cluster.run(|image, environment| alter_users(image, environment, &[change("ann", None)]));
         // What was kept of her may still be in the log.
-        assert!(cluster.image.is_secured() && !cluster.image.has_users_or_acls());
+        assert!(cluster.image.is_secured() && !cluster.image.has_users());
     }
 }

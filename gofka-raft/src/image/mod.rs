@@ -4,6 +4,7 @@
 
 mod replay;
 mod replicas;
+pub mod trust;
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -20,6 +21,7 @@ use gofka_core::sasl::{NOBODY, ScramUsers};
 use serde::{Deserialize, Serialize};
 
 pub use replay::ReplayError;
+use trust::Trust;
 
 /// Settings of one resource: Kafka's names, values as text.
 pub type ConfigMap = BTreeMap<String, String>;
@@ -49,6 +51,8 @@ pub struct MetadataImage {
     pub acls: Arc<Acls>,
     /// How much users, clients and addresses may do.
     pub quotas: Arc<Quotas>,
+    /// The cluster's own authority, and the certificates of its members.
+    pub trust: Arc<Trust>,
 }
 
 /// What a setting belongs to.
@@ -286,16 +290,16 @@ impl MetadataImage {
         partition.replicas.iter().filter(offline).copied().collect()
     }
 
-    /// Whether the metadata has records of users or ACLs, which earlier releases do not know, and
-    /// no stranger may see. Those of users may stay in the log when the last of them has gone, and
-    /// so does the secret of [`NOBODY`], which tells of that.
+    /// Whether the metadata has records of users or ACLs, which no stranger may see. Those of users
+    /// may stay in the log when the last of them has gone, and so does the secret of [`NOBODY`],
+    /// which tells of that.
     pub(crate) fn is_secured(&self) -> bool {
         !self.users.is_empty() || !self.acls.is_empty()
     }
 
-    /// Whether there are users or ACLs now.
-    pub(crate) fn has_users_or_acls(&self) -> bool {
-        self.users.keys().any(|name| name != NOBODY) || !self.acls.is_empty()
+    /// Whether there are users with a password now.
+    pub fn has_users(&self) -> bool {
+        self.users.keys().any(|name| name != NOBODY)
     }
 
     /// Partitions of all topics.

@@ -6,6 +6,7 @@ use std::sync::Arc;
 use gofka_core::ids::{PartitionIndex, TopicId};
 use gofka_core::sasl::ScramMechanism;
 
+use super::trust::{Fingerprint, NodeTrust};
 use super::{BrokerImage, ConfigResource, MetadataImage, PartitionImage, ResourceKind, TopicImage};
 use crate::record::{MetadataRecord, PartitionChange, QuotaChange};
 
@@ -43,12 +44,7 @@ impl MetadataImage {
                 self.replay_config(resource, name, value.as_deref());
             }
             MetadataRecord::FeatureLevel { name, level } => {
-                let features = Arc::make_mut(&mut self.features);
-                if *level == 0 {
-                    features.remove(name);
-                } else {
-                    features.insert(name.clone(), *level);
-                }
+                self.replay_feature(name, *level);
             }
             MetadataRecord::ClientQuota(change) => self.replay_quota(change),
             MetadataRecord::ProducerIds { next, .. } => self.next_producer_id = *next,
@@ -86,6 +82,10 @@ impl MetadataImage {
             MetadataRecord::RemoveUserCredential { user, mechanism } => {
                 self.replay_remove_credential(user, *mechanism);
             }
+            MetadataRecord::TrustPolicy(policy) => {
+                Arc::make_mut(&mut self.trust).policy.clone_from(policy);
+            }
+            MetadataRecord::NodeTrust { key, node } => self.replay_node_trust(key, node.as_deref()),
             MetadataRecord::NoOp => {}
         }
         Ok(())
@@ -207,6 +207,23 @@ impl MetadataImage {
         }
     }
 
+    fn replay_feature(&mut self, name: &str, level: i16) {
+        let features = Arc::make_mut(&mut self.features);
+        if level == 0 {
+            features.remove(name);
+        } else {
+            features.insert(name.to_owned(), level);
+        }
+    }
+
+    fn replay_node_trust(&mut self, key: &Fingerprint, node: Option<&NodeTrust>) {
+        let nodes = &mut Arc::make_mut(&mut self.trust).nodes;
+        match node {
+            Some(node) => nodes.insert(key.clone(), node.clone()),
+            None => nodes.remove(key),
+        };
+    }
+
     /// Records that make this image out of an empty one, for a snapshot.
     pub fn to_records(&self) -> Vec<MetadataRecord> {
         let mut records = Vec::new();
@@ -252,6 +269,13 @@ impl MetadataImage {
                 MetadataRecord::ClientQuota(QuotaChange { entity, key: *key, value })
             }));
         }
+        if self.trust.policy.signer.is_some() {
+            records.push(MetadataRecord::TrustPolicy(Box::new(self.trust.policy.clone())));
+        }
+        records.extend(self.trust.nodes.iter().map(|(key, node)| MetadataRecord::NodeTrust {
+            key: key.clone(),
+            node: Some(Box::new(node.clone())),
+        }));
         if self.next_producer_id.0 > 0 {
             records.push(MetadataRecord::ProducerIds {
                 broker: gofka_core::ids::NodeId::NONE,

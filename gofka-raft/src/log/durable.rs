@@ -6,7 +6,7 @@
 
 use std::fs::{self, File, OpenOptions};
 use std::io::{self, Write as _};
-use std::os::unix::fs::FileExt as _;
+use std::os::unix::fs::{FileExt as _, OpenOptionsExt as _};
 use std::path::{Path, PathBuf};
 
 use gofka_core::ids::{NodeId, Offset, Uuid};
@@ -126,8 +126,7 @@ const MARK_SIZE: usize = 28;
 impl CommitMark {
     pub(super) fn open(dir: &Path) -> io::Result<Self> {
         let path = dir.join(COMMITTED);
-        let file =
-            OpenOptions::new().read(true).write(true).create(true).truncate(false).open(path)?;
+        let file = private_file().truncate(false).open(path)?;
         Ok(Self { file })
     }
 
@@ -190,12 +189,13 @@ pub(super) fn write_purged(dir: &Path, purged: &Committed) -> io::Result<()> {
     replace(&dir.join(PURGED), &encode_position(purged))
 }
 
-/// Replaces a file so that after a crash it is the old or the new one.
-pub(super) fn replace(path: &Path, bytes: &[u8]) -> io::Result<()> {
+/// Replaces a file so that after a crash it is the old or the new one. Nobody but its owner reads
+/// it.
+pub fn replace(path: &Path, bytes: &[u8]) -> io::Result<()> {
     let mut temporary = path.as_os_str().to_owned();
     temporary.push(".tmp");
     let temporary = PathBuf::from(temporary);
-    let written = File::create(&temporary).and_then(|mut file| {
+    let written = private_file().truncate(true).open(&temporary).and_then(|mut file| {
         file.write_all(bytes)?;
         file.sync_data().inspect(|()| note_synced(&temporary))
     });
@@ -207,6 +207,14 @@ pub(super) fn replace(path: &Path, bytes: &[u8]) -> io::Result<()> {
     let dir = path.parent().unwrap_or(Path::new("."));
     sync_dir(dir)?;
     WriteProbe::confirm_once(dir).map_err(io::Error::other)
+}
+
+/// Opens a file to read and write, or makes one for its owner alone, whatever the umask: metadata
+/// has what is kept of passwords.
+pub(super) fn private_file() -> OpenOptions {
+    let mut options = OpenOptions::new();
+    options.read(true).write(true).create(true).mode(0o600);
+    options
 }
 
 /// Makes the names in a folder durable.

@@ -4,7 +4,7 @@
 //! what it held was acknowledged. Owned by the log store behind its lock; blocking.
 
 use std::collections::VecDeque;
-use std::fs::{self, File, OpenOptions};
+use std::fs::{self, File};
 use std::io;
 use std::os::unix::fs::FileExt as _;
 use std::path::{Path, PathBuf};
@@ -15,7 +15,7 @@ use gofka_core::ids::{NodeId, Offset};
 use gofka_core::record::Batch;
 use gofka_core::time::TimestampMs;
 
-use super::durable::{Committed, final_sync, sync_dir, write_purged};
+use super::durable::{Committed, final_sync, private_file, sync_dir, write_purged};
 use super::entry;
 use crate::raft::{Entry, LogId, log_id};
 
@@ -152,8 +152,7 @@ impl LogFile {
     pub(super) fn begin_segment(&mut self) -> io::Result<()> {
         let base = self.next_offset();
         let path = segment_path(&self.dir, base);
-        let file =
-            OpenOptions::new().read(true).write(true).create(true).truncate(true).open(&path)?;
+        let file = private_file().truncate(true).open(&path)?;
         sync_dir(&self.dir)?;
         self.segments.push(Segment { base, path, file: Arc::new(file), size: 0 });
         Ok(())

@@ -21,6 +21,7 @@ use std::path::{Path, PathBuf};
 
 use gofka_core::topic_name::CLUSTER_METADATA;
 
+pub use durable::replace as replace_file;
 pub(crate) use durable::{QuorumState, QuorumStateFile};
 pub(crate) use log_store::LogStore;
 pub use state_machine::RemovedTopics;

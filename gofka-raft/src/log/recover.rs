@@ -5,6 +5,7 @@
 
 use std::collections::VecDeque;
 use std::fs::{self, OpenOptions};
+use std::os::unix::fs::PermissionsExt as _;
 use std::path::Path;
 use std::sync::Arc;
 
@@ -104,6 +105,8 @@ fn load_segment(
         }
     }
     let file = OpenOptions::new().read(true).write(true).open(&path).map_err(io)?;
+    // Earlier releases have made it for others to read. Some file systems know no rights.
+    let _ = file.set_permissions(fs::Permissions::from_mode(0o600));
     if at < bytes.len() {
         file.set_len(at as u64).map_err(io)?;
     }

@@ -4,11 +4,13 @@
 //! A file that holds the space gives way to the first write that finds none, and is made again
 //! once there is room.
 
-use std::fs::{self, File, OpenOptions};
+use std::fs::{self, File};
 use std::io::{self, Write as _};
 use std::path::Path;
 
 use gofka_storage::error::is_full;
+
+use super::durable::private_file;
 
 const RESERVE_BYTES: u64 = 4 << 20;
 const RESERVE: &str = "reserve";
@@ -32,7 +34,7 @@ pub(super) fn keep(dir: &Path) -> bool {
     if fs::metadata(&path).is_ok_and(|file| file.len() >= RESERVE_BYTES) {
         return true;
     }
-    let kept = OpenOptions::new().create(true).truncate(true).write(true).open(&path);
+    let kept = private_file().truncate(true).open(&path);
     let Err(error) = kept.and_then(|file| take_space(&file, allocate)) else { return true };
     tracing::warn!(%error, "no space can be kept in reserve for the metadata log");
     if let Err(error) = fs::remove_file(&path)

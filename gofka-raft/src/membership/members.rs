@@ -13,9 +13,9 @@ use openraft::ChangeMembers;
 
 use super::announce::{ask_to_admit, is_copied, no_leader};
 use super::clocks::seconds_apart;
-use super::reachable_address::{address_of, host_of_newcomer, is_near, show_members_to};
+use super::reachable_address::{address_of, host_of_newcomer, show_members_to};
 use super::voters::{ALIVE_TIMEOUT, Voters};
-use crate::decisions::{FIRST_NAMED_NODE, NODE_NAME_CONFIG};
+use crate::decisions::{FIRST_NAMED_NODE, NODE_NAME_CONFIG, SECURITY_FEATURE};
 use crate::image::{MetadataImage, ResourceKind};
 use crate::network::messages::{Admission, Greeting, JoinRequest, NodeWish, NotAdmitted};
 use crate::network::peers::Ends;
@@ -102,8 +102,7 @@ impl Members {
                 if there.process != request.process {
                     return Err(is_copied(&request.member.address));
                 }
-                check_for_quotas(&self.node.image(), &there)?;
-                self.check_for_security(&request.member.address, &there)
+                self.check_for_security(&there)
             }
             other => {
                 let why = other.map_or_else(|why| why, |_| "another node answers".to_owned());
@@ -117,25 +116,20 @@ impl Members {
         }
     }
 
-    /// Users and ACLs go to all members, see [`crate::Controller::alter_users`].
-    fn check_for_security(&self, address: &str, there: &Greeting) -> Result<(), NotAdmitted> {
-        let why = if !is_near(address) {
-            "what is kept of them would cross the network, which is not encrypted yet"
-        } else if there.version.is_none() {
-            "its release does not know them"
-        } else {
-            return Ok(());
-        };
+    /// Users, ACLs and certificates go to all members, see [`crate::Controller::alter_users`].
+    fn check_for_security(&self, there: &Greeting) -> Result<(), NotAdmitted> {
         let image = self.node.image();
-        if !image.is_secured() {
-            return Ok(());
+        if there.version.is_none() && image.features.contains_key(SECURITY_FEATURE) {
+            let text = "the cluster has had users, ACLs or quotas, which its release does not know";
+            return Err(NotAdmitted::Unfit(text.to_owned()));
         }
-        let what = if image.has_users_or_acls() {
-            "the cluster has users with passwords or ACLs"
-        } else {
-            "the cluster had users with passwords, whom its metadata may still tell of"
-        };
-        Err(NotAdmitted::Unfit(format!("{what}, and {why}")))
+        let is_known = self.node.members().values().any(|it| it.directory == there.directory)
+            || there.directory == self.node.own.directory
+            || image.trust.node_of(there.directory).is_some();
+        if !is_known && (image.is_secured() || image.trust.policy.signer.is_some()) {
+            return Err(NotAdmitted::Uncertified);
+        }
+        Ok(())
     }
 
     /// The number that the node has or gets.
@@ -268,14 +262,6 @@ impl Members {
         };
         self.voters.change(change).await
     }
-}
-
-/// Earlier releases fail on the records of quotas, and tell no version.
-fn check_for_quotas(image: &MetadataImage, there: &Greeting) -> Result<(), NotAdmitted> {
-    if image.quotas.is_empty() || there.version.is_some() {
-        return Ok(());
-    }
-    Err(NotAdmitted::Unfit("the cluster has quotas, and its release does not know them".to_owned()))
 }
 
 /// Nodes whose `node.id` is a word, those included that are gone.

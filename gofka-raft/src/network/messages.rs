@@ -60,6 +60,11 @@ pub enum NotAdmitted {
     /// wait for that.
     #[error("{0}")]
     Unfit(String),
+    /// The cluster has an authority, and the node has to get a certificate of it first.
+    #[error(
+        "the cluster takes nodes with a certificate, for which gofka cluster invite makes a token"
+    )]
+    Uncertified,
 }
 
 /// What a node says when another node greets it.

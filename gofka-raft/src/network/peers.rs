@@ -101,6 +101,9 @@ pub enum PeerError {
     /// It is no member of this cluster, or this node none of its cluster. Nothing was asked.
     #[error("it has another cluster.secret than this node")]
     Stranger,
+    /// Its cluster speaks TLS alone, and this node has no certificate. Nothing was asked.
+    #[error("its cluster speaks TLS, and this node has no certificate of it")]
+    Encrypted,
     /// There was no connection. Nothing was asked.
     #[error("{0}")]
     Unreachable(String),

@@ -12,6 +12,7 @@ use gofka_core::ids::{NodeId, PartitionIndex, ProducerId, TopicId, TopicName};
 use gofka_core::quota::{QuotaEntity, QuotaKey};
 use gofka_core::sasl::{ScramCredential, ScramMechanism};
 
+use crate::image::trust::{Fingerprint, NodeTrust, TrustPolicy};
 use crate::image::{BrokerImage, ConfigResource, PartitionImage};
 
 pub use wire::DecodeError;
@@ -127,6 +128,15 @@ pub enum MetadataRecord {
         user: String,
         /// What the password served for.
         mechanism: ScramMechanism,
+    },
+    /// Type 7000, Gofka's own: whom the cluster trusts, as far as it holds for all members.
+    TrustPolicy(Box<TrustPolicy>),
+    /// Type 7001, Gofka's own: a node's key and certificate.
+    NodeTrust {
+        /// Its key.
+        key: Fingerprint,
+        /// Everything about it; `None` takes it away.
+        node: Option<Box<NodeTrust>>,
     },
 }
 

@@ -2,7 +2,7 @@
 //!
 //! Reading trusts no length: every count is held against the bytes that remain.
 
-use gofka_core::ids::Uuid;
+use gofka_core::ids::{NodeId, Uuid};
 
 /// Why bytes are no record.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
@@ -118,7 +118,7 @@ pub(crate) struct Reader<'a> {
     bytes: &'a [u8],
 }
 
-type Result<T> = std::result::Result<T, DecodeError>;
+pub(crate) type Result<T> = std::result::Result<T, DecodeError>;
 
 impl<'a> Reader<'a> {
     pub(crate) fn new(bytes: &'a [u8]) -> Self {
@@ -238,4 +238,16 @@ pub(crate) fn field(write: impl FnOnce(&mut Writer)) -> Vec<u8> {
     let mut writer = Writer::default();
     write(&mut writer);
     writer.bytes
+}
+
+pub(crate) fn write_ids(out: &mut Writer, ids: &[NodeId]) {
+    out.array(ids, |out, id| out.i32(id.0));
+}
+
+pub(crate) fn read_ids(input: &mut Reader<'_>) -> Result<Vec<NodeId>> {
+    input.array(|input| input.i32().map(NodeId))
+}
+
+pub(crate) fn write_uuids(out: &mut Writer, ids: &[Uuid]) {
+    out.array(ids, |out, id| out.uuid(*id));
 }

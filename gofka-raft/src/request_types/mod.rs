@@ -2,6 +2,7 @@
 
 mod brokers;
 mod partitions;
+mod trust;
 
 use std::collections::BTreeMap;
 
@@ -18,6 +19,7 @@ pub use partitions::{
     AlterPartitions, ElectionKind, IsrChange, IsrMember, OngoingReassignment, PartitionState,
     Reassignment,
 };
+pub use trust::TrustChange;
 
 /// A topic to be made.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]

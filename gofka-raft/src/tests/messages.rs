@@ -130,6 +130,13 @@ requests! {
     AlterQuotas { alterations: vec![quota_alteration()], validate_only: true }
         = b"\x17\x01\x01\x04user\x00\x01\x03key\x01\x00\x00\x00\x00\x00\x00\xf8?\x01",
         vec![Ok(())] => b"\x00\x01\x00\x12";
+    RaiseSecurityFeature {} = b"\x18", () => b"\x00\x12";
+    ChangeTrust { change: crate::TrustChange::Renew } = b"\x19\x05", Ok(()) => b"\x00\x00\x12";
+    ReviewTrust { members: vec![id(b'd')], now: TimestampMs(1), seen: Offset(2) }
+        = b"\x1a\x01\x10dddddddddddddddd\x02\x04",
+        () => b"\x00\x12";
+    SetEndpoints { broker: NODE, epoch: EPOCH, endpoints: vec![] } = b"\x1b\x02\n\x00",
+        Ok(()) => b"\x00\x00\x12";
 }
 
 fn new_topic() -> NewTopic {
@@ -331,6 +338,7 @@ fn refusals() {
         NotYet(text("why")) = b"\x00\x03why",
         Never(text("why")) = b"\x01\x03why",
         Unfit(text("why")) = b"\x02\x03why",
+        Uncertified {} = b"\x03",
     });
 }
 

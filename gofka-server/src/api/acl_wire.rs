@@ -22,7 +22,8 @@ const MATCH: i8 = 2;
 /// Why the client hears nothing of ACLs, and changes none. It has to be allowed `operation` on the
 /// cluster.
 pub(super) fn refusal(context: &RequestContext, operation: Operation) -> Option<ApiError> {
-    if context.broker.config.authorizer.is_none() {
+    let has_tls_listener = || context.broker.controller.image().trust.policy.has_tls_listener;
+    if context.broker.config.authorizer.is_none() && !has_tls_listener() {
         let text = "No Authorizer is configured.";
         return Some(ApiError::new(ErrorCode::SecurityDisabled, text));
     }

@@ -3,15 +3,18 @@
 //! Behaviour: the client has hashed the password; what is kept of the hash is made here, so that it
 //! goes no further. Each user may be changed once in a request.
 //!
-//! Rights: Alter on the cluster.
+//! Nodes begin to speak TLS with each other before the first password is kept. Requests of Gofka's
+//! own come this way, too (`security_requests.rs`).
+//!
+//! Rights: Alter on the cluster, and see `permission::on_credentials`.
 
 use std::collections::BTreeMap;
 use std::collections::btree_map::Entry;
 use std::ops::RangeInclusive;
 
-use gofka_core::authorizer::Operation;
 use gofka_core::error::{ApiError, ErrorCode};
 use gofka_core::sasl::{ScramCredential, ScramMechanism};
+use gofka_core::tagged_fields::SECURITY;
 use gofka_raft::UserChange;
 use kafka_protocol::messages::alter_user_scram_credentials_request::{
     ScramCredentialDeletion, ScramCredentialUpsertion,
@@ -22,7 +25,7 @@ use kafka_protocol::messages::{
 };
 use kafka_protocol::protocol::StrBytes;
 
-use super::{Api, Outcome, RequestContext, change_lines};
+use super::{Api, Outcome, RequestContext, change_lines, permission, security_requests};
 
 /// The row of the table.
 pub const API: Api = Api::new::<AlterUserScramCredentialsRequest>(0, 0);
@@ -37,9 +40,18 @@ pub async fn handle(
     context: &RequestContext,
     request: AlterUserScramCredentialsRequest,
 ) -> Outcome {
+    if let Some(field) = request.unknown_tagged_fields.get(&SECURITY) {
+        let answer = security_requests::answer(context, field).await;
+        let response = AlterUserScramCredentialsResponse::default();
+        return context.now(&response.with_unknown_tagged_field(SECURITY, answer.into()));
+    }
     let changes = changes(&request);
-    if !context.may_on_cluster(Operation::Alter) {
-        return refuse(context, changes.into_keys());
+    let mut ready = permission::on_credentials(context);
+    if ready.is_ok() && changes.values().flatten().any(|change| change.credential.is_some()) {
+        ready = context.broker.trust.encrypt().await;
+    }
+    if let Err(error) = ready {
+        return refuse(context, changes.into_keys(), &error);
     }
     let (mut wanted, mut refused) = (Vec::new(), Vec::new());
     for (user, change) in changes {
@@ -64,13 +76,14 @@ pub async fn handle(
 }
 
 /// Answers that nobody is changed.
-fn refuse(context: &RequestContext, users: impl Iterator<Item = String>) -> Outcome {
-    let code = ErrorCode::ClusterAuthorizationFailed;
-    let text = "To change users, a client needs the right to alter the cluster";
-    let error = ApiError::new(code, text);
+fn refuse(
+    context: &RequestContext,
+    users: impl Iterator<Item = String>,
+    error: &ApiError,
+) -> Outcome {
     let results = users.map(|user| result(user, Err(error.clone()))).collect();
     let response = AlterUserScramCredentialsResponse::default().with_results(results);
-    Outcome::Now(context.reply(&response).with_error(code))
+    Outcome::Now(context.reply(&response).with_error(error.code))
 }
 
 fn result(user: String, answer: Result<(), ApiError>) -> response::AlterUserScramCredentialsResult {

@@ -10,7 +10,7 @@
 use std::collections::BTreeMap;
 
 use gofka_core::error::ErrorCode;
-use gofka_raft::{FeatureRange, MetadataImage};
+use gofka_raft::{FeatureRange, MetadataImage, SECURITY_FEATURE};
 use kafka_protocol::messages::api_versions_response::{
     ApiVersion, FinalizedFeatureKey, SupportedFeatureKey,
 };
@@ -78,7 +78,8 @@ fn finalized(levels: &BTreeMap<String, i16>) -> Vec<FinalizedFeatureKey> {
             .with_min_version_level(*level)
             .with_max_version_level(*level)
     };
-    levels.iter().filter(|(_, level)| **level > 0).map(key).collect()
+    let is_shown = |(name, level): &(&String, &i16)| **level > 0 && *name != SECURITY_FEATURE;
+    levels.iter().filter(is_shown).map(key).collect()
 }
 
 /// The answer to a version that is not served: version 0, with the range that is.

@@ -1,19 +1,33 @@
-//! What clients may do, where `authorizer.class.name` is set.
+//! What clients may do.
 //!
-//! Called by the handlers before they do or tell something. `gofka-core` decides (`authorizer`), by
-//! the ACLs that this broker knows. Other members of the cluster may do everything.
+//! Called by the handlers before they do or tell something. Other members of the cluster and the
+//! node's owner may do everything. Where `authorizer.class.name` is set, the ACLs hold for all
+//! others, as in Kafka. Without it, they hold for clients that log in once `gofka user add` has
+//! opened its port, and a client that is nobody administers nothing once there are users.
+
+use std::collections::BTreeSet;
 
 use gofka_core::authorizer::{
     AuthorizerRules, CLUSTER_NAME, Client, Operation, ResourceType, WILDCARD,
 };
 use gofka_core::error::ErrorCode;
+use gofka_core::security::TLS_LISTENER;
 
 use super::{ListenerKind, RequestContext};
 use crate::audit::{self, Denied};
 
+/// Without an authorizer's settings, nothing holds beside the ACLs.
+static ACLS_ALONE: AuthorizerRules =
+    AuthorizerRules { super_users: BTreeSet::new(), allow_everyone_if_no_acl_found: false };
+
+/// How a client's request is judged.
+enum Judgement<'a> {
+    Settled(bool),
+    ByAcls(&'a AuthorizerRules),
+}
+
 impl RequestContext {
-    /// Whether the client may do `operation` with this resource. Always, where no authorizer is
-    /// set, and for other members of the cluster.
+    /// Whether the client may do `operation` with this resource.
     pub(crate) fn may(&self, operation: Operation, resource: ResourceType, name: &str) -> bool {
         let is_allowed = self.is_allowed(operation, resource, name);
         if !is_allowed {
@@ -44,9 +58,13 @@ impl RequestContext {
 
     /// Whether there is any resource of that type with which it may.
     pub(crate) fn may_somewhere(&self, operation: Operation, resource: ResourceType) -> bool {
-        let Some(rules) = self.rules() else { return true };
-        let image = self.broker.controller.image();
-        let is_allowed = image.acls.may_somewhere(rules, self.client(), operation, resource);
+        let is_allowed = match self.judgement(operation, resource) {
+            Judgement::Settled(is_allowed) => is_allowed,
+            Judgement::ByAcls(rules) => {
+                let image = self.broker.controller.image();
+                image.acls.may_somewhere(rules, self.client(), operation, resource)
+            }
+        };
         if !is_allowed {
             self.tell_denied(operation, resource, WILDCARD);
         }
@@ -61,9 +79,13 @@ impl RequestContext {
         resource: ResourceType,
         name: &str,
     ) -> bool {
-        let Some(rules) = self.rules() else { return true };
-        let image = self.broker.controller.image();
-        image.acls.decide(rules, self.client(), operation, resource, name).is_allowed()
+        match self.judgement(operation, resource) {
+            Judgement::Settled(is_allowed) => is_allowed,
+            Judgement::ByAcls(rules) => {
+                let image = self.broker.controller.image();
+                image.acls.decide(rules, self.client(), operation, resource, name).is_allowed()
+            }
+        }
     }
 
     /// The same with the cluster itself.
@@ -71,10 +93,27 @@ impl RequestContext {
         self.is_allowed(operation, ResourceType::Cluster, CLUSTER_NAME)
     }
 
-    /// What holds beside the ACLs; `None` where the client may do everything.
-    fn rules(&self) -> Option<&AuthorizerRules> {
-        let rules = self.broker.config.authorizer.as_ref()?;
-        (self.listener().kind == ListenerKind::Client).then_some(rules)
+    fn judgement(&self, operation: Operation, resource: ResourceType) -> Judgement<'_> {
+        let (config, listener) = (&self.broker.config, self.listener());
+        if listener.kind != ListenerKind::Client {
+            return Judgement::Settled(true);
+        }
+        if let Some(rules) = &config.authorizer {
+            return Judgement::ByAcls(rules);
+        }
+        let administers = administers(operation, resource);
+        if self.connection.principal.get().is_none() {
+            let is_open = || self.broker.is_unguarded(&self.broker.controller.image());
+            return Judgement::Settled(!administers || is_open());
+        }
+        // A client that is known by its certificate keeps what it could do before the first user.
+        let has_login = listener.name == TLS_LISTENER || config.logins.contains_key(&listener.name);
+        if (has_login || administers)
+            && self.broker.controller.image().trust.policy.has_tls_listener
+        {
+            return Judgement::ByAcls(&ACLS_ALONE);
+        }
+        Judgement::Settled(true)
     }
 
     fn client(&self) -> Client<'_> {
@@ -86,6 +125,12 @@ impl RequestContext {
         let denied = Denied { principal, operation, resource, name };
         self.broker.audit.denied(self.now.monotonic, self.peer(), denied);
     }
+}
+
+/// Whether that changes users, rights, quotas, settings or the cluster itself.
+fn administers(operation: Operation, resource: ResourceType) -> bool {
+    let alters = matches!(operation, Operation::Alter | Operation::ClusterAction);
+    operation == Operation::AlterConfigs || (alters && resource == ResourceType::Cluster)
 }
 
 /// What a client hears that lacks a right to such a resource.

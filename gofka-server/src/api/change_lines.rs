@@ -9,6 +9,7 @@ use std::net::SocketAddr;
 use gofka_core::authorizer::Acl;
 use gofka_core::config::{any_broker_key, client_metrics_key, group_key, topic_key};
 use gofka_core::ids::{TopicId, TopicName};
+use gofka_core::security::SecurityRequest;
 use gofka_raft::{AlterOp, ConfigAlteration, CreatedTopic, QuotaAlteration, ResourceKind};
 
 use super::RequestContext;
@@ -36,6 +37,12 @@ pub(super) fn created(context: &RequestContext, topic: &CreatedTopic, why: &str)
         client,
         "topic created {why}"
     );
+}
+
+/// Certificates, tokens or listeners have changed.
+pub(super) fn security_changed(context: &RequestContext, request: &SecurityRequest) {
+    let (principal, peer, client) = who(context);
+    tracing::info!(target: TARGET, ?request, principal, %peer, client, "security changed");
 }
 
 /// A topic is gone.

@@ -21,6 +21,8 @@ use crate::net::MemoryBudget;
 pub enum ListenerKind {
     /// Clients.
     Client,
+    /// Root and the node's own system user, at the Unix socket.
+    Owner,
     /// Other members of the cluster.
     Internal,
 }
@@ -53,6 +55,13 @@ pub struct ConnectionInfo {
     pub unanswered: Unanswered,
     /// Until when a quota has it pause.
     pub mute: Mute,
+}
+
+impl ConnectionInfo {
+    /// Whether the client is a program of this machine, or comes through one.
+    pub fn is_same_machine(&self) -> bool {
+        self.peer.ip().is_loopback() || self.peer.ip() == self.local.ip()
+    }
 }
 
 /// Everything about one request but its body.

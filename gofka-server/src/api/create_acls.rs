@@ -1,7 +1,8 @@
 //! CreateAcls (30), versions 1-3: lets somebody do something, or forbids it (KIP-140).
 //!
 //! Behaviour: each ACL is added or refused by itself. One that is there already is no error.
-//! Without an authorizer it is SECURITY_DISABLED for each.
+//! Where no ACLs hold it is SECURITY_DISABLED for each. Nodes begin to speak TLS with each other
+//! before the first one is kept.
 //!
 //! Version notes: 1 prefixed names (KIP-290); 2 flexible; 3 users as resources.
 
@@ -31,7 +32,10 @@ pub async fn handle(context: &RequestContext, request: CreateAclsRequest) -> Out
         return refuse_all(ErrorCode::UnknownServerError.into());
     }
     let asked: Vec<Result<Acl, ApiError>> = request.creations.iter().map(acl_wire::acl).collect();
-    let good = asked.iter().flatten().cloned().collect();
+    let good: Vec<Acl> = asked.iter().flatten().cloned().collect();
+    if let Err(error) = context.broker.trust.encrypt().await {
+        return refuse_all(error);
+    }
     let mut created = context.broker.controller.create_acls(good).await.into_iter();
     let answers = asked.into_iter().map(|asked| -> Result<(), ApiError> {
         let acl = asked?;

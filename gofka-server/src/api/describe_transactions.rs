@@ -13,7 +13,8 @@ use kafka_protocol::messages::describe_transactions_response::{TopicData, Transa
 use kafka_protocol::messages::{DescribeTransactionsRequest, DescribeTransactionsResponse};
 use kafka_protocol::protocol::StrBytes;
 
-use super::txn_wire::{by_topic, transactional_id, unavailable};
+use super::txn_wire::{transactional_id, unavailable};
+use super::wire::by_topic;
 use super::{Api, Outcome, RequestContext, States};
 
 /// The row of the table.

@@ -14,7 +14,8 @@ use kafka_protocol::messages::{ListTransactionsRequest, ListTransactionsResponse
 use kafka_protocol::protocol::StrBytes;
 use regex_lite::Regex;
 
-use super::txn_wire::{unavailable, wire_transactional_id};
+use super::txn_wire::unavailable;
+use super::wire::wire_transactional_id;
 use super::{Api, Outcome, RequestContext, States};
 
 /// The row of the table.

@@ -14,7 +14,6 @@
 #![allow(clippy::unused_async)]
 
 use std::fmt;
-use std::pin::Pin;
 use std::sync::LazyLock;
 
 use bytes::Bytes;
@@ -38,20 +37,18 @@ mod order;
 mod permission;
 mod reply;
 mod security_off;
+mod security_requests;
 #[cfg(test)]
 mod support;
 mod throttle;
-pub(crate) mod txn_wire;
-mod wire;
+mod txn_wire;
+pub(crate) mod wire;
 
 pub use context::{ConnectionInfo, ListenerInfo, ListenerKind, RequestContext};
 pub use order::{States, Unanswered};
-pub use reply::{FileRange, Outcome, Part, Reply};
+pub use reply::{BoxFuture, FileRange, Outcome, Part, Reply, UndecodableBody};
 pub(crate) use throttle::counted;
 pub use throttle::{Cost, Mute};
-
-/// A boxed future that may be polled on any thread.
-pub type BoxFuture<'a, T> = Pin<Box<dyn Future<Output = T> + Send + 'a>>;
 
 /// What the table says about one API.
 pub struct Api {
@@ -167,11 +164,6 @@ impl fmt::Debug for Api {
         write!(f, "{:?} {}..={}", self.api_key(), self.lowest, self.highest)
     }
 }
-
-/// The body could not be decoded; the connection is closed, as Kafka does.
-#[derive(Debug, thiserror::Error)]
-#[error("the request body does not decode: {0}")]
-pub struct UndecodableBody(String);
 
 /// Decodes a body that the grammar has accepted, and runs stage one of its handler.
 pub type Handler =

@@ -17,6 +17,19 @@ pub(super) fn on_cluster(context: &RequestContext, operation: Operation) -> Resu
     context.check_on_cluster(operation).map_err(denied)
 }
 
+/// Refuses who may not make users or certificates. Without an authorizer, a client that is nobody
+/// does not make the first one either: whoever reaches the port would own the cluster.
+pub(super) fn on_credentials(context: &RequestContext) -> Result<(), ApiError> {
+    let is_nobody = context.connection.principal.get().is_none();
+    let is_judged = context.broker.config.authorizer.is_some() || !is_nobody;
+    if context.may_on_cluster(Operation::Alter) && is_judged {
+        return Ok(());
+    }
+    let text = "This needs a login with the right to alter the cluster, or gofka on a node's own \
+                machine, run by root or by the node's system user";
+    Err(ApiError::new(ErrorCode::ClusterAuthorizationFailed, text))
+}
+
 /// Refuses who may not do `operation` with the settings of a resource. Those of brokers, loggers
 /// and telemetry subscriptions belong to the cluster.
 pub(super) fn on_settings(

@@ -4,6 +4,7 @@
 
 use std::fmt;
 use std::fs::File;
+use std::pin::Pin;
 use std::sync::Arc;
 
 use bytes::{BufMut, Bytes, BytesMut};
@@ -12,8 +13,15 @@ use gofka_storage::{LogRange, Records};
 use kafka_protocol::messages::ApiKey;
 use kafka_protocol::protocol::{Encodable, HeaderVersion};
 
-use super::BoxFuture;
 use crate::net::MemoryPermit;
+
+/// A boxed future that may be polled on any thread.
+pub type BoxFuture<'a, T> = Pin<Box<dyn Future<Output = T> + Send + 'a>>;
+
+/// The body could not be decoded; the connection is closed, as Kafka does.
+#[derive(Debug, thiserror::Error)]
+#[error("the request body does not decode: {0}")]
+pub struct UndecodableBody(pub(super) String);
 
 /// The end of a handler's stage one.
 pub enum Outcome {

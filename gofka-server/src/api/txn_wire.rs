@@ -9,17 +9,11 @@ use gofka_core::ids::{
 };
 use gofka_core::txn::{Command, Reply};
 use kafka_protocol::messages;
-use kafka_protocol::protocol::StrBytes;
 
 use super::RequestContext;
-use super::wire::topic_name;
 
 pub(super) fn transactional_id(id: &messages::TransactionalId) -> TransactionalId {
     TransactionalId::new(id.as_str())
-}
-
-pub(crate) fn wire_transactional_id(id: &TransactionalId) -> messages::TransactionalId {
-    messages::TransactionalId(StrBytes::from_string(id.as_str().to_owned()))
 }
 
 pub(super) fn producer(id: messages::ProducerId, epoch: i16) -> ProducerIdAndEpoch {
@@ -34,17 +28,6 @@ pub(super) fn partitions(topic: &str, indexes: &[i32]) -> impl Iterator<Item = T
         partition: PartitionIndex(*index),
     };
     indexes.iter().map(name)
-}
-
-/// Partitions by their topic, in their order.
-pub(crate) fn by_topic(
-    partitions: &[TopicPartition],
-) -> impl Iterator<Item = (messages::TopicName, Vec<i32>)> {
-    let topics = partitions.chunk_by(|one, other| one.topic == other.topic);
-    topics.map(|partitions| {
-        let indexes = partitions.iter().map(|partition| partition.partition.0).collect();
-        (topic_name(partitions[0].topic.as_str()), indexes)
-    })
 }
 
 /// What the clients of an API that writes in transactions know, by its version (KIP-890).

@@ -1,16 +1,32 @@
-//! From Gofka's values to the codec's, for answers about topics and brokers.
+//! From Gofka's values to the codec's, for messages about topics, brokers and transactions.
 //!
-//! Called by the handlers of metadata and of topics.
+//! Called by the handlers, and by the coordinator of transactions when it asks other brokers.
 
 use gofka_core::error::{ApiError, ErrorCode};
-use gofka_core::ids::NodeId;
+use gofka_core::ids::{self, NodeId, TopicPartition};
 use gofka_raft::ResourceKind;
-use kafka_protocol::messages::{BrokerId, TopicName};
+use kafka_protocol::messages::{BrokerId, TopicName, TransactionalId};
 use kafka_protocol::protocol::StrBytes;
 
 /// A topic's name.
 pub(super) fn topic_name(name: &str) -> TopicName {
     TopicName(StrBytes::from_string(name.to_owned()))
+}
+
+/// A transactional id.
+pub(crate) fn wire_transactional_id(id: &ids::TransactionalId) -> TransactionalId {
+    TransactionalId(StrBytes::from_string(id.as_str().to_owned()))
+}
+
+/// Partitions by their topic, in their order.
+pub(crate) fn by_topic(
+    partitions: &[TopicPartition],
+) -> impl Iterator<Item = (TopicName, Vec<i32>)> {
+    let topics = partitions.chunk_by(|one, other| one.topic == other.topic);
+    topics.map(|partitions| {
+        let indexes = partitions.iter().map(|partition| partition.partition.0).collect();
+        (topic_name(partitions[0].topic.as_str()), indexes)
+    })
 }
 
 /// A node's id; none is -1.

@@ -21,16 +21,19 @@ use super::{Broker, RunError, limits, options, registration};
 use crate::audit::Audit;
 use crate::client_quotas::ClientQuotas;
 use crate::clock::Clock;
-use crate::cluster::internal::{Calls, ClusterSecret};
+use crate::cluster::internal::{Calls, ClusterSecret, Served};
 use crate::cluster::lifecycle::Lifecycle;
 use crate::cluster::links::ClusterLinks;
 use crate::cluster::readiness::Readiness;
+use crate::cluster::trust::keeper::TrustKeeper;
+use crate::cluster::trust::keyring::Keyring;
 use crate::config::{Address, ServerConfig};
 use crate::coordinator::{CoordinatorOptions, GroupCoordinator, TransactionCoordinator, Watch};
 use crate::logging::Logging;
 use crate::metrics::Metrics;
 use crate::net::LogLimiter;
 use crate::partition::{FetchSessionTable, Partitions, PartitionsOptions, ProducerIds};
+use crate::plain_clients::PlainClients;
 use crate::replication::{Links, Replication, ReplicationOptions};
 
 /// A node that is the only member of its cluster starts within less.
@@ -48,9 +51,8 @@ pub(super) struct Common {
 /// The internal port: other members of the cluster call this node here, and this node calls them.
 #[derive(Clone, Debug)]
 pub(super) struct InternalPort {
-    pub(super) secret: ClusterSecret,
     pub(super) calls: Calls,
-    pub(super) rpc_server: RpcServer,
+    pub(super) served: Served,
     /// Where the internal listener is bound.
     pub(super) address: Address,
 }
@@ -60,13 +62,15 @@ impl InternalPort {
     pub(super) fn new(config: &ServerConfig, address: Address) -> Result<Self, RunError> {
         let known = gofka_raft::identity(&config.raft_dir).map_err(RunError::new)?;
         let directory = known.as_ref().map(|known| known.directory).filter(|id| !id.is_nil());
+        let keyring = Keyring::open(&config.raft_dir, known.is_some()).map_err(RunError::new)?;
         let admission =
             known.map(|Identity { cluster_id, node, .. }| Admission { cluster_id, node });
         let directory = directory.unwrap_or_else(Uuid::new_v4);
         let rpc_server = RpcServer::new(directory).with_place(admission);
         let secret = ClusterSecret::new(&config.text("cluster.secret"))
             .with_previous(&config.text("cluster.secret.previous"));
-        Ok(Self { calls: Calls::new(secret.clone()), secret, rpc_server, address })
+        let calls = Calls::new(secret).with_keyring(keyring.clone());
+        Ok(Self { calls, served: Served::new(rpc_server, keyring), address })
     }
 
     /// The port of a node that no other node can reach.
@@ -84,6 +88,7 @@ pub(super) struct Metadata {
     pub(super) controller: Controller,
     /// Connections to other members.
     pub(super) calls: Calls,
+    pub(super) trust: TrustKeeper,
 }
 
 impl Metadata {
@@ -99,39 +104,12 @@ impl Metadata {
             config,
             clock: common.clock,
             calls: &port.calls,
-            rpc_server: &port.rpc_server,
+            rpc_server: &port.served.rpc_server,
             address: &port.address,
         };
         let Membership { node, node_name, cluster_id, joined, doubt } =
-            joining.find_membership().await?;
-        let threads = usize::try_from(config.integer("num.recovery.threads.per.data.dir"));
-        let mut dir_options = DirOptions {
-            node_id: node,
-            cluster_id,
-            max_open_files: limits::open_files_for_logs(),
-            recovery_threads: threads.unwrap_or(1) * log_dirs.len(),
-            min_free_bytes: u64::try_from(config.integer("log.dir.min.free.bytes")).unwrap_or(0),
-        };
-        let own_raft_dir = !log_dirs.contains(&config.raft_dir);
-        let made = own_raft_dir && !config.raft_dir.exists();
-        if made {
-            // Before the log directories: if this fails, they stay as they are.
-            std::fs::create_dir_all(&config.raft_dir)
-                .map_err(|error| unusable_raft_dir(&config.raft_dir, &error))?;
-        }
-        let dirs = LogDirs::open(log_dirs, &dir_options).map_err(|error| {
-            if made && let Err(error) = std::fs::remove_dir(&config.raft_dir) {
-                tracing::debug!(%error, "an empty metadata directory is left behind");
-            }
-            RunError::new(error)
-        })?;
-        dir_options.cluster_id = Some(dirs.cluster_id().to_owned());
-        let raft_lock = if own_raft_dir {
-            let dir = std::slice::from_ref(&config.raft_dir);
-            Some(LogDirs::open(dir, &dir_options).map_err(RunError::new)?)
-        } else {
-            None
-        };
+            Box::pin(joining.find_membership()).await?;
+        let (dirs, raft_lock) = lock_dirs(config, log_dirs, node, cluster_id)?;
         let clock = common.clock;
         let starting = Controller::start(ControllerOptions {
             dir: config.raft_dir.clone(),
@@ -142,16 +120,59 @@ impl Metadata {
             clock: Arc::new(move || clock.now()),
             new_id: Arc::new(Uuid::new_v4),
             // Connections that carry nothing else show at once which answers have arrived.
-            peers: Arc::new(Calls::new(port.secret.clone())),
-            rpc_server: port.rpc_server.clone(),
+            peers: Arc::new(port.calls.apart()),
+            rpc_server: port.served.rpc_server.clone(),
             address: port.address.to_string(),
             role: join::role(config.role),
             joined,
         });
-        let controller = started(starting, doubt).await?;
+        let controller = tokio::select! {
+            started = Box::pin(started(starting, doubt)) => started?,
+            refused = Box::pin(joining.regain_certificate()) => return Err(refused),
+        };
         let calls = port.calls.clone();
-        Ok(Self { node, dirs: Arc::new(dirs), raft_lock, controller, calls })
+        let _ = port.served.controller.set(controller.clone());
+        let trust = TrustKeeper::start(controller.clone(), calls.clone(), config.clone(), clock);
+        Ok(Self { node, dirs: Arc::new(dirs), raft_lock, controller, calls, trust })
     }
+}
+
+/// The log directories, and the metadata directory where that is none of them.
+fn lock_dirs(
+    config: &ServerConfig,
+    log_dirs: &[PathBuf],
+    node: NodeId,
+    cluster_id: Option<String>,
+) -> Result<(LogDirs, Option<LogDirs>), RunError> {
+    let threads = usize::try_from(config.integer("num.recovery.threads.per.data.dir"));
+    let mut dir_options = DirOptions {
+        node_id: node,
+        cluster_id,
+        max_open_files: limits::open_files_for_logs(),
+        recovery_threads: threads.unwrap_or(1) * log_dirs.len(),
+        min_free_bytes: u64::try_from(config.integer("log.dir.min.free.bytes")).unwrap_or(0),
+    };
+    let own_raft_dir = !log_dirs.contains(&config.raft_dir);
+    let made = own_raft_dir && !config.raft_dir.exists();
+    if made {
+        // Before the log directories: if this fails, they stay as they are.
+        std::fs::create_dir_all(&config.raft_dir)
+            .map_err(|error| unusable_raft_dir(&config.raft_dir, &error))?;
+    }
+    let dirs = LogDirs::open(log_dirs, &dir_options).map_err(|error| {
+        if made && let Err(error) = std::fs::remove_dir(&config.raft_dir) {
+            tracing::debug!(%error, "an empty metadata directory is left behind");
+        }
+        RunError::new(error)
+    })?;
+    dir_options.cluster_id = Some(dirs.cluster_id().to_owned());
+    let raft_lock = if own_raft_dir {
+        let dir = std::slice::from_ref(&config.raft_dir);
+        Some(LogDirs::open(dir, &dir_options).map_err(RunError::new)?)
+    } else {
+        None
+    };
+    Ok((dirs, raft_lock))
 }
 
 /// The started controller. A node with a `doubt` must not be the only member of its cluster.
@@ -200,7 +221,7 @@ fn coordinators(
 }
 
 impl Broker {
-    /// A broker that no socket leads to, for who calls its handlers: tests and benchmarks.
+    /// A broker that no socket leads to, for tests and benchmarks, which call its handlers.
     /// [`Broker::stop_coordinating`] and [`Broker::close`] end it.
     pub async fn without_sockets(config: ServerConfig) -> Result<Arc<Self>, RunError> {
         let config = Arc::new(config);
@@ -224,13 +245,9 @@ impl Broker {
         listen: impl FnOnce() -> Result<(), RunError>,
     ) -> Result<Arc<Self>, RunError> {
         let Common { config, clock, metrics, logging } = common;
-        let Metadata { node, dirs, raft_lock, controller, calls } = metadata;
-        let registration = registration::of(&config, &controller, &dirs, endpoints);
-        let epoch = controller.register_broker(registration).await.map_err(RunError::new)?;
-        dirs.note_registration(epoch.0).map_err(RunError::new)?;
+        let Metadata { node, dirs, raft_lock, controller, calls, trust } = metadata;
+        let epoch = registration::register(&config, &controller, &dirs, endpoints).await?;
         let image = controller.image();
-        registration::tell_agreed(&image, &config);
-        registration::tell_unguarded(&image, &config);
         let partitions = PartitionsOptions {
             node,
             dirs,
@@ -267,9 +284,9 @@ impl Broker {
         let slots = partitions.settings().fetch_session_slots;
         partitions.outrun(&controller).await;
         let producer_ids = ProducerIds::new(controller.clone(), node);
-        let client_quotas = ClientQuotas::new(&config, &image.quotas);
-        let audit = Audit::new(metrics.clone());
         Ok(Arc::new(Self {
+            client_quotas: ClientQuotas::new(&config, &image.quotas),
+            audit: Audit::new(metrics.clone()),
             config,
             clock,
             metrics,
@@ -285,9 +302,9 @@ impl Broker {
             fetch_sessions: FetchSessionTable::new(slots),
             follower_sessions: FetchSessionTable::new(slots),
             producer_ids,
-            client_quotas,
             hints: LogLimiter::default(),
-            audit,
+            trust,
+            plain_clients: PlainClients::default(),
             stopping: CancellationToken::new(),
             raft_lock,
         }))
@@ -303,6 +320,7 @@ impl Broker {
         self.lifecycle.stop().await;
         self.replication.stop().await;
         let closed = self.partitions.stop().await;
+        self.trust.stop().await;
         self.controller.shutdown().await;
         if let Some(lock) = &self.raft_lock {
             lock.close(|_| None).map_err(RunError::new)?;

@@ -3,16 +3,24 @@
 //! Called by `broker/start.rs`, where the feature `commands` brings it in.
 
 use std::net::SocketAddr;
+use std::sync::{Arc, OnceLock};
 
 use gofka_client::console::{Access, Console};
+use gofka_core::security::PlainAccess;
 
+use super::Broker;
 use super::endpoints::reachable;
 use crate::config::{SecurityProtocol, ServerConfig};
 use crate::http::Pages;
 
 /// The same pages with the console, for whom `console.access` lets in. It asks the broker at the
 /// first address of a plain listener; `addresses` has those of each.
-pub(super) fn add(pages: Pages, config: &ServerConfig, addresses: &[Vec<SocketAddr>]) -> Pages {
+pub(super) fn add(
+    pages: Pages,
+    config: &ServerConfig,
+    addresses: &[Vec<SocketAddr>],
+    broker: Arc<OnceLock<Arc<Broker>>>,
+) -> Pages {
     let setting = config.text("console.access");
     let access = match setting.as_str() {
         "local" => Access::Local,
@@ -33,7 +41,14 @@ pub(super) fn add(pages: Pages, config: &ServerConfig, addresses: &[Vec<SocketAd
              which asks for no password and shows all that User:ANONYMOUS may see"
         );
     }
-    let console = Console::new(&reachable(*first), access);
+    let has_users = move || {
+        // A request that comes during the start is answered after it.
+        let Some(image) = broker.get().map(|broker| broker.controller.image()) else {
+            return true;
+        };
+        image.trust.policy.has_tls_listener || image.trust.policy.plain != PlainAccess::Open
+    };
+    let console = Console::new(&reachable(*first), access).local_while(has_users);
     let router = console.clone().router();
     pages.with_console(router, move |peer, headers| console.welcomes(peer, headers))
 }

@@ -1,7 +1,8 @@
-//! Applies what changes at run time to what serves clients: the limits of connections, and quotas.
+//! Applies what changes at run time to what serves clients: the limits of connections, quotas,
+//! the listener for users, and who is served at plain ones.
 //!
-//! One task, started and joined by `start.rs`. The task follows the metadata, and sets the limits
-//! anew when a setting or a quota has changed.
+//! One task, started and joined by `start.rs`. The task follows the metadata, and sets these anew
+//! when they have changed.
 
 use std::sync::Arc;
 
@@ -9,9 +10,9 @@ use gofka_raft::MetadataImage;
 use tokio::sync::watch;
 use tokio::task::JoinHandle;
 
-use super::Broker;
 use super::options::ConnectionTexts;
-use crate::net::{ConnectionLimits, ConnectionQuota};
+use super::{Broker, tls_listener};
+use crate::net::{ConnectionLimits, ListenerControl};
 use crate::partition::blocking;
 
 /// The limits of connections in force, and the settings that they were made from.
@@ -41,11 +42,17 @@ async fn look_up(texts: ConnectionTexts) -> ConnectionLimits {
 pub(super) struct DynamicSettings(JoinHandle<()>);
 
 impl DynamicSettings {
-    /// Keeps the limits of `quota` at what the settings say. `known` are the limits that it has
-    /// now.
-    pub(super) fn follow(broker: Arc<Broker>, quota: ConnectionQuota, known: KnownLimits) -> Self {
+    /// Keeps `listeners` as the metadata says. `known` are the limits that they have now.
+    pub(super) fn follow(
+        broker: Arc<Broker>,
+        listeners: ListenerControl,
+        known: KnownLimits,
+    ) -> Self {
         let images = broker.controller.subscribe();
-        Self(tokio::spawn(run(broker, images, quota, known.texts)))
+        let for_users = tls_listener::run(broker.clone(), listeners.clone());
+        Self(tokio::spawn(async {
+            tokio::join!(run(broker, images, listeners, known.texts), for_users);
+        }))
     }
 
     pub(super) async fn stop(self) {
@@ -58,7 +65,7 @@ impl DynamicSettings {
 async fn run(
     broker: Arc<Broker>,
     mut images: watch::Receiver<Arc<MetadataImage>>,
-    quota: ConnectionQuota,
+    listeners: ListenerControl,
     mut known: ConnectionTexts,
 ) {
     let mut quotas = Arc::default();
@@ -68,10 +75,11 @@ async fn run(
             broker.client_quotas.set(&image.quotas);
             quotas = image.quotas.clone();
         }
+        listeners.set_plain_access(image.trust.policy.plain);
         // The metadata changes far more often than these settings.
         let texts = texts(&broker, &image);
         if known != texts {
-            quota.set(look_up(texts.clone()).await);
+            listeners.quota().set(look_up(texts.clone()).await);
             known = texts;
         }
         if images.changed().await.is_err() {

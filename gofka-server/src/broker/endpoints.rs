@@ -3,6 +3,7 @@
 use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr};
 use std::time::Duration;
 
+use gofka_core::security::TLS_LISTENER;
 use gofka_raft::{Endpoint, outward_address};
 use if_addrs::IfAddr;
 use ipnet::{IpNet, Ipv6Net};
@@ -30,20 +31,12 @@ pub(super) async fn advertised(config: &ServerConfig, ports: &[u16]) -> Vec<Endp
             }
             None => (own_host(listener).await, *port),
         };
+        let security_protocol = listener.protocol as i16;
+        let endpoint = Endpoint { listener: listener.name.clone(), host, port, security_protocol };
         if config.is_reached_as_dialled(&listener.name) {
-            near.extend(interfaces(&host).into_iter().map(|(network, ip)| Endpoint {
-                listener: format!("{}{BY_INTERFACE}{network}", listener.name),
-                host: ip.to_string(),
-                port,
-                security_protocol: listener.protocol as i16,
-            }));
+            near.extend(in_each_network(&endpoint));
         }
-        endpoints.push(Endpoint {
-            listener: listener.name.clone(),
-            host,
-            port,
-            security_protocol: listener.protocol as i16,
-        });
+        endpoints.push(endpoint);
     }
     endpoints.extend(near);
     endpoints.extend(config.rules.iter().map(|Rule { network, listener }| {
@@ -58,13 +51,49 @@ pub(super) async fn advertised(config: &ServerConfig, ports: &[u16]) -> Vec<Endp
     endpoints
 }
 
+/// The same for the listener of `tls_listener.rs`, which has got `port`.
+pub(super) async fn of_tls_listener(config: &ServerConfig, port: u16) -> Vec<Endpoint> {
+    let own = &config.tls_listener;
+    let told = own.advertised.as_ref().unwrap_or(&own.port.address);
+    let host = match &told.host {
+        Some(host) if !told.is_wildcard() => host.clone(),
+        _ => outward_host().await,
+    };
+    let port = own.advertised.as_ref().map(|told| told.port).filter(|it| *it != 0).unwrap_or(port);
+    let (listener, security_protocol) = (TLS_LISTENER.to_owned(), SecurityProtocol::SaslSsl as i16);
+    let mut endpoints = vec![Endpoint { listener, host, port, security_protocol }];
+    if config.is_reached_as_dialled(TLS_LISTENER) {
+        endpoints.extend(in_each_network(&endpoints[0]));
+    }
+    endpoints
+}
+
+/// Whether [`of_tls_listener`] has made it.
+pub(super) fn is_of_tls_listener(endpoint: &Endpoint) -> bool {
+    endpoint.listener.split(BY_INTERFACE).next() == Some(TLS_LISTENER)
+}
+
+/// Its host and port.
+pub(super) fn address(endpoint: &Endpoint) -> Address {
+    Address { host: Some(endpoint.host.clone()), port: endpoint.port }
+}
+
+/// `general` by this machine's address in each of its networks.
+fn in_each_network(general: &Endpoint) -> Vec<Endpoint> {
+    let there = |(network, ip): (IpNet, IpAddr)| Endpoint {
+        listener: format!("{}{BY_INTERFACE}{network}", general.listener),
+        host: ip.to_string(),
+        ..general.clone()
+    };
+    interfaces(&general.host).into_iter().map(there).collect()
+}
+
 /// What a new user can try first. Where no listener is plain that needs more than a line.
 pub(super) fn first_command(endpoints: &[Endpoint]) -> String {
     let is_plain = |it: &&Endpoint| it.security_protocol == SecurityProtocol::Plaintext as i16;
-    let Some(Endpoint { host, port, .. }) = endpoints.iter().find(is_plain) else {
+    let Some(address) = endpoints.iter().find(is_plain).map(address) else {
         return "docs/security.md says how clients connect".to_owned();
     };
-    let address = Address { host: Some(host.clone()), port: *port };
     format!("try: echo hello | gofka produce greetings -b {address}")
 }
 
@@ -107,10 +136,15 @@ async fn own_host(listener: &Listener) -> String {
         Some(host) if !listener.address.is_wildcard() => host.clone(),
         // Certificates hold names.
         _ if listener.protocol.has_tls() => machine_name().await,
-        _ => match way_out(ELSEWHERE) {
-            Some(ip) => ip.to_string(),
-            None => machine_name().await,
-        },
+        _ => outward_host().await,
+    }
+}
+
+/// What other machines most likely reach this one by.
+async fn outward_host() -> String {
+    match way_out(ELSEWHERE) {
+        Some(ip) => ip.to_string(),
+        None => machine_name().await,
     }
 }
 

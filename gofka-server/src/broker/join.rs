@@ -13,7 +13,9 @@ use gofka_raft::{
 
 use super::RunError;
 use crate::clock::Clock;
-use crate::cluster::internal::Calls;
+use crate::cluster::internal::{Calls, enrolment};
+use crate::cluster::trust::names;
+use crate::cluster::trust::token::Token;
 use crate::config::{Address, NodeName, Role, ServerConfig, is_same_node};
 
 /// For a member to admit this node, with all that the member has to ask other members for.
@@ -167,7 +169,9 @@ impl JoiningNode<'_> {
             let mut missed = Vec::new();
             for peer in others {
                 match self.greet(peer).await {
-                    Ok(Greeting { place: Some(_), .. }) => return false,
+                    Ok(Greeting { place: Some(_), .. }) | Err(PeerError::Encrypted) => {
+                        return false;
+                    }
                     Ok(Greeting { place: None, .. }) => newcomers += 1,
                     Err(why) => missed.push(format!("{peer}: {why}")),
                 }
@@ -186,11 +190,11 @@ impl JoiningNode<'_> {
     }
 
     async fn join(&self, others: &[String]) -> Result<Membership, RunError> {
-        let mut told = false;
+        let (token, mut told) = (self.token()?, false);
         loop {
             let mut problem = String::new();
             for peer in others {
-                match self.ask(peer).await {
+                match self.ask(peer, token.as_ref()).await {
                     Ok(Admission { cluster_id, node }) => {
                         let node_name = match &self.config.node {
                             NodeName::Word(word) => Some(word.clone()),
@@ -219,7 +223,55 @@ impl JoiningNode<'_> {
         }
     }
 
-    async fn ask(&self, peer: &str) -> Result<Admission, NotAdmitted> {
+    fn token(&self) -> Result<Option<Token>, RunError> {
+        Token::of(self.config).map_err(RunError::new)
+    }
+
+    /// Gets this node's first certificate from `peer`. The key is on the disk before: a token
+    /// serves one key, also where the answer is lost.
+    async fn enrol(&self, peer: &str, token: Option<&Token>) -> Result<(), NotAdmitted> {
+        let keyring = self.calls.keyring();
+        let key = keyring.make_key().map_err(NotAdmitted::Never)?;
+        let subject = key.subject(self.rpc_server.directory(), names::of_node(self.config));
+        let credentials = enrolment::ask(peer, subject, token, self.calls.secret()).await?;
+        keyring.install(credentials).map_err(NotAdmitted::Never)
+    }
+
+    /// For a member that starts: gets it a certificate where it has lost its own, whenever a peer
+    /// answers. Returns only where the node is refused.
+    pub(super) async fn regain_certificate(&self) -> RunError {
+        let others = self.others();
+        while self.calls.keyring().tls().is_none() && !others.is_empty() {
+            tokio::time::sleep(RETRY_PAUSE).await;
+            for peer in &others {
+                if self.greet(peer).await != Err(PeerError::Encrypted) {
+                    continue;
+                }
+                let enrolled = match self.token() {
+                    Ok(token) => self.enrol(peer, token.as_ref()).await,
+                    Err(error) => return error,
+                };
+                if let Err(NotAdmitted::Never(why)) = enrolled {
+                    return refused(peer, &why);
+                }
+            }
+        }
+        std::future::pending().await
+    }
+
+    async fn ask(&self, peer: &str, token: Option<&Token>) -> Result<Admission, NotAdmitted> {
+        // A node with a token says nothing in plain text: the token tells which cluster is meant.
+        if token.is_none() || self.calls.keyring().tls().is_some() {
+            match self.ask_to_join(peer).await {
+                Err(NotAdmitted::Uncertified) => {}
+                answer => return answer,
+            }
+        }
+        self.enrol(peer, token).await?;
+        self.ask_to_join(peer).await
+    }
+
+    async fn ask_to_join(&self, peer: &str) -> Result<Admission, NotAdmitted> {
         let config = self.config;
         let node = match &config.node {
             _ if !config.node_is_given => NodeWish::Any,
@@ -242,6 +294,7 @@ impl JoiningNode<'_> {
             let why = error.to_string();
             Err(match error {
                 PeerError::Stranger => NotAdmitted::Never(why),
+                PeerError::Encrypted => NotAdmitted::Uncertified,
                 _ => NotAdmitted::NotYet(why),
             })
         })

@@ -6,7 +6,7 @@ use gofka_core::config::ConfigLayers;
 
 use super::{RunError, limits};
 use crate::api::{ListenerInfo, ListenerKind};
-use crate::config::{Listener, ServerConfig, connection_overrides};
+use crate::config::{Address, Listener, ServerConfig, connection_overrides};
 use crate::net::{ConnectionLimits, ListenerSpec, NetOptions, Protection, TlsConfig};
 use crate::partition::PartitionSettings;
 use crate::replication::ReplicationSettings;
@@ -85,23 +85,22 @@ impl ConnectionTexts {
 
 /// Where clients connect. Reads the keys and certificates of those listeners that have some.
 pub(super) fn listeners(config: &ServerConfig) -> Result<Vec<ListenerSpec>, RunError> {
-    let spec = |listener: &Listener| -> Result<ListenerSpec, RunError> {
-        let tls = config.tls.get(&listener.name).map(TlsConfig::new).transpose();
-        Ok(ListenerSpec {
-            info: ListenerInfo { name: listener.name.clone(), kind: ListenerKind::Client },
-            host: match &listener.address.host {
-                Some(_) if listener.address.is_wildcard_v6() => String::new(),
-                Some(host) => host.clone(),
-                None => String::new(),
-            },
-            port: listener.address.port,
-            protection: Protection {
-                tls: tls.map_err(RunError)?,
-                login: config.logins.get(&listener.name).cloned(),
-            },
-        })
+    let spec = |own: &Listener| -> Result<ListenerSpec, RunError> {
+        let tls = config.tls.get(&own.name).map(TlsConfig::new).transpose().map_err(RunError)?;
+        let login = config.logins.get(&own.name).cloned();
+        Ok(listener(&own.name, &own.address, Protection { tls, login }))
     };
     config.listeners.iter().map(spec).collect()
+}
+
+/// One listener for clients.
+pub(super) fn listener(name: &str, address: &Address, protection: Protection) -> ListenerSpec {
+    ListenerSpec {
+        info: ListenerInfo { name: name.to_owned(), kind: ListenerKind::Client },
+        host: address.host.clone().filter(|_| !address.is_wildcard_v6()).unwrap_or_default(),
+        port: address.port,
+        protection,
+    }
 }
 
 /// How this broker fetches what others lead.

@@ -2,17 +2,39 @@
 //! has of what the process before it had.
 
 use gofka_core::ids::{NodeId, Offset, PartitionIndex, TopicId, TopicPartition, Uuid};
+use gofka_core::security::PlainAccess;
 use gofka_raft::{
     AGREED_SETTINGS, BrokerEpoch, BrokerRegistration, ConfigResource, Controller, Endpoint,
     MetadataImage, began_to_sync,
 };
 use gofka_storage::LogDirs;
 
+use super::RunError;
+use super::endpoints::is_of_tls_listener;
 use crate::api::api_versions;
 use crate::config::ServerConfig;
 
+/// Registers this broker, and tells a person where its settings do not fit the cluster's.
+pub(super) async fn register(
+    config: &ServerConfig,
+    controller: &Controller,
+    dirs: &LogDirs,
+    mut endpoints: Vec<Endpoint>,
+) -> Result<BrokerEpoch, RunError> {
+    // The listener for users opens a moment later, and nearly always where it was.
+    let before = controller.image().brokers.get(&controller.node()).cloned();
+    let before = before.iter().flat_map(|before| &before.endpoints);
+    endpoints.extend(before.filter(|endpoint| is_of_tls_listener(endpoint)).cloned());
+    let registered = controller.register_broker(of(config, controller, dirs, endpoints));
+    let epoch = registered.await.map_err(RunError::new)?;
+    dirs.note_registration(epoch.0).map_err(RunError::new)?;
+    tell_agreed(&controller.image(), config);
+    tell_unguarded(&controller.image(), config);
+    Ok(epoch)
+}
+
 /// What this broker says of itself when it starts.
-pub(super) fn of(
+fn of(
     config: &ServerConfig,
     controller: &Controller,
     dirs: &LogDirs,
@@ -77,10 +99,20 @@ fn missing_logs(
     missing
 }
 
-/// Only a broker with an authorizer asks for rights. One without lets its clients change the whole
-/// cluster.
-pub(super) fn tell_unguarded(image: &MetadataImage, config: &ServerConfig) {
-    if config.authorizer.is_none() && !image.acls.is_empty() {
+/// A broker without an authorizer asks for no rights, unless `gofka user add` has opened its port.
+fn tell_unguarded(image: &MetadataImage, config: &ServerConfig) {
+    let policy = &image.trust.policy;
+    let exposed = config.exposed_listeners().map(|listener| listener.address.to_string());
+    let exposed = exposed.collect::<Vec<_>>().join(" and ");
+    if config.authorizer.is_none() && !exposed.is_empty() && policy.plain == PlainAccess::Open {
+        let has_users = image.has_users() || !config.logins.is_empty();
+        let helps = if has_users { "gofka listener close" } else { "gofka user add" };
+        tracing::warn!(
+            "whoever reaches {exposed} can read, write and delete all topics, without a password \
+             and in plain text: {helps} is the way to change that"
+        );
+    }
+    if config.authorizer.is_none() && !policy.has_tls_listener && !image.acls.is_empty() {
         tracing::warn!(
             "the ACLs of this cluster do not hold at this node, whose clients may do everything: \
              give it the same authorizer.class.name and super.users as the others"
@@ -89,7 +121,7 @@ pub(super) fn tell_unguarded(image: &MetadataImage, config: &ServerConfig) {
 }
 
 /// All nodes have the same of some settings, those of the first one which was started with any.
-pub(super) fn tell_agreed(image: &MetadataImage, config: &ServerConfig) {
+fn tell_agreed(image: &MetadataImage, config: &ServerConfig) {
     for name in AGREED_SETTINGS {
         let agreed = image.configs_of(&ConfigResource::all_brokers()).get(name);
         match (agreed, config.fixed.0.get(name)) {

@@ -6,6 +6,7 @@ use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
 use gofka_raft::Controller;
+use gofka_raft::image::trust::Encryption;
 use tokio::task::JoinHandle;
 use tokio_util::sync::{CancellationToken, DropGuard};
 
@@ -56,7 +57,7 @@ impl Running {
         let config = common.config.clone();
         let mut net_options = options::net(&config, ConnectionLimits::default());
         let specs = options::listeners(&config)?;
-        let bound = Bound::bind(&specs, &net_options).await.map_err(RunError::new)?;
+        let mut bound = Bound::bind(&specs, &net_options).await.map_err(RunError::new)?;
         let mut sockets = SideSockets::bind(&config, &bound.ports())?;
         let started: Arc<OnceLock<Arc<Broker>>> = Arc::default();
         let seen = started.clone();
@@ -65,19 +66,20 @@ impl Running {
             health::of_broker(seen.get().map(AsRef::as_ref))
         });
         #[cfg(feature = "commands")]
-        let pages = super::console::add(pages, &config, &addresses);
+        let pages = super::console::add(pages, &config, &addresses, started.clone());
         let http = sockets.open_pages(pages)?;
         let (port, internal) = sockets.open_internal(&common, started.clone())?;
         let metadata = Metadata::open(&common, &config.log_dirs, &port).await?;
-        let listen = || bound.listen(&net_options).map_err(RunError::new);
+        let ports = bound.ports();
+        let mut listen = || bound.listen(&net_options).map_err(RunError::new);
         if metadata.controller.is_alone() {
             listen()?;
         }
-        sockets.warn(&config);
+        sockets.warn(&config, &port);
 
         let internal_address = port.address.to_string();
         let side_servers = SideServers { http, internal_address, internal };
-        let endpoints = endpoints::advertised(&config, &bound.ports()).await;
+        let endpoints = endpoints::advertised(&config, &ports).await;
         let hint = endpoints::first_command(&endpoints);
         let broker = Broker::open(common, metadata, endpoints, listen).await?;
         let weak = Arc::downgrade(&broker);
@@ -91,7 +93,7 @@ impl Running {
         net_options.limits = known.limits.clone();
         net_options.pages = side_servers.http.as_ref().map(|http| http.address.clone());
         let listeners = bound.start(broker.clone(), net_options).map_err(RunError::new)?;
-        let settings = DynamicSettings::follow(broker.clone(), listeners.quota(), known);
+        let settings = DynamicSettings::follow(broker.clone(), listeners.control(), known);
         broker.metrics.broker_up.set(1);
         let _ = started.set(broker.clone());
         let dirs: Vec<String> = config.log_dirs.iter().map(|dir| absolute(dir)).collect();
@@ -121,7 +123,7 @@ impl Running {
         let http = sockets.open_pages(Pages::new(common.metrics.clone(), health))?;
         let (port, internal) = sockets.open_internal(&common, Arc::default())?;
         let metadata = Box::new(Metadata::open(&common, dir, &port).await?);
-        sockets.warn(&config);
+        sockets.warn(&config, &port);
         let controller = metadata.controller.clone();
         let seen = controller.clone();
         common.metrics.observe_state(move || state_metrics::of_controller(&seen));
@@ -178,6 +180,7 @@ impl Running {
                 broker.close().await
             }
             Serving::Controller { controller, metadata } => {
+                metadata.trust.stop().await;
                 controller.shutdown().await;
                 metadata.dirs.close(|_| None).map_err(RunError::new)
             }
@@ -230,16 +233,20 @@ impl SideSockets {
         broker: Arc<OnceLock<Arc<Broker>>>,
     ) -> Result<(InternalPort, InternalServer), RunError> {
         let port = InternalPort::new(&common.config, self.internal_address.clone())?;
-        let served = Served { rpc_server: port.rpc_server.clone(), broker };
+        let served = Served { broker, ..port.served.clone() };
         let listener = self.internal.take().expect("it is opened once");
-        let server = InternalServer::start(listener, port.secret.clone(), served, common.clock);
+        let server =
+            InternalServer::start(listener, port.calls.secret().clone(), served, common.clock);
         Ok((port, server.map_err(RunError::new)?))
     }
 
     /// What is worth a line, now that the start can hardly fail any more.
-    fn warn(&self, config: &ServerConfig) {
+    fn warn(&self, config: &ServerConfig, port: &InternalPort) {
         for warning in self.notices.iter().chain(&config.warnings) {
             tracing::warn!("{warning}");
+        }
+        if port.served.keyring.encryption() == Encryption::Required {
+            return;
         }
         let (who, no_secret) = if !self.internal_address.is_loopback() {
             let helps = "give all nodes the same cluster.secret, or let a firewall guard it";

@@ -6,6 +6,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use gofka_core::ids::{Offset, TopicPartition};
+use gofka_core::security::TLS_LISTENER;
 use gofka_core::time::TimestampMs;
 use gofka_raft::{Controller, RaftState, RaftStatus};
 use gofka_storage::DirDescription;
@@ -78,17 +79,23 @@ pub(super) fn of_broker(broker: &Broker, listeners: &[ListenerSpec]) -> StateMet
         group_members,
         lags,
         transactions: broker.transactions.state_metrics(),
-        certificates: certificates(listeners, now),
+        certificates: certificates(broker, listeners, now),
     }
 }
 
 /// The days until the certificate of each listener ends.
-fn certificates(listeners: &[ListenerSpec], now: TimestampMs) -> Vec<(Arc<str>, f64)> {
-    let days = |listener: &ListenerSpec| {
-        let end = listener.protection.tls.as_ref()?.certificate_end()?;
-        Some((listener.info.name.as_str().into(), (end.0 - now.0) as f64 / DAY_MS))
-    };
-    listeners.iter().filter_map(days).collect()
+fn certificates(
+    broker: &Broker,
+    listeners: &[ListenerSpec],
+    now: TimestampMs,
+) -> Vec<(Arc<str>, f64)> {
+    let set = listeners.iter().filter_map(|listener| {
+        Some((listener.info.name.as_str(), listener.protection.tls.as_ref()?.certificate_end()?))
+    });
+    let has_own = broker.controller.image().trust.policy.has_tls_listener;
+    let own = broker.trust.keyring().tls().filter(|_| has_own);
+    let all = set.chain(own.map(|own| (TLS_LISTENER, own.credentials.certificate.ends)));
+    all.map(|(listener, end)| (listener.into(), (end.0 - now.0) as f64 / DAY_MS)).collect()
 }
 
 /// Keeps the groups that have members, and then those with the latest commits: the application of

@@ -39,6 +39,9 @@ struct CommonFlags {
     /// Join the cluster of these nodes, named by their --raft.addr; one that runs is enough.
     #[arg(long = "peers", visible_alias = "join", value_name = "HOST:PORT,...")]
     peers: Option<String>,
+    /// A file with the token of `gofka cluster invite`, to join a cluster that speaks TLS.
+    #[arg(long = "token-file", value_name = "FILE")]
+    token_file: Option<String>,
     /// Form a new cluster, unless one of --peers has one.
     #[arg(long = "bootstrap", value_name = "BOOL", num_args = 0..=1, require_equals = true,
           default_missing_value = "true")]
@@ -246,6 +249,7 @@ fn settings(
         ("raft.addr", common.raft_addr),
         ("raft.dir", common.raft_dir),
         ("peers", common.peers),
+        ("cluster.token.file", common.token_file),
         ("bootstrap", common.bootstrap),
         ("http.addr", common.http_addr),
         ("log.level", common.log_level),

@@ -8,6 +8,7 @@ pub mod lifecycle;
 pub mod links;
 pub mod readiness;
 pub mod topics;
+pub mod trust;
 
 use crate::broker::Broker;
 

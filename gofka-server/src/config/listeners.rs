@@ -80,6 +80,15 @@ impl fmt::Display for Address {
     }
 }
 
+/// An address that may move when it is only a default.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct PortChoice {
+    /// Where.
+    pub address: Address,
+    /// Whether somebody asked for it; then nothing else will do.
+    pub asked_for: bool,
+}
+
 /// What is spoken on a listener, with Kafka's numbers (`SecurityProtocol`).
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 #[repr(i16)]

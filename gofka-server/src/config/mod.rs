@@ -14,6 +14,7 @@ mod resolve;
 mod security;
 mod sources;
 mod stores;
+mod tls_listener;
 mod unsupported;
 
 use std::collections::BTreeMap;
@@ -26,9 +27,10 @@ use gofka_core::config::{
     BrokerName, ConfigLayers, ConfigValue, StaticConfig, broker_name, listener_setting,
 };
 use gofka_core::sasl::LoginRules;
+use gofka_core::security::TLS_LISTENER;
 
 pub use limits::connection_overrides;
-pub use listeners::{Address, Listener, Rule, SecurityProtocol};
+pub use listeners::{Address, Listener, PortChoice, Rule, SecurityProtocol};
 pub use node_id::NodeName;
 pub use reference::reference;
 use resolve::Resolver;
@@ -36,6 +38,7 @@ pub(crate) use resolve::is_same_node;
 pub use security::{ClientAuth, TlsSettings};
 use sources::Layer;
 pub use stores::{Password, StorePlace, StoreSettings};
+pub use tls_listener::TlsListenerSettings;
 
 /// Settings that say the same in two ways: the one in the stronger layer counts.
 const ALTERNATIVES: &[[&str; 2]] =
@@ -106,6 +109,8 @@ pub struct ServerConfig {
     pub logins: BTreeMap<String, Arc<LoginRules>>,
     /// What clients may do beside what ACLs say; `None` lets them do everything.
     pub authorizer: Option<AuthorizerRules>,
+    /// The listener that is opened for the first user.
+    pub tls_listener: TlsListenerSettings,
     /// Metrics and health; `None` serves none.
     pub http: Option<PortChoice>,
     /// Other nodes.
@@ -116,15 +121,6 @@ pub struct ServerConfig {
     pub raft_dir: PathBuf,
     /// Settings that were given and change nothing.
     pub warnings: Vec<String>,
-}
-
-/// An address that may move when it is only a default.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub struct PortChoice {
-    /// Where.
-    pub address: Address,
-    /// Whether somebody asked for it; then nothing else will do.
-    pub asked_for: bool,
 }
 
 impl ServerConfig {
@@ -176,6 +172,7 @@ impl ServerConfig {
         let tls = security::tls(&settings, &listeners, problems);
         let logins = logins::logins(&settings, &listeners, problems);
         let authorizer = authorizer::rules(&settings, problems);
+        let tls_listener = tls_listener::settings(&resolver, &listeners, &advertised, problems)?;
         let http = resolver.http(role, problems);
         let raft = resolver.raft_address(controller, problems)?;
         let (peers, bootstrap) = resolver.peers(problems);
@@ -201,6 +198,7 @@ impl ServerConfig {
             tls,
             logins,
             authorizer,
+            tls_listener,
             http,
             raft,
             log_dirs,
@@ -237,11 +235,22 @@ impl ServerConfig {
     /// Whether clients may be told the address that they dialled: the listener takes all of the
     /// machine's, and nobody said what else to tell.
     pub fn is_reached_as_dialled(&self, listener: &str) -> bool {
+        if listener == TLS_LISTENER {
+            // Its certificate holds all addresses.
+            let own = &self.tls_listener;
+            return own.advertised.is_none() && own.port.address.is_wildcard();
+        }
         let is_said = self.advertised.iter().any(|given| given.name == listener);
         let mut listeners = self.listeners.iter();
         // Certificates hold names.
         let may_tell = |it: &Listener| it.address.is_wildcard() && !it.protocol.has_tls();
         !is_said && listeners.any(|it| it.name == listener && may_tell(it))
+    }
+
+    /// The listeners with neither TLS nor a login that other machines reach.
+    pub fn exposed_listeners(&self) -> impl Iterator<Item = &Listener> {
+        let plain = self.listeners.iter().filter(|it| it.protocol == SecurityProtocol::Plaintext);
+        plain.filter(|listener| !listener.address.is_loopback())
     }
 
     /// The largest request: `socket.request.max.bytes`, raised so that a batch of

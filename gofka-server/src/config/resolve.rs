@@ -13,7 +13,8 @@ use super::node_id::NodeName;
 use super::{PortChoice, Role};
 
 /// Why a listener between nodes cannot have another protocol.
-const NODES_ARE_PLAIN: &str = "only PLAINTEXT is served between nodes so far";
+const NODES_ARE_PLAIN: &str =
+    "it has to be PLAINTEXT; nodes speak TLS with certificates of their own (gofka cert renew)";
 
 /// Resolves settings, which it has as texts by their names.
 pub(super) struct Resolver<'a>(pub(super) &'a BTreeMap<String, String>);
@@ -29,7 +30,7 @@ impl Resolver<'_> {
         self.value(name).map(|value| value.to_string()).unwrap_or_default()
     }
 
-    fn names(&self, name: &str) -> Vec<String> {
+    pub(super) fn names(&self, name: &str) -> Vec<String> {
         match self.value(name) {
             Some(ConfigValue::List(names)) => names,
             _ => Vec::new(),
@@ -153,7 +154,7 @@ impl Resolver<'_> {
         Some(choice)
     }
 
-    fn port_choice(&self, name: &str, problems: &mut Vec<String>) -> Option<PortChoice> {
+    pub(super) fn port_choice(&self, name: &str, problems: &mut Vec<String>) -> Option<PortChoice> {
         let parsed = Address::parse(&self.text(name)).map_err(|why| vec![format!("{name}: {why}")]);
         let address = collect(parsed, problems)?;
         Some(PortChoice { address, asked_for: self.0.contains_key(name) })

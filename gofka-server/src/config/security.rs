@@ -52,6 +52,29 @@ pub struct TlsSettings {
     pub suites: Vec<String>,
 }
 
+impl TlsSettings {
+    /// With the key and the certificate in `pem`, which lines about it call `name`, and nothing
+    /// else set.
+    pub fn with_identity(name: &str, pem: String) -> Self {
+        let none = || Password { setting: String::new(), text: None };
+        let (setting, place) = (name.to_owned(), StorePlace::Setting(pem));
+        Self {
+            identity: StoreSettings {
+                setting,
+                place,
+                format: None,
+                password: none(),
+                key_password: none(),
+            },
+            trusted: None,
+            client_auth: ClientAuth::None,
+            principal_mapping: PrincipalMapping::default(),
+            versions: Vec::new(),
+            suites: Vec::new(),
+        }
+    }
+}
+
 /// The settings as one listener has them.
 pub(super) struct OfListener<'a> {
     pub(super) settings: &'a BTreeMap<String, String>,

@@ -29,7 +29,7 @@ const UNSUPPORTED: &[(&str, &[&str], &str)] = &[
     (
         "security.inter.broker.protocol",
         &["PLAINTEXT"],
-        "only PLAINTEXT is served between nodes so far",
+        "it has to be PLAINTEXT; nodes speak TLS with certificates of their own (gofka cert renew)",
     ),
 ];
 

@@ -177,6 +177,9 @@ async fn read(
 ) -> ReaderEnd {
     let mut frames = Frames::new(stream, shared, activity);
     let mut client_id = None;
+    let is_plain = info.principal.get().is_none() && stream.tls_version().is_none();
+    let mut plain = (is_plain && !info.is_same_machine())
+        .then(|| shared.broker.plain_clients.connection(info.peer.ip()));
     let are_quotas_set = || shared.broker.client_quotas.are_set();
     loop {
         let changing = poll_fn(|_| queue.poll_room()).await;
@@ -195,7 +198,7 @@ async fn read(
             info.mute.over(shared.clock, are_quotas_set).await;
         }
         let started = shared.clock.stopwatch();
-        let sees = frame.entry.api.seen();
+        let (key, sees) = (frame.prelude.key, frame.entry.api.seen());
         if sees.meets(changing) {
             poll_fn(|_| queue.poll_settled(sees)).await;
         }
@@ -207,7 +210,11 @@ async fn read(
         let end = request.handle(frame, started, queue).await;
         activity.stage_one(false);
         let done = shared.clock.stopwatch();
-        activity.touch(shared.clock.monotonic_at(done));
+        let now = shared.clock.monotonic_at(done);
+        activity.touch(now);
+        if let Some(plain) = &mut plain {
+            plain.note(client_id.as_deref(), key, now);
+        }
         if let Some(end) = end {
             return end;
         }

@@ -12,6 +12,7 @@ use tokio_util::task::TaskTracker;
 use super::log_limiter::LogLimiter;
 use super::memory::MemoryBudget;
 use super::options::NetOptions;
+use super::plain_access::PlainGate;
 use super::quota::ConnectionQuota;
 use crate::api::{self, Entry};
 use crate::broker::Broker;
@@ -37,6 +38,7 @@ pub(super) struct ConnectionContext {
     pub(super) stopping: CancellationToken,
     /// Cancelled when all connections have to end at once.
     pub(super) aborting: CancellationToken,
+    pub(super) plain: PlainGate,
     /// The tasks of all listeners and connections, for which a stop waits.
     pub(super) tasks: TaskTracker,
     /// Finds the entry of an API key. Tests have a table of their own.
@@ -46,6 +48,9 @@ pub(super) struct ConnectionContext {
 
 impl ConnectionContext {
     pub(super) fn new(broker: Arc<Broker>, options: NetOptions) -> Self {
+        let aborting = CancellationToken::new();
+        let plain = PlainGate::new(&aborting);
+        plain.set(broker.controller.image().trust.policy.plain);
         Self {
             metrics: broker.metrics.clone(),
             clock: broker.clock,
@@ -57,7 +62,8 @@ impl ConnectionContext {
             options,
             log_limiter: LogLimiter::default(),
             stopping: CancellationToken::new(),
-            aborting: CancellationToken::new(),
+            aborting,
+            plain,
             tasks: TaskTracker::new(),
             find: api::find,
             connection_ids: AtomicU64::new(1),

@@ -114,7 +114,7 @@ fn every_request_gets_an_answer_or_an_end() {
             port: 0,
             protection: Protection::default(),
         };
-        let bound = Bound::bind(&[spec], &NetOptions::default()).await.unwrap();
+        let mut bound = Bound::bind(&[spec], &NetOptions::default()).await.unwrap();
         bound.listen(&NetOptions::default()).unwrap();
         let address = bound.addresses()[0][0];
         let listeners = bound.start(broker, NetOptions::default()).unwrap();

@@ -9,18 +9,22 @@ use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr};
 use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
+use gofka_core::principal::Principal;
 use gofka_core::quota::QuotaKey;
 use gofka_core::sasl::LoginRules;
+use gofka_core::security::{PlainAccess, TLS_LISTENER};
 use gofka_core::user_messages::plain;
 use socket2::{Domain, Protocol, SockRef, Socket, Type};
 use tokio::net::{TcpListener, TcpStream};
+use tokio_util::sync::CancellationToken;
 
 use super::connection_context::ConnectionContext;
 use super::options::NetOptions;
+use super::owner_socket::OwnerSocket;
 use super::quota::{ConnectionQuota, ConnectionSlot};
 use super::tls_config::TlsConfig;
 use super::{connection, renewal};
-use crate::api::{ConnectionInfo, ListenerInfo, Mute, Unanswered};
+use crate::api::{ConnectionInfo, ListenerInfo, ListenerKind, Mute, Unanswered};
 use crate::broker::Broker;
 
 /// The wait before accepting again when the process or the machine is out of descriptors.
@@ -38,6 +42,12 @@ pub struct Protection {
     pub tls: Option<TlsConfig>,
     /// They log in, where this is set.
     pub login: Option<Arc<LoginRules>>,
+}
+
+impl Protection {
+    const fn is_plain(&self) -> bool {
+        self.tls.is_none() && self.login.is_none()
+    }
 }
 
 /// Where one listener listens.
@@ -72,9 +82,12 @@ impl BindError {
 
     fn why(&self) -> String {
         if self.is_in_use() {
-            return "the address is already in use; stop what listens there, or choose another one \
-                    with --addr or listeners"
-                .to_owned();
+            let own = self.listener == TLS_LISTENER;
+            let setting = if own { "--tls.addr" } else { "--addr or listeners" };
+            return format!(
+                "the address is already in use; stop what listens there, or choose another one \
+                 with {setting}"
+            );
         }
         plain(&self.source)
     }
@@ -89,6 +102,8 @@ struct Entrance {
 struct BoundListener {
     entrance: Arc<Entrance>,
     sockets: Vec<Socket>,
+    /// Beside each socket, once it listens.
+    owner_sockets: Vec<OwnerSocket>,
     port: u16,
 }
 
@@ -116,7 +131,7 @@ impl Bound {
             let port = port_of(&sockets[0]).map_err(fail)?;
             let info = Arc::new(spec.info.clone());
             let entrance = Arc::new(Entrance { info, protection: spec.protection.clone() });
-            bound.push(BoundListener { entrance, sockets, port });
+            bound.push(BoundListener { entrance, sockets, owner_sockets: Vec::new(), port });
         }
         Ok(Self(bound))
     }
@@ -132,15 +147,31 @@ impl Bound {
     }
 
     /// Has clients that connect wait until the listeners are started.
-    pub fn listen(&self, options: &NetOptions) -> Result<(), BindError> {
+    pub fn listen(&mut self, options: &NetOptions) -> Result<(), BindError> {
         let backlog = i32::try_from(options.backlog).unwrap_or(i32::MAX);
-        for listener in &self.0 {
+        let has_plain = self.0.iter().any(|listener| listener.entrance.protection.is_plain());
+        for listener in &mut self.0 {
+            // Where there is a plain listener, the owner finds out at the others what clients do.
+            let Entrance { info, protection } = &*listener.entrance;
+            let is_for_owner = protection.is_plain() || (!has_plain && info.name != TLS_LISTENER);
             for (socket, address) in listener.sockets.iter().zip(listener.addresses()) {
+                // First: a command that finds the port finds this, too.
+                let is_there = listener.owner_sockets.iter().any(|it| it.is_beside(address));
+                let owner =
+                    (is_for_owner && !is_there).then(|| OwnerSocket::bind(address)).transpose();
                 socket.listen(backlog).map_err(|source| BindError {
                     listener: listener.entrance.info.name.clone(),
                     address: address.to_string(),
                     source,
                 })?;
+                match owner {
+                    Ok(owner) => listener.owner_sockets.extend(owner),
+                    Err(error) => tracing::warn!(
+                        "commands on this machine have to log in at {address}: the Unix socket \
+                         beside it cannot be made: {}",
+                        plain(&error)
+                    ),
+                }
             }
         }
         Ok(())
@@ -152,19 +183,28 @@ impl Bound {
     }
 
     pub(super) fn start_shared(self, shared: Arc<ConnectionContext>) -> io::Result<Listeners> {
+        shared.tasks.spawn(sum_up(shared.clone()));
+        self.serve(&shared).map(|()| Listeners { shared })
+    }
+
+    fn serve(self, shared: &Arc<ConnectionContext>) -> io::Result<()> {
         let tls = |listener: &BoundListener| listener.entrance.protection.tls.clone();
         let with_tls: Vec<TlsConfig> = self.0.iter().filter_map(tls).collect();
         if !with_tls.is_empty() {
             shared.tasks.spawn(renewal::run(with_tls, shared.clone()));
         }
-        shared.tasks.spawn(sum_up(shared.clone()));
-        for BoundListener { entrance, sockets, .. } in self.0 {
+        for BoundListener { entrance, sockets, owner_sockets, .. } in self.0 {
+            let info = ListenerInfo { name: entrance.info.name.clone(), kind: ListenerKind::Owner };
+            let info = Arc::new(info);
+            for socket in owner_sockets {
+                shared.tasks.spawn(accept_owner(socket, info.clone(), shared.clone()));
+            }
             for socket in sockets {
                 let listener = TcpListener::from_std(socket.into())?;
                 shared.tasks.spawn(accept(listener, entrance.clone(), shared.clone()));
             }
         }
-        Ok(Listeners { shared })
+        Ok(())
     }
 }
 
@@ -241,10 +281,36 @@ pub struct Listeners {
     shared: Arc<ConnectionContext>,
 }
 
+/// Changes listeners while they run. Cheap to clone.
+#[derive(Clone)]
+pub struct ListenerControl(Arc<ConnectionContext>);
+
+impl ListenerControl {
+    /// The limits of connections.
+    pub fn quota(&self) -> &ConnectionQuota {
+        &self.0.quota
+    }
+
+    /// What the listeners were started with.
+    pub fn options(&self) -> &NetOptions {
+        &self.0.options
+    }
+
+    /// Says who is served at plain listeners from now on. The connections of others end.
+    pub fn set_plain_access(&self, access: PlainAccess) {
+        self.0.plain.set(access);
+    }
+
+    /// Accepts at further listeners, which listen already.
+    pub fn serve(&self, bound: Bound) -> io::Result<()> {
+        bound.serve(&self.0)
+    }
+}
+
 impl Listeners {
-    /// The limits of connections, which can change while the listeners run.
-    pub fn quota(&self) -> ConnectionQuota {
-        self.shared.quota.clone()
+    /// What changes them while they run.
+    pub fn control(&self) -> ListenerControl {
+        ListenerControl(self.shared.clone())
     }
 
     /// Stops accepting and reading, and waits at most `bound` for answers in flight to leave.
@@ -276,6 +342,29 @@ async fn accept(socket: TcpListener, entrance: Arc<Entrance>, shared: Arc<Connec
         };
         if let Some((stream, peer, slot)) = accepted {
             open(stream, peer, slot, &entrance, &shared);
+        }
+    }
+}
+
+/// Serves the node's owner, for whom no limit of connections holds: the owner has to be able to
+/// change these.
+async fn accept_owner(
+    socket: OwnerSocket,
+    info: Arc<ListenerInfo>,
+    shared: Arc<ConnectionContext>,
+) {
+    while let Some(accepted) = shared.stopping.run_until_cancelled(socket.accept()).await {
+        match accepted {
+            Ok(Some((stream, user))) => {
+                let local = socket.dialled();
+                let info = connection_info(&shared, &info, SocketAddr::new(local.ip(), 0), local);
+                let _ = info.principal.set(Principal::user(format!("uid={user}")));
+                let (counted, served) = (Counted::new(shared.clone(), None), shared.clone());
+                spawn(counted, shared.aborting.clone(), || connection::run(stream, served, info));
+            }
+            // A command of another user goes on at the listener itself.
+            Ok(None) => {}
+            Err(_) => tokio::time::sleep(ACCEPT_PAUSE).await,
         }
     }
 }
@@ -344,46 +433,64 @@ fn open(
     let Ok(local) = stream.local_addr() else { return };
     let peer = SocketAddr::new(peer.ip().to_canonical(), peer.port());
     let local = SocketAddr::new(local.ip().to_canonical(), local.port());
-    let is_same_machine = peer.ip().is_loopback() || peer.ip() == local.ip();
-    set_up(&stream, is_same_machine, &shared.options);
-    let info = Arc::new(ConnectionInfo {
-        id: shared.next_connection_id(),
-        peer,
-        local,
-        listener: entrance.info.clone(),
-        principal: OnceLock::new(),
-        software: OnceLock::new(),
-        unanswered: Unanswered::default(),
-        mute: Mute::default(),
-    });
-    let counted = Counted::new(shared.clone(), slot);
+    let info = connection_info(shared, &entrance.info, peer, local);
+    let Protection { tls, login } = entrance.protection.clone();
+    let end = if entrance.protection.is_plain() {
+        shared.plain.admit(info.is_same_machine())
+    } else {
+        Some(shared.aborting.clone())
+    };
+    let Some(end) = end else {
+        let problem = "connection refused: this listener is closed, and users log in with TLS at \
+                       another one; gofka listener open opens it again";
+        return shared.log_limiter.warn(shared.clock.monotonic(), peer, problem);
+    };
+    set_up(&stream, info.is_same_machine(), &shared.options);
+    let counted = Counted::new(shared.clone(), Some(slot));
     let shared = shared.clone();
     // Each has a task of its own size: one without TLS pays nothing for the other.
-    let Protection { tls, login } = entrance.protection.clone();
     match (tls, login) {
-        (None, None) => spawn(counted, move || connection::run(stream, shared, info)),
+        (None, None) => spawn(counted, end, move || connection::run(stream, shared, info)),
         (None, Some(rules)) => {
-            spawn(counted, move || connection::run_after_login(stream, rules, shared, info));
+            spawn(counted, end, move || connection::run_after_login(stream, rules, shared, info));
         }
         (Some(tls), login) => {
-            spawn(counted, move || connection::run_with_tls(stream, tls, login, shared, info));
+            spawn(counted, end, move || connection::run_with_tls(stream, tls, login, shared, info));
         }
     }
 }
 
-/// Has a connection be served until it ends, or all have to.
+fn connection_info(
+    shared: &ConnectionContext,
+    listener: &Arc<ListenerInfo>,
+    peer: SocketAddr,
+    local: SocketAddr,
+) -> Arc<ConnectionInfo> {
+    Arc::new(ConnectionInfo {
+        id: shared.next_connection_id(),
+        peer,
+        local,
+        listener: listener.clone(),
+        principal: OnceLock::new(),
+        software: OnceLock::new(),
+        unanswered: Unanswered::default(),
+        mute: Mute::default(),
+    })
+}
+
+/// Has a connection be served until it ends, or `end` says that it has to.
 fn spawn<F: Future<Output = ()> + Send + 'static>(
     counted: Counted,
+    end: CancellationToken,
     serve: impl FnOnce() -> F + Send + 'static,
 ) {
     let shared = counted.shared.clone();
-    let aborting = shared.aborting.clone();
     shared.tasks.spawn(async move {
         let _counted = counted;
         tokio::select! {
             biased;
             () = serve() => {}
-            () = aborting.cancelled() => {}
+            () = end.cancelled() => {}
         }
     });
 }
@@ -402,11 +509,11 @@ fn set_up(stream: &TcpStream, is_same_machine: bool, options: &NetOptions) {
 /// Counts a connection as open until it is dropped, also when its task panics.
 struct Counted {
     shared: Arc<ConnectionContext>,
-    _slot: ConnectionSlot,
+    _slot: Option<ConnectionSlot>,
 }
 
 impl Counted {
-    fn new(shared: Arc<ConnectionContext>, slot: ConnectionSlot) -> Self {
+    fn new(shared: Arc<ConnectionContext>, slot: Option<ConnectionSlot>) -> Self {
         shared.metrics.connections_accepted.inc();
         shared.metrics.active_connections.inc();
         Self { shared, _slot: slot }

@@ -25,8 +25,7 @@ use super::grammar;
 use super::header::{self, PRELUDE_BYTES, Prelude};
 use super::memory::MemoryPermit;
 use super::problem::Problem;
-use super::transport::Transport;
-use super::writer;
+use super::transport::{self, Transport};
 use super::wrong_protocol::WrongProtocol;
 use crate::api::{
     self, Api, ConnectionInfo, Outcome, Part, Reply, RequestContext, UndecodableBody, api_versions,
@@ -251,7 +250,7 @@ impl<T: Transport> Stranger<'_, T> {
     }
 
     async fn send(&self, parts: Vec<Part>) -> Result<(), Problem> {
-        writer::send(self.stream, parts).await.map_err(lost)
+        transport::send(self.stream, parts).await.map_err(lost)
     }
 
     /// The next message. Larger ones take memory first, of which strangers have little in all.

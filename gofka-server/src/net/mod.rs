@@ -18,6 +18,8 @@ mod log_limiter;
 mod login;
 mod memory;
 mod options;
+mod owner_socket;
+mod plain_access;
 mod problem;
 mod queue;
 mod quota;
@@ -35,10 +37,11 @@ mod hostile_tests;
 #[cfg(test)]
 mod tests;
 
-pub use listener::{BindError, Bound, ListenerSpec, Listeners, Protection};
+pub use listener::{BindError, Bound, ListenerControl, ListenerSpec, Listeners, Protection};
 pub use log_limiter::LogLimiter;
 pub use memory::{MemoryBudget, MemoryPermit};
 pub use options::{ConnectionLimits, NetOptions};
 pub use quota::ConnectionQuota;
+pub(crate) use tls::TlsStream;
 pub use tls_config::TlsConfig;
-pub(crate) use writer::send_parts;
+pub(crate) use transport::{Transport, send as send_parts};

@@ -102,7 +102,7 @@ async fn server(options: NetOptions, find: Find) -> Server {
 
 async fn protected_server(protection: Protection, options: NetOptions, find: Find) -> Server {
     let spec = listener("127.0.0.1", protection);
-    let bound = Bound::bind(&[spec], &options).await.unwrap();
+    let mut bound = Bound::bind(&[spec], &options).await.unwrap();
     bound.listen(&options).unwrap();
     let address = bound.addresses()[0][0];
     let dir = tempfile::tempdir().unwrap();
@@ -342,7 +342,7 @@ fn a_port_that_is_taken_is_said_by_name() {
     runtime.block_on(async {
         let options = NetOptions::default();
         let spec = listener("localhost", Protection::default());
-        let bound = Bound::bind(&[spec], &options).await.unwrap();
+        let mut bound = Bound::bind(&[spec], &options).await.unwrap();
         bound.listen(&options).unwrap();
         let port = bound.ports()[0];
         let again = ListenerSpec { port, ..listener("127.0.0.1", Protection::default()) };

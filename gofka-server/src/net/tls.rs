@@ -1,8 +1,8 @@
 //! TLS over a socket: the handshake, and records in both directions.
 //!
-//! Called by `connection.rs`. rustls makes and opens the records, and knows nothing of sockets.
-//! Reader and writer of a connection share the session; both run on one task, so that nobody waits
-//! for its lock.
+//! Called by `connection.rs`, and by `cluster/internal/` between members. rustls makes and opens
+//! the records, and knows nothing of sockets. Reader and writer of a connection share the session;
+//! both run on one task, so that nobody waits for its lock.
 
 use std::cell::RefCell;
 use std::collections::VecDeque;
@@ -14,7 +14,8 @@ use gofka_core::certificate_name;
 use gofka_core::principal_mapping::PrincipalMapping;
 use gofka_core::user_messages::plain;
 use parking_lot::Mutex;
-use rustls::{AlertDescription, InvalidMessage, ProtocolVersion, ServerConnection};
+use rustls::pki_types::CertificateDer;
+use rustls::{AlertDescription, Connection, InvalidMessage, ProtocolVersion, ServerConnection};
 use tokio::net::TcpStream;
 
 use super::tls_config::TlsConfig;
@@ -95,17 +96,17 @@ impl From<io::Error> for HandshakeError {
 }
 
 /// A connection that speaks TLS.
-pub(super) struct TlsStream {
+pub(crate) struct TlsStream {
     socket: TcpStream,
     session: Mutex<Session>,
+    /// What the client is called by its certificate.
+    client_name: Option<String>,
 }
 
 struct Session {
-    tls: ServerConnection,
+    tls: Connection,
     /// Records that have come, and that there was no room for yet once they are opened.
     incoming: BytesMut,
-    /// What the client is called by its certificate, until somebody has asked.
-    client_name: Option<String>,
 }
 
 impl TlsStream {
@@ -115,7 +116,16 @@ impl TlsStream {
         config: &TlsConfig,
     ) -> Result<Self, HandshakeError> {
         let tls = ServerConnection::new(config.server()).map_err(HandshakeError::Tls)?;
-        let mut session = Session { tls, incoming: BytesMut::new(), client_name: None };
+        let stream = Self::agree(socket, tls.into()).await?;
+        let rules = &config.settings().principal_mapping;
+        let named = stream.peer_certificate().map(|shown| name_of(&shown, rules)).transpose();
+        let client_name = named.inspect_err(|_| stream.end())?;
+        Ok(Self { client_name, ..stream })
+    }
+
+    /// Agrees with the other side, as the client or the server that `tls` is.
+    pub(crate) async fn agree(socket: TcpStream, tls: Connection) -> io::Result<Self> {
+        let mut session = Session { tls, incoming: BytesMut::new() };
         loop {
             match session.flush(&socket) {
                 Err(error) if error.kind() == io::ErrorKind::WouldBlock => {
@@ -125,12 +135,7 @@ impl TlsStream {
                 flushed => flushed?,
             }
             if !session.tls.is_handshaking() {
-                if let Err(problem) = session.name_client(&config.settings().principal_mapping) {
-                    session.tls.send_close_notify();
-                    let _ = session.flush(&socket);
-                    return Err(problem);
-                }
-                return Ok(Self { socket, session: Mutex::new(session) });
+                return Ok(Self { socket, session: Mutex::new(session), client_name: None });
             }
             match session.shake_hands(&socket) {
                 Err(error) if error.kind() == io::ErrorKind::WouldBlock => {
@@ -139,16 +144,28 @@ impl TlsStream {
                 Err(error) => {
                     // The client hears why, if it still listens.
                     let _ = session.flush(&socket);
-                    return Err(error.into());
+                    return Err(error);
                 }
                 Ok(()) => {}
             }
         }
     }
 
-    /// What the client is called by the certificate that it has shown, if it did. Asked once.
+    /// What the client is called by the certificate that it has shown, if it did.
     pub(super) fn client_name(&self) -> Option<String> {
-        self.session.lock().client_name.take()
+        self.client_name.clone()
+    }
+
+    /// The certificate that the other side has shown, if it did.
+    pub(crate) fn peer_certificate(&self) -> Option<CertificateDer<'static>> {
+        self.session.lock().tls.peer_certificates()?.first().cloned()
+    }
+
+    /// Bytes that both ends of this connection have, and those of no other one (RFC 9266).
+    pub(crate) fn channel_binding(&self) -> io::Result<[u8; 32]> {
+        let session = self.session.lock();
+        let made = session.tls.export_keying_material([0; 32], b"EXPORTER-Channel-Binding", None);
+        made.map_err(io::Error::other)
     }
 }
 
@@ -198,13 +215,6 @@ impl Transport for TlsStream {
 }
 
 impl Session {
-    /// Finds what the client is called, once it has shown its certificate.
-    fn name_client(&mut self, rules: &PrincipalMapping) -> Result<(), HandshakeError> {
-        let shown = self.tls.peer_certificates().and_then(|shown| shown.first());
-        self.client_name = shown.map(|shown| name_of(shown, rules)).transpose()?;
-        Ok(())
-    }
-
     /// Receives one part of the handshake.
     fn shake_hands(&mut self, socket: &TcpStream) -> io::Result<()> {
         RECORDS.with_borrow_mut(|scratch| {

@@ -90,6 +90,11 @@ impl TlsConfig {
         Keys::read(&self.0.settings, &self.0.provider, &self.0.versions)
     }
 
+    /// Gives new connections the key and the certificate that `settings` hold.
+    pub fn use_keys_of(&self, settings: &TlsSettings) -> Result<(), String> {
+        Keys::read(settings, &self.0.provider, &self.0.versions).map(|keys| self.replace(keys))
+    }
+
     /// Gives `keys` to new connections.
     pub(super) fn replace(&self, keys: Keys) {
         self.0.keys.store(Arc::new(keys));

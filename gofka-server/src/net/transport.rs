@@ -7,7 +7,7 @@ use std::cell::RefCell;
 use std::collections::VecDeque;
 use std::io::{self, IoSlice};
 
-use bytes::{BufMut, BytesMut};
+use bytes::{Buf, BufMut, BytesMut};
 use rustix::net::{SendAncillaryBuffer, SendFlags, sendmsg};
 use tokio::io::Interest;
 use tokio::net::TcpStream;
@@ -26,7 +26,7 @@ thread_local! {
 
 /// Both directions of a connection. Nothing here waits: who finds `WouldBlock` waits for the
 /// socket.
-pub(super) trait Transport: Send + Sync + 'static {
+pub(crate) trait Transport: Send + Sync + 'static {
     /// The socket.
     fn socket(&self) -> &TcpStream;
 
@@ -78,6 +78,43 @@ impl Transport for TcpStream {
             0 => Err(io::ErrorKind::WriteZero.into()),
             count => Ok(count),
         }
+    }
+}
+
+/// Sends `parts`, and nothing beside them: for a login, and between members of the cluster.
+pub(crate) async fn send(stream: &impl Transport, parts: Vec<Part>) -> io::Result<()> {
+    let mut parts: VecDeque<Part> = parts.into();
+    parts.retain(|part| !part.is_empty());
+    while !parts.is_empty() || stream.holds_unsent() {
+        match stream.try_send(&parts) {
+            Ok(count) => advance(&mut parts, count),
+            Err(error) if error.kind() == io::ErrorKind::WouldBlock => {
+                stream.socket().writable().await?;
+            }
+            Err(error) if error.kind() == io::ErrorKind::Interrupted => {}
+            Err(error) => return Err(error),
+        }
+    }
+    Ok(())
+}
+
+/// Takes `count` bytes that were sent off the beginning of `parts`.
+#[inline]
+pub(super) fn advance(parts: &mut VecDeque<Part>, mut count: usize) {
+    while count > 0 {
+        let part = parts.front_mut().expect("no more is written than there is");
+        if part.len() > count {
+            match part {
+                Part::Bytes(bytes) => bytes.advance(count),
+                Part::File(range) => {
+                    range.position += count as u64;
+                    range.len -= count;
+                }
+            }
+            return;
+        }
+        count -= part.len();
+        parts.pop_front();
     }
 }
 

@@ -7,15 +7,14 @@ use std::future::poll_fn;
 use std::io;
 use std::task::Poll;
 
-use bytes::{Buf, BytesMut};
-use tokio::net::TcpStream;
+use bytes::BytesMut;
 
 use super::activity::Activity;
 use super::connection_context::ConnectionContext;
 use super::header;
 use super::memory::MemoryPermit;
 use super::queue::{Queue, Ticket};
-use super::transport::Transport;
+use super::transport::{Transport, advance};
 use crate::api::{Part, Reply};
 
 /// Ready replies are gathered up to this before they are written.
@@ -66,23 +65,9 @@ impl Output {
         }
     }
 
-    fn advance(&mut self, mut count: usize) {
+    fn advance(&mut self, count: usize) {
         self.bytes -= count;
-        while count > 0 {
-            let part = self.parts.front_mut().expect("no more is written than there is");
-            if part.len() > count {
-                match part {
-                    Part::Bytes(bytes) => bytes.advance(count),
-                    Part::File(range) => {
-                        range.position += count as u64;
-                        range.len -= count;
-                    }
-                }
-                return;
-            }
-            count -= part.len();
-            self.parts.pop_front();
-        }
+        advance(&mut self.parts, count);
     }
 }
 
@@ -114,7 +99,7 @@ pub(super) async fn run(
         })
         .await;
         output.seal_tail();
-        write(stream, &mut output, Some((shared, activity))).await?;
+        write(stream, &mut output, shared, activity).await?;
         queue.sent();
         if ended {
             return Ok(());
@@ -129,38 +114,23 @@ fn count(shared: &ConnectionContext, ticket: &Ticket, reply: &Reply) {
     }
 }
 
-/// Sends `parts`, as one answer to a member of the cluster.
-pub(crate) async fn send_parts(stream: &TcpStream, parts: Vec<Part>) -> io::Result<()> {
-    send(stream, parts).await
-}
-
-/// Sends `parts`, and nothing beside them.
-pub(super) async fn send(stream: &impl Transport, parts: Vec<Part>) -> io::Result<()> {
-    let bytes = parts.iter().map(Part::len).sum();
-    let mut output = Output { parts: parts.into(), bytes, ..Output::default() };
-    write(stream, &mut output, None).await
-}
-
-/// Sends all of `output`. Where a client is served, that is counted, and its watchdog hears of it.
+/// Sends all of `output`. That is counted, and the watchdog hears of it.
 async fn write(
     stream: &impl Transport,
     output: &mut Output,
-    served: Option<(&ConnectionContext, &Activity)>,
+    shared: &ConnectionContext,
+    activity: &Activity,
 ) -> io::Result<()> {
     while output.bytes > 0 || stream.holds_unsent() {
         match stream.try_send(&output.parts) {
             Ok(count) => {
                 output.advance(count);
-                if let Some((shared, activity)) = served {
-                    shared.metrics.bytes_sent.inc_by(count as u64);
-                    activity.touch(shared.clock.monotonic());
-                    activity.all_read();
-                }
+                shared.metrics.bytes_sent.inc_by(count as u64);
+                activity.touch(shared.clock.monotonic());
+                activity.all_read();
             }
             Err(error) if error.kind() == io::ErrorKind::WouldBlock => {
-                if let Some((shared, activity)) = served {
-                    activity.unread(shared.clock.monotonic());
-                }
+                activity.unread(shared.clock.monotonic());
                 stream.socket().writable().await?;
             }
             Err(error) if error.kind() == io::ErrorKind::Interrupted => {}
@@ -179,7 +149,7 @@ mod tests {
     use bytes::Bytes;
     use std::sync::Arc;
     use tokio::io::AsyncReadExt;
-    use tokio::net::TcpListener;
+    use tokio::net::{TcpListener, TcpStream};
 
     fn ticket() -> Ticket {
         Ticket {

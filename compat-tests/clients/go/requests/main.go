@@ -107,7 +107,7 @@ func main() {
 	table := flag.String("table", "", "the broker whose versions are asked for")
 	only := flag.String("cases", "", "part of the names of the cases to run")
 	workers := flag.Int("workers", 6, "cases that run at the same time")
-	restricted := flag.Bool("restricted", false, "the broker deletes no topics and makes none by itself")
+	restricted := flag.Bool("restricted", false, "the broker deletes no topics, makes none by itself, and has an authorizer")
 	slow := flag.Int64("slow", 1<<40, "name cases that take longer, in milliseconds")
 	logins := flag.String("rights", "", "where users log in: each of them asks everything")
 	open := flag.Bool("open", false, "users of --rights may do what no ACL is about")

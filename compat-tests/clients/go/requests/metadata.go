@@ -21,6 +21,7 @@ var metadataCases = []testCase{
 var restrictedCases = []testCase{
 	{kmsg.DeleteTopics, "restricted/delete-topics", deleteRestricted, nil},
 	{kmsg.Metadata, "restricted/auto-create", metadataAutoCreate, nil},
+	{kmsg.AlterUserSCRAMCredentials, "scram/alter", alterUsers, nil},
 	{kmsg.DescribeConfigs, "restricted/settings", describeRestricted, atTop()},
 }
 

@@ -18,7 +18,7 @@ var securityCases = []testCase{
 	{kmsg.DescribeClientQuotas, "quotas/describe", describeQuotas, nil},
 	{kmsg.AlterClientQuotas, "quotas/alter", alterQuotas, nil},
 	{kmsg.DescribeUserSCRAMCredentials, "scram/describe", describeUsers, nil},
-	{kmsg.AlterUserSCRAMCredentials, "scram/alter", alterUsers, nil},
+	{kmsg.AlterUserSCRAMCredentials, "scram/first", firstUser, nil},
 	{kmsg.ConsumerGroupHeartbeat, "consumer-groups/heartbeat", consumerHeartbeat, nil},
 }
 
@@ -191,6 +191,20 @@ func password(user string, mechanism int8, iterations int32) kmsg.AlterUserSCRAM
 	one.Name, one.Mechanism, one.Iterations = user, mechanism, iterations
 	one.Salt, one.SaltedPassword = []byte("salt"), make([]byte, 64)
 	return one
+}
+
+// firstUser asks a broker without users and without an authorizer.
+func firstUser(r *run) {
+	r.alone()
+	add := kmsg.NewPtrAlterUserSCRAMCredentialsRequest()
+	add.Upsertions = append(add.Upsertions, password("ann", 1, 4096))
+	r.ask("a password", add)
+	one := kmsg.NewAlterUserSCRAMCredentialsRequestDeletion()
+	one.Name, one.Mechanism = "ann", 1
+	remove := kmsg.NewPtrAlterUserSCRAMCredentialsRequest()
+	remove.Deletions = append(remove.Deletions, one)
+	r.ask("removes it", remove)
+	r.settle()
 }
 
 func alterUsers(r *run) {

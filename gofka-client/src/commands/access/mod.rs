@@ -4,6 +4,7 @@
 //! broker, `client.rs` and librdkafka: files are read here only, and both get what is in them.
 
 mod login;
+mod owner_socket;
 mod scram;
 mod settings;
 mod stores;
@@ -16,6 +17,7 @@ use gofka_core::user_messages;
 use rdkafka::config::ClientConfig;
 
 pub(super) use login::Login;
+pub(super) use owner_socket::OwnerSockets;
 pub(super) use tls::{Stream, Tls, told};
 
 use super::progress::say;
@@ -35,12 +37,29 @@ pub(super) struct Access {
     pub(super) login: Option<Login>,
     /// The file in PEM that says who signs for the brokers, where there is one.
     pub(super) signers: Option<PathBuf>,
+    /// Where it comes as the owner of a node.
+    pub(super) sockets: OwnerSockets,
 }
 
 impl Access {
     /// To brokers that take anybody, in plain text.
     pub(super) fn open(servers: &str) -> Self {
-        Self { servers: servers.to_owned(), tls: None, login: None, signers: None }
+        let (servers, sockets) = (servers.to_owned(), OwnerSockets::None);
+        Self { servers, tls: None, login: None, signers: None, sockets }
+    }
+
+    /// The same by the Unix socket of a node on this machine, unless it names a user or TLS.
+    pub(super) fn by_owner_socket(self) -> Self {
+        let is_plain = self.tls.is_none() && self.login.is_none();
+        Self {
+            sockets: if is_plain { OwnerSockets::AsDialled } else { OwnerSockets::None },
+            ..self
+        }
+    }
+
+    /// As the settings in `text` say, which lines about them call `name`.
+    pub(super) fn of_text(name: &str, text: &str) -> Result<Self, String> {
+        Self::of(None, &mut Settings::of(name, text)?)
     }
 
     /// As the flags say; `servers` is stronger than what the file has.
@@ -73,7 +92,7 @@ impl Access {
         let signers = settings.signers();
         let tls = if has_tls { Some(Tls::of(settings)?) } else { None };
         let login = if has_login { Some(Login::of(settings)?) } else { None };
-        Ok(Self { servers, tls, login, signers })
+        Ok(Self { servers, tls, login, signers, sockets: OwnerSockets::None })
     }
 
     /// The same for a client of librdkafka that calls itself `id`.

@@ -3,8 +3,9 @@
 use gofka_core::authorizer::{Acl, Operation, PatternType, Permission, ResourceType};
 use gofka_core::ids::Uuid;
 
-use super::{MetadataRecord, Reader, Result, Writer};
+use super::MetadataRecord;
 use crate::record::wire::DecodeError;
+use crate::record::wire::{Reader, Result, Writer};
 
 pub(super) fn write_acl(out: &mut Writer, id: Uuid, acl: &Acl) {
     out.uuid(id);

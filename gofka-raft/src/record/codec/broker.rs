@@ -4,8 +4,9 @@ use std::collections::BTreeMap;
 
 use gofka_core::ids::{NodeId, Uuid};
 
-use super::{MetadataRecord, Reader, Result, Writer, field, write_uuids};
+use super::MetadataRecord;
 use crate::image::{BrokerImage, Endpoint};
+use crate::record::wire::{Reader, Result, Writer, field, write_uuids};
 
 pub(super) fn write_broker(out: &mut Writer, broker: &BrokerImage) {
     out.i32(broker.id.0);

@@ -10,18 +10,18 @@ mod users;
 
 use acls::{read_acl, write_acl};
 use broker::{read_broker, read_registration_change, registration_change_fields, write_broker};
-use gofka_core::ids::{NodeId, ProducerId, TopicId, TopicName, Uuid};
+use gofka_core::ids::{NodeId, ProducerId, TopicId, TopicName};
 use partition::{change_fields, read_partition, read_partition_change, write_partition};
 use quotas::{read_quota, write_quota};
+use serde::Serialize;
+use serde::de::DeserializeOwned;
 use users::{read_credential, read_removal, write_credential, write_removal};
 
 use super::MetadataRecord;
-use super::wire::{DecodeError, Reader, Writer, field};
+use super::wire::{DecodeError, Reader, Result, Writer};
 use crate::image::{ConfigResource, ResourceKind};
 
 const FRAME_VERSION: u32 = 1;
-
-type Result<T> = std::result::Result<T, DecodeError>;
 
 /// Type and version that a record is written with.
 fn header_of(record: &MetadataRecord) -> (u32, u32) {
@@ -42,6 +42,8 @@ fn header_of(record: &MetadataRecord) -> (u32, u32) {
         MetadataRecord::RemoveAcl { .. } => (19, 0),
         MetadataRecord::NoOp => (20, 0),
         MetadataRecord::RemoveUserCredential { .. } => (22, 0),
+        MetadataRecord::TrustPolicy(_) => (7000, 0),
+        MetadataRecord::NodeTrust { .. } => (7001, 0),
     }
 }
 
@@ -51,8 +53,13 @@ pub(super) fn encode(record: &MetadataRecord) -> Vec<u8> {
     out.uvarint(FRAME_VERSION);
     out.uvarint(kind);
     out.uvarint(version);
+    write_body(&mut out, record);
+    out.bytes
+}
+
+fn write_body(out: &mut Writer, record: &MetadataRecord) {
     match record {
-        MetadataRecord::RegisterBroker(broker) => write_broker(&mut out, broker),
+        MetadataRecord::RegisterBroker(broker) => write_broker(out, broker),
         MetadataRecord::UnregisterBroker { id, epoch } => {
             out.i32(id.0);
             out.i64(*epoch);
@@ -64,7 +71,7 @@ pub(super) fn encode(record: &MetadataRecord) -> Vec<u8> {
             out.no_tags();
         }
         MetadataRecord::Partition { topic, index, partition } => {
-            write_partition(&mut out, *topic, *index, partition);
+            write_partition(out, *topic, *index, partition);
         }
         MetadataRecord::Config { resource, name, value } => {
             out.i8(resource.kind as i8);
@@ -87,7 +94,7 @@ pub(super) fn encode(record: &MetadataRecord) -> Vec<u8> {
             out.i16(*level);
             out.no_tags();
         }
-        MetadataRecord::ClientQuota(change) => write_quota(&mut out, change),
+        MetadataRecord::ClientQuota(change) => write_quota(out, change),
         MetadataRecord::ProducerIds { broker, broker_epoch, next } => {
             out.i32(broker.0);
             out.i64(*broker_epoch);
@@ -105,16 +112,17 @@ pub(super) fn encode(record: &MetadataRecord) -> Vec<u8> {
             out.i64(*epoch);
             out.tags(&registration_change_fields(*fenced, *in_controlled_shutdown, log_dirs));
         }
-        MetadataRecord::Acl { id, acl } => write_acl(&mut out, *id, acl),
+        MetadataRecord::Acl { id, acl } => write_acl(out, *id, acl),
         MetadataRecord::UserCredential { user, mechanism, credential } => {
-            write_credential(&mut out, user, *mechanism, credential);
+            write_credential(out, user, *mechanism, credential);
         }
         MetadataRecord::RemoveUserCredential { user, mechanism } => {
-            write_removal(&mut out, user, *mechanism);
+            write_removal(out, user, *mechanism);
         }
+        MetadataRecord::TrustPolicy(policy) => write_json(out, policy),
+        MetadataRecord::NodeTrust { key, node } => write_json(out, &(key, node)),
         MetadataRecord::NoOp => out.no_tags(),
     }
-    out.bytes
 }
 
 pub(super) fn decode(bytes: &[u8]) -> Result<MetadataRecord> {
@@ -126,7 +134,7 @@ pub(super) fn decode(bytes: &[u8]) -> Result<MetadataRecord> {
     let version = input.uvarint()?;
     let highest = match kind {
         0 => 4,
-        1 | 2 | 4 | 9 | 11 | 12 | 14 | 15 | 18 | 19 | 20 | 22 => 0,
+        1 | 2 | 4 | 9 | 11 | 12 | 14 | 15 | 18 | 19 | 20 | 22 | 7000 | 7001 => 0,
         3 | 5 => 2,
         17 => 3,
         _ => return Err(DecodeError::UnknownType(kind)),
@@ -171,20 +179,20 @@ fn read_small(input: &mut Reader<'_>, kind: u32) -> Result<MetadataRecord> {
         18 => read_acl(input)?,
         19 => MetadataRecord::RemoveAcl { id: input.uuid()? },
         22 => read_removal(input)?,
+        7000 => MetadataRecord::TrustPolicy(read_json(input)?),
+        7001 => read_json(input).map(|(key, node)| MetadataRecord::NodeTrust { key, node })?,
         _ => MetadataRecord::NoOp,
     };
     input.skip_tags()?;
     Ok(record)
 }
 
-fn write_ids(out: &mut Writer, ids: &[NodeId]) {
-    out.array(ids, |out, id| out.i32(id.0));
+/// Records of Gofka's own have one field, a text of JSON.
+fn write_json(out: &mut Writer, value: &impl Serialize) {
+    out.string(&serde_json::to_string(value).expect("plain texts and numbers"));
+    out.no_tags();
 }
 
-fn read_ids(input: &mut Reader<'_>) -> Result<Vec<NodeId>> {
-    input.array(|input| input.i32().map(NodeId))
-}
-
-fn write_uuids(out: &mut Writer, ids: &[Uuid]) {
-    out.array(ids, |out, id| out.uuid(*id));
+fn read_json<T: DeserializeOwned>(input: &mut Reader<'_>) -> Result<T> {
+    serde_json::from_str(&input.string()?).map_err(|_| DecodeError::BadText)
 }

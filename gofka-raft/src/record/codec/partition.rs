@@ -2,9 +2,10 @@
 
 use gofka_core::ids::{LeaderEpoch, NodeId, PartitionEpoch, PartitionIndex, TopicId};
 
-use super::{MetadataRecord, Reader, Result, Writer, field, read_ids, write_ids, write_uuids};
+use super::MetadataRecord;
 use crate::image::PartitionImage;
 use crate::record::PartitionChange;
+use crate::record::wire::{Reader, Result, Writer, field, read_ids, write_ids, write_uuids};
 
 const NO_LEADER: i32 = -1;
 const LEADER_UNCHANGED: i32 = -2;

@@ -2,9 +2,10 @@
 
 use gofka_core::quota::{QuotaEntity, QuotaKey};
 
-use super::{MetadataRecord, Reader, Result, Writer};
+use super::MetadataRecord;
 use crate::record::QuotaChange;
 use crate::record::wire::DecodeError;
+use crate::record::wire::{Reader, Result, Writer};
 
 pub(super) fn write_quota(out: &mut Writer, change: &QuotaChange) {
     out.array(&change.entity.parts(), |out, (kind, name)| {

@@ -5,9 +5,11 @@ use gofka_core::authorizer::{Acl, Operation, PatternType, Permission, ResourceTy
 use gofka_core::ids::{LeaderEpoch, PartitionEpoch, PartitionIndex};
 use gofka_core::quota::{QuotaEntity, QuotaKey};
 use gofka_core::sasl::{ScramCredential, ScramMechanism};
+use gofka_core::security::PlainAccess;
+use gofka_core::time::TimestampMs;
 
 use super::super::{PartitionChange, QuotaChange};
-use crate::image::{BrokerImage, Endpoint, PartitionImage};
+use crate::image::{BrokerImage, Endpoint, PartitionImage, trust};
 use crate::tests::golden::{assert_golden, each_variant, id};
 
 fn check(record: &MetadataRecord, golden: &[u8]) {
@@ -146,5 +148,63 @@ fn records_come_back_as_written_and_cut_ones_are_refused() {
         NoOp {} = b"\x01\x14\x00\x00",
         RemoveUserCredential { user: "ann".to_owned(), mechanism: ScramMechanism::Sha256 }
             = b"\x01\x16\x00\x04ann\x01\x00",
+        TrustPolicy(Box::new(policy()))
+            = b"\x01\xd86\x00\xe2\x01{\"signer\":{\"fingerprint\":\"a\",\
+              \"certificate\":\"pem\",\"ends\":1},\"next\":null,\"former\":null,\
+              \"encryption\":\"required\",\"revoked\":[\"k\"],\
+              \"invitations\":{\"t\":{\"ends\":2,\"used_by\":\"k\"}},\"generation\":3,\
+              \"has_tls_listener\":true,\"plain\":\"local\"}\x00",
+        NodeTrust { key: print("k"), node: Some(Box::new(node_trust())) }
+            = b"\x01\xd96\x00\x97\x02[\"k\",\
+              {\"subject\":{\"directory\":\"64646464-6464-6464-6464-646464646464\",\
+              \"public_key\":\"key\",\"names\":[\"b1\"]},\"certificate\":{\"pem\":\"pem\",\
+              \"authority\":\"a\",\"names\":[\"b1\"],\"ends\":1,\"generation\":3},\
+              \"joins_by\":2,\"installed\":{\"encryption\":\"spoken\",\"shows\":[\"a\",3],\
+              \"trusts\":[\"a\"],\"keeps\":[]}}]\x00",
     });
+}
+
+fn print(name: &str) -> trust::Fingerprint {
+    trust::Fingerprint(name.to_owned())
+}
+
+fn policy() -> trust::TrustPolicy {
+    let (fingerprint, certificate) = (print("a"), "pem".to_owned());
+    let invitation = trust::Invitation { ends: TimestampMs(2), used_by: Some(print("k")) };
+    trust::TrustPolicy {
+        signer: Some(trust::Authority { fingerprint, certificate, ends: TimestampMs(1) }),
+        next: None,
+        former: None,
+        encryption: trust::Encryption::Required,
+        revoked: [print("k")].into(),
+        invitations: [(print("t"), invitation)].into(),
+        generation: 3,
+        has_tls_listener: true,
+        plain: PlainAccess::Local,
+    }
+}
+
+fn node_trust() -> trust::NodeTrust {
+    let names = || vec!["b1".to_owned()];
+    trust::NodeTrust {
+        subject: trust::Subject {
+            directory: id(b'd'),
+            public_key: "key".to_owned(),
+            names: names(),
+        },
+        certificate: Some(trust::NodeCertificate {
+            pem: "pem".to_owned(),
+            authority: print("a"),
+            names: names(),
+            ends: TimestampMs(1),
+            generation: 3,
+        }),
+        joins_by: Some(TimestampMs(2)),
+        installed: trust::Installed {
+            encryption: trust::Encryption::Spoken,
+            shows: Some((print("a"), 3)),
+            trusts: [print("a")].into(),
+            keeps: [].into(),
+        },
+    }
 }

@@ -2,8 +2,9 @@
 
 use gofka_core::sasl::{ScramCredential, ScramMechanism};
 
-use super::{MetadataRecord, Reader, Result, Writer};
+use super::MetadataRecord;
 use crate::record::wire::DecodeError;
+use crate::record::wire::{Reader, Result, Writer};
 
 pub(super) fn write_credential(
     out: &mut Writer,

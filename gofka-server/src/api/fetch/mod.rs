@@ -72,7 +72,7 @@ pub async fn handle(context: &RequestContext, request: FetchRequest) -> Outcome 
     };
     let mut held_back = Vec::new();
     let sources = match follower {
-        Some((id, _)) if context.listener().kind == ListenerKind::Client => {
+        Some((id, _)) if context.listener().kind != ListenerKind::Internal => {
             let problem = format_args!(
                 "fetches as replica {id}, which nodes of the cluster do at raft.addr only"
             );
@@ -284,7 +284,7 @@ impl Fetch {
 /// Followers have sessions of their own, which no client can take from them.
 fn sessions(context: &RequestContext) -> &FetchSessionTable {
     match context.listener().kind {
-        ListenerKind::Client => &context.broker.fetch_sessions,
+        ListenerKind::Client | ListenerKind::Owner => &context.broker.fetch_sessions,
         ListenerKind::Internal => &context.broker.follower_sessions,
     }
 }

@@ -8,29 +8,33 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use bytes::Bytes;
-use gofka_core::user_messages;
+use gofka_raft::image::trust::{Encryption, Fingerprint};
 use gofka_raft::{PeerApi, PeerError, PeerReply, Peers};
 use parking_lot::Mutex;
-use tokio::io::AsyncWriteExt;
-use tokio::net::TcpStream;
 
-use super::{ClusterSecret, frame};
+use super::frame;
+use super::keys::AUTHORITY_KEY;
+use super::link::{Link, connect};
+use super::secret::ClusterSecret;
+use crate::cluster::trust::certificates::PrivateKey;
+use crate::cluster::trust::keyring::Keyring;
 
 /// Connections kept for one address.
 const IDLE_MAX: usize = 8;
-/// A machine that does not answer in this time is taken for cut off.
-const CONNECT_LIMIT: Duration = Duration::from_secs(1);
+/// For a member to give the key of an authority.
+const KEY_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// Cheap to clone; clones share the connections.
 #[derive(Clone, Debug, Default)]
 pub struct Calls {
     secret: ClusterSecret,
+    keyring: Keyring,
     idle: Arc<Mutex<HashMap<String, Vec<Connection>>>>,
 }
 
 #[derive(Debug)]
 struct Connection {
-    stream: TcpStream,
+    link: Link,
     calls: i32,
 }
 
@@ -38,6 +42,37 @@ impl Calls {
     /// To members that know `secret`.
     pub fn new(secret: ClusterSecret) -> Self {
         Self { secret, ..Self::default() }
+    }
+
+    /// The same with TLS, once the credentials in `keyring` say so.
+    pub fn with_keyring(self, keyring: Keyring) -> Self {
+        Self { keyring, ..self }
+    }
+
+    /// The same over connections of its own.
+    pub fn apart(&self) -> Self {
+        Self { idle: Arc::default(), ..self.clone() }
+    }
+
+    /// What proves this node to be a member in plain text.
+    pub fn secret(&self) -> &ClusterSecret {
+        &self.secret
+    }
+
+    /// What proves it with TLS.
+    pub fn keyring(&self) -> &Keyring {
+        &self.keyring
+    }
+
+    /// Asks the member at `address` for the key of `authority`, which a voter gets.
+    pub async fn authority_key(
+        &self,
+        address: &str,
+        authority: &Fingerprint,
+    ) -> Result<PrivateKey, PeerError> {
+        let asked = self.call(address, (AUTHORITY_KEY, 0), authority.0.as_bytes(), KEY_TIMEOUT);
+        let refused = || PeerError::NoAnswer("it does not know this node as a voter".to_owned());
+        PrivateKey::from_pem(&asked.await?).ok_or_else(refused)
     }
 
     /// Sends one request to the member at `address`, and gives the body of its answer.
@@ -62,8 +97,7 @@ impl Calls {
                     Err(_) => {}
                 }
             }
-            let mut new = connect(address).await?;
-            self.secret.introduce(&mut new.stream).await?;
+            let mut new = Connection { link: self.open(address).await?, calls: 0 };
             let answer = new.call(key, version, body).await;
             let answer = answer.map_err(|error| PeerError::NoAnswer(error.to_string()))?;
             self.keep(address, new);
@@ -73,13 +107,24 @@ impl Calls {
         answered.unwrap_or_else(|_| Err(PeerError::NoAnswer("it takes too long".to_owned())))
     }
 
+    async fn open(&self, address: &str) -> Result<Link, PeerError> {
+        let socket = connect(address).await?;
+        match self.keyring.tls().filter(|tls| tls.credentials.encryption >= Encryption::Spoken) {
+            Some(tls) => {
+                // It is rare, and its state is large.
+                Box::pin(Link::call_with_tls(socket, tls.client.clone(), &self.keyring)).await
+            }
+            None => self.secret.introduce(&socket).await.map(|()| Link::Plain(socket)),
+        }
+    }
+
     /// A kept connection on which nothing has happened since.
     fn take(&self, address: &str) -> Option<Connection> {
         let mut idle = self.idle.lock();
         let kept = idle.get_mut(address)?;
         while let Some(connection) = kept.pop() {
-            let quiet = connection.stream.try_read(&mut [0; 1]);
-            if matches!(quiet, Err(error) if error.kind() == io::ErrorKind::WouldBlock) {
+            let link = &connection.link;
+            if link.is_quiet() && link.is_trusted(&self.keyring, Encryption::Spoken) {
                 return Some(connection);
             }
         }
@@ -95,25 +140,10 @@ impl Calls {
     }
 }
 
-async fn connect(address: &str) -> Result<Connection, PeerError> {
-    let connecting = tokio::time::timeout(CONNECT_LIMIT, TcpStream::connect(address));
-    match connecting.await {
-        Ok(Ok(stream)) => {
-            // Messages are written whole; one that could not be set is only slower.
-            let _ = stream.set_nodelay(true);
-            Ok(Connection { stream, calls: 0 })
-        }
-        Ok(Err(error)) if error.kind() == io::ErrorKind::ConnectionRefused => Err(PeerError::Gone),
-        Ok(Err(error)) => Err(PeerError::Unreachable(user_messages::plain(&error))),
-        Err(_) => Err(PeerError::Unreachable("its machine does not answer".to_owned())),
-    }
-}
-
 impl Connection {
     async fn call(&mut self, key: i16, version: i16, body: &[u8]) -> io::Result<Bytes> {
         self.calls = self.calls.wrapping_add(1);
-        self.stream.write_all(&frame::request(key, version, self.calls, body)).await?;
-        frame::read_reply(&mut self.stream, self.calls).await
+        frame::call(&self.link, (key, version), self.calls, body).await
     }
 }
 

@@ -3,12 +3,15 @@
 
 use std::io;
 
-use bytes::{BufMut, Bytes, BytesMut};
-use tokio::io::AsyncReadExt;
-use tokio::net::TcpStream;
+use bytes::{Buf, BufMut, Bytes, BytesMut};
+
+use crate::api::Part;
+use crate::net::{Transport, send_parts};
 
 /// The largest frame: a fetch of several batches of the largest size, or a part of a snapshot.
 pub(super) const FRAME_BYTES_MAX: usize = 256 << 20;
+/// More than anything that a caller says before it is known: strangers get no memory.
+pub(super) const HELLO_BYTES_MAX: usize = 64;
 /// A frame's buffer grows as its bytes arrive, not by what its length claims.
 const FIRST_BYTES: usize = 64 << 10;
 /// Key, version, correlation id, and the length of no client id.
@@ -43,9 +46,34 @@ pub(super) fn reply_header(correlation_id: i32, body_bytes: usize) -> [u8; 8] {
     out
 }
 
+/// Sends one request, and gives the body of its answer.
+pub(super) async fn call(
+    stream: &impl Transport,
+    (key, version): (i16, i16),
+    correlation_id: i32,
+    body: &[u8],
+) -> io::Result<Bytes> {
+    send(stream, request(key, version, correlation_id, body)).await?;
+    read_reply(stream, correlation_id).await
+}
+
+/// Sends a small answer.
+pub(super) async fn reply(
+    stream: &impl Transport,
+    correlation_id: i32,
+    body: &[u8],
+) -> io::Result<()> {
+    send(stream, [&reply_header(correlation_id, body.len())[..], body].concat()).await
+}
+
+/// Sends a whole frame.
+pub(super) async fn send(stream: &impl Transport, frame: Vec<u8>) -> io::Result<()> {
+    send_parts(stream, vec![Part::Bytes(frame.into())]).await
+}
+
 /// The next request, of `bytes_max` at most; `None` where the connection ended between two.
 pub(super) async fn read_request(
-    stream: &mut TcpStream,
+    stream: &impl Transport,
     bytes_max: usize,
 ) -> io::Result<Option<Request>> {
     let Some(frame) = read_frame(stream, bytes_max).await? else { return Ok(None) };
@@ -65,7 +93,7 @@ pub(super) async fn read_request(
 }
 
 /// The body of the answer to `correlation_id`.
-pub(super) async fn read_reply(stream: &mut TcpStream, correlation_id: i32) -> io::Result<Bytes> {
+pub(super) async fn read_reply(stream: &impl Transport, correlation_id: i32) -> io::Result<Bytes> {
     let frame = read_frame(stream, FRAME_BYTES_MAX).await?.ok_or(io::ErrorKind::UnexpectedEof)?;
     match frame.split_first_chunk::<4>() {
         Some((id, _)) if i32::from_be_bytes(*id) == correlation_id => Ok(frame.slice(4..)),
@@ -73,25 +101,39 @@ pub(super) async fn read_reply(stream: &mut TcpStream, correlation_id: i32) -> i
     }
 }
 
-async fn read_frame(stream: &mut TcpStream, bytes_max: usize) -> io::Result<Option<Bytes>> {
-    let mut size = [0; 4];
-    if stream.read(&mut size[..1]).await? == 0 {
-        return Ok(None);
+async fn read_frame(stream: &impl Transport, bytes_max: usize) -> io::Result<Option<Bytes>> {
+    let mut size = BytesMut::with_capacity(4);
+    match fill(stream, &mut size, 4).await {
+        Err(error) if error.kind() == io::ErrorKind::UnexpectedEof && size.is_empty() => {
+            return Ok(None);
+        }
+        filled => filled?,
     }
-    stream.read_exact(&mut size[1..]).await?;
-    let size = usize::try_from(i32::from_be_bytes(size)).unwrap_or(usize::MAX);
+    let size = usize::try_from(size.get_i32()).unwrap_or(usize::MAX);
     if size > bytes_max {
         return Err(io::Error::new(io::ErrorKind::InvalidData, "a frame that is too large"));
     }
     let mut frame = BytesMut::with_capacity(size.min(FIRST_BYTES));
-    while frame.len() < size {
-        if frame.capacity() == frame.len() {
-            frame.reserve(frame.len().min(size - frame.len()));
+    fill(stream, &mut frame, size).await?;
+    Ok(Some(frame.freeze()))
+}
+
+/// Receives until there are `end` bytes; the room for them doubles as they come.
+async fn fill(stream: &impl Transport, received: &mut BytesMut, end: usize) -> io::Result<()> {
+    // A member that never pauses must not keep the thread.
+    tokio::task::consume_budget().await;
+    while received.len() < end {
+        if received.capacity() == received.len() {
+            received.reserve(received.len().min(end - received.len()));
         }
-        let room = size - frame.len();
-        if stream.read_buf(&mut (&mut frame).limit(room)).await? == 0 {
-            return Err(io::ErrorKind::UnexpectedEof.into());
+        match stream.try_receive(received, Some(end.min(received.capacity()))) {
+            Ok(0) => return Err(io::ErrorKind::UnexpectedEof.into()),
+            Err(error) if error.kind() == io::ErrorKind::WouldBlock => {
+                stream.socket().readable().await?;
+            }
+            Err(error) if error.kind() != io::ErrorKind::Interrupted => return Err(error),
+            Ok(_) | Err(_) => {}
         }
     }
-    Ok(Some(frame.freeze()))
+    Ok(())
 }

@@ -1,12 +1,16 @@
 //! The internal listener, where members of the cluster talk: raft, requests to the controller, and
 //! the fetches of followers. Clients are not served here, and members nowhere else.
 //!
-//! Each connection begins with a proof that both ends know `cluster.secret` (`secret.rs`). Then
-//! Kafka's framing, one request at a time; who has more to ask opens another one (`calls.rs`).
-//! Started and stopped by `broker/start.rs`.
+//! Each connection begins with the certificates of both ends (`link.rs`), or, until the cluster has
+//! an authority, with a proof that both know `cluster.secret` (`secret.rs`). Then Kafka's framing,
+//! one request at a time; a member that has more to ask opens another one (`calls.rs`). Started and
+//! stopped by `broker/start.rs`.
 
 mod calls;
+pub mod enrolment;
 mod frame;
+mod keys;
+mod link;
 mod secret;
 mod server;
 #[cfg(test)]

@@ -1,9 +1,9 @@
 //! Members prove to each other that they know `cluster.secret`, without sending it.
 //!
-//! The first thing on each internal connection, called by `calls.rs` and `server.rs`. Each side
-//! names a number that nobody has seen before, and answers the other's with a keyed hash of both
-//! (HMAC-SHA-256, RFC 2104). The empty secret is one like any other: nodes without one know each
-//! other, and nobody who has one. What follows is not encrypted.
+//! The first thing on each plain internal connection, called by `calls.rs` and `server.rs`. Each
+//! side names a number that nobody has seen before, and answers the other's with a keyed hash of
+//! both (HMAC-SHA-256, RFC 2104). The empty secret is one like any other: nodes without one know
+//! each other, and nobody who has one. What follows is not encrypted.
 //!
 //! While the secret changes, a node knows two (`cluster.secret.previous`). Who is called does not
 //! know yet which of them the caller has, and proves that it knows both.
@@ -17,14 +17,11 @@ use gofka_core::user_messages;
 use gofka_raft::PeerError;
 use hmac::{Hmac, KeyInit, Mac};
 use sha2::Sha256;
-use tokio::io::AsyncWriteExt;
 use tokio::net::TcpStream;
 
 use super::frame;
+use super::keys::{HELLO, PROOF, TLS_ONLY};
 
-/// Keys of this exchange, beside those of [`gofka_raft::PeerApi`].
-const HELLO: i16 = 21_000;
-const PROOF: i16 = 21_001;
 /// The version of `HELLO` from which on the caller reads more than one proof.
 const SEVERAL_PROOFS: i16 = 1;
 
@@ -32,8 +29,13 @@ const NUMBER_BYTES: usize = 16;
 const PROOF_BYTES: usize = 32;
 /// Of one node.
 const SECRETS_MAX: usize = 2;
-/// More than anything in this exchange: strangers get no memory.
-const FRAME_BYTES_MAX: usize = 64;
+
+/// An end of a connection.
+#[derive(Clone, Copy)]
+pub(super) enum Side {
+    Calls,
+    Answers,
+}
 
 /// `cluster.secret`, and the one before it for as long as that counts; cheap to clone, and never
 /// shown.
@@ -66,17 +68,46 @@ impl ClusterSecret {
         [&self.own].into_iter().chain(&self.previous).map(|secret| &**secret)
     }
 
+    /// Whether there is one: the empty secret gets no node a certificate.
+    pub(super) fn is_set(&self) -> bool {
+        !self.all().all(str::is_empty)
+    }
+
+    /// That this `side` of the TLS connection with `binding` knows the secrets that are set.
+    pub(super) fn proofs(&self, side: Side, binding: &[u8]) -> Vec<Vec<u8>> {
+        self.hashes(side, binding).map(|hash| hash.finalize().into_bytes().to_vec()).collect()
+    }
+
+    /// Whether one of `proofs` is among those that this node would make as that `side`.
+    pub(super) fn is_proven(&self, side: Side, binding: &[u8], proofs: &[Vec<u8>]) -> bool {
+        let proves =
+            |proof: &Vec<u8>| self.hashes(side, binding).any(|it| it.verify_slice(proof).is_ok());
+        proofs.iter().take(SECRETS_MAX).any(proves)
+    }
+
+    fn hashes(&self, side: Side, binding: &[u8]) -> impl Iterator<Item = Hmac<Sha256>> {
+        // No proof in plain text begins so.
+        let side: &[u8] = match side {
+            Side::Calls => b"enrols",
+            Side::Answers => b"grants",
+        };
+        self.all().filter(|it| !it.is_empty()).map(move |secret| hash(secret, side, binding, &[]))
+    }
+
     /// Opens a connection as the one who calls. Requests can follow at once.
-    pub(super) async fn introduce(&self, stream: &mut TcpStream) -> Result<(), PeerError> {
+    pub(super) async fn introduce(&self, stream: &TcpStream) -> Result<(), PeerError> {
         let lost = |error: io::Error| PeerError::Unreachable(user_messages::plain(&error));
         let own = Uuid::new_v4().into_bytes();
-        stream.write_all(&frame::request(HELLO, SEVERAL_PROOFS, 0, &own)).await.map_err(lost)?;
-        let answer = frame::read_reply(stream, 0).await.map_err(|error| match error.kind() {
+        let answer = frame::call(stream, (HELLO, SEVERAL_PROOFS), 0, &own).await;
+        let answer = answer.map_err(|error| match error.kind() {
             ErrorKind::UnexpectedEof | ErrorKind::ConnectionReset | ErrorKind::InvalidData => {
                 PeerError::Unreachable("what listens there does not answer as a node".to_owned())
             }
             _ => lost(error),
         })?;
+        if answer.starts_with(TLS_ONLY) {
+            return Err(PeerError::Encrypted);
+        }
         let (theirs, proofs) = answer.split_at_checked(NUMBER_BYTES).ok_or(PeerError::Stranger)?;
         let is_theirs = |secret: &&str| {
             let proves = |proof| hash(secret, b"answers", &own, theirs).verify_slice(proof).is_ok();
@@ -84,19 +115,20 @@ impl ClusterSecret {
         };
         let Some(shared) = self.all().find(is_theirs) else {
             // So that the other side can say so, too. It may have gone.
-            let _ = stream.write_all(&frame::request(PROOF, 0, 0, &[])).await;
+            let _ = frame::send(stream, frame::request(PROOF, 0, 0, &[])).await;
             return Err(PeerError::Stranger);
         };
         let proof = hash(shared, b"calls", &own, theirs).finalize().into_bytes();
-        stream.write_all(&frame::request(PROOF, 0, 0, &proof)).await.map_err(lost)
+        frame::send(stream, frame::request(PROOF, 0, 0, &proof)).await.map_err(lost)
     }
 
-    /// Opens a connection as the one who is called.
-    pub(super) async fn examine(&self, stream: &mut TcpStream) -> io::Result<()> {
+    /// Opens a connection as the side that is called, after the caller's `hello`.
+    pub(super) async fn examine(
+        &self,
+        stream: &TcpStream,
+        hello: &frame::Request,
+    ) -> io::Result<()> {
         let stranger = |why| io::Error::new(io::ErrorKind::InvalidData, why);
-        let Some(hello) = frame::read_request(stream, FRAME_BYTES_MAX).await? else {
-            return Ok(());
-        };
         if hello.key != HELLO || hello.body.len() != NUMBER_BYTES {
             return Err(stranger("it is no member of a cluster"));
         }
@@ -108,9 +140,8 @@ impl ClusterSecret {
         for secret in self.all().skip(passed_over) {
             answer.extend(hash(secret, b"answers", &hello.body, &own).finalize().into_bytes());
         }
-        let header = frame::reply_header(0, answer.len());
-        stream.write_all(&[&header[..], &answer].concat()).await?;
-        let Some(asked) = frame::read_request(stream, FRAME_BYTES_MAX).await? else {
+        frame::reply(stream, 0, &answer).await?;
+        let Some(asked) = frame::read_request(stream, frame::HELLO_BYTES_MAX).await? else {
             return Ok(());
         };
         let proves =
@@ -128,6 +159,6 @@ fn hash(secret: &str, side: &[u8], calls: &[u8], answers: &[u8]) -> Hmac<Sha256>
 
 impl fmt::Debug for ClusterSecret {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str(if self.all().all(str::is_empty) { "none" } else { "[hidden]" })
+        f.write_str(if self.is_set() { "[hidden]" } else { "none" })
     }
 }

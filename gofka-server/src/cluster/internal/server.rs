@@ -5,21 +5,27 @@ use std::net::TcpListener as StdListener;
 use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
-use gofka_raft::{Ends, PeerApi, PeerConnection, RpcServer};
+use gofka_raft::image::trust::{Encryption, Fingerprint};
+use gofka_raft::{Controller, Ends, PeerApi, PeerConnection, RpcServer};
+use rustls::ServerConnection;
 use socket2::SockRef;
 use tokio::net::{TcpListener, TcpStream};
 use tokio_util::sync::CancellationToken;
 use tokio_util::task::TaskTracker;
 
-use super::ClusterSecret;
+use super::enrolment;
 use super::frame::{self, Request};
+use super::keys::{AUTHORITY_KEY, ENROL};
+use super::link::{Link, key_of_peer};
+use super::secret::ClusterSecret;
 use crate::api::{
     self, ConnectionInfo, ListenerInfo, ListenerKind, Mute, Outcome, Part, RequestContext,
     Unanswered,
 };
 use crate::broker::Broker;
 use crate::clock::Clock;
-use crate::net::{LogLimiter, MemoryBudget, grammar, send_parts};
+use crate::cluster::trust::keyring::Keyring;
+use crate::net::{LogLimiter, MemoryBudget, TlsStream, grammar, send_parts};
 
 /// Members have a few connections each; more than this is no cluster.
 const CONNECTIONS_MAX: usize = 2_000;
@@ -27,6 +33,8 @@ const CONNECTIONS_MAX: usize = 2_000;
 const REPLY_BYTES: usize = 256 << 20;
 /// For a member to say that it is one.
 const INTRODUCTION_LIMIT: Duration = Duration::from_secs(5);
+/// The first byte of TLS. That of a frame in plain text is 0.
+const TLS_HANDSHAKE: u8 = 0x16;
 /// The wait after a failure that is not the connection's own.
 const ACCEPT_PAUSE: Duration = Duration::from_millis(100);
 
@@ -37,6 +45,26 @@ pub struct Served {
     pub rpc_server: RpcServer,
     /// Serves the fetches of followers.
     pub broker: Arc<OnceLock<Arc<Broker>>>,
+    /// Has certificates made for new nodes, once it runs.
+    pub controller: Arc<OnceLock<Controller>>,
+    /// This node's keys and certificates.
+    pub keyring: Keyring,
+}
+
+impl Served {
+    /// Of a node that still starts.
+    pub fn new(rpc_server: RpcServer, keyring: Keyring) -> Self {
+        Self { rpc_server, broker: Arc::default(), controller: Arc::default(), keyring }
+    }
+}
+
+/// Who has called.
+enum Caller {
+    Member(Link),
+    /// A node that asks for a certificate.
+    Newcomer(Box<(TlsStream, enrolment::Request)>),
+    /// It has been told to speak TLS, or has left.
+    Nobody,
 }
 
 /// The running listener.
@@ -120,7 +148,51 @@ async fn accept(listener: TcpListener, shared: Arc<Shared>) {
     }
 }
 
-async fn serve(mut stream: TcpStream, shared: &Shared) -> io::Result<()> {
+async fn identify(socket: TcpStream, shared: &Shared) -> io::Result<Caller> {
+    let Served { keyring, rpc_server, .. } = &shared.served;
+    let mut first = [0];
+    socket.peek(&mut first).await?;
+    match (first == [TLS_HANDSHAKE], keyring.tls()) {
+        (true, Some(tls)) => {
+            let tls = ServerConnection::new(tls.server.clone()).map_err(io::Error::other)?;
+            let stream = TlsStream::agree(socket, tls.into()).await?;
+            if let Some(key) = key_of_peer(&stream) {
+                return Link::welcome(stream, key, keyring).await.map(Caller::Member);
+            }
+            let request = enrolment::read_request(&stream).await?;
+            Ok(Caller::Newcomer(Box::new((stream, request))))
+        }
+        (true, None) => {
+            rpc_server.note_sought();
+            let why = "it speaks TLS, and this node has no certificate";
+            Err(io::Error::new(io::ErrorKind::InvalidData, why))
+        }
+        (false, tls) => {
+            let Some(hello) = frame::read_request(&socket, frame::HELLO_BYTES_MAX).await? else {
+                return Ok(Caller::Nobody);
+            };
+            let is_required = keyring.encryption() == Encryption::Required;
+            if let Some(tls) = tls.filter(|_| hello.key == ENROL || is_required) {
+                enrolment::tell_authorities(&socket, &tls.credentials).await?;
+                return Ok(Caller::Nobody);
+            }
+            shared.secret.examine(&socket, &hello).await?;
+            Ok(Caller::Member(Link::Plain(socket)))
+        }
+    }
+}
+
+/// The key of an authority as PEM, for a voter; nothing for any other caller.
+fn authority_key(link: &Link, authority: &[u8], served: &Served) -> Option<String> {
+    let (Link::Tls(_, caller), controller) = (link, served.controller.get()?) else { return None };
+    let directory = controller.image().trust.nodes.get(caller)?.subject.directory;
+    let members = controller.directories();
+    controller.voters().iter().find(|voter| members.get(voter) == Some(&directory))?;
+    let authority = Fingerprint(String::from_utf8_lossy(authority).into_owned());
+    Some(served.keyring.authority_keys().get(&authority)?.to_pem())
+}
+
+async fn serve(stream: TcpStream, shared: &Shared) -> io::Result<()> {
     // What fails here is a connection that is gone.
     let _ = stream.set_nodelay(true);
     let _ = SockRef::from(&stream).set_keepalive(true);
@@ -136,9 +208,23 @@ async fn serve(mut stream: TcpStream, shared: &Shared) -> io::Result<()> {
         mute: Mute::default(),
     });
     let mut connection = PeerConnection::new(ends);
-    let introduced = shared.secret.examine(&mut stream);
-    tokio::time::timeout(INTRODUCTION_LIMIT, introduced).await??;
-    while let Some(request) = frame::read_request(&mut stream, frame::FRAME_BYTES_MAX).await? {
+    let identified = Box::pin(tokio::time::timeout(INTRODUCTION_LIMIT, identify(stream, shared)));
+    let link = match identified.await?? {
+        Caller::Member(link) => link,
+        Caller::Newcomer(newcomer) => {
+            let (stream, request) = *newcomer;
+            let here = (shared.served.controller.get(), shared.clock.now().wall);
+            return Box::pin(enrolment::answer(&stream, request, &shared.secret, here)).await;
+        }
+        Caller::Nobody => return Ok(()),
+    };
+    while let Some(request) = frame::read_request(&link, frame::FRAME_BYTES_MAX).await? {
+        // The metadata has its say, too: this node may have lost its credentials.
+        let is_too_plain =
+            matches!(link, Link::Plain(_)) && shared.served.rpc_server.requires_tls();
+        if is_too_plain || !link.is_trusted(&shared.served.keyring, Encryption::Required) {
+            break;
+        }
         let id = request.correlation_id;
         let (mut parts, _permit) = match PeerApi::from_key(request.key) {
             Some(api) => {
@@ -146,11 +232,15 @@ async fn serve(mut stream: TcpStream, shared: &Shared) -> io::Result<()> {
                     shared.served.rpc_server.answer(api, request.body, &mut connection).await;
                 (vec![Part::Bytes(answer.into())], None)
             }
+            None if request.key == AUTHORITY_KEY => {
+                let key = authority_key(&link, &request.body, &shared.served);
+                (vec![Part::Bytes(key.unwrap_or_default().into())], None)
+            }
             None => follower(request, shared, &info).await?,
         };
         let bytes = parts.iter().map(Part::len).sum();
         parts.insert(0, Part::Bytes(frame::reply_header(id, bytes).to_vec().into()));
-        send_parts(&stream, parts).await?;
+        send_parts(&link, parts).await?;
     }
     Ok(())
 }

@@ -1,10 +1,11 @@
 //! The internal listener with its own callers, and with others.
 
 use std::net::TcpListener as StdListener;
-use std::sync::Arc;
 use std::time::Duration;
 
 use gofka_core::ids::Uuid;
+use gofka_core::time::TimestampMs;
+use gofka_raft::image::trust::{Encryption, TrustPolicy};
 use gofka_raft::{Greeting, PeerApi, PeerError, RpcServer};
 use hmac::{Hmac, KeyInit, Mac};
 use sha2::Sha256;
@@ -13,6 +14,8 @@ use tokio::net::TcpStream;
 
 use super::{Calls, ClusterSecret, InternalServer, Served, frame};
 use crate::clock::Clock;
+use crate::cluster::trust::certificates::PrivateKey;
+use crate::cluster::trust::keyring::{Credentials, Keyring};
 
 const LIMIT: Duration = Duration::from_secs(5);
 
@@ -25,7 +28,7 @@ fn serve_with(secret: ClusterSecret, directory: u128) -> (InternalServer, String
     listener.set_nonblocking(true).unwrap();
     let address = listener.local_addr().unwrap().to_string();
     let rpc_server = RpcServer::new(Uuid::from_u128(directory));
-    let served = Served { rpc_server, broker: Arc::default() };
+    let served = Served::new(rpc_server, Keyring::default());
     (InternalServer::start(listener, secret, served, Clock::start()).unwrap(), address)
 }
 
@@ -55,7 +58,7 @@ async fn a_call_goes_to_the_process_that_has_taken_the_place_of_another() {
     server.stop().await;
     let listener = StdListener::bind(&address).unwrap();
     listener.set_nonblocking(true).unwrap();
-    let served = Served { rpc_server: RpcServer::new(Uuid::from_u128(8)), broker: Arc::default() };
+    let served = Served::new(RpcServer::new(Uuid::from_u128(8)), Keyring::default());
     let server =
         InternalServer::start(listener, ClusterSecret::default(), served, Clock::start()).unwrap();
     assert_eq!(greet(&calls, &address).await.unwrap().directory, Uuid::from_u128(8));
@@ -120,7 +123,7 @@ async fn an_earlier_release_is_proven_the_secret_that_it_has() {
     let (server, address) = serve_with(ClusterSecret::new("egret").with_previous("heron"), 7);
     let mut client = TcpStream::connect(&address).await.unwrap();
     client.write_all(&frame::request(21_000, 0, 0, &[1; 16])).await.unwrap();
-    let answer = frame::read_reply(&mut client, 0).await.unwrap();
+    let answer = frame::read_reply(&client, 0).await.unwrap();
     let (number, proof) = answer.split_at(16);
     let mut hash = Hmac::<Sha256>::new_from_slice(b"heron").unwrap();
     hash.update(&[b"answers", &[1; 16][..], number].concat());
@@ -146,4 +149,53 @@ async fn who_cannot_prove_that_it_knows_the_secret_is_not_served() {
     let _ = client.read_to_end(&mut answer).await;
     assert_eq!(answer.len(), 8 + 16 + 32, "a number and a proof, and no greeting");
     server.stop().await;
+}
+
+/// A node whose certificate of `signer` has ended long ago.
+fn certified(dir: &tempfile::TempDir, name: &str, signer: &(PrivateKey, TrustPolicy)) -> Keyring {
+    let (key, policy) = signer;
+    let keyring = Keyring::open(&dir.path().join(name), false).unwrap();
+    let subject = keyring.make_key().unwrap().subject(Uuid::nil(), Vec::new());
+    let authority = &policy.signer.as_ref().unwrap().fingerprint;
+    let certificate = key.certify(authority, &subject, 0, TimestampMs(0)).unwrap();
+    keyring.install(Credentials::new(certificate, policy)).unwrap();
+    Keyring::open(&dir.path().join(name), true).unwrap()
+}
+
+fn authority() -> (PrivateKey, TrustPolicy) {
+    let key = PrivateKey::generate();
+    let (signer, encryption) = (Some(key.authority(TimestampMs(0))), Encryption::Required);
+    (key, TrustPolicy { signer, encryption, ..TrustPolicy::default() })
+}
+
+#[tokio::test]
+async fn with_tls_a_member_is_who_has_a_certificate_that_is_not_revoked() {
+    let (dir, own) = (tempfile::tempdir().unwrap(), authority());
+    let [called, caller] = ["called", "caller"].map(|name| certified(&dir, name, &own));
+    let listener = StdListener::bind("127.0.0.1:0").unwrap();
+    listener.set_nonblocking(true).unwrap();
+    let address = listener.local_addr().unwrap().to_string();
+    let served = Served::new(RpcServer::new(Uuid::from_u128(7)), called.clone());
+    let server = InternalServer::start(listener, ClusterSecret::default(), served, Clock::start());
+    let member = Calls::default().with_keyring(caller.clone());
+    for _ in 0..2 {
+        assert_eq!(greet(&member, &address).await.unwrap().directory, Uuid::from_u128(7));
+    }
+    let signer = &own.1.signer.as_ref().unwrap().fingerprint;
+    called.keep_authority_key(signer.clone(), PrivateKey::generate()).unwrap();
+    assert!(member.authority_key(&address, signer).await.is_err(), "it is no voter");
+    assert_eq!(greet(&Calls::default(), &address).await, Err(PeerError::Encrypted));
+
+    // It trusts this cluster, and has the certificate of another one.
+    let mut other = authority();
+    other.1.next.clone_from(&own.1.signer);
+    let foreign = Calls::default().with_keyring(certified(&dir, "foreign", &other));
+    assert!(matches!(greet(&foreign, &address).await, Err(PeerError::Unreachable(_))));
+
+    let mut credentials = called.tls().unwrap().credentials.clone();
+    credentials.revoked.insert(caller.key().unwrap().fingerprint());
+    called.install(credentials).unwrap();
+    let refused = greet(&member, &address).await.unwrap_err().to_string();
+    assert!(refused.contains("has been unregistered"), "also on an open connection: {refused}");
+    server.unwrap().stop().await;
 }

@@ -20,7 +20,7 @@ use kafka_protocol::messages::{
 };
 use kafka_protocol::protocol::{Decodable, Encodable};
 
-use crate::api::txn_wire::{by_topic, wire_transactional_id};
+use crate::api::wire::{by_topic, wire_transactional_id};
 use crate::partition::Ended;
 
 const ADD_VERSION: i16 = 5;

@@ -1,0 +1,204 @@
+//! Three nodes that begin to speak TLS with each other while clients write, get new certificates
+//! and another authority, and take new nodes by a token or by `cluster.secret`.
+
+use std::fs;
+use std::time::Duration;
+
+use compat_tests::broker::{Broker, Kind, NodeAddress, kafka_command};
+use compat_tests::cluster::{Cluster, Environment, NODES, run};
+use compat_tests::faults::load::{Load, Workload};
+use compat_tests::faults::verdict;
+use compat_tests::process::{eventually, passes};
+use compat_tests::setup::{LAST_RELEASE, Tool, last_release};
+use compat_tests::shell::{self, Done};
+
+const WORKLOAD: Workload = Workload { admin: false, ..run::WORKLOAD };
+/// Records in each partition between two changes.
+const ENOUGH: usize = 30;
+const LIMIT: Duration = Duration::from_secs(60);
+const SETTINGS: [(&str, &str); 2] =
+    [("offsets.topic.num.partitions", "5"), ("tls.addr", "127.0.0.1:0")];
+const SECRET: (&str, &str) = ("cluster.secret", "heron");
+
+fn ask(node: &Broker, line: &str) -> Done {
+    shell::run(&format!("{line} -b {}", node.bootstrap()), "")
+}
+
+/// What `gofka LINE` prints on the machine of `node`.
+fn gofka(node: &Broker, line: &str) -> String {
+    let done = ask(node, line);
+    assert!(
+        done.status.success() && done.complaint.is_empty(),
+        "{line}: {done:?}\n{}",
+        node.output()
+    );
+    done.out
+}
+
+/// One more node with the number `id`, which tries to join at `known`.
+fn guest(known: &Broker, id: usize, settings: &[(&str, &str)]) -> Broker {
+    let mut members = vec![known.node_address().clone(); id];
+    members.push(NodeAddress::on_loopback(id));
+    Broker::in_cluster(Kind::Gofka, &[&SETTINGS, settings].concat(), &members, id)
+}
+
+/// How many keys of authorities lie on a node's disk.
+fn authority_keys(node: &Broker) -> usize {
+    let files = fs::read_dir(node.data_dir().join("tls")).into_iter().flatten().flatten();
+    files.filter(|file| file.file_name().to_string_lossy().starts_with("authority-")).count()
+}
+
+#[test]
+fn certificates_come_and_change_under_load() {
+    Tool::Go.ensure();
+    let mut cluster = Cluster::start(Kind::Gofka, &SETTINGS, Environment::Loopback);
+    let dir = tempfile::tempdir().expect("a folder");
+    let mut command = WORKLOAD.command(&cluster.bootstrap());
+    let mut load = Load::start(&mut command, &dir.path().join("load"));
+    let add = format!("user add alice --admin --settings {}", dir.path().display());
+    for (node, line) in [(1, &*add), (2, "cert renew"), (0, "cert replace")] {
+        assert!(load.goes_on_in_each(WORKLOAD.partitions, ENOUGH), "{}", cluster.output());
+        gofka(&cluster.nodes[node], line);
+    }
+    // This node is away while the others go over to the new authority.
+    cluster.nodes[2].stop();
+    let finish = format!("cert replace --finish -b {}", cluster.nodes[0].bootstrap());
+    std::thread::scope(|scope| {
+        let finished = scope.spawn(|| shell::run(&finish, ""));
+        let signs_second = |line: &str| line.contains("signs; ");
+        let has_switched =
+            || gofka(&cluster.nodes[0], "cert show").lines().nth(1).is_some_and(signs_second);
+        assert!(eventually(LIMIT, has_switched), "{}", cluster.output());
+        cluster.start_again();
+        finished.join().expect("it ends");
+    });
+    let is_alone = || gofka(&cluster.nodes[2], "cert show --pem").matches("BEGIN").count() == 1;
+    assert!(eventually(LIMIT, is_alone), "{}", cluster.output());
+    let all_have_one = || cluster.nodes.iter().all(|node| authority_keys(node) == 1);
+    assert!(eventually(LIMIT, all_have_one), "{}", cluster.output());
+    // It logs in at each node.
+    gofka(&cluster.nodes[2], "user add bob");
+    assert!(cluster.is_in_sync("load"), "{}", cluster.output());
+    assert!(load.goes_on_in_each(WORKLOAD.partitions, ENOUGH), "{}", cluster.output());
+    let complaints = verdict::complaints([load], &cluster.bootstrap(), dir.path());
+    assert_eq!(complaints, Ok(Vec::new()), "{}", cluster.output());
+    cluster.stop();
+    cluster.start_again();
+    assert_eq!(gofka(&cluster.nodes[1], "user list").lines().count(), 4);
+}
+
+#[test]
+fn a_token_lets_one_node_in_until_it_is_unregistered() {
+    Tool::Kafka.ensure();
+    let [first, other] = [(); 2].map(|()| Broker::start(Kind::Gofka, &SETTINGS));
+    let invite =
+        |node: &Broker, valid: &str| gofka(node, &format!("cluster invite --valid {valid}"));
+    let (token, old, foreign) = (invite(&first, "1h"), invite(&first, "1ms"), invite(&other, "1h"));
+    let file = tempfile::NamedTempFile::new().expect("a file");
+    fs::write(file.path(), token.replace('\n', "\r\n")).expect("its own file");
+    let mut second =
+        guest(&first, 1, &[("cluster.token.file", &file.path().display().to_string())]);
+    second.resume();
+    for (settings, expected) in [
+        (("cluster.token", token.trim()), "another node has used its token"),
+        (("cluster.token", old.trim()), "its token is too old"),
+        (("cluster.token", foreign.trim()), "is of another cluster"),
+        (("cluster.token", &token[..60]), "has no whole token"),
+        (("cluster.token", ""), "gofka cluster invite"),
+        (SECRET, "another cluster.secret"),
+    ] {
+        let refused = guest(&first, 2, &[settings]).start_in_vain();
+        assert!(refused.contains(expected) && !refused.contains(&token[..46]), "{refused}");
+    }
+    assert_eq!([&first, &second].map(authority_keys), [1, 0], "of two nodes, one votes");
+    drop(file);
+    second.stop();
+    second.resume();
+    second.stop();
+    let mut forget = kafka_command("org.apache.kafka.tools.ClusterTool");
+    passes(forget.args(["unregister", "--id", "1", "--bootstrap-server", &first.bootstrap()]));
+    let is_revoked = || {
+        let credentials = fs::read_to_string(first.data_dir().join("tls/credentials.json"));
+        credentials.is_ok_and(|credentials| !credentials.contains("\"revoked\": []"))
+    };
+    assert!(eventually(LIMIT, is_revoked), "{}", first.output());
+    second.launch();
+    let is_told = || second.output().contains("this node has been unregistered");
+    assert!(eventually(LIMIT, is_told), "{}", second.output());
+}
+
+#[test]
+fn the_secret_lets_nodes_in_and_voters_have_the_authoritys_key() {
+    let settings = [SETTINGS[0], SETTINGS[1], SECRET];
+    let mut cluster = Cluster::prepare(Kind::Gofka, &settings, Environment::Loopback, &[]);
+    cluster.nodes[0].resume();
+    gofka(&cluster.nodes[0], "user add alice");
+    cluster.grow();
+    let all_have_it =
+        |cluster: &Cluster| cluster.nodes.iter().all(|node| authority_keys(node) == 1);
+    assert!(eventually(LIMIT, || all_have_it(&cluster)), "{}", cluster.output());
+    // The node that has made the authority loses its disk.
+    cluster.nodes[0].kill();
+    cluster.nodes[0].wipe();
+    cluster.grow();
+    assert!(eventually(LIMIT, || all_have_it(&cluster)), "{}", cluster.output());
+    // Another one loses its keys, and starts while the node that it knows is away.
+    cluster.nodes[1].kill();
+    cluster.nodes[0].kill();
+    fs::remove_dir_all(cluster.nodes[1].data_dir().join("tls")).expect("its own folder");
+    cluster.nodes[1].launch();
+    assert!(eventually(LIMIT, || cluster.nodes[1].output().contains("waiting for")));
+    cluster.grow();
+    cluster.nodes[1].wait_until_it_answers();
+    gofka(&cluster.nodes[0], "user add bob");
+    assert_eq!(gofka(&cluster.nodes[0], "cert show").lines().count(), 1 + NODES);
+}
+
+#[test]
+fn a_node_that_loses_its_disk_half_way_comes_back_by_a_token() {
+    let mut cluster = Cluster::start(Kind::Gofka, &SETTINGS, Environment::Loopback);
+    // After the first quota, nobody asks any more whether all nodes run.
+    Tool::Kafka.ensure();
+    let mut quota = kafka_command("org.apache.kafka.tools.ConfigCommand");
+    quota.args(["--bootstrap-server", &cluster.nodes[0].bootstrap(), "--alter", "--add-config"]);
+    passes(quota.args(["request_percentage=900", "--entity-type", "clients", "--entity-default"]));
+    cluster.nodes[2].kill();
+    cluster.nodes[2].wipe();
+    let renew = format!("cert renew -b {}", cluster.nodes[0].bootstrap());
+    std::thread::scope(|scope| {
+        scope.spawn(|| shell::run(&renew, ""));
+        let has_begun = || gofka(&cluster.nodes[0], "cert show").contains("node 0");
+        assert!(eventually(LIMIT, has_begun), "{}", cluster.output());
+        let token = gofka(&cluster.nodes[0], "cluster invite");
+        cluster.nodes[2].set("cluster.token", token.trim());
+        cluster.grow();
+    });
+    gofka(&cluster.nodes[2], "user add alice");
+}
+
+#[test]
+fn there_are_no_users_beside_the_last_release() {
+    let earlier = last_release().unwrap_or_else(|error| panic!("{error}"));
+    let Some(earlier) = earlier else {
+        println!("no releases are mixed: the program of {LAST_RELEASE} is not there");
+        return;
+    };
+    let mut cluster = Cluster::prepare(Kind::Gofka, &[], Environment::Loopback, &[]);
+    cluster.nodes[2].run_program(&earlier);
+    cluster.form();
+    let refused = ask(&cluster.nodes[0], "cert renew").complaint;
+    assert!(refused.contains("with a release that knows them"), "{refused}");
+    assert_eq!(authority_keys(&cluster.nodes[0]), 0);
+    cluster.nodes[2].stop();
+    cluster.nodes[2].run_program(&compat_tests::paths::gofka());
+    cluster.start_again();
+    gofka(&cluster.nodes[0], "cert renew");
+    let mut old = Broker::in_cluster(
+        Kind::Gofka,
+        &[],
+        &[cluster.nodes[0].node_address().clone(), NodeAddress::on_loopback(NODES)],
+        1,
+    );
+    old.run_program(&earlier);
+    assert!(old.start_in_vain().contains("refuses this node"), "{}", old.output());
+}

@@ -1,0 +1,185 @@
+//! `gofka user add` on a node with nothing set: the port and the certificate that it makes serve
+//! every family of clients, and from then on only the node's owner and administrators change
+//! anything. This takes root.
+
+use std::fs;
+use std::os::unix::fs::PermissionsExt as _;
+use std::path::{Path, PathBuf};
+use std::process::Command;
+use std::time::Duration;
+
+use compat_tests::broker::{Broker, Kind, behind, gofka_command, kafka_command};
+use compat_tests::process::{eventually, kcat_command, passes};
+use compat_tests::setup::{self, Tool};
+use compat_tests::shell::{Shell, run};
+use compat_tests::{paths, ports, wire};
+use tempfile::TempDir;
+
+const LIMIT: Duration = Duration::from_secs(60);
+const PASSWORD: &str = "opensesame";
+/// Another system user, and root of a container that shares the node's network.
+const STRANGERS: [&[&str]; 2] = [
+    &["setpriv", "--reuid=65534", "--regid=65534", "--clear-groups"],
+    &["unshare", "--pid", "--fork"],
+];
+
+/// A node, and a folder for the settings of its users.
+struct Node {
+    shell: Shell,
+    tls_address: String,
+    dir: TempDir,
+}
+
+impl Node {
+    fn start() -> Self {
+        let tls_address = format!("127.0.0.1:{}", ports::free());
+        let shell = Shell { broker: Broker::start(Kind::Gofka, &[("tls.addr", &tls_address)]) };
+        Self { shell, tls_address, dir: tempfile::tempdir().expect("a temporary folder") }
+    }
+
+    fn add(&self, user: &str, rights: &str) -> String {
+        let dir = self.dir.path().join(user).display().to_string();
+        let line = format!("user add {user} {rights} --password-file - --settings {dir}");
+        self.shell.output(&line, PASSWORD)
+    }
+
+    fn file(&self, user: &str, name: &str) -> PathBuf {
+        self.dir.path().join(user).join(name)
+    }
+
+    /// The complaint of `gofka LINE` with the settings of `user`; nothing where it succeeds.
+    fn as_user(&self, user: &str, line: &str) -> String {
+        let settings = self.file(user, "librdkafka.conf");
+        let done = run(&format!("{line} --command-config {}", settings.display()), "");
+        assert_eq!(done.status.success(), done.complaint.is_empty(), "{line}: {done:?}");
+        done.complaint
+    }
+
+    /// The same of one of the [`STRANGERS`], who names no user.
+    fn as_stranger(&self, stranger: &[&str], line: &str) -> String {
+        // Another user may not get to where the program was built.
+        let program = self.dir.path().join("gofka");
+        if !program.exists() {
+            fs::copy(paths::gofka(), &program).expect("the folder takes files");
+            let open = fs::Permissions::from_mode(0o755);
+            fs::set_permissions(self.dir.path(), open).expect("its own folder");
+        }
+        let mut command = Command::new(program);
+        command.args(line.split(' ')).args(["-b", &self.shell.broker.bootstrap()]);
+        let output = behind(stranger, &command).output().expect("util-linux has both");
+        String::from_utf8_lossy(&output.stderr).into_owned()
+    }
+}
+
+#[test]
+fn every_family_comes_in_by_what_one_command_has_made() {
+    for needed in [Tool::Kafka, Tool::Kcat, Tool::Python, Tool::Go] {
+        needed.ensure();
+    }
+    let mut node = Node::start();
+    let rights = node.add("alice", "--topics orders,orders.* --groups billing --read --write");
+    assert_eq!(rights.lines().count(), 9, "{rights}");
+    node.add("root", "--admin");
+    node.shell.broker.kill();
+    node.shell.broker.resume();
+    assert!(eventually(LIMIT, || node.as_user("alice", "topic list").is_empty()));
+
+    let mut java = kafka_command("org.apache.kafka.tools.VerifiableProducer");
+    java.args(["--bootstrap-server", &node.tls_address, "--command-config"]);
+    java.arg(node.file("alice", "java.properties"));
+    let sent = passes(java.args(["--topic", "orders.java", "--max-messages", "2"]));
+    assert!(sent.contains("\"acked\":2"), "{sent}");
+    let mut kcat = kcat_command();
+    kcat.args(["-q", "-F"]).arg(node.file("alice", "librdkafka.conf"));
+    let read = passes(kcat.args("-e -o beginning -G billing orders.java".split(' ')));
+    assert_eq!(read, "0\n1\n");
+    let refused = node.as_user("alice", "topic create payments");
+    assert!(refused.contains("TOPIC_AUTHORIZATION_FAILED"), "{refused}");
+
+    let authority = node.file("root", "ca.pem");
+    let mut python = Command::new(setup::python());
+    python.arg("-B").arg(paths::clients().join("python/secured.py"));
+    let read = passes(python.arg(&node.tls_address).arg(&authority).args(["root", PASSWORD]));
+    for client in ["kafka-python", "aiokafka", "confluent-kafka"] {
+        assert!(read.contains(&format!("from {client}\n")), "{client}: {read}");
+    }
+    let mut go = Command::new(setup::go_secured());
+    go.arg(&node.tls_address).arg(&authority).args(["root", PASSWORD, "franz-go"]);
+    assert_eq!(passes(&mut go), "from Go\n");
+    let page = wire::get(node.shell.broker.http_address(), "/metrics", LIMIT).expect("a page");
+    assert!(page.contains("{listener=\"GOFKA_TLS\"} 89."), "{page}");
+}
+
+#[test]
+fn loopback_is_no_identity() {
+    let node = Node::start();
+    let setting = "config set --brokers log.retention.ms=1000000";
+    for stranger in STRANGERS {
+        assert_eq!(node.as_stranger(stranger, setting), "");
+        for first in ["user add mallory", "cluster invite", "cert renew"] {
+            let refused = node.as_stranger(stranger, first);
+            assert!(refused.contains("root or by the node's system user"), "{first}: {refused}");
+        }
+    }
+    node.add("alice", "--topics orders --groups billing --read");
+    node.add("root", "--admin");
+    let changes =
+        [setting, "acl add alice --allow write --topic orders", "user passwd alice", "cert renew"];
+    for change in changes {
+        for stranger in STRANGERS {
+            assert_ne!(node.as_stranger(stranger, change), "", "{stranger:?}: {change}");
+        }
+        assert_ne!(node.as_user("alice", change), "", "{change}");
+    }
+    assert_eq!(node.as_stranger(STRANGERS[0], "topic create orders"), "", "nobody is cut off");
+    for change in changes {
+        assert_eq!(node.as_user("root", change), "");
+        node.shell.output(change, "");
+    }
+    nobody_locks_themselves_out(&node);
+    let data = node.shell.broker.data_dir();
+    for folder in ["tls", "__cluster_metadata-0"] {
+        only_the_owner_reads(&data.join(folder));
+    }
+}
+
+fn nobody_locks_themselves_out(node: &Node) {
+    let refused = node.shell.complaint("listener close --local");
+    assert!(refused.contains("--admin"), "{refused}");
+    assert_eq!(node.as_user("root", "listener close --local"), "");
+    let is_served = || node.as_stranger(STRANGERS[0], "topic list").is_empty();
+    assert!(eventually(LIMIT, || !is_served()));
+    // The owner needs no password, and makes another one for who has lost theirs.
+    node.shell.output("user passwd root", "");
+    node.shell.output("listener open", "");
+    assert!(eventually(LIMIT, is_served));
+}
+
+fn only_the_owner_reads(folder: &Path) {
+    let files = fs::read_dir(folder).expect("it is there").map(|file| file.expect("a file").path());
+    for path in files.chain([folder.to_owned()]) {
+        // A file may be replaced just now.
+        let mode = fs::metadata(&path).map_or(0, |file| file.permissions().mode());
+        assert_eq!(mode & 0o077, 0, "{}", path.display());
+    }
+}
+
+#[test]
+fn a_node_that_has_lost_its_keys_gets_a_new_authority() {
+    let mut node = Node::start();
+    node.add("alice", "--topics orders --groups billing --read");
+    node.shell.broker.stop();
+    fs::remove_dir_all(node.shell.broker.data_dir().join("tls")).expect("its own folder");
+    node.shell.broker.resume();
+    let is_told = || node.shell.run("cert show", "").complaint.contains("gofka cert replace");
+    assert!(eventually(LIMIT, is_told), "{:?}", node.shell.run("cert show", ""));
+    let gofka = |line: &str| {
+        passes(gofka_command().args(line.split(' ')).args(["-b", &node.shell.broker.bootstrap()]))
+    };
+    assert_eq!(gofka("cert replace").matches("BEGIN CERTIFICATE").count(), 2);
+    let new = gofka("cert replace --finish");
+    let is_refused = || node.as_user("alice", "topic list").contains("is not trusted");
+    assert!(eventually(LIMIT, is_refused), "{}", node.as_user("alice", "topic list"));
+    fs::write(node.file("alice", "ca.pem"), new).expect("its own file");
+    assert_eq!(node.as_user("alice", "topic list"), "");
+}

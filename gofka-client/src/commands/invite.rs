@@ -1,0 +1,41 @@
+//! `gofka cluster invite`: a token with which one more node joins.
+
+use std::fs;
+use std::path::PathBuf;
+use std::time::Duration;
+
+use clap::Args;
+use gofka_core::security::SecurityRequest;
+use gofka_core::user_messages::plain;
+use humantime::parse_duration;
+
+use super::client_settings::create;
+use super::nodes::Nodes;
+use super::{Stop, output, security};
+
+/// What the token is like, and where it goes.
+#[derive(Args, Debug)]
+pub(super) struct Invite {
+    /// How long the token serves, up to 30 days
+    #[arg(long, value_name = "TIME", default_value = "1h", value_parser = parse_duration)]
+    valid: Duration,
+    /// Write it into this new file, for nobody else to read, instead of printing it
+    #[arg(long, value_name = "FILE")]
+    token_file: Option<PathBuf>,
+}
+
+impl Invite {
+    pub(super) fn run(&self, nodes: &mut Nodes) -> Result<(), Stop> {
+        if let Some(path) =
+            self.token_file.as_ref().filter(|path| fs::exists(path).unwrap_or(false))
+        {
+            let why = format!("{} is there already; --token-file may name another", path.display());
+            return Err(Stop::Failed(why));
+        }
+        let valid_ms = i64::try_from(self.valid.as_millis()).unwrap_or(i64::MAX);
+        let status = security::ask(nodes, &SecurityRequest::Invite { valid_ms })?;
+        let line = format!("{}\n", status.token.unwrap_or_default());
+        let Some(path) = &self.token_file else { return output::write(&line) };
+        create(path, &line).map_err(|error| format!("{}: {}", path.display(), plain(&error)).into())
+    }
+}

@@ -1,0 +1,57 @@
+//! `gofka listener`: who still comes without TLS and a login, and an end to that.
+
+use clap::{Parser, Subcommand};
+use gofka_core::security::{PlainAccess, SecurityRequest};
+
+use super::nodes::Nodes;
+use super::output::Output;
+use super::{Reach, Stop, security};
+
+#[derive(Parser, Debug)]
+pub(super) struct Line {
+    #[command(subcommand)]
+    action: Action,
+    #[command(flatten)]
+    reach: Reach,
+    #[command(flatten)]
+    output: Output,
+}
+
+#[derive(Subcommand, Debug)]
+enum Action {
+    /// Clients of other machines that have used a plain listener since its node has started
+    ///
+    /// Example: gofka listener clients
+    Clients,
+    /// Shut clients of other machines out of all plain listeners, on all nodes
+    ///
+    /// Their connections end. Programs on a node's own machine are served as before.
+    ///
+    /// Example: gofka listener close
+    Close {
+        /// Shut out programs on a node's own machine, too; takes the login of an administrator
+        #[arg(long)]
+        local: bool,
+    },
+    /// Serve everybody at the plain listeners again
+    ///
+    /// Example: gofka listener open
+    Open,
+}
+
+impl Line {
+    pub(super) fn run(self) -> Result<(), Stop> {
+        let mut nodes = Nodes::connect(&self.reach.access()?)?;
+        let plain = match self.action {
+            Action::Clients => {
+                security::ask(&mut nodes, &SecurityRequest::Describe)?;
+                return self.output.print_found(&security::plain_clients(&mut nodes)?);
+            }
+            Action::Close { local: false } => PlainAccess::Local,
+            Action::Close { local: true } => PlainAccess::Closed,
+            Action::Open => PlainAccess::Open,
+        };
+        security::ask(&mut nodes, &SecurityRequest::SetPlainAccess(plain))?;
+        Ok(())
+    }
+}

@@ -1,0 +1,60 @@
+//! Asks Gofka about its own certificates and ports, which Kafka's protocol has no words for.
+//!
+//! Used by `gofka user add`, `cert`, `listener`, `cluster invite` and `doctor`.
+
+use gofka_core::security::{SecurityRequest, SecurityStatus};
+use gofka_core::tagged_fields::SECURITY;
+use kafka_protocol::messages::AlterUserScramCredentialsRequest;
+
+use super::client::Client;
+use super::nodes::Nodes;
+use super::output::{self, List};
+
+/// What the broker answers; `None` where it does not know such requests, as Apache Kafka.
+pub(super) fn try_ask(
+    client: &mut Client,
+    request: &SecurityRequest,
+) -> Result<Option<SecurityStatus>, String> {
+    if !client.serves::<AlterUserScramCredentialsRequest>(0) {
+        return Ok(None);
+    }
+    let json = serde_json::to_vec(request).expect("plain texts and numbers");
+    let request = AlterUserScramCredentialsRequest::default();
+    let answer = client.ask(0, &request.with_unknown_tagged_field(SECURITY, json.into()))?;
+    let Some(json) = answer.unknown_tagged_fields.get(&SECURITY) else { return Ok(None) };
+    let told: Result<SecurityStatus, String> = serde_json::from_slice(json)
+        .map_err(|_| format!("the answer of {} cannot be read", client.address()))?;
+    told.map(Some)
+}
+
+/// The same for a command that works with Gofka alone.
+pub(super) fn ask(nodes: &mut Nodes, request: &SecurityRequest) -> Result<SecurityStatus, String> {
+    let client = nodes.any();
+    try_ask(client, request)?.ok_or_else(|| {
+        let address = client.address();
+        format!("the broker at {address} has no certificates of its own making: a newer Gofka has")
+    })
+}
+
+/// The clients of other machines that have used the plain listeners, as far as the brokers can be
+/// asked from here.
+pub(super) fn plain_clients(nodes: &mut Nodes) -> Result<List, String> {
+    let mut list = List::new(&["node", "address", "client_id", "last_request", "time"]);
+    for id in nodes.ids()? {
+        let told = nodes.node(id).and_then(|node| try_ask(node, &SecurityRequest::Describe));
+        let Ok(Some(told)) = told else {
+            super::progress::say(&format!("node {id} does not tell its clients from here"));
+            continue;
+        };
+        for client in told.plain_clients {
+            list.push([
+                id.into(),
+                client.address.to_string().into(),
+                client.client_id.into(),
+                client.last_request.into(),
+                output::time(client.at.0),
+            ]);
+        }
+    }
+    Ok(list)
+}

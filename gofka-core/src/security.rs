@@ -1,0 +1,128 @@
+//! What Gofka's commands ask a node about the cluster's own certificates and ports, and what they
+//! hear.
+//!
+//! Both go as JSON in the tagged field [`crate::tagged_fields::SECURITY`].
+
+use std::net::{IpAddr, SocketAddr};
+
+use serde::{Deserialize, Serialize};
+
+use crate::ids::NodeId;
+use crate::time::TimestampMs;
+
+/// The listener with TLS and passwords that each broker opens for the first user.
+pub const TLS_LISTENER: &str = "GOFKA_TLS";
+
+/// The name of the Unix socket beside a listener at `address`. It is an abstract one: like the
+/// address, it belongs to a network namespace.
+#[must_use]
+pub fn socket_name(address: SocketAddr) -> String {
+    format!("gofka/{address}")
+}
+
+/// Which clients are served at listeners with neither TLS nor a login.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub enum PlainAccess {
+    /// All clients that reach them.
+    #[default]
+    Open,
+    /// Programs on the broker's own machine.
+    Local,
+    /// None.
+    Closed,
+}
+
+/// What a command asks for. All but the first need the right to alter the cluster.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub enum SecurityRequest {
+    /// Changes nothing.
+    Describe,
+    /// Encrypts the links between nodes, and has each broker open [`TLS_LISTENER`], unless the
+    /// settings of a broker name a listener with logins.
+    PrepareForUsers,
+    /// Closes the plain listeners, or opens them again.
+    SetPlainAccess(PlainAccess),
+    /// Makes a token with which one node can join.
+    Invite {
+        /// How long the token serves.
+        valid_ms: i64,
+    },
+    /// Gives each node a new certificate.
+    Renew,
+    /// Makes a second authority, which is trusted beside the first one.
+    AddAuthority,
+    /// Has the second authority sign in the place of the first one.
+    SwitchAuthority,
+}
+
+/// How the cluster stands after a request.
+#[derive(Clone, Debug, Default, Serialize, Deserialize)]
+pub struct SecurityStatus {
+    /// The authorities that are trusted, the older one first.
+    pub authorities: Vec<AuthorityStatus>,
+    /// The members that have a certificate.
+    pub certificates: Vec<CertificateStatus>,
+    /// Where clients are sent to for [`TLS_LISTENER`], for each broker that has it.
+    pub tls_addresses: Vec<String>,
+    /// Who is served at plain listeners.
+    pub plain: PlainAccess,
+    /// The plain listeners of the node that was asked which serve other machines.
+    pub exposed: Vec<String>,
+    /// The clients of other machines that have used these listeners.
+    pub plain_clients: Vec<PlainClient>,
+    /// Whether clients that do not log in may do everything.
+    pub is_unguarded: bool,
+    /// The answer to [`SecurityRequest::Invite`].
+    pub token: Option<String>,
+}
+
+impl SecurityStatus {
+    /// What clients have to trust, as PEM.
+    #[must_use]
+    pub fn trusted(&self) -> String {
+        self.authorities.iter().map(|authority| authority.certificate.as_str()).collect()
+    }
+}
+
+/// A certificate authority of the cluster.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub struct AuthorityStatus {
+    /// The SHA-256 of its certificate, in hexadecimal.
+    pub fingerprint: String,
+    /// Its certificate, as PEM.
+    pub certificate: String,
+    /// When the certificate ends.
+    pub ends: TimestampMs,
+    /// Whether new certificates are signed by it.
+    pub signs: bool,
+    /// The members that have its key.
+    pub keepers: Vec<NodeId>,
+}
+
+/// The certificate of one member.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub struct CertificateStatus {
+    /// The member.
+    pub node: NodeId,
+    /// The names and addresses in the certificate.
+    pub names: Vec<String>,
+    /// When it ends.
+    pub ends: TimestampMs,
+    /// The fingerprint of the authority that has signed it.
+    pub authority: String,
+}
+
+/// A client of another machine at a plain listener.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct PlainClient {
+    /// Its address.
+    pub address: IpAddr,
+    /// What it calls itself.
+    pub client_id: String,
+    /// The API of its last request.
+    pub last_request: String,
+    /// When that came.
+    pub at: TimestampMs,
+}

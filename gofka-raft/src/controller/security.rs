@@ -1,0 +1,73 @@
+//! What the server asks of the metadata quorum about trust, and whether the cluster may have users,
+//! ACLs and quotas.
+
+use std::collections::BTreeMap;
+
+use gofka_core::error::{ApiError, ErrorCode};
+use gofka_core::ids::{NodeId, Uuid};
+use openraft::ServerState;
+
+use super::Controller;
+use crate::decisions::{self, SECURITY_FEATURE};
+use crate::membership::is_near;
+use crate::request_types::TrustChange;
+use crate::requests::{ChangeTrust, RaiseSecurityFeature, ReviewTrust};
+
+impl Controller {
+    /// Changes whom the cluster trusts.
+    pub async fn change_trust(&self, change: TrustChange) -> Result<(), ApiError> {
+        self.check_releases("Certificates").await?;
+        self.inner.proposer.request(ChangeTrust { change }).await?
+    }
+
+    /// Where this member leads: revokes nodes that are no members, and takes the next step towards
+    /// TLS. Whether nothing is left to do for now.
+    pub async fn review_trust(&self) -> bool {
+        let node = &self.inner.node;
+        if node.raft.server_metrics().borrow().state != ServerState::Leader {
+            return true;
+        }
+        // The image comes first: a node that it knows as a member is among the members then.
+        let image = node.image();
+        let members: Vec<Uuid> = self.directories().into_values().collect();
+        let (now, seen) = ((node.clock)().wall, image.offset);
+        if decisions::review_trust(&image, &members, now).records.is_empty() {
+            return true;
+        }
+        self.inner.proposer.propose(&ReviewTrust { members, now, seen }).await.is_ok()
+    }
+
+    /// The id of each member's directory.
+    pub fn directories(&self) -> BTreeMap<NodeId, Uuid> {
+        let node = &self.inner.node;
+        let members = node.members().into_iter().map(|(id, member)| (id, member.directory));
+        // An earlier release has entered a node that was alone without its directory.
+        members.chain([(node.id, node.own.directory)]).collect()
+    }
+
+    /// Whether there may be `what`, which goes to all members: nobody else may hear or change it,
+    /// and earlier releases fail on it.
+    pub(super) async fn check_for_security(&self, what: &str) -> Result<(), ApiError> {
+        let is_hidden = self.is_alone() && is_near(&self.inner.node.own.address);
+        if !is_hidden && !self.image().trust.is_encrypted() {
+            let text = format!("{what} are refused until all nodes speak TLS with each other");
+            return Err(ApiError::new(ErrorCode::PolicyViolation, text));
+        }
+        self.check_releases(what).await
+    }
+
+    /// Refuses `what` until all members run and tell their version: earlier releases fail on its
+    /// records, and tell none. From then on, a feature level keeps these releases out.
+    pub(super) async fn check_releases(&self, what: &str) -> Result<(), ApiError> {
+        if self.image().features.contains_key(SECURITY_FEATURE) {
+            return Ok(());
+        }
+        let versions = self.versions().await;
+        if versions.values().flatten().count() < self.inner.node.members().len() {
+            let text =
+                format!("{what} are refused until all nodes run, with a release that knows them");
+            return Err(ApiError::new(ErrorCode::PolicyViolation, text));
+        }
+        self.inner.proposer.request(RaiseSecurityFeature {}).await
+    }
+}

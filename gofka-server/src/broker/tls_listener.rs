@@ -1,0 +1,112 @@
+//! The listener with TLS and passwords that no setting has to name: opened once the metadata asks
+//! for it, with the certificate that the cluster's authority has signed for this node.
+//!
+//! One task, started and joined by `dynamic_settings.rs`. The broker's registration names the
+//! listener, and keeps its port from one start to the next.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use gofka_core::sasl::{LoginRules, Mechanism, ScramMechanism};
+use gofka_core::security::TLS_LISTENER;
+
+use super::{Broker, endpoints, options};
+use crate::cluster::trust::keyring::MemberTls;
+use crate::config::{Address, TlsSettings};
+use crate::net::{Bound, ListenerControl, Protection, TlsConfig};
+
+/// How many ports after the default one are tried.
+const PORTS_TRIED: u16 = 100;
+/// Before a port, or the controller, is tried again.
+const RETRY_PAUSE: Duration = Duration::from_secs(1);
+
+/// Opens the listener when it is wanted, and gives it each new certificate.
+pub(super) async fn run(broker: Arc<Broker>, listeners: ListenerControl) {
+    let mut images = broker.controller.subscribe();
+    let mut installed = broker.trust.keyring().subscribe();
+    if images.wait_for(|image| image.trust.policy.has_tls_listener).await.is_err()
+        || installed.wait_for(Option::is_some).await.is_err()
+    {
+        return;
+    }
+    let mut newest = || {
+        let own = installed.borrow_and_update().clone();
+        settings(&broker, &own.expect("credentials stay"))
+    };
+    let mut said = None;
+    let (tls, port) = loop {
+        match open(&broker, &listeners, &newest()).await {
+            Ok(open) => break open,
+            Err(why) if said.as_ref() == Some(&why) => {}
+            Err(why) => tracing::error!("{}", said.insert(why)),
+        }
+        tokio::time::sleep(RETRY_PAUSE).await;
+    };
+    let endpoints = endpoints::of_tls_listener(&broker.config, port).await;
+    tracing::info!("users log in with TLS at {}", endpoints::address(&endpoints[0]));
+    loop {
+        let image = broker.controller.image();
+        let own = image.brokers.get(&broker.node).into_iter().flat_map(|own| &own.endpoints);
+        let others = own.filter(|endpoint| !endpoints::is_of_tls_listener(endpoint));
+        let all = others.chain(&endpoints).cloned().collect();
+        match broker.controller.set_endpoints(broker.lifecycle.epoch(), all).await {
+            Ok(()) => break,
+            Err(error) => tracing::debug!(%error, "the other brokers do not know that yet"),
+        }
+        tokio::time::sleep(RETRY_PAUSE).await;
+    }
+    while installed.changed().await.is_ok() {
+        let own = installed.borrow_and_update().clone().expect("credentials stay");
+        if let Err(why) = tls.use_keys_of(&settings(&broker, &own)) {
+            tracing::warn!("{why}. The former certificate stays in use");
+        }
+    }
+}
+
+fn settings(broker: &Broker, own: &MemberTls) -> TlsSettings {
+    let key = broker.trust.keyring().key().expect("a certificate is installed with its key");
+    let pem = format!("{}{}", own.credentials.certificate.pem, key.to_pem());
+    TlsSettings::with_identity("the key store of this node's own making", pem)
+}
+
+/// Binds the listener and serves it; its keys and its port.
+async fn open(
+    broker: &Broker,
+    listeners: &ListenerControl,
+    settings: &TlsSettings,
+) -> Result<(TlsConfig, u16), String> {
+    let tls = TlsConfig::new(settings)?;
+    let mechanisms = [ScramMechanism::Sha512, ScramMechanism::Sha256].map(Mechanism::Scram).into();
+    let login = Arc::new(LoginRules { mechanisms, ..LoginRules::default() });
+    let protection = Protection { tls: Some(tls.clone()), login: Some(login) };
+    let mut problem = String::new();
+    for port in ports(broker) {
+        let address = Address { port, ..broker.config.tls_listener.port.address.clone() };
+        let spec = options::listener(TLS_LISTENER, &address, protection.clone());
+        let bound = Bound::bind(&[spec], listeners.options()).await;
+        // Of two nodes that have bound a port at once, only one can listen.
+        match bound.and_then(|mut bound| bound.listen(listeners.options()).map(|()| bound)) {
+            Ok(bound) => {
+                let port = bound.ports()[0];
+                listeners.serve(bound).map_err(|error| error.to_string())?;
+                return Ok((tls, port));
+            }
+            Err(error) if error.is_in_use() => problem = error.to_string(),
+            Err(error) => return Err(error.to_string()),
+        }
+    }
+    Err(problem)
+}
+
+/// The port that is set; else the one that clients know, and then the default and those after it.
+fn ports(broker: &Broker) -> Vec<u16> {
+    let settings = &broker.config.tls_listener;
+    let first = settings.port.address.port;
+    if settings.port.asked_for || settings.advertised.is_some() {
+        return vec![first];
+    }
+    let image = broker.controller.image();
+    let own = image.brokers.get(&broker.node).into_iter().flat_map(|own| &own.endpoints);
+    let before = own.filter(|endpoint| endpoint.listener == TLS_LISTENER).map(|it| it.port);
+    before.chain(first..first + PORTS_TRIED).collect()
+}

@@ -1,0 +1,15 @@
+//! The API keys that the internal listener answers by itself, beside those of
+//! [`gofka_raft::PeerApi`] and Kafka's.
+
+/// The first request of each connection.
+pub(super) const HELLO: i16 = 21_000;
+/// In plain text, the caller proves that it knows `cluster.secret`.
+pub(super) const PROOF: i16 = 21_001;
+/// A node without a certificate asks for one; in plain text, it asks for the authorities.
+pub(super) const ENROL: i16 = 21_002;
+/// A voter asks for the key of an authority.
+pub(super) const AUTHORITY_KEY: i16 = 21_003;
+
+/// How the answer to [`HELLO`] in plain text begins where only TLS is spoken. The certificates of
+/// the authorities follow, as JSON. It is as long as the number that stands there otherwise.
+pub(super) const TLS_ONLY: &[u8; 16] = b"gofka speaks TLS";

@@ -1,0 +1,156 @@
+//! One connection between two members, in plain text or with TLS, and how each side opens it.
+//!
+//! Called by `calls.rs` and `server.rs`. With TLS, both sides show a certificate of the cluster's
+//! authority, and the side that is called says whether it takes the caller's.
+
+use std::collections::VecDeque;
+use std::io::{self, ErrorKind};
+use std::sync::Arc;
+use std::time::Duration;
+
+use bytes::BytesMut;
+use gofka_core::user_messages::plain;
+use gofka_raft::PeerError;
+use gofka_raft::image::trust::{Encryption, Fingerprint};
+use rustls::{ClientConfig, ClientConnection};
+use tokio::net::TcpStream;
+
+use super::frame;
+use super::keys::HELLO;
+use crate::api::Part;
+use crate::cluster::trust::certificates::{MEMBER_NAME, key_of_certificate};
+use crate::cluster::trust::keyring::Keyring;
+use crate::net::{TlsStream, Transport};
+
+/// A machine that does not answer in this time is taken for cut off.
+const CONNECT_LIMIT: Duration = Duration::from_secs(1);
+/// What a member hears whose key is revoked.
+const REVOKED: &str = "this node has been unregistered, and its certificate is refused; it joins \
+                       again with empty directories and a token of gofka cluster invite";
+
+/// A connection on which requests can be sent.
+pub(super) enum Link {
+    Plain(TcpStream),
+    /// With the key of the member at the other end.
+    Tls(Box<TlsStream>, Fingerprint),
+}
+
+impl Link {
+    /// Opens TLS on `socket` as the member that calls.
+    pub(super) async fn call_with_tls(
+        socket: TcpStream,
+        config: Arc<ClientConfig>,
+        keyring: &Keyring,
+    ) -> Result<Self, PeerError> {
+        let link = Self::to_member(socket, config).await?;
+        if !link.is_trusted(keyring, Encryption::Spoken) {
+            return Err(PeerError::Unreachable("the node there has been unregistered".to_owned()));
+        }
+        let refusal = frame::call(&link, (HELLO, 0), 0, &[]).await.map_err(|it| no_tls(&it))?;
+        if refusal.is_empty() {
+            return Ok(link);
+        }
+        Err(PeerError::Unreachable(String::from_utf8_lossy(&refusal).into_owned()))
+    }
+
+    /// Agrees on TLS with a member for which an authority of `config` has signed.
+    pub(super) async fn to_member(
+        socket: TcpStream,
+        config: Arc<ClientConfig>,
+    ) -> Result<Self, PeerError> {
+        let name = MEMBER_NAME.try_into().expect("it is a name");
+        let tls = ClientConnection::new(config, name).map_err(io::Error::other);
+        let agreed = async {
+            let stream = TlsStream::agree(socket, tls?.into()).await?;
+            let key = key_of_peer(&stream).ok_or(ErrorKind::InvalidData)?;
+            Ok(Self::Tls(Box::new(stream), key))
+        };
+        agreed.await.map_err(|error| no_tls(&error))
+    }
+
+    /// Takes the member with `key`, which has called with TLS, or tells it why not.
+    pub(super) async fn welcome(
+        stream: TlsStream,
+        key: Fingerprint,
+        keyring: &Keyring,
+    ) -> io::Result<Self> {
+        frame::read_request(&stream, frame::HELLO_BYTES_MAX).await?;
+        if keyring.is_revoked(&key) {
+            frame::reply(&stream, 0, REVOKED.as_bytes()).await?;
+            let why = "it has the certificate of a node that has been unregistered";
+            return Err(io::Error::new(ErrorKind::InvalidData, why));
+        }
+        frame::reply(&stream, 0, &[]).await?;
+        Ok(Self::Tls(Box::new(stream), key))
+    }
+
+    /// Whether the connection may still be used. Plain text ends with the step `plain_until`.
+    pub(super) fn is_trusted(&self, keyring: &Keyring, plain_until: Encryption) -> bool {
+        match self {
+            Self::Plain(_) => keyring.encryption() < plain_until,
+            Self::Tls(_, key) => !keyring.is_revoked(key),
+        }
+    }
+
+    /// Whether nothing has come since the last answer, not even the end.
+    pub(super) fn is_quiet(&self) -> bool {
+        let received = self.try_receive(&mut BytesMut::new(), None);
+        matches!(received, Err(error) if error.kind() == ErrorKind::WouldBlock)
+    }
+
+    fn transport(&self) -> &dyn Transport {
+        match self {
+            Self::Plain(stream) => stream,
+            Self::Tls(stream, _) => &**stream,
+        }
+    }
+}
+
+impl Transport for Link {
+    fn socket(&self) -> &TcpStream {
+        self.transport().socket()
+    }
+
+    fn try_receive(&self, received: &mut BytesMut, end: Option<usize>) -> io::Result<usize> {
+        self.transport().try_receive(received, end)
+    }
+
+    fn try_send(&self, parts: &VecDeque<Part>) -> io::Result<usize> {
+        self.transport().try_send(parts)
+    }
+
+    fn holds_unsent(&self) -> bool {
+        self.transport().holds_unsent()
+    }
+}
+
+impl std::fmt::Debug for Link {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        self.socket().fmt(f)
+    }
+}
+
+/// The key in the certificate that the other side has shown, if it did.
+pub(super) fn key_of_peer(stream: &TlsStream) -> Option<Fingerprint> {
+    key_of_certificate(&stream.peer_certificate()?)
+}
+
+/// A socket to the internal listener at `address`.
+pub(super) async fn connect(address: &str) -> Result<TcpStream, PeerError> {
+    let connecting = tokio::time::timeout(CONNECT_LIMIT, TcpStream::connect(address));
+    match connecting.await {
+        Ok(Ok(stream)) => {
+            // Messages are written whole; one that could not be set is only slower.
+            let _ = stream.set_nodelay(true);
+            Ok(stream)
+        }
+        Ok(Err(error)) if error.kind() == ErrorKind::ConnectionRefused => Err(PeerError::Gone),
+        Ok(Err(error)) => Err(PeerError::Unreachable(plain(&error))),
+        Err(_) => Err(PeerError::Unreachable("its machine does not answer".to_owned())),
+    }
+}
+
+fn no_tls(error: &io::Error) -> PeerError {
+    let why = plain(error);
+    PeerError::Unreachable(format!("it has no certificate of this node's cluster ({why})"))
+}

@@ -1,0 +1,274 @@
+//! What this node has of keys and certificates: on its disk, and ready for TLS between members.
+//!
+//! Opened before the internal listener, since the metadata is behind that. Written by `keeper.rs`
+//! and by a node that joins; read by each internal connection. The files lie in the folder `tls` of
+//! the metadata directory, for their owner alone. Writing them blocks.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::fs::{self, DirBuilder};
+use std::io::{self, ErrorKind};
+use std::os::unix::fs::DirBuilderExt;
+use std::path::{Path, PathBuf};
+use std::sync::Arc;
+
+use gofka_core::user_messages::plain;
+use gofka_raft::image::trust::{Encryption, Fingerprint, NodeCertificate, TrustPolicy};
+use parking_lot::Mutex;
+use rustls::client::WantsClientCert;
+use rustls::crypto::aws_lc_rs;
+use rustls::pki_types::UnixTime;
+use rustls::server::WebPkiClientVerifier;
+use rustls::time_provider::TimeProvider;
+use rustls::{ClientConfig, ConfigBuilder, RootCertStore, ServerConfig, version};
+use serde::{Deserialize, Serialize};
+use tokio::sync::watch;
+
+use super::certificates::{self, BEGIN, PrivateKey};
+
+const FOLDER: &str = "tls";
+const NODE_KEY: &str = "node.key";
+const CREDENTIALS: &str = "credentials.json";
+/// Around the fingerprint of an authority, in the name of its key's file.
+const AUTHORITY_KEY: [&str; 2] = ["authority-", ".key"];
+
+/// What a node needs beside its key to talk to other members.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Credentials {
+    /// Its certificate.
+    pub certificate: NodeCertificate,
+    /// The certificates of the authorities that it trusts, as PEM.
+    pub authorities: Vec<String>,
+    /// How far TLS has come.
+    pub encryption: Encryption,
+    /// Keys that it refuses.
+    pub revoked: BTreeSet<Fingerprint>,
+}
+
+/// Credentials that are in use.
+#[derive(Debug)]
+pub struct MemberTls {
+    /// What they were made from.
+    pub credentials: Credentials,
+    /// For calls of others. A node without a certificate gets through, to ask for one.
+    pub server: Arc<ServerConfig>,
+    /// For calls to others.
+    pub client: Arc<ClientConfig>,
+}
+
+/// Cheap to clone; clones have the same keys.
+#[derive(Clone, Debug, Default)]
+pub struct Keyring(Arc<Shared>);
+
+#[derive(Debug, Default)]
+struct Shared {
+    folder: PathBuf,
+    key: Mutex<Option<Arc<PrivateKey>>>,
+    authority_keys: Mutex<BTreeMap<Fingerprint, Arc<PrivateKey>>>,
+    tls: watch::Sender<Option<Arc<MemberTls>>>,
+}
+
+/// Members do not look at the dates of each other's certificates: a node with a wrong clock has to
+/// learn the time, and a node that was away has to get its new certificate.
+#[derive(Debug)]
+struct AlwaysValid;
+
+impl TimeProvider for AlwaysValid {
+    fn current_time(&self) -> Option<UnixTime> {
+        Some(UnixTime::since_unix_epoch(certificates::since_1970(BEGIN)))
+    }
+}
+
+impl Credentials {
+    /// Of the node with this certificate, in a cluster with this policy.
+    pub fn new(certificate: NodeCertificate, policy: &TrustPolicy) -> Self {
+        let authorities = policy.authorities().map(|it| it.certificate.clone()).collect();
+        let (encryption, revoked) = (policy.encryption, policy.revoked.clone());
+        Self { certificate, authorities, encryption, revoked }
+    }
+}
+
+impl Keyring {
+    /// Reads what lies in the metadata directory `dir`. The credentials of a node that is no member
+    /// belong to the member that it once was, and do not count. What is damaged is made again.
+    pub fn open(dir: &Path, is_member: bool) -> Result<Self, String> {
+        let keyring = Self(Arc::new(Shared { folder: dir.join(FOLDER), ..Shared::default() }));
+        let Some(key) = keyring.read(NODE_KEY, PrivateKey::from_pem)? else {
+            return keyring.read_authority_keys().map(|()| keyring);
+        };
+        if is_member {
+            let usable =
+                |json: &[u8]| MemberTls::new(&key, serde_json::from_slice(json).ok()?).ok();
+            keyring.0.tls.send_replace(keyring.read(CREDENTIALS, usable)?.map(Arc::new));
+        } else {
+            keyring.remove(CREDENTIALS)?;
+        }
+        *keyring.0.key.lock() = Some(Arc::new(key));
+        keyring.read_authority_keys().map(|()| keyring)
+    }
+
+    fn read_authority_keys(&self) -> Result<(), String> {
+        let [before, after] = AUTHORITY_KEY;
+        for entry in fs::read_dir(&self.0.folder).into_iter().flatten().flatten() {
+            let name = entry.file_name().to_string_lossy().into_owned();
+            let authority = name.strip_prefix(before).and_then(|rest| rest.strip_suffix(after));
+            if let Some(authority) = authority
+                && let Some(key) = self.read(&name, PrivateKey::from_pem)?
+            {
+                let authority = Fingerprint(authority.to_owned());
+                self.0.authority_keys.lock().insert(authority, Arc::new(key));
+            }
+        }
+        Ok(())
+    }
+
+    /// The credentials in use, once there are any.
+    pub fn tls(&self) -> Option<Arc<MemberTls>> {
+        self.0.tls.borrow().clone()
+    }
+
+    /// Tells of new credentials.
+    pub fn subscribe(&self) -> watch::Receiver<Option<Arc<MemberTls>>> {
+        self.0.tls.subscribe()
+    }
+
+    /// The step that this node has taken.
+    pub fn encryption(&self) -> Encryption {
+        self.0.tls.borrow().as_ref().map_or(Encryption::Off, |tls| tls.credentials.encryption)
+    }
+
+    /// Whether the node with this key is no member any more.
+    pub fn is_revoked(&self, key: &Fingerprint) -> bool {
+        self.0.tls.borrow().as_ref().is_some_and(|tls| tls.credentials.revoked.contains(key))
+    }
+
+    /// This node's key, if it has one.
+    pub fn key(&self) -> Option<Arc<PrivateKey>> {
+        self.0.key.lock().clone()
+    }
+
+    /// This node's key, which is made where there is none.
+    pub fn make_key(&self) -> Result<Arc<PrivateKey>, String> {
+        if let Some(key) = self.key() {
+            return Ok(key);
+        }
+        let key = Arc::new(PrivateKey::generate());
+        self.write(NODE_KEY, key.to_pem().as_bytes())?;
+        Ok(self.0.key.lock().insert(key).clone())
+    }
+
+    /// Keeps `credentials`, and has new connections use them.
+    pub fn install(&self, credentials: Credentials) -> Result<(), String> {
+        let json = serde_json::to_vec_pretty(&credentials).expect("plain texts and numbers");
+        let tls = MemberTls::new(&*self.make_key()?, credentials)?;
+        self.write(CREDENTIALS, &json)?;
+        self.0.tls.send_replace(Some(Arc::new(tls)));
+        Ok(())
+    }
+
+    /// The keys of authorities that this node has.
+    pub fn authority_keys(&self) -> BTreeMap<Fingerprint, Arc<PrivateKey>> {
+        self.0.authority_keys.lock().clone()
+    }
+
+    /// Keeps the key of an authority.
+    pub fn keep_authority_key(
+        &self,
+        authority: Fingerprint,
+        key: PrivateKey,
+    ) -> Result<(), String> {
+        self.write(&AUTHORITY_KEY.join(&authority.0), key.to_pem().as_bytes())?;
+        self.0.authority_keys.lock().insert(authority, Arc::new(key));
+        Ok(())
+    }
+
+    /// Deletes the key of an authority.
+    pub fn delete_authority_key(&self, authority: &Fingerprint) -> Result<(), String> {
+        self.remove(&AUTHORITY_KEY.join(&authority.0))?;
+        self.0.authority_keys.lock().remove(authority);
+        Ok(())
+    }
+
+    fn read<T>(
+        &self,
+        name: &str,
+        parse: impl FnOnce(&[u8]) -> Option<T>,
+    ) -> Result<Option<T>, String> {
+        let path = self.0.folder.join(name);
+        match fs::read(&path) {
+            Ok(bytes) => Ok(parse(&bytes).or_else(|| {
+                tracing::warn!("{} is damaged, and is passed over", path.display());
+                None
+            })),
+            Err(error) if is_absent(&error) => Ok(None),
+            Err(error) => Err(format!("{} cannot be read: {}", path.display(), plain(&error))),
+        }
+    }
+
+    fn write(&self, name: &str, bytes: &[u8]) -> Result<(), String> {
+        let (folder, path) = (&self.0.folder, self.0.folder.join(name));
+        let written = make_folder(folder).and_then(|()| gofka_raft::replace_file(&path, bytes));
+        written.map_err(|error| format!("{} cannot be written: {}", path.display(), plain(&error)))
+    }
+
+    fn remove(&self, name: &str) -> Result<(), String> {
+        let path = self.0.folder.join(name);
+        match fs::remove_file(&path) {
+            Err(error) if !is_absent(&error) => {
+                Err(format!("{} cannot be deleted: {}", path.display(), plain(&error)))
+            }
+            _ => Ok(()),
+        }
+    }
+}
+
+fn is_absent(error: &io::Error) -> bool {
+    matches!(error.kind(), ErrorKind::NotFound | ErrorKind::NotADirectory)
+}
+
+/// Makes `folder` for its owner alone, so that it is there after a loss of power.
+fn make_folder(folder: &Path) -> io::Result<()> {
+    let Some(parent) = folder.parent().filter(|_| !folder.exists()) else { return Ok(()) };
+    fs::create_dir_all(parent)?;
+    DirBuilder::new().mode(0o700).create(folder)?;
+    gofka_storage::sync_folder(&fs::File::open(parent)?).map(drop).map_err(io::Error::other)
+}
+
+impl MemberTls {
+    fn new(key: &PrivateKey, credentials: Credentials) -> Result<Self, String> {
+        let chain = vec![certificates::from_pem(&credentials.certificate.pem)?];
+        let roots = roots(&credentials.authorities)?;
+        let provider = Arc::new(aws_lc_rs::default_provider());
+        let verifier = WebPkiClientVerifier::builder_with_provider(roots.clone(), provider.clone());
+        let verifier = verifier.allow_unauthenticated().build().map_err(|it| it.to_string())?;
+        let server = ServerConfig::builder_with_details(provider, Arc::new(AlwaysValid))
+            .with_protocol_versions(&[&version::TLS13])
+            .map(|builder| builder.with_client_cert_verifier(verifier))
+            .and_then(|builder| builder.with_single_cert(chain.clone(), key.to_der().into()));
+        let mut server = server.map_err(|error| error.to_string())?;
+        // Each connection shows its certificate, and a quiet one has nothing to read.
+        server.send_tls13_tickets = 0;
+        let client = caller(roots).with_client_auth_cert(chain, key.to_der().into());
+        let client = client.map_err(|error| error.to_string())?;
+        Ok(Self { credentials, server: Arc::new(server), client: Arc::new(client) })
+    }
+}
+
+/// For a node without a certificate to call members for which one of `authorities` has signed.
+pub fn newcomer_tls(authorities: &[String]) -> Result<Arc<ClientConfig>, String> {
+    Ok(Arc::new(caller(roots(authorities)?).with_no_client_auth()))
+}
+
+fn caller(roots: Arc<RootCertStore>) -> ConfigBuilder<ClientConfig, WantsClientCert> {
+    let provider = Arc::new(aws_lc_rs::default_provider());
+    let builder = ClientConfig::builder_with_details(provider, Arc::new(AlwaysValid));
+    let builder = builder.with_protocol_versions(&[&version::TLS13]);
+    builder.expect("the provider has TLS 1.3").with_root_certificates(roots)
+}
+
+fn roots(authorities: &[String]) -> Result<Arc<RootCertStore>, String> {
+    let mut roots = RootCertStore::empty();
+    for authority in authorities {
+        roots.add(certificates::from_pem(authority)?).map_err(|error| error.to_string())?;
+    }
+    Ok(Arc::new(roots))
+}

@@ -1,0 +1,83 @@
+//! The Unix socket beside a listener, at which the node's owner may do everything: root, and the
+//! system user that runs the node. The kernel tells who connects.
+//!
+//! Bound and served by `listener.rs`. The socket is abstract, so that a command finds it by the
+//! listener's address, and no file is left of it.
+
+use std::io;
+use std::net::{Ipv4Addr, SocketAddr};
+use std::os::fd::{AsRawFd, OwnedFd};
+use std::os::linux::net::SocketAddrExt;
+use std::os::unix::net;
+
+use gofka_core::security::socket_name;
+use rustix::io::Errno;
+use rustix::process::{Pid, PidfdFlags, geteuid, pidfd_open};
+use tokio::net::{TcpStream, UnixListener, UnixStream};
+
+/// What the kernel calls every user that has no id in the namespace of this process.
+const NOBODY: u32 = 65_534;
+
+/// Listens beside the listener at an address.
+#[derive(Debug)]
+pub(super) struct OwnerSocket {
+    listener: UnixListener,
+    beside: SocketAddr,
+}
+
+impl OwnerSocket {
+    /// Needs a runtime.
+    pub(super) fn bind(beside: SocketAddr) -> io::Result<Self> {
+        let name = net::SocketAddr::from_abstract_name(socket_name(beside))?;
+        let listener = net::UnixListener::bind_addr(&name)?;
+        listener.set_nonblocking(true)?;
+        Ok(Self { listener: UnixListener::from_std(listener)?, beside })
+    }
+
+    /// Whether it is the one of the listener at `address`.
+    pub(super) fn is_beside(&self, address: SocketAddr) -> bool {
+        self.beside == address
+    }
+
+    /// Where a program on this machine reaches that listener: answers name brokers as they do
+    /// there.
+    pub(super) fn dialled(&self) -> SocketAddr {
+        let is_everywhere = self.beside.ip().is_unspecified();
+        if is_everywhere { (Ipv4Addr::LOCALHOST, self.beside.port()).into() } else { self.beside }
+    }
+
+    /// The next connection and its system user; `None` where that is not the owner.
+    pub(super) async fn accept(&self) -> io::Result<Option<(TcpStream, u32)>> {
+        let (stream, _) = self.listener.accept().await?;
+        let peer = stream.peer_cred()?;
+        let is_owner = [0, geteuid().as_raw()].contains(&peer.uid()) && peer.uid() != NOBODY;
+        if !is_owner || !peer.pid().is_some_and(is_in_this_container) {
+            return Ok(None);
+        }
+        Ok(Some((as_socket(stream)?, peer.uid())))
+    }
+}
+
+/// A sidecar, or a container in the host's network, has a root of its own, and its own process ids:
+/// its process has no id here, or more ids than this process has. Kernels before 5.5 tell only the
+/// former.
+fn is_in_this_container(pid: i32) -> bool {
+    let Some(pid) = Pid::from_raw(pid) else { return false };
+    let ids = |file: &str| {
+        let text = std::fs::read_to_string(file).ok()?;
+        Some(text.lines().find_map(|line| line.strip_prefix("NSpid:"))?.split_whitespace().count())
+    };
+    // By a descriptor: systemd's unit hides the processes of other users in /proc.
+    let process = pidfd_open(pid, PidfdFlags::empty());
+    if process.as_ref().is_err_and(|error| *error == Errno::SRCH) {
+        return false;
+    }
+    let theirs = process.ok().and_then(|it| ids(&format!("/proc/self/fdinfo/{}", it.as_raw_fd())));
+    theirs.is_none_or(|theirs| ids("/proc/self/status") == Some(theirs))
+}
+
+/// Connections only read, write and wait, which is the same for every stream socket: so the code
+/// that serves them is in the program once.
+fn as_socket(stream: UnixStream) -> io::Result<TcpStream> {
+    TcpStream::from_std(OwnedFd::from(stream.into_std()?).into())
+}

@@ -1,0 +1,60 @@
+//! Who is served at listeners with neither TLS nor a login, as `gofka listener close` says.
+//!
+//! Asked by `listener.rs` once for each connection, which ends with the token that it gets: serving
+//! a request costs nothing more.
+
+use gofka_core::security::PlainAccess;
+use parking_lot::Mutex;
+use tokio_util::sync::CancellationToken;
+
+/// The tokens that end plain connections.
+#[derive(Debug)]
+pub(super) struct PlainGate {
+    /// Ends all connections.
+    aborting: CancellationToken,
+    /// For clients of other machines, and for those of this one.
+    ends: Mutex<[CancellationToken; 2]>,
+}
+
+impl PlainGate {
+    /// An open one.
+    pub(super) fn new(aborting: &CancellationToken) -> Self {
+        let ends = Mutex::new([(); 2].map(|()| aborting.child_token()));
+        Self { aborting: aborting.clone(), ends }
+    }
+
+    /// What ends a new connection; `None` where the client is not served.
+    pub(super) fn admit(&self, is_same_machine: bool) -> Option<CancellationToken> {
+        Some(self.ends.lock()[usize::from(is_same_machine)].clone()).filter(|it| !it.is_cancelled())
+    }
+
+    /// Ends the connections that `access` does not allow, and admits those that it does.
+    pub(super) fn set(&self, access: PlainAccess) {
+        let allowed = [access == PlainAccess::Open, access != PlainAccess::Closed];
+        for (end, is_allowed) in self.ends.lock().iter_mut().zip(allowed) {
+            if !is_allowed {
+                end.cancel();
+            } else if end.is_cancelled() {
+                *end = self.aborting.child_token();
+            }
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn closing_ends_the_connections_that_it_is_about_and_no_others() {
+        let gate = PlainGate::new(&CancellationToken::new());
+        let [far, near] = [false, true].map(|is_near| gate.admit(is_near).unwrap());
+        let admits = || [false, true].map(|is_near| gate.admit(is_near).is_some());
+        gate.set(PlainAccess::Local);
+        assert!(far.is_cancelled() && !near.is_cancelled() && admits() == [false, true]);
+        gate.set(PlainAccess::Closed);
+        assert!(near.is_cancelled() && admits() == [false, false]);
+        gate.set(PlainAccess::Open);
+        assert_eq!(admits(), [true, true]);
+    }
+}
