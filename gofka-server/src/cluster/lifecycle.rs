@@ -6,7 +6,7 @@
 //! [`Lifecycle::stop`], follows the metadata: a broker that was fenced although it lives asks to
 //! be let in again, one whose log directory fails gives up what lies there, one without room has
 //! others lead what it can take no more records of, and one that does not get on with the metadata,
-//! because a disk hangs, has others lead everything.
+//! because a disk hangs, or whose network is too slow, has others lead everything.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -18,6 +18,7 @@ use tokio::sync::watch;
 use tokio_util::sync::CancellationToken;
 use tokio_util::task::TaskTracker;
 
+use super::slow_link;
 use crate::partition::Partitions;
 
 /// For others to take over what this broker leads.
@@ -26,6 +27,8 @@ const LEAVE_LIMIT: Duration = Duration::from_secs(10);
 const ANSWER_LIMIT: Duration = Duration::from_secs(if cfg!(test) { 30 } else { 3 });
 /// For the partitions here to follow the metadata.
 const FOLLOW_LIMIT: Duration = Duration::from_secs(30);
+/// So long after its lease has run out, a broker that falls behind takes its network for slow.
+const SLOW_LINK_WINDOW: Duration = Duration::from_secs(15);
 /// Before the controller is asked again.
 const RETRY_PAUSE: Duration = Duration::from_millis(100);
 
@@ -174,13 +177,19 @@ async fn stay(controller: Controller, node: NodeId, epoch: BrokerEpoch, partitio
                 return;
             }
             Some(own) if own.epoch == epoch.0 => {
-                let crowded = partitions.without_room();
-                let count = crowded.len();
-                if count > 0 {
-                    tracing::warn!(partitions = count, "the disk is full: others shall lead");
-                    if let Err(error) = controller.step_aside(node, epoch, crowded).await {
+                let step_aside = async |given_up: Vec<_>, why: &str| {
+                    if given_up.is_empty() {
+                        return;
+                    }
+                    tracing::warn!(partitions = given_up.len(), "{why}: others shall lead");
+                    if let Err(error) = controller.step_aside(node, epoch, given_up).await {
                         tracing::warn!(%error, "nobody takes over");
                     }
+                };
+                step_aside(partitions.without_room(), "the disk is full").await;
+                if partitions.lease_lapsed_within(SLOW_LINK_WINDOW) {
+                    let led = slow_link::to_hand_over(&image, node);
+                    step_aside(led, "the network of this broker is too slow").await;
                 }
             }
             _ => {}

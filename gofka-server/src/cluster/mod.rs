@@ -7,6 +7,7 @@ pub mod internal;
 pub mod lifecycle;
 pub mod links;
 pub mod readiness;
+mod slow_link;
 pub mod topics;
 pub mod trust;
 

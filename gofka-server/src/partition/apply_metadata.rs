@@ -188,7 +188,7 @@ impl MetadataChange<'_> {
         let log = match log {
             Ok(log) => log,
             Err(_) if options.dirs.are_all_offline() => {
-                self.inner.unavailable_replicas.directory_failed();
+                self.inner.unavailable_replicas.wake();
                 return Ok(Slot::Lost);
             }
             Err(error) => {

@@ -186,7 +186,7 @@ fn look_at_space(partitions: &Partitions) {
     partitions.dirs().look_at_space();
     if partitions.dirs().is_any_offline() {
         // Nobody may have written to its logs since.
-        partitions.unavailable_replicas().directory_failed();
+        partitions.unavailable_replicas().wake();
     }
 }
 

@@ -5,6 +5,7 @@
 //! have run since.
 
 use std::sync::atomic::{AtomicU64, Ordering};
+use std::time::Duration;
 
 use gofka_core::leader_lease::LeaderLease;
 use gofka_core::time::MonotonicMs;
@@ -19,6 +20,8 @@ pub(super) struct BrokerLease {
     /// The last moment of the lease, in [`MonotonicMs`].
     ends_at: AtomicU64,
     lease: Mutex<LeaderLease>,
+    /// When it was last found to be over.
+    lapsed_at: Mutex<Option<MonotonicMs>>,
 }
 
 impl BrokerLease {
@@ -26,13 +29,24 @@ impl BrokerLease {
     pub(super) fn new(clock: Clock) -> Self {
         let mut lease = LeaderLease::new(clock.monotonic());
         lease.suspend();
-        Self { clock, ends_at: AtomicU64::new(lease.ends_at().0), lease: Mutex::new(lease) }
+        let ends_at = AtomicU64::new(lease.ends_at().0);
+        Self { clock, ends_at, lease: Mutex::new(lease), lapsed_at: Mutex::default() }
     }
 
     /// Takes over the lease as it was checked last.
     pub(super) fn store(&self, lease: &LeaderLease) {
         *self.lease.lock() = *lease;
         self.ends_at.store(lease.ends_at().0, Ordering::Release);
+    }
+
+    /// Notes that a check has found the lease to be over.
+    pub(super) fn note_lapse(&self) {
+        *self.lapsed_at.lock() = Some(self.clock.monotonic());
+    }
+
+    /// Whether a check has found that within `time`.
+    pub(super) fn lapsed_within(&self, time: Duration) -> bool {
+        self.lapsed_at.lock().is_some_and(|at| self.clock.monotonic().since(at) <= time)
     }
 
     /// Whether the lease is over.

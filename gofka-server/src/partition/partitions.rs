@@ -213,9 +213,18 @@ impl Partitions {
             return;
         }
         let followed_since = lease.followed_since(now);
+        if followed_since.is_some() {
+            self.inner.lease.note_lapse();
+            self.unavailable_replicas().wake();
+        }
         for partition in self.snapshot().here() {
             partition.tell_lease(followed_since);
         }
+    }
+
+    /// Whether the lease has been over at some moment of the last `time`.
+    pub fn lease_lapsed_within(&self, time: Duration) -> bool {
+        self.inner.lease.lapsed_within(time)
     }
 
     /// Whether the lease of this broker is over: other brokers may lead its partitions by now, and

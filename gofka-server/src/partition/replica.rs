@@ -208,7 +208,7 @@ impl Partition {
         // What passes by itself, a full disk above all, leaves the partition in service.
         if matches!(error, StorageError::Offline { .. }) {
             self.close(error.code());
-            self.shared.unavailable_replicas.directory_failed();
+            self.shared.unavailable_replicas.wake();
         }
     }
 

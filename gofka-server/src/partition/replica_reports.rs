@@ -34,8 +34,8 @@ struct Shared {
 }
 
 impl UnavailableReplicas {
-    /// Reports that a log directory has failed.
-    pub(super) fn directory_failed(&self) {
+    /// Reports what is looked up elsewhere: a log directory has failed, or the lease has run out.
+    pub(super) fn wake(&self) {
         self.0.reported.notify_one();
     }
 

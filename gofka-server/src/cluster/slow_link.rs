@@ -1,0 +1,74 @@
+//! Finds out that this broker's own network is too slow for leading.
+//!
+//! Such a broker still answers the controller, and is not fenced. Its followers keep up as well,
+//! since its producers get nothing through. What tells is that it falls behind other leaders, whose
+//! other followers do not. Called by `lifecycle.rs`, while the broker's lease has lately run out: a
+//! disk that is slow or full has it fall behind, too, and leaves its other disks well.
+
+use std::collections::BTreeSet;
+
+use gofka_core::ids::{NodeId, PartitionIndex, TopicId};
+use gofka_raft::{MetadataImage, PartitionImage};
+
+/// One leader that has dropped this broker may be the slow one itself.
+const LEADERS_MIN: usize = 2;
+
+/// The partitions that `node` leads and others can, where other leaders do not wait for it any
+/// more.
+pub(super) fn to_hand_over(image: &MetadataImage, node: NodeId) -> Vec<(TopicId, PartitionIndex)> {
+    let all = || {
+        image.topics.values().flat_map(|topic| {
+            (0..).zip(&topic.partitions).map(|(index, it)| ((topic.id, PartitionIndex(index)), it))
+        })
+    };
+    let has_dropped = |it: &PartitionImage| {
+        let is_expected = it.replicas.contains(&node) && !it.adding.contains(&node);
+        is_expected && !it.isr.contains(&node) && it.isr.len() > 1
+    };
+    let leaders = all().filter(|(_, it)| has_dropped(it)).filter_map(|(_, it)| it.leader);
+    if leaders.collect::<BTreeSet<NodeId>>().len() < LEADERS_MIN {
+        return Vec::new();
+    }
+    let led = all().filter(|(_, it)| it.leader == Some(node) && it.isr.len() > 1);
+    led.map(|(partition, _)| partition).collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use std::collections::BTreeMap;
+
+    use gofka_core::ids::TopicName;
+    use gofka_raft::TopicImage;
+
+    use super::*;
+
+    /// Partitions on three nodes, by their in-sync replicas, the first of which leads.
+    fn image(in_sync: &[&[i32]]) -> MetadataImage {
+        let partition = |isr: &&[i32]| PartitionImage {
+            replicas: [0, 1, 2].map(NodeId).into(),
+            isr: isr.iter().copied().map(NodeId).collect(),
+            leader: Some(NodeId(isr[0])),
+            ..PartitionImage::default()
+        };
+        let (name, partitions) = (TopicName::new("a"), in_sync.iter().map(partition).collect());
+        let topic = TopicImage { id: TopicId::NONE, name: name.clone(), partitions };
+        let topics = BTreeMap::from([(name, topic.into())]).into();
+        MetadataImage { topics, ..MetadataImage::default() }
+    }
+
+    #[test]
+    fn a_broker_hands_over_once_two_leaders_go_on_without_it() {
+        let cases: [(&[&[i32]], &[i32]); 4] = [
+            (&[&[0, 1], &[1, 0], &[2, 0, 1], &[2]], &[2]),
+            (&[&[0, 1], &[0, 1], &[1, 0, 2], &[2, 0, 1]], &[]),
+            // These two have lost all followers.
+            (&[&[0], &[1], &[2, 0, 1]], &[]),
+            (&[&[0, 1, 2], &[1, 0, 2], &[2, 0, 1]], &[]),
+        ];
+        for (in_sync, expected) in cases {
+            let found = to_hand_over(&image(in_sync), NodeId(2));
+            let found: Vec<i32> = found.iter().map(|(_, index)| index.0).collect();
+            assert_eq!(found, expected, "{in_sync:?}");
+        }
+    }
+}
