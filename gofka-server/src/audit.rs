@@ -32,6 +32,7 @@ const NAME_SHOWN_MAX: usize = 128;
 pub struct Audit {
     metrics: Arc<Metrics>,
     logins: Tally<LoggedIn>,
+    logouts: Tally<LoggedOut>,
     refusals: Tally<Refused>,
     denials: Tally<Denied>,
 }
@@ -45,6 +46,17 @@ pub struct LoggedIn {
     pub mechanism: &'static str,
     /// The version of TLS, where it is spoken.
     pub tls: Option<&'static str>,
+    /// The listener's name.
+    pub listener: String,
+}
+
+/// A client has to leave, as what it has logged in with holds no more.
+#[derive(Clone, Debug, PartialEq, Eq, Hash)]
+pub struct LoggedOut {
+    /// Its name, as [`who`] shows it.
+    pub principal: String,
+    /// For a person.
+    pub why: &'static str,
     /// The listener's name.
     pub listener: String,
 }
@@ -79,6 +91,7 @@ impl Audit {
         Self {
             metrics,
             logins: Tally::new(LOGINS_MAX),
+            logouts: Tally::new(LOGINS_MAX),
             refusals: Tally::new(REFUSALS_MAX),
             denials: Tally::new(REFUSALS_MAX),
         }
@@ -88,6 +101,11 @@ impl Audit {
     pub fn logged_in(&self, now: MonotonicMs, peer: SocketAddr, login: LoggedIn) {
         self.metrics.access.accepted(login.mechanism);
         self.logins.note(now, peer, login);
+    }
+
+    /// The login of the client at `peer` is over.
+    pub fn logged_out(&self, now: MonotonicMs, peer: SocketAddr, logout: LoggedOut) {
+        self.logouts.note(now, peer, logout);
     }
 
     /// The client at `peer` is not let in.
@@ -106,6 +124,7 @@ impl Audit {
     /// seconds.
     pub fn sum_up(&self, now: MonotonicMs) {
         self.logins.sum_up(now);
+        self.logouts.sum_up(now);
         self.refusals.sum_up(now);
         self.denials.sum_up(now);
     }
@@ -122,6 +141,15 @@ impl Event for LoggedIn {
     fn tell(&self, peer: &dyn Display, again: Option<u64>) {
         let Self { principal, mechanism, tls, listener } = self;
         tracing::info!(principal, mechanism, tls, listener, %peer, again, "logged in");
+    }
+}
+
+impl Event for LoggedOut {
+    const PLURAL: &'static str = "ends of logins";
+
+    fn tell(&self, peer: &dyn Display, again: Option<u64>) {
+        let Self { principal, why, listener } = self;
+        tracing::info!(principal, listener, %peer, again, "logged out: {why}");
     }
 }
 

@@ -55,7 +55,8 @@ pub(super) struct Client {
     stream: Stream,
     /// The login that the broker has still to get.
     login: Option<Login>,
-    has_login: bool,
+    /// How it logs in, if it does.
+    pub(super) mechanism: Option<&'static str>,
     /// How one can log in there, where the broker has asked for it.
     pub(super) mechanisms: Vec<String>,
     /// The broker has refused the login.
@@ -104,7 +105,7 @@ impl Client {
             id,
             address,
             stream,
-            has_login: login.is_some(),
+            mechanism: login.as_ref().map(Login::mechanism),
             login,
             mechanisms: Vec::new(),
             is_refused: false,
@@ -221,7 +222,7 @@ impl Client {
         self.is_lost = answered.is_err();
         let mut answer = answered.map_err(|error| match error.kind() {
             ErrorKind::WouldBlock | ErrorKind::TimedOut => NoAnswer::Late,
-            ErrorKind::UnexpectedEof if !self.newest.is_empty() && !self.has_login => {
+            ErrorKind::UnexpectedEof if !self.newest.is_empty() && self.mechanism.is_none() => {
                 let why = "it closed the connection, as one does that wants a password; \
                            --command-config names a file with one";
                 NoAnswer::Broken(why.to_owned())

@@ -24,6 +24,15 @@ pub(super) const MECHANISMS: [ScramMechanism; 2] = [ScramMechanism::Sha512, Scra
 /// How often a password is hashed, as by Kafka's own tools.
 const ITERATIONS: i32 = 4_096;
 
+/// The order in which the passwords of a user are changed. Gofka ends a connection with the
+/// password that it has logged in with, and the user may be the one who asks: so that one is last.
+pub(super) fn in_order(nodes: &mut Nodes) -> [ScramMechanism; 2] {
+    let own = nodes.any().mechanism;
+    let mut all = MECHANISMS;
+    all.sort_by_key(|mechanism| Some(mechanism.name()) == own);
+    all
+}
+
 /// All users, with a row for each mechanism that they have a password for.
 pub(super) fn list(nodes: &mut Nodes) -> Result<List, String> {
     let mut list = List::new(&["user", "mechanism", "iterations"]);
@@ -91,10 +100,13 @@ pub(super) fn set_password(
 
 /// Takes the passwords for these mechanisms away; without any, there is no user any more.
 pub(super) fn delete(nodes: &mut Nodes, user: &str, mechanisms: &[i8]) -> Result<(), String> {
+    let [_, last] = in_order(nodes);
+    let mut mechanisms = mechanisms.to_vec();
+    mechanisms.sort_by_key(|mechanism| *mechanism == last as i8);
     // A request may name a user once.
     for mechanism in mechanisms {
         let deletion = ScramCredentialDeletion::default().with_name(text(user));
-        let deletions = vec![deletion.with_mechanism(*mechanism)];
+        let deletions = vec![deletion.with_mechanism(mechanism)];
         alter(nodes, &AlterUserScramCredentialsRequest::default().with_deletions(deletions))?;
     }
     Ok(())

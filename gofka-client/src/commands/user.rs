@@ -48,7 +48,7 @@ enum Action {
     List,
     /// Set another password
     ///
-    /// Who is logged in stays.
+    /// Gofka ends the connections that have logged in with the old one. In Apache Kafka they stay.
     ///
     /// Example: gofka user passwd ann --password-file new.txt
     Passwd {
@@ -59,7 +59,7 @@ enum Action {
     },
     /// Take away a user's password, its rights and its quotas
     ///
-    /// Who is logged in stays, and may do from then on what everybody may.
+    /// Gofka ends its connections. In Apache Kafka they stay, and may do what everybody may.
     ///
     /// Example: gofka user remove ann --yes
     Remove {
@@ -138,7 +138,7 @@ fn change_password(
         return Err(Stop::Failed(nobody(name)));
     }
     let password = source.password()?;
-    let [first, second] = MECHANISMS;
+    let [first, second] = scram_users::in_order(nodes);
     scram_users::set_password(nodes, name, first, &password.text)?;
     scram_users::set_password(nodes, name, second, &password.text).map_err(|why| {
         let first = first.name();
@@ -157,9 +157,11 @@ fn remove(nodes: &mut Nodes, name: &str, yes: bool) -> Result<(), Stop> {
     confirm::deletion(yes, || Ok(format!("Remove {name} with its rights and quotas?")))?;
     // First, so that no later user of that name has them.
     let rights = acls::delete(nodes, &about(name))?;
+    let had_quotas = quotas::delete(nodes, name);
+    // Last, as it may end this connection, and also where quotas stay: the user has to be out.
     let mechanisms = scram_users::mechanisms_of(nodes, name)?;
     scram_users::delete(nodes, name, &mechanisms)?;
-    let had_quotas = quotas::delete(nodes, name)?;
+    let had_quotas = had_quotas?;
     if rights.is_empty() && mechanisms.is_empty() && !had_quotas {
         return Err(Stop::Failed(nobody(name)));
     }

@@ -16,7 +16,7 @@ use crate::principal::Principal;
 pub use plain::PlainUsers;
 use scram::Exchange;
 pub use scram::{
-    NOBODY, SALT_NUMBER_BYTES, ScramCredential, ScramMechanism, ScramUsers, salt_text,
+    NOBODY, SALT_NUMBER_BYTES, ScramCredential, ScramMechanism, ScramUsers, UsedPassword, salt_text,
 };
 
 /// To who wants to be somebody else than the user that it shows to be.
@@ -99,7 +99,18 @@ pub enum Step {
         answer: Vec<u8>,
         /// Who it is.
         principal: Principal,
+        /// What it has shown.
+        proof: Proof,
     },
+}
+
+/// What a login rests on, and so what ends it.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum Proof {
+    /// A password of the settings, which stay while the broker runs.
+    Setting,
+    /// A password of the metadata.
+    Password(UsedPassword),
 }
 
 /// The login of one connection: first [`Login::choose`], then [`Login::take`] until it ends.
@@ -163,7 +174,7 @@ impl Login {
         match std::mem::replace(&mut self.state, State::Over) {
             State::Chosen(Mechanism::Plain) => {
                 let principal = self.rules.plain_users.check(message)?;
-                Ok(Step::Done { answer: Vec::new(), principal })
+                Ok(Step::Done { answer: Vec::new(), principal, proof: Proof::Setting })
             }
             State::Chosen(Mechanism::Scram(mechanism)) => {
                 let (exchange, answer) = Exchange::begin(mechanism, message, users, nonce)?;

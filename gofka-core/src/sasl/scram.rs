@@ -14,7 +14,7 @@ use serde::{Deserialize, Serialize};
 use sha2::{Digest, Sha256, Sha512};
 use subtle::ConstantTimeEq;
 
-use super::{FOR_ANOTHER, Refusal, Step, shown};
+use super::{FOR_ANOTHER, Proof, Refusal, Step, shown};
 use crate::principal::Principal;
 
 /// Users by name, and what is known of their passwords.
@@ -158,6 +158,22 @@ impl fmt::Debug for ScramCredential {
     }
 }
 
+/// The password that a client has logged in with.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct UsedPassword {
+    user: String,
+    mechanism: ScramMechanism,
+    credential: ScramCredential,
+}
+
+impl UsedPassword {
+    /// Whether its user still has it. What it has for the other mechanism does not count.
+    #[must_use]
+    pub fn holds(&self, users: &ScramUsers) -> bool {
+        users.get(&self.user).and_then(|own| own.get(&self.mechanism)) == Some(&self.credential)
+    }
+}
+
 /// A login after its first message.
 #[derive(Debug)]
 pub(super) struct Exchange {
@@ -224,7 +240,10 @@ impl Exchange {
         }
         let proof = mechanism.keyed_hash(&credential.server_key, said.as_bytes());
         let answer = format!("v={}", BASE64_STANDARD.encode(proof)).into_bytes();
-        Ok(Step::Done { answer, principal: Principal::user(self.user) })
+        let Self { user, mechanism, credential, .. } = self;
+        let principal = Principal::user(user.clone());
+        let proof = Proof::Password(UsedPassword { user, mechanism, credential });
+        Ok(Step::Done { answer, principal, proof })
     }
 }
 

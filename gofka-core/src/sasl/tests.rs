@@ -76,10 +76,24 @@ fn who_knows_the_password_is_in() {
         assert_eq!(asked, Step::Continue(ASKED.into()));
         let proves = format!("c=biws,r=rOprNGfwEbeRWgbNEkqO{NONCE},p={proof}");
         let done = login.take(proves.as_bytes(), &users(), NONCE).unwrap();
-        let principal = Principal::user("user".to_owned());
-        assert_eq!(done, Step::Done { answer: format!("v={answer}").into(), principal });
+        let Step::Done { answer: heard, principal, proof: Proof::Password(password) } = done else {
+            panic!("{done:?}");
+        };
+        assert_eq!(principal, Principal::user("user".to_owned()));
+        assert_eq!(heard, format!("v={answer}").as_bytes());
+        holds_until_it_changes(&password, mechanism);
         let again = login.take(proves.as_bytes(), &users(), NONCE).unwrap_err();
         assert_eq!(code(&again), ErrorCode::IllegalSaslState);
+    }
+}
+
+fn holds_until_it_changes(password: &UsedPassword, used: &str) {
+    assert!(password.holds(&users()) && !password.holds(&ScramUsers::new()));
+    for mechanism in [SHA256, SHA512] {
+        let mut users = users();
+        let other = ScramCredential::new(mechanism, b"pen", b"salt".to_vec(), 4096);
+        users.get_mut("user").unwrap().insert(mechanism, other);
+        assert_eq!(password.holds(&users), mechanism.name() != used);
     }
 }
 

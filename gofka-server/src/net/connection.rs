@@ -14,8 +14,9 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use gofka_core::principal::Principal;
-use gofka_core::sasl::LoginRules;
+use gofka_core::sasl::{LoginRules, Proof};
 use tokio::net::TcpStream;
+use tokio_util::sync::CancellationToken;
 
 use super::activity::Activity;
 use super::connection_context::ConnectionContext;
@@ -25,6 +26,7 @@ use super::header;
 use super::login;
 use super::problem::Problem;
 use super::queue::{Answer, Queue, Ticket};
+use super::revocation::Watch;
 use super::tls::{HandshakeError, TlsStream};
 use super::tls_config::TlsConfig;
 use super::transport::Transport;
@@ -39,6 +41,9 @@ use crate::metrics::CERTIFICATE_LOGIN;
 const YIELD_AFTER: Duration = Duration::from_millis(5);
 /// For a client to agree to TLS.
 const HANDSHAKE_LIMIT: Duration = Duration::from_secs(30);
+
+/// Why a user's connections end.
+const REVOKED: &str = "the password that it has logged in with was changed or removed";
 
 /// How the reader ends.
 enum ReaderEnd {
@@ -76,7 +81,7 @@ pub(super) async fn run_with_tls(
     run(stream, shared, info).await;
 }
 
-/// Serves `stream` once the client has logged in.
+/// Serves `stream` once the client has logged in, and while its password holds.
 pub(super) async fn run_after_login(
     stream: impl Transport,
     rules: Arc<LoginRules>,
@@ -88,10 +93,17 @@ pub(super) async fn run_after_login(
         () = shared.stopping.cancelled() => return,
         logged_in = login::run(&stream, rules, &shared, &info) => logged_in,
     };
-    match logged_in {
-        Ok(()) => run(stream, shared, info).await,
-        Err(problem) => end(&stream, Some(&problem), &shared, &info),
-    }
+    let problem = match logged_in {
+        Ok(proof) => {
+            let watch = Watch::new(&shared, info.id);
+            if let Proof::Password(password) = proof {
+                watch.rests_on(password);
+            }
+            serve(&stream, &shared, &info, &watch.ending).await
+        }
+        Err(problem) => Some(problem),
+    };
+    end(&stream, problem.as_ref(), &shared, &info);
 }
 
 /// Serves `stream` until either side ends it.
@@ -100,7 +112,7 @@ pub(super) async fn run(
     shared: Arc<ConnectionContext>,
     info: Arc<ConnectionInfo>,
 ) {
-    let problem = serve(&stream, &shared, &info).await;
+    let problem = serve(&stream, &shared, &info, &shared.stopping).await;
     end(&stream, problem.as_ref(), &shared, &info);
 }
 
@@ -119,18 +131,20 @@ fn end(
     }
 }
 
+/// No request is read once `ending` is cancelled: the broker stops, or a password holds no more.
 async fn serve(
     stream: &impl Transport,
     shared: &Arc<ConnectionContext>,
     info: &Arc<ConnectionInfo>,
+    ending: &CancellationToken,
 ) -> Option<Problem> {
     let queue = Queue::new(shared.reply_memory.clone());
     let activity = Activity::default();
     activity.touch(shared.clock.monotonic());
-    let mut reader = pin!(read(stream, shared, info, &queue, &activity));
+    let mut reader = pin!(read(stream, shared, info, &queue, &activity, ending));
     let mut writer = pin!(writer::run(stream, &queue, shared, &activity));
     let mut watchdog = pin!(watchdog::run(shared, &queue, &activity));
-    let mut stopping = pin!(shared.stopping.cancelled());
+    let mut stopping = pin!(ending.cancelled());
     let mut reading = true;
     let mut problem = None;
     // Polled by hand, as the queue wakes nobody: reader and writer share this task. `select!` would
@@ -149,6 +163,11 @@ async fn serve(
                     activity.drains(shared.clock.monotonic());
                     if let ReaderEnd::Problem(found) = end {
                         problem = Some(found);
+                    }
+                    if ending.is_cancelled() && !shared.stopping.is_cancelled() {
+                        // A fetch that waits would get records that were written later.
+                        queue.abandon_waiting();
+                        problem = Some(Problem::LoggedOut(REVOKED));
                     }
                 }
             }
@@ -174,6 +193,7 @@ async fn read(
     info: &Arc<ConnectionInfo>,
     queue: &Queue,
     activity: &Activity,
+    ending: &CancellationToken,
 ) -> ReaderEnd {
     let mut frames = Frames::new(stream, shared, activity);
     let mut client_id = None;
@@ -183,7 +203,7 @@ async fn read(
     let are_quotas_set = || shared.broker.client_quotas.are_set();
     loop {
         let changing = poll_fn(|_| queue.poll_room()).await;
-        if shared.stopping.is_cancelled() {
+        if ending.is_cancelled() {
             return ReaderEnd::Quiet;
         }
         let frame = match frames.next().await {

@@ -14,6 +14,7 @@ use super::memory::MemoryBudget;
 use super::options::NetOptions;
 use super::plain_access::PlainGate;
 use super::quota::ConnectionQuota;
+use super::revocation::Revocation;
 use crate::api::{self, Entry};
 use crate::broker::Broker;
 use crate::clock::Clock;
@@ -33,6 +34,7 @@ pub(super) struct ConnectionContext {
     /// For large messages of clients that have not logged in.
     pub(super) login_memory: MemoryBudget,
     pub(super) quota: ConnectionQuota,
+    pub(super) revocation: Revocation,
     pub(super) log_limiter: LogLimiter,
     /// Cancelled when no connection may read another request.
     pub(super) stopping: CancellationToken,
@@ -60,6 +62,7 @@ impl ConnectionContext {
             login_memory: MemoryBudget::new(LOGIN_MEMORY_BYTES),
             quota: ConnectionQuota::new(options.limits.clone()),
             options,
+            revocation: Revocation::new(),
             log_limiter: LogLimiter::default(),
             stopping: CancellationToken::new(),
             aborting,

@@ -12,7 +12,7 @@ use bytes::{BufMut, Bytes, BytesMut};
 use gofka_core::error::ErrorCode;
 use gofka_core::ids::Uuid;
 use gofka_core::principal::Principal;
-use gofka_core::sasl::{Login, LoginRules, Mechanism, Refusal, Step};
+use gofka_core::sasl::{Login, LoginRules, Mechanism, Proof, Refusal, Step};
 use kafka_protocol::messages::{
     ApiKey, SaslAuthenticateRequest, SaslAuthenticateResponse, SaslHandshakeRequest,
     SaslHandshakeResponse,
@@ -58,13 +58,13 @@ struct Message {
     _permit: MemoryPermit,
 }
 
-/// Returns once the client has logged in.
+/// Returns once the client has logged in, with what it has shown.
 pub(super) async fn run(
     stream: &impl Transport,
     rules: Arc<LoginRules>,
     shared: &Arc<ConnectionContext>,
     info: &Arc<ConnectionInfo>,
-) -> Result<(), Problem> {
+) -> Result<Proof, Problem> {
     let login = Login::new(rules);
     let mechanism = UNKNOWN_LOGIN;
     let stranger = Stranger { stream, shared, info, login, mechanism, is_bare: false };
@@ -92,23 +92,23 @@ pub(super) fn succeeded(
 }
 
 impl<T: Transport> Stranger<'_, T> {
-    async fn log_in(mut self) -> Result<(), Problem> {
+    async fn log_in(mut self) -> Result<Proof, Problem> {
         loop {
             let message = self.receive().await?;
-            let is_in = if self.is_bare {
+            let proof = if self.is_bare {
                 self.answer_bare(&message).await?
             } else {
                 self.answer(&message).await?
             };
-            if is_in {
-                return Ok(());
+            if let Some(proof) = proof {
+                return Ok(proof);
             }
             tokio::task::consume_budget().await;
         }
     }
 
-    /// Answers a request; whether the client is in then.
-    async fn answer(&mut self, message: &Message) -> Result<bool, Problem> {
+    /// Answers a request; what the client has shown, if it is in then.
+    async fn answer(&mut self, message: &Message) -> Result<Option<Proof>, Problem> {
         let Some(prelude) = message.bytes.first_chunk::<PRELUDE_BYTES>() else {
             let size = message.bytes.len() as i32;
             return Err(Problem::Frame(FrameError::Size { size, hint: "too small for a request" }));
@@ -119,7 +119,7 @@ impl<T: Transport> Stranger<'_, T> {
             Ok(ApiKey::ApiVersions) => {
                 let reply = self.api_versions(prelude, message).await?;
                 self.reply(&api_versions::API, prelude, message, reply).await?;
-                Ok(false)
+                Ok(None)
             }
             Ok(ApiKey::SaslHandshake) => {
                 let request = request(&sasl_handshake::API, prelude, message)?;
@@ -131,7 +131,7 @@ impl<T: Transport> Stranger<'_, T> {
                     .with_error(ErrorCode::from(response.error_code));
                 self.reply(&sasl_handshake::API, prelude, message, reply).await?;
                 self.is_bare = prelude.version == 0;
-                chosen.map(|()| false).map_err(|refusal| self.refused(refusal.cause))
+                chosen.map(|()| None).map_err(|refusal| self.refused(refusal.cause))
             }
             Ok(ApiKey::SaslAuthenticate) => {
                 let request: SaslAuthenticateRequest =
@@ -141,7 +141,7 @@ impl<T: Transport> Stranger<'_, T> {
                 let reply = Reply::encode(ApiKey::SaslAuthenticate, prelude.version, &response)
                     .with_error(ErrorCode::from(response.error_code));
                 self.reply(&sasl_authenticate::API, prelude, message, reply).await?;
-                taken.map(|(_, is_in)| is_in).map_err(|refusal| self.refused(refusal.cause))
+                taken.map(|(_, proof)| proof).map_err(|refusal| self.refused(refusal.cause))
             }
             key => {
                 self.wait_to_refuse().await;
@@ -202,16 +202,16 @@ impl<T: Transport> Stranger<'_, T> {
         tokio::time::sleep(self.shared.options.refusal_delay).await;
     }
 
-    /// Takes what the client says in its mechanism: what it hears, and whether it is in.
-    async fn take(&mut self, said: &[u8]) -> Result<(Bytes, bool), Refusal> {
+    /// Takes what the client says in its mechanism: what it hears, and its proof once it is in.
+    async fn take(&mut self, said: &[u8]) -> Result<(Bytes, Option<Proof>), Refusal> {
         let image = self.shared.broker.controller.image();
         let nonce = Uuid::new_v4().simple().to_string();
         match self.login.take(said, &image.users, &nonce) {
-            Ok(Step::Continue(answer)) => Ok((answer.into(), false)),
-            Ok(Step::Done { answer, principal }) => {
+            Ok(Step::Continue(answer)) => Ok((answer.into(), None)),
+            Ok(Step::Done { answer, principal, proof }) => {
                 let tls = self.stream.tls_version();
                 succeeded(self.shared, self.info, principal, self.mechanism, tls);
-                Ok((answer.into(), true))
+                Ok((answer.into(), Some(proof)))
             }
             Err(refusal) => {
                 self.wait_to_refuse().await;
@@ -220,13 +220,13 @@ impl<T: Transport> Stranger<'_, T> {
         }
     }
 
-    async fn answer_bare(&mut self, message: &Message) -> Result<bool, Problem> {
+    async fn answer_bare(&mut self, message: &Message) -> Result<Option<Proof>, Problem> {
         let taken = self.take(&message.bytes).await;
-        let (answer, is_in) = taken.map_err(|refusal| self.refused(refusal.cause))?;
+        let (answer, proof) = taken.map_err(|refusal| self.refused(refusal.cause))?;
         let mut size = BytesMut::with_capacity(SIZE_BYTES);
         size.put_i32(answer.len() as i32);
         self.send(vec![Part::Bytes(size.freeze()), Part::Bytes(answer)]).await?;
-        Ok(is_in)
+        Ok(proof)
     }
 
     async fn reply(
@@ -303,7 +303,7 @@ fn lost(error: io::Error) -> Problem {
 }
 
 /// What a client hears of its login.
-fn authenticated(taken: &Result<(Bytes, bool), Refusal>) -> SaslAuthenticateResponse {
+fn authenticated(taken: &Result<(Bytes, Option<Proof>), Refusal>) -> SaslAuthenticateResponse {
     let response = SaslAuthenticateResponse::default();
     match taken {
         Ok((answer, _)) => response.with_auth_bytes(answer.clone()),

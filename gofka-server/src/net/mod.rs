@@ -24,6 +24,7 @@ mod problem;
 mod queue;
 mod quota;
 mod renewal;
+mod revocation;
 mod stores;
 mod tls;
 mod tls_config;

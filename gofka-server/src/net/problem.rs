@@ -10,7 +10,7 @@ use super::frames::FrameError;
 use super::grammar::Refusal;
 use super::tls::HandshakeError;
 use crate::api::{ConnectionInfo, UndecodableBody};
-use crate::audit::Refused;
+use crate::audit::{self, LoggedOut, Refused};
 use crate::metrics::CERTIFICATE_LOGIN;
 
 /// What is wrong with a client.
@@ -22,6 +22,8 @@ pub(super) enum Problem {
         mechanism: &'static str,
         cause: String,
     },
+    /// What it has logged in with holds no more.
+    LoggedOut(&'static str),
     Frame(FrameError),
     Header(Refusal),
     Body {
@@ -42,6 +44,7 @@ impl fmt::Display for Problem {
         match self {
             Self::Tls(error) => write!(f, "{error}"),
             Self::Login { cause, .. } => write!(f, "the client is not let in: {cause}"),
+            Self::LoggedOut(why) => write!(f, "logged out: {why}"),
             Self::Frame(error) => write!(f, "connection closed: {error}"),
             Self::Header(refusal) => write!(f, "connection closed: bad request header: {refusal}"),
             Self::Body { api, version, refusal } => {
@@ -66,6 +69,11 @@ impl Problem {
     /// need not know.
     pub(super) fn tell(&self, shared: &ConnectionContext, info: &ConnectionInfo) {
         let now = shared.clock.monotonic();
+        if let (Self::LoggedOut(why), Some(principal)) = (self, info.principal.get()) {
+            let (principal, listener) = (audit::who(principal), info.listener.name.clone());
+            shared.broker.audit.logged_out(now, info.peer, LoggedOut { principal, why, listener });
+            return;
+        }
         let mechanism = match self {
             Self::Login { mechanism, .. } => Some(*mechanism),
             Self::Tls(error) if error.is_failed_login() => Some(CERTIFICATE_LOGIN),

@@ -221,6 +221,15 @@ impl Queue {
         self.0.lock().ended = true;
     }
 
+    /// Gives up the first answer that is not made yet, and all behind it. For a queue that has
+    /// ended.
+    pub(super) fn abandon_waiting(&self) {
+        let mut inner = self.0.lock();
+        let is_made = |(_, answer): &&(Ticket, Answer)| !matches!(answer, Answer::Waiting(_));
+        let made = inner.slots.iter().take_while(is_made).count();
+        inner.slots.truncate(made);
+    }
+
     /// What was taken is sent.
     pub(super) fn sent(&self) {
         let mut inner = self.0.lock();

@@ -3,6 +3,7 @@
 mod login;
 mod order;
 mod quotas;
+mod revocation;
 mod tls;
 
 use std::sync::Arc;

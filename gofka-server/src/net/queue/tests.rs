@@ -211,3 +211,14 @@ fn small_answers_that_are_not_read_need_memory_too() {
     push(4);
     assert_eq!(memory.available_bytes(), 2 * SMALL_BYTES, "what is sent is forgotten");
 }
+
+#[test]
+fn what_is_ready_leaves_where_the_rest_is_given_up() {
+    let queue = new_queue();
+    queue.push(ticket(1, 0), Answer::Ready(reply(1)));
+    queue.push(ticket(2, 0), Answer::Waiting(Box::pin(std::future::pending())));
+    queue.push(ticket(3, 0), Answer::Ready(reply(1)));
+    queue.end();
+    queue.abandon_waiting();
+    assert_eq!([next(&queue), next(&queue)], [Poll::Ready(Some(1)), Poll::Ready(None)]);
+}

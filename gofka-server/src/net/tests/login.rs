@@ -11,6 +11,14 @@ const AUTHENTICATE: i16 = 36;
 fn with_login<F: Future<Output = ()>>(test: impl FnOnce(std::net::SocketAddr, Arc<Broker>) -> F) {
     let plain_users = [("ann".to_owned(), "tea".to_owned())].into_iter().collect();
     let rules = LoginRules { mechanisms: vec![Mechanism::Plain], plain_users };
+    with_rules(rules, test);
+}
+
+/// Runs `test` against a server with these rules.
+pub(super) fn with_rules<F: Future<Output = ()>>(
+    rules: LoginRules,
+    test: impl FnOnce(std::net::SocketAddr, Arc<Broker>) -> F,
+) {
     let protection = Protection { login: Some(Arc::new(rules)), ..Protection::default() };
     let runtime =
         tokio::runtime::Builder::new_multi_thread().worker_threads(2).enable_all().build().unwrap();
@@ -29,12 +37,12 @@ fn has_counted(broker: &Broker, result: &str, count: u32) -> bool {
     broker.metrics.prometheus_text().contains(&line)
 }
 
-fn handshake(version: i16, mechanism: &str) -> Vec<u8> {
+pub(super) fn handshake(version: i16, mechanism: &str) -> Vec<u8> {
     let length = (mechanism.len() as i16).to_be_bytes();
     frame(HANDSHAKE, version, 1, "c", &[&length[..], mechanism.as_bytes()].concat())
 }
 
-fn authenticate(says: &[u8]) -> Vec<u8> {
+pub(super) fn authenticate(says: &[u8]) -> Vec<u8> {
     frame(AUTHENTICATE, 0, 2, "c", &sized(says))
 }
 
@@ -42,7 +50,7 @@ fn sized(bytes: &[u8]) -> Vec<u8> {
     [&(bytes.len() as i32).to_be_bytes()[..], bytes].concat()
 }
 
-async fn ask(stream: &mut TcpStream, request: &[u8]) -> Vec<u8> {
+pub(super) async fn ask(stream: &mut TcpStream, request: &[u8]) -> Vec<u8> {
     stream.write_all(request).await.unwrap();
     reply(stream).await.1
 }
