@@ -25,7 +25,8 @@ const LAST_SHA512: &[u8] =
 static KNOWN: LazyLock<(Arc<LoginRules>, ScramUsers)> = LazyLock::new(|| {
     let ann = "ann".to_owned();
     let plain_users = [(ann.clone(), "tea".to_owned())].into_iter().collect();
-    let rules = LoginRules { mechanisms: Mechanism::ALL.to_vec(), plain_users };
+    let rules =
+        LoginRules { mechanisms: Mechanism::ALL.to_vec(), plain_users, ..Default::default() };
     let credentials = [ScramMechanism::Sha256, ScramMechanism::Sha512].map(|mechanism| {
         let credential = ScramCredential::new(mechanism, b"salted", b"salt".to_vec(), 4096);
         (mechanism, credential)
@@ -72,9 +73,9 @@ pub(crate) fn run(data: &[u8]) {
     login.choose(mechanism.name()).expect("it is open");
     let mut is_in = false;
     for message in &said {
-        if let Ok(Step::Done { principal, .. }) = login.take(message, users, NONCE) {
+        if let Ok(Step::Done { accepted, .. }) = login.take(message, users, NONCE) {
             assert!(!is_in, "a login ends once");
-            assert_eq!(principal.name(), "ann");
+            assert_eq!(accepted.principal.name(), "ann");
             is_in = true;
         }
     }

@@ -6,7 +6,7 @@ use std::collections::BTreeMap;
 use std::fmt;
 use std::io::{ErrorKind, Read, Write};
 use std::net::{TcpStream, ToSocketAddrs};
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 use bytes::{Buf, Bytes, BytesMut};
 use gofka_core::error::ErrorCode;
@@ -20,6 +20,7 @@ use kafka_protocol::protocol::{Decodable, Encodable, HeaderVersion, Request, Str
 use super::access::{Access, Login, Stream, told};
 use super::errors::check;
 use super::progress;
+use crate::clock;
 
 /// For each answer; a broker may take `CHANGE_MS` to say that it could not decide.
 const ANSWER_TIMEOUT: Duration = Duration::from_secs(40);
@@ -27,6 +28,8 @@ const ANSWER_TIMEOUT: Duration = Duration::from_secs(40);
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(5);
 /// A broker that serves answers its first question at once.
 const GREETING_TIMEOUT: Duration = Duration::from_secs(5);
+/// Brokers take no more renewals of a login than one in this time.
+const RENEWAL_GAP: Duration = Duration::from_secs(1);
 /// No answer to a command is larger.
 const ANSWER_BYTES_MAX: usize = 256 << 20;
 
@@ -53,8 +56,9 @@ pub(super) struct Client {
     id: &'static str,
     address: String,
     stream: Stream,
-    /// The login that the broker has still to get.
     login: Option<Login>,
+    /// When the broker has to get the login, for the first time or again (KIP-368).
+    login_due: Option<Instant>,
     /// How it logs in, if it does.
     pub(super) mechanism: Option<&'static str>,
     /// How one can log in there, where the broker has asked for it.
@@ -106,6 +110,7 @@ impl Client {
             address,
             stream,
             mechanism: login.as_ref().map(Login::mechanism),
+            login_due: login.is_some().then(clock::timer_now),
             login,
             mechanisms: Vec::new(),
             is_refused: false,
@@ -142,9 +147,10 @@ impl Client {
         Ok(self)
     }
 
-    /// Logs in, where the broker asks for a login and has not got one yet.
+    /// Logs in, where the broker asks for a login and has not got one, or one that ends soon.
     pub(super) fn log_in(&mut self) -> Result<(), String> {
-        let Some(login) = self.login.take() else { return Ok(()) };
+        let is_due = self.login_due.take_if(|due| *due <= clock::timer_now()).is_some();
+        let Some(login) = self.login.as_ref().filter(|_| is_due).cloned() else { return Ok(()) };
         let (address, user) = (self.address.clone(), login.user());
         let no_login =
             format!("{address} wants no password: security.protocol has to be without SASL_");
@@ -169,6 +175,10 @@ impl Client {
             let checked = check(&refused, answer.error_code, answer.error_message.as_ref());
             self.is_refused |= checked.is_err();
             checked?;
+            if let Ok(lifetime_ms @ 1..) = u64::try_from(answer.session_lifetime_ms) {
+                let most = Duration::from_millis(lifetime_ms) * 3 / 4;
+                self.login_due = clock::timer_now().checked_add(most.max(RENEWAL_GAP));
+            }
             Ok(answer.auth_bytes.into())
         })
     }

@@ -15,6 +15,14 @@ pub(super) const SECURITY: &[ConfigKey] = &[
     )
     .unit(Unit::Milliseconds),
     ConfigKey::new(
+        "connections.max.reauth.ms",
+        Kind::Long(i64::MIN, i64::MAX),
+        Some("0"),
+        "How long a login holds until the client has to log in again; 0 sets no limit. For one \
+         mechanism: `listener.name.NAME.plain.connections.max.reauth.ms`.",
+    )
+    .unit(Unit::Milliseconds),
+    ConfigKey::new(
         "sasl.enabled.mechanisms",
         Kind::List,
         Some("GSSAPI"),

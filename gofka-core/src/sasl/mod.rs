@@ -1,14 +1,16 @@
 //! How clients show who they are (RFC 4422): with PLAIN or SCRAM, as a state machine without IO.
 //!
-//! Called by `net/login.rs` of the server, which carries the messages. Clients hear what Apache
-//! Kafka 4.4.0 tells them; why a login was refused is for the log alone.
+//! Called by `net/login_dialogue.rs` of the server, which has the requests. Clients hear what
+//! Apache Kafka 4.4.0 tells them; why a login was refused is for the log alone.
 
 mod plain;
 mod scram;
 #[cfg(test)]
 mod tests;
 
+use std::collections::BTreeMap;
 use std::sync::Arc;
+use std::time::Duration;
 
 use crate::error::{ApiError, ErrorCode};
 use crate::principal::Principal;
@@ -26,7 +28,7 @@ const FOR_ANOTHER: &str = "Authentication failed: Client requested an authorizat
 const NAME_SHOWN_MAX: usize = 64;
 
 /// A way to log in.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Mechanism {
     /// The client sends its password (RFC 4616).
     Plain,
@@ -62,6 +64,16 @@ pub struct LoginRules {
     pub mechanisms: Vec<Mechanism>,
     /// Who may come with PLAIN.
     pub plain_users: PlainUsers,
+    /// How long a login holds, for the mechanisms that have a limit (KIP-368).
+    pub lifetimes: BTreeMap<Mechanism, Duration>,
+}
+
+impl LoginRules {
+    /// How long it is until the client has to log in again, if it ever has to.
+    #[must_use]
+    pub fn lifetime(&self, accepted: &Accepted) -> Option<Duration> {
+        self.lifetimes.get(&accepted.mechanism).copied()
+    }
 }
 
 /// The end of a login that fails.
@@ -98,10 +110,19 @@ pub enum Step {
         /// What it hears.
         answer: Vec<u8>,
         /// Who it is.
-        principal: Principal,
-        /// What it has shown.
-        proof: Proof,
+        accepted: Accepted,
     },
+}
+
+/// A client that has shown who it is.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Accepted {
+    /// How.
+    pub mechanism: Mechanism,
+    /// Who.
+    pub principal: Principal,
+    /// With what.
+    pub proof: Proof,
 }
 
 /// What a login rests on, and so what ends it.
@@ -118,6 +139,8 @@ pub enum Proof {
 pub struct Login {
     rules: Arc<LoginRules>,
     state: State,
+    /// How the connection has logged in before, and as whom.
+    earlier: Option<(Mechanism, Principal)>,
 }
 
 #[derive(Debug)]
@@ -132,7 +155,19 @@ impl Login {
     /// A client that has said nothing yet.
     #[must_use]
     pub fn new(rules: Arc<LoginRules>) -> Self {
-        Self { rules, state: State::Begins }
+        Self { rules, state: State::Begins, earlier: None }
+    }
+
+    /// A client that renews its login: it has to use the same mechanism, and to be the same.
+    #[must_use]
+    pub fn again(rules: Arc<LoginRules>, mechanism: Mechanism, principal: Principal) -> Self {
+        Self { earlier: Some((mechanism, principal)), ..Self::new(rules) }
+    }
+
+    /// The rules of its listener.
+    #[must_use]
+    pub fn rules(&self) -> &LoginRules {
+        &self.rules
     }
 
     /// The names of the mechanisms that a client can choose from.
@@ -171,10 +206,28 @@ impl Login {
         users: &ScramUsers,
         nonce: &str,
     ) -> Result<Step, Refusal> {
-        match std::mem::replace(&mut self.state, State::Over) {
+        let step = self.step(message, users, nonce);
+        self.as_before(step)
+    }
+
+    fn step(&mut self, message: &[u8], users: &ScramUsers, nonce: &str) -> Result<Step, Refusal> {
+        let state = std::mem::replace(&mut self.state, State::Over);
+        if let (State::Chosen(chosen), Some((earlier, _))) = (&state, &self.earlier)
+            && chosen != earlier
+        {
+            let (chosen, earlier) = (chosen.name(), earlier.name());
+            let text = format!(
+                "SASL mechanism '{chosen}' requested by client is not supported for \
+                 re-authentication of mechanism '{earlier}'"
+            );
+            return Err(Refusal::failed(text, format!("it had logged in with {earlier}")));
+        }
+        match state {
             State::Chosen(Mechanism::Plain) => {
                 let principal = self.rules.plain_users.check(message)?;
-                Ok(Step::Done { answer: Vec::new(), principal, proof: Proof::Setting })
+                let (mechanism, proof) = (Mechanism::Plain, Proof::Setting);
+                let accepted = Accepted { mechanism, principal, proof };
+                Ok(Step::Done { answer: Vec::new(), accepted })
             }
             State::Chosen(Mechanism::Scram(mechanism)) => {
                 let (exchange, answer) = Exchange::begin(mechanism, message, users, nonce)?;
@@ -183,6 +236,28 @@ impl Login {
             }
             State::Asked(exchange) => exchange.finish(message),
             State::Begins | State::Over => Err(Refusal::out_of_turn()),
+        }
+    }
+
+    /// What becomes of `step` where the login renews another one.
+    fn as_before(&self, step: Result<Step, Refusal>) -> Result<Step, Refusal> {
+        let Some((_, earlier)) = &self.earlier else { return step };
+        match step {
+            Ok(Step::Done { accepted, .. }) if accepted.principal != *earlier => {
+                let (earlier, other) = (earlier.name(), accepted.principal.name());
+                let text = format!(
+                    "Cannot change principals during re-authentication from User.{earlier}: \
+                     User.{other}"
+                );
+                let cause = format!("it was {}, and is {} now", shown(earlier), shown(other));
+                Err(Refusal::failed(text, cause))
+            }
+            Err(mut refusal) => {
+                let again = |text: String| text.replace("during auth", "during re-auth");
+                refusal.answer.message = refusal.answer.message.map(again);
+                Err(refusal)
+            }
+            step => step,
         }
     }
 }

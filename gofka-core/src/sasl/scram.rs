@@ -14,7 +14,7 @@ use serde::{Deserialize, Serialize};
 use sha2::{Digest, Sha256, Sha512};
 use subtle::ConstantTimeEq;
 
-use super::{FOR_ANOTHER, Proof, Refusal, Step, shown};
+use super::{Accepted, FOR_ANOTHER, Mechanism, Proof, Refusal, Step, shown};
 use crate::principal::Principal;
 
 /// Users by name, and what is known of their passwords.
@@ -243,7 +243,8 @@ impl Exchange {
         let Self { user, mechanism, credential, .. } = self;
         let principal = Principal::user(user.clone());
         let proof = Proof::Password(UsedPassword { user, mechanism, credential });
-        Ok(Step::Done { answer, principal, proof })
+        let accepted = Accepted { mechanism: Mechanism::Scram(mechanism), principal, proof };
+        Ok(Step::Done { answer, accepted })
     }
 }
 

@@ -45,7 +45,8 @@ fn users() -> ScramUsers {
 
 fn login(mechanism: &str) -> Login {
     let plain_users = [("ann".to_owned(), "tea".to_owned())].into_iter().collect();
-    let rules = LoginRules { mechanisms: Mechanism::ALL.to_vec(), plain_users };
+    let rules =
+        LoginRules { mechanisms: Mechanism::ALL.to_vec(), plain_users, ..Default::default() };
     let mut login = Login::new(Arc::new(rules));
     login.choose(mechanism).unwrap();
     login
@@ -76,10 +77,9 @@ fn who_knows_the_password_is_in() {
         assert_eq!(asked, Step::Continue(ASKED.into()));
         let proves = format!("c=biws,r=rOprNGfwEbeRWgbNEkqO{NONCE},p={proof}");
         let done = login.take(proves.as_bytes(), &users(), NONCE).unwrap();
-        let Step::Done { answer: heard, principal, proof: Proof::Password(password) } = done else {
-            panic!("{done:?}");
-        };
-        assert_eq!(principal, Principal::user("user".to_owned()));
+        let Step::Done { answer: heard, accepted } = done else { panic!("{done:?}") };
+        let Proof::Password(password) = accepted.proof else { panic!("{accepted:?}") };
+        assert_eq!(accepted.principal, Principal::user("user".to_owned()));
         assert_eq!(heard, format!("v={answer}").as_bytes());
         holds_until_it_changes(&password, mechanism);
         let again = login.take(proves.as_bytes(), &users(), NONCE).unwrap_err();
@@ -185,7 +185,9 @@ fn plain_clients_send_their_password() {
     for (message, expected) in cases {
         let found = login("PLAIN").take(message.as_bytes(), &ScramUsers::new(), "");
         match (found, expected) {
-            (Ok(Step::Done { principal, .. }), Ok(name)) => assert_eq!(principal.name(), name),
+            (Ok(Step::Done { accepted, .. }), Ok(name)) => {
+                assert_eq!(accepted.principal.name(), name);
+            }
             (Err(refusal), Err(text)) => {
                 let heard = refusal.answer.message.unwrap();
                 assert!(heard.trim_start_matches(failed).starts_with(text), "{message:?}: {heard}");
@@ -207,4 +209,13 @@ fn a_mechanism_has_to_be_open_and_chosen_first() {
     }
     let early = Login::new(rules).take(b"\0ann\0tea", &ScramUsers::new(), "").unwrap_err();
     assert_eq!(code(&early), ErrorCode::IllegalSaslState);
+}
+
+#[test]
+fn who_fails_to_renew_a_login_hears_that() {
+    let (mechanism, principal) = (Mechanism::Scram(SHA256), Principal::user("user".to_owned()));
+    let mut login = Login::again(login("PLAIN").rules, mechanism, principal);
+    login.choose(mechanism.name()).unwrap();
+    let heard = login.take(b"", &users(), "").unwrap_err().answer.message.unwrap();
+    assert!(heard.starts_with("Authentication failed during re-authentication due to"), "{heard}");
 }

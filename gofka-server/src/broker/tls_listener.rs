@@ -12,7 +12,7 @@ use gofka_core::security::TLS_LISTENER;
 
 use super::{Broker, endpoints, options};
 use crate::cluster::trust::keyring::MemberTls;
-use crate::config::{Address, TlsSettings};
+use crate::config::{Address, ServerConfig, TlsSettings};
 use crate::net::{Bound, ListenerControl, Protection, TlsConfig};
 
 /// How many ports after the default one are tried.
@@ -76,8 +76,7 @@ async fn open(
     settings: &TlsSettings,
 ) -> Result<(TlsConfig, u16), String> {
     let tls = TlsConfig::new(settings)?;
-    let mechanisms = [ScramMechanism::Sha512, ScramMechanism::Sha256].map(Mechanism::Scram).into();
-    let login = Arc::new(LoginRules { mechanisms, ..LoginRules::default() });
+    let login = Arc::new(login_rules(&broker.config));
     let protection = Protection { tls: Some(tls.clone()), login: Some(login) };
     let mut problem = String::new();
     for port in ports(broker) {
@@ -98,6 +97,16 @@ async fn open(
     Err(problem)
 }
 
+/// Both kinds of SCRAM, with the lifetime that is set for all listeners.
+fn login_rules(config: &ServerConfig) -> LoginRules {
+    let mechanisms = [ScramMechanism::Sha512, ScramMechanism::Sha256].map(Mechanism::Scram);
+    let mut rules = LoginRules { mechanisms: mechanisms.into(), ..LoginRules::default() };
+    if let Ok(ms @ 1..) = u64::try_from(config.integer("connections.max.reauth.ms")) {
+        rules.lifetimes = mechanisms.map(|it| (it, Duration::from_millis(ms))).into();
+    }
+    rules
+}
+
 /// The port that is set; else the one that clients know, and then the default and those after it.
 fn ports(broker: &Broker) -> Vec<u16> {
     let settings = &broker.config.tls_listener;
@@ -109,4 +118,21 @@ fn ports(broker: &Broker) -> Vec<u16> {
     let own = image.brokers.get(&broker.node).into_iter().flat_map(|own| &own.endpoints);
     let before = own.filter(|endpoint| endpoint.listener == TLS_LISTENER).map(|it| it.port);
     before.chain(first..first + PORTS_TRIED).collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::config::{Inputs, Role};
+
+    #[test]
+    fn logins_end_as_at_all_listeners() {
+        for (ms, expected) in [("0", vec![]), ("7", vec![Duration::from_millis(7); 2])] {
+            let flags = [("connections.max.reauth.ms".to_owned(), ms.to_owned())].into();
+            let inputs =
+                Inputs { role: Role::Combined, file: None, environment: Vec::new(), flags };
+            let rules = login_rules(&ServerConfig::load(&inputs).unwrap());
+            assert_eq!(rules.lifetimes.into_values().collect::<Vec<_>>(), expected);
+        }
+    }
 }

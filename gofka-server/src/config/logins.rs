@@ -6,12 +6,13 @@
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
+use std::time::Duration;
 
 use gofka_core::config::LoginModule;
 use gofka_core::sasl::{LoginRules, Mechanism, PlainUsers};
 
 use super::listeners::Listener;
-use super::security::OfListener;
+use super::security::{LOGIN_LIFETIME, OfListener};
 
 const MECHANISMS: &str = "sasl.enabled.mechanisms";
 const JAAS: &str = "sasl.jaas.config";
@@ -20,10 +21,8 @@ const USER_PREFIX: &str = "user_";
 
 /// Settings that change who is let in, the values that ask for nothing, and why any other value is
 /// refused.
-const UNSUPPORTED: &[(&str, &[&str], &str)] = &[
-    ("connections.max.reauth.ms", &["0"], "clients log in once, and are not asked again yet"),
-    ("sasl.server.callback.handler.class", &[], "no classes are loaded"),
-];
+const UNSUPPORTED: &[(&str, &[&str], &str)] =
+    &[("sasl.server.callback.handler.class", &[], "no classes are loaded")];
 
 /// How clients log in, by the names of the listeners that want that.
 pub(super) fn logins(
@@ -56,6 +55,12 @@ fn rules(settings: &OfListener<'_>) -> Result<LoginRules, Vec<String>> {
             )),
         }
     }
+    for mechanism in &rules.mechanisms {
+        match lifetime(settings, *mechanism) {
+            Ok(lifetime) => rules.lifetimes.extend(lifetime.map(|it| (*mechanism, it))),
+            Err(why) => problems.push(why),
+        }
+    }
     if let Some((setting, _)) = settings.given(JAAS) {
         problems.push(format!(
             "{setting} has to say for which listener and mechanism it is: \
@@ -69,6 +74,15 @@ fn rules(settings: &OfListener<'_>) -> Result<LoginRules, Vec<String>> {
         }
     }
     if problems.is_empty() { Ok(rules) } else { Err(problems) }
+}
+
+/// How long a login with `mechanism` holds, where that has a limit.
+fn lifetime(settings: &OfListener<'_>, mechanism: Mechanism) -> Result<Option<Duration>, String> {
+    let Some((setting, text)) = settings.of_mechanism(mechanism, LOGIN_LIFETIME) else {
+        return Ok(None);
+    };
+    let ms: i64 = text.parse().map_err(|_| format!("{setting} = {text}: it has to be a number"))?;
+    Ok((ms > 0).then(|| Duration::from_millis(ms.unsigned_abs())))
 }
 
 /// The users of `...PlainLoginModule required user_NAME="PASSWORD";`.
@@ -110,6 +124,8 @@ mod tests {
     }
 
     const OWN_JAAS: &str = "listener.name.sasl_plaintext.plain.sasl.jaas.config";
+    const OWN_LIFETIME: &str =
+        "listener.name.sasl_plaintext.scram-sha-256.connections.max.reauth.ms";
     const ANN: &str = "a.b.PlainLoginModule required username=\"x\" user_ann=\"tea\";";
 
     #[test]
@@ -120,6 +136,24 @@ mod tests {
         assert_eq!(names, ["SCRAM-SHA-512", "PLAIN"]);
         assert_eq!(format!("{:?}", rules.plain_users), "{\"ann\"}");
         assert!(config.warnings.is_empty(), "{:?}", config.warnings);
+    }
+
+    #[test]
+    fn the_lifetime_for_a_mechanism_is_stronger_than_that_for_its_listener() {
+        let of_listener = "listener.name.sasl_plaintext.connections.max.reauth.ms";
+        let lifetimes = |flags: &[(&str, &str)]| {
+            let all = [(MECHANISMS, "SCRAM-SHA-256,SCRAM-SHA-512"), (LOGIN_LIFETIME, "1")];
+            let config = load(&[&all, flags].concat()).unwrap();
+            assert!(config.warnings.is_empty(), "{:?}", config.warnings);
+            let LoginRules { mechanisms, lifetimes, .. } = &*config.logins["SASL_PLAINTEXT"];
+            mechanisms
+                .iter()
+                .map(|it| lifetimes.get(it).map(Duration::as_millis))
+                .collect::<Vec<_>>()
+        };
+        assert_eq!(lifetimes(&[]), [Some(1), Some(1)]);
+        assert_eq!(lifetimes(&[(of_listener, "2"), (OWN_LIFETIME, "3")]), [Some(3), Some(2)]);
+        assert_eq!(lifetimes(&[(OWN_LIFETIME, "0")]), [None, Some(1)]);
     }
 
     #[test]
@@ -135,7 +169,7 @@ mod tests {
             (&[plain, (OWN_JAAS, "a.b.ScramLoginModule required user_a=\"b\";")], "user_NAME="),
             (&[scram, (JAAS, ANN)], "for which listener and mechanism"),
             (&[scram, (handler, "a.B")], "no classes are loaded"),
-            (&[scram, ("connections.max.reauth.ms", "5")], "not asked again"),
+            (&[scram, (OWN_LIFETIME, "soon")], OWN_LIFETIME),
         ];
         for (flags, expected) in cases {
             let problems = load(flags).unwrap_err();

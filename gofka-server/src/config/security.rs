@@ -15,6 +15,8 @@ use super::stores::{Password, StorePlace, StoreSettings};
 /// What begins the names of settings about TLS, and about logins.
 const TLS_PREFIX: &str = "ssl.";
 const LOGIN_PREFIX: &str = "sasl.";
+/// A setting about logins that begins otherwise.
+pub(super) const LOGIN_LIFETIME: &str = "connections.max.reauth.ms";
 const CLIENT_AUTH: &str = "ssl.client.auth";
 /// What begins the names of settings about each of the two stores.
 const KEY_STORE: &str = "ssl.keystore";
@@ -96,6 +98,16 @@ impl<'a> OfListener<'a> {
             (!value.is_empty()).then(|| (name.to_owned(), value))
         };
         self.own(name).or_else(for_all)
+    }
+
+    /// What is set for a mechanism of this listener, else as [`Self::given`] finds it.
+    pub(super) fn of_mechanism(
+        &self,
+        mechanism: Mechanism,
+        name: &str,
+    ) -> Option<(String, &'a str)> {
+        let own = format!("{}.{name}", mechanism.name().to_ascii_lowercase());
+        self.own(&own).or_else(|| self.given(name))
     }
 
     pub(super) fn names(&self, name: &str) -> Vec<String> {
@@ -268,7 +280,8 @@ pub(super) fn without_effect(
         // Who logs in shows a certificate only where that is set for the listener itself.
         let is_skipped = name == CLIENT_AUTH && protocol.has_login();
         let is_tls = base.starts_with(TLS_PREFIX) && protocol.has_tls() && !is_skipped;
-        is_its && (is_tls || (base.starts_with(LOGIN_PREFIX) && protocol.has_login()))
+        let is_login = base.starts_with(LOGIN_PREFIX) || base == LOGIN_LIFETIME;
+        is_its && (is_tls || (is_login && protocol.has_login()))
     };
     let is_security = |name: &str| {
         let is_known = [TLS_PREFIX, LOGIN_PREFIX].iter().any(|prefix| name.starts_with(prefix))

@@ -1,7 +1,7 @@
 //! Logins by how they ended, and what clients lacked a right to.
 //!
-//! Called by `audit.rs`. All series are there from the start: what begins with its first login has
-//! no rate for that.
+//! Called by `audit.rs` and `net/session.rs`. All series are there from the start: what begins with
+//! its first login has no rate for that.
 
 use gofka_core::authorizer::ResourceType;
 use gofka_core::sasl::Mechanism;
@@ -17,6 +17,7 @@ pub const CERTIFICATE_LOGIN: &str = "certificate";
 pub const UNKNOWN_LOGIN: &str = "unknown";
 
 const ACCEPTED: &str = "accepted";
+const RENEWED: &str = "renewed";
 const REFUSED: &str = "refused";
 
 const RESOURCES: [ResourceType; 6] = [
@@ -43,6 +44,9 @@ impl AccessMetrics {
             logins.with(LoginLabels { result: ACCEPTED, mechanism });
             logins.with(LoginLabels { result: REFUSED, mechanism });
         }
+        for mechanism in known {
+            logins.with(LoginLabels { result: RENEWED, mechanism });
+        }
         logins.with(LoginLabels { result: REFUSED, mechanism: UNKNOWN_LOGIN });
         registry.register("logins", "Logins, by result and mechanism", logins.clone());
         let denials = Series::new(Counter::default as fn() -> Counter);
@@ -57,6 +61,11 @@ impl AccessMetrics {
     /// Counts a client that has shown who it is.
     pub fn accepted(&self, mechanism: &'static str) {
         self.logins.with(LoginLabels { result: ACCEPTED, mechanism }).inc();
+    }
+
+    /// Counts a client that has shown it again, on the same connection.
+    pub fn renewed(&self, mechanism: &'static str) {
+        self.logins.with(LoginLabels { result: RENEWED, mechanism }).inc();
     }
 
     /// Counts a client that has failed to.

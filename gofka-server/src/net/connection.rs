@@ -14,7 +14,7 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use gofka_core::principal::Principal;
-use gofka_core::sasl::{LoginRules, Proof};
+use gofka_core::sasl::LoginRules;
 use tokio::net::TcpStream;
 use tokio_util::sync::CancellationToken;
 
@@ -27,6 +27,7 @@ use super::login;
 use super::problem::Problem;
 use super::queue::{Answer, Queue, Ticket};
 use super::revocation::Watch;
+use super::session::Session;
 use super::tls::{HandshakeError, TlsStream};
 use super::tls_config::TlsConfig;
 use super::transport::Transport;
@@ -91,15 +92,13 @@ pub(super) async fn run_after_login(
     let logged_in = tokio::select! {
         biased;
         () = shared.stopping.cancelled() => return,
-        logged_in = login::run(&stream, rules, &shared, &info) => logged_in,
+        logged_in = login::run(&stream, rules.clone(), &shared, &info) => logged_in,
     };
     let problem = match logged_in {
-        Ok(proof) => {
+        Ok(admission) => {
             let watch = Watch::new(&shared, info.id);
-            if let Proof::Password(password) = proof {
-                watch.rests_on(password);
-            }
-            serve(&stream, &shared, &info, &watch.ending).await
+            let session = Session::begin(&shared, rules, &watch, admission);
+            serve(&stream, &shared, &info, &watch.ending, session).await
         }
         Err(problem) => Some(problem),
     };
@@ -112,7 +111,7 @@ pub(super) async fn run(
     shared: Arc<ConnectionContext>,
     info: Arc<ConnectionInfo>,
 ) {
-    let problem = serve(&stream, &shared, &info, &shared.stopping).await;
+    let problem = serve(&stream, &shared, &info, &shared.stopping, None).await;
     end(&stream, problem.as_ref(), &shared, &info);
 }
 
@@ -137,11 +136,12 @@ async fn serve(
     shared: &Arc<ConnectionContext>,
     info: &Arc<ConnectionInfo>,
     ending: &CancellationToken,
+    session: Option<Box<Session<'_>>>,
 ) -> Option<Problem> {
     let queue = Queue::new(shared.reply_memory.clone());
     let activity = Activity::default();
     activity.touch(shared.clock.monotonic());
-    let mut reader = pin!(read(stream, shared, info, &queue, &activity, ending));
+    let mut reader = pin!(read(stream, shared, info, &queue, &activity, ending, session));
     let mut writer = pin!(writer::run(stream, &queue, shared, &activity));
     let mut watchdog = pin!(watchdog::run(shared, &queue, &activity));
     let mut stopping = pin!(ending.cancelled());
@@ -194,6 +194,7 @@ async fn read(
     queue: &Queue,
     activity: &Activity,
     ending: &CancellationToken,
+    mut session: Option<Box<Session<'_>>>,
 ) -> ReaderEnd {
     let mut frames = Frames::new(stream, shared, activity);
     let mut client_id = None;
@@ -218,6 +219,15 @@ async fn read(
             info.mute.over(shared.clock, are_quotas_set).await;
         }
         let started = shared.clock.stopwatch();
+        if let Some(session) = &mut session
+            && session.concerns(frame.prelude.key, started)
+        {
+            if let Err(problem) = Box::pin(session.take(frame, started, queue)).await {
+                return ReaderEnd::Problem(problem);
+            }
+            tokio::task::consume_budget().await;
+            continue;
+        }
         let (key, sees) = (frame.prelude.key, frame.entry.api.seen());
         if sees.meets(changing) {
             poll_fn(|_| queue.poll_settled(sees)).await;

@@ -1,13 +1,13 @@
 //! Ends the connections that have logged in with a password which has changed, or is gone.
 //!
-//! Called by `connection.rs` after a login. One task follows the metadata, from the first login
-//! with SCRAM on. A connection hears of its end as it hears of the broker's stop, so that no
-//! request does any work for it.
+//! Called by `session.rs` after a login. One task follows the metadata, from the first login with
+//! SCRAM on. A connection hears of its end as it hears of the broker's stop, so that no request
+//! does any work for it.
 
 use std::collections::HashMap;
 use std::sync::{Arc, Once};
 
-use gofka_core::sasl::{ScramUsers, UsedPassword};
+use gofka_core::sasl::{Proof, ScramUsers, UsedPassword};
 use parking_lot::Mutex;
 use tokio_util::sync::CancellationToken;
 
@@ -48,8 +48,9 @@ impl Watch {
         Self { shared: shared.clone(), id, ending: shared.stopping.child_token() }
     }
 
-    /// The connection has logged in with `password`, and lasts no longer than that.
-    pub(super) fn rests_on(&self, password: UsedPassword) {
+    /// The connection has logged in with `proof`, and lasts no longer than that.
+    pub(super) fn rests_on(&self, proof: Proof) {
+        let Proof::Password(password) = proof else { return };
         let Self { shared, id, ending } = self;
         shared.revocation.following.call_once(|| {
             shared.tasks.spawn(follow(shared.clone()));

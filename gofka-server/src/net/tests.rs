@@ -4,6 +4,7 @@ mod login;
 mod order;
 mod quotas;
 mod revocation;
+mod sessions;
 mod tls;
 
 use std::sync::Arc;

@@ -10,7 +10,8 @@ const AUTHENTICATE: i16 = 36;
 /// Runs `test` against a server that knows `ann` by the password `tea`.
 fn with_login<F: Future<Output = ()>>(test: impl FnOnce(std::net::SocketAddr, Arc<Broker>) -> F) {
     let plain_users = [("ann".to_owned(), "tea".to_owned())].into_iter().collect();
-    let rules = LoginRules { mechanisms: vec![Mechanism::Plain], plain_users };
+    let rules =
+        LoginRules { mechanisms: vec![Mechanism::Plain], plain_users, ..Default::default() };
     with_rules(rules, test);
 }
 
@@ -46,7 +47,7 @@ pub(super) fn authenticate(says: &[u8]) -> Vec<u8> {
     frame(AUTHENTICATE, 0, 2, "c", &sized(says))
 }
 
-fn sized(bytes: &[u8]) -> Vec<u8> {
+pub(super) fn sized(bytes: &[u8]) -> Vec<u8> {
     [&(bytes.len() as i32).to_be_bytes()[..], bytes].concat()
 }
 

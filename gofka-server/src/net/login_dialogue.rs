@@ -1,0 +1,169 @@
+//! The two requests of a login, SaslHandshake and SaslAuthenticate, and what is answered.
+//!
+//! Called by `login.rs` for a connection's first login and by `session.rs` for later ones, which
+//! carry the messages. `gofka-core` decides (`sasl`).
+
+use std::time::Duration;
+
+use bytes::Bytes;
+use gofka_core::error::ErrorCode;
+use gofka_core::ids::Uuid;
+use gofka_core::sasl::{Accepted, Login, Mechanism, Refusal, Step};
+use kafka_protocol::messages::{
+    ApiKey, SaslAuthenticateRequest, SaslAuthenticateResponse, SaslHandshakeRequest,
+    SaslHandshakeResponse,
+};
+use kafka_protocol::protocol::{Decodable, StrBytes};
+
+use super::connection_context::ConnectionContext;
+use super::frames::FrameError;
+use super::grammar;
+use super::header::{self, Prelude};
+use super::problem::Problem;
+use crate::api::{self, Api, Reply, UndecodableBody, sasl_authenticate, sasl_handshake};
+use crate::metrics::UNKNOWN_LOGIN;
+
+/// One login, from its first request to its last.
+pub(super) struct Dialogue<'a> {
+    shared: &'a ConnectionContext,
+    login: Login,
+    /// What the client wants to log in with.
+    mechanism: &'static str,
+}
+
+/// The end of a login that succeeds.
+pub(super) struct Admission {
+    pub(super) accepted: Accepted,
+    /// How long it holds, unless that is for ever.
+    pub(super) lifetime: Option<Duration>,
+}
+
+/// What comes of one request.
+pub(super) struct Turn {
+    pub(super) api: &'static Api,
+    pub(super) reply: Reply,
+    /// Once the client has the reply, it is in, has to say more, or has to leave.
+    pub(super) then: Result<Option<Admission>, Problem>,
+}
+
+impl<'a> Dialogue<'a> {
+    pub(super) fn new(shared: &'a ConnectionContext, login: Login) -> Self {
+        Self { shared, login, mechanism: UNKNOWN_LOGIN }
+    }
+
+    /// Answers a request; `rest` is what follows its prelude.
+    pub(super) async fn answer(&mut self, prelude: Prelude, rest: &Bytes) -> Result<Turn, Problem> {
+        match ApiKey::try_from(prelude.key) {
+            Ok(ApiKey::SaslHandshake) => self.handshake(prelude, rest).await,
+            Ok(ApiKey::SaslAuthenticate) => self.authenticate(prelude, rest).await,
+            key => {
+                self.wait_to_refuse().await;
+                let api = key.map_or_else(|()| prelude.key.to_string(), |key| format!("{key:?}"));
+                Err(self.refused(if self.mechanism == UNKNOWN_LOGIN {
+                    format!(
+                        "it asks for {api} and has not logged in: its setting security.protocol \
+                         has to be SASL_SSL, or SASL_PLAINTEXT where there is no TLS"
+                    )
+                } else {
+                    format!("it asks for {api} in the midst of its login")
+                }))
+            }
+        }
+    }
+
+    /// The client names its mechanism.
+    async fn handshake(&mut self, prelude: Prelude, rest: &Bytes) -> Result<Turn, Problem> {
+        let api = &sasl_handshake::API;
+        let request: SaslHandshakeRequest = request(api, prelude, rest)?;
+        let name = request.mechanism.as_str();
+        self.mechanism = Mechanism::of(name).map_or(UNKNOWN_LOGIN, Mechanism::name);
+        let chosen = self.login.choose(name);
+        if chosen.is_err() {
+            self.wait_to_refuse().await;
+        }
+        let code = chosen.as_ref().err().map_or(ErrorCode::None, |refusal| refusal.answer.code);
+        let response = SaslHandshakeResponse::default()
+            .with_error_code(code.code())
+            .with_mechanisms(self.login.mechanisms().map(StrBytes::from_static_str).collect());
+        let reply = Reply::encode(api.api_key(), prelude.version, &response).with_error(code);
+        let then = chosen.map(|()| None).map_err(|refusal| self.refused(refusal.cause));
+        Ok(Turn { api, reply, then })
+    }
+
+    async fn authenticate(&mut self, prelude: Prelude, rest: &Bytes) -> Result<Turn, Problem> {
+        let api = &sasl_authenticate::API;
+        let request: SaslAuthenticateRequest = request(api, prelude, rest)?;
+        let response = SaslAuthenticateResponse::default();
+        let (response, then) = match self.take(&request.auth_bytes).await {
+            Ok((answer, admission)) => {
+                let lifetime = admission.as_ref().and_then(|it| it.lifetime).unwrap_or_default();
+                let lifetime_ms = i64::try_from(lifetime.as_millis()).unwrap_or(i64::MAX);
+                let response = response.with_auth_bytes(answer);
+                (response.with_session_lifetime_ms(lifetime_ms), Ok(admission))
+            }
+            Err(Refusal { answer, cause }) => {
+                let text = answer.message.map(StrBytes::from_string);
+                let response = response.with_error_code(answer.code.code());
+                (response.with_error_message(text), Err(self.refused(cause)))
+            }
+        };
+        let reply = Reply::encode(api.api_key(), prelude.version, &response)
+            .with_error(ErrorCode::from(response.error_code));
+        Ok(Turn { api, reply, then })
+    }
+
+    /// Takes what the client says in its mechanism: what it hears, and whether it is in.
+    pub(super) async fn take(
+        &mut self,
+        said: &[u8],
+    ) -> Result<(Bytes, Option<Admission>), Refusal> {
+        let users = self.shared.broker.controller.image().users.clone();
+        let nonce = Uuid::new_v4().simple().to_string();
+        match self.login.take(said, &users, &nonce) {
+            Ok(Step::Continue(answer)) => Ok((answer.into(), None)),
+            Ok(Step::Done { answer, accepted }) => {
+                let lifetime = self.login.rules().lifetime(&accepted);
+                Ok((answer.into(), Some(Admission { accepted, lifetime })))
+            }
+            Err(refusal) => {
+                self.wait_to_refuse().await;
+                Err(refusal)
+            }
+        }
+    }
+
+    /// It has to leave, for this reason.
+    pub(super) fn refused(&self, cause: String) -> Problem {
+        Problem::Login { mechanism: self.mechanism, cause }
+    }
+
+    /// Who fails hears that late, so that guessing takes long.
+    async fn wait_to_refuse(&self) {
+        tokio::time::sleep(self.shared.options.refusal_delay).await;
+    }
+}
+
+/// A request of a version that is served, decoded.
+fn request<R: Decodable>(api: &Api, prelude: Prelude, rest: &Bytes) -> Result<R, Problem> {
+    let decoded = api::decode(prelude.version, body(api, prelude, rest)?);
+    decoded.map_err(|error| undecodable(api, prelude, error))
+}
+
+pub(super) fn undecodable(api: &Api, prelude: Prelude, error: UndecodableBody) -> Problem {
+    Problem::Undecodable { api: format!("{:?}", api.api_key()), version: prelude.version, error }
+}
+
+/// The body of a request, which the grammar has accepted.
+pub(super) fn body(api: &Api, prelude: Prelude, rest: &Bytes) -> Result<Bytes, Problem> {
+    let Prelude { key, version, .. } = prelude;
+    let name = || format!("{:?}", api.api_key());
+    if !api.serves(version) {
+        return Err(Problem::Frame(FrameError::UnservedVersion { api: name(), version }));
+    }
+    let header = header::parse_rest(rest, api.request_header_version(version));
+    let body = rest.slice(header.map_err(Problem::Header)?.size..);
+    match grammar::check(key, version, &body) {
+        Ok(_) => Ok(body),
+        Err(refusal) => Err(Problem::Body { api: name(), version, refusal }),
+    }
+}

@@ -1,0 +1,115 @@
+//! A login that ends, and the later ones on the same connection that renew it (KIP-368).
+//!
+//! Owned by a connection's reader, which hands over the frames that concern it. As in Kafka, time
+//! alone ends no connection: the first request after the end does, unless it begins a login.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use gofka_core::error::ErrorCode;
+use gofka_core::principal::Principal;
+use gofka_core::sasl::{Accepted, Login, LoginRules, Mechanism};
+use gofka_core::time::MonotonicMs;
+use kafka_protocol::messages::{ApiKey, SaslHandshakeResponse};
+
+use super::connection_context::ConnectionContext;
+use super::frames::Frame;
+use super::login_dialogue::{Admission, Dialogue, Turn};
+use super::problem::Problem;
+use super::queue::{Answer, Queue, Ticket};
+use super::revocation::Watch;
+use crate::api::{Reply, States, sasl_handshake};
+use crate::clock::Stopwatch;
+
+/// From the beginning of one renewal to that of the next, as in Kafka.
+const RENEWAL_GAP: Duration = Duration::from_secs(1);
+const HANDSHAKE: i16 = ApiKey::SaslHandshake as i16;
+const EXPIRED: &str = "its login has ended and it has not logged in again, which not every client \
+                       can (connections.max.reauth.ms)";
+
+/// The login of a connection that has to log in again from time to time.
+pub(super) struct Session<'a> {
+    shared: &'a ConnectionContext,
+    rules: Arc<LoginRules>,
+    watch: &'a Watch,
+    mechanism: Mechanism,
+    principal: Principal,
+    end: MonotonicMs,
+    /// When the last renewal began.
+    renewed: Option<MonotonicMs>,
+    /// The renewal that is under way.
+    dialogue: Option<Dialogue<'a>>,
+}
+
+impl<'a> Session<'a> {
+    /// What follows a connection's first login; `None` where that holds for ever.
+    pub(super) fn begin(
+        shared: &'a ConnectionContext,
+        rules: Arc<LoginRules>,
+        watch: &'a Watch,
+        Admission { accepted, lifetime }: Admission,
+    ) -> Option<Box<Self>> {
+        let Accepted { mechanism, principal, proof } = accepted;
+        watch.rests_on(proof);
+        let end = shared.clock.monotonic().after(lifetime?);
+        let (renewed, dialogue) = (None, None);
+        Some(Box::new(Self { shared, rules, watch, mechanism, principal, end, renewed, dialogue }))
+    }
+
+    /// Whether a request to the API `key` is for [`Session::take`], and not for a handler.
+    pub(super) fn concerns(&self, key: i16, arrived: Stopwatch) -> bool {
+        key == HANDSHAKE
+            || self.dialogue.is_some()
+            || self.shared.clock.monotonic_at(arrived) > self.end
+    }
+
+    /// Puts the answer behind those that the client has still to get.
+    pub(super) async fn take(
+        &mut self,
+        frame: Frame,
+        started: Stopwatch,
+        queue: &Queue,
+    ) -> Result<(), Problem> {
+        let Frame { prelude, rest, bytes, permit, .. } = frame;
+        self.shared.metrics.requests.received(prelude.key, prelude.version);
+        let now = self.shared.clock.monotonic_at(started);
+        // After version 0 come messages that are no requests, of clients that know of no end.
+        let renews = prelude.key == HANDSHAKE && prelude.version > 0;
+        let is_early = self.renewed.is_some_and(|last| now.since(last) < RENEWAL_GAP);
+        if self.dialogue.is_none() && renews && !is_early {
+            self.renewed = Some(now);
+            let login = Login::again(self.rules.clone(), self.mechanism, self.principal.clone());
+            self.dialogue = Some(Dialogue::new(self.shared, login));
+        }
+        let Turn { api, reply, then } = match &mut self.dialogue {
+            Some(dialogue) => dialogue.answer(prelude, &rest).await?,
+            None if now > self.end => return Err(Problem::LoggedOut(EXPIRED)),
+            None => not_now(prelude.version),
+        };
+        let ticket = Ticket {
+            key: prelude.key,
+            correlation_id: prelude.correlation_id,
+            header_version: api.response_header_version(prelude.version),
+            request_bytes: bytes,
+            changes: States::NONE,
+            started,
+            _permit: permit,
+        };
+        queue.push(ticket, Answer::Ready(reply));
+        if let Some(Admission { accepted, lifetime }) = then? {
+            self.dialogue = None;
+            self.end = self.shared.clock.monotonic().after(lifetime.unwrap_or(Duration::MAX));
+            self.watch.rests_on(accepted.proof);
+            self.shared.metrics.access.renewed(self.mechanism.name());
+        }
+        Ok(())
+    }
+}
+
+/// To a SaslHandshake that begins no renewal. The login that there is goes on.
+fn not_now(version: i16) -> Turn {
+    let code = ErrorCode::IllegalSaslState;
+    let response = SaslHandshakeResponse::default().with_error_code(code.code());
+    let reply = Reply::encode(ApiKey::SaslHandshake, version, &response).with_error(code);
+    Turn { api: &sasl_handshake::API, reply, then: Ok(None) }
+}
