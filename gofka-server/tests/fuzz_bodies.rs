@@ -30,6 +30,8 @@ mod records;
 mod request;
 #[path = "../../fuzz/bodies/settings.rs"]
 mod settings;
+#[path = "../../fuzz/bodies/tokens.rs"]
+mod tokens;
 
 use random::Random;
 use std::panic;
@@ -117,6 +119,11 @@ fn key_stores_take_any_bytes() {
 #[test]
 fn only_who_knows_a_password_logs_in() {
     feed(logins::seeds(), 1000, logins::run);
+}
+
+#[test]
+fn only_a_signed_token_logs_in() {
+    feed(tokens::seeds(), 500, tokens::run);
 }
 
 #[test]

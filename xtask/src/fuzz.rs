@@ -12,7 +12,7 @@ use crate::{root, step};
 const CARGO_FUZZ: &str = "0.13.1";
 
 /// Every target, and what it gets.
-const TARGETS: [&str; 14] = [
+const TARGETS: [&str; 15] = [
     "request",
     "handler",
     "records",
@@ -25,6 +25,7 @@ const TARGETS: [&str; 14] = [
     "key_stores",
     "logins",
     "login_modules",
+    "tokens",
     "name_rules",
     "acls",
 ];

@@ -1,5 +1,5 @@
 //! The Go programs: the driver of all three Go clients, the one that sends raw requests, the
-//! clients of the tests of faults, producers under the clock, a client that logs in, and what knows
+//! clients of the tests of faults, producers under the clock, clients that log in, and what knows
 //! Grafana's dashboards.
 
 use std::path::PathBuf;
@@ -38,10 +38,15 @@ pub fn secured() -> PathBuf {
     paths::tools().join("go/secured")
 }
 
+/// What makes tokens, and logs in with them.
+pub fn oauth() -> PathBuf {
+    paths::tools().join("go/oauth")
+}
+
 pub(super) fn install() -> Result<(), SetupError> {
     let source = paths::clients().join("go");
     let mut inputs = java::files(&source, "go")?;
-    for package in ["requests", "faults", "bench", "dashboards", "secured"] {
+    for package in ["requests", "faults", "bench", "dashboards", "secured", "oauth"] {
         inputs.extend(java::files(&source.join(package), "go")?);
     }
     inputs.extend([source.join("go.mod"), source.join("go.sum")]);
@@ -54,6 +59,7 @@ pub(super) fn install() -> Result<(), SetupError> {
             (bench(), "./bench"),
             (dashboards(), "./dashboards"),
             (secured(), "./secured"),
+            (oauth(), "./oauth"),
         ];
         for (program, package) in programs {
             // Grafana's types are many, and compile in half the time so.

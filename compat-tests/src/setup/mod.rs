@@ -25,8 +25,8 @@ use std::process::Command;
 pub use chromium::PROGRAM as CHROMIUM;
 pub use examples::folder as example;
 pub use go::{
-    bench as go_bench, dashboards, driver as go_driver, faults, requests as go_requests,
-    secured as go_secured,
+    bench as go_bench, dashboards, driver as go_driver, faults, oauth as go_oauth,
+    requests as go_requests, secured as go_secured,
 };
 pub use java::class_path as java_class_path;
 pub use kafka::Release;

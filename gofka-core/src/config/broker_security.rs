@@ -26,8 +26,8 @@ pub(super) const SECURITY: &[ConfigKey] = &[
         "sasl.enabled.mechanisms",
         Kind::List,
         Some("GSSAPI"),
-        "How clients can log in: SCRAM-SHA-512, SCRAM-SHA-256 and PLAIN. Listeners with logins \
-         need it, as GSSAPI is not served yet.",
+        "How clients can log in: SCRAM-SHA-512, SCRAM-SHA-256, PLAIN and OAUTHBEARER. Listeners \
+         with logins need it, as GSSAPI is not served yet.",
     ),
     ConfigKey::new(
         "sasl.jaas.config",
@@ -36,6 +36,88 @@ pub(super) const SECURITY: &[ConfigKey] = &[
         "Users of PLAIN, set as `listener.name.NAME.plain.sasl.jaas.config`: \
          `org.apache.kafka.common.security.plain.PlainLoginModule required \
          user_NAME=\"PASSWORD\";`.",
+    ),
+    ConfigKey::new(
+        "sasl.oauthbearer.allow.unverified.audience",
+        Kind::Bool,
+        Some("false"),
+        "Takes tokens for whomever they are meant, where no audience is expected.",
+    ),
+    ConfigKey::new(
+        "sasl.oauthbearer.allow.unverified.issuer",
+        Kind::Bool,
+        Some("false"),
+        "Takes tokens of whoever has the keys, where no issuer is expected.",
+    ),
+    ConfigKey::new(
+        "sasl.oauthbearer.clock.skew.seconds",
+        Kind::Int(i32::MIN, i32::MAX),
+        Some("30"),
+        "How much the clock of who makes tokens may differ from the broker's.",
+    )
+    .unit(Unit::Seconds),
+    ConfigKey::new(
+        "sasl.oauthbearer.expected.audience",
+        Kind::List,
+        Some(""),
+        "For whom tokens have to be meant: their claim `aud` names one of these.",
+    ),
+    ConfigKey::new(
+        "sasl.oauthbearer.expected.issuer",
+        Kind::Text,
+        None,
+        "Who has to have made tokens: their claim `iss`.",
+    ),
+    ConfigKey::new(
+        "sasl.oauthbearer.jwks.endpoint.refresh.ms",
+        Kind::Long(i64::MIN, i64::MAX),
+        Some("3600000"),
+        "How often the keys that sign tokens are fetched, beside when an unknown one is named.",
+    )
+    .unit(Unit::Milliseconds),
+    ConfigKey::new(
+        "sasl.oauthbearer.jwks.endpoint.retry.backoff.max.ms",
+        Kind::Long(i64::MIN, i64::MAX),
+        Some("10000"),
+        "The longest pause after a failure to fetch the keys that sign tokens.",
+    )
+    .unit(Unit::Milliseconds),
+    ConfigKey::new(
+        "sasl.oauthbearer.jwks.endpoint.retry.backoff.ms",
+        Kind::Long(i64::MIN, i64::MAX),
+        Some("100"),
+        "The first pause after a failure to fetch the keys that sign tokens.",
+    )
+    .unit(Unit::Milliseconds),
+    ConfigKey::new(
+        "sasl.oauthbearer.jwks.endpoint.url",
+        Kind::Text,
+        None,
+        "Where the keys are that sign tokens (JWKS): `https://...`, `http://...` or `file:/...`.",
+    ),
+    ConfigKey::new(
+        "sasl.oauthbearer.jwt.validator.class",
+        Kind::Class,
+        Some("org.apache.kafka.common.security.oauthbearer.DefaultJwtValidator"),
+        "What checks tokens in Kafka. Its own classes are taken, and no others.",
+    ),
+    ConfigKey::new(
+        "sasl.oauthbearer.scope.claim.name",
+        Kind::Text,
+        Some("scope"),
+        "The claim of a token that has its scope, which may be missing but not empty.",
+    ),
+    ConfigKey::new(
+        "sasl.oauthbearer.sub.claim.name",
+        Kind::Text,
+        Some("sub"),
+        "The claim of a token that has the name of the user.",
+    ),
+    ConfigKey::new(
+        "sasl.server.callback.handler.class",
+        Kind::Class,
+        None,
+        "Kafka's `OAuthBearerValidatorCallbackHandler` is taken and not needed; no other is.",
     ),
     ConfigKey::new(
         "sasl.server.max.receive.size",

@@ -1,8 +1,10 @@
-//! How clients show who they are (RFC 4422): with PLAIN or SCRAM, as a state machine without IO.
+//! How clients show who they are (RFC 4422): with PLAIN, SCRAM or OAUTHBEARER, as a state machine
+//! without IO.
 //!
 //! Called by `net/login_dialogue.rs` of the server, which has the requests. Clients hear what
 //! Apache Kafka 4.4.0 tells them; why a login was refused is for the log alone.
 
+mod bearer;
 mod plain;
 mod scram;
 #[cfg(test)]
@@ -15,6 +17,7 @@ use std::time::Duration;
 use crate::error::{ApiError, ErrorCode};
 use crate::principal::Principal;
 
+pub use bearer::{Bearer, BearerToken};
 pub use plain::PlainUsers;
 use scram::Exchange;
 pub use scram::{
@@ -34,12 +37,18 @@ pub enum Mechanism {
     Plain,
     /// The client proves that it knows its password (RFC 5802).
     Scram(ScramMechanism),
+    /// The client shows a token that somebody else has signed (RFC 7628).
+    OAuthBearer,
 }
 
 impl Mechanism {
     /// Those that are served.
-    pub const ALL: [Self; 3] =
-        [Self::Plain, Self::Scram(ScramMechanism::Sha256), Self::Scram(ScramMechanism::Sha512)];
+    pub const ALL: [Self; 4] = [
+        Self::Plain,
+        Self::Scram(ScramMechanism::Sha256),
+        Self::Scram(ScramMechanism::Sha512),
+        Self::OAuthBearer,
+    ];
 
     /// The mechanism of this name, as clients and settings write it.
     #[must_use]
@@ -53,6 +62,7 @@ impl Mechanism {
         match self {
             Self::Plain => "PLAIN",
             Self::Scram(scram) => scram.name(),
+            Self::OAuthBearer => "OAUTHBEARER",
         }
     }
 }
@@ -72,7 +82,11 @@ impl LoginRules {
     /// How long it is until the client has to log in again, if it ever has to.
     #[must_use]
     pub fn lifetime(&self, accepted: &Accepted) -> Option<Duration> {
-        self.lifetimes.get(&accepted.mechanism).copied()
+        let limit = self.lifetimes.get(&accepted.mechanism).copied();
+        match accepted.proof {
+            Proof::Token { left } => Some(limit.map_or(left, |limit| limit.min(left))),
+            Proof::Setting | Proof::Password(_) => limit,
+        }
     }
 }
 
@@ -105,6 +119,8 @@ impl Refusal {
 pub enum Step {
     /// The client hears this, and has to answer.
     Continue(Vec<u8>),
+    /// Nothing is said before [`Login::checked`] knows whether this token is good.
+    Check(BearerToken),
     /// The client is in.
     Done {
         /// What it hears.
@@ -132,6 +148,11 @@ pub enum Proof {
     Setting,
     /// A password of the metadata.
     Password(UsedPassword),
+    /// A token of OAUTHBEARER.
+    Token {
+        /// How long it holds from now on.
+        left: Duration,
+    },
 }
 
 /// The login of one connection: first [`Login::choose`], then [`Login::take`] until it ends.
@@ -148,6 +169,10 @@ enum State {
     Begins,
     Chosen(Mechanism),
     Asked(Box<Exchange>),
+    /// Its token is being looked at; whom it wants to be, if it has said so.
+    Checked(Option<String>),
+    /// It has heard that its token is not taken, and has to answer to that (RFC 7628).
+    Rejected,
     Over,
 }
 
@@ -210,6 +235,23 @@ impl Login {
         self.as_before(step)
     }
 
+    /// Goes on after [`Step::Check`], with what the token says if it is good.
+    pub fn checked(&mut self, bearer: Option<Bearer>) -> Result<Step, Refusal> {
+        let State::Checked(speaks_for) = std::mem::replace(&mut self.state, State::Over) else {
+            return Err(Refusal::out_of_turn());
+        };
+        let Some(Bearer { principal, left }) = bearer else {
+            self.state = State::Rejected;
+            return Ok(Step::Continue(bearer::INVALID.into()));
+        };
+        if let Some(other) = speaks_for.filter(|other| other != principal.name()) {
+            return Err(bearer::for_another(&other, principal.name()));
+        }
+        let (mechanism, proof) = (Mechanism::OAuthBearer, Proof::Token { left });
+        let accepted = Accepted { mechanism, principal, proof };
+        self.as_before(Ok(Step::Done { answer: Vec::new(), accepted }))
+    }
+
     fn step(&mut self, message: &[u8], users: &ScramUsers, nonce: &str) -> Result<Step, Refusal> {
         let state = std::mem::replace(&mut self.state, State::Over);
         if let (State::Chosen(chosen), Some((earlier, _))) = (&state, &self.earlier)
@@ -235,7 +277,13 @@ impl Login {
                 Ok(Step::Continue(answer))
             }
             State::Asked(exchange) => exchange.finish(message),
-            State::Begins | State::Over => Err(Refusal::out_of_turn()),
+            State::Chosen(Mechanism::OAuthBearer) => {
+                let (speaks_for, token) = bearer::read(message)?;
+                self.state = State::Checked(speaks_for);
+                Ok(Step::Check(token))
+            }
+            State::Rejected => Err(Refusal::failed(bearer::INVALID, "its token is not taken")),
+            State::Begins | State::Checked(_) | State::Over => Err(Refusal::out_of_turn()),
         }
     }
 

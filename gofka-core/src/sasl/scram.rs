@@ -293,7 +293,7 @@ impl<'a> Last<'a> {
 }
 
 /// A name as it was before commas and equals signs were hidden in it. It is never [`NOBODY`].
-fn name(hidden: &str) -> Option<String> {
+pub(super) fn name(hidden: &str) -> Option<String> {
     let mut parts = hidden.split('=');
     let mut name = parts.next()?.to_owned();
     for part in parts {

@@ -219,3 +219,54 @@ fn who_fails_to_renew_a_login_hears_that() {
     let heard = login.take(b"", &users(), "").unwrap_err().answer.message.unwrap();
     assert!(heard.starts_with("Authentication failed during re-authentication due to"), "{heard}");
 }
+
+fn with_token(speaks_for: &str) -> Login {
+    let mut login = login("OAUTHBEARER");
+    let message = format!("n,{speaks_for},\x01a=b\x01auth=bearer  x.y.z\x01\x01");
+    let step = login.take(message.as_bytes(), &ScramUsers::new(), "");
+    assert_eq!(step, Ok(Step::Check(BearerToken("x.y.z".to_owned()))));
+    login
+}
+
+#[test]
+fn a_login_with_a_token_lasts_no_longer_than_that() {
+    let left = Duration::from_secs(60);
+    let ann = || Some(Bearer { principal: Principal::user("ann".to_owned()), left });
+    let Ok(Step::Done { accepted, .. }) = with_token("a=ann").checked(ann()) else {
+        panic!("she is in");
+    };
+    for (limit, expected) in [(None, left), (Some(left * 2), left), (Some(left / 2), left / 2)] {
+        let lifetimes = limit.map(|limit| (Mechanism::OAuthBearer, limit)).into_iter().collect();
+        let rules = LoginRules { lifetimes, ..LoginRules::default() };
+        assert_eq!(rules.lifetime(&accepted), Some(expected));
+    }
+    let refused = with_token("a=root").checked(ann()).unwrap_err();
+    assert_eq!(code(&refused), ErrorCode::SaslAuthenticationFailed);
+    let mut renewal = with_token("");
+    renewal.earlier = Some((Mechanism::OAuthBearer, Principal::user("bob".to_owned())));
+    assert!(renewal.checked(ann()).is_err());
+}
+
+#[test]
+fn who_has_a_bad_token_hears_that_twice_and_gets_no_other_try() {
+    let mut login = with_token("");
+    assert_eq!(login.checked(None), Ok(Step::Continue(bearer::INVALID.into())));
+    let refused = login.take(b"n,,\x01auth=Bearer x\x01\x01", &ScramUsers::new(), "").unwrap_err();
+    assert_eq!(refused.answer.message.as_deref(), Some(bearer::INVALID));
+}
+
+#[test]
+fn a_message_without_one_token_is_refused() {
+    for pairs in [
+        "",
+        "a=b|",
+        "auth=Bearer x",
+        "auth=Basic x|",
+        "auth=Bearer |",
+        "auth=Bearer x|auth=Bearer y|",
+    ] {
+        let message = format!("n,,|{pairs}|").replace('|', "\x01");
+        let refused = login("OAUTHBEARER").take(message.as_bytes(), &ScramUsers::new(), "");
+        assert_eq!(code(&refused.unwrap_err()), ErrorCode::SaslAuthenticationFailed, "{pairs}");
+    }
+}

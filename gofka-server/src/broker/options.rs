@@ -40,6 +40,7 @@ pub(super) fn net(config: &ServerConfig, limits: ConnectionLimits) -> NetOptions
         refusal_delay: Duration::from_millis(
             size("connection.failed.authentication.delay.ms") as u64
         ),
+        providers: defaults.providers,
         // Known once HTTP is served.
         pages: None,
     }

@@ -21,8 +21,14 @@ const USER_PREFIX: &str = "user_";
 
 /// Settings that change who is let in, the values that ask for nothing, and why any other value is
 /// refused.
-const UNSUPPORTED: &[(&str, &[&str], &str)] =
-    &[("sasl.server.callback.handler.class", &[], "no classes are loaded")];
+const UNSUPPORTED: &[(&str, &[&str], &str)] = &[(
+    "sasl.server.callback.handler.class",
+    &[
+        "org.apache.kafka.common.security.oauthbearer.OAuthBearerValidatorCallbackHandler",
+        "org.apache.kafka.common.security.oauthbearer.secured.OAuthBearerValidatorCallbackHandler",
+    ],
+    "no classes are loaded",
+)];
 
 /// How clients log in, by the names of the listeners that want that.
 pub(super) fn logins(
@@ -50,7 +56,7 @@ fn rules(settings: &OfListener<'_>) -> Result<LoginRules, Vec<String>> {
             Some(mechanism) => rules.mechanisms.push(mechanism),
             None => problems.push(format!(
                 "listeners: {} asks for logins with {name}, which is not served yet: {MECHANISMS} \
-                 can have SCRAM-SHA-512, SCRAM-SHA-256 and PLAIN",
+                 can have SCRAM-SHA-512, SCRAM-SHA-256, PLAIN and OAUTHBEARER",
                 settings.listener
             )),
         }

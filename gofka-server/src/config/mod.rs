@@ -9,6 +9,7 @@ mod limits;
 mod listeners;
 mod logins;
 mod node_id;
+mod oauth;
 mod reference;
 mod resolve;
 mod security;
@@ -32,6 +33,7 @@ use gofka_core::security::TLS_LISTENER;
 pub use limits::connection_overrides;
 pub use listeners::{Address, Listener, PortChoice, Rule, SecurityProtocol};
 pub use node_id::NodeName;
+pub use oauth::{ClaimRules, KeyPlace, OAuthSettings};
 pub use reference::reference;
 use resolve::Resolver;
 pub(crate) use resolve::is_same_node;
@@ -107,6 +109,8 @@ pub struct ServerConfig {
     pub tls: BTreeMap<String, TlsSettings>,
     /// How clients log in to those of `listeners` that ask for it, by name.
     pub logins: BTreeMap<String, Arc<LoginRules>>,
+    /// Which tokens those of them take that have OAUTHBEARER, by name.
+    pub oauth: BTreeMap<String, OAuthSettings>,
     /// What clients may do beside what ACLs say; `None` lets them do everything.
     pub authorizer: Option<AuthorizerRules>,
     /// The listener that is opened for the first user.
@@ -171,6 +175,7 @@ impl ServerConfig {
         let rules = resolver.rules(&listeners, problems);
         let tls = security::tls(&settings, &listeners, problems);
         let logins = logins::logins(&settings, &listeners, problems);
+        let oauth = oauth::oauth(&settings, &listeners, problems);
         let authorizer = authorizer::rules(&settings, problems);
         let tls_listener = tls_listener::settings(&resolver, &listeners, &advertised, problems)?;
         let http = resolver.http(role, problems);
@@ -197,6 +202,7 @@ impl ServerConfig {
             rules,
             tls,
             logins,
+            oauth,
             authorizer,
             tls_listener,
             http,

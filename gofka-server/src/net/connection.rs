@@ -97,7 +97,7 @@ pub(super) async fn run_after_login(
     let problem = match logged_in {
         Ok(admission) => {
             let watch = Watch::new(&shared, info.id);
-            let session = Session::begin(&shared, rules, &watch, admission);
+            let session = Session::begin(&shared, &info, rules, &watch, admission);
             serve(&stream, &shared, &info, &watch.ending, session).await
         }
         Err(problem) => Some(problem),

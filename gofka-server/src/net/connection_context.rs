@@ -49,10 +49,16 @@ pub(super) struct ConnectionContext {
 }
 
 impl ConnectionContext {
+    /// Begins to fetch the keys for tokens, where listeners take some.
     pub(super) fn new(broker: Arc<Broker>, options: NetOptions) -> Self {
         let aborting = CancellationToken::new();
         let plain = PlainGate::new(&aborting);
         plain.set(broker.controller.image().trust.policy.plain);
+        let (stopping, tasks) = (CancellationToken::new(), TaskTracker::new());
+        for provider in options.providers.values() {
+            let (provider, stopping) = (provider.clone(), stopping.clone());
+            tasks.spawn(async move { stopping.run_until_cancelled(provider.follow()).await });
+        }
         Self {
             metrics: broker.metrics.clone(),
             clock: broker.clock,
@@ -64,10 +70,10 @@ impl ConnectionContext {
             options,
             revocation: Revocation::new(),
             log_limiter: LogLimiter::default(),
-            stopping: CancellationToken::new(),
+            stopping,
             aborting,
             plain,
-            tasks: TaskTracker::new(),
+            tasks,
             find: api::find,
             connection_ids: AtomicU64::new(1),
         }

@@ -53,7 +53,7 @@ pub(super) async fn run(
     shared: &Arc<ConnectionContext>,
     info: &Arc<ConnectionInfo>,
 ) -> Result<Admission, Problem> {
-    let dialogue = Dialogue::new(shared, Login::new(rules));
+    let dialogue = Dialogue::new(shared, info, Login::new(rules));
     let mut stranger = Stranger { stream, shared, info, dialogue, is_bare: false };
     // Who fails hears that late.
     let limit = LIMIT + shared.options.refusal_delay;

@@ -8,7 +8,7 @@ use std::time::Duration;
 use bytes::Bytes;
 use gofka_core::error::ErrorCode;
 use gofka_core::ids::Uuid;
-use gofka_core::sasl::{Accepted, Login, Mechanism, Refusal, Step};
+use gofka_core::sasl::{Accepted, Bearer, BearerToken, Login, Mechanism, Refusal, Step};
 use kafka_protocol::messages::{
     ApiKey, SaslAuthenticateRequest, SaslAuthenticateResponse, SaslHandshakeRequest,
     SaslHandshakeResponse,
@@ -20,15 +20,20 @@ use super::frames::FrameError;
 use super::grammar;
 use super::header::{self, Prelude};
 use super::problem::Problem;
-use crate::api::{self, Api, Reply, UndecodableBody, sasl_authenticate, sasl_handshake};
+use crate::api::{
+    self, Api, ConnectionInfo, Reply, UndecodableBody, sasl_authenticate, sasl_handshake,
+};
 use crate::metrics::UNKNOWN_LOGIN;
 
 /// One login, from its first request to its last.
 pub(super) struct Dialogue<'a> {
     shared: &'a ConnectionContext,
+    info: &'a ConnectionInfo,
     login: Login,
     /// What the client wants to log in with.
     mechanism: &'static str,
+    /// The log has said why it is not let in.
+    is_told: bool,
 }
 
 /// The end of a login that succeeds.
@@ -47,8 +52,12 @@ pub(super) struct Turn {
 }
 
 impl<'a> Dialogue<'a> {
-    pub(super) fn new(shared: &'a ConnectionContext, login: Login) -> Self {
-        Self { shared, login, mechanism: UNKNOWN_LOGIN }
+    pub(super) fn new(
+        shared: &'a ConnectionContext,
+        info: &'a ConnectionInfo,
+        login: Login,
+    ) -> Self {
+        Self { shared, info, login, mechanism: UNKNOWN_LOGIN, is_told: false }
     }
 
     /// Answers a request; `rest` is what follows its prelude.
@@ -119,22 +128,51 @@ impl<'a> Dialogue<'a> {
     ) -> Result<(Bytes, Option<Admission>), Refusal> {
         let users = self.shared.broker.controller.image().users.clone();
         let nonce = Uuid::new_v4().simple().to_string();
-        match self.login.take(said, &users, &nonce) {
-            Ok(Step::Continue(answer)) => Ok((answer.into(), None)),
-            Ok(Step::Done { answer, accepted }) => {
-                let lifetime = self.login.rules().lifetime(&accepted);
-                Ok((answer.into(), Some(Admission { accepted, lifetime })))
+        let mut step = self.login.take(said, &users, &nonce);
+        loop {
+            match step {
+                Ok(Step::Check(token)) => {
+                    let bearer = self.judge(&token).await;
+                    step = self.login.checked(bearer);
+                }
+                Ok(Step::Continue(answer)) => return Ok((answer.into(), None)),
+                Ok(Step::Done { answer, accepted }) => {
+                    let lifetime = self.login.rules().lifetime(&accepted);
+                    return Ok((answer.into(), Some(Admission { accepted, lifetime })));
+                }
+                Err(refusal) => {
+                    self.wait_to_refuse().await;
+                    return Err(refusal);
+                }
             }
-            Err(refusal) => {
+        }
+    }
+
+    /// What a token says, if it is good. Else the log says why at once: some clients leave when
+    /// they hear of it, and do not wait to be sent away.
+    async fn judge(&mut self, BearerToken(token): &BearerToken) -> Option<Bearer> {
+        let judged = match self.shared.options.providers.get(&self.info.listener.name) {
+            Some(provider) => Box::pin(provider.judge(token, self.shared.clock)).await,
+            None => Err("the listener has no keys for tokens".to_owned()),
+        };
+        match judged {
+            Ok(bearer) => Some(bearer),
+            Err(cause) => {
+                self.refused(cause).tell(self.shared, self.info);
+                self.is_told = true;
                 self.wait_to_refuse().await;
-                Err(refusal)
+                None
             }
         }
     }
 
     /// It has to leave, for this reason.
     pub(super) fn refused(&self, cause: String) -> Problem {
-        Problem::Login { mechanism: self.mechanism, cause }
+        if self.is_told {
+            Problem::Told
+        } else {
+            Problem::Login { mechanism: self.mechanism, cause }
+        }
     }
 
     /// Who fails hears that late, so that guessing takes long.

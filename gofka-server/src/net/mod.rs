@@ -18,6 +18,7 @@ mod log_limiter;
 mod login;
 mod login_dialogue;
 mod memory;
+pub mod oauth;
 mod options;
 mod owner_socket;
 mod plain_access;

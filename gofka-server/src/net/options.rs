@@ -2,9 +2,12 @@
 //!
 //! Read by `broker/` from the configuration.
 
-use std::collections::HashMap;
+use std::collections::{BTreeMap, HashMap};
 use std::net::IpAddr;
+use std::sync::Arc;
 use std::time::Duration;
+
+use super::oauth::Provider;
 
 const MIB: usize = 1 << 20;
 
@@ -57,6 +60,8 @@ pub struct NetOptions {
     /// How long who fails to log in waits for the answer
     /// (`connection.failed.authentication.delay.ms`).
     pub refusal_delay: Duration,
+    /// Who makes the tokens of the listeners that take some, by their names.
+    pub providers: BTreeMap<String, Arc<Provider>>,
     /// Where HTTP is served, for those who try it here.
     pub pages: Option<String>,
 }
@@ -74,6 +79,7 @@ impl Default for NetOptions {
             reply_memory_bytes: 256 * MIB,
             login_bytes_max: 512 << 10,
             refusal_delay: Duration::from_millis(100),
+            providers: BTreeMap::new(),
             pages: None,
         }
     }

@@ -22,6 +22,8 @@ pub(super) enum Problem {
         mechanism: &'static str,
         cause: String,
     },
+    /// Its login has failed, which the log has said already.
+    Told,
     /// What it has logged in with holds no more.
     LoggedOut(&'static str),
     Frame(FrameError),
@@ -59,7 +61,9 @@ impl fmt::Display for Problem {
             Self::Overdue(Overdue::SlowReader) => {
                 write!(f, "connection closed: the client does not read its answers")
             }
-            Self::Overdue(Overdue::Idle | Overdue::Drained) => write!(f, "connection closed"),
+            Self::Told | Self::Overdue(Overdue::Idle | Overdue::Drained) => {
+                write!(f, "connection closed")
+            }
         }
     }
 }
@@ -87,6 +91,7 @@ impl Problem {
         let is_everyday = match self {
             Self::Tls(error) => error.is_everyday(),
             Self::Frame(FrameError::Io(_) | FrameError::EndInside)
+            | Self::Told
             | Self::Overdue(Overdue::Idle | Overdue::Drained) => true,
             _ => false,
         };

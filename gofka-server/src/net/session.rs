@@ -18,18 +18,19 @@ use super::login_dialogue::{Admission, Dialogue, Turn};
 use super::problem::Problem;
 use super::queue::{Answer, Queue, Ticket};
 use super::revocation::Watch;
-use crate::api::{Reply, States, sasl_handshake};
+use crate::api::{ConnectionInfo, Reply, States, sasl_handshake};
 use crate::clock::Stopwatch;
 
 /// From the beginning of one renewal to that of the next, as in Kafka.
 const RENEWAL_GAP: Duration = Duration::from_secs(1);
 const HANDSHAKE: i16 = ApiKey::SaslHandshake as i16;
 const EXPIRED: &str = "its login has ended and it has not logged in again, which not every client \
-                       can (connections.max.reauth.ms)";
+                       can (connections.max.reauth.ms, or the end of its token)";
 
 /// The login of a connection that has to log in again from time to time.
 pub(super) struct Session<'a> {
     shared: &'a ConnectionContext,
+    info: &'a ConnectionInfo,
     rules: Arc<LoginRules>,
     watch: &'a Watch,
     mechanism: Mechanism,
@@ -45,6 +46,7 @@ impl<'a> Session<'a> {
     /// What follows a connection's first login; `None` where that holds for ever.
     pub(super) fn begin(
         shared: &'a ConnectionContext,
+        info: &'a ConnectionInfo,
         rules: Arc<LoginRules>,
         watch: &'a Watch,
         Admission { accepted, lifetime }: Admission,
@@ -53,7 +55,17 @@ impl<'a> Session<'a> {
         watch.rests_on(proof);
         let end = shared.clock.monotonic().after(lifetime?);
         let (renewed, dialogue) = (None, None);
-        Some(Box::new(Self { shared, rules, watch, mechanism, principal, end, renewed, dialogue }))
+        Some(Box::new(Self {
+            shared,
+            info,
+            rules,
+            watch,
+            mechanism,
+            principal,
+            end,
+            renewed,
+            dialogue,
+        }))
     }
 
     /// Whether a request to the API `key` is for [`Session::take`], and not for a handler.
@@ -79,7 +91,7 @@ impl<'a> Session<'a> {
         if self.dialogue.is_none() && renews && !is_early {
             self.renewed = Some(now);
             let login = Login::again(self.rules.clone(), self.mechanism, self.principal.clone());
-            self.dialogue = Some(Dialogue::new(self.shared, login));
+            self.dialogue = Some(Dialogue::new(self.shared, self.info, login));
         }
         let Turn { api, reply, then } = match &mut self.dialogue {
             Some(dialogue) => dialogue.answer(prelude, &rest).await?,

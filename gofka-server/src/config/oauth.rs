@@ -1,0 +1,268 @@
+//! Which tokens a listener takes with OAUTHBEARER, and where the keys are that sign them.
+//!
+//! Called by `config/mod.rs`. The files and addresses that are named here are read by `net/oauth/`.
+
+use std::collections::BTreeMap;
+use std::path::PathBuf;
+use std::time::Duration;
+
+use axum::http::Uri;
+use gofka_core::config::{ConfigValue, LoginModule, broker_key};
+use gofka_core::sasl::Mechanism;
+
+use super::listeners::Listener;
+use super::security::OfListener;
+use super::stores::{Password, StorePlace, StoreSettings};
+
+/// What begins the names of all these settings.
+const PREFIX: &str = "sasl.oauthbearer.";
+const URL: &str = "jwks.endpoint.url";
+const UNSUPPORTED: &[(&str, &[&str], &str)] = &[(
+    "sasl.oauthbearer.jwt.validator.class",
+    &[
+        "org.apache.kafka.common.security.oauthbearer.DefaultJwtValidator",
+        "org.apache.kafka.common.security.oauthbearer.BrokerJwtValidator",
+    ],
+    "no classes are loaded",
+)];
+
+/// How one listener takes tokens.
+#[derive(Clone, Debug)]
+pub struct OAuthSettings {
+    /// Where the keys are that sign them (JWKS).
+    pub keys: KeyPlace,
+    /// Who may sign for the server that has the keys; else those whom the system trusts.
+    pub trusted: Option<StoreSettings>,
+    /// How often the keys are fetched.
+    pub refresh: Duration,
+    /// The first and the longest pause after a failure to fetch them.
+    pub backoff: [Duration; 2],
+    /// What tokens have to say.
+    pub claims: ClaimRules,
+}
+
+/// Where keys are.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum KeyPlace {
+    /// In a file.
+    File(PathBuf),
+    /// At an address with `http` or `https`, and a host.
+    Web(Uri),
+}
+
+/// What tokens have to say.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct ClaimRules {
+    /// Who has made them; anybody who has the keys, where there is none.
+    pub issuer: Option<String>,
+    /// One of these they are meant for; anything, where there is none.
+    pub audiences: Vec<String>,
+    /// The claim with the user's name.
+    pub subject: String,
+    /// The claim with the scope.
+    pub scope: String,
+    /// How much the issuer's clock may differ from this one.
+    pub skew: Duration,
+}
+
+/// How each listener takes tokens that does, by its name.
+pub(super) fn oauth(
+    settings: &BTreeMap<String, String>,
+    listeners: &[Listener],
+    problems: &mut Vec<String>,
+) -> BTreeMap<String, OAuthSettings> {
+    let mut all = BTreeMap::new();
+    for listener in listeners.iter().filter(|listener| listener.protocol.has_login()) {
+        let own = OfListener { settings, listener };
+        if own.names("sasl.enabled.mechanisms").iter().any(|it| it == Mechanism::OAuthBearer.name())
+        {
+            problems.extend(own.unsupported(UNSUPPORTED));
+            let found = Reader { own, problems: &mut *problems }.settings();
+            all.extend(found.map(|found| (listener.name.clone(), found)));
+        }
+    }
+    all
+}
+
+/// Reads the settings of one listener, by their names without [`PREFIX`].
+struct Reader<'a> {
+    own: OfListener<'a>,
+    problems: &'a mut Vec<String>,
+}
+
+impl Reader<'_> {
+    fn settings(&mut self) -> Option<OAuthSettings> {
+        let issuer = self.text("expected.issuer");
+        let audiences = match self.value("expected.audience") {
+            Some(ConfigValue::List(names)) => names,
+            _ => Vec::new(),
+        };
+        for (claim, is_set, what) in [
+            ("issuer", issuer.is_some(), "who makes them (their claim iss)"),
+            ("audience", !audiences.is_empty(), "for whom they are meant (their claim aud)"),
+        ] {
+            let may_be_any = self.value(&format!("allow.unverified.{claim}"));
+            if !is_set && may_be_any != Some(ConfigValue::Bool(true)) {
+                self.lacks(&format!("expected.{claim}"), what);
+            }
+        }
+        let claims = ClaimRules {
+            issuer,
+            audiences,
+            subject: self.text("sub.claim.name")?,
+            scope: self.text("scope.claim.name")?,
+            skew: Duration::from_secs(self.number("clock.skew.seconds")?),
+        };
+        let [refresh, first, longest] = ["refresh.ms", "retry.backoff.ms", "retry.backoff.max.ms"]
+            .map(|name| self.number(&format!("jwks.endpoint.{name}")).map(Duration::from_millis));
+        let (keys, trusted) = (self.keys()?, self.trusted());
+        Some(OAuthSettings {
+            keys,
+            trusted,
+            refresh: refresh?,
+            backoff: [first?, longest?],
+            claims,
+        })
+    }
+
+    fn keys(&mut self) -> Option<KeyPlace> {
+        let Some(url) = self.text(URL) else {
+            self.lacks(URL, "where the keys are that sign them, as none is taken unsigned");
+            return None;
+        };
+        let place = place(&url);
+        if place.is_none() {
+            // The address is not repeated: it may have a password.
+            self.problems.push(format!(
+                "{PREFIX}{URL} has to be https://HOST/PATH, http://HOST/PATH or file:/PATH"
+            ));
+        }
+        place
+    }
+
+    /// As in Kafka, the store is named among the options of the mechanism's login module.
+    fn trusted(&mut self) -> Option<StoreSettings> {
+        let (jaas, text) = self.own.own("oauthbearer.sasl.jaas.config")?;
+        let Some(LoginModule { options, .. }) = LoginModule::parse(text) else {
+            self.problems.push(format!("{jaas} has to be MODULE required NAME=\"VALUE\";"));
+            return None;
+        };
+        let setting = |name: &str| format!("ssl.truststore.{name} in {jaas}");
+        let option = |name: &str| options.get(&format!("ssl.truststore.{name}")).cloned();
+        let (name, place) = match option("location") {
+            Some(path) => ("location", StorePlace::File(path.into())),
+            None => ("certificates", StorePlace::Setting(option("certificates")?)),
+        };
+        let password = Password { setting: setting("password"), text: option("password") };
+        let format = option("type").map(|format| (setting("type"), format));
+        let key_password = password.clone();
+        Some(StoreSettings { setting: setting(name), place, format, password, key_password })
+    }
+
+    fn lacks(&mut self, name: &str, what: &str) {
+        let listener = self.own.listener;
+        self.problems.push(format!(
+            "listeners: {listener} takes tokens (OAUTHBEARER): {PREFIX}{name} has to say {what}"
+        ));
+    }
+
+    /// What is set, else the default.
+    fn value(&mut self, name: &str) -> Option<ConfigValue> {
+        let name = format!("{PREFIX}{name}");
+        let key = broker_key(&name).expect("a setting of Kafka's that is used here");
+        let given = self.own.of_mechanism(Mechanism::OAuthBearer, &name);
+        let text = given.map(|(_, text)| text).or(key.default)?;
+        let listener = self.own.listener;
+        key.parse(text).map_err(|why| self.problems.push(format!("{listener}: {why}"))).ok()
+    }
+
+    fn text(&mut self, name: &str) -> Option<String> {
+        match self.value(name)? {
+            ConfigValue::Text(text) => Some(text),
+            _ => None,
+        }
+    }
+
+    /// Below zero is zero.
+    fn number(&mut self, name: &str) -> Option<u64> {
+        match self.value(name)? {
+            ConfigValue::Integer(number) => Some(number.max(0).unsigned_abs()),
+            _ => None,
+        }
+    }
+}
+
+fn place(url: &str) -> Option<KeyPlace> {
+    if let Some(path) = url.strip_prefix("file:") {
+        let path = path.strip_prefix("//").unwrap_or(path);
+        return path.starts_with('/').then(|| KeyPlace::File(path.into()));
+    }
+    let uri: Uri = url.parse().ok()?;
+    let has_host = !uri.authority()?.as_str().contains('@') && !uri.host()?.is_empty();
+    (has_host && matches!(uri.scheme_str()?, "http" | "https")).then_some(KeyPlace::Web(uri))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::config::{Inputs, Role, ServerConfig};
+
+    const KEYS: (&str, &str) = ("sasl.oauthbearer.jwks.endpoint.url", "file:///keys.json");
+    const ISSUER: (&str, &str) = ("sasl.oauthbearer.expected.issuer", "https://login.example");
+    const AUDIENCE: (&str, &str) = ("sasl.oauthbearer.expected.audience", "tea, coffee");
+    const JAAS: &str = "listener.name.sasl_plaintext.oauthbearer.sasl.jaas.config";
+
+    fn load(flags: &[(&str, &str)]) -> Result<ServerConfig, Vec<String>> {
+        let own =
+            [("listeners", "SASL_PLAINTEXT://:1"), ("sasl.enabled.mechanisms", "OAUTHBEARER")];
+        let flags = own.iter().chain(flags).map(|(k, v)| ((*k).to_owned(), (*v).to_owned()));
+        let flags = flags.collect();
+        let inputs = Inputs { role: Role::Combined, file: None, environment: Vec::new(), flags };
+        ServerConfig::load(&inputs).map_err(|problems| problems.0)
+    }
+
+    #[test]
+    fn kafkas_settings_hold_without_a_warning() {
+        let config = load(&[
+            KEYS,
+            ISSUER,
+            AUDIENCE,
+            ("listener.name.sasl_plaintext.oauthbearer.sasl.oauthbearer.sub.claim.name", "azp"),
+            (
+                "listener.name.sasl_plaintext.oauthbearer.sasl.server.callback.handler.class",
+                "org.apache.kafka.common.security.oauthbearer.OAuthBearerValidatorCallbackHandler",
+            ),
+            (JAAS, "a.OAuthBearerLoginModule required ssl.truststore.location=\"/ca.pem\";"),
+        ]);
+        let config = config.unwrap();
+        assert!(config.warnings.is_empty(), "{:?}", config.warnings);
+        let OAuthSettings { keys, trusted, claims, .. } = &config.oauth["SASL_PLAINTEXT"];
+        assert_eq!(*keys, KeyPlace::File("/keys.json".into()));
+        assert_eq!(trusted.as_ref().unwrap().file(), Some(std::path::Path::new("/ca.pem")));
+        assert_eq!(claims.audiences, ["tea", "coffee"]);
+        assert_eq!((claims.subject.as_str(), claims.skew.as_secs()), ("azp", 30));
+    }
+
+    #[test]
+    fn what_tokens_are_not_checked_for_has_to_be_said() {
+        let any = ("sasl.oauthbearer.allow.unverified.audience", "true");
+        assert!(load(&[KEYS, ISSUER, any]).is_ok());
+        let class = ("sasl.oauthbearer.jwt.validator.class", "a.B");
+        let skew = ("listener.name.sasl_plaintext.sasl.oauthbearer.clock.skew.seconds", "x");
+        let cases: [(&[(&str, &str)], &str); 9] = [
+            (&[KEYS, ISSUER], "expected.audience has to say"),
+            (&[KEYS, any], "expected.issuer has to say"),
+            (&[ISSUER, any], "none is taken unsigned"),
+            (&[ISSUER, any, (KEYS.0, "ftp://a/b")], "has to be https://"),
+            (&[ISSUER, any, (KEYS.0, "https://a:b@c/d")], "has to be https://"),
+            (&[ISSUER, any, (KEYS.0, "file://host/b")], "has to be https://"),
+            (&[KEYS, ISSUER, any, class], "no classes are loaded"),
+            (&[KEYS, ISSUER, any, skew], "clock.skew.seconds"),
+            (&[KEYS, ISSUER, any, (JAAS, "a.B required c")], "has to be MODULE"),
+        ];
+        for (flags, expected) in cases {
+            let problems = load(flags).unwrap_err();
+            assert!(problems.len() == 1 && problems[0].contains(expected), "{problems:?}");
+        }
+    }
+}

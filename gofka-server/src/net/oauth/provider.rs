@@ -1,0 +1,185 @@
+//! Who makes the tokens of a listener: its keys, kept up to date by one task, and its tokens judged
+//! by them.
+//!
+//! Made by `broker/start.rs`; `connection_context.rs` starts the task. A token with an unknown key
+//! has the keys fetched again and waits for that, but no number of them makes it happen more often
+//! than once in [`FETCH_GAP`]. While keys cannot be fetched, the former ones stay in use.
+
+use std::collections::BTreeMap;
+use std::fmt;
+use std::sync::Arc;
+use std::time::Duration;
+
+use gofka_core::sasl::Bearer;
+use rustls::ClientConfig;
+use tokio::sync::{Notify, watch};
+use tokio::time::{sleep, timeout};
+
+use super::keys::KeySet;
+use super::{fetch, token};
+use crate::clock::Clock;
+use crate::config::{KeyPlace, OAuthSettings, ServerConfig};
+
+/// The least time between two fetches of keys that are there. Files are read that often.
+const FETCH_GAP: Duration = Duration::from_secs(2);
+/// For one fetch, and for a login that waits for one.
+const FETCH_LIMIT: Duration = Duration::from_secs(10);
+/// After a failure, whatever the settings say.
+const BACKOFF_MIN: Duration = Duration::from_millis(10);
+
+/// The keys of one listener, and what its tokens have to say.
+pub struct Provider {
+    settings: OAuthSettings,
+    tls: Option<Arc<ClientConfig>>,
+    known: watch::Sender<Known>,
+    /// A token has named a key that is not known.
+    wanted: Notify,
+}
+
+#[derive(Default)]
+struct Known {
+    keys: Arc<KeySet>,
+    /// Why the last fetch has failed.
+    problem: Option<String>,
+    /// How many fetches have begun, and ended.
+    begun: u64,
+    ended: u64,
+}
+
+impl Provider {
+    /// Those of all listeners that take tokens, by their names.
+    pub fn all(config: &ServerConfig) -> Result<BTreeMap<String, Arc<Self>>, String> {
+        let mut all = BTreeMap::new();
+        for (name, settings) in &config.oauth {
+            all.insert(name.clone(), Arc::new(Self::new(settings.clone())?));
+        }
+        Ok(all)
+    }
+
+    /// Reads the files that `settings` name. A server may come later than the broker.
+    pub(super) fn new(settings: OAuthSettings) -> Result<Self, String> {
+        let (mut known, mut tls) = (Known::default(), None);
+        match &settings.keys {
+            KeyPlace::File(path) => {
+                let keys = fetch::file(path).and_then(|json| KeySet::parse(&json));
+                known.keys = Arc::new(keys.map_err(|why| {
+                    format!("sasl.oauthbearer.jwks.endpoint.url names {}: {why}", path.display())
+                })?);
+            }
+            KeyPlace::Web(uri) if uri.scheme_str() == Some("https") => {
+                tls = Some(fetch::tls(settings.trusted.as_ref())?);
+            }
+            KeyPlace::Web(_) => tracing::warn!(
+                "sasl.oauthbearer.jwks.endpoint.url has no https: who can change what comes from \
+                 there can log in as anybody"
+            ),
+        }
+        Ok(Self { settings, tls, known: watch::Sender::new(known), wanted: Notify::new() })
+    }
+
+    /// Whom `token` was made for; else why it is not taken, for the log.
+    pub(in crate::net) async fn judge(&self, token: &str, clock: Clock) -> Result<Bearer, String> {
+        let check = || {
+            let keys = self.known.borrow().keys.clone();
+            token::check(token, &keys, &self.settings.claims, clock.now().wall)
+        };
+        let mut checked = check();
+        if checked.as_ref().is_err_and(|invalid| invalid.lacks_key) {
+            let mut known = self.known.subscribe();
+            // A fetch that is under way may be older than the key: then the next one counts.
+            let awaited = {
+                let known = known.borrow();
+                [known.ended, known.begun]
+            };
+            self.wanted.notify_one();
+            for fetches in awaited {
+                let fetched = async { known.wait_for(|it| it.ended > fetches).await.is_ok() };
+                let is_in_time = timeout(FETCH_LIMIT, fetched).await.is_ok();
+                checked = check();
+                if checked.is_ok() || !is_in_time {
+                    break;
+                }
+            }
+        }
+        checked.map_err(|invalid| match &self.known.borrow().problem {
+            Some(problem) if invalid.lacks_key => {
+                format!("{}, which cannot be fetched: {problem}", invalid.why)
+            }
+            _ => invalid.why,
+        })
+    }
+
+    /// Keeps the keys up to date, until it is dropped.
+    pub(in crate::net) async fn follow(&self) {
+        let [first, longest] = self.settings.backoff.map(|pause| pause.max(BACKOFF_MIN));
+        let refresh = match self.settings.keys {
+            KeyPlace::File(_) => FETCH_GAP,
+            KeyPlace::Web(_) => self.settings.refresh.max(FETCH_GAP),
+        };
+        let mut backoff = first.min(longest);
+        loop {
+            let pause = if self.renew().await {
+                backoff = first.min(longest);
+                refresh
+            } else {
+                let next = backoff.saturating_mul(2).min(longest);
+                std::mem::replace(&mut backoff, next)
+            };
+            let wanted = async {
+                sleep(FETCH_GAP).await;
+                self.wanted.notified().await;
+            };
+            // The pause is over, or a token cuts it short.
+            let _ = timeout(pause, wanted).await;
+        }
+    }
+
+    /// Fetches the keys, and tells what has changed; whether it has got them.
+    async fn renew(&self) -> bool {
+        self.known.send_modify(|known| known.begun += 1);
+        let fetched = timeout(FETCH_LIMIT, self.fetch()).await;
+        let fetched = fetched.unwrap_or_else(|_| Err("no answer came in time".to_owned()));
+        let has_got = fetched.is_ok();
+        self.known.send_modify(|known| {
+            known.ended += 1;
+            match fetched {
+                Ok(keys) => {
+                    let ids = keys.ids();
+                    if known.problem.take().is_some() || ids != known.keys.ids() {
+                        tracing::info!(from = ?self, ?ids, "tokens are checked with these keys");
+                    }
+                    known.keys = Arc::new(keys);
+                }
+                Err(why) if known.problem.as_ref() == Some(&why) => {}
+                Err(why) => {
+                    let kept = known.keys.0.len();
+                    tracing::warn!(from = ?self, kept, "keys for tokens cannot be fetched: {why}");
+                    known.problem = Some(why);
+                }
+            }
+        });
+        has_got
+    }
+
+    async fn fetch(&self) -> Result<KeySet, String> {
+        let json = match &self.settings.keys {
+            KeyPlace::File(path) => {
+                let path = path.clone();
+                let read = tokio::task::spawn_blocking(move || fetch::file(&path)).await;
+                read.map_err(|error| error.to_string())??
+            }
+            KeyPlace::Web(uri) => fetch::get(uri, self.tls.as_ref()).await?,
+        };
+        KeySet::parse(&json)
+    }
+}
+
+/// Where its keys are, without a query, which may have a secret.
+impl fmt::Debug for Provider {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match &self.settings.keys {
+            KeyPlace::File(path) => write!(f, "{}", path.display()),
+            KeyPlace::Web(uri) => write!(f, "{}{}", uri.host().unwrap_or_default(), uri.path()),
+        }
+    }
+}

@@ -1,0 +1,147 @@
+//! A signed token (JWT, RFC 7519): first its signature, then what it claims.
+//!
+//! Called by `provider.rs` with a stranger's text. Why a token is refused is for the log, and never
+//! has the token.
+
+use std::time::Duration;
+
+use base64::Engine;
+use base64::prelude::BASE64_URL_SAFE_NO_PAD;
+use gofka_core::principal::Principal;
+use gofka_core::sasl::Bearer;
+use gofka_core::time::TimestampMs;
+use serde_json::Value;
+
+use super::keys::{Key, KeySet};
+use crate::audit::shown;
+use crate::config::ClaimRules;
+
+/// Letters of a header, which is read before anybody vouches for it. It may have certificates.
+const HEADER_MAX: usize = 16 << 10;
+const UNREADABLE: &str = "its token is no signed JWT";
+
+/// Why a token is not taken.
+#[derive(Debug, PartialEq, Eq)]
+pub struct Invalid {
+    /// For the log.
+    pub why: String,
+    /// Newer keys may know who has signed it.
+    pub lacks_key: bool,
+}
+
+impl<T: Into<String>> From<T> for Invalid {
+    fn from(why: T) -> Self {
+        Self { why: why.into(), lacks_key: false }
+    }
+}
+
+/// Whom `token` was made for, and how long it holds from `now` on.
+pub fn check(
+    token: &str,
+    keys: &KeySet,
+    rules: &ClaimRules,
+    now: TimestampMs,
+) -> Result<Bearer, Invalid> {
+    let claims = signed_claims(token, keys)?;
+    let left = time_left(&claims, rules.skew, now)?;
+    check_parties(&claims, rules)?;
+    let is_blank = |text: &str| text.trim().is_empty();
+    // Nothing depends on a scope. Kafka refuses such a one.
+    if texts(&claims[&rules.scope]).any(is_blank) {
+        return Err(format!("the claim {} of its token is empty", rules.scope).into());
+    }
+    let name = claims[&rules.subject].as_str().filter(|name| !is_blank(name)).ok_or_else(|| {
+        format!("its token has no claim {} (sasl.oauthbearer.sub.claim.name)", rules.subject)
+    })?;
+    Ok(Bearer { principal: Principal::user(name.to_owned()), left })
+}
+
+/// What a token claims, if one of `keys` has signed it.
+fn signed_claims(token: &str, keys: &KeySet) -> Result<Value, Invalid> {
+    let (signed, signature) = token.rsplit_once('.').ok_or(UNREADABLE)?;
+    let parts = signed.split_once('.').filter(|(header, _)| header.len() <= HEADER_MAX);
+    let (header, claims) = parts.ok_or(UNREADABLE)?;
+    let header = object(header)?;
+    let signature = BASE64_URL_SAFE_NO_PAD.decode(signature).map_err(|_| UNREADABLE)?;
+    if signature.is_empty() {
+        return Err(UNREADABLE.into());
+    }
+    if !header["crit"].is_null() {
+        return Err("its token needs an extension (crit)".into());
+    }
+    let (id, algorithm) = (header["kid"].as_str(), header["alg"].as_str().unwrap_or_default());
+    let named = || keys.0.iter().filter(|key| id.is_none() || key.id.as_deref() == id);
+    let fits = |key: &&Key| key.algorithm == algorithm;
+    if named().filter(fits).any(|key| key.has_signed(signed.as_bytes(), &signature)) {
+        return object(claims);
+    }
+    let (Some(id), Some(key)) = (id, named().next()) else {
+        let id = id.map(|id| format!(" ({:?})", shown(id))).unwrap_or_default();
+        let why = format!(
+            "the key that has signed its token{id} is not among those of \
+             sasl.oauthbearer.jwks.endpoint.url"
+        );
+        return Err(Invalid { why, lacks_key: true });
+    };
+    let (id, algorithm, own) = (shown(id), shown(algorithm), key.algorithm);
+    Err(Invalid::from(if named().any(|key| fits(&key)) {
+        format!("the key {id:?} has not signed its token")
+    } else {
+        format!("its token is signed with {algorithm:?}, and the key {id:?} is for {own}")
+    }))
+}
+
+fn object(part: &str) -> Result<Value, Invalid> {
+    let json = BASE64_URL_SAFE_NO_PAD.decode(part).map_err(|_| UNREADABLE)?;
+    let value = serde_json::from_slice(&json).ok().filter(Value::is_object);
+    Ok(value.ok_or(UNREADABLE)?)
+}
+
+/// Until the token ends. One that holds only as clocks may differ lasts as long as that.
+fn time_left(claims: &Value, skew: Duration, now: TimestampMs) -> Result<Duration, Invalid> {
+    const CLOCKS: &str = "or a clock is wrong (sasl.oauthbearer.clock.skew.seconds)";
+    let from_now = |name: &str| {
+        let seconds = claims[name].as_f64();
+        let seconds =
+            seconds.ok_or_else(|| format!("its token has no claim {name} with a time"))?;
+        Ok::<_, String>(((seconds * 1000.0) as i64).saturating_sub(now.0))
+    };
+    let skew = i64::try_from(skew.as_millis()).unwrap_or(i64::MAX);
+    from_now("iat")?;
+    if !claims["nbf"].is_null() && from_now("nbf")? > skew {
+        return Err(format!("its token does not hold yet, {CLOCKS}").into());
+    }
+    let left = from_now("exp")?;
+    match if left > 0 { left } else { left.saturating_add(skew) } {
+        left @ 1.. => Ok(Duration::from_millis(left.unsigned_abs())),
+        _ => Err(format!("its token has ended, {CLOCKS}").into()),
+    }
+}
+
+/// Who has made the token, and for whom.
+fn check_parties(claims: &Value, rules: &ClaimRules) -> Result<(), Invalid> {
+    let other = |claim: &str, setting: &str| {
+        let setting = format!("sasl.oauthbearer.expected.{setting}");
+        Invalid::from(match &claims[claim] {
+            Value::Null => format!("its token has no claim {claim} ({setting})"),
+            found => {
+                let found = found.to_string();
+                format!("the claim {claim} of its token is {}, unlike {setting}", shown(&found))
+            }
+        })
+    };
+    if rules.issuer.as_deref().is_some_and(|issuer| claims["iss"] != issuer) {
+        return Err(other("iss", "issuer"));
+    }
+    let is_expected = |audience: &str| rules.audiences.iter().any(|it| it == audience);
+    if !rules.audiences.is_empty() && !texts(&claims["aud"]).any(is_expected) {
+        return Err(other("aud", "audience"));
+    }
+    Ok(())
+}
+
+/// Of a claim that has one text, or a list of them.
+fn texts(claim: &Value) -> impl Iterator<Item = &str> {
+    let all = claim.as_array().map_or(std::slice::from_ref(claim), Vec::as_slice);
+    all.iter().filter_map(Value::as_str)
+}
