@@ -7,9 +7,12 @@ use std::fmt;
 
 /// A user, by name.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
-pub struct Principal(Cow<'static, str>);
+pub struct Principal {
+    name: Cow<'static, str>,
+    is_delegated: bool,
+}
 
-static ANONYMOUS: Principal = Principal(Cow::Borrowed("ANONYMOUS"));
+static ANONYMOUS: Principal = Principal { name: Cow::Borrowed("ANONYMOUS"), is_delegated: false };
 
 impl Principal {
     /// The type that every client's name has.
@@ -18,7 +21,19 @@ impl Principal {
     /// Who has shown that this is its name.
     #[must_use]
     pub fn user(name: String) -> Self {
-        Self(Cow::Owned(name))
+        Self { name: Cow::Owned(name), is_delegated: false }
+    }
+
+    /// Who has shown a delegation token of the user with this name.
+    #[must_use]
+    pub fn delegated(name: String) -> Self {
+        Self { is_delegated: true, ..Self::user(name) }
+    }
+
+    /// Whether it has logged in with a delegation token.
+    #[must_use]
+    pub fn is_delegated(&self) -> bool {
+        self.is_delegated
     }
 
     /// Who has not said who it is.
@@ -30,13 +45,13 @@ impl Principal {
     /// The name alone.
     #[must_use]
     pub fn name(&self) -> &str {
-        &self.0
+        &self.name
     }
 }
 
 impl fmt::Display for Principal {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "{}:{}", Self::KIND, self.0)
+        write!(f, "{}:{}", Self::KIND, self.name)
     }
 }
 

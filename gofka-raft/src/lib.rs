@@ -47,7 +47,7 @@ pub use request_types::{
     AlterOp, AlterPartitions, BrokerEpoch, BrokerHeartbeat, BrokerRegistration, ConfigAlteration,
     CreatedTopic, ElectionKind, FeatureRange, HeartbeatAnswer, IsrChange, IsrMember, NewPartitions,
     NewTopic, OngoingReassignment, PartitionState, ProducerIdBlock, QuotaAlteration, Reassignment,
-    TopicRef, TrustChange, UserChange,
+    TokenChange, TopicRef, TrustChange, UserChange,
 };
 pub use rpc_server::RpcServer;
 pub use start::{Identity, identity, node_number};

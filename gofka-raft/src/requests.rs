@@ -18,7 +18,7 @@ use crate::image::{Endpoint, MetadataImage};
 use crate::request_types::{
     AlterPartitions, BrokerEpoch, BrokerHeartbeat, BrokerRegistration, ConfigAlteration,
     CreatedTopic, ElectionKind, HeartbeatAnswer, NewPartitions, NewTopic, PartitionState,
-    ProducerIdBlock, QuotaAlteration, Reassignment, TopicRef, TrustChange, UserChange,
+    ProducerIdBlock, QuotaAlteration, Reassignment, TokenChange, TopicRef, TrustChange, UserChange,
 };
 
 /// One kind of request.
@@ -265,4 +265,8 @@ requests! {
             decisions::set_endpoints(image, (request.broker, request.epoch), &request.endpoints)
         },
         repeats true;
+    /// Makes, renews or ends a delegation token; until when it holds.
+    AlterToken { change: TokenChange } -> Result<TimestampMs, ApiError>,
+        |request, image, environment| decisions::alter_token(image, environment, &request.change),
+        grows |request| matches!(request.change, TokenChange::Create { .. });
 }

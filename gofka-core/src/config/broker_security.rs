@@ -1,7 +1,8 @@
 //! Broker settings about who may connect, and how what is said is protected.
 //!
 //! Each can be given for one listener, too: `listener.name.NAME.SETTING`, with the listener's name
-//! in small letters. Facts as Apache Kafka 4.4.0 has them, where most of these change at run time.
+//! in small letters. Those of delegation tokens have no effect there. Facts as Apache Kafka 4.4.0
+//! has them, where most of these change at run time.
 
 use super::key::{ConfigKey, Kind, Unit};
 
@@ -22,6 +23,34 @@ pub(super) const SECURITY: &[ConfigKey] = &[
          mechanism: `listener.name.NAME.plain.connections.max.reauth.ms`.",
     )
     .unit(Unit::Milliseconds),
+    ConfigKey::new(
+        "delegation.token.expiry.check.interval.ms",
+        Kind::Long(1, i64::MAX),
+        Some("3600000"),
+        "How long a delegation token is still listed after its end.",
+    )
+    .unit(Unit::Milliseconds),
+    ConfigKey::new(
+        "delegation.token.expiry.time.ms",
+        Kind::Long(1, i64::MAX),
+        Some("86400000"),
+        "How long a delegation token holds unless it is renewed.",
+    )
+    .unit(Unit::Milliseconds),
+    ConfigKey::new(
+        "delegation.token.max.lifetime.ms",
+        Kind::Long(1, i64::MAX),
+        Some("604800000"),
+        "How long a delegation token can be made to hold.",
+    )
+    .unit(Unit::Milliseconds),
+    ConfigKey::new(
+        "delegation.token.secret.key",
+        Kind::Password,
+        None,
+        "The secret that the passwords of delegation tokens follow from, the same on all \
+         brokers. Without it there are no such tokens.",
+    ),
     ConfigKey::new(
         "sasl.enabled.mechanisms",
         Kind::List,

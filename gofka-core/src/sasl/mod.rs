@@ -5,6 +5,7 @@
 //! Apache Kafka 4.4.0 tells them; why a login was refused is for the log alone.
 
 mod bearer;
+mod delegation;
 mod plain;
 mod scram;
 #[cfg(test)]
@@ -18,6 +19,7 @@ use crate::error::{ApiError, ErrorCode};
 use crate::principal::Principal;
 
 pub use bearer::{Bearer, BearerToken};
+pub use delegation::{DelegationToken, DelegationTokens, KnownTokens, TokenKey};
 pub use plain::PlainUsers;
 use scram::Exchange;
 pub use scram::{
@@ -84,7 +86,9 @@ impl LoginRules {
     pub fn lifetime(&self, accepted: &Accepted) -> Option<Duration> {
         let limit = self.lifetimes.get(&accepted.mechanism).copied();
         match accepted.proof {
-            Proof::Token { left } => Some(limit.map_or(left, |limit| limit.min(left))),
+            Proof::Token { left } | Proof::Delegation { left, .. } => {
+                Some(limit.map_or(left, |limit| limit.min(left)))
+            }
             Proof::Setting | Proof::Password(_) => limit,
         }
     }
@@ -153,6 +157,34 @@ pub enum Proof {
         /// How long it holds from now on.
         left: Duration,
     },
+    /// A delegation token.
+    Delegation {
+        /// As it was at the login.
+        token: Arc<DelegationToken>,
+        /// How long it holds from now on.
+        left: Duration,
+    },
+}
+
+impl Proof {
+    /// Whether the metadata can take it back.
+    #[must_use]
+    pub fn is_revocable(&self) -> bool {
+        matches!(self, Self::Password(_) | Self::Delegation { .. })
+    }
+
+    /// Whether the metadata has left it as good as it was. A token that ends earlier now is not:
+    /// its client has heard of the former end.
+    #[must_use]
+    pub fn holds(&self, users: &ScramUsers, tokens: &DelegationTokens) -> bool {
+        match self {
+            Self::Setting | Self::Token { .. } => true,
+            Self::Password(password) => password.holds(users),
+            Self::Delegation { token, .. } => {
+                tokens.get(&token.id).is_some_and(|known| known.expiry >= token.expiry)
+            }
+        }
+    }
 }
 
 /// The login of one connection: first [`Login::choose`], then [`Login::take`] until it ends.
@@ -162,6 +194,7 @@ pub struct Login {
     state: State,
     /// How the connection has logged in before, and as whom.
     earlier: Option<(Mechanism, Principal)>,
+    tokens: Option<KnownTokens>,
 }
 
 #[derive(Debug)]
@@ -180,13 +213,18 @@ impl Login {
     /// A client that has said nothing yet.
     #[must_use]
     pub fn new(rules: Arc<LoginRules>) -> Self {
-        Self { rules, state: State::Begins, earlier: None }
+        Self { rules, state: State::Begins, earlier: None, tokens: None }
     }
 
     /// A client that renews its login: it has to use the same mechanism, and to be the same.
     #[must_use]
     pub fn again(rules: Arc<LoginRules>, mechanism: Mechanism, principal: Principal) -> Self {
         Self { earlier: Some((mechanism, principal)), ..Self::new(rules) }
+    }
+
+    /// The next message may name one of these delegation tokens.
+    pub fn offer(&mut self, tokens: KnownTokens) {
+        self.tokens = Some(tokens);
     }
 
     /// The rules of its listener.
@@ -254,6 +292,7 @@ impl Login {
 
     fn step(&mut self, message: &[u8], users: &ScramUsers, nonce: &str) -> Result<Step, Refusal> {
         let state = std::mem::replace(&mut self.state, State::Over);
+        let tokens = self.tokens.take();
         if let (State::Chosen(chosen), Some((earlier, _))) = (&state, &self.earlier)
             && chosen != earlier
         {
@@ -272,7 +311,8 @@ impl Login {
                 Ok(Step::Done { answer: Vec::new(), accepted })
             }
             State::Chosen(Mechanism::Scram(mechanism)) => {
-                let (exchange, answer) = Exchange::begin(mechanism, message, users, nonce)?;
+                let (exchange, answer) =
+                    Exchange::begin(mechanism, message, users, tokens.as_ref(), nonce)?;
                 self.state = State::Asked(Box::new(exchange));
                 Ok(Step::Continue(answer))
             }

@@ -14,7 +14,7 @@ use serde::{Deserialize, Serialize};
 use sha2::{Digest, Sha256, Sha512};
 use subtle::ConstantTimeEq;
 
-use super::{Accepted, FOR_ANOTHER, Mechanism, Proof, Refusal, Step, shown};
+use super::{Accepted, FOR_ANOTHER, KnownTokens, Mechanism, Proof, Refusal, Step, shown};
 use crate::principal::Principal;
 
 /// Users by name, and what is known of their passwords.
@@ -65,6 +65,19 @@ impl ScramMechanism {
             Self::Sha256 => Sha256::digest(bytes).as_slice().to_vec(),
             Self::Sha512 => Sha512::digest(bytes).as_slice().to_vec(),
         }
+    }
+
+    /// A password, hashed as a client does it (PBKDF2, RFC 8018).
+    pub(super) fn salted(self, password: &str, salt: &[u8], iterations: i32) -> Vec<u8> {
+        let mut last = self.keyed_hash(password.as_bytes(), &[salt, &1u32.to_be_bytes()].concat());
+        let mut sum = last.clone();
+        for _ in 1..iterations {
+            last = self.keyed_hash(password.as_bytes(), &last);
+            for (sum, byte) in sum.iter_mut().zip(&last) {
+                *sum ^= byte;
+            }
+        }
+        sum
     }
 
     pub(super) fn keyed_hash(self, key: &[u8], bytes: &[u8]) -> Vec<u8> {
@@ -179,7 +192,9 @@ impl UsedPassword {
 pub(super) struct Exchange {
     mechanism: ScramMechanism,
     user: String,
-    is_known: bool,
+    has_token: bool,
+    /// Who the client is if it knows the password, where there is such a user or token.
+    known: Option<(Principal, Proof)>,
     credential: ScramCredential,
     /// What both sides have said, as they sign it.
     said: String,
@@ -193,29 +208,40 @@ impl Exchange {
         mechanism: ScramMechanism,
         message: &[u8],
         users: &ScramUsers,
+        tokens: Option<&KnownTokens>,
         nonce: &str,
     ) -> Result<(Self, Vec<u8>), Refusal> {
         let text = std::str::from_utf8(message).ok().filter(|it| it.len() <= MESSAGE_BYTES_MAX);
         let first = text.and_then(First::parse).ok_or_else(|| unreadable(mechanism))?;
         let stand_in = ScramCredential::of_nobody(mechanism, &first.user, users);
-        let known = users.get(&first.user).and_then(|own| own.get(&mechanism));
-        let known = known.filter(|_| !first.has_token);
         if first.speaks_for.as_ref().is_some_and(|other| *other != first.user) {
             return Err(Refusal::failed(FOR_ANOTHER, FOR_ANOTHER));
         }
-        let credential = known.unwrap_or(&stand_in).clone();
+        let First { user, has_token, .. } = first;
+        let found = if has_token {
+            tokens.and_then(|tokens| tokens.login(&user, mechanism, &stand_in))
+        } else {
+            users.get(&user).and_then(|own| own.get(&mechanism)).map(|credential| {
+                let used =
+                    UsedPassword { user: user.clone(), mechanism, credential: credential.clone() };
+                (credential.clone(), Principal::user(user.clone()), Proof::Password(used))
+            })
+        };
+        let (credential, known) = match found {
+            Some((credential, principal, proof)) => (credential, Some((principal, proof))),
+            None => (stand_in, None),
+        };
         let nonce = format!("{}{nonce}", first.nonce);
         let salt = BASE64_STANDARD.encode(&credential.salt);
         let answer = format!("r={nonce},s={salt},i={}", credential.iterations);
         let said = format!("{},{answer}", first.signed);
-        let is_known = known.is_some();
-        let exchange = Self { mechanism, user: first.user, is_known, credential, said, nonce };
+        let exchange = Self { mechanism, user, has_token, known, credential, said, nonce };
         Ok((exchange, answer.into_bytes()))
     }
 
     /// Checks what the client proves.
     pub(super) fn finish(self, message: &[u8]) -> Result<Step, Refusal> {
-        let Self { mechanism, credential, .. } = &self;
+        let (mechanism, credential) = (&self.mechanism, &self.credential);
         let text = std::str::from_utf8(message).ok();
         let last = text.and_then(Last::parse).ok_or_else(|| unreadable(*mechanism))?;
         // librdkafka before 2.6.1 repeats its own part in front, which Kafka takes, too.
@@ -229,21 +255,25 @@ impl Exchange {
         let is_right = bool::from(mechanism.hash(&client_key).ct_eq(&credential.stored_key));
         let user = shown(&self.user);
         let name = mechanism.name();
-        if !self.is_known {
-            let cause = format!(
-                "there is no user {user} with a password for {name}: gofka user add makes one"
-            );
+        let Some((principal, proof)) = self.known else {
+            let cause = if self.has_token {
+                format!(
+                    "there is no delegation token {user} that holds, or no \
+                     delegation.token.secret.key"
+                )
+            } else {
+                format!(
+                    "there is no user {user} with a password for {name}: gofka user add makes one"
+                )
+            };
             return Err(failed(*mechanism, cause));
-        }
+        };
         if !is_right || last.proof.len() != signature.len() {
             return Err(failed(*mechanism, format!("the password of {user} is another one")));
         }
-        let proof = mechanism.keyed_hash(&credential.server_key, said.as_bytes());
-        let answer = format!("v={}", BASE64_STANDARD.encode(proof)).into_bytes();
-        let Self { user, mechanism, credential, .. } = self;
-        let principal = Principal::user(user.clone());
-        let proof = Proof::Password(UsedPassword { user, mechanism, credential });
-        let accepted = Accepted { mechanism: Mechanism::Scram(mechanism), principal, proof };
+        let own = mechanism.keyed_hash(&credential.server_key, said.as_bytes());
+        let answer = format!("v={}", BASE64_STANDARD.encode(own)).into_bytes();
+        let accepted = Accepted { mechanism: Mechanism::Scram(*mechanism), principal, proof };
         Ok(Step::Done { answer, accepted })
     }
 }

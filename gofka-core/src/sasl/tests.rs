@@ -6,6 +6,7 @@ use base64::Engine;
 use base64::prelude::BASE64_STANDARD;
 
 use super::*;
+use crate::time::TimestampMs;
 
 const SHA256: ScramMechanism = ScramMechanism::Sha256;
 const SHA512: ScramMechanism = ScramMechanism::Sha512;
@@ -15,25 +16,11 @@ const FIRST: &str = "n,,n=user,r=rOprNGfwEbeRWgbNEkqO";
 const ASKED: &str = "r=rOprNGfwEbeRWgbNEkqO%hvYDpWUa2RaTCAfuxFIlj)hNlF$k0,\
                      s=W22ZaJ0SNY7soEsUEjb6gQ==,i=4096";
 
-/// The password hashed as a client does it (PBKDF2, RFC 8018).
-fn salted(mechanism: ScramMechanism, password: &str, salt: &[u8], iterations: i32) -> Vec<u8> {
-    let first = [salt, &1u32.to_be_bytes()].concat();
-    let mut last = mechanism.keyed_hash(password.as_bytes(), &first);
-    let mut sum = last.clone();
-    for _ in 1..iterations {
-        last = mechanism.keyed_hash(password.as_bytes(), &last);
-        for (sum, byte) in sum.iter_mut().zip(&last) {
-            *sum ^= byte;
-        }
-    }
-    sum
-}
-
 /// The user of RFC 7677, `user` with the password `pencil`, and the secret for those who are none.
 fn users() -> ScramUsers {
     let salt = BASE64_STANDARD.decode("W22ZaJ0SNY7soEsUEjb6gQ==").unwrap();
     let credential = |mechanism| {
-        let password = salted(mechanism, "pencil", &salt, 4096);
+        let password = ScramMechanism::salted(mechanism, "pencil", &salt, 4096);
         (mechanism, ScramCredential::new(mechanism, &password, salt.clone(), 4096))
     };
     let secret = ScramCredential::new(SHA256, b"secret", Vec::new(), 4096);
@@ -268,5 +255,53 @@ fn a_message_without_one_token_is_refused() {
         let message = format!("n,,|{pairs}|").replace('|', "\x01");
         let refused = login("OAUTHBEARER").take(message.as_bytes(), &ScramUsers::new(), "");
         assert_eq!(code(&refused.unwrap_err()), ErrorCode::SaslAuthenticationFailed, "{pairs}");
+    }
+}
+
+/// A token of ann's that holds until then.
+fn tokens(expiry: i64) -> DelegationTokens {
+    let [id, owner, requester] = ["id", "ann", "root"].map(str::to_owned);
+    let [issued, expiry, max] = [0, expiry, 900].map(TimestampMs);
+    let token = DelegationToken { id, owner, requester, renewers: Vec::new(), issued, expiry, max };
+    [(token.id.clone(), Arc::new(token))].into()
+}
+
+/// Logs in at 40 with `first`, and with the password that `secret` gives the token.
+fn delegated(first: &str, secret: &str, expiry: i64) -> Result<Step, Refusal> {
+    use sha2::{Digest, Sha256};
+    let mut login = login("SCRAM-SHA-256");
+    let key = Arc::new(TokenKey::new("key"));
+    login.offer(KnownTokens { key, tokens: Arc::new(tokens(expiry)), now: TimestampMs(40) });
+    let Step::Continue(asked) = login.take(format!("n,,{first}").as_bytes(), &users(), "b")? else {
+        panic!("it is asked");
+    };
+    let asked = String::from_utf8(asked).unwrap();
+    let salt = asked.strip_prefix("r=ab,s=").unwrap().strip_suffix(",i=4096").unwrap();
+    let password = BASE64_STANDARD.encode(TokenKey::new(secret).hmac("id"));
+    let salted = SHA256.salted(&password, &BASE64_STANDARD.decode(salt).unwrap(), 4096);
+    let key = SHA256.keyed_hash(&salted, b"Client Key");
+    let said = format!("{first},{asked},c=biws,r=ab");
+    let signature = SHA256.keyed_hash(&Sha256::digest(&key), said.as_bytes());
+    let proof: Vec<u8> = key.iter().zip(signature).map(|(key, byte)| key ^ byte).collect();
+    login.take(format!("c=biws,r=ab,p={}", BASE64_STANDARD.encode(proof)).as_bytes(), &users(), "")
+}
+
+#[test]
+fn who_has_a_delegation_token_is_its_owner_while_it_holds() {
+    let first = "n=id,r=a,tokenauth=true";
+    let Ok(Step::Done { accepted, .. }) = delegated(first, "key", 100) else { panic!("it is in") };
+    assert_eq!(accepted.principal, Principal::delegated("ann".to_owned()));
+    assert_eq!(LoginRules::default().lifetime(&accepted), Some(Duration::from_millis(60)));
+    let holds = |tokens| accepted.proof.holds(&users(), &tokens);
+    let later = [tokens(100), tokens(200), tokens(99), DelegationTokens::new()];
+    assert_eq!(later.map(holds), [true, true, false, false]);
+    for (first, secret, expiry, cause) in [
+        (first, "other", 100, "is another one"),
+        (first, "key", 40, "no delegation token"),
+        ("n=user,r=a,tokenauth=true", "key", 100, "no delegation token"),
+        ("n=id,r=a", "key", 100, "no user"),
+    ] {
+        let refused = delegated(first, secret, expiry).unwrap_err();
+        assert!(refused.cause.contains(cause), "{refused:?}");
     }
 }

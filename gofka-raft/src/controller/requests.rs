@@ -6,6 +6,7 @@ use gofka_core::error::{ApiError, ErrorCode};
 use gofka_core::ids::{
     LeaderEpoch, NodeId, PartitionIndex, ProducerId, TopicId, TopicName, TopicPartition,
 };
+use gofka_core::time::TimestampMs;
 
 use super::Controller;
 use crate::image::Endpoint;
@@ -15,13 +16,13 @@ use crate::raft::{Member, MemberRole};
 use crate::request_types::{
     AlterPartitions, BrokerEpoch, BrokerHeartbeat, BrokerRegistration, ConfigAlteration,
     CreatedTopic, ElectionKind, HeartbeatAnswer, NewPartitions, NewTopic, PartitionState,
-    ProducerIdBlock, QuotaAlteration, Reassignment, TopicRef, UserChange,
+    ProducerIdBlock, QuotaAlteration, Reassignment, TokenChange, TopicRef, UserChange,
 };
 use crate::requests::{
-    AllocateProducerIds, AlterConfigs, AlterIsr, AlterQuotas, AlterReassignments, AlterUsers,
-    ControllerRequest, CreateAcls, CreatePartitions, CreateTopics, DeleteAcls, DeleteTopics,
-    ElectLeaders, Heartbeat, LoseReplicas, RegisterBroker, SetEndpoints, SkipLeaderEpochs,
-    SkipProducerIds, StepAside, UnregisterBroker,
+    AllocateProducerIds, AlterConfigs, AlterIsr, AlterQuotas, AlterReassignments, AlterToken,
+    AlterUsers, ControllerRequest, CreateAcls, CreatePartitions, CreateTopics, DeleteAcls,
+    DeleteTopics, ElectLeaders, Heartbeat, LoseReplicas, RegisterBroker, SetEndpoints,
+    SkipLeaderEpochs, SkipProducerIds, StepAside, UnregisterBroker,
 };
 
 impl Controller {
@@ -77,6 +78,14 @@ impl Controller {
             return each(count, Err(refused));
         }
         each(count, self.request(AlterUsers { changes }).await)
+    }
+
+    /// Makes, renews or ends a delegation token; until when it holds then.
+    pub async fn alter_token(&self, change: TokenChange) -> Result<TimestampMs, ApiError> {
+        if matches!(change, TokenChange::Create { .. }) {
+            self.check_for_security("Delegation tokens").await?;
+        }
+        self.request(AlterToken { change }).await?
     }
 
     /// Adds ACLs. One answer for each of `acls`, in order: whether it is new.

@@ -30,6 +30,7 @@ mod reassignments;
 #[cfg(test)]
 mod reassignments_tests;
 mod replication;
+mod tokens;
 mod topic_name;
 mod topics;
 #[cfg(test)]
@@ -62,6 +63,7 @@ pub(crate) use producer_ids::skip_producer_ids;
 pub(crate) use quotas::alter_quotas;
 pub use reassignments::{alter_reassignments, list_reassignments};
 pub(crate) use replication::raise_replication;
+pub(crate) use tokens::alter_token;
 pub use topics::{create_topics, delete_topics};
 pub(crate) use trust::{change_trust, review_trust};
 pub(crate) use users::alter_users;

@@ -3,21 +3,25 @@
 use gofka_core::error::{ApiError, ErrorCode};
 use gofka_core::sasl::{NOBODY, ScramCredential, ScramMechanism};
 
-use super::{Decision, Environment};
+use super::{Decision, Environment, tokens};
 use crate::image::MetadataImage;
 use crate::record::MetadataRecord;
 use crate::request_types::UserChange;
 
-/// Keeps passwords, or forgets them. No user may be changed twice.
+/// Keeps passwords, or forgets them, and with the last one a user's delegation tokens. No user may
+/// be changed twice.
 pub(crate) fn alter_users(
     image: &MetadataImage,
     environment: Environment<'_>,
     changes: &[UserChange],
 ) -> Decision<Vec<Result<(), ApiError>>> {
     let mut records = Vec::new();
-    let mut answer = Vec::new();
+    let (mut answer, mut gone) = (Vec::new(), Vec::new());
     for UserChange { user, mechanism, credential } in changes {
         let is_there = image.users.get(user).is_some_and(|own| own.contains_key(mechanism));
+        if credential.is_none() && is_there && image.users[user].len() == 1 {
+            gone.push(user);
+        }
         let (user, mechanism) = (user.clone(), *mechanism);
         answer.push(match credential.clone() {
             Some(credential) => {
@@ -34,6 +38,7 @@ pub(crate) fn alter_users(
             }
         });
     }
+    records.extend(tokens::without(image, &gone));
     if !records.is_empty() && !image.users.contains_key(NOBODY) {
         records.insert(0, secret(environment));
     }
@@ -41,7 +46,7 @@ pub(crate) fn alter_users(
 }
 
 /// What brokers answer those with who are nobody, see [`NOBODY`].
-fn secret(environment: Environment<'_>) -> MetadataRecord {
+pub(super) fn secret(environment: Environment<'_>) -> MetadataRecord {
     let [first, second] = [(); 2].map(|()| (environment.new_id)());
     let credential = ScramCredential {
         salt: Vec::new(),

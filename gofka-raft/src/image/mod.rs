@@ -16,7 +16,7 @@ use gofka_core::ids::{
     Uuid,
 };
 use gofka_core::quota::Quotas;
-use gofka_core::sasl::{NOBODY, ScramUsers};
+use gofka_core::sasl::{DelegationTokens, NOBODY, ScramUsers};
 
 use serde::{Deserialize, Serialize};
 
@@ -47,6 +47,8 @@ pub struct MetadataImage {
     pub next_producer_id: ProducerId,
     /// Users who log in with a password.
     pub users: Arc<ScramUsers>,
+    /// Delegation tokens, by their ids.
+    pub tokens: Arc<DelegationTokens>,
     /// Who may do what.
     pub acls: Arc<Acls>,
     /// How much users, clients and addresses may do.

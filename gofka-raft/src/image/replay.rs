@@ -3,7 +3,7 @@
 use std::cmp::Ordering;
 use std::sync::Arc;
 
-use gofka_core::ids::{PartitionIndex, TopicId};
+use gofka_core::ids::{NodeId, PartitionIndex, TopicId};
 use gofka_core::sasl::ScramMechanism;
 
 use super::trust::{Fingerprint, NodeTrust};
@@ -55,18 +55,12 @@ impl MetadataImage {
                 in_controlled_shutdown,
                 log_dirs,
             } => {
-                let change = |broker: &mut BrokerImage| {
-                    broker.fenced = fenced.unwrap_or(broker.fenced);
-                    broker.in_controlled_shutdown |= in_controlled_shutdown;
-                    if !log_dirs.is_empty() {
-                        broker.log_dirs.clone_from(log_dirs);
-                    }
-                };
-                let broker = Arc::make_mut(&mut self.brokers)
-                    .get_mut(id)
-                    .filter(|broker| broker.epoch == *epoch)
-                    .ok_or_else(|| ReplayError(format!("broker {id} of epoch {epoch}")))?;
-                change(Arc::make_mut(broker));
+                let broker = self.broker_to_change(*id, *epoch)?;
+                broker.fenced = fenced.unwrap_or(broker.fenced);
+                broker.in_controlled_shutdown |= in_controlled_shutdown;
+                if !log_dirs.is_empty() {
+                    broker.log_dirs.clone_from(log_dirs);
+                }
             }
             MetadataRecord::Acl { id, acl } => {
                 Arc::make_mut(&mut self.acls).insert(*id, acl.clone());
@@ -74,6 +68,12 @@ impl MetadataImage {
             MetadataRecord::RemoveAcl { id } => {
                 let removed = Arc::make_mut(&mut self.acls).remove(*id);
                 removed.ok_or_else(|| ReplayError(format!("ACL {id}")))?;
+            }
+            MetadataRecord::DelegationToken(token) => {
+                Arc::make_mut(&mut self.tokens).insert(token.id.clone(), token.clone());
+            }
+            MetadataRecord::RemoveDelegationToken { id } => {
+                Arc::make_mut(&mut self.tokens).remove(id);
             }
             MetadataRecord::UserCredential { user, mechanism, credential } => {
                 let own = Arc::make_mut(&mut self.users).entry(user.clone()).or_default();
@@ -89,6 +89,16 @@ impl MetadataImage {
             MetadataRecord::NoOp => {}
         }
         Ok(())
+    }
+
+    fn broker_to_change(
+        &mut self,
+        id: NodeId,
+        epoch: i64,
+    ) -> std::result::Result<&mut BrokerImage, ReplayError> {
+        let broker = Arc::make_mut(&mut self.brokers).get_mut(&id);
+        let broker = broker.filter(|broker| broker.epoch == epoch).map(Arc::make_mut);
+        broker.ok_or_else(|| ReplayError(format!("broker {id} of epoch {epoch}")))
     }
 
     fn topic_to_change(
@@ -261,6 +271,7 @@ impl MetadataImage {
                 }
             }));
         }
+        records.extend(self.tokens.values().cloned().map(MetadataRecord::DelegationToken));
         let acls = self.acls.all();
         records.extend(acls.map(|(id, acl)| MetadataRecord::Acl { id, acl: acl.clone() }));
         for (entity, own) in self.quotas.iter() {
@@ -278,7 +289,7 @@ impl MetadataImage {
         }));
         if self.next_producer_id.0 > 0 {
             records.push(MetadataRecord::ProducerIds {
-                broker: gofka_core::ids::NodeId::NONE,
+                broker: NodeId::NONE,
                 broker_epoch: -1,
                 next: self.next_producer_id,
             });

@@ -7,10 +7,12 @@ mod codec;
 pub(crate) mod control;
 pub(crate) mod wire;
 
+use std::sync::Arc;
+
 use gofka_core::authorizer::Acl;
 use gofka_core::ids::{NodeId, PartitionIndex, ProducerId, TopicId, TopicName};
 use gofka_core::quota::{QuotaEntity, QuotaKey};
-use gofka_core::sasl::{ScramCredential, ScramMechanism};
+use gofka_core::sasl::{DelegationToken, ScramCredential, ScramMechanism};
 
 use crate::image::trust::{Fingerprint, NodeTrust, TrustPolicy};
 use crate::image::{BrokerImage, ConfigResource, PartitionImage};
@@ -67,6 +69,13 @@ pub enum MetadataRecord {
     RemoveTopic {
         /// Which.
         id: TopicId,
+    },
+    /// Type 10: a delegation token, new or changed.
+    DelegationToken(Arc<DelegationToken>),
+    /// Type 26: a delegation token goes.
+    RemoveDelegationToken {
+        /// Which.
+        id: String,
     },
     /// Type 11: a user has a password, or another one.
     UserCredential {

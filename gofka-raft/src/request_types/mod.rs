@@ -2,6 +2,7 @@
 
 mod brokers;
 mod partitions;
+mod tokens;
 mod trust;
 
 use std::collections::BTreeMap;
@@ -19,6 +20,7 @@ pub use partitions::{
     AlterPartitions, ElectionKind, IsrChange, IsrMember, OngoingReassignment, PartitionState,
     Reassignment,
 };
+pub use tokens::TokenChange;
 pub use trust::TrustChange;
 
 /// A topic to be made.

@@ -12,7 +12,7 @@ use gofka_core::ids::{
     LeaderEpoch, NodeId, Offset, PartitionEpoch, PartitionIndex, ProducerId, TopicId, TopicName,
     TopicPartition,
 };
-use gofka_core::sasl::{ScramCredential, ScramMechanism};
+use gofka_core::sasl::{DelegationToken, ScramCredential, ScramMechanism};
 use gofka_core::time::TimestampMs;
 use openraft::error::{InstallSnapshotError, SnapshotMismatch};
 use openraft::raft::{
@@ -33,7 +33,8 @@ use crate::{
     ConfigAlteration, ConfigResource, CreatedTopic, ElectionKind, Endpoint, FeatureRange, Greeting,
     HeartbeatAnswer, IsrChange, IsrMember, JoinRequest, Member, MemberRole, MemberView,
     NewPartitions, NewTopic, NodeWish, NotAdmitted, PartitionState, PeerApi, ProducerIdBlock,
-    QuorumView, QuotaAlteration, Reassignment, ResourceKind, TopicRef, UserChange, VoterChange,
+    QuorumView, QuotaAlteration, Reassignment, ResourceKind, TokenChange, TopicRef, UserChange,
+    VoterChange,
 };
 
 const TOPIC: TopicId = TopicId(id(b't'));
@@ -137,6 +138,11 @@ requests! {
         () => b"\x00\x12";
     SetEndpoints { broker: NODE, epoch: EPOCH, endpoints: vec![] } = b"\x1b\x02\n\x00",
         Ok(()) => b"\x00\x00\x12";
+    AlterToken {
+        change: TokenChange::Remove { id: text("id"), by: text("ann"), now: TimestampMs(1) },
+    }
+        = b"\x1c\x02\x02id\x03ann\x02",
+        Ok(TimestampMs(2)) => b"\x00\x00\x04\x12";
 }
 
 fn new_topic() -> NewTopic {
@@ -319,6 +325,28 @@ fn parts_of_acls() {
     });
     each_variant!(check, PatternType { Literal {} = b"\x00", Prefixed {} = b"\x01" });
     each_variant!(check, Permission { Deny {} = b"\x00", Allow {} = b"\x01" });
+}
+
+#[test]
+fn changes_of_tokens() {
+    let [id, by] = ["id", "by"].map(text);
+    let [issued, now, until] = [1, 2, 3].map(TimestampMs);
+    let (owner, requester, renewers) = (text("ann"), text("root"), vec![text("bob")]);
+    let token = DelegationToken {
+        id: id.clone(),
+        owner,
+        requester,
+        renewers,
+        issued,
+        expiry: now,
+        max: until,
+    };
+    each_variant!(check, TokenChange {
+        Create { token, needs_user: true, forget_before: now }
+            = b"\x00\x02id\x03ann\x04root\x01\x03bob\x02\x04\x06\x01\x04",
+        Limit { id: id.clone(), by: by.clone(), now, until } = b"\x01\x02id\x02by\x04\x06",
+        Remove { id, by, now } = b"\x02\x02id\x02by\x04",
+    });
 }
 
 #[test]

@@ -127,10 +127,14 @@ impl RequestContext {
     }
 }
 
-/// Whether that changes users, rights, quotas, settings or the cluster itself.
+/// Whether that changes users, rights, quotas, settings or the cluster itself, or gets the token of
+/// somebody else.
 fn administers(operation: Operation, resource: ResourceType) -> bool {
     let alters = matches!(operation, Operation::Alter | Operation::ClusterAction);
-    operation == Operation::AlterConfigs || (alters && resource == ResourceType::Cluster)
+    let of_others = matches!(resource, ResourceType::User | ResourceType::DelegationToken);
+    of_others
+        || operation == Operation::AlterConfigs
+        || (alters && resource == ResourceType::Cluster)
 }
 
 /// What a client hears that lacks a right to such a resource.
@@ -251,5 +255,13 @@ mod tests {
         assert_eq!(operations::of_group(&ann, "g", true), 3400);
         assert_eq!(operations::of_cluster(&ann, true), 8096);
         stop(broker).await;
+    }
+
+    #[test]
+    fn the_tokens_of_others_are_for_administrators() {
+        assert!(administers(Operation::CreateTokens, ResourceType::User));
+        assert!(administers(Operation::DescribeTokens, ResourceType::User));
+        assert!(administers(Operation::Describe, ResourceType::DelegationToken));
+        assert!(!administers(Operation::Describe, ResourceType::Topic));
     }
 }

@@ -9,7 +9,9 @@ use std::net::SocketAddr;
 use gofka_core::authorizer::Acl;
 use gofka_core::config::{any_broker_key, client_metrics_key, group_key, topic_key};
 use gofka_core::ids::{TopicId, TopicName};
+use gofka_core::sasl::DelegationToken;
 use gofka_core::security::SecurityRequest;
+use gofka_core::time::TimestampMs;
 use gofka_raft::{AlterOp, ConfigAlteration, CreatedTopic, QuotaAlteration, ResourceKind};
 
 use super::RequestContext;
@@ -75,6 +77,20 @@ pub(super) fn altered(context: &RequestContext, changes: &str) {
 pub(super) fn password_changed(context: &RequestContext, user: &str) {
     let (principal, peer, client) = who(context);
     tracing::info!(target: TARGET, user, principal, %peer, client, "a password was changed");
+}
+
+/// A delegation token holds until `expiry`; `what` has happened to it.
+pub(super) fn token_changed(
+    context: &RequestContext,
+    token: &DelegationToken,
+    expiry: TimestampMs,
+    what: &str,
+) {
+    let (principal, peer, client) = who(context);
+    let (id, owner) = (&token.id, audit::shown(&token.owner));
+    tracing::info!(
+        target: TARGET, id, owner, %expiry, principal, %peer, client, "a delegation token {what}"
+    );
 }
 
 /// Somebody may do something from now on, or must not.

@@ -1,20 +1,24 @@
 //! CreateDelegationToken (38), versions 1-3: a token to log in with (KIP-48).
 //!
-//! Behaviour: DELEGATION_TOKEN_AUTH_DISABLED, as on a Kafka without a key for tokens, and
-//! DELEGATION_TOKEN_REQUEST_NOT_ALLOWED to who has not shown who it is.
+//! Behaviour: DELEGATION_TOKEN_AUTH_DISABLED without `delegation.token.secret.key`, and
+//! DELEGATION_TOKEN_REQUEST_NOT_ALLOWED to who has not shown who it is, or with a token.
 //!
 //! Rights: CreateTokens on the owner, if that is not who asks.
 //!
 //! Version notes: 2 flexible; 3 tokens for others, and who asked for them (KIP-373).
 
+use base64::Engine;
+use base64::prelude::BASE64_URL_SAFE_NO_PAD;
 use gofka_core::authorizer::{Operation, ResourceType};
 use gofka_core::error::ErrorCode;
+use gofka_core::ids::Uuid;
 use gofka_core::principal::Principal;
+use gofka_core::sasl::DelegationToken;
+use gofka_raft::TokenChange;
 use kafka_protocol::messages::{CreateDelegationTokenRequest, CreateDelegationTokenResponse};
 use kafka_protocol::protocol::StrBytes;
 
-use super::security_off::{no_time, no_tokens};
-use super::{Api, Outcome, RequestContext};
+use super::{Api, Outcome, RequestContext, delegation};
 
 /// The row of the table.
 pub const API: Api = Api::new::<CreateDelegationTokenRequest>(1, 3);
@@ -22,28 +26,77 @@ pub const API: Api = Api::new::<CreateDelegationTokenRequest>(1, 3);
 /// The first version whose answer names who has asked.
 const REQUESTER_SINCE: i16 = 3;
 
-/// Refuses.
+/// Asks the controller and waits until this broker has followed.
 pub async fn handle(context: &RequestContext, request: CreateDelegationTokenRequest) -> Outcome {
-    let response = refused(context.api_version, request, context.principal());
-    let owner = format!("{}:{}", response.principal_type, response.principal_name);
-    let is_other = owner != context.principal().to_string();
-    let code = match no_tokens(context) {
-        ErrorCode::DelegationTokenAuthDisabled
-            if is_other && !context.may(Operation::CreateTokens, ResourceType::User, &owner) =>
-        {
-            ErrorCode::DelegationTokenAuthorizationFailed
+    let response = with_names(context.api_version, request.clone(), context.principal());
+    let owner = (response.principal_type.as_str(), response.principal_name.as_str());
+    let (code, [issued, expiry, max], response) = match create(context, &request, owner).await {
+        Ok((token, hmac)) => {
+            let response = response.with_token_id(token.id.into()).with_hmac(hmac.into());
+            (ErrorCode::None, [token.issued.0, token.expiry.0, token.max.0], response)
         }
-        code => code,
+        Err(code) => (code, [delegation::code_and_time(Err(code)).1; 3], response),
     };
     let response = response
         .with_error_code(code.code())
-        .with_issue_timestamp_ms(no_time(code))
-        .with_expiry_timestamp_ms(no_time(code))
-        .with_max_timestamp_ms(no_time(code));
+        .with_issue_timestamp_ms(issued)
+        .with_expiry_timestamp_ms(expiry)
+        .with_max_timestamp_ms(max);
     Outcome::Now(context.reply(&response).with_error(code))
 }
 
-fn refused(
+/// A new token of `owner`, who is of this `kind`, and its secret.
+async fn create(
+    context: &RequestContext,
+    request: &CreateDelegationTokenRequest,
+    (kind, owner): (&str, &str),
+) -> Result<(DelegationToken, Vec<u8>), ErrorCode> {
+    let key = delegation::key(context);
+    if let Err(code @ ErrorCode::DelegationTokenRequestNotAllowed) = key {
+        return Err(code);
+    }
+    let requester = context.principal().name();
+    if (kind, owner) != (Principal::KIND, requester) {
+        context.check(Operation::CreateTokens, ResourceType::User, &format!("{kind}:{owner}"))?;
+    }
+    let mut kinds = request.renewers.iter().map(|it| it.principal_type.as_str());
+    if kinds.any(|kind| kind != Principal::KIND) || (key.is_ok() && kind != Principal::KIND) {
+        return Err(ErrorCode::InvalidPrincipalType);
+    }
+    let key = key?;
+    let max =
+        delegation::end_of(context, request.max_lifetime_ms, "delegation.token.max.lifetime.ms");
+    let token = DelegationToken {
+        id: new_id(),
+        owner: owner.to_owned(),
+        requester: requester.to_owned(),
+        renewers: request.renewers.iter().map(|it| it.principal_name.to_string()).collect(),
+        issued: context.now.wall,
+        expiry: max.min(delegation::end_of(context, 0, delegation::PERIOD)),
+        max,
+    };
+    let change = TokenChange::Create {
+        token: token.clone(),
+        needs_user: context.broker.controller.image().users.contains_key(requester),
+        forget_before: delegation::forget_before(context),
+    };
+    delegation::alter(context, &token, change).await?;
+    let hmac = key.hmac(&token.id);
+    Ok((token, hmac))
+}
+
+/// As Kafka's: none begins as a flag of a command does.
+fn new_id() -> String {
+    loop {
+        let id = BASE64_URL_SAFE_NO_PAD.encode(Uuid::new_v4());
+        if !id.starts_with('-') {
+            return id;
+        }
+    }
+}
+
+/// An answer that names the owner, and who asks.
+fn with_names(
     version: i16,
     request: CreateDelegationTokenRequest,
     asks: &Principal,
@@ -76,9 +129,9 @@ mod tests {
         let for_other = CreateDelegationTokenRequest::default()
             .with_owner_principal_type(text("User"))
             .with_owner_principal_name(text("ann"));
-        assert_eq!(refused(3, for_other.clone(), asks).principal_name.as_str(), "ann");
+        assert_eq!(with_names(3, for_other.clone(), asks).principal_name.as_str(), "ann");
         let for_itself = CreateDelegationTokenRequest::default();
-        assert_eq!(refused(3, for_itself, asks).principal_name.as_str(), "ANONYMOUS");
-        assert_encodes(&API, |version| refused(version, for_other.clone(), asks));
+        assert_eq!(with_names(3, for_itself, asks).principal_name.as_str(), "ANONYMOUS");
+        assert_encodes(&API, |version| with_names(version, for_other.clone(), asks));
     }
 }

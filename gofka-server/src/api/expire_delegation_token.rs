@@ -1,23 +1,39 @@
 //! ExpireDelegationToken (40), versions 1-2: a token ends, at once or later (KIP-48).
 //!
-//! Behaviour: DELEGATION_TOKEN_AUTH_DISABLED, as on a Kafka without a key for tokens, and
-//! DELEGATION_TOKEN_REQUEST_NOT_ALLOWED to who has not shown who it is.
+//! Behaviour: a period below zero removes it. Connections that have logged in with it end, too.
+//!
+//! Rights: its owner and its renewers may.
 //!
 //! Version notes: 2 is flexible.
 
+use gofka_core::error::ErrorCode;
+use gofka_core::time::TimestampMs;
+use gofka_raft::TokenChange;
 use kafka_protocol::messages::{ExpireDelegationTokenRequest, ExpireDelegationTokenResponse};
 
-use super::security_off::{no_time, no_tokens};
-use super::{Api, Outcome, RequestContext};
+use super::{Api, Outcome, RequestContext, delegation};
 
 /// The row of the table.
 pub const API: Api = Api::new::<ExpireDelegationTokenRequest>(1, 2);
 
-/// Refuses.
-pub async fn handle(context: &RequestContext, _request: ExpireDelegationTokenRequest) -> Outcome {
-    let code = no_tokens(context);
+/// Asks the controller and waits until this broker has followed.
+pub async fn handle(context: &RequestContext, request: ExpireDelegationTokenRequest) -> Outcome {
+    let (code, expiry) = delegation::code_and_time(expire(context, &request).await);
     let response = ExpireDelegationTokenResponse::default()
         .with_error_code(code.code())
-        .with_expiry_timestamp_ms(no_time(code));
+        .with_expiry_timestamp_ms(expiry);
     Outcome::Now(context.reply(&response).with_error(code))
+}
+
+async fn expire(
+    context: &RequestContext,
+    request: &ExpireDelegationTokenRequest,
+) -> Result<TimestampMs, ErrorCode> {
+    let token = delegation::find(context, &request.hmac)?;
+    let (id, by, now) = (token.id.clone(), context.principal().name().to_owned(), context.now.wall);
+    let change = match request.expiry_time_period_ms {
+        ..0 => TokenChange::Remove { id, by, now },
+        ms => TokenChange::Limit { id, by, now, until: TimestampMs(now.0.saturating_add(ms)) },
+    };
+    delegation::alter(context, &token, change).await
 }

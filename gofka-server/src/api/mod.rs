@@ -27,6 +27,7 @@ mod budget;
 mod change_lines;
 mod config_changes;
 mod context;
+mod delegation;
 mod duplicates;
 mod group_wire;
 mod leader_hint;
@@ -36,7 +37,6 @@ mod operations;
 mod order;
 mod permission;
 mod reply;
-mod security_off;
 mod security_requests;
 #[cfg(test)]
 mod support;

@@ -9,7 +9,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use gofka_core::config::LoginModule;
-use gofka_core::sasl::{LoginRules, Mechanism, PlainUsers};
+use gofka_core::sasl::{LoginRules, Mechanism, PlainUsers, TokenKey};
 
 use super::listeners::Listener;
 use super::security::{LOGIN_LIFETIME, OfListener};
@@ -46,6 +46,12 @@ pub(super) fn logins(
         }
     }
     all
+}
+
+/// The key for delegation tokens, where one is set.
+pub(super) fn token_key(settings: &BTreeMap<String, String>) -> Option<Arc<TokenKey>> {
+    let secret = settings.get("delegation.token.secret.key")?.trim();
+    (!secret.is_empty()).then(|| Arc::new(TokenKey::new(secret)))
 }
 
 fn rules(settings: &OfListener<'_>) -> Result<LoginRules, Vec<String>> {

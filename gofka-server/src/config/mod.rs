@@ -27,7 +27,7 @@ use gofka_core::authorizer::AuthorizerRules;
 use gofka_core::config::{
     BrokerName, ConfigLayers, ConfigValue, StaticConfig, broker_name, listener_setting,
 };
-use gofka_core::sasl::LoginRules;
+use gofka_core::sasl::{LoginRules, TokenKey};
 use gofka_core::security::TLS_LISTENER;
 
 pub use limits::connection_overrides;
@@ -109,6 +109,8 @@ pub struct ServerConfig {
     pub tls: BTreeMap<String, TlsSettings>,
     /// How clients log in to those of `listeners` that ask for it, by name.
     pub logins: BTreeMap<String, Arc<LoginRules>>,
+    /// What the passwords of delegation tokens follow from; `None` where there are none.
+    pub token_key: Option<Arc<TokenKey>>,
     /// Which tokens those of them take that have OAUTHBEARER, by name.
     pub oauth: BTreeMap<String, OAuthSettings>,
     /// What clients may do beside what ACLs say; `None` lets them do everything.
@@ -203,6 +205,7 @@ impl ServerConfig {
             tls,
             logins,
             oauth,
+            token_key: logins::token_key(&settings),
             authorizer,
             tls_listener,
             http,

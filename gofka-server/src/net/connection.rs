@@ -44,7 +44,7 @@ const YIELD_AFTER: Duration = Duration::from_millis(5);
 const HANDSHAKE_LIMIT: Duration = Duration::from_secs(30);
 
 /// Why a user's connections end.
-const REVOKED: &str = "the password that it has logged in with was changed or removed";
+const REVOKED: &str = "the password or token that it has logged in with was changed or removed";
 
 /// How the reader ends.
 enum ReaderEnd {

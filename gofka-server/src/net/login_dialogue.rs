@@ -8,7 +8,9 @@ use std::time::Duration;
 use bytes::Bytes;
 use gofka_core::error::ErrorCode;
 use gofka_core::ids::Uuid;
-use gofka_core::sasl::{Accepted, Bearer, BearerToken, Login, Mechanism, Refusal, Step};
+use gofka_core::sasl::{
+    Accepted, Bearer, BearerToken, KnownTokens, Login, Mechanism, Refusal, Step,
+};
 use kafka_protocol::messages::{
     ApiKey, SaslAuthenticateRequest, SaslAuthenticateResponse, SaslHandshakeRequest,
     SaslHandshakeResponse,
@@ -126,7 +128,12 @@ impl<'a> Dialogue<'a> {
         &mut self,
         said: &[u8],
     ) -> Result<(Bytes, Option<Admission>), Refusal> {
-        let users = self.shared.broker.controller.image().users.clone();
+        let broker = &self.shared.broker;
+        let users = broker.controller.image().users.clone();
+        if let Some(key) = broker.config.token_key.clone() {
+            let tokens = broker.controller.image().tokens.clone();
+            self.login.offer(KnownTokens { key, tokens, now: self.shared.clock.now().wall });
+        }
         let nonce = Uuid::new_v4().simple().to_string();
         let mut step = self.login.take(said, &users, &nonce);
         loop {

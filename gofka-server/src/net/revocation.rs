@@ -1,4 +1,5 @@
-//! Ends the connections that have logged in with a password which has changed, or is gone.
+//! Ends the connections that have logged in with a password which has changed or is gone, or with
+//! a delegation token that is gone or ends earlier.
 //!
 //! Called by `session.rs` after a login. One task follows the metadata, from the first login with
 //! SCRAM on. A connection hears of its end as it hears of the broker's stop, so that no request
@@ -7,7 +8,8 @@
 use std::collections::HashMap;
 use std::sync::{Arc, Once};
 
-use gofka_core::sasl::{Proof, ScramUsers, UsedPassword};
+use gofka_core::sasl::Proof;
+use gofka_raft::MetadataImage;
 use parking_lot::Mutex;
 use tokio_util::sync::CancellationToken;
 
@@ -15,8 +17,8 @@ use super::connection_context::ConnectionContext;
 
 /// The connections that have logged in with SCRAM.
 pub(super) struct Revocation {
-    /// By the id of each: its password, and what ends it.
-    watched: Mutex<HashMap<u64, (UsedPassword, CancellationToken)>>,
+    /// By the id of each: what it has shown, and what ends it.
+    watched: Mutex<HashMap<u64, (Proof, CancellationToken)>>,
     following: Once,
 }
 
@@ -24,7 +26,7 @@ pub(super) struct Revocation {
 pub(super) struct Watch {
     shared: Arc<ConnectionContext>,
     id: u64,
-    /// Cancelled when its password holds no more, or the broker stops.
+    /// Cancelled when what it has shown holds no more, or the broker stops.
     pub(super) ending: CancellationToken,
 }
 
@@ -33,9 +35,9 @@ impl Revocation {
         Self { watched: Mutex::default(), following: Once::new() }
     }
 
-    fn end_others_than(&self, users: &ScramUsers) {
-        for (password, ending) in self.watched.lock().values() {
-            if !password.holds(users) {
+    fn end_revoked(&self, image: &MetadataImage) {
+        for (proof, ending) in self.watched.lock().values() {
+            if !proof.holds(&image.users, &image.tokens) {
                 ending.cancel();
             }
         }
@@ -50,17 +52,20 @@ impl Watch {
 
     /// The connection has logged in with `proof`, and lasts no longer than that.
     pub(super) fn rests_on(&self, proof: Proof) {
-        let Proof::Password(password) = proof else { return };
+        if !proof.is_revocable() {
+            return;
+        }
         let Self { shared, id, ending } = self;
         shared.revocation.following.call_once(|| {
             shared.tasks.spawn(follow(shared.clone()));
         });
         let mut watched = shared.revocation.watched.lock();
         // It may have changed since the login began. Later changes find the connection listed.
-        if !password.holds(&shared.broker.controller.image().users) {
+        let image = shared.broker.controller.image();
+        if !proof.holds(&image.users, &image.tokens) {
             ending.cancel();
         }
-        watched.insert(*id, (password, ending.clone()));
+        watched.insert(*id, (proof, ending.clone()));
     }
 }
 
@@ -70,16 +75,17 @@ impl Drop for Watch {
     }
 }
 
-/// Looks at the connections whenever users have changed, until the broker stops.
+/// Looks at the connections whenever users or tokens have changed, until the broker stops.
 async fn follow(shared: Arc<ConnectionContext>) {
     let mut images = shared.broker.controller.subscribe();
-    let mut known = Arc::default();
+    let (mut users, mut tokens) = (Arc::default(), Arc::default());
     loop {
-        let users = images.borrow_and_update().users.clone();
-        if !Arc::ptr_eq(&users, &known) {
-            shared.revocation.end_others_than(&users);
-            known = users;
+        let image = images.borrow_and_update().clone();
+        if !Arc::ptr_eq(&image.users, &users) || !Arc::ptr_eq(&image.tokens, &tokens) {
+            shared.revocation.end_revoked(&image);
+            (users, tokens) = (image.users.clone(), image.tokens.clone());
         }
+        drop(image);
         if !matches!(shared.stopping.run_until_cancelled(images.changed()).await, Some(Ok(()))) {
             return;
         }

@@ -6,6 +6,7 @@ mod partition;
 mod quotas;
 #[cfg(test)]
 mod tests;
+mod tokens;
 mod users;
 
 use acls::{read_acl, write_acl};
@@ -15,6 +16,7 @@ use partition::{change_fields, read_partition, read_partition_change, write_part
 use quotas::{read_quota, write_quota};
 use serde::Serialize;
 use serde::de::DeserializeOwned;
+use tokens::{read_token, write_token, write_token_id};
 use users::{read_credential, read_removal, write_credential, write_removal};
 
 use super::MetadataRecord;
@@ -33,6 +35,8 @@ fn header_of(record: &MetadataRecord) -> (u32, u32) {
         MetadataRecord::Config { .. } => (4, 0),
         MetadataRecord::PartitionChange { .. } => (5, 2),
         MetadataRecord::RemoveTopic { .. } => (9, 0),
+        MetadataRecord::DelegationToken(_) => (10, 0),
+        MetadataRecord::RemoveDelegationToken { .. } => (26, 0),
         MetadataRecord::UserCredential { .. } => (11, 0),
         MetadataRecord::FeatureLevel { .. } => (12, 0),
         MetadataRecord::ClientQuota(_) => (14, 0),
@@ -112,6 +116,8 @@ fn write_body(out: &mut Writer, record: &MetadataRecord) {
             out.i64(*epoch);
             out.tags(&registration_change_fields(*fenced, *in_controlled_shutdown, log_dirs));
         }
+        MetadataRecord::DelegationToken(token) => write_token(out, token),
+        MetadataRecord::RemoveDelegationToken { id } => write_token_id(out, id),
         MetadataRecord::Acl { id, acl } => write_acl(out, *id, acl),
         MetadataRecord::UserCredential { user, mechanism, credential } => {
             write_credential(out, user, *mechanism, credential);
@@ -134,7 +140,7 @@ pub(super) fn decode(bytes: &[u8]) -> Result<MetadataRecord> {
     let version = input.uvarint()?;
     let highest = match kind {
         0 => 4,
-        1 | 2 | 4 | 9 | 11 | 12 | 14 | 15 | 18 | 19 | 20 | 22 | 7000 | 7001 => 0,
+        1 | 2 | 4 | 9 | 10 | 11 | 12 | 14 | 15 | 18 | 19 | 20 | 22 | 26 | 7000 | 7001 => 0,
         3 | 5 => 2,
         17 => 3,
         _ => return Err(DecodeError::UnknownType(kind)),
@@ -168,6 +174,8 @@ fn read_small(input: &mut Reader<'_>, kind: u32) -> Result<MetadataRecord> {
             value: input.nullable_string()?,
         },
         9 => MetadataRecord::RemoveTopic { id: TopicId(input.uuid()?) },
+        10 => read_token(input)?,
+        26 => MetadataRecord::RemoveDelegationToken { id: input.string()? },
         11 => read_credential(input)?,
         12 => MetadataRecord::FeatureLevel { name: input.string()?, level: input.i16()? },
         14 => read_quota(input)?,

@@ -4,7 +4,7 @@ use super::*;
 use gofka_core::authorizer::{Acl, Operation, PatternType, Permission, ResourceType};
 use gofka_core::ids::{LeaderEpoch, PartitionEpoch, PartitionIndex};
 use gofka_core::quota::{QuotaEntity, QuotaKey};
-use gofka_core::sasl::{ScramCredential, ScramMechanism};
+use gofka_core::sasl::{DelegationToken, ScramCredential, ScramMechanism};
 use gofka_core::security::PlainAccess;
 use gofka_core::time::TimestampMs;
 
@@ -89,6 +89,12 @@ fn credential() -> ScramCredential {
     ScramCredential { salt, stored_key, server_key, iterations: 4096 }
 }
 
+fn token() -> DelegationToken {
+    let [id, owner, requester, renewer] = ["id", "ann", "root", "bob"].map(str::to_owned);
+    let [issued, expiry, max] = [1, 2, 3].map(TimestampMs);
+    DelegationToken { id, owner, requester, renewers: vec![renewer], issued, expiry, max }
+}
+
 fn quota() -> QuotaChange {
     let entity = QuotaEntity::UserAndClientId(Some("ann".to_owned()), None);
     QuotaChange { entity, key: QuotaKey::ProducerByteRate, value: Some(1.5) }
@@ -145,6 +151,10 @@ fn records_come_back_as_written_and_cut_ones_are_refused() {
         Acl { id: id(b'a'), acl: acl() }
             = b"\x01\x12\x00aaaaaaaaaaaaaaaa\x03\x04tea\x04\tUser:ann\x02*\x08\x02\x00",
         RemoveAcl { id: id(b'a') } = b"\x01\x13\x00aaaaaaaaaaaaaaaa\x00",
+        DelegationToken(token().into())
+            = b"\x01\n\x00\tUser:ann\nUser:root\x02\tUser:bob\x00\x00\x00\x00\x00\x00\x00\x01\
+              \x00\x00\x00\x00\x00\x00\x00\x03\x00\x00\x00\x00\x00\x00\x00\x02\x03id\x00",
+        RemoveDelegationToken { id: "id".to_owned() } = b"\x01\x1a\x00\x03id\x00",
         NoOp {} = b"\x01\x14\x00\x00",
         RemoveUserCredential { user: "ann".to_owned(), mechanism: ScramMechanism::Sha256 }
             = b"\x01\x16\x00\x04ann\x01\x00",
