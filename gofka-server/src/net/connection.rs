@@ -24,6 +24,7 @@ use super::frames::{Frame, FrameError, Frames, SMALL_BYTES};
 use super::grammar::{self, Refusal};
 use super::header;
 use super::login;
+use super::login_budget::LoginPlace;
 use super::problem::Problem;
 use super::queue::{Answer, Queue, Ticket};
 use super::revocation::Watch;
@@ -59,13 +60,14 @@ pub(super) async fn run_with_tls(
     socket: TcpStream,
     config: TlsConfig,
     rules: Option<Arc<LoginRules>>,
+    place: LoginPlace,
     shared: Arc<ConnectionContext>,
     info: Arc<ConnectionInfo>,
 ) {
     let accepting = tokio::time::timeout(HANDSHAKE_LIMIT, TlsStream::accept(socket, &config));
     let agreed = tokio::select! {
         biased;
-        () = shared.stopping.cancelled() => return,
+        () = place.lost.cancelled() => return,
         agreed = accepting => agreed,
     };
     let stream = match agreed.unwrap_or(Err(HandshakeError::TooLate)) {
@@ -73,8 +75,9 @@ pub(super) async fn run_with_tls(
         Err(problem) => return Problem::Tls(problem).tell(&shared, &info),
     };
     if let Some(rules) = rules {
-        return run_after_login(stream, rules, shared, info).await;
+        return run_after_login(stream, rules, place, shared, info).await;
     }
+    drop(place);
     if let Some(name) = stream.client_name() {
         let tls = stream.tls_version();
         login::succeeded(&shared, &info, Principal::user(name), CERTIFICATE_LOGIN, tls);
@@ -86,14 +89,16 @@ pub(super) async fn run_with_tls(
 pub(super) async fn run_after_login(
     stream: impl Transport,
     rules: Arc<LoginRules>,
+    place: LoginPlace,
     shared: Arc<ConnectionContext>,
     info: Arc<ConnectionInfo>,
 ) {
     let logged_in = tokio::select! {
         biased;
-        () = shared.stopping.cancelled() => return,
+        () = place.lost.cancelled() => return,
         logged_in = login::run(&stream, rules.clone(), &shared, &info) => logged_in,
     };
+    drop(place);
     let problem = match logged_in {
         Ok(admission) => {
             let watch = Watch::new(&shared, info.id);

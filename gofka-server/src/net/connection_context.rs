@@ -10,6 +10,7 @@ use tokio_util::sync::CancellationToken;
 use tokio_util::task::TaskTracker;
 
 use super::log_limiter::LogLimiter;
+use super::login_budget::LoginBudget;
 use super::memory::MemoryBudget;
 use super::options::NetOptions;
 use super::plain_access::PlainGate;
@@ -33,6 +34,7 @@ pub(super) struct ConnectionContext {
     pub(super) reply_memory: MemoryBudget,
     /// For large messages of clients that have not logged in.
     pub(super) login_memory: MemoryBudget,
+    pub(super) login_budget: LoginBudget,
     pub(super) quota: ConnectionQuota,
     pub(super) revocation: Revocation,
     pub(super) log_limiter: LogLimiter,
@@ -66,6 +68,7 @@ impl ConnectionContext {
             request_memory: MemoryBudget::new(options.request_memory_bytes),
             reply_memory: MemoryBudget::new(options.reply_memory_bytes),
             login_memory: MemoryBudget::new(LOGIN_MEMORY_BYTES),
+            login_budget: LoginBudget::default(),
             quota: ConnectionQuota::new(options.limits.clone()),
             options,
             revocation: Revocation::new(),

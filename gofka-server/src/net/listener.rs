@@ -19,6 +19,7 @@ use tokio::net::{TcpListener, TcpStream};
 use tokio_util::sync::CancellationToken;
 
 use super::connection_context::ConnectionContext;
+use super::login_budget::LoginPlace;
 use super::options::NetOptions;
 use super::owner_socket::OwnerSocket;
 use super::quota::{ConnectionQuota, ConnectionSlot};
@@ -452,12 +453,30 @@ fn open(
     match (tls, login) {
         (None, None) => spawn(counted, end, move || connection::run(stream, shared, info)),
         (None, Some(rules)) => {
-            spawn(counted, end, move || connection::run_after_login(stream, rules, shared, info));
+            let Some(place) = login_place(&shared, &info) else { return };
+            let serve = move || connection::run_after_login(stream, rules, place, shared, info);
+            spawn(counted, end, serve);
         }
         (Some(tls), login) => {
-            spawn(counted, end, move || connection::run_with_tls(stream, tls, login, shared, info));
+            let Some(place) = login_place(&shared, &info) else { return };
+            let serve = move || connection::run_with_tls(stream, tls, login, place, shared, info);
+            spawn(counted, end, serve);
         }
     }
+}
+
+/// A place among the connections that have not logged in. The log names who gets or keeps none.
+fn login_place(shared: &ConnectionContext, info: &ConnectionInfo) -> Option<LoginPlace> {
+    let (now, lost) = (shared.clock.monotonic(), shared.stopping.child_token());
+    let connection = (info.id, info.peer.ip());
+    let place = shared.login_budget.enter(connection, shared.quota.total_max(), now, lost);
+    let closed = place.as_ref().map_or(Some(info.peer.ip()), |place| place.taken_from);
+    if let Some(address) = closed {
+        let problem = "connection closed: too many have not finished their handshake or login; \
+                       they may be a quarter of max.connections, and half of that from one address";
+        shared.log_limiter.warn(now, SocketAddr::new(address, 0), problem);
+    }
+    place
 }
 
 fn connection_info(

@@ -16,6 +16,7 @@ mod header;
 mod listener;
 mod log_limiter;
 mod login;
+mod login_budget;
 mod login_dialogue;
 mod memory;
 pub mod oauth;

@@ -88,6 +88,11 @@ impl ConnectionQuota {
         self.0.changed.notify_waiters();
     }
 
+    /// How many connections there may be in all.
+    pub(super) fn total_max(&self) -> usize {
+        self.0.state.lock().limits.total_max
+    }
+
     /// The place of a connection from `address`, as soon as there is one; none at once when that
     /// address has all it may have.
     pub(super) async fn admit(&self, address: IpAddr) -> Option<ConnectionSlot> {

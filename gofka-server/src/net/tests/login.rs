@@ -9,10 +9,12 @@ const AUTHENTICATE: i16 = 36;
 
 /// Runs `test` against a server that knows `ann` by the password `tea`.
 fn with_login<F: Future<Output = ()>>(test: impl FnOnce(std::net::SocketAddr, Arc<Broker>) -> F) {
+    with_rules(only_ann(), test);
+}
+
+fn only_ann() -> LoginRules {
     let plain_users = [("ann".to_owned(), "tea".to_owned())].into_iter().collect();
-    let rules =
-        LoginRules { mechanisms: vec![Mechanism::Plain], plain_users, ..Default::default() };
-    with_rules(rules, test);
+    LoginRules { mechanisms: vec![Mechanism::Plain], plain_users, ..Default::default() }
 }
 
 /// Runs `test` against a server with these rules.
@@ -20,11 +22,19 @@ pub(super) fn with_rules<F: Future<Output = ()>>(
     rules: LoginRules,
     test: impl FnOnce(std::net::SocketAddr, Arc<Broker>) -> F,
 ) {
+    with_options(rules, NetOptions::default(), test);
+}
+
+fn with_options<F: Future<Output = ()>>(
+    rules: LoginRules,
+    options: NetOptions,
+    test: impl FnOnce(std::net::SocketAddr, Arc<Broker>) -> F,
+) {
     let protection = Protection { login: Some(Arc::new(rules)), ..Protection::default() };
     let runtime =
         tokio::runtime::Builder::new_multi_thread().worker_threads(2).enable_all().build().unwrap();
     runtime.block_on(async {
-        let server = protected_server(protection, NetOptions::default(), find).await;
+        let server = protected_server(protection, options, find).await;
         let limit = Duration::from_secs(60);
         let test = test(server.address, server.broker.clone());
         tokio::time::timeout(limit, test).await.expect("the test ends by itself");
@@ -113,6 +123,36 @@ fn who_is_not_let_in_hears_why_and_has_to_leave() {
             let mut heard = Vec::new();
             let _ = stream.read_to_end(&mut heard).await;
             assert!(!heard.windows(4).any(|part| part == b"User"), "{request:?}: {heard:?}");
+        }
+    });
+}
+
+#[test]
+fn connections_that_stall_keep_no_other_machine_out() {
+    // Four may be in their login, two of one address.
+    let limits = ConnectionLimits { total_max: 16, ..ConnectionLimits::default() };
+    with_options(only_ann(), NetOptions { limits, ..NetOptions::default() }, async |address, _| {
+        let begin_from = async |host: u8| {
+            let socket = tokio::net::TcpSocket::new_v4().unwrap();
+            socket.bind(([127, 0, 0, host], 0).into()).unwrap();
+            let mut stream = socket.connect(address).await.unwrap();
+            ask(&mut stream, &handshake(1, "PLAIN")).await;
+            stream
+        };
+        let mut stalled = Vec::new();
+        for host in [2, 2, 3, 4] {
+            stalled.push(begin_from(host).await);
+        }
+        let mut users = Vec::new();
+        for _ in 0..5 {
+            let mut stream = begin_from(5).await;
+            assert_eq!(ask(&mut stream, &authenticate(b"\0ann\0tea")).await, [0; 8]);
+            assert_eq!(ask(&mut stream, &heartbeat(3, "who")).await, b"User:ann");
+            users.push(stream);
+        }
+        assert!(is_closed(&mut stalled[0]).await, "the oldest of the address with most");
+        for stream in &mut stalled[1..] {
+            assert_eq!(ask(stream, &authenticate(b"\0ann\0tea")).await, [0; 8]);
         }
     });
 }

@@ -1,0 +1,150 @@
+//! How many connections may be in their handshake or login at once, in all and from one address.
+//!
+//! Asked by `listener.rs`; `connection.rs` gives a place back once the client is in. A full budget
+//! does not simply refuse the next client, or connections that stall would keep everybody out: the
+//! oldest one of the address that has most makes room.
+
+use std::collections::{BTreeMap, HashMap};
+use std::net::{IpAddr, Ipv6Addr};
+use std::sync::Arc;
+use std::time::Duration;
+
+use gofka_core::time::MonotonicMs;
+use parking_lot::Mutex;
+use tokio_util::sync::CancellationToken;
+
+/// The budget is this part of `max.connections`, and one address has half of it.
+const PART: usize = 4;
+const TOTAL_MIN: usize = 2;
+const TOTAL_MAX: usize = 4096;
+/// For so long a connection keeps its place against others of its address. Many honest clients at
+/// once would else throw each other out, and none would get in.
+const GRACE: Duration = Duration::from_secs(2);
+/// One machine has a whole network of IPv6.
+const NETWORK_MASK: u128 = !0 << 64;
+
+/// The connections of all listeners that have not shown who they are. Clones share them.
+#[derive(Clone, Default)]
+pub(super) struct LoginBudget(Arc<Mutex<State>>);
+
+#[derive(Default)]
+struct State {
+    /// By address, then by the connection's id: the oldest is first.
+    places: HashMap<IpAddr, BTreeMap<u64, (MonotonicMs, CancellationToken)>>,
+    total: usize,
+}
+
+/// One connection's place; free again when dropped.
+pub(super) struct LoginPlace {
+    budget: LoginBudget,
+    address: IpAddr,
+    id: u64,
+    /// Cancelled when another connection takes the place, or the broker stops.
+    pub(super) lost: CancellationToken,
+    /// The address of the connection that has made room for this one.
+    pub(super) taken_from: Option<IpAddr>,
+}
+
+impl LoginBudget {
+    /// A place for the new connection `id`, unless there is none. `lost` is for this one alone.
+    pub(super) fn enter(
+        &self,
+        (id, address): (u64, IpAddr),
+        connections_max: usize,
+        now: MonotonicMs,
+        lost: CancellationToken,
+    ) -> Option<LoginPlace> {
+        let address = match address {
+            IpAddr::V4(_) => address,
+            IpAddr::V6(it) => Ipv6Addr::from_bits(it.to_bits() & NETWORK_MASK).into(),
+        };
+        let total_max = (connections_max / PART).clamp(TOTAL_MIN, TOTAL_MAX);
+        let mut state = self.0.lock();
+        let own = state.places.get(&address).map_or(0, BTreeMap::len);
+        let crowded = if own >= total_max / 2 {
+            state.places.get_key_value(&address)
+        } else if state.total >= total_max {
+            state.places.iter().max_by_key(|(_, places)| places.len())
+        } else {
+            None
+        };
+        let taken_from = crowded.map(|(address, _)| *address);
+        if let Some((&other, places)) = crowded {
+            let (&oldest, (since, ending)) = places.first_key_value()?;
+            if now.since(*since) < GRACE && places.len() <= own + 1 {
+                return None;
+            }
+            ending.cancel();
+            state.remove(other, oldest);
+        }
+        state.places.entry(address).or_default().insert(id, (now, lost.clone()));
+        state.total += 1;
+        Some(LoginPlace { budget: self.clone(), address, id, lost, taken_from })
+    }
+}
+
+impl State {
+    fn remove(&mut self, address: IpAddr, id: u64) {
+        let Some(places) = self.places.get_mut(&address) else { return };
+        self.total -= usize::from(places.remove(&id).is_some());
+        if places.is_empty() {
+            self.places.remove(&address);
+        }
+    }
+}
+
+impl Drop for LoginPlace {
+    fn drop(&mut self) {
+        self.budget.0.lock().remove(self.address, self.id);
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// A budget of four, and two for an address.
+    #[derive(Default)]
+    struct Door {
+        budget: LoginBudget,
+        places: Vec<LoginPlace>,
+    }
+
+    impl Door {
+        fn enter(&mut self, address: &str, at_ms: u64) -> bool {
+            let connection = (self.places.len() as u64, address.parse().unwrap());
+            let lost = CancellationToken::new();
+            let place = self.budget.enter(connection, 16, MonotonicMs(at_ms), lost);
+            place.map(|place| self.places.push(place)).is_some()
+        }
+
+        fn thrown_out(&self) -> Vec<u64> {
+            self.places.iter().filter(|it| it.lost.is_cancelled()).map(|it| it.id).collect()
+        }
+    }
+
+    #[test]
+    fn an_address_has_half_and_its_stalled_connections_make_room() {
+        let mut door = Door::default();
+        assert!(door.enter("2001:db8::1", 0) && door.enter("2001:db8::2", 1));
+        assert!(!door.enter("2001:db8::3", 1_999), "it is the same network");
+        assert!(door.enter("2001:db8:0:1::1", 1_999) && door.thrown_out().is_empty());
+        assert!(door.enter("2001:db8::3", 2_000));
+        assert_eq!(door.thrown_out(), [0]);
+        door.places.clear();
+        let state = door.budget.0.lock();
+        assert!(state.places.is_empty() && state.total == 0);
+    }
+
+    #[test]
+    fn the_address_that_has_most_makes_room_for_a_new_one() {
+        let mut door = Door::default();
+        for address in ["10.0.0.1", "10.0.0.2", "10.0.0.2", "10.0.0.3", "10.0.0.4"] {
+            assert!(door.enter(address, 0), "{address}");
+        }
+        assert_eq!(door.thrown_out(), [1]);
+        assert!(!door.enter("10.0.0.5", 1_999), "nobody has more than one");
+        assert!(door.enter("10.0.0.5", 2_000));
+        assert_eq!(door.thrown_out().len(), 2);
+    }
+}
