@@ -8,6 +8,7 @@
 //! watchdog ends what takes too long.
 
 mod activity;
+mod certificate_choice;
 mod connection;
 mod connection_context;
 mod frames;

@@ -20,6 +20,7 @@ use rustls::{
     RootCertStore, ServerConfig, SupportedCipherSuite, SupportedProtocolVersion, version,
 };
 
+use super::certificate_choice::CertificateChoice;
 use super::stores;
 use crate::config::{ClientAuth, StoreSettings, TlsSettings};
 
@@ -37,7 +38,7 @@ struct Shared {
 /// What the files had in them when they were last read.
 pub(super) struct Keys {
     server: Arc<ServerConfig>,
-    /// The broker's own certificate.
+    /// The broker's own certificate; of several, the one that ends first.
     pub(super) certificate: CertificateDer<'static>,
     /// The files as they were just before.
     files: Files,
@@ -121,15 +122,15 @@ impl Keys {
             Some(verifier) => config.with_client_cert_verifier(verifier),
             None => config.with_no_client_auth(),
         };
-        let (key, certificates) = stores::identity(&settings.identity)?;
-        let certificate = certificates[0].clone();
-        let config = config.with_single_cert(certificates, key);
-        let server = config.map_err(|error| match error {
+        let choice = CertificateChoice::new(stores::identities(&settings.identity)?, provider);
+        let choice = choice.map_err(|error| match error {
             rustls::Error::InconsistentKeys(_) => {
                 settings.identity.say("has a private key that belongs to another certificate")
             }
             error => settings.identity.say(format_args!("cannot be used: {error}")),
         })?;
+        let certificate = choice.first_to_end();
+        let server = config.with_cert_resolver(Arc::new(choice));
         Ok(Self { server: Arc::new(server), certificate, files })
     }
 }

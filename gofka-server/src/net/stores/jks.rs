@@ -40,9 +40,10 @@ pub(super) fn read(store: &[u8], password: Option<&str>) -> Result<Contents, Pro
                 let count = rest.number()?;
                 let certificates: Result<Vec<_>, _> =
                     (0..count).map(|_| rest.certificate(version)).collect();
-                contents.certificates = certificates?;
+                let certificates = certificates?;
                 // As in Java, the key's own certificate is trusted, and not who has signed it.
-                contents.trusted.extend(contents.certificates.first().cloned());
+                contents.trusted.extend(certificates.first().cloned());
+                contents.certificates.extend(certificates);
             }
             CERTIFICATE => contents.trusted.push(rest.certificate(version)?),
             _ => return Err(Problem::Damaged),

@@ -25,6 +25,10 @@ use crate::config::{Password, StorePlace, StoreSettings};
 
 /// No store needs more: this is room for ten thousand certificates.
 const STORE_BYTES_MAX: usize = 16 << 20;
+/// Each handshake may look at all keys of a store.
+const KEYS_MAX: usize = 100;
+/// Certificates that are shown with a key. Java's clients refuse more.
+pub(super) const CHAIN_MAX: usize = 10;
 /// How a store begins that only Java reads.
 const JCEKS: [u8; 4] = [0xce; 4];
 /// How another store is made of one, and another key.
@@ -32,14 +36,14 @@ const TO_PKCS12: &str =
     "keytool -importkeystore -srckeystore OLD -destkeystore NEW -deststoretype PKCS12";
 const TO_PKCS8: &str = "openssl pkcs8 -topk8 -in OLD -out NEW";
 
-/// A private key and its certificates, its own first; there is one at least.
-pub(super) type Identity = (PrivateKeyDer<'static>, Vec<CertificateDer<'static>>);
+/// Private keys and certificates, one of each at least. A single key's own certificate is first.
+pub(super) type Identities = (Vec<PrivateKeyDer<'static>>, Vec<CertificateDer<'static>>);
 
 /// What is in a store.
 #[derive(Default)]
 struct Contents {
     keys: Vec<Key>,
-    /// Those that go with the key, its own first. Where there are several keys, nobody asks.
+    /// Those that go with the key, its own first. Of several keys, they are in no order.
     certificates: Vec<CertificateDer<'static>>,
     /// Those that may sign for others.
     trusted: Vec<CertificateDer<'static>>,
@@ -90,21 +94,28 @@ impl Format {
     }
 }
 
-/// The private key of a store, with its certificates.
-pub(super) fn identity(store: &StoreSettings) -> Result<Identity, String> {
+/// The private keys of a store, with their certificates.
+pub(super) fn identities(store: &StoreSettings) -> Result<Identities, String> {
     let (format, Contents { keys, certificates, .. }) = read(store)?;
-    let [key] = <[Key; 1]>::try_from(keys).map_err(|keys| match keys.len() {
-        0 => store.say("has no private key"),
-        count => store.say(format_args!(
-            "has {count} private keys, and nothing says which is the broker's: take out the others \
-             (keytool -delete)"
-        )),
-    })?;
+    match keys.len() {
+        0 => return Err(store.say("has no private key")),
+        1..=KEYS_MAX => {}
+        count => {
+            return Err(
+                store.say(format_args!("has {count} private keys, and may have {KEYS_MAX}"))
+            );
+        }
+    }
     if certificates.is_empty() {
         return Err(store.say("has a private key, and no certificate for it"));
     }
+    let keys: Result<_, _> = keys.into_iter().map(|key| open(key, format, store)).collect();
+    Ok((keys?, certificates))
+}
+
+fn open(key: Key, format: Format, store: &StoreSettings) -> Result<PrivateKeyDer<'static>, String> {
     let sealed = match key {
-        Key::Open(key) => return Ok((key, certificates)),
+        Key::Open(key) => return Ok(key),
         Key::Encrypted(sealed) => sealed,
     };
     let own = &store.key_password;
@@ -114,7 +125,7 @@ pub(super) fn identity(store: &StoreSettings) -> Result<Identity, String> {
         let why = reason(problem, format, own);
         store.say(format_args!("has a private key that {why}"))
     })?;
-    Ok((PrivatePkcs8KeyDer::from(opened).into(), certificates))
+    Ok(PrivatePkcs8KeyDer::from(opened).into())
 }
 
 /// The certificates of a trust store.

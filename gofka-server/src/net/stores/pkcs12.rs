@@ -11,10 +11,8 @@ use gofka_core::der::{self, INTEGER, OBJECT, OCTETS, SEQUENCE, SET};
 use rustls::pki_types::{CertificateDer, PrivatePkcs8KeyDer};
 
 use super::encrypted::{self, Purpose, ROUNDS_MAX, pkcs12_bytes, rounds};
-use super::{Contents, Key, Problem, part};
+use super::{CHAIN_MAX, Contents, Key, Problem, part};
 
-/// Certificates that are shown with a key. Java's clients refuse more.
-const CHAIN_MAX: usize = 10;
 /// Tags of what is inside of something else: an element, and bare bytes.
 const INNER: u8 = 0xa0;
 const INNER_BYTES: u8 = 0x80;
@@ -161,7 +159,7 @@ impl Bags {
         let Self { keys, certificates } = self;
         let with_key = match &keys[..] {
             [(_, id)] => chain(&certificates, id.as_deref()),
-            _ => Vec::new(),
+            _ => certificates.iter().map(|it| it.certificate.clone()).collect(),
         };
         let is_trusted =
             |it: &CertificateBag| keys.is_empty() || it.is_trusted || it.key_id.is_some();

@@ -56,16 +56,23 @@ fn a_key_is_found_in_what_java_and_openssl_write() {
         ("quick_old.p12", PASSWORD, ""),
         ("key.jks", PASSWORD, KEY_PASSWORD),
     ] {
-        let (key, certificates) = identity(&store(name, password, key_password)).unwrap();
+        let (mut keys, certificates) = identities(&store(name, password, key_password)).unwrap();
         assert_eq!(certificates, [localhost()], "{name}");
+        let key = keys.pop().unwrap();
         let both = CertifiedKey::from_der(certificates, key, &aws_lc_rs::default_provider());
         assert_eq!(both.and_then(|both| both.keys_match()), Ok(()), "{name}");
     }
 }
 
 #[test]
+fn all_keys_of_a_store_are_found() {
+    let (keys, certificates) = identities(&store("two.p12", PASSWORD, "")).unwrap();
+    assert!(keys.len() == 2 && certificates.contains(&localhost()));
+}
+
+#[test]
 fn who_has_signed_comes_in_order() {
-    let (_, certificates) = identity(&store("chain.p12", PASSWORD, "")).unwrap();
+    let (_, certificates) = identities(&store("chain.p12", PASSWORD, "")).unwrap();
     assert_eq!(names(&certificates), ["CN=localhost", "CN=signer", "CN=root"]);
 }
 
@@ -101,10 +108,9 @@ fn what_cannot_be_used_is_said_without_passwords() {
         ("key.jks", PASSWORD, "", closed),
         ("encrypted.pem", "", "", closed),
         ("encrypted.pem", "", GUESSED, "has a private key that ssl.key.password does not open"),
-        ("two.p12", PASSWORD, "", "which has 2 private keys"),
         ("trust.p12", PASSWORD, "", "which has no private key"),
     ] {
-        let said = identity(&store(name, password, key_password)).unwrap_err();
+        let said = identities(&store(name, password, key_password)).unwrap_err();
         assert!(said.starts_with("ssl.keystore.location names /"), "{said}");
         assert!(said.contains(expected), "{name}: {said}");
         assert!(![PASSWORD, GUESSED].iter().any(|secret| said.contains(secret)), "{said}");
@@ -154,7 +160,7 @@ fn the_parts_of_a_store_share_a_limit_of_hashing() {
 #[test]
 fn a_file_is_read_up_to_a_limit() {
     let place = StorePlace::File("/dev/zero".into());
-    let said = identity(&StoreSettings { place, ..store("", "", "") }).unwrap_err();
+    let said = identities(&StoreSettings { place, ..store("", "", "") }).unwrap_err();
     assert!(said.ends_with("which is larger than 16 MiB"), "{said}");
 }
 
@@ -163,6 +169,6 @@ fn certificates_are_not_kept_once_more_for_each_of_many_keys() {
     let part = |kind: &str| format!("-----BEGIN {kind}-----\nAAAA\n-----END {kind}-----\n");
     let text = (part("PRIVATE KEY") + &part("CERTIFICATE")).repeat(10_000);
     let place = StorePlace::Setting(text);
-    let said = identity(&StoreSettings { place, ..store("", "", "") }).unwrap_err();
+    let said = identities(&StoreSettings { place, ..store("", "", "") }).unwrap_err();
     assert!(said.contains("has 10000 private keys"), "{said}");
 }
