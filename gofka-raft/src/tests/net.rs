@@ -188,16 +188,21 @@ impl Net {
         for name in ["b", "c"] {
             nodes.push(self.join(name, role, "a:1").await);
         }
-        // While the voters change, the first one is needed still.
-        let votes = async || {
-            let quorum = nodes[0].controller.quorum().await;
-            quorum.map_or(0, |quorum| quorum.members.iter().filter(|it| it.votes).count())
-        };
-        let deadline = Instant::now() + Duration::from_secs(20);
-        while votes().await < 3 {
-            assert!(Instant::now() < deadline, "not all of them vote");
-            tokio::time::sleep(Duration::from_millis(10)).await;
-        }
+        until_all_vote(&nodes).await;
         nodes
+    }
+}
+
+/// Waits until the change of voters is complete. `Controller::voters` names the new ones while it
+/// is under way, when the first node is still needed.
+pub(crate) async fn until_all_vote(nodes: &[Node]) {
+    let votes = async || {
+        let quorum = nodes[0].controller.quorum().await;
+        quorum.map_or(0, |quorum| quorum.members.iter().filter(|it| it.votes).count())
+    };
+    let deadline = Instant::now() + Duration::from_secs(20);
+    while votes().await < nodes.len() {
+        assert!(Instant::now() < deadline, "not all of them vote");
+        tokio::time::sleep(Duration::from_millis(10)).await;
     }
 }

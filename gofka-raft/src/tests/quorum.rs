@@ -11,7 +11,7 @@ use gofka_core::leader_lease::times::QUORUM_TIMEOUT;
 use gofka_core::time::TimestampMs;
 
 use crate::request_types::NewTopic;
-use crate::tests::net::{Net, Node, Port};
+use crate::tests::net::{Net, Node, Port, until_all_vote};
 use crate::{
     Admission, Controller, ControllerOptions, JoinRequest, Member, MemberRole, NodeWish,
     NotAdmitted, PeerApi, RaftState, RpcServer, VoterChange,
@@ -122,7 +122,7 @@ async fn newcomers_begin_with_a_snapshot_and_take_their_own_from_then_on() {
     write(&nodes[0]).await;
     eventually(|| nodes.iter().zip(&before).all(|(node, before)| purged(node) > *before)).await;
 
-    eventually(|| nodes[0].controller.voters().len() == 3).await;
+    until_all_vote(&nodes).await;
     net.take_down(&mut nodes, 0).await;
     let given = async || nodes[0].controller.allocate_producer_ids(NodeId(1)).await.unwrap();
     assert_ne!(given().await, given().await, "what they decide holds");
