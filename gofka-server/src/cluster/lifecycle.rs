@@ -150,6 +150,8 @@ async fn keep_up<Answer: Future<Output = Result<HeartbeatAnswer, ApiError>>>(
 
 async fn stay(controller: Controller, node: NodeId, epoch: BrokerEpoch, partitions: Partitions) {
     let mut images = partitions.applied();
+    // A broker that still catches up after its start has not fallen behind.
+    let mut has_kept_up = false;
     loop {
         let image = images.borrow_and_update().clone();
         let lost = partitions.lost();
@@ -187,7 +189,8 @@ async fn stay(controller: Controller, node: NodeId, epoch: BrokerEpoch, partitio
                     }
                 };
                 step_aside(partitions.without_room(), "the disk is full").await;
-                if partitions.lease_lapsed_within(SLOW_LINK_WINDOW) {
+                has_kept_up = has_kept_up || !slow_link::is_left_behind(&image, node);
+                if has_kept_up && partitions.lease_lapsed_within(SLOW_LINK_WINDOW) {
                     let led = slow_link::to_hand_over(&image, node);
                     step_aside(led, "the network of this broker is too slow").await;
                 }

@@ -13,23 +13,27 @@ use gofka_raft::{MetadataImage, PartitionImage};
 /// One leader that has dropped this broker may be the slow one itself.
 const LEADERS_MIN: usize = 2;
 
-/// The partitions that `node` leads and others can, where other leaders do not wait for it any
-/// more.
-pub(super) fn to_hand_over(image: &MetadataImage, node: NodeId) -> Vec<(TopicId, PartitionIndex)> {
-    let all = || {
-        image.topics.values().flat_map(|topic| {
-            (0..).zip(&topic.partitions).map(|(index, it)| ((topic.id, PartitionIndex(index)), it))
-        })
-    };
-    let has_dropped = |it: &PartitionImage| {
-        let is_expected = it.replicas.contains(&node) && !it.adding.contains(&node);
+/// Whether other leaders do not wait for `node` any more.
+pub(super) fn is_left_behind(image: &MetadataImage, node: NodeId) -> bool {
+    let has_dropped = |it: &&PartitionImage| {
+        let is_expected =
+            it.replicas.contains(&node) && !it.adding.contains(&node) && !it.is_lost(node);
         is_expected && !it.isr.contains(&node) && it.isr.len() > 1
     };
-    let leaders = all().filter(|(_, it)| has_dropped(it)).filter_map(|(_, it)| it.leader);
-    if leaders.collect::<BTreeSet<NodeId>>().len() < LEADERS_MIN {
+    let all = image.topics.values().flat_map(|topic| &topic.partitions);
+    let leaders: BTreeSet<NodeId> = all.filter(has_dropped).filter_map(|it| it.leader).collect();
+    leaders.len() >= LEADERS_MIN
+}
+
+/// The partitions that `node` leads and others can, where it is left behind.
+pub(super) fn to_hand_over(image: &MetadataImage, node: NodeId) -> Vec<(TopicId, PartitionIndex)> {
+    if !is_left_behind(image, node) {
         return Vec::new();
     }
-    let led = all().filter(|(_, it)| it.leader == Some(node) && it.isr.len() > 1);
+    let all = image.topics.values().flat_map(|topic| {
+        (0..).zip(&topic.partitions).map(|(index, it)| ((topic.id, PartitionIndex(index)), it))
+    });
+    let led = all.filter(|(_, it)| it.leader == Some(node) && it.isr.len() > 1);
     led.map(|(partition, _)| partition).collect()
 }
 
