@@ -25,7 +25,7 @@ fn run(dir: &Path, line: &str) -> String {
     passes(Command::new(program).current_dir(dir).args(words.split(' ')).stdin(Stdio::null()))
 }
 
-/// A root, a signer below it, and a store of each format with all keys.
+/// A root, and a store of each format with all keys. Each has its own signer, all of one name.
 fn make_stores(dir: &Path) {
     let make = |name: &str, kind: &str, more: &str| {
         let files = format!("-keyout {name}.key -out {name}.pem");
@@ -35,9 +35,9 @@ fn make_stores(dir: &Path) {
         );
     };
     make("root", CURVE, "");
-    make("signer", CURVE, " -CA root.pem -CAkey root.key");
     let mut pem = String::new();
     for (name, host, kind) in KEYS {
+        make("signer", CURVE, " -CA root.pem -CAkey root.key");
         let leaf = "-CA signer.pem -CAkey signer.key -addext basicConstraints=CA:FALSE";
         make(name, kind, &format!(" {leaf} -addext subjectAltName=DNS:{host}"));
         for file in [format!("{name}.pem"), "signer.pem".to_owned(), format!("{name}.key")] {

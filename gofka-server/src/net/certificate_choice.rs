@@ -67,11 +67,14 @@ fn pair(
 ) -> Result<CertifiedKey, Error> {
     let key = provider.key_provider.load_private_key(key)?;
     let alone = |own: &CertificateDer<'static>| CertifiedKey::new(vec![own.clone()], key.clone());
-    let found = certificates.iter().map(alone).find(|it| it.keys_match().is_ok());
-    let mut paired = found.ok_or(InconsistentKeys::KeyMismatch)?;
+    let found = certificates.iter().position(|it| alone(it).keys_match().is_ok());
+    let (before, from_own) = certificates.split_at(found.ok_or(InconsistentKeys::KeyMismatch)?);
+    let mut paired = alone(&from_own[0]);
     while paired.cert.len() < CHAIN_MAX {
         let (chain, last) = (&paired.cert, &paired.cert[paired.cert.len() - 1]);
-        let signer = certificates.iter().find(|it| names_signer(last, it) && !chain.contains(it));
+        // Two signers may have one name. Stores have the right one behind what it has signed.
+        let signer =
+            from_own.iter().chain(before).find(|it| names_signer(last, it) && !chain.contains(it));
         // Others may have the name of a certificate that has signed itself.
         let Some(signer) = signer.filter(|_| !names_signer(last, last)) else { break };
         paired.cert.push(signer.clone());
