@@ -96,6 +96,10 @@ fn a_token_is_made_used_renewed_and_ended() {
             create(&kafka);
             gofka("user remove ann --yes");
             comes_to(&kafka, TILL, "--describe", "Total number of tokens : 0");
+            // The metadata has no password of till's.
+            comes_to(&kafka, TILL, CREATE, "User:till");
+            gofka("user remove till --yes");
+            comes_to(&kafka, TILL, "--describe", "Total number of tokens : 0");
             let log = kafka.broker.output();
             assert!(log.contains("a delegation token was made") && log.contains(id), "{log}");
             assert!(!log.contains(hmac) && !log.contains("cardamom"), "{log}");

@@ -18,6 +18,7 @@ mod config;
 mod confirm;
 pub(crate) mod console_api;
 mod consume;
+mod delegation_tokens;
 mod doctor;
 #[cfg(test)]
 mod documents;

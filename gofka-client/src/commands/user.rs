@@ -18,7 +18,7 @@ use super::output::{self, Format, List, Output};
 use super::password::Source;
 use super::progress::say;
 use super::scram_users::{self, MECHANISMS};
-use super::{Reach, Stop, acls, confirm, quotas, security};
+use super::{Reach, Stop, acls, confirm, delegation_tokens, quotas, security};
 
 #[derive(Parser, Debug)]
 pub(super) struct Line {
@@ -161,8 +161,9 @@ fn remove(nodes: &mut Nodes, name: &str, yes: bool) -> Result<(), Stop> {
     // Last, as it may end this connection, and also where quotas stay: the user has to be out.
     let mechanisms = scram_users::mechanisms_of(nodes, name)?;
     scram_users::delete(nodes, name, &mechanisms)?;
+    let had_tokens = mechanisms.is_empty() && delegation_tokens::end(nodes, name)?;
     let had_quotas = had_quotas?;
-    if rights.is_empty() && mechanisms.is_empty() && !had_quotas {
+    if rights.is_empty() && mechanisms.is_empty() && !had_quotas && !had_tokens {
         return Err(Stop::Failed(nobody(name)));
     }
     Ok(())

@@ -15,7 +15,7 @@ use parking_lot::Mutex;
 use serde::{Deserialize, Serialize};
 use subtle::ConstantTimeEq;
 
-use super::{Proof, ScramCredential, ScramMechanism};
+use super::{Proof, Refusal, ScramCredential, ScramMechanism, Step};
 use crate::principal::Principal;
 use crate::time::TimestampMs;
 
@@ -104,6 +104,21 @@ pub struct KnownTokens {
 }
 
 impl KnownTokens {
+    /// The end of a login, with the time that its token has left now: a client may have paused
+    /// since its first message.
+    pub(super) fn count_from_now(&self, mut step: Step) -> Result<Step, Refusal> {
+        if let Step::Done { accepted, .. } = &mut step
+            && let Proof::Delegation { token, left } = &mut accepted.proof
+        {
+            if token.expiry <= self.now {
+                let cause = "its delegation token has ended during its login";
+                return Err(Refusal::failed("Authentication failed: the token has ended", cause));
+            }
+            *left = Duration::from_millis(token.expiry.0.abs_diff(self.now.0));
+        }
+        Ok(step)
+    }
+
     /// What a client has to prove for the token `id`, and who it is then; `None` where no such
     /// token holds. Salt and iterations are those of `stand_in`, so that they tell nothing.
     pub(super) fn login(

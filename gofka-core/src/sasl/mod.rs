@@ -316,7 +316,13 @@ impl Login {
                 self.state = State::Asked(Box::new(exchange));
                 Ok(Step::Continue(answer))
             }
-            State::Asked(exchange) => exchange.finish(message),
+            State::Asked(exchange) => {
+                let step = exchange.finish(message)?;
+                match tokens {
+                    Some(tokens) => tokens.count_from_now(step),
+                    None => Ok(step),
+                }
+            }
             State::Chosen(Mechanism::OAuthBearer) => {
                 let (speaks_for, token) = bearer::read(message)?;
                 self.state = State::Checked(speaks_for);

@@ -266,12 +266,14 @@ fn tokens(expiry: i64) -> DelegationTokens {
     [(token.id.clone(), Arc::new(token))].into()
 }
 
-/// Logs in at 40 with `first`, and with the password that `secret` gives the token.
+/// Begins to log in at 40 with `first`, and ends at 50, with the password that `secret` gives the
+/// token.
 fn delegated(first: &str, secret: &str, expiry: i64) -> Result<Step, Refusal> {
     use sha2::{Digest, Sha256};
     let mut login = login("SCRAM-SHA-256");
     let key = Arc::new(TokenKey::new("key"));
-    login.offer(KnownTokens { key, tokens: Arc::new(tokens(expiry)), now: TimestampMs(40) });
+    let known = KnownTokens { key, tokens: Arc::new(tokens(expiry)), now: TimestampMs(40) };
+    login.offer(known.clone());
     let Step::Continue(asked) = login.take(format!("n,,{first}").as_bytes(), &users(), "b")? else {
         panic!("it is asked");
     };
@@ -283,6 +285,7 @@ fn delegated(first: &str, secret: &str, expiry: i64) -> Result<Step, Refusal> {
     let said = format!("{first},{asked},c=biws,r=ab");
     let signature = SHA256.keyed_hash(&Sha256::digest(&key), said.as_bytes());
     let proof: Vec<u8> = key.iter().zip(signature).map(|(key, byte)| key ^ byte).collect();
+    login.offer(KnownTokens { now: TimestampMs(50), ..known });
     login.take(format!("c=biws,r=ab,p={}", BASE64_STANDARD.encode(proof)).as_bytes(), &users(), "")
 }
 
@@ -291,13 +294,14 @@ fn who_has_a_delegation_token_is_its_owner_while_it_holds() {
     let first = "n=id,r=a,tokenauth=true";
     let Ok(Step::Done { accepted, .. }) = delegated(first, "key", 100) else { panic!("it is in") };
     assert_eq!(accepted.principal, Principal::delegated("ann".to_owned()));
-    assert_eq!(LoginRules::default().lifetime(&accepted), Some(Duration::from_millis(60)));
+    assert_eq!(LoginRules::default().lifetime(&accepted), Some(Duration::from_millis(50)));
     let holds = |tokens| accepted.proof.holds(&users(), &tokens);
     let later = [tokens(100), tokens(200), tokens(99), DelegationTokens::new()];
     assert_eq!(later.map(holds), [true, true, false, false]);
     for (first, secret, expiry, cause) in [
         (first, "other", 100, "is another one"),
         (first, "key", 40, "no delegation token"),
+        (first, "key", 50, "has ended during its login"),
         ("n=user,r=a,tokenauth=true", "key", 100, "no delegation token"),
         ("n=id,r=a", "key", 100, "no user"),
     ] {

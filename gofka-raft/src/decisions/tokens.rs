@@ -14,7 +14,8 @@ use crate::request_types::TokenChange;
 /// Everybody who has logged in may make tokens, and all nodes keep all of them in memory.
 const TOKENS_MAX: usize = 10_000;
 const TOKENS_OF_OWNER_MAX: usize = 1_000;
-/// Of all names in one token, with one more for each.
+const RENEWERS_MAX: usize = 32;
+/// Of all names in one token.
 const NAME_BYTES_MAX: usize = 4 << 10;
 
 type Outcome = Result<(Vec<MetadataRecord>, TimestampMs), ApiError>;
@@ -60,12 +61,12 @@ fn create(
         image.tokens.values().partition(|other| other.expiry < forget_before);
     let of_owner = others.iter().filter(|other| other.owner == token.owner).count();
     let names = token.renewers.iter().chain([&token.owner, &token.requester]);
-    let name_bytes: usize = names.map(|name| name.len() + 1).sum();
-    if others.len() >= TOKENS_MAX || of_owner >= TOKENS_OF_OWNER_MAX || name_bytes > NAME_BYTES_MAX
-    {
+    let name_bytes: usize = names.map(String::len).sum();
+    let is_large = token.renewers.len() > RENEWERS_MAX || name_bytes > NAME_BYTES_MAX;
+    if others.len() >= TOKENS_MAX || of_owner >= TOKENS_OF_OWNER_MAX || is_large {
         let text = format!(
             "there may be {TOKENS_MAX} delegation tokens, {TOKENS_OF_OWNER_MAX} of one owner, each \
-             with {NAME_BYTES_MAX} bytes of names"
+             with {RENEWERS_MAX} renewers and {NAME_BYTES_MAX} bytes of names"
         );
         return Err(ApiError::new(ErrorCode::PolicyViolation, text));
     }
@@ -181,7 +182,9 @@ mod tests {
             alter(&mut cluster, &creation(new(id))).unwrap();
         }
         let long = token("long", ["bob", "bob", &"a".repeat(NAME_BYTES_MAX)]);
-        for token in [new(5000), long] {
+        let renewers = vec![String::new(); RENEWERS_MAX + 1];
+        let many = DelegationToken { renewers, ..token("many", ["bob"; 3]) };
+        for token in [new(5000), long, many] {
             assert_eq!(alter(&mut cluster, &creation(token)), Err(ErrorCode::PolicyViolation));
         }
         let forget_before = TimestampMs(101);

@@ -141,6 +141,7 @@ fn context(broker: Arc<Broker>, api_key: ApiKey) -> RequestContext {
         software: OnceLock::new(),
         unanswered: Unanswered::default(),
         mute: Mute::default(),
+        has_password: false.into(),
     };
     RequestContext {
         now: broker.clock.now(),

@@ -187,6 +187,7 @@ mod tests {
             software: OnceLock::new(),
             unanswered: Unanswered::default(),
             mute: Mute::default(),
+            has_password: false.into(),
         };
         RequestContext {
             broker: broker.clone(),

@@ -4,6 +4,7 @@
 
 use std::fmt;
 use std::net::SocketAddr;
+use std::sync::atomic::AtomicBool;
 use std::sync::{Arc, OnceLock};
 
 use gofka_core::principal::Principal;
@@ -55,6 +56,8 @@ pub struct ConnectionInfo {
     pub unanswered: Unanswered,
     /// Until when a quota has it pause.
     pub mute: Mute,
+    /// Whether it has logged in with a password of the metadata.
+    pub has_password: AtomicBool,
 }
 
 impl ConnectionInfo {

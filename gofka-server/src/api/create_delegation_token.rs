@@ -3,9 +3,12 @@
 //! Behaviour: DELEGATION_TOKEN_AUTH_DISABLED without `delegation.token.secret.key`, and
 //! DELEGATION_TOKEN_REQUEST_NOT_ALLOWED to who has not shown who it is, or with a token.
 //!
-//! Rights: CreateTokens on the owner, if that is not who asks.
+//! Rights: CreateTokens on the owner, if that is not who asks. Alter on the cluster while nodes do
+//! not speak TLS with each other, which they do from then on.
 //!
 //! Version notes: 2 flexible; 3 tokens for others, and who asked for them (KIP-373).
+
+use std::sync::atomic::Ordering::Relaxed;
 
 use base64::Engine;
 use base64::prelude::BASE64_URL_SAFE_NO_PAD;
@@ -77,7 +80,7 @@ async fn create(
     };
     let change = TokenChange::Create {
         token: token.clone(),
-        needs_user: context.broker.controller.image().users.contains_key(requester),
+        needs_user: context.connection.has_password.load(Relaxed),
         forget_before: delegation::forget_before(context),
     };
     delegation::alter(context, &token, change).await?;

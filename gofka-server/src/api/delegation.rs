@@ -1,6 +1,7 @@
 //! What the handlers of delegation tokens share: who may ask at all, and the way to the controller.
 
-use gofka_core::error::ErrorCode;
+use gofka_core::authorizer::Operation;
+use gofka_core::error::{ApiError, ErrorCode};
 use gofka_core::principal::Principal;
 use gofka_core::sasl::{DelegationToken, TokenKey};
 use gofka_core::time::TimestampMs;
@@ -53,6 +54,11 @@ pub(super) async fn alter(
     };
     let altered = async {
         if matches!(change, TokenChange::Create { .. }) {
+            let is_encrypted = context.broker.controller.image().trust.policy.signer.is_some();
+            if !is_encrypted && !context.may_on_cluster(Operation::Alter) {
+                let why = "nodes have to speak TLS with each other first: gofka cert renew";
+                return Err(ApiError::new(ErrorCode::DelegationTokenAuthorizationFailed, why));
+            }
             context.broker.trust.encrypt().await?;
         }
         context.broker.controller.alter_token(change).await

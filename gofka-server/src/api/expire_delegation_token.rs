@@ -2,7 +2,7 @@
 //!
 //! Behaviour: a period below zero removes it. Connections that have logged in with it end, too.
 //!
-//! Rights: its owner and its renewers may.
+//! Rights: its owner and its renewers may, and the node's owner.
 //!
 //! Version notes: 2 is flexible.
 
@@ -11,7 +11,7 @@ use gofka_core::time::TimestampMs;
 use gofka_raft::TokenChange;
 use kafka_protocol::messages::{ExpireDelegationTokenRequest, ExpireDelegationTokenResponse};
 
-use super::{Api, Outcome, RequestContext, delegation};
+use super::{Api, ListenerKind, Outcome, RequestContext, delegation};
 
 /// The row of the table.
 pub const API: Api = Api::new::<ExpireDelegationTokenRequest>(1, 2);
@@ -30,7 +30,9 @@ async fn expire(
     request: &ExpireDelegationTokenRequest,
 ) -> Result<TimestampMs, ErrorCode> {
     let token = delegation::find(context, &request.hmac)?;
-    let (id, by, now) = (token.id.clone(), context.principal().name().to_owned(), context.now.wall);
+    let owns_node = context.listener().kind == ListenerKind::Owner;
+    let by = if owns_node { &token.owner } else { context.principal().name() };
+    let (id, by, now) = (token.id.clone(), by.to_owned(), context.now.wall);
     let change = match request.expiry_time_period_ms {
         ..0 => TokenChange::Remove { id, by, now },
         ms => TokenChange::Limit { id, by, now, until: TimestampMs(now.0.saturating_add(ms)) },

@@ -494,6 +494,7 @@ fn connection_info(
         software: OnceLock::new(),
         unanswered: Unanswered::default(),
         mute: Mute::default(),
+        has_password: false.into(),
     })
 }
 

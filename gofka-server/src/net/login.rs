@@ -6,11 +6,12 @@
 
 use std::io;
 use std::sync::Arc;
+use std::sync::atomic::Ordering::Relaxed;
 use std::time::Duration;
 
 use bytes::{BufMut, Bytes, BytesMut};
 use gofka_core::principal::Principal;
-use gofka_core::sasl::{Accepted, Login, LoginRules};
+use gofka_core::sasl::{Accepted, Login, LoginRules, Proof};
 use kafka_protocol::messages::ApiKey;
 
 use super::connection_context::ConnectionContext;
@@ -116,7 +117,8 @@ impl<T: Transport> Stranger<'_, T> {
     }
 
     fn admit(&self, admission: &Admission) {
-        let Accepted { mechanism, principal, .. } = &admission.accepted;
+        let Accepted { mechanism, principal, proof } = &admission.accepted;
+        self.info.has_password.store(matches!(proof, Proof::Password(_)), Relaxed);
         let tls = self.stream.tls_version();
         succeeded(self.shared, self.info, principal.clone(), mechanism.name(), tls);
     }

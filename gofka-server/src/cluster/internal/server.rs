@@ -206,6 +206,7 @@ async fn serve(stream: TcpStream, shared: &Shared) -> io::Result<()> {
         software: OnceLock::new(),
         unanswered: Unanswered::default(),
         mute: Mute::default(),
+        has_password: false.into(),
     });
     let mut connection = PeerConnection::new(ends);
     let identified = Box::pin(tokio::time::timeout(INTRODUCTION_LIMIT, identify(stream, shared)));
