@@ -167,7 +167,7 @@ fn a_node_that_loses_its_disk_half_way_comes_back_by_a_token() {
     let renew = format!("cert renew -b {}", cluster.nodes[0].bootstrap());
     std::thread::scope(|scope| {
         scope.spawn(|| shell::run(&renew, ""));
-        let has_begun = || gofka(&cluster.nodes[0], "cert show").contains("node 0");
+        let has_begun = || ask(&cluster.nodes[0], "cert show").out.contains("node 0");
         assert!(eventually(LIMIT, has_begun), "{}", cluster.output());
         let token = gofka(&cluster.nodes[0], "cluster invite");
         cluster.nodes[2].set("cluster.token", token.trim());
