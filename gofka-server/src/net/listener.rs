@@ -159,14 +159,14 @@ impl Bound {
                 // First: a command that finds the port finds this, too.
                 let is_there = listener.owner_sockets.iter().any(|it| it.is_beside(address));
                 let owner =
-                    (is_for_owner && !is_there).then(|| OwnerSocket::bind(address)).transpose();
+                    (is_for_owner && !is_there).then(|| OwnerSocket::bind_all(address)).transpose();
                 socket.listen(backlog).map_err(|source| BindError {
                     listener: listener.entrance.info.name.clone(),
                     address: address.to_string(),
                     source,
                 })?;
                 match owner {
-                    Ok(owner) => listener.owner_sockets.extend(owner),
+                    Ok(owner) => listener.owner_sockets.extend(owner.into_iter().flatten()),
                     Err(error) => tracing::warn!(
                         "commands on this machine have to log in at {address}: the Unix socket \
                          beside it cannot be made: {}",

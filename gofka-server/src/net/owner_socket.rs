@@ -5,7 +5,7 @@
 //! listener's address, and no file is left of it.
 
 use std::io;
-use std::net::{Ipv4Addr, SocketAddr};
+use std::net::{Ipv4Addr, Ipv6Addr, SocketAddr};
 use std::os::fd::{AsRawFd, OwnedFd};
 use std::os::linux::net::SocketAddrExt;
 use std::os::unix::net;
@@ -26,8 +26,15 @@ pub(super) struct OwnerSocket {
 }
 
 impl OwnerSocket {
-    /// Needs a runtime.
-    pub(super) fn bind(beside: SocketAddr) -> io::Result<Self> {
+    /// Those of the listener at `address`. One on all addresses of IPv6 has a second one for that
+    /// loopback, so that a command hears the address that it has dialled. Needs a runtime.
+    pub(super) fn bind_all(address: SocketAddr) -> io::Result<Vec<Self>> {
+        let loopback = SocketAddr::from((Ipv6Addr::LOCALHOST, address.port()));
+        let second = (address.ip() == Ipv6Addr::UNSPECIFIED).then_some(loopback);
+        [address].into_iter().chain(second).map(Self::bind).collect()
+    }
+
+    fn bind(beside: SocketAddr) -> io::Result<Self> {
         let name = net::SocketAddr::from_abstract_name(socket_name(beside))?;
         let listener = net::UnixListener::bind_addr(&name)?;
         listener.set_nonblocking(true)?;

@@ -51,7 +51,12 @@ fn beside(listener: SocketAddr) -> Option<TcpStream> {
     let (own, theirs) = (rustix::process::geteuid().as_raw(), user_of(&stream)?);
     let has_port = |table: &str| {
         let table = std::fs::read_to_string(table).unwrap_or_default();
-        users_at(&table, listener).any(|user| user == theirs)
+        // A listener on all addresses has a socket for IPv6's loopback, too.
+        let everywhere = SocketAddr::from((Ipv6Addr::UNSPECIFIED, listener.port()));
+        let everywhere = (listener.ip() == Ipv6Addr::LOCALHOST).then_some(everywhere);
+        let mut users =
+            [listener].into_iter().chain(everywhere).flat_map(|it| users_at(&table, it));
+        users.any(|user| user == theirs)
     };
     let is_node =
         own == theirs || (own == 0 && (has_port("/proc/net/tcp") || has_port("/proc/net/tcp6")));
