@@ -197,6 +197,7 @@ impl Segment {
 
     /// Keeps the indexes, which are written, on disk only; nothing is appended any more.
     pub(crate) fn mark_sealed(&self) {
+        self.verified.seal();
         self.offsets.mark_sealed();
         self.times.mark_sealed();
     }

@@ -9,7 +9,7 @@ use parking_lot::Mutex;
 use std::fs::File;
 use std::io;
 use std::ops::Range;
-use std::sync::atomic::{AtomicU64, Ordering};
+use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 
 /// The last bytes that were written are in the page cache: no need to ask the kernel.
 pub(crate) const TAIL_BYTES: u64 = 1 << 20;
@@ -25,6 +25,8 @@ pub(crate) const TAIL_BYTES: u64 = 1 << 20;
 pub(crate) struct VerifiedRanges {
     /// Where the next bytes are written.
     end: AtomicU64,
+    /// This process has written to the segment, and has not sealed it since.
+    is_active: AtomicBool,
     gaps: Mutex<Gaps>,
 }
 
@@ -53,14 +55,20 @@ impl VerifiedRanges {
     /// For a file that was found with `size` bytes, none of which is verified.
     pub(crate) fn new(size: u64) -> Self {
         let gaps = Gaps { unverified: Ranges::of(0..size), expiring: Ranges::default() };
-        Self { end: AtomicU64::new(size), gaps: Mutex::new(gaps) }
+        Self { end: AtomicU64::new(size), is_active: false.into(), gaps: Mutex::new(gaps) }
     }
 
     /// Notes that the segment ends at `size` now: it was appended to, or cut.
     pub(crate) fn ends_at(&self, size: u64) {
+        self.is_active.store(true, Ordering::Relaxed);
         if self.end.swap(size, Ordering::AcqRel) > size {
             self.mark_verified(size..u64::MAX);
         }
+    }
+
+    /// Notes that nothing more is appended.
+    pub(crate) fn seal(&self) {
+        self.is_active.store(false, Ordering::Relaxed);
     }
 
     /// Whether all of `bytes` are verified.
@@ -93,11 +101,29 @@ impl VerifiedRanges {
 
     /// Whether the page at `position` can be read without waiting for the disk.
     pub(crate) fn is_in_page_cache(&self, file: &File, position: u64) -> bool {
-        let is = disk::is_in_page_cache(file, position);
+        let page = position..position + 1;
+        let is = self.watching_disk(page.clone(), || disk::is_in_page_cache(file, position));
         if !is {
-            self.mark_unverified(position..position + 1);
+            self.mark_unverified(page);
         }
         is
+    }
+
+    /// Runs `read`, which takes `bytes` only if they are in the page cache. That starts a read from
+    /// the disk where they are not, and a quick disk has answered before the call returns: then
+    /// they are marked as unverified. Readers at the end of the log are spared the two system
+    /// calls.
+    fn watching_disk<T>(&self, bytes: Range<u64>, read: impl FnOnce() -> T) -> T {
+        let behind = self.end.load(Ordering::Acquire).saturating_sub(bytes.start);
+        if behind <= TAIL_BYTES && self.is_active.load(Ordering::Relaxed) {
+            return read();
+        }
+        let before = disk::blocks_read();
+        let result = read();
+        if disk::blocks_read() != before {
+            self.mark_unverified(bytes);
+        }
+        result
     }
 
     /// As [`disk::fill_at`], marking bytes that come from the disk as unverified.
@@ -107,7 +133,9 @@ impl VerifiedRanges {
         position: u64,
         buffer: &mut [u8],
     ) -> io::Result<usize> {
-        let filled = disk::fill_from_page_cache(file, position, buffer)?;
+        let bytes = position..position + buffer.len() as u64;
+        let filled =
+            self.watching_disk(bytes, || disk::fill_from_page_cache(file, position, buffer))?;
         if filled == buffer.len() {
             return Ok(filled);
         }

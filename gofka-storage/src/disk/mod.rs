@@ -17,6 +17,7 @@ pub use write_probe::WriteProbe;
 
 use crate::error::StorageError;
 use handles::Handles;
+use nix::sys::resource::{UsageWho, getrusage};
 use rustix::fs::{Advice, SeekFrom};
 use rustix::io::{Errno, ReadWriteFlags};
 use std::fs::{self, File, OpenOptions};
@@ -295,6 +296,11 @@ pub(crate) fn is_in_page_cache(file: &File, position: u64) -> bool {
     let mut slices = [IoSliceMut::new(&mut byte)];
     let read = rustix::io::preadv2(file, &mut slices, position, ReadWriteFlags::NOWAIT);
     matches!(read, Ok(1) | Err(Errno::OPNOTSUPP | Errno::NOSYS))
+}
+
+/// How many blocks this thread has had read from disks; always 0 where the kernel does not count.
+pub(crate) fn blocks_read() -> i64 {
+    getrusage(UsageWho::RUSAGE_THREAD).map_or(0, |usage| usage.block_reads())
 }
 
 /// Has the kernel bring bytes into memory that will be wanted soon. A file system that cannot does
