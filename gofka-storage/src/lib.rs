@@ -47,7 +47,7 @@ mod truncate;
 mod verified_ranges;
 
 pub use compaction::{CompactionOutcome, CompactionRun, StillWanted};
-pub use dirs::{Claim, DirDescription, DirOptions, LogDirs, any_log};
+pub use dirs::{Claim, DirDescription, DirOptions, LogDirs, any_log, new_id};
 pub use disk::{PowerLoss, WriteProbe, sync_folder};
 pub use error::{AppendError, OpenError, ReadError, StorageError};
 pub use export::{Export, ExportError};

@@ -14,7 +14,6 @@ use base64::Engine;
 use base64::prelude::BASE64_URL_SAFE_NO_PAD;
 use gofka_core::authorizer::{Operation, ResourceType};
 use gofka_core::error::ErrorCode;
-use gofka_core::ids::Uuid;
 use gofka_core::principal::Principal;
 use gofka_core::sasl::DelegationToken;
 use gofka_raft::TokenChange;
@@ -70,7 +69,7 @@ async fn create(
     let max =
         delegation::end_of(context, request.max_lifetime_ms, "delegation.token.max.lifetime.ms");
     let token = DelegationToken {
-        id: new_id(),
+        id: BASE64_URL_SAFE_NO_PAD.encode(gofka_storage::new_id()),
         owner: owner.to_owned(),
         requester: requester.to_owned(),
         renewers: request.renewers.iter().map(|it| it.principal_name.to_string()).collect(),
@@ -86,16 +85,6 @@ async fn create(
     delegation::alter(context, &token, change).await?;
     let hmac = key.hmac(&token.id);
     Ok((token, hmac))
-}
-
-/// As Kafka's: none begins as a flag of a command does.
-fn new_id() -> String {
-    loop {
-        let id = BASE64_URL_SAFE_NO_PAD.encode(Uuid::new_v4());
-        if !id.starts_with('-') {
-            return id;
-        }
-    }
 }
 
 /// An answer that names the owner, and who asks.

@@ -7,7 +7,7 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::time::Duration;
 
-use gofka_core::ids::{NodeId, Uuid};
+use gofka_core::ids::NodeId;
 use gofka_core::user_messages;
 use gofka_raft::{
     Admission, Controller, ControllerOptions, Endpoint, Identity, MetadataImage, RpcServer,
@@ -65,7 +65,7 @@ impl InternalPort {
         let keyring = Keyring::open(&config.raft_dir, known.is_some()).map_err(RunError::new)?;
         let admission =
             known.map(|Identity { cluster_id, node, .. }| Admission { cluster_id, node });
-        let directory = directory.unwrap_or_else(Uuid::new_v4);
+        let directory = directory.unwrap_or_else(gofka_storage::new_id);
         let rpc_server = RpcServer::new(directory).with_place(admission);
         let secret = ClusterSecret::new(&config.text("cluster.secret"))
             .with_previous(&config.text("cluster.secret.previous"));
@@ -118,7 +118,7 @@ impl Metadata {
             cluster_id: dirs.cluster_id().to_owned(),
             fixed: config.fixed.clone(),
             clock: Arc::new(move || clock.now()),
-            new_id: Arc::new(Uuid::new_v4),
+            new_id: Arc::new(gofka_storage::new_id),
             // Connections that carry nothing else show at once which answers have arrived.
             peers: Arc::new(port.calls.apart()),
             rpc_server: port.served.rpc_server.clone(),

@@ -44,7 +44,7 @@ impl MetaProperties {
         Ok(Self {
             cluster_id: need("cluster.id")?.to_owned(),
             node_id: NodeId(node_id),
-            directory_id: find("directory.id").and_then(decode_id).unwrap_or_else(Uuid::new_v4),
+            directory_id: find("directory.id").and_then(decode_id).unwrap_or_else(new_id),
         })
     }
 }
@@ -65,6 +65,17 @@ pub(super) fn parse_partition_metadata(text: &str) -> Option<TopicId> {
 
 const ALPHABET: &[u8; 64] = b"ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789-_";
 const ID_CHARACTERS: usize = 22;
+
+/// A random id. As in Kafka, none is printed with a dash first: its tools take that for a flag.
+#[must_use]
+pub fn new_id() -> Uuid {
+    loop {
+        let id = Uuid::new_v4();
+        if !encode_id(id).starts_with('-') {
+            return id;
+        }
+    }
+}
 
 /// An id as Kafka prints it.
 pub(super) fn encode_id(id: Uuid) -> String {
@@ -99,7 +110,8 @@ mod tests {
         assert_eq!(encode_id(Uuid::nil()), "AAAAAAAAAAAAAAAAAAAAAA");
         assert_eq!(encode_id(Uuid::from_u128(1)), "AAAAAAAAAAAAAAAAAAAAAQ");
         assert_eq!(encode_id(Uuid::from_u128(u128::MAX)), "_____________________w");
-        for id in (0..100).map(|_| Uuid::new_v4()) {
+        for id in (0..2000).map(|_| new_id()) {
+            assert!(!encode_id(id).starts_with('-'), "{id}");
             assert_eq!(decode_id(&encode_id(id)), Some(id));
         }
         for wrong in ["", "AAAAAAAAAAAAAAAAAAAAA", "AAAAAAAAAAAAAAAAAAAA+/"] {

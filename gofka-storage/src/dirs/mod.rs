@@ -27,6 +27,7 @@ use gofka_core::config::TopicConfig;
 use gofka_core::ids::{NodeId, Offset, TopicId, TopicPartition, Uuid};
 pub use load::Claim;
 pub(crate) use lock::DirLock;
+pub use meta::new_id;
 use parking_lot::{Mutex, RwLock};
 pub use preflight::any_log;
 use std::collections::HashMap;

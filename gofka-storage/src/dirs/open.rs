@@ -10,7 +10,6 @@ use crate::disk::{self, Disk, PowerLoss};
 use crate::error::{OpenError, StorageError};
 use crate::health::DirHealth;
 use crate::names;
-use gofka_core::ids::Uuid;
 use parking_lot::{Mutex, RwLock};
 use std::collections::HashMap;
 use std::io::ErrorKind;
@@ -52,7 +51,7 @@ impl LogDirs {
             let meta = meta.unwrap_or_else(|| MetaProperties {
                 cluster_id: cluster_id.clone(),
                 node_id: options.node_id,
-                directory_id: Uuid::new_v4(),
+                directory_id: meta::new_id(),
             });
             let lock = match prepare(disk, path, &meta, lock) {
                 Ok(Some(lock)) => Some(lock),
@@ -129,7 +128,7 @@ fn agree(
             _ => agreed = Some(meta.cluster_id.clone()),
         }
     }
-    Ok(agreed.unwrap_or_else(|| meta::encode_id(Uuid::new_v4())))
+    Ok(agreed.unwrap_or_else(|| meta::encode_id(meta::new_id())))
 }
 
 /// Takes the locks that there are, so that one that is taken is met before any directory changes.
