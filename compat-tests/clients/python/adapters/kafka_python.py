@@ -97,6 +97,10 @@ class KafkaPythonMember(KafkaPythonReader, Member):
         if pattern:
             consumer.subscribe(pattern=pattern)
             consumer.topics()
+            # The library can lose a join that outlasts its poll. The topics are still empty.
+            deadline = time.monotonic() + LIMIT
+            while not consumer.assignment() and time.monotonic() < deadline:
+                consumer.poll(timeout_ms=2000)
             return
         consumer.subscribe([topic])
         # A leader that learns of the topic's partitions after it has joined joins once more, and
