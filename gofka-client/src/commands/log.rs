@@ -11,6 +11,7 @@ use std::path::{Path, PathBuf};
 use bytes::Bytes;
 use clap::{Parser, Subcommand};
 use gofka_core::record::{BATCH_HEADER_SIZE, Batch, BatchHeader, OldMessage, records};
+use gofka_core::topic_name::CLUSTER_METADATA;
 use gofka_core::user_messages;
 
 use super::Stop;
@@ -21,6 +22,8 @@ use super::records::{Data, Record};
 
 /// Rows that are put together before they are written.
 const ROWS: usize = 4_096;
+/// Stands for the value of a record that holds a secret.
+const HIDDEN: &[u8] = b"[hidden]";
 /// What a batch may hold once it is decompressed.
 const UNCOMPRESSED_BYTES_MAX: usize = 1 << 30;
 
@@ -35,6 +38,8 @@ pub(super) struct Line {
 #[derive(Subcommand, Debug)]
 enum Action {
     /// Show the batches of segment files, or their records
+    ///
+    /// Records of the metadata log that hold passwords or tokens are shown as `[hidden]`.
     ///
     /// Example: gofka log dump gofka-data/orders-0 --records
     Dump {
@@ -102,6 +107,20 @@ fn segments(path: &Path) -> Result<Vec<PathBuf>, String> {
     Ok(found)
 }
 
+/// Whether a record of the metadata log holds what stands for a password: by its frame's version
+/// and its type, a delegation token, a user's credential, or a setting that has such a name.
+fn is_secret(value: &[u8]) -> bool {
+    const SETTING: u8 = 4;
+    const DELEGATION_TOKEN: u8 = 10;
+    const SCRAM_CREDENTIAL: u8 = 11;
+    let names = |word: &&str| value.windows(word.len()).any(|part| part == word.as_bytes());
+    match value {
+        [1, DELEGATION_TOKEN | SCRAM_CREDENTIAL, ..] => true,
+        [1, SETTING, ..] => ["password", "secret", "jaas.config", "keystore.key"].iter().any(names),
+        _ => false,
+    }
+}
+
 /// One file on its way to stdout.
 struct Dump<'a> {
     path: &'a Path,
@@ -164,6 +183,11 @@ impl Dump<'_> {
     fn records(&self) -> Result<(), Stop> {
         let folder = self.path.parent().and_then(Path::file_name).and_then(|name| name.to_str());
         let partition = folder.and_then(|folder| folder.rsplit_once('-'));
+        // A file may have been copied, or be named without its folder.
+        let is_other = |(topic, index): (&str, &str)| {
+            topic != CLUSTER_METADATA && index.parse::<u32>().is_ok()
+        };
+        let may_be_metadata = !partition.is_some_and(is_other);
         let topic = partition.map(|(topic, _)| topic.into());
         let partition = partition.and_then(|(_, index)| index.parse().ok());
         let mut out = io::BufWriter::new(io::stdout().lock());
@@ -176,13 +200,17 @@ impl Dump<'_> {
             for record in &found {
                 let text = |name: &Bytes| String::from_utf8_lossy(name).into_owned().into();
                 let headers = record.headers.iter();
+                let is_secret =
+                    |value: &[u8]| may_be_metadata && record.key.is_none() && is_secret(value);
+                let value =
+                    record.value.as_deref().map(|it| if is_secret(it) { HIDDEN } else { it });
                 let shown = Record {
                     topic: topic.clone(),
                     partition,
                     offset: Some(record.offset.0),
                     timestamp: Some(record.timestamp.0),
                     key: record.key.as_deref().map(Data::of),
-                    value: record.value.as_deref().map(Data::of),
+                    value: value.map(Data::of),
                     headers: headers
                         .map(|(name, value)| (text(name), value.as_deref().map(Data::of)))
                         .collect(),
