@@ -72,6 +72,9 @@ enum Action {
         /// What it does, such as read
         #[arg(value_parser = operation)]
         operation: Operation,
+        /// With which topic; the same as --topic
+        #[arg(value_name = "TOPIC", conflicts_with = "Resource")]
+        name: Option<String>,
         #[command(flatten)]
         resource: Resource,
         /// Where its programs are [default: anywhere]
@@ -151,7 +154,8 @@ impl Line {
                 confirm::deletion(yes, || Ok(format!("{table}Remove them for good?")))?;
                 self.output.print(&acls::table(&acls::delete(&mut nodes, &filter)?))
             }
-            Action::Explain { user, operation, resource, host } => {
+            Action::Explain { user, operation, name, mut resource, host } => {
+                resource.topic = name.or(resource.topic);
                 let (resource_type, name) = resource.needed()?;
                 if name.ends_with(WILDCARD) {
                     let why = "explain takes one name, without a * at its end";

@@ -7,7 +7,7 @@ use std::collections::BTreeMap;
 
 use bytes::Bytes;
 use clap::Parser;
-use gofka_core::security::SecurityRequest;
+use gofka_core::security::{PlainAccess, SecurityRequest, SecurityStatus};
 use gofka_core::tagged_fields::{NODE_FACTS, NodeFacts};
 use kafka_protocol::messages::describe_configs_request::DescribeConfigsResource;
 use kafka_protocol::messages::metadata_response::MetadataResponseTopic;
@@ -92,6 +92,11 @@ fn look_at_node(nodes: &mut Nodes, id: i32, findings: &mut Findings) -> Result<(
     let cluster = cluster_id(nodes.any())?;
     let address = nodes.address(id).unwrap_or_default().to_owned();
     let check = format!("node {id}: address");
+    if is_shut_out(nodes.any()) && nodes.advertised(id).is_err() && dial(&address).is_ok() {
+        let helps = "--command-config names a user with which the node is looked at";
+        findings.warn(check, format!("{address} is closed to other machines; {helps}"));
+        return Ok(());
+    }
     let client = match nodes.advertised(id) {
         Ok(client) => client,
         Err(why) => {
@@ -136,6 +141,16 @@ fn look_at_node(nodes: &mut Nodes, id: i32, findings: &mut Findings) -> Result<(
         look_at_access(id, client, findings);
     }
     Ok(())
+}
+
+/// Whether `gofka listener close` keeps a client like this one from the nodes of other machines.
+fn is_shut_out(client: &mut Client) -> bool {
+    let is_closed = |status: SecurityStatus| status.plain != PlainAccess::Open;
+    client.mechanism.is_none()
+        && security::try_ask(client, &SecurityRequest::Describe)
+            .ok()
+            .flatten()
+            .is_some_and(is_closed)
 }
 
 /// Whether a node of Gofka serves other machines without a login.
