@@ -180,6 +180,11 @@ impl Broker {
 
     /// Starts the process and does not wait for it.
     pub fn launch(&mut self) {
+        self.launch_ahead(Duration::ZERO);
+    }
+
+    /// The same with a wall clock that is so far `ahead`.
+    pub fn launch_ahead(&mut self, ahead: Duration) {
         assert!(self.process.is_none(), "the broker is already running");
         let log = log_file(&self.output_path()).expect("an output file");
         let mut command = match self.kind {
@@ -191,6 +196,9 @@ impl Broker {
         }
         if let Some(namespace) = &self.node_address.namespace {
             command = within(namespace, &command);
+        }
+        if !ahead.is_zero() {
+            crate::wrong_clock::put_ahead_by(&mut command, self.dir.path(), ahead);
         }
         command.current_dir(self.dir.path());
         command.stdout(log.try_clone().expect("a second handle")).stderr(log);

@@ -14,6 +14,7 @@ pub mod document;
 pub mod driver;
 pub mod expected;
 pub mod faults;
+pub mod first_user;
 pub mod fixture;
 pub mod hostile_client;
 pub mod judge;
@@ -34,3 +35,6 @@ pub mod shell;
 pub mod suites;
 pub mod wire;
 pub mod wrong_clock;
+
+/// The size of the release build of `gofka` (ADR 13).
+pub const BINARY_BYTES_MAX: u64 = 31_000_000;

@@ -1,7 +1,8 @@
-//! A program whose wall clock is an hour ahead of the machine's, which stays as it is.
+//! A program whose wall clock is ahead of the machine's, which stays as it is.
 
 use std::path::Path;
 use std::process::Command;
+use std::time::Duration;
 
 use crate::process::passes;
 
@@ -14,16 +15,23 @@ const SOURCE: &str = r"
 
 int clock_gettime(clockid_t clock, struct timespec *now) {
     int failed = syscall(SYS_clock_gettime, clock, now);
-    if (!failed && clock == CLOCK_REALTIME) now->tv_sec += 3600;
+    if (!failed && clock == CLOCK_REALTIME) now->tv_sec += AHEAD;
     return failed;
 }
 ";
 
-/// Gives such a clock to `command`. `dir` keeps what is compiled for it, with the C compiler that
-/// builds the broker as well.
+/// Puts the clock of `command` an hour ahead. `dir` keeps what is compiled for it, with the C
+/// compiler that builds the broker as well.
 pub fn put_ahead(command: &mut Command, dir: &Path) {
+    put_ahead_by(command, dir, Duration::from_secs(3600));
+}
+
+/// The same by another time.
+pub fn put_ahead_by(command: &mut Command, dir: &Path, ahead: Duration) {
     let (source, library) = (dir.join("clock.c"), dir.join("clock.so"));
     std::fs::write(&source, SOURCE).expect("a file");
-    passes(Command::new("cc").args(["-shared", "-fPIC", "-o"]).arg(&library).arg(&source));
+    let mut compiler = Command::new("cc");
+    compiler.arg(format!("-DAHEAD={}", ahead.as_secs()));
+    passes(compiler.args(["-shared", "-fPIC", "-o"]).arg(&library).arg(&source));
     command.env("LD_PRELOAD", library);
 }

@@ -12,6 +12,7 @@ use std::time::Duration;
 
 use compat_tests::broker::{Broker, Kind};
 use compat_tests::cluster::{Cluster, Environment};
+use compat_tests::first_user::Node;
 use compat_tests::process::{Process, eventually, kcat_command, log_file, passes};
 use compat_tests::raw::{Client, NONE};
 use compat_tests::setup::{self, Tool};
@@ -40,13 +41,18 @@ struct Prometheus {
 
 impl Prometheus {
     fn scraping(nodes: &[Broker]) -> Self {
+        Self::with(nodes, |text| text)
+    }
+
+    /// The same after a `change` of its files.
+    fn with(nodes: &[Broker], change: impl Fn(String) -> String) -> Self {
         let dir = tempfile::tempdir().expect("a temporary folder");
         let targets = nodes.iter().map(|node| node.http_address().to_string());
         let targets = targets.collect::<Vec<_>>().join("\", \"");
         for name in ["prometheus.yml", "alerts.yml"] {
             let text = fs::read_to_string(paths::root().join("config/prometheus").join(name));
             let text = text.expect("a file").replace("15s", "1s");
-            let text = text.replace("localhost:8080", &targets);
+            let text = change(text.replace("localhost:8080", &targets));
             fs::write(dir.path().join(name), text).expect("the folder takes files");
         }
         let address = (Ipv4Addr::LOCALHOST, ports::free()).into();
@@ -225,6 +231,24 @@ fn promtool_accepts_the_files_and_each_alert_is_raised_when_it_should_be() {
         let said = [output.stdout, output.stderr].concat();
         assert!(output.status.success(), "{arguments:?}: {}", String::from_utf8_lossy(&said));
     }
+}
+
+#[test]
+fn prometheus_logs_in_with_the_lines_of_its_file() {
+    Tool::Prometheus.ensure();
+    let node = Node::start(&[("metrics.access", "login")]);
+    node.add("prometheus", "--metrics");
+    let folder = format!(" {}", node.file("prometheus", "").display());
+    let uncommented = |text: String| {
+        let keys = ["scheme:", "tls_config:", "authorization:"];
+        let text = keys.iter().fold(text, |text, key| text.replace(&format!("# {key}"), key));
+        text.replace(" prometheus/", &folder)
+    };
+    let prometheus = Prometheus::with(slice::from_ref(&node.shell.broker), uncommented);
+    let is_scraped = eventually(LIMIT, || prometheus.shows("gofka_broker_up == 1"));
+    assert!(is_scraped, "{}", prometheus.get("/api/v1/targets"));
+    let stranger = wire::get(node.shell.broker.http_address(), "/metrics", LIMIT);
+    assert!(stranger.expect("an answer").contains(" 401 "));
 }
 
 #[test]

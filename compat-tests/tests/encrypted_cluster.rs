@@ -8,6 +8,7 @@ use compat_tests::broker::{Broker, Kind, NodeAddress, kafka_command};
 use compat_tests::cluster::{Cluster, Environment, NODES, run};
 use compat_tests::faults::load::{Load, Workload};
 use compat_tests::faults::verdict;
+use compat_tests::ports;
 use compat_tests::process::{eventually, passes};
 use compat_tests::setup::{LAST_RELEASE, Tool, last_release};
 use compat_tests::shell::{self, Done};
@@ -152,6 +153,66 @@ fn the_secret_lets_nodes_in_and_voters_have_the_authoritys_key() {
     cluster.nodes[1].wait_until_it_answers();
     gofka(&cluster.nodes[0], "user add bob");
     assert_eq!(gofka(&cluster.nodes[0], "cert show").lines().count(), 1 + NODES);
+}
+
+#[test]
+fn time_renews_certificates_and_shuts_no_node_out() {
+    const DAY: Duration = Duration::from_secs(24 * 60 * 60);
+    let mut cluster = Cluster::start(Kind::Gofka, &SETTINGS, Environment::Loopback);
+    gofka(&cluster.nodes[0], "cert renew");
+    let says = |node: &Broker, words: &str, times: usize| {
+        let has_said = eventually(LIMIT, || node.output().matches(words).count() >= times);
+        assert!(has_said, "{times} times {words}:\n{}", node.output());
+    };
+    cluster.stop();
+    // Twenty days before their end.
+    for node in &mut cluster.nodes[..2] {
+        node.launch_ahead(70 * DAY);
+    }
+    for node in &cluster.nodes[..2] {
+        says(node, "this node has a new certificate", 2);
+    }
+    // To the third node, these begin in the future.
+    cluster.nodes[2].launch();
+    says(&cluster.nodes[2], "its clock is", 1);
+    for node in &mut cluster.nodes {
+        node.kill();
+    }
+    // All have ended.
+    for node in &mut cluster.nodes {
+        node.launch_ahead(200 * DAY);
+    }
+    for (node, certificates) in cluster.nodes.iter_mut().zip([3, 3, 2]) {
+        says(node, "this node has a new certificate", certificates);
+        node.wait_until_it_answers();
+    }
+}
+
+#[test]
+fn kafkas_setting_has_nodes_speak_tls_from_the_start_or_after_a_restart() {
+    const WANTED: (&str, &str) = ("security.inter.broker.protocol", "SASL_SSL");
+    let has_all = |cluster: &Cluster| {
+        let requires = |node: &Broker| {
+            let credentials = fs::read_to_string(node.data_dir().join("tls/credentials.json"));
+            credentials.is_ok_and(|text| text.to_lowercase().contains("\"required\""))
+        };
+        eventually(LIMIT, || cluster.nodes.iter().all(requires))
+    };
+    let new = Cluster::start(Kind::Gofka, &[SECRET, WANTED], Environment::Loopback);
+    assert!(has_all(&new) && !new.output().contains("without effect"), "{}", new.output());
+    drop(new);
+    let mut plain = Cluster::start(Kind::Gofka, &[SECRET], Environment::Loopback);
+    plain.nodes[1].stop();
+    plain.nodes[1].set(WANTED.0, WANTED.1);
+    plain.start_again();
+    assert!(has_all(&plain), "{}", plain.output());
+
+    let open = format!("--raft.addr=:{}", ports::free());
+    let dir = tempfile::tempdir().expect("a folder");
+    let ports = "--addr=127.0.0.1:0 --http.addr=none";
+    let line = format!("{open} {ports} --log.dir={} --{}=SSL", dir.path().display(), WANTED.0);
+    let refused = shell::run(&line, "").complaint;
+    assert!(refused.contains(WANTED.0) && refused.contains("cluster.secret"), "{refused}");
 }
 
 #[test]

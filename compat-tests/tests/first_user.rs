@@ -4,71 +4,36 @@
 
 use std::fs;
 use std::os::unix::fs::PermissionsExt as _;
-use std::path::{Path, PathBuf};
+use std::path::Path;
 use std::process::Command;
 use std::time::Duration;
 
-use compat_tests::broker::{Broker, Kind, behind, gofka_command, kafka_command};
+use compat_tests::broker::{behind, gofka_command, kafka_command};
+use compat_tests::first_user::{Node, PASSWORD};
 use compat_tests::process::{eventually, kcat_command, passes};
 use compat_tests::setup::{self, Tool};
-use compat_tests::shell::{Shell, run};
-use compat_tests::{paths, ports, wire};
-use tempfile::TempDir;
+use compat_tests::{paths, wire};
 
 const LIMIT: Duration = Duration::from_secs(60);
-const PASSWORD: &str = "opensesame";
 /// Another system user, and root of a container that shares the node's network.
 const STRANGERS: [&[&str]; 2] = [
     &["setpriv", "--reuid=65534", "--regid=65534", "--clear-groups"],
     &["unshare", "--pid", "--fork"],
 ];
 
-/// A node, and a folder for the settings of its users.
-struct Node {
-    shell: Shell,
-    tls_address: String,
-    dir: TempDir,
-}
-
-impl Node {
-    fn start() -> Self {
-        let tls_address = format!("127.0.0.1:{}", ports::free());
-        let shell = Shell { broker: Broker::start(Kind::Gofka, &[("tls.addr", &tls_address)]) };
-        Self { shell, tls_address, dir: tempfile::tempdir().expect("a temporary folder") }
+/// The complaint of `gofka LINE` by one of the [`STRANGERS`], who names no user.
+fn as_stranger(node: &Node, stranger: &[&str], line: &str) -> String {
+    // Another user may not get to where the program was built.
+    let program = node.dir.path().join("gofka");
+    if !program.exists() {
+        fs::copy(paths::gofka(), &program).expect("the folder takes files");
+        let open = fs::Permissions::from_mode(0o755);
+        fs::set_permissions(node.dir.path(), open).expect("its own folder");
     }
-
-    fn add(&self, user: &str, rights: &str) -> String {
-        let dir = self.dir.path().join(user).display().to_string();
-        let line = format!("user add {user} {rights} --password-file - --settings {dir}");
-        self.shell.output(&line, PASSWORD)
-    }
-
-    fn file(&self, user: &str, name: &str) -> PathBuf {
-        self.dir.path().join(user).join(name)
-    }
-
-    /// The complaint of `gofka LINE` with the settings of `user`; nothing where it succeeds.
-    fn as_user(&self, user: &str, line: &str) -> String {
-        let settings = self.file(user, "librdkafka.conf");
-        let done = run(&format!("{line} --command-config {}", settings.display()), "");
-        assert_eq!(done.status.success(), done.complaint.is_empty(), "{line}: {done:?}");
-        done.complaint
-    }
-
-    /// The same of one of the [`STRANGERS`], who names no user.
-    fn as_stranger(&self, stranger: &[&str], line: &str) -> String {
-        // Another user may not get to where the program was built.
-        let program = self.dir.path().join("gofka");
-        if !program.exists() {
-            fs::copy(paths::gofka(), &program).expect("the folder takes files");
-            let open = fs::Permissions::from_mode(0o755);
-            fs::set_permissions(self.dir.path(), open).expect("its own folder");
-        }
-        let mut command = Command::new(program);
-        command.args(line.split(' ')).args(["-b", &self.shell.broker.bootstrap()]);
-        let output = behind(stranger, &command).output().expect("util-linux has both");
-        String::from_utf8_lossy(&output.stderr).into_owned()
-    }
+    let mut command = Command::new(program);
+    command.args(line.split(' ')).args(["-b", &node.shell.broker.bootstrap()]);
+    let output = behind(stranger, &command).output().expect("util-linux has both");
+    String::from_utf8_lossy(&output.stderr).into_owned()
 }
 
 #[test]
@@ -76,7 +41,7 @@ fn every_family_comes_in_by_what_one_command_has_made() {
     for needed in [Tool::Kafka, Tool::Kcat, Tool::Python, Tool::Go] {
         needed.ensure();
     }
-    let mut node = Node::start();
+    let mut node = Node::start(&[]);
     let rights = node.add("alice", "--topics orders,orders.* --groups billing --read --write");
     assert_eq!(rights.lines().count(), 9, "{rights}");
     node.add("root", "--admin");
@@ -112,26 +77,28 @@ fn every_family_comes_in_by_what_one_command_has_made() {
 
 #[test]
 fn loopback_is_no_identity() {
-    let node = Node::start();
+    let node = Node::start(&[]);
     let setting = "config set --brokers log.retention.ms=1000000";
     for stranger in STRANGERS {
-        assert_eq!(node.as_stranger(stranger, setting), "");
+        assert_eq!(as_stranger(&node, stranger, setting), "");
         for first in ["user add mallory", "cluster invite", "cert renew"] {
-            let refused = node.as_stranger(stranger, first);
+            let refused = as_stranger(&node, stranger, first);
             assert!(refused.contains("root or by the node's system user"), "{first}: {refused}");
         }
     }
     node.add("alice", "--topics orders --groups billing --read");
     node.add("root", "--admin");
+    assert!(node.shell.output("acl explain alice read orders", "").starts_with("allowed"));
+    assert!(node.shell.complaint("user add ANONYMOUS").contains("does not log in"));
     let changes =
         [setting, "acl add alice --allow write --topic orders", "user passwd alice", "cert renew"];
     for change in changes {
         for stranger in STRANGERS {
-            assert_ne!(node.as_stranger(stranger, change), "", "{stranger:?}: {change}");
+            assert_ne!(as_stranger(&node, stranger, change), "", "{stranger:?}: {change}");
         }
         assert_ne!(node.as_user("alice", change), "", "{change}");
     }
-    assert_eq!(node.as_stranger(STRANGERS[0], "topic create orders"), "", "nobody is cut off");
+    assert_eq!(as_stranger(&node, STRANGERS[0], "topic create orders"), "", "nobody is cut off");
     for change in changes {
         assert_eq!(node.as_user("root", change), "");
         node.shell.output(change, "");
@@ -141,13 +108,19 @@ fn loopback_is_no_identity() {
     for folder in ["tls", "__cluster_metadata-0"] {
         only_the_owner_reads(&data.join(folder));
     }
+    let mut dump = gofka_command();
+    let dumped =
+        passes(dump.args(["log", "dump", "--records"]).arg(data.join("__cluster_metadata-0")));
+    // The first two bytes of a credential, and of an ACL.
+    assert!(dumped.contains("[hidden]") && !dumped.contains("\"010b"), "{dumped}");
+    assert!(dumped.contains("\"0112") || dumped.contains("\\u0001\\u0012"), "{dumped}");
 }
 
 fn nobody_locks_themselves_out(node: &Node) {
     let refused = node.shell.complaint("listener close --local");
     assert!(refused.contains("--admin"), "{refused}");
     assert_eq!(node.as_user("root", "listener close --local"), "");
-    let is_served = || node.as_stranger(STRANGERS[0], "topic list").is_empty();
+    let is_served = || as_stranger(node, STRANGERS[0], "topic list").is_empty();
     assert!(eventually(LIMIT, || !is_served()));
     // The owner needs no password, and makes another one for who has lost theirs.
     node.shell.output("user passwd root", "");
@@ -166,7 +139,7 @@ fn only_the_owner_reads(folder: &Path) {
 
 #[test]
 fn a_node_that_has_lost_its_keys_gets_a_new_authority() {
-    let mut node = Node::start();
+    let mut node = Node::start(&[]);
     node.add("alice", "--topics orders --groups billing --read");
     node.shell.broker.stop();
     fs::remove_dir_all(node.shell.broker.data_dir().join("tls")).expect("its own folder");

@@ -62,7 +62,7 @@ fn programs(dir: &Path) -> String {
 
 #[test]
 fn what_the_documents_say_is_true() {
-    for tool in [Tool::Kafka, Tool::Kcat, Tool::Prometheus, Tool::PythonPackage] {
+    for tool in [Tool::Https, Tool::Kafka, Tool::Kcat, Tool::Prometheus, Tool::PythonPackage] {
         tool.ensure();
     }
     let dir = tempfile::tempdir().expect("a folder");

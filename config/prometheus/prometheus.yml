@@ -12,6 +12,10 @@ scrape_configs:
     static_configs:
       # `http.addr` of every node, also of controllers.
       - targets: ["localhost:8080"]
+    # Where metrics want a login: gofka user add prometheus --metrics --settings prometheus
+    # scheme: https
+    # tls_config: {ca_file: prometheus/ca.pem}
+    # authorization: {credentials_file: prometheus/metrics.token}
 
 # Who is told of alerts, where there is an Alertmanager:
 # alerting:

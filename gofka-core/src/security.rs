@@ -4,6 +4,7 @@
 //! Both go as JSON in the tagged field [`crate::tagged_fields::SECURITY`].
 
 use std::net::{IpAddr, SocketAddr};
+use std::path::PathBuf;
 
 use serde::{Deserialize, Serialize};
 
@@ -55,6 +56,11 @@ pub enum SecurityRequest {
     AddAuthority,
     /// Has the second authority sign in the place of the first one.
     SwitchAuthority,
+    /// Has the node show its users the certificate in these files of its machine; with none, the
+    /// one that the cluster has signed. Only its owner may ask for that.
+    UseFiles(Vec<PathBuf>),
+    /// Tells the token with which this user reads metrics.
+    MetricsToken(String),
 }
 
 /// How the cluster stands after a request.
@@ -74,16 +80,32 @@ pub struct SecurityStatus {
     pub plain_clients: Vec<PlainClient>,
     /// Whether clients that do not log in may do everything.
     pub is_unguarded: bool,
-    /// The answer to [`SecurityRequest::Invite`].
+    /// The answer to [`SecurityRequest::Invite`] and [`SecurityRequest::MetricsToken`].
     pub token: Option<String>,
+    /// What the node that was asked shows its users in the place of its own certificate.
+    #[serde(default)]
+    pub files: Option<CertificateFiles>,
 }
 
 impl SecurityStatus {
     /// What clients have to trust, as PEM.
     #[must_use]
     pub fn trusted(&self) -> String {
-        self.authorities.iter().map(|authority| authority.certificate.as_str()).collect()
+        let own = self.authorities.iter().map(|authority| authority.certificate.as_str());
+        own.chain(self.files.iter().map(|files| files.roots.as_str())).collect()
     }
+}
+
+/// A certificate of another authority, with its key.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub struct CertificateFiles {
+    /// Where they are on the node's machine.
+    pub paths: Vec<PathBuf>,
+    /// When the certificate ends.
+    pub ends: TimestampMs,
+    /// The certificates in them that have signed themselves, as PEM. Where there is none, clients
+    /// have to know the authority from elsewhere.
+    pub roots: String,
 }
 
 /// A certificate authority of the cluster.

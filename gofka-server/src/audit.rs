@@ -1,14 +1,15 @@
 //! The audit log: who has logged in or was refused, and what was denied, as lines and as counters.
 //! What a client does again and again is one line a minute.
 //!
-//! Called by `net/` and by handlers, on any thread. `api/change_lines.rs` says what clients change,
-//! under the same target.
+//! Called by `net/`, `http/` and handlers, on any thread. `api/change_lines.rs` says what clients
+//! change, under the same target.
 
 mod tally;
 
 use std::fmt::Display;
 use std::net::SocketAddr;
 use std::sync::Arc;
+use std::time::Duration;
 
 use gofka_core::authorizer::{Operation, ResourceType};
 use gofka_core::principal::Principal;
@@ -19,6 +20,9 @@ use tally::{Event, Tally, WINDOW};
 
 /// The target of these lines: `gofka_server::audit`.
 pub const TARGET: &str = module_path!();
+
+/// How often [`Audit::sum_up`] is called.
+pub const SUM_UP_EVERY: Duration = Duration::from_secs(10);
 
 /// Logins that are remembered for a minute: all clients of a large cluster may come back at once.
 const LOGINS_MAX: usize = 10_000;
@@ -120,8 +124,7 @@ impl Audit {
         self.denials.note(now, peer, denied);
     }
 
-    /// Tells what was done again, a minute after the last line about it. To be called every few
-    /// seconds.
+    /// Tells what was done again, a minute after the last line about it.
     pub fn sum_up(&self, now: MonotonicMs) {
         self.logins.sum_up(now);
         self.logouts.sum_up(now);

@@ -20,7 +20,7 @@ mod stop_signal;
 mod systemd;
 mod tls_listener;
 
-use std::sync::Arc;
+use std::sync::{Arc, OnceLock};
 
 use gofka_core::ids::NodeId;
 use gofka_raft::{Controller, MetadataImage};
@@ -85,6 +85,8 @@ pub struct Broker {
     pub audit: Audit,
     /// This node's keys and certificates.
     pub trust: TrustKeeper,
+    /// Where programs on this machine reach the listener for users, once it is open.
+    pub tls_address: OnceLock<String>,
     /// The clients of other machines that neither log in nor speak TLS.
     pub plain_clients: PlainClients,
     /// Set when the broker stops: what waits for something to happen answers with what there is.

@@ -7,10 +7,11 @@
 use std::process::Command;
 use std::{fs, io};
 
+use compat_tests::BINARY_BYTES_MAX;
+
 use crate::{step, test};
 
 const VERSION: &str = "3.7.0";
-const BINARY_BYTES_MAX: u64 = 31_000_000;
 /// `$1` is the package. What it writes is in memory; the ports are those of a network of its own.
 const TRIAL: &str = r#"
 set -e

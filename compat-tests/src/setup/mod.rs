@@ -74,6 +74,8 @@ pub enum Tool {
     Node,
     /// What makes hosts with a network of their own.
     Network,
+    /// curl and openssl.
+    Https,
     /// What makes the files of a new Debian.
     Debootstrap,
     /// Prometheus and promtool.
@@ -96,8 +98,9 @@ impl Tool {
         [Self::Kafka, Self::Python, Self::Kcat, Self::Java, Self::Go, Self::Node];
 
     /// What single tests need.
-    pub const OTHERS: [Self; 6] = [
+    pub const OTHERS: [Self; 7] = [
         Self::Network,
+        Self::Https,
         Self::Prometheus,
         Self::Chromium,
         Self::Linters,
@@ -123,6 +126,7 @@ impl Tool {
             Self::Go => go::install(),
             Self::Node => node::install(),
             Self::Network => network(),
+            Self::Https => https(),
             Self::Debootstrap => system("debootstrap", "--version", "debootstrap"),
             Self::Prometheus => prometheus::install(),
             Self::Chromium => chromium::install(),
@@ -197,6 +201,11 @@ fn npm(folder: &Path, action: &str) -> Result<(), SetupError> {
 fn network() -> Result<(), SetupError> {
     system("ip", "-V", "iproute2")?;
     system("nft", "--version", "nftables")
+}
+
+fn https() -> Result<(), SetupError> {
+    system("curl", "--version", "curl")?;
+    system("openssl", "version", "openssl")
 }
 
 /// Whether `program` starts with `argument`.

@@ -1,9 +1,11 @@
 //! `gofka cert`: the cluster's own authority, and the certificates that it signs for nodes.
 
 use std::io::{self, IsTerminal as _};
+use std::path::PathBuf;
 
 use clap::{Parser, Subcommand};
 use gofka_core::security::{SecurityRequest, SecurityStatus};
+use gofka_core::user_messages;
 
 use super::nodes::Nodes;
 use super::output::{self, List, Output};
@@ -52,6 +54,21 @@ enum Action {
         #[arg(long)]
         finish: bool,
     },
+    /// Have one node show its users a certificate of another authority
+    ///
+    /// On the node's machine. The node reads the files itself, also after a restart and when there
+    /// are new ones. With the authority's certificate among them, gofka user add hands that on.
+    /// Nodes go on using their own certificates with each other.
+    ///
+    /// Example: gofka cert use tls.crt tls.key ca.crt
+    Use {
+        /// The key, the certificate and its signers as PEM, in one file or several
+        #[arg(value_name = "FILE", required_unless_present = "own")]
+        files: Vec<PathBuf>,
+        /// Show the certificate of the cluster's own authority again
+        #[arg(long, conflicts_with = "files")]
+        own: bool,
+    },
 }
 
 impl Line {
@@ -61,10 +78,19 @@ impl Line {
             Action::Renew => SecurityRequest::Renew,
             Action::Replace { finish: false } => SecurityRequest::AddAuthority,
             Action::Replace { finish: true } => SecurityRequest::SwitchAuthority,
+            Action::Use { ref files, .. } => {
+                // Links stay links: programs that renew certificates turn them to the new files.
+                let whole: io::Result<_> = files.iter().map(std::path::absolute).collect();
+                let whole: Vec<PathBuf> = whole.map_err(|error| user_messages::plain(&error))?;
+                if let Some(odd) = whole.iter().find(|path| path.to_str().is_none()) {
+                    return Err(Stop::Failed(format!("{} is no name in UTF-8", odd.display())));
+                }
+                SecurityRequest::UseFiles(whole)
+            }
         };
         let mut status = security::ask(&mut Nodes::connect(&self.reach.access()?)?, &request)?;
         match self.action {
-            Action::Show { pem: false } | Action::Renew => {
+            Action::Show { pem: false } | Action::Renew | Action::Use { .. } => {
                 self.output.print_found(&table(&status))?;
                 if status.authorities.iter().any(|it| it.signs && it.keepers.is_empty()) {
                     say("no node has the authority's key, and no certificate is renewed: gofka \
@@ -112,6 +138,12 @@ fn table(status: &SecurityStatus) -> List {
             output::time(own.ends.0),
             own.names.join(", ").into(),
         ]);
+    }
+    if let Some(files) = &status.files {
+        let paths: Vec<String> =
+            files.paths.iter().map(|path| path.display().to_string()).collect();
+        let detail = format!("shown to users by the node that was asked: {}", paths.join(", "));
+        list.push(["files".into(), "another".into(), output::time(files.ends.0), detail.into()]);
     }
     list
 }

@@ -15,9 +15,10 @@ use gofka_core::user_messages;
 use kafka_protocol::messages::describe_configs_response::DescribeConfigsResourceResult;
 
 use super::access::Access;
-use super::client::Client;
+use super::client::{Client, dial};
 use super::config;
 use super::nodes::Nodes;
+use super::progress::say;
 use super::scram_users::MECHANISMS;
 
 /// Settings of a broker that tell where users log in, and how.
@@ -32,6 +33,8 @@ const SPREAD_TIMEOUT: Duration = Duration::from_secs(5);
 const SOMEWHERE: &str = "HOST:PORT";
 /// The file with the cluster's own authority.
 pub(super) const AUTHORITY_FILE: &str = "ca.pem";
+/// The file that Prometheus takes as `credentials_file`.
+const TOKEN_FILE: &str = "metrics.token";
 
 /// Where users log in, and how.
 pub(super) struct Entrance {
@@ -49,6 +52,8 @@ pub(super) struct ClientSettings {
     pub(super) signers: Option<PathBuf>,
     /// The cluster's own authority as PEM, which that file is going to hold.
     pub(super) authority: Option<String>,
+    /// What reads metrics as this user.
+    pub(super) metrics_token: Option<String>,
 }
 
 /// A listener of clients that asks for a login.
@@ -172,7 +177,21 @@ impl ClientSettings {
         [("java.properties", java), ("librdkafka.conf", librdkafka)]
             .into_iter()
             .chain(authority)
+            .chain(self.metrics_token.clone().map(|token| (TOKEN_FILE, token)))
             .collect()
+    }
+
+    /// Adds the `token` of the user, also to the files in `dir`. That is known only once the user
+    /// is made, so that a failure is a line, and the rest goes on.
+    pub(super) fn add_metrics_token(&mut self, token: Result<String, String>, dir: Option<&Path>) {
+        let written = token.and_then(|token| {
+            let token = self.metrics_token.insert(token);
+            let Some(path) = dir.map(|dir| dir.join(TOKEN_FILE)) else { return Ok(()) };
+            create(&path, token).map_err(|error| failed(&path, &error))
+        });
+        if let Err(why) = written {
+            say(&format!("{why}; gofka user token {} prints the token for metrics", self.user));
+        }
     }
 
     /// Who signs for the brokers, for Java and for librdkafka. Where that is not known, the system
@@ -217,9 +236,6 @@ impl ClientSettings {
             let path = path.display();
             return Err(format!("{path} is there already; --settings may name another folder"));
         }
-        let failed = |path: &Path, error: &io::Error| {
-            format!("{}: {}", path.display(), user_messages::plain(error))
-        };
         fs::create_dir_all(dir).map_err(|error| failed(dir, &error))?;
         let mut written: Vec<PathBuf> = Vec::new();
         for (path, text) in files {
@@ -240,6 +256,8 @@ impl ClientSettings {
         let access = Access::of_text(name, text)?;
         let since = crate::clock::timer_now();
         for address in self.entrance.servers.split(',') {
+            let elsewhere = "a port that a container publishes may be reached from outside alone";
+            dial(address).map_err(|why| format!("{why}; {elsewhere}"))?;
             loop {
                 let mut client = Client::connect("gofka", &access, address)?;
                 match client.log_in() {
@@ -253,6 +271,10 @@ impl ClientSettings {
         }
         Ok(&self.entrance.servers)
     }
+}
+
+fn failed(path: &Path, error: &io::Error) -> String {
+    format!("{}: {}", path.display(), user_messages::plain(error))
 }
 
 /// Makes a file that only its owner can read, with all of `text` or not at all.
@@ -300,7 +322,14 @@ mod tests {
         let entrance =
             Entrance { servers: "a:1".to_owned(), has_tls, mechanism: MECHANISMS[0].name() };
         let (user, password) = ("ann".to_owned(), password.to_owned());
-        ClientSettings { entrance, user, password, signers: None, authority: None }
+        ClientSettings {
+            entrance,
+            user,
+            password,
+            signers: None,
+            authority: None,
+            metrics_token: None,
+        }
     }
 
     #[test]

@@ -1,7 +1,7 @@
 //! The answers of the web console's API: the lists that commands print, as JSON.
 //!
-//! Called by `console/` on blocking threads, with the address where this node serves clients. The
-//! console is a client like any other, and shows all nodes.
+//! Called by `console/` on blocking threads, with the settings of who asks. The console is a client
+//! like any other, and shows all nodes.
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::time::Duration;
@@ -34,37 +34,46 @@ const POLL_TIMEOUT: Duration = Duration::from_millis(100);
 /// The most groups whose lag is told in the list of groups: each needs requests of its own.
 const LAGS_MAX: usize = 200;
 
+/// How the console reaches the brokers, and as whom: settings as `--command-config` has them. They
+/// have no `Debug`, as they may hold a password.
+#[derive(Clone)]
+pub struct ClientSettings(pub Vec<(&'static str, String)>);
+
 /// The nodes, and the partitions that lack a leader or replicas.
-pub(crate) fn cluster(servers: &str) -> Result<Value, String> {
-    let mut found = cluster::Status::ask(&mut connect(servers)?)?.to_json();
+pub(crate) fn cluster(settings: &ClientSettings) -> Result<Value, String> {
+    let mut found = cluster::Status::ask(&mut connect(settings)?)?.to_json();
     found["version"] = env!("CARGO_PKG_VERSION").into();
     Ok(found)
 }
 
 /// All topics.
-pub(crate) fn topics(servers: &str) -> Result<Value, String> {
-    let topics = connect(servers)?.topics(None)?;
+pub(crate) fn topics(settings: &ClientSettings) -> Result<Value, String> {
+    let topics = connect(settings)?.topics(None)?;
     Ok(topic::overview(&topics).to_json())
 }
 
 /// A topic's partitions and settings.
-pub(crate) fn topic(servers: &str, name: &str) -> Result<Value, String> {
-    let mut nodes = connect(servers)?;
+pub(crate) fn topic(settings: &ClientSettings, name: &str) -> Result<Value, String> {
+    let mut nodes = connect(settings)?;
     let partitions = topic::partitions(&mut nodes, &[name.to_owned()])?;
-    let settings = config::list(&mut nodes, &config::Resource::topic(name), config::Which::All)?;
-    Ok(json!({"partitions": partitions.to_json(), "settings": settings.to_json()}))
+    let partitions = partitions.to_json();
+    // Who may read a topic may still lack the right to its settings.
+    Ok(match config::list(&mut nodes, &config::Resource::topic(name), config::Which::All) {
+        Ok(list) => json!({"partitions": partitions, "settings": list.to_json()}),
+        Err(why) => json!({"partitions": partitions, "settings": [], "no_settings": why}),
+    })
 }
 
 /// The settings of a node.
-pub(crate) fn node(servers: &str, id: i32) -> Result<Value, String> {
-    let mut nodes = connect(servers)?;
+pub(crate) fn node(settings: &ClientSettings, id: i32) -> Result<Value, String> {
+    let mut nodes = connect(settings)?;
     Ok(config::list(&mut nodes, &config::Resource::broker(id.to_string()), config::Which::All)?
         .to_json())
 }
 
 /// All groups, and the lag of the first [`LAGS_MAX`].
-pub(crate) fn groups(servers: &str) -> Result<Value, String> {
-    let mut nodes = connect(servers)?;
+pub(crate) fn groups(settings: &ClientSettings) -> Result<Value, String> {
+    let mut nodes = connect(settings)?;
     let found = group::names(&mut nodes)?;
     let first: Vec<String> = found.keys().take(LAGS_MAX).cloned().collect();
     let lags = group::lags(&mut nodes, &first)?;
@@ -76,8 +85,8 @@ pub(crate) fn groups(servers: &str) -> Result<Value, String> {
 }
 
 /// A group's members, its lag, and the reasons for its last rebalances.
-pub(crate) fn group(servers: &str, name: &str) -> Result<Value, String> {
-    let mut nodes = connect(servers)?;
+pub(crate) fn group(settings: &ClientSettings, name: &str) -> Result<Value, String> {
+    let mut nodes = connect(settings)?;
     let name = [name.to_owned()];
     let members = group::describe(&mut nodes, &name)?;
     let lag = group::lag(&mut nodes, &name, true)?;
@@ -102,14 +111,15 @@ pub(crate) struct RecordsQuery {
 }
 
 /// Records in the order of their times: the first from an offset on, or the last of a topic.
-pub(crate) fn records(servers: &str, query: &RecordsQuery) -> Result<Value, String> {
+pub(crate) fn records(settings: &ClientSettings, query: &RecordsQuery) -> Result<Value, String> {
     let from: OffsetSpec = query.from.parse().map_err(|error| format!("from: {error}"))?;
     let count = query.count.clamp(1, RECORDS_MAX);
     let from = match from {
         OffsetSpec::Last(last) => OffsetSpec::Last(last.min(count as i64)),
         other => other,
     };
-    let mut nodes = connect(servers)?;
+    let access = Access::of_pairs(&settings.0)?;
+    let mut nodes = Nodes::connect_as(CONSOLE, &access)?;
     let mut topics = nodes.topics(Some(std::slice::from_ref(&query.topic)))?;
     topics = offsets::led(&topics);
     for topic in &mut topics {
@@ -131,7 +141,7 @@ pub(crate) fn records(servers: &str, query: &RecordsQuery) -> Result<Value, Stri
     }
     let begins = offsets::before(&mut nodes, &topics, from.at(clock::now()), ends.clone())?;
     let is_last = matches!(from, OffsetSpec::Last(_));
-    let reading = Reading { servers, topic: name_of(&topics[0]), count, is_last };
+    let reading = Reading { access: &access, topic: name_of(&topics[0]), count, is_last };
     let (found, is_cut) = reading.read(&begins, &ends)?;
     let mut found = by_time(found);
     if is_last {
@@ -158,7 +168,7 @@ fn by_time(mut records: Vec<Value>) -> Vec<Value> {
 
 /// Reads the records of one answer.
 struct Reading<'a> {
-    servers: &'a str,
+    access: &'a Access,
     topic: &'a str,
     /// The most records of each partition.
     count: usize,
@@ -185,7 +195,7 @@ impl Reading<'_> {
         let room = ANSWER_BYTES_MAX / from.len().max(1);
         let mut left: BTreeSet<i32> = from.keys().map(|(_, index)| *index).collect();
         let mut partitions: BTreeMap<i32, PartitionRecords> = BTreeMap::new();
-        let consumer = consumer(self.servers).map_err(|error| error.to_string())?;
+        let consumer = consumer(self.access).map_err(|error| error.to_string())?;
         let assigned = reader::partitions(&from).and_then(|list| consumer.assign(&list));
         assigned.map_err(|error| error.to_string())?;
         let since = clock::timer_now();
@@ -242,12 +252,12 @@ impl Reading<'_> {
     }
 }
 
-fn connect(servers: &str) -> Result<Nodes, String> {
-    Nodes::connect_as(CONSOLE, &Access::open(servers))
+fn connect(settings: &ClientSettings) -> Result<Nodes, String> {
+    Nodes::connect_as(CONSOLE, &Access::of_pairs(&settings.0)?)
 }
 
-fn consumer(servers: &str) -> rdkafka::error::KafkaResult<BaseConsumer<Quiet>> {
-    let mut config = Access::open(servers).librdkafka(CONSOLE);
+fn consumer(access: &Access) -> rdkafka::error::KafkaResult<BaseConsumer<Quiet>> {
+    let mut config = access.librdkafka(CONSOLE);
     // librdkafka wants a group to assign partitions, but does not use it.
     config.set("group.id", CONSOLE).set("enable.auto.commit", "false");
     config.set("enable.partition.eof", "true").set("queued.max.messages.kbytes", "8192");

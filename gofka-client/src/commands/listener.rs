@@ -25,7 +25,8 @@ enum Action {
     Clients,
     /// Shut clients of other machines out of all plain listeners, on all nodes
     ///
-    /// Their connections end. Programs on a node's own machine are served as before.
+    /// Their connections end, and metrics want a login of them, too. Programs on a node's own
+    /// machine are served as before.
     ///
     /// Example: gofka listener close
     Close {

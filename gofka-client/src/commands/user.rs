@@ -57,6 +57,15 @@ enum Action {
         #[command(flatten)]
         source: Source,
     },
+    /// Print the token with which Prometheus reads metrics as this user
+    ///
+    /// It opens nothing else, and holds until the user gets another password or is removed.
+    ///
+    /// Example: gofka user token prometheus > metrics.token
+    Token {
+        /// The user's name
+        name: String,
+    },
     /// Take away a user's password, its rights and its quotas
     ///
     /// Gofka ends its connections. In Apache Kafka they stay, and may do what everybody may.
@@ -92,6 +101,7 @@ struct Add {
 
 /// What a new user may do.
 #[derive(Args, Debug)]
+#[expect(clippy::struct_excessive_bools, reason = "each is a flag")]
 struct Rights {
     /// The topics that it may use
     #[arg(long, value_name = "NAME,...", value_delimiter = ',')]
@@ -108,6 +118,9 @@ struct Rights {
     /// It may write to these topics, and create them
     #[arg(long, requires = "topics")]
     write: bool,
+    /// It may describe the cluster, and so read metrics; the file metrics.token is for Prometheus
+    #[arg(long)]
+    metrics: bool,
     /// It may do everything, also with users, rights and settings
     #[arg(long, conflicts_with = "topics")]
     admin: bool,
@@ -123,6 +136,7 @@ impl Line {
             Action::Passwd { name, source } => {
                 change_password(&mut nodes, &name, &source, self.output)
             }
+            Action::Token { name } => output::write(&metrics_token(&mut nodes, &name)?),
             Action::Remove { name, yes } => remove(&mut nodes, &name, yes),
         }
     }
@@ -150,6 +164,12 @@ fn change_password(
     let mut list = List::new(&["user", "password"]);
     list.push([name.into(), password.text.into()]);
     output.print(&list).map_err(|stop| unseen(stop, name))
+}
+
+/// What the file for Prometheus holds.
+fn metrics_token(nodes: &mut Nodes, name: &str) -> Result<String, String> {
+    let status = security::ask(nodes, &SecurityRequest::MetricsToken(name.to_owned()))?;
+    Ok(format!("{}\n", status.token.unwrap_or_default()))
 }
 
 /// Takes away all that is kept under a name. Other tools may have left a part of it.
@@ -194,19 +214,13 @@ fn about(name: &str) -> AclFilter {
 impl Add {
     fn run(&self, nodes: &mut Nodes, access: &Access, output: Output) -> Result<(), Stop> {
         let Self { name, rights, .. } = self;
-        if !is_plain(name) || name == WILDCARD {
-            let why = "a user's name is not *, and has no backslashes or blanks at its ends";
-            return Err(Stop::Failed(why.to_owned()));
-        }
-        if !scram_users::mechanisms_of(nodes, name)?.is_empty() {
-            let why = format!("{name} is there already; gofka user passwd sets another password");
-            return Err(Stop::Failed(why));
-        }
+        check_name(nodes, name)?;
         // Since Kafka 3.0, who may write may do it without duplicates (KIP-679).
         let is_old = !nodes.any().serves::<ListTransactionsRequest>(0);
         let acls = rights.acls(name, is_old)?;
         let (password, signers) = (self.source.password()?, self.signers(access)?);
-        let own = security::try_ask(nodes.any(), &SecurityRequest::PrepareForUsers)?;
+        let own = prepare(nodes, output)?;
+        let is_gofka = own.is_some();
         let own = own.filter(|status| !status.tls_addresses.is_empty());
         match acls::find(nodes, &about(name)) {
             Ok(earlier) if !earlier.is_empty() => say(&format!(
@@ -216,7 +230,9 @@ impl Add {
             Err(why) if !acls.is_empty() => return Err(Stop::Failed(why)),
             _ => {}
         }
-        let authority = own.as_ref().map(SecurityStatus::trusted);
+        // Clients know the authority of another certificate from elsewhere, unless it lies beside.
+        let is_all = |it: &&SecurityStatus| it.files.as_ref().is_none_or(|it| !it.roots.is_empty());
+        let authority = own.as_ref().filter(is_all).map(SecurityStatus::trusted);
         let own_signers = || self.settings.clone().unwrap_or_default().join(AUTHORITY_FILE);
         let mut settings = ClientSettings {
             entrance: match &own {
@@ -227,6 +243,7 @@ impl Add {
             password: password.text.clone(),
             signers: if authority.is_some() { Some(own_signers()) } else { signers },
             authority,
+            metrics_token: None,
         };
         let files = self.settings.as_deref().map(|dir| settings.write(dir)).transpose()?;
         if let Err(why) = make(nodes, name, &password.text, &acls) {
@@ -235,6 +252,9 @@ impl Add {
                 let _ = fs::remove_file(path);
             }
             return Err(Stop::Failed(why));
+        }
+        if rights.metrics && is_gofka {
+            settings.add_metrics_token(metrics_token(nodes, name), self.settings.as_deref());
         }
         let proof = settings.gap().is_none().then(|| settings.prove().map(str::to_owned));
         if !password.is_new {
@@ -251,7 +271,9 @@ impl Add {
                 say(&format!("{name} has logged in with these settings at {servers}"));
             }
             Some(Err(why)) => {
-                say(&format!("{name} is made, but does not get in with these settings: {why}"));
+                say(&format!(
+                    "{name} is made, but does not get in from here with these settings: {why}"
+                ));
             }
             _ => {}
         }
@@ -288,7 +310,7 @@ impl Rights {
     /// The ACLs that give them to a user. Where a broker `is_old`, writing takes one more.
     fn acls(&self, user: &str, is_old: bool) -> Result<Vec<Acl>, String> {
         use Operation::{All, Create, Describe, IdempotentWrite, Read, Write};
-        let Self { topics, groups, transactional_ids, read, write, admin } = self;
+        let Self { topics, groups, transactional_ids, read, write, metrics, admin } = self;
         if !topics.is_empty() && !read && !write {
             return Err("what may it do with the topics? --read and --write say it".to_owned());
         }
@@ -307,6 +329,9 @@ impl Rights {
             }
             allow(&[All], ResourceType::Cluster, &[CLUSTER_NAME.to_owned()]);
         }
+        if *metrics {
+            allow(&[Describe], ResourceType::Cluster, &[CLUSTER_NAME.to_owned()]);
+        }
         if *read {
             allow(&[Read, Describe], ResourceType::Topic, topics);
             allow(&[Read], ResourceType::Group, groups);
@@ -323,6 +348,41 @@ impl Rights {
         acls.dedup();
         Ok(acls)
     }
+}
+
+/// Refuses a name that a new user cannot have.
+fn check_name(nodes: &mut Nodes, name: &str) -> Result<(), Stop> {
+    if !is_plain(name) || name == WILDCARD {
+        let why = "a user's name is not *, and has no backslashes or blanks at its ends";
+        return Err(Stop::Failed(why.to_owned()));
+    }
+    if name == Principal::anonymous().name() {
+        return Err(Stop::Failed(format!("{name} is everybody who does not log in")));
+    }
+    if !scram_users::mechanisms_of(nodes, name)?.is_empty() {
+        let why = format!("{name} is there already; gofka user passwd sets another password");
+        return Err(Stop::Failed(why));
+    }
+    Ok(())
+}
+
+/// Has Gofka make its certificates and its port. A person hears whom the first authority trusts:
+/// without `cluster.secret`, whoever reached `raft.addr` could join until now.
+fn prepare(nodes: &mut Nodes, output: Output) -> Result<Option<SecurityStatus>, String> {
+    // Who may not look may not go on either, and hears it next.
+    let before = security::try_ask(nodes.any(), &SecurityRequest::Describe).ok().flatten();
+    let status = security::try_ask(nodes.any(), &SecurityRequest::PrepareForUsers)?;
+    let members = status.iter().flat_map(|status| &status.certificates);
+    let members: Vec<String> = members.map(|own| own.node.to_string()).collect();
+    if before.is_some_and(|it| it.authorities.is_empty()) && members.len() > 1 && output.is_table()
+    {
+        say(&format!(
+            "nodes {} trust each other from now on, and nobody else; gofka cert show has their \
+             addresses",
+            members.join(", ")
+        ));
+    }
+    Ok(status)
 }
 
 /// Makes the user and gives it its rights. An error says what to do with what is left of that.
@@ -388,6 +448,7 @@ mod tests {
             transactional_ids: names("t"),
             read: true,
             write: true,
+            metrics: false,
             admin: false,
         };
         let shown = |rights: &Rights, is_old: bool| {

@@ -1,15 +1,16 @@
 //! The web console: one page, and the answers of `commands/console_api.rs` below `/console/api`.
 //!
-//! Part of the server's HTTP (`http/mod.rs`), on brokers only. It reads and never changes anything.
-//! `console.access` says which browsers may use it: each of them can read every record.
+//! Part of the server's HTTP, on brokers only, where `http/console.rs` says who may use it. It
+//! reads and never changes anything.
 
-use std::net::{IpAddr, SocketAddr};
 use std::sync::Arc;
 use std::time::Duration;
 
-use axum::extract::{ConnectInfo, Query, Request, State};
+use axum::extract::rejection::ExtensionRejection;
+use axum::extract::{Extension, FromRequestParts, Query, Request};
 use axum::http::StatusCode;
 use axum::http::header::{self, HeaderMap, HeaderValue};
+use axum::http::request::Parts;
 use axum::middleware::{self, Next};
 use axum::response::{IntoResponse, Redirect, Response};
 use axum::routing::get;
@@ -18,6 +19,7 @@ use serde::Deserialize;
 use serde_json::{Value, json};
 use tokio::sync::Semaphore;
 
+pub use crate::commands::console_api::ClientSettings;
 use crate::commands::console_api::{self, RecordsQuery};
 
 /// Lists that are put together at once.
@@ -43,94 +45,69 @@ const FILES: &[(&str, &str, &str)] = &[
 ];
 const SCRIPT: &str = "text/javascript; charset=utf-8";
 
-/// The browsers that may use the console.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Access {
-    /// Browsers on this machine.
-    Local,
-    /// Those that call it `localhost`, wherever they come from: as through a container's port.
-    Localhost,
-    /// All clients that reach the port.
-    All,
+/// The routes below `/console`. The server adds [`ClientSettings`] to each request, as an
+/// extension.
+pub fn router() -> Router {
+    let to_page = get(async || Redirect::permanent("/console/"));
+    let mut router = Router::new().route("/console", to_page);
+    for (path, kind, text) in FILES {
+        let answer = async move || ([(header::CONTENT_TYPE, *kind)], *text);
+        router = router.route(path, get(answer));
+    }
+    router
+        .route("/console/api/cluster", get(async |it: Visit| it.answer(console_api::cluster).await))
+        .route("/console/api/topics", get(async |it: Visit| it.answer(console_api::topics).await))
+        .route("/console/api/groups", get(async |it: Visit| it.answer(console_api::groups).await))
+        .route("/console/api/node", get(node))
+        .route("/console/api/topic", get(topic))
+        .route("/console/api/group", get(group))
+        .route("/console/api/records", get(records))
+        .layer(middleware::from_fn(guard))
+        .with_state(Queue::new(QUEUE_TIMEOUT))
 }
 
-/// The console of one broker.
+/// Where questions wait for their turn.
 #[derive(Clone)]
-pub struct Console {
-    /// This node, as its clients on this machine reach it.
-    servers: Arc<str>,
-    access: Access,
-    /// Whether `access` is set aside for now, and only browsers on this machine are served.
-    is_local: Arc<dyn Fn() -> bool + Send + Sync>,
-    questions: Arc<Semaphore>,
-    queue_timeout: Duration,
+struct Queue {
+    turns: Arc<Semaphore>,
+    timeout: Duration,
 }
 
-impl Console {
-    pub fn new(servers: &str, access: Access) -> Self {
-        let questions = Arc::new(Semaphore::new(QUESTIONS_MAX));
-        let is_local = Arc::new(|| false);
-        Self { servers: servers.into(), access, is_local, questions, queue_timeout: QUEUE_TIMEOUT }
+impl Queue {
+    fn new(timeout: Duration) -> Self {
+        Self { turns: Arc::new(Semaphore::new(QUESTIONS_MAX)), timeout }
     }
+}
 
-    /// The same for browsers on this machine alone while the cluster `has_users`: the console asks
-    /// for no password.
-    pub fn local_while(self, has_users: impl Fn() -> bool + Send + Sync + 'static) -> Self {
-        Self { is_local: Arc::new(has_users), ..self }
+/// One request of a browser that is let in.
+struct Visit {
+    queue: Queue,
+    settings: ClientSettings,
+}
+
+impl FromRequestParts<Queue> for Visit {
+    type Rejection = ExtensionRejection;
+
+    async fn from_request_parts(parts: &mut Parts, queue: &Queue) -> Result<Self, Self::Rejection> {
+        let Extension(settings) = Extension::from_request_parts(parts, queue).await?;
+        Ok(Self { queue: queue.clone(), settings })
     }
+}
 
-    /// Whether a client may use it.
-    pub fn welcomes(&self, peer: IpAddr, headers: &HeaderMap) -> bool {
-        match if (self.is_local)() { Access::Local } else { self.access } {
-            Access::All => true,
-            Access::Localhost => is_local(headers),
-            Access::Local => peer.to_canonical().is_loopback() && is_local(headers),
-        }
-    }
-
-    /// The routes below `/console`. The server adds the client's address to each request, as
-    /// `ConnectInfo<SocketAddr>`.
-    pub fn router(self) -> Router {
-        let to_page = get(async || Redirect::permanent("/console/"));
-        let mut router = Router::new().route("/console", to_page);
-        for (path, kind, text) in FILES {
-            let answer = async move || ([(header::CONTENT_TYPE, *kind)], *text);
-            router = router.route(path, get(answer));
-        }
-        router
-            .route(
-                "/console/api/cluster",
-                get(async |State(console): State<Self>| console.answer(console_api::cluster).await),
-            )
-            .route(
-                "/console/api/topics",
-                get(async |State(console): State<Self>| console.answer(console_api::topics).await),
-            )
-            .route(
-                "/console/api/groups",
-                get(async |State(console): State<Self>| console.answer(console_api::groups).await),
-            )
-            .route("/console/api/node", get(node))
-            .route("/console/api/topic", get(topic))
-            .route("/console/api/group", get(group))
-            .route("/console/api/records", get(records))
-            .layer(middleware::from_fn_with_state(self.clone(), guard))
-            .with_state(self)
-    }
-
+impl Visit {
     /// What `question` gives, as JSON.
     async fn answer(
         self,
-        question: impl FnOnce(&str) -> Result<Value, String> + Send + 'static,
+        question: impl FnOnce(&ClientSettings) -> Result<Value, String> + Send + 'static,
     ) -> Response {
-        let turn = self.questions.clone().acquire_owned();
-        let Ok(Ok(permit)) = tokio::time::timeout(self.queue_timeout, turn).await else {
+        let turn = self.queue.turns.acquire_owned();
+        let Ok(Ok(permit)) = tokio::time::timeout(self.queue.timeout, turn).await else {
             let why = "others are asking; try again in a moment";
             return refused(StatusCode::SERVICE_UNAVAILABLE, why);
         };
         let answer = tokio::task::spawn_blocking(move || {
             let _permit = permit;
-            question(&self.servers)
+            question(&self.settings)
         });
         match answer.await.expect("no question panics") {
             Ok(value) => Json(value).into_response(),
@@ -144,12 +121,12 @@ struct Name {
     name: String,
 }
 
-async fn topic(State(console): State<Console>, Query(Name { name }): Query<Name>) -> Response {
-    console.answer(move |servers| console_api::topic(servers, &name)).await
+async fn topic(visit: Visit, Query(Name { name }): Query<Name>) -> Response {
+    visit.answer(move |settings| console_api::topic(settings, &name)).await
 }
 
-async fn group(State(console): State<Console>, Query(Name { name }): Query<Name>) -> Response {
-    console.answer(move |servers| console_api::group(servers, &name)).await
+async fn group(visit: Visit, Query(Name { name }): Query<Name>) -> Response {
+    visit.answer(move |settings| console_api::group(settings, &name)).await
 }
 
 #[derive(Deserialize)]
@@ -157,8 +134,8 @@ struct Id {
     id: i32,
 }
 
-async fn node(State(console): State<Console>, Query(Id { id }): Query<Id>) -> Response {
-    console.answer(move |servers| console_api::node(servers, id)).await
+async fn node(visit: Visit, Query(Id { id }): Query<Id>) -> Response {
+    visit.answer(move |settings| console_api::node(settings, id)).await
 }
 
 #[derive(Deserialize)]
@@ -169,30 +146,20 @@ struct Page {
     count: Option<usize>,
 }
 
-async fn records(State(console): State<Console>, Query(page): Query<Page>) -> Response {
+async fn records(visit: Visit, Query(page): Query<Page>) -> Response {
     let count = page.count.unwrap_or(RECORDS_SHOWN);
     let from = page.from.unwrap_or_else(|| format!("-{count}"));
     let query = RecordsQuery { topic: page.topic, partition: page.partition, from, count };
-    console.answer(move |servers| console_api::records(servers, &query)).await
+    visit.answer(move |settings| console_api::records(settings, &query)).await
 }
 
 fn refused(code: StatusCode, why: &str) -> Response {
     (code, Json(json!({ "error": why }))).into_response()
 }
 
-/// Lets in the browsers that `console.access` allows, and tells them what a page may do.
-async fn guard(
-    State(console): State<Console>,
-    ConnectInfo(peer): ConnectInfo<SocketAddr>,
-    request: Request,
-    next: Next,
-) -> Response {
-    let mut response = if !console.welcomes(peer.ip(), request.headers()) {
-        let why = "the console answers browsers on this machine only, at localhost, for it shows \
-                   every record; until gofka user add has made a user, console.access=all lets in \
-                   whoever reaches this port";
-        refused(StatusCode::FORBIDDEN, why)
-    } else if is_of_another_site(request.headers()) {
+/// Refuses the pages of other sites, and tells browsers what a page may do.
+async fn guard(request: Request, next: Next) -> Response {
+    let mut response = if is_of_another_site(request.headers()) {
         refused(StatusCode::FORBIDDEN, "another site's page asks")
     } else {
         next.run(request).await
@@ -215,21 +182,6 @@ fn is_of_another_site(headers: &HeaderMap) -> bool {
     !is_page && matches!(site, Some(b"cross-site" | b"same-site"))
 }
 
-/// Whether the browser asked for this machine by a name that nobody else can have: another site's
-/// name that leads here (DNS rebinding) would let that site read the answers. A proxy, which lets
-/// in others, names the client for which it asks.
-fn is_local(headers: &HeaderMap) -> bool {
-    let host = headers.get(header::HOST).and_then(|host| host.to_str().ok()).unwrap_or_default();
-    let host = match host.strip_prefix('[') {
-        Some(v6) => v6.split(']').next().unwrap_or_default(),
-        None => host.split(':').next().unwrap_or_default(),
-    };
-    let is_loopback = |ip: IpAddr| ip.is_loopback();
-    let by_proxy = ["forwarded", "x-forwarded-for", "via"];
-    (host == "localhost" || host.parse().is_ok_and(is_loopback))
-        && !by_proxy.iter().any(|name| headers.contains_key(*name))
-}
-
 #[cfg(test)]
 mod tests {
     use std::sync::Barrier;
@@ -238,17 +190,17 @@ mod tests {
 
     #[tokio::test]
     async fn who_gets_no_turn_is_told_to_come_again() {
-        let mut console = Console::new("", Access::All);
-        console.queue_timeout = Duration::from_millis(10);
+        let queue = Queue::new(Duration::from_millis(10));
         // Nobody is answered before one more asks than may.
         let barrier = Arc::new(Barrier::new(QUESTIONS_MAX + 1));
         let ask = |_| {
             let barrier = barrier.clone();
-            let question = move |_: &str| {
+            let question = move |_: &ClientSettings| {
                 barrier.wait();
                 Ok(Value::Null)
             };
-            tokio::spawn(console.clone().answer(question))
+            let visit = Visit { queue: queue.clone(), settings: ClientSettings(Vec::new()) };
+            tokio::spawn(visit.answer(question))
         };
         let mut asked: Vec<_> = (0..=QUESTIONS_MAX).map(ask).collect();
         let last = asked.pop().unwrap().await.unwrap();
@@ -257,25 +209,6 @@ mod tests {
         for answer in asked {
             assert_eq!(answer.await.unwrap().status(), StatusCode::OK);
         }
-    }
-
-    #[test]
-    fn only_this_machine_is_local() {
-        for (host, expected) in [
-            ("localhost:8080", true),
-            ("127.0.0.1", true),
-            ("[::1]:8080", true),
-            ("192.0.2.1", false),
-            ("evil.example:8080", false),
-            ("localhost.evil.example", false),
-            ("", false),
-        ] {
-            let mut headers = HeaderMap::from_iter([(header::HOST, host.parse().unwrap())]);
-            assert_eq!(is_local(&headers), expected, "{host}");
-            headers.insert("x-forwarded-for", HeaderValue::from_static("192.0.2.7"));
-            assert!(!is_local(&headers), "{host}");
-        }
-        assert!(!is_local(&HeaderMap::new()));
     }
 
     #[test]

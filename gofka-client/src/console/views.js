@@ -68,8 +68,9 @@ function settingsTable(page, rows, others) {
   }, rows.toSorted((a, b) => isOwn(b) - isOwn(a)))
 }
 
-export const settings = topicView((page, { settings: rows }) =>
-  settingsTable(page, rows, ['broker', 'all brokers', 'file or flag', 'default']))
+export const settings = topicView((page, { settings: rows, no_settings: why }) => why
+  ? h('p', {}, warning(why))
+  : settingsTable(page, rows, ['broker', 'all brokers', 'file or flag', 'default']))
 
 const UNITS = {
   ms: { d: 86_400_000, h: 3_600_000, min: 60_000, s: 1000 },

@@ -63,7 +63,7 @@ pub(super) const OWN: &[ConfigKey] = &[
         Some("local"),
         "Who may use the web console, which shows every record: browsers on this machine, browsers \
          that call it `localhost`, as through a container's port, whoever reaches `http.addr`, or \
-         nobody.",
+         nobody. Once there are users, all but browsers on this machine log in.",
     ),
     ConfigKey::new(
         "controller.listener.names",
@@ -91,6 +91,13 @@ pub(super) const OWN: &[ConfigKey] = &[
         Kind::OneOf(&["trace", "debug", "info", "warn", "error", "off"]),
         Some("info"),
         "How much is logged. Can be changed per logger while the broker runs.",
+    ),
+    ConfigKey::new(
+        "metrics.access",
+        Kind::OneOf(&["auto", "login", "all"]),
+        Some("auto"),
+        "Who gets metrics and the details of health without a login: clients that a plain listener \
+         would serve, nobody, or whoever reaches `http.addr`.",
     ),
     ConfigKey::new(
         "peers",
@@ -138,6 +145,13 @@ pub(super) const OWN: &[ConfigKey] = &[
         None,
         "What users connect to for `tls.addr`, as `host:port`, such as a port that a container \
          publishes. Unless it is set, the host is the one that the first listener advertises.",
+    ),
+    ConfigKey::new(
+        "tls.files",
+        Kind::List,
+        None,
+        "Files in PEM with a key and a certificate of another authority, which `tls.addr` and \
+         `http.addr` show in the place of the cluster's own. New ones there need no restart.",
     ),
     ConfigKey::new(
         "tls.names",

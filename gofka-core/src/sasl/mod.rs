@@ -6,6 +6,7 @@
 
 mod bearer;
 mod delegation;
+pub mod http;
 mod plain;
 mod scram;
 #[cfg(test)]

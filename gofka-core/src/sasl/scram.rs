@@ -122,7 +122,7 @@ impl ScramCredential {
     }
 
     /// For a user that does not exist.
-    fn of_nobody(mechanism: ScramMechanism, name: &str, users: &ScramUsers) -> Self {
+    pub(super) fn of_nobody(mechanism: ScramMechanism, name: &str, users: &ScramUsers) -> Self {
         let secret = users.get(NOBODY).and_then(|own| own.values().next());
         let secret = secret.map_or(b"".as_slice(), |credential| &credential.stored_key);
         let derive = |what: &str| {

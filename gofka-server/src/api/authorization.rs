@@ -5,8 +5,6 @@
 //! others, as in Kafka. Without it, they hold for clients that log in once `gofka user add` has
 //! opened its port, and a client that is nobody administers nothing once there are users.
 
-use std::collections::BTreeSet;
-
 use gofka_core::authorizer::{
     AuthorizerRules, CLUSTER_NAME, Client, Operation, ResourceType, WILDCARD,
 };
@@ -15,10 +13,6 @@ use gofka_core::security::TLS_LISTENER;
 
 use super::{ListenerKind, RequestContext};
 use crate::audit::{self, Denied};
-
-/// Without an authorizer's settings, nothing holds beside the ACLs.
-static ACLS_ALONE: AuthorizerRules =
-    AuthorizerRules { super_users: BTreeSet::new(), allow_everyone_if_no_acl_found: false };
 
 /// How a client's request is judged.
 enum Judgement<'a> {
@@ -108,12 +102,9 @@ impl RequestContext {
         }
         // A client that is known by its certificate keeps what it could do before the first user.
         let has_login = listener.name == TLS_LISTENER || config.logins.contains_key(&listener.name);
-        if (has_login || administers)
-            && self.broker.controller.image().trust.policy.has_tls_listener
-        {
-            return Judgement::ByAcls(&ACLS_ALONE);
-        }
-        Judgement::Settled(true)
+        let has_port = || self.broker.controller.image().trust.policy.has_tls_listener;
+        let rules = config.rules_for_logins((has_login || administers) && has_port());
+        rules.map_or(Judgement::Settled(true), Judgement::ByAcls)
     }
 
     fn client(&self) -> Client<'_> {

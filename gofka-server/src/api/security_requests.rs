@@ -1,12 +1,15 @@
-//! What `gofka user add`, `cert`, `listener` and `cluster invite` ask of a node: requests of
+//! What `gofka user`, `cert`, `listener` and `cluster invite` ask of a node: requests of
 //! Gofka's own, in a tagged field of AlterUserScramCredentials.
 //!
 //! Called by that handler. Each request returns once all nodes have done what it asks for.
 //!
 //! Rights: Describe on the cluster to look, and what changing users takes for all others.
 
+use std::path::PathBuf;
+
 use gofka_core::authorizer::Operation;
 use gofka_core::error::{ApiError, ErrorCode};
+use gofka_core::sasl::http::metrics_token;
 use gofka_core::security::{
     AuthorityStatus, CertificateStatus, PlainAccess, SecurityRequest, SecurityStatus, TLS_LISTENER,
 };
@@ -14,6 +17,7 @@ use gofka_core::time::TimestampMs;
 use gofka_raft::image::trust::{Authority, Installed};
 use gofka_raft::{BrokerImage, Endpoint, MetadataImage, TrustChange};
 
+use super::addresses::BY_INTERFACE;
 use super::{ListenerKind, RequestContext, change_lines, permission};
 use crate::broker::Broker;
 use crate::cluster::trust::certificates::fingerprint;
@@ -48,6 +52,14 @@ async fn run(
         SecurityRequest::PrepareForUsers => prepare_for_users(broker).await?,
         SecurityRequest::SetPlainAccess(plain) => set_plain_access(context, plain).await?,
         SecurityRequest::Invite { valid_ms } => token = Some(invite(context, valid_ms).await?),
+        SecurityRequest::UseFiles(ref files) => use_files(context, files.clone()).await?,
+        SecurityRequest::MetricsToken(ref user) => {
+            let nobody =
+                || format!("there is no user {user}; gofka user list shows those that are there");
+            let found = metrics_token(&broker.controller.image().users, user);
+            token =
+                Some(found.ok_or_else(|| ApiError::new(ErrorCode::ResourceNotFound, nobody()))?);
+        }
         SecurityRequest::Renew => renew(broker).await?,
         SecurityRequest::AddAuthority => add_authority(broker).await?,
         SecurityRequest::SwitchAuthority => {
@@ -115,6 +127,28 @@ async fn invite(context: &RequestContext, valid_ms: i64) -> Result<String, ApiEr
     let ends = TimestampMs(broker.clock.now().wall.0 + valid_ms);
     let invite = TrustChange::Invite { token: fingerprint(token.secret.as_bytes()), ends };
     broker.controller.change_trust(invite).await.map(|()| token.to_string())
+}
+
+/// Only the owner names files: the node reads them with its own rights, and says what is wrong.
+async fn use_files(context: &RequestContext, files: Vec<PathBuf>) -> Result<(), ApiError> {
+    let broker = &context.broker;
+    if context.listener().kind != ListenerKind::Owner {
+        let text = "this takes gofka on the node's own machine, run by root or by the node's \
+                    system user, and without --command-config";
+        return Err(ApiError::new(ErrorCode::ClusterAuthorizationFailed, text));
+    }
+    let image = broker.controller.image();
+    let own = image.brokers.get(&broker.node).into_iter().flat_map(|own| &own.endpoints);
+    let own = own.filter(|it| it.listener.split(BY_INTERFACE).next() == Some(TLS_LISTENER));
+    let hosts: Vec<String> = own.map(|endpoint| endpoint.host.clone()).collect();
+    let used = if hosts.is_empty() && !files.is_empty() {
+        Err("there is no port for users yet: gofka user add opens it. Listeners of your own take \
+             ssl.keystore.location"
+            .to_owned())
+    } else {
+        broker.trust.certificate().use_files(files, hosts, context.now.wall).await
+    };
+    used.map_err(|why| ApiError::new(ErrorCode::InvalidRequest, why))
 }
 
 async fn renew(broker: &Broker) -> Result<(), ApiError> {
@@ -191,5 +225,6 @@ fn status(broker: &Broker) -> SecurityStatus {
         plain_clients: broker.plain_clients.list(broker.clock.now()),
         is_unguarded: broker.is_unguarded(&image),
         token: None,
+        files: broker.trust.certificate().files(),
     }
 }

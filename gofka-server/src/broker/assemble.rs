@@ -4,11 +4,12 @@
 //! Called by `start.rs`, and by tests and benchmarks, which have no sockets.
 
 use std::path::{Path, PathBuf};
-use std::sync::Arc;
+use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
 use gofka_core::ids::NodeId;
 use gofka_core::user_messages;
+use gofka_raft::image::trust::Encryption;
 use gofka_raft::{
     Admission, Controller, ControllerOptions, Endpoint, Identity, MetadataImage, RpcServer,
     StartError,
@@ -27,6 +28,7 @@ use crate::cluster::links::ClusterLinks;
 use crate::cluster::readiness::Readiness;
 use crate::cluster::trust::keeper::TrustKeeper;
 use crate::cluster::trust::keyring::Keyring;
+use crate::cluster::trust::server_certificate::ServerCertificate;
 use crate::config::{Address, ServerConfig};
 use crate::coordinator::{CoordinatorOptions, GroupCoordinator, TransactionCoordinator, Watch};
 use crate::logging::Logging;
@@ -53,6 +55,8 @@ pub(super) struct Common {
 pub(super) struct InternalPort {
     pub(super) calls: Calls,
     pub(super) served: Served,
+    /// What the node shows at its other ports, which may come from the same keys.
+    pub(super) certificate: ServerCertificate,
     /// Where the internal listener is bound.
     pub(super) address: Address,
 }
@@ -63,6 +67,7 @@ impl InternalPort {
         let known = gofka_raft::identity(&config.raft_dir).map_err(RunError::new)?;
         let directory = known.as_ref().map(|known| known.directory).filter(|id| !id.is_nil());
         let keyring = Keyring::open(&config.raft_dir, known.is_some()).map_err(RunError::new)?;
+        check_first_link(config, &keyring)?;
         let admission =
             known.map(|Identity { cluster_id, node, .. }| Admission { cluster_id, node });
         let directory = directory.unwrap_or_else(gofka_storage::new_id);
@@ -70,12 +75,29 @@ impl InternalPort {
         let secret = ClusterSecret::new(&config.text("cluster.secret"))
             .with_previous(&config.text("cluster.secret.previous"));
         let calls = Calls::new(secret).with_keyring(keyring.clone());
-        Ok(Self { calls, served: Served::new(rpc_server, keyring), address })
+        let certificate = ServerCertificate::open(keyring.clone(), config).map_err(RunError)?;
+        Ok(Self { calls, served: Served::new(rpc_server, keyring), certificate, address })
     }
 
     /// The port of a node that no other node can reach.
     pub(super) fn closed(config: &ServerConfig) -> Result<Self, RunError> {
         Self::new(config, Address { host: None, port: 0 })
+    }
+}
+
+/// Until a node has its certificate, only the secret or a token keeps strangers from joining, which
+/// a setting for TLS between nodes promises.
+fn check_first_link(config: &ServerConfig, keyring: &Keyring) -> Result<(), RunError> {
+    let is_set = |name| !config.text(name).is_empty();
+    let is_guarded = keyring.encryption() == Encryption::Required
+        || config.raft.address.is_loopback()
+        || ["cluster.secret", "cluster.token", "cluster.token.file"].into_iter().any(is_set);
+    match config.tls_between_nodes {
+        Some(setting) if !is_guarded => Err(RunError(format!(
+            "{setting} wants nodes to prove who they are, which they do by certificates of their \
+             own making: give all nodes the same cluster.secret, by which they get these"
+        ))),
+        _ => Ok(()),
     }
 }
 
@@ -132,7 +154,11 @@ impl Metadata {
         };
         let calls = port.calls.clone();
         let _ = port.served.controller.set(controller.clone());
-        let trust = TrustKeeper::start(controller.clone(), calls.clone(), config.clone(), clock);
+        let (shown, config) = (port.certificate.clone(), config.clone());
+        let trust = TrustKeeper::start(controller.clone(), calls.clone(), shown, config, clock);
+        if let Some(setting) = common.config.tls_between_nodes {
+            Box::pin(trust.insist_on_tls(setting)).await;
+        }
         Ok(Self { node, dirs: Arc::new(dirs), raft_lock, controller, calls, trust })
     }
 }
@@ -304,6 +330,7 @@ impl Broker {
             producer_ids,
             hints: LogLimiter::default(),
             trust,
+            tls_address: OnceLock::new(),
             plain_clients: PlainClients::default(),
             stopping: CancellationToken::new(),
             raft_lock,

@@ -1,54 +1,118 @@
-//! The web console of `gofka-client`, a client of this node like any other.
+//! How the web console of `gofka-client` reaches this node: as a client like any other, of a plain
+//! listener or with the password of who has logged in. It has no rights of its own.
 //!
-//! Called by `broker/start.rs`, where the feature `commands` brings it in.
+//! Called by `broker/start.rs`, where the feature `commands` brings the console in.
 
 use std::net::SocketAddr;
 use std::sync::{Arc, OnceLock};
 
-use gofka_client::console::{Access, Console};
-use gofka_core::security::PlainAccess;
+use gofka_client::console::ClientSettings;
+use gofka_core::principal::Principal;
+use gofka_core::security::{PlainAccess, TLS_LISTENER};
+use gofka_raft::MetadataImage;
 
-use super::Broker;
-use super::endpoints::reachable;
-use crate::config::{SecurityProtocol, ServerConfig};
-use crate::http::Pages;
+use super::{Broker, endpoints, tls_listener};
+use crate::cluster::trust::certificates::to_pem;
+use crate::config::{ClientAuth, SecurityProtocol, ServerConfig};
+use crate::http::console::{Access, Console, Listeners};
+use crate::http::{Pages, Peer};
+use crate::net::{ListenerSpec, Protection, TlsConfig};
 
-/// The same pages with the console, for whom `console.access` lets in. It asks the broker at the
-/// first address of a plain listener; `addresses` has those of each.
+/// The listeners of this node.
+struct Own {
+    /// The first address of a plain one.
+    plain: Option<String>,
+    /// Those of the settings that take a password and want no certificate; with TLS first.
+    with_login: Vec<ListenerSpec>,
+    broker: Arc<OnceLock<Arc<Broker>>>,
+}
+
+/// The same pages with the console, unless `console.access` says none. `addresses` has those of
+/// each of `listeners`.
 pub(super) fn add(
     pages: Pages,
     config: &ServerConfig,
+    listeners: &[ListenerSpec],
     addresses: &[Vec<SocketAddr>],
     broker: Arc<OnceLock<Arc<Broker>>>,
 ) -> Pages {
-    let setting = config.text("console.access");
-    let access = match setting.as_str() {
-        "local" => Access::Local,
-        "localhost" => Access::Localhost,
-        "all" => Access::All,
-        _ => return pages,
+    let Some(access) = Access::of(&config.text("console.access")) else { return pages };
+    let mut all = config.listeners.iter().zip(addresses);
+    let plain = all.find(|(it, _)| it.protocol == SecurityProtocol::Plaintext);
+    let plain =
+        plain.and_then(|(_, addresses)| addresses.first().copied()).map(endpoints::reachable);
+    let takes_password = |listener: &&ListenerSpec| {
+        let tls = config.tls.get(&listener.info.name);
+        listener.protection.login.is_some()
+            && tls.is_none_or(|tls| tls.client_auth != ClientAuth::Required)
     };
-    let mut listeners = config.listeners.iter().zip(addresses);
-    let plain = listeners.find(|(it, _)| it.protocol == SecurityProtocol::Plaintext);
-    let Some(first) = plain.and_then(|(_, addresses)| addresses.first()) else {
-        tracing::warn!("no web console: it needs a listener with PLAINTEXT, and there is none");
-        return pages;
-    };
-    let has_rules = !config.logins.is_empty() || config.authorizer.is_some();
-    if access != Access::Local && has_rules {
-        tracing::warn!(
-            "console.access = {setting}: browsers on other machines may get to the web console, \
-             which asks for no password and shows all that User:ANONYMOUS may see"
-        );
+    let mut with_login: Vec<_> = listeners.iter().filter(takes_password).cloned().collect();
+    with_login.sort_by_key(|listener| listener.protection.tls.is_none());
+    pages.with_console(Console::new(access, Own { plain, with_login, broker }))
+}
+
+impl Listeners for Own {
+    fn anonymous(&self) -> Option<ClientSettings> {
+        let is_closed =
+            |it: &Arc<Broker>| it.controller.image().trust.policy.plain == PlainAccess::Closed;
+        let address = self.plain.clone().filter(|_| !self.broker.get().is_some_and(is_closed))?;
+        Some(ClientSettings(vec![("bootstrap.servers", address)]))
     }
-    let has_users = move || {
-        // A request that comes during the start is answered after it.
-        let Some(image) = broker.get().map(|broker| broker.controller.image()) else {
-            return true;
-        };
-        image.trust.policy.has_tls_listener || image.trust.policy.plain != PlainAccess::Open
-    };
-    let console = Console::new(&reachable(*first), access).local_while(has_users);
-    let router = console.clone().router();
-    pages.with_console(router, move |peer, headers| console.welcomes(peer, headers))
+
+    fn of_user(
+        &self,
+        user: &Principal,
+        password: &str,
+        peer: Peer,
+    ) -> Result<ClientSettings, String> {
+        let broker = self.broker.get().ok_or("this node is starting")?;
+        let (image, name) = (broker.controller.image(), user.name());
+        if !peer.is_same_machine && has_rights_by_address(&image, user) {
+            return Err(format!(
+                "ACLs of {name} name addresses, and brokers would see the console's in the place \
+                 of the browser's: use a browser on the node's machine, or the commands"
+            ));
+        }
+        let login = Some(Arc::new(tls_listener::login_rules(&broker.config)));
+        let for_users = Protection { tls: broker.trust.certificate().tls(), login };
+        let set = self.with_login.iter().map(|it| (it.info.name.as_str(), &it.protection));
+        let found =
+            [(TLS_LISTENER, &for_users)].into_iter().chain(set).find_map(|(listener, it)| {
+                let mechanism = it.login.as_ref()?.mechanism_for(&image.users, name, password)?;
+                let mut own = image.brokers.get(&broker.node)?.endpoints.iter();
+                Some((own.find(|endpoint| endpoint.listener == listener)?, it, mechanism))
+            });
+        let (endpoint, Protection { tls, .. }, mechanism) = found
+            .ok_or_else(|| format!("no listener of this node takes the password of {name}"))?;
+        let shows_files = broker.trust.certificate().files().is_some();
+        // What users are told may lead nowhere from here. The cluster's certificate holds both.
+        let near =
+            broker.tls_address.get().filter(|_| endpoint.listener == TLS_LISTENER && !shows_files);
+        let address = near.cloned().unwrap_or_else(|| endpoints::address(endpoint).to_string());
+        let mut settings = vec![
+            ("bootstrap.servers", address),
+            (
+                "security.protocol",
+                if tls.is_some() { "SASL_SSL" } else { "SASL_PLAINTEXT" }.to_owned(),
+            ),
+            ("sasl.mechanism", mechanism.name().to_owned()),
+            ("sasl.username", name.to_owned()),
+            ("sasl.password", password.to_owned()),
+        ];
+        let roots = tls.iter().flat_map(TlsConfig::roots);
+        let mut trusted: String = roots.map(|root| to_pem("CERTIFICATE", &root)).collect();
+        // With none named, the system's list holds.
+        if endpoint.listener == TLS_LISTENER && !(shows_files && trusted.is_empty()) {
+            trusted.extend(image.trust.policy.authorities().map(|it| it.certificate.as_str()));
+        }
+        settings.extend((!trusted.is_empty()).then_some(("ssl.ca.pem", trusted)));
+        Ok(ClientSettings(settings))
+    }
+}
+
+/// Whether what `user` may do depends on where it comes from.
+fn has_rights_by_address(image: &MetadataImage, user: &Principal) -> bool {
+    use gofka_core::authorizer::WILDCARD;
+    let principals = [user.to_string(), Principal::user(WILDCARD.to_owned()).to_string()];
+    image.acls.all().any(|(_, acl)| acl.host != WILDCARD && principals.contains(&acl.principal))
 }

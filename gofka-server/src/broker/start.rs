@@ -15,11 +15,11 @@ use super::dynamic_settings::{DynamicSettings, KnownLimits};
 use super::{Broker, RunError, endpoints, health, options, state_metrics};
 use crate::clock::Clock;
 use crate::cluster::internal::{ClusterSecret, InternalServer, Served};
-use crate::config::{Address, PortChoice, Role, ServerConfig};
-use crate::http::{self, BoundPort, Pages};
+use crate::config::{Address, ClientAuth, PortChoice, Role, ServerConfig};
+use crate::http::{self, BoundPort, Guard, Health, Pages};
 use crate::logging::Logging;
 use crate::metrics::{Metrics, StateMetrics};
-use crate::net::{Bound, ConnectionLimits, Listeners};
+use crate::net::{Bound, ConnectionLimits, ListenerSpec, Listeners};
 
 /// How long answers in flight may take to leave when the broker stops.
 const DRAIN_MAX: Duration = Duration::from_secs(5);
@@ -63,13 +63,12 @@ impl Running {
         let started: Arc<OnceLock<Arc<Broker>>> = Arc::default();
         let seen = started.clone();
         let addresses = bound.addresses();
-        let pages = Pages::new(common.metrics.clone(), move || {
-            health::of_broker(seen.get().map(AsRef::as_ref))
-        });
-        #[cfg(feature = "commands")]
-        let pages = super::console::add(pages, &config, &addresses, started.clone());
-        let http = sockets.open_pages(pages)?;
         let (port, internal) = sockets.open_internal(&common, started.clone())?;
+        let health = move || health::of_broker(seen.get().map(AsRef::as_ref));
+        let (pages, guard) = pages(&common, &port, &specs, health);
+        #[cfg(feature = "commands")]
+        let pages = super::console::add(pages, &config, &specs, &addresses, started.clone());
+        let http = sockets.open_pages(pages)?;
         let metadata = Metadata::open(&common, &config.log_dirs, &port).await?;
         let ports = bound.ports();
         let mut listen = || bound.listen(&net_options).map_err(RunError::new);
@@ -97,6 +96,7 @@ impl Running {
         let settings = DynamicSettings::follow(broker.clone(), listeners.control(), known);
         broker.metrics.broker_up.set(1);
         let _ = started.set(broker.clone());
+        guard.serve(broker.controller.clone());
         let dirs: Vec<String> = config.log_dirs.iter().map(|dir| absolute(dir)).collect();
         let ready_line = format!(
             "gofka is listening on {}; data in {}; {}; {}; {hint}",
@@ -121,14 +121,16 @@ impl Running {
         let started: Arc<OnceLock<Controller>> = Arc::default();
         let seen = started.clone();
         let health = move || health::of_controller(seen.get());
-        let http = sockets.open_pages(Pages::new(common.metrics.clone(), health))?;
         let (port, internal) = sockets.open_internal(&common, Arc::default())?;
+        let (pages, guard) = pages(&common, &port, &[], health);
+        let http = sockets.open_pages(pages)?;
         let metadata = Box::new(Metadata::open(&common, dir, &port).await?);
         sockets.warn(&config, &port);
         let controller = metadata.controller.clone();
         let seen = controller.clone();
         common.metrics.observe_state(move || state_metrics::of_controller(&seen));
         let _ = started.set(controller.clone());
+        guard.serve(controller.clone());
         let internal_address = port.address.to_string();
         let side_servers = SideServers { http, internal_address, internal };
         let ready_line = format!(
@@ -192,6 +194,26 @@ impl Running {
         }
         stopped
     }
+}
+
+/// The pages of a node, and what has to hear when it serves. HTTPS shows the files that are named
+/// for it, else what one of `listeners` shows, else the cluster's own certificate.
+fn pages(
+    common: &Common,
+    port: &InternalPort,
+    listeners: &[ListenerSpec],
+    health: impl Fn() -> Health + Send + Sync + 'static,
+) -> (Pages, Arc<Guard>) {
+    let Common { config, clock, metrics, .. } = common.clone();
+    let wants_none = |it: &&ListenerSpec| {
+        config.tls.get(&it.info.name).is_some_and(|tls| tls.client_auth == ClientAuth::None)
+    };
+    let of_listener = listeners.iter().find(wants_none).and_then(|it| it.protection.tls.clone());
+    let own = port.certificate.clone();
+    let tls = move || of_listener.clone().filter(|_| own.files().is_none()).or_else(|| own.tls());
+    let may_have_users = port.served.keyring.key().is_some();
+    let guard = Arc::new(Guard::new(config, clock, metrics.clone(), may_have_users));
+    (Pages::new(metrics, guard.clone(), health, tls), guard)
 }
 
 /// The sockets beside those of clients, bound before anything is touched.

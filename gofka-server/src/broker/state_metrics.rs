@@ -93,8 +93,8 @@ fn certificates(
         Some((listener.info.name.as_str(), listener.protection.tls.as_ref()?.certificate_end()?))
     });
     let has_own = broker.controller.image().trust.policy.has_tls_listener;
-    let own = broker.trust.keyring().tls().filter(|_| has_own);
-    let all = set.chain(own.map(|own| (TLS_LISTENER, own.credentials.certificate.ends)));
+    let own = broker.trust.certificate().tls().filter(|_| has_own);
+    let all = set.chain(own.and_then(|own| Some((TLS_LISTENER, own.certificate_end()?))));
     all.map(|(listener, end)| (listener.into(), (end.0 - now.0) as f64 / DAY_MS)).collect()
 }
 

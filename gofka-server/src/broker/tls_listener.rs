@@ -1,5 +1,5 @@
 //! The listener with TLS and passwords that no setting has to name: opened once the metadata asks
-//! for it, with the certificate that the cluster's authority has signed for this node.
+//! for it, with the certificate of `cluster/trust/server_certificate.rs`.
 //!
 //! One task, started and joined by `dynamic_settings.rs`. The broker's registration names the
 //! listener, and keeps its port from one start to the next.
@@ -11,32 +11,33 @@ use gofka_core::sasl::{LoginRules, Mechanism, ScramMechanism};
 use gofka_core::security::TLS_LISTENER;
 
 use super::{Broker, endpoints, options};
-use crate::cluster::trust::keyring::MemberTls;
-use crate::config::{Address, ServerConfig, TlsSettings};
+use crate::config::{Address, ServerConfig};
 use crate::net::{Bound, ListenerControl, Protection, TlsConfig};
 
 /// How many ports after the default one are tried.
 const PORTS_TRIED: u16 = 100;
+/// For the cluster to sign a certificate, before a person hears of it.
+const CERTIFICATE_TIMEOUT: Duration = Duration::from_secs(10);
 /// Before a port, or the controller, is tried again.
 const RETRY_PAUSE: Duration = Duration::from_secs(1);
 
-/// Opens the listener when it is wanted, and gives it each new certificate.
+/// Opens the listener when it is wanted.
 pub(super) async fn run(broker: Arc<Broker>, listeners: ListenerControl) {
     let mut images = broker.controller.subscribe();
-    let mut installed = broker.trust.keyring().subscribe();
-    if images.wait_for(|image| image.trust.policy.has_tls_listener).await.is_err()
-        || installed.wait_for(Option::is_some).await.is_err()
-    {
+    if images.wait_for(|image| image.trust.policy.has_tls_listener).await.is_err() {
         return;
     }
-    let mut newest = || {
-        let own = installed.borrow_and_update().clone();
-        settings(&broker, &own.expect("credentials stay"))
-    };
+    let certificate = broker.trust.certificate();
+    if tokio::time::timeout(CERTIFICATE_TIMEOUT, certificate.wait()).await.is_err() {
+        tracing::warn!(
+            "no port for users until this node has a certificate; gofka cert show tells more"
+        );
+    }
+    let tls = certificate.wait().await;
     let mut said = None;
-    let (tls, port) = loop {
-        match open(&broker, &listeners, &newest()).await {
-            Ok(open) => break open,
+    let port = loop {
+        match open(&broker, &listeners, &tls).await {
+            Ok(port) => break port,
             Err(why) if said.as_ref() == Some(&why) => {}
             Err(why) => tracing::error!("{}", said.insert(why)),
         }
@@ -44,6 +45,12 @@ pub(super) async fn run(broker: Arc<Broker>, listeners: ListenerControl) {
     };
     let endpoints = endpoints::of_tls_listener(&broker.config, port).await;
     tracing::info!("users log in with TLS at {}", endpoints::address(&endpoints[0]));
+    let hosts: Vec<String> = endpoints.iter().map(|endpoint| endpoint.host.clone()).collect();
+    if let Some(Err(why)) = certificate.files().map(|_| tls.check(&hosts, broker.clock.now().wall))
+    {
+        tracing::error!("{why}");
+    }
+    tls.keep_for(hosts);
     loop {
         let image = broker.controller.image();
         let own = image.brokers.get(&broker.node).into_iter().flat_map(|own| &own.endpoints);
@@ -55,27 +62,14 @@ pub(super) async fn run(broker: Arc<Broker>, listeners: ListenerControl) {
         }
         tokio::time::sleep(RETRY_PAUSE).await;
     }
-    while installed.changed().await.is_ok() {
-        let own = installed.borrow_and_update().clone().expect("credentials stay");
-        if let Err(why) = tls.use_keys_of(&settings(&broker, &own)) {
-            tracing::warn!("{why}. The former certificate stays in use");
-        }
-    }
 }
 
-fn settings(broker: &Broker, own: &MemberTls) -> TlsSettings {
-    let key = broker.trust.keyring().key().expect("a certificate is installed with its key");
-    let pem = format!("{}{}", own.credentials.certificate.pem, key.to_pem());
-    TlsSettings::with_identity("the key store of this node's own making", pem)
-}
-
-/// Binds the listener and serves it; its keys and its port.
+/// Binds the listener and serves it; its port.
 async fn open(
     broker: &Broker,
     listeners: &ListenerControl,
-    settings: &TlsSettings,
-) -> Result<(TlsConfig, u16), String> {
-    let tls = TlsConfig::new(settings)?;
+    tls: &TlsConfig,
+) -> Result<u16, String> {
     let login = Arc::new(login_rules(&broker.config));
     let protection = Protection { tls: Some(tls.clone()), login: Some(login) };
     let mut problem = String::new();
@@ -87,8 +81,11 @@ async fn open(
         match bound.and_then(|mut bound| bound.listen(listeners.options()).map(|()| bound)) {
             Ok(bound) => {
                 let port = bound.ports()[0];
+                if let Some(first) = bound.addresses().concat().first() {
+                    let _ = broker.tls_address.set(endpoints::reachable(*first));
+                }
                 listeners.serve(bound).map_err(|error| error.to_string())?;
-                return Ok((tls, port));
+                return Ok(port);
             }
             Err(error) if error.is_in_use() => problem = error.to_string(),
             Err(error) => return Err(error.to_string()),
@@ -98,7 +95,7 @@ async fn open(
 }
 
 /// Both kinds of SCRAM, with the lifetime that is set for all listeners.
-fn login_rules(config: &ServerConfig) -> LoginRules {
+pub(super) fn login_rules(config: &ServerConfig) -> LoginRules {
     let mechanisms = [ScramMechanism::Sha512, ScramMechanism::Sha256].map(Mechanism::Scram);
     let mut rules = LoginRules { mechanisms: mechanisms.into(), ..LoginRules::default() };
     if let Ok(ms @ 1..) = u64::try_from(config.integer("connections.max.reauth.ms")) {

@@ -16,6 +16,7 @@ pub(super) const DIFFERENCES: &[(&str, &[&str])] = &[
             "broker console.access: ours",
             "broker durability: ours",
             "broker http.addr: ours",
+            "broker metrics.access: ours",
             "broker log.dir.min.free.bytes: ours",
             "broker log.encoding: ours",
             "broker log.level: ours",
@@ -25,6 +26,7 @@ pub(super) const DIFFERENCES: &[(&str, &[&str])] = &[
             "broker replica.growth.bytes.per.second: ours",
             "broker tls.addr: ours",
             "broker tls.advertised.addr: ours",
+            "broker tls.files: ours",
             "broker tls.names: ours",
             "topic durability: ours",
         ],
@@ -80,6 +82,10 @@ pub(super) const DIFFERENCES: &[(&str, &[&str])] = &[
             "broker sasl.oauthbearer.assertion.algorithm: takes",
             "group streams.rack.aware.assignment.tags: takes \"zz,zz\"",
         ],
+    ),
+    (
+        "nodes speak TLS at raft.addr, which takes no listener with that protocol",
+        &["broker security.inter.broker.protocol: takes"],
     ),
     (
         "a list that is empty is as if it were not set",

@@ -18,7 +18,7 @@ mod stores;
 mod tls_listener;
 mod unsupported;
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
 use std::path::PathBuf;
 use std::sync::Arc;
@@ -121,6 +121,8 @@ pub struct ServerConfig {
     pub http: Option<PortChoice>,
     /// Other nodes.
     pub raft: PortChoice,
+    /// The setting that has nodes speak TLS with each other from the start, if one does.
+    pub tls_between_nodes: Option<&'static str>,
     /// Where the data is; at least one.
     pub log_dirs: Vec<PathBuf>,
     /// Where the metadata log is.
@@ -176,6 +178,8 @@ impl ServerConfig {
         let advertised = resolver.advertised(&listeners, problems);
         let rules = resolver.rules(&listeners, problems);
         let tls = security::tls(&settings, &listeners, problems);
+        let protocols = resolver.text("listener.security.protocol.map");
+        problems.extend(security::misspelt(&settings, &listeners, &protocols));
         let logins = logins::logins(&settings, &listeners, problems);
         let oauth = oauth::oauth(&settings, &listeners, problems);
         let authorizer = authorizer::rules(&settings, problems);
@@ -210,6 +214,7 @@ impl ServerConfig {
             tls_listener,
             http,
             raft,
+            tls_between_nodes: resolver.tls_between_nodes(),
             log_dirs,
             raft_dir,
             warnings: Vec::new(),
@@ -262,6 +267,14 @@ impl ServerConfig {
         plain.filter(|listener| !listener.address.is_loopback())
     }
 
+    /// What holds beside the ACLs for a client that has logged in; `None` lets it do everything.
+    /// Without an authorizer, it is nothing, where `acls_hold` all the same.
+    pub fn rules_for_logins(&self, acls_hold: bool) -> Option<&AuthorizerRules> {
+        static ACLS_ALONE: AuthorizerRules =
+            AuthorizerRules { super_users: BTreeSet::new(), allow_everyone_if_no_acl_found: false };
+        self.authorizer.as_ref().or(acls_hold.then_some(&ACLS_ALONE))
+    }
+
     /// The largest request: `socket.request.max.bytes`, raised so that a batch of
     /// `message.max.bytes` fits.
     pub fn request_bytes_max(&self) -> usize {
@@ -279,6 +292,7 @@ fn check(layer: &Layer, problems: &mut Vec<String>, warnings: &mut Vec<String>) 
     let Layer { name: source, settings } = layer;
     let (mut ignored, mut later, mut unknown): (Vec<&str>, Vec<&str>, Vec<&str>) =
         Default::default();
+    let asks_for_tls = Resolver(settings).tls_between_nodes();
     for (name, value) in settings {
         if let Some(why) = unsupported::refusal(name, value) {
             problems.push(format!("{source}: {why}"));
@@ -296,6 +310,7 @@ fn check(layer: &Layer, problems: &mut Vec<String>, warnings: &mut Vec<String>) 
         match found {
             BrokerName::Known(_) => {}
             BrokerName::Ignored(_) if NAMES_OF_NODES.contains(&name.as_str()) => {}
+            BrokerName::Ignored(_) if asks_for_tls == Some(name) => {}
             BrokerName::Listener(_) if listener_setting(name).is_some() => {}
             BrokerName::Ignored(_) | BrokerName::Listener(_) => ignored.push(name),
             BrokerName::Unknown(Some(meant)) => {

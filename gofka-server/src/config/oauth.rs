@@ -238,7 +238,7 @@ mod tests {
         assert!(config.warnings.is_empty(), "{:?}", config.warnings);
         let OAuthSettings { keys, trusted, claims, .. } = &config.oauth["SASL_PLAINTEXT"];
         assert_eq!(*keys, KeyPlace::File("/keys.json".into()));
-        assert_eq!(trusted.as_ref().unwrap().file(), Some(std::path::Path::new("/ca.pem")));
+        assert_eq!(trusted.as_ref().unwrap().files(), [std::path::Path::new("/ca.pem")]);
         assert_eq!(claims.audiences, ["tea", "coffee"]);
         assert_eq!((claims.subject.as_str(), claims.skew.as_secs()), ("azp", 30));
     }

@@ -8,13 +8,13 @@ use std::path::PathBuf;
 
 use gofka_core::config::{ConfigValue, broker_key};
 
-use super::listeners::{self, Address, Listener, Rule, SecurityProtocol};
+use super::listeners::{self, Address, Listener, Rule};
 use super::node_id::NodeName;
 use super::{PortChoice, Role};
 
-/// Why a listener between nodes cannot have another protocol.
-const NODES_ARE_PLAIN: &str =
-    "it has to be PLAINTEXT; nodes speak TLS with certificates of their own (gofka cert renew)";
+/// Settings of Kafka's that say how brokers speak with each other.
+const BETWEEN_BROKERS: &str = "inter.broker.listener.name";
+const PROTOCOL: &str = "security.inter.broker.protocol";
 
 /// Resolves settings, which it has as texts by their names.
 pub(super) struct Resolver<'a>(pub(super) &'a BTreeMap<String, String>);
@@ -78,11 +78,6 @@ impl Resolver<'_> {
         if role != Role::Controller {
             problems.extend(self.check_listener_between_brokers(&all));
         }
-        for listener in &all {
-            if is_internal(listener) && listener.protocol != SecurityProtocol::Plaintext {
-                problems.push(format!("listeners: {listener} is for nodes: {NODES_ARE_PLAIN}"));
-            }
-        }
         let (controllers, clients): (Vec<_>, Vec<_>) = all.into_iter().partition(is_internal);
         if clients.is_empty() && role != Role::Controller {
             problems.push("listeners: none is left for clients".to_owned());
@@ -90,17 +85,25 @@ impl Resolver<'_> {
         Some((clients, controllers.into_iter().next().map(|listener| listener.address)))
     }
 
-    /// Brokers talk at `raft.addr`. What is said of another listener must not be promised.
     fn check_listener_between_brokers(&self, all: &[Listener]) -> Option<String> {
-        const NAME: &str = "inter.broker.listener.name";
-        let between = self.ignored(NAME)?.next()?;
-        match all.iter().find(|listener| listener.name.eq_ignore_ascii_case(between)) {
-            None => Some(format!("{NAME}: {between} is not in listeners")),
-            Some(found) if found.protocol != SecurityProtocol::Plaintext => {
-                Some(format!("{NAME}: {found} is not plain: {NODES_ARE_PLAIN}"))
-            }
-            Some(_) => None,
-        }
+        let between = self.ignored(BETWEEN_BROKERS)?.next()?;
+        let is_there = all.iter().any(|listener| listener.name.eq_ignore_ascii_case(between));
+        (!is_there).then(|| format!("{BETWEEN_BROKERS}: {between} is not in listeners"))
+    }
+
+    /// The setting of Kafka's that wants TLS or a login between nodes, if one does. Nodes talk at
+    /// `raft.addr` alone, and have both there by the certificates of their cluster.
+    pub(super) fn tls_between_nodes(&self) -> Option<&'static str> {
+        let map = listeners::parse_protocols(&self.text("listener.security.protocol.map"));
+        let map = map.unwrap_or_default();
+        let entries = |setting: &str| {
+            self.ignored(setting).into_iter().flatten().map(str::to_ascii_uppercase)
+        };
+        let is_protected = |protocol: &String| protocol != "PLAINTEXT";
+        let by_name = [BETWEEN_BROKERS, "controller.listener.names"]
+            .into_iter()
+            .find(|setting| entries(setting).any(|name| map.get(&name).is_some_and(is_protected)));
+        by_name.or_else(|| entries(PROTOCOL).any(|it| is_protected(&it)).then_some(PROTOCOL))
     }
 
     pub(super) fn advertised(
@@ -222,7 +225,7 @@ impl Resolver<'_> {
     }
 
     /// The entries of one of Kafka's settings that Gofka ignores otherwise.
-    fn ignored(&self, name: &str) -> Option<impl Iterator<Item = &str>> {
+    fn ignored<'s>(&'s self, name: &str) -> Option<impl Iterator<Item = &'s str> + use<'s>> {
         let text = self.0.get(name)?;
         Some(text.split(',').map(str::trim).filter(|entry| !entry.is_empty()))
     }

@@ -5,11 +5,11 @@
 
 use std::collections::BTreeMap;
 
-use gofka_core::config::{ConfigValue, broker_key, listener_setting};
+use gofka_core::config::{BrokerName, ConfigValue, broker_key, broker_name, listener_setting};
 use gofka_core::principal_mapping::PrincipalMapping;
 use gofka_core::sasl::Mechanism;
 
-use super::listeners::Listener;
+use super::listeners::{Listener, SecurityProtocol, parse_protocols};
 use super::stores::{Password, StorePlace, StoreSettings};
 
 /// What begins the names of settings about TLS, and about logins.
@@ -23,8 +23,16 @@ const KEY_STORE: &str = "ssl.keystore";
 const TRUST_STORE: &str = "ssl.truststore";
 /// Settings about TLS that change what a listener promises, the values that ask for nothing, and
 /// why any other value is refused.
-const UNSUPPORTED_IN_TLS: &[(&str, &[&str], &str)] =
-    &[("ssl.engine.factory.class", &[], "no classes are loaded")];
+const UNSUPPORTED_IN_TLS: &[(&str, &[&str], &str)] = &[
+    ("security.providers", &[], NO_JAVA),
+    ("ssl.engine.factory.class", &[], "no classes are loaded"),
+    ("ssl.keymanager.algorithm", &["SunX509", "PKIX", "NewSunX509"], NO_JAVA),
+    ("ssl.protocol", &["TLS", "TLSv1.2", "TLSv1.3"], "ssl.enabled.protocols has the versions"),
+    ("ssl.provider", &["SunJSSE"], NO_JAVA),
+    ("ssl.secure.random.implementation", &[], NO_JAVA),
+    ("ssl.trustmanager.algorithm", &["PKIX", "SunX509"], NO_JAVA),
+];
+const NO_JAVA: &str = "TLS is spoken by rustls, without Java's providers";
 
 /// Whether clients show a certificate.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -55,11 +63,11 @@ pub struct TlsSettings {
 }
 
 impl TlsSettings {
-    /// With the key and the certificate in `pem`, which lines about it call `name`, and nothing
+    /// With the key and the certificate at `place`, which lines about it call `name`, and nothing
     /// else set.
-    pub fn with_identity(name: &str, pem: String) -> Self {
+    pub fn with_identity(name: &str, place: StorePlace) -> Self {
         let none = || Password { setting: String::new(), text: None };
-        let (setting, place) = (name.to_owned(), StorePlace::Setting(pem));
+        let setting = name.to_owned();
         Self {
             identity: StoreSettings {
                 setting,
@@ -267,6 +275,33 @@ pub(super) fn tls(
     all
 }
 
+/// A problem for each setting that was meant to protect one listener, and misses it by its
+/// spelling. Where no listener is protected, [`without_effect`] tells of them.
+pub(super) fn misspelt(
+    settings: &BTreeMap<String, String>,
+    listeners: &[Listener],
+    protocols: &str,
+) -> Vec<String> {
+    if listeners.iter().all(|it| it.protocol == SecurityProtocol::Plaintext) {
+        return Vec::new();
+    }
+    // One file may serve nodes with different listeners.
+    let known = parse_protocols(protocols).unwrap_or_default();
+    let problem = |name: &String| {
+        let (listener, rest) = name.strip_prefix("listener.name.")?.split_once('.')?;
+        let base =
+            &rest[[TLS_PREFIX, LOGIN_PREFIX].iter().filter_map(|it| rest.find(it)).min()?..];
+        if !known.keys().any(|known| known.to_ascii_lowercase() == listener) {
+            let why = "names no listener of listener.security.protocol.map, in small letters";
+            return Some(format!("{name}: {listener} {why}"));
+        }
+        let BrokerName::Unknown(meant) = broker_name(base) else { return None };
+        let hint = meant.map(|meant| format!("; did you mean {meant}?"));
+        Some(format!("{name}: {base} is no setting{}", hint.unwrap_or_default()))
+    };
+    settings.keys().filter_map(problem).collect()
+}
+
 /// A warning where settings protect no listener, which somebody may believe.
 pub(super) fn without_effect(
     settings: &BTreeMap<String, String>,
@@ -323,7 +358,7 @@ mod tests {
         assert_eq!(config.tls.len(), 2);
         let [all, other] = ["SSL", "OTHER"].map(|name| &config.tls[name]);
         assert_eq!(format!("{:?}", all.identity), "ssl.keystore.location=/all.pem");
-        assert_eq!(other.identity.file(), Some(Path::new("/other.pem")));
+        assert_eq!(other.identity.files(), [Path::new("/other.pem")]);
         assert_eq!([all.client_auth, other.client_auth], [ClientAuth::None, ClientAuth::Required]);
         assert_eq!(other.versions, ["TLSv1.3"]);
         assert!(config.warnings.is_empty(), "{:?}", config.warnings);
@@ -334,7 +369,17 @@ mod tests {
         let ssl = ("listeners", "SSL://:1");
         let key = ("ssl.keystore.location", "/key.pem");
         let rules = ("ssl.principal.mapping.rules", "RULE:^CN=(.*)$");
-        let cases: [(&[(&str, &str)], &str); 7] = [
+        let cases: [(&[(&str, &str)], &str); 11] = [
+            (&[ssl, key, ("ssl.provider", "BCFIPS")], "without Java's providers"),
+            (
+                &[ssl, key, ("listener.name.ssl.ssl.client.auht", "required")],
+                "mean ssl.client.auth",
+            ),
+            (
+                &[ssl, key, ("listener.name.sll.ssl.client.auth", "required")],
+                "sll names no listener",
+            ),
+            (&[ssl, key, ("listener.name.SSL.ssl.client.auth", "required")], "in small letters"),
             (&[ssl], "ssl.keystore.location has to name a file"),
             (&[ssl, key, rules], "ssl.principal.mapping.rules: RULE:^CN=(.*)$ is no rule"),
             (&[ssl, ("ssl.keystore.key", "x")], "go together"),

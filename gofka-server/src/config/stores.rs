@@ -3,7 +3,7 @@
 //! Made by `security.rs`. `net/stores/` reads what is named here.
 
 use std::fmt;
-use std::path::{Path, PathBuf};
+use std::path::PathBuf;
 
 /// A key store or a trust store.
 #[derive(Clone, PartialEq, Eq)]
@@ -25,6 +25,8 @@ pub struct StoreSettings {
 pub enum StorePlace {
     /// In a file.
     File(PathBuf),
+    /// In these files together, as PEM.
+    Files(Vec<PathBuf>),
     /// In the setting itself, as PEM.
     Setting(String),
 }
@@ -39,28 +41,31 @@ pub struct Password {
 }
 
 impl StoreSettings {
-    /// The file, where it is in one.
-    pub fn file(&self) -> Option<&Path> {
+    /// The files that it is in; none where it is in the setting.
+    pub fn files(&self) -> &[PathBuf] {
         match &self.place {
-            StorePlace::File(path) => Some(path),
-            StorePlace::Setting(_) => None,
+            StorePlace::File(path) => std::slice::from_ref(path),
+            StorePlace::Files(paths) => paths,
+            StorePlace::Setting(_) => &[],
         }
     }
 
     /// A sentence about the store. `what` goes on with a verb: "is empty".
     pub fn say(&self, what: impl fmt::Display) -> String {
-        match self.file() {
-            Some(path) => format!("{} names {}, which {what}", self.setting, path.display()),
+        match self.paths() {
+            Some(paths) => format!("{} names {paths}, which {what}", self.setting),
             None => format!("{} {what}", self.setting),
         }
+    }
+
+    fn paths(&self) -> Option<String> {
+        let paths = self.files().iter().map(|path| path.display().to_string());
+        paths.reduce(|before, path| format!("{before} with {path}"))
     }
 }
 
 impl fmt::Debug for StoreSettings {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        match self.file() {
-            Some(path) => write!(f, "{}={}", self.setting, path.display()),
-            None => write!(f, "{}=[hidden]", self.setting),
-        }
+        write!(f, "{}={}", self.setting, self.paths().as_deref().unwrap_or("[hidden]"))
     }
 }

@@ -138,6 +138,27 @@ fn what_cannot_be_honoured_yet_is_refused() {
 }
 
 #[test]
+fn each_of_kafkas_ways_to_protect_nodes_has_them_speak_tls() {
+    let (protocol, between) = ("security.inter.broker.protocol", "inter.broker.listener.name");
+    let controller = "controller.listener.names";
+    let listeners =
+        [("listeners", "PLAINTEXT://:1,IN://:2"), ("ssl.keystore.location", "/key.pem")];
+    for (setting, value, of_in, is_asked) in [
+        (protocol, "SASL_SSL", "PLAINTEXT", true),
+        (protocol, "PLAINTEXT", "SSL", false),
+        (between, "in", "SSL", true),
+        (between, "PLAINTEXT", "SSL", false),
+        (controller, "OTHER,IN", "SASL_PLAINTEXT", true),
+        (controller, "IN", "PLAINTEXT", false),
+    ] {
+        let map = format!("PLAINTEXT:PLAINTEXT,IN:{of_in}");
+        let own = [(setting, value), ("listener.security.protocol.map", &map)];
+        let config = load(&[listeners, own].concat());
+        assert_eq!(config.tls_between_nodes, is_asked.then_some(setting), "{setting}={value}");
+    }
+}
+
+#[test]
 fn two_sockets_on_one_port_are_refused() {
     let map = ("listener.security.protocol.map", "A:PLAINTEXT,B:PLAINTEXT");
     let found = problems(&[("listeners", "A://:1,B://localhost:1"), map]);

@@ -2,6 +2,8 @@
 //!
 //! Called by `config/mod.rs`. `broker/tls_listener.rs` opens the listener.
 
+use std::path::PathBuf;
+
 use gofka_core::security::TLS_LISTENER;
 use rustls::pki_types::ServerName;
 
@@ -18,6 +20,8 @@ pub struct TlsListenerSettings {
     pub advertised: Option<Address>,
     /// Further names and addresses for its certificate.
     pub names: Vec<String>,
+    /// A key and a certificate to show in the place of that one.
+    pub files: Vec<PathBuf>,
 }
 
 /// The listener takes after the first one of `listeners` in what no setting says: it keeps to the
@@ -53,7 +57,8 @@ pub(super) fn settings(
             problems.push(format!("tls.names: {name} is neither a host's name nor an address"));
         }
     }
-    Some(TlsListenerSettings { port, advertised, names })
+    let files = resolver.names("tls.files").into_iter().map(PathBuf::from).collect();
+    Some(TlsListenerSettings { port, advertised, names, files })
 }
 
 #[cfg(test)]

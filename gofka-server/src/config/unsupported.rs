@@ -26,11 +26,6 @@ const UNSUPPORTED: &[(&str, &[&str], &str)] = &[
         "no other class than Kafka's RackAwareReplicaSelector can be loaded",
     ),
     ("remote.log.storage.system.enable", &["false"], "tiered storage is not served yet"),
-    (
-        "security.inter.broker.protocol",
-        &["PLAINTEXT"],
-        "it has to be PLAINTEXT; nodes speak TLS with certificates of their own (gofka cert renew)",
-    ),
 ];
 
 /// Why the setting `name` cannot have `value`; `None` where it can.
@@ -49,14 +44,12 @@ mod tests {
     fn what_cannot_be_honoured_is_refused_and_what_asks_for_nothing_is_not() {
         for (name, value) in [
             ("authorizer.class.name", "kafka.security.authorizer.AclAuthorizer"),
-            ("security.inter.broker.protocol", "SASL_SSL"),
             ("remote.log.storage.system.enable", "TRUE"),
         ] {
             assert!(refusal(name, value).is_some_and(|why| why.starts_with(name)), "{name}");
         }
         for (name, value) in [
             ("authorizer.class.name", " "),
-            ("security.inter.broker.protocol", "plaintext"),
             ("remote.log.storage.system.enable", "False"),
             ("num.partitions", "3"),
         ] {

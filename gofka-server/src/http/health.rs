@@ -49,6 +49,11 @@ impl Health {
         self.components.iter().map(|part| part.status).max().unwrap_or(Status::Unhealthy)
     }
 
+    /// What strangers hear: the parts name paths and nodes.
+    pub(super) fn summary(&self) -> Value {
+        json!({"status": self.status().name(), "ready": self.ready})
+    }
+
     pub(super) fn to_json(&self) -> Value {
         let components: serde_json::Map<String, Value> = self
             .components

@@ -1,6 +1,6 @@
 //! Bounds on HTTP connections: how many, and how long one may ask for nothing.
 //!
-//! Used by `http::serve`; one object per listener, one per connection.
+//! Used by `tls.rs`; one object per listener, one per connection.
 
 use std::io;
 use std::net::SocketAddr;
@@ -9,8 +9,6 @@ use std::sync::Arc;
 use std::task::{Context, Poll};
 use std::time::Duration;
 
-use axum::extract::connect_info::Connected;
-use axum::serve::IncomingStream;
 use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
 use tokio::net::{TcpListener, TcpStream};
 use tokio::sync::{OwnedSemaphorePermit, Semaphore};
@@ -63,16 +61,6 @@ impl axum::serve::Listener for Limited {
     }
 }
 
-/// Who is at the other end of a connection.
-#[derive(Clone, Copy, Debug)]
-pub(super) struct Peer(pub(super) SocketAddr);
-
-impl Connected<IncomingStream<'_, Limited>> for Peer {
-    fn connect_info(stream: IncomingStream<'_, Limited>) -> Self {
-        Self(*stream.remote_addr())
-    }
-}
-
 /// A connection that ends when nothing was answered for too long.
 pub(super) struct Connection {
     stream: TcpStream,
@@ -84,6 +72,10 @@ pub(super) struct Connection {
 }
 
 impl Connection {
+    pub(super) fn local_addr(&self) -> io::Result<SocketAddr> {
+        self.stream.local_addr()
+    }
+
     fn restart(&mut self) {
         let idle_max = self.idle_max;
         self.idle.as_mut().set(sleep(idle_max));

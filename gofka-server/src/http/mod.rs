@@ -1,37 +1,45 @@
-//! Metrics, health and the console over HTTP.
+//! Metrics, health and the console over HTTP and HTTPS.
 //!
 //! Started and joined by `broker/`. `/metrics` is Prometheus text (OpenMetrics where the
 //! client asks for it); `/health` says how each component does and answers 503 when one of them
 //! makes the node useless; `/health/live` and `/health/ready` are for orchestrators. `/` names the
-//! others.
+//! others. `guard.rs` says who gets what.
 
+#[cfg(feature = "commands")]
+pub mod console;
+mod guard;
 mod health;
 mod limits;
+mod tls;
 
 use std::future::Future;
 use std::io;
-use std::net::{IpAddr, TcpListener};
+use std::net::TcpListener;
+use std::pin::pin;
 use std::sync::Arc;
 
 use axum::Router;
-use axum::extract::{ConnectInfo, Request, State};
+use axum::extract::{ConnectInfo, State};
 use axum::http::{HeaderMap, StatusCode, header};
-use axum::middleware::map_request;
-use axum::response::{IntoResponse, Redirect, Response};
+use axum::response::{IntoResponse, Response};
 use axum::routing::get;
 use gofka_core::user_messages;
 
+use crate::audit::SUM_UP_EVERY;
 use crate::config::PortChoice;
 use crate::metrics::Metrics;
+use crate::net::TlsConfig;
 use crate::partition::blocking;
+pub use guard::Guard;
 pub use health::{Component, Health, Status};
-use limits::{Limited, Peer};
+use limits::Limited;
+pub use tls::Peer;
+use tls::{CurrentTls, WithTls};
 
 /// How many ports after a default one are tried.
 const PORTS_TRIED: u16 = 100;
 
 type Probe = dyn Fn() -> Health + Send + Sync;
-type Welcome = dyn Fn(IpAddr, &HeaderMap) -> bool + Send + Sync;
 
 /// What somebody reads who has only the address.
 const CONSOLE: &str = "/console/      topics, records, groups and the cluster, in a browser\n";
@@ -46,35 +54,42 @@ const INDEX: &str = "\
 pub struct Pages {
     metrics: Arc<Metrics>,
     health: Arc<Probe>,
-    console: Option<Console>,
-}
-
-/// What is below `/console`, and whether browsers at `/` are led there.
-#[derive(Clone)]
-struct Console {
-    router: Router,
-    welcomes: Arc<Welcome>,
+    guard: Arc<Guard>,
+    tls: CurrentTls,
+    #[cfg(feature = "commands")]
+    console: Option<console::Console>,
 }
 
 impl Pages {
-    /// Pages of these metrics; `health` looks at the components, at each request.
-    pub fn new(metrics: Arc<Metrics>, health: impl Fn() -> Health + Send + Sync + 'static) -> Self {
-        Self { metrics, health: Arc::new(health), console: None }
+    /// Pages of these metrics. At each request `health` looks at the components, and at each
+    /// connection `tls` gives the certificate for HTTPS, if there is one.
+    pub fn new(
+        metrics: Arc<Metrics>,
+        guard: Arc<Guard>,
+        health: impl Fn() -> Health + Send + Sync + 'static,
+        tls: impl Fn() -> Option<TlsConfig> + Send + Sync + 'static,
+    ) -> Self {
+        Self {
+            metrics,
+            health: Arc::new(health),
+            guard,
+            tls: Arc::new(tls),
+            #[cfg(feature = "commands")]
+            console: None,
+        }
     }
 
     /// Whether browsers are served too.
     pub(crate) const fn has_console(&self) -> bool {
-        self.console.is_some()
+        #[cfg(feature = "commands")]
+        return self.console.is_some();
+        #[cfg(not(feature = "commands"))]
+        false
     }
 
-    /// The same with a console below `/console`, to which browsers are led that it `welcomes`. It
-    /// finds who asks in `ConnectInfo<SocketAddr>`.
-    pub fn with_console(
-        self,
-        router: Router,
-        welcomes: impl Fn(IpAddr, &HeaderMap) -> bool + Send + Sync + 'static,
-    ) -> Self {
-        let console = Console { router, welcomes: Arc::new(welcomes) };
+    /// The same with a console below `/console`.
+    #[cfg(feature = "commands")]
+    pub fn with_console(self, console: console::Console) -> Self {
         Self { console: Some(console), ..self }
     }
 }
@@ -147,48 +162,64 @@ pub async fn serve(
     stop: impl Future<Output = ()> + Send + 'static,
 ) -> io::Result<()> {
     let listener = Limited::new(tokio::net::TcpListener::from_std(listener)?);
-    let service = router(pages).into_make_service_with_connect_info::<Peer>();
-    axum::serve(listener, service).with_graceful_shutdown(stop).await
+    let (listener, guard) = (WithTls::new(listener, pages.tls.clone()), pages.guard.clone());
+    let service = router(&pages).into_make_service_with_connect_info::<Peer>();
+    let mut serving =
+        pin!(axum::serve(listener, service).with_graceful_shutdown(stop).into_future());
+    loop {
+        if let Ok(served) = tokio::time::timeout(SUM_UP_EVERY, &mut serving).await {
+            guard.audit.end(guard.clock().monotonic());
+            return served;
+        }
+        guard.audit.sum_up(guard.clock().monotonic());
+    }
 }
 
-fn router(pages: Pages) -> Router {
-    let console = pages.console.as_ref().map(|it| it.router.clone().layer(map_request(with_peer)));
-    let pages = Router::new()
+fn router(pages: &Pages) -> Router {
+    let router = Router::new()
         .route("/", get(index))
         .route("/metrics", get(metrics))
         .route("/health", get(health))
         .route("/health/", get(health))
         .route("/health/live", get(live))
         .route("/health/ready", get(ready))
-        .with_state(pages);
-    let nothing = async || (StatusCode::NOT_FOUND, "there is no such page; / lists them\n");
-    pages.merge(console.unwrap_or_default()).fallback(nothing)
-}
-
-/// Says who asks, as axum does for its own listeners.
-async fn with_peer(ConnectInfo(Peer(peer)): ConnectInfo<Peer>, mut request: Request) -> Request {
-    request.extensions_mut().insert(ConnectInfo(peer));
-    request
+        .with_state(pages.clone());
+    #[cfg(feature = "commands")]
+    let router =
+        router.merge(pages.console.as_ref().map(|it| it.router(pages)).unwrap_or_default());
+    router.fallback(async || (StatusCode::NOT_FOUND, "there is no such page; / lists them\n"))
 }
 
 /// A plain text for programs, the console for browsers.
 async fn index(
     State(pages): State<Pages>,
-    ConnectInfo(Peer(peer)): ConnectInfo<Peer>,
-    headers: HeaderMap,
+    #[cfg(feature = "commands")] ConnectInfo(peer): ConnectInfo<Peer>,
+    #[cfg(feature = "commands")] headers: HeaderMap,
 ) -> Response {
-    let accept = headers.get(header::ACCEPT).and_then(|accept| accept.to_str().ok());
-    let is_browser = accept.is_some_and(|accept| accept.contains("text/html"));
-    if is_browser && pages.console.as_ref().is_some_and(|it| (it.welcomes)(peer.ip(), &headers)) {
-        return Redirect::temporary("/console/").into_response();
+    #[cfg(feature = "commands")]
+    if accepts(&headers, "text/html")
+        && pages.console.as_ref().is_some_and(|console| console.is_for(&pages, peer, &headers))
+    {
+        return axum::response::Redirect::temporary("/console/").into_response();
     }
     let console = if pages.has_console() { CONSOLE } else { "" };
     format!("gofka\n\n{console}{INDEX}").into_response()
 }
 
-async fn metrics(State(pages): State<Pages>, headers: HeaderMap) -> Response {
+fn accepts(headers: &HeaderMap, kind: &str) -> bool {
     let accept = headers.get(header::ACCEPT).and_then(|accept| accept.to_str().ok());
-    let is_open = accept.is_some_and(|accept| accept.contains("openmetrics-text"));
+    accept.is_some_and(|accept| accept.contains(kind))
+}
+
+async fn metrics(
+    State(pages): State<Pages>,
+    ConnectInfo(peer): ConnectInfo<Peer>,
+    headers: HeaderMap,
+) -> Response {
+    if let Err(refusal) = pages.guard.admit_to_metrics(peer, &headers).await {
+        return refusal.with(format!("{}\n", refusal.why));
+    }
+    let is_open = accepts(&headers, "openmetrics-text");
     let kind = if is_open {
         "application/openmetrics-text; version=1.0.0; charset=utf-8"
     } else {
@@ -201,13 +232,20 @@ async fn metrics(State(pages): State<Pages>, headers: HeaderMap) -> Response {
     ([(header::CONTENT_TYPE, kind)], text.await).into_response()
 }
 
-async fn health(State(pages): State<Pages>) -> Response {
+async fn health(
+    State(pages): State<Pages>,
+    ConnectInfo(peer): ConnectInfo<Peer>,
+    headers: HeaderMap,
+) -> Response {
+    let is_known = pages.guard.trusts(peer)
+        || (headers.contains_key(header::AUTHORIZATION)
+            && pages.guard.admit_to_metrics(peer, &headers).await.is_ok());
     let health = (pages.health)();
     let code = match health.status() {
         Status::Unhealthy => StatusCode::SERVICE_UNAVAILABLE,
         Status::Healthy | Status::Degraded => StatusCode::OK,
     };
-    (code, axum::Json(health.to_json())).into_response()
+    (code, axum::Json(if is_known { health.to_json() } else { health.summary() })).into_response()
 }
 
 /// The process answers, so it lives.

@@ -1,7 +1,8 @@
 //! The pages, asked for over a real socket.
 
 use super::*;
-use crate::config::Address;
+use crate::clock::Clock;
+use crate::config::{Address, Inputs, Role, ServerConfig};
 use std::io::{Read, Write};
 
 fn choice(port: u16, asked_for: bool) -> PortChoice {
@@ -20,11 +21,21 @@ fn health(status: Status, ready: bool) -> Health {
 
 /// The answer to a GET, head and body.
 fn get(health: Health, path: &str, accept: &str) -> String {
+    get_with("auto", health, path, accept)
+}
+
+/// The same where `metrics.access` is `access`.
+fn get_with(access: &str, health: Health, path: &str, accept: &str) -> String {
     let runtime =
         tokio::runtime::Builder::new_multi_thread().worker_threads(1).enable_all().build().unwrap();
     let listener = bind("HTTP", &choice(0, true), &[]).unwrap().listener;
     let address = listener.local_addr().unwrap();
-    let pages = Pages::new(Arc::new(Metrics::new()), move || health.clone());
+    let flags = [("metrics.access".to_owned(), access.to_owned())].into();
+    let inputs = Inputs { role: Role::Combined, file: None, environment: Vec::new(), flags };
+    let (config, metrics) =
+        (Arc::new(ServerConfig::load(&inputs).unwrap()), Arc::new(Metrics::new()));
+    let guard = Arc::new(Guard::new(config, Clock::start(), metrics.clone(), false));
+    let pages = Pages::new(metrics, guard, move || health.clone(), || None);
     let (stop, stopped) = tokio::sync::oneshot::channel::<()>();
     let server = runtime.spawn(serve(listener, pages, async {
         let _ = stopped.await;
@@ -77,6 +88,15 @@ fn health_tells_the_worst_component() {
         assert_eq!(body["components"]["broker"]["status"], "healthy");
         assert_eq!(body["components"]["storage"]["status"], "healthy");
     }
+}
+
+#[test]
+fn a_stranger_hears_of_health_alone() {
+    let get = |path| get_with("login", health(Status::Unhealthy, false), path, "*/*");
+    let answer = get("/health");
+    assert!(answer.starts_with("HTTP/1.1 503"), "{answer}");
+    assert!(answer.ends_with(r#"{"ready":false,"status":"unhealthy"}"#), "{answer}");
+    assert!(!get("/metrics").contains("gofka_"));
 }
 
 #[test]

@@ -13,6 +13,8 @@ use super::series::Series;
 
 /// In the place of a mechanism: the client shows a certificate.
 pub const CERTIFICATE_LOGIN: &str = "certificate";
+/// In the place of a mechanism: the client shows a password or a token with a request for a page.
+pub const HTTP_LOGIN: &str = "http";
 /// In the place of a mechanism: the client has named none that is known.
 pub const UNKNOWN_LOGIN: &str = "unknown";
 
@@ -40,7 +42,7 @@ impl AccessMetrics {
     pub(super) fn register(registry: &mut Registry) -> Self {
         let logins = Series::new(Counter::default as fn() -> Counter);
         let known = Mechanism::ALL.map(Mechanism::name);
-        for mechanism in known.into_iter().chain([CERTIFICATE_LOGIN]) {
+        for mechanism in known.into_iter().chain([CERTIFICATE_LOGIN, HTTP_LOGIN]) {
             logins.with(LoginLabels { result: ACCEPTED, mechanism });
             logins.with(LoginLabels { result: REFUSED, mechanism });
         }

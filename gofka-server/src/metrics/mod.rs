@@ -21,7 +21,7 @@ use prometheus_client::metrics::counter::Counter;
 use prometheus_client::metrics::gauge::Gauge;
 use prometheus_client::registry::Registry;
 
-pub use access::{AccessMetrics, CERTIFICATE_LOGIN, UNKNOWN_LOGIN};
+pub use access::{AccessMetrics, CERTIFICATE_LOGIN, HTTP_LOGIN, UNKNOWN_LOGIN};
 use histogram::AtomicHistogram;
 use labels::{
     ConsumedLabels, PartitionLabels, RebalanceLabels, ResultLabels, TopicLabel, TopicLabels,

@@ -20,20 +20,37 @@ use super::stores::{CHAIN_MAX, Identities};
 pub(super) struct CertificateChoice(Vec<Arc<CertifiedKey>>);
 
 impl CertificateChoice {
-    /// A single key has all certificates as they are given. Of several, each has the one that is
-    /// for it, and those of its signers.
+    /// A single key has all certificates as they are given, where its own is the first. Otherwise
+    /// each has the one that is for it, and those of its signers.
     pub(super) fn new(
         (keys, certificates): Identities,
         provider: &CryptoProvider,
     ) -> Result<Self, Error> {
         let all = match <[_; 1]>::try_from(keys) {
-            Ok([key]) => vec![CertifiedKey::from_der(certificates, key, provider)?],
+            Ok([key]) => {
+                let as_given =
+                    CertifiedKey::from_der(certificates.clone(), key.clone_key(), provider);
+                vec![as_given.or_else(|_| pair(key, &certificates, provider))?]
+            }
             Err(keys) => {
                 let paired = keys.into_iter().map(|key| pair(key, &certificates, provider));
                 paired.collect::<Result<_, _>>()?
             }
         };
         Ok(Self(all.into_iter().map(Arc::new).collect()))
+    }
+
+    /// Whether one of the certificates is for this name or address.
+    pub(super) fn holds(&self, host: &str) -> bool {
+        ServerName::try_from(host).is_ok_and(|name| self.0.iter().any(|key| has_name(key, &name)))
+    }
+
+    /// Whether `root` is named as the signer of a certificate that is shown, beside itself.
+    pub(super) fn leads_to(&self, root: &CertificateDer<'_>) -> bool {
+        let is_signed = |key: &Arc<CertifiedKey>| {
+            key.cert[0] == *root || key.cert.iter().any(|it| it != root && names_signer(it, root))
+        };
+        self.0.iter().any(is_signed)
     }
 
     /// The certificate that ends first.
@@ -50,14 +67,16 @@ impl ResolvesServerCert for CertificateChoice {
             return Some(only.clone());
         }
         let name = hello.server_name().and_then(|name| ServerName::try_from(name).ok());
-        let has_name = |key: &&Arc<CertifiedKey>| {
-            let both = ParsedCertificate::try_from(&key.cert[0]).ok().zip(name.as_ref());
-            both.is_some_and(|(own, name)| verify_server_name(&own, name).is_ok())
-        };
+        let is_asked_for = |key: &&Arc<_>| name.as_ref().is_some_and(|name| has_name(key, name));
         let mut usable =
             self.0.iter().filter(|it| it.key.choose_scheme(hello.signature_schemes()).is_some());
-        usable.clone().find(has_name).or_else(|| usable.next()).or(self.0.first()).cloned()
+        usable.clone().find(is_asked_for).or_else(|| usable.next()).or(self.0.first()).cloned()
     }
+}
+
+fn has_name(key: &CertifiedKey, name: &ServerName<'_>) -> bool {
+    ParsedCertificate::try_from(&key.cert[0])
+        .is_ok_and(|own| verify_server_name(&own, name).is_ok())
 }
 
 fn pair(

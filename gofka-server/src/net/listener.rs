@@ -26,12 +26,11 @@ use super::quota::{ConnectionQuota, ConnectionSlot};
 use super::tls_config::TlsConfig;
 use super::{connection, renewal};
 use crate::api::{ConnectionInfo, ListenerInfo, ListenerKind, Mute, Unanswered};
+use crate::audit::SUM_UP_EVERY;
 use crate::broker::Broker;
 
 /// The wait before accepting again when the process or the machine is out of descriptors.
 const ACCEPT_PAUSE: Duration = Duration::from_millis(100);
-/// How often the audit log may tell what was done again.
-const SUM_UP_EVERY: Duration = Duration::from_secs(10);
 /// The send buffer towards a client on this machine, as large as Kafka's. It takes what is sent at
 /// once, so more would gain nothing, and cools down before it is read (docs/adr/0007).
 const SAME_MACHINE_SEND_BYTES: usize = 100 << 10;
@@ -190,9 +189,11 @@ impl Bound {
 
     fn serve(self, shared: &Arc<ConnectionContext>) -> io::Result<()> {
         let tls = |listener: &BoundListener| listener.entrance.protection.tls.clone();
-        let with_tls: Vec<TlsConfig> = self.0.iter().filter_map(tls).collect();
+        // The keys of the listener for users have a keeper of their own.
+        let set = self.0.iter().filter(|listener| listener.entrance.info.name != TLS_LISTENER);
+        let with_tls: Vec<TlsConfig> = set.filter_map(tls).collect();
         if !with_tls.is_empty() {
-            shared.tasks.spawn(renewal::run(with_tls, shared.clone()));
+            shared.tasks.spawn(renewal::run(with_tls, shared.clock, shared.stopping.clone()));
         }
         for BoundListener { entrance, sockets, owner_sockets, .. } in self.0 {
             let info = ListenerInfo { name: entrance.info.name.clone(), kind: ListenerKind::Owner };

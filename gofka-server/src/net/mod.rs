@@ -27,7 +27,7 @@ mod plain_access;
 mod problem;
 mod queue;
 mod quota;
-mod renewal;
+pub(crate) mod renewal;
 mod revocation;
 mod session;
 mod stores;

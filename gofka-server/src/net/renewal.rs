@@ -3,17 +3,16 @@
 //! named every day.
 //!
 //! Started by `listener.rs`, as one task: listeners that share a file share the lines about it.
+//! Another one looks at the files of `cluster/trust/server_certificate.rs`.
 
 use std::collections::BTreeSet;
-use std::sync::Arc;
-use std::time::{Duration, UNIX_EPOCH};
+use std::time::Duration;
 
-use gofka_core::certificate::validity;
-use gofka_core::certificate_name::subject;
 use gofka_core::time::{MonotonicMs, Now, TimestampMs};
+use tokio_util::sync::CancellationToken;
 
-use super::connection_context::ConnectionContext;
-use super::tls_config::{Files, Keys, TlsConfig};
+use super::tls_config::{Files, TlsConfig};
+use crate::clock::Clock;
 use crate::partition::blocking;
 
 const LOOK_EVERY: Duration = Duration::from_secs(5);
@@ -25,10 +24,10 @@ const DAY: Duration = Duration::from_secs(24 * 60 * 60);
 const AHEAD_MS: i64 = 14 * 24 * 60 * 60 * 1000;
 
 /// Looks at the files of all listeners with TLS until they stop.
-pub(super) async fn run(listeners: Vec<TlsConfig>, shared: Arc<ConnectionContext>) {
+pub(crate) async fn run(listeners: Vec<TlsConfig>, clock: Clock, stopping: CancellationToken) {
     let mut renewals: Vec<Renewal> = listeners.into_iter().map(Renewal::new).collect();
     loop {
-        let now = shared.clock.now();
+        let now = clock.now();
         let looked = blocking(move || {
             let lines = renewals.iter_mut().flat_map(|renewal| renewal.look(now));
             let lines: BTreeSet<Line> = lines.flatten().collect();
@@ -37,7 +36,7 @@ pub(super) async fn run(listeners: Vec<TlsConfig>, shared: Arc<ConnectionContext
         // A drive that is gone may keep it waiting for ever.
         let (back, lines) = tokio::select! {
             biased;
-            () = shared.stopping.cancelled() => return,
+            () = stopping.cancelled() => return,
             looked = looked => looked,
         };
         renewals = back;
@@ -49,7 +48,7 @@ pub(super) async fn run(listeners: Vec<TlsConfig>, shared: Arc<ConnectionContext
         }
         tokio::select! {
             biased;
-            () = shared.stopping.cancelled() => return,
+            () = stopping.cancelled() => return,
             () = tokio::time::sleep(LOOK_EVERY) => {}
         }
     }
@@ -79,7 +78,8 @@ impl Renewal {
 
     /// Takes new files into use.
     fn renew(&mut self, now: Now) -> Option<Line> {
-        let Some(files) = self.tls.new_files() else {
+        let former = self.tls.keys();
+        let Some(files) = former.new_files() else {
             (self.failed, self.said) = (None, None);
             return None;
         };
@@ -89,17 +89,18 @@ impl Renewal {
         {
             return None;
         }
-        let read = self.tls.read_again();
+        let read = self.tls.read_again(&former);
         self.failed = read.is_err().then_some((files, now.monotonic));
-        let store = &self.tls.settings().identity;
-        let read = read.and_then(|keys| match wrong_date(&keys, now.wall) {
+        let store = &former.settings.identity;
+        let hosts = self.tls.hosts();
+        let read = read.and_then(|keys| match keys.why_not_taken(hosts, now.wall) {
             // Unless the former ones are no better.
-            Some(why) if wrong_date(&self.tls.keys(), now.wall).is_none() => Err(store.say(why)),
+            Some(why) if former.why_not_taken(hosts, now.wall).is_none() => Err(store.say(why)),
             _ => Ok(keys),
         });
         match read {
             Ok(keys) => {
-                self.tls.replace(keys);
+                self.tls.replace(&former, keys);
                 (self.said, self.dates_said) = (None, None);
                 Some(Ok(format!("new connections get changed keys and certificates ({store:?})")))
             }
@@ -119,28 +120,13 @@ impl Renewal {
         }
         let keys = self.tls.keys();
         let soon = TimestampMs(now.wall.0 + AHEAD_MS);
-        let why = wrong_date(&keys, now.wall).or_else(|| wrong_date(&keys, soon))?;
+        let why = keys.wrong_date(now.wall).or_else(|| keys.wrong_date(soon))?;
         self.dates_said = Some(now.monotonic);
-        let store = &self.tls.settings().identity;
-        let remedy = store.file().map_or("", |_| ". A new file there is used without a restart");
+        let store = &keys.settings.identity;
+        let remedy =
+            store.files().first().map_or("", |_| ". A new file there is used without a restart");
         Some(store.say(format_args!("{why}{remedy}")))
     }
-}
-
-/// Why clients do not take the certificate of `keys` at this time, if they do not.
-fn wrong_date(keys: &Keys, at: TimestampMs) -> Option<String> {
-    let at = UNIX_EPOCH + Duration::from_millis(u64::try_from(at.0).unwrap_or(0));
-    let at = humantime::format_rfc3339_seconds(at).to_string();
-    let [from, until] = validity(&keys.certificate)?;
-    let term = if at < from {
-        format!("from {from} on")
-    } else if at > until {
-        format!("until {until}")
-    } else {
-        return None;
-    };
-    let name = subject(&keys.certificate).unwrap_or_default();
-    Some(format!("has a certificate for {name} that clients take only {term}"))
 }
 
 #[cfg(test)]
@@ -148,12 +134,11 @@ mod tests {
     use std::fs;
     use std::path::Path;
 
+    use gofka_core::certificate::validity;
     use rustix::fs::{CWD, Mode, mkfifoat};
     use tokio::net::unix::pipe;
 
-    use super::super::options::NetOptions;
     use super::*;
-    use crate::broker::Broker;
     use crate::config::{Inputs, Role, ServerConfig};
 
     const LIMIT: Duration = Duration::from_secs(30);
@@ -248,21 +233,20 @@ mod tests {
         // The clock of files goes on every few milliseconds.
         let is_new = (0..1_000_000).any(|_| {
             file.set_modified(time).unwrap();
-            renewal.tls.new_files().is_some()
+            renewal.tls.keys().new_files().is_some()
         });
         assert!(is_new);
     }
 
     #[tokio::test]
     async fn a_file_that_is_never_read_to_its_end_keeps_no_broker_from_stopping() {
-        let (dir, data) = (tempfile::tempdir().unwrap(), tempfile::tempdir().unwrap());
+        let dir = tempfile::tempdir().unwrap();
         let path = dir.path().join("store");
         let Renewal { tls, .. } = renewal(&path);
         fs::remove_file(&path).unwrap();
         mkfifoat(CWD, &path, Mode::RUSR | Mode::WUSR).unwrap();
-        let broker = Broker::for_tests(data.path()).await;
-        let shared = Arc::new(ConnectionContext::new(broker, NetOptions::default()));
-        let looking = tokio::spawn(run(vec![tls], shared.clone()));
+        let stopping = CancellationToken::new();
+        let looking = tokio::spawn(run(vec![tls], Clock::start(), stopping.clone()));
         // A pipe opens once it is read, and ends when it is closed here.
         let opened = async {
             loop {
@@ -273,7 +257,7 @@ mod tests {
             }
         };
         let opened = tokio::time::timeout(LIMIT, opened).await.expect("it is read");
-        shared.stopping.cancel();
+        stopping.cancel();
         tokio::time::timeout(LIMIT, looking).await.expect("nothing waits for it").unwrap();
         drop(opened);
     }

@@ -5,12 +5,13 @@
 
 use std::fmt;
 use std::os::unix::fs::MetadataExt;
-use std::path::Path;
-use std::sync::Arc;
-use std::time::UNIX_EPOCH;
+use std::path::PathBuf;
+use std::sync::{Arc, OnceLock};
+use std::time::{Duration, UNIX_EPOCH};
 
 use arc_swap::ArcSwap;
-use gofka_core::certificate::validity;
+use gofka_core::certificate::{names_signer, validity};
+use gofka_core::certificate_name::subject;
 use gofka_core::time::TimestampMs;
 use rustls::crypto::{CryptoProvider, aws_lc_rs};
 use rustls::pki_types::CertificateDer;
@@ -33,13 +34,20 @@ struct Shared {
     provider: Arc<CryptoProvider>,
     versions: Vec<&'static SupportedProtocolVersion>,
     keys: ArcSwap<Keys>,
+    /// What clients dial, where that is known.
+    hosts: OnceLock<Vec<String>>,
 }
 
 /// What the files had in them when they were last read.
 pub(super) struct Keys {
     server: Arc<ServerConfig>,
+    choice: Arc<CertificateChoice>,
     /// The broker's own certificate; of several, the one that ends first.
     pub(super) certificate: CertificateDer<'static>,
+    /// The certificates of both stores that have signed themselves.
+    roots: Vec<CertificateDer<'static>>,
+    /// What they were read by.
+    pub(super) settings: TlsSettings,
     /// The files as they were just before.
     files: Files,
 }
@@ -57,7 +65,8 @@ impl TlsConfig {
         let versions = served("ssl.enabled.protocols", &settings.versions, &known)?;
         let provider = Arc::new(provider(&settings.suites)?);
         let keys = ArcSwap::from_pointee(Keys::read(settings, &provider, &versions)?);
-        Ok(Self(Arc::new(Shared { settings: settings.clone(), provider, versions, keys })))
+        let (settings, hosts) = (settings.clone(), OnceLock::new());
+        Ok(Self(Arc::new(Shared { settings, provider, versions, keys, hosts })))
     }
 
     /// When the certificate ends that new connections are shown.
@@ -67,7 +76,38 @@ impl TlsConfig {
         i64::try_from(end.as_millis()).ok().map(TimestampMs)
     }
 
-    pub(super) fn server(&self) -> Arc<ServerConfig> {
+    /// Where that certificate is.
+    pub fn store(&self) -> StoreSettings {
+        self.keys().settings.identity.clone()
+    }
+
+    /// The authorities in its stores. Those of other brokers are most likely among them.
+    pub fn roots(&self) -> Vec<CertificateDer<'static>> {
+        self.keys().roots.clone()
+    }
+
+    /// Says why clients that dial one of `hosts` would not take the certificate `now`.
+    pub fn check(&self, hosts: &[String], now: TimestampMs) -> Result<(), String> {
+        let keys = self.keys();
+        let is_foreign =
+            !keys.roots.is_empty() && !keys.roots.iter().any(|it| keys.choice.leads_to(it));
+        let foreign =
+            is_foreign.then(|| "has an authority that has not signed the certificate".to_owned());
+        let why = keys.why_not_taken(hosts, now).or(foreign);
+        why.map_or(Ok(()), |why| Err(keys.settings.identity.say(why)))
+    }
+
+    /// New files are taken from now on only if they are for these hosts.
+    pub fn keep_for(&self, hosts: Vec<String>) {
+        let _ = self.0.hosts.set(hosts);
+    }
+
+    pub(super) fn hosts(&self) -> &[String] {
+        self.0.hosts.get().map_or(&[], Vec::as_slice)
+    }
+
+    /// For a new connection.
+    pub fn server(&self) -> Arc<ServerConfig> {
         self.0.keys.load().server.clone()
     }
 
@@ -80,25 +120,21 @@ impl TlsConfig {
         self.0.keys.load_full()
     }
 
-    /// The files, where they are others than those that are in use.
-    pub(super) fn new_files(&self) -> Option<Files> {
-        let files = files(&self.0.settings);
-        (files != self.0.keys.load().files).then_some(files)
+    /// Reads the files of `keys` once more, and changes nothing.
+    pub(super) fn read_again(&self, keys: &Keys) -> Result<Keys, String> {
+        Keys::read(&keys.settings, &self.0.provider, &self.0.versions)
     }
 
-    /// Reads the files once more, and changes nothing.
-    pub(super) fn read_again(&self) -> Result<Keys, String> {
-        Keys::read(&self.0.settings, &self.0.provider, &self.0.versions)
-    }
-
-    /// Gives new connections the key and the certificate that `settings` hold.
+    /// Gives new connections the key and the certificate that `settings` name.
     pub fn use_keys_of(&self, settings: &TlsSettings) -> Result<(), String> {
-        Keys::read(settings, &self.0.provider, &self.0.versions).map(|keys| self.replace(keys))
+        let keys = Keys::read(settings, &self.0.provider, &self.0.versions)?;
+        self.0.keys.store(Arc::new(keys));
+        Ok(())
     }
 
-    /// Gives `keys` to new connections.
-    pub(super) fn replace(&self, keys: Keys) {
-        self.0.keys.store(Arc::new(keys));
+    /// Gives `keys` to new connections, unless others have taken the place of `former` meanwhile.
+    pub(super) fn replace(&self, former: &Arc<Keys>, keys: Keys) {
+        self.0.keys.compare_and_swap(former, Arc::new(keys));
     }
 }
 
@@ -122,23 +158,60 @@ impl Keys {
             Some(verifier) => config.with_client_cert_verifier(verifier),
             None => config.with_no_client_auth(),
         };
-        let choice = CertificateChoice::new(stores::identities(&settings.identity)?, provider);
+        let identities = stores::identities(&settings.identity)?;
+        // Where no client shows a certificate, a trust store does not have to be there.
+        let trusted = settings.trusted.iter().flat_map(stores::trusted).flatten();
+        let all = identities.1.iter().cloned().chain(trusted);
+        let roots = all.filter(|it| names_signer(it, it)).collect();
+        let choice = CertificateChoice::new(identities, provider);
         let choice = choice.map_err(|error| match error {
             rustls::Error::InconsistentKeys(_) => {
                 settings.identity.say("has a private key that belongs to another certificate")
             }
             error => settings.identity.say(format_args!("cannot be used: {error}")),
         })?;
-        let certificate = choice.first_to_end();
-        let server = config.with_cert_resolver(Arc::new(choice));
-        Ok(Self { server: Arc::new(server), certificate, files })
+        let (certificate, choice) = (choice.first_to_end(), Arc::new(choice));
+        let server = Arc::new(config.with_cert_resolver(choice.clone()));
+        Ok(Self { server, choice, certificate, roots, settings: settings.clone(), files })
+    }
+
+    /// The files, where they are others than those that were read.
+    pub(super) fn new_files(&self) -> Option<Files> {
+        Some(files(&self.settings)).filter(|files| *files != self.files)
+    }
+
+    /// Why clients that dial one of `hosts` do not take the certificate, if they do not.
+    pub(super) fn why_not_taken(&self, hosts: &[String], at: TimestampMs) -> Option<String> {
+        self.wrong_date(at).or_else(|| {
+            let host = hosts.iter().find(|host| !self.choice.holds(host))?;
+            Some(format!(
+                "has no certificate for {host}, where clients are sent to: tls.advertised.addr \
+                 names another host"
+            ))
+        })
+    }
+
+    /// Why clients do not take the certificate at this time, if they do not.
+    pub(super) fn wrong_date(&self, at: TimestampMs) -> Option<String> {
+        let at = UNIX_EPOCH + Duration::from_millis(u64::try_from(at.0).unwrap_or(0));
+        let at = humantime::format_rfc3339_seconds(at).to_string();
+        let [from, until] = validity(&self.certificate)?;
+        let term = if at < from {
+            format!("from {from} on")
+        } else if at > until {
+            format!("until {until}")
+        } else {
+            return None;
+        };
+        let name = subject(&self.certificate).unwrap_or_default();
+        Some(format!("has a certificate for {name} that clients take only {term}"))
     }
 }
 
 fn files(settings: &TlsSettings) -> Files {
     let stores = std::iter::once(&settings.identity).chain(&settings.trusted);
-    let paths = stores.filter_map(StoreSettings::file);
-    let state = |path: &Path| {
+    let paths = stores.flat_map(StoreSettings::files);
+    let state = |path: &PathBuf| {
         let file = std::fs::metadata(path).ok()?;
         Some((file.ino(), file.len(), [file.ctime(), file.ctime_nsec()]))
     };

@@ -62,6 +62,11 @@ impl Access {
         Self::of(None, &mut Settings::of(name, text)?)
     }
 
+    /// As these settings say, which a program has made.
+    pub(super) fn of_pairs(settings: &[(&str, String)]) -> Result<Self, String> {
+        Self::of(None, &mut Settings::of_pairs(settings))
+    }
+
     /// As the flags say; `servers` is stronger than what the file has.
     pub(super) fn new(servers: Option<&str>, file: Option<&Path>) -> Result<Self, String> {
         let Some(file) = file else { return Ok(Self::open(servers.unwrap_or(HERE))) };

@@ -52,6 +52,13 @@ impl Settings {
         Ok(Self { file: file.to_owned(), left })
     }
 
+    /// Settings that a program has made, and no file has.
+    pub(super) fn of_pairs(pairs: &[(&str, String)]) -> Self {
+        let left =
+            pairs.iter().zip(1..).map(|((key, value), at)| ((*key).into(), (at, value.clone())));
+        Self { file: "the console's settings".to_owned(), left: left.collect() }
+    }
+
     /// The value of `key`, if it has one.
     pub(super) fn take(&mut self, key: &str) -> Option<Said> {
         let (line, value) = self.left.remove(key)?;

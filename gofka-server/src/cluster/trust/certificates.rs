@@ -152,7 +152,8 @@ pub fn from_pem(text: &str) -> Result<CertificateDer<'static>, String> {
     CertificateDer::from_pem_slice(text.as_bytes()).map_err(|error| error.to_string())
 }
 
-fn to_pem(label: &str, der: &[u8]) -> String {
+/// `der` as PEM of this kind.
+pub fn to_pem(label: &str, der: &[u8]) -> String {
     let content = BASE64_STANDARD.encode(der);
     pem::in_lines(format!("-----BEGIN {label}-----{content}-----END {label}-----").as_bytes())
 }

@@ -18,6 +18,7 @@ use tokio_util::task::TaskTracker;
 use super::certificates::{PrivateKey, RENEW_AHEAD_MS};
 use super::keyring::{Credentials, Keyring};
 use super::names;
+use super::server_certificate::ServerCertificate;
 use crate::clock::Clock;
 use crate::cluster::internal::Calls;
 use crate::config::ServerConfig;
@@ -38,6 +39,7 @@ pub struct TrustKeeper(Arc<Shared>);
 struct Shared {
     controller: Controller,
     calls: Calls,
+    certificate: ServerCertificate,
     config: Arc<ServerConfig>,
     clock: Clock,
     /// Looked up once there is an authority.
@@ -47,20 +49,23 @@ struct Shared {
 }
 
 impl TrustKeeper {
-    /// Begins to follow the metadata, for the keyring that `calls` use.
+    /// Begins to follow the metadata, for the keyring that `calls` use and for `certificate`.
     pub fn start(
         controller: Controller,
         calls: Calls,
+        certificate: ServerCertificate,
         config: Arc<ServerConfig>,
         clock: Clock,
     ) -> Self {
         let (stop, tasks, names) = (CancellationToken::new(), TaskTracker::new(), OnceLock::new());
-        let shared = Arc::new(Shared { controller, calls, config, clock, names, stop, tasks });
+        tasks.spawn(certificate.clone().follow(clock, stop.clone()));
+        let shared =
+            Arc::new(Shared { controller, calls, certificate, config, clock, names, stop, tasks });
         shared.tasks.spawn(shared.stop.clone().run_until_cancelled_owned(shared.clone().run()));
         Self(shared)
     }
 
-    /// Ends the task.
+    /// Ends the tasks.
     pub async fn stop(&self) {
         self.0.stop.cancel();
         self.0.tasks.close();
@@ -70,6 +75,11 @@ impl TrustKeeper {
     /// This node's keys and certificates.
     pub fn keyring(&self) -> &Keyring {
         self.0.keyring()
+    }
+
+    /// What this node shows to users and browsers.
+    pub fn certificate(&self) -> &ServerCertificate {
+        &self.0.certificate
     }
 
     /// Returns once members speak nothing but TLS with each other. The authority is made here if
@@ -83,6 +93,22 @@ impl TrustKeeper {
             return Ok(());
         }
         self.all_install("speak TLS with the others", is_done).await
+    }
+
+    /// The same for a node that may serve no client before, as `setting` says. It waits for the
+    /// other members as long as that takes, and says so.
+    pub async fn insist_on_tls(&self, setting: &str) {
+        let mut said = None;
+        while self.keyring().encryption() != Encryption::Required {
+            let problem = self.encrypt().await.err().and_then(|error| error.message);
+            if let Some(why) = problem.as_ref().filter(|_| problem != said) {
+                tracing::warn!("{setting}: no client is served until nodes speak TLS; {why}");
+            }
+            said = problem;
+            if self.keyring().encryption() != Encryption::Required {
+                tokio::time::sleep(RETRY_PAUSE).await;
+            }
+        }
     }
 
     /// Makes an authority, whose key this node has at first, and proposes it by `change`.

@@ -28,6 +28,8 @@ use super::certificates::{self, BEGIN, PrivateKey};
 const FOLDER: &str = "tls";
 const NODE_KEY: &str = "node.key";
 const CREDENTIALS: &str = "credentials.json";
+/// The paths that `gofka cert use` has named.
+const USED_FILES: &str = "used-files.json";
 /// Around the fingerprint of an authority, in the name of its key's file.
 const AUTHORITY_KEY: [&str; 2] = ["authority-", ".key"];
 
@@ -186,6 +188,21 @@ impl Keyring {
         self.remove(&AUTHORITY_KEY.join(&authority.0))?;
         self.0.authority_keys.lock().remove(authority);
         Ok(())
+    }
+
+    /// The files that `gofka cert use` has named last.
+    pub fn used_files(&self) -> Result<Vec<PathBuf>, String> {
+        Ok(self.read(USED_FILES, |json| serde_json::from_slice(json).ok())?.unwrap_or_default())
+    }
+
+    /// Where their names are kept.
+    pub fn used_files_record(&self) -> PathBuf {
+        self.0.folder.join(USED_FILES)
+    }
+
+    /// Keeps their names.
+    pub fn keep_used_files(&self, files: &[PathBuf]) -> Result<(), String> {
+        self.write(USED_FILES, &serde_json::to_vec(files).map_err(|error| error.to_string())?)
     }
 
     fn read<T>(

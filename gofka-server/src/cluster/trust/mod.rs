@@ -8,4 +8,5 @@ pub mod certificates;
 pub mod keeper;
 pub mod keyring;
 pub mod names;
+pub mod server_certificate;
 pub mod token;

@@ -13,8 +13,7 @@ mod tests;
 
 use std::borrow::Cow;
 use std::fs::File;
-use std::io::{self, Read};
-use std::path::Path;
+use std::io::Read;
 
 use gofka_core::der;
 use gofka_core::pem::is_pem;
@@ -140,12 +139,7 @@ pub(super) fn trusted(store: &StoreSettings) -> Result<Vec<CertificateDer<'stati
 fn read(store: &StoreSettings) -> Result<(Format, Contents), String> {
     let data: Cow<'_, [u8]> = match &store.place {
         StorePlace::Setting(text) => text.as_bytes().into(),
-        StorePlace::File(path) => {
-            let read = read_file(path).map_err(|error| {
-                format!("{} names {}: {}", store.setting, path.display(), plain(&error))
-            });
-            read?.into()
-        }
+        StorePlace::File(_) | StorePlace::Files(_) => read_files(store)?.into(),
     };
     if data.len() > STORE_BYTES_MAX {
         return Err(store.say(format_args!("is larger than {} MiB", STORE_BYTES_MAX >> 20)));
@@ -175,10 +169,18 @@ fn read(store: &StoreSettings) -> Result<(Format, Contents), String> {
     Ok((format, contents))
 }
 
-/// What is in a file, or as much of it as shows that it is too large.
-fn read_file(path: &Path) -> io::Result<Vec<u8>> {
+/// What is in the files of a store, or as much of it as shows that it is too large.
+fn read_files(store: &StoreSettings) -> Result<Vec<u8>, String> {
     let mut data = Vec::new();
-    File::open(path)?.take(STORE_BYTES_MAX as u64 + 1).read_to_end(&mut data)?;
+    for path in store.files() {
+        let (before, room) = (data.len(), (STORE_BYTES_MAX + 1).saturating_sub(data.len()));
+        let read = File::open(path).and_then(|file| file.take(room as u64).read_to_end(&mut data));
+        let named = format!("{} names {}", store.setting, path.display());
+        read.map_err(|error| format!("{named}: {}", plain(&error)))?;
+        if matches!(store.place, StorePlace::Files(_)) && room > 0 && !is_pem(&data[before..]) {
+            return Err(format!("{named}, which is no PEM, or not yet written"));
+        }
+    }
     Ok(data)
 }
 
@@ -196,6 +198,9 @@ fn reason(problem: Problem, format: Format, password: &Password) -> String {
     match (problem, &password.text) {
         (Problem::Damaged, _) => "is damaged, or not yet written to its end".to_owned(),
         (Problem::Locked, Some(_)) => format!("{setting} does not open, unless it is damaged"),
+        (Problem::Locked, None) if setting.is_empty() => {
+            "has a password: openssl pkey -in OLD -out NEW takes it away".to_owned()
+        }
         (Problem::Locked, None) => format!("has a password, and {setting} is not set"),
         (Problem::Unknown, _) => {
             let remedy = if format == Format::Pem { TO_PKCS8 } else { TO_PKCS12 };

@@ -1,0 +1,159 @@
+//! The same users over HTTP, where there is no exchange: a browser sends its password with each
+//! request (RFC 7617), and Prometheus a token (RFC 6750).
+//!
+//! Called by `http/guard.rs` of the server. An error is the cause, for the log alone.
+
+use base64::Engine;
+use base64::prelude::BASE64_URL_SAFE_NO_PAD;
+use subtle::ConstantTimeEq;
+
+use super::{LoginRules, Mechanism, NOBODY, ScramCredential, ScramMechanism, ScramUsers, shown};
+
+/// Tells people, and programs that look for secrets, what a token is.
+const TOKEN_PREFIX: &str = "gofka-metrics.";
+
+/// What the metadata has of the password of `name`, for the better mechanism.
+fn credential<'a>(
+    users: &'a ScramUsers,
+    name: &str,
+) -> Option<(ScramMechanism, &'a ScramCredential)> {
+    let (mechanism, credential) = users.get(name).filter(|_| name != NOBODY)?.last_key_value()?;
+    Some((*mechanism, credential))
+}
+
+/// Checks the password of a user of SCRAM. That takes thousands of hashes, also where there is no
+/// such user.
+pub fn check_password(users: &ScramUsers, name: &str, password: &str) -> Result<(), String> {
+    let stand_in = ScramCredential::of_nobody(ScramMechanism::Sha512, name, users);
+    let found = credential(users, name);
+    let (mechanism, known) = found.unwrap_or((ScramMechanism::Sha512, &stand_in));
+    let salted = mechanism.salted(password, &known.salt, known.iterations);
+    let given = ScramCredential::new(mechanism, &salted, Vec::new(), known.iterations);
+    match (found, bool::from(given.stored_key.ct_eq(&known.stored_key))) {
+        (Some(_), true) => Ok(()),
+        (Some(_), false) => Err(format!("the password of {} is another one", shown(name))),
+        (None, _) => Err(format!("there is no user {}: gofka user add makes one", shown(name))),
+    }
+}
+
+/// The token with which `name` reads metrics, if there is such a user. It follows from the
+/// password, and so ends with it. It opens nothing else.
+#[must_use]
+pub fn metrics_token(users: &ScramUsers, name: &str) -> Option<String> {
+    let (mechanism, credential) = credential(users, name)?;
+    // SCRAM signs with this key, too, but only texts that begin with `n=`.
+    let signature = mechanism.keyed_hash(&credential.server_key, TOKEN_PREFIX.as_bytes());
+    let [name, signature] =
+        [name.as_bytes(), &signature].map(|part| BASE64_URL_SAFE_NO_PAD.encode(part));
+    Some(format!("{TOKEN_PREFIX}{name}.{signature}"))
+}
+
+/// The user whose [`metrics_token`] that is.
+pub fn check_metrics_token(users: &ScramUsers, token: &str) -> Result<String, String> {
+    let name = token.strip_prefix(TOKEN_PREFIX).and_then(|rest| rest.split('.').next());
+    let name =
+        name.and_then(|name| String::from_utf8(BASE64_URL_SAFE_NO_PAD.decode(name).ok()?).ok());
+    let name = name.ok_or("it shows a token that gofka user token has not printed")?;
+    match metrics_token(users, &name) {
+        Some(own) if bool::from(own.as_bytes().ct_eq(token.as_bytes())) => Ok(name),
+        Some(_) => Err(format!(
+            "its token is not that of the password of {}: gofka user token prints that",
+            shown(&name)
+        )),
+        None => Err(format!("its token is of {}, who is no user", shown(&name))),
+    }
+}
+
+impl LoginRules {
+    /// Whether that is a user of PLAIN here, and its password.
+    #[must_use]
+    pub fn has_plain_user(&self, name: &str, password: &str) -> bool {
+        self.mechanisms.contains(&Mechanism::Plain)
+            && self.plain_users.check(format!("\0{name}\0{password}").as_bytes()).is_ok()
+    }
+
+    /// The mechanism by which `name` can log in here with a password that is known to be right.
+    #[must_use]
+    pub fn mechanism_for(
+        &self,
+        users: &ScramUsers,
+        name: &str,
+        password: &str,
+    ) -> Option<Mechanism> {
+        if self.has_plain_user(name, password) {
+            return Some(Mechanism::Plain);
+        }
+        let mut own = users.get(name)?.keys().rev().map(|it| Mechanism::Scram(*it));
+        own.find(|mechanism| self.mechanisms.contains(mechanism))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn users(all: &[(&str, ScramMechanism, &str)]) -> ScramUsers {
+        let mut users = ScramUsers::new();
+        for (name, mechanism, password) in all {
+            let salted = mechanism.salted(password, b"salt", 2);
+            let credential = ScramCredential::new(*mechanism, &salted, b"salt".to_vec(), 2);
+            users.entry((*name).to_owned()).or_default().insert(*mechanism, credential);
+        }
+        users
+    }
+
+    #[test]
+    fn a_password_is_that_of_either_mechanism() {
+        let users = users(&[
+            ("ann", ScramMechanism::Sha256, "a"),
+            ("ben", ScramMechanism::Sha512, "b"),
+            (NOBODY, ScramMechanism::Sha512, "c"),
+        ]);
+        assert_eq!(check_password(&users, "ann", "a"), Ok(()));
+        assert_eq!(check_password(&users, "ben", "b"), Ok(()));
+        for (name, password, cause) in
+            [("ann", "b", "another one"), ("eve", "a", "no user"), (NOBODY, "c", "no user")]
+        {
+            let why = check_password(&users, name, password).unwrap_err();
+            assert!(why.contains(cause), "{name}: {why}");
+        }
+    }
+
+    #[test]
+    fn a_token_holds_as_long_as_its_password() {
+        let with = |password| {
+            let mechanism = ScramMechanism::Sha512;
+            users(&[("a.b ü", mechanism, password), ("ben", mechanism, "b")])
+        };
+        let token = metrics_token(&with("a"), "a.b ü").unwrap();
+        assert_eq!(check_metrics_token(&with("a"), &token).as_deref(), Ok("a.b ü"));
+        let (_, signature) = token.rsplit_once('.').unwrap();
+        for (users, token, cause) in [
+            (with("other"), token.as_str(), "is not that of the password"),
+            (ScramUsers::new(), &token, "no user"),
+            (with("a"), &token[..token.len() - 1], "is not that of the password"),
+            (with("a"), &format!("{TOKEN_PREFIX}YmVu.{signature}"), "password of \"ben\""),
+            (with("a"), "opensesame", "has not printed"),
+        ] {
+            let why = check_metrics_token(&users, token).unwrap_err();
+            assert!(why.contains(cause), "{token}: {why}");
+        }
+    }
+
+    #[test]
+    fn a_listener_is_entered_by_a_mechanism_that_both_have() {
+        let users = users(&[("ann", ScramMechanism::Sha256, "a")]);
+        let [sha256, sha512] =
+            [ScramMechanism::Sha256, ScramMechanism::Sha512].map(Mechanism::Scram);
+        for (mechanisms, name, expected) in [
+            (vec![sha512, sha256], "ann", Some(sha256)),
+            (vec![sha512, Mechanism::Plain], "ann", None),
+            (vec![sha256, Mechanism::Plain], "ben", Some(Mechanism::Plain)),
+            (vec![sha256], "ben", None),
+        ] {
+            let plain_users = [("ben".to_owned(), "a".to_owned())].into_iter().collect();
+            let rules = LoginRules { mechanisms, plain_users, ..LoginRules::default() };
+            assert_eq!(rules.mechanism_for(&users, name, "a"), expected, "{name}");
+        }
+    }
+}

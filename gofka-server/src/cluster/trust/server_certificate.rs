@@ -1,0 +1,152 @@
+//! The certificate that this node shows to users and to browsers: the one that the cluster has
+//! signed for it, or one of another authority in files that `tls.files` or `gofka cert use` names.
+//!
+//! Opened at the start, and kept up to date by a task of `keeper.rs`. Other nodes never see those
+//! files.
+
+use std::path::PathBuf;
+use std::sync::Arc;
+
+use gofka_core::security::CertificateFiles;
+use gofka_core::time::TimestampMs;
+use parking_lot::Mutex;
+use tokio::sync::watch;
+use tokio_util::sync::CancellationToken;
+
+use super::certificates::to_pem;
+use super::keyring::Keyring;
+use crate::clock::Clock;
+use crate::config::{ServerConfig, StorePlace, TlsSettings};
+use crate::net::{TlsConfig, renewal};
+use crate::partition::blocking;
+
+/// What names the files, for lines about them.
+const SETTING: &str = "tls.files";
+const COMMAND: &str = "gofka cert use";
+
+/// Cheap to clone; clones show the same.
+#[derive(Clone, Debug)]
+pub struct ServerCertificate(Arc<Shared>);
+
+#[derive(Debug)]
+struct Shared {
+    keyring: Keyring,
+    /// Set once, and given other keys from then on.
+    tls: watch::Sender<Option<TlsConfig>>,
+    /// Those that are shown; none for the cluster's own certificate. Locked while keys change.
+    files: Mutex<Vec<PathBuf>>,
+    /// The settings name them, and no command does.
+    is_set: bool,
+}
+
+impl ServerCertificate {
+    /// Reads the files, where some are named.
+    pub fn open(keyring: Keyring, config: &ServerConfig) -> Result<Self, String> {
+        let set = &config.tls_listener.files;
+        let is_set = !set.is_empty();
+        let files = if is_set { set.clone() } else { keyring.used_files()? };
+        let tls = if files.is_empty() {
+            own(&keyring).map(|own| TlsConfig::new(&own)).transpose()?
+        } else if is_set {
+            Some(TlsConfig::new(&in_files(SETTING, &files))?)
+        } else {
+            let record = keyring.used_files_record();
+            let back = |why| format!("{why}; without {}, it is not used", record.display());
+            Some(TlsConfig::new(&in_files(COMMAND, &files)).map_err(back)?)
+        };
+        let (tls, files) = (watch::Sender::new(tls), Mutex::new(files));
+        Ok(Self(Arc::new(Shared { keyring, tls, files, is_set })))
+    }
+
+    /// TLS with this certificate, if there is one yet.
+    pub fn tls(&self) -> Option<TlsConfig> {
+        self.0.tls.borrow().clone()
+    }
+
+    /// The same once there is one.
+    pub async fn wait(&self) -> TlsConfig {
+        let mut changes = self.0.tls.subscribe();
+        let tls = changes.wait_for(Option::is_some).await.expect("the sender is here").clone();
+        tls.expect("it has come")
+    }
+
+    /// What is shown in the place of the cluster's own certificate, if anything is.
+    pub fn files(&self) -> Option<CertificateFiles> {
+        let tls = self.tls()?;
+        let paths = tls.store().files().to_vec();
+        if paths.is_empty() {
+            return None;
+        }
+        let roots = tls.roots().iter().map(|root| to_pem("CERTIFICATE", root)).collect();
+        Some(CertificateFiles { paths, ends: tls.certificate_end()?, roots })
+    }
+
+    /// Shows what is in `files` from now on, also after a restart; with none, the cluster's own
+    /// certificate. Nothing changes where clients that dial one of `hosts` would not take it `now`.
+    pub async fn use_files(
+        &self,
+        files: Vec<PathBuf>,
+        hosts: Vec<String>,
+        now: TimestampMs,
+    ) -> Result<(), String> {
+        if self.0.is_set {
+            return Err(format!("this node has the setting {SETTING}: change that instead"));
+        }
+        let shared = self.0.clone();
+        blocking(move || {
+            let named = (!files.is_empty()).then(|| in_files(COMMAND, &files));
+            if let Some(named) = &named {
+                TlsConfig::new(named)?.check(&hosts, now)?;
+            }
+            let mut shown = shared.files.lock();
+            let settings = named.or_else(|| own(&shared.keyring));
+            let settings = settings.ok_or("this node has no certificate of its own yet")?;
+            shared.keyring.keep_used_files(&files)?;
+            *shown = files;
+            shared.show(&settings)
+        })
+        .await
+    }
+
+    /// Gives new connections each new certificate, until `stop`.
+    pub(super) async fn follow(self, clock: Clock, stop: CancellationToken) {
+        let of_cluster = async {
+            let mut installed = self.0.keyring.subscribe();
+            loop {
+                let shared = self.0.clone();
+                if let Err(why) = blocking(move || shared.show_own()).await {
+                    tracing::warn!("{why}. The former certificate stays in use");
+                }
+                installed.changed().await.expect("the keyring is here");
+            }
+        };
+        let in_files = async { renewal::run(vec![self.wait().await], clock, stop.clone()).await };
+        stop.run_until_cancelled(async { tokio::join!(of_cluster, in_files) }).await;
+    }
+}
+
+impl Shared {
+    fn show_own(&self) -> Result<(), String> {
+        let files = self.files.lock();
+        own(&self.keyring).filter(|_| files.is_empty()).map_or(Ok(()), |own| self.show(&own))
+    }
+
+    fn show(&self, settings: &TlsSettings) -> Result<(), String> {
+        let tls = self.tls.borrow().clone();
+        match tls {
+            Some(tls) => tls.use_keys_of(settings),
+            None => TlsConfig::new(settings).map(|tls| drop(self.tls.send_replace(Some(tls)))),
+        }
+    }
+}
+
+/// With the certificate that the cluster has signed for this node, once it has.
+fn own(keyring: &Keyring) -> Option<TlsSettings> {
+    let pem = format!("{}{}", keyring.tls()?.credentials.certificate.pem, keyring.key()?.to_pem());
+    let name = "the key store of this node's own making";
+    Some(TlsSettings::with_identity(name, StorePlace::Setting(pem)))
+}
+
+fn in_files(named_by: &str, files: &[PathBuf]) -> TlsSettings {
+    TlsSettings::with_identity(named_by, StorePlace::Files(files.to_vec()))
+}

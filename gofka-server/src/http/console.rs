@@ -1,0 +1,201 @@
+//! Who may use the web console, and as whom it asks the brokers then.
+//!
+//! Stands before the routes of `gofka-client`, for each request. Until there are users,
+//! `console.access` says who may. From then on, all but browsers on this machine have to log in.
+
+use std::net::IpAddr;
+use std::sync::Arc;
+
+use axum::Router;
+use axum::extract::{ConnectInfo, Request, State};
+use axum::http::{HeaderMap, StatusCode, Uri, header};
+use axum::middleware::{self, Next};
+use axum::response::{IntoResponse, Redirect, Response};
+use gofka_client::console::ClientSettings;
+use gofka_core::principal::Principal;
+
+use super::guard::{Credentials, Refusal};
+use super::{Pages, Peer};
+
+/// The browsers that may use the console without a login.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Access {
+    /// Browsers on this machine.
+    Local,
+    /// Those that call it `localhost`, wherever they come from: as through a container's port.
+    Localhost,
+    /// All clients that reach the port.
+    All,
+}
+
+impl Access {
+    /// What `console.access` says; `None` where there is no console.
+    pub fn of(setting: &str) -> Option<Self> {
+        let all = [("local", Self::Local), ("localhost", Self::Localhost), ("all", Self::All)];
+        all.into_iter().find(|(name, _)| *name == setting).map(|(_, access)| access)
+    }
+
+    fn welcomes(self, peer: Peer, headers: &HeaderMap) -> bool {
+        match self {
+            Self::All => true,
+            Self::Localhost => is_local(headers),
+            Self::Local => peer.address.ip().is_loopback() && is_local(headers),
+        }
+    }
+}
+
+/// How the console comes to the brokers.
+pub trait Listeners: Send + Sync + 'static {
+    /// Without a login, if a plain listener serves this machine.
+    fn anonymous(&self) -> Option<ClientSettings>;
+
+    /// As `user`, who has shown this password from `peer`. An error is for that user.
+    fn of_user(
+        &self,
+        user: &Principal,
+        password: &str,
+        peer: Peer,
+    ) -> Result<ClientSettings, String>;
+}
+
+/// The console of one broker.
+#[derive(Clone)]
+pub struct Console {
+    access: Access,
+    listeners: Arc<dyn Listeners>,
+}
+
+impl Console {
+    /// For the browsers that have `access`, and for users.
+    pub fn new(access: Access, listeners: impl Listeners) -> Self {
+        Self { access, listeners: Arc::new(listeners) }
+    }
+
+    /// Whether a browser gets in, or is asked to log in.
+    pub(super) fn is_for(&self, pages: &Pages, peer: Peer, headers: &HeaderMap) -> bool {
+        pages.guard.has_users() || self.access.welcomes(peer, headers)
+    }
+
+    /// The routes below `/console`.
+    pub(super) fn router(&self, pages: &Pages) -> Router {
+        let admission = middleware::from_fn_with_state((self.clone(), pages.clone()), admit);
+        gofka_client::console::router().route_layer(admission)
+    }
+
+    /// The settings for a browser that need not log in.
+    fn without_login(
+        &self,
+        pages: &Pages,
+        peer: Peer,
+        headers: &HeaderMap,
+    ) -> Result<Option<ClientSettings>, Refusal> {
+        if pages.guard.has_users() {
+            // By https, a browser on this machine logs in, too.
+            let is_local = Access::Local.welcomes(peer, headers) && !peer.has_tls;
+            return Ok(self.listeners.anonymous().filter(|_| is_local));
+        }
+        if !self.access.welcomes(peer, headers) {
+            let why = "the console answers browsers on this machine only, at localhost, for it \
+                       shows every record; others log in once gofka user add has made a user, and \
+                       until then console.access=all lets in whoever reaches this port";
+            return Err(Refusal::new(StatusCode::FORBIDDEN, why));
+        }
+        let why =
+            "the console needs a listener with PLAINTEXT, or a user: gofka user add makes one";
+        self.listeners.anonymous().map(Some).ok_or_else(|| Refusal::new(StatusCode::FORBIDDEN, why))
+    }
+
+    /// The settings for a browser that has to log in.
+    async fn after_login(
+        &self,
+        pages: &Pages,
+        peer: Peer,
+        headers: &HeaderMap,
+    ) -> Result<ClientSettings, Refusal> {
+        let credentials = Credentials::of(headers);
+        let Some(shown @ Credentials::Password { password, .. }) = &credentials else {
+            return Err(if peer.has_tls || peer.is_same_machine {
+                Refusal::new(StatusCode::UNAUTHORIZED, "the console wants a user and its password")
+            } else {
+                let why = "the console wants a password, and this node has no certificate to \
+                           protect that: gofka cert renew makes one";
+                Refusal::new(StatusCode::FORBIDDEN, why)
+            });
+        };
+        let user = pages.guard.log_in(peer, shown).await?;
+        let settings = self.listeners.of_user(&user, password, peer);
+        settings.map_err(|why| Refusal::new(StatusCode::FORBIDDEN, why))
+    }
+}
+
+/// Gives the request the settings with which the brokers are asked, or refuses it.
+async fn admit(
+    State((console, pages)): State<(Console, Pages)>,
+    ConnectInfo(peer): ConnectInfo<Peer>,
+    mut request: Request,
+    next: Next,
+) -> Response {
+    let headers = request.headers();
+    let decided = console.without_login(&pages, peer, headers).transpose();
+    let can_encrypt = !peer.has_tls && !peer.is_same_machine && (pages.tls)().is_some();
+    let admitted = match (decided, by_https(headers, request.uri()).filter(|_| can_encrypt)) {
+        (Some(decided), _) => decided,
+        (None, Some(address)) => return Redirect::temporary(&address).into_response(),
+        (None, None) => console.after_login(&pages, peer, headers).await,
+    };
+    match admitted {
+        Ok(settings) => {
+            request.extensions_mut().insert(settings);
+            next.run(request).await
+        }
+        Err(refusal) => refusal.with(axum::Json(serde_json::json!({ "error": refusal.why }))),
+    }
+}
+
+/// The same page at the same port, with TLS.
+fn by_https(headers: &HeaderMap, page: &Uri) -> Option<String> {
+    let host = headers.get(header::HOST)?.to_str().ok()?;
+    let address = Uri::builder().scheme("https").authority(host);
+    Some(address.path_and_query(page.path_and_query()?.clone()).build().ok()?.to_string())
+}
+
+/// Whether the browser asked for this machine by a name that nobody else can have: another site's
+/// name that leads here (DNS rebinding) would let that site read the answers. A proxy, which lets
+/// in others, names the client for which it asks.
+fn is_local(headers: &HeaderMap) -> bool {
+    let host = headers.get(header::HOST).and_then(|host| host.to_str().ok()).unwrap_or_default();
+    let host = match host.strip_prefix('[') {
+        Some(v6) => v6.split(']').next().unwrap_or_default(),
+        None => host.split(':').next().unwrap_or_default(),
+    };
+    let is_loopback = |ip: IpAddr| ip.is_loopback();
+    let by_proxy = ["forwarded", "x-forwarded-for", "via"];
+    (host == "localhost" || host.parse().is_ok_and(is_loopback))
+        && !by_proxy.iter().any(|name| headers.contains_key(*name))
+}
+
+#[cfg(test)]
+mod tests {
+    use axum::http::HeaderValue;
+
+    use super::*;
+
+    #[test]
+    fn only_this_machine_is_local() {
+        for (host, expected) in [
+            ("localhost:8080", true),
+            ("127.0.0.1", true),
+            ("[::1]:8080", true),
+            ("192.0.2.1", false),
+            ("evil.example:8080", false),
+            ("localhost.evil.example", false),
+            ("", false),
+        ] {
+            let mut headers = HeaderMap::from_iter([(header::HOST, host.parse().unwrap())]);
+            assert_eq!(is_local(&headers), expected, "{host}");
+            headers.insert("x-forwarded-for", HeaderValue::from_static("192.0.2.7"));
+            assert!(!is_local(&headers), "{host}");
+        }
+        assert!(!is_local(&HeaderMap::new()));
+    }
+}

@@ -1,0 +1,297 @@
+//! Who asks for a page, and whether metrics and the details of health are for them.
+//!
+//! Asked by the handlers in `mod.rs` and `console.rs` for each request: nothing is remembered, so a
+//! new password or right holds at once. Who does not log in gets as far as at the plain listeners.
+
+use std::sync::{Arc, OnceLock};
+use std::time::Duration;
+
+use axum::http::{HeaderMap, StatusCode, header};
+use axum::response::{IntoResponse, Response};
+use base64::Engine;
+use base64::prelude::BASE64_STANDARD;
+use gofka_core::authorizer::{CLUSTER_NAME, Client, Operation, ResourceType};
+use gofka_core::principal::Principal;
+use gofka_core::sasl::http::{check_metrics_token, check_password};
+use gofka_core::security::PlainAccess;
+use gofka_raft::{Controller, MetadataImage};
+use tokio::sync::Semaphore;
+
+use super::tls::Peer;
+use crate::audit::{self, Audit, Denied, LoggedIn, Refused};
+use crate::clock::Clock;
+use crate::config::{Address, ClientAuth, Role, SecurityProtocol, ServerConfig};
+use crate::metrics::{HTTP_LOGIN, Metrics};
+use crate::partition::blocking;
+
+/// What the audit log calls this port.
+const LISTENER: &str = "HTTP";
+/// Has a browser ask for a name and a password.
+const CHALLENGE: &str = "Basic realm=\"Gofka\", charset=\"UTF-8\"";
+
+/// Judges the clients of one node.
+#[derive(Debug)]
+pub struct Guard {
+    config: Arc<ServerConfig>,
+    clock: Clock,
+    pub(super) audit: Audit,
+    /// Set once the node serves: its metadata may be old before.
+    controller: OnceLock<Controller>,
+    /// The node has a certificate of its cluster, which may therefore have users.
+    may_have_users: bool,
+    /// Passwords are hashed one at a time, so that strangers take one core at most.
+    hashing: Arc<Semaphore>,
+}
+
+/// What a client shows in the header `Authorization`. It has no `Debug`.
+pub(super) enum Credentials {
+    Password { name: String, password: String },
+    Token(String),
+}
+
+/// Why a client does not get a page.
+#[derive(Debug)]
+pub(super) struct Refusal {
+    pub(super) code: StatusCode,
+    pub(super) why: String,
+}
+
+impl Refusal {
+    pub(super) fn new(code: StatusCode, why: impl Into<String>) -> Self {
+        Self { code, why: why.into() }
+    }
+
+    /// The answer with this body.
+    pub(super) fn with(&self, body: impl IntoResponse) -> Response {
+        let asks = self.code == StatusCode::UNAUTHORIZED;
+        let challenge = asks.then_some([(header::WWW_AUTHENTICATE, CHALLENGE)]);
+        (self.code, challenge, body).into_response()
+    }
+}
+
+impl Credentials {
+    /// Those of a request, if it has any of these kinds.
+    pub(super) fn of(headers: &HeaderMap) -> Option<Self> {
+        let (scheme, text) = headers.get(header::AUTHORIZATION)?.to_str().ok()?.split_once(' ')?;
+        if scheme.eq_ignore_ascii_case("bearer") {
+            return Some(Self::Token(text.trim().to_owned()));
+        }
+        let text = Some(text.trim()).filter(|_| scheme.eq_ignore_ascii_case("basic"))?;
+        let text = String::from_utf8(BASE64_STANDARD.decode(text).ok()?).ok()?;
+        let (name, password) = text.split_once(':')?;
+        Some(Self::Password { name: name.to_owned(), password: password.to_owned() })
+    }
+}
+
+impl Guard {
+    /// Of a node that starts.
+    pub fn new(
+        config: Arc<ServerConfig>,
+        clock: Clock,
+        metrics: Arc<Metrics>,
+        may_have_users: bool,
+    ) -> Self {
+        let (audit, controller) = (Audit::new(metrics), OnceLock::new());
+        let hashing = Arc::new(Semaphore::new(1));
+        Self { config, clock, audit, controller, may_have_users, hashing }
+    }
+
+    /// The node serves from now on, with the metadata of `controller`.
+    pub fn serve(&self, controller: Controller) {
+        let _ = self.controller.set(controller);
+    }
+
+    pub(super) const fn clock(&self) -> Clock {
+        self.clock
+    }
+
+    fn image(&self) -> Result<Arc<MetadataImage>, Refusal> {
+        let why = "this node is starting, and does not know its users yet";
+        let starts = || Refusal::new(StatusCode::SERVICE_UNAVAILABLE, why);
+        self.controller.get().map(Controller::image).ok_or_else(starts)
+    }
+
+    /// Whether there are users, or may be.
+    pub(super) fn has_users(&self) -> bool {
+        let in_metadata =
+            |it: Arc<MetadataImage>| it.has_users() || it.trust.policy.has_tls_listener;
+        self.config.authorizer.is_some()
+            || !self.config.logins.is_empty()
+            || self.image().map_or(self.may_have_users, in_metadata)
+    }
+
+    /// Whether `peer` gets metrics without a login, by `metrics.access`.
+    pub(super) fn trusts(&self, peer: Peer) -> bool {
+        match self.config.text("metrics.access").as_str() {
+            "all" => return true,
+            "login" => return false,
+            _ => {}
+        }
+        let Ok(image) = self.image() else { return peer.is_same_machine || !self.has_users() };
+        let is_served = match image.trust.policy.plain {
+            PlainAccess::Open => peer.is_same_machine || self.serves_other_machines(&image),
+            PlainAccess::Local => peer.is_same_machine,
+            PlainAccess::Closed => false,
+        };
+        is_served
+            && (!self.has_authorizer(&image)
+                || self.may_describe(&image, Principal::anonymous(), peer))
+    }
+
+    /// Whether a plain listener takes clients of other machines, or nothing protects any listener.
+    fn serves_other_machines(&self, image: &MetadataImage) -> bool {
+        let all = image.brokers.values().flat_map(|broker| &broker.endpoints);
+        let (plain, protected): (Vec<_>, Vec<_>) =
+            all.partition(|it| it.security_protocol == SecurityProtocol::Plaintext as i16);
+        let is_exposed = if self.config.role == Role::Controller {
+            // It knows only where brokers send their clients.
+            plain.iter().any(|it| !Address { host: Some(it.host.clone()), port: 0 }.is_loopback())
+        } else {
+            self.config.exposed_listeners().next().is_some()
+        };
+        is_exposed || (protected.is_empty() && !self.has_users())
+    }
+
+    /// A controller need not have the setting: there are ACLs then, and no port for users.
+    fn has_authorizer(&self, image: &MetadataImage) -> bool {
+        let is_of_brokers = !image.acls.is_empty() && !image.trust.policy.has_tls_listener;
+        self.config.authorizer.is_some() || (self.config.role == Role::Controller && is_of_brokers)
+    }
+
+    /// Refuses a client that may not read the metrics.
+    pub(super) async fn admit_to_metrics(
+        &self,
+        peer: Peer,
+        headers: &HeaderMap,
+    ) -> Result<(), Refusal> {
+        // A proxy, or a scraper of many programs, may show what is meant for others.
+        if self.trusts(peer) {
+            return Ok(());
+        }
+        let Some(credentials) = Credentials::of(headers) else {
+            self.image()?;
+            self.tell_denied(Principal::anonymous(), peer);
+            let why = "metrics want a user that may describe the cluster: gofka user add NAME \
+                       --metrics makes one, and its token";
+            return Err(Refusal::new(StatusCode::UNAUTHORIZED, why));
+        };
+        let user = self.log_in(peer, &credentials).await?;
+        if self.may_describe(&*self.image()?, &user, peer) {
+            return Ok(());
+        }
+        self.tell_denied(&user, peer);
+        let name = user.name();
+        let why = format!("{name} lacks a right: gofka acl add {name} --allow describe --cluster");
+        Err(Refusal::new(StatusCode::FORBIDDEN, why))
+    }
+
+    fn may_describe(&self, image: &MetadataImage, who: &Principal, peer: Peer) -> bool {
+        let client = Client { user: who.name(), host: peer.address.ip() };
+        self.config
+            .rules_for_logins(image.trust.policy.has_tls_listener || self.has_authorizer(image))
+            .is_none_or(|rules| {
+                let (operation, resource) = (Operation::Describe, ResourceType::Cluster);
+                image.acls.decide(rules, client, operation, resource, CLUSTER_NAME).is_allowed()
+            })
+    }
+
+    fn tell_denied(&self, who: &Principal, peer: Peer) {
+        let (operation, resource) = (Operation::Describe, ResourceType::Cluster);
+        let denied =
+            Denied { principal: audit::who(who), operation, resource, name: "/metrics".to_owned() };
+        self.audit.denied(self.clock.monotonic(), peer.address, denied);
+    }
+
+    /// Who the client is. One that fails hears that late, and not why.
+    pub(super) async fn log_in(
+        &self,
+        peer: Peer,
+        credentials: &Credentials,
+    ) -> Result<Principal, Refusal> {
+        let (image, listener) = (self.image()?, LISTENER.to_owned());
+        let delay = self.config.integer("connection.failed.authentication.delay.ms");
+        // It counts from now: how long the check takes tells nothing.
+        let pause = tokio::time::sleep(Duration::from_millis(u64::try_from(delay).unwrap_or(0)));
+        let (mechanism, is_private) = (HTTP_LOGIN, peer.has_tls || peer.is_same_machine);
+        let in_plain_text = "passwords and tokens of other machines are taken by https alone";
+        let checked = if is_private {
+            self.check(&image, credentials).await
+        } else {
+            Err(in_plain_text.into())
+        };
+        let now = self.clock.monotonic();
+        match checked.map(Principal::user) {
+            Ok(user) => {
+                let login =
+                    LoggedIn { principal: audit::who(&user), mechanism, tls: None, listener };
+                self.audit.logged_in(now, peer.address, login);
+                Ok(user)
+            }
+            Err(cause) => {
+                let why = format!("the client is not let in: {cause}");
+                self.audit.refused(now, peer.address, Refused { why, mechanism, listener });
+                pause.await;
+                Err(if is_private {
+                    Refusal::new(
+                        StatusCode::UNAUTHORIZED,
+                        "the login has failed; the node's log says why",
+                    )
+                } else {
+                    Refusal::new(StatusCode::FORBIDDEN, in_plain_text)
+                })
+            }
+        }
+    }
+
+    /// The name of the user, or the cause.
+    async fn check(
+        &self,
+        image: &MetadataImage,
+        credentials: &Credentials,
+    ) -> Result<String, String> {
+        let (name, password) = match credentials {
+            Credentials::Token(token) => return check_metrics_token(&image.users, token),
+            Credentials::Password { name, password } => (name.clone(), password.clone()),
+        };
+        let wants_certificate = |listener: &String| {
+            self.config.tls.get(listener).is_some_and(|tls| tls.client_auth == ClientAuth::Required)
+        };
+        let mut logins = self.config.logins.iter().filter(|(it, _)| !wants_certificate(it));
+        if logins.any(|(_, rules)| rules.has_plain_user(&name, &password)) {
+            return Ok(name);
+        }
+        let turn = self.hashing.clone().acquire_owned().await.expect("it is never closed");
+        let users = image.users.clone();
+        blocking(move || {
+            let _turn = turn;
+            check_password(&users, &name, &password).map(|()| name)
+        })
+        .await
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn credentials_are_read_as_clients_write_them() {
+        for (text, expected) in [
+            ("Basic YW5uOmE6w7w=", "ann with a:ü"),
+            ("basic  YW5uOg== ", "ann with "),
+            ("BEARER a.b", "a.b"),
+            ("Basic YW5u", "none"),
+            ("Basic /w==", "none"),
+            ("Digest YW5uOg==", "none"),
+            ("Bearer", "none"),
+        ] {
+            let headers = HeaderMap::from_iter([(header::AUTHORIZATION, text.parse().unwrap())]);
+            let read = match Credentials::of(&headers) {
+                Some(Credentials::Password { name, password }) => format!("{name} with {password}"),
+                Some(Credentials::Token(token)) => token,
+                None => "none".to_owned(),
+            };
+            assert_eq!(read, expected, "{text}");
+        }
+    }
+}
