@@ -14,12 +14,11 @@ use std::time::Duration;
 use compat_tests::broker::{NodeAddress, gofka_command};
 use compat_tests::process::{Process, eventually, log_file, passes};
 use compat_tests::setup::{self, Tool};
-use compat_tests::{document, paths, wire};
+use compat_tests::{BINARY_BYTES_MAX, document, paths, ports, shell, wire};
 use serde_json::Value;
 use tempfile::TempDir;
 
 const LIMIT: Duration = Duration::from_secs(30);
-const BINARY_BYTES_MAX: u64 = 25_000_000;
 /// Tenths of what `systemd-analyze security` calls exposure; 100 is an unprotected service.
 const EXPOSURE_MAX: u32 = 15;
 /// Of other nodes, in every manifest.
@@ -60,6 +59,8 @@ struct Container {
     host: String,
     /// Where its clients find it.
     clients: String,
+    /// Where its users do, if the manifest says so.
+    users: Option<String>,
     arguments: Vec<String>,
     environment: Vec<(String, String)>,
 }
@@ -85,7 +86,10 @@ impl Containers {
         }
         let start = |(container, node): (&Container, NodeAddress)| {
             let data = dir.path().join(node.id.to_string()).display().to_string();
-            let mut places = names.clone();
+            let users = format!("{}:{}", node.host, ports::free());
+            let told =
+                container.users.iter().map(|it| (format!("addr={it}"), format!("addr={users}")));
+            let mut places: Vec<_> = told.chain(names.clone()).collect();
             places.extend([
                 (":9092".to_owned(), format!(":{}", node.port)),
                 (":8080".to_owned(), format!(":{}", node.side_port)),
@@ -98,6 +102,7 @@ impl Containers {
             command.args(container.arguments.iter().map(here));
             let environment = image_environment().into_iter().chain(container.environment.clone());
             command.envs(environment.map(|(name, value)| (name, here(&value))));
+            command.env("GOFKA_TLS_ADDR", &users);
             let log = log_file(&dir.path().join("output")).expect("an output file");
             command.stdout(log.try_clone().expect("a second handle")).stderr(log);
             let process = Process::spawn(&mut command, None).expect("the binary starts");
@@ -105,6 +110,22 @@ impl Containers {
         };
         let nodes = described.iter().zip(addresses).map(start).collect();
         Self { nodes, dir }
+    }
+
+    /// Makes the first user, who logs in at each of them, and closes the plain ports. All along,
+    /// they are healthy, also by `probe`. Unlike in a container, the command reaches the published
+    /// ports here: `secured_pages.rs` has a node where it does not.
+    fn serve_users(&self, probe: impl Fn()) {
+        let first = self.nodes[0].0.client_address();
+        let add = format!("user add alice --admin --settings {}", self.dir.path().display());
+        for line in [add.as_str(), "listener close"] {
+            self.serve_as_one();
+            probe();
+            let done = shell::run(&format!("{line} -b {first}"), "");
+            assert!(done.status.success() && !done.complaint.contains("is made"), "{done:?}");
+        }
+        self.serve_as_one();
+        probe();
     }
 
     /// Waits until each of them says that all serve, where their clients are told to look.
@@ -155,11 +176,15 @@ fn services(path: &str) -> Vec<Container> {
     let services = file["services"].as_object().expect("services");
     let described = services.iter().map(|(name, service)| {
         let published = texts(&service["ports"]);
-        let published = published.iter().find_map(|port| port.strip_suffix(":9092"));
-        let (_, port) = published.and_then(|port| port.rsplit_once(':')).expect("IP:PORT:9092");
+        let outside = |inside: &str| {
+            let found = published.iter().find_map(|port| port.strip_suffix(inside));
+            let (_, port) = found.and_then(|port| port.rsplit_once(':')).expect("IP:PORT:PORT");
+            format!("localhost:{port}")
+        };
         Container {
             host: name.clone(),
-            clients: format!("localhost:{port}"),
+            clients: outside(":9092"),
+            users: Some(outside(":9094")),
             arguments: texts(&service["command"]),
             environment: Vec::new(),
         }
@@ -188,6 +213,7 @@ fn pods(set: &Value) -> Vec<Container> {
         let arguments = texts(&container["args"]);
         Container {
             clients: format!("{host}:9092"),
+            users: None,
             host,
             arguments: arguments.iter().map(|argument| filled(argument, &environment)).collect(),
             environment,
@@ -289,7 +315,7 @@ fn compose_files_serve_clients_of_this_machine() {
     for (path, count) in [("compose.yaml", 1), ("compose-cluster.yaml", 3)] {
         let described = services(&format!("config/container/{path}"));
         assert_eq!(described.len(), count, "{path}");
-        Containers::start(&described).serve_as_one();
+        Containers::start(&described).serve_users(|| {});
     }
 }
 
@@ -314,17 +340,38 @@ fn pods_find_each_other_and_answer_their_probes() {
     let described = pods(set);
     assert_eq!(described.len(), 3);
     let containers = Containers::start(&described);
-    containers.serve_as_one();
     let container = &template["spec"]["containers"][0];
     let mut ports = elements(&container["ports"]).iter();
     let http = ports.find(|port| port["containerPort"] == 8080).expect("the image's port of HTTP");
-    for probe in ["livenessProbe", "readinessProbe"] {
-        let page = &container[probe]["httpGet"];
-        assert_eq!(page["port"], http["name"], "{probe}");
-        for (node, _) in &containers.nodes {
-            let address = SocketAddr::from((node.host, node.side_port));
-            let answer = wire::get(address, &text(&page["path"]), LIMIT).expect("an answer");
-            assert!(answer.contains(" 200 OK"), "{probe}: {answer}");
+    containers.serve_users(|| {
+        for probe in ["livenessProbe", "readinessProbe"] {
+            let page = &container[probe]["httpGet"];
+            assert_eq!(page["port"], http["name"], "{probe}");
+            for (node, _) in &containers.nodes {
+                let address = SocketAddr::from((node.host, node.side_port));
+                let answer = wire::get(address, &text(&page["path"]), LIMIT).expect("an answer");
+                assert!(answer.contains(" 200 OK"), "{probe}: {answer}");
+            }
         }
-    }
+    });
+}
+
+#[test]
+fn cert_manager_is_asked_for_the_names_and_the_files_of_the_pods() {
+    const FILE: &str = "config/kubernetes/certificate.yaml";
+    Tool::Linters.ensure();
+    let (set, wanted) =
+        (documents("config/kubernetes/gofka.yaml").remove(0), documents(FILE).remove(0));
+    let pod = &set["spec"]["template"]["spec"];
+    let volume = &pod["volumes"][0];
+    assert_eq!(volume["secret"]["secretName"], wanted["spec"]["secretName"]);
+    let mut mounts = elements(&pod["containers"][0]["volumeMounts"]).iter();
+    let mount = mounts.find(|mount| mount["name"] == volume["name"]).expect("it is mounted");
+    let files = ["tls.crt", "tls.key", "ca.crt"]
+        .map(|name| format!("{}/{name}", text(&mount["mountPath"])));
+    assert!(read(FILE).contains(&format!("GOFKA_TLS_FILES={}", files.join(","))));
+    let first = pods(&set).remove(0);
+    let of_service = first.arguments.iter().find_map(|it| it.strip_prefix("--tls.names="));
+    let names = format!("{},{}", first.host.replace("gofka-0", "*"), of_service.expect("names"));
+    assert_eq!(texts(&wanted["spec"]["dnsNames"]).join(","), names);
 }

@@ -106,6 +106,16 @@ spec:
           volumeMounts:
             - name: data
               mountPath: /var/lib/gofka
+            - name: tls
+              mountPath: /etc/gofka/tls
+              readOnly: true
+      volumes:
+        # Empty without certificate.yaml.
+        - name: tls
+          secret:
+            secretName: gofka-tls
+            optional: true
+            defaultMode: 288 # 0440
   volumeClaimTemplates:
     - metadata:
         name: data

@@ -113,6 +113,7 @@ fn the_service_works_within_its_limits_and_says_when_it_serves_and_when_it_stops
     let start = value(&unit, "ExecStart").replace("/usr/bin/", "./").replace("/etc/gofka/", "");
     command.args(start.split(' ')).arg("--log.dir=data").arg(format!("--addr=:{}", node.port));
     command.arg(format!("--http.addr={}:{}", node.host, node.side_port));
+    command.arg(format!("--tls.addr={}:0", node.host));
     command.arg(format!("--raft.addr={}:{}", node.host, node.raft_port));
     for sent in 0..2 {
         let mut process = Process::spawn(&mut command, None).expect("the binary starts");
@@ -129,6 +130,10 @@ fn the_service_works_within_its_limits_and_says_when_it_serves_and_when_it_stops
             &node.client_address().to_string(),
         ]);
         assert_eq!(passes(&mut consume), "hello\n".repeat(sent as usize + 1));
+        // Root makes certificates and a port by the node of another system user.
+        let mut add = gofka_command();
+        add.args(["user", "add", &format!("user{sent}"), "-b", &node.client_address().to_string()]);
+        assert!(passes(&mut add).contains("security.protocol=SASL_SSL"));
         // As systemd does, to all processes of the service: strace does not mind.
         let group = Pid::from_raw(process.id() as i32).expect("an id");
         kill_process_group(group, Signal::TERM).expect("it runs");
