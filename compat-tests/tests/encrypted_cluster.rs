@@ -153,6 +153,32 @@ fn the_secret_lets_nodes_in_and_voters_have_the_authoritys_key() {
     cluster.nodes[1].wait_until_it_answers();
     gofka(&cluster.nodes[0], "user add bob");
     assert_eq!(gofka(&cluster.nodes[0], "cert show").lines().count(), 1 + NODES);
+    a_former_voter_deletes_it(&cluster);
+}
+
+fn a_former_voter_deletes_it(cluster: &Cluster) {
+    Tool::Kafka.ensure();
+    let dir = tempfile::tempdir().expect("a folder");
+    gofka(&cluster.nodes[0], &format!("user add root --admin --settings {}", dir.path().display()));
+    let settings = dir.path().join("java.properties");
+    let text = fs::read_to_string(&settings).expect("it is written");
+    let servers = text.lines().find_map(|line| line.strip_prefix("bootstrap.servers="));
+    let quorum = |words: &str| {
+        let mut tool = kafka_command("org.apache.kafka.tools.MetadataQuorumCommand");
+        tool.args(["--bootstrap-server", servers.expect("addresses"), "--command-config"]);
+        passes(tool.arg(&settings).args(words.split(' ')))
+    };
+    let members = quorum("describe --replication");
+    let follower = members.lines().find(|line| line.contains("Follower")).expect("one follows");
+    let [id, directory, ..] = follower.split_whitespace().collect::<Vec<_>>()[..] else {
+        panic!("{members}")
+    };
+    let node = &cluster.nodes[id.parse::<usize>().expect("a number")];
+    assert!(eventually(LIMIT, || authority_keys(node) == 1), "{}", cluster.output());
+    quorum(&format!(
+        "remove-controller --controller-id {id} --controller-directory-id {directory}"
+    ));
+    assert!(eventually(LIMIT, || authority_keys(node) == 0), "{}", cluster.output());
 }
 
 #[test]

@@ -76,6 +76,32 @@ fn every_family_comes_in_by_what_one_command_has_made() {
 }
 
 #[test]
+fn a_user_beyond_its_quota_is_slowed_and_loses_nothing() {
+    const LINES: usize = 1_500;
+    Tool::Kafka.ensure();
+    Tool::Kcat.ensure();
+    let node = Node::start(&[]);
+    node.add("root", "--admin");
+    let mut quota = kafka_command("org.apache.kafka.tools.ConfigCommand");
+    quota.args(["--bootstrap-server", &node.tls_address, "--command-config"]);
+    quota.arg(node.file("root", "java.properties"));
+    let words =
+        "--entity-type users --entity-name root --alter --add-config producer_byte_rate=100000";
+    passes(quota.args(words.split(' ')));
+    let file = node.file("root", "records");
+    fs::write(&file, format!("{}\n", "x".repeat(999)).repeat(LINES)).expect("its own folder");
+    let mut kcat = kcat_command();
+    kcat.args("-P -t orders -X batch.size=500000 -F".split(' '));
+    passes(kcat.arg(node.file("root", "librdkafka.conf")).arg("-l").arg(file));
+    let page = wire::get(node.shell.broker.http_address(), "/metrics", LIMIT).expect("a page");
+    let counted = "gofka_throttle_time_seconds_count{quota=\"producer_byte_rate\"} ";
+    let pauses = page.lines().find_map(|line| line.strip_prefix(counted));
+    assert!(pauses.is_some_and(|count| count != "0"), "{page}");
+    let last = node.shell.output("consume orders --from -1 --to end -f %o", "");
+    assert_eq!(last, (LINES - 1).to_string());
+}
+
+#[test]
 fn loopback_is_no_identity() {
     let node = Node::start(&[]);
     let setting = "config set --brokers log.retention.ms=1000000";
