@@ -10,8 +10,8 @@ use futures_util::FutureExt;
 use gofka_core::ids::{Offset, TopicPartition};
 use gofka_raft::NewTopic;
 use gofka_server::api::{
-    self, ConnectionInfo, ListenerInfo, ListenerKind, Mute, Outcome, Reply, RequestContext,
-    Unanswered,
+    self, AllowedTopics, ConnectionInfo, ListenerInfo, ListenerKind, Mute, Outcome, Reply,
+    RequestContext, Unanswered,
 };
 use gofka_server::broker::Broker;
 use gofka_server::config::{Inputs, Role, ServerConfig};
@@ -142,6 +142,7 @@ fn context(broker: Arc<Broker>, api_key: ApiKey) -> RequestContext {
         unanswered: Unanswered::default(),
         mute: Mute::default(),
         has_password: false.into(),
+        allowed_topics: AllowedTopics::default(),
     };
     RequestContext {
         now: broker.clock.now(),

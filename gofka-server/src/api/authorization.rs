@@ -77,7 +77,14 @@ impl RequestContext {
             Judgement::Settled(is_allowed) => is_allowed,
             Judgement::ByAcls(rules) => {
                 let image = self.broker.controller.image();
-                image.acls.decide(rules, self.client(), operation, resource, name).is_allowed()
+                let decide = || {
+                    image.acls.decide(rules, self.client(), operation, resource, name).is_allowed()
+                };
+                if resource == ResourceType::Topic {
+                    self.connection.allowed_topics.has(&image, operation, name, decide)
+                } else {
+                    decide()
+                }
             }
         }
     }
@@ -152,7 +159,7 @@ mod tests {
     use kafka_protocol::messages::ApiKey;
 
     use super::*;
-    use crate::api::{ConnectionInfo, ListenerInfo, Mute, Unanswered, operations};
+    use crate::api::{AllowedTopics, ConnectionInfo, ListenerInfo, Mute, Unanswered, operations};
     use crate::broker::Broker;
     use crate::config::{Inputs, Role, ServerConfig};
     use crate::net::MemoryBudget;
@@ -179,6 +186,7 @@ mod tests {
             unanswered: Unanswered::default(),
             mute: Mute::default(),
             has_password: false.into(),
+            allowed_topics: AllowedTopics::default(),
         };
         RequestContext {
             broker: broker.clone(),
@@ -212,7 +220,7 @@ mod tests {
             operation: Operation::Read,
             permission: Permission::Allow,
         };
-        assert_eq!(broker.controller.create_acls(vec![acl]).await, [Ok(true)]);
+        assert_eq!(broker.controller.create_acls(vec![acl.clone()]).await, [Ok(true)]);
         let [ann, root] = ["ann", "root"].map(|it| request(&broker, ListenerKind::Client, it));
         let member = request(&broker, ListenerKind::Internal, "ann");
         for (asks, may_all) in [(&ann, false), (&root, true), (&member, true)] {
@@ -232,6 +240,9 @@ mod tests {
             let line = format!("gofka_denials_total{{resource=\"{resource}\"}} {count}\n");
             assert!(metrics.contains(&line), "{line} is not in\n{metrics}");
         }
+        let denial = Acl { permission: Permission::Deny, ..acl };
+        assert_eq!(broker.controller.create_acls(vec![denial]).await, [Ok(true)]);
+        assert!(!ann.may(Operation::Read, ResourceType::Topic, "orders"), "on the same connection");
         stop(broker).await;
     }
 

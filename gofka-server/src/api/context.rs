@@ -12,7 +12,7 @@ use gofka_core::time::Now;
 use kafka_protocol::messages::ApiKey;
 use kafka_protocol::protocol::{Encodable, HeaderVersion};
 
-use super::{Cost, Mute, Outcome, Reply, Unanswered};
+use super::{AllowedTopics, Cost, Mute, Outcome, Reply, Unanswered};
 use crate::audit;
 use crate::broker::Broker;
 use crate::net::MemoryBudget;
@@ -58,6 +58,8 @@ pub struct ConnectionInfo {
     pub mute: Mute,
     /// Whether it has logged in with a password of the metadata.
     pub has_password: AtomicBool,
+    /// What ACLs have let it read and write.
+    pub allowed_topics: AllowedTopics,
 }
 
 impl ConnectionInfo {

@@ -22,6 +22,7 @@ use kafka_protocol::protocol::{Decodable, HeaderVersion, Message, Request};
 
 mod acl_wire;
 pub(crate) mod addresses;
+mod allowed_topics;
 mod authorization;
 mod budget;
 mod change_lines;
@@ -44,6 +45,7 @@ mod throttle;
 mod txn_wire;
 pub(crate) mod wire;
 
+pub use allowed_topics::AllowedTopics;
 pub use context::{ConnectionInfo, ListenerInfo, ListenerKind, RequestContext};
 pub use order::{States, Unanswered};
 pub use reply::{BoxFuture, FileRange, Outcome, Part, Reply, UndecodableBody};

@@ -25,7 +25,7 @@ use super::owner_socket::OwnerSocket;
 use super::quota::{ConnectionQuota, ConnectionSlot};
 use super::tls_config::TlsConfig;
 use super::{connection, renewal};
-use crate::api::{ConnectionInfo, ListenerInfo, ListenerKind, Mute, Unanswered};
+use crate::api::{AllowedTopics, ConnectionInfo, ListenerInfo, ListenerKind, Mute, Unanswered};
 use crate::audit::SUM_UP_EVERY;
 use crate::broker::Broker;
 
@@ -496,6 +496,7 @@ fn connection_info(
         unanswered: Unanswered::default(),
         mute: Mute::default(),
         has_password: false.into(),
+        allowed_topics: AllowedTopics::default(),
     })
 }
 

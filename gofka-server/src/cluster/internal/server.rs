@@ -19,8 +19,8 @@ use super::keys::{AUTHORITY_KEY, ENROL};
 use super::link::{Link, key_of_peer};
 use super::secret::ClusterSecret;
 use crate::api::{
-    self, ConnectionInfo, ListenerInfo, ListenerKind, Mute, Outcome, Part, RequestContext,
-    Unanswered,
+    self, AllowedTopics, ConnectionInfo, ListenerInfo, ListenerKind, Mute, Outcome, Part,
+    RequestContext, Unanswered,
 };
 use crate::broker::Broker;
 use crate::clock::Clock;
@@ -207,6 +207,7 @@ async fn serve(stream: TcpStream, shared: &Shared) -> io::Result<()> {
         unanswered: Unanswered::default(),
         mute: Mute::default(),
         has_password: false.into(),
+        allowed_topics: AllowedTopics::default(),
     });
     let mut connection = PeerConnection::new(ends);
     let identified = Box::pin(tokio::time::timeout(INTRODUCTION_LIMIT, identify(stream, shared)));
