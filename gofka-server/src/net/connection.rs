@@ -64,7 +64,8 @@ pub(super) async fn run_with_tls(
     shared: Arc<ConnectionContext>,
     info: Arc<ConnectionInfo>,
 ) {
-    let accepting = tokio::time::timeout(HANDSHAKE_LIMIT, TlsStream::accept(socket, &config));
+    let accepting = TlsStream::accept(socket, &config, &shared.handshake_threads);
+    let accepting = tokio::time::timeout(HANDSHAKE_LIMIT, accepting);
     let agreed = tokio::select! {
         biased;
         () = place.lost.cancelled() => return,

@@ -13,6 +13,7 @@ mod connection;
 mod connection_context;
 mod frames;
 pub mod grammar;
+mod handshake_threads;
 mod header;
 mod listener;
 mod log_limiter;

@@ -18,6 +18,7 @@ use rustls::pki_types::CertificateDer;
 use rustls::{AlertDescription, Connection, InvalidMessage, ProtocolVersion, ServerConnection};
 use tokio::net::TcpStream;
 
+use super::handshake_threads::HandshakeThreads;
 use super::tls_config::TlsConfig;
 use super::transport::{SCRATCH_BYTES, Transport, try_drain};
 use crate::api::{FileRange, Part};
@@ -114,9 +115,10 @@ impl TlsStream {
     pub(super) async fn accept(
         socket: TcpStream,
         config: &TlsConfig,
+        threads: &HandshakeThreads,
     ) -> Result<Self, HandshakeError> {
         let tls = ServerConnection::new(config.server()).map_err(HandshakeError::Tls)?;
-        let stream = Self::agree(socket, tls.into()).await?;
+        let stream = Self::agree_on(socket, tls.into(), Some(threads)).await?;
         let rules = &config.settings().principal_mapping;
         let named = stream.peer_certificate().map(|shown| name_of(&shown, rules)).transpose();
         let client_name = named.inspect_err(|_| stream.end())?;
@@ -125,7 +127,16 @@ impl TlsStream {
 
     /// Agrees with the other side, as the client or the server that `tls` is.
     pub(crate) async fn agree(socket: TcpStream, tls: Connection) -> io::Result<Self> {
-        let mut session = Session { tls, incoming: BytesMut::new() };
+        Self::agree_on(socket, tls, None).await
+    }
+
+    /// The same, computed on `threads` where there are any.
+    async fn agree_on(
+        socket: TcpStream,
+        tls: Connection,
+        threads: Option<&HandshakeThreads>,
+    ) -> io::Result<Self> {
+        let mut session = Box::new(Session { tls, incoming: BytesMut::new() });
         loop {
             match session.flush(&socket) {
                 Err(error) if error.kind() == io::ErrorKind::WouldBlock => {
@@ -135,18 +146,26 @@ impl TlsStream {
                 flushed => flushed?,
             }
             if !session.tls.is_handshaking() {
-                return Ok(Self { socket, session: Mutex::new(session), client_name: None });
+                return Ok(Self { socket, session: Mutex::new(*session), client_name: None });
             }
-            match session.shake_hands(&socket) {
+            match socket.try_receive(&mut session.incoming, None) {
                 Err(error) if error.kind() == io::ErrorKind::WouldBlock => {
                     socket.readable().await?;
+                    continue;
                 }
-                Err(error) => {
-                    // The client hears why, if it still listens.
-                    let _ = session.flush(&socket);
-                    return Err(error);
-                }
-                Ok(()) => {}
+                Ok(0) => return Err(io::ErrorKind::UnexpectedEof.into()),
+                received => received?,
+            };
+            let step = move || (session.shake_hands(), session);
+            let done = match threads {
+                Some(threads) => threads.run(step).await.ok_or(io::ErrorKind::Other)?,
+                None => step(),
+            };
+            session = done.1;
+            if let Err(error) = done.0 {
+                // The client hears why, if it still listens.
+                let _ = session.flush(&socket);
+                return Err(error);
             }
         }
     }
@@ -215,21 +234,16 @@ impl Transport for TlsStream {
 }
 
 impl Session {
-    /// Receives one part of the handshake.
-    fn shake_hands(&mut self, socket: &TcpStream) -> io::Result<()> {
-        RECORDS.with_borrow_mut(|scratch| {
-            let count = try_drain(socket, scratch.len(), || socket.try_read(scratch))?;
-            if count == 0 {
-                return Err(io::ErrorKind::UnexpectedEof.into());
-            }
-            let mut rest = &scratch[..count];
-            while !rest.is_empty() && self.tls.is_handshaking() {
-                self.open_next(&mut rest)?;
-            }
-            // The first request may have come with the last part.
-            self.incoming.extend_from_slice(rest);
-            Ok(())
-        })
+    /// Opens the parts of the handshake that have come, and makes the answers.
+    fn shake_hands(&mut self) -> io::Result<()> {
+        let come = std::mem::take(&mut self.incoming);
+        let mut rest = &come[..];
+        while !rest.is_empty() && self.tls.is_handshaking() {
+            self.open_next(&mut rest)?;
+        }
+        // The first request may have come with the last part.
+        self.incoming.extend_from_slice(rest);
+        Ok(())
     }
 
     /// Receives what is there into `received`, up to `end`.
