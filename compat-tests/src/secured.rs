@@ -15,7 +15,7 @@ pub const STORE_PASSWORD: &str = "changeit";
 /// The class that decides by ACLs.
 pub const STANDARD_AUTHORIZER: &str = "org.apache.kafka.metadata.authorizer.StandardAuthorizer";
 /// The users by PLAIN; ann comes by SCRAM, too.
-const USERS: [(&str, &str); 2] = [("ann", "opensesame"), ("till", "tea")];
+pub const USERS: [(&str, &str); 2] = [("ann", "opensesame"), ("till", "tea")];
 const SASL: &str = "org.apache.kafka.common.security";
 
 /// A broker that takes anybody at its own address, and files for clients of its other ones.
@@ -41,6 +41,13 @@ impl Secured {
 
     /// The same with these settings, too.
     pub fn start_with(kind: Kind, node: NodeAddress, settings: &[(&str, &str)]) -> Self {
+        let has_authorizer = settings.iter().any(|(_, value)| *value == STANDARD_AUTHORIZER);
+        Self::start_prepared(Broker::in_cluster(kind, settings, &[node], 0), has_authorizer)
+    }
+
+    /// The same with a broker that does not run yet.
+    pub fn start_prepared(mut broker: Broker, has_authorizer: bool) -> Self {
+        let (kind, node) = (broker.kind(), broker.node_address().clone());
         let dir = tempfile::tempdir().expect("a temporary folder");
         make_stores(dir.path());
         let [login, certificate, astray] =
@@ -52,7 +59,6 @@ impl Secured {
             Kind::Kafka => format!(",CONTROLLER://{}:{}", node.host, node.side_port),
             Kind::Gofka => String::new(),
         };
-        let mut broker = Broker::in_cluster(kind, settings, &[node], 0);
         let [key, trust] = ["key.p12", "trust.p12"].map(|name| dir.path().join(name));
         let users = USERS.map(|(name, password)| format!("user_{name}=\"{password}\"")).join(" ");
         for (name, value) in [
@@ -81,7 +87,7 @@ impl Secured {
         }
         broker.resume();
         let secured = Self { dir, broker, login, certificate, astray };
-        secured.make_first_user(settings.iter().any(|(_, value)| *value == STANDARD_AUTHORIZER));
+        secured.make_first_user(has_authorizer);
         secured
     }
 

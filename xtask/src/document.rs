@@ -14,6 +14,7 @@ const END: &str = "<!-- end of the result -->\n";
 pub(crate) enum Place {
     Compare,
     Cluster,
+    Security,
     Micro,
     /// What faults came to, for each mode of durability.
     Faults,
@@ -22,7 +23,7 @@ pub(crate) enum Place {
 impl Place {
     fn document(self) -> &'static str {
         match self {
-            Self::Compare | Self::Cluster | Self::Micro => "docs/performance.md",
+            Self::Compare | Self::Cluster | Self::Security | Self::Micro => "docs/performance.md",
             Self::Faults => "docs/durability.md",
         }
     }
@@ -31,6 +32,7 @@ impl Place {
         match self {
             Self::Compare => "<!-- result of `cargo xtask compare --write` -->\n",
             Self::Cluster => "<!-- result of `cargo xtask compare --cluster --write` -->\n",
+            Self::Security => "<!-- result of `cargo xtask compare --security --write` -->\n",
             Self::Micro => "<!-- result of `cargo xtask micro --write` -->\n",
             Self::Faults => "<!-- result of `cargo xtask faults --write` -->\n",
         }
@@ -73,7 +75,8 @@ fn replaced(document: &str, begin: &str, text: &str) -> Option<String> {
 mod tests {
     use super::*;
 
-    const PLACES: [Place; 4] = [Place::Compare, Place::Cluster, Place::Micro, Place::Faults];
+    const PLACES: [Place; 5] =
+        [Place::Compare, Place::Cluster, Place::Security, Place::Micro, Place::Faults];
 
     #[test]
     fn what_stands_between_the_marks_is_replaced() {

@@ -52,6 +52,9 @@ enum Command {
         /// Measure three nodes instead, beside three of Apache Kafka (as root)
         #[arg(long)]
         cluster: bool,
+        /// Measure TLS, logins, rights and quotas instead (needs valgrind)
+        #[arg(long, conflicts_with = "cluster")]
+        security: bool,
         #[command(flatten)]
         options: bench::Options,
     },
@@ -88,10 +91,13 @@ fn main() -> ExitCode {
         Command::Tidy => tidy::run(&root()),
         Command::Fix => fix(),
         Command::Bench(options) => bench::run(&options, bench::Selection::Short),
-        Command::Compare { cluster: false, options } => {
+        Command::Compare { security: true, options, .. } => {
+            bench::run(&options, bench::Selection::Security)
+        }
+        Command::Compare { cluster: false, options, .. } => {
             bench::run(&options, bench::Selection::Whole)
         }
-        Command::Compare { cluster: true, options } => {
+        Command::Compare { cluster: true, options, .. } => {
             bench::run(&options, bench::Selection::Cluster)
         }
         Command::Micro(options) => bench::micro::run(&options),

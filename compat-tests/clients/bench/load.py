@@ -110,9 +110,17 @@ def key_of(args, index):
     return b"%d" % (index // 100 * 50 + index % 50) if args.keyed else None
 
 
+def access(args):
+    """How librdkafka gets to the broker: by TLS and a login, where a certificate is named."""
+    login = {"security.protocol": "SASL_SSL", "ssl.ca.location": args.ca,
+             "sasl.mechanism": "SCRAM-SHA-512", "sasl.username": args.user,
+             "sasl.password": args.password}
+    return {"bootstrap.servers": args.bootstrap, **(login if args.ca else {})}
+
+
 def produce(args, _host, _port):
     from confluent_kafka import Producer
-    config = {"bootstrap.servers": args.bootstrap, "acks": "all", "linger.ms": 5,
+    config = {**access(args), "acks": "all", "linger.ms": 5,
               "compression.type": args.codec, "batch.size": 131072, "batch.num.messages": 100000,
               "queue.buffering.max.kbytes": 262144, "queue.buffering.max.messages": 1000000}
     failed = []
@@ -142,7 +150,7 @@ def produce(args, _host, _port):
 
 def consume(args, _host, _port):
     from confluent_kafka import OFFSET_BEGINNING, Consumer, TopicPartition
-    consumer = Consumer({"bootstrap.servers": args.bootstrap, "group.id": "bench",
+    consumer = Consumer({**access(args), "group.id": "bench",
                          "enable.auto.commit": False, "fetch.max.bytes": 52428800,
                          "queued.max.messages.kbytes": 131072,
                          # A full queue makes librdkafka rest for a second: its own time.
@@ -191,6 +199,9 @@ def main():
     parser.add_argument("--partitions", type=int, default=1)
     parser.add_argument("--set", action="append", default=[])
     parser.add_argument("--core", default="any", help="the only one to run on")
+    parser.add_argument("--ca", help="the broker's certificate: speak TLS, and log in")
+    parser.add_argument("--user")
+    parser.add_argument("--password")
     args = parser.parse_args()
     if args.core != "any":
         os.sched_setaffinity(0, {int(args.core)})

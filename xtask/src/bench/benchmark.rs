@@ -48,6 +48,7 @@ pub(super) enum Goal {
     None,
     Most(f64),
     Least(f64),
+    Between(f64, f64),
     /// The ratio between the medians of Gofka and of Kafka.
     RatioMost(f64),
     RatioLeast(f64),

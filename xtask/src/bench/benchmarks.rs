@@ -190,7 +190,8 @@ mod tests {
 
     #[test]
     fn names_and_keys_are_there_once() {
-        for benchmarks in [BENCHMARKS, crate::bench::cluster::BENCHMARKS] {
+        use crate::bench::{cluster, security};
+        for benchmarks in [BENCHMARKS, cluster::BENCHMARKS, security::BENCHMARKS] {
             check_unique(&benchmarks.iter().map(|benchmark| benchmark.name).collect::<Vec<_>>());
             for benchmark in benchmarks {
                 check_unique(&benchmark.rows.iter().map(|row| row.key).collect::<Vec<_>>());

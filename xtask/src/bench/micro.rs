@@ -22,7 +22,7 @@ const COUNTED: &str = "--toggle-collect=*run_counted*";
 
 /// Has libc fill and copy large buffers with vectors. callgrind takes each byte that a `rep stosb`
 /// or `rep movsb` writes for an instruction: a MiB of zeros would be a million.
-const LIBC: (&str, &str) = (
+pub(super) const LIBC: (&str, &str) = (
     "GLIBC_TUNABLES",
     "glibc.cpu.x86_rep_stosb_threshold=1073741824:glibc.cpu.x86_rep_movsb_threshold=1073741824",
 );
@@ -59,8 +59,7 @@ struct Time {
 }
 
 pub(crate) fn run(options: &Options) -> Result<(), String> {
-    let valgrind = output(Command::new("valgrind").arg("--version"));
-    valgrind.map_err(|cause| format!("{cause}\ninstall it: apt-get install valgrind"))?;
+    find_valgrind()?;
     let program = build()?;
     let listed = output(Command::new(&program).arg("--operations"))?;
     let mut operations: Vec<Operation> = listed.lines().filter_map(operation).collect();
@@ -86,6 +85,11 @@ pub(crate) fn run(options: &Options) -> Result<(), String> {
     println!("{text}");
     document::keep("micro", &text)?;
     if options.write { document::write(Place::Micro, &text) } else { Ok(()) }
+}
+
+pub(super) fn find_valgrind() -> Result<(), String> {
+    let valgrind = output(Command::new("valgrind").arg("--version"));
+    valgrind.map(drop).map_err(|cause| format!("{cause}\ninstall it: apt-get install valgrind"))
 }
 
 /// Builds the program as a release is built, and tells where it is.
@@ -146,7 +150,7 @@ fn instructions(program: &str, operation: &Operation) -> Result<u64, String> {
 }
 
 /// The sum in a file of callgrind's.
-fn total(counts: &str) -> Option<u64> {
+pub(super) fn total(counts: &str) -> Option<u64> {
     counts.lines().find_map(|line| line.strip_prefix("totals:")?.trim().parse().ok())
 }
 

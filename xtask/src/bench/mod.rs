@@ -7,7 +7,7 @@
 //! JVM with the flags of its start script. `docs/performance.md` says how to read the result.
 //! `benchmarks.rs` is the list of what is measured, `benchmark.rs` says what an entry has, and the
 //! other files do it. With `--cluster` there are three nodes of each kind, and other benchmarks:
-//! `cluster/`.
+//! `cluster/`. Those of `--security` are in `security/`.
 
 mod benchmark;
 mod benchmarks;
@@ -21,6 +21,7 @@ mod process;
 mod report;
 mod round_trip;
 mod run;
+mod security;
 mod steady;
 
 pub(crate) use options::Options;
@@ -53,6 +54,8 @@ pub(crate) enum Selection {
     Whole,
     /// Other benchmarks, with three nodes.
     Cluster,
+    /// Other benchmarks, of TLS, logins, rights and quotas.
+    Security,
 }
 
 pub(crate) fn run(options: &Options, selection: Selection) -> Result<(), String> {
@@ -74,7 +77,10 @@ pub(crate) fn run(options: &Options, selection: Selection) -> Result<(), String>
         }
     }
     process::allow_many_files()?;
-    process::touch_free_memory()?;
+    // These touch what they need right before they write.
+    if selection != Selection::Security {
+        process::touch_free_memory()?;
+    }
     let mut report = Report::new(&benchmarks);
     // Removed at the end.
     let mut kept = Vec::new();
@@ -106,7 +112,10 @@ pub(crate) fn run(options: &Options, selection: Selection) -> Result<(), String>
 }
 
 fn prepare() -> Result<(), String> {
-    test::release_build()?;
+    // `GOFKA_BIN` names one that is there.
+    if std::env::var_os("GOFKA_BIN").is_none() {
+        test::release_build()?;
+    }
     for tool in [Tool::Kafka, Tool::Python, Tool::Go] {
         tool.ensure();
     }
@@ -127,12 +136,13 @@ impl Selection {
         match self {
             Self::Short | Self::Whole => BENCHMARKS,
             Self::Cluster => cluster::BENCHMARKS,
+            Self::Security => security::BENCHMARKS,
         }
     }
 
     fn rounds(self) -> u32 {
         match self {
-            Self::Short => 3,
+            Self::Short | Self::Security => 3,
             Self::Whole => 5,
             Self::Cluster => 1,
         }
@@ -143,6 +153,7 @@ impl Selection {
             Self::Short => "bench",
             Self::Whole => "compare",
             Self::Cluster => "compare --cluster",
+            Self::Security => "compare --security",
         }
     }
 
@@ -152,6 +163,7 @@ impl Selection {
             Self::Short => None,
             Self::Whole => Some(Place::Compare),
             Self::Cluster => Some(Place::Cluster),
+            Self::Security => Some(Place::Security),
         }
     }
 }
@@ -235,6 +247,9 @@ fn command(options: &Options, selection: Selection, rounds: u32) -> String {
         Selection::Whole => name != "kills",
         Selection::Cluster => {
             ["rounds", "megabytes", "warm-megabytes", "seconds", "kills"].contains(&name)
+        }
+        Selection::Security => {
+            ["rounds", "megabytes", "warm-megabytes", "connections", "seconds"].contains(&name)
         }
     };
     let used = numbers.iter().filter(|(name, _)| is_used(name));

@@ -38,6 +38,11 @@ pub(super) fn resident_bytes(pid: u32) -> Result<f64, String> {
     field_kilobytes(&format!("/proc/{pid}/status"), "VmRSS:").map(|kb| kb * 1024.0)
 }
 
+/// What is resident of `pid` and no part of a file.
+pub(super) fn anonymous_bytes(pid: u32) -> Result<f64, String> {
+    field_kilobytes(&format!("/proc/{pid}/status"), "RssAnon:").map(|kb| kb * 1024.0)
+}
+
 /// The most that was ever resident of `pid`.
 pub(super) fn most_resident_bytes(pid: u32) -> Result<f64, String> {
     field_kilobytes(&format!("/proc/{pid}/status"), "VmHWM:").map(|kb| kb * 1024.0)
@@ -75,10 +80,15 @@ pub(super) fn monotonic_seconds() -> f64 {
 /// Writes and deletes a file nearly as large as free memory: the first touch of a page costs
 /// several times as much as the next, and whoever runs first would pay for it.
 pub(super) fn touch_free_memory() -> Result<(), String> {
+    touch_memory(f64::INFINITY)
+}
+
+/// The same with at most so many bytes, which are the next that the kernel gives out.
+pub(super) fn touch_memory(bytes: f64) -> Result<(), String> {
     let dir = std::env::temp_dir();
     let disk = rustix::fs::statvfs(&dir).map_err(|cause| format!("{}: {cause}", dir.display()))?;
     let room = disk.f_bavail as f64 * disk.f_frsize as f64 * 0.5;
-    let free = (field_kilobytes("/proc/meminfo", "MemFree:")? * 1024.0 * 0.9).min(room);
+    let free = (field_kilobytes("/proc/meminfo", "MemFree:")? * 1024.0 * 0.9).min(room).min(bytes);
     let path = dir.join(format!("touch-{}", std::process::id()));
     let block = vec![1_u8; 16 << 20];
     let written = File::create(&path).and_then(|mut file| {

@@ -100,6 +100,7 @@ impl Goal {
             Self::None => String::new(),
             Self::Most(limit) => format!("<= {limit}"),
             Self::Least(limit) => format!(">= {limit}"),
+            Self::Between(least, most) => format!("{least} to {most}"),
             Self::RatioMost(limit) => format!("ratio <= {limit}"),
             Self::RatioLeast(limit) => format!("ratio >= {limit}"),
             Self::WorstMost(limit) => format!("worst <= {limit}"),
@@ -123,6 +124,7 @@ impl Goal {
             Self::None => None,
             Self::Most(limit) => value.map(|value| value <= limit),
             Self::Least(limit) => value.map(|value| value >= limit),
+            Self::Between(least, most) => value.map(|value| (least..=most).contains(&value)),
             Self::RatioMost(limit) => ratio.map(|ratio| ratio <= limit),
             Self::RatioLeast(limit) => ratio.map(|ratio| ratio >= limit),
             Self::WorstMost(limit) => worst.map(|worst| worst <= limit),
@@ -186,6 +188,8 @@ mod tests {
         check(Goal::None, &[1.0], &[1.0], None);
         check(Goal::Most(2.0), &[1.0, 2.0, 3.0], &[], Some(true));
         check(Goal::Least(2.0), &[1.9], &[], Some(false));
+        check(Goal::Between(0.9, 1.1), &[1.0], &[], Some(true));
+        check(Goal::Between(0.9, 1.1), &[0.8], &[], Some(false));
         check(Goal::RatioMost(0.25), &[9.0], &[45.0], Some(true));
         check(Goal::RatioLeast(5.0), &[8.0], &[2.0], Some(false));
         check(Goal::RatioLeast(5.0), &[9.0], &[], None);

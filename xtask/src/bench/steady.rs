@@ -51,7 +51,7 @@ pub(super) fn batches(run: &mut Run<'_>, what: Batches) -> Result<(), String> {
 }
 
 /// What a load that says when it is warm has seen, and what it cost the broker.
-fn from_ready(mut load: Load, pid: u32) -> Result<(Seen, f64), String> {
+pub(super) fn from_ready(mut load: Load, pid: u32) -> Result<(Seen, f64), String> {
     load.line()?;
     let before = process::cpu_seconds(pid)?;
     let seen = load.seen()?;

@@ -6,6 +6,8 @@
 //	bench paced --rate N         N records a second whatever the answers do (open loop), until
 //	                             --seconds have passed or the standard input is closed
 //	bench many --producers N     N producers as fast as they can for --seconds
+//
+// security.go and handshakes.go have the commands of `cargo xtask compare --security`.
 package main
 
 import (
@@ -14,6 +16,7 @@ import (
 	"flag"
 	"fmt"
 	"os"
+	"slices"
 	"sort"
 	"strings"
 	"syscall"
@@ -27,6 +30,8 @@ type options struct {
 	count, warm, size, rate, seconds int
 	producers                        int
 	countFailures                    bool
+	ca, user, password               string
+	cores                            float64
 }
 
 func parse(words []string) options {
@@ -41,6 +46,10 @@ func parse(words []string) options {
 	set.IntVar(&o.seconds, "seconds", 0, "how long; 0: until the standard input is closed")
 	set.IntVar(&o.producers, "producers", 16, "how many write at once")
 	set.BoolVar(&o.countFailures, "count-failures", false, "go on when a paced write fails")
+	set.StringVar(&o.ca, "ca", "", "the broker's certificate: speak TLS, and log in")
+	set.StringVar(&o.user, "user", "", "who logs in")
+	set.StringVar(&o.password, "password", "", "the user's")
+	set.Float64Var(&o.cores, "cores", 1, "how much processor time the control takes")
 	must(set.Parse(words))
 	return o
 }
@@ -62,7 +71,7 @@ func client(o options, more ...kgo.Opt) *kgo.Client {
 		kgo.ProducerBatchCompression(kgo.NoCompression()),
 		kgo.ProducerLinger(0),
 	}
-	c, err := kgo.NewClient(append(common, more...)...)
+	c, err := kgo.NewClient(slices.Concat(common, login(o), more)...)
 	must(err)
 	return c
 }
@@ -91,6 +100,8 @@ func main() {
 	}
 	commands := map[string]func(options) map[string]float64{
 		"latency": latency, "paced": paced, "many": many,
+		"logins": logins, "quotas": quotas, "acls": acls, "busy": busy,
+		"stall": stall, "renegotiate": renegotiate, "garbage": garbage, "hellos": hellos,
 	}
 	command, known := commands[os.Args[1]]
 	if !known {
