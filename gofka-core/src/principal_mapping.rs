@@ -1,15 +1,11 @@
 //! Short names for clients that show a certificate (KIP-371): rules that make them of the name in
 //! it, as `ssl.principal.mapping.rules` has them.
 //!
-//! Called by the server for each connection with a certificate. Patterns take time in proportion to
-//! a name's length, whatever they are.
+//! Called by the server for each connection with a certificate.
 
-use regex_lite::{Regex, RegexBuilder};
+use regex_lite::Regex;
 
-/// What a pattern may take in memory, and so in time: `(.{99}){99}` would take more.
-const PATTERN_BYTES_MAX: usize = 256 << 10;
-/// Pieces of a name that a pattern may match. For each of them the rest of the name is looked at.
-const PIECES_MAX: usize = 100;
+use crate::substitution::{Case, Substitution, whole};
 
 /// Rules in their order.
 #[derive(Clone, Debug)]
@@ -27,17 +23,8 @@ enum Rule {
 struct Replace {
     /// The pattern, when nothing may stand before or behind it.
     whole: Regex,
-    pattern: Regex,
-    /// As the library writes it.
-    replacement: String,
+    substitution: Substitution,
     case: Case,
-}
-
-#[derive(Clone, Copy, Debug)]
-enum Case {
-    Kept,
-    Lower,
-    Upper,
 }
 
 impl Default for PrincipalMapping {
@@ -80,54 +67,13 @@ impl Rule {
 
 impl Replace {
     fn new(pattern: &str, replacement: &str, case: Case) -> Result<Self, String> {
-        let compile = |pattern: &str| {
-            let built = RegexBuilder::new(pattern).size_limit(PATTERN_BYTES_MAX).build();
-            built.map_err(|error| {
-                format!(
-                    "{error}. Of Java's patterns there is no look-ahead or look-behind, no \\1 and \
-                     no \\p"
-                )
-            })
-        };
-        let compiled = compile(pattern)?;
-        let replacement = template(replacement, compiled.captures_len() - 1)
-            .ok_or("behind a $ stands the number of a group; \\$ is the letter")?;
-        let whole = compile(&format!("^(?:{pattern})$"))?;
-        Ok(Self { whole, pattern: compiled, replacement, case })
+        let substitution = Substitution::new(pattern, replacement)?;
+        Ok(Self { whole: whole(pattern)?, substitution, case })
     }
 
+    /// As in Kafka, what is replaced may be less than the whole.
     fn apply(&self, name: &str) -> Option<String> {
-        let short = self.replace_all(name)?;
-        Some(match self.case {
-            Case::Kept => short,
-            Case::Lower => short.to_lowercase(),
-            Case::Upper => short.to_uppercase(),
-        })
-    }
-
-    /// Replaces each piece that the pattern matches. As in Kafka, that may now be less than the
-    /// whole. As in Java, it may be nothing, also right behind another piece, which is why the
-    /// library does not do it.
-    fn replace_all(&self, name: &str) -> Option<String> {
-        let (mut short, mut pieces) = (String::new(), 0);
-        let (mut done, mut next) = (0, 0);
-        while next <= name.len()
-            && let Some(found) = self.pattern.captures_at(name, next)
-        {
-            let piece = found.get(0)?;
-            pieces += 1;
-            if pieces > PIECES_MAX {
-                return None;
-            }
-            short.push_str(&name[done..piece.start()]);
-            found.expand(&self.replacement, &mut short);
-            done = piece.end();
-            next = done;
-            if piece.is_empty() {
-                next += name[done..].chars().next().map_or(1, char::len_utf8);
-            }
-        }
-        Some(short + &name[done..])
+        Some(self.case.apply(self.substitution.replace_all(name)?))
     }
 }
 
@@ -150,11 +96,7 @@ fn take_rule(rest: &mut &str) -> Result<Option<Rule>, String> {
     *rest = after;
     match parts {
         Some([pattern, replacement, case]) => {
-            let case = match case {
-                "L" => Case::Lower,
-                "U" => Case::Upper,
-                _ => Case::Kept,
-            };
+            let case = Case::of(case).unwrap_or(Case::Kept);
             let replace = Replace::new(pattern, replacement, case);
             replace.map(|it| Some(Rule::Replace(it))).map_err(|why| format!("{rule}: {why}"))
         }
@@ -184,37 +126,10 @@ fn split_at_slash(text: &str) -> Option<(&str, &str)> {
     None
 }
 
-/// A replacement of Java's as the library writes it: `$1` is `${1}`, and `\$` is `$$`. What has the
-/// number of no group is text.
-fn template(replacement: &str, groups: usize) -> Option<String> {
-    let mut text = String::new();
-    let mut letters = replacement.chars().peekable();
-    while let Some(letter) = letters.next() {
-        if letter != '$' {
-            let letter = if letter == '\\' { letters.next()? } else { letter };
-            text.push(letter);
-            if letter == '$' {
-                text.push(letter);
-            }
-            continue;
-        }
-        let mut group = letters.next()?.to_digit(10)? as usize;
-        // More digits belong to the number for as long as there is such a group.
-        while let Some(digit) = letters.peek().and_then(|next| next.to_digit(10))
-            && group * 10 + digit as usize <= groups
-        {
-            group = group * 10 + digit as usize;
-            letters.next();
-        }
-        let written = if group <= groups { format!("${{{group}}}") } else { format!("$${group}") };
-        text.push_str(&written);
-    }
-    Some(text)
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::substitution::PIECES_MAX;
 
     /// Those in Kafka's documents.
     const RULES: &str = "RULE:^CN=(.*?),OU=ServiceUsers.*$/$1/,

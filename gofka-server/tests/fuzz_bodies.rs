@@ -11,6 +11,8 @@ mod codecs;
 mod group_records;
 #[path = "../../fuzz/bodies/handler.rs"]
 mod handler;
+#[path = "../../fuzz/bodies/kerberos_names.rs"]
+mod kerberos_names;
 #[path = "../../fuzz/bodies/key_stores.rs"]
 mod key_stores;
 #[path = "../../fuzz/bodies/log_directory.rs"]
@@ -134,6 +136,11 @@ fn login_modules_are_read_as_they_are_written() {
 #[test]
 fn rules_for_names_take_any_text() {
     feed(name_rules::seeds(), 200, name_rules::run);
+}
+
+#[test]
+fn rules_for_names_of_kerberos_take_any_text() {
+    feed(kerberos_names::seeds(), 200, kerberos_names::run);
 }
 
 #[test]

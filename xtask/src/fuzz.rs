@@ -12,7 +12,7 @@ use crate::{root, step};
 const CARGO_FUZZ: &str = "0.13.1";
 
 /// Every target, and what it gets.
-const TARGETS: [&str; 15] = [
+const TARGETS: [&str; 16] = [
     "request",
     "handler",
     "records",
@@ -27,6 +27,7 @@ const TARGETS: [&str; 15] = [
     "login_modules",
     "tokens",
     "name_rules",
+    "kerberos_names",
     "acls",
 ];
 

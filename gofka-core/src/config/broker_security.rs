@@ -55,8 +55,8 @@ pub(super) const SECURITY: &[ConfigKey] = &[
         "sasl.enabled.mechanisms",
         Kind::List,
         Some("GSSAPI"),
-        "How clients can log in: SCRAM-SHA-512, SCRAM-SHA-256, PLAIN and OAUTHBEARER. Listeners \
-         with logins need it, as GSSAPI is not served yet.",
+        "How clients can log in: SCRAM-SHA-512, SCRAM-SHA-256, PLAIN, OAUTHBEARER, and GSSAPI in \
+         a build with the feature `gssapi`.",
     ),
     ConfigKey::new(
         "sasl.jaas.config",
@@ -64,7 +64,23 @@ pub(super) const SECURITY: &[ConfigKey] = &[
         None,
         "Users of PLAIN, set as `listener.name.NAME.plain.sasl.jaas.config`: \
          `org.apache.kafka.common.security.plain.PlainLoginModule required \
-         user_NAME=\"PASSWORD\";`.",
+         user_NAME=\"PASSWORD\";`. With `gssapi` for `plain`, the `keyTab` and `principal` of \
+         `Krb5LoginModule`.",
+    ),
+    ConfigKey::new(
+        "sasl.kerberos.principal.to.local.rules",
+        Kind::List,
+        Some("DEFAULT"),
+        "Rules that make short names of those in tickets: \
+         `RULE:[PARTS:FORMAT](PATTERN)s/PATTERN/REPLACEMENT/`, or `DEFAULT` for the first part of \
+         names of the default realm. The first one counts that is about the name.",
+    ),
+    ConfigKey::new(
+        "sasl.kerberos.service.name",
+        Kind::Text,
+        None,
+        "The first part of the broker's principal, which clients have to name. It need not be \
+         said: the principal tells.",
     ),
     ConfigKey::new(
         "sasl.oauthbearer.allow.unverified.audience",

@@ -1,11 +1,12 @@
-//! How clients show who they are (RFC 4422): with PLAIN, SCRAM or OAUTHBEARER, as a state machine
-//! without IO.
+//! How clients show who they are (RFC 4422): with PLAIN, SCRAM, OAUTHBEARER or GSSAPI, as a state
+//! machine without IO.
 //!
 //! Called by `net/login_dialogue.rs` of the server, which has the requests. Clients hear what
 //! Apache Kafka 4.4.0 tells them; why a login was refused is for the log alone.
 
 mod bearer;
 mod delegation;
+mod gssapi;
 pub mod http;
 mod plain;
 mod scram;
@@ -21,6 +22,7 @@ use crate::principal::Principal;
 
 pub use bearer::{Bearer, BearerToken};
 pub use delegation::{DelegationToken, DelegationTokens, KnownTokens, TokenKey};
+pub use gssapi::{Negotiation, SecurityContext, TicketRules};
 pub use plain::PlainUsers;
 use scram::Exchange;
 pub use scram::{
@@ -42,15 +44,18 @@ pub enum Mechanism {
     Scram(ScramMechanism),
     /// The client shows a token that somebody else has signed (RFC 7628).
     OAuthBearer,
+    /// The client shows a ticket of Kerberos (RFC 4752).
+    Gssapi,
 }
 
 impl Mechanism {
-    /// Those that are served.
-    pub const ALL: [Self; 4] = [
+    /// Those that are served; the last one by a build with the feature for it.
+    pub const ALL: [Self; 5] = [
         Self::Plain,
         Self::Scram(ScramMechanism::Sha256),
         Self::Scram(ScramMechanism::Sha512),
         Self::OAuthBearer,
+        Self::Gssapi,
     ];
 
     /// The mechanism of this name, as clients and settings write it.
@@ -66,6 +71,7 @@ impl Mechanism {
             Self::Plain => "PLAIN",
             Self::Scram(scram) => scram.name(),
             Self::OAuthBearer => "OAUTHBEARER",
+            Self::Gssapi => "GSSAPI",
         }
     }
 }
@@ -90,7 +96,7 @@ impl LoginRules {
             Proof::Token { left } | Proof::Delegation { left, .. } => {
                 Some(limit.map_or(left, |limit| limit.min(left)))
             }
-            Proof::Setting | Proof::Password(_) => limit,
+            Proof::Setting | Proof::Password(_) | Proof::Ticket => limit,
         }
     }
 }
@@ -106,7 +112,8 @@ pub struct Refusal {
 
 impl Refusal {
     /// Of a client that says something else than what comes next.
-    fn out_of_turn() -> Self {
+    #[must_use]
+    pub fn out_of_turn() -> Self {
         let text = "Unexpected request during SASL authentication.";
         let answer = ApiError::new(ErrorCode::IllegalSaslState, text);
         Self { answer, cause: "it does not follow the order of a login".to_owned() }
@@ -126,6 +133,8 @@ pub enum Step {
     Continue(Vec<u8>),
     /// Nothing is said before [`Login::checked`] knows whether this token is good.
     Check(BearerToken),
+    /// The message is for a [`Negotiation`], and what that says for [`Login::negotiated`].
+    Negotiate,
     /// The client is in.
     Done {
         /// What it hears.
@@ -153,6 +162,8 @@ pub enum Proof {
     Setting,
     /// A password of the metadata.
     Password(UsedPassword),
+    /// A ticket of Kerberos. As in Kafka, its end is not that of the login.
+    Ticket,
     /// A token of OAUTHBEARER.
     Token {
         /// How long it holds from now on.
@@ -179,7 +190,7 @@ impl Proof {
     #[must_use]
     pub fn holds(&self, users: &ScramUsers, tokens: &DelegationTokens) -> bool {
         match self {
-            Self::Setting | Self::Token { .. } => true,
+            Self::Setting | Self::Ticket | Self::Token { .. } => true,
             Self::Password(password) => password.holds(users),
             Self::Delegation { token, .. } => {
                 tokens.get(&token.id).is_some_and(|known| known.expiry >= token.expiry)
@@ -207,6 +218,8 @@ enum State {
     Checked(Option<String>),
     /// It has heard that its token is not taken, and has to answer to that (RFC 7628).
     Rejected,
+    /// Its message of GSSAPI is being looked at.
+    Negotiates,
     Over,
 }
 
@@ -291,6 +304,17 @@ impl Login {
         self.as_before(Ok(Step::Done { answer: Vec::new(), accepted }))
     }
 
+    /// Goes on after [`Step::Negotiate`].
+    pub fn negotiated(&mut self, step: Result<Step, Refusal>) -> Result<Step, Refusal> {
+        let State::Negotiates = std::mem::replace(&mut self.state, State::Over) else {
+            return Err(Refusal::out_of_turn());
+        };
+        if let Ok(Step::Continue(_)) = step {
+            self.state = State::Chosen(Mechanism::Gssapi);
+        }
+        self.as_before(step)
+    }
+
     fn step(&mut self, message: &[u8], users: &ScramUsers, nonce: &str) -> Result<Step, Refusal> {
         let state = std::mem::replace(&mut self.state, State::Over);
         let tokens = self.tokens.take();
@@ -329,8 +353,14 @@ impl Login {
                 self.state = State::Checked(speaks_for);
                 Ok(Step::Check(token))
             }
+            State::Chosen(Mechanism::Gssapi) => {
+                self.state = State::Negotiates;
+                Ok(Step::Negotiate)
+            }
             State::Rejected => Err(Refusal::failed(bearer::INVALID, "its token is not taken")),
-            State::Begins | State::Checked(_) | State::Over => Err(Refusal::out_of_turn()),
+            State::Begins | State::Checked(_) | State::Negotiates | State::Over => {
+                Err(Refusal::out_of_turn())
+            }
         }
     }
 

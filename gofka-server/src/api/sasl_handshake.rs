@@ -5,6 +5,7 @@
 //! why, where a closed connection has them try again for ever. The log names the setting.
 
 use gofka_core::error::ErrorCode;
+use gofka_core::sasl::Mechanism;
 use kafka_protocol::messages::{SaslHandshakeRequest, SaslHandshakeResponse};
 
 use super::{Api, Outcome, RequestContext};
@@ -28,8 +29,7 @@ pub async fn handle(context: &RequestContext, request: SaslHandshakeRequest) -> 
 
 /// A mechanism as log lines show it: whatever else a client calls one stays out of them.
 fn mechanism(name: &str) -> &str {
-    const KNOWN: [&str; 5] = ["PLAIN", "SCRAM-SHA-256", "SCRAM-SHA-512", "OAUTHBEARER", "GSSAPI"];
-    KNOWN.into_iter().find(|known| *known == name).unwrap_or("SASL")
+    Mechanism::of(name).map_or("SASL", Mechanism::name)
 }
 
 #[cfg(test)]

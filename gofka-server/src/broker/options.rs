@@ -41,6 +41,8 @@ pub(super) fn net(config: &ServerConfig, limits: ConnectionLimits) -> NetOptions
             size("connection.failed.authentication.delay.ms") as u64
         ),
         providers: defaults.providers,
+        #[cfg(feature = "gssapi")]
+        acceptors: defaults.acceptors,
         // Known once HTTP is served.
         pages: None,
     }

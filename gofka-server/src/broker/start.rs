@@ -57,6 +57,11 @@ impl Running {
         let config = common.config.clone();
         let mut net_options = options::net(&config, ConnectionLimits::default());
         net_options.providers = crate::net::oauth::Provider::all(&config).map_err(RunError)?;
+        #[cfg(feature = "gssapi")]
+        {
+            net_options.acceptors =
+                crate::net::kerberos::Acceptor::all(&config).map_err(RunError)?;
+        }
         let specs = options::listeners(&config)?;
         let mut bound = Bound::bind(&specs, &net_options).await.map_err(RunError::new)?;
         let mut sockets = SideSockets::bind(&config, &bound.ports())?;

@@ -104,6 +104,8 @@ pub(super) const DIFFERENCES: &[(&str, &[&str])] = &[
             "broker listeners: takes",
             "broker sasl.enabled.mechanisms: dynamic",
             "broker sasl.jaas.config: dynamic",
+            "broker sasl.kerberos.principal.to.local.rules: dynamic",
+            "broker sasl.kerberos.service.name: dynamic",
             "broker ssl.cipher.suites: dynamic",
             "broker ssl.client.auth: dynamic",
             "broker ssl.enabled.protocols: dynamic",

@@ -12,9 +12,8 @@ use gofka_core::config::LoginModule;
 use gofka_core::sasl::{LoginRules, Mechanism, PlainUsers, TokenKey};
 
 use super::listeners::Listener;
-use super::security::{LOGIN_LIFETIME, OfListener};
+use super::security::{LOGIN_LIFETIME, MECHANISMS, OfListener};
 
-const MECHANISMS: &str = "sasl.enabled.mechanisms";
 const JAAS: &str = "sasl.jaas.config";
 /// How an option begins that names a user of PLAIN.
 const USER_PREFIX: &str = "user_";
@@ -61,8 +60,8 @@ fn rules(settings: &OfListener<'_>) -> Result<LoginRules, Vec<String>> {
         match Mechanism::of(&name) {
             Some(mechanism) => rules.mechanisms.push(mechanism),
             None => problems.push(format!(
-                "listeners: {} asks for logins with {name}, which is not served yet: {MECHANISMS} \
-                 can have SCRAM-SHA-512, SCRAM-SHA-256, PLAIN and OAUTHBEARER",
+                "listeners: {} asks for logins with {name}, which is not served: {MECHANISMS} \
+                 can have SCRAM-SHA-512, SCRAM-SHA-256, PLAIN, OAUTHBEARER and GSSAPI",
                 settings.listener
             )),
         }
@@ -174,8 +173,11 @@ mod tests {
         let plain = (MECHANISMS, "PLAIN");
         let handler =
             "listener.name.sasl_plaintext.scram-sha-256.sasl.server.callback.handler.class";
-        let cases: [(&[(&str, &str)], &str); 7] = [
-            (&[], "GSSAPI, which is not served yet"),
+        let kerberos =
+            if cfg!(feature = "gssapi") { "gssapi.sasl.jaas.config" } else { "--features gssapi" };
+        let cases: [(&[(&str, &str)], &str); 8] = [
+            (&[], kerberos),
+            (&[(MECHANISMS, "NTLM")], "NTLM, which is not served"),
             (&[plain], "has to name its users"),
             (&[plain, (OWN_JAAS, "a.b.PlainLoginModule required;")], "user_NAME="),
             (&[plain, (OWN_JAAS, "a.b.ScramLoginModule required user_a=\"b\";")], "user_NAME="),

@@ -5,6 +5,7 @@
 //! time; what start-up itself needs is typed here.
 
 mod authorizer;
+mod kerberos;
 mod limits;
 mod listeners;
 mod logins;
@@ -30,6 +31,7 @@ use gofka_core::config::{
 use gofka_core::sasl::{LoginRules, TokenKey};
 use gofka_core::security::TLS_LISTENER;
 
+pub use kerberos::KerberosSettings;
 pub use limits::connection_overrides;
 pub use listeners::{Address, Listener, PortChoice, Rule, SecurityProtocol};
 pub use node_id::NodeName;
@@ -113,6 +115,8 @@ pub struct ServerConfig {
     pub token_key: Option<Arc<TokenKey>>,
     /// Which tokens those of them take that have OAUTHBEARER, by name.
     pub oauth: BTreeMap<String, OAuthSettings>,
+    /// Which tickets those of them take that have GSSAPI, by name.
+    pub kerberos: BTreeMap<String, KerberosSettings>,
     /// What clients may do beside what ACLs say; `None` lets them do everything.
     pub authorizer: Option<AuthorizerRules>,
     /// The listener that is opened for the first user.
@@ -182,6 +186,7 @@ impl ServerConfig {
         problems.extend(security::misspelt(&settings, &listeners, &protocols));
         let logins = logins::logins(&settings, &listeners, problems);
         let oauth = oauth::oauth(&settings, &listeners, problems);
+        let kerberos = kerberos::kerberos(&settings, &listeners, problems);
         let authorizer = authorizer::rules(&settings, problems);
         let tls_listener = tls_listener::settings(&resolver, &listeners, &advertised, problems)?;
         let http = resolver.http(role, problems);
@@ -209,6 +214,7 @@ impl ServerConfig {
             tls,
             logins,
             oauth,
+            kerberos,
             token_key: logins::token_key(&settings),
             authorizer,
             tls_listener,

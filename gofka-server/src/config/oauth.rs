@@ -72,10 +72,9 @@ pub(super) fn oauth(
     problems: &mut Vec<String>,
 ) -> BTreeMap<String, OAuthSettings> {
     let mut all = BTreeMap::new();
-    for listener in listeners.iter().filter(|listener| listener.protocol.has_login()) {
+    for listener in listeners {
         let own = OfListener { settings, listener };
-        if own.names("sasl.enabled.mechanisms").iter().any(|it| it == Mechanism::OAuthBearer.name())
-        {
+        if own.takes(Mechanism::OAuthBearer) {
             problems.extend(own.unsupported(UNSUPPORTED));
             let found = Reader { own, problems: &mut *problems }.settings();
             all.extend(found.map(|found| (listener.name.clone(), found)));

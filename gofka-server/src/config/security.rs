@@ -15,6 +15,7 @@ use super::stores::{Password, StorePlace, StoreSettings};
 /// What begins the names of settings about TLS, and about logins.
 const TLS_PREFIX: &str = "ssl.";
 const LOGIN_PREFIX: &str = "sasl.";
+pub(super) const MECHANISMS: &str = "sasl.enabled.mechanisms";
 /// A setting about logins that begins otherwise.
 pub(super) const LOGIN_LIFETIME: &str = "connections.max.reauth.ms";
 const CLIENT_AUTH: &str = "ssl.client.auth";
@@ -125,6 +126,12 @@ impl<'a> OfListener<'a> {
             Some(Ok(ConfigValue::List(names))) => names,
             _ => Vec::new(),
         }
+    }
+
+    /// Whether clients can log in with `mechanism` here.
+    pub(super) fn takes(&self, mechanism: Mechanism) -> bool {
+        let is_it = |name: &String| name == mechanism.name();
+        self.listener.protocol.has_login() && self.names(MECHANISMS).iter().any(is_it)
     }
 
     fn password(&self, name: &str) -> Password {

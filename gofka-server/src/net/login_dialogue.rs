@@ -36,6 +36,8 @@ pub(super) struct Dialogue<'a> {
     mechanism: &'static str,
     /// The log has said why it is not let in.
     is_told: bool,
+    #[cfg(feature = "gssapi")]
+    kerberos: super::kerberos::Progress,
 }
 
 /// The end of a login that succeeds.
@@ -59,7 +61,15 @@ impl<'a> Dialogue<'a> {
         info: &'a ConnectionInfo,
         login: Login,
     ) -> Self {
-        Self { shared, info, login, mechanism: UNKNOWN_LOGIN, is_told: false }
+        Self {
+            shared,
+            info,
+            login,
+            mechanism: UNKNOWN_LOGIN,
+            is_told: false,
+            #[cfg(feature = "gssapi")]
+            kerberos: super::kerberos::Progress::default(),
+        }
     }
 
     /// Answers a request; `rest` is what follows its prelude.
@@ -142,6 +152,15 @@ impl<'a> Dialogue<'a> {
                     let bearer = self.judge(&token).await;
                     step = self.login.checked(bearer);
                 }
+                #[cfg(feature = "gssapi")]
+                Ok(Step::Negotiate) => {
+                    let acceptor = &self.shared.options.acceptors[&self.info.listener.name];
+                    let taken = Box::pin(acceptor.take(&mut self.kerberos, said)).await;
+                    step = self.login.negotiated(taken);
+                }
+                // Such a build starts no listener with GSSAPI.
+                #[cfg(not(feature = "gssapi"))]
+                Ok(Step::Negotiate) => step = Err(Refusal::out_of_turn()),
                 Ok(Step::Continue(answer)) => return Ok((answer.into(), None)),
                 Ok(Step::Done { answer, accepted }) => {
                     let lifetime = self.login.rules().lifetime(&accepted);

@@ -15,6 +15,8 @@ mod frames;
 pub mod grammar;
 mod handshake_threads;
 mod header;
+#[cfg(feature = "gssapi")]
+pub mod kerberos;
 mod listener;
 mod log_limiter;
 mod login;

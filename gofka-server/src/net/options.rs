@@ -62,6 +62,9 @@ pub struct NetOptions {
     pub refusal_delay: Duration,
     /// Who makes the tokens of the listeners that take some, by their names.
     pub providers: BTreeMap<String, Arc<Provider>>,
+    /// What takes the tickets of the listeners that take some, by their names.
+    #[cfg(feature = "gssapi")]
+    pub acceptors: BTreeMap<String, Arc<super::kerberos::Acceptor>>,
     /// Where HTTP is served, for those who try it here.
     pub pages: Option<String>,
 }
@@ -80,6 +83,8 @@ impl Default for NetOptions {
             login_bytes_max: 512 << 10,
             refusal_delay: Duration::from_millis(100),
             providers: BTreeMap::new(),
+            #[cfg(feature = "gssapi")]
+            acceptors: BTreeMap::new(),
             pages: None,
         }
     }

@@ -19,9 +19,9 @@ pub(super) fn check(root: &Path, files: &[SourceFile]) -> Vec<String> {
     complaints
 }
 
-/// What stands in the parentheses of `[text](target)`.
+/// What stands in the parentheses of `[text](target)`, outside of blocks of code.
 fn targets(text: &str) -> Vec<&str> {
-    let rest = text.split("](").skip(1);
+    let rest = text.split("```").step_by(2).flat_map(|prose| prose.split("](").skip(1));
     rest.filter_map(|part| part.split_once(')')).map(|(target, _)| target).collect()
 }
 
@@ -31,7 +31,8 @@ mod tests {
 
     #[test]
     fn a_dead_link_is_found() {
-        let text = "[a](Cargo.toml) [b](https://kafka.apache.org) [c](no/such.md#x)".to_owned();
+        let code = "\n```properties\nrules=RULE:[1:$1](a.*)\n```\n";
+        let text = format!("[a](Cargo.toml) [b](https://kafka.apache.org){code}[c](no/such.md#x)");
         let file = SourceFile { path: "README.md".into(), text };
         let complaints = check(&crate::root(), &[file]);
         assert_eq!(complaints, ["README.md: the link to no/such.md#x leads nowhere"]);

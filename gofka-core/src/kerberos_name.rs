@@ -1,0 +1,247 @@
+//! Names of Kerberos (`kafka/node1@EXAMPLE.ORG`), and the rules that make short names of them, as
+//! `sasl.kerberos.principal.to.local.rules` has them (`auth_to_local`).
+//!
+//! Called by `sasl/gssapi.rs` for each login with a ticket, and for the settings.
+
+use regex_lite::Regex;
+
+use crate::substitution::{Case, Substitution, whole};
+
+const FORM: &str = "they are DEFAULT, or RULE:[PARTS:FORMAT](PATTERN)s/PATTERN/REPLACEMENT/ with \
+                    nothing, g, /L or /U behind it";
+
+/// A name of one or two parts, and its realm.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct KerberosName<'a> {
+    /// A user, or a service.
+    pub first: &'a str,
+    /// The host of a service, or a role of a user.
+    pub second: Option<&'a str>,
+    /// Who vouches for it; it may be left out in settings.
+    pub realm: Option<&'a str>,
+}
+
+impl<'a> KerberosName<'a> {
+    /// `None` where it has more parts, or a backslash, behind which `/` and `@` part nothing.
+    #[must_use]
+    pub fn parse(text: &'a str) -> Option<Self> {
+        let split = |text: &'a str, at: char| match text.split_once(at) {
+            Some((before, behind)) => (before, Some(behind)),
+            None => (text, None),
+        };
+        let (parts, realm) = split(text, '@');
+        let (first, second) = split(parts, '/');
+        let is_plain = |part: &str| !part.is_empty() && !part.contains(['/', '@', '\\']);
+        let mut all = [Some(first), second, realm].into_iter().flatten();
+        all.all(is_plain).then_some(Self { first, second, realm })
+    }
+}
+
+/// Rules in their order.
+#[derive(Clone, Debug)]
+pub struct ShortNames(Vec<Rule>);
+
+#[derive(Clone, Debug)]
+enum Rule {
+    /// The first part of names of the default realm.
+    Default,
+    Rewrite(Box<Rewrite>),
+}
+
+#[derive(Clone, Debug)]
+struct Rewrite {
+    /// It is about names of so many parts.
+    parts: usize,
+    /// The text that is made of a name.
+    format: Vec<Piece>,
+    /// It is about texts that this matches.
+    filter: Option<Regex>,
+    /// What is replaced in the text, and whether that is done more than once.
+    substitution: Option<(Substitution, bool)>,
+    case: Case,
+}
+
+#[derive(Clone, Debug)]
+enum Piece {
+    Text(String),
+    /// The realm is part 0.
+    Part(usize),
+}
+
+impl ShortNames {
+    /// Reads each of `rules`.
+    pub fn parse<'a>(rules: impl IntoIterator<Item = &'a str>) -> Result<Self, String> {
+        let one = |rule: &str| match rule {
+            "DEFAULT" => Ok(Rule::Default),
+            _ => match Rewrite::parse(rule) {
+                Ok(rewrite) => Ok(Rule::Rewrite(Box::new(rewrite))),
+                Err(why) => Err(format!("{rule} is no rule: {why}")),
+            },
+        };
+        let rules = rules.into_iter().map(one).collect::<Result<Vec<_>, _>>()?;
+        if rules.is_empty() { Err("there is no rule in it".to_owned()) } else { Ok(Self(rules)) }
+    }
+
+    /// What the first rule that is about `name` makes of it, or why it has no short name.
+    pub fn apply(&self, name: &str, default_realm: &str) -> Result<String, &'static str> {
+        let Some(KerberosName { first, second, realm: Some(realm) }) = KerberosName::parse(name)
+        else {
+            return Err("only NAME@REALM and NAME/HOST@REALM have short names");
+        };
+        let parts: Vec<&str> = [realm, first].into_iter().chain(second).collect();
+        for rule in &self.0 {
+            match rule {
+                Rule::Default if realm == default_realm => return Ok(first.to_owned()),
+                Rule::Default => {}
+                Rule::Rewrite(rewrite) => {
+                    if let Some(text) = rewrite.text(&parts) {
+                        return rewrite.shorten(text);
+                    }
+                }
+            }
+        }
+        Err("no rule is about it")
+    }
+}
+
+impl Rewrite {
+    fn parse(rule: &str) -> Result<Self, String> {
+        let (head, mut rest) =
+            rule.strip_prefix("RULE:[").and_then(|rest| rest.split_once(']')).ok_or(FORM)?;
+        let (parts, format) = head.split_once(':').ok_or(FORM)?;
+        let parts = number(parts).ok_or(FORM)?;
+        let format = pieces(format, parts)
+            .ok_or("behind a $ of its format stands 0 for the realm, or the number of a part")?;
+        let mut filter = None;
+        if let Some(inside) = rest.strip_prefix('(') {
+            let (pattern, behind) = inside.split_once(')').ok_or(FORM)?;
+            (filter, rest) = (Some(whole(pattern)?), behind);
+        }
+        let mut substitution = None;
+        if let Some(inside) = rest.strip_prefix("s/") {
+            let (pattern, behind) = inside.split_once('/').ok_or(FORM)?;
+            let (replacement, behind) = behind.split_once('/').ok_or(FORM)?;
+            let made = Substitution::new(pattern, replacement)?;
+            // As text, it would be the one name of everybody.
+            if made.names_unknown_group() {
+                return Err("its replacement names a group that its pattern has not".to_owned());
+            }
+            rest = behind.strip_prefix('g').unwrap_or(behind);
+            substitution = Some((made, rest.len() < behind.len()));
+        }
+        let case = Case::of(rest.strip_prefix('/').unwrap_or(rest)).ok_or(FORM)?;
+        Ok(Self { parts, format, filter, substitution, case })
+    }
+
+    /// The text for a realm and the parts of a name, where the rule is about them.
+    fn text(&self, parts: &[&str]) -> Option<String> {
+        if parts.len() - 1 != self.parts {
+            return None;
+        }
+        let written = self.format.iter().map(|piece| match piece {
+            Piece::Text(text) => text.as_str(),
+            Piece::Part(number) => parts[*number],
+        });
+        let text: String = written.collect();
+        self.filter.as_ref().is_none_or(|filter| filter.is_match(&text)).then_some(text)
+    }
+
+    fn shorten(&self, text: String) -> Result<String, &'static str> {
+        let short = match &self.substitution {
+            None => text,
+            Some((substitution, false)) => substitution.replace_first(&text),
+            Some((substitution, true)) => {
+                substitution.replace_all(&text).ok_or("its rule would take too long")?
+            }
+        };
+        if short.is_empty() || short.contains(['/', '@']) {
+            return Err("its rule leaves nothing of it, or a / or an @");
+        }
+        Ok(self.case.apply(short))
+    }
+}
+
+fn number(digits: &str) -> Option<usize> {
+    digits.bytes().all(|digit| digit.is_ascii_digit()).then(|| digits.parse().ok())?
+}
+
+/// A format such as `$1@$0`, for names of so many parts.
+fn pieces(format: &str, parts: usize) -> Option<Vec<Piece>> {
+    let mut between = format.split('$');
+    let mut pieces = vec![Piece::Text(between.next()?.to_owned())];
+    for behind in between {
+        let text = behind.trim_start_matches(|letter: char| letter.is_ascii_digit());
+        let part = number(&behind[..behind.len() - text.len()]).filter(|part| *part <= parts)?;
+        pieces.extend([Piece::Part(part), Piece::Text(text.to_owned())]);
+    }
+    Some(pieces)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// Rules, a name, and what Apache Kafka 4.4.0 makes of it where the default realm is `TEA`.
+    const AS_IN_KAFKA: [(&str, &str, Option<&str>); 18] = [
+        ("DEFAULT", "ann@TEA", Some("ann")),
+        ("DEFAULT", "app/node1@TEA", Some("app")),
+        ("DEFAULT", "ann@COFFEE", None),
+        ("DEFAULT", "ann@tea", None),
+        ("DEFAULT", "a/b/c@TEA", None),
+        ("RULE:[1:$1]", "ann@COFFEE", Some("ann")),
+        ("RULE:[1:$1]", "app/node1@TEA", None),
+        ("RULE:[2:$2-$1.$0],DEFAULT", "app/node1@TEA", Some("node1-app.TEA")),
+        ("RULE:[1:$1@$0](.*@COFFEE)s/@.*//,DEFAULT", "ann@COFFEE", Some("ann")),
+        ("RULE:[1:$1@$0](.*@COFFEE)s/@.*//,DEFAULT", "ann@COFFEE.ORG", None),
+        ("RULE:[1:$1@$0](.*@COFFEE)s/@.*//,DEFAULT", "ben@TEA", Some("ben")),
+        ("RULE:[1:$1]s/n/m/", "Ann@TEA", Some("Amn")),
+        ("RULE:[1:$1]s/n/m/g/L", "Ann@TEA", Some("amm")),
+        ("RULE:[1:$1]s/(.)(.*)/$2$1/U", "Ann@TEA", Some("NNA")),
+        ("RULE:[1:$1]s/.*/x/g", "Ann@TEA", Some("xx")),
+        ("RULE:[1:$1]s/x/y//L", "Ann@TEA", Some("ann")),
+        ("RULE:[1:$1](a|A.*)/U", "Ann@TEA", Some("ANN")),
+        // A rule that leaves an @ ends the search.
+        ("RULE:[1:$1@$0],DEFAULT", "ann@TEA", None),
+    ];
+
+    fn short(rules: &str, name: &str) -> Option<String> {
+        ShortNames::parse(rules.split(',')).unwrap().apply(name, "TEA").ok()
+    }
+
+    #[test]
+    fn names_are_shortened_as_in_kafka() {
+        for (rules, name, expected) in AS_IN_KAFKA {
+            assert_eq!(short(rules, name).as_deref(), expected, "{rules}: {name}");
+        }
+    }
+
+    #[test]
+    fn nobody_has_an_empty_name_or_one_that_reads_as_another() {
+        assert_eq!(short("RULE:[1:$1]s/.*//", "ann@TEA"), None);
+        for name in ["@TEA", "ann", r"ann\/x@TEA", r"ann\@TEA", "ann@TEA@TEA"] {
+            assert_eq!(short("DEFAULT,RULE:[1:$1],RULE:[2:$1]", name), None, "{name}");
+        }
+    }
+
+    #[test]
+    fn what_is_no_rule_is_named() {
+        for (rule, expected) in [
+            ("default", "default is no rule: they are"),
+            ("DEFAULT/L", "they are"),
+            ("RULE:[:$1]", "they are"),
+            ("RULE:[+1:$1]", "they are"),
+            ("RULE:[1:$1", "they are"),
+            ("RULE:[1:$1](a", "they are"),
+            ("RULE:[1:$1]s/a/b", "they are"),
+            ("RULE:[1:$1]/LU", "they are"),
+            ("RULE:[1:$2]", "the number of a part"),
+            ("RULE:[1:$x]", "the number of a part"),
+            ("RULE:[1:$1]s/(?=a)//", "no look-ahead"),
+            ("RULE:[1:$1]s/(.*)/$2/", "names a group"),
+        ] {
+            let why = ShortNames::parse([rule]).unwrap_err();
+            assert!(why.contains(expected), "{rule}: {why}");
+        }
+        assert!(ShortNames::parse([]).is_err());
+    }
+}

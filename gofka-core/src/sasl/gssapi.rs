@@ -1,0 +1,232 @@
+//! GSSAPI (RFC 4752): the client shows a ticket of Kerberos, and both agree that Kerberos protects
+//! nothing that follows.
+//!
+//! Here is the order of the messages. A library has the keys and does the cryptography, as a
+//! [`SecurityContext`]; the server calls all of this where a thread may wait.
+
+use std::sync::Arc;
+
+use super::{Accepted, FOR_ANOTHER, Mechanism, Proof, Refusal, Step, shown};
+use crate::kerberos_name::ShortNames;
+use crate::principal::Principal;
+
+const FAILED: &str = "Authentication failed during authentication due to invalid credentials with \
+                      SASL mechanism GSSAPI";
+/// The security layer "none", and no size for messages in it. As in Kafka, there is no other.
+const NO_LAYER: [u8; 4] = [1, 0, 0, 0];
+/// How the name begins in tickets that anybody gets (RFC 8062).
+const NOBODY: &str = "WELLKNOWN/ANONYMOUS@";
+
+/// The broker's side of one context of GSS-API (RFC 2743). Errors are for the log.
+pub trait SecurityContext {
+    /// Takes a client's token: what the client hears, which may be nothing, and the name in its
+    /// ticket once that is proven.
+    fn accept(&mut self, token: &[u8]) -> Result<(Vec<u8>, Option<String>), String>;
+    /// Signs a message for the client.
+    fn wrap(&mut self, message: &[u8]) -> Result<Vec<u8>, String>;
+    /// What the client has signed.
+    fn unwrap(&mut self, token: &[u8]) -> Result<Vec<u8>, String>;
+}
+
+/// What clients of one listener are called.
+#[derive(Debug)]
+pub struct TicketRules {
+    /// The first part of the broker's own name.
+    pub service: String,
+    /// What the rule `DEFAULT` is about.
+    pub default_realm: String,
+    /// What names become.
+    pub short_names: ShortNames,
+}
+
+/// The messages of one login.
+pub struct Negotiation<C> {
+    context: C,
+    rules: Arc<TicketRules>,
+    state: State,
+}
+
+/// What the client sends next. The texts are the name in its ticket.
+enum State {
+    Token,
+    /// Nothing, once it has checked the broker's proof.
+    Empty(String),
+    Layer(String),
+    Over,
+}
+
+impl<C: SecurityContext> Negotiation<C> {
+    /// With a client that has said nothing yet.
+    pub fn new(context: C, rules: Arc<TicketRules>) -> Self {
+        Self { context, rules, state: State::Token }
+    }
+
+    /// What follows a client's message, for [`super::Login::negotiated`].
+    pub fn take(&mut self, message: &[u8]) -> Result<Step, Refusal> {
+        match std::mem::replace(&mut self.state, State::Over) {
+            State::Token => match self.context.accept(message).map_err(failed)? {
+                (answer, Some(name)) if answer.is_empty() => self.offer(name),
+                (answer, name) => {
+                    self.state = name.map_or(State::Token, State::Empty);
+                    Ok(Step::Continue(answer))
+                }
+            },
+            State::Empty(name) if message.is_empty() => self.offer(name),
+            State::Layer(name) => {
+                let chosen = self.context.unwrap(message).map_err(failed)?;
+                self.finish(&name, &chosen)
+            }
+            State::Empty(_) | State::Over => Err(Refusal::out_of_turn()),
+        }
+    }
+
+    fn offer(&mut self, name: String) -> Result<Step, Refusal> {
+        let offer = self.context.wrap(&NO_LAYER).map_err(failed)?;
+        self.state = State::Layer(name);
+        Ok(Step::Continue(offer))
+    }
+
+    /// `chosen` has a layer, a size, and whom the client wants to be.
+    fn finish(&self, name: &str, chosen: &[u8]) -> Result<Step, Refusal> {
+        let TicketRules { service, default_realm, short_names } = &*self.rules;
+        let split = chosen.split_first_chunk::<{ NO_LAYER.len() }>();
+        let Some((_, speaks_for)) = split.filter(|(layer, _)| layer[0] == NO_LAYER[0]) else {
+            return Err(failed(format!(
+                "{} wants Kerberos to protect what follows, which only TLS does here: it has to \
+                 choose no security layer (qop auth)",
+                shown(name)
+            )));
+        };
+        let speaks_for = String::from_utf8_lossy(speaks_for);
+        if !is_itself(&speaks_for, name, service) {
+            let cause = format!(
+                "it wants to be {}, with a ticket of {}: it has to name that principal, or none",
+                shown(&speaks_for),
+                shown(name)
+            );
+            return Err(Refusal::failed(FOR_ANOTHER, cause));
+        }
+        if name.starts_with(NOBODY) {
+            return Err(failed("its ticket is an anonymous one: it needs a principal".to_owned()));
+        }
+        let short = short_names.apply(name, default_realm).map_err(|why| {
+            failed(format!(
+                "{} gets no short name, as {why}: sasl.kerberos.principal.to.local.rules has to \
+                 make one; DEFAULT is about the realm {default_realm}",
+                shown(name)
+            ))
+        })?;
+        let (mechanism, proof) = (Mechanism::Gssapi, Proof::Ticket);
+        let accepted = Accepted { mechanism, principal: Principal::user(short), proof };
+        Ok(Step::Done { answer: Vec::new(), accepted })
+    }
+}
+
+/// Whether an authorization id asks for nobody but the owner of the ticket. aiokafka and
+/// kafka-python put the service there that they speak to, as `SERVICE@HOST`.
+fn is_itself(speaks_for: &str, name: &str, service: &str) -> bool {
+    let before_at =
+        |text: &str, wanted: &str| text.split_once('@').is_some_and(|it| it.0 == wanted);
+    speaks_for.is_empty()
+        || speaks_for == name
+        || before_at(name, speaks_for)
+        || before_at(speaks_for, service)
+}
+
+fn failed(cause: String) -> Refusal {
+    Refusal::failed(FAILED, cause)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::error::ErrorCode;
+    use crate::sasl::{Login, LoginRules, ScramUsers};
+
+    /// A ticket is its name, behind a `?` where the client wants a proof. A `!` signs.
+    struct Unprotected;
+
+    impl SecurityContext for Unprotected {
+        fn accept(&mut self, token: &[u8]) -> Result<(Vec<u8>, Option<String>), String> {
+            let text = std::str::from_utf8(token).map_err(|_| "no ticket")?;
+            let (answer, name) = text.strip_prefix('?').map_or(("", text), |name| ("proof", name));
+            Ok((answer.into(), Some(name.to_owned())))
+        }
+
+        fn wrap(&mut self, message: &[u8]) -> Result<Vec<u8>, String> {
+            Ok([b"!", message].concat())
+        }
+
+        fn unwrap(&mut self, token: &[u8]) -> Result<Vec<u8>, String> {
+            Ok(token.strip_prefix(b"!").ok_or("not signed")?.to_vec())
+        }
+    }
+
+    /// What follows each of these messages, where the connection has been `earlier` before.
+    fn steps(earlier: Option<&str>, said: &[&[u8]]) -> Result<Vec<Step>, Refusal> {
+        let mechanism = Mechanism::Gssapi;
+        let rules = Arc::new(LoginRules { mechanisms: vec![mechanism], ..LoginRules::default() });
+        let mut login = match earlier {
+            Some(name) => Login::again(rules, mechanism, Principal::user(name.to_owned())),
+            None => Login::new(rules),
+        };
+        login.choose("GSSAPI")?;
+        let (service, default_realm) = ("kafka".to_owned(), "TEA".to_owned());
+        let short_names = ShortNames::parse(["DEFAULT"]).unwrap();
+        let rules = Arc::new(TicketRules { service, default_realm, short_names });
+        let mut negotiation = Negotiation::new(Unprotected, rules);
+        let step = |message: &&[u8]| {
+            assert_eq!(login.take(message, &ScramUsers::new(), "")?, Step::Negotiate);
+            login.negotiated(negotiation.take(message))
+        };
+        said.iter().map(step).collect()
+    }
+
+    fn ann_is_in() -> Step {
+        let (principal, proof) = (Principal::user("ann".to_owned()), Proof::Ticket);
+        let accepted = Accepted { mechanism: Mechanism::Gssapi, principal, proof };
+        Step::Done { answer: Vec::new(), accepted }
+    }
+
+    #[test]
+    fn a_client_is_in_once_it_has_chosen_no_layer() {
+        let offer = Step::Continue(b"!\x01\0\0\0".to_vec());
+        let mutual = steps(None, &[b"?ann@TEA", b"", b"!\x01\0\0\0"]).unwrap();
+        assert_eq!(mutual, [Step::Continue(b"proof".to_vec()), offer.clone(), ann_is_in()]);
+        for speaks_for in ["", "ann@TEA", "ann", "kafka@node1"] {
+            let chosen = format!("!\x01\x01\0\0{speaks_for}");
+            let heard = steps(Some("ann"), &[b"ann@TEA", chosen.as_bytes()]).unwrap();
+            assert_eq!(heard, [offer.clone(), ann_is_in()], "{speaks_for}");
+        }
+    }
+
+    #[test]
+    fn the_log_says_why_a_client_is_refused() {
+        let cases: [(&[&[u8]], &str); 9] = [
+            (&[b"\xff"], "no ticket"),
+            (&[b"ann@TEA", b"\x01\0\0\0"], "not signed"),
+            (&[b"ann@TEA", b"!\x04\0\0\0"], "no security layer"),
+            (&[b"ann@TEA", b"!\x01\0\0"], "no security layer"),
+            (&[b"ann@TEA", b"!\x01\0\0\0root@TEA"], "wants to be \"root@TEA\""),
+            (&[b"ann@TEA", b"!\x01\0\0\0ann@COFFEE"], "wants to be \"ann@COFFEE\""),
+            (&[b"ann@COFFEE", b"!\x01\0\0\0"], "principal.to.local.rules has to make one"),
+            (&[b"WELLKNOWN/ANONYMOUS@TEA", b"!\x01\0\0\0"], "anonymous"),
+            (&[b"ben@TEA", b"!\x01\0\0\0"], "it was \"ann\", and is \"ben\" now"),
+        ];
+        for (said, expected) in cases {
+            let Refusal { answer, cause } = steps(Some("ann"), said).unwrap_err();
+            assert_eq!(answer.code, ErrorCode::SaslAuthenticationFailed, "{cause}");
+            assert!(cause.contains(expected), "{cause}");
+        }
+    }
+
+    #[test]
+    fn messages_keep_their_order() {
+        let early: &[&[u8]] = &[b"?ann@TEA", b"!\x01\0\0\0"];
+        for said in [early, &[b"ann@TEA", b"!\x01\0\0\0", b""]] {
+            assert_eq!(steps(None, said).unwrap_err(), Refusal::out_of_turn());
+        }
+        let mut unasked = Login::new(Arc::default());
+        assert_eq!(unasked.negotiated(Ok(ann_is_in())), Err(Refusal::out_of_turn()));
+    }
+}

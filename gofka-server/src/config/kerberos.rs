@@ -1,0 +1,164 @@
+//! Who a listener is for Kerberos (GSSAPI), where its keys are, and what its clients are called.
+//!
+//! Called by `config/mod.rs`. The file that is named here is read by `net/kerberos/`.
+
+use std::collections::BTreeMap;
+use std::path::PathBuf;
+
+use gofka_core::config::{ConfigValue, LoginModule, broker_key};
+use gofka_core::kerberos_name::{KerberosName, ShortNames};
+use gofka_core::sasl::Mechanism;
+
+use super::listeners::Listener;
+use super::security::OfListener;
+
+const JAAS: &str = "gssapi.sasl.jaas.config";
+const SERVICE: &str = "sasl.kerberos.service.name";
+const RULES: &str = "sasl.kerberos.principal.to.local.rules";
+const MODULE: &str = "com.sun.security.auth.module.Krb5LoginModule required useKeyTab=true \
+                      keyTab=\"FILE\" principal=\"kafka/HOST@REALM\";";
+/// Options about the tickets that a broker of Kafka's gets for itself. Nodes need none.
+const ABOUT_OWN_TICKETS: [&str; 9] = [
+    "client",
+    "debug",
+    "doNotPrompt",
+    "isInitiator",
+    "refreshKrb5Config",
+    "renewTGT",
+    "storeKey",
+    "ticketCache",
+    "useTicketCache",
+];
+
+/// How one listener takes tickets.
+#[derive(Clone, Debug)]
+pub struct KerberosSettings {
+    /// The setting that names the next two.
+    pub setting: String,
+    /// Whom tickets have to be for.
+    pub principal: String,
+    /// Where the keys of that principal are.
+    pub keytab: PathBuf,
+    /// The first part of the principal.
+    pub service: String,
+    /// What clients are called.
+    pub short_names: ShortNames,
+}
+
+/// How each listener takes tickets that does, by its name.
+pub(super) fn kerberos(
+    settings: &BTreeMap<String, String>,
+    listeners: &[Listener],
+    problems: &mut Vec<String>,
+) -> BTreeMap<String, KerberosSettings> {
+    let mut all = BTreeMap::new();
+    for listener in listeners {
+        let own = OfListener { settings, listener };
+        if !own.takes(Mechanism::Gssapi) {
+            continue;
+        }
+        if cfg!(feature = "gssapi") {
+            let found = read(&own).map_err(|why| problems.push(why));
+            all.extend(found.map(|found| (listener.name.clone(), found)));
+        } else {
+            problems.push(format!(
+                "listeners: {listener} asks for logins with GSSAPI, and this program is built \
+                 without it (cargo's --features gssapi): sasl.enabled.mechanisms can have \
+                 SCRAM-SHA-512, SCRAM-SHA-256, PLAIN and OAUTHBEARER"
+            ));
+        }
+    }
+    all
+}
+
+fn read(own: &OfListener<'_>) -> Result<KerberosSettings, String> {
+    let listener = own.listener;
+    let (setting, text) = own.own(JAAS).ok_or_else(|| {
+        format!(
+            "listeners: {listener} asks for logins with GSSAPI (sasl.enabled.mechanisms): \
+             listener.name.{}.{JAAS} has to be {MODULE}",
+            listener.name.to_ascii_lowercase()
+        )
+    })?;
+    let wrong = || format!("{setting} has to be {MODULE}");
+    let module = LoginModule::parse(text).filter(|module| module.class == "Krb5LoginModule");
+    let mut options = module.ok_or_else(wrong)?.options;
+    let [uses_keytab, keytab, principal, named] =
+        ["useKeyTab", "keyTab", "principal", "serviceName"].map(|name| options.remove(name));
+    if let Some(other) = options.keys().find(|name| !ABOUT_OWN_TICKETS.contains(&name.as_str())) {
+        return Err(format!("{setting}: the option {other} is not served; it has to be {MODULE}"));
+    }
+    let keytab = keytab.filter(|_| uses_keytab.is_some_and(|it| it.eq_ignore_ascii_case("true")));
+    let (keytab, principal) = keytab.zip(principal).ok_or_else(wrong)?;
+    let name = KerberosName::parse(&principal).filter(|name| name.first != "*");
+    let service = name.ok_or_else(wrong)?.first.to_owned();
+    let named = named.as_deref().map(|name| (format!("serviceName in {setting}"), name));
+    let mut names = named.into_iter().chain(own.of_mechanism(Mechanism::Gssapi, SERVICE));
+    if let Some((place, name)) = names.find(|(_, name)| *name != service) {
+        return Err(format!(
+            "{place} = {name}: it has to be {service}, as tickets are for the principal {principal}"
+        ));
+    }
+    let short_names = short_names(own)?;
+    Ok(KerberosSettings { setting, principal, keytab: keytab.into(), service, short_names })
+}
+
+fn short_names(own: &OfListener<'_>) -> Result<ShortNames, String> {
+    let key = broker_key(RULES).expect("a setting of Kafka's that is used here");
+    let given = own.of_mechanism(Mechanism::Gssapi, RULES);
+    let (setting, text) = given.unwrap_or((RULES.to_owned(), key.default.unwrap_or_default()));
+    let rules = match key.parse(text) {
+        Ok(ConfigValue::List(rules)) => rules,
+        Ok(_) => Vec::new(),
+        Err(why) => return Err(format!("{}: {why}", own.listener)),
+    };
+    ShortNames::parse(rules.iter().map(String::as_str)).map_err(|why| format!("{setting}: {why}"))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::config::{Inputs, Role, ServerConfig};
+
+    const OWN_JAAS: &str = "listener.name.plaintext.gssapi.sasl.jaas.config";
+    const KEYS: &str = "useKeyTab=true keyTab=\"/k\" principal=\"kafka/node1@TEA\"";
+
+    /// With these options of the module. A plain listener is loaded by each build.
+    fn of(options: &str, more: &[(&str, &str)]) -> Result<KerberosSettings, String> {
+        let module = format!("a.Krb5LoginModule required {options};");
+        let flags = [("listeners", "PLAINTEXT://:1"), (OWN_JAAS, &module)];
+        let flags = flags.iter().chain(more).map(|(k, v)| ((*k).to_owned(), (*v).to_owned()));
+        let flags = flags.collect();
+        let inputs = Inputs { role: Role::Combined, file: None, environment: Vec::new(), flags };
+        let config = ServerConfig::load(&inputs).unwrap();
+        read(&OfListener { settings: &config.fixed.0, listener: &config.listeners[0] })
+    }
+
+    #[test]
+    fn kafkas_settings_are_read() {
+        let own_rules = format!("listener.name.plaintext.{RULES}");
+        let more = [(SERVICE, "kafka"), (RULES, "DEFAULT"), (&own_rules, "RULE:[1:$1]/U, DEFAULT")];
+        let found = of(&format!("{KEYS} storeKey=true serviceName=kafka"), &more).unwrap();
+        assert_eq!((found.principal.as_str(), found.keytab), ("kafka/node1@TEA", "/k".into()));
+        assert_eq!(found.short_names.apply("ann@TEA", "TEA").unwrap(), "ANN");
+        assert_eq!(of(KEYS, &[]).unwrap().short_names.apply("ann@TEA", "TEA").unwrap(), "ann");
+    }
+
+    #[test]
+    fn what_cannot_be_honoured_is_named() {
+        for (options, setting, expected) in [
+            (KEYS, Some((OWN_JAAS, "")), "asks for logins with GSSAPI"),
+            (KEYS, Some((OWN_JAAS, "a.PlainLoginModule required;")), "has to be com.sun"),
+            ("useTicketCache=true principal=kafka", None, "has to be com.sun"),
+            ("useKeyTab=false keyTab=k principal=kafka", None, "has to be com.sun"),
+            ("useKeyTab=true keyTab=k principal=\"*\"", None, "has to be com.sun"),
+            (&format!("{KEYS} useFirstPass=true"), None, "useFirstPass is not served"),
+            (&format!("{KEYS} serviceName=tea"), None, "= tea: it has to be kafka"),
+            (KEYS, Some((SERVICE, "tea")), "service.name = tea: it has to be kafka"),
+            (KEYS, Some((RULES, "RULE:[1:$1")), "local.rules: RULE:[1:$1 is no rule"),
+        ] {
+            let why = of(options, setting.as_slice()).unwrap_err();
+            assert!(why.contains(expected), "{why}");
+        }
+    }
+}

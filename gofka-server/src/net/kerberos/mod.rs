@@ -1,0 +1,74 @@
+//! Logins with Kerberos (GSSAPI), in a build with the feature `gssapi`.
+//!
+//! Called by `login_dialogue.rs`. `gofka-core` has the order of the messages, and `library.rs` the
+//! keys. The library reads the keytab and writes its cache of replays for each ticket, so it is
+//! called on blocking threads. It asks no KDC.
+
+mod library;
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+
+use gofka_core::sasl::{Negotiation, Refusal, Step, TicketRules};
+use parking_lot::Mutex;
+use tokio::sync::Semaphore;
+
+use crate::config::{KerberosSettings, ServerConfig};
+use library::{Context, Keys};
+
+/// Blocking threads that strangers can keep busy at one listener. Disks need the others.
+const THREADS_MAX: usize = 4;
+
+/// What takes the tickets of one listener.
+#[derive(Debug)]
+pub struct Acceptor {
+    keys: Keys,
+    rules: Arc<TicketRules>,
+    threads: Arc<Semaphore>,
+}
+
+/// One client's login, as far as it has come. A context is for one thread at a time.
+#[derive(Default)]
+pub(super) struct Progress(Mutex<Option<Box<Negotiation<Context>>>>);
+
+impl Acceptor {
+    /// One for each listener with GSSAPI, by its name. It is an error where a keytab has no key.
+    pub fn all(config: &ServerConfig) -> Result<BTreeMap<String, Arc<Self>>, String> {
+        let one = |(name, settings): (&String, _)| Ok((name.clone(), Self::new(settings)?.into()));
+        config.kerberos.iter().map(one).collect()
+    }
+
+    fn new(settings: &KerberosSettings) -> Result<Self, String> {
+        let KerberosSettings { setting, principal, keytab, service, short_names } = settings;
+        let keys = Keys::new(principal, keytab).map_err(|why| {
+            let keytab = keytab.display();
+            format!(
+                "{setting}: no key for {principal} is found in {keytab} ({why}): this system user \
+                 has to see it with klist -k {keytab}"
+            )
+        })?;
+        // A node that only takes tickets needs no krb5.conf.
+        let own_realm = || principal.split_once('@').map(|(_, realm)| realm.to_owned());
+        let default_realm = library::default_realm().or_else(own_realm).unwrap_or_default();
+        let (service, short_names) = (service.clone(), short_names.clone());
+        let rules = Arc::new(TicketRules { service, default_realm, short_names });
+        Ok(Self { keys, rules, threads: Arc::new(Semaphore::new(THREADS_MAX)) })
+    }
+
+    /// What follows a client's message.
+    pub(super) async fn take(&self, progress: &mut Progress, said: &[u8]) -> Result<Step, Refusal> {
+        let thread = self.threads.clone().acquire_owned().await.expect("it is never closed");
+        let begin = || Box::new(Negotiation::new(self.keys.context(), self.rules.clone()));
+        let (mut negotiation, said) =
+            (progress.0.get_mut().take().unwrap_or_else(begin), said.to_vec());
+        let taken = tokio::task::spawn_blocking(move || {
+            // Held here, as the call goes on where the client leaves.
+            let _thread = thread;
+            let step = negotiation.take(&said);
+            (negotiation, step)
+        });
+        let (negotiation, step) = taken.await.map_err(|_| Refusal::out_of_turn())?;
+        *progress.0.get_mut() = Some(negotiation);
+        step
+    }
+}
