@@ -57,6 +57,8 @@ pub struct Broker {
     /// All nodes of its cluster, itself included.
     members: Vec<NodeAddress>,
     settings: Vec<(String, String)>,
+    /// What its environment has beside that of this process.
+    variables: Vec<(String, PathBuf)>,
     /// What a Gofka runs instead of the binary under test.
     program: Option<PathBuf>,
     jvm: &'static [&'static str],
@@ -89,8 +91,18 @@ impl Broker {
         let settings = settings.iter().map(|(k, v)| ((*k).into(), (*v).into())).collect();
         let (node_address, members) = (members[id].clone(), members.to_vec());
         let (program, jvm, is_wiped, process) = (None, SMALL_JVM, false, None);
-        let broker =
-            Self { kind, dir, node_address, members, settings, program, jvm, is_wiped, process };
+        let broker = Self {
+            kind,
+            dir,
+            node_address,
+            members,
+            settings,
+            variables: Vec::new(),
+            program,
+            jvm,
+            is_wiped,
+            process,
+        };
         if kind == Kind::Kafka {
             broker.format_kafka();
         }
@@ -116,6 +128,11 @@ impl Broker {
             text.extend([name, "=", value, "\n"]);
             fs::write(self.properties_path(), text).expect("the folder takes files");
         }
+    }
+
+    /// Has a variable of its environment name `path` from the next start on.
+    pub fn set_variable(&mut self, name: &str, path: &Path) {
+        self.variables.push((name.to_owned(), path.to_owned()));
     }
 
     /// Ends it and leaves its directory.
@@ -200,7 +217,7 @@ impl Broker {
         if !ahead.is_zero() {
             crate::wrong_clock::put_ahead_by(&mut command, self.dir.path(), ahead);
         }
-        command.current_dir(self.dir.path());
+        command.current_dir(self.dir.path()).envs(self.variables.clone());
         command.stdout(log.try_clone().expect("a second handle")).stderr(log);
         let process = Process::spawn(&mut command, Some(self.dir.path()))
             .unwrap_or_else(|error| panic!("cannot start {kind:?}: {error}", kind = self.kind));

@@ -21,6 +21,7 @@ pub mod judge;
 pub mod kafka_baseline;
 pub mod known_differences;
 pub mod lan;
+pub mod logins;
 pub mod partition_files;
 pub mod paths;
 pub mod phases;

@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use crate::process::passes;
 
-/// Stands before the C library's function of this name.
+/// Stands before the C library's functions of these names.
 const SOURCE: &str = r"
 #define _GNU_SOURCE
 #include <sys/syscall.h>
@@ -17,6 +17,13 @@ int clock_gettime(clockid_t clock, struct timespec *now) {
     int failed = syscall(SYS_clock_gettime, clock, now);
     if (!failed && clock == CLOCK_REALTIME) now->tv_sec += AHEAD;
     return failed;
+}
+
+time_t time(time_t *copy) {
+    struct timespec now;
+    clock_gettime(CLOCK_REALTIME, &now);
+    if (copy) *copy = now.tv_sec;
+    return now.tv_sec;
 }
 ";
 

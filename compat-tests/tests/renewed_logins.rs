@@ -8,10 +8,11 @@ use std::process::{Command, Stdio};
 use std::time::Duration;
 
 use compat_tests::broker::{Broker, Kind, gofka_command, kafka_command};
+use compat_tests::logins::renewals;
+use compat_tests::ports;
 use compat_tests::process::{Process, eventually, log_file, passes};
 use compat_tests::setup::{self, Tool};
 use compat_tests::shell::Shell;
-use compat_tests::{ports, wire};
 
 const LIMIT: Duration = Duration::from_secs(120);
 const MODULES: &str = "org.apache.kafka.common.security";
@@ -51,13 +52,6 @@ fn start(login: &str) -> Shell {
         .set("listeners", &format!("PLAINTEXT://{},SASL_PLAINTEXT://{login}", broker.bootstrap()));
     broker.resume();
     Shell { broker }
-}
-
-fn renewals(broker: &Broker, mechanism: &str) -> u64 {
-    let page = wire::get(broker.http_address(), "/metrics", LIMIT).expect("a page");
-    let name = format!("gofka_logins_total{{result=\"renewed\",mechanism=\"{mechanism}\"}} ");
-    let count = page.lines().find_map(|line| line.strip_prefix(&name));
-    count.and_then(|count| count.trim().parse().ok()).expect("a number")
 }
 
 /// Starts a consumer that logs in as ann, and writes what it says into a file of `dir`.

@@ -13,6 +13,9 @@ use crate::{parallel, root, step, test};
 /// features.
 pub(crate) const PACKAGES: [&str; 4] = ["-p", "compat-tests", "-p", "xtask"];
 
+/// What commands of their own run.
+const APART: [&str; 2] = ["logins", "suites"];
+
 /// Programs at a time. Of more, some would be late on a small machine.
 const AT_ONCE: usize = 2;
 
@@ -49,7 +52,7 @@ const ALONE: [&str; 12] = [
     "cluster",
 ];
 
-/// Builds and runs all of them but for the suites of other projects.
+/// Builds and runs all of them but for those of [`APART`].
 pub(crate) fn run() -> Result<(), String> {
     println!("== build of the tests with clients");
     let build = ["test", "--no-run", "--lib", "--test", "*"];
@@ -69,7 +72,7 @@ fn place(name: &str) -> usize {
 
 /// The test program that a message of cargo's is about, as `cargo test` would run it.
 fn program(message: &Value) -> Option<(String, Command)> {
-    let name = message["target"]["name"].as_str().filter(|name| *name != "suites")?;
+    let name = message["target"]["name"].as_str().filter(|name| !APART.contains(name))?;
     let is_test = message["profile"]["test"] == true;
     let path = message["executable"].as_str().filter(|_| is_test)?;
     let mut command = Command::new(path);
@@ -94,7 +97,7 @@ mod tests {
 
     #[test]
     fn the_programs_of_the_lists_are_there() {
-        for name in LONG.iter().chain(&ALONE) {
+        for name in LONG.iter().chain(&ALONE).chain(&APART) {
             let source = root().join(format!("compat-tests/tests/{name}.rs"));
             assert!(source.exists(), "{name} has another name, or is gone");
         }

@@ -39,6 +39,8 @@ enum Command {
     Kafka,
     /// Run the test suites of other projects' clients
     Suites,
+    /// Build with Kerberos, and have clients log in by MIT's KDC and by Keycloak
+    Logins,
     /// Run every scenario of every client against three nodes, one of which is killed
     ThreeNodes,
     /// Check the shape of the tree: layers, sizes, headers, marks, links
@@ -87,6 +89,7 @@ fn main() -> ExitCode {
         Command::Ci => test::run(&test::Options::default()),
         Command::Kafka => test::kafka(),
         Command::Suites => test::suites(),
+        Command::Logins => test::logins(),
         Command::ThreeNodes => test::three_nodes(),
         Command::Tidy => tidy::run(&root()),
         Command::Fix => fix(),

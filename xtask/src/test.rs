@@ -8,6 +8,7 @@ use std::time::{Duration, Instant};
 
 use clap::Args;
 use compat_tests::process::Process;
+use compat_tests::setup::Tool;
 
 use crate::{compat, root, step, tidy};
 
@@ -85,6 +86,19 @@ pub(crate) fn kafka() -> Result<(), String> {
 /// Runs the suites that other projects wrote.
 pub(crate) fn suites() -> Result<(), String> {
     compat_alone("suites", &["test", "-p", "compat-tests", "--test", "suites"])
+}
+
+/// Checks and builds the broker with the feature `gssapi`, and has clients log in by real servers.
+pub(crate) fn logins() -> Result<(), String> {
+    Tool::Kerberos.install().map_err(|error| error.to_string())?;
+    let features = [&FEATURES[..], &["--features", "gofka-server/gssapi"]].concat();
+    let clippy = [&["clippy", "--workspace"], &features[..], &["--", "-D", "warnings"]].concat();
+    step::cargo("clippy with Kerberos", &clippy, &[])?;
+    let build = ["build", "--workspace", "--exclude", "compat-tests", "--bin", "gofka"];
+    step::cargo("binary with Kerberos", &[&build[..], &features].concat(), &[])?;
+    let binary = target().join("debug/gofka").display().to_string();
+    let test = [&["test", "--test", "logins"], &compat::PACKAGES[..]].concat();
+    step::cargo("logins", &test, &[("GOFKA_BIN", &binary)])
 }
 
 /// Runs every scenario of every client against three nodes, one of which is killed.

@@ -2,7 +2,7 @@
 //! clients of the tests of faults, producers under the clock, clients that log in, and what knows
 //! Grafana's dashboards.
 
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 use std::process::Command;
 
 use super::{SetupError, java, once, run, system};
@@ -51,7 +51,6 @@ pub(super) fn install() -> Result<(), SetupError> {
     }
     inputs.extend([source.join("go.mod"), source.join("go.sum")]);
     once(&paths::tools().join("go"), &inputs, || {
-        system("go", "version", "golang-go")?;
         let programs = [
             (driver(), "."),
             (requests(), "./requests"),
@@ -61,11 +60,15 @@ pub(super) fn install() -> Result<(), SetupError> {
             (secured(), "./secured"),
             (oauth(), "./oauth"),
         ];
-        for (program, package) in programs {
-            // Grafana's types are many, and compile in half the time so.
-            let build = ["build", "-gcflags=github.com/grafana/...=-N -l", "-o"];
-            run(Command::new("go").current_dir(&source).args(build).arg(program).arg(package))?;
-        }
-        Ok(())
+        programs.iter().try_for_each(|(program, package)| build(program, package))
     })
+}
+
+/// Compiles a package of `clients/go`.
+pub(super) fn build(program: &Path, package: &str) -> Result<(), SetupError> {
+    system("go", "version", "golang-go")?;
+    // Grafana's types are many, and compile in half the time so.
+    let build = ["build", "-gcflags=github.com/grafana/...=-N -l", "-o"];
+    let source = paths::clients().join("go");
+    run(Command::new("go").current_dir(source).args(build).arg(program).arg(package))
 }

@@ -1,7 +1,7 @@
 //! Apache Kafka's jars, by Maven: the broker, its tools, the Java client, and what is used of older
 //! releases.
 
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 use std::process::Command;
 
 use super::{SetupError, once, run, system};
@@ -43,15 +43,18 @@ impl Release {
 pub(super) fn install() -> Result<(), SetupError> {
     for release in Release::ALL {
         let (manifest, jars) = (release.manifest(), release.jars());
-        once(&jars, std::slice::from_ref(&manifest), || {
-            system("java", "-version", "default-jdk-headless")?;
-            system("mvn", "-version", "maven")?;
-            run(Command::new("mvn")
-                .args(["-q", "-B", "-f"])
-                .arg(&manifest)
-                .arg("dependency:copy-dependencies")
-                .arg(format!("-DoutputDirectory={}", jars.display())))
-        })?;
+        once(&jars, std::slice::from_ref(&manifest), || fetch(&manifest, &jars))?;
     }
     Ok(())
+}
+
+/// Has Maven put what `manifest` names into `dir`.
+pub(super) fn fetch(manifest: &Path, dir: &Path) -> Result<(), SetupError> {
+    system("java", "-version", "default-jdk-headless")?;
+    system("mvn", "-version", "maven")?;
+    run(Command::new("mvn")
+        .args(["-q", "-B", "-f"])
+        .arg(manifest)
+        .arg("dependency:copy-dependencies")
+        .arg(format!("-DoutputDirectory={}", dir.display())))
 }

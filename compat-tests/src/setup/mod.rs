@@ -10,6 +10,7 @@ mod java;
 mod kafka;
 mod kcat;
 mod linters;
+mod logins;
 mod node;
 mod prometheus;
 mod python;
@@ -31,6 +32,7 @@ pub use go::{
 pub use java::class_path as java_class_path;
 pub use kafka::Release;
 pub use linters::{eslint_modules, program as linter};
+pub use logins::{go_kerberos, kdc, keycloak};
 pub use node::modules as node_modules;
 pub use prometheus::program as prometheus;
 pub use python::interpreter as python;
@@ -84,6 +86,10 @@ pub enum Tool {
     Chromium,
     /// What judges units, containers and manifests, Python and JavaScript.
     Linters,
+    /// MIT's KDC, clients for it, and what a broker with the feature `gssapi` is built with.
+    Kerberos,
+    /// A real server that makes tokens.
+    Keycloak,
     /// franz-go's tests, compiled.
     SuiteFranz,
     /// The tests of rust-rdkafka and rskafka, compiled.
@@ -131,6 +137,8 @@ impl Tool {
             Self::Prometheus => prometheus::install(),
             Self::Chromium => chromium::install(),
             Self::Linters => linters::install(),
+            Self::Kerberos => logins::install_kerberos(),
+            Self::Keycloak => logins::install_keycloak(),
             Self::SuiteFranz => suites::install_franz(),
             Self::SuitesRust => suites::install_rust(),
             Self::SuiteNode => suites::install_node(),
@@ -215,18 +223,39 @@ fn starts(program: &str, argument: &str) -> bool {
 
 /// Sees to it that `program` is there: as root by apt-get, else by naming the package.
 fn system(program: &'static str, argument: &str, package: &'static str) -> Result<(), SetupError> {
-    if starts(program, argument) {
+    let is_there = || starts(program, argument);
+    if is_there() || (apt_install(package) && is_there()) {
         return Ok(());
     }
-    if rustix::process::getuid().is_root() {
-        let apt = |arguments: &[&str]| {
-            run(Command::new("apt-get").env("DEBIAN_FRONTEND", "noninteractive").args(arguments))
-        };
-        // Without a fresh index an install fails on a new machine; offline, an old one may do.
-        let _stale = apt(&["update", "-qq"]);
-        if apt(&["install", "-y", "-qq", package]).is_ok() && starts(program, argument) {
-            return Ok(());
-        }
-    }
     Err(SetupError::Missing { program, package })
+}
+
+/// Whether `package` could be installed, which takes root.
+fn apt_install(package: &str) -> bool {
+    if !rustix::process::getuid().is_root() {
+        return false;
+    }
+    let apt = |arguments: &[&str]| {
+        run(Command::new("apt-get").env("DEBIAN_FRONTEND", "noninteractive").args(arguments))
+    };
+    // Without a fresh index an install fails on a new machine; offline, an old one may do.
+    let _stale = apt(&["update", "-qq"]);
+    apt(&["install", "-y", "-qq", package]).is_ok()
+}
+
+/// Puts the files of Debian's `packages` into `dir`, so that none of their services begins to run.
+fn unpack(dir: &Path, packages: &[&'static str]) -> Result<(), SetupError> {
+    once(dir, &[], || {
+        // As for what is installed: an old index may do, and only root has a new one made.
+        let _stale = run(Command::new("apt-get").args(["update", "-qq"]));
+        for package in packages {
+            run(Command::new("apt-get").current_dir(dir).args(["download", "-qq", package]))
+                .map_err(|_| SetupError::Missing { program: package, package })?;
+        }
+        for package in java::files(dir, "deb")? {
+            run(Command::new("dpkg-deb").arg("-x").arg(&package).arg(dir))?;
+            fs::remove_file(package)?;
+        }
+        Ok(())
+    })
 }

@@ -25,7 +25,9 @@ func logIn(broker, tokenURL string) {
 	}
 	fetch := func(context.Context) (oauth.Auth, error) {
 		renewals.Add(1)
-		answer, err := http.PostForm(tokenURL, url.Values{"client_id": {"brief"}})
+		answer, err := http.PostForm(tokenURL, url.Values{
+			"grant_type": {"client_credentials"}, "client_id": {"brief"}, "client_secret": {"opensesame"},
+		})
 		must(err)
 		defer answer.Body.Close()
 		var granted struct {
