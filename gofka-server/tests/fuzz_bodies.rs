@@ -11,6 +11,8 @@ mod codecs;
 mod group_records;
 #[path = "../../fuzz/bodies/handler.rs"]
 mod handler;
+#[path = "../../fuzz/bodies/invitations.rs"]
+mod invitations;
 #[path = "../../fuzz/bodies/kerberos_names.rs"]
 mod kerberos_names;
 #[path = "../../fuzz/bodies/key_stores.rs"]
@@ -126,6 +128,11 @@ fn only_who_knows_a_password_logs_in() {
 #[test]
 fn only_a_signed_token_logs_in() {
     feed(tokens::seeds(), 500, tokens::run);
+}
+
+#[test]
+fn a_token_for_a_node_is_read_as_it_is_written() {
+    feed(invitations::seeds(), 500, invitations::run);
 }
 
 #[test]

@@ -12,7 +12,7 @@ use crate::{root, step};
 const CARGO_FUZZ: &str = "0.13.1";
 
 /// Every target, and what it gets.
-const TARGETS: [&str; 16] = [
+const TARGETS: [&str; 17] = [
     "request",
     "handler",
     "records",
@@ -25,6 +25,7 @@ const TARGETS: [&str; 16] = [
     "key_stores",
     "logins",
     "login_modules",
+    "invitations",
     "tokens",
     "name_rules",
     "kerberos_names",
