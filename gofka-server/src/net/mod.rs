@@ -9,6 +9,7 @@
 
 mod activity;
 mod certificate_choice;
+mod certificate_refusal;
 mod connection;
 mod connection_context;
 mod frames;

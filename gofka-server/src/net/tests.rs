@@ -1,5 +1,6 @@
 //! Connections over loopback, with handlers made for the purpose.
 
+mod certificates;
 mod login;
 mod order;
 mod quotas;

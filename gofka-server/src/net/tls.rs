@@ -15,9 +15,13 @@ use gofka_core::principal_mapping::PrincipalMapping;
 use gofka_core::user_messages::plain;
 use parking_lot::Mutex;
 use rustls::pki_types::CertificateDer;
-use rustls::{AlertDescription, Connection, InvalidMessage, ProtocolVersion, ServerConnection};
+use rustls::{
+    AlertDescription, CertificateError, Connection, InvalidMessage, ProtocolVersion,
+    ServerConnection,
+};
 use tokio::net::TcpStream;
 
+use super::certificate_refusal::explain;
 use super::handshake_threads::HandshakeThreads;
 use super::tls_config::TlsConfig;
 use super::transport::{SCRATCH_BYTES, Transport, try_drain};
@@ -36,12 +40,23 @@ thread_local! {
 pub(super) enum HandshakeError {
     #[error("connection closed: the client speaks no TLS, this listener does (security.protocol)")]
     PlainText,
-    #[error("connection closed: the client shows no certificate, as ssl.client.auth wants it to")]
+    #[error(
+        "connection closed: the client shows no certificate, as ssl.client.auth wants it to: it \
+         needs one that a certificate in ssl.truststore.location has signed; Java and Go keep any \
+         other to themselves"
+    )]
     NoCertificate,
+    #[error("connection closed: the client's certificate {}", explain(.0))]
+    Certificate(CertificateError),
+    #[error(
+        "connection closed: the client finds that this broker's certificate has ended or does not \
+         hold yet: the broker needs a new one, or the client's clock is wrong"
+    )]
+    OutOfDate,
     #[error(
         "connection closed: the client does not take this broker's certificate ({0:?}): the client \
          has to trust who signed it (ssl.truststore.location, ssl.ca.location), and to dial a name \
-         or address that is in it"
+         or address that is in it, at a time at which it holds by the client's clock"
     )]
     NotTrusted(AlertDescription),
     #[error(
@@ -67,11 +82,7 @@ impl HandshakeError {
 
     /// Whether the client should have shown who it is by a certificate, and has not.
     pub(super) fn is_failed_login(&self) -> bool {
-        use rustls::Error::InvalidCertificate;
-        matches!(
-            self,
-            Self::NoCertificate | Self::NoRule(_) | Self::NoName | Self::Tls(InvalidCertificate(_))
-        )
+        matches!(self, Self::NoCertificate | Self::NoRule(_) | Self::NoName | Self::Certificate(_))
     }
 }
 
@@ -85,11 +96,10 @@ impl From<io::Error> for HandshakeError {
                 Self::PlainText
             }
             Some(rustls::Error::NoCertificatesPresented) => Self::NoCertificate,
+            Some(rustls::Error::InvalidCertificate(why)) => Self::Certificate(why.clone()),
+            Some(rustls::Error::AlertReceived(Alert::CertificateExpired)) => Self::OutOfDate,
             Some(rustls::Error::AlertReceived(
-                alert @ (Alert::UnknownCA
-                | Alert::BadCertificate
-                | Alert::CertificateUnknown
-                | Alert::CertificateExpired),
+                alert @ (Alert::UnknownCA | Alert::BadCertificate | Alert::CertificateUnknown),
             )) => Self::NotTrusted(*alert),
             Some(other) => Self::Tls(other.clone()),
         }
