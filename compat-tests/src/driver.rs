@@ -17,6 +17,7 @@ use crate::paths;
 use crate::process::{Process, eventually};
 use crate::setup::Tool::{Go, Java, Kcat, Node, Python};
 use crate::setup::{self, Release, Tool};
+use crate::user::User;
 
 /// A scenario ends within a minute by itself; this is for the start and the slack.
 const SCENARIO_LIMIT: Duration = Duration::from_secs(75);
@@ -193,7 +194,28 @@ impl Driver {
 
     /// Starts the driver on the named scenarios; `prefix` makes its topics and groups its own.
     pub fn start(self, bootstrap: &str, prefix: &str, scenarios: &[&str]) -> Running {
+        self.spawn((self.command)(), bootstrap, prefix, scenarios)
+    }
+
+    /// Runs the scenarios to their end, after a login as `user`.
+    pub fn run_as(
+        self,
+        user: &User,
+        prefix: &str,
+        scenarios: &[&str],
+    ) -> BTreeMap<String, Outcome> {
         let mut command = (self.command)();
+        user.log_in(&mut command);
+        self.spawn(command, &user.bootstrap, prefix, scenarios).finish()
+    }
+
+    fn spawn(
+        self,
+        mut command: Command,
+        bootstrap: &str,
+        prefix: &str,
+        scenarios: &[&str],
+    ) -> Running {
         command
             .args(["--client", self.client, "--bootstrap", bootstrap, "--prefix", prefix])
             .args(["--scenarios", &scenarios.join(",")])

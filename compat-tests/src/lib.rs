@@ -34,6 +34,7 @@ pub mod secured;
 pub mod setup;
 pub mod shell;
 pub mod suites;
+pub mod user;
 pub mod wire;
 pub mod wrong_clock;
 

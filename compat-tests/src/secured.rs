@@ -9,6 +9,7 @@ use tempfile::TempDir;
 
 use crate::broker::{Broker, Kind, NodeAddress, kafka_command};
 use crate::ports;
+use crate::user::User;
 
 /// Opens the stores.
 pub const STORE_PASSWORD: &str = "changeit";
@@ -17,6 +18,17 @@ pub const STANDARD_AUTHORIZER: &str = "org.apache.kafka.metadata.authorizer.Stan
 /// The users by PLAIN; ann comes by SCRAM, too.
 pub const USERS: [(&str, &str); 2] = [("ann", "opensesame"), ("till", "tea")];
 const SASL: &str = "org.apache.kafka.common.security";
+
+/// How a client of a [`Secured`] shows who it is.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Credential {
+    /// The password of ann, by SCRAM-SHA-512.
+    Scram,
+    /// The password of till, by PLAIN.
+    Plain,
+    /// The broker's own certificate, which it trusts.
+    Certificate,
+}
 
 /// A broker that takes anybody at its own address, and files for clients of its other ones.
 #[derive(Debug)]
@@ -94,23 +106,44 @@ impl Secured {
     fn make_first_user(&self, has_authorizer: bool) {
         let (user, password) = USERS[0];
         let mut known = kafka_command("org.apache.kafka.tools.ConfigCommand");
+        let till = self.user(Credential::Plain);
         if has_authorizer {
             known.args(["--bootstrap-server", &self.broker.bootstrap()]);
         } else {
             // Gofka then takes no users from a client that is nobody.
-            let text = format!(
-                "security.protocol=SASL_SSL\nsasl.mechanism=PLAIN\n\
-                 sasl.jaas.config={SASL}.plain.PlainLoginModule required username=\"{user}\" \
-                 password=\"{password}\";\nssl.truststore.location={}\n\
-                 ssl.truststore.password={STORE_PASSWORD}\n",
-                self.path("trust.p12").display()
-            );
-            let file = self.file("first.properties", &text);
+            let file = till.file("java.properties");
             known.args(["--bootstrap-server", &self.login, "--command-config"]).arg(file);
         }
         known.args(["--entity-type", "users"]);
         known.args(["--entity-name", user, "--alter", "--add-config"]);
         done(known.arg(format!("SCRAM-SHA-512=[password={password}]")));
+    }
+
+    /// The settings of programs that come with `credential`.
+    pub fn user(&self, credential: Credential) -> User {
+        let (address, [java, librdkafka]) = match credential {
+            Credential::Scram => {
+                (&self.login, by_password("SCRAM-SHA-512", "scram.Scram", USERS[0]))
+            }
+            Credential::Plain => (&self.login, by_password("PLAIN", "plain.Plain", USERS[1])),
+            Credential::Certificate => (&self.certificate, self.by_certificate()),
+        };
+        let authority = self.path("ca.pem").display().to_string();
+        let java = format!("{java}ssl.truststore.type=PEM\nssl.truststore.location={authority}\n");
+        let librdkafka = format!("{librdkafka}ssl.ca.location={authority}\n");
+        User::with_settings(&self.broker, address, &java, &librdkafka)
+    }
+
+    /// For Java and for librdkafka.
+    fn by_certificate(&self) -> [String; 2] {
+        let words = format!("pkcs12 -in key.p12 -passin pass:{STORE_PASSWORD} -nodes -out key.pem");
+        done(Command::new("openssl").current_dir(&self.dir).args(words.split(' ')));
+        let [store, pem] = ["key.p12", "key.pem"].map(|name| self.path(name).display().to_string());
+        [
+            format!("ssl.keystore.location={store}\nssl.keystore.password={STORE_PASSWORD}\n"),
+            format!("ssl.certificate.location={pem}\nssl.key.location={pem}\n"),
+        ]
+        .map(|lines| format!("security.protocol=SSL\n{lines}"))
     }
 
     /// Gives the broker another key and certificate while it runs, and clients who trusts that.
@@ -133,6 +166,19 @@ impl Secured {
         fs::write(self.path(name), text).expect("the folder takes files");
         self.path(name)
     }
+}
+
+/// The settings of a login for Java, with the login module that begins with `module`, and for
+/// librdkafka.
+fn by_password(mechanism: &str, module: &str, (user, password): (&str, &str)) -> [String; 2] {
+    [
+        format!(
+            "sasl.mechanism={mechanism}\nsasl.jaas.config={SASL}.{module}LoginModule required \
+             username=\"{user}\" password=\"{password}\";\n"
+        ),
+        format!("sasl.mechanisms={mechanism}\nsasl.username={user}\nsasl.password={password}\n"),
+    ]
+    .map(|lines| format!("security.protocol=SASL_SSL\n{lines}"))
 }
 
 /// A key with its certificate, and who trusts it: as Java 8 writes it, and as PEM.

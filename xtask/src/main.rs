@@ -43,6 +43,8 @@ enum Command {
     Logins,
     /// Run every scenario of every client against three nodes, one of which is killed
     ThreeNodes,
+    /// Run every scenario of every client over TLS, after a login
+    Secured,
     /// Check the shape of the tree: layers, sizes, headers, marks, links
     Tidy,
     /// Format the code and rewrite the generated documents
@@ -91,6 +93,7 @@ fn main() -> ExitCode {
         Command::Suites => test::suites(),
         Command::Logins => test::logins(),
         Command::ThreeNodes => test::three_nodes(),
+        Command::Secured => test::secured(),
         Command::Tidy => tidy::run(&root()),
         Command::Fix => fix(),
         Command::Bench(options) => bench::run(&options, bench::Selection::Short),

@@ -85,7 +85,7 @@ pub(crate) fn kafka() -> Result<(), String> {
 
 /// Runs the suites that other projects wrote.
 pub(crate) fn suites() -> Result<(), String> {
-    compat_alone("suites", &["test", "-p", "compat-tests", "--test", "suites"])
+    compat_alone("suites", &["test", "-p", "compat-tests", "--test", "suites"], &[])
 }
 
 /// Checks and builds the broker with the feature `gssapi`, and has clients log in by real servers.
@@ -103,13 +103,20 @@ pub(crate) fn logins() -> Result<(), String> {
 
 /// Runs every scenario of every client against three nodes, one of which is killed.
 pub(crate) fn three_nodes() -> Result<(), String> {
-    compat_alone("three nodes", &["run", "-p", "compat-tests", "--bin", "three-nodes"])
+    compat_alone("three nodes", &["run", "-p", "compat-tests", "--bin", "three-nodes"], &[])
 }
 
-fn compat_alone(name: &str, arguments: &[&str]) -> Result<(), String> {
+/// Runs every scenario of every client over TLS, after a login.
+pub(crate) fn secured() -> Result<(), String> {
+    let test = ["test", "-p", "compat-tests", "--test", "secured_scenarios"];
+    let arguments = [&test[..], &["--", "--test-threads=3"]].concat();
+    compat_alone("secured", &arguments, &[("COMPAT_SCENARIOS", "all")])
+}
+
+fn compat_alone(name: &str, arguments: &[&str], environment: &[(&str, &str)]) -> Result<(), String> {
     release_build()?;
     let binary = release_binary().display().to_string();
-    step::cargo(name, arguments, &[("GOFKA_BIN", &binary)])
+    step::cargo(name, arguments, &[environment, &[("GOFKA_BIN", &binary)]].concat())
 }
 
 pub(crate) fn release_build() -> Result<(), String> {

@@ -12,6 +12,8 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
+
+	"gofka/compat/login"
 )
 
 // collection is everything that was read, once each.
@@ -41,10 +43,10 @@ func (c *collection) keep(r *kgo.Record) {
 // consumeAll reads a whole topic as a group member, through a restart of the broker.
 func consumeAll(a args) map[string]any {
 	expect, idle := a.number("expect", 0), time.Duration(a.number("idle-s", 120))*time.Second
-	cl := got(kgo.NewClient(kgo.SeedBrokers(addresses(a["bootstrap"])...), kgo.ConsumerGroup(a["group"]),
-		kgo.ConsumeTopics(a["topic"]), kgo.DisableAutoCommit(),
+	cl := got(kgo.NewClient(login.Franz(kgo.SeedBrokers(addresses(a["bootstrap"])...),
+		kgo.ConsumerGroup(a["group"]), kgo.ConsumeTopics(a["topic"]), kgo.DisableAutoCommit(),
 		kgo.ConsumeResetOffset(kgo.NewOffset().AtStart()), kgo.SessionTimeout(10*time.Second),
-		kgo.MetadataMinAge(100*time.Millisecond), kgo.BlockRebalanceOnPoll()))
+		kgo.MetadataMinAge(100*time.Millisecond), kgo.BlockRebalanceOnPoll())...))
 	defer cl.Close()
 	all := &collection{partitions: map[int32]map[int64]*kgo.Record{}}
 	step := func(timeout time.Duration) {

@@ -7,6 +7,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
+
+	"gofka/compat/login"
 )
 
 // franz drives franz-go and its kadm.
@@ -26,7 +28,7 @@ func newFranz(bootstrap string) (client, error) {
 func (f *franz) open(opts ...kgo.Opt) (*kgo.Client, error) {
 	// Metadata is looked at again soon: topics are new.
 	base := []kgo.Opt{kgo.SeedBrokers(addresses(f.bootstrap)...), kgo.MetadataMinAge(50 * time.Millisecond)}
-	return kgo.NewClient(append(base, opts...)...)
+	return kgo.NewClient(login.Franz(append(base, opts...)...)...)
 }
 
 func (f *franz) Close() { f.cl.Close() }

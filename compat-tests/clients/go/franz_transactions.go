@@ -6,6 +6,8 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
+
+	"gofka/compat/login"
 )
 
 // franzTransactions has a session where a group's offsets belong to its transactions.
@@ -15,9 +17,9 @@ type franzTransactions struct {
 }
 
 func (f *franz) Transactions(id string, from groupOf) (transactions, error) {
-	opts := []kgo.Opt{kgo.SeedBrokers(addresses(f.bootstrap)...),
-		kgo.MetadataMinAge(50 * time.Millisecond), kgo.TransactionalID(id),
-		kgo.RecordPartitioner(kgo.ManualPartitioner())}
+	opts := login.Franz(kgo.SeedBrokers(addresses(f.bootstrap)...),
+		kgo.MetadataMinAge(50*time.Millisecond), kgo.TransactionalID(id),
+		kgo.RecordPartitioner(kgo.ManualPartitioner()))
 	if from.group == "" {
 		cl, err := kgo.NewClient(opts...)
 		if err != nil {

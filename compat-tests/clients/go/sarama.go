@@ -27,6 +27,7 @@ func saramaConfig() *sarama.Config {
 	c.Consumer.Offsets.AutoCommit.Enable = false
 	c.Consumer.Group.Heartbeat.Interval = 500 * time.Millisecond
 	c.Consumer.Group.Session.Timeout = 6 * time.Second
+	saramaLogin(c)
 	return c
 }
 

@@ -17,9 +17,7 @@ type segment struct {
 
 func newSegment(bootstrap string) client {
 	var addr net.Addr = kafka.TCP(addresses(bootstrap)...)
-	// Cached metadata would hide new topics for longer; it is also the time limit for asking.
-	transport := &kafka.Transport{MetadataTTL: 2 * time.Second}
-	return &segment{bootstrap, &kafka.Client{Addr: addr, Transport: transport}}
+	return &segment{bootstrap, &kafka.Client{Addr: addr, Transport: segmentTransport()}}
 }
 
 func (s *segment) Close() { s.cl.Transport.(*kafka.Transport).CloseIdleConnections() }
@@ -240,7 +238,7 @@ func (s *segment) Producer(o produceOptions) (producer, error) {
 	w := &kafka.Writer{Addr: s.cl.Addr, Compression: codecs[o.codec],
 		RequiredAcks: kafka.RequireAll, BatchTimeout: 5 * time.Millisecond,
 		AllowAutoTopicCreation: true, BatchBytes: 1 << 20,
-		Transport: &kafka.Transport{MetadataTTL: 2 * time.Second},
+		Transport: segmentTransport(),
 		Balancer: kafka.BalancerFunc(func(m kafka.Message, _ ...int) int {
 			return m.WriterData.(int)
 		})}

@@ -38,7 +38,7 @@ func (s *segment) Member(group, topic string, o memberOptions) (member, error) {
 	if o.cooperative {
 		return nil, unsupported{"kafka-go has no cooperative rebalancing"}
 	}
-	joined, err := kafka.NewConsumerGroup(kafka.ConsumerGroupConfig{ID: group,
+	joined, err := kafka.NewConsumerGroup(kafka.ConsumerGroupConfig{ID: group, Dialer: segmentDialer(),
 		Brokers: addresses(s.bootstrap), Topics: []string{topic}, SessionTimeout: 6 * time.Second,
 		HeartbeatInterval: 500 * time.Millisecond, RebalanceTimeout: 10 * time.Second,
 		JoinGroupBackoff: 500 * time.Millisecond, StartOffset: kafka.FirstOffset})
@@ -121,7 +121,7 @@ func (s *segment) Take(group, topic string, count int) (first int64, taken int, 
 	r := kafka.NewReader(kafka.ReaderConfig{Brokers: addresses(s.bootstrap), Topic: topic,
 		GroupID: group, StartOffset: kafka.FirstOffset, MaxWait: 500 * time.Millisecond,
 		SessionTimeout: 6 * time.Second, HeartbeatInterval: 500 * time.Millisecond,
-		RebalanceTimeout: 10 * time.Second})
+		RebalanceTimeout: 10 * time.Second, Dialer: segmentDialer()})
 	defer func() { err = errors.Join(err, r.Close()) }()
 	ctx, cancel := brief()
 	defer cancel()

@@ -12,7 +12,7 @@ type segmentReader struct{ *channel }
 
 func (s *segment) open(topic string, partition int, o readOptions) *kafka.Reader {
 	c := kafka.ReaderConfig{Brokers: addresses(s.bootstrap), Topic: topic, Partition: partition,
-		MinBytes: 1, MaxBytes: 10 << 20, MaxWait: 500 * time.Millisecond}
+		MinBytes: 1, MaxBytes: 10 << 20, MaxWait: 500 * time.Millisecond, Dialer: segmentDialer()}
 	if o.fetchBytes > 0 {
 		c.MaxBytes = int(o.fetchBytes)
 	}

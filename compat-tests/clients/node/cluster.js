@@ -6,6 +6,7 @@ const { Kafka, logLevel, Partitioners, CompressionTypes, CompressionCodecs } = r
 const snappy = require('kafkajs-snappy')
 const lz4 = require('lz4js')
 const zstd = require('@bokuweb/zstd-wasm')
+const { login } = require('./login')
 
 CompressionCodecs[CompressionTypes.Snappy] = snappy
 CompressionCodecs[CompressionTypes.LZ4] = () => ({
@@ -104,7 +105,7 @@ class Cluster {
     }
     const brokers = this.bootstrap.split(',')
     return new Kafka({ brokers, clientId, retry, logLevel: logLevel.INFO, logCreator,
-      requestTimeout: 15000 })
+      requestTimeout: 15000, ...login() })
   }
 
   get group() {

@@ -49,6 +49,7 @@ pub(super) fn install() -> Result<(), SetupError> {
     for package in ["requests", "faults", "bench", "dashboards", "secured", "oauth"] {
         inputs.extend(java::files(&source.join(package), "go")?);
     }
+    inputs.extend(java::files(&source.join("login"), "go")?);
     inputs.extend([source.join("go.mod"), source.join("go.sum")]);
     once(&paths::tools().join("go"), &inputs, || {
         let programs = [

@@ -12,6 +12,7 @@ from aiokafka.coordinator.assignors.range import RangePartitionAssignor
 from aiokafka.coordinator.protocol import ConsumerProtocolMemberAssignment
 from aiokafka.structs import OffsetAndMetadata
 
+from . import login
 from .base import (
     PYTHON_OPTIONS,
     Client,
@@ -178,7 +179,7 @@ class Aiokafka(Client):
         self.run(self.admin.close())
 
     async def start(self, kind, *arguments, **config):
-        client = kind(*arguments, bootstrap_servers=self.bootstrap, **config)
+        client = kind(*arguments, bootstrap_servers=self.bootstrap, **login.for_python(), **config)
         await client.start()
         return client
 

@@ -22,6 +22,7 @@ from confluent_kafka.admin import (
     OffsetSpec,
 )
 
+from . import login
 from .base import Client, Member, Reader, Record, Refused, Transactional, error_name
 
 LIMIT = 30
@@ -170,6 +171,7 @@ class Confluent(Client):
     def __init__(self, bootstrap):
         super().__init__(bootstrap)
         self.common = {"bootstrap.servers": bootstrap, "reconnect.backoff.max.ms": 500}
+        self.common = {**login.for_librdkafka(), **self.common}
         self.admin = AdminClient(self.common)
         self.producers = {}
 

@@ -11,6 +11,7 @@ from kafka.coordinator.assignors.range import RangePartitionAssignor
 from kafka.protocol.consumer import OffsetSpec
 from kafka.structs import OffsetAndMetadata
 
+from . import login
 from .base import (
     PYTHON_OPTIONS,
     Client,
@@ -163,6 +164,7 @@ class KafkaPython(Client):
     def __init__(self, bootstrap):
         super().__init__(bootstrap)
         self.common = {"bootstrap_servers": bootstrap, "reconnect_backoff_max_ms": 500}
+        self.common.update(login.for_python())
         self.admin = KafkaAdminClient(**self.common)
         self.producers = {}
 

@@ -15,6 +15,7 @@ import threading
 import time
 from collections import defaultdict
 
+from . import login
 from .base import Client, Member, Reader, Record, Refused, Unsupported
 from .confluent import Confluent
 
@@ -180,7 +181,8 @@ class Kcat(Client):
 
     def command(self, *arguments):
         quick = ["-X", "reconnect.backoff.max.ms=500"]
-        return ["kcat", "-b", self.bootstrap, "-m", str(LIMIT), *quick, *arguments]
+        broker = [*login.for_kcat(), "-b", self.bootstrap]
+        return ["kcat", *broker, "-m", str(LIMIT), *quick, *arguments]
 
     def run(self, *arguments, data=None):
         """kcat's output; an error that it reports is raised."""

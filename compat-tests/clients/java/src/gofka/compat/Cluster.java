@@ -42,7 +42,7 @@ final class Cluster implements AutoCloseable {
 
     Admin admin() {
         if (admin == null) {
-            admin = Admin.create(Map.of("bootstrap.servers", bootstrap));
+            admin = Admin.create(pairs("bootstrap.servers", bootstrap));
         }
         return admin;
     }
@@ -69,7 +69,7 @@ final class Cluster implements AutoCloseable {
     }
 
     private static Map<String, Object> pairs(Object... config) {
-        Map<String, Object> all = new HashMap<>();
+        Map<String, Object> all = Login.settings();
         for (int i = 0; i < config.length; i += 2) {
             all.put((String) config[i], config[i + 1]);
         }

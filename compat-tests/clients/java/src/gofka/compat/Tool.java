@@ -58,6 +58,7 @@ final class Tool {
 
     List<String> exec(String name, String input, String... args) throws Exception {
         var main = Class.forName(TOOLS + name).getMethod("main", String[].class);
+        args = Login.arguments(name, cluster.bootstrap, args).toArray(String[]::new);
         PrintStream out = System.out;
         PrintStream err = System.err;
         InputStream in = System.in;
@@ -101,7 +102,7 @@ final class Tool {
                 ProcessHandle.current().info().command().orElse("java"), "-Xmx128m",
                 "-XX:TieredStopAtLevel=1", "-cp", System.getProperty("java.class.path"),
                 TOOLS + name));
-        command.addAll(List.of(args));
+        command.addAll(Login.arguments(name, cluster.bootstrap, args));
         Process process = new ProcessBuilder(command).redirectErrorStream(true).start();
         List<String> lines = new ArrayList<>();
         boolean stopped = false;
@@ -166,7 +167,8 @@ final class Tool {
     private List<String> plain(List<String> printed, int code) {
         List<String> seen = new ArrayList<>();
         for (String text : printed) {
-            String word = text.replace(cluster.topic, "TOPIC").replace(cluster.bootstrap, "BROKER")
+            String word = Login.unmentioned(text)
+                    .replace(cluster.topic, "TOPIC").replace(cluster.bootstrap, "BROKER")
                     .replaceAll("TopicId: \\S+", "TopicId: ID")
                     .replaceAll("\"logDir\":\"[^\"]*\"", "\"logDir\":\"DIR\"")
                     .replaceAll("\"log_dirs\":\\[\"/[^\"]*\"", "\"log_dirs\":[\"DIR\"")

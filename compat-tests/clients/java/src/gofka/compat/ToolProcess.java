@@ -24,7 +24,9 @@ final class ToolProcess {
         List<String> command = new ArrayList<>(List.of(
                 ProcessHandle.current().info().command().orElse("java"), "-Xmx128m",
                 "-XX:TieredStopAtLevel=1", "-cp", System.getProperty("java.class.path"),
-                "org.apache.kafka.tools.VerifiableConsumer", "--bootstrap-server", c.bootstrap,
+                "org.apache.kafka.tools.VerifiableConsumer"));
+        command.addAll(Login.arguments("VerifiableConsumer", c.bootstrap,
+                "--bootstrap-server", c.bootstrap,
                 "--topic", c.topic, "--group-id", group, "--session-timeout", "6000",
                 "--reset-policy", "earliest"));
         process = new ProcessBuilder(command).redirectError(ProcessBuilder.Redirect.DISCARD).start();
