@@ -2,6 +2,9 @@
 //! package name, produced with kcat and zstd into six partitions, read by a Java, a Python and a
 //! Go consumer group while the broker is killed (-9) and started again half-way. Every group
 //! must end with every record, exactly, in order per key.
+//!
+//! All of it goes through the TLS port that `gofka user add` opens. One user may write the index,
+//! one may read it, and a third has a topic of its own and is refused the index.
 
 use std::io::{BufRead, BufReader, Read, Write};
 use std::process::{ChildStdin, Command, Stdio};
@@ -13,8 +16,10 @@ use std::time::{Duration, Instant};
 use compat_tests::broker::{Broker, Kind};
 use compat_tests::driver::{Collected, Driver, WholeTopic, driver};
 use compat_tests::judge::brokers;
-use compat_tests::process::{Process, eventually, kcat_command};
+use compat_tests::ports;
+use compat_tests::process::{Process, eventually, kcat_command, passes};
 use compat_tests::setup::Tool;
+use compat_tests::user::User;
 
 /// One of each language.
 const GROUPS: [&str; 3] = ["kafka-clients", "confluent-kafka", "franz-go"];
@@ -84,6 +89,49 @@ fn feed(mut kcat: ChildStdin, packages: &[Package], go_on: &Receiver<()>) {
     }
 }
 
+/// Users of three rights.
+struct Users {
+    writer: User,
+    reader: User,
+    stranger: User,
+}
+
+impl Users {
+    fn add(broker: &Broker) -> Self {
+        Self {
+            writer: User::add(broker, "writer", "--topics packages --write"),
+            reader: User::add(broker, "reader", "--topics packages --groups readers-* --read"),
+            stranger: User::add(broker, "stranger", "--topics notes --groups notes --read --write"),
+        }
+    }
+
+    /// Each is refused what is not theirs. A record that got in would change the checksum.
+    fn keep_to_their_rights(&self) {
+        let Self { writer, reader, stranger } = self;
+        let (write, read) = ("-P -t packages /etc/hostname", "-C -t packages -o beginning -e");
+        for (user, line, refusal) in [
+            (stranger, read, "Topic authorization failed"),
+            (stranger, write, "Topic authorization failed"),
+            (stranger, "-e -G readers-franz-go notes", "may not describe the group"),
+            (reader, write, "Topic authorization failed"),
+            (writer, read, "Topic authorization failed"),
+        ] {
+            let output = kcat_as(user).args(line.split(' ')).output().expect("kcat runs");
+            let is_refused = String::from_utf8_lossy(&output.stderr).contains(refusal);
+            assert!(is_refused && output.stdout.is_empty(), "{line}: {output:?}");
+        }
+        passes(kcat_as(stranger).args("-P -t notes /etc/hostname".split(' ')));
+        let listed = passes(kcat_as(stranger).arg("-L"));
+        assert!(listed.contains("\"notes\"") && !listed.contains(TOPIC), "{listed}");
+    }
+}
+
+fn kcat_as(user: &User) -> Command {
+    let mut command = kcat_command();
+    command.arg("-F").arg(user.file("librdkafka.conf"));
+    command
+}
+
 /// A group that reads, and how far it has come.
 struct Group {
     client: &'static str,
@@ -91,8 +139,11 @@ struct Group {
 }
 
 impl Group {
-    fn start(driver: Driver, what: WholeTopic) -> Self {
+    fn start(driver: Driver, what: WholeTopic, user: Option<&User>) -> Self {
         let mut command = driver.consume_all(what);
+        if let Some(user) = user {
+            user.log_in(&mut command);
+        }
         command.stdin(Stdio::null()).stdout(Stdio::piped()).stderr(Stdio::piped());
         let process = Process::spawn(&mut command, None).expect("the driver starts");
         Self { client: driver.client, process }
@@ -117,8 +168,8 @@ impl Group {
     }
 }
 
-fn kcat(bootstrap: &str) -> Process {
-    let mut command = kcat_command();
+fn kcat(bootstrap: &str, user: Option<&User>) -> Process {
+    let mut command = user.map_or_else(kcat_command, kcat_as);
     command
         .args(["-P", "-E", "-q", "-b", bootstrap, "-t", TOPIC, "-z", "zstd"])
         .args(["-K", "\u{1f}", "-D", "\u{1e}"])
@@ -129,18 +180,31 @@ fn kcat(bootstrap: &str) -> Process {
     Process::spawn(&mut command, None).expect("kcat starts")
 }
 
+/// Apache Kafka has no users here, and is spoken to in plain text.
+fn start(kind: Kind) -> (Broker, Option<Users>) {
+    let mut broker = Broker::prepare(kind, &[("num.partitions", "6")]);
+    if kind == Kind::Gofka {
+        // No other test takes this port while the broker is down.
+        broker.set("tls.addr", &format!("127.0.0.1:{}", ports::free()));
+    }
+    broker.resume();
+    let users = (kind == Kind::Gofka).then(|| Users::add(&broker));
+    (broker, users)
+}
+
 fn run(kind: Kind, drivers: &[Driver]) {
     let packages = package_index();
     let expected = checksum(&packages);
     let bytes: usize = packages.iter().map(|package| package.stanza.len()).sum();
-    let mut broker = Broker::start(kind, &[("num.partitions", "6")]);
-    let bootstrap = broker.bootstrap();
+    let (mut broker, users) = start(kind);
+    let (writer, reader) = users.as_ref().map(|users| (&users.writer, &users.reader)).unzip();
+    let bootstrap = reader.map_or_else(|| broker.bootstrap(), |user| user.bootstrap.clone());
     // What is in kcat's own buffer then has not been sent.
     let (count, enough) = (packages.len(), packages.len() * 2 / 5);
     println!("{count} packages, {} MB, by kcat with zstd into 6 partitions", bytes / 1_000_000);
     let read: Vec<AtomicUsize> = drivers.iter().map(|_| AtomicUsize::new(0)).collect();
     let (other_half, go_on) = sync_channel(1);
-    let mut producer = kcat(&bootstrap);
+    let mut producer = kcat(&bootstrap, writer);
     let input = producer.child().stdin.take().expect("a pipe");
     let collected: Vec<Result<Collected, String>> = thread::scope(|scope| {
         let packages = &packages;
@@ -149,12 +213,13 @@ fn run(kind: Kind, drivers: &[Driver]) {
             let group = format!("readers-{}", driver.client);
             let (bootstrap, group) = (bootstrap.as_str(), group.as_str());
             let what = WholeTopic { bootstrap, group, topic: TOPIC, records: count };
-            let group = Group::start(*driver, what);
+            let group = Group::start(*driver, what, reader);
             scope.spawn(move || group.follow(read))
         };
         let groups: Vec<_> = drivers.iter().zip(&read).map(follow).collect();
         let furthest = || read.iter().map(|r| r.load(Ordering::Relaxed)).max().unwrap_or(0);
         assert!(eventually(LIMIT, || furthest() >= enough), "no group came half-way");
+        users.iter().for_each(Users::keep_to_their_rights);
         let read: Vec<usize> = read.iter().map(|r| r.load(Ordering::Relaxed)).collect();
         other_half.send(()).expect("kcat is being fed");
         broker.kill();
@@ -165,6 +230,7 @@ fn run(kind: Kind, drivers: &[Driver]) {
     });
     let delivered = producer.wait(LIMIT).is_some_and(|status| status.success());
     assert!(delivered, "kcat did not deliver every record");
+    users.iter().for_each(Users::keep_to_their_rights);
     for outcome in collected {
         let group = outcome.unwrap_or_else(|error| panic!("{error}"));
         let Collected { client, count: read, duplicates, order_ok, checksum } = group;
