@@ -33,7 +33,8 @@ fn a_cluster_keeps_its_promises_through_a_mix_of_faults() {
 fn inject_faults() {
     let seed = env::var("COMPAT_SEED").map_or(SEED, |seed| seed.parse().expect("a number"));
     println!("COMPAT_SEED={seed}");
-    let run = Run { durability: Durability::Auto, faults: Fault::MIXED, times: FAULTS, seed };
+    let (durability, faults) = (Durability::Auto, Fault::MIXED);
+    let run = Run { durability, faults, times: FAULTS, seed, has_users: true };
     let report = run::run(&run).unwrap_or_else(|error| panic!("{error}"));
     println!("{report}");
     assert!(report.complaints.is_empty(), "{report}");

@@ -6,7 +6,7 @@
 //! `test_bed` with clients from `faults::load`, judged by `faults::checks`; `lag` has nodes fall
 //! behind; `logs` reads what the replicas have on disk, `metadata_log` what the controllers have;
 //! `metadata` has topics changed at all nodes and judges the answers; `upgrade` has nodes go from
-//! one release to another.
+//! one release to another; `users` says whether users and their rights have survived.
 
 pub mod admin_client;
 pub mod fault;
@@ -19,6 +19,7 @@ pub mod network;
 pub mod run;
 mod test_bed;
 pub mod upgrade;
+mod users;
 pub mod watch;
 
 use std::io;

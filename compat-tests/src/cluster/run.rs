@@ -7,8 +7,9 @@ use super::fault::{Fault, Role};
 use super::gap::gaps;
 pub use super::test_bed::WORKLOAD;
 use super::test_bed::{PARTITIONS, TOPIC, TestBed};
+use super::users::Users;
 use super::watch::Watch;
-use super::{Cluster, Environment, NODES, logs, metadata, metadata_log};
+use super::{Cluster, Environment, NODE_JVM, NODES, logs, metadata, metadata_log};
 use crate::faults::checks::{Guarantees, Loss};
 use crate::faults::history::History;
 use crate::faults::load::{Client, Load, Workload};
@@ -37,6 +38,8 @@ pub struct Run {
     pub faults: &'static [Fault],
     pub times: usize,
     pub seed: u64,
+    /// Whether the cluster has users and ACLs, and so TLS between its nodes. For Gofka only.
+    pub has_users: bool,
 }
 
 impl Run {
@@ -82,8 +85,15 @@ pub fn run(run: &Run) -> Result<Report, String> {
     let (kind, title) = (run.durability.broker(), run.title());
     let traces = traces(kind, &title).map_err(|error| error.to_string())?;
     let settings = [run.durability.settings(), &[SETTINGS]].concat();
-    let cluster = Cluster::start(kind, &settings, run.environment());
+    let mut cluster = Cluster::prepare(kind, &settings, run.environment(), NODE_JVM);
+    let users = if run.has_users {
+        Some(Users::form(&mut cluster, run.times.max(1)))
+    } else {
+        cluster.form();
+        None
+    };
     let mut test_bed = TestBed::new(cluster, traces, run.workload());
+    test_bed.users = users;
     let outcome = inject_faults(&mut test_bed, run);
     test_bed.leave_traces();
     let (history, loss) = outcome.map_err(|error| format!("{kind:?} {title}: {error}"))?;
@@ -125,8 +135,10 @@ fn inject_faults(test_bed: &mut TestBed, run: &Run) -> Result<(History, Option<L
         eventually(seed.between(AFTER.0, AFTER.1), || false);
         let fault = run.faults[seed.below(run.faults.len() as u64) as usize];
         test_bed.injected.push(fault.name());
+        test_bed.remove_a_user();
         let over =
             fault.inject(test_bed, &mut load).and_then(|()| all_is_well(test_bed, &mut load));
+        let over = over.and_then(|()| test_bed.check_users());
         over.map_err(|error| format!("{}: {error}", fault.name()))?;
     }
     if let Some(changes) = changes {
@@ -154,6 +166,7 @@ fn all_lose_power(
     loads: Vec<Load>,
 ) -> Result<(History, Option<Loss>), String> {
     test_bed.injected.push(Fault::AllLosePower.name());
+    test_bed.remove_a_user();
     test_bed.fault_begins();
     let cut = test_bed.lose_power(&[0, 1, 2])?;
     for load in loads {
@@ -161,6 +174,7 @@ fn all_lose_power(
     }
     test_bed.cluster.start_again();
     test_bed.in_sync()?;
+    test_bed.check_users()?;
     let mut first = History::default();
     test_bed.read_into(&mut first)?;
     let loss = loss(run.durability.broker(), (WINDOW, WINDOW), cut, first.last());

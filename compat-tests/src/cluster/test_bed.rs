@@ -5,6 +5,7 @@ use std::fs;
 use std::path::PathBuf;
 
 use super::network::Network;
+use super::users::Users;
 use super::{Cluster, NODES, metadata};
 use crate::broker::within;
 use crate::faults::disk::{Cut, Disk, Plug};
@@ -40,6 +41,8 @@ pub const WORKLOAD: Workload = Workload {
 #[derive(Debug)]
 pub(super) struct TestBed {
     pub(super) cluster: Cluster,
+    /// Its users, if it has any.
+    pub(super) users: Option<Users>,
     traces: PathBuf,
     /// The names of the faults that were injected.
     pub(super) injected: Vec<String>,
@@ -63,6 +66,7 @@ impl TestBed {
     pub(super) fn new(cluster: Cluster, traces: PathBuf, workload: Workload) -> Self {
         Self {
             cluster,
+            users: None,
             workload,
             traces,
             injected: Vec::new(),
@@ -148,6 +152,18 @@ impl TestBed {
         if in_sync { Ok(()) } else { Err("the replicas do not come in sync".to_owned()) }
     }
 
+    /// Removes a user, where the cluster has users.
+    pub(super) fn remove_a_user(&mut self) {
+        if let Some(users) = &mut self.users {
+            users.remove_one(&self.cluster);
+        }
+    }
+
+    /// Fails unless each node has the users and rights that it should, if any.
+    pub(super) fn check_users(&self) -> Result<(), String> {
+        self.users.as_ref().map_or(Ok(()), Users::check)
+    }
+
     /// Starts franz-go's clients. Their first producer has the number `first`, which no other
     /// producer of the run may have.
     pub(super) fn load(&self, first: usize) -> Load {
@@ -162,9 +178,11 @@ impl TestBed {
         Load::start(&mut command, &self.trace(&format!("load-{number}")))
     }
 
-    /// Starts clients that change topics at all nodes.
+    /// Starts clients that change topics at all nodes. Where there are users, that takes a login.
     pub(super) fn changes(&self) -> Load {
-        Load::start(&mut metadata::changes(&self.cluster.bootstrap()), &self.trace("metadata"))
+        let without_login = || metadata::changes(&self.cluster.bootstrap());
+        let mut command = self.users.as_ref().map_or_else(without_login, Users::changes);
+        Load::start(&mut command, &self.trace("metadata"))
     }
 
     /// Starts clients on the host of a node, which lose their connection with the node's cable.

@@ -83,6 +83,9 @@ pub(crate) struct Options {
     /// Leave out Apache Kafka, which shows what the judge can find
     #[arg(long)]
     no_kafka: bool,
+    /// Give Gofka's clusters no users, so that their nodes speak plain text, as Kafka's do here
+    #[arg(long)]
+    no_users: bool,
     /// Put what all of it came to into docs/durability.md
     #[arg(long)]
     write: bool,
@@ -204,7 +207,9 @@ fn clusters(options: &Options, seed: u64, results: &mut Results) -> usize {
             if durability == Durability::AsShipped && !faults[0].is_for_kafka() {
                 continue;
             }
-            let run = cluster::run::Run { durability, faults, times: options.times, seed };
+            let has_users = durability != Durability::AsShipped && !options.no_users;
+            let times = options.times;
+            let run = cluster::run::Run { durability, faults, times, seed, has_users };
             if run.title().contains(&options.only) {
                 let report = cluster::run::run(&run);
                 wrong += usize::from(!results.passed(Fault::Cluster, durability, report));

@@ -7,6 +7,7 @@
 //	faults cut --mount M                      takes the power from a file system when told to
 //	faults metadata --bootstrap B,B,B         changes topics at all nodes until SIGTERM
 //	faults linear --out F                     judges what that wrote
+//	faults rights --bootstrap B --topic T,T   says what one node lets a user do
 package main
 
 import (
@@ -18,6 +19,8 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
+
+	"gofka/compat/login"
 )
 
 // options are those of all three commands.
@@ -99,7 +102,7 @@ func connect(o options, more ...kgo.Opt) *kgo.Client {
 		kgo.UnknownTopicRetries(-1),
 		kgo.MetadataMinAge(50 * time.Millisecond),
 	}
-	client, err := kgo.NewClient(append(options, more...)...)
+	client, err := kgo.NewClient(login.Franz(append(options, more...)...)...)
 	must(err)
 	return client
 }
@@ -120,7 +123,7 @@ func hasty(o options) []kgo.Opt {
 
 func main() {
 	if len(os.Args) < 2 {
-		must(fmt.Errorf("load, read, cut, metadata or linear"))
+		must(fmt.Errorf("load, read, cut, metadata, linear or rights"))
 	}
 	o := parse(os.Args[2:])
 	switch os.Args[1] {
@@ -134,6 +137,8 @@ func main() {
 		metadata(o)
 	case "linear":
 		linear(o)
+	case "rights":
+		rights(o)
 	default:
 		must(fmt.Errorf("no command %q", os.Args[1]))
 	}
