@@ -59,6 +59,10 @@ fn tools(scenario: &str) -> Option<Value> {
                 "exit 1",
             ],
         }),
+        "allowed-tools" => json!({
+            "user_add": ["Completed updating config for user bob."],
+            "quotas_of_ips": ["Quota configs for ip '10.0.0.1' are [connection_creation_rate=7.0]"],
+        }),
         "verifiable-tools" => json!({"half": {"records": 60}, "rest": {"records": 30}}),
         _ => return None,
     };

@@ -76,7 +76,8 @@ impl Tools {
 pub(crate) fn kafka() -> Result<(), String> {
     let environment = [("COMPAT_BROKERS", "kafka"), ("UPDATE", "1")];
     // All clients go through restarts together, and each test of them writes about all.
-    for (test, threads) in [("scenarios", "2"), ("restarts", "1"), ("settings", "1")] {
+    let tests = [("scenarios", "2"), ("restarts", "1"), ("settings", "1"), ("security_tools", "1")];
+    for (test, threads) in tests {
         let arguments = ["test", "-p", "compat-tests", "--test", test, "--", "--test-threads"];
         step::cargo(test, &[&arguments[..], &[threads]].concat(), &environment)?;
     }
@@ -113,7 +114,11 @@ pub(crate) fn secured() -> Result<(), String> {
     compat_alone("secured", &arguments, &[("COMPAT_SCENARIOS", "all")])
 }
 
-fn compat_alone(name: &str, arguments: &[&str], environment: &[(&str, &str)]) -> Result<(), String> {
+fn compat_alone(
+    name: &str,
+    arguments: &[&str],
+    environment: &[(&str, &str)],
+) -> Result<(), String> {
     release_build()?;
     let binary = release_binary().display().to_string();
     step::cargo(name, arguments, &[environment, &[("GOFKA_BIN", &binary)]].concat())

@@ -49,6 +49,8 @@ final class ToolScenarios {
         ALL.put("move-tools", ToolQuorum::moves);
         ALL.put("quorum-tools", ToolQuorum::members);
         ALL.put("security-tools", ToolSecurity::run);
+        ALL.put("allowed-tools", ToolRights::allowed);
+        ALL.put("refused-tools", ToolRights::refused);
         ALL.put("idempotent.1", ToolScenarios::idempotentWrite);
         ALL.put("idempotent.2", ToolScenarios::idempotentRead);
         ALL.put("read-committed", ToolWider::readCommitted);
