@@ -39,7 +39,7 @@ def main(bootstrap: str, ca_file: str) -> None:
     try:
         Producer(bootstrap, {**settings, "sasl.password": "?"}, retry=RetryPolicy(limit=3)).open()
     except ConnectionError as error:
-        assert "`sasl.`" in str(error), error
+        assert "`sasl.password`" in str(error), error
     else:
         raise AssertionError("a wrong password is let in")
 

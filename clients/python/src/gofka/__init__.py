@@ -30,6 +30,7 @@ from .message import Message
 from .pool import ConnectionPool
 from .producer import Delivery, Producer
 from .retry import RetryPolicy
+from .settings_file import read_settings
 
 __all__ = [
     "AdminClient",
@@ -51,4 +52,5 @@ __all__ = [
     "ProduceError",
     "Producer",
     "RetryPolicy",
+    "read_settings",
 ]

@@ -6,6 +6,7 @@ Used by producers, members of groups and administrators.
 from __future__ import annotations
 
 import logging
+import os
 from typing import (
     Any,
     Callable,
@@ -25,9 +26,11 @@ from confluent_kafka import KafkaError, KafkaException
 
 from .errors import ConnectionError, GofkaError, explain, reason
 from .retry import RetryPolicy
+from .settings_file import read_settings
 
-Settings = Mapping[str, Any]
-"""Settings of Kafka's client (librdkafka) by the names that they have there."""
+Settings = Union[Mapping[str, Any], str, "os.PathLike[str]"]
+"""Settings of Kafka's client (librdkafka) by the names that they have there, or the path of a
+folder or a file with them, as `gofka user add NAME --settings DIR` writes it."""
 
 Addresses = Union[str, Sequence[str]]
 """Where to find a first broker: `host:port`, or several of them, as a list or with commas."""
@@ -45,6 +48,7 @@ _ANSWER_LIMIT_MAX = 10.0
 _BOOTSTRAP = ("bootstrap.servers", "metadata.broker.list")
 # That every broker is down says less than why the last one was.
 _WITHOUT_REASON = (KafkaError._ALL_BROKERS_DOWN, KafkaError._TIMED_OUT)
+_REFUSALS = {KafkaError._AUTHENTICATION: "the login is refused", KafkaError._SSL: "TLS fails"}
 
 
 class Client(Protocol):
@@ -64,6 +68,8 @@ class Connection:
         self.retry = retry
         self.given_up = False
         """Set where nobody waits for the client any more: it is not opened then."""
+        if isinstance(settings, (str, os.PathLike)):
+            settings = read_settings(settings) if settings else None
         settings = dict(settings or {})
         # What Kafka's client has for topics apart means the same among the others.
         self._settings = {**settings.pop("default.topic.config", {}), **settings}
@@ -75,7 +81,7 @@ class Connection:
         self._trouble: Optional[KafkaError] = None
         self._own_error_cb = self._settings.pop("error_cb", None)
 
-    def config(self, defaults: Settings, needed: Settings = {}) -> Dict[str, Any]:
+    def config(self, defaults: Mapping[str, Any], needed: Mapping[str, Any] = {}) -> Dict[str, Any]:
         """Our defaults, what the user has set, and what we need."""
         return {
             # Connections that fail are told by `_hear`, once and not at each attempt.
@@ -119,13 +125,14 @@ class Connection:
                 raise GofkaError("opening was cancelled")
             if error is not None:
                 raise self._unreachable(error)
+            self._trouble = None
             return {name: len(topic.partitions) for name, topic in found.items()}
 
         return self.retry.run(attempt)
 
     def _unreachable(self, error: KafkaError) -> ConnectionError:
         trouble = self._trouble or error
-        what = f"no broker answers at {self.bootstrap}"
+        what = f"{_REFUSALS.get(trouble.code(), 'no broker answers')} at {self.bootstrap}"
         found = explain(ConnectionError, what, trouble)
         if trouble.code() in (KafkaError._TRANSPORT, KafkaError._TIMED_OUT):
             found.args = (f"{found}; start one there, or correct the address",)
@@ -135,7 +142,9 @@ class Connection:
         if error.code() == KafkaError._ALL_BROKERS_DOWN:
             why = (self._trouble or error).str()
             log.warning("no broker of %s answers, trying on: %s", self.bootstrap, why)
-        if error.code() not in _WITHOUT_REASON:
+        # A certificate that is not trusted comes as an error of TLS and of the transport, by turns.
+        is_refused = self._trouble is not None and self._trouble.code() in _REFUSALS
+        if error.code() in _REFUSALS or not (is_refused or error.code() in _WITHOUT_REASON):
             self._trouble = error
         if self._own_error_cb is not None:
             try:

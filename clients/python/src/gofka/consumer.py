@@ -33,9 +33,9 @@ class Consumer:
 
     def __init__(
         self,
-        bootstrap: str,
-        group: str,
-        topics: Sequence[str],
+        bootstrap: Optional[str] = None,
+        group: str = "",
+        topics: Sequence[str] = (),
         settings: Optional[Settings] = None,
         *,
         retry: RetryPolicy = RetryPolicy(),

@@ -84,16 +84,26 @@ RETRIABLE = frozenset(
 )
 
 _REFUSED = "check `security.protocol` and the `sasl.` and `ssl.` settings"
-_NOT_ALLOWED = "have an administrator allow it, or use another `sasl.username`"
+_WRONG_PASSWORD = (
+    "`sasl.username` or `sasl.password` is wrong, or the user is gone; the broker's log says which"
+)
+_UNTRUSTED = (
+    "the broker's certificate is not trusted: `ssl.ca.location` has to name the authority of this "
+    "cluster (`gofka cert show --pem`), and the certificate the host that is dialled"
+)
+_NOT_ALLOWED = (
+    "this user lacks a right to the {}: have an administrator allow it (`gofka acl add`), or use "
+    "another `sasl.username`"
+)
 _NO_TOPIC = "create the topic first, for example with `AdminClient.create_topic`"
 
 _ADVICE = {
     KafkaError._AUTHENTICATION: _REFUSED,
     KafkaError.SASL_AUTHENTICATION_FAILED: _REFUSED,
     KafkaError._SSL: _REFUSED,
-    KafkaError.TOPIC_AUTHORIZATION_FAILED: _NOT_ALLOWED,
-    KafkaError.GROUP_AUTHORIZATION_FAILED: _NOT_ALLOWED,
-    KafkaError.CLUSTER_AUTHORIZATION_FAILED: _NOT_ALLOWED,
+    KafkaError.TOPIC_AUTHORIZATION_FAILED: _NOT_ALLOWED.format("topic"),
+    KafkaError.GROUP_AUTHORIZATION_FAILED: _NOT_ALLOWED.format("group"),
+    KafkaError.CLUSTER_AUTHORIZATION_FAILED: _NOT_ALLOWED.format("cluster"),
     KafkaError.UNKNOWN_TOPIC_OR_PART: _NO_TOPIC,
     KafkaError._UNKNOWN_TOPIC: _NO_TOPIC,
     KafkaError._UNKNOWN_PARTITION: "the topic has fewer partitions than that",
@@ -117,13 +127,21 @@ _ADVICE = {
     KafkaError.NON_EMPTY_GROUP: "stop the group's members first",
 }
 
+# Causes that share their code with others, by the words of brokers and of OpenSSL.
+_ADVICE_BY_WORDS = {
+    "invalid credentials": _WRONG_PASSWORD,
+    "Invalid username or password": _WRONG_PASSWORD,
+    "certificate verify failed": _UNTRUSTED,
+}
+
 E = TypeVar("E", bound=GofkaError)
 
 
 def explain(kind: Type[E], what: str, error: KafkaError) -> E:
     """An error of this kind that says what failed, why, and what to do."""
     code = error.code()
-    advice = _ADVICE.get(code)
+    by_words = (advice for words, advice in _ADVICE_BY_WORDS.items() if words in error.str())
+    advice = next(by_words, _ADVICE.get(code))
     text = f"{what}: {error.str()}" + (f"; {advice}" if advice else "")
     return kind(text, code, error.name(), code in RETRIABLE)
 
