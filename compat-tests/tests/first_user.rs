@@ -61,6 +61,9 @@ fn every_family_comes_in_by_what_one_command_has_made() {
     let refused = node.as_user("alice", "topic create payments");
     assert!(refused.contains("TOPIC_AUTHORIZATION_FAILED"), "{refused}");
 
+    fs::rename(node.file("alice", ""), node.file("moved", "")).expect("its own folder");
+    assert_eq!(node.as_user("moved", "topic list"), "");
+
     let authority = node.file("root", "ca.pem");
     let mut python = Command::new(setup::python());
     python.arg("-B").arg(paths::clients().join("python/secured.py"));

@@ -73,6 +73,7 @@ impl Access {
         let bytes = std::fs::read(file)
             .map_err(|error| format!("{}: {}", file.display(), user_messages::plain(&error)))?;
         let mut settings = Settings::of(&file.display().to_string(), &encoding::text(&bytes))?;
+        settings.look_beside(file);
         let access = Self::of(servers, &mut settings)?;
         if let Some(unused) = settings.unused() {
             say(&format!("gofka: {unused}"));

@@ -2,7 +2,7 @@
 //! it uses; the user is told of those that are left.
 
 use std::collections::BTreeMap;
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 
 use gofka_core::config::properties;
 
@@ -57,6 +57,16 @@ impl Settings {
         let left =
             pairs.iter().zip(1..).map(|((key, value), at)| ((*key).into(), (at, value.clone())));
         Self { file: "the console's settings".to_owned(), left: left.collect() }
+    }
+
+    /// Where `ssl.ca.location` leads nowhere from here, takes the file of that name beside `file`:
+    /// the folder of `gofka user add --settings` serves wherever it is copied to.
+    pub(super) fn look_beside(&mut self, file: &Path) {
+        let Some((_, named)) = self.left.get_mut("ssl.ca.location") else { return };
+        let beside = Path::new(named).file_name().map(|name| file.with_file_name(name));
+        if let Some(beside) = beside.filter(|it| it.is_file() && !Path::new(named).exists()) {
+            *named = beside.display().to_string();
+        }
     }
 
     /// The value of `key`, if it has one.
