@@ -80,6 +80,7 @@ impl Pages {
     }
 
     /// Whether browsers are served too.
+    #[cfg_attr(not(feature = "commands"), expect(clippy::unused_self, reason = "there is none"))]
     pub(crate) const fn has_console(&self) -> bool {
         #[cfg(feature = "commands")]
         return self.console.is_some();
