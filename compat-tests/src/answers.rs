@@ -5,7 +5,6 @@
 //! both brokers' answers there.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::ops::RangeInclusive;
 use std::path::Path;
 use std::process::Command;
 use std::{env, fmt, fs};
@@ -121,20 +120,15 @@ pub fn complaints(kafka: &Lines, gofka: &Lines, known: &[KnownDifference]) -> Ve
 }
 
 /// Announced APIs and versions that no case asks, of those that matter: `matters` is told an API's
-/// key, a version, and all that are served.
-pub fn unasked(
-    gofka: &Broker,
-    lines: &Lines,
-    matters: impl Fn(i16, i16, &RangeInclusive<i16>) -> bool,
-) -> Vec<String> {
+/// key.
+pub fn unasked(gofka: &Broker, lines: &Lines, matters: impl Fn(i16) -> bool) -> Vec<String> {
     let asked: BTreeSet<(i16, i16)> = lines.values().map(|l| (l.api, l.version)).collect();
     let mut found = Vec::new();
     for (key, lowest, highest) in wire::announced(gofka.address()).expect("it answers") {
         // Announced for older clients, and refused.
         let lowest = if key == 0 { 3 } else { lowest };
-        let served = lowest..=highest;
-        for version in served.clone() {
-            if matters(key, version, &served) && !asked.contains(&(key, version)) {
+        for version in lowest..=highest {
+            if matters(key) && !asked.contains(&(key, version)) {
                 found.push(format!("no case asks API {key} at version {version}"));
             }
         }

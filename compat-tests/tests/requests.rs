@@ -62,7 +62,7 @@ fn raw_requests_are_answered_as_kafka_answers() {
     let found = complaints(&kafka_lines, &gofka_lines, KNOWN_DIFFERENCES);
     let mut found: Vec<String> = found.iter().map(ToString::to_string).collect();
     if part().is_empty() {
-        found.extend(unasked(&gofka, &gofka_lines, |_, _, _| true));
+        found.extend(unasked(&gofka, &gofka_lines, |_| true));
     }
     assert!(found.is_empty(), "{} differences:\n{}", found.len(), found.join("\n"));
 }

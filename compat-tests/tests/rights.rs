@@ -135,9 +135,7 @@ fn users_may_do_what_they_may_do_in_kafka() {
     let gofka_lines = answers::read(Kind::Gofka, &said[1]);
     let mut found = gathered(&complaints(&kafka_lines, &gofka_lines, KNOWN_RIGHTS));
     if part().is_empty() {
-        found.extend(unasked(&gofka.broker, &gofka_lines, |key, version, served| {
-            !NEED_NONE.contains(&key) && [served.start(), served.end()].contains(&&version)
-        }));
+        found.extend(unasked(&gofka.broker, &gofka_lines, |key| !NEED_NONE.contains(&key)));
     }
     assert!(found.is_empty(), "{} differences:\n{}", found.len(), found.join("\n"));
 }

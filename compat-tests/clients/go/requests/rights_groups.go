@@ -14,7 +14,7 @@ var groupRights = []testCase{
 	{kmsg.LeaveGroup, "rights/leave-group", mayLeave, nil},
 	{kmsg.SyncGroup, "rights/member", mayBeMember, atTop()},
 	{kmsg.ConsumerGroupHeartbeat, "rights/consumer-group-heartbeat", mayBeConsumer, nil},
-	{kmsg.OffsetCommit, "rights/offset-commit", mayCommit, atEnds},
+	{kmsg.OffsetCommit, "rights/offset-commit", mayCommit, nil},
 	{kmsg.OffsetFetch, "rights/offset-fetch", mayFetchOffsets, nil},
 	{kmsg.OffsetDelete, "rights/offset-delete", mayDeleteOffsets, nil},
 	{kmsg.DescribeGroups, "rights/describe-groups", mayDescribeGroups, nil},

@@ -16,7 +16,7 @@ var topicRights = []testCase{
 	{kmsg.DescribeLogDirs, "rights/describe-log-dirs", mayDescribeLogDirs, nil},
 	{kmsg.CreateTopics, "rights/create-topics", mayCreateTopics, nil},
 	{kmsg.CreatePartitions, "rights/create-partitions", mayCreatePartitions, nil},
-	{kmsg.DeleteTopics, "rights/delete-topics", mayDeleteTopics, atEnds},
+	{kmsg.DeleteTopics, "rights/delete-topics", mayDeleteTopics, nil},
 }
 
 // onlyThings leaves in lists of everything what is there for all users, and stays.
