@@ -89,6 +89,7 @@ pub const KNOWN_DIFFERENCES: &[KnownDifference] = &[
     known("describe-configs/all-keys", 4..=4, "BROKER log.dir.min.free.bytes", OURS),
     known("describe-configs/all-keys", 4..=4, "BROKER log.encoding", OURS),
     known("describe-configs/all-keys", 4..=4, "BROKER log.level", OURS),
+    known("describe-configs/all-keys", 4..=4, "BROKER metrics.access", OURS),
     known("describe-configs/all-keys", 4..=4, "BROKER node.id/0", "a node id may be a word"),
     known("describe-configs/all-keys", 4..=4, "BROKER peers", OURS),
     known("describe-configs/all-keys", 4..=4, "BROKER raft.addr", OURS),
