@@ -45,6 +45,7 @@ const COMMANDS: &[Row] = &[
     ("cert renew", "", Output, ""),
     ("cert replace", "", Output, ""),
     ("cert show", "", Output, ""),
+    ("cert use", "--own", Output, "DATA/nothing.pem"),
     ("cluster invite", "", Output, ""),
     ("cluster status", "", Output, ""),
     ("completions", "bash", Output, ""),
@@ -80,6 +81,7 @@ const COMMANDS: &[Row] = &[
     ("user list", "", Output, ""),
     ("user passwd", "ann", Password, "nobody"),
     ("user remove", "OWN --yes", Nothing, "nobody --yes"),
+    ("user token", "ann", Output, "nobody"),
 ];
 
 /// Those that need no broker.
