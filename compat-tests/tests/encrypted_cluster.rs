@@ -12,6 +12,7 @@ use compat_tests::ports;
 use compat_tests::process::{eventually, passes};
 use compat_tests::setup::{LAST_RELEASE, Tool, last_release};
 use compat_tests::shell::{self, Done};
+use compat_tests::user::User;
 
 const WORKLOAD: Workload = Workload { admin: false, ..run::WORKLOAD };
 /// Records in each partition between two changes.
@@ -158,15 +159,11 @@ fn the_secret_lets_nodes_in_and_voters_have_the_authoritys_key() {
 
 fn a_former_voter_deletes_it(cluster: &Cluster) {
     Tool::Kafka.ensure();
-    let dir = tempfile::tempdir().expect("a folder");
-    gofka(&cluster.nodes[0], &format!("user add root --admin --settings {}", dir.path().display()));
-    let settings = dir.path().join("java.properties");
-    let text = fs::read_to_string(&settings).expect("it is written");
-    let servers = text.lines().find_map(|line| line.strip_prefix("bootstrap.servers="));
+    let root = User::add(&cluster.nodes[0], "root", "--admin");
     let quorum = |words: &str| {
         let mut tool = kafka_command("org.apache.kafka.tools.MetadataQuorumCommand");
-        tool.args(["--bootstrap-server", servers.expect("addresses"), "--command-config"]);
-        passes(tool.arg(&settings).args(words.split(' ')))
+        tool.args(["--bootstrap-server", &root.bootstrap, "--command-config"]);
+        passes(tool.arg(root.file("java.properties")).args(words.split(' ')))
     };
     let members = quorum("describe --replication");
     let follower = members.lines().find(|line| line.contains("Follower")).expect("one follows");

@@ -10,7 +10,7 @@ use gofka_core::tagged_fields::CONSOLE;
 use rdkafka::ClientContext;
 use rdkafka::config::RDKafkaLogLevel;
 use rdkafka::consumer::{BaseConsumer, Consumer as _, ConsumerContext};
-use rdkafka::error::{KafkaError, RDKafkaErrorCode};
+use rdkafka::error::KafkaError;
 use rdkafka::message::{BorrowedMessage, Headers as _, Message as _};
 use serde_json::{Value, json};
 
@@ -222,9 +222,7 @@ impl Reading<'_> {
                     left.remove(&partition);
                 }
                 // librdkafka looks for its group, which is not used, and may not be this user's.
-                Some(Err(KafkaError::MessageConsumption(
-                    RDKafkaErrorCode::GroupAuthorizationFailed,
-                ))) => {}
+                Some(Err(error)) if reader::is_group_denied(&error) => {}
                 Some(Err(error)) if !reader::passes(&error) => return Err(error.to_string()),
                 Some(Err(_)) | None => {}
             }

@@ -48,8 +48,9 @@ impl Line {
         let mut nodes = Nodes::connect(&self.reach.as_a_client()?)?;
         let ids = nodes.ids()?;
         findings.well("bootstrap", format!("{} answers", nodes.any().address()));
+        let is_shut_out = is_shut_out(nodes.any());
         for id in progress::over("nodes", ids) {
-            if let Err(why) = look_at_node(&mut nodes, id, &mut findings) {
+            if let Err(why) = look_at_node(&mut nodes, id, is_shut_out, &mut findings) {
                 findings.wrong(format!("node {id}: answers"), why);
             }
         }
@@ -88,11 +89,16 @@ impl Findings {
 }
 
 /// Goes where clients are sent to, and asks the node how it does.
-fn look_at_node(nodes: &mut Nodes, id: i32, findings: &mut Findings) -> Result<(), String> {
+fn look_at_node(
+    nodes: &mut Nodes,
+    id: i32,
+    is_shut_out: bool,
+    findings: &mut Findings,
+) -> Result<(), String> {
     let cluster = cluster_id(nodes.any())?;
     let address = nodes.address(id).unwrap_or_default().to_owned();
     let check = format!("node {id}: address");
-    if is_shut_out(nodes.any()) && nodes.advertised(id).is_err() && dial(&address).is_ok() {
+    if is_shut_out && nodes.advertised(id).is_err() && dial(&address).is_ok() {
         let helps = "--command-config names a user with which the node is looked at";
         findings.warn(check, format!("{address} is closed to other machines; {helps}"));
         return Ok(());

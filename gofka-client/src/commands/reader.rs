@@ -210,7 +210,7 @@ pub(super) fn passes(error: &KafkaError) -> bool {
     )
 }
 
-fn is_group_denied(error: &KafkaError) -> bool {
+pub(super) fn is_group_denied(error: &KafkaError) -> bool {
     error.rdkafka_error_code() == Some(RDKafkaErrorCode::GroupAuthorizationFailed)
 }
 

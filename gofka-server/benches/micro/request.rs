@@ -3,15 +3,14 @@
 
 use std::hint::black_box;
 use std::net::{Ipv4Addr, SocketAddr};
-use std::sync::{Arc, OnceLock};
+use std::sync::Arc;
 
 use bytes::Bytes;
 use futures_util::FutureExt;
 use gofka_core::ids::{Offset, TopicPartition};
 use gofka_raft::NewTopic;
 use gofka_server::api::{
-    self, AllowedTopics, ConnectionInfo, ListenerInfo, ListenerKind, Mute, Outcome, Reply,
-    RequestContext, Unanswered,
+    self, ConnectionInfo, ListenerInfo, ListenerKind, Outcome, Reply, RequestContext,
 };
 use gofka_server::broker::Broker;
 use gofka_server::config::{Inputs, Role, ServerConfig};
@@ -132,18 +131,7 @@ async fn start(dir: &TempDir) -> Arc<Broker> {
 fn context(broker: Arc<Broker>, api_key: ApiKey) -> RequestContext {
     let address = SocketAddr::from((Ipv4Addr::LOCALHOST, 9092));
     let listener = ListenerInfo { name: "PLAINTEXT".to_owned(), kind: ListenerKind::Client };
-    let connection = ConnectionInfo {
-        id: 1,
-        peer: address,
-        local: address,
-        listener: Arc::new(listener),
-        principal: OnceLock::new(),
-        software: OnceLock::new(),
-        unanswered: Unanswered::default(),
-        mute: Mute::default(),
-        has_password: false.into(),
-        allowed_topics: AllowedTopics::default(),
-    };
+    let connection = ConnectionInfo::new(1, address, address, Arc::new(listener));
     RequestContext {
         now: broker.clock.now(),
         broker,

@@ -10,6 +10,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::net::{IpAddr, SocketAddr};
 
 use gofka_core::ids::NodeId;
+use gofka_core::security::TLS_LISTENER;
 use gofka_core::tagged_fields::CONSOLE;
 use gofka_raft::{BrokerImage, Endpoint, MetadataImage};
 use ipnet::IpNet;
@@ -20,6 +21,11 @@ use super::RequestContext;
 pub(crate) const BY_RULE: char = '@';
 /// Stands between a listener and a network that the broker is in.
 pub(crate) const BY_INTERFACE: char = '~';
+
+/// Whether it is one of the listener that `gofka user add` opens.
+pub(crate) fn is_of_tls_listener(endpoint: &Endpoint) -> bool {
+    endpoint.listener.split(BY_INTERFACE).next() == Some(TLS_LISTENER)
+}
 
 /// Host and port of a broker.
 #[derive(Clone, Debug, PartialEq, Eq)]

@@ -152,14 +152,14 @@ fn refusal(resource: ResourceType) -> ErrorCode {
 mod tests {
     use std::net::SocketAddr;
     use std::path::Path;
-    use std::sync::{Arc, OnceLock};
+    use std::sync::Arc;
 
     use gofka_core::authorizer::{Acl, PatternType, Permission};
     use gofka_core::principal::Principal;
     use kafka_protocol::messages::ApiKey;
 
     use super::*;
-    use crate::api::{AllowedTopics, ConnectionInfo, ListenerInfo, Mute, Unanswered, operations};
+    use crate::api::{ConnectionInfo, ListenerInfo, operations};
     use crate::broker::Broker;
     use crate::config::{Inputs, Role, ServerConfig};
     use crate::net::MemoryBudget;
@@ -176,18 +176,9 @@ mod tests {
     /// A request of `user` at a listener of this kind.
     fn request(broker: &Arc<Broker>, kind: ListenerKind, user: &str) -> RequestContext {
         let address: SocketAddr = "[::ffff:10.0.0.1]:5000".parse().unwrap();
-        let connection = ConnectionInfo {
-            id: 1,
-            peer: address,
-            local: address,
-            listener: Arc::new(ListenerInfo { name: "SASL_SSL".to_owned(), kind }),
-            principal: OnceLock::from(Principal::user(user.to_owned())),
-            software: OnceLock::new(),
-            unanswered: Unanswered::default(),
-            mute: Mute::default(),
-            has_password: false.into(),
-            allowed_topics: AllowedTopics::default(),
-        };
+        let listener = Arc::new(ListenerInfo { name: "SASL_SSL".to_owned(), kind });
+        let connection = ConnectionInfo::new(1, address, address, listener);
+        connection.principal.set(Principal::user(user.to_owned())).unwrap();
         RequestContext {
             broker: broker.clone(),
             connection: Arc::new(connection),

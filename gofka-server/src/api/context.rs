@@ -63,6 +63,22 @@ pub struct ConnectionInfo {
 }
 
 impl ConnectionInfo {
+    /// One that has just been accepted, and has said nothing yet.
+    pub fn new(id: u64, peer: SocketAddr, local: SocketAddr, listener: Arc<ListenerInfo>) -> Self {
+        Self {
+            id,
+            peer,
+            local,
+            listener,
+            principal: OnceLock::new(),
+            software: OnceLock::new(),
+            unanswered: Unanswered::default(),
+            mute: Mute::default(),
+            has_password: false.into(),
+            allowed_topics: AllowedTopics::default(),
+        }
+    }
+
     /// Whether the client is a program of this machine, or comes through one.
     pub fn is_same_machine(&self) -> bool {
         self.peer.ip().is_loopback() || self.peer.ip() == self.local.ip()

@@ -17,7 +17,7 @@ use gofka_core::time::TimestampMs;
 use gofka_raft::image::trust::{Authority, Installed};
 use gofka_raft::{BrokerImage, Endpoint, MetadataImage, TrustChange};
 
-use super::addresses::BY_INTERFACE;
+use super::addresses::is_of_tls_listener;
 use super::{ListenerKind, RequestContext, change_lines, permission};
 use crate::broker::Broker;
 use crate::cluster::trust::certificates::fingerprint;
@@ -139,7 +139,7 @@ async fn use_files(context: &RequestContext, files: Vec<PathBuf>) -> Result<(), 
     }
     let image = broker.controller.image();
     let own = image.brokers.get(&broker.node).into_iter().flat_map(|own| &own.endpoints);
-    let own = own.filter(|it| it.listener.split(BY_INTERFACE).next() == Some(TLS_LISTENER));
+    let own = own.filter(|endpoint| is_of_tls_listener(endpoint));
     let hosts: Vec<String> = own.map(|endpoint| endpoint.host.clone()).collect();
     let used = if hosts.is_empty() && !files.is_empty() {
         Err("there is no port for users yet: gofka user add opens it. Listeners of your own take \

@@ -13,7 +13,7 @@ use gofka_raft::MetadataImage;
 
 use super::{Broker, endpoints, tls_listener};
 use crate::cluster::trust::certificates::to_pem;
-use crate::config::{ClientAuth, SecurityProtocol, ServerConfig};
+use crate::config::{SecurityProtocol, ServerConfig};
 use crate::http::console::{Access, Console, Listeners};
 use crate::http::{Pages, Peer};
 use crate::net::{ListenerSpec, Protection, TlsConfig};
@@ -42,9 +42,7 @@ pub(super) fn add(
     let plain =
         plain.and_then(|(_, addresses)| addresses.first().copied()).map(endpoints::reachable);
     let takes_password = |listener: &&ListenerSpec| {
-        let tls = config.tls.get(&listener.info.name);
-        listener.protection.login.is_some()
-            && tls.is_none_or(|tls| tls.client_auth != ClientAuth::Required)
+        listener.protection.login.is_some() && !config.requires_certificate(&listener.info.name)
     };
     let mut with_login: Vec<_> = listeners.iter().filter(takes_password).cloned().collect();
     with_login.sort_by_key(|listener| listener.protection.tls.is_none());

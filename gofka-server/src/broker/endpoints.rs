@@ -68,11 +68,6 @@ pub(super) async fn of_tls_listener(config: &ServerConfig, port: u16) -> Vec<End
     endpoints
 }
 
-/// Whether [`of_tls_listener`] has made it.
-pub(super) fn is_of_tls_listener(endpoint: &Endpoint) -> bool {
-    endpoint.listener.split(BY_INTERFACE).next() == Some(TLS_LISTENER)
-}
-
 /// Its host and port.
 pub(super) fn address(endpoint: &Endpoint) -> Address {
     Address { host: Some(endpoint.host.clone()), port: endpoint.port }

@@ -10,7 +10,7 @@ use gofka_raft::{
 use gofka_storage::LogDirs;
 
 use super::RunError;
-use super::endpoints::is_of_tls_listener;
+use crate::api::addresses::is_of_tls_listener;
 use crate::api::api_versions;
 use crate::config::ServerConfig;
 

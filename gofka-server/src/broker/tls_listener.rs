@@ -11,6 +11,7 @@ use gofka_core::sasl::{LoginRules, Mechanism, ScramMechanism};
 use gofka_core::security::TLS_LISTENER;
 
 use super::{Broker, endpoints, options};
+use crate::api::addresses::is_of_tls_listener;
 use crate::config::{Address, ServerConfig};
 use crate::net::{Bound, ListenerControl, Protection, TlsConfig};
 
@@ -54,7 +55,7 @@ pub(super) async fn run(broker: Arc<Broker>, listeners: ListenerControl) {
     loop {
         let image = broker.controller.image();
         let own = image.brokers.get(&broker.node).into_iter().flat_map(|own| &own.endpoints);
-        let others = own.filter(|endpoint| !endpoints::is_of_tls_listener(endpoint));
+        let others = own.filter(|endpoint| !is_of_tls_listener(endpoint));
         let all = others.chain(&endpoints).cloned().collect();
         match broker.controller.set_endpoints(broker.lifecycle.epoch(), all).await {
             Ok(()) => break,

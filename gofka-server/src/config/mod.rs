@@ -136,6 +136,11 @@ pub struct ServerConfig {
 }
 
 impl ServerConfig {
+    /// Whether that listener lets no client in without a certificate.
+    pub fn requires_certificate(&self, listener: &str) -> bool {
+        self.tls.get(listener).is_some_and(|tls| tls.client_auth == ClientAuth::Required)
+    }
+
     /// Reads and checks all settings. Nothing is touched, whatever the outcome.
     pub fn load(inputs: &Inputs) -> Result<Self, ConfigProblems> {
         let mut problems = Vec::new();

@@ -20,7 +20,7 @@ use tokio::sync::Semaphore;
 use super::tls::Peer;
 use crate::audit::{self, Audit, Denied, LoggedIn, Refused};
 use crate::clock::Clock;
-use crate::config::{Address, ClientAuth, Role, SecurityProtocol, ServerConfig};
+use crate::config::{Address, Role, SecurityProtocol, ServerConfig};
 use crate::metrics::{HTTP_LOGIN, Metrics};
 use crate::partition::blocking;
 
@@ -253,10 +253,8 @@ impl Guard {
             Credentials::Token(token) => return check_metrics_token(&image.users, token),
             Credentials::Password { name, password } => (name.clone(), password.clone()),
         };
-        let wants_certificate = |listener: &String| {
-            self.config.tls.get(listener).is_some_and(|tls| tls.client_auth == ClientAuth::Required)
-        };
-        let mut logins = self.config.logins.iter().filter(|(it, _)| !wants_certificate(it));
+        let mut logins =
+            self.config.logins.iter().filter(|(it, _)| !self.config.requires_certificate(it));
         if logins.any(|(_, rules)| rules.has_plain_user(&name, &password)) {
             return Ok(name);
         }

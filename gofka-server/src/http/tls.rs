@@ -91,7 +91,7 @@ async fn open(
     let mut connection = BufReader::new(connection);
     let is_handshake = connection.fill_buf().await?.first() == Some(&HANDSHAKE);
     // Without a certificate the client is answered in plain text, which it names as the cause.
-    let tls = tls().filter(|_| is_handshake);
+    let tls = if is_handshake { tls() } else { None };
     let address = SocketAddr::new(ip, address.port());
     let peer = Peer { address, is_same_machine, has_tls: tls.is_some() };
     let stream = match tls {

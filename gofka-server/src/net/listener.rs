@@ -6,7 +6,7 @@
 
 use std::io;
 use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr};
-use std::sync::{Arc, OnceLock};
+use std::sync::Arc;
 use std::time::Duration;
 
 use gofka_core::principal::Principal;
@@ -25,7 +25,7 @@ use super::owner_socket::OwnerSocket;
 use super::quota::{ConnectionQuota, ConnectionSlot};
 use super::tls_config::TlsConfig;
 use super::{connection, renewal};
-use crate::api::{AllowedTopics, ConnectionInfo, ListenerInfo, ListenerKind, Mute, Unanswered};
+use crate::api::{ConnectionInfo, ListenerInfo, ListenerKind};
 use crate::audit::SUM_UP_EVERY;
 use crate::broker::Broker;
 
@@ -486,18 +486,7 @@ fn connection_info(
     peer: SocketAddr,
     local: SocketAddr,
 ) -> Arc<ConnectionInfo> {
-    Arc::new(ConnectionInfo {
-        id: shared.next_connection_id(),
-        peer,
-        local,
-        listener: listener.clone(),
-        principal: OnceLock::new(),
-        software: OnceLock::new(),
-        unanswered: Unanswered::default(),
-        mute: Mute::default(),
-        has_password: false.into(),
-        allowed_topics: AllowedTopics::default(),
-    })
+    Arc::new(ConnectionInfo::new(shared.next_connection_id(), peer, local, listener.clone()))
 }
 
 /// Has a connection be served until it ends, or `end` says that it has to.

@@ -129,7 +129,7 @@ impl TlsStream {
     ) -> Result<Self, HandshakeError> {
         let tls = ServerConnection::new(config.server()).map_err(HandshakeError::Tls)?;
         let stream = Self::agree_on(socket, tls.into(), Some(threads)).await?;
-        let rules = &config.settings().principal_mapping;
+        let rules = &config.keys().settings.principal_mapping;
         let named = stream.peer_certificate().map(|shown| name_of(&shown, rules)).transpose();
         let client_name = named.inspect_err(|_| stream.end())?;
         Ok(Self { client_name, ..stream })

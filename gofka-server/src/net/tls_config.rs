@@ -30,7 +30,6 @@ use crate::config::{ClientAuth, StoreSettings, TlsSettings};
 pub struct TlsConfig(Arc<Shared>);
 
 struct Shared {
-    settings: TlsSettings,
     provider: Arc<CryptoProvider>,
     versions: Vec<&'static SupportedProtocolVersion>,
     keys: ArcSwap<Keys>,
@@ -65,8 +64,7 @@ impl TlsConfig {
         let versions = served("ssl.enabled.protocols", &settings.versions, &known)?;
         let provider = Arc::new(provider(&settings.suites)?);
         let keys = ArcSwap::from_pointee(Keys::read(settings, &provider, &versions)?);
-        let (settings, hosts) = (settings.clone(), OnceLock::new());
-        Ok(Self(Arc::new(Shared { settings, provider, versions, keys, hosts })))
+        Ok(Self(Arc::new(Shared { provider, versions, keys, hosts: OnceLock::new() })))
     }
 
     /// When the certificate ends that new connections are shown.
@@ -109,10 +107,6 @@ impl TlsConfig {
     /// For a new connection.
     pub fn server(&self) -> Arc<ServerConfig> {
         self.0.keys.load().server.clone()
-    }
-
-    pub(super) fn settings(&self) -> &TlsSettings {
-        &self.0.settings
     }
 
     /// What new connections get.

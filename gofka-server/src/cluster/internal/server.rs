@@ -18,10 +18,7 @@ use super::frame::{self, Request};
 use super::keys::{AUTHORITY_KEY, ENROL};
 use super::link::{Link, key_of_peer};
 use super::secret::ClusterSecret;
-use crate::api::{
-    self, AllowedTopics, ConnectionInfo, ListenerInfo, ListenerKind, Mute, Outcome, Part,
-    RequestContext, Unanswered,
-};
+use crate::api::{self, ConnectionInfo, ListenerInfo, ListenerKind, Outcome, Part, RequestContext};
 use crate::broker::Broker;
 use crate::clock::Clock;
 use crate::cluster::trust::keyring::Keyring;
@@ -197,18 +194,7 @@ async fn serve(stream: TcpStream, shared: &Shared) -> io::Result<()> {
     let _ = stream.set_nodelay(true);
     let _ = SockRef::from(&stream).set_keepalive(true);
     let ends = Ends { peer: stream.peer_addr()?, local: stream.local_addr()? };
-    let info = Arc::new(ConnectionInfo {
-        id: 0,
-        peer: ends.peer,
-        local: ends.local,
-        listener: shared.listener.clone(),
-        principal: OnceLock::new(),
-        software: OnceLock::new(),
-        unanswered: Unanswered::default(),
-        mute: Mute::default(),
-        has_password: false.into(),
-        allowed_topics: AllowedTopics::default(),
-    });
+    let info = Arc::new(ConnectionInfo::new(0, ends.peer, ends.local, shared.listener.clone()));
     let mut connection = PeerConnection::new(ends);
     let identified = Box::pin(tokio::time::timeout(INTRODUCTION_LIMIT, identify(stream, shared)));
     let link = match identified.await?? {

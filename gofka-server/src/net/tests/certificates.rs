@@ -1,7 +1,5 @@
 //! Certificates that are not taken, and what the log says of each.
 
-use base64::Engine;
-use base64::prelude::BASE64_STANDARD;
 use rcgen::{
     BasicConstraints, CertificateParams, DnType, ExtendedKeyUsagePurpose, IsCa, Issuer, KeyPair,
     date_time_ymd,
@@ -12,6 +10,7 @@ use rustls::sign::{CertifiedKey, SingleCertAndKey};
 use rustls::{ClientConfig, ClientConnection, RootCertStore};
 
 use super::*;
+use crate::cluster::trust::certificates::to_pem;
 use crate::config::{ClientAuth, StorePlace, TlsSettings};
 use crate::net::handshake_threads::HandshakeThreads;
 use crate::net::tls::HandshakeError;
@@ -27,10 +26,6 @@ const SIGNS: Change = |it| it.is_ca = IsCa::Ca(BasicConstraints::Unconstrained);
 struct Authority {
     certificate: rcgen::Certificate,
     issuer: Issuer<'static, KeyPair>,
-}
-
-fn pem(label: &str, der: &[u8]) -> String {
-    format!("-----BEGIN {label}-----\n{}\n-----END {label}-----\n", BASE64_STANDARD.encode(der))
 }
 
 fn wanted(name: &str, change: Change) -> (CertificateParams, KeyPair) {
@@ -59,9 +54,9 @@ impl Authority {
     /// What a listener that shows `own` makes of a client. Both trust this authority alone.
     async fn handshake(&self, own: &Shown, client: &Shown) -> Result<(), HandshakeError> {
         let identity =
-            pem("PRIVATE KEY", &own.1.serialize_der()) + &pem("CERTIFICATE", own.0.der());
+            to_pem("PRIVATE KEY", &own.1.serialize_der()) + &to_pem("CERTIFICATE", own.0.der());
         let of = |text| TlsSettings::with_identity("", StorePlace::Setting(text));
-        let trusted = of(pem("CERTIFICATE", self.certificate.der()));
+        let trusted = of(to_pem("CERTIFICATE", self.certificate.der()));
         let listener = TlsConfig::new(&TlsSettings {
             trusted: Some(trusted.identity),
             client_auth: ClientAuth::Required,
