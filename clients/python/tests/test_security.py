@@ -13,7 +13,7 @@ from pathlib import Path
 from typing import Callable
 
 import pytest
-from broker import Broker, free_port
+from broker import Broker, eventually, free_port
 from gofka import (
     AdminClient,
     BrokerFailoverManager,
@@ -27,6 +27,7 @@ from gofka import (
     Producer,
     read_settings,
 )
+from gofka.connection import Connection
 
 # With all that the two kinds of file write in different ways.
 PASSWORD = 'open "sesame"; a=b #tê 😀'
@@ -173,6 +174,20 @@ def test_missing_rights(alice: Path, topic: str) -> None:
         assert "payments" in text and "lacks a right to the topic" in text
     with Consumer(group="others", topics=[topic], settings=alice) as c:
         assert "lacks a right to the group" in refusal(GroupCoordinationError, lambda: next(c))
+
+
+def test_a_group_that_is_refused_while_the_consumer_opens(
+    alice: Path, topic: str, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    ask, log = Connection.ask, alice.parent / "output.log"
+
+    def ask_after_the_refusal(self: Connection, question: Callable[[float], object]) -> object:
+        eventually(lambda: 'name="strangers"' in log.read_text(), "the group is refused")
+        return ask(self, question)
+
+    monkeypatch.setattr(Connection, "ask", ask_after_the_refusal)
+    with Consumer(group="strangers", topics=[topic], settings=alice) as c:
+        assert "lacks a right to the group" in refusal(GroupCoordinationError, lambda: c.poll(10))
 
 
 def test_no_password_is_printed(alice: Path, caplog: pytest.LogCaptureFixture) -> None:

@@ -108,10 +108,12 @@ class Connection:
                 self._answer_limit = min(2 * self._answer_limit, longest)
             raise
 
-    def find_brokers(self, client: Client) -> Dict[str, int]:
+    def find_brokers(
+        self, client: Client, keep: Callable[[Any], None] = lambda _: None
+    ) -> Dict[str, int]:
         """Waits until a broker answers: with all topics and their numbers of partitions.
 
-        A `ConnectionError` says why none does.
+        A `ConnectionError` says why none does. `keep` gets what the client's `poll` gives.
         """
 
         def attempt() -> Dict[str, int]:
@@ -120,7 +122,7 @@ class Connection:
                 found = self.ask(lambda limit: client.list_topics(timeout=limit)).topics
             except KafkaException as cause:
                 error = reason(cause)
-            client.poll(0)  # This is when the client tells what it has met.
+            keep(client.poll(0))  # This is when the client tells what it has met.
             if self.given_up:
                 raise GofkaError("opening was cancelled")
             if error is not None:

@@ -114,8 +114,9 @@ class Membership:
         self._ends: Dict[Place, Tuple[int, int]] = {}
         self._committed: Dict[Place, int] = {}
         self._ask_at = 0.0
+        self._early_trouble: Optional[GofkaError] = None
         try:
-            there = connection.find_brokers(self._client)
+            there = connection.find_brokers(self._client, self._keep_early)
             for topic in topics:
                 if not topic.startswith("^") and topic not in there:
                     connection.retry.run(functools.partial(self._look_up, topic))
@@ -159,6 +160,9 @@ class Membership:
             raise trouble
 
     def _fetch(self, timeout: float) -> Optional[GofkaError]:
+        early, self._early_trouble = self._early_trouble, None
+        if early is not None:
+            return early
         waiting = bool(self._fetched)
         first = self._client.poll(0 if waiting else timeout)
         if first is None:
@@ -274,6 +278,11 @@ class Membership:
         lies between."""
         last, end = self._ends.get(place, (-1, -1))
         return end if offset == last else offset
+
+    def _keep_early(self, record: Optional[confluent_kafka.Message]) -> None:
+        """For the first `fill`: the client tells only once that its group is refused."""
+        if record is not None:
+            self._early_trouble = self._keep_record(record) or self._early_trouble
 
     def _keep_record(self, record: confluent_kafka.Message) -> Optional[GofkaError]:
         error = record.error()
