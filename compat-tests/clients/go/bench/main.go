@@ -100,7 +100,7 @@ func main() {
 	}
 	commands := map[string]func(options) map[string]float64{
 		"latency": latency, "paced": paced, "many": many,
-		"logins": logins, "quotas": quotas, "acls": acls, "busy": busy,
+		"logins": logins, "quotas": quotas, "share": share, "acls": acls, "busy": busy,
 		"stall": stall, "renegotiate": renegotiate, "garbage": garbage, "hellos": hellos,
 	}
 	command, known := commands[os.Args[1]]

@@ -102,7 +102,7 @@ func quotas(o options) map[string]float64 {
 		write()
 	}
 	must(writer.Flush(ctx))
-	setQuotas(kadm.NewClient(writer), o.user, float64(o.rate*o.size))
+	setQuotas(writer, o.user, float64(o.rate*o.size), "producer_byte_rate", "consumer_byte_rate")
 	reader := client(o, kgo.ConsumeTopics(o.topic))
 	defer reader.Close()
 	go func() {
@@ -125,13 +125,33 @@ func quotas(o options) map[string]float64 {
 	return map[string]float64{"produced": slope(writes) / quota, "fetched": slope(reads) / quota}
 }
 
-func setQuotas(admin *kadm.Client, user string, bytes float64) {
-	altered, err := admin.AlterClientQuotas(context.Background(), []kadm.AlterClientQuotaEntry{{
-		Entity: kadm.ClientQuotaEntity{{Type: "user", Name: &user}},
-		Ops: []kadm.AlterClientQuotaOp{
-			{Key: "producer_byte_rate", Value: bytes}, {Key: "consumer_byte_rate", Value: bytes},
-		},
-	}})
+// share limits the user to o.rate percent of a thread's time, and then writes one record after the
+// other for o.seconds, once its burst is used up.
+func share(o options) map[string]float64 {
+	c := client(o)
+	defer c.Close()
+	value := payload(o.size)
+	write := func(seconds int) float64 {
+		begin := time.Now()
+		for time.Since(begin).Seconds() < float64(seconds) {
+			must(c.ProduceSync(context.Background(), &kgo.Record{Value: value}).FirstErr())
+		}
+		return time.Since(begin).Seconds()
+	}
+	write(o.warm)
+	setQuotas(c, o.user, float64(o.rate), "request_percentage")
+	write(burstSeconds)
+	ready()
+	return map[string]float64{"seconds": write(o.seconds)}
+}
+
+func setQuotas(c *kgo.Client, user string, value float64, keys ...string) {
+	entry := kadm.AlterClientQuotaEntry{Entity: kadm.ClientQuotaEntity{{Type: "user", Name: &user}}}
+	for _, key := range keys {
+		entry.Ops = append(entry.Ops, kadm.AlterClientQuotaOp{Key: key, Value: value})
+	}
+	entries := []kadm.AlterClientQuotaEntry{entry}
+	altered, err := kadm.NewClient(c).AlterClientQuotas(context.Background(), entries)
 	must(err)
 	must(altered[0].Err)
 }

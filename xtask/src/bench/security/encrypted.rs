@@ -161,3 +161,14 @@ pub(super) fn quotas(run: &mut Run<'_>) -> Result<(), String> {
     }
     Ok(())
 }
+
+/// A user who may have a twentieth of a thread's time, and sends small requests as fast as that
+/// lets it.
+pub(super) fn share(run: &mut Run<'_>) -> Result<(), String> {
+    let node = Encrypted::start(run, ONE_CIPHER)?;
+    let warm_seconds = if run.kind == Kind::Kafka { "30" } else { "1" };
+    let words = ["--rate", "5", "--warm", warm_seconds, "--seconds", "33"];
+    let (seen, used) = from_ready(node.go("share", &words)?, node.pid)?;
+    run.add("cpu", 100.0 * used / seen.number("seconds")?);
+    Ok(())
+}

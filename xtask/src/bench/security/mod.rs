@@ -82,6 +82,14 @@ pub(super) const BENCHMARKS: &[Benchmark] = &[
         ],
     },
     Benchmark {
+        name: "share",
+        short: false,
+        repeat: Once,
+        mode: PageCache,
+        measure: encrypted::share,
+        rows: &[row("cpu", "`request_percentage` of 5: broker CPU, % of a core", Goal::None)],
+    },
+    Benchmark {
         name: "rights",
         short: false,
         repeat: Once,
