@@ -15,7 +15,7 @@ use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 use tokio::time::{Sleep, sleep};
 
 /// Connections at once; more wait to be accepted.
-const CONNECTIONS_MAX: usize = 128;
+pub(super) const CONNECTIONS_MAX: usize = 128;
 /// A connection without an answer for so long is closed, whether it says nothing or asks a byte at
 /// a time; scrapers come every minute at most.
 const IDLE_MAX: Duration = Duration::from_secs(90);

@@ -163,7 +163,8 @@ pub async fn serve(
     stop: impl Future<Output = ()> + Send + 'static,
 ) -> io::Result<()> {
     let listener = Limited::new(tokio::net::TcpListener::from_std(listener)?);
-    let (listener, guard) = (WithTls::new(listener, pages.tls.clone()), pages.guard.clone());
+    let guard = pages.guard.clone();
+    let listener = WithTls::new(listener, pages.tls.clone(), guard.clock());
     let service = router(&pages).into_make_service_with_connect_info::<Peer>();
     let mut serving =
         pin!(axum::serve(listener, service).with_graceful_shutdown(stop).into_future());

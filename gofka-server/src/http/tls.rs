@@ -15,8 +15,9 @@ use tokio_rustls::TlsAcceptor;
 use tokio_rustls::server::TlsStream;
 use tokio_util::either::Either;
 
-use super::limits::{Connection, Limited};
-use crate::net::TlsConfig;
+use super::limits::{CONNECTIONS_MAX, Connection, Limited};
+use crate::clock::Clock;
+use crate::net::{HandshakePace, TlsConfig};
 
 /// The type of the record with which TLS begins (RFC 8446).
 const HANDSHAKE: u8 = 22;
@@ -41,12 +42,20 @@ pub struct Peer {
 pub(super) struct WithTls {
     listener: Limited,
     tls: CurrentTls,
+    pace: HandshakePace,
+    clock: Clock,
     opening: JoinSet<io::Result<(Stream, Peer)>>,
 }
 
 impl WithTls {
-    pub(super) fn new(listener: Limited, tls: CurrentTls) -> Self {
-        Self { listener, tls, opening: JoinSet::new() }
+    pub(super) fn new(listener: Limited, tls: CurrentTls, clock: Clock) -> Self {
+        Self {
+            listener,
+            tls,
+            pace: HandshakePace::new(CONNECTIONS_MAX / 2),
+            clock,
+            opening: JoinSet::new(),
+        }
     }
 }
 
@@ -64,7 +73,8 @@ impl Listener for WithTls {
                     Err(error) => tracing::error!(%error, "a connection for HTTP has failed"),
                 },
                 (connection, address) = self.listener.accept() => {
-                    self.opening.spawn(open(connection, address, self.tls.clone()));
+                    let (tls, pace) = (self.tls.clone(), self.pace.clone());
+                    self.opening.spawn(open(connection, address, tls, pace, self.clock));
                 }
             }
         }
@@ -85,6 +95,8 @@ async fn open(
     connection: Connection,
     address: SocketAddr,
     tls: CurrentTls,
+    pace: HandshakePace,
+    clock: Clock,
 ) -> io::Result<(Stream, Peer)> {
     let ip = address.ip().to_canonical();
     let is_same_machine = ip.is_loopback() || ip == connection.local_addr()?.ip().to_canonical();
@@ -96,7 +108,9 @@ async fn open(
     let peer = Peer { address, is_same_machine, has_tls: tls.is_some() };
     let stream = match tls {
         Some(tls) => {
-            Either::Right(Box::new(TlsAcceptor::from(tls.server()).accept(connection).await?))
+            pace.turn(ip, clock.monotonic()).await?;
+            let agreed = TlsAcceptor::from(tls.server()).accept(connection).await;
+            Either::Right(Box::new(agreed.inspect_err(|_| pace.failed(ip, clock.monotonic()))?))
         }
         None => Either::Left(connection),
     };

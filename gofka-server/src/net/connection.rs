@@ -64,7 +64,10 @@ pub(super) async fn run_with_tls(
     shared: Arc<ConnectionContext>,
     info: Arc<ConnectionInfo>,
 ) {
-    let accepting = TlsStream::accept(socket, &config, &shared.handshake_threads);
+    let accepting = async {
+        shared.handshake_pace.turn(info.peer.ip(), shared.clock.monotonic()).await?;
+        TlsStream::accept(socket, &config, &shared.handshake_threads).await
+    };
     let accepting = tokio::time::timeout(HANDSHAKE_LIMIT, accepting);
     let agreed = tokio::select! {
         biased;
@@ -73,7 +76,10 @@ pub(super) async fn run_with_tls(
     };
     let stream = match agreed.unwrap_or(Err(HandshakeError::TooLate)) {
         Ok(stream) => stream,
-        Err(problem) => return Problem::Tls(problem).tell(&shared, &info),
+        Err(problem) => {
+            shared.handshake_pace.failed(info.peer.ip(), shared.clock.monotonic());
+            return Problem::Tls(problem).tell(&shared, &info);
+        }
     };
     if let Some(rules) = rules {
         return run_after_login(stream, rules, place, shared, info).await;
@@ -106,7 +112,10 @@ pub(super) async fn run_after_login(
             let session = Session::begin(&shared, &info, rules, &watch, admission);
             serve(&stream, &shared, &info, &watch.ending, session).await
         }
-        Err(problem) => Some(problem),
+        Err(problem) => {
+            shared.handshake_pace.failed(info.peer.ip(), shared.clock.monotonic());
+            Some(problem)
+        }
     };
     end(&stream, problem.as_ref(), &shared, &info);
 }

@@ -9,6 +9,7 @@ use std::sync::atomic::{AtomicU64, Ordering::Relaxed};
 use tokio_util::sync::CancellationToken;
 use tokio_util::task::TaskTracker;
 
+use super::handshake_pace::HandshakePace;
 use super::handshake_threads::HandshakeThreads;
 use super::log_limiter::LogLimiter;
 use super::login_budget::LoginBudget;
@@ -36,6 +37,7 @@ pub(super) struct ConnectionContext {
     /// For large messages of clients that have not logged in.
     pub(super) login_memory: MemoryBudget,
     pub(super) login_budget: LoginBudget,
+    pub(super) handshake_pace: HandshakePace,
     pub(super) handshake_threads: HandshakeThreads,
     pub(super) quota: ConnectionQuota,
     pub(super) revocation: Revocation,
@@ -71,6 +73,8 @@ impl ConnectionContext {
             reply_memory: MemoryBudget::new(options.reply_memory_bytes),
             login_memory: MemoryBudget::new(LOGIN_MEMORY_BYTES),
             login_budget: LoginBudget::default(),
+            // The budget for logins limits those that wait.
+            handshake_pace: HandshakePace::new(usize::MAX),
             handshake_threads: HandshakeThreads::new(),
             quota: ConnectionQuota::new(options.limits.clone()),
             options,

@@ -1,23 +1,21 @@
-//! Listening sockets: bound before anything is touched, accepting once the broker serves. Until
-//! then clients of a lone node wait, and those of a cluster are refused and ask another broker.
+//! Listeners that accept: whether a new connection may come, and how it is served.
 //!
-//! Made and stopped by `broker/`. One task per socket, one per connection, all in one tracker
+//! Started and stopped by `broker/`. One task per socket, one per connection, all in one tracker
 //! that stopping waits for.
 
 use std::io;
-use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr};
+use std::net::SocketAddr;
 use std::sync::Arc;
 use std::time::Duration;
 
 use gofka_core::principal::Principal;
 use gofka_core::quota::QuotaKey;
-use gofka_core::sasl::LoginRules;
 use gofka_core::security::{PlainAccess, TLS_LISTENER};
-use gofka_core::user_messages::plain;
-use socket2::{Domain, Protocol, SockRef, Socket, Type};
+use socket2::SockRef;
 use tokio::net::{TcpListener, TcpStream};
 use tokio_util::sync::CancellationToken;
 
+use super::bind::{Bound, BoundListener, Entrance, Protection};
 use super::connection_context::ConnectionContext;
 use super::login_budget::LoginPlace;
 use super::options::NetOptions;
@@ -35,148 +33,7 @@ const ACCEPT_PAUSE: Duration = Duration::from_millis(100);
 /// once, so more would gain nothing, and cools down before it is read (docs/adr/0007).
 const SAME_MACHINE_SEND_BYTES: usize = 100 << 10;
 
-/// What clients of a listener have to do before they may ask for anything.
-#[derive(Clone, Debug, Default)]
-pub struct Protection {
-    /// They speak TLS, where this is set.
-    pub tls: Option<TlsConfig>,
-    /// They log in, where this is set.
-    pub login: Option<Arc<LoginRules>>,
-}
-
-impl Protection {
-    const fn is_plain(&self) -> bool {
-        self.tls.is_none() && self.login.is_none()
-    }
-}
-
-/// Where one listener listens.
-#[derive(Clone, Debug)]
-pub struct ListenerSpec {
-    /// Its name and kind.
-    pub info: ListenerInfo,
-    /// A host name or address; empty means every address, `localhost` both loopbacks.
-    pub host: String,
-    /// The port; 0 takes a free one.
-    pub port: u16,
-    /// What its clients have to do.
-    pub protection: Protection,
-}
-
-/// An address could not be bound.
-#[derive(Debug, thiserror::Error)]
-#[error("listener {listener} cannot listen on {address}: {why}", why = self.why())]
-pub struct BindError {
-    /// The listener's name.
-    pub listener: String,
-    /// The address as it was asked for.
-    pub address: String,
-    source: io::Error,
-}
-
-impl BindError {
-    /// Whether another process has the port.
-    pub fn is_in_use(&self) -> bool {
-        self.source.kind() == io::ErrorKind::AddrInUse
-    }
-
-    fn why(&self) -> String {
-        if self.is_in_use() {
-            let own = self.listener == TLS_LISTENER;
-            let setting = if own { "--tls.addr" } else { "--addr or listeners" };
-            return format!(
-                "the address is already in use; stop what listens there, or choose another one \
-                 with {setting}"
-            );
-        }
-        plain(&self.source)
-    }
-}
-
-/// What all connections of a listener share.
-struct Entrance {
-    info: Arc<ListenerInfo>,
-    protection: Protection,
-}
-
-struct BoundListener {
-    entrance: Arc<Entrance>,
-    sockets: Vec<Socket>,
-    /// Beside each socket, once it listens.
-    owner_sockets: Vec<OwnerSocket>,
-    port: u16,
-}
-
-impl BoundListener {
-    fn addresses(&self) -> Vec<SocketAddr> {
-        let of = |socket: &Socket| socket.local_addr().ok()?.as_socket();
-        self.sockets.iter().filter_map(of).collect()
-    }
-}
-
-/// Listeners whose ports are taken.
-pub struct Bound(Vec<BoundListener>);
-
 impl Bound {
-    /// Binds every listener, or none. Needs a runtime.
-    pub async fn bind(specs: &[ListenerSpec], options: &NetOptions) -> Result<Self, BindError> {
-        let mut bound = Vec::new();
-        for spec in specs {
-            let fail = |source| BindError {
-                listener: spec.info.name.clone(),
-                address: format!("{}:{}", spec.host, spec.port),
-                source,
-            };
-            let sockets = bind(spec, options).await.map_err(fail)?;
-            let port = port_of(&sockets[0]).map_err(fail)?;
-            let info = Arc::new(spec.info.clone());
-            let entrance = Arc::new(Entrance { info, protection: spec.protection.clone() });
-            bound.push(BoundListener { entrance, sockets, owner_sockets: Vec::new(), port });
-        }
-        Ok(Self(bound))
-    }
-
-    /// The port of each listener, in the order they were given.
-    pub fn ports(&self) -> Vec<u16> {
-        self.0.iter().map(|listener| listener.port).collect()
-    }
-
-    /// The addresses that each listener listens on.
-    pub fn addresses(&self) -> Vec<Vec<SocketAddr>> {
-        self.0.iter().map(BoundListener::addresses).collect()
-    }
-
-    /// Has clients that connect wait until the listeners are started.
-    pub fn listen(&mut self, options: &NetOptions) -> Result<(), BindError> {
-        let backlog = i32::try_from(options.backlog).unwrap_or(i32::MAX);
-        let has_plain = self.0.iter().any(|listener| listener.entrance.protection.is_plain());
-        for listener in &mut self.0 {
-            // Where there is a plain listener, the owner finds out at the others what clients do.
-            let Entrance { info, protection } = &*listener.entrance;
-            let is_for_owner = protection.is_plain() || (!has_plain && info.name != TLS_LISTENER);
-            for (socket, address) in listener.sockets.iter().zip(listener.addresses()) {
-                // First: a command that finds the port finds this, too.
-                let is_there = listener.owner_sockets.iter().any(|it| it.is_beside(address));
-                let owner =
-                    (is_for_owner && !is_there).then(|| OwnerSocket::bind_all(address)).transpose();
-                socket.listen(backlog).map_err(|source| BindError {
-                    listener: listener.entrance.info.name.clone(),
-                    address: address.to_string(),
-                    source,
-                })?;
-                match owner {
-                    Ok(owner) => listener.owner_sockets.extend(owner.into_iter().flatten()),
-                    Err(error) => tracing::warn!(
-                        "commands on this machine have to log in at {address}: the Unix socket \
-                         beside it cannot be made: {}",
-                        plain(&error)
-                    ),
-                }
-            }
-        }
-        Ok(())
-    }
-
     /// Begins to accept, once it listens.
     pub fn start(self, broker: Arc<Broker>, options: NetOptions) -> io::Result<Listeners> {
         self.start_shared(Arc::new(ConnectionContext::new(broker, options)))
@@ -208,74 +65,6 @@ impl Bound {
         }
         Ok(())
     }
-}
-
-async fn bind(spec: &ListenerSpec, options: &NetOptions) -> io::Result<Vec<Socket>> {
-    let v4 = |address| SocketAddr::new(IpAddr::V4(address), spec.port);
-    let v6 = |address| SocketAddr::new(IpAddr::V6(address), spec.port);
-    match spec.host.as_str() {
-        "" => match open_at(v6(Ipv6Addr::UNSPECIFIED), options) {
-            Ok(both) => Ok(vec![both]),
-            Err(error) if has_no_ipv6(&error) => {
-                Ok(vec![open_at(v4(Ipv4Addr::UNSPECIFIED), options)?])
-            }
-            Err(error) => Err(error),
-        },
-        "localhost" => {
-            let first = open_at(v4(Ipv4Addr::LOCALHOST), options)?;
-            let port = port_of(&first)?;
-            let mut sockets = vec![first];
-            match open_at(SocketAddr::new(Ipv6Addr::LOCALHOST.into(), port), options) {
-                Ok(second) => sockets.push(second),
-                Err(error) if has_no_ipv6(&error) => {}
-                // A port of our own choice may be taken on the other family; one that was asked
-                // for may not.
-                Err(_) if spec.port == 0 => {}
-                Err(error) => return Err(error),
-            }
-            Ok(sockets)
-        }
-        host => {
-            let mut addresses: Vec<_> = tokio::net::lookup_host((host, spec.port)).await?.collect();
-            addresses.dedup();
-            let sockets: io::Result<Vec<_>> =
-                addresses.into_iter().map(|address| open_at(address, options)).collect();
-            let sockets = sockets?;
-            if sockets.is_empty() {
-                return Err(io::Error::new(io::ErrorKind::NotFound, "the name has no address"));
-            }
-            Ok(sockets)
-        }
-    }
-}
-
-fn has_no_ipv6(error: &io::Error) -> bool {
-    use rustix::io::Errno;
-    [Errno::AFNOSUPPORT, Errno::ADDRNOTAVAIL]
-        .iter()
-        .any(|errno| error.raw_os_error() == Some(errno.raw_os_error()))
-}
-
-fn port_of(socket: &Socket) -> io::Result<u16> {
-    Ok(socket.local_addr()?.as_socket().map_or(0, |address| address.port()))
-}
-
-fn open_at(address: SocketAddr, options: &NetOptions) -> io::Result<Socket> {
-    let socket = Socket::new(Domain::for_address(address), Type::STREAM, Some(Protocol::TCP))?;
-    if address.is_ipv6() {
-        socket.set_only_v6(!address.ip().is_unspecified())?;
-    }
-    socket.set_reuse_address(true)?;
-    socket.set_nonblocking(true)?;
-    // Inherited by accepted sockets; must be set before listening to shape the TCP window.
-    if let Some(bytes) = options.receive_buffer_bytes {
-        socket.set_recv_buffer_size(bytes)?;
-    }
-    if let Some(bytes) = options.send_buffer_bytes {
-        socket.set_send_buffer_size(bytes)?;
-    }
-    socket.bind(&address.into())?;
-    Ok(socket)
 }
 
 /// Listeners that accept.

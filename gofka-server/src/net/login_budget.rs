@@ -54,10 +54,7 @@ impl LoginBudget {
         now: MonotonicMs,
         lost: CancellationToken,
     ) -> Option<LoginPlace> {
-        let address = match address {
-            IpAddr::V4(_) => address,
-            IpAddr::V6(it) => Ipv6Addr::from_bits(it.to_bits() & NETWORK_MASK).into(),
-        };
+        let address = machine(address);
         let total_max = (connections_max / PART).clamp(TOTAL_MIN, TOTAL_MAX);
         let mut state = self.0.lock();
         let own = state.places.get(&address).map_or(0, BTreeMap::len);
@@ -80,6 +77,14 @@ impl LoginBudget {
         state.places.entry(address).or_default().insert(id, (now, lost.clone()));
         state.total += 1;
         Some(LoginPlace { budget: self.clone(), address, id, lost, taken_from })
+    }
+}
+
+/// What all addresses of one machine have in common.
+pub(super) fn machine(address: IpAddr) -> IpAddr {
+    match address.to_canonical() {
+        IpAddr::V6(it) => Ipv6Addr::from_bits(it.to_bits() & NETWORK_MASK).into(),
+        v4 @ IpAddr::V4(_) => v4,
     }
 }
 

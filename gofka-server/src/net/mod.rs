@@ -8,12 +8,14 @@
 //! watchdog ends what takes too long.
 
 mod activity;
+mod bind;
 mod certificate_choice;
 mod certificate_refusal;
 mod connection;
 mod connection_context;
 mod frames;
 pub mod grammar;
+mod handshake_pace;
 mod handshake_threads;
 mod header;
 #[cfg(feature = "gssapi")]
@@ -47,7 +49,9 @@ mod hostile_tests;
 #[cfg(test)]
 mod tests;
 
-pub use listener::{BindError, Bound, ListenerControl, ListenerSpec, Listeners, Protection};
+pub use bind::{BindError, Bound, ListenerSpec, Protection};
+pub(crate) use handshake_pace::HandshakePace;
+pub use listener::{ListenerControl, Listeners};
 pub use log_limiter::LogLimiter;
 pub use memory::{MemoryBudget, MemoryPermit};
 pub use options::{ConnectionLimits, NetOptions};

@@ -1,8 +1,8 @@
 //! The Unix socket beside a listener, at which the node's owner may do everything: root, and the
 //! system user that runs the node. The kernel tells who connects.
 //!
-//! Bound and served by `listener.rs`. The socket is abstract, so that a command finds it by the
-//! listener's address, and no file is left of it.
+//! Bound by `bind.rs`, and served by `listener.rs`. The socket is abstract, so that a command finds
+//! it by the listener's address, and no file is left of it.
 
 use std::io;
 use std::net::{Ipv4Addr, Ipv6Addr, SocketAddr};

@@ -273,3 +273,17 @@ fn client_verifier(
     };
     builder.build().map(Some).map_err(|error| refused(&error))
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn ciphers_that_are_not_known_are_left_out_until_none_remains() {
+        let [known, old] = ["TLS_AES_256_GCM_SHA384", "TLS_RSA_WITH_AES_128_CBC_SHA"];
+        let left = provider(&[old, known].map(str::to_owned)).unwrap().cipher_suites;
+        assert_eq!(left, [aws_lc_rs::cipher_suite::TLS13_AES_256_GCM_SHA384]);
+        let refused = provider(&[old.to_owned()]).unwrap_err();
+        assert!(refused.contains(old) && refused.contains(known), "{refused}");
+    }
+}

@@ -22,7 +22,7 @@ use crate::api::{self, ConnectionInfo, ListenerInfo, ListenerKind, Outcome, Part
 use crate::broker::Broker;
 use crate::clock::Clock;
 use crate::cluster::trust::keyring::Keyring;
-use crate::net::{LogLimiter, MemoryBudget, TlsStream, grammar, send_parts};
+use crate::net::{HandshakePace, LogLimiter, MemoryBudget, TlsStream, grammar, send_parts};
 
 /// Members have a few connections each; more than this is no cluster.
 const CONNECTIONS_MAX: usize = 2_000;
@@ -76,6 +76,7 @@ struct Shared {
     served: Served,
     clock: Clock,
     log_limiter: LogLimiter,
+    handshake_pace: HandshakePace,
     listener: Arc<ListenerInfo>,
     reply_memory: MemoryBudget,
     stop: CancellationToken,
@@ -98,6 +99,7 @@ impl InternalServer {
             served,
             clock,
             log_limiter: LogLimiter::default(),
+            handshake_pace: HandshakePace::new(CONNECTIONS_MAX / 4),
             listener: Arc::new(info),
             reply_memory: MemoryBudget::new(REPLY_BYTES),
             stop: stop.clone(),
@@ -152,12 +154,10 @@ async fn identify(socket: TcpStream, shared: &Shared) -> io::Result<Caller> {
     match (first == [TLS_HANDSHAKE], keyring.tls()) {
         (true, Some(tls)) => {
             let tls = ServerConnection::new(tls.server.clone()).map_err(io::Error::other)?;
-            let stream = TlsStream::agree(socket, tls.into()).await?;
-            if let Some(key) = key_of_peer(&stream) {
-                return Link::welcome(stream, key, keyring).await.map(Caller::Member);
-            }
-            let request = enrolment::read_request(&stream).await?;
-            Ok(Caller::Newcomer(Box::new((stream, request))))
+            let (pace, address) = (&shared.handshake_pace, socket.peer_addr()?.ip());
+            pace.turn(address, shared.clock.monotonic()).await?;
+            let caller = identify_by_tls(socket, tls, keyring).await;
+            caller.inspect_err(|_| pace.failed(address, shared.clock.monotonic()))
         }
         (true, None) => {
             rpc_server.note_sought();
@@ -177,6 +177,19 @@ async fn identify(socket: TcpStream, shared: &Shared) -> io::Result<Caller> {
             Ok(Caller::Member(Link::Plain(socket)))
         }
     }
+}
+
+async fn identify_by_tls(
+    socket: TcpStream,
+    tls: ServerConnection,
+    keyring: &Keyring,
+) -> io::Result<Caller> {
+    let stream = TlsStream::agree(socket, tls.into()).await?;
+    if let Some(key) = key_of_peer(&stream) {
+        return Link::welcome(stream, key, keyring).await.map(Caller::Member);
+    }
+    let request = enrolment::read_request(&stream).await?;
+    Ok(Caller::Newcomer(Box::new((stream, request))))
 }
 
 /// The key of an authority as PEM, for a voter; nothing for any other caller.

@@ -1,0 +1,154 @@
+//! Slows the handshakes of a machine whose handshakes or logins fail in masses.
+//!
+//! Asked before each handshake, by the listeners for clients, members and browsers. A ClientHello
+//! costs its sender nothing and the node a signature: unslowed, one machine keeps a core busy.
+
+use std::collections::HashMap;
+use std::io;
+use std::net::IpAddr;
+use std::sync::Arc;
+use std::time::Duration;
+
+use gofka_core::time::MonotonicMs;
+use parking_lot::Mutex;
+
+use super::log_limiter::LogLimiter;
+use super::login_budget::machine;
+
+/// So many failures within [`WINDOW`] slow a machine.
+const FAILURES_MAX: u32 = 100;
+const WINDOW: Duration = Duration::from_secs(2);
+/// For so long after the last such window.
+const SLOWED_FOR: Duration = Duration::from_secs(5);
+/// Between two of its handshakes.
+const PAUSE: Duration = Duration::from_millis(5);
+/// Machines that are remembered at once.
+const MACHINES_MAX: usize = 4096;
+
+/// The machines that have failed lately. Clones share them.
+#[derive(Clone, Debug)]
+pub(crate) struct HandshakePace {
+    waiting_max: usize,
+    state: Arc<Mutex<State>>,
+}
+
+#[derive(Debug, Default)]
+struct State {
+    machines: HashMap<IpAddr, Failures>,
+    swept: MonotonicMs,
+    log_limiter: LogLimiter,
+}
+
+#[derive(Debug, Default)]
+struct Failures {
+    /// When the window began.
+    since: MonotonicMs,
+    count: u32,
+    /// When a window was full for the last time.
+    slowed: Option<MonotonicMs>,
+    /// Its connections get this in the order in which they came, and each holds a clone.
+    turn: Arc<tokio::sync::Mutex<()>>,
+}
+
+impl Failures {
+    fn is_slowed(&self, now: MonotonicMs) -> bool {
+        self.slowed.is_some_and(|at| now.since(at) < SLOWED_FOR)
+    }
+}
+
+impl HandshakePace {
+    /// So many connections of one machine may wait: they must leave room for those of others.
+    pub(crate) fn new(waiting_max: usize) -> Self {
+        Self { waiting_max, state: Arc::default() }
+    }
+
+    /// Returns when a handshake with `address` may begin: at once, unless its machine is slowed.
+    pub(crate) async fn turn(&self, address: IpAddr, now: MonotonicMs) -> io::Result<()> {
+        let turn = {
+            let state = self.state.lock();
+            let failures = state.machines.get(&machine(address));
+            failures.filter(|it| it.is_slowed(now)).map(|it| it.turn.clone())
+        };
+        let Some(turn) = turn else { return Ok(()) };
+        if Arc::strong_count(&turn) - 1 > self.waiting_max {
+            self.failed(address, now);
+            return Err(io::Error::other("too many handshakes of its machine wait"));
+        }
+        let _turn = turn.lock().await;
+        tokio::time::sleep(PAUSE).await;
+        Ok(())
+    }
+
+    /// A connection from `address` has ended in its handshake or login.
+    pub(crate) fn failed(&self, address: IpAddr, now: MonotonicMs) {
+        let (mut state, machine) = (self.state.lock(), machine(address));
+        if now.since(state.swept) >= WINDOW {
+            state.swept = now;
+            state.machines.retain(|_, it| now.since(it.since) < WINDOW || it.is_slowed(now));
+        }
+        if state.machines.len() >= MACHINES_MAX && !state.machines.contains_key(&machine) {
+            return;
+        }
+        let failures = state.machines.entry(machine).or_default();
+        if failures.count == 0 || now.since(failures.since) >= WINDOW {
+            (failures.since, failures.count) = (now, 0);
+        }
+        failures.count = failures.count.saturating_add(1);
+        if failures.count < FAILURES_MAX {
+            return;
+        }
+        let is_new = !failures.is_slowed(now);
+        failures.slowed = Some(now);
+        if is_new {
+            let problem = format_args!(
+                "{FAILURES_MAX} handshakes or logins of this machine have failed within \
+                 {WINDOW:?}: its new connections with TLS are slowed while that goes on"
+            );
+            state.log_limiter.warn(now, (address, 0).into(), problem);
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use futures_util::FutureExt;
+    use futures_util::future::join_all;
+
+    use super::*;
+    use crate::clock::timer_now;
+
+    fn waits(pace: &HandshakePace, address: &str, at_ms: u64) -> bool {
+        pace.turn(address.parse().unwrap(), MonotonicMs(at_ms)).now_or_never().is_none()
+    }
+
+    fn fail(pace: &HandshakePace, address: &str, count: u32, at_ms: u64) {
+        (0..count).for_each(|_| pace.failed(address.parse().unwrap(), MonotonicMs(at_ms)));
+    }
+
+    #[tokio::test]
+    async fn a_machine_is_slowed_while_it_fails_in_masses() {
+        let pace = HandshakePace::new(10);
+        for at_ms in [1_000, 3_000] {
+            fail(&pace, "2001:db8::1", FAILURES_MAX - 1, at_ms);
+            assert!(!waits(&pace, "2001:db8::1", at_ms));
+        }
+        fail(&pace, "2001:db8::2", 1, 4_000);
+        assert!(waits(&pace, "2001:db8::3", 8_999), "it is the same network");
+        assert!(!waits(&pace, "2001:db8:0:1::1", 4_000) && !waits(&pace, "2001:db8::1", 9_000));
+        let (address, begun) = ("2001:db8::1".parse().unwrap(), timer_now());
+        let turns = join_all((0..12).map(|_| pace.turn(address, MonotonicMs(4_000)))).await;
+        assert_eq!(turns.iter().position(Result::is_err), Some(10));
+        assert!(timer_now() - begun >= 10 * PAUSE, "one after the other");
+    }
+
+    #[test]
+    fn only_so_many_machines_are_remembered_and_not_for_long() {
+        let pace = HandshakePace::new(10);
+        for number in 0..2 * MACHINES_MAX as u32 {
+            pace.failed(number.to_be_bytes().into(), MonotonicMs(0));
+        }
+        assert_eq!(pace.state.lock().machines.len(), MACHINES_MAX);
+        fail(&pace, "10.0.0.1", 1, 2_000);
+        assert_eq!(pace.state.lock().machines.len(), 1);
+    }
+}
