@@ -287,13 +287,17 @@ impl Broker {
     fn gofka_command(&self) -> Command {
         let mut command = self.program.as_deref().map_or_else(gofka_command, program_command);
         let NodeAddress { id, host, port, side_port, raft_port, .. } = &self.node_address;
-        if !self.settings.iter().any(|(name, _)| name == "listeners") {
-            command.arg(format!("--addr={host}:{port}"));
+        for (setting, flag) in [
+            ("listeners", format!("--addr={host}:{port}")),
+            ("http.addr", format!("--http.addr={host}:{side_port}")),
+            ("raft.addr", format!("--raft.addr={host}:{raft_port}")),
+            ("log.dir", format!("--log.dir={}", self.data_dir().display())),
+        ] {
+            // A flag would be stronger than the setting.
+            if !self.settings.iter().any(|(name, _)| name == setting) {
+                command.arg(flag);
+            }
         }
-        command
-            .arg(format!("--http.addr={host}:{side_port}"))
-            .arg(format!("--raft.addr={host}:{raft_port}"))
-            .arg(format!("--log.dir={}", self.data_dir().display()));
         if let [first, second, ..] = &self.members[..] {
             command.arg(format!("--node.id={id}"));
             let known = if first.id == *id { second } else { first };

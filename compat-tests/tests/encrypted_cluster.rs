@@ -10,6 +10,7 @@ use compat_tests::faults::load::{Load, Workload};
 use compat_tests::faults::verdict;
 use compat_tests::ports;
 use compat_tests::process::{eventually, passes};
+use compat_tests::secured::STANDARD_AUTHORIZER;
 use compat_tests::setup::{LAST_RELEASE, Tool, last_release};
 use compat_tests::shell::{self, Done};
 use compat_tests::user::User;
@@ -236,6 +237,35 @@ fn kafkas_setting_has_nodes_speak_tls_from_the_start_or_after_a_restart() {
     let line = format!("{open} {ports} --log.dir={} --{}=SSL", dir.path().display(), WANTED.0);
     let refused = shell::run(&line, "").complaint;
     assert!(refused.contains(WANTED.0) && refused.contains("cluster.secret"), "{refused}");
+}
+
+#[test]
+fn there_are_no_users_while_anybody_can_join() {
+    let start = |secrets: &[(&str, &str)]| {
+        let everywhere = format!(":{}", ports::free());
+        let open =
+            [("raft.addr", everywhere.as_str()), ("authorizer.class.name", STANDARD_AUTHORIZER)];
+        Broker::start(Kind::Gofka, &[&SETTINGS, secrets, &open].concat())
+    };
+    for secrets in [&[][..], &[SECRET, ("cluster.secret.previous", "none")]] {
+        let node = start(secrets);
+        for line in ["user add alice", "acl add alice --allow read --topic orders"] {
+            let refused = ask(&node, line).complaint;
+            assert!(refused.contains("raft.addr can join (node 0)"), "{line}: {refused}");
+        }
+        assert_eq!(authority_keys(&node), 0);
+        gofka(&node, "cert renew");
+        gofka(&node, "user add alice");
+    }
+    gofka(&start(&[SECRET]), "user add alice");
+    // The others know this one by its address on loopback.
+    let first = Broker::start(Kind::Gofka, &SETTINGS);
+    let mut second = guest(&first, 1, &[("raft.addr", &format!(":{}", ports::free()))]);
+    second.resume();
+    for line in ["user add alice", "cluster invite"] {
+        let refused = ask(&first, line).complaint;
+        assert!(refused.contains("raft.addr can join (node 1)"), "{line}: {refused}");
+    }
 }
 
 #[test]

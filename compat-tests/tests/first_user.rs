@@ -3,16 +3,19 @@
 //! anything. This takes root.
 
 use std::fs;
+use std::io::Write as _;
+use std::net::{Ipv4Addr, TcpListener, TcpStream};
 use std::os::unix::fs::PermissionsExt as _;
 use std::path::Path;
 use std::process::Command;
 use std::time::Duration;
 
-use compat_tests::broker::{behind, gofka_command, kafka_command};
+use compat_tests::broker::{Broker, Kind, NodeAddress, behind, gofka_command, kafka_command};
+use compat_tests::faults::namespace;
 use compat_tests::first_user::{Node, PASSWORD};
 use compat_tests::process::{eventually, kcat_command, passes};
 use compat_tests::setup::{self, Tool};
-use compat_tests::{paths, wire};
+use compat_tests::{paths, shell, wire};
 
 const LIMIT: Duration = Duration::from_secs(60);
 /// Another system user, and root of a container that shares the node's network.
@@ -164,6 +167,73 @@ fn only_the_owner_reads(folder: &Path) {
         let mode = fs::metadata(&path).map_or(0, |file| file.permissions().mode());
         assert_eq!(mode & 0o077, 0, "{}", path.display());
     }
+}
+
+#[test]
+fn who_owns_the_folder_of_a_stopped_node_sets_another_password() {
+    let mut node = Node::start(&[]);
+    node.add("root", "--admin");
+    node.shell.broker.stop();
+    let folder = node.shell.broker.data_dir().display().to_string();
+    let mut aside =
+        Broker::start(Kind::Gofka, &[("log.dir", &folder), ("tls.addr", "127.0.0.1:0")]);
+    let line = format!("user passwd root --password-file - -b {}", aside.bootstrap());
+    assert!(shell::run(&line, "another").status.success());
+    aside.stop();
+    node.shell.broker.resume();
+    let refused = node.as_user("root", "topic list");
+    assert!(refused.contains("SASL_AUTHENTICATION_FAILED"), "{refused}");
+    let file = node.file("root", "librdkafka.conf");
+    let settings = fs::read_to_string(&file).expect("its settings").replace(PASSWORD, "another");
+    fs::write(file, settings).expect("its own file");
+    assert_eq!(node.as_user("root", "topic list"), "");
+}
+
+#[test]
+fn an_open_node_says_so_and_finds_a_port_for_users() {
+    if !namespace::is_private() {
+        let name = "an_open_node_says_so_and_finds_a_port_for_users";
+        return namespace::test_again(name, &[Tool::Network], LIMIT);
+    }
+    rustix::process::umask(rustix::fs::Mode::empty());
+    let _taken = TcpListener::bind("[::]:9094").expect("the network is this test's own");
+    let everywhere = NodeAddress { host: Ipv4Addr::UNSPECIFIED, ..NodeAddress::on_loopback(0) };
+    let raft = ("raft.addr", "127.0.0.1:19093");
+    let mut node = Broker::in_cluster(Kind::Gofka, &[raft], &[everywhere], 0);
+    node.resume();
+    let here = format!("-b 127.0.0.1:{}", node.node_address().port);
+    for said in [node.output(), shell::run(&format!("doctor {here}"), "").out] {
+        let tells =
+            |line: &str| line.contains("whoever reaches") && line.contains("gofka user add");
+        assert!(said.lines().any(tells), "{said}");
+    }
+    let rights = "--topics orders --transactional-ids till --write";
+    let added = shell::run(&format!("user add alice {rights} {here}"), "");
+    assert!(added.out.contains(":9095") && added.out.contains("TransactionalId"), "{added:?}");
+    for folder in ["tls", "__cluster_metadata-0"] {
+        only_the_owner_reads(&node.data_dir().join(folder));
+    }
+}
+
+#[test]
+fn handshakes_that_fail_in_masses_are_slowed_and_keep_nobody_out() {
+    let node = Node::start(&[]);
+    node.add("root", "--admin");
+    let broker = &node.shell.broker;
+    let NodeAddress { side_port, raft_port, .. } = broker.node_address();
+    let others = [side_port, raft_port].map(|port| format!("127.0.0.1:{port}"));
+    for (before, address) in others.iter().chain([&node.tls_address]).enumerate() {
+        let is_slowed = || {
+            for _ in 0..100 {
+                let mut socket = TcpStream::connect(address).expect("it listens");
+                // The first byte of a handshake, and no more.
+                socket.write_all(&[22]).expect("there is room");
+            }
+            broker.output().matches("with TLS are slowed").count() > before
+        };
+        assert!(eventually(LIMIT, is_slowed), "{address}: {}", broker.output());
+    }
+    assert_eq!(node.as_user("root", "topic list"), "");
 }
 
 #[test]

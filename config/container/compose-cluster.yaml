@@ -1,5 +1,7 @@
 # Three nodes, for clients on this machine: localhost:9092, 9093 and 9094. Users log in at
-# localhost:9192, 9193 and 9194 after: docker compose exec gofka-1 gofka user add alice --admin
+# localhost:9192, 9193 and 9194 after:
+#   docker compose exec gofka-1 gofka cert renew    # no other container can join from then on
+#   docker compose exec gofka-1 gofka user add alice --admin
 # The command says that it cannot try these ports itself: they are reached from outside alone.
 name: gofka-cluster
 x-node: &node

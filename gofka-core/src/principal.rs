@@ -5,14 +5,26 @@
 use std::borrow::Cow;
 use std::fmt;
 
-/// A user, by name.
+use crate::ids::NodeId;
+
+/// A user by name, a member of the cluster by id, or the owner of a node.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub struct Principal {
     name: Cow<'static, str>,
-    is_delegated: bool,
+    kind: Kind,
 }
 
-static ANONYMOUS: Principal = Principal { name: Cow::Borrowed("ANONYMOUS"), is_delegated: false };
+/// No name, claim, certificate or rule gives another one than that of a user.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
+enum Kind {
+    User,
+    /// A user who has shown a delegation token.
+    Delegated,
+    Node(NodeId),
+    Owner,
+}
+
+static ANONYMOUS: Principal = Principal { name: Cow::Borrowed("ANONYMOUS"), kind: Kind::User };
 
 impl Principal {
     /// The type that every client's name has.
@@ -21,19 +33,37 @@ impl Principal {
     /// Who has shown that this is its name.
     #[must_use]
     pub fn user(name: String) -> Self {
-        Self { name: Cow::Owned(name), is_delegated: false }
+        Self { name: Cow::Owned(name), kind: Kind::User }
     }
 
     /// Who has shown a delegation token of the user with this name.
     #[must_use]
     pub fn delegated(name: String) -> Self {
-        Self { is_delegated: true, ..Self::user(name) }
+        Self { kind: Kind::Delegated, ..Self::user(name) }
+    }
+
+    /// The member that has shown its key at the internal listener.
+    #[must_use]
+    pub fn node(id: NodeId) -> Self {
+        Self { name: Cow::Owned(id.to_string()), kind: Kind::Node(id) }
+    }
+
+    /// The system user with this id, at the Unix socket of a node that it owns.
+    #[must_use]
+    pub fn owner(uid: u32) -> Self {
+        Self { name: Cow::Owned(format!("uid={uid}")), kind: Kind::Owner }
     }
 
     /// Whether it has logged in with a delegation token.
     #[must_use]
     pub fn is_delegated(&self) -> bool {
-        self.is_delegated
+        self.kind == Kind::Delegated
+    }
+
+    /// Which member it is, if it is one.
+    #[must_use]
+    pub fn node_id(&self) -> Option<NodeId> {
+        if let Kind::Node(id) = self.kind { Some(id) } else { None }
     }
 
     /// Who has not said who it is.
@@ -51,7 +81,12 @@ impl Principal {
 
 impl fmt::Display for Principal {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "{}:{}", Self::KIND, self.name)
+        let kind = match self.kind {
+            Kind::User | Kind::Delegated => Self::KIND,
+            Kind::Node(_) => "Node",
+            Kind::Owner => "Owner",
+        };
+        write!(f, "{kind}:{}", self.name)
     }
 }
 
@@ -63,5 +98,16 @@ mod tests {
     fn a_principal_is_written_with_its_type() {
         assert_eq!(Principal::user("ann".to_owned()).to_string(), "User:ann");
         assert_eq!(Principal::anonymous().to_string(), "User:ANONYMOUS");
+        assert_eq!(Principal::node(NodeId(2)).to_string(), "Node:2");
+        assert_eq!(Principal::owner(0).to_string(), "Owner:uid=0");
+    }
+
+    #[test]
+    fn no_name_makes_a_node() {
+        assert_eq!(Principal::node(NodeId(2)).node_id(), Some(NodeId(2)));
+        for name in ["2", "Node:2"] {
+            let user = Principal::user(name.to_owned());
+            assert_eq!((user.node_id(), user.to_string()), (None, format!("User:{name}")));
+        }
     }
 }

@@ -34,6 +34,8 @@ pub(crate) struct Node {
     pub(crate) own: Member,
     /// The id of this process, see [`Greeting`].
     pub(crate) process: Uuid,
+    /// See [`Greeting::is_open`].
+    pub(crate) is_open: bool,
     pub(crate) clock: Arc<dyn Fn() -> Now + Send + Sync>,
     pub(crate) raft: Raft,
     pub(crate) log: LogStore,
@@ -70,6 +72,20 @@ impl Node {
         let metrics = self.raft.server_metrics();
         let metrics = metrics.borrow();
         metrics.membership_config.membership().get_node(&raft_id(id)).cloned()
+    }
+
+    /// The member that has the directory with this id.
+    pub(crate) fn member_with(&self, directory: Uuid) -> Option<NodeId> {
+        let metrics = self.raft.server_metrics();
+        let metrics = metrics.borrow();
+        let mut nodes = metrics.membership_config.nodes();
+        let found = nodes.find(|(_, member)| member.directory == directory);
+        found.map(|(id, _)| node_of(*id)).or((directory == self.own.directory).then_some(self.id))
+    }
+
+    /// Whether the log here has come as far as this node's own joining.
+    pub(crate) fn knows_itself(&self) -> bool {
+        self.member(self.id).is_some_and(|known| known.directory == self.own.directory)
     }
 
     pub(crate) fn voters(&self) -> BTreeSet<NodeId> {
@@ -150,7 +166,7 @@ impl Node {
     pub(crate) fn greeting(&self) -> Greeting {
         let cluster_id = self.image().cluster_id.to_string();
         let place = Admission { cluster_id, node: self.id };
-        Greeting::of(self.own.directory, self.process, Some(place))
+        Greeting::of(self.own.directory, self.process, Some(place), self.is_open)
     }
 
     /// Whether `member` answers at its address, and not another node.

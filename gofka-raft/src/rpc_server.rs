@@ -15,11 +15,12 @@ use openraft::raft::{
     AppendEntriesRequest, AppendEntriesResponse, InstallSnapshotRequest, InstallSnapshotResponse,
     VoteRequest, VoteResponse,
 };
+use parking_lot::Mutex;
 use serde::de::DeserializeOwned;
 use tokio::sync::Notify;
 
 use crate::election::Election;
-use crate::image::trust::Encryption;
+use crate::image::trust::{Encryption, Fingerprint};
 use crate::membership::{Members, Quorum};
 use crate::network::messages::{
     Admission, Greeting, JoinRequest, NotDecided, PreVote, QuorumRequest,
@@ -39,11 +40,15 @@ pub struct RpcServer {
     process: Uuid,
     /// The node's place in a cluster, as its directory says.
     place: Option<Admission>,
+    /// See [`Greeting::is_open`].
+    is_open: bool,
     /// The parts of the controller, once it runs.
     services: Arc<OnceLock<Services>>,
     hang_ups: Arc<Notify>,
     /// Told when another member looks here for a member that this node is not.
     sought: Arc<Notify>,
+    /// The key of the last leader whose entries were taken.
+    followed: Arc<Mutex<Option<Fingerprint>>>,
 }
 
 /// The parts of the controller that answer other members.
@@ -68,15 +73,26 @@ impl RpcServer {
             directory,
             process: Uuid::new_v4(),
             place: None,
+            is_open: false,
             services: Arc::default(),
             hang_ups: Arc::default(),
             sought: Arc::default(),
+            followed: Arc::default(),
         }
     }
 
     /// For a node that has a place in a cluster: the node tells the place from the first moment on.
     pub fn with_place(self, place: Option<Admission>) -> Self {
         Self { place, ..self }
+    }
+
+    /// For a node that other machines reach without a secret, if it `is_open`.
+    pub fn with_openness(self, is_open: bool) -> Self {
+        Self { is_open, ..self }
+    }
+
+    pub(crate) fn is_open(&self) -> bool {
+        self.is_open
     }
 
     /// From here on there is a controller to answer.
@@ -123,6 +139,48 @@ impl RpcServer {
         tokio::time::timeout(time, self.sought.notified()).await.is_ok()
     }
 
+    /// The member whose key this is now, as far as the metadata here goes.
+    pub fn member_with(&self, key: &Fingerprint) -> Option<NodeId> {
+        let node = &self.services.get()?.node;
+        let directory = node.images.borrow().trust.nodes.get(key)?.subject.directory;
+        node.member_with(directory)
+    }
+
+    /// As [`RpcServer::answer`], to who has shown a certificate of the cluster for `key`.
+    pub async fn answer_certified(
+        &self,
+        key: &Fingerprint,
+        api: PeerApi,
+        body: Bytes,
+        connection: &mut PeerConnection,
+    ) -> Vec<u8> {
+        if !self.may_ask(key, api) {
+            let why = "it does not know this node as a member".to_owned();
+            return answer::<()>(&Err(Refusal::Raft(why)));
+        }
+        let before = connection.followed_at();
+        let answer = self.answer(api, body, connection).await;
+        if connection.followed_at() != before {
+            *self.followed.lock() = Some(key.clone());
+        }
+        answer
+    }
+
+    /// Who is no member may ask to become one, and nothing else. But a node that is behind cannot
+    /// tell: its next leader may have joined since, and is the one to bring that news.
+    fn may_ask(&self, key: &Fingerprint, api: PeerApi) -> bool {
+        let Some(Services { node, .. }) = self.services.get() else { return true };
+        let is_member = || self.member_with(key).is_some();
+        match api {
+            PeerApi::Join | PeerApi::Greet | PeerApi::Time => true,
+            PeerApi::Request | PeerApi::Quorum => is_member(),
+            PeerApi::Append | PeerApi::Snapshot | PeerApi::Vote | PeerApi::PreVote => {
+                let may_be_behind = || !node.hears_quorum() || !node.knows_itself();
+                is_member() || may_be_behind() || self.followed.lock().as_ref() == Some(key)
+            }
+        }
+    }
+
     /// The answer to the next message on `connection`.
     pub async fn answer(
         &self,
@@ -137,7 +195,8 @@ impl RpcServer {
             self.note_sought();
         }
         if api == PeerApi::Greet {
-            let greeting = Greeting::of(self.directory, self.process, self.place.clone());
+            let greeting =
+                Greeting::of(self.directory, self.process, self.place.clone(), self.is_open);
             return answer(&Ok(greeting));
         }
         answer::<()>(&Err(Refusal::NotReady))

@@ -140,6 +140,7 @@ pub(crate) async fn start(options: &ControllerOptions) -> Result<Started, StartE
         id: options.node_id,
         own: own_member(options),
         process: options.rpc_server.process(),
+        is_open: options.rpc_server.is_open(),
         clock: options.clock.clone(),
         raft,
         log,

@@ -4,10 +4,10 @@
 mod announce;
 mod clocks;
 mod dead_brokers;
+mod greetings;
 mod members;
 mod quorum_view;
 mod reachable_address;
-mod versions;
 mod voters;
 
 pub(crate) use announce::{Announcer, check_not_copied};

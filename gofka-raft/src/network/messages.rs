@@ -76,22 +76,31 @@ pub struct Greeting {
     pub process: Uuid,
     /// The cluster and the node's number there, once the node is a member.
     pub place: Option<Admission>,
-    /// The node's release. Last, since the greetings of earlier releases end before it.
+    /// The node's release. The greetings of earlier releases end before it.
     #[serde(deserialize_with = "if_told")]
     pub version: Option<String>,
+    /// Whether other machines reach the node's internal listener, and need no secret there.
+    #[serde(deserialize_with = "if_told")]
+    pub is_open: bool,
 }
 
 impl Greeting {
     /// Of a process of this release.
-    pub(crate) fn of(directory: Uuid, process: Uuid, place: Option<Admission>) -> Self {
+    pub(crate) fn of(
+        directory: Uuid,
+        process: Uuid,
+        place: Option<Admission>,
+        is_open: bool,
+    ) -> Self {
         let version = Some(env!("CARGO_PKG_VERSION").to_owned());
-        Self { directory, process, place, version }
+        Self { directory, process, place, version, is_open }
     }
 }
 
-/// Reads the version of a greeting, which those of earlier releases have not.
-fn if_told<'a, D: Deserializer<'a>>(end: D) -> Result<Option<String>, D::Error> {
-    Option::deserialize(end).or(Ok(None))
+/// Reads the end of a greeting, which those of earlier releases have not.
+#[expect(clippy::unnecessary_wraps, reason = "serde wants this signature")]
+fn if_told<'a, D: Deserializer<'a>, T: Deserialize<'a> + Default>(end: D) -> Result<T, D::Error> {
+    Ok(T::deserialize(end).unwrap_or_default())
 }
 
 /// Asks a voter whether it would vote for the sender.

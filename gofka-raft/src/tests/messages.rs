@@ -422,12 +422,13 @@ fn members_and_newcomers() {
         process: id(b'p'),
         place: Some(place),
         version: Some(text("1.2")),
+        is_open: true,
     };
-    let bytes = b"\x10dddddddddddddddd\x10pppppppppppppppp\x01\x07cluster\x02\x01\x031.2";
+    let bytes = b"\x10dddddddddddddddd\x10pppppppppppppppp\x01\x07cluster\x02\x01\x031.2\x01";
     check(&greeting, bytes);
     // Commit 9071e25 ends before the version, and reads no further.
-    let earlier: Greeting = postcard::from_bytes(&bytes[..bytes.len() - 5]).unwrap();
-    assert_eq!(earlier, Greeting { version: None, ..greeting });
+    let earlier: Greeting = postcard::from_bytes(&bytes[..bytes.len() - 6]).unwrap();
+    assert_eq!(earlier, Greeting { version: None, is_open: false, ..greeting });
     check(&TimestampMs(2), b"\x04");
 }
 

@@ -48,7 +48,7 @@ pub async fn handle(
     let changes = changes(&request);
     let mut ready = permission::on_credentials(context);
     if ready.is_ok() && changes.values().flatten().any(|change| change.credential.is_some()) {
-        ready = context.broker.trust.encrypt().await;
+        ready = context.broker.trust.encrypt_for_users().await;
     }
     if let Err(error) = ready {
         return refuse(context, changes.into_keys(), &error);

@@ -9,6 +9,7 @@ use gofka_core::authorizer::{
     AuthorizerRules, CLUSTER_NAME, Client, Operation, ResourceType, WILDCARD,
 };
 use gofka_core::error::ErrorCode;
+use gofka_core::ids::NodeId;
 use gofka_core::security::TLS_LISTENER;
 
 use super::{ListenerKind, RequestContext};
@@ -33,6 +34,12 @@ impl RequestContext {
     /// The same with the cluster itself.
     pub(crate) fn may_on_cluster(&self, operation: Operation) -> bool {
         self.may(operation, ResourceType::Cluster, CLUSTER_NAME)
+    }
+
+    /// Whether it may ask as the member `node`. In plain text, members are not told apart.
+    pub(super) fn may_speak_for(&self, node: NodeId) -> bool {
+        self.listener().kind == ListenerKind::Internal
+            && self.connection.principal.get().is_none_or(|it| it.node_id() == Some(node))
     }
 
     /// Refuses a client that may not do `operation` with this resource.

@@ -41,10 +41,14 @@ pub(super) fn created(context: &RequestContext, topic: &CreatedTopic, why: &str)
     );
 }
 
-/// Certificates, tokens or listeners have changed.
+/// Certificates, tokens or listeners have changed, or a token was handed out.
 pub(super) fn security_changed(context: &RequestContext, request: &SecurityRequest) {
     let (principal, peer, client) = who(context);
-    tracing::info!(target: TARGET, ?request, principal, %peer, client, "security changed");
+    if let SecurityRequest::MetricsToken(user) = request {
+        tracing::info!(target: TARGET, user, principal, %peer, client, "token for metrics shown");
+    } else {
+        tracing::info!(target: TARGET, ?request, principal, %peer, client, "security changed");
+    }
 }
 
 /// A topic is gone.

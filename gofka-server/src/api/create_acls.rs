@@ -33,7 +33,7 @@ pub async fn handle(context: &RequestContext, request: CreateAclsRequest) -> Out
     }
     let asked: Vec<Result<Acl, ApiError>> = request.creations.iter().map(acl_wire::acl).collect();
     let good: Vec<Acl> = asked.iter().flatten().cloned().collect();
-    if let Err(error) = context.broker.trust.encrypt().await {
+    if let Err(error) = context.broker.trust.encrypt_for_users().await {
         return refuse_all(error);
     }
     let mut created = context.broker.controller.create_acls(good).await.into_iter();

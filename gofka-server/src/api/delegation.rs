@@ -59,7 +59,7 @@ pub(super) async fn alter(
                 let why = "nodes have to speak TLS with each other first: gofka cert renew";
                 return Err(ApiError::new(ErrorCode::DelegationTokenAuthorizationFailed, why));
             }
-            context.broker.trust.encrypt().await?;
+            context.broker.trust.encrypt_for_users().await?;
         }
         context.broker.controller.alter_token(change).await
     };

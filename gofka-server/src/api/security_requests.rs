@@ -73,7 +73,7 @@ async fn run(
 }
 
 async fn prepare_for_users(broker: &Broker) -> Result<(), ApiError> {
-    broker.trust.encrypt().await?;
+    broker.trust.encrypt_for_users().await?;
     let image = broker.controller.image();
     let mut endpoints = image.brokers.values().flat_map(|broker| &broker.endpoints);
     let with_login = [SecurityProtocol::SaslPlaintext as i16, SecurityProtocol::SaslSsl as i16];
@@ -110,7 +110,7 @@ async fn set_plain_access(context: &RequestContext, plain: PlainAccess) -> Resul
     if image.trust.policy.plain == plain {
         return Ok(());
     }
-    broker.trust.encrypt().await?;
+    broker.trust.encrypt_for_users().await?;
     broker.controller.change_trust(TrustChange::SetPlainAccess(plain)).await
 }
 
@@ -121,7 +121,11 @@ async fn invite(context: &RequestContext, valid_ms: i64) -> Result<String, ApiEr
     }
     // Where there is an authority, the node that the others wait for may be the one to invite.
     if broker.controller.image().trust.policy.signer.is_none() {
-        broker.trust.encrypt().await?;
+        if broker.controller.is_alone() {
+            broker.trust.encrypt().await?;
+        } else {
+            broker.trust.encrypt_for_users().await?;
+        }
     }
     let token = Token::new(&broker.controller.image().trust.policy);
     let ends = TimestampMs(broker.clock.now().wall.0 + valid_ms);

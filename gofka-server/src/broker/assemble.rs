@@ -71,9 +71,10 @@ impl InternalPort {
         let admission =
             known.map(|Identity { cluster_id, node, .. }| Admission { cluster_id, node });
         let directory = directory.unwrap_or_else(gofka_storage::new_id);
-        let rpc_server = RpcServer::new(directory).with_place(admission);
         let secret = ClusterSecret::new(&config.text("cluster.secret"))
             .with_previous(&config.text("cluster.secret.previous"));
+        let is_open = secret.admits_all() && address.port != 0 && !address.is_loopback();
+        let rpc_server = RpcServer::new(directory).with_place(admission).with_openness(is_open);
         let calls = Calls::new(secret).with_keyring(keyring.clone());
         let certificate = ServerCertificate::open(keyring.clone(), config).map_err(RunError)?;
         Ok(Self { calls, served: Served::new(rpc_server, keyring), certificate, address })

@@ -27,6 +27,8 @@ use crate::config::Role;
 use crate::metrics::Lag;
 use crate::partition::{AppendOptions, Ended, Isolation, Partition, ReadRequest};
 
+mod certified;
+
 const TEST_TIMEOUT: Duration = Duration::from_secs(60);
 
 struct Cluster {

@@ -149,7 +149,7 @@ async fn accept_owner(
             Ok(Some((stream, user))) => {
                 let local = socket.dialled();
                 let info = connection_info(&shared, &info, SocketAddr::new(local.ip(), 0), local);
-                let _ = info.principal.set(Principal::user(format!("uid={user}")));
+                let _ = info.principal.set(Principal::owner(user));
                 let (counted, served) = (Counted::new(shared.clone(), None), shared.clone());
                 spawn(counted, shared.aborting.clone(), || connection::run(stream, served, info));
             }

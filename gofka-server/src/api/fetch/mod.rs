@@ -72,10 +72,9 @@ pub async fn handle(context: &RequestContext, request: FetchRequest) -> Outcome 
     };
     let mut held_back = Vec::new();
     let sources = match follower {
-        Some((id, _)) if context.listener().kind != ListenerKind::Internal => {
-            let problem = format_args!(
-                "fetches as replica {id}, which nodes of the cluster do at raft.addr only"
-            );
+        Some((id, _)) if !context.may_speak_for(id) => {
+            let problem =
+                format_args!("fetches as replica {id}, which that node does at raft.addr only");
             context.broker.hints.warn(context.now.monotonic, context.peer(), problem);
             vec![Source::Refused(ErrorCode::TopicAuthorizationFailed); plan.targets.len()]
         }

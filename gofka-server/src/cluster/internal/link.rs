@@ -84,6 +84,14 @@ impl Link {
         Ok(Self::Tls(Box::new(stream), key))
     }
 
+    /// The key that the other side has shown.
+    pub(super) const fn key(&self) -> Option<&Fingerprint> {
+        match self {
+            Self::Plain(_) => None,
+            Self::Tls(_, key) => Some(key),
+        }
+    }
+
     /// Whether the connection may still be used. Plain text ends with the step `plain_until`.
     pub(super) fn is_trusted(&self, keyring: &Keyring, plain_until: Encryption) -> bool {
         match self {

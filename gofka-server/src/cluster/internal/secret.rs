@@ -68,6 +68,11 @@ impl ClusterSecret {
         [&self.own].into_iter().chain(&self.previous).map(|secret| &**secret)
     }
 
+    /// Whether a node without any is let in.
+    pub fn admits_all(&self) -> bool {
+        self.all().any(str::is_empty)
+    }
+
     /// Whether there is one: the empty secret gets no node a certificate.
     pub(super) fn is_set(&self) -> bool {
         !self.all().all(str::is_empty)

@@ -5,6 +5,7 @@ use std::net::TcpListener as StdListener;
 use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
+use gofka_core::principal::Principal;
 use gofka_raft::image::trust::{Encryption, Fingerprint};
 use gofka_raft::{Controller, Ends, PeerApi, PeerConnection, RpcServer};
 use rustls::ServerConnection;
@@ -194,10 +195,8 @@ async fn identify_by_tls(
 
 /// The key of an authority as PEM, for a voter; nothing for any other caller.
 fn authority_key(link: &Link, authority: &[u8], served: &Served) -> Option<String> {
-    let (Link::Tls(_, caller), controller) = (link, served.controller.get()?) else { return None };
-    let directory = controller.image().trust.nodes.get(caller)?.subject.directory;
-    let members = controller.directories();
-    controller.voters().iter().find(|voter| members.get(voter) == Some(&directory))?;
+    let caller = served.rpc_server.member_with(link.key()?)?;
+    served.controller.get()?.voters().contains(&caller).then_some(())?;
     let authority = Fingerprint(String::from_utf8_lossy(authority).into_owned());
     Some(served.keyring.authority_keys().get(&authority)?.to_pem())
 }
@@ -229,15 +228,25 @@ async fn serve(stream: TcpStream, shared: &Shared) -> io::Result<()> {
         let id = request.correlation_id;
         let (mut parts, _permit) = match PeerApi::from_key(request.key) {
             Some(api) => {
-                let answer =
-                    shared.served.rpc_server.answer(api, request.body, &mut connection).await;
+                let (server, body) = (&shared.served.rpc_server, request.body);
+                let answer = match link.key() {
+                    Some(key) => server.answer_certified(key, api, body, &mut connection).await,
+                    None => server.answer(api, body, &mut connection).await,
+                };
                 (vec![Part::Bytes(answer.into())], None)
             }
             None if request.key == AUTHORITY_KEY => {
                 let key = authority_key(&link, &request.body, &shared.served);
                 (vec![Part::Bytes(key.unwrap_or_default().into())], None)
             }
-            None => follower(request, shared, &info).await?,
+            None => {
+                if let Some(key) = link.key() {
+                    // A member that is not known as one yet asks again.
+                    let Some(node) = shared.served.rpc_server.member_with(key) else { break };
+                    info.principal.get_or_init(|| Principal::node(node));
+                }
+                follower(request, shared, &info).await?
+            }
         };
         let bytes = parts.iter().map(Part::len).sum();
         parts.insert(0, Part::Bytes(frame::reply_header(id, bytes).to_vec().into()));

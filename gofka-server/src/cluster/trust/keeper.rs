@@ -95,6 +95,25 @@ impl TrustKeeper {
         self.all_install("speak TLS with the others", is_done).await
     }
 
+    /// The same before a user, an ACL or a token is kept. Where anybody could join, a person has to
+    /// ask for the authority: those who are members then stay.
+    pub async fn encrypt_for_users(&self) -> Result<(), ApiError> {
+        let controller = &self.0.controller;
+        if controller.image().trust.policy.signer.is_none() {
+            let open = controller.open_members().await;
+            if !open.is_empty() {
+                let text = format!(
+                    "there are no users or rights while whoever reaches raft.addr can join ({}): \
+                     see that gofka cluster status lists your nodes alone, then gofka cert renew \
+                     shuts all others out",
+                    listed(open)
+                );
+                return Err(ApiError::new(ErrorCode::PolicyViolation, text));
+            }
+        }
+        self.encrypt().await
+    }
+
     /// The same for a node that may serve no client before, as `setting` says. It waits for the
     /// other members as long as that takes, and says so.
     pub async fn insist_on_tls(&self, setting: &str) {
@@ -164,13 +183,16 @@ impl TrustKeeper {
         if late.is_empty() {
             return Ok(());
         }
-        let late: Vec<String> = late.iter().map(|node| format!("node {node}")).collect();
         let text = format!(
             "not all nodes {act} yet ({}): they do once they run, or their logs say why not",
-            late.join(", ")
+            listed(late)
         );
         Err(ApiError::new(ErrorCode::RequestTimedOut, text))
     }
+}
+
+fn listed(nodes: impl IntoIterator<Item = NodeId>) -> String {
+    nodes.into_iter().map(|node| format!("node {node}")).collect::<Vec<_>>().join(", ")
 }
 
 fn failed(why: String) -> ApiError {

@@ -1,4 +1,5 @@
-//! Which release each member runs, as it says when it is called on.
+//! Which release each member runs, and whether anybody can join there, as it says when it is
+//! greeted.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -7,6 +8,7 @@ use futures_util::future::join_all;
 use gofka_core::ids::NodeId;
 
 use crate::controller::Controller;
+use crate::network::messages::Greeting;
 
 /// For all members together.
 const LIMIT: Duration = Duration::from_secs(1);
@@ -14,16 +16,25 @@ const LIMIT: Duration = Duration::from_secs(1);
 impl Controller {
     /// The version of each member that answers; `None` where its release does not tell.
     pub async fn versions(&self) -> BTreeMap<NodeId, Option<String>> {
+        self.greetings().await.into_iter().map(|(id, greeting)| (id, greeting.version)).collect()
+    }
+
+    /// Those that answer, and that other machines reach without a secret.
+    pub async fn open_members(&self) -> Vec<NodeId> {
+        self.greetings().await.into_iter().filter(|(_, it)| it.is_open).map(|(id, _)| id).collect()
+    }
+
+    async fn greetings(&self) -> BTreeMap<NodeId, Greeting> {
         let node = &self.inner.node;
         let others = node.members().into_iter().filter(|(id, _)| *id != node.id);
         let greeted = others.map(|(id, member)| async move {
             let greeting = tokio::time::timeout(LIMIT, node.peers.greet(id, &member)).await;
             let greeting = greeting.ok()?.ok()?;
             // Another node may be at its address by now.
-            (greeting.directory == member.directory).then_some((id, greeting.version))
+            (greeting.directory == member.directory).then_some((id, greeting))
         });
         let others = join_all(greeted).await.into_iter().flatten();
-        others.chain([(node.id, node.greeting().version)]).collect()
+        others.chain([(node.id, node.greeting())]).collect()
     }
 }
 
