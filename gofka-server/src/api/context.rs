@@ -12,7 +12,7 @@ use gofka_core::time::Now;
 use kafka_protocol::messages::ApiKey;
 use kafka_protocol::protocol::{Encodable, HeaderVersion};
 
-use super::{AllowedTopics, Cost, Mute, Outcome, Reply, Unanswered};
+use super::{AllowedTopics, Cost, Mute, Outcome, Reply, Unanswered, WorkTime};
 use crate::audit;
 use crate::broker::Broker;
 use crate::net::MemoryBudget;
@@ -56,6 +56,8 @@ pub struct ConnectionInfo {
     pub unanswered: Unanswered,
     /// Until when a quota has it pause.
     pub mute: Mute,
+    /// What `request_percentage` has still to count.
+    pub work_time: WorkTime,
     /// Whether it has logged in with a password of the metadata.
     pub has_password: AtomicBool,
     /// What ACLs have let it read and write.
@@ -74,6 +76,7 @@ impl ConnectionInfo {
             software: OnceLock::new(),
             unanswered: Unanswered::default(),
             mute: Mute::default(),
+            work_time: WorkTime::default(),
             has_password: false.into(),
             allowed_topics: AllowedTopics::default(),
         }

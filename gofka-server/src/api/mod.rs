@@ -50,7 +50,7 @@ pub use context::{ConnectionInfo, ListenerInfo, ListenerKind, RequestContext};
 pub use order::{States, Unanswered};
 pub use reply::{BoxFuture, FileRange, Outcome, Part, Reply, UndecodableBody};
 pub(crate) use throttle::counted;
-pub use throttle::{Cost, Mute};
+pub use throttle::{Cost, Mute, WorkTime};
 
 /// What the table says about one API.
 pub struct Api {

@@ -8,8 +8,6 @@
 //! ask for it. Fetch asks whether it may give what it has read, and those who change topics ask
 //! before they do (`mutations.rs`).
 
-use std::future::poll_fn;
-use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering::Relaxed};
 use std::time::Duration;
 
@@ -53,6 +51,29 @@ impl Mute {
     }
 }
 
+/// How long a connection's task has run since its last request was settled: reading, decrypting,
+/// handling and writing, and not what it waits for.
+#[derive(Debug, Default)]
+pub struct WorkTime(Mutex<(Duration, Option<Stopwatch>)>);
+
+impl WorkTime {
+    /// Counts the time that `work` takes.
+    pub(crate) fn count<T>(&self, clock: Clock, work: impl FnOnce() -> T) -> T {
+        self.0.lock().1 = Some(clock.stopwatch());
+        let done = work();
+        let (worked, since) = &mut *self.0.lock();
+        *worked += since.take().map_or(Duration::ZERO, |since| since.elapsed());
+        done
+    }
+
+    /// All that was counted until `now`, which is not told again.
+    fn take(&self, now: Stopwatch) -> Duration {
+        let (worked, since) = &mut *self.0.lock();
+        let running = since.as_mut().map(|since| now.since(std::mem::replace(since, now)));
+        std::mem::take(worked) + running.unwrap_or_default()
+    }
+}
+
 /// What a request has cost so far.
 #[derive(Debug)]
 pub struct Cost {
@@ -63,10 +84,6 @@ pub struct Cost {
 
 #[derive(Debug, Default)]
 struct State {
-    /// How long the broker has been at it.
-    worked: Duration,
-    /// Since when it is at it again.
-    since: Option<Stopwatch>,
     /// The longest pause that a quota asks for, and which one does.
     pause: Option<(Duration, QuotaKey)>,
     /// What the client hears of that, once it is settled.
@@ -74,12 +91,6 @@ struct State {
 }
 
 impl State {
-    fn rest(&mut self) {
-        if let Some(since) = self.since.take() {
-            self.worked += since.elapsed();
-        }
-    }
-
     fn ask_for(&mut self, pause: Duration, key: QuotaKey) {
         if pause > self.pause.map_or(Duration::ZERO, |(longest, _)| longest) {
             self.pause = Some((pause, key));
@@ -92,33 +103,22 @@ impl Cost {
     pub fn new(bytes: usize) -> Self {
         Self { bytes, state: Mutex::default() }
     }
-
-    /// Counts how long the broker is at `work`: not what it waits for.
-    async fn time<T>(&self, clock: Clock, mut work: BoxFuture<'_, T>) -> T {
-        poll_fn(|cx| {
-            self.state.lock().since = Some(clock.stopwatch());
-            let polled = work.as_mut().poll(cx);
-            self.state.lock().rest();
-            polled
-        })
-        .await
-    }
 }
 
-/// Runs a handler and the future that it leaves behind, and counts what they do.
+/// Runs a handler and the future that it leaves behind, and settles what they cost.
 pub(crate) async fn counted(
     context: &RequestContext,
-    cost: &Arc<Cost>,
+    cost: &Cost,
     handled: BoxFuture<'_, Result<Outcome, UndecodableBody>>,
 ) -> Result<Outcome, UndecodableBody> {
     if context.api_key == ApiKey::Produce {
         context.count_produced(cost);
     }
-    match cost.time(context.broker.clock, handled).await? {
+    match handled.await? {
         Outcome::Later(reply) => {
-            let (context, cost) = (context.clone(), cost.clone());
+            let context = context.clone();
             Ok(Outcome::later(async move {
-                let reply = cost.time(context.broker.clock, reply).await;
+                let reply = reply.await;
                 context.throttle_time_ms();
                 reply
             }))
@@ -154,9 +154,10 @@ impl RequestContext {
         if let Some(told) = state.told {
             return told;
         }
-        state.rest();
-        let now = self.broker.clock.monotonic();
-        let pause = self.broker.client_quotas.worked(self.payer(), state.worked, now);
+        let moment = self.broker.clock.stopwatch();
+        let now = self.broker.clock.monotonic_at(moment);
+        let worked = self.connection.work_time.take(moment);
+        let pause = self.broker.client_quotas.worked(self.payer(), worked, now);
         state.ask_for(pause, QuotaKey::RequestPercentage);
         let told = state.pause.map_or(0, |(pause, key)| {
             self.connection.mute.until(now.after(pause));
@@ -313,6 +314,27 @@ mod tests {
             ExpireDelegationToken ExpireDelegationTokenResponse
             DescribeCluster DescribeClusterResponse
         }
+    }
+
+    #[test]
+    fn work_is_told_once_and_waiting_not_at_all() {
+        const STEP: Duration = Duration::from_millis(2);
+        let (clock, time) = (Clock::start(), WorkTime::default());
+        let work = || {
+            let begun = clock.stopwatch();
+            while begun.elapsed() < STEP {}
+        };
+        time.count(clock, work);
+        time.count(clock, || {
+            work();
+            let now = clock.stopwatch();
+            assert!(time.take(now) >= 2 * STEP);
+            assert_eq!(time.take(now), Duration::ZERO);
+            work();
+        });
+        assert!(time.take(clock.stopwatch()) >= STEP, "what follows an answer goes to the next");
+        work();
+        assert_eq!(time.take(clock.stopwatch()), Duration::ZERO);
     }
 
     #[tokio::test]

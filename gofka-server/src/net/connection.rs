@@ -9,7 +9,7 @@
 use std::future::poll_fn;
 use std::pin::pin;
 use std::sync::Arc;
-use std::task::Poll;
+use std::task::{Context, Poll};
 use std::time::Duration;
 
 use bytes::Bytes;
@@ -165,7 +165,7 @@ async fn serve(
     // Polled by hand, as the queue wakes nobody: reader and writer share this task. `select!` would
     // poll each of them once for a wake-up. Here the reader is polled again when the writer has
     // made room in the queue, and the writer when there is a new answer, before the task sleeps.
-    poll_fn(|cx| {
+    let mut poll = |cx: &mut Context<'_>| {
         loop {
             if reading {
                 let stops = stopping.as_mut().poll(cx).is_ready() && !activity.is_in_stage_one();
@@ -198,6 +198,14 @@ async fn serve(
             .as_mut()
             .poll(cx)
             .map(|overdue| Some(problem.take().unwrap_or(Problem::Overdue(overdue))))
+    };
+    let poll: &mut (dyn FnMut(&mut Context<'_>) -> _ + Send) = &mut poll;
+    poll_fn(|cx| {
+        if shared.broker.client_quotas.are_set() {
+            info.work_time.count(shared.clock, || poll(cx))
+        } else {
+            poll(cx)
+        }
     })
     .await
 }
