@@ -25,6 +25,7 @@ mod log_limiter;
 mod login;
 mod login_budget;
 mod login_dialogue;
+mod low_watermark;
 mod memory;
 pub mod oauth;
 mod options;

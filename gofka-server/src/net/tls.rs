@@ -23,12 +23,15 @@ use tokio::net::TcpStream;
 
 use super::certificate_refusal::explain;
 use super::handshake_threads::HandshakeThreads;
+use super::low_watermark::LowWatermark;
 use super::tls_config::TlsConfig;
 use super::transport::{SCRATCH_BYTES, Transport, try_drain};
 use crate::api::{FileRange, Part};
 
 /// What is received or sent at once: four records of the largest size.
 const RECORDS_BYTES: usize = 64 << 10;
+/// More than a record holds.
+const RECORD_BYTES: usize = 17 << 10;
 
 thread_local! {
     /// For records on their way in, and for files on their way out.
@@ -118,6 +121,7 @@ struct Session {
     tls: Connection,
     /// Records that have come, and that there was no room for yet once they are opened.
     incoming: BytesMut,
+    low_watermark: LowWatermark,
 }
 
 impl TlsStream {
@@ -146,7 +150,11 @@ impl TlsStream {
         tls: Connection,
         threads: Option<&HandshakeThreads>,
     ) -> io::Result<Self> {
-        let mut session = Box::new(Session { tls, incoming: BytesMut::new() });
+        let mut session = Box::new(Session {
+            tls,
+            incoming: BytesMut::new(),
+            low_watermark: LowWatermark::default(),
+        });
         loop {
             match session.flush(&socket) {
                 Err(error) if error.kind() == io::ErrorKind::WouldBlock => {
@@ -207,6 +215,13 @@ impl Transport for TlsStream {
         let end = end.unwrap_or(received.len() + SCRATCH_BYTES);
         let mut session = self.session.lock();
         let count = session.receive(&self.socket, received, end);
+        // One record may have come in part.
+        let coming = end.saturating_sub(received.len() + RECORD_BYTES);
+        if coming > RECORD_BYTES
+            && count.as_ref().is_err_and(|error| error.kind() == io::ErrorKind::WouldBlock)
+        {
+            session.low_watermark.raise(&self.socket, coming);
+        }
         if session.tls.wants_write() {
             // New keys, or an alert. What does not leave now does with the next answer.
             let _ = session.flush(&self.socket);
@@ -275,6 +290,7 @@ impl Session {
         if !goes_on || received.len() > before {
             return Ok(received.len() - before);
         }
+        self.low_watermark.lower(socket)?;
         RECORDS.with_borrow_mut(|scratch| {
             loop {
                 let count = try_drain(socket, scratch.len(), || socket.try_read(scratch))?;

@@ -31,7 +31,8 @@ pub(crate) trait Transport: Send + Sync + 'static {
     fn socket(&self) -> &TcpStream;
 
     /// Receives something: into the room of `received` up to `end` where that is given, else at
-    /// most [`SCRATCH_BYTES`]. Gives the number of bytes; zero at the end of the stream.
+    /// most [`SCRATCH_BYTES`]. All up to `end` has to be on its way. Gives the number of bytes;
+    /// zero at the end of the stream.
     fn try_receive(&self, received: &mut BytesMut, end: Option<usize>) -> io::Result<usize>;
 
     /// Takes as much from the beginning of `parts` as can be sent now, and gives the number of

@@ -100,6 +100,25 @@ fn requests_and_answers_of_any_size_pass() {
 }
 
 #[test]
+fn a_large_request_is_answered_wherever_its_sender_has_paused() {
+    const SIZE: usize = 900 << 10;
+    with_tls("none", |address| {
+        let [mut client, mut other] = [(); 2].map(|()| connect(address, false));
+        let request = produce(SIZE);
+        for left in [1, 16, 33, 34, 35, 96, 112, 113, 114, 400].map(|kib| kib << 10) {
+            let (first, last) = request.split_at(request.len() - left);
+            for part in [first, &last[..left - 1], &last[left - 1..]] {
+                client.write_all(part).unwrap();
+                // The server has time to read that.
+                other.write_all(&produce(SIZE)).unwrap();
+                answer(&mut other);
+            }
+            assert_eq!(answer(&mut client).1, (27 + SIZE as u32).to_be_bytes(), "{left}");
+        }
+    });
+}
+
+#[test]
 fn who_shows_a_certificate_has_the_name_in_it() {
     with_tls("requested", |address| {
         for (has_one, name) in [(true, "User:CN=localhost"), (false, "User:ANONYMOUS")] {
