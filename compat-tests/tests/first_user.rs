@@ -11,6 +11,7 @@ use std::process::Command;
 use std::time::Duration;
 
 use compat_tests::broker::{Broker, Kind, NodeAddress, behind, gofka_command, kafka_command};
+use compat_tests::cluster::network;
 use compat_tests::faults::namespace;
 use compat_tests::first_user::{Node, PASSWORD};
 use compat_tests::process::{eventually, kcat_command, passes};
@@ -195,6 +196,15 @@ fn an_open_node_says_so_and_finds_a_port_for_users() {
         let name = "an_open_node_says_so_and_finds_a_port_for_users";
         return namespace::test_again(name, &[Tool::Network], LIMIT);
     }
+    // A network without a way out of it.
+    for line in [
+        "link add lan type veth peer name far",
+        "addr add 10.77.0.1/24 dev lan",
+        "link set lan up",
+        "link set far up",
+    ] {
+        network::run(&format!("ip {line}"));
+    }
     rustix::process::umask(rustix::fs::Mode::empty());
     let _taken = TcpListener::bind("[::]:9094").expect("the network is this test's own");
     let everywhere = NodeAddress { host: Ipv4Addr::UNSPECIFIED, ..NodeAddress::on_loopback(0) };
@@ -209,7 +219,10 @@ fn an_open_node_says_so_and_finds_a_port_for_users() {
     }
     let rights = "--topics orders --transactional-ids till --write";
     let added = shell::run(&format!("user add alice {rights} {here}"), "");
-    assert!(added.out.contains(":9095") && added.out.contains("TransactionalId"), "{added:?}");
+    assert!(
+        added.out.contains("10.77.0.1:9095") && added.out.contains("TransactionalId"),
+        "{added:?}"
+    );
     for folder in ["tls", "__cluster_metadata-0"] {
         only_the_owner_reads(&node.data_dir().join(folder));
     }

@@ -57,7 +57,11 @@ pub(super) async fn of_tls_listener(config: &ServerConfig, port: u16) -> Vec<End
     let told = own.advertised.as_ref().unwrap_or(&own.port.address);
     let host = match &told.host {
         Some(host) if !told.is_wildcard() => host.clone(),
-        _ => outward_host().await,
+        // Settings with it are copied to other machines, which may not know this one's name.
+        _ => match way_out(ELSEWHERE).or_else(first_address) {
+            Some(ip) => ip.to_string(),
+            None => machine_name().await,
+        },
     };
     let port = own.advertised.as_ref().map(|told| told.port).filter(|it| *it != 0).unwrap_or(port);
     let (listener, security_protocol) = (TLS_LISTENER.to_owned(), SecurityProtocol::SaslSsl as i16);
@@ -124,6 +128,11 @@ fn interfaces(host: &str) -> Vec<(IpNet, IpAddr)> {
     }
     found.extend(way_out(ELSEWHERE_V6).map(|ip| (Ipv6Net::default().into(), ip)));
     found
+}
+
+/// That of the first interface which other machines may reach.
+fn first_address() -> Option<IpAddr> {
+    interfaces("").first().map(|(_, ip)| *ip)
 }
 
 async fn own_host(listener: &Listener) -> String {
