@@ -10,9 +10,9 @@ use std::sync::atomic::{AtomicU64, Ordering::Relaxed};
 
 use gofka_core::security::PlainClient;
 use gofka_core::time::{MonotonicMs, Now, TimestampMs};
-use kafka_protocol::messages::ApiKey;
 use parking_lot::Mutex;
 
+use crate::api::ApiKey;
 use crate::audit;
 
 /// Clients that are remembered. Those that have left make room for others.
@@ -45,7 +45,7 @@ impl PlainClients {
         let shown = |((address, client_id), last): (&(IpAddr, String), &LastRequest)| {
             let last = last.load(Relaxed);
             let ago = now.monotonic.since(MonotonicMs(last >> KEY_BITS));
-            let api = ApiKey::try_from(last as i16).map(|api| format!("{api:?}"));
+            let api = ApiKey::of(last as i16).map(|api| format!("{api:?}"));
             PlainClient {
                 address: *address,
                 client_id: client_id.clone(),

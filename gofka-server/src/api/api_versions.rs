@@ -1,26 +1,28 @@
-//! ApiVersions (18), versions 0-4: which APIs and features this broker serves.
+//! ApiVersions (18), versions 0-5: which APIs and features this broker serves.
 //!
 //! Behaviour: answers from the table, so it cannot promise what dispatch does not do. A version
 //! above the highest is answered by the connection in version 0 (KIP-511), since its body cannot
 //! be read. The response header is always version 0.
 //!
 //! Version notes: 3 brings the client's software name and version (KIP-511) and features
-//! (KIP-584); 4 may carry features whose lowest level is 0 (KAFKA-17492: older clients break).
+//! (KIP-584); 4 may carry features whose lowest level is 0 (KAFKA-17492: older clients break); in 5
+//! a client may say whom it has meant to reach, and is sent back to its bootstrap servers if this
+//! is another node or cluster (KIP-1242).
 
 use std::collections::BTreeMap;
 
 use gofka_core::error::ErrorCode;
+use gofka_core::ids::NodeId;
 use gofka_raft::{FeatureRange, MetadataImage, SECURITY_FEATURE};
-use kafka_protocol::messages::api_versions_response::{
-    ApiVersion, FinalizedFeatureKey, SupportedFeatureKey,
-};
-use kafka_protocol::messages::{ApiKey, ApiVersionsRequest, ApiVersionsResponse};
 use kafka_protocol::protocol::StrBytes;
 
-use super::{Api, Outcome, Reply, RequestContext, TABLE};
+use super::messages::api_versions::{
+    ApiVersion, ApiVersionsRequest, ApiVersionsResponse, FinalizedFeatureKey, SupportedFeatureKey,
+};
+use super::{Api, ApiKey, Outcome, Reply, RequestContext, TABLE};
 
 /// The row of the table.
-pub const API: Api = Api::new::<ApiVersionsRequest>(0, 4);
+pub const API: Api = Api::new::<ApiVersionsRequest>(0, 5);
 
 /// The levels of features that this broker can serve; it registers with the same.
 pub const SUPPORTED_FEATURES: &[(&str, FeatureRange)] = &[
@@ -30,53 +32,66 @@ pub const SUPPORTED_FEATURES: &[(&str, FeatureRange)] = &[
 
 /// Answers at once.
 pub async fn handle(context: &RequestContext, request: ApiVersionsRequest) -> Outcome {
-    if context.api_version >= 3 {
-        let name = request.client_software_name.as_str();
-        let version = request.client_software_version.as_str();
-        if !is_software_name(name) || !is_software_name(version) {
-            let code = ErrorCode::InvalidRequest;
-            let response = ApiVersionsResponse::default().with_error_code(code as i16);
-            return Outcome::Now(context.reply(&response).with_error(code));
-        }
-        let software = (name.to_owned(), version.to_owned());
-        // A client may ask again; what it called itself first stays.
-        let _ = context.connection.software.set(software);
+    let (version, image) = (context.api_version, context.broker.controller.image());
+    if let Err(code) = check(&request, version, &image, context.broker.node) {
+        let throttle_time_ms = context.throttle_time_ms();
+        let response = ApiVersionsResponse { throttle_time_ms, ..refusal(code) };
+        return Outcome::Now(context.reply(&response).with_error(code));
     }
-    let image = context.broker.controller.image();
-    let response = answer(context.api_version, &image);
-    context.now(&response.with_throttle_time_ms(context.throttle_time_ms()))
+    if version >= 3 {
+        let (name, version) = (request.client_software_name, request.client_software_version);
+        // A client may ask again; what it called itself first stays.
+        let _ = context.connection.software.set((name.to_string(), version.to_string()));
+    }
+    context.now(&ApiVersionsResponse {
+        error_code: 0,
+        api_keys: TABLE.iter().map(|entry| advertised(entry.api)).collect(),
+        throttle_time_ms: context.throttle_time_ms(),
+        supported_features: supported(version),
+        finalized_features_epoch: image.offset.0,
+        finalized_features: finalized(&image.features),
+    })
 }
 
-fn answer(version: i16, image: &MetadataImage) -> ApiVersionsResponse {
-    let response = ApiVersionsResponse::default().with_api_keys(served());
-    if version < 3 {
-        return response;
+fn check(
+    request: &ApiVersionsRequest,
+    version: i16,
+    image: &MetadataImage,
+    node: NodeId,
+) -> Result<(), ErrorCode> {
+    let software = [&request.client_software_name, &request.client_software_version];
+    if version >= 3 && !software.iter().all(|name| is_software_name(name)) {
+        return Err(ErrorCode::InvalidRequest);
     }
-    response
-        .with_supported_features(supported(version))
-        .with_finalized_features(finalized(&image.features))
-        .with_finalized_features_epoch(image.offset.0)
+    match (&request.cluster_id, request.node_id.0) {
+        (None, -1) => Ok(()),
+        (None, _) | (_, -1) => Err(ErrorCode::InvalidRequest),
+        (Some(cluster), id) if id == node.0 && **cluster == image.cluster_id.to_string() => Ok(()),
+        _ => Err(ErrorCode::RebootstrapRequired),
+    }
+}
+
+fn refusal(code: ErrorCode) -> ApiVersionsResponse {
+    ApiVersionsResponse { error_code: code.code(), ..ApiVersionsResponse::default() }
 }
 
 /// Older clients fail on a range that begins with 0.
 fn supported(version: i16) -> Vec<SupportedFeatureKey> {
     let shown = |range: &FeatureRange| version >= 4 || range.min > 0;
-    let key = |(name, range): &(&'static str, FeatureRange)| {
-        SupportedFeatureKey::default()
-            .with_name(StrBytes::from_static_str(name))
-            .with_min_version(range.min)
-            .with_max_version(range.max)
+    let key = |(name, range): &(&'static str, FeatureRange)| SupportedFeatureKey {
+        name: StrBytes::from_static_str(name),
+        min_version: range.min,
+        max_version: range.max,
     };
     SUPPORTED_FEATURES.iter().filter(|(_, range)| shown(range)).map(key).collect()
 }
 
 /// Features at level 0 are as good as absent, and are left out.
 fn finalized(levels: &BTreeMap<String, i16>) -> Vec<FinalizedFeatureKey> {
-    let key = |(name, level): (&String, &i16)| {
-        FinalizedFeatureKey::default()
-            .with_name(StrBytes::from_string(name.clone()))
-            .with_min_version_level(*level)
-            .with_max_version_level(*level)
+    let key = |(name, level): (&String, &i16)| FinalizedFeatureKey {
+        name: name.clone().into(),
+        max_version_level: *level,
+        min_version_level: *level,
     };
     let is_shown = |(name, level): &(&String, &i16)| **level > 0 && *name != SECURITY_FEATURE;
     levels.iter().filter(is_shown).map(key).collect()
@@ -85,21 +100,13 @@ fn finalized(levels: &BTreeMap<String, i16>) -> Vec<FinalizedFeatureKey> {
 /// The answer to a version that is not served: version 0, with the range that is.
 pub fn unsupported_version() -> Reply {
     let code = ErrorCode::UnsupportedVersion;
-    let response = ApiVersionsResponse::default()
-        .with_error_code(code as i16)
-        .with_api_keys(vec![advertised(&API)]);
+    let response = ApiVersionsResponse { api_keys: vec![advertised(&API)], ..refusal(code) };
     Reply::encode(ApiKey::ApiVersions, 0, &response).with_error(code)
 }
 
-fn served() -> Vec<ApiVersion> {
-    TABLE.iter().map(|entry| advertised(entry.api)).collect()
-}
-
 fn advertised(api: &Api) -> ApiVersion {
-    ApiVersion::default()
-        .with_api_key(api.key())
-        .with_min_version(api.lowest_advertised())
-        .with_max_version(api.highest())
+    let (min_version, max_version) = (api.lowest_advertised(), api.highest());
+    ApiVersion { api_key: api.key(), min_version, max_version }
 }
 
 /// Letters, digits, `-` and `.`, beginning and ending with a letter or digit.
@@ -114,7 +121,6 @@ fn is_software_name(name: &str) -> bool {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use kafka_protocol::protocol::{Decodable, Encodable};
 
     #[test]
     fn software_names_follow_kip_511() {
@@ -126,21 +132,29 @@ mod tests {
         }
     }
 
-    fn image() -> MetadataImage {
-        let levels = [("metadata.version", 30), ("group.version", 0)];
-        let features = levels.map(|(name, level)| (name.to_owned(), level)).into();
-        MetadataImage { features: std::sync::Arc::new(features), ..MetadataImage::default() }
+    #[test]
+    fn only_who_names_both_cluster_and_node_is_told_of_a_wrong_one() {
+        let image = MetadataImage::default();
+        let ours = image.cluster_id.to_string();
+        let told = |cluster: Option<&str>, node: i32| {
+            let request = ApiVersionsRequest {
+                client_software_name: "a".into(),
+                client_software_version: "1".into(),
+                cluster_id: cluster.map(|id| id.to_owned().into()),
+                node_id: node.into(),
+            };
+            check(&request, 5, &image, NodeId(3)).err()
+        };
+        assert_eq!([told(None, -1), told(Some(&ours), 3)], [None; 2]);
+        let wrong = [told(Some(&ours), 4), told(Some("other"), 3)];
+        assert_eq!(wrong, [Some(ErrorCode::RebootstrapRequired); 2]);
+        assert_eq!([told(None, 3), told(Some(&ours), -1)], [Some(ErrorCode::InvalidRequest); 2]);
     }
 
     #[test]
-    fn the_answer_encodes_at_every_version() {
-        for version in API.lowest()..=API.highest() {
-            let mut bytes = bytes::BytesMut::new();
-            answer(version, &image()).encode(&mut bytes, version).expect("it encodes");
-            let decoded = ApiVersionsResponse::decode(&mut bytes.freeze(), version).unwrap();
-            assert_eq!(decoded.api_keys.len(), TABLE.len());
-            assert_eq!(decoded.finalized_features.len(), usize::from(version >= 3));
-        }
+    fn a_feature_at_level_0_is_not_told_as_finalized() {
+        let levels = [("metadata.version", 30), ("group.version", 0)];
+        assert_eq!(finalized(&levels.map(|(name, level)| (name.into(), level)).into()).len(), 1);
     }
 
     #[test]
@@ -152,6 +166,6 @@ mod tests {
     #[test]
     fn the_answer_to_an_unknown_version_names_only_this_api() {
         let (parts, _) = unsupported_version().into_parts();
-        assert_eq!(parts[0].in_memory()[..], [0, 35, 0, 0, 0, 1, 0, 18, 0, 0, 0, 4]);
+        assert_eq!(parts[0].in_memory()[..], [0, 35, 0, 0, 0, 1, 0, 18, 0, 0, 0, 5]);
     }
 }

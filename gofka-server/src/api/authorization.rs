@@ -163,10 +163,9 @@ mod tests {
 
     use gofka_core::authorizer::{Acl, PatternType, Permission};
     use gofka_core::principal::Principal;
-    use kafka_protocol::messages::ApiKey;
 
     use super::*;
-    use crate::api::{ConnectionInfo, ListenerInfo, operations};
+    use crate::api::{ApiKey, ConnectionInfo, ListenerInfo, operations};
     use crate::broker::Broker;
     use crate::config::{Inputs, Role, ServerConfig};
     use crate::net::MemoryBudget;

@@ -9,10 +9,10 @@ use std::sync::{Arc, OnceLock};
 
 use gofka_core::principal::Principal;
 use gofka_core::time::Now;
-use kafka_protocol::messages::ApiKey;
 use kafka_protocol::protocol::{Encodable, HeaderVersion};
 
-use super::{AllowedTopics, Cost, Mute, Outcome, Reply, Unanswered, WorkTime};
+use super::messages::Body;
+use super::{AllowedTopics, ApiKey, Cost, Mute, Outcome, Reply, Unanswered, WorkTime};
 use crate::audit;
 use crate::broker::Broker;
 use crate::net::MemoryBudget;
@@ -145,6 +145,11 @@ impl RequestContext {
     /// Encodes `response` at the request's version.
     pub fn reply<R: Encodable + HeaderVersion>(&self, response: &R) -> Reply {
         self.with_throttle_time(Reply::encode(self.api_key, self.api_version, response))
+    }
+
+    /// As [`RequestContext::reply`], for an answer with records: they are not copied.
+    pub fn reply_with_records<R: Body>(&self, response: &R) -> Reply {
+        self.with_throttle_time(Reply::parts(response.parts(self.api_version)))
     }
 
     /// The commonest end of stage one: the answer is ready.

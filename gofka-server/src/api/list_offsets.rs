@@ -25,10 +25,10 @@ use kafka_protocol::messages::list_offsets_request::{ListOffsetsPartition, ListO
 use kafka_protocol::messages::list_offsets_response::{
     ListOffsetsPartitionResponse, ListOffsetsTopicResponse,
 };
-use kafka_protocol::messages::{ApiKey, ListOffsetsRequest, ListOffsetsResponse};
+use kafka_protocol::messages::{ListOffsetsRequest, ListOffsetsResponse};
 
 use super::older_clients::known;
-use super::{Api, Outcome, RequestContext, States};
+use super::{Api, ApiKey, Outcome, RequestContext, States};
 use crate::partition::{Isolation, Partition, PartitionMap, blocking};
 
 /// The row of the table.

@@ -17,7 +17,6 @@ use std::fmt;
 use std::sync::LazyLock;
 
 use bytes::Bytes;
-use kafka_protocol::messages::ApiKey;
 use kafka_protocol::protocol::{Decodable, HeaderVersion, Message, Request};
 
 mod acl_wire;
@@ -31,7 +30,9 @@ mod context;
 mod delegation;
 mod duplicates;
 mod group_wire;
+mod key;
 mod leader_hint;
+pub mod messages;
 mod mutations;
 mod older_clients;
 mod operations;
@@ -47,6 +48,7 @@ pub(crate) mod wire;
 
 pub use allowed_topics::AllowedTopics;
 pub use context::{ConnectionInfo, ListenerInfo, ListenerKind, RequestContext};
+pub use key::ApiKey;
 pub use order::{States, Unanswered};
 pub use reply::{BoxFuture, FileRange, Outcome, Part, Reply, UndecodableBody};
 pub(crate) use throttle::counted;
@@ -54,7 +56,7 @@ pub use throttle::{Cost, Mute, WorkTime};
 
 /// What the table says about one API.
 pub struct Api {
-    key: i16,
+    key: ApiKey,
     lowest: i16,
     highest: i16,
     advertised_from: i16,
@@ -74,7 +76,7 @@ impl Api {
         assert!(lowest >= request.min && lowest >= response.min);
         assert!(highest <= request.max && highest <= response.max);
         Self {
-            key: R::KEY,
+            key: ApiKey::of(R::KEY).expect("it is one of Kafka's APIs"),
             lowest,
             highest,
             advertised_from: lowest,
@@ -116,12 +118,12 @@ impl Api {
 
     /// The API's number on the wire.
     pub const fn key(&self) -> i16 {
-        self.key
+        self.key as i16
     }
 
-    /// The codec's name for the API.
-    pub fn api_key(&self) -> ApiKey {
-        ApiKey::try_from(self.key).expect("the key comes from the codec's own request type")
+    /// The API's name.
+    pub const fn api_key(&self) -> ApiKey {
+        self.key
     }
 
     /// Lowest version that is served.
@@ -147,7 +149,7 @@ impl Api {
     /// Whether a version that is not served is answered nevertheless: clients find out by asking
     /// (KIP-511).
     pub const fn answers_any_version(&self) -> bool {
-        self.key == ApiKey::ApiVersions as i16
+        matches!(self.key, ApiKey::ApiVersions)
     }
 
     /// The version of the header before a request of `version`.

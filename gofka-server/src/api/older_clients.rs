@@ -7,9 +7,8 @@
 
 use gofka_core::error::ErrorCode;
 use gofka_core::group::command::ByTopic;
-use kafka_protocol::messages::ApiKey;
 
-use super::RequestContext;
+use super::{ApiKey, RequestContext};
 
 impl RequestContext {
     /// `error` as clients of the request's version know it.

@@ -10,9 +10,9 @@ use std::sync::Arc;
 use bytes::{BufMut, Bytes, BytesMut};
 use gofka_core::error::ErrorCode;
 use gofka_storage::{LogRange, Records};
-use kafka_protocol::messages::ApiKey;
 use kafka_protocol::protocol::{Encodable, HeaderVersion};
 
+use crate::api::ApiKey;
 use crate::net::MemoryPermit;
 
 /// A boxed future that may be polled on any thread.

@@ -13,10 +13,9 @@ use std::time::Duration;
 
 use gofka_core::quota::{Client, QuotaKey};
 use gofka_core::time::MonotonicMs;
-use kafka_protocol::messages::ApiKey;
 use parking_lot::Mutex;
 
-use super::{BoxFuture, Outcome, Reply, RequestContext, UndecodableBody};
+use super::{ApiKey, BoxFuture, Outcome, Reply, RequestContext, UndecodableBody};
 use crate::clock::{Clock, Stopwatch};
 
 /// How often a connection that rests looks whether clients still have quotas. A pause may last for

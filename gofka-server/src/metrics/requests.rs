@@ -7,13 +7,13 @@ use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
 use gofka_core::error::ErrorCode;
-use kafka_protocol::messages::ApiKey;
 use prometheus_client::metrics::counter::Counter;
 use prometheus_client::registry::Registry;
 
 use super::histogram::AtomicHistogram;
 use super::labels::{ApiErrorLabels, ApiLabels, ApiVersionLabels, QuotaLabels};
 use super::series::Series;
+use crate::api::ApiKey;
 
 /// Above every API key of Kafka 4.4.
 const KEYS: usize = 128;
@@ -116,7 +116,7 @@ impl RequestMetrics {
         if let Some(api) = slot.get() {
             return Some(api);
         }
-        let name: Arc<str> = format!("{:?}", ApiKey::try_from(api_key).ok()?).into();
+        let name: Arc<str> = format!("{:?}", ApiKey::of(api_key)?).into();
         Some(slot.get_or_init(|| ApiMetrics {
             duration: self.duration.with(ApiLabels { api_key: name.clone() }),
             received: std::array::from_fn(|_| OnceLock::new()),

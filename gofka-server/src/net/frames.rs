@@ -7,7 +7,6 @@ use std::io;
 
 use bytes::{Buf, Bytes, BytesMut};
 use gofka_raft::PeerApi;
-use kafka_protocol::messages::ApiKey;
 
 use super::activity::Activity;
 use super::connection_context::ConnectionContext;
@@ -15,7 +14,7 @@ use super::header::{PRELUDE_BYTES, Prelude};
 use super::memory::MemoryPermit;
 use super::transport::{SCRATCH_BYTES, Transport};
 use super::wrong_protocol::WrongProtocol;
-use crate::api::Entry;
+use crate::api::{ApiKey, Entry};
 
 const SIZE_BYTES: usize = 4;
 /// The first buffer of a larger frame that has filled the scratch.
@@ -62,7 +61,7 @@ pub(super) enum FrameError {
 
 /// The name of an API that Kafka has and this table has not: it says what a client tried.
 fn in_brackets(key: i16) -> String {
-    ApiKey::try_from(key).map_or_else(|()| String::new(), |key| format!(" ({key:?})"))
+    ApiKey::of(key).map_or_else(String::new, |key| format!(" ({key:?})"))
 }
 
 /// What is to be changed where a node calls, and no client.

@@ -10,9 +10,8 @@ use tokio::net::TcpStream;
 use tokio::task::JoinSet;
 
 use super::*;
-use crate::api::{ListenerInfo, ListenerKind, TABLE};
+use crate::api::{ApiKey, ListenerInfo, ListenerKind, TABLE};
 use crate::broker::Broker;
-use kafka_protocol::messages::ApiKey;
 
 const CLIENTS: u64 = 8;
 const SEEDS: u64 = 4;

@@ -12,7 +12,6 @@ use std::time::Duration;
 use bytes::{BufMut, Bytes, BytesMut};
 use gofka_core::principal::Principal;
 use gofka_core::sasl::{Accepted, Login, LoginRules, Proof};
-use kafka_protocol::messages::ApiKey;
 
 use super::connection_context::ConnectionContext;
 use super::frames::{FrameError, SMALL_BYTES};
@@ -22,7 +21,7 @@ use super::memory::MemoryPermit;
 use super::problem::Problem;
 use super::transport::{self, Transport};
 use super::wrong_protocol::WrongProtocol;
-use crate::api::{Api, ConnectionInfo, Outcome, Part, Reply, RequestContext, api_versions};
+use crate::api::{Api, ApiKey, ConnectionInfo, Outcome, Part, Reply, RequestContext, api_versions};
 use crate::audit::{self, LoggedIn};
 use crate::clock::Stopwatch;
 

@@ -12,8 +12,7 @@ use gofka_core::sasl::{
     Accepted, Bearer, BearerToken, KnownTokens, Login, Mechanism, Refusal, Step,
 };
 use kafka_protocol::messages::{
-    ApiKey, SaslAuthenticateRequest, SaslAuthenticateResponse, SaslHandshakeRequest,
-    SaslHandshakeResponse,
+    SaslAuthenticateRequest, SaslAuthenticateResponse, SaslHandshakeRequest, SaslHandshakeResponse,
 };
 use kafka_protocol::protocol::{Decodable, StrBytes};
 
@@ -23,7 +22,7 @@ use super::grammar;
 use super::header::{self, Prelude};
 use super::problem::Problem;
 use crate::api::{
-    self, Api, ConnectionInfo, Reply, UndecodableBody, sasl_authenticate, sasl_handshake,
+    self, Api, ApiKey, ConnectionInfo, Reply, UndecodableBody, sasl_authenticate, sasl_handshake,
 };
 use crate::metrics::UNKNOWN_LOGIN;
 
@@ -74,12 +73,12 @@ impl<'a> Dialogue<'a> {
 
     /// Answers a request; `rest` is what follows its prelude.
     pub(super) async fn answer(&mut self, prelude: Prelude, rest: &Bytes) -> Result<Turn, Problem> {
-        match ApiKey::try_from(prelude.key) {
-            Ok(ApiKey::SaslHandshake) => self.handshake(prelude, rest).await,
-            Ok(ApiKey::SaslAuthenticate) => self.authenticate(prelude, rest).await,
+        match ApiKey::of(prelude.key) {
+            Some(ApiKey::SaslHandshake) => self.handshake(prelude, rest).await,
+            Some(ApiKey::SaslAuthenticate) => self.authenticate(prelude, rest).await,
             key => {
                 self.wait_to_refuse().await;
-                let api = key.map_or_else(|()| prelude.key.to_string(), |key| format!("{key:?}"));
+                let api = key.map_or_else(|| prelude.key.to_string(), |key| format!("{key:?}"));
                 Err(self.refused(if self.mechanism == UNKNOWN_LOGIN {
                     format!(
                         "it asks for {api} and has not logged in: its setting security.protocol \

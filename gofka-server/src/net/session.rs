@@ -10,7 +10,7 @@ use gofka_core::error::ErrorCode;
 use gofka_core::principal::Principal;
 use gofka_core::sasl::{Accepted, Login, LoginRules, Mechanism};
 use gofka_core::time::MonotonicMs;
-use kafka_protocol::messages::{ApiKey, SaslHandshakeResponse};
+use kafka_protocol::messages::SaslHandshakeResponse;
 
 use super::connection_context::ConnectionContext;
 use super::frames::Frame;
@@ -18,7 +18,7 @@ use super::login_dialogue::{Admission, Dialogue, Turn};
 use super::problem::Problem;
 use super::queue::{Answer, Queue, Ticket};
 use super::revocation::Watch;
-use crate::api::{ConnectionInfo, Reply, States, sasl_handshake};
+use crate::api::{ApiKey, ConnectionInfo, Reply, States, sasl_handshake};
 use crate::clock::Stopwatch;
 
 /// From the beginning of one renewal to that of the next, as in Kafka.

@@ -269,10 +269,10 @@ fn answers_before_a_bad_request_still_leave() {
 fn api_versions_of_an_unknown_version_is_answered_in_version_0() {
     with_server(NetOptions::default(), |address, _| async move {
         let mut stream = TcpStream::connect(address).await.unwrap();
-        for (version, body) in [(99, &[0, 0xff, 0xff][..]), (-1, &[]), (5, &[0])] {
+        for (version, body) in [(99, &[0, 0xff, 0xff][..]), (-1, &[]), (6, &[0])] {
             stream.write_all(&frame(18, version, 7, "c", body)).await.unwrap();
             let answer = reply(&mut stream).await;
-            assert_eq!(answer, (7, vec![0, 35, 0, 0, 0, 1, 0, 18, 0, 0, 0, 4]));
+            assert_eq!(answer, (7, vec![0, 35, 0, 0, 0, 1, 0, 18, 0, 0, 0, 5]));
         }
     });
 }

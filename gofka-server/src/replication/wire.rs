@@ -12,12 +12,13 @@ use kafka_protocol::messages::fetch_request::{
 use kafka_protocol::messages::fetch_response::PartitionData;
 use kafka_protocol::messages::list_offsets_request::{ListOffsetsPartition, ListOffsetsTopic};
 use kafka_protocol::messages::{
-    ApiKey, FetchRequest, FetchResponse, ListOffsetsRequest, ListOffsetsResponse,
+    FetchRequest, FetchResponse, ListOffsetsRequest, ListOffsetsResponse,
 };
 use kafka_protocol::protocol::{Decodable, Encodable, StrBytes};
 
 use super::ReplicationOptions;
 use super::session::{Key, Request};
+use crate::api::ApiKey;
 use crate::partition::Following;
 
 /// The version that members of a cluster speak.

@@ -8,6 +8,7 @@ import (
 
 var protocolCases = []testCase{
 	{kmsg.ApiVersions, "api-versions/all", apiVersions, nil},
+	{kmsg.ApiVersions, "api-versions/meant", apiVersionsMeant, since(5)},
 	{kmsg.ApiVersions, "api-versions/above", apiVersionsAbove, until(1)},
 	{kmsg.ApiVersions, "frames/unknown", unknownFrames, until(1)},
 	{kmsg.ApiVersions, "frames/versions", versionsOutOfRange, until(1)},
@@ -63,6 +64,28 @@ func apiVersions(r *run) {
 		r.versions("bad version", apiVersionsRequest("a", "1 2"))
 		r.versions("edges", apiVersionsRequest("-a", "1"))
 	}
+}
+
+// apiVersionsMeant names the cluster and the node that the client has meant to reach.
+func apiVersionsMeant(r *run) {
+	about := r.use(kmsg.NewPtrDescribeClusterRequest()).(*kmsg.DescribeClusterResponse)
+	own, other, node := about.ClusterID, "AAAAAAAAAAAAAAAAAAAAAQ", about.Brokers[0].NodeID
+	r.trim = func(resp kmsg.Response) {
+		answer := resp.(*kmsg.ApiVersionsResponse)
+		answer.ApiKeys = answer.ApiKeys[:min(len(answer.ApiKeys), 1)]
+		answer.SupportedFeatures, answer.FinalizedFeatures = nil, nil
+	}
+	meant := func(label string, cluster *string, node int32) {
+		req := apiVersionsRequest("a", "1")
+		req.ClusterID, req.NodeID = cluster, node
+		r.ask(label, req)
+	}
+	meant("this one", &own, node)
+	meant("other node", &own, node+1)
+	meant("other cluster", &other, node)
+	meant("no node", &other, -1)
+	meant("no cluster", nil, node+1)
+	meant("below zero", &own, -2)
 }
 
 func apiVersionsAbove(r *run) {

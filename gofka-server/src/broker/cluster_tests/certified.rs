@@ -3,10 +3,11 @@
 use gofka_core::ids::Uuid;
 use gofka_raft::{PeerApi, PeerError, TrustChange};
 use kafka_protocol::messages::fetch_request::{FetchPartition, FetchTopic};
-use kafka_protocol::messages::{ApiKey, FetchRequest, FetchResponse};
+use kafka_protocol::messages::{FetchRequest, FetchResponse};
 use kafka_protocol::protocol::{Decodable, Encodable, StrBytes};
 
 use super::*;
+use crate::api::ApiKey;
 use crate::cluster::internal::{Calls, ClusterSecret, enrolment};
 use crate::cluster::trust::certificates::fingerprint;
 use crate::cluster::trust::keyring::Keyring;

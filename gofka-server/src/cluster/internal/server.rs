@@ -19,7 +19,9 @@ use super::frame::{self, Request};
 use super::keys::{AUTHORITY_KEY, ENROL};
 use super::link::{Link, key_of_peer};
 use super::secret::ClusterSecret;
-use crate::api::{self, ConnectionInfo, ListenerInfo, ListenerKind, Outcome, Part, RequestContext};
+use crate::api::{
+    self, ApiKey, ConnectionInfo, ListenerInfo, ListenerKind, Outcome, Part, RequestContext,
+};
 use crate::broker::Broker;
 use crate::clock::Clock;
 use crate::cluster::trust::keyring::Keyring;
@@ -292,7 +294,6 @@ async fn follower(
 /// Fetch, what a follower needs to know before it, and what brokers ask each other about
 /// transactions.
 fn is_for_members(key: i16) -> bool {
-    use kafka_protocol::messages::ApiKey;
     let known = [
         ApiKey::Fetch,
         ApiKey::ListOffsets,

@@ -30,7 +30,7 @@ struct Compiled {
 static COMPILED: LazyLock<Vec<Option<Compiled>>> = LazyLock::new(|| {
     let mut by_key = Vec::new();
     for row in table::ROWS {
-        let key = usize::try_from(row.key).expect("keys are not negative");
+        let key = row.key as usize;
         by_key.resize_with(key + 1, || None);
         by_key[key] = Some(Compiled { row, programs: [const { OnceLock::new() }; VERSIONS] });
     }

@@ -52,7 +52,7 @@ pub(super) struct Program {
 pub(super) fn compile(row: &Row, version: i16) -> Program {
     let mut parser = Parser { words: row.text.split_whitespace().collect(), at: 0, version };
     let body = parser.structure();
-    assert_eq!(parser.at, parser.words.len(), "{}: unmatched brace", row.name);
+    assert_eq!(parser.at, parser.words.len(), "{:?}: unmatched brace", row.key);
     Program { flexible: version >= row.flexible_from, body }
 }
 
@@ -140,9 +140,10 @@ fn push_merged(fields: &mut Vec<Field>, field: Field) {
 mod tests {
     use super::super::limits::SMALL;
     use super::*;
+    use crate::api::ApiKey;
 
     fn body(text: &'static str, version: i16) -> Structure {
-        let row = Row { key: 0, name: "Test", flexible_from: 0, limits: &SMALL, text };
+        let row = Row { key: ApiKey::Produce, flexible_from: 0, limits: &SMALL, text };
         compile(&row, version).body
     }
 

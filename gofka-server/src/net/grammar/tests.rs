@@ -131,7 +131,7 @@ fn the_codecs_worst_four_bytes_are_refused() {
 #[test]
 fn rows_are_in_order_and_each_line_parses() {
     for pair in table::ROWS.windows(2) {
-        assert!(pair[0].key < pair[1].key, "{}", pair[1].name);
+        assert!((pair[0].key as i16) < pair[1].key as i16, "{:?}", pair[1].key);
     }
     for row in table::ROWS {
         for version in 0..VERSIONS as i16 {

@@ -1,0 +1,31 @@
+//! Requests and responses that the codec lacks, or has in older versions only (ADR 16).
+//!
+//! A file for each API declares them with `messages!`. They have the codec's traits, so the table,
+//! `RequestContext::reply` and calls to other brokers take them as they take the codec's.
+//!
+//! ```text
+//! messages! {
+//!     api ListOffsets, versions 1..=11, flexible from 6, older in the codec;
+//!     request ListOffsetsRequest { replica_id: BrokerId, isolation_level: i8 [2..], ... }
+//!     response ListOffsetsResponse { ... }
+//!     struct ListOffsetsPartition { current_leader_epoch: i32 [4..] = -1, ... }
+//! }
+//! ```
+//!
+//! A field is `name: Type`, then, each if needed, `[versions]` as a pattern, `as tag N`, and
+//! `= default`. Tags rise within a structure. `Option` is what may be null; its default is null.
+//! A field that a version lacks is not written, and is read as its default. Unknown tags are
+//! skipped. `field.rs` has the types.
+//!
+//! Each declaration brings its tests (`checks.rs`): against the grammar, and, with `older in the
+//! codec`, against the codec's messages of the same names, whose fields have to be named alike.
+
+#[cfg(test)]
+mod checks;
+mod declare;
+mod field;
+
+pub mod api_versions;
+
+use declare::messages;
+pub use field::{Body, Records};
