@@ -32,7 +32,6 @@ const fn known(
 
 const INTERNAL_ERROR: &str = "Kafka fails inside, Gofka takes it for the lowest that is valid";
 const FAILS: &str = "Kafka fails inside, Gofka says what is wrong";
-const CODEC: &str = "the codec ends one version below";
 const UNSERVED_FEATURE: &str = "a feature is announced when it is served";
 const ONE_BATCH: &str = "what is stored is one whole batch as it came; nothing is cut off silently";
 
@@ -48,17 +47,9 @@ const NAN: &str = "what is no number is within no bounds";
 
 /// Every intended difference.
 pub const KNOWN_DIFFERENCES: &[KnownDifference] = &[
-    known("add-raft-voter/refused", 0..=0, "nobody there/", JOINS),
-    known("add-raft-voter/refused", 0..=0, "there, no listeners/", JOINS),
-    known("add-raft-voter/refused", 0..=0, "there, other listener/", JOINS),
-    known("api-versions/all", 0..=5, "good/AddRaftVoter/1", CODEC),
-    known("api-versions/all", 0..=5, "good/DeleteGroups/1", CODEC),
-    known("api-versions/all", 0..=5, "good/ListOffsets/1", CODEC),
-    known("api-versions/all", 0..=5, "good/OffsetCommit/1", CODEC),
-    known("api-versions/all", 0..=5, "good/OffsetFetch/1", CODEC),
-    known("api-versions/all", 0..=5, "good/DescribeLogDirs/1", CODEC),
-    known("api-versions/all", 0..=5, "good/TxnOffsetCommit/1", CODEC),
-    known("api-versions/all", 0..=5, "good/WriteTxnMarkers/1", CODEC),
+    known("add-raft-voter/refused", 0..=1, "nobody there/", JOINS),
+    known("add-raft-voter/refused", 0..=1, "there, no listeners/", JOINS),
+    known("add-raft-voter/refused", 0..=1, "there, other listener/", JOINS),
     known("api-versions/all", 3..=5, "good/FinalizedFeatures:", UNSERVED_FEATURE),
     known("api-versions/all", 3..=3, "good/SupportedFeatures/0/MaxVersion", UNSERVED_FEATURE),
     known("api-versions/all", 4..=5, "good/SupportedFeatures:", UNSERVED_FEATURE),
@@ -107,7 +98,7 @@ pub const KNOWN_DIFFERENCES: &[KnownDifference] = &[
         "log.cleaner.io.max.bytes.per.second/",
         NO_RATE,
     ),
-    known("list-offsets/errors", 2..=10, "isolation level 7/", INTERNAL_ERROR),
+    known("list-offsets/errors", 2..=11, "isolation level 7/", INTERNAL_ERROR),
     known("fetch/replica", 4..=18, "replica", "followers fetch on the internal listener only"),
     known("metadata/auto-create", 0..=13, "first/", "a topic made on demand is there at once"),
     known("metadata/ids", 12..=13, "no name, no id/", FAILS),

@@ -249,6 +249,7 @@ fn check_condition(
             }
         }
         (Condition::NewMarker(_), _) => {}
+        (Condition::RaisedEpoch, _) => writer.producers.check_raised(batch.header.producer())?,
     }
     Ok(None)
 }

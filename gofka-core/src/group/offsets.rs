@@ -54,11 +54,7 @@ impl Shard {
             self.groups.insert(id.clone(), ClassicGroup::new(id.clone(), now.wall));
             return Ok(());
         }
-        // TxnOffsetCommit has no other word for it in any version.
-        let in_transaction = commit.transaction.is_some();
-        let code =
-            if in_transaction { ErrorCode::IllegalGeneration } else { ErrorCode::GroupIdNotFound };
-        Err(code)
+        Err(ErrorCode::GroupIdNotFound)
     }
 
     fn store_offsets(&mut self, now: Now, commit: Commit, step: &mut Step) -> ByTopic<ErrorCode> {

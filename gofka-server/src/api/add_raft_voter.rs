@@ -1,4 +1,4 @@
-//! AddRaftVoter (80), version 0: makes a member of the cluster a voter of its metadata quorum
+//! AddRaftVoter (80), versions 0-1: makes a member of the cluster a voter of its metadata quorum
 //! (KIP-853).
 //!
 //! Behaviour: the node must be a member already; it says where it is itself when it joins, so that
@@ -6,20 +6,23 @@
 //! being asked to (see `gofka-raft/src/membership/`); this is for those whose vote was taken away.
 //!
 //! Rights: Alter on the cluster.
+//!
+//! Version notes: in 1 a node that asks for its own vote need not wait for the commit, which may
+//! depend on it. Here it follows the log by then, so that the answer always waits.
 
 use gofka_core::authorizer::Operation;
 use gofka_core::error::{ApiError, ErrorCode};
 use gofka_core::ids::{NodeId, Uuid};
 use gofka_raft::VoterChange;
-use kafka_protocol::messages::{AddRaftVoterRequest, AddRaftVoterResponse};
 use kafka_protocol::protocol::StrBytes;
 
+use super::messages::add_raft_voter::{AddRaftVoterRequest, AddRaftVoterResponse};
 use super::wire::error_parts;
 use super::{Api, Outcome, RequestContext, States, permission};
 
 /// The row of the table.
 pub const API: Api =
-    Api::new::<AddRaftVoterRequest>(0, 0).changes(States::ROLES).sees(States::ROLES);
+    Api::new::<AddRaftVoterRequest>(0, 1).changes(States::ROLES).sees(States::ROLES);
 
 /// Answers when the quorum has changed.
 pub async fn handle(context: &RequestContext, request: AddRaftVoterRequest) -> Outcome {
@@ -29,9 +32,8 @@ pub async fn handle(context: &RequestContext, request: AddRaftVoterRequest) -> O
         let change = change(voter_id, voter_directory_id, true);
         let changed = change_voter(&context, cluster_id, change).await;
         let code = changed.as_ref().err().map(|error| error.code);
-        let (number, message) = changed.map_or_else(error_parts, |()| (0, None));
-        let response =
-            AddRaftVoterResponse::default().with_error_code(number).with_error_message(message);
+        let (error_code, error_message) = changed.map_or_else(error_parts, |()| (0, None));
+        let response = AddRaftVoterResponse { throttle_time_ms: 0, error_code, error_message };
         context.reply(&response).with_errors(code)
     })
 }

@@ -1,4 +1,4 @@
-//! DescribeLogDirs (35), versions 1-4: where the partitions lie and how large they are (KIP-113).
+//! DescribeLogDirs (35), versions 1-5: where the partitions lie and how large they are (KIP-113).
 //!
 //! Behaviour: one result per log directory, with the partitions that were asked for, or all for
 //! null. A directory that is offline says KAFKA_STORAGE_ERROR and nothing else. Sizes come from
@@ -7,7 +7,8 @@
 //!
 //! Rights: Describe on the cluster.
 //!
-//! Version notes: 2 flexible, 3 an error for the whole answer, 4 total and usable bytes (KIP-827).
+//! Version notes: 2 flexible, 3 an error for the whole answer, 4 total and usable bytes (KIP-827),
+//! 5 whether a directory is cordoned (KIP-1066), which none is here.
 
 use std::collections::{BTreeMap, HashMap, HashSet};
 use std::sync::Arc;
@@ -15,48 +16,44 @@ use std::sync::Arc;
 use gofka_core::authorizer::Operation;
 use gofka_core::error::ErrorCode;
 use gofka_core::ids::TopicName;
-use gofka_core::tagged_fields::{NODE_FACTS, NodeFacts};
+use gofka_core::tagged_fields::NodeFacts;
 use gofka_storage::{DirDescription, Log};
-use kafka_protocol::messages::describe_log_dirs_request::DescribableLogDirTopic;
-use kafka_protocol::messages::describe_log_dirs_response::{
-    DescribeLogDirsPartition, DescribeLogDirsResult, DescribeLogDirsTopic,
-};
-use kafka_protocol::messages::{DescribeLogDirsRequest, DescribeLogDirsResponse};
 use kafka_protocol::protocol::StrBytes;
 
+use super::messages::describe_log_dirs::{
+    DescribableLogDirTopic, DescribeLogDirsPartition, DescribeLogDirsRequest,
+    DescribeLogDirsResponse, DescribeLogDirsResult, DescribeLogDirsTopic,
+};
 use super::{Api, Outcome, RequestContext};
 use crate::metrics::ProcessMetrics;
 use crate::partition::blocking;
 
 /// The row of the table.
-pub const API: Api = Api::new::<DescribeLogDirsRequest>(1, 4);
-
-const SPACE_SINCE: i16 = 4;
+pub const API: Api = Api::new::<DescribeLogDirsRequest>(1, 5);
 
 /// Answers from a blocking thread.
 #[allow(clippy::unused_async, reason = "every handler has this signature")]
 pub async fn handle(context: &RequestContext, request: DescribeLogDirsRequest) -> Outcome {
     if !context.may_on_cluster(Operation::Describe) {
         let code = ErrorCode::ClusterAuthorizationFailed;
-        let response = DescribeLogDirsResponse::default().with_error_code(code.code());
+        let response = DescribeLogDirsResponse { error_code: code.code(), ..Default::default() };
         return Outcome::Now(context.reply(&response).with_error(code));
     }
     let dirs = context.broker.partitions.dirs().clone();
     let context = context.clone();
     Outcome::later(async move {
-        let version = context.api_version;
         let (node, time_ms) = (context.broker.node.0, context.now.wall.0);
         let response = blocking(move || {
-            let facts = request.unknown_tagged_fields.contains_key(&NODE_FACTS);
+            let facts = request.node_facts.0.is_some();
             let dirs = dirs.describe();
-            let mut response = answer(version, &dirs, request.topics);
+            let mut response = answer(&dirs, request.topics);
             if let Some(process) = ProcessMetrics::read().filter(|_| facts) {
                 let (open_files, open_files_max) = (process.open_fds, process.max_fds);
                 let full = dirs.iter().filter(|dir| dir.low_on_space);
                 let full_dirs = full.map(|dir| dir.path.display().to_string()).collect();
                 let facts = NodeFacts { node, time_ms, open_files, open_files_max, full_dirs };
                 let json = serde_json::to_vec(&facts).expect("plain numbers");
-                response.unknown_tagged_fields.insert(NODE_FACTS, json.into());
+                response.node_facts.0 = Some(json.into());
             }
             response
         });
@@ -90,25 +87,23 @@ impl Wanted {
 }
 
 fn answer(
-    version: i16,
     dirs: &[DirDescription],
     topics: Option<Vec<DescribableLogDirTopic>>,
 ) -> DescribeLogDirsResponse {
     let wanted = Wanted::new(topics);
     let results = dirs.iter().map(|dir| {
-        let path = dir.path.to_string_lossy().into_owned();
-        let mut result =
-            DescribeLogDirsResult::default().with_log_dir(StrBytes::from_string(path));
+        let log_dir = dir.path.to_string_lossy().into_owned().into();
+        let mut result = DescribeLogDirsResult { log_dir, ..Default::default() };
         if dir.offline.is_some() {
-            return result.with_error_code(ErrorCode::KafkaStorageError.code());
-        }
-        if version >= SPACE_SINCE {
+            result.error_code = ErrorCode::KafkaStorageError.code();
+        } else {
             result.total_bytes = saturating(dir.total_bytes);
             result.usable_bytes = saturating(dir.usable_bytes);
+            result.topics = describe(&dir.logs, &wanted);
         }
-        result.with_topics(describe(&dir.logs, &wanted))
+        result
     });
-    DescribeLogDirsResponse::default().with_results(results.collect())
+    DescribeLogDirsResponse { results: results.collect(), ..Default::default() }
 }
 
 fn describe(logs: &[Arc<Log>], wanted: &Wanted) -> Vec<DescribeLogDirsTopic> {
@@ -116,10 +111,12 @@ fn describe(logs: &[Arc<Log>], wanted: &Wanted) -> Vec<DescribeLogDirsTopic> {
     for log in logs.iter().filter(|log| wanted.contains(log)) {
         let name = log.partition();
         // A leader lags behind nobody.
-        let partition = DescribeLogDirsPartition::default()
-            .with_partition_index(name.partition.0)
-            .with_partition_size(saturating(log.size_bytes()))
-            .with_offset_lag(0);
+        let partition = DescribeLogDirsPartition {
+            partition_index: name.partition.0,
+            partition_size: saturating(log.size_bytes()),
+            offset_lag: 0,
+            is_future_key: false,
+        };
         topics.entry(name.topic.clone()).or_default().push(partition);
     }
     topics
@@ -127,7 +124,7 @@ fn describe(logs: &[Arc<Log>], wanted: &Wanted) -> Vec<DescribeLogDirsTopic> {
         .map(|(name, mut partitions)| {
             partitions.sort_by_key(|partition| partition.partition_index);
             let name = StrBytes::from_string(name.to_string());
-            DescribeLogDirsTopic::default().with_name(name.into()).with_partitions(partitions)
+            DescribeLogDirsTopic { name: name.into(), partitions }
         })
         .collect()
 }

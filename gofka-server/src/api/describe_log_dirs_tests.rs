@@ -13,7 +13,7 @@ fn describe_at(
 ) -> DescribeLogDirsResult {
     let mut bytes = BytesMut::new();
     let dirs = fixture.partitions.dirs().describe();
-    answer(version, &dirs, topics).encode(&mut bytes, version).expect("the version can carry it");
+    answer(&dirs, topics).encode(&mut bytes, version).expect("the version can carry it");
     let mut response = DescribeLogDirsResponse::decode(&mut bytes.freeze(), version).unwrap();
     assert_eq!(response.results.len(), 1);
     response.results.remove(0)
@@ -39,10 +39,9 @@ async fn all_or_what_was_asked_for_with_real_sizes() {
         } else {
             assert_eq!((all.total_bytes, all.usable_bytes), (-1, -1));
         }
-        let topic = |name: &'static str, partitions| {
-            DescribableLogDirTopic::default()
-                .with_topic(StrBytes::from_static_str(name).into())
-                .with_partitions(partitions)
+        let topic = |name: &'static str, partitions| DescribableLogDirTopic {
+            topic: StrBytes::from_static_str(name).into(),
+            partitions,
         };
         let some = vec![topic("t", vec![2, 9]), topic("other", vec![0])];
         let some = describe_at(&fixture, version, Some(some));

@@ -1,10 +1,12 @@
-//! ListOffsets (2), versions 1-10: the offset at a point in time, or at either end.
+//! ListOffsets (2), versions 1-11: the offset at a point in time, or at either end.
 //!
 //! Behaviour: -1 is the end (high watermark, or last stable offset for `read_committed`), -2 the
 //! log start, -3 the record with the largest timestamp, -4 the start of what is held locally,
-//! -5 the end of what is in tiered storage (nothing here); any other number is searched for
-//! through the time index, on a blocking thread. -1 as the answer's offset means that there is
-//! none. A partition named twice is an error, as in Kafka. A new leader does not know yet how far
+//! -5 the end of what is in tiered storage and -6 what is to go there next (nothing here); any
+//! other number is searched for through the time index, on a blocking thread. -1 as the answer's
+//! offset means that there is none.
+//!
+//! A partition named twice is an error, as in Kafka. A new leader does not know yet how far
 //! the last one had committed: until it does, the end and what may lie before it are
 //! OFFSET_NOT_AVAILABLE (KIP-207). A leader that hears nobody sends clients away: another one may
 //! have gone on.
@@ -12,7 +14,8 @@
 //! Rights: Describe on each topic.
 //!
 //! Version notes: 2 isolation, 4 leader epochs (KIP-320), 5 OFFSET_NOT_AVAILABLE, 6 flexible,
-//! 7 largest timestamp (KIP-734), 8 local start (KIP-405), 9 tiered end (KIP-1005), 10 timeout.
+//! 7 largest timestamp (KIP-734), 8 local start (KIP-405), 9 tiered end (KIP-1005), 10 timeout,
+//! 11 what waits for tiered storage (KIP-1023).
 
 use std::collections::HashSet;
 use std::sync::Arc;
@@ -21,27 +24,26 @@ use gofka_core::authorizer::{Operation, ResourceType};
 use gofka_core::error::ErrorCode;
 use gofka_core::ids::{LeaderEpoch, Offset, PartitionIndex};
 use gofka_core::time::TimestampMs;
-use kafka_protocol::messages::list_offsets_request::{ListOffsetsPartition, ListOffsetsTopic};
-use kafka_protocol::messages::list_offsets_response::{
-    ListOffsetsPartitionResponse, ListOffsetsTopicResponse,
-};
-use kafka_protocol::messages::{ListOffsetsRequest, ListOffsetsResponse};
 
+use super::messages::list_offsets::{
+    ListOffsetsPartition, ListOffsetsPartitionResponse, ListOffsetsRequest, ListOffsetsResponse,
+    ListOffsetsTopic, ListOffsetsTopicResponse,
+};
 use super::older_clients::known;
 use super::{Api, ApiKey, Outcome, RequestContext, States};
 use crate::partition::{Isolation, Partition, PartitionMap, blocking};
 
 /// The row of the table.
 pub const API: Api =
-    Api::new::<ListOffsetsRequest>(1, 10).sees(States::RECORDS.and(States::TRANSACTIONS));
+    Api::new::<ListOffsetsRequest>(1, 11).sees(States::RECORDS.and(States::TRANSACTIONS));
 
 const LATEST: i64 = -1;
 const EARLIEST: i64 = -2;
 const MAX_TIMESTAMP: i64 = -3;
 const EARLIEST_LOCAL: i64 = -4;
 const LATEST_TIERED: i64 = -5;
+const EARLIEST_PENDING_UPLOAD: i64 = -6;
 
-const LEADER_EPOCH_SINCE: i16 = 4;
 const READ_COMMITTED: i8 = 1;
 
 /// Answers before the connection's next request can change anything; on a blocking thread, where an
@@ -60,7 +62,7 @@ pub async fn handle(context: &RequestContext, request: ListOffsetsRequest) -> Ou
         context.may(Operation::Describe, ResourceType::Topic, topic.name.as_str())
     };
     let (topics, hidden): (Vec<_>, Vec<_>) = request.topics.into_iter().partition(may_see);
-    let hidden: Vec<_> = hidden.into_iter().map(|topic| query.hide(topic)).collect();
+    let hidden: Vec<_> = hidden.into_iter().map(hide).collect();
     let mut asked = topics.iter().flat_map(|topic| &topic.partitions);
     let mut response = if asked.any(|partition| reads_the_disk(partition.timestamp)) {
         blocking(move || query.answer(topics)).await
@@ -72,7 +74,10 @@ pub async fn handle(context: &RequestContext, request: ListOffsetsRequest) -> Ou
 }
 
 const fn reads_the_disk(timestamp: i64) -> bool {
-    !matches!(timestamp, LATEST | EARLIEST | EARLIEST_LOCAL | LATEST_TIERED)
+    !matches!(
+        timestamp,
+        LATEST | EARLIEST | EARLIEST_LOCAL | LATEST_TIERED | EARLIEST_PENDING_UPLOAD
+    )
 }
 
 struct Query {
@@ -113,44 +118,11 @@ impl Query {
                 } else {
                     self.find(topic.name.as_str(), partition)
                 };
-                partitions.push(self.partition(partition.partition_index, found));
+                partitions.push(told(partition.partition_index, found));
             }
-            ListOffsetsTopicResponse::default().with_name(topic.name).with_partitions(partitions)
+            ListOffsetsTopicResponse { name: topic.name, partitions }
         });
-        let topics = topics.collect();
-        ListOffsetsResponse::default().with_topics(topics)
-    }
-
-    /// What is told of a topic that the client may not see, whether it is there or not.
-    fn hide(&self, topic: ListOffsetsTopic) -> ListOffsetsTopicResponse {
-        let denied = |asked: &ListOffsetsPartition| {
-            self.partition(asked.partition_index, Err(ErrorCode::TopicAuthorizationFailed))
-        };
-        let partitions = topic.partitions.iter().map(denied).collect();
-        ListOffsetsTopicResponse::default().with_name(topic.name).with_partitions(partitions)
-    }
-
-    fn partition(
-        &self,
-        index: i32,
-        found: Result<Option<Found>, ErrorCode>,
-    ) -> ListOffsetsPartitionResponse {
-        let mut answer = ListOffsetsPartitionResponse::default()
-            .with_partition_index(index)
-            .with_offset(-1)
-            .with_timestamp(-1);
-        match found {
-            Err(code) => answer.error_code = code.code(),
-            Ok(None) => {}
-            Ok(Some(found)) => {
-                answer.offset = found.offset.0;
-                answer.timestamp = found.timestamp.0;
-                if self.version >= LEADER_EPOCH_SINCE {
-                    answer.leader_epoch = found.epoch.0;
-                }
-            }
-        }
-        answer
+        ListOffsetsResponse { throttle_time_ms: 0, topics: topics.collect() }
     }
 
     fn find(&self, topic: &str, asked: &ListOffsetsPartition) -> Result<Option<Found>, ErrorCode> {
@@ -183,7 +155,7 @@ impl Query {
                 let epoch = partition.epoch_of(offset);
                 Ok(Some(Found { offset, timestamp: TimestampMs::NONE, epoch }))
             }
-            LATEST_TIERED => Ok(None),
+            LATEST_TIERED | EARLIEST_PENDING_UPLOAD => Ok(None),
             MAX_TIMESTAMP => {
                 let up_to = partition.readable_end(self.isolation);
                 let found = search(partition, partition.log().max_timestamp_offset(up_to))?;
@@ -204,6 +176,29 @@ impl Query {
     }
 }
 
+/// What is told of a topic that the client may not see, whether it is there or not.
+fn hide(topic: ListOffsetsTopic) -> ListOffsetsTopicResponse {
+    let denied = |asked: &ListOffsetsPartition| {
+        told(asked.partition_index, Err(ErrorCode::TopicAuthorizationFailed))
+    };
+    let partitions = topic.partitions.iter().map(denied).collect();
+    ListOffsetsTopicResponse { name: topic.name, partitions }
+}
+
+fn told(index: i32, found: Result<Option<Found>, ErrorCode>) -> ListOffsetsPartitionResponse {
+    let mut answer = ListOffsetsPartitionResponse { partition_index: index, ..Default::default() };
+    match found {
+        Err(code) => answer.error_code = code.code(),
+        Ok(None) => {}
+        Ok(Some(found)) => {
+            answer.offset = found.offset.0;
+            answer.timestamp = found.timestamp.0;
+            answer.leader_epoch = found.epoch.0;
+        }
+    }
+    answer
+}
+
 fn search(
     partition: &Partition,
     found: Result<Option<(Offset, TimestampMs)>, gofka_storage::StorageError>,
@@ -221,8 +216,8 @@ const fn lowest_version(timestamp: i64) -> i16 {
         MAX_TIMESTAMP => 7,
         EARLIEST_LOCAL => 8,
         LATEST_TIERED => 9,
-        // Kafka has two more, which no version that is served here knows.
-        i64::MIN..LATEST_TIERED => i16::MAX,
+        EARLIEST_PENDING_UPLOAD => 11,
+        i64::MIN..EARLIEST_PENDING_UPLOAD => i16::MAX,
         _ => 1,
     }
 }

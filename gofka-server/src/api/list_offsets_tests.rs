@@ -9,10 +9,7 @@ use gofka_core::time::MonotonicMs;
 use kafka_protocol::protocol::{Decodable, Encodable, StrBytes};
 
 fn asked(partition: i32, timestamp: i64) -> ListOffsetsPartition {
-    ListOffsetsPartition::default()
-        .with_partition_index(partition)
-        .with_timestamp(timestamp)
-        .with_current_leader_epoch(-1)
+    ListOffsetsPartition { partition_index: partition, current_leader_epoch: -1, timestamp }
 }
 
 fn answer(
@@ -26,9 +23,7 @@ fn answer(
         version,
         isolation: Isolation::ReadUncommitted,
     };
-    let topic = ListOffsetsTopic::default()
-        .with_name(StrBytes::from_static_str(topic).into())
-        .with_partitions(partitions);
+    let topic = ListOffsetsTopic { name: StrBytes::from_static_str(topic).into(), partitions };
     let mut bytes = BytesMut::new();
     query.answer(vec![topic]).encode(&mut bytes, version).expect("the version can carry it");
     let mut response = ListOffsetsResponse::decode(&mut bytes.freeze(), version).unwrap();
@@ -71,16 +66,19 @@ async fn both_ends_and_points_in_time_at_every_version() {
 async fn special_timestamps_came_one_after_the_other() {
     let fixture = fixture().await;
     let first = |version, timestamp| answer(&fixture, version, "t", vec![asked(0, timestamp)]);
-    for (timestamp, since, offset) in
-        [(MAX_TIMESTAMP, 7, 2), (EARLIEST_LOCAL, 8, 1), (LATEST_TIERED, 9, -1)]
-    {
+    for (timestamp, since, offset) in [
+        (MAX_TIMESTAMP, 7, 2),
+        (EARLIEST_LOCAL, 8, 1),
+        (LATEST_TIERED, 9, -1),
+        (EARLIEST_PENDING_UPLOAD, 11, -1),
+    ] {
         let before = first(since - 1, timestamp).remove(0);
         assert_eq!(before.error_code, ErrorCode::UnsupportedVersion.code());
         assert_eq!(before.offset, -1);
         let after = first(since, timestamp).remove(0);
         assert_eq!((after.error_code, after.offset), (0, offset), "{timestamp}");
     }
-    assert_eq!(first(10, -6)[0].error_code, ErrorCode::UnsupportedVersion.code());
+    assert_eq!(first(11, -7)[0].error_code, ErrorCode::UnsupportedVersion.code());
 }
 
 #[tokio::test]
@@ -103,7 +101,8 @@ async fn errors_are_told_per_partition() {
     for (epoch, code) in
         [(EPOCH.0 - 1, ErrorCode::FencedLeaderEpoch), (EPOCH.0 + 1, ErrorCode::UnknownLeaderEpoch)]
     {
-        let partitions = vec![asked(0, LATEST).with_current_leader_epoch(epoch)];
+        let partitions =
+            vec![ListOffsetsPartition { current_leader_epoch: epoch, ..asked(0, LATEST) }];
         assert_eq!(answer(&fixture, 5, "t", partitions)[0].error_code, code.code());
     }
     let twice = vec![asked(0, LATEST), asked(1, LATEST), asked(0, EARLIEST)];

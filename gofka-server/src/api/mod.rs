@@ -43,6 +43,7 @@ mod security_requests;
 #[cfg(test)]
 mod support;
 mod throttle;
+mod topic_naming;
 mod txn_wire;
 pub(crate) mod wire;
 

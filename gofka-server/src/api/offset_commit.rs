@@ -1,44 +1,48 @@
-//! OffsetCommit (8), versions 2-9: a group keeps how far it has read.
+//! OffsetCommit (8), versions 2-10: a group keeps how far it has read.
 //!
 //! Behaviour: partitions that do not exist are refused alone. The answer waits until the offsets
-//! are committed to `__consumer_offsets`. Version 10 (topic ids) is beyond the codec.
+//! are committed to `__consumer_offsets`.
 //!
 //! Rights: Read on the group, and on topics; those without it are refused alone.
 //!
 //! Version notes: 2-4 may name a retention time; 6 brings the leader epoch (KIP-320); 7 static
-//! members (KIP-345); 9 GROUP_ID_NOT_FOUND and STALE_MEMBER_EPOCH (KIP-848).
+//! members (KIP-345); 9 GROUP_ID_NOT_FOUND and STALE_MEMBER_EPOCH (KIP-848); 10 topic ids.
 
 use gofka_core::authorizer::{Operation, ResourceType};
 use gofka_core::error::ErrorCode;
 use gofka_core::group::command::{ByTopic, Commit, MemberOf, OffsetToCommit};
 use gofka_core::group::{Command, Generation};
-use gofka_core::ids::{PartitionIndex, TopicId, TopicName};
-use gofka_raft::MetadataImage;
-use kafka_protocol::messages::offset_commit_response::{
-    OffsetCommitResponsePartition, OffsetCommitResponseTopic,
-};
-use kafka_protocol::messages::{OffsetCommitRequest, OffsetCommitResponse};
+use gofka_core::ids::PartitionIndex;
 
 use super::group_wire::{
-    CheckedTopics, codes, committed, group_id, instance_id, member_id, offset_to_commit,
-    same_for_all, wire_topic,
+    CheckedTopics, committed, group_id, instance_id, member_id, offset_to_commit, same_for_all,
 };
+use super::messages::offset_commit::{
+    OffsetCommitRequest, OffsetCommitResponse, ResponsePartition, ResponseTopic,
+};
+use super::topic_naming::TopicNaming;
 use super::{Api, Outcome, Reply, RequestContext};
 
 /// The row of the table.
-pub const API: Api = Api::new::<OffsetCommitRequest>(2, 9);
+pub const API: Api = Api::new::<OffsetCommitRequest>(2, 10);
+
+const IDS_SINCE: i16 = 10;
 
 /// Appends in stage one.
 pub async fn handle(context: &RequestContext, request: OffsetCommitRequest) -> Outcome {
     let image = context.broker.controller.image();
-    let requested = requested(&image, &request);
+    let mut naming = TopicNaming::new(image, context.api_version >= IDS_SINCE);
+    let requested = requested(&mut naming, &request);
     if let Err(error) = context.check(Operation::Read, ResourceType::Group, &request.group_id) {
-        return Outcome::Now(answer(context, same_for_all(requested, &error)));
+        return Outcome::Now(answer(context, naming, same_for_all(requested, &error), error));
     }
-    let mut checked = CheckedTopics::new(context, &image, requested);
+    let mut checked = CheckedTopics::new(context, &naming.image, requested);
     let topics = std::mem::take(&mut checked.known);
+    let finish = move |context: &RequestContext, answered| {
+        answer(context, naming, checked.outcomes(answered), ErrorCode::UnknownTopicId)
+    };
     if topics.is_empty() {
-        return Outcome::Now(answer(context, checked.outcomes(Ok(Vec::new()))));
+        return Outcome::Now(finish(context, Ok(Vec::new())));
     }
     let commit = Commit {
         member: MemberOf {
@@ -55,59 +59,43 @@ pub async fn handle(context: &RequestContext, request: OffsetCommitRequest) -> O
     let groups = &context.broker.groups;
     let pending = groups.submit(group.as_str(), context.now, Command::Commit(commit));
     let context = context.clone();
-    Outcome::later(async move { answer(&context, checked.outcomes(committed(pending).await)) })
+    Outcome::later(async move { finish(&context, committed(pending).await) })
 }
 
-fn requested(image: &MetadataImage, request: &OffsetCommitRequest) -> ByTopic<OffsetToCommit> {
-    let mut topics = Vec::with_capacity(request.topics.len());
-    for topic in &request.topics {
-        let topic_id = image.topic(topic.name.as_str()).map_or(TopicId::NONE, |topic| topic.id);
-        let mut partitions = Vec::with_capacity(topic.partitions.len());
-        for partition in &topic.partitions {
+fn requested(naming: &mut TopicNaming, request: &OffsetCommitRequest) -> ByTopic<OffsetToCommit> {
+    let topics = request.topics.iter().filter_map(|topic| {
+        let indexes = &mut topic.partitions.iter().map(|partition| partition.partition_index);
+        let (name, topic_id) = naming.topic(&topic.name, topic.topic_id, indexes)?;
+        let partitions = topic.partitions.iter().map(|partition| {
             let offset = offset_to_commit(
                 topic_id,
                 partition.committed_offset,
                 partition.committed_leader_epoch,
                 partition.committed_metadata.as_ref(),
             );
-            partitions.push((PartitionIndex(partition.partition_index), offset));
-        }
-        topics.push((TopicName::new(topic.name.as_str()), partitions));
-    }
-    topics
-}
-
-fn answer(context: &RequestContext, mut outcomes: ByTopic<ErrorCode>) -> Reply {
-    context.translate(&mut outcomes);
-    let codes = codes(&outcomes);
-    context.reply(&response(outcomes)).with_errors(codes)
-}
-
-fn response(outcomes: ByTopic<ErrorCode>) -> OffsetCommitResponse {
-    let mut topics = Vec::with_capacity(outcomes.len());
-    for (topic, partitions) in outcomes {
-        let partitions = partitions.into_iter().map(|(partition, error)| {
-            OffsetCommitResponsePartition::default()
-                .with_partition_index(partition.0)
-                .with_error_code(error.code())
+            (PartitionIndex(partition.partition_index), offset)
         });
-        topics.push(
-            OffsetCommitResponseTopic::default()
-                .with_name(wire_topic(&topic))
-                .with_partitions(partitions.collect()),
-        );
-    }
-    OffsetCommitResponse::default().with_topics(topics)
+        Some((name, partitions.collect()))
+    });
+    topics.collect()
 }
 
-#[cfg(test)]
-mod tests {
-    use super::*;
-    use crate::api::group_wire::assert_encodes;
-
-    #[test]
-    fn answers_encode_in_every_version() {
-        let outcomes = vec![(TopicName::new("t"), vec![(PartitionIndex(0), ErrorCode::None)])];
-        assert_encodes(&API, |_| response(outcomes.clone()));
+/// `unknown` is what topics hear whose ids are not known.
+fn answer(
+    context: &RequestContext,
+    naming: TopicNaming,
+    outcomes: ByTopic<ErrorCode>,
+    unknown: ErrorCode,
+) -> Reply {
+    let mut errors = Vec::new();
+    let mut topics = Vec::with_capacity(outcomes.len());
+    for (name, topic_id, partitions) in naming.answered(outcomes, &unknown) {
+        let partitions = partitions.into_iter().map(|(partition, error)| {
+            let error = context.known(error);
+            errors.push(error);
+            ResponsePartition { partition_index: partition.0, error_code: error.code() }
+        });
+        topics.push(ResponseTopic { name, topic_id, partitions: partitions.collect() });
     }
+    context.reply(&OffsetCommitResponse { throttle_time_ms: 0, topics }).with_errors(errors)
 }

@@ -1,14 +1,16 @@
-//! OffsetFetch (9), versions 1-9: how far groups have read.
+//! OffsetFetch (9), versions 1-10: how far groups have read.
 //!
 //! Behaviour: a partition without an offset answers -1; so does a group that is not there. Offsets
 //! are shown once they are committed, whether or not the client asks for stable ones. Groups beyond
-//! what one answer may hold are refused one by one. Version 10 (topic ids) is beyond the codec.
+//! what one answer may hold are refused one by one. An offset of a deleted topic is never shown
+//! for the one that has its name now.
 //!
 //! Rights: Describe on each group, and on topics. Those without it are refused alone where they are
 //! named, and left out where all are asked for.
 //!
 //! Version notes: 2 brings null for all topics, and an error for all; 5 the leader epoch (KIP-320);
-//! 7 the wish for stable offsets (KIP-447); 8 several groups (KIP-709); 9 members (KIP-848).
+//! 7 the wish for stable offsets (KIP-447); 8 several groups (KIP-709); 9 members (KIP-848);
+//! 10 topic ids.
 
 use gofka_core::authorizer::{Operation, ResourceType};
 use gofka_core::error::ErrorCode;
@@ -16,25 +18,25 @@ use gofka_core::group::command::{ByTopic, Fetch};
 use gofka_core::group::reply::FetchedOffset;
 use gofka_core::group::{Command, Reply as GroupReply};
 use gofka_core::ids::{LeaderEpoch, Offset, PartitionIndex, TopicId, TopicName};
-use gofka_raft::MetadataImage;
-use kafka_protocol::messages::offset_fetch_response::{
-    OffsetFetchResponseGroup, OffsetFetchResponsePartition, OffsetFetchResponsePartitions,
-    OffsetFetchResponseTopic, OffsetFetchResponseTopics,
-};
-use kafka_protocol::messages::{GroupId, OffsetFetchRequest, OffsetFetchResponse};
+use kafka_protocol::messages::GroupId;
 use kafka_protocol::protocol::StrBytes;
 
 use super::budget::AnswerBudget;
-use super::group_wire::{group_id, same_for_all, text, unavailable, wire_topic};
+use super::group_wire::{group_id, same_for_all, text, unavailable};
+use super::messages::offset_fetch::{
+    OffsetFetchRequest, OffsetFetchResponse, RequestTopic, ResponseGroup, ResponsePartition,
+    ResponseTopic,
+};
+use super::topic_naming::TopicNaming;
 use super::{Api, Outcome, RequestContext, States};
 use crate::coordinator::PendingGroupReply;
 
 /// The row of the table.
-pub const API: Api = Api::new::<OffsetFetchRequest>(1, 9).sees(States::TRANSACTIONS);
+pub const API: Api = Api::new::<OffsetFetchRequest>(1, 10).sees(States::TRANSACTIONS);
 
 const GROUP_ERROR_FROM: i16 = 2;
-const EPOCH_FROM: i16 = 5;
 const BATCHED_FROM: i16 = 8;
+const IDS_FROM: i16 = 10;
 
 /// What a partition is answered with: its offset, or why the client does not get it.
 type Told = Result<FetchedOffset, ErrorCode>;
@@ -49,30 +51,32 @@ struct Asked {
 /// Reads in stage one; the answer waits for what it shows to be committed.
 pub async fn handle(context: &RequestContext, request: OffsetFetchRequest) -> Outcome {
     let stable = request.require_stable;
+    let image = context.broker.controller.image();
     if context.api_version >= BATCHED_FROM {
         let mut budget = AnswerBudget::default();
         let mut groups = Vec::with_capacity(request.groups.len());
         for group in request.groups {
             budget.turn().await;
-            let topics = group.topics.map(|topics| {
-                let topics = topics.iter();
-                topics.map(|topic| named(topic.name.as_str(), &topic.partition_indexes)).collect()
-            });
+            let mut naming = TopicNaming::new(image.clone(), context.api_version >= IDS_FROM);
+            let topics = group.topics.map(|topics| named(&mut naming, &topics));
             let asked = submit_within(&mut budget, context, &group.group_id, topics, stable);
-            groups.push((asked, group.group_id));
+            groups.push((asked, naming, group.group_id));
         }
         return answer_groups(context.clone(), groups);
     }
-    let topics: Option<ByTopic<()>> = request.topics.map(|topics| {
-        topics.iter().map(|topic| named(topic.name.as_str(), &topic.partition_indexes)).collect()
-    });
+    let mut naming = TopicNaming::new(image, false);
+    let topics = request.topics.map(|topics| named(&mut naming, &topics));
     let asked = submit(context, &request.group_id, topics.clone(), stable);
-    answer_one(context.clone(), asked, topics.unwrap_or_default())
+    answer_one(context.clone(), asked, naming, topics.unwrap_or_default())
 }
 
-fn named(topic: &str, partitions: &[i32]) -> (TopicName, Vec<(PartitionIndex, ())>) {
-    let partitions = partitions.iter().map(|partition| (PartitionIndex(*partition), ()));
-    (TopicName::new(topic), partitions.collect())
+fn named(naming: &mut TopicNaming, topics: &[RequestTopic]) -> ByTopic<()> {
+    let topics = topics.iter().filter_map(|topic| {
+        let indexes = || topic.partition_indexes.iter().copied();
+        let (name, _) = naming.topic(&topic.name, topic.topic_id, &mut indexes())?;
+        Some((name, indexes().map(|index| (PartitionIndex(index), ())).collect()))
+    });
+    topics.collect()
 }
 
 fn may_describe(context: &RequestContext, topic: &TopicName) -> bool {
@@ -133,7 +137,7 @@ fn submit_within(
 /// What the answer says of a group's partitions.
 async fn told(
     context: &RequestContext,
-    image: &MetadataImage,
+    naming: &TopicNaming,
     asked: Result<Asked, ErrorCode>,
 ) -> Result<ByTopic<Told>, ErrorCode> {
     let Asked { pending, refused } = asked?;
@@ -155,7 +159,7 @@ async fn told(
         {
             continue;
         }
-        let id = image.topic(topic.as_str()).map(|topic| topic.id);
+        let id = naming.id_of(topic.as_str());
         let partitions = partitions.into_iter().map(|(partition, mut fetched)| {
             forget_former(id, &mut fetched);
             (partition, Ok(fetched))
@@ -165,12 +169,6 @@ async fn told(
     let error: Told = Err(ErrorCode::TopicAuthorizationFailed);
     told.extend(same_for_all(refused.unwrap_or_default(), &error));
     Ok(told)
-}
-
-/// Why partitions are answered without their offsets.
-fn errors(topics: &ByTopic<Told>) -> impl Iterator<Item = ErrorCode> {
-    let partitions = topics.iter().flat_map(|(_, partitions)| partitions);
-    partitions.filter_map(|(_, told)| told.as_ref().err().copied())
 }
 
 /// An offset of a deleted topic says nothing about one that was made anew under its name.
@@ -184,27 +182,19 @@ fn forget_former(current: Option<TopicId>, fetched: &mut FetchedOffset) {
 
 fn answer_groups(
     context: RequestContext,
-    groups: Vec<(Result<Asked, ErrorCode>, GroupId)>,
+    groups: Vec<(Result<Asked, ErrorCode>, TopicNaming, GroupId)>,
 ) -> Outcome {
     Outcome::later(async move {
-        let image = context.broker.controller.image();
-        let mut answered = Vec::with_capacity(groups.len());
+        let mut response = OffsetFetchResponse::default();
         let mut codes = Vec::new();
-        for (asked, group) in groups {
-            let response = OffsetFetchResponseGroup::default().with_group_id(group);
-            let told = told(&context, &image, asked).await;
-            answered.push(match told {
-                Ok(topics) => {
-                    codes.extend(errors(&topics));
-                    response.with_topics(group_topics(topics))
-                }
-                Err(error) => {
-                    codes.push(error);
-                    response.with_error_code(error.code())
-                }
-            });
+        for (asked, naming, group_id) in groups {
+            let (topics, error) = match told(&context, &naming, asked).await {
+                Ok(topics) => (answered(naming, topics, &mut codes), ErrorCode::None),
+                Err(error) => (Vec::new(), error),
+            };
+            codes.push(error);
+            response.groups.push(ResponseGroup { group_id, topics, error_code: error.code() });
         }
-        let response = OffsetFetchResponse::default().with_groups(answered);
         context.reply(&response).with_errors(codes)
     })
 }
@@ -212,89 +202,55 @@ fn answer_groups(
 fn answer_one(
     context: RequestContext,
     asked: Result<Asked, ErrorCode>,
+    naming: TopicNaming,
     requested: ByTopic<()>,
 ) -> Outcome {
     Outcome::later(async move {
-        let version = context.api_version;
-        let mut response = OffsetFetchResponse::default();
-        let mut codes = Vec::new();
-        let image = context.broker.controller.image();
-        match told(&context, &image, asked).await {
-            Ok(topics) => {
-                codes.extend(errors(&topics));
-                response.topics = single_topics(version, topics);
-            }
-            Err(error) => {
-                codes.push(error);
-                if version >= GROUP_ERROR_FROM {
-                    response.error_code = error.code();
-                } else {
-                    response.topics = single_topics(version, same_for_all(requested, &Err(error)));
-                }
-            }
-        }
+        let (topics, error) = match told(&context, &naming, asked).await {
+            Ok(topics) => (topics, ErrorCode::None),
+            Err(error) if context.api_version >= GROUP_ERROR_FROM => (Vec::new(), error),
+            Err(error) => (same_for_all(requested, &Err(error)), error),
+        };
+        let mut codes = vec![error];
+        let topics = answered(naming, topics, &mut codes);
+        let response =
+            OffsetFetchResponse { topics, error_code: error.code(), ..Default::default() };
         context.reply(&response).with_errors(codes)
     })
 }
 
-/// Offset, epoch, text and error as the answer has them.
-fn fields(told: Told) -> (Offset, LeaderEpoch, StrBytes, ErrorCode) {
-    let error = match told {
-        Ok(FetchedOffset::Committed(committed)) => {
-            let metadata = text(&committed.metadata);
-            return (committed.offset, committed.leader_epoch, metadata, ErrorCode::None);
-        }
-        Ok(FetchedOffset::None) => ErrorCode::None,
-        Ok(FetchedOffset::Unstable) => ErrorCode::UnstableOffsetCommit,
-        Err(error) => error,
-    };
-    (Offset::NONE, LeaderEpoch::NONE, StrBytes::default(), error)
-}
-
-fn group_topics(topics: ByTopic<Told>) -> Vec<OffsetFetchResponseTopics> {
-    let topic = |name, partitions| {
-        OffsetFetchResponseTopics::default().with_name(name).with_partitions(partitions)
-    };
-    answered(topics, topic, |partition, told| {
-        let (offset, epoch, metadata, error) = fields(told);
-        OffsetFetchResponsePartitions::default()
-            .with_partition_index(partition.0)
-            .with_committed_offset(offset.0)
-            .with_committed_leader_epoch(epoch.0)
-            .with_metadata(Some(metadata))
-            .with_error_code(error.code())
-    })
-}
-
-/// As [`group_topics`], in the older form.
-fn single_topics(version: i16, topics: ByTopic<Told>) -> Vec<OffsetFetchResponseTopic> {
-    let topic = |name, partitions| {
-        OffsetFetchResponseTopic::default().with_name(name).with_partitions(partitions)
-    };
-    answered(topics, topic, |partition, told| {
-        let (offset, epoch, metadata, error) = fields(told);
-        let epoch = if version >= EPOCH_FROM { epoch } else { LeaderEpoch::NONE };
-        OffsetFetchResponsePartition::default()
-            .with_partition_index(partition.0)
-            .with_committed_offset(offset.0)
-            .with_committed_leader_epoch(epoch.0)
-            .with_metadata(Some(metadata))
-            .with_error_code(error.code())
-    })
-}
-
-/// The topics of an answer in either form.
-fn answered<Topic, Partition>(
+/// The topics of an answer. Why partitions have no offsets there is added to `errors`.
+fn answered(
+    naming: TopicNaming,
     topics: ByTopic<Told>,
-    topic: impl Fn(kafka_protocol::messages::TopicName, Vec<Partition>) -> Topic,
-    partition: impl Fn(PartitionIndex, Told) -> Partition,
-) -> Vec<Topic> {
-    let mut answered = Vec::with_capacity(topics.len());
-    for (name, partitions) in topics {
+    errors: &mut Vec<ErrorCode>,
+) -> Vec<ResponseTopic> {
+    let topics = naming.answered(topics, &Err(ErrorCode::UnknownTopicId)).into_iter();
+    let topics = topics.map(|(name, topic_id, partitions)| {
+        errors.extend(partitions.iter().filter_map(|(_, told)| told.as_ref().err()));
         let partitions = partitions.into_iter().map(|(index, told)| partition(index, told));
-        answered.push(topic(wire_topic(&name), partitions.collect()));
+        ResponseTopic { name, topic_id, partitions: partitions.collect() }
+    });
+    topics.collect()
+}
+
+fn partition(index: PartitionIndex, told: Told) -> ResponsePartition {
+    let none = |error| (Offset::NONE, LeaderEpoch::NONE, StrBytes::default(), error);
+    let (offset, epoch, metadata, error) = match told {
+        Ok(FetchedOffset::Committed(it)) => {
+            (it.offset, it.leader_epoch, text(&it.metadata), ErrorCode::None)
+        }
+        Ok(FetchedOffset::None) => none(ErrorCode::None),
+        Ok(FetchedOffset::Unstable) => none(ErrorCode::UnstableOffsetCommit),
+        Err(error) => none(error),
+    };
+    ResponsePartition {
+        partition_index: index.0,
+        committed_offset: offset.0,
+        committed_leader_epoch: epoch.0,
+        metadata: Some(metadata),
+        error_code: error.code(),
     }
-    answered
 }
 
 #[cfg(test)]
@@ -304,7 +260,6 @@ mod tests {
     use gofka_core::time::TimestampMs;
 
     use super::*;
-    use crate::api::group_wire::assert_encodes;
 
     fn committed() -> CommittedOffset {
         CommittedOffset {
@@ -314,30 +269,6 @@ mod tests {
             committed_at: TimestampMs(0),
             expires_at: None,
             topic_id: TopicId::NONE,
-        }
-    }
-
-    fn topics() -> ByTopic<Told> {
-        let offsets =
-            [FetchedOffset::Committed(committed()), FetchedOffset::None, FetchedOffset::Unstable];
-        let all = offsets.map(Ok).into_iter().chain([Err(ErrorCode::TopicAuthorizationFailed)]);
-        let partitions = (0..).map(PartitionIndex).zip(all).collect();
-        vec![(TopicName::new("t"), partitions)]
-    }
-
-    #[test]
-    fn answers_encode_in_every_version() {
-        for error in [ErrorCode::None, ErrorCode::NotCoordinator] {
-            assert_encodes(&API, |version| {
-                let response = OffsetFetchResponse::default();
-                if version < BATCHED_FROM {
-                    return response.with_topics(single_topics(version, topics()));
-                }
-                let group = OffsetFetchResponseGroup::default()
-                    .with_topics(group_topics(topics()))
-                    .with_error_code(error.code());
-                response.with_groups(vec![group])
-            });
         }
     }
 
@@ -359,10 +290,9 @@ mod tests {
 
     #[test]
     fn a_partition_without_an_offset_is_no_error_unless_it_is_refused() {
-        let answered = single_topics(7, topics());
-        let refused = ErrorCode::TopicAuthorizationFailed.code();
-        for (index, error) in [(1, 0), (3, refused)] {
-            let partition = &answered[0].partitions[index];
+        let refused = ErrorCode::TopicAuthorizationFailed;
+        for (told, error) in [(Ok(FetchedOffset::None), 0), (Err(refused), refused.code())] {
+            let partition = partition(PartitionIndex(0), told);
             assert_eq!((partition.committed_offset, partition.error_code), (-1, error));
             assert_eq!(partition.metadata, Some(StrBytes::default()));
         }

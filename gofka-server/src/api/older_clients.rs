@@ -6,7 +6,6 @@
 //! (`KafkaApis`, `ReplicaManager`, `OffsetMetadataManager`).
 
 use gofka_core::error::ErrorCode;
-use gofka_core::group::command::ByTopic;
 
 use super::{ApiKey, RequestContext};
 
@@ -14,13 +13,6 @@ impl RequestContext {
     /// `error` as clients of the request's version know it.
     pub(super) fn known(&self, error: ErrorCode) -> ErrorCode {
         known(self.api_key, self.api_version, error)
-    }
-
-    /// As [`RequestContext::known`], for the outcomes of many partitions.
-    pub(super) fn translate(&self, outcomes: &mut ByTopic<ErrorCode>) {
-        for (_, error) in outcomes.iter_mut().flat_map(|(_, partitions)| partitions) {
-            *error = self.known(*error);
-        }
     }
 }
 
@@ -33,6 +25,9 @@ pub(super) fn known(api: ApiKey, version: i16, error: ErrorCode) -> ErrorCode {
         (ApiKey::ListOffsets, ErrorCode::OffsetNotAvailable) => (5, ErrorCode::LeaderNotAvailable),
         // KIP-848
         (ApiKey::OffsetCommit, ErrorCode::GroupIdNotFound) => (9, ErrorCode::IllegalGeneration),
+        (ApiKey::TxnOffsetCommit, ErrorCode::GroupIdNotFound | ErrorCode::StaleMemberEpoch) => {
+            (6, ErrorCode::IllegalGeneration)
+        }
         (ApiKey::DeleteTopics, ErrorCode::TopicDeletionDisabled) => (3, ErrorCode::InvalidRequest),
         // KIP-588
         (ApiKey::InitProducerId, ErrorCode::ProducerFenced) => (4, ErrorCode::InvalidProducerEpoch),

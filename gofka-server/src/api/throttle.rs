@@ -253,13 +253,15 @@ mod tests {
         CreateTopicsResponse, DeleteTopicsResponse, DescribeClusterResponse,
         DescribeGroupsResponse, ExpireDelegationTokenResponse, FetchResponse,
         FindCoordinatorResponse, HeartbeatResponse, JoinGroupResponse, LeaveGroupResponse,
-        ListGroupsResponse, ListOffsetsResponse, MetadataResponse, OffsetCommitResponse,
-        OffsetDeleteResponse, OffsetFetchResponse, OffsetForLeaderEpochResponse,
+        ListGroupsResponse, MetadataResponse, OffsetDeleteResponse, OffsetForLeaderEpochResponse,
         RenewDelegationTokenResponse, SyncGroupResponse,
     };
     use kafka_protocol::protocol::{Encodable, HeaderVersion};
 
     use super::*;
+    use crate::api::messages::list_offsets::ListOffsetsResponse;
+    use crate::api::messages::offset_commit::OffsetCommitResponse;
+    use crate::api::messages::offset_fetch::OffsetFetchResponse;
 
     fn bytes(reply: Reply) -> Vec<u8> {
         let (parts, _) = reply.into_parts();
@@ -285,7 +287,11 @@ mod tests {
             $(check(
                 ApiKey::$api,
                 &$response::default(),
-                &$response::default().with_throttle_time_ms(0x0102_0304),
+                &{
+                    let mut telling = $response::default();
+                    telling.throttle_time_ms = 0x0102_0304;
+                    telling
+                },
             );)*
         };
     }

@@ -1,4 +1,4 @@
-//! TxnOffsetCommit (28), versions 0-5: a group keeps how far it has read, once a transaction is
+//! TxnOffsetCommit (28), versions 0-6: a group keeps how far it has read, once a transaction is
 //! committed (KIP-98).
 //!
 //! Behaviour: as OffsetCommit, but what is committed counts from the end of the transaction on. The
@@ -9,48 +9,52 @@
 //! are refused alone.
 //!
 //! Version notes: 2 brings the leader epoch; 3 the member and its generation (KIP-447), flexible; 4
-//! TRANSACTION_ABORTABLE (KIP-890). Version 6 is beyond the codec.
+//! TRANSACTION_ABORTABLE (KIP-890); 6 topic ids, GROUP_ID_NOT_FOUND and STALE_MEMBER_EPOCH.
 
 use gofka_core::authorizer::{Operation, ResourceType};
 use gofka_core::error::ErrorCode;
 use gofka_core::group::command::{ByTopic, Commit, MemberOf, OffsetToCommit};
 use gofka_core::group::{Command, Generation};
-use gofka_core::ids::{PartitionIndex, TopicId, TopicName};
+use gofka_core::ids::PartitionIndex;
 use gofka_core::txn::Add;
-use gofka_raft::MetadataImage;
 use gofka_storage::VerificationGuard;
-use kafka_protocol::messages::txn_offset_commit_response::{
-    TxnOffsetCommitResponsePartition, TxnOffsetCommitResponseTopic,
-};
-use kafka_protocol::messages::{TxnOffsetCommitRequest, TxnOffsetCommitResponse};
 
 use super::group_wire::{
-    CheckedTopics, codes, committed, group_id, instance_id, member_id, offset_to_commit,
-    same_for_all, wire_topic,
+    CheckedTopics, committed, group_id, instance_id, member_id, offset_to_commit, same_for_all,
 };
+use super::messages::offset_commit::ResponsePartition;
+use super::messages::txn_offset_commit::{
+    ResponseTopic, TxnOffsetCommitRequest, TxnOffsetCommitResponse,
+};
+use super::topic_naming::TopicNaming;
 use super::txn_wire::{Writing, producer, transactional_id};
 use super::{Api, Outcome, Reply, RequestContext, States};
 
 /// The row of the table.
-pub const API: Api = Api::new::<TxnOffsetCommitRequest>(0, 5).sees(States::TRANSACTIONS);
+pub const API: Api = Api::new::<TxnOffsetCommitRequest>(0, 6).sees(States::TRANSACTIONS);
 
 const WRITING: Writing = Writing { added_since: 5, again: ErrorCode::CoordinatorLoadInProgress };
+const IDS_SINCE: i16 = 6;
 
 /// Appends in stage one, once the partition is part of the transaction.
 pub async fn handle(context: &RequestContext, request: TxnOffsetCommitRequest) -> Outcome {
     let image = context.broker.controller.image();
-    let requested = requested(&image, &request);
+    let mut naming = TopicNaming::new(image, context.api_version >= IDS_SINCE);
+    let requested = requested(&mut naming, &request);
     if let Err(error) = check(context, &request) {
-        return Outcome::Now(answer(context, same_for_all(requested, &error)));
+        return Outcome::Now(answer(context, naming, same_for_all(requested, &error), error));
     }
-    let mut checked = CheckedTopics::new(context, &image, requested);
+    let mut checked = CheckedTopics::new(context, &naming.image, requested);
     let topics = std::mem::take(&mut checked.known);
+    let finish = move |context: &RequestContext, answered| {
+        answer(context, naming, checked.outcomes(answered), ErrorCode::UnknownTopicId)
+    };
     if topics.is_empty() {
-        return Outcome::Now(answer(context, checked.outcomes(Ok(Vec::new()))));
+        return Outcome::Now(finish(context, Ok(Vec::new())));
     }
     let seen = match see(context, &request).await {
         Ok(seen) => seen,
-        Err(error) => return Outcome::Now(answer(context, checked.outcomes(Err(error)))),
+        Err(error) => return Outcome::Now(finish(context, Err(error))),
     };
     let group = group_id(&request.group_id);
     let commit = Command::Commit(Commit {
@@ -67,7 +71,7 @@ pub async fn handle(context: &RequestContext, request: TxnOffsetCommitRequest) -
     let groups = &context.broker.groups;
     let pending = groups.submit_in_transaction(&group, context.now, commit, seen);
     let context = context.clone();
-    Outcome::later(async move { answer(&context, checked.outcomes(committed(pending).await)) })
+    Outcome::later(async move { finish(&context, committed(pending).await) })
 }
 
 fn check(context: &RequestContext, request: &TxnOffsetCommitRequest) -> Result<(), ErrorCode> {
@@ -103,9 +107,13 @@ async fn see(
     }
 }
 
-fn requested(image: &MetadataImage, request: &TxnOffsetCommitRequest) -> ByTopic<OffsetToCommit> {
-    let topics = request.topics.iter().map(|topic| {
-        let topic_id = image.topic(topic.name.as_str()).map_or(TopicId::NONE, |topic| topic.id);
+fn requested(
+    naming: &mut TopicNaming,
+    request: &TxnOffsetCommitRequest,
+) -> ByTopic<OffsetToCommit> {
+    let topics = request.topics.iter().filter_map(|topic| {
+        let indexes = &mut topic.partitions.iter().map(|partition| partition.partition_index);
+        let (name, topic_id) = naming.topic(&topic.name, topic.topic_id, indexes)?;
         let partitions = topic.partitions.iter().map(|partition| {
             let offset = offset_to_commit(
                 topic_id,
@@ -115,39 +123,27 @@ fn requested(image: &MetadataImage, request: &TxnOffsetCommitRequest) -> ByTopic
             );
             (PartitionIndex(partition.partition_index), offset)
         });
-        (TopicName::new(topic.name.as_str()), partitions.collect())
+        Some((name, partitions.collect()))
     });
     topics.collect()
 }
 
-fn answer(context: &RequestContext, mut outcomes: ByTopic<ErrorCode>) -> Reply {
-    context.translate(&mut outcomes);
-    let codes = codes(&outcomes);
-    context.reply(&response(outcomes)).with_errors(codes)
-}
-
-fn response(outcomes: ByTopic<ErrorCode>) -> TxnOffsetCommitResponse {
-    let topics = outcomes.into_iter().map(|(topic, partitions)| {
+/// `unknown` is what topics hear whose ids are not known.
+fn answer(
+    context: &RequestContext,
+    naming: TopicNaming,
+    outcomes: ByTopic<ErrorCode>,
+    unknown: ErrorCode,
+) -> Reply {
+    let mut errors = Vec::new();
+    let mut topics = Vec::with_capacity(outcomes.len());
+    for (name, topic_id, partitions) in naming.answered(outcomes, &unknown) {
         let partitions = partitions.into_iter().map(|(partition, error)| {
-            TxnOffsetCommitResponsePartition::default()
-                .with_partition_index(partition.0)
-                .with_error_code(error.code())
+            let error = context.known(error);
+            errors.push(error);
+            ResponsePartition { partition_index: partition.0, error_code: error.code() }
         });
-        TxnOffsetCommitResponseTopic::default()
-            .with_name(wire_topic(&topic))
-            .with_partitions(partitions.collect())
-    });
-    TxnOffsetCommitResponse::default().with_topics(topics.collect())
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-    use crate::api::group_wire::assert_encodes;
-
-    #[test]
-    fn answers_encode_in_every_version() {
-        let outcomes = vec![(TopicName::new("t"), vec![(PartitionIndex(0), ErrorCode::None)])];
-        assert_encodes(&API, |_| response(outcomes.clone()));
+        topics.push(ResponseTopic { name, topic_id, partitions: partitions.collect() });
     }
+    context.reply(&TxnOffsetCommitResponse { throttle_time_ms: 0, topics }).with_errors(errors)
 }

@@ -1,32 +1,36 @@
-//! WriteTxnMarkers (27), version 1: the ends of transactions go to the logs of partitions (KIP-98).
+//! WriteTxnMarkers (27), versions 1-2: the ends of transactions go to their partitions (KIP-98).
 //!
 //! Behaviour: what a transaction's coordinator asks of the partitions' leaders, and what
 //! `kafka-transactions.sh abort` does about a transaction that hangs (KIP-664). Answered when the
-//! markers are committed. Version 2 (KIP-1228) is beyond the codec: a coordinator of Gofka numbers
-//! its markers (`tagged_fields::MARKER_NUMBER`), so that one that was delayed ends nothing.
+//! markers are committed. A coordinator of Gofka numbers its markers
+//! (`tagged_fields::MARKER_NUMBER`), so that one that was delayed ends nothing.
 //!
 //! Rights: Alter or ClusterAction on the cluster.
+//!
+//! Version notes: in 2 a marker may say that its coordinator raises the epoch with each end; then
+//! it ends only a transaction of a lower epoch (KIP-1228).
 
 use gofka_core::authorizer::Operation;
 use gofka_core::error::ErrorCode;
 use gofka_core::ids::TopicPartition;
 use gofka_core::record::EndTransactionMarker;
-use gofka_core::tagged_fields::MARKER_NUMBER;
 use gofka_core::topic_name::TRANSACTION_STATE;
-use kafka_protocol::messages::write_txn_markers_request::WritableTxnMarker;
-use kafka_protocol::messages::write_txn_markers_response::{
-    WritableTxnMarkerPartitionResult, WritableTxnMarkerResult, WritableTxnMarkerTopicResult,
-};
-use kafka_protocol::messages::{WriteTxnMarkersRequest, WriteTxnMarkersResponse};
 
+use super::messages::write_txn_markers::{
+    Marker, MarkerResult, PartitionResult, TopicResult, WriteTxnMarkersRequest,
+    WriteTxnMarkersResponse,
+};
 use super::txn_wire::{partitions, producer};
 use super::{Api, ListenerKind, Outcome, RequestContext, States};
 use crate::partition::Ended;
 
 /// The row of the table.
-pub const API: Api = Api::new::<WriteTxnMarkersRequest>(1, 1)
+pub const API: Api = Api::new::<WriteTxnMarkersRequest>(1, 2)
     .changes(States::RECORDS.and(States::TRANSACTIONS))
     .sees(States::RECORDS.and(States::TRANSACTIONS));
+
+/// The level of `transaction.version` from which each end raises the epoch.
+const RAISES_EPOCH_SINCE: i8 = 2;
 
 /// Answers when all of them are committed.
 pub async fn handle(context: &RequestContext, request: WriteTxnMarkersRequest) -> Outcome {
@@ -51,7 +55,7 @@ pub async fn handle(context: &RequestContext, request: WriteTxnMarkersRequest) -
             errors.extend(written.iter().copied());
             results.push(result(marker, &written));
         }
-        let response = WriteTxnMarkersResponse::default().with_markers(results);
+        let response = WriteTxnMarkersResponse { markers: results };
         context.reply(&response).with_errors(errors)
     })
 }
@@ -59,14 +63,11 @@ pub async fn handle(context: &RequestContext, request: WriteTxnMarkersRequest) -
 /// A coordinator's marker, or that of an administrator, which must not fence the real one's.
 fn ended(
     context: &RequestContext,
-    marker: &WritableTxnMarker,
+    marker: &Marker,
     names: &[TopicPartition],
 ) -> Result<Ended, ErrorCode> {
-    let mut number = None;
-    if context.listener().kind == ListenerKind::Internal {
-        let tag = marker.unknown_tagged_fields.get(&MARKER_NUMBER);
-        number = tag.and_then(|bytes| bytes.as_ref().try_into().ok()).map(i64::from_be_bytes);
-    } else {
+    let is_member = context.listener().kind == ListenerKind::Internal;
+    if !is_member {
         let image = context.broker.controller.image();
         let partitions = image.topic(TRANSACTION_STATE).map(|topic| topic.partitions.iter());
         let epochs = partitions.into_iter().flatten().map(|partition| partition.leader_epoch.0);
@@ -89,25 +90,20 @@ fn ended(
             commits: marker.transaction_result,
             coordinator_epoch: marker.coordinator_epoch,
         },
-        number: number.unwrap_or(-1),
+        number: if is_member { marker.number } else { -1 },
+        raises_epoch: marker.transaction_version >= RAISES_EPOCH_SINCE,
     })
 }
 
 /// The outcomes, in the order of the request.
-fn result(marker: &WritableTxnMarker, written: &[ErrorCode]) -> WritableTxnMarkerResult {
+fn result(marker: &Marker, written: &[ErrorCode]) -> MarkerResult {
     let mut written = written.iter();
     let topics = marker.topics.iter().map(|topic| {
         let partitions = topic.partition_indexes.iter().map(|index| {
             let code = written.next().copied().unwrap_or(ErrorCode::UnknownServerError);
-            WritableTxnMarkerPartitionResult::default()
-                .with_partition_index(*index)
-                .with_error_code(code.code())
+            PartitionResult { partition_index: *index, error_code: code.code() }
         });
-        let partitions = partitions.collect();
-        WritableTxnMarkerTopicResult::default()
-            .with_name(topic.name.clone())
-            .with_partitions(partitions)
+        TopicResult { name: topic.name.clone(), partitions: partitions.collect() }
     });
-    let topics = topics.collect();
-    WritableTxnMarkerResult::default().with_producer_id(marker.producer_id).with_topics(topics)
+    MarkerResult { producer_id: marker.producer_id, topics: topics.collect() }
 }

@@ -336,7 +336,7 @@ async fn lag_is_told_also_where_only_others_hold_the_partition() {
     for running in cluster.running() {
         let producer = ProducerIdAndEpoch { id: ProducerId(7), epoch: ProducerEpoch(0) };
         let marker = EndTransactionMarker { commits: true, coordinator_epoch: 0 };
-        let ended = Ended { producer, marker, number: -1 };
+        let ended = Ended { producer, marker, number: -1, raises_epoch: false };
         here(running.broker()).unwrap().append_marker(&ended, None, MADE).unwrap();
     }
     until_told(broker, |lag| lag.records == 2 && lag.age > old).await;

@@ -100,6 +100,8 @@ pub struct Ended {
     pub marker: EndTransactionMarker,
     /// Rises with each end that a coordinator decides; -1 of who counts none.
     pub number: i64,
+    /// In the place of a number: its epoch is above that of the transaction that it ends.
+    pub raises_epoch: bool,
 }
 
 /// A successful append.
@@ -177,7 +179,11 @@ impl Partition {
         epoch: Option<LeaderEpoch>,
         now: TimestampMs,
     ) -> Result<Appended, ErrorCode> {
-        let condition = Some(Condition::NewMarker(ended.number));
+        let condition = Some(if ended.raises_epoch {
+            Condition::RaisedEpoch
+        } else {
+            Condition::NewMarker(ended.number)
+        });
         let options = AppendOptions { condition, epoch, ..AppendOptions::internal(now) };
         let appended = self.append(ended.marker.batch(ended.producer, now).bytes, options);
         appended.map_err(|rejection| rejection.error)

@@ -10,15 +10,15 @@ use kafka_protocol::messages::fetch_request::{
     FetchPartition, FetchTopic, ForgottenTopic, ReplicaState,
 };
 use kafka_protocol::messages::fetch_response::PartitionData;
-use kafka_protocol::messages::list_offsets_request::{ListOffsetsPartition, ListOffsetsTopic};
-use kafka_protocol::messages::{
-    FetchRequest, FetchResponse, ListOffsetsRequest, ListOffsetsResponse,
-};
+use kafka_protocol::messages::{FetchRequest, FetchResponse};
 use kafka_protocol::protocol::{Decodable, Encodable, StrBytes};
 
 use super::ReplicationOptions;
 use super::session::{Key, Request};
 use crate::api::ApiKey;
+use crate::api::messages::list_offsets::{
+    ListOffsetsPartition, ListOffsetsRequest, ListOffsetsResponse, ListOffsetsTopic,
+};
 use crate::partition::Following;
 
 /// The version that members of a cluster speak.
@@ -116,14 +116,11 @@ fn body(request: &FetchRequest) -> Vec<u8> {
 
 /// The body of a ListOffsets for the offset of `partition` that stands for `timestamp`.
 pub(super) fn encode_offset(partition: &TopicPartition, timestamp: i64) -> Vec<u8> {
-    let asked = ListOffsetsPartition::default()
-        .with_partition_index(partition.partition.0)
-        .with_timestamp(timestamp);
-    let topic = ListOffsetsTopic::default()
-        .with_name(StrBytes::from_string(partition.topic.as_str().to_owned()).into())
-        .with_partitions(vec![asked]);
-    let request = ListOffsetsRequest::default().with_replica_id((-1).into());
-    let request = request.with_topics(vec![topic]);
+    let partition_index = partition.partition.0;
+    let asked = ListOffsetsPartition { partition_index, current_leader_epoch: -1, timestamp };
+    let name = StrBytes::from_string(partition.topic.as_str().to_owned()).into();
+    let topics = vec![ListOffsetsTopic { name, partitions: vec![asked] }];
+    let request = ListOffsetsRequest { replica_id: (-1).into(), topics, ..Default::default() };
     let mut body = Vec::new();
     request.encode(&mut body, LIST_OFFSETS_VERSION).expect("the version can carry every field");
     body

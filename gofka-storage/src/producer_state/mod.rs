@@ -86,6 +86,8 @@ pub enum Condition {
     /// The marker that is appended is not there yet. Its coordinator numbers them, so that one that
     /// was delayed does not end the next transaction.
     NewMarker(i64),
+    /// The marker that is appended has a higher epoch than a transaction that is open (KIP-1228).
+    RaisedEpoch,
 }
 
 /// All producers of one log.
@@ -162,6 +164,16 @@ impl ProducerState {
         }
         let reason = format!("the transaction of producer {id} has ended");
         Err(refuse(ErrorCode::InvalidTxnState, reason))
+    }
+
+    /// An error where a marker of `producer` would end a transaction of its own epoch: that has
+    /// begun after the marker was decided. The last epoch cannot be raised.
+    pub(crate) fn check_raised(&self, producer: ProducerIdAndEpoch) -> Result<(), AppendError> {
+        if producer.epoch.0 < i16::MAX && self.verification_guard(producer).is_open {
+            let reason = format!("the marker is of an earlier transaction of {}", producer.id);
+            return Err(refuse(ErrorCode::InvalidProducerEpoch, reason));
+        }
+        Ok(())
     }
 
     /// Where the marker lies that a coordinator sends again, or that comes after a later one.

@@ -11,6 +11,7 @@ var commitCases = []testCase{
 	{kmsg.OffsetCommit, "offset-commit/member", commitMember, nil},
 	{kmsg.OffsetFetch, "offset-fetch/one", fetchOne, nil},
 	{kmsg.OffsetFetch, "offset-fetch/many", fetchMany, since(8)},
+	{kmsg.OffsetFetch, "offset-fetch/successor", fetchOfSuccessor, since(9)},
 	{kmsg.OffsetDelete, "offset-delete/all", deleteOffsets, nil},
 }
 
@@ -27,6 +28,32 @@ func commitRequest(m *member, topic string, partitions ...int32) *kmsg.OffsetCom
 	req.Group, req.MemberID, req.InstanceID, req.Generation = m.group, m.id, m.instance, m.generation
 	req.Topics = append(req.Topics, asked)
 	return req
+}
+
+// identify adds to a request about offsets the ids of the topics that it names, for the versions
+// that want them.
+func (r *run) identify(req kmsg.Request) {
+	add := func(name string, id *[16]byte) {
+		if name != "" {
+			*id = r.id(name)
+		}
+	}
+	switch req := req.(type) {
+	case *kmsg.OffsetCommitRequest:
+		for i := range req.Topics {
+			add(req.Topics[i].Topic, &req.Topics[i].TopicID)
+		}
+	case *kmsg.TxnOffsetCommitRequest:
+		for i := range req.Topics {
+			add(req.Topics[i].Topic, &req.Topics[i].TopicID)
+		}
+	case *kmsg.OffsetFetchRequest:
+		for _, group := range req.Groups {
+			for i := range group.Topics {
+				add(group.Topics[i].Topic, &group.Topics[i].TopicID)
+			}
+		}
+	}
 }
 
 // outside is somebody who commits without being a member.
@@ -186,6 +213,27 @@ func fetchMany(r *run) {
 	r.ask("no member of it", member)
 	member.Groups[0].MemberID, member.Groups[0].MemberEpoch = &m.id, m.generation+1
 	r.ask("another epoch", member)
+}
+
+// fetchOfSuccessor asks for a topic that has been deleted and made anew, by both of its ids.
+func fetchOfSuccessor(r *run) {
+	topic := r.topic("", 2)
+	former := r.id(topic)
+	r.commit(r.name, topic)
+	remove := kmsg.NewPtrDeleteTopicsRequest()
+	remove.TimeoutMillis, remove.Topics = 10000, []kmsg.DeleteTopicsRequestTopic{{TopicID: former}}
+	r.use(remove)
+	r.settle()
+	r.seen.topics[former] = "the former"
+	r.topic("", 2)
+	r.ask("the successor", fetchOffsets(r.name, topic))
+	if r.version >= 10 {
+		r.ask("both", fetchOffsets(r.name, "the former", topic))
+		r.ask("no id", fetchOffsets(r.name, ""))
+	}
+	r.also("a commit for the former", commitRequest(outside(r.name), "the former", 0))
+	r.also("a commit for no id", commitRequest(outside(r.name), "", 0))
+	r.ask("the successor", fetchOffsets(r.name, topic))
 }
 
 func deleteOffsets(r *run) {

@@ -87,18 +87,21 @@ func (r *run) note(label string, what any) {
 
 // ask sends at the version under test, and keeps the answer as seen.
 func (r *run) ask(label string, req kmsg.Request) kmsg.Response {
+	r.identify(req)
 	req.SetVersion(r.version)
 	return r.raw(label, req, usual(req), req.AppendTo(nil))
 }
 
 // also asks another API, at the highest version, and keeps the answer as seen.
 func (r *run) also(label string, req kmsg.Request) kmsg.Response {
+	r.identify(req)
 	req.SetVersion(r.highest(req))
 	return r.raw(label, req, usual(req), req.AppendTo(nil))
 }
 
 // use asks another API on the way, at the highest version and without a login.
 func (r *run) use(req kmsg.Request) kmsg.Response {
+	r.identify(req)
 	req.SetVersion(r.highest(req))
 	c := dial(r.bootstrap)
 	defer c.Close()

@@ -189,6 +189,10 @@ func commitInTransaction(r *run) {
 	member := request(*w, topic, 0)
 	member.MemberID, member.Generation = "nobody", 3
 	r.ask("no such member", member)
+	member.Group = group + ".none"
+	offsets.Group = member.Group
+	r.use(offsets)
+	r.ask("no such group", member)
 	r.also("not seen yet", fetchOffsets(group, topic))
 	r.use(endRequest(*w, true))
 	eventually("the offsets are committed", func() bool {
@@ -215,6 +219,27 @@ func writeMarkers(r *run) {
 	r.ask("no such partition", request(topic, 1, 7))
 	r.ask("no such topic", request("no-such-topic", 0))
 	r.ask("nothing", kmsg.NewPtrWriteTxnMarkersRequest())
+	if r.version < 2 {
+		return
+	}
+	open := r.topic(".open", 1)
+	r.begin(w, open)
+	b := newBatch(1).from(w.producer, w.epoch, 0)
+	b.Attributes = transactional
+	produce := r.produceRequest(-1, open, part{0, b.bytes()})
+	produce.TransactionID = &w.id
+	r.also("writes", produce)
+	raised := func(label string, by int16) {
+		req := request(open, 0)
+		req.Markers[0].TransactionVersion = 2
+		req.Markers[0].ProducerEpoch += by
+		r.ask(label, req)
+		r.ends(open, 0)
+	}
+	raised("the transaction's own epoch", 0)
+	raised("a higher epoch", 1)
+	raised("the same again", 1)
+	raised("a lower epoch", 0)
 }
 
 func describeTransactions(r *run) {

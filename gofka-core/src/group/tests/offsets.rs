@@ -40,13 +40,12 @@ fn anyone_may_commit_to_a_group_without_members() {
 #[test]
 fn a_generation_of_no_group_is_refused() {
     let producer = ProducerIdAndEpoch { id: ProducerId(7), epoch: ProducerEpoch(0) };
-    for (transaction, expected) in
-        [(None, ErrorCode::GroupIdNotFound), (Some(producer), ErrorCode::IllegalGeneration)]
-    {
+    for transaction in [None, Some(producer)] {
         let mut world = World::default();
         let claim = member_of(&MemberId::new("m"), 3);
         let commit = Commit { transaction, ..commit(claim, "t", 1) };
-        assert_eq!(world.ask(Command::Commit(commit)), Reply::Commit(Err(expected)));
+        let refused = Reply::Commit(Err(ErrorCode::GroupIdNotFound));
+        assert_eq!(world.ask(Command::Commit(commit)), refused);
         assert_eq!(world.shard.group_count(), 0);
     }
 }

@@ -12,7 +12,7 @@ macro_rules! first {
 macro_rules! structure {
     ($(#[$doc:meta])* $name:ident {
         $($(#[$field_doc:meta])* $field:ident: $kind:ty
-            $([$versions:pat])? $(as tag $tag:literal)? $(= $default:expr)?),* $(,)?
+            $([$versions:pat])? $(as tag $tag:tt)? $(= $default:expr)?),* $(,)?
     }) => {
         $(#[$doc])*
         #[derive(Clone, Debug, PartialEq)]
@@ -35,10 +35,10 @@ macro_rules! structure {
                 const FRAMING: Framing = Framing::Structure;
 
                 fn write(&self, out: &mut Writer) {
-                    let mut tagged: Vec<(u32, &dyn $crate::api::messages::field::Written)> =
+                    let mut tagged: Vec<(i32, &dyn $crate::api::messages::field::Written)> =
                         Vec::new();
                     $(if first!($(matches!(out.version, $versions),)? true) {
-                        if let Some(tag) = const { first!($(Some($tag),)? None::<u32>) } {
+                        if let Some(tag) = const { first!($(Some($tag),)? None::<i32>) } {
                             let default: $kind = first!($($default,)? Default::default());
                             if self.$field != default {
                                 tagged.push((tag, &self.$field));
@@ -51,13 +51,13 @@ macro_rules! structure {
                 }
 
                 fn read(&mut self, input: &mut Reader) {
-                    $(if const { first!($(Some($tag),)? None::<u32>).is_none() }
+                    $(if const { first!($(Some($tag),)? None::<i32>).is_none() }
                         && first!($(matches!(input.version, $versions),)? true)
                     {
                         self.$field.read(input);
                     })*
                     input.tagged(&mut |tag, input| {
-                        $(if const { first!($(Some($tag),)? None::<u32>) } == Some(tag)
+                        $(if const { first!($(Some($tag),)? None::<i32>) } == Some(tag)
                             && first!($(matches!(input.version, $versions),)? true)
                         {
                             self.$field.read(input);

@@ -68,6 +68,10 @@ pub trait Body: Field {
 #[derive(Clone, Debug, Default)]
 pub struct Records(pub Vec<Part>);
 
+/// All bytes of a tagged field as they are, if it is there; they may be none.
+#[derive(Clone, Debug, Default, PartialEq)]
+pub struct Raw(pub Option<Bytes>);
+
 /// Ranges of files are like nothing.
 impl PartialEq for Records {
     fn eq(&self, other: &Self) -> bool {
@@ -174,7 +178,7 @@ impl Writer {
     }
 
     /// The end of a structure: those of its tagged fields that differ from their defaults.
-    pub fn tagged(&mut self, fields: &[(u32, &dyn Written)]) {
+    pub fn tagged(&mut self, fields: &[(i32, &dyn Written)]) {
         if !self.flexible {
             return;
         }
@@ -265,7 +269,7 @@ impl Reader {
     }
 
     /// The end of a structure: `read` gets each tag, and the bytes of its field.
-    pub fn tagged(&mut self, read: &mut dyn FnMut(u32, &mut Self)) {
+    pub fn tagged(&mut self, read: &mut dyn FnMut(i32, &mut Self)) {
         if !self.flexible {
             return;
         }
@@ -274,7 +278,7 @@ impl Reader {
             let (tag, size) = (self.varint(), self.varint());
             let size = self.possible(size.into());
             let mut field = Self { rest: self.rest.split_to(size), ..*self };
-            read(tag, &mut field);
+            read(tag as i32, &mut field);
             if field.failed {
                 return self.fail();
             }
@@ -379,6 +383,23 @@ impl Field for Bytes {
     #[cfg(test)]
     fn fill(&mut self, _: i16, count: &mut u8) {
         *self = vec![*count; 200].into();
+    }
+}
+
+impl Field for Raw {
+    const FRAMING: Framing = Framing::Fixed;
+
+    fn write(&self, out: &mut Writer) {
+        out.bytes(self.0.as_deref().unwrap_or_default());
+    }
+
+    fn read(&mut self, input: &mut Reader) {
+        self.0 = Some(std::mem::take(&mut input.rest));
+    }
+
+    #[cfg(test)]
+    fn fill(&mut self, _: i16, count: &mut u8) {
+        self.0 = Some(vec![*count; 3].into());
     }
 }
 

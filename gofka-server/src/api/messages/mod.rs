@@ -15,7 +15,7 @@
 //! A field is `name: Type`, then, each if needed, `[versions]` as a pattern, `as tag N`, and
 //! `= default`. Tags rise within a structure. `Option` is what may be null; its default is null.
 //! A field that a version lacks is not written, and is read as its default. Unknown tags are
-//! skipped. `field.rs` has the types.
+//! skipped; a tag of Gofka's own may be the name of a constant. `field.rs` has the types.
 //!
 //! Each declaration brings its tests (`checks.rs`): against the grammar, and, with `older in the
 //! codec`, against the codec's messages of the same names, whose fields have to be named alike.
@@ -25,7 +25,15 @@ mod checks;
 mod declare;
 mod field;
 
+pub mod add_raft_voter;
 pub mod api_versions;
+pub mod delete_groups;
+pub mod describe_log_dirs;
+pub mod list_offsets;
+pub mod offset_commit;
+pub mod offset_fetch;
+pub mod txn_offset_commit;
+pub mod write_txn_markers;
 
 use declare::messages;
-pub use field::{Body, Records};
+pub use field::{Body, Raw, Records};

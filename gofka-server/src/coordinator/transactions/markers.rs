@@ -137,6 +137,7 @@ pub(super) async fn tell(
         producer: marker.producer,
         marker: EndTransactionMarker { commits, coordinator_epoch },
         number: decided.0,
+        raises_epoch: false,
     };
     let mut pause = PAUSE_MIN;
     loop {

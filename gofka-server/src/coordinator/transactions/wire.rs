@@ -6,21 +6,17 @@ use bytes::{Bytes, BytesMut};
 use gofka_core::error::ErrorCode;
 use gofka_core::ids::{TopicName, TopicPartition};
 use gofka_core::record::EndTransactionMarker;
-use gofka_core::tagged_fields::MARKER_NUMBER;
 use gofka_core::txn::Add;
 use kafka_protocol::messages::add_partitions_to_txn_request::{
     AddPartitionsToTxnTopic, AddPartitionsToTxnTransaction,
 };
-use kafka_protocol::messages::write_txn_markers_request::{
-    WritableTxnMarker, WritableTxnMarkerTopic,
-};
-use kafka_protocol::messages::{
-    AddPartitionsToTxnRequest, AddPartitionsToTxnResponse, WriteTxnMarkersRequest,
-    WriteTxnMarkersResponse,
-};
+use kafka_protocol::messages::{AddPartitionsToTxnRequest, AddPartitionsToTxnResponse};
 use kafka_protocol::protocol::{Decodable, Encodable};
 
 use crate::api::ApiKey;
+use crate::api::messages::write_txn_markers::{
+    Marker, MarkerTopic, WriteTxnMarkersRequest, WriteTxnMarkersResponse,
+};
 use crate::api::wire::{by_topic, wire_transactional_id};
 use crate::partition::Ended;
 
@@ -67,19 +63,19 @@ pub(super) fn decode_added(mut answer: Bytes) -> Option<Outcomes> {
 
 /// Asks for a marker to be written to partitions.
 pub(super) fn encode_marker(ended: &Ended, partitions: &[TopicPartition]) -> Vec<u8> {
-    let topics = by_topic(partitions).map(|(name, partitions)| {
-        WritableTxnMarkerTopic::default().with_name(name).with_partition_indexes(partitions)
-    });
+    let topics = by_topic(partitions);
+    let topics = topics.map(|(name, partition_indexes)| MarkerTopic { name, partition_indexes });
     let EndTransactionMarker { commits, coordinator_epoch } = ended.marker;
-    let mut marker = WritableTxnMarker::default()
-        .with_producer_id(ended.producer.id.0.into())
-        .with_producer_epoch(ended.producer.epoch.0)
-        .with_transaction_result(commits)
-        .with_coordinator_epoch(coordinator_epoch)
-        .with_topics(topics.collect());
-    let number = Bytes::copy_from_slice(&ended.number.to_be_bytes());
-    marker.unknown_tagged_fields.insert(MARKER_NUMBER, number);
-    body(&WriteTxnMarkersRequest::default().with_markers(vec![marker]), MARKERS_VERSION)
+    let marker = Marker {
+        producer_id: ended.producer.id.0.into(),
+        producer_epoch: ended.producer.epoch.0,
+        transaction_result: commits,
+        topics: topics.collect(),
+        coordinator_epoch,
+        number: ended.number,
+        ..Marker::default()
+    };
+    body(&WriteTxnMarkersRequest { markers: vec![marker] }, MARKERS_VERSION)
 }
 
 /// What became of the one marker; `None` where the answer cannot be read.

@@ -27,10 +27,6 @@ final class ToolCluster {
             "ListPartitionReassignments", "DescribeQuorum", "UnregisterBroker", "AddRaftVoter",
             "RemoveRaftVoter", "AddPartitionsToTxn", "AddOffsetsToTxn", "EndTxn",
             "TxnOffsetCommit", "WriteTxnMarkers", "DescribeTransactions", "ListTransactions");
-    /** Gofka ends one version below. */
-    private static final Set<String> SHORT =
-            Set.of("ListOffsets", "OffsetCommit", "OffsetFetch", "ApiVersions", "TxnOffsetCommit",
-                    "DescribeLogDirs", "DeleteGroups", "AddRaftVoter", "WriteTxnMarkers");
 
     private ToolCluster() {}
 
@@ -132,9 +128,7 @@ final class ToolCluster {
         for (String line : printed) {
             int end = line.indexOf('(');
             String name = end < 0 ? line : line.substring(0, end);
-            if (SHORT.contains(name)) {
-                seen.add(line.replaceAll("(: \\d+) .*", "$1"));
-            } else if (SERVED.contains(name) || !line.contains("usable")
+            if (SERVED.contains(name) || !line.contains("usable")
                     && !line.contains("UNSUPPORTED")) {
                 // The last API has no comma, and it is not the same one.
                 seen.add(line.replaceAll(",$", ""));
