@@ -51,7 +51,6 @@ pub const KNOWN_DIFFERENCES: &[KnownDifference] = &[
     known("add-raft-voter/refused", 0..=1, "there, no listeners/", JOINS),
     known("add-raft-voter/refused", 0..=1, "there, other listener/", JOINS),
     known("api-versions/all", 3..=5, "good/FinalizedFeatures:", UNSERVED_FEATURE),
-    known("api-versions/all", 3..=3, "good/SupportedFeatures/0/MaxVersion", UNSERVED_FEATURE),
     known("api-versions/all", 4..=5, "good/SupportedFeatures:", UNSERVED_FEATURE),
     known("consumer-groups/heartbeat", 0..=1, "joins/", "as Kafka with group.version=0"),
     known("create-topics/one", 5..=7, "new/Topics/0/Configs:", "durability and flush.ms are ours"),
@@ -109,6 +108,7 @@ pub const KNOWN_DIFFERENCES: &[KnownDifference] = &[
     known("produce/bad-shape", 3..=13, "null", "Kafka never answers, Gofka refuses"),
     known("scram/first", 0..=0, "a password/", FIRST_USER),
     known("scram/first", 0..=0, "removes it/", FIRST_USER),
+    known("update-features/checked", 1..=2, "eligible leaders off/", "they are always kept"),
 ];
 
 /// Whether only the text of an error message differs. Gofka may explain an error where Kafka gives

@@ -1,5 +1,6 @@
 //! A cluster in the hands of Apache Kafka's own tools: partitions move to a new node and back,
-//! leaders are chosen, voters come and go, a node is forgotten. Readers are served in their rack.
+//! leaders are chosen, features are set, voters come and go, a node is forgotten. Readers are
+//! served in their rack.
 
 use std::time::Duration;
 
@@ -87,8 +88,10 @@ fn a_cluster_is_run_with_kafkas_tools() {
     cluster.form();
     let shell = Shell { bootstrap: cluster.nodes[0].bootstrap() };
     readers_are_served_in_their_rack(&cluster, &shell);
+    features_are_set(&shell);
     voters_come_and_go(&shell);
     let guest = partitions_move_to_a_new_node(&cluster, &shell);
+    features_have_stayed(&shell);
     a_node_leaves(&cluster, &shell, guest);
 }
 
@@ -115,6 +118,22 @@ fn readers_are_served_in_their_rack(cluster: &Cluster, shell: &Shell) {
 }
 
 /// KIP-853.
+fn features_are_set(shell: &Shell) {
+    shell.kafka("FeatureCommand downgrade --feature transaction.version=1");
+    shell.kafka("FeatureCommand upgrade --feature metadata.version=33");
+}
+
+/// A broker has registered since, at which the controller looks for features to finalize.
+fn features_have_stayed(shell: &Shell) {
+    let described = shell.kafka("FeatureCommand describe");
+    for (name, level) in [("transaction.version", "1"), ("metadata.version", "4.4-IV2")] {
+        let line = described.lines().find(|line| line.contains(name)).unwrap_or_default();
+        let finalized = line.split_once("FinalizedVersionLevel:").map(|(_, rest)| rest);
+        assert_eq!(finalized.and_then(|it| it.split_whitespace().next()), Some(level), "{line}");
+    }
+    assert!(!described.contains("gofka"), "{described}");
+}
+
 fn voters_come_and_go(shell: &Shell) {
     let nodes = || -> Vec<Vec<String>> {
         let printed = shell.kafka(&format!("{QUORUM} describe --replication"));

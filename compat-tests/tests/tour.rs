@@ -29,10 +29,11 @@ const ELSEWHERE: [(&str, &str); 6] = [
 ];
 
 /// The classes of Apache Kafka's tools, by the names of their scripts.
-const TOOLS: [(&str, &str); 9] = [
+const TOOLS: [(&str, &str); 10] = [
     ("kafka-acls.sh", "AclCommand"),
     ("kafka-cluster.sh", "ClusterTool"),
     ("kafka-configs.sh", "ConfigCommand"),
+    ("kafka-features.sh", "FeatureCommand"),
     ("kafka-consumer-groups.sh", "consumer.group.ConsumerGroupCommand"),
     ("kafka-leader-election.sh", "LeaderElectionCommand"),
     ("kafka-log-dirs.sh", "LogDirsCommand"),

@@ -29,7 +29,8 @@ mod tests;
 
 pub use controller::Controller;
 pub use decisions::{
-    AGREED_SETTINGS, NODE_NAME_CONFIG, SECURITY_FEATURE, began_to_sync, list_reassignments,
+    AGREED_SETTINGS, METADATA_VERSION_MAX, NODE_NAME_CONFIG, OWN_FEATURES, SECURITY_FEATURE,
+    began_to_sync, list_reassignments,
 };
 pub use image::{
     BrokerImage, ConfigResource, Endpoint, MetadataImage, PartitionImage, ResourceKind, TopicImage,
@@ -45,9 +46,9 @@ pub use options::{ControllerOptions, RaftState, RaftStatus};
 pub use raft::{Member, MemberRole};
 pub use request_types::{
     AlterOp, AlterPartitions, BrokerEpoch, BrokerHeartbeat, BrokerRegistration, ConfigAlteration,
-    CreatedTopic, ElectionKind, FeatureRange, HeartbeatAnswer, IsrChange, IsrMember, NewPartitions,
-    NewTopic, OngoingReassignment, PartitionState, ProducerIdBlock, QuotaAlteration, Reassignment,
-    TokenChange, TopicRef, TrustChange, UserChange,
+    CreatedTopic, ElectionKind, FeatureRange, FeatureUpdate, HeartbeatAnswer, IsrChange, IsrMember,
+    NewPartitions, NewTopic, OngoingReassignment, PartitionState, ProducerIdBlock, QuotaAlteration,
+    Reassignment, TokenChange, TopicRef, TrustChange, UserChange,
 };
 pub use rpc_server::RpcServer;
 pub use start::{Identity, identity, node_number};

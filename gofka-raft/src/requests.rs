@@ -17,8 +17,9 @@ use crate::decisions::{self, Decision, Environment};
 use crate::image::{Endpoint, MetadataImage};
 use crate::request_types::{
     AlterPartitions, BrokerEpoch, BrokerHeartbeat, BrokerRegistration, ConfigAlteration,
-    CreatedTopic, ElectionKind, HeartbeatAnswer, NewPartitions, NewTopic, PartitionState,
-    ProducerIdBlock, QuotaAlteration, Reassignment, TokenChange, TopicRef, TrustChange, UserChange,
+    CreatedTopic, ElectionKind, FeatureUpdate, HeartbeatAnswer, NewPartitions, NewTopic,
+    PartitionState, ProducerIdBlock, QuotaAlteration, Reassignment, TokenChange, TopicRef,
+    TrustChange, UserChange,
 };
 
 /// One kind of request.
@@ -269,4 +270,8 @@ requests! {
     AlterToken { change: TokenChange } -> Result<TimestampMs, ApiError>,
         |request, image, environment| decisions::alter_token(image, environment, &request.change),
         grows |request| matches!(request.change, TokenChange::Create { .. });
+    /// Sets levels of features, all or none.
+    UpdateFeatures { updates: Vec<FeatureUpdate> } -> Result<(), ApiError>,
+        |request, image, _| decisions::update_features(image, &request.updates),
+        repeats true;
 }

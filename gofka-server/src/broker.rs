@@ -40,7 +40,7 @@ use crate::metrics::Metrics;
 use crate::net::LogLimiter;
 use crate::partition::{FetchSessionTable, Partitions, ProducerIds};
 use crate::plain_clients::PlainClients;
-use crate::replication::Replication;
+use crate::replication::{Links, Replication};
 
 pub use run::run;
 
@@ -71,6 +71,8 @@ pub struct Broker {
     pub readiness: Readiness,
     /// Copies of what other brokers lead.
     pub replication: Replication,
+    /// The way to other brokers.
+    pub links: Arc<dyn Links>,
     /// Incremental fetch sessions.
     pub fetch_sessions: FetchSessionTable,
     /// Those of followers.

@@ -4,7 +4,7 @@ use std::net::{IpAddr, Ipv4Addr};
 
 use clap::{Args, Parser, Subcommand};
 use gofka_core::authorizer::{
-    AclFilter, CLUSTER_NAME, Operation, PatternFilter, Permission, ResourceType, WILDCARD,
+    AclFilter, CLUSTER_NAME, Operation, PatternFilter, Permission, ResourceType, WILDCARD, network,
 };
 use gofka_core::principal::Principal;
 
@@ -292,8 +292,8 @@ fn host(text: &str) -> Result<String, String> {
     match text.parse() {
         Ok(IpAddr::V6(address)) => Ok(address.segments().map(|part| format!("{part:x}")).join(":")),
         Ok(IpAddr::V4(address)) => Ok(address.to_string()),
-        Err(_) if text == WILDCARD => Ok(text.to_owned()),
-        Err(_) => Err("it is an address, such as 10.0.0.1, or * for any".to_owned()),
+        Err(_) if text == WILDCARD || network(text).is_some() => Ok(text.to_owned()),
+        Err(_) => Err("it is an address, such as 10.0.0.1, a network, or * for any".to_owned()),
     }
 }
 
@@ -327,7 +327,8 @@ mod tests {
             ("10.0.0.1", Some("10.0.0.1")),
             ("2001:db8::1", Some("2001:db8:0:0:0:0:0:1")),
             ("*", Some("*")),
-            ("10.0.0.0/8", None),
+            ("10.0.0.0/8", Some("10.0.0.0/8")),
+            ("10.0.0.0/33", None),
         ] {
             assert_eq!(host(text).ok().as_deref(), expected, "{text}");
         }

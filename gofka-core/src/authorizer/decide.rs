@@ -7,6 +7,8 @@ use std::collections::BTreeSet;
 use std::net::IpAddr;
 use std::sync::Arc;
 
+use ipnet::IpNet;
+
 use super::acl::{Acl, Operation, PatternType, Permission, ResourceType, WILDCARD};
 use super::index::{Acls, beginnings};
 
@@ -69,11 +71,21 @@ impl Client<'_> {
         all.map(|acl| &**acl).filter(move |acl| self.is_at(&acl.host))
     }
 
-    /// Whether `host` in an ACL is this client's. A text that is no address is nobody's.
+    /// Whether `host` in an ACL is this client's. A text that is neither an address nor a network
+    /// is nobody's.
     fn is_at(&self, host: &str) -> bool {
         let is_own = |address: IpAddr| address.to_canonical() == self.host;
-        host == WILDCARD || host.parse::<IpAddr>().is_ok_and(is_own)
+        host == WILDCARD
+            || host.parse::<IpAddr>().is_ok_and(is_own)
+            || network(host).is_some_and(|network| network.contains(&self.host))
     }
+}
+
+/// The network that the host of an ACL names, if it names one (KIP-1276). IPv4 that is written as
+/// IPv6 would hold for nobody.
+pub fn network(host: &str) -> Option<IpNet> {
+    let is_canonical = |network: &IpNet| network.addr().to_canonical() == network.addr();
+    host.contains('/').then(|| host.parse().ok())?.filter(is_canonical)
 }
 
 fn of_user<'a>(acls: &'a [Arc<Acl>], user: &str) -> &'a [Arc<Acl>] {

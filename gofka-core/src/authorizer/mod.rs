@@ -11,6 +11,6 @@ mod index;
 mod tests;
 
 pub use acl::{Acl, CLUSTER_NAME, Operation, PatternType, Permission, ResourceType, WILDCARD};
-pub use decide::{AuthorizerRules, Client, Verdict};
+pub use decide::{AuthorizerRules, Client, Verdict, network};
 pub use filter::{AclFilter, PatternFilter};
 pub use index::Acls;

@@ -75,6 +75,10 @@ fn what_allows_more_allows_to_look_and_what_forbids_it_does_not_forbid_that() {
 #[test]
 fn an_acl_is_about_one_user_or_all_at_one_address_or_any() {
     for (principal, host, expected) in [
+        ("User:ann", "10.0.0.0/8", true),
+        ("User:ann", "10.0.0.9/24", true),
+        ("User:ann", "10.0.0.2/31", false),
+        ("User:ann", "::/0", false),
         ("User:ann", "*", true),
         ("User:*", "*", true),
         ("User:an", "*", false),

@@ -9,20 +9,22 @@ use gofka_core::ids::{
 use gofka_core::time::TimestampMs;
 
 use super::Controller;
+use crate::decisions;
 use crate::image::Endpoint;
 use crate::membership::wait_for_right_clock;
 use crate::network::messages::{QuorumRequest, QuorumView, VoterChange};
 use crate::raft::{Member, MemberRole};
 use crate::request_types::{
     AlterPartitions, BrokerEpoch, BrokerHeartbeat, BrokerRegistration, ConfigAlteration,
-    CreatedTopic, ElectionKind, HeartbeatAnswer, NewPartitions, NewTopic, PartitionState,
-    ProducerIdBlock, QuotaAlteration, Reassignment, TokenChange, TopicRef, UserChange,
+    CreatedTopic, ElectionKind, FeatureUpdate, HeartbeatAnswer, NewPartitions, NewTopic,
+    PartitionState, ProducerIdBlock, QuotaAlteration, Reassignment, TokenChange, TopicRef,
+    UserChange,
 };
 use crate::requests::{
     AllocateProducerIds, AlterConfigs, AlterIsr, AlterQuotas, AlterReassignments, AlterToken,
     AlterUsers, ControllerRequest, CreateAcls, CreatePartitions, CreateTopics, DeleteAcls,
     DeleteTopics, ElectLeaders, Heartbeat, LoseReplicas, RegisterBroker, SetEndpoints,
-    SkipLeaderEpochs, SkipProducerIds, StepAside, UnregisterBroker,
+    SkipLeaderEpochs, SkipProducerIds, StepAside, UnregisterBroker, UpdateFeatures,
 };
 
 impl Controller {
@@ -211,6 +213,21 @@ impl Controller {
         each(count, self.request(AlterQuotas { alterations, validate_only }).await)
     }
 
+    /// Whether [`Controller::update_features`] would make `updates`, as the cluster is now.
+    pub async fn check_features(&self, updates: &[FeatureUpdate]) -> Result<(), ApiError> {
+        self.refresh().await?;
+        decisions::update_features(&self.image(), updates).answer
+    }
+
+    /// Sets levels of features, all or none. Each is named once.
+    pub async fn update_features(&self, updates: Vec<FeatureUpdate>) -> Result<(), ApiError> {
+        if decisions::update_features(&self.image(), &updates).records.is_empty() {
+            return self.check_features(&updates).await;
+        }
+        self.check_releases("Changes of features").await?;
+        self.request(UpdateFeatures { updates }).await?
+    }
+
     /// How the quorum stands.
     pub async fn quorum(&self) -> Result<QuorumView, ApiError> {
         self.inner.quorum.request(QuorumRequest::Describe).await
@@ -233,6 +250,23 @@ impl Controller {
             unregistered => unregistered?,
         }
         self.inner.quorum.request(QuorumRequest::Forget(broker)).await.map(|_| ())
+    }
+
+    /// Forgets a controller whose process has ended, with its vote.
+    pub async fn unregister_controller(&self, id: NodeId) -> Result<(), ApiError> {
+        let refuse = |code, why: &str| Err(ApiError::new(code, format!("Node {id} {why}.")));
+        self.refresh().await?;
+        if self.inner.node.member(id).is_none_or(|member| member.role == MemberRole::Broker) {
+            return refuse(ErrorCode::ControllerIdNotRegistered, "is no controller of the cluster");
+        }
+        if self.image().brokers.contains_key(&id) {
+            return refuse(ErrorCode::InvalidRequest, "is a broker, too: unregister it as that");
+        }
+        let left = self.inner.quorum.request(QuorumRequest::Forget(id)).await?.members;
+        if left.iter().any(|member| member.node == id) {
+            return refuse(ErrorCode::InvalidRequest, "is running: stop it first");
+        }
+        Ok(())
     }
 
     /// Waits until the image here names no broker as serving whose process has just ended, if

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use gofka_core::authorizer::{Acl, AclFilter};
+use gofka_core::authorizer::{Acl, AclFilter, network};
 use gofka_core::error::{ApiError, ErrorCode};
 
 use super::{CHANGES_MAX, Decision, Draft, Environment};
@@ -73,10 +73,8 @@ fn check(acl: &Acl) -> Result<(), ApiError> {
     if host.is_empty() {
         return invalid("Host pattern cannot be null or empty".to_owned());
     }
-    // Networks (KIP-1276) need a later metadata version than `FEATURES` has.
-    if host.contains('/') {
-        let text = "CIDR-based ACL host patterns require metadata version 4.4-IV1 or higher.";
-        return Err(ApiError::new(ErrorCode::UnsupportedVersion, text));
+    if host.contains('/') && network(host).is_none() {
+        return invalid(format!("`{host}` is no network, such as 10.0.0.0/8 or 2001:db8::/32"));
     }
     Ok(())
 }
@@ -130,10 +128,10 @@ mod tests {
             acl("", "User:ann", "*"),
             acl("a", "ann", "*"),
             acl("a", "User:ann", ""),
-            acl("a", "User:ann", "10.0.0.0/8"),
+            acl("a", "User:ann", "10.0.0.0/33"),
         ];
         let invalid: Result<bool, ErrorCode> = Err(ErrorCode::InvalidRequest);
-        let expected = [invalid, invalid, invalid, Err(ErrorCode::UnsupportedVersion)];
+        let expected = [invalid; 4];
         let mut cluster = Cluster::of_brokers(1);
         assert_eq!(create(&mut cluster, &asked), expected);
         assert!(cluster.image.acls.is_empty());

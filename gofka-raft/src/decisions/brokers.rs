@@ -14,26 +14,6 @@ pub(crate) const FIRST_NAMED_NODE: NodeId = NodeId(1_000_000);
 /// Under this setting of its broker the word is remembered.
 pub const NODE_NAME_CONFIG: &str = "node.name";
 
-/// Finalizes `features` where they are not at these levels already, and every broker knows them.
-pub(crate) fn finalize_features(image: &MetadataImage, features: &[(&str, i16)]) -> Decision<()> {
-    Decision { records: feature_levels(image, features), answer: () }
-}
-
-fn feature_levels(image: &MetadataImage, features: &[(&str, i16)]) -> Vec<MetadataRecord> {
-    let is_known = |(name, level): &&(&str, i16)| {
-        let knows = |broker: &BrokerImage| {
-            broker.features.get(*name).is_some_and(|(_, most)| most >= level)
-        };
-        image.features.get(*name) != Some(level) && image.brokers.values().all(|it| knows(it))
-    };
-    let missing = features.iter().filter(is_known);
-    let record = |(name, level): &(&str, i16)| MetadataRecord::FeatureLevel {
-        name: (*name).to_owned(),
-        level: *level,
-    };
-    missing.map(record).collect()
-}
-
 /// Finalizes [`SECURITY_FEATURE`]. The caller has found that all members know it.
 pub(crate) fn raise_security_feature(image: &MetadataImage) -> Decision<()> {
     let raise = || MetadataRecord::FeatureLevel { name: SECURITY_FEATURE.to_owned(), level: 1 };
@@ -119,7 +99,7 @@ pub fn register_broker(
     let epoch = BrokerEpoch(broker.epoch);
     draft.add(vec![MetadataRecord::RegisterBroker(broker)]);
     // The last broker of an upgrade brings what all know by now.
-    draft.add(feature_levels(&draft.image, super::FEATURES));
+    draft.add(super::finalize_features(&draft.image, super::FEATURES).records);
     draft.withdraw(environment, id, End::of(earlier, registration));
     draft.bereave(environment, id, &registration.missing);
     draft.find_again(environment, id);

@@ -61,7 +61,7 @@ fn what_does_not_fit_the_cluster_is_refused() {
     let refused = cluster.register(&foreign).unwrap_err();
     assert_eq!(refused.code, ErrorCode::InvalidRegistration);
     let mut cluster = Cluster::of_brokers(0);
-    cluster.run(|image, _| super::finalize_features(image, super::FEATURES));
+    cluster.run(|image, _| crate::decisions::finalize_features(image, super::FEATURES));
     let refused = cluster.register(&knows("metadata.version", 29)).unwrap_err();
     assert_eq!(refused.code, ErrorCode::UnsupportedVersion);
 }
@@ -78,7 +78,7 @@ fn a_feature_is_finalized_once_the_last_broker_knows_it() {
     const FEATURE: &str = "transaction.version";
     let mut cluster = Cluster::of_brokers(0);
     cluster.register(&knows(FEATURE, 1)).unwrap();
-    cluster.run(|image, _| super::finalize_features(image, super::FEATURES));
+    cluster.run(|image, _| crate::decisions::finalize_features(image, super::FEATURES));
     assert_eq!(cluster.image.features.get(FEATURE), None);
     let newer = BrokerRegistration { incarnation: Uuid::from_u128(2), ..knows(FEATURE, 2) };
     cluster.register(&newer).unwrap();

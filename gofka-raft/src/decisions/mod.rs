@@ -13,6 +13,7 @@ mod configs;
 mod directories;
 mod durability;
 mod epochs;
+mod features;
 mod isr;
 #[cfg(test)]
 mod isr_tests;
@@ -47,14 +48,15 @@ use crate::record::MetadataRecord;
 
 pub(crate) use acls::{create_acls, delete_acls};
 pub(crate) use brokers::{
-    FIRST_NAMED_NODE, finalize_features, name_node, raise_security_feature, set_endpoints,
-    unregister_broker,
+    FIRST_NAMED_NODE, name_node, raise_security_feature, set_endpoints, unregister_broker,
 };
 pub use brokers::{NODE_NAME_CONFIG, fence_broker, heartbeat, register_broker};
 pub use configs::alter_configs;
 pub(crate) use directories::{lose_replicas, step_aside};
 pub use durability::began_to_sync;
 pub(crate) use epochs::skip_leader_epochs;
+pub use features::{METADATA_VERSION_MAX, OWN_FEATURES};
+pub(crate) use features::{finalize_features, update_features};
 pub use isr::alter_partitions;
 pub use leaders::{balance_leaders, elect_leaders};
 pub(crate) use partitions::create_partitions;
@@ -74,10 +76,16 @@ pub const AGREED_SETTINGS: [&str; 2] = ["min.insync.replicas", "durability"];
 
 /// Features as they are finalized once all brokers know them: Kafka 4.3's metadata records are what
 /// is written, and each end of a transaction raises its producer's epoch (KIP-890).
-pub(crate) const FEATURES: &[(&str, i16)] = &[("metadata.version", 30), ("transaction.version", 2)];
+pub(crate) const FEATURES: &[(&str, i16)] = &[
+    ("eligible.leader.replicas.version", 1),
+    ("kraft.version", 1),
+    ("metadata.version", 30),
+    ("transaction.version", 2),
+];
 
 /// Finalized before the first record of users, ACLs, quotas or certificates, on which earlier
-/// releases fail. It is between members: clients are not told of it.
+/// releases fail, and before a feature is set by hand, which they would undo. It is between
+/// members: clients are not told of it.
 pub const SECURITY_FEATURE: &str = "gofka.security.version";
 
 /// ACLs or quotas that one request may change.

@@ -120,7 +120,8 @@ impl Members {
     fn check_for_security(&self, there: &Greeting) -> Result<(), NotAdmitted> {
         let image = self.node.image();
         if there.version.is_none() && image.features.contains_key(SECURITY_FEATURE) {
-            let text = "the cluster has had users, ACLs or quotas, which its release does not know";
+            let text = "the cluster has had users, ACLs, quotas or features set by hand, which \
+                        its release does not know";
             return Err(NotAdmitted::Unfit(text.to_owned()));
         }
         let is_known = self.node.members().values().any(|it| it.directory == there.directory)

@@ -121,6 +121,17 @@ pub struct FeatureRange {
     pub max: i16,
 }
 
+/// A level that an administrator wants a feature to have.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct FeatureUpdate {
+    /// The feature.
+    pub name: String,
+    /// 0 turns it off.
+    pub level: i16,
+    /// Whether it is meant to be lower than it is, or else higher. It may be the same.
+    pub is_downgrade: bool,
+}
+
 /// What a broker says of itself when it starts.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct BrokerRegistration {

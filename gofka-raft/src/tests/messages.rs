@@ -143,6 +143,11 @@ requests! {
     }
         = b"\x1c\x02\x02id\x03ann\x02",
         Ok(TimestampMs(2)) => b"\x00\x00\x04\x12";
+    UpdateFeatures {
+        updates: vec![crate::FeatureUpdate { name: text("name"), level: 1, is_downgrade: true }],
+    }
+        = b"\x1d\x01\x04name\x02\x01",
+        Ok(()) => b"\x00\x00\x12";
 }
 
 fn new_topic() -> NewTopic {

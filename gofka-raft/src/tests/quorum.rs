@@ -247,6 +247,21 @@ async fn another_one_votes_in_the_place_of_who_was_forgotten() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_controller_is_unregistered_once_it_has_ended() {
+    let net = Net::default();
+    let mut nodes = net.of_three(MemberRole::Controller).await;
+    let follower = (leader(&nodes).unwrap() + 1) % 3;
+    let lost = net.take_down(&mut nodes, follower).await.controller.node();
+    let follows = &nodes[1 - leader(&nodes).unwrap()].controller;
+    let forget = async |id| follows.unregister_controller(id).await.map_err(|error| error.code);
+    assert_eq!(forget(follows.node()).await, Err(ErrorCode::InvalidRequest));
+    assert_eq!(forget(lost).await, Ok(()));
+    assert_eq!(follows.quorum().await.unwrap().members.len(), 2);
+    eventually(|| follows.inner.node.member(lost).is_none()).await;
+    assert_eq!(forget(lost).await, Err(ErrorCode::ControllerIdNotRegistered));
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn one_at_the_address_of_a_lost_one_is_not_taken_for_it() {
     let net = Net::default();
     let mut nodes = net.of_three(MemberRole::Combined).await;

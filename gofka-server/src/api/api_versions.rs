@@ -13,7 +13,7 @@ use std::collections::BTreeMap;
 
 use gofka_core::error::ErrorCode;
 use gofka_core::ids::NodeId;
-use gofka_raft::{FeatureRange, MetadataImage, SECURITY_FEATURE};
+use gofka_raft::{FeatureRange, METADATA_VERSION_MAX, MetadataImage, OWN_FEATURES};
 use kafka_protocol::protocol::StrBytes;
 
 use super::messages::api_versions::{
@@ -26,7 +26,9 @@ pub const API: Api = Api::new::<ApiVersionsRequest>(0, 5);
 
 /// The levels of features that this broker can serve; it registers with the same.
 pub const SUPPORTED_FEATURES: &[(&str, FeatureRange)] = &[
-    ("metadata.version", FeatureRange { min: 7, max: 30 }),
+    ("eligible.leader.replicas.version", FeatureRange { min: 0, max: 1 }),
+    ("kraft.version", FeatureRange { min: 0, max: 1 }),
+    ("metadata.version", FeatureRange { min: 7, max: METADATA_VERSION_MAX }),
     ("transaction.version", FeatureRange { min: 0, max: 2 }),
 ];
 
@@ -93,7 +95,7 @@ fn finalized(levels: &BTreeMap<String, i16>) -> Vec<FinalizedFeatureKey> {
         max_version_level: *level,
         min_version_level: *level,
     };
-    let is_shown = |(name, level): &(&String, &i16)| **level > 0 && *name != SECURITY_FEATURE;
+    let is_shown = |(name, level): &(&String, &i16)| **level > 0 && !name.starts_with(OWN_FEATURES);
     levels.iter().filter(is_shown).map(key).collect()
 }
 

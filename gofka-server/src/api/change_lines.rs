@@ -1,5 +1,5 @@
 //! One line of the audit log for each change that a client has made to topics, settings, users,
-//! ACLs and quotas: what, and who asked.
+//! ACLs, quotas and features: what, and who asked.
 //!
 //! Called by the handlers, which alone know the client, once the change is made.
 
@@ -12,7 +12,9 @@ use gofka_core::ids::{TopicId, TopicName};
 use gofka_core::sasl::DelegationToken;
 use gofka_core::security::SecurityRequest;
 use gofka_core::time::TimestampMs;
-use gofka_raft::{AlterOp, ConfigAlteration, CreatedTopic, QuotaAlteration, ResourceKind};
+use gofka_raft::{
+    AlterOp, ConfigAlteration, CreatedTopic, FeatureUpdate, QuotaAlteration, ResourceKind,
+};
 
 use super::RequestContext;
 use crate::audit::{self, TARGET};
@@ -109,6 +111,13 @@ pub(super) fn acl_removed(context: &RequestContext, acl: &Acl) {
     let (principal, peer, client) = who(context);
     let acl = shortened(acl.to_string());
     tracing::info!(target: TARGET, principal, %peer, client, "ACL removed: {acl}");
+}
+
+/// A feature has this level from now on.
+pub(super) fn feature_set(context: &RequestContext, update: &FeatureUpdate) {
+    let (principal, peer, client) = who(context);
+    let FeatureUpdate { name, level, .. } = update;
+    tracing::info!(target: TARGET, principal, %peer, client, "feature set: {name}={level}");
 }
 
 /// Quotas of an entity have changed.

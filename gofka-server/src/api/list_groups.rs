@@ -13,8 +13,9 @@ use gofka_core::group::{Command, Reply as GroupReply};
 use kafka_protocol::messages::{ListGroupsRequest, ListGroupsResponse, list_groups_response};
 use kafka_protocol::protocol::StrBytes;
 
+use super::group_census::all_here;
 use super::group_wire::{text, unavailable, wire_group_id};
-use super::{Api, Outcome, RequestContext, States};
+use super::{Api, ListenerKind, Outcome, Reply, RequestContext, States};
 
 /// The row of the table.
 pub const API: Api = Api::new::<ListGroupsRequest>(0, 5).sees(States::GENERATIONS);
@@ -24,6 +25,9 @@ pub async fn handle(context: &RequestContext, request: ListGroupsRequest) -> Out
     let own = |texts: &[StrBytes]| texts.iter().map(|text| text.as_str().to_owned()).collect();
     let filter =
         ListFilter { states: own(&request.states_filter), types: own(&request.types_filter) };
+    if context.listener().kind == ListenerKind::Internal {
+        return Outcome::later(for_member(context.clone(), filter));
+    }
     let sees_all = context.is_allowed_on_cluster(Operation::Describe);
     let pending = context.broker.groups.submit_all(context.now, &Command::List(filter));
     let context = context.clone();
@@ -46,6 +50,16 @@ pub async fn handle(context: &RequestContext, request: ListGroupsRequest) -> Out
         }
         context.reply(&response).with_error(error)
     })
+}
+
+/// Another broker has to be sure that no group is missing.
+async fn for_member(context: RequestContext, filter: ListFilter) -> Reply {
+    let mut response = ListGroupsResponse::default();
+    match all_here(&context.broker, filter).await {
+        Ok(all) => response.groups.extend(all.iter().map(|it| listed(context.api_version, it))),
+        Err(error) => response.error_code = error.code(),
+    }
+    context.reply(&response)
 }
 
 fn is_seen(context: &RequestContext, group: &ListedGroup) -> bool {

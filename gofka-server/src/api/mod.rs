@@ -29,6 +29,7 @@ mod config_changes;
 mod context;
 mod delegation;
 mod duplicates;
+pub(crate) mod group_census;
 mod group_wire;
 mod key;
 mod leader_hint;
@@ -256,6 +257,7 @@ apis! {
     describe_user_scram_credentials,
     alter_user_scram_credentials,
     describe_quorum,
+    update_features,
     describe_cluster,
     describe_producers,
     unregister_broker,
@@ -266,6 +268,7 @@ apis! {
     describe_topic_partitions,
     add_raft_voter,
     remove_raft_voter,
+    unregister_controller,
 }
 
 static BY_KEY: LazyLock<Vec<Option<&'static Entry>>> = LazyLock::new(|| {

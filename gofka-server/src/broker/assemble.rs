@@ -307,7 +307,7 @@ impl Broker {
             clock,
             metrics: metrics.clone(),
         };
-        let (groups, transactions) = coordinators(options, links, &image);
+        let (groups, transactions) = coordinators(options, links.clone(), &image);
         let slots = partitions.settings().fetch_session_slots;
         partitions.outrun(&controller).await;
         let producer_ids = ProducerIds::new(controller.clone(), node);
@@ -326,6 +326,7 @@ impl Broker {
             lifecycle,
             readiness: Readiness::begin(clock.now().monotonic),
             replication,
+            links,
             fetch_sessions: FetchSessionTable::new(slots),
             follower_sessions: FetchSessionTable::new(slots),
             producer_ids,

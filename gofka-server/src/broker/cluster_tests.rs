@@ -313,6 +313,38 @@ async fn until_told(broker: &Broker, is_told: impl Fn(&Lag) -> bool) {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn every_broker_finds_out_whether_there_is_a_group_of_a_type() {
+    let cluster = Cluster::start("page-cache").await;
+    let at = find_coordinator(&cluster).await.expect("somebody leads");
+    let coordinator = cluster.nodes[at].as_ref().unwrap().broker();
+    let mut look = tokio::time::interval(Duration::from_millis(5));
+    while !matches!(ask(coordinator, commit(0)).await, Reply::Commit(Ok(_))) {
+        look.tick().await;
+    }
+    for running in cluster.running() {
+        for (kind, expected) in [("classic", Some(GROUP)), ("share", None)] {
+            // Until all partitions are loaded nothing is known; what is told, is right.
+            let asking = async {
+                loop {
+                    match crate::api::group_census::any_of_type(running.broker(), kind).await {
+                        Ok(found) => return found,
+                        Err(_) => look.tick().await,
+                    };
+                }
+            };
+            let found = tokio::time::timeout(TEST_TIMEOUT, asking).await.expect("all answer");
+            assert_eq!(found.as_deref(), expected);
+        }
+    }
+    let other = cluster.nodes[(at + 1) % 3].as_ref().unwrap().broker();
+    coordinator.groups.stop().await;
+    assert!(crate::api::group_census::any_of_type(other, "share").await.is_err());
+    for running in cluster.nodes.into_iter().flatten() {
+        running.stop().await.unwrap();
+    }
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn lag_is_told_also_where_only_others_hold_the_partition() {
     let cluster = Cluster::start("page-cache").await;
     cluster.create_copies(1, "u", 3, Vec::new()).await;

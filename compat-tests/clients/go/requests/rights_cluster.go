@@ -13,6 +13,8 @@ var clusterRights = []testCase{
 	{kmsg.AlterPartitionAssignments, "rights/alter-reassignments", mayMovePartitions, nil},
 	{kmsg.ListPartitionReassignments, "rights/list-reassignments", mayListMoves, nil},
 	{kmsg.UnregisterBroker, "rights/unregister-broker", unregisterUnknown, nil},
+	{kmsg.UnregisterController, "rights/unregister-controller", unregisterControllers, nil},
+	{kmsg.UpdateFeatures, "rights/update-features", mayUpdateFeatures, nil},
 	{kmsg.AddRaftVoter, "rights/add-raft-voter", mayAddVoters, nil},
 	{kmsg.RemoveRaftVoter, "rights/remove-raft-voter", mayRemoveVoters, nil},
 	{kmsg.DescribeClientQuotas, "rights/describe-client-quotas", mayDescribeQuotas, nil},

@@ -62,6 +62,22 @@ func createACLs(r *run) {
 	r.ask("two", req)
 }
 
+func createNetworkACLs(r *run) {
+	for _, host := range []string{
+		"10.0.0.0/8", "10.1.2.3/8", "10.0.0.1/32", "0.0.0.0/0", "2001:db8::/32", "::/0",
+		"10.0.0.0/33", "10.0.0.0/", "/8", "10.0.0/8", "a.example/8", "::/129", "::ffff:10.0.0.0/104",
+	} {
+		one := kmsg.NewCreateACLsRequestCreation()
+		one.ResourceType, one.ResourceName = kmsg.ACLResourceTypeTopic, r.name
+		one.ResourcePatternType = kmsg.ACLResourcePatternTypeLiteral
+		one.Principal, one.Host = "User:ann", host
+		one.Operation, one.PermissionType = kmsg.ACLOperationRead, kmsg.ACLPermissionTypeAllow
+		req := kmsg.NewPtrCreateACLsRequest()
+		req.Creations = append(req.Creations, one)
+		r.ask(host, req)
+	}
+}
+
 func deleteACLs(r *run) {
 	one := kmsg.NewDeleteACLsRequestFilter()
 	one.ResourceType, one.ResourcePatternType = kmsg.ACLResourceTypeAny, kmsg.ACLResourcePatternTypeAny

@@ -33,6 +33,7 @@ pub mod list_offsets;
 pub mod offset_commit;
 pub mod offset_fetch;
 pub mod txn_offset_commit;
+pub mod unregister_controller;
 pub mod write_txn_markers;
 
 use declare::messages;

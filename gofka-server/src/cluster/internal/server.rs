@@ -292,11 +292,12 @@ async fn follower(
 }
 
 /// Fetch, what a follower needs to know before it, and what brokers ask each other about
-/// transactions.
+/// transactions and groups.
 fn is_for_members(key: i16) -> bool {
     let known = [
         ApiKey::Fetch,
         ApiKey::ListOffsets,
+        ApiKey::ListGroups,
         ApiKey::OffsetForLeaderEpoch,
         ApiKey::AddPartitionsToTxn,
         ApiKey::WriteTxnMarkers,

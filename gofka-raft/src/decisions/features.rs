@@ -1,0 +1,193 @@
+//! Levels of features (KIP-584): those that the controller finalizes by itself, and what an
+//! administrator makes of them.
+//!
+//! The controller only raises. That a level was lowered by hand is remembered as a feature of its
+//! own, [`LOWERED`] and the name, which every release can replay.
+
+use std::fmt::Display;
+
+use gofka_core::error::{ApiError, ErrorCode};
+
+use super::{Decision, FEATURES};
+use crate::image::{BrokerImage, MetadataImage};
+use crate::record::MetadataRecord;
+use crate::request_types::FeatureUpdate;
+
+/// How the features begin that are between members; clients are not told of them.
+pub const OWN_FEATURES: &str = "gofka.";
+const LOWERED: &str = "gofka.lowered.";
+
+const METADATA: &str = "metadata.version";
+/// Kafka 4.4's. It is not finalized unasked: the release before refuses a cluster that has it.
+pub const METADATA_VERSION_MAX: i16 = 33;
+/// The one step down across which Kafka's records are the same.
+const METADATA_STEP_DOWN: (i16, i16) = (31, 30);
+/// What these stand for cannot be turned off.
+const ALWAYS_ON: [&str; 2] = ["eligible.leader.replicas.version", "kraft.version"];
+
+fn level_of(image: &MetadataImage, name: &str) -> i16 {
+    image.features.get(name).copied().unwrap_or(0)
+}
+
+fn record(name: &str, level: i16) -> MetadataRecord {
+    MetadataRecord::FeatureLevel { name: name.to_owned(), level }
+}
+
+/// A feature that a broker does not name, it has at level 0.
+fn supports(broker: &BrokerImage, name: &str, level: i16) -> bool {
+    let (least, most) = broker.features.get(name).copied().unwrap_or_default();
+    (least..=most).contains(&level)
+}
+
+/// Raises `features` to these levels where every broker knows them, and nobody has lowered them.
+pub(crate) fn finalize_features(image: &MetadataImage, features: &[(&str, i16)]) -> Decision<()> {
+    let is_due = |(name, level): &&(&str, i16)| {
+        level_of(image, name) < *level
+            && level_of(image, &format!("{LOWERED}{name}")) == 0
+            && image.brokers.values().all(|broker| supports(broker, name, *level))
+    };
+    let records = features.iter().filter(is_due).map(|(name, level)| record(name, *level));
+    Decision { records: records.collect(), answer: () }
+}
+
+/// Makes all of `updates`, which name a feature each, or none.
+pub(crate) fn update_features(
+    image: &MetadataImage,
+    updates: &[FeatureUpdate],
+) -> Decision<Result<(), ApiError>> {
+    let mut records = Vec::new();
+    for update in updates {
+        let FeatureUpdate { name, level, .. } = update;
+        let unasked = match check(image, update) {
+            Ok(unasked) => unasked,
+            Err(error) => return Decision { records: Vec::new(), answer: Err(error) },
+        };
+        let lowered = format!("{LOWERED}{name}");
+        for (name, level) in [(name, *level), (&lowered, i16::from(*level < unasked))] {
+            if level_of(image, name) != level {
+                records.push(record(name, level));
+            }
+        }
+    }
+    Decision { records, answer: Ok(()) }
+}
+
+/// The level that the controller gives the feature by itself, if the update can be made.
+fn check(image: &MetadataImage, update: &FeatureUpdate) -> Result<i16, ApiError> {
+    let FeatureUpdate { name, level, is_downgrade } = update;
+    let Some((_, unasked)) = FEATURES.iter().find(|(known, _)| known == name) else {
+        return Err(update.refused("There is no such feature."));
+    };
+    let (most, now) =
+        (if name == METADATA { METADATA_VERSION_MAX } else { *unasked }, level_of(image, name));
+    if !(0..=most).contains(level) {
+        return Err(update.refused(format_args!("Its levels go from 0 to {most}.")));
+    }
+    if let Some(broker) = image.brokers.values().find(|broker| !supports(broker, name, *level)) {
+        return Err(update.refused(format_args!("Broker {} does not support it.", broker.id)));
+    }
+    let why = match (level.cmp(&now), is_downgrade) {
+        (std::cmp::Ordering::Less, false) => "That is below its level now: ask for a downgrade.",
+        (std::cmp::Ordering::Greater, true) => "That is above its level now: ask for an upgrade.",
+        _ if *level < *unasked && ALWAYS_ON.contains(&name.as_str()) => "It cannot be turned off.",
+        _ if *level < now && name == METADATA && (now, *level) != METADATA_STEP_DOWN => {
+            "The records of the metadata differ between these levels."
+        }
+        _ => return Ok(*unasked),
+    };
+    Err(update.refused(why))
+}
+
+impl FeatureUpdate {
+    /// The error that refuses it; `why` is a sentence.
+    pub fn refused(&self, why: impl Display) -> ApiError {
+        let text = format!("Level {} of {} is refused. {why}", self.level, self.name);
+        ApiError::new(ErrorCode::InvalidUpdateVersion, text)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::decisions::testing::{Cluster, registration};
+    use crate::request_types::{BrokerRegistration, FeatureRange};
+
+    const TRANSACTIONS: &str = "transaction.version";
+
+    /// A broker that knows all features, `transaction.version` up to `transactions`.
+    fn broker(id: i32, transactions: i16) -> BrokerRegistration {
+        let range = |(name, level): &(&str, i16)| {
+            let max = match *name {
+                METADATA => METADATA_VERSION_MAX,
+                TRANSACTIONS => transactions,
+                _ => *level,
+            };
+            ((*name).to_owned(), FeatureRange { min: 0, max })
+        };
+        BrokerRegistration { features: FEATURES.iter().map(range).collect(), ..registration(id, 1) }
+    }
+
+    fn cluster() -> Cluster {
+        let mut cluster = Cluster::of_brokers(0);
+        cluster.register(&broker(1, 2)).unwrap();
+        cluster
+    }
+
+    fn is_made(cluster: &mut Cluster, updates: &[(&str, i16, bool)]) -> bool {
+        let update = |(name, level, is_downgrade): &(&str, i16, bool)| FeatureUpdate {
+            name: (*name).to_owned(),
+            level: *level,
+            is_downgrade: *is_downgrade,
+        };
+        let updates: Vec<_> = updates.iter().map(update).collect();
+        cluster.run(|image, _| update_features(image, &updates)).is_ok()
+    }
+
+    #[test]
+    fn what_was_set_by_hand_outlasts_new_brokers_and_new_leaders() {
+        for (name, level, is_downgrade) in
+            [(TRANSACTIONS, 0, true), (TRANSACTIONS, 1, true), (METADATA, 33, false)]
+        {
+            let mut cluster = cluster();
+            assert!(is_made(&mut cluster, &[(name, level, is_downgrade)]));
+            cluster.register(&broker(2, 2)).unwrap();
+            cluster.run(|image, _| finalize_features(image, FEATURES));
+            assert_eq!(level_of(&cluster.image, name), level);
+        }
+    }
+
+    #[test]
+    fn a_feature_that_is_raised_again_goes_on_with_later_releases() {
+        let mut cluster = cluster();
+        let before = cluster.image.features.clone();
+        assert!(is_made(&mut cluster, &[(TRANSACTIONS, 0, true)]));
+        assert!(is_made(&mut cluster, &[(TRANSACTIONS, 2, false)]));
+        assert_eq!(cluster.image.features, before);
+    }
+
+    #[test]
+    fn a_level_waits_for_the_last_broker() {
+        let mut cluster = cluster();
+        assert!(is_made(&mut cluster, &[(TRANSACTIONS, 0, true)]));
+        cluster.register(&broker(2, 1)).unwrap();
+        assert!(!is_made(&mut cluster, &[(TRANSACTIONS, 2, false)]));
+        assert!(is_made(&mut cluster, &[(TRANSACTIONS, 1, false)]));
+    }
+
+    #[test]
+    fn one_refused_update_stops_all() {
+        let mut cluster = cluster();
+        let before = cluster.image.features.clone();
+        for wrong in [
+            ("no.such.version", 0, true),
+            (crate::SECURITY_FEATURE, 0, true),
+            ("kraft.version", 0, true),
+            (METADATA, 29, true),
+            (METADATA, 31, true),
+            (METADATA, 34, false),
+        ] {
+            assert!(!is_made(&mut cluster, &[(TRANSACTIONS, 1, true), wrong]), "{wrong:?}");
+            assert_eq!(cluster.image.features, before);
+        }
+    }
+}

@@ -1,0 +1,102 @@
+//! UpdateFeatures (57), versions 0-2: raises or lowers the levels of features (KIP-584).
+//!
+//! Behaviour: all updates are made or none; of a feature that is named twice the last one counts.
+//! Other than in Kafka, the feature of a type of groups is not lowered while there is such a group,
+//! or while a coordinator cannot say: a program without the feature skips its records, and would
+//! give its partitions a second owner.
+//!
+//! Rights: Alter on the cluster.
+//!
+//! Version notes: 1 brings kinds of downgrade, which are all the same here, and dry runs (KIP-778);
+//! 2 has no result for each feature.
+
+use std::collections::BTreeMap;
+
+use gofka_core::authorizer::Operation;
+use gofka_core::error::{ApiError, ErrorCode};
+use gofka_raft::FeatureUpdate;
+use kafka_protocol::messages::update_features_request::FeatureUpdateKey;
+use kafka_protocol::messages::update_features_response::UpdatableFeatureResult;
+use kafka_protocol::messages::{UpdateFeaturesRequest, UpdateFeaturesResponse};
+
+use super::group_census::any_of_type;
+use super::wire::error_parts;
+use super::{Api, Outcome, RequestContext, States, change_lines, permission};
+
+/// The row of the table.
+pub const API: Api =
+    Api::new::<UpdateFeaturesRequest>(0, 2).changes(States::ROLES).sees(States::ROLES);
+
+/// Features, and the type of the groups that need each.
+const OF_GROUPS: [(&str, &str); 3] =
+    [("group.version", "consumer"), ("share.version", "share"), ("streams.version", "streams")];
+
+const UPGRADE: i8 = 1;
+const DOWNGRADES: [i8; 2] = [2, 3];
+const RESULTS_UNTIL: i16 = 1;
+
+/// Answers when this broker announces the new levels.
+pub async fn handle(context: &RequestContext, request: UpdateFeaturesRequest) -> Outcome {
+    let context = context.clone();
+    Outcome::later(async move {
+        let mut response = UpdateFeaturesResponse::default().with_error_message(None);
+        let updated = update(&context, &request).await;
+        let code = updated.as_ref().err().map(|error| error.code);
+        if let Err(error) = updated {
+            (response.error_code, response.error_message) = error_parts(error);
+        } else if context.api_version <= RESULTS_UNTIL {
+            let made = |key: FeatureUpdateKey| {
+                UpdatableFeatureResult::default().with_feature(key.feature).with_error_message(None)
+            };
+            response.results = request.feature_updates.into_iter().map(made).collect();
+        }
+        context.reply(&response).with_errors(code)
+    })
+}
+
+async fn update(context: &RequestContext, request: &UpdateFeaturesRequest) -> Result<(), ApiError> {
+    permission::on_cluster(context, Operation::Alter)?;
+    let controller = &context.broker.controller;
+    let levels = controller.image().features.clone();
+    let is_lower = |name: &str, level| levels.get(name).is_some_and(|now| level < *now);
+    let last: BTreeMap<_, _> = request.feature_updates.iter().map(|it| (&it.feature, it)).collect();
+    let mut updates = Vec::with_capacity(last.len());
+    for (name, key) in last {
+        let level = key.max_version_level;
+        let is_downgrade =
+            DOWNGRADES.contains(&key.upgrade_type) || key.allow_downgrade && is_lower(name, level);
+        let update = FeatureUpdate { name: name.to_string(), level, is_downgrade };
+        if !is_downgrade && key.upgrade_type != UPGRADE {
+            return Err(update.refused("It is neither an upgrade nor a downgrade."));
+        }
+        updates.push(update);
+    }
+    controller.check_features(&updates).await?;
+    for update in &updates {
+        check_groups(context, update).await?;
+    }
+    if !request.validate_only {
+        controller.update_features(updates.clone()).await?;
+        for update in &updates {
+            change_lines::feature_set(context, update);
+        }
+    }
+    Ok(())
+}
+
+async fn check_groups(context: &RequestContext, update: &FeatureUpdate) -> Result<(), ApiError> {
+    let now = context.broker.controller.image().features.get(&update.name).copied();
+    let kind = OF_GROUPS.iter().find(|(feature, _)| *feature == update.name);
+    let Some((_, kind)) = kind.filter(|_| now.is_some_and(|now| update.level < now)) else {
+        return Ok(());
+    };
+    let why = match any_of_type(&context.broker, kind).await {
+        Ok(None) => return Ok(()),
+        Ok(Some(group)) => format!("Delete the groups of the type {kind} first, such as {group}."),
+        Err(error) => {
+            let error = ErrorCode::name(error);
+            format!("It is not known whether there are groups of the type {kind} ({error}).")
+        }
+    };
+    Err(update.refused(why))
+}
