@@ -20,7 +20,8 @@ enum Kind {
     User,
     /// A user who has shown a delegation token.
     Delegated,
-    Node(NodeId),
+    /// Its name is its id.
+    Node,
     Owner,
 }
 
@@ -45,7 +46,7 @@ impl Principal {
     /// The member that has shown its key at the internal listener.
     #[must_use]
     pub fn node(id: NodeId) -> Self {
-        Self { name: Cow::Owned(id.to_string()), kind: Kind::Node(id) }
+        Self { name: Cow::Owned(id.to_string()), kind: Kind::Node }
     }
 
     /// The system user with this id, at the Unix socket of a node that it owns.
@@ -63,7 +64,7 @@ impl Principal {
     /// Which member it is, if it is one.
     #[must_use]
     pub fn node_id(&self) -> Option<NodeId> {
-        if let Kind::Node(id) = self.kind { Some(id) } else { None }
+        if self.kind == Kind::Node { self.name.parse().ok().map(NodeId) } else { None }
     }
 
     /// Who has not said who it is.
@@ -83,7 +84,7 @@ impl fmt::Display for Principal {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let kind = match self.kind {
             Kind::User | Kind::Delegated => Self::KIND,
-            Kind::Node(_) => "Node",
+            Kind::Node => "Node",
             Kind::Owner => "Owner",
         };
         write!(f, "{kind}:{}", self.name)

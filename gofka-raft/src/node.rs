@@ -74,13 +74,14 @@ impl Node {
         metrics.membership_config.membership().get_node(&raft_id(id)).cloned()
     }
 
-    /// The member that has the directory with this id.
-    pub(crate) fn member_with(&self, directory: Uuid) -> Option<NodeId> {
+    /// The id of each member's directory.
+    pub(crate) fn directories(&self) -> BTreeMap<NodeId, Uuid> {
         let metrics = self.raft.server_metrics();
         let metrics = metrics.borrow();
-        let mut nodes = metrics.membership_config.nodes();
-        let found = nodes.find(|(_, member)| member.directory == directory);
-        found.map(|(id, _)| node_of(*id)).or((directory == self.own.directory).then_some(self.id))
+        let members = metrics.membership_config.nodes();
+        let members = members.map(|(id, member)| (node_of(*id), member.directory));
+        // An earlier release has entered a node that was alone without its directory.
+        members.chain([(self.id, self.own.directory)]).collect()
     }
 
     /// Whether the log here has come as far as this node's own joining.

@@ -143,7 +143,7 @@ impl RpcServer {
     pub fn member_with(&self, key: &Fingerprint) -> Option<NodeId> {
         let node = &self.services.get()?.node;
         let directory = node.images.borrow().trust.nodes.get(key)?.subject.directory;
-        node.member_with(directory)
+        node.directories().into_iter().find_map(|(id, its)| (its == directory).then_some(id))
     }
 
     /// As [`RpcServer::answer`], to who has shown a certificate of the cluster for `key`.
@@ -161,7 +161,10 @@ impl RpcServer {
         let before = connection.followed_at();
         let answer = self.answer(api, body, connection).await;
         if connection.followed_at() != before {
-            *self.followed.lock() = Some(key.clone());
+            let mut followed = self.followed.lock();
+            if followed.as_ref() != Some(key) {
+                *followed = Some(key.clone());
+            }
         }
         answer
     }

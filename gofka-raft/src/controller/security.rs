@@ -39,10 +39,7 @@ impl Controller {
 
     /// The id of each member's directory.
     pub fn directories(&self) -> BTreeMap<NodeId, Uuid> {
-        let node = &self.inner.node;
-        let members = node.members().into_iter().map(|(id, member)| (id, member.directory));
-        // An earlier release has entered a node that was alone without its directory.
-        members.chain([(node.id, node.own.directory)]).collect()
+        self.inner.node.directories()
     }
 
     /// Whether there may be `what`, which goes to all members: nobody else may hear or change it,

@@ -114,13 +114,8 @@ impl Cluster {
     }
 
     async fn until(&self, reached: impl Fn(&Broker) -> bool) {
-        let waiting = async {
-            let mut look = tokio::time::interval(Duration::from_millis(5));
-            while !self.running().all(|running| reached(running.broker())) {
-                look.tick().await;
-            }
-        };
-        tokio::time::timeout(TEST_TIMEOUT, waiting).await.expect("it comes to pass");
+        let everywhere = async || self.running().all(|running| reached(running.broker()));
+        certified::comes_to(everywhere).await;
     }
 
     /// Waits until a node that was started again is ready: from then on the next may be stopped.

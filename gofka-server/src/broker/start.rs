@@ -14,7 +14,7 @@ use super::assemble::{Common, InternalPort, Metadata};
 use super::dynamic_settings::{DynamicSettings, KnownLimits};
 use super::{Broker, RunError, endpoints, health, options, state_metrics};
 use crate::clock::Clock;
-use crate::cluster::internal::{ClusterSecret, InternalServer, Served};
+use crate::cluster::internal::{InternalServer, Served};
 use crate::config::{Address, ClientAuth, PortChoice, Role, ServerConfig};
 use crate::http::{self, BoundPort, Guard, Health, Pages};
 use crate::logging::Logging;
@@ -273,7 +273,8 @@ impl SideSockets {
         for warning in self.notices.iter().chain(&config.warnings) {
             tracing::warn!("{warning}");
         }
-        if port.served.keyring.encryption() == Encryption::Required {
+        let is_encrypted = port.served.keyring.encryption() == Encryption::Required;
+        if is_encrypted || !port.calls.secret().admits_all() {
             return;
         }
         let (who, no_secret) = if !self.internal_address.is_loopback() {
@@ -287,10 +288,8 @@ impl SideSockets {
         };
         let helps = if config.text("cluster.secret").is_empty() {
             no_secret
-        } else if config.text("cluster.secret.previous") == ClusterSecret::NONE {
-            "take cluster.secret.previous away once all nodes have the new cluster.secret"
         } else {
-            return;
+            "take cluster.secret.previous away once all nodes have the new cluster.secret"
         };
         let address = &self.internal_address;
         tracing::warn!("at the internal address {address}, {who} can do everything: {helps}");

@@ -199,7 +199,6 @@ async fn serve(
             .poll(cx)
             .map(|overdue| Some(problem.take().unwrap_or(Problem::Overdue(overdue))))
     };
-    let poll: &mut (dyn FnMut(&mut Context<'_>) -> _ + Send) = &mut poll;
     poll_fn(|cx| {
         if shared.broker.client_quotas.are_set() {
             info.work_time.count(shared.clock, || poll(cx))

@@ -31,7 +31,7 @@ use crate::api::{FileRange, Part};
 /// What is received or sent at once: four records of the largest size.
 const RECORDS_BYTES: usize = 64 << 10;
 /// More than a record holds.
-const RECORD_BYTES: usize = 17 << 10;
+const ONE_RECORD_MAX: usize = 17 << 10;
 
 thread_local! {
     /// For records on their way in, and for files on their way out.
@@ -216,8 +216,8 @@ impl Transport for TlsStream {
         let mut session = self.session.lock();
         let count = session.receive(&self.socket, received, end);
         // One record may have come in part.
-        let coming = end.saturating_sub(received.len() + RECORD_BYTES);
-        if coming > RECORD_BYTES
+        let coming = end.saturating_sub(received.len() + ONE_RECORD_MAX);
+        if coming > ONE_RECORD_MAX
             && count.as_ref().is_err_and(|error| error.kind() == io::ErrorKind::WouldBlock)
         {
             session.low_watermark.raise(&self.socket, coming);

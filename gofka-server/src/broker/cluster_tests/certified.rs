@@ -81,7 +81,7 @@ async fn it_serves_a_member_as_that_member_and_anybody_else_for_joining() {
     cluster.nodes[0].take().unwrap().stop().await.unwrap();
 }
 
-async fn comes_to(reached: impl AsyncFn() -> bool) {
+pub(super) async fn comes_to(reached: impl AsyncFn() -> bool) {
     let waiting = async {
         let mut look = tokio::time::interval(Duration::from_millis(5));
         while !reached().await {

@@ -47,7 +47,7 @@ pub struct ClusterSecret {
 
 impl ClusterSecret {
     /// Stands for no secret in `cluster.secret.previous`, which is not set where it is empty.
-    pub const NONE: &str = "none";
+    const NONE: &str = "none";
 
     /// As it was set; empty where it was not.
     pub fn new(secret: &str) -> Self {
