@@ -15,14 +15,14 @@ use gofka_core::ids::NodeId;
 use gofka_core::leader_lease::Contact;
 use gofka_core::leader_lease::times::{ELECTION_TIMEOUT, HEARTBEAT, VOTER_LEASE};
 use gofka_core::time::MonotonicMs;
-use openraft::{ServerState, StoredMembership};
+use openraft::ServerState;
 use tokio::sync::Notify;
 
 use crate::network::Refusal;
 use crate::network::messages::{Greeting, PreVote};
 use crate::network::peers::PeerApi;
 use crate::node::Node;
-use crate::raft::{Member, node_of};
+use crate::raft::node_of;
 
 /// Raft's clock ticks after one and a half of these intervals, and sends heartbeats then.
 pub(crate) const RAFT_INTERVAL_MS: u64 = HEARTBEAT.as_millis() as u64 * 2 / 3;
@@ -62,12 +62,8 @@ impl Election {
         let mut metrics = self.node.raft.server_metrics();
         let mut is_doubted = false;
         loop {
-            let (leads, votes) = {
-                let metrics = metrics.borrow_and_update();
-                let votes = has_vote(metrics.id, &metrics.membership_config);
-                (metrics.state == ServerState::Leader, votes)
-            };
-            if leads || !votes {
+            let leads = metrics.borrow_and_update().state == ServerState::Leader;
+            if leads || !self.node.has_vote() {
                 metrics.changed().await.ok()?;
                 continue;
             }
@@ -167,7 +163,7 @@ impl Election {
         let term = metrics.borrow().current_term;
         self.node.raft.trigger().elect().await.ok()?;
         let has_begun = metrics.wait_for(|metrics| {
-            let has_vote = has_vote(metrics.id, &metrics.membership_config);
+            let has_vote = metrics.membership_config.voter_ids().any(|id| id == metrics.id);
             let needs_none = metrics.state == ServerState::Leader || !has_vote;
             metrics.current_term > term || needs_none
         });
@@ -230,8 +226,4 @@ impl Election {
         let contact = node.peers.contacts.of(leader);
         matches!(contact, Some(Contact::Heard(at)) if recently(at)).then_some(leader)
     }
-}
-
-fn has_vote(member: u64, membership: &StoredMembership<u64, Member>) -> bool {
-    membership.membership().voter_ids().any(|id| id == member)
 }

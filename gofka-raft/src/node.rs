@@ -11,7 +11,7 @@ use std::time::Duration;
 use gofka_core::ids::{NodeId, Offset, Uuid};
 use gofka_core::leader_lease::times::QUORUM_TIMEOUT;
 use gofka_core::time::{MonotonicMs, Now};
-use openraft::ServerState;
+use openraft::{Membership, ServerState};
 use tokio::sync::watch;
 
 use crate::image::MetadataImage;
@@ -41,6 +41,21 @@ pub(crate) struct Node {
     pub(crate) log: LogStore,
     pub(crate) images: watch::Receiver<Arc<MetadataImage>>,
     pub(crate) peers: Caller,
+}
+
+/// Whether the node with this id and directory is among the voters of `members`.
+///
+/// A node that has lost its disk reads in the leader's log that its id was a voter, once the only
+/// one: that was another directory. Who `has_stood` last is the voter whatever the entry says, as
+/// an earlier release has entered a node that was alone without its directory.
+pub(crate) fn is_voter(
+    members: &Membership<u64, Member>,
+    (node, directory): (NodeId, Uuid),
+    has_stood: bool,
+) -> bool {
+    let id = raft_id(node);
+    let is_entered = members.get_node(&id).is_some_and(|known| known.directory == directory);
+    members.voter_ids().any(|voter| voter == id) && (is_entered || has_stood)
 }
 
 impl Node {
@@ -87,6 +102,14 @@ impl Node {
     /// Whether the log here has come as far as this node's own joining.
     pub(crate) fn knows_itself(&self) -> bool {
         self.member(self.id).is_some_and(|known| known.directory == self.own.directory)
+    }
+
+    /// Whether this node is a voter, and may stand for election.
+    pub(crate) fn has_vote(&self) -> bool {
+        let metrics = self.raft.server_metrics();
+        let metrics = metrics.borrow();
+        let has_stood = metrics.vote.leader_id().voted_for() == Some(metrics.id);
+        is_voter(metrics.membership_config.membership(), (self.id, self.own.directory), has_stood)
     }
 
     pub(crate) fn voters(&self) -> BTreeSet<NodeId> {

@@ -17,7 +17,7 @@ use crate::log::{
 };
 use crate::membership::check_not_copied;
 use crate::network::{Caller, Network};
-use crate::node::Node;
+use crate::node::{Node, is_voter};
 use crate::options::ControllerOptions;
 use crate::raft::{Entry, Member, Raft, log_id, raft_id};
 use crate::start_error::StartError;
@@ -114,14 +114,16 @@ pub(crate) async fn start(options: &ControllerOptions) -> Result<Started, StartE
     let failed = |why: &dyn std::fmt::Display| StartError::Raft(why.to_string());
     let members = StorageHelper::new(&mut log, &mut machine).get_membership().await;
     let members = members.map_err(|error| failed(&error))?.effective().clone();
-    let alone = members.voter_ids().eq([id]);
+    let directory = options.rpc_server.directory();
+    let votes = is_voter(members.membership(), (options.node_id, directory), founds);
+    let alone = votes && members.voter_ids().count() == 1;
     if !alone {
         log.resign();
     } else if members.nodes().count() > 1
         && let Some(known) = members.membership().get_node(&id)
     {
         // A copy would lead at once the members that follow the original.
-        let own = (options.rpc_server.directory(), options.rpc_server.process());
+        let own = (directory, options.rpc_server.process());
         check_not_copied(&peers, own, known).await?;
     }
     let network = Network::new(peers.clone());

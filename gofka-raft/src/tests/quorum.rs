@@ -1,6 +1,6 @@
 //! Several members in one process: joining, growing, losing the leader, coming back.
 
-use std::collections::HashSet;
+use std::collections::{BTreeMap, HashSet};
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
@@ -9,7 +9,10 @@ use gofka_core::error::ErrorCode;
 use gofka_core::ids::{NodeId, Uuid};
 use gofka_core::leader_lease::times::QUORUM_TIMEOUT;
 use gofka_core::time::TimestampMs;
+use openraft::raft::AppendEntriesRequest;
+use openraft::{EntryPayload, Membership, Vote};
 
+use crate::raft::{Entry, log_id};
 use crate::request_types::NewTopic;
 use crate::tests::net::{Net, Node, Port, until_all_vote};
 use crate::{
@@ -138,6 +141,45 @@ async fn who_was_let_in_and_has_heard_nothing_founds_no_cluster() {
         assert!(started.node.log.is_empty() && !started.alone);
         started.node.raft.shutdown().await.unwrap();
         started.node.log.stop();
+    }
+}
+
+/// Has node 1 tell `node` that node 0 with this directory was the only voter at this place of the
+/// log.
+async fn tell_of_one_voter(node: &crate::node::Node, index: u64, directory: Uuid) {
+    let members = BTreeMap::from([(0, Member { directory, ..Member::default() })]);
+    let payload = EntryPayload::Membership(Membership::new(vec![[0].into()], members));
+    let told = AppendEntriesRequest {
+        vote: Vote::new_committed(2, 1),
+        prev_log_id: index.checked_sub(1).map(|before| log_id(1, before)),
+        entries: vec![Entry { log_id: log_id(1, index), payload }],
+        leader_commit: None,
+    };
+    assert!(node.raft.append_entries(told).await.unwrap().is_success());
+    let metrics = node.raft.server_metrics();
+    eventually(|| *metrics.borrow().membership_config.log_id() == Some(log_id(1, index))).await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_first_node_without_its_disk_has_not_the_vote_that_its_old_log_tells_of() {
+    // An earlier release has entered no directory.
+    for lost in [Uuid::new_v4(), Uuid::nil()] {
+        let dir = tempfile::tempdir().unwrap();
+        let options = Net::default().options("a", MemberRole::Combined, &dir);
+        let options = ControllerOptions { joined: true, ..options };
+        let node = crate::start::start(&options).await.unwrap().node;
+        tell_of_one_voter(&node, 0, lost).await;
+        assert!(!node.has_vote(), "it would elect itself");
+        node.raft.shutdown().await.unwrap();
+        node.log.stop();
+        drop(node);
+
+        let again = crate::start::start(&options).await.unwrap();
+        assert!(!again.alone, "it would lead beside the leader");
+        tell_of_one_voter(&again.node, 1, again.node.own.directory).await;
+        assert!(again.node.has_vote());
+        again.node.raft.shutdown().await.unwrap();
+        again.node.log.stop();
     }
 }
 
