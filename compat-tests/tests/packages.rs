@@ -1,28 +1,34 @@
 //! What others run: the systemd unit, the Debian package's files, the container's file, compose
-//! and Kubernetes manifests. Linters judge them, and the real binary is started as they say, with
-//! every name and port of theirs on loopback.
+//! and Kubernetes manifests. Linters judge them, and the real binary is started as they say. This
+//! takes root.
 
+#[path = "packages/containers.rs"]
+mod containers;
 #[path = "packages/service.rs"]
 mod service;
 
 use std::fs::{self, File};
-use std::net::SocketAddr;
+use std::net::{Ipv4Addr, SocketAddr};
 use std::path::PathBuf;
 use std::process::Command;
 use std::time::Duration;
 
-use compat_tests::broker::{NodeAddress, gofka_command};
-use compat_tests::process::{Process, eventually, log_file, passes};
+use compat_tests::cluster::network::{Network, run};
+use compat_tests::faults::namespace;
+use compat_tests::process::passes;
 use compat_tests::setup::{self, Tool};
-use compat_tests::{BINARY_BYTES_MAX, document, paths, ports, shell, wire};
+use compat_tests::{BINARY_BYTES_MAX, document, paths, wire};
+use containers::{Container, Containers, forward};
 use serde_json::Value;
-use tempfile::TempDir;
 
 const LIMIT: Duration = Duration::from_secs(30);
 /// Tenths of what `systemd-analyze security` calls exposure; 100 is an unprotected service.
 const EXPOSURE_MAX: u32 = 15;
-/// Of other nodes, in every manifest.
-const INTERNAL_PORT: u16 = 19093;
+/// For a test with containers, and what it takes.
+const DEPLOYMENT_LIMIT: Duration = Duration::from_secs(300);
+const DEPLOYMENT_TOOLS: &[Tool] = &[Tool::Linters, Tool::Network, Tool::Kcat];
+/// Of the service at which clients begin in Kubernetes.
+const CLUSTER_IP: Ipv4Addr = Ipv4Addr::new(10, 96, 0, 1);
 /// What the image's C library and compiler bring (`ldd` names them).
 const LIBRARIES: &[&str] =
     &["ld-linux-", "libc.so", "libdl.so", "libgcc_s.so", "libm.so", "libpthread.so", "linux-vdso"];
@@ -53,121 +59,18 @@ fn documents(path: &str) -> Vec<Value> {
     serde_json::from_str(&shown).expect("json")
 }
 
-/// A container as a manifest describes it.
-struct Container {
-    /// What other nodes call it.
-    host: String,
-    /// Where its clients find it.
-    clients: String,
-    /// Where its users do, if the manifest says so.
-    users: Option<String>,
-    arguments: Vec<String>,
-    environment: Vec<(String, String)>,
-}
-
-/// Containers of a manifest as processes of this machine.
-struct Containers {
-    nodes: Vec<(NodeAddress, Process)>,
-    /// Removed when they are gone.
-    dir: TempDir,
-}
-
-impl Containers {
-    /// Starts all of them at once.
-    fn start(described: &[Container]) -> Self {
-        let dir = tempfile::tempdir().expect("a temporary folder");
-        let addresses: Vec<NodeAddress> =
-            (0..described.len()).map(NodeAddress::on_loopback).collect();
-        let mut names = Vec::new();
-        for (container, node) in described.iter().zip(&addresses) {
-            let internal = format!("{}:{}", node.host, node.raft_port);
-            names.push((format!("{}:{INTERNAL_PORT}", container.host), internal));
-            names.push((container.clients.clone(), node.client_address().to_string()));
-        }
-        let start = |(container, node): (&Container, NodeAddress)| {
-            let data = dir.path().join(node.id.to_string()).display().to_string();
-            let users = format!("{}:{}", node.host, ports::free());
-            let told =
-                container.users.iter().map(|it| (format!("addr={it}"), format!("addr={users}")));
-            let mut places: Vec<_> = told.chain(names.clone()).collect();
-            places.extend([
-                (":9092".to_owned(), format!(":{}", node.port)),
-                (":8080".to_owned(), format!(":{}", node.side_port)),
-                ("/var/lib/gofka".to_owned(), data),
-            ]);
-            let here = |text: &String| {
-                places.iter().fold(text.clone(), |text, (there, here)| text.replace(there, here))
-            };
-            let mut command = gofka_command();
-            command.args(container.arguments.iter().map(here));
-            let environment = image_environment().into_iter().chain(container.environment.clone());
-            command.envs(environment.map(|(name, value)| (name, here(&value))));
-            command.env("GOFKA_TLS_ADDR", &users);
-            let log = log_file(&dir.path().join("output")).expect("an output file");
-            command.stdout(log.try_clone().expect("a second handle")).stderr(log);
-            let process = Process::spawn(&mut command, None).expect("the binary starts");
-            (node, process)
-        };
-        let nodes = described.iter().zip(addresses).map(start).collect();
-        Self { nodes, dir }
-    }
-
-    /// Makes the first user, who logs in at each of them, and closes the plain ports. All along,
-    /// they are healthy, also by `probe`. Unlike in a container, the command reaches the published
-    /// ports here: `secured_pages.rs` has a node where it does not.
-    fn serve_users(&self, probe: impl Fn()) {
-        let first = self.nodes[0].0.client_address();
-        let add = format!("user add alice --admin --settings {}", self.dir.path().display());
-        for line in [add.as_str(), "listener close"] {
-            self.serve_as_one();
-            probe();
-            let done = shell::run(&format!("{line} -b {first}"), "");
-            assert!(done.status.success() && !done.complaint.contains("is made"), "{done:?}");
-        }
-        self.serve_as_one();
-        probe();
-    }
-
-    /// Waits until each of them says that all serve, where their clients are told to look.
-    fn serve_as_one(&self) {
-        let ports = self.nodes.iter().map(|(node, _)| node.client_address().to_string());
-        let addresses: Vec<String> = ports.collect();
-        for address in &addresses {
-            let mut shown = String::new();
-            let complete = eventually(LIMIT, || {
-                let mut command = gofka_command();
-                command.args(&health_check()[1..]).args(["-b", address]);
-                let output = command.output().expect("it runs");
-                shown = String::from_utf8_lossy(&output.stdout).into_owned();
-                let serves = |address: &String| {
-                    let mut lines = shown.lines();
-                    lines.any(|line| {
-                        ["votes", "in service", address.as_str()].iter().all(|w| line.contains(w))
-                    })
-                };
-                addresses.iter().all(serves)
-            });
-            let output = fs::read_to_string(self.dir.path().join("output")).unwrap_or_default();
-            assert!(complete, "{addresses:?}\n{shown}\n{output}");
-        }
-    }
-}
-
-/// What the image's health check runs: it has no shell.
-fn health_check() -> Vec<String> {
-    let file = read("config/container/Containerfile");
-    let (_, check) = file.split_once("HEALTHCHECK ").expect("a health check");
-    let (_, command) = check.split_once("CMD ").expect("a command");
-    serde_json::from_str(command.lines().next().unwrap_or_default()).expect("words in brackets")
-}
-
-/// The variables that the image sets.
-fn image_environment() -> Vec<(String, String)> {
-    let file = read("config/container/Containerfile");
-    let words =
-        file.lines().filter_map(|line| line.strip_prefix("ENV ")).flat_map(str::split_whitespace);
-    let pairs = words.filter_map(|word| word.split_once('='));
-    pairs.map(|(name, value)| (name.to_owned(), value.to_owned())).collect()
+/// The commands for its containers that the head of a manifest gives, as the page about installing
+/// does: behind each `before` stand the container's name and the command.
+fn documented(manifest: &str, before: &str) -> Vec<(String, String)> {
+    let command = |rest: &str| {
+        let line = rest.split(['\n', '#', '`']).next().unwrap_or_default();
+        let (name, command) = line.split_once(' ').expect("a container and a command");
+        (name.to_owned(), command.trim_start_matches("-- ").trim().to_owned())
+    };
+    let [head, page]: [Vec<_>; 2] = [manifest, "docs/operations/installing.md"]
+        .map(|path| read(path).split(before).skip(1).map(command).collect());
+    assert_eq!(head, page);
+    head
 }
 
 /// The services of a compose file.
@@ -175,16 +78,14 @@ fn services(path: &str) -> Vec<Container> {
     let file = documents(path).remove(0);
     let services = file["services"].as_object().expect("services");
     let described = services.iter().map(|(name, service)| {
-        let published = texts(&service["ports"]);
-        let outside = |inside: &str| {
-            let found = published.iter().find_map(|port| port.strip_suffix(inside));
-            let (_, port) = found.and_then(|port| port.rsplit_once(':')).expect("IP:PORT:PORT");
-            format!("localhost:{port}")
-        };
+        let published = texts(&service["ports"]).into_iter().map(|port| {
+            let (outside, inside) = port.rsplit_once(':').expect("IP:PORT:PORT");
+            (outside.parse().expect("an address"), inside.parse().expect("a port"))
+        });
         Container {
+            name: name.clone(),
             host: name.clone(),
-            clients: outside(":9092"),
-            users: Some(outside(":9094")),
+            published: published.collect(),
             arguments: texts(&service["command"]),
             environment: Vec::new(),
         }
@@ -209,12 +110,12 @@ fn pods(set: &Value) -> Vec<Container> {
             };
             environment.push((text(&variable["name"]), value));
         }
-        let host = format!("{}-{index}.{domain}", text(&set["metadata"]["name"]));
+        let name = format!("{}-{index}", text(&set["metadata"]["name"]));
         let arguments = texts(&container["args"]);
         Container {
-            clients: format!("{host}:9092"),
-            users: None,
-            host,
+            host: format!("{name}.{domain}"),
+            name,
+            published: Vec::new(),
             arguments: arguments.iter().map(|argument| filled(argument, &environment)).collect(),
             environment,
         }
@@ -309,18 +210,37 @@ fn the_binary_is_small_and_needs_only_what_the_image_has() {
     }
 }
 
-#[test]
-fn compose_files_serve_clients_of_this_machine() {
-    Tool::Linters.ensure();
-    for (path, count) in [("compose.yaml", 1), ("compose-cluster.yaml", 3)] {
-        let described = services(&format!("config/container/{path}"));
-        assert_eq!(described.len(), count, "{path}");
-        Containers::start(&described).serve_users(|| {});
+/// Goes through what the head of a compose file says. Its users are on the containers' machine, and
+/// log in at `logins`: one for each node.
+fn compose_gets_its_first_user(test: &str, file: &str, logins: &[&str]) {
+    if !namespace::is_private() {
+        return namespace::test_again(test, DEPLOYMENT_TOOLS, DEPLOYMENT_LIMIT);
     }
+    let path = format!("config/container/{file}");
+    let described = services(&path);
+    assert_eq!(described.len(), logins.len());
+    let containers = Containers::start(described, "");
+    let commands = documented(&path, &format!("docker compose --file {path} exec "));
+    let health = |at| containers.health_check(at);
+    let said = containers.get_first_user(("localhost:9092", logins), &commands, &health);
+    assert_eq!(said.contains("from outside alone"), logins.len() > 1, "{said}");
 }
 
 #[test]
-fn pods_find_each_other_and_answer_their_probes() {
+fn one_container_gets_its_first_user() {
+    let name = "one_container_gets_its_first_user";
+    compose_gets_its_first_user(name, "compose.yaml", &["localhost:9094"]);
+}
+
+#[test]
+fn three_containers_get_their_first_user() {
+    let name = "three_containers_get_their_first_user";
+    let logins = ["localhost:9192", "localhost:9193", "localhost:9194"];
+    compose_gets_its_first_user(name, "compose-cluster.yaml", &logins);
+}
+
+#[test]
+fn services_and_the_budget_are_about_the_pods() {
     Tool::Linters.ensure();
     let manifests = documents("config/kubernetes/gofka.yaml");
     let set = &manifests[0];
@@ -336,24 +256,43 @@ fn pods_find_each_other_and_answer_their_probes() {
     let service = manifests.iter().find(names).expect("what gives the pods their names");
     assert_eq!(service["spec"]["clusterIP"], "None");
     assert_eq!(service["spec"]["publishNotReadyAddresses"], true);
+}
 
-    let described = pods(set);
+#[test]
+fn pods_get_their_first_user() {
+    const FILE: &str = "config/kubernetes/gofka.yaml";
+    if !namespace::is_private() {
+        let name = "pods_get_their_first_user";
+        return namespace::test_again(name, DEPLOYMENT_TOOLS, DEPLOYMENT_LIMIT);
+    }
+    let manifests = documents(FILE);
+    let described = pods(&manifests[0]);
     assert_eq!(described.len(), 3);
-    let containers = Containers::start(&described);
-    let container = &template["spec"]["containers"][0];
-    let mut ports = elements(&container["ports"]).iter();
-    let http = ports.find(|port| port["containerPort"] == 8080).expect("the image's port of HTTP");
-    containers.serve_users(|| {
-        for probe in ["livenessProbe", "readinessProbe"] {
+    let containers = Containers::start(described, &format!("{CLUSTER_IP} gofka\n"));
+    let is_service = |it: &&Value| it["kind"] == "Service" && it["metadata"]["name"] == "gofka";
+    let service = manifests.iter().find(is_service).expect("where clients begin");
+    run(&format!("ip addr add {CLUSTER_IP}/32 dev lo"));
+    let number = |port: &Value| serde_json::from_value::<u16>(port.clone()).expect("a port");
+    for port in elements(&service["spec"]["ports"]).iter().map(|it| number(&it["port"])) {
+        let pods = (0..3).map(|at| (Network::address(at), port).into());
+        forward((CLUSTER_IP, port).into(), pods.collect());
+    }
+    let container = &manifests[0]["spec"]["template"]["spec"]["containers"][0];
+    let probes = |at| {
+        ["livenessProbe", "readinessProbe"].into_iter().try_for_each(|probe| {
             let page = &container[probe]["httpGet"];
-            assert_eq!(page["port"], http["name"], "{probe}");
-            for (node, _) in &containers.nodes {
-                let address = SocketAddr::from((node.host, node.side_port));
-                let answer = wire::get(address, &text(&page["path"]), LIMIT).expect("an answer");
-                assert!(answer.contains(" 200 OK"), "{probe}: {answer}");
+            let port = elements(&container["ports"]).iter().find(|it| it["name"] == page["port"]);
+            let port = number(&port.expect("the port has a name")["containerPort"]);
+            let address = SocketAddr::from((Network::address(at), port));
+            match wire::get(address, &text(&page["path"]), LIMIT) {
+                Ok(answer) if answer.contains(" 200 OK") => Ok(()),
+                other => Err(format!("{probe}: {other:?}")),
             }
-        }
-    });
+        })
+    };
+    let commands = documented(FILE, "kubectl exec ");
+    let said = containers.get_first_user(("gofka:9092", &["gofka:9094"]), &commands, &probes);
+    assert!(!said.contains("is made, but"), "{said}");
 }
 
 #[test]

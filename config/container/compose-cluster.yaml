@@ -1,8 +1,9 @@
 # Three nodes, for clients on this machine: localhost:9092, 9093 and 9094. Users log in at
 # localhost:9192, 9193 and 9194 after:
-#   docker compose exec gofka-1 gofka cert renew    # no other container can join from then on
-#   docker compose exec gofka-1 gofka user add alice --admin
-# The command says that it cannot try these ports itself: they are reached from outside alone.
+#   docker compose --file config/container/compose-cluster.yaml exec gofka-1 gofka cert renew
+#   docker compose --file config/container/compose-cluster.yaml exec gofka-1 gofka user add alice --admin
+# No other container can join after the first command. The second one says that it reaches neither
+# these ports nor the other nodes: they are reached from outside alone.
 name: gofka-cluster
 x-node: &node
   # As compose.yaml builds it.

@@ -1,5 +1,5 @@
 # One node, for clients on this machine: localhost:9092. Users log in at localhost:9094 after:
-#   docker compose exec gofka gofka user add alice --admin
+#   docker compose --file config/container/compose.yaml exec gofka gofka user add alice --admin
 name: gofka
 services:
   gofka:
