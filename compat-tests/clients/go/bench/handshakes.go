@@ -1,9 +1,10 @@
-// Bad handshakes for a broker on loopback, and a control that is only as busy as their client. Each
-// load goes on until the standard input is closed.
+// Bad handshakes for a broker on loopback, and their controls: one that is only as busy as their
+// client, and a sink. Each load goes on until the standard input is closed.
 
 package main
 
 import (
+	"context"
 	"crypto/tls"
 	"fmt"
 	"io"
@@ -12,7 +13,9 @@ import (
 	"net"
 	"net/netip"
 	"os"
+	"runtime"
 	"sync/atomic"
+	"syscall"
 	"time"
 )
 
@@ -65,14 +68,56 @@ func hellos(o options) map[string]float64 {
 	})
 }
 
-// flood has o.count clients connect again and again, each time after a pause of up to `spread`,
-// and counts how often `once` has got through.
-func flood(o options, spread time.Duration, once func(net.Conn) bool) map[string]float64 {
+// unanswered connects, sends the same ClientHello and closes, on every core and without waiting for
+// anything: no broker can slow it. On loopback a connection is made within the call, unless the
+// listener's queue is full; such an attempt is not counted.
+func unanswered(o options) map[string]float64 {
+	hello, address := clientHello(trusting(o)), onLoopback(o)
+	to := syscall.SockaddrInet4{Addr: address.Addr().As4(), Port: int(address.Port())}
+	var count atomic.Int64
+	return untilClosed(runtime.NumCPU(), &count, func() {
+		socket, err := syscall.Socket(syscall.AF_INET, syscall.SOCK_STREAM|syscall.SOCK_NONBLOCK, 0)
+		must(err)
+		defer syscall.Close(socket)
+		reset := syscall.Linger{Onoff: 1}
+		must(syscall.SetsockoptLinger(socket, syscall.SOL_SOCKET, syscall.SO_LINGER, &reset))
+		// The call writes to its address.
+		own := to
+		_ = syscall.Connect(socket, &own)
+		if sent, _ := syscall.Write(socket, hello); sent == len(hello) {
+			count.Add(1)
+		}
+	})
+}
+
+// sink prints its address, and then only accepts and closes: the least that a listener can do.
+func sink(options) map[string]float64 {
+	config := net.ListenConfig{KeepAlive: -1}
+	listener, err := config.Listen(context.Background(), "tcp4", "127.0.0.1:0")
+	must(err)
+	fmt.Println(listener.Addr())
+	var count atomic.Int64
+	return untilClosed(1, &count, func() {
+		if conn, err := listener.Accept(); err == nil {
+			_ = conn.Close()
+			count.Add(1)
+		}
+	})
+}
+
+func onLoopback(o options) netip.AddrPort {
 	address, err := netip.ParseAddrPort(o.bootstrap)
 	must(err)
 	if !address.Addr().IsLoopback() {
 		must(fmt.Errorf("%s: bad handshakes are for a broker on loopback", address))
 	}
+	return address
+}
+
+// flood has o.count clients connect again and again, each time after a pause of up to `spread`,
+// and counts how often `once` has got through.
+func flood(o options, spread time.Duration, once func(net.Conn) bool) map[string]float64 {
+	address := onLoopback(o)
 	var count atomic.Int64
 	return untilClosed(o.count, &count, func() {
 		if spread > 0 {

@@ -102,6 +102,7 @@ func main() {
 		"latency": latency, "paced": paced, "many": many,
 		"logins": logins, "quotas": quotas, "share": share, "acls": acls, "busy": busy,
 		"stall": stall, "renegotiate": renegotiate, "garbage": garbage, "hellos": hellos,
+		"unanswered": unanswered, "sink": sink,
 	}
 	command, known := commands[os.Args[1]]
 	if !known {

@@ -73,10 +73,22 @@ impl Encrypted {
         Ok((used / gigabytes, client / gigabytes))
     }
 
+    /// One that has served a producer for a while.
+    fn warm(run: &Run<'_>, ciphers: &str) -> Result<Self, String> {
+        let node = Self::start(run, ciphers)?;
+        let warm = (run.warm_records() / 40).to_string();
+        from_ready(node.go("latency", &["--warm", "0", "--count", &warm])?, node.pid)?;
+        Ok(node)
+    }
+
     /// The p99 of a producer beside a load in Go, and what that load has seen.
-    fn p99_beside(&self, seconds: u64, load: &str, words: &[&str]) -> Result<(f64, Seen), String> {
+    fn p99_beside(
+        &self,
+        seconds: u64,
+        start: impl FnOnce() -> Result<Load, String>,
+    ) -> Result<(f64, Seen), String> {
         let mut producer = self.producer(seconds, "1000")?;
-        let mut other = self.go(load, words)?;
+        let mut other = start()?;
         other.line()?;
         let p99 = producer.seen()?.number("p99_ms")?;
         Ok((p99, other.end()?))
@@ -131,24 +143,45 @@ pub(super) fn logins(run: &mut Run<'_>) -> Result<(), String> {
 /// A producer alone, and beside each kind of bad handshakes. Their client takes processor time:
 /// the control takes as much, without a word to the broker.
 pub(super) fn bad_handshakes(run: &mut Run<'_>) -> Result<(), String> {
-    let node = Encrypted::start(run, WITH_TLS_1_2)?;
+    let node = Encrypted::warm(run, WITH_TLS_1_2)?;
     let seconds = run.options.seconds;
-    let warm = (run.warm_records() / 40).to_string();
-    from_ready(node.go("latency", &["--warm", "0", "--count", &warm])?, node.pid)?;
     run.add("alone", node.producer(seconds, RATE)?.seen()?.number("p99_ms")?);
     for (clients, keys) in FLOODS {
         let load = keys[0];
-        let (p99, seen) = node.p99_beside(seconds, load, &["--count", clients])?;
+        let (p99, seen) = node.p99_beside(seconds, || node.go(load, &["--count", clients]))?;
         let (count, took) = (seen.number("count")?, seen.number("seconds")?);
         if count == 0.0 {
             return Err(format!("{load}: no handshake has reached the broker"));
         }
         let cores = (seen.number("client_cpu_seconds")? / took).to_string();
-        let (control, _) = node.p99_beside(seconds, "busy", &["--cores", &cores])?;
+        let (control, _) = node.p99_beside(seconds, || node.go("busy", &["--cores", &cores]))?;
         for (key, value) in keys.into_iter().zip([p99, control, p99 / control, count / took]) {
             run.add(key, value);
         }
     }
+    Ok(())
+}
+
+/// A producer beside ClientHellos whose senders wait for nothing, and so take all the processor
+/// time that they get. In the control they go to a sink.
+pub(super) fn unanswered_handshakes(run: &mut Run<'_>) -> Result<(), String> {
+    let node = Encrypted::warm(run, ONE_CIPHER)?;
+    let flood = |address: &str| {
+        let start = || Load::spawn_go("unanswered", address, &node.with_login(&[]));
+        let (p99, seen) = node.p99_beside(run.options.seconds, start)?;
+        match seen.number("count")? {
+            0.0 => Err(format!("no ClientHello has reached {address}")),
+            count => Ok((p99, count / seen.number("seconds")?)),
+        }
+    };
+    let mut sink = node.go("sink", &[])?;
+    let (control, control_rate) = flood(sink.line()?.trim())?;
+    let (p99, rate) = flood(&node.secured.login)?;
+    run.add("p99", p99);
+    run.add("control", control);
+    run.add("times", p99 / control);
+    run.add("rate", rate);
+    run.add("control-rate", control_rate);
     Ok(())
 }
 

@@ -71,6 +71,20 @@ pub(super) const BENCHMARKS: &[Benchmark] = &[
         ],
     },
     Benchmark {
+        name: "unanswered",
+        short: false,
+        repeat: Once,
+        mode: PageCache,
+        measure: encrypted::unanswered_handshakes,
+        rows: &[
+            row("p99", "beside handshakes that wait for no answer: p99, ms", Goal::None),
+            row("control", "beside the same at a sink: p99, ms", Goal::None),
+            row("times", "the one : the other", SAME_P99),
+            row("rate", "bad handshakes a second", Goal::None),
+            row("control-rate", "the same at the sink", Goal::None),
+        ],
+    },
+    Benchmark {
         name: "quotas",
         short: false,
         repeat: Once,
