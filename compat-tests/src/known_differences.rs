@@ -43,6 +43,7 @@ const AT_START: &str = "listeners are opened at the start";
 const COLLISION: &str = "names that collide do so within one request, too";
 const NO_RATE: &str = "a rate is not below zero";
 const FIRST_USER: &str = "without an authorizer, a client that is nobody changes no users";
+const SAME_MEMBER: &str = "a static member that was fenced, or lost an answer, may join again";
 const NAN: &str = "what is no number is within no bounds";
 
 /// Every intended difference.
@@ -52,7 +53,8 @@ pub const KNOWN_DIFFERENCES: &[KnownDifference] = &[
     known("add-raft-voter/refused", 0..=1, "there, other listener/", JOINS),
     known("api-versions/all", 3..=5, "good/FinalizedFeatures:", UNSERVED_FEATURE),
     known("api-versions/all", 4..=5, "good/SupportedFeatures:", UNSERVED_FEATURE),
-    known("consumer-groups/heartbeat", 0..=1, "joins/", "as Kafka with group.version=0"),
+    known("consumer-groups/migration", 1..=1, "old leads/Generation", "a leave is an epoch, too"),
+    known("consumer-groups/static", 0..=1, "a joins again/", SAME_MEMBER),
     known("create-topics/one", 5..=7, "new/Topics/0/Configs:", "durability and flush.ms are ours"),
     known("create-topics/doubtful", 7..=7, "collide/", COLLISION),
     known("create-topics/doubtful", 7..=7, "outcome create-topics.doubtful.v7.a_b/", COLLISION),

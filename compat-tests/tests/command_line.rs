@@ -50,9 +50,7 @@ fn a_day_at_the_shell() {
         records(&shell);
         groups(&shell);
         times::what_is_older_stays_out(&shell);
-        if kind == Kind::Kafka {
-            groups_of_the_newer_protocol(&shell);
-        }
+        groups_of_the_newer_protocol(&shell);
         settings(&shell);
         let unsure = shell.complaint("topic delete orders");
         assert!(unsure.contains("--yes"), "{unsure}");
@@ -124,7 +122,7 @@ fn groups(shell: &Shell) {
     assert!(gone.contains("GROUP_ID_NOT_FOUND"), "{gone}");
 }
 
-/// Those of KIP-848, which Gofka does not have.
+/// Those of KIP-848.
 fn groups_of_the_newer_protocol(shell: &Shell) {
     let mut reader = shell.spawn("consume orders -g newer -X group.protocol=consumer");
     reader.child().stdout.as_mut().expect("a pipe").read_exact(&mut [0; 12]).expect("all of them");

@@ -12,8 +12,12 @@ use compat_tests::secured::STANDARD_AUTHORIZER;
 use compat_tests::setup::Tool;
 
 /// Old timestamps make the records the same in every run; nothing may expire by them.
-const SETTINGS: [(&str, &str); 2] =
-    [("log.retention.ms", "-1"), ("offsets.topic.num.partitions", "4")];
+/// What a member is told may not depend on how soon it asks.
+const SETTINGS: [(&str, &str); 3] = [
+    ("log.retention.ms", "-1"),
+    ("offsets.topic.num.partitions", "4"),
+    ("group.consumer.assignment.interval.ms", "0"),
+];
 
 /// With these the brokers are started again, for the cases that are about them.
 const RESTRICTED: [(&str, &str); 4] = [

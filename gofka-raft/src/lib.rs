@@ -29,8 +29,8 @@ mod tests;
 
 pub use controller::Controller;
 pub use decisions::{
-    AGREED_SETTINGS, METADATA_VERSION_MAX, NODE_NAME_CONFIG, OWN_FEATURES, SECURITY_FEATURE,
-    began_to_sync, list_reassignments,
+    AGREED_SETTINGS, GROUP_FEATURE, METADATA_VERSION_MAX, NODE_NAME_CONFIG, OWN_FEATURES,
+    SECURITY_FEATURE, began_to_sync, list_reassignments,
 };
 pub use image::{
     BrokerImage, ConfigResource, Endpoint, MetadataImage, PartitionImage, ResourceKind, TopicImage,

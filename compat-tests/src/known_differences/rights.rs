@@ -7,7 +7,6 @@ const FOLLOWERS: &str = "followers fetch on the internal listener only";
 
 /// Every intended difference. Steps end with who asked.
 pub const KNOWN_RIGHTS: &[KnownDifference] = &[
-    known("rights/consumer-group-heartbeat", 0..=1, "group ", "as Kafka with group.version=0"),
     known("rights/fetch-replica", 18..=18, "as a replica by cluster-action/", FOLLOWERS),
     known("rights/fetch-replica", 18..=18, "as a replica by cluster-all/", FOLLOWERS),
     known("rights/fetch-replica", 18..=18, "as a replica by cluster-no-alter/", FOLLOWERS),

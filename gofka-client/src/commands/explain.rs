@@ -1,4 +1,4 @@
-//! `gofka group explain`: why a group changed, and what helps.
+//! `gofka group explain`: why a group changed, what helps, and which partitions moved by that.
 
 use std::collections::BTreeMap;
 
@@ -15,14 +15,43 @@ pub(super) fn rebalances(nodes: &mut Nodes, group: &str) -> Result<Option<Vec<Va
     Ok(told.and_then(|json| serde_json::from_slice(&json).ok()))
 }
 
+fn changes(nodes: &mut Nodes, group: &str) -> Result<Vec<Value>, Stop> {
+    let why = "this broker does not tell why groups rebalance; its log may";
+    rebalances(nodes, group)?.ok_or_else(|| Stop::Failed(why.to_owned()))
+}
+
+/// The partitions that have changed hands, each with the change that moved it.
+pub(super) fn moves(nodes: &mut Nodes, group: &str, output: Output) -> Result<(), Stop> {
+    let mut list = List::new(&["time", "generation", "partition", "from", "to", "reason"]);
+    let mut untold = 0;
+    for change in changes(nodes, group)? {
+        let moves = change["moves"].as_array().map_or(&[][..], Vec::as_slice);
+        untold += change["moved"].as_u64().unwrap_or(0).saturating_sub(moves.len() as u64);
+        for moved in moves {
+            let topic = moved["topic"].as_str().unwrap_or_default();
+            list.push([
+                time(change["time_ms"].as_i64().unwrap_or(-1)),
+                change["generation"].clone(),
+                format!("{topic}-{}", moved["partition"]).into(),
+                moved["from"].clone(),
+                moved["to"].clone(),
+                change["reason"].as_str().unwrap_or_default().replace('_', " ").into(),
+            ]);
+        }
+    }
+    output.print(&list)?;
+    if untold > 0 {
+        say(&format!("{untold} more have moved, which the coordinator does not remember"));
+    } else if list.is_empty() && output.is_table() {
+        say("its coordinator has moved none; in a classic group the members assign them");
+    }
+    Ok(())
+}
+
 pub(super) fn explain(nodes: &mut Nodes, group: &str, output: Output) -> Result<(), Stop> {
-    let Some(changes) = rebalances(nodes, group)? else {
-        let why = "this broker does not tell why groups rebalance; its log may";
-        return Err(Stop::Failed(why.to_owned()));
-    };
     let mut list = List::new(&["time", "generation", "reason", "detail"]);
     let mut advice = BTreeMap::new();
-    for change in changes {
+    for change in changes(nodes, group)? {
         let reason = change["reason"].as_str().unwrap_or_default();
         advice.extend(what_helps(reason).map(|helps| (reason.to_owned(), helps)));
         list.push([
@@ -54,6 +83,13 @@ fn what_helps(reason: &str) -> Option<&'static str> {
         "join_expired" | "sync_expired" => {
             "the member did not come back in max.poll.interval.ms: it works longer than that on \
              what one poll gives; max.poll.records makes that less"
+        }
+        "revocation_expired" => {
+            "the member did not give up partitions in max.poll.interval.ms: it works longer than \
+             that on what one poll gives; max.poll.records makes that less"
+        }
+        "protocol_changed" => {
+            "the first member with group.protocol=consumer came, or the last one went"
         }
         "member_left" | "member_joined" => {
             "members that restart need not change anything if each has a group.instance.id of its \

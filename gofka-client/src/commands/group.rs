@@ -54,6 +54,9 @@ enum Action {
     Explain {
         /// Its name
         group: String,
+        /// Which partitions went from whom to whom, where the broker assigns them
+        #[arg(long)]
+        partitions: bool,
     },
     /// How many records groups have still to read, by partition
     ///
@@ -95,7 +98,12 @@ impl Line {
         let list = match self.action {
             Action::List => list(&mut nodes)?,
             Action::Describe { groups } => describe(&mut nodes, &groups)?,
-            Action::Explain { group } => return explain::explain(&mut nodes, &group, self.output),
+            Action::Explain { group, partitions: false } => {
+                return explain::explain(&mut nodes, &group, self.output);
+            }
+            Action::Explain { group, .. } => {
+                return explain::moves(&mut nodes, &group, self.output);
+            }
             Action::Lag { groups } if groups.is_empty() => {
                 let mut all = names(&mut nodes)?;
                 // Share groups have no offsets that are theirs.

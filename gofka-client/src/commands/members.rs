@@ -50,11 +50,13 @@ pub(super) fn described(nodes: &mut Nodes, group: &str) -> Result<Described, Str
         groups.iter().map(|group| group.error_code).collect()
     };
     let mut groups = nodes.ask_coordinator(group, ask, codes)?;
+    let rebalances =
+        groups.first().and_then(|it| it.unknown_tagged_fields.get(&REBALANCES).cloned());
     // Before version 6, one that does not exist is dead.
     groups.retain(|it| !is_missing(it.error_code) && it.group_state.as_str() != "Dead");
     if let Some(found) = groups.pop() {
         check(&format!("group {group}"), found.error_code, found.error_message.as_ref())?;
-        return Ok(found.into());
+        return Ok(Described { rebalances, ..found.into() });
     }
     let coordinator = nodes.coordinator(group)?;
     if coordinator.serves::<ConsumerGroupDescribeRequest>(0) {
@@ -63,7 +65,7 @@ pub(super) fn described(nodes: &mut Nodes, group: &str) -> Result<Described, Str
         groups.retain(|it| !is_missing(it.error_code));
         if let Some(found) = groups.pop() {
             check(&format!("group {group}"), found.error_code, found.error_message.as_ref())?;
-            return Ok(found.into());
+            return Ok(Described { rebalances, ..found.into() });
         }
     }
     Err(missing(coordinator, group))
@@ -98,7 +100,7 @@ impl From<classic::DescribedGroup> for Described {
         Self {
             state: found.group_state.as_str().to_owned(),
             members: members.collect(),
-            rebalances: found.unknown_tagged_fields.get(&REBALANCES).cloned(),
+            rebalances: None,
         }
     }
 }

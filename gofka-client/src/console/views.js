@@ -136,6 +136,9 @@ export const group = (page) => ({
         generation: null,
         reason: ({ reason }) => reason.replaceAll('_', ' '),
         detail: null,
+        ...rebalances.some(({ moves }) => moves) && {
+          moved: ({ moves = [] }) => some(moves.map(({ topic, partition }) => `${topic}-${partition}`)),
+        },
       }, rebalances.map((row) => ({ ...row, time: new Date(row.time_ms).toISOString() }))),
     ]
   },

@@ -9,8 +9,8 @@ pub(super) const GROUP: &[ConfigKey] = &[
     ConfigKey::new(
         "consumer.assignment.interval.ms",
         Kind::Int(0, i32::MAX),
-        Some("1000"),
-        "Shortest time between two assignments of a consumer group.",
+        Some("0"),
+        "Shortest time between two assignments of a consumer group. Kafka has 1000.",
     )
     .unit(Unit::Milliseconds)
     .synonyms(&[("group.consumer.assignment.interval.ms", 1)]),

@@ -3,7 +3,9 @@
 use std::sync::LazyLock;
 
 use super::key::{ConfigKey, Dynamic};
-use super::{broker_authorizer, broker_cluster, broker_log, broker_net, broker_own};
+use super::{
+    broker_authorizer, broker_cluster, broker_consumer_groups, broker_log, broker_net, broker_own,
+};
 use super::{broker_replication, broker_security, broker_transactions};
 use super::{group_keys, ignored, run_time, topic_keys};
 use crate::sasl::Mechanism;
@@ -24,6 +26,7 @@ pub const CLIENT_METRICS_CONFIGS: &[ConfigKey] = group_keys::CLIENT_METRICS;
 pub const BROKER_CONFIGS: &[&[ConfigKey]] = &[
     broker_own::OWN,
     broker_cluster::CLUSTER,
+    broker_consumer_groups::CONSUMER_GROUPS,
     broker_net::NET,
     broker_log::LOG,
     broker_replication::REPLICATION,

@@ -7,6 +7,7 @@
 
 mod broker_authorizer;
 mod broker_cluster;
+mod broker_consumer_groups;
 mod broker_log;
 mod broker_net;
 mod broker_own;

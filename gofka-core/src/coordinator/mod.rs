@@ -74,6 +74,12 @@ pub trait StateMachine: fmt::Debug + Sized {
     /// Decides one command. Its reply, under `to`, may come with a later step.
     fn handle(&mut self, now: Now, to: ReplyTo, command: Self::Command) -> Step<Self>;
 
+    /// Goes on with what can only be decided once the last step's records are replayed. Called
+    /// after each step, before anything else, until there is nothing left.
+    fn proceed(&mut self, _now: Now) -> Option<Step<Self>> {
+        None
+    }
+
     /// When [`Self::on_timer`] has to be called next.
     fn next_deadline(&self) -> Option<MonotonicMs>;
 

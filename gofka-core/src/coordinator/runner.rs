@@ -128,7 +128,8 @@ impl<M: StateMachine, Caller> Runner<M, Caller> {
 
     /// Ends the shard: a refusal for each caller who still waits.
     pub fn stop(self, error: ErrorCode) -> impl Iterator<Item = (Caller, M::Reply)> {
-        self.waiting.into_values().map(move |caller| (caller, M::unavailable(error)))
+        let decided = self.replies.into_iter().map(|(caller, _)| caller);
+        decided.chain(self.waiting.into_values()).map(move |caller| (caller, M::unavailable(error)))
     }
 
     fn next_reply(&mut self) -> ReplyTo {
@@ -136,8 +137,22 @@ impl<M: StateMachine, Caller> Runner<M, Caller> {
         ReplyTo(self.last_command)
     }
 
-    /// Appends the step's records, replays them, and releases its replies.
+    /// Carries out a step, and those that follow from it.
     fn settle(
+        &mut self,
+        log: &mut impl ShardLog,
+        now: Now,
+        step: Step<M>,
+    ) -> Result<Vec<M::Event>, ErrorCode> {
+        let mut events = self.carry_out(log, now, step)?;
+        while let Some(step) = self.machine.proceed(now) {
+            events.extend(self.carry_out(log, now, step)?);
+        }
+        Ok(events)
+    }
+
+    /// Appends the step's records, replays them, and releases its replies.
+    fn carry_out(
         &mut self,
         log: &mut impl ShardLog,
         now: Now,
@@ -277,13 +292,15 @@ mod tests {
                 generation: Generation::NONE,
             },
             transaction,
+            knows_member_epochs: true,
             retention_ms: None,
             topics: vec![(TopicName::new("t"), partitions.collect())],
         })
     }
 
     fn fetch() -> Command {
-        Command::Fetch(Fetch { group: GroupId::new(GROUP), topics: None, require_stable: true })
+        let group = GroupId::new(GROUP);
+        Command::Fetch(Fetch { group, member: None, topics: None, require_stable: true })
     }
 
     #[test]

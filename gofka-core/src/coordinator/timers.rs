@@ -30,6 +30,11 @@ impl<Timer: Ord + Clone> Timers<Timer> {
         self.due.insert((deadline, timer));
     }
 
+    /// Whether `timer` is going to fire.
+    pub(crate) fn is_set(&self, timer: &Timer) -> bool {
+        self.deadlines.contains_key(timer)
+    }
+
     /// Forgets `timer`.
     pub(crate) fn cancel(&mut self, timer: &Timer) {
         if let Some((timer, deadline)) = self.deadlines.remove_entry(timer) {

@@ -4,6 +4,8 @@
 
 use bytes::{BufMut, Bytes, BytesMut};
 
+use crate::ids::{TopicId, Uuid};
+
 /// Why a stored record cannot be read.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum RecordError {
@@ -69,6 +71,27 @@ impl Writer {
         let length = u32::try_from(value.len()).expect("a text within a request is short");
         self.unsigned_varint(length + 1);
         self.0.put_slice(value.as_bytes());
+    }
+
+    pub(crate) fn compact_nullable_string(&mut self, value: Option<&str>) {
+        match value {
+            Some(value) => self.compact_string(value),
+            None => self.unsigned_varint(0),
+        }
+    }
+
+    /// The length of a compact array, or of compact bytes.
+    pub(crate) fn compact_length(&mut self, length: usize) {
+        self.unsigned_varint(u32::try_from(length).expect("a record is below 2 GiB") + 1);
+    }
+
+    pub(crate) fn compact_bytes(&mut self, value: &[u8]) {
+        self.compact_length(value.len());
+        self.0.put_slice(value);
+    }
+
+    pub(crate) fn topic_id(&mut self, id: TopicId) {
+        self.0.put_slice(id.0.as_bytes());
     }
 
     /// A tagged field: its number, its size, then itself.
@@ -139,7 +162,11 @@ impl<'a> Reader<'a> {
         self.array().map(i64::from_be_bytes)
     }
 
-    fn unsigned_varint(&mut self) -> Result<u32, RecordError> {
+    pub(crate) fn topic_id(&mut self) -> Result<TopicId, RecordError> {
+        self.array().map(|bytes| TopicId(Uuid::from_bytes(bytes)))
+    }
+
+    pub(crate) fn unsigned_varint(&mut self) -> Result<u32, RecordError> {
         let mut value = 0_u32;
         for shift in [0, 7, 14, 21, 28] {
             let [byte] = self.array()?;
@@ -174,6 +201,20 @@ impl<'a> Reader<'a> {
         Ok(Bytes::copy_from_slice(self.take(length)?))
     }
 
+    /// Bytes that may be null, which is as good as none.
+    pub(crate) fn nullable_bytes(&mut self) -> Result<&'a [u8], RecordError> {
+        let length = self.nullable_length()?;
+        self.take(length.unwrap_or(0))
+    }
+
+    /// An array, grown by what is really there and never by what its count claims.
+    pub(crate) fn list<T, All: FromIterator<T>>(
+        &mut self,
+        mut element: impl FnMut(&mut Self) -> Result<T, RecordError>,
+    ) -> Result<All, RecordError> {
+        (0..self.length()?).map(|_| element(self)).collect()
+    }
+
     /// The length of an array or of bytes.
     pub(crate) fn length(&mut self) -> Result<usize, RecordError> {
         self.nullable_length()?.ok_or(RecordError::Truncated)
@@ -187,7 +228,7 @@ impl<'a> Reader<'a> {
     /// Walks the tagged fields that end a flexible structure, giving each to `field`.
     pub(crate) fn tagged_fields(
         &mut self,
-        mut field: impl FnMut(u32, &[u8]) -> Result<(), RecordError>,
+        mut field: impl FnMut(u32, &'a [u8]) -> Result<(), RecordError>,
     ) -> Result<(), RecordError> {
         if !self.flexible {
             return Ok(());

@@ -1,8 +1,8 @@
-//! ListGroups, DescribeGroups, DeleteGroups.
+//! ListGroups, DescribeGroups, ConsumerGroupDescribe, DeleteGroups.
 //!
 //! Called by `Shard::handle`.
 
-use super::classic::{ClassicGroup, ClassicState};
+use super::any_group::AnyGroup;
 use super::command::ListFilter;
 use super::ids::GroupId;
 use super::offsets::tombstone;
@@ -20,22 +20,38 @@ impl Shard {
         let shown = |group: &ListedGroup| {
             passes(&filter.states, group.state) && passes(&filter.types, group.group_type)
         };
-        let groups = self.groups.values().map(ClassicGroup::list).filter(shown).collect();
+        let groups = self.all_groups().map(|(id, group)| group.list(id)).filter(shown).collect();
         let wait = Wait::through(self.durable.last_record());
         step.answers.push(Answer { to, reply: Reply::List(groups), wait });
     }
 
     pub(super) fn describe(&self, id: &GroupId, to: ReplyTo, step: &mut Step) {
-        let described = self.groups.get(id).map(ClassicGroup::describe);
+        let reply = match self.group(id) {
+            None => Reply::Describe(None),
+            Some(AnyGroup::Classic(group)) => Reply::Describe(Some(group.describe())),
+            Some(_) => Reply::OtherType,
+        };
         let wait = Wait::through(self.durable.visible_through(id));
-        step.answers.push(Answer { to, reply: Reply::Describe(described), wait });
+        step.answers.push(Answer { to, reply, wait });
+    }
+
+    pub(super) fn describe_consumer_group(&self, id: &GroupId, to: ReplyTo, step: &mut Step) {
+        let reply = match self.group(id) {
+            None => Reply::DescribeConsumerGroup(None),
+            Some(AnyGroup::Consumer(group)) => {
+                Reply::DescribeConsumerGroup(Some(group.describe(&self.settings)))
+            }
+            Some(_) => Reply::OtherType,
+        };
+        let wait = Wait::through(self.durable.visible_through(id));
+        step.answers.push(Answer { to, reply, wait });
     }
 
     pub(super) fn delete_group(&mut self, id: GroupId, to: ReplyTo, step: &mut Step) {
-        let outcome = match self.groups.get(&id).map(ClassicGroup::state) {
+        let outcome = match self.group(&id).map(AnyGroup::is_empty) {
             None => ErrorCode::GroupIdNotFound,
-            Some(ClassicState::Empty) => ErrorCode::None,
-            Some(_) => ErrorCode::NonEmptyGroup,
+            Some(true) => ErrorCode::None,
+            Some(false) => ErrorCode::NonEmptyGroup,
         };
         if outcome == ErrorCode::None {
             let offsets = self.durable.group(&id).map(|durable| &durable.offsets);

@@ -1,11 +1,13 @@
 //! What a shard is asked to do. Built by the server's handlers from requests whose texts and bytes
 //! were copied out of their frames.
 
+use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use bytes::Bytes;
 
-use super::ids::{Generation, GroupId, InstanceId, MemberId};
+use super::cluster::ClusterView;
+use super::ids::{Assignment, Generation, GroupId, InstanceId, MemberId};
 use crate::ids::{
     LeaderEpoch, Offset, PartitionIndex, ProducerIdAndEpoch, TopicId, TopicName, Uuid,
 };
@@ -25,6 +27,12 @@ pub enum Command {
     Heartbeat(MemberOf),
     /// LeaveGroup, of one member or several.
     Leave(Leave),
+    /// ConsumerGroupHeartbeat.
+    ConsumerHeartbeat(Box<ConsumerHeartbeat>),
+    /// ConsumerGroupDescribe, of one group.
+    DescribeConsumerGroup(GroupId),
+    /// The cluster is like this by now.
+    Cluster(Arc<dyn ClusterView>),
     /// OffsetCommit, and TxnOffsetCommit.
     Commit(Commit),
     /// OffsetFetch, of one group.
@@ -141,6 +149,44 @@ pub struct Leaver {
     pub reason: Option<String>,
 }
 
+/// A member of a consumer group joins, reports or leaves. What is `None` has not changed.
+#[derive(Clone, Debug)]
+pub struct ConsumerHeartbeat {
+    /// Who, and in which epoch: 0 to join, -1 to leave, -2 to leave and come back.
+    pub member: MemberOf,
+    /// Its rack.
+    pub rack: Option<Arc<str>>,
+    /// How long it may take to give up partitions.
+    pub rebalance_timeout_ms: Option<i32>,
+    /// The topics that it names.
+    pub topics: Option<BTreeSet<TopicName>>,
+    /// Its regular expression for further topics; empty for none.
+    pub pattern: Option<Arc<str>>,
+    /// What its expression stands for. Where that is needed and missing, the reply asks for it.
+    pub matched: Option<Matched>,
+    /// The assignor that it wants.
+    pub assignor: Option<Arc<str>>,
+    /// The partitions that it reads.
+    pub owned: Option<Assignment>,
+    /// Its client's id.
+    pub client_id: Arc<str>,
+    /// Where it connected from.
+    pub client_host: Arc<str>,
+    /// The cluster when the request came.
+    pub cluster: Arc<dyn ClusterView>,
+}
+
+/// The topics that a member's regular expression matches, of those that the member may see.
+#[derive(Clone, Debug)]
+pub struct Matched {
+    /// The expression.
+    pub pattern: Arc<str>,
+    /// The [`ClusterView::names_version`] that this holds for.
+    pub version: Offset,
+    /// The topics.
+    pub topics: BTreeSet<TopicName>,
+}
+
 /// Offsets to commit.
 #[derive(Clone, Debug)]
 pub struct Commit {
@@ -148,6 +194,8 @@ pub struct Commit {
     pub member: MemberOf,
     /// The producer in whose transaction that happens: it counts once that has ended.
     pub transaction: Option<ProducerIdAndEpoch>,
+    /// Whether the request is one that members of consumer groups may send (OffsetCommit 9).
+    pub knows_member_epochs: bool,
     /// The client's own retention time (OffsetCommit 2-4).
     pub retention_ms: Option<i64>,
     /// The offsets.
@@ -174,6 +222,8 @@ pub struct OffsetToCommit {
 pub struct Fetch {
     /// The group.
     pub group: GroupId,
+    /// The member that asks and its epoch, where one says so (OffsetFetch 9).
+    pub member: Option<(MemberId, Generation)>,
     /// The partitions; `None` asks for all.
     pub topics: Option<ByTopic<()>>,
     /// Whether offsets of open transactions are an error (KIP-447).

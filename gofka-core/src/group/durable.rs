@@ -5,8 +5,9 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use super::consumer::ConsumerGroup;
 use super::ids::GroupId;
-use super::record::{CommittedOffset, GroupMetadata, GroupRecord};
+use super::record::{CommittedOffset, ConsumerRecord, GroupMetadata, GroupRecord};
 use crate::ids::{Offset, PartitionIndex, ProducerId, TopicName};
 
 /// Committed offsets of one group.
@@ -24,8 +25,10 @@ pub struct StoredOffset {
 /// The durable part of one group.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct DurableGroup {
-    /// Its last generation; `None` for a group that only commits offsets.
+    /// Its last generation, if it is a classic group that has had one.
     pub metadata: Option<GroupMetadata>,
+    /// Its members and their partitions, if it is a consumer group. Never beside `metadata`.
+    pub consumer: Option<Box<ConsumerGroup>>,
     /// Its offsets.
     pub offsets: OffsetsByTopic,
     /// Position of the last record about it.
@@ -49,8 +52,10 @@ impl Durable {
         self.last_record = Some(at);
         match record {
             GroupRecord::Group { group, value: Some(metadata) } => {
-                self.group_mut(group, at).metadata = Some(metadata);
+                let durable = self.group_mut(group, at);
+                (durable.metadata, durable.consumer) = (Some(metadata), None);
             }
+            GroupRecord::Consumer { group, part } => self.replay_consumer(group, part, at),
             GroupRecord::Group { group, value: None } => {
                 if let Some(durable) = self.groups.get_mut(&group) {
                     durable.metadata = None;
@@ -71,6 +76,24 @@ impl Durable {
             GroupRecord::Offset { group, topic, partition, value: None } => {
                 self.forget_offset(&group, &topic, partition, at);
             }
+        }
+    }
+
+    /// Compaction may have taken any earlier record: each value makes the group, and a tombstone
+    /// may find nothing.
+    fn replay_consumer(&mut self, group: GroupId, part: ConsumerRecord, at: Offset) {
+        if !part.is_tombstone() {
+            let durable = self.group_mut(group, at);
+            durable.metadata = None;
+            return durable.consumer.get_or_insert_default().replay(part);
+        }
+        let Some(durable) = self.groups.get_mut(&group) else { return };
+        durable.last_record = at;
+        if part == ConsumerRecord::Epoch(None) {
+            durable.consumer = None;
+            self.drop_if_blank(&group);
+        } else if let Some(consumer) = &mut durable.consumer {
+            consumer.replay(part);
         }
     }
 
@@ -136,6 +159,7 @@ impl Durable {
     fn group_mut(&mut self, group: GroupId, at: Offset) -> &mut DurableGroup {
         let durable = self.groups.entry(group).or_insert_with(|| DurableGroup {
             metadata: None,
+            consumer: None,
             offsets: OffsetsByTopic::new(),
             last_record: at,
         });
@@ -144,8 +168,9 @@ impl Durable {
     }
 
     fn drop_if_blank(&mut self, group: &GroupId) {
-        let blank =
-            |durable: &DurableGroup| durable.metadata.is_none() && durable.offsets.is_empty();
+        let blank = |durable: &DurableGroup| {
+            durable.metadata.is_none() && durable.consumer.is_none() && durable.offsets.is_empty()
+        };
         if self.groups.get(group).is_some_and(blank) {
             self.groups.remove(group);
         }
@@ -154,6 +179,16 @@ impl Durable {
     /// The durable part of `group`.
     pub fn group(&self, group: &GroupId) -> Option<&DurableGroup> {
         self.groups.get(group)
+    }
+
+    /// The consumer group of this id.
+    pub fn consumer_group(&self, group: &GroupId) -> Option<&ConsumerGroup> {
+        self.groups.get(group)?.consumer.as_deref()
+    }
+
+    /// All consumer groups.
+    pub fn consumer_groups(&self) -> impl Iterator<Item = (&GroupId, &ConsumerGroup)> {
+        self.groups.iter().filter_map(|(id, durable)| Some((id, durable.consumer.as_deref()?)))
     }
 
     /// All groups with something durable.

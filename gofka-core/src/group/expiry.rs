@@ -3,6 +3,7 @@
 //! Called by `Shard::handle` for the coordinator's periodic check. Retention is counted on the wall
 //! clock, since commits are dated by it.
 
+use super::any_group::AnyGroup;
 use super::classic::{ClassicGroup, ClassicState};
 use super::durable::StoredOffset;
 use super::ids::GroupId;
@@ -21,13 +22,15 @@ enum RetentionFrom {
     Commit,
     /// From when the group lost its last member.
     Empty(TimestampMs),
+    /// From the later one of both.
+    CommitOrEmpty(TimestampMs),
 }
 
 impl Shard {
     pub(super) fn expire(&mut self, now: Now, to: ReplyTo, step: &mut Step) {
         let mut unused = Vec::new();
         let mut expired = 0;
-        for (id, group) in &self.groups {
+        for (id, group) in self.all_groups() {
             let (gone, all) = self.expire_group(now.wall, id, group, step);
             expired += gone;
             if all && group.is_idle() && !self.durable.has_any_pending(id) {
@@ -48,7 +51,7 @@ impl Shard {
         &self,
         now: TimestampMs,
         id: &GroupId,
-        group: &ClassicGroup,
+        group: AnyGroup<'_>,
         step: &mut Step,
     ) -> (usize, bool) {
         let Some(durable) = self.durable.group(id) else { return (0, true) };
@@ -81,12 +84,22 @@ impl Shard {
         if self.durable.group(&id).is_some_and(|durable| durable.metadata.is_some()) {
             step.records.push(GroupRecord::Group { group: id.clone(), value: None });
         }
+        self.remove_consumer_group(&id, step);
         step.events.push(Event::GroupRemoved(id));
     }
 }
 
 /// `None` while the group's offsets do not expire at all.
-fn retention_from(group: &ClassicGroup) -> Option<RetentionFrom> {
+fn retention_from(group: AnyGroup<'_>) -> Option<RetentionFrom> {
+    match group {
+        AnyGroup::Classic(group) => classic_retention_from(group),
+        AnyGroup::Consumer(group) => {
+            Some(group.empty_since().map_or(RetentionFrom::Commit, RetentionFrom::CommitOrEmpty))
+        }
+    }
+}
+
+fn classic_retention_from(group: &ClassicGroup) -> Option<RetentionFrom> {
     if group.protocol_type().is_none() {
         return Some(RetentionFrom::Commit);
     }
@@ -110,6 +123,7 @@ fn is_expired(stored: &StoredOffset, from: RetentionFrom, now: TimestampMs, kept
     let base = match from {
         RetentionFrom::Commit => stored.committed.committed_at,
         RetentionFrom::Empty(since) => since,
+        RetentionFrom::CommitOrEmpty(since) => since.max(stored.committed.committed_at),
     };
     now.0.saturating_sub(base.0) >= kept_ms
 }

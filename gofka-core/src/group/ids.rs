@@ -2,9 +2,10 @@
 //!
 //! Called by everything under `group` and by the server's handlers. Plain values.
 
+use std::collections::BTreeSet;
 use std::fmt;
 
-use crate::ids::text_newtype;
+use crate::ids::{PartitionIndex, TopicId, text_newtype};
 
 text_newtype!(
     /// A group's id (`group.id`).
@@ -19,13 +20,32 @@ text_newtype!(
     InstanceId
 );
 
-/// Counts a classic group's completed joins. `-1` on the wire: not a member.
+/// A partition of the topic with this id.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
+pub struct TopicIdPartition {
+    /// The topic.
+    pub topic: TopicId,
+    /// The partition.
+    pub index: PartitionIndex,
+}
+
+/// The partitions of one member.
+pub type Assignment = BTreeSet<TopicIdPartition>;
+
+/// Counts a classic group's completed joins, or a consumer group's changes, where it is called an
+/// epoch: one goes on from the other when a group changes its protocol. `-1` on the wire: not a
+/// member.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct Generation(pub i32);
 
 impl Generation {
     /// "No generation": a commit from outside the group's membership.
     pub const NONE: Self = Self(-1);
+
+    /// The epoch of a member that joins a consumer group.
+    pub const JOIN: Self = Self(0);
+    /// The epoch of a static member that has left, and is expected back.
+    pub const AWAY: Self = Self(-2);
 
     /// The generation of the next completed join.
     #[must_use]

@@ -1,16 +1,22 @@
-//! The group coordinator's state machine: classic groups, their members and their offsets.
+//! The group coordinator's state machine: classic groups, consumer groups (KIP-848), their
+//! members and their offsets.
 //!
 //! [`Shard`] holds the groups of one partition of `__consumer_offsets`, as a
-//! [`StateMachine`](crate::coordinator::StateMachine) does. Groups of the newer protocols (KIP-848,
-//! 932, 1071) are not served; their records are passed over at load.
+//! [`StateMachine`](crate::coordinator::StateMachine) does. Share and streams groups (KIP-932,
+//! 1071) are not served; their records are passed over at load.
 
 mod admin;
+mod any_group;
+pub mod assignor;
 mod classic;
+mod cluster;
 pub mod command;
+mod consumer;
 mod durable;
 mod expiry;
 mod ids;
 mod offsets;
+pub mod pattern;
 pub mod record;
 pub mod reply;
 mod settings;
@@ -19,14 +25,17 @@ mod shard;
 mod tests;
 mod timer;
 
+pub use any_group::GroupSummary;
 pub use classic::ClassicState;
+pub use cluster::{ClusterView, FixedCluster, TopicShape};
 pub use command::Command;
+pub use consumer::ConsumerGroup;
 pub use durable::{Durable, DurableGroup, OffsetsByTopic, StoredOffset};
-pub use ids::{Generation, GroupId, InstanceId, MemberId};
+pub use ids::{Assignment, Generation, GroupId, InstanceId, MemberId, TopicIdPartition};
 pub use record::GroupRecord;
 pub use reply::{Event, RebalanceReason, Reply};
-pub use settings::GroupSettings;
-pub use shard::{GroupSummary, Shard};
+pub use settings::{GroupSettings, MigrationPolicy};
+pub use shard::Shard;
 
 /// What a command or a timer led to.
 pub type Step = crate::coordinator::Step<Shard>;

@@ -1,9 +1,10 @@
 //! Offsets: commit, fetch, delete.
 //!
-//! Called by `Shard::handle`. That topics exist is checked before, by the handlers: a shard knows
-//! no topics.
+//! Called by `Shard::handle`. That topics exist is checked before, by the handlers: a shard may
+//! not have heard of them yet.
 
-use super::classic::{ClassicGroup, ClassicState};
+use super::any_group::AnyGroup;
+use super::classic::ClassicGroup;
 use super::command::{ByTopic, Commit, Fetch, OffsetToCommit};
 use super::ids::{Generation, GroupId};
 use super::record::{CommittedOffset, GroupRecord};
@@ -46,6 +47,9 @@ impl Shard {
         let id = &commit.member.group;
         if let Some(group) = self.groups.get(id) {
             return group.validate_commit(&commit.member, commit.transaction.is_some());
+        }
+        if let Some(group) = self.durable.consumer_group(id) {
+            return group.validate_commit(commit);
         }
         if id.as_str().len() > TEXT_BYTES_MAX {
             return Err(ErrorCode::InvalidGroupId);
@@ -97,6 +101,16 @@ impl Shard {
     }
 
     pub(super) fn fetch(&self, fetch: &Fetch, to: ReplyTo, step: &mut Step) {
+        if let Some((member, epoch)) = &fetch.member
+            && let Some(group) = self.durable.consumer_group(&fetch.group)
+            && let Err(error) = group.validate_fetch(member, *epoch)
+        {
+            return step.answers.push(Answer {
+                to,
+                reply: Reply::Unavailable(error),
+                wait: Wait::No,
+            });
+        }
         let topics = match &fetch.topics {
             Some(topics) => self.fetch_some(fetch, topics),
             None => self.fetch_all(fetch),
@@ -165,13 +179,13 @@ impl Shard {
         step.answers.push(Answer { to, reply: Reply::DeleteOffsets(outcome), wait: Wait::Records });
     }
 
-    fn deletable_group(&self, id: &GroupId) -> Result<&ClassicGroup, ErrorCode> {
+    fn deletable_group(&self, id: &GroupId) -> Result<AnyGroup<'_>, ErrorCode> {
         if id.is_empty() {
             return Err(ErrorCode::InvalidGroupId);
         }
-        let group = self.groups.get(id).ok_or(ErrorCode::GroupIdNotFound)?;
+        let group = self.group(id).ok_or(ErrorCode::GroupIdNotFound)?;
         // Whether other kinds of members need a topic cannot be known.
-        if group.state() != ClassicState::Empty && !group.is_consumer() {
+        if !group.is_empty() && !group.has_consumers() {
             return Err(ErrorCode::NonEmptyGroup);
         }
         Ok(group)
@@ -180,7 +194,7 @@ impl Shard {
     fn forget_offsets(
         &self,
         id: &GroupId,
-        group: &ClassicGroup,
+        group: AnyGroup<'_>,
         topics: &ByTopic<()>,
         step: &mut Step,
     ) -> ByTopic<ErrorCode> {

@@ -3,13 +3,15 @@
 //! Read by the server's coordinator, which turns replies into responses.
 
 use std::sync::Arc;
+use std::time::Duration;
 
 use bytes::Bytes;
 
 use super::command::ByTopic;
-use super::ids::{Generation, GroupId, InstanceId, MemberId};
-use super::record::CommittedOffset;
-use crate::error::ErrorCode;
+use super::ids::{Assignment, Generation, GroupId, InstanceId, MemberId};
+use super::record::{CommittedOffset, Subscription};
+use crate::error::{ApiError, ErrorCode};
+use crate::ids::TopicPartition;
 
 /// A reply to one command.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -22,6 +24,14 @@ pub enum Reply {
     Heartbeat(ErrorCode),
     /// To a leave: the outcome of each member, in the order of the request.
     Leave(Result<Vec<(MemberId, Option<InstanceId>, ErrorCode)>, ErrorCode>),
+    /// To the heartbeat of a consumer group's member.
+    ConsumerHeartbeat(Result<ConsumerHeartbeatReply, ApiError>),
+    /// To the same: it is to come again, with the topics that this regular expression matches now.
+    Match(Arc<str>),
+    /// To the description of a consumer group; `None` where there is no such group.
+    DescribeConsumerGroup(Option<DescribedConsumerGroup>),
+    /// To a description: the group is of another type.
+    OtherType,
     /// To a commit: the outcome of each partition.
     Commit(Result<ByTopic<ErrorCode>, ErrorCode>),
     /// To a fetch of offsets.
@@ -107,6 +117,47 @@ impl SyncReply {
     }
 }
 
+/// What the member of a consumer group is told.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct ConsumerHeartbeatReply {
+    /// Its epoch from now on.
+    pub epoch: Generation,
+    /// When it is to report again; nothing for one that has left.
+    pub interval: Duration,
+    /// All that it may read, unless it knows.
+    pub assignment: Option<Assignment>,
+}
+
+/// A consumer group in full.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct DescribedConsumerGroup {
+    /// Its state's name.
+    pub state: &'static str,
+    /// Its epoch.
+    pub epoch: Generation,
+    /// The epoch that its members' targets were made for.
+    pub target_epoch: Generation,
+    /// Its assignor's name.
+    pub assignor: &'static str,
+    /// Its members.
+    pub members: Vec<DescribedConsumer>,
+}
+
+/// The member of a consumer group in full.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct DescribedConsumer {
+    /// Its id.
+    pub member: MemberId,
+    /// Its epoch.
+    pub epoch: Generation,
+    /// What it says of itself.
+    pub subscription: Arc<Subscription>,
+    /// What it has, also what it is about to give up.
+    pub assignment: Assignment,
+    /// What it is to have.
+    pub target: Assignment,
+}
+
 /// What is known of a partition's offset.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum FetchedOffset {
@@ -184,6 +235,19 @@ pub enum Event {
         /// How many members it has.
         members: usize,
     },
+    /// A consumer group's assignor has decided who is to read what.
+    Assigned {
+        /// The group.
+        group: GroupId,
+        /// The epoch that this is for.
+        epoch: Generation,
+        /// The assignor's name.
+        assignor: &'static str,
+        /// How many partitions go to another member, or to none.
+        moved: usize,
+        /// The first ones of them.
+        moves: Vec<Move>,
+    },
     /// A member is gone.
     MemberRemoved {
         /// The group.
@@ -221,6 +285,17 @@ pub enum Event {
     OffsetsExpired(usize),
 }
 
+/// A partition that is to change hands.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Move {
+    /// The partition.
+    pub partition: TopicPartition,
+    /// Who was to read it before, if that is still a member.
+    pub from: Option<MemberId>,
+    /// Who is to read it now.
+    pub to: Option<MemberId>,
+}
+
 /// Why a group rebalances: few enough to label a metric.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum RebalanceReason {
@@ -238,6 +313,10 @@ pub enum RebalanceReason {
     JoinExpired,
     /// A member did not ask for its assignment in time.
     SyncExpired,
+    /// A member did not give up partitions in time.
+    RevocationExpired,
+    /// A classic group has become a consumer group, or the other way round.
+    ProtocolChanged,
     /// A static member came back in another incarnation.
     StaticMemberReplaced,
     /// The group is larger than it may be.
@@ -258,6 +337,8 @@ impl RebalanceReason {
             Self::SessionExpired => "session_expired",
             Self::JoinExpired => "join_expired",
             Self::SyncExpired => "sync_expired",
+            Self::RevocationExpired => "revocation_expired",
+            Self::ProtocolChanged => "protocol_changed",
             Self::StaticMemberReplaced => "static_member_replaced",
             Self::OverCapacity => "over_capacity",
             Self::AssignmentTooLarge => "assignment_too_large",

@@ -4,6 +4,8 @@
 
 use std::time::Duration;
 
+use super::assignor::Assignor;
+
 /// Settings of one coordinator. Defaults are Kafka's, but for the initial delay: none, unless who
 /// runs the coordinator wants one.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -22,6 +24,47 @@ pub struct GroupSettings {
     pub offsets_retention_ms: i64,
     /// The largest record that the offsets topic takes.
     pub record_bytes_max: usize,
+    /// `group.consumer.max.size`: members of one consumer group.
+    pub consumer_members_max: usize,
+    /// `group.consumer.assignors`; the first one is for groups whose members name none.
+    pub assignors: Vec<Assignor>,
+    /// `group.consumer.migration.policy`.
+    pub migration: MigrationPolicy,
+}
+
+/// Which way a group may change its protocol while it has members.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum MigrationPolicy {
+    /// Either way.
+    Bidirectional,
+    /// A classic group may become a consumer group.
+    Upgrade,
+    /// A consumer group may become a classic one.
+    Downgrade,
+    /// Neither.
+    Disabled,
+}
+
+impl MigrationPolicy {
+    /// The policy of this name, in any case.
+    #[must_use]
+    pub fn named(name: &str) -> Option<Self> {
+        match name.trim().to_ascii_lowercase().as_str() {
+            "bidirectional" => Some(Self::Bidirectional),
+            "upgrade" => Some(Self::Upgrade),
+            "downgrade" => Some(Self::Downgrade),
+            "disabled" => Some(Self::Disabled),
+            _ => None,
+        }
+    }
+
+    pub(super) fn allows_upgrade(self) -> bool {
+        matches!(self, Self::Bidirectional | Self::Upgrade)
+    }
+
+    pub(super) fn allows_downgrade(self) -> bool {
+        matches!(self, Self::Bidirectional | Self::Downgrade)
+    }
 }
 
 impl Default for GroupSettings {
@@ -34,6 +77,9 @@ impl Default for GroupSettings {
             offset_metadata_max: 4096,
             offsets_retention_ms: 10_080 * 60_000,
             record_bytes_max: 1_000_000,
+            consumer_members_max: i32::MAX as usize,
+            assignors: vec![Assignor::Uniform, Assignor::Range],
+            migration: MigrationPolicy::Bidirectional,
         }
     }
 }

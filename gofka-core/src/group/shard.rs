@@ -2,13 +2,16 @@
 //!
 //! Owned and locked by the server's coordinator, one shard a partition.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, VecDeque};
 use std::sync::Arc;
 
-use super::classic::{ClassicGroup, ClassicState, Context};
+use super::any_group::GroupSummary;
+use super::classic::{ClassicGroup, Context};
+use super::cluster::{ClusterView, FixedCluster};
 use super::command::{Command, Join, Leave, MemberOf, Sync};
-use super::durable::{Durable, OffsetsByTopic};
-use super::ids::{Generation, GroupId};
+use super::consumer::{FollowUp, Live};
+use super::durable::Durable;
+use super::ids::GroupId;
 use super::record::GroupRecord;
 use super::reply::{Event, JoinReply, Reply, SyncReply};
 use super::settings::GroupSettings;
@@ -21,34 +24,23 @@ use crate::time::{MonotonicMs, Now};
 use crate::topic_name::CONSUMER_OFFSETS;
 
 /// Longest text that a record of a group can hold, with room for what is added to member ids.
-const TEXT_BYTES_MAX: usize = 32_000;
+pub(super) const TEXT_BYTES_MAX: usize = 32_000;
 
 /// The groups of one partition.
 #[derive(Debug)]
 pub struct Shard {
     pub(super) settings: Arc<GroupSettings>,
     pub(super) durable: Durable,
+    /// The classic groups, and those that only commit offsets. Consumer groups are all durable.
     pub(super) groups: BTreeMap<GroupId, ClassicGroup>,
-    timers: Timers,
+    /// What consumer groups have that no restart brings back.
+    pub(super) live: BTreeMap<GroupId, Live>,
+    /// What is decided as soon as the last step is replayed.
+    pub(super) follow_ups: VecDeque<(GroupId, FollowUp)>,
+    pub(super) cluster: Arc<dyn ClusterView>,
+    pub(super) timers: Timers,
     /// Its groups are alive: before, the log says what becomes of them.
     is_loaded: bool,
-}
-
-/// A group in one line, for metrics.
-#[derive(Debug)]
-pub struct GroupSummary<'a> {
-    /// The group.
-    pub group: &'a GroupId,
-    /// Its state.
-    pub state: ClassicState,
-    /// Its generation.
-    pub generation: Generation,
-    /// How many members it has.
-    pub members: usize,
-    /// Client id and host of each member.
-    pub clients: Vec<(Arc<str>, Arc<str>)>,
-    /// Its committed offsets.
-    pub offsets: Option<&'a OffsetsByTopic>,
 }
 
 impl StateMachine for Shard {
@@ -65,6 +57,9 @@ impl StateMachine for Shard {
             settings,
             durable: Durable::default(),
             groups: BTreeMap::new(),
+            live: BTreeMap::new(),
+            follow_ups: VecDeque::new(),
+            cluster: Arc::new(FixedCluster::unknown()),
             timers: Timers::default(),
             is_loaded: false,
         }
@@ -114,16 +109,26 @@ impl StateMachine for Shard {
         for group in groups.values_mut() {
             group.resume(&mut Context { now, settings, timers, step: &mut step });
         }
+        self.resume_consumer_groups(now, &mut step);
         step
     }
 
     fn handle(&mut self, now: Now, to: ReplyTo, command: Command) -> Step {
         let mut step = Step::default();
         match command {
-            Command::Join(join) => self.join(now, &join, to, &mut step),
+            Command::Join(join) => self.join(now, join, to, &mut step),
             Command::Sync(sync) => self.sync(now, &sync, to, &mut step),
             Command::Heartbeat(member) => self.heartbeat(now, &member, to, &mut step),
             Command::Leave(leave) => self.leave(now, &leave, to, &mut step),
+            Command::ConsumerHeartbeat(heartbeat) => {
+                self.see(now, heartbeat.cluster.clone(), &mut step);
+                self.consumer_heartbeat(now, heartbeat, to, &mut step);
+            }
+            Command::DescribeConsumerGroup(id) => self.describe_consumer_group(&id, to, &mut step),
+            Command::Cluster(cluster) => {
+                self.see(now, cluster, &mut step);
+                step.answers.push(Answer { to, reply: Reply::Done, wait: Wait::No });
+            }
             Command::Commit(commit) => self.commit(now, commit, to, &mut step),
             Command::Fetch(fetch) => self.fetch(&fetch, to, &mut step),
             Command::DeleteOffsets { group, topics } => {
@@ -138,6 +143,13 @@ impl StateMachine for Shard {
         step
     }
 
+    fn proceed(&mut self, now: Now) -> Option<Step> {
+        let (id, follow_up) = self.follow_ups.pop_front()?;
+        let mut step = Step::default();
+        self.follow_up(now, &id, follow_up, &mut step);
+        Some(step)
+    }
+
     fn next_deadline(&self) -> Option<MonotonicMs> {
         self.timers.next()
     }
@@ -145,12 +157,13 @@ impl StateMachine for Shard {
     fn on_timer(&mut self, now: Now) -> Step {
         let mut step = Step::default();
         while let Some(timer) = self.timers.pop_due(now.monotonic) {
-            let (Timer::Join(id) | Timer::Sync(id) | Timer::Session(id, _)) = &timer;
-            let id = id.clone();
+            let id = timer.group().clone();
+            self.with_consumer_group(now, &id, &mut step, |group| group.on_timer(&timer));
             self.with_group(now, &id, &mut step, |group, cx| match &timer {
                 Timer::Join(_) => group.on_join_timer(cx),
                 Timer::Sync(_) => group.on_sync_timer(cx),
                 Timer::Session(_, member) => group.on_session_timer(cx, member),
+                Timer::Rebalance(..) => {}
             });
             self.drop_if_unused(&id, &mut step);
         }
@@ -160,7 +173,7 @@ impl StateMachine for Shard {
 
 impl Shard {
     fn create_if_missing(&mut self, id: GroupId, now: Now) {
-        if self.groups.contains_key(&id) {
+        if self.group(&id).is_some() {
             return;
         }
         let group = match self.durable.group(&id).and_then(|durable| durable.metadata.as_ref()) {
@@ -168,6 +181,24 @@ impl Shard {
             None => ClassicGroup::new(id.clone(), now.wall),
         };
         self.groups.insert(id, group);
+    }
+
+    /// A group that has lost its type and got no other, but has offsets, is one that only commits.
+    pub(super) fn create_if_stored(&mut self, id: GroupId, now: Now) {
+        if self.durable.group(&id).is_some() {
+            self.create_if_missing(id, now);
+        }
+    }
+
+    /// Takes a newer view of the cluster. The first one brings the groups' own settings.
+    fn see(&mut self, now: Now, cluster: Arc<dyn ClusterView>, step: &mut Step) {
+        let known = self.cluster.version();
+        if cluster.version() > known {
+            self.cluster = cluster;
+            if known == Offset::NONE {
+                self.resume_consumer_groups(now, step);
+            }
+        }
     }
 
     /// Ends the shard: every waiting request is answered with `error`.
@@ -184,22 +215,17 @@ impl Shard {
 
     /// The groups, for metrics.
     pub fn summaries(&self) -> impl Iterator<Item = GroupSummary<'_>> {
-        self.groups.iter().map(|(id, group)| GroupSummary {
-            group: id,
-            state: group.state(),
-            generation: group.generation(),
-            members: group.member_count(),
-            clients: group.clients().collect(),
-            offsets: self.durable.group(id).map(|durable| &durable.offsets),
+        self.all_groups().map(|(id, group)| {
+            group.summary(id, self.durable.group(id).map(|durable| &durable.offsets))
         })
     }
 
     /// How many groups there are.
     pub fn group_count(&self) -> usize {
-        self.groups.len()
+        self.all_groups().count()
     }
 
-    /// Runs `act` on a group, if there is one.
+    /// Runs `act` on a classic group, if there is one.
     pub(super) fn with_group<T>(
         &mut self,
         now: Now,
@@ -223,18 +249,21 @@ impl Shard {
         }
     }
 
-    fn join(&mut self, now: Now, join: &Join, to: ReplyTo, step: &mut Step) {
-        let refusal = self.refuse_join(join);
+    pub(super) fn join(&mut self, now: Now, join: Join, to: ReplyTo, step: &mut Step) {
+        let refusal = self.refuse_join(&join);
         if let Some(error) = refusal {
             let reply = JoinReply::error(error, &join.member);
             step.answers.push(Answer { to, reply, wait: Wait::No });
             return;
         }
+        if self.durable.consumer_group(&join.group).is_some() {
+            return self.join_consumer_group(now, join, to, step);
+        }
         let id = &join.group;
         if !self.groups.contains_key(id) {
             self.groups.insert(id.clone(), ClassicGroup::new(id.clone(), now.wall));
         }
-        self.with_group(now, id, step, |group, cx| group.join(cx, join, to));
+        self.with_group(now, id, step, |group, cx| group.join(cx, &join, to));
         self.drop_if_unused(id, step);
     }
 
@@ -255,7 +284,7 @@ impl Shard {
         } else if metadata > self.settings.record_bytes_max {
             // The group could never be stored, and all of it stays in memory.
             Some(ErrorCode::InvalidRequest)
-        } else if !join.member.is_empty() && !self.groups.contains_key(&join.group) {
+        } else if !join.member.is_empty() && self.group(&join.group).is_none() {
             Some(ErrorCode::UnknownMemberId)
         } else {
             None
@@ -269,6 +298,7 @@ impl Shard {
             ErrorCode::InvalidGroupId
         } else if self
             .with_group(now, id, step, |group, cx| group.sync(cx, sync, stored_at, to))
+            .or_else(|| self.with_consumer_group(now, id, step, |group| group.sync(sync, to)))
             .is_none()
         {
             ErrorCode::UnknownMemberId
@@ -279,10 +309,14 @@ impl Shard {
     }
 
     fn heartbeat(&mut self, now: Now, member: &MemberOf, to: ReplyTo, step: &mut Step) {
-        let error = if member.group.is_empty() {
+        let id = &member.group;
+        let error = if id.is_empty() {
             ErrorCode::InvalidGroupId
+        } else if self.durable.consumer_group(id).is_some() {
+            self.with_consumer_group(now, id, step, |group| group.classic_heartbeat(member, to));
+            return;
         } else {
-            self.with_group(now, &member.group, step, |group, cx| group.heartbeat(cx, member))
+            self.with_group(now, id, step, |group, cx| group.heartbeat(cx, member))
                 .unwrap_or(ErrorCode::UnknownMemberId)
         };
         step.answers.push(Answer { to, reply: Reply::Heartbeat(error), wait: Wait::No });
@@ -294,6 +328,9 @@ impl Shard {
             Err(ErrorCode::InvalidGroupId)
         } else {
             let left = self.with_group(now, id, step, |group, cx| group.leave(cx, &leave.members));
+            let left = left.or_else(|| {
+                self.with_consumer_group(now, id, step, |group| group.classic_leave(&leave.members))
+            });
             Ok(left.unwrap_or_else(|| {
                 let unknown = ErrorCode::UnknownMemberId;
                 let members = leave.members.iter();

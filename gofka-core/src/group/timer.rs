@@ -15,4 +15,15 @@ pub(super) enum Timer {
     Sync(GroupId),
     /// The member's session ends without a heartbeat.
     Session(GroupId, MemberId),
+    /// The member of a consumer group has not done what it was told: to give up partitions, or, as
+    /// a classic one, to join and to sync.
+    Rebalance(GroupId, MemberId),
+}
+
+impl Timer {
+    pub(super) fn group(&self) -> &GroupId {
+        let (Self::Join(id) | Self::Sync(id) | Self::Session(id, _) | Self::Rebalance(id, _)) =
+            self;
+        id
+    }
 }

@@ -4,6 +4,7 @@ use gofka_core::error::{ApiError, ErrorCode};
 use gofka_core::ids::{NodeId, Uuid};
 use std::sync::Arc;
 
+use super::features::is_needed;
 use super::{AGREED_SETTINGS, Decision, Draft, Environment, SECURITY_FEATURE, partition_change};
 use crate::image::{BrokerImage, ConfigResource, Endpoint, MetadataImage, PartitionImage};
 use crate::record::MetadataRecord;
@@ -135,7 +136,7 @@ fn check(image: &MetadataImage, registration: &BrokerRegistration) -> Result<(),
     }
     for (name, level) in image.features.iter() {
         let range = registration.features.get(name);
-        if range.is_some_and(|range| *level < range.min || *level > range.max) {
+        if range.map_or(is_needed(name, *level), |range| *level < range.min || *level > range.max) {
             let text = format!("Broker {id} does not support level {level} of {name}.");
             return refuse(ErrorCode::UnsupportedVersion, text);
         }

@@ -25,6 +25,17 @@ const METADATA_STEP_DOWN: (i16, i16) = (31, 30);
 /// What these stand for cannot be turned off.
 const ALWAYS_ON: [&str; 2] = ["eligible.leader.replicas.version", "kraft.version"];
 
+/// At level 1, consumer groups are served (KIP-848).
+pub const GROUP_FEATURE: &str = "group.version";
+/// A broker that lacks one of these passes over its records, and would give partitions a second
+/// owner.
+const OF_GROUPS: &[&str] = &[GROUP_FEATURE];
+
+/// Whether a broker that does not even name the feature is kept out.
+pub(super) fn is_needed(name: &str, level: i16) -> bool {
+    level > 0 && OF_GROUPS.contains(&name)
+}
+
 fn level_of(image: &MetadataImage, name: &str) -> i16 {
     image.features.get(name).copied().unwrap_or(0)
 }
@@ -44,6 +55,7 @@ pub(crate) fn finalize_features(image: &MetadataImage, features: &[(&str, i16)])
     let is_due = |(name, level): &&(&str, i16)| {
         level_of(image, name) < *level
             && level_of(image, &format!("{LOWERED}{name}")) == 0
+            && !(image.brokers.is_empty() && is_needed(name, *level))
             && image.brokers.values().all(|broker| supports(broker, name, *level))
     };
     let records = features.iter().filter(is_due).map(|(name, level)| record(name, *level));
@@ -141,6 +153,26 @@ mod tests {
         };
         let updates: Vec<_> = updates.iter().map(update).collect();
         cluster.run(|image, _| update_features(image, &updates)).is_ok()
+    }
+
+    #[test]
+    fn consumer_groups_wait_for_all_brokers_and_then_keep_older_ones_out() {
+        let older = |id| {
+            let mut older = broker(id, 2);
+            older.features.remove(GROUP_FEATURE);
+            older
+        };
+        let mut cluster = Cluster::of_brokers(0);
+        cluster.run(|image, _| finalize_features(image, FEATURES));
+        cluster.register(&older(1)).unwrap();
+        cluster.register(&broker(2, 2)).unwrap();
+        assert_eq!(level_of(&cluster.image, GROUP_FEATURE), 0);
+        cluster.register(&broker(1, 2)).unwrap();
+        cluster.run(|image, _| finalize_features(image, FEATURES));
+        assert_eq!(level_of(&cluster.image, GROUP_FEATURE), 1);
+        assert_eq!(cluster.register(&older(3)).unwrap_err().code, ErrorCode::UnsupportedVersion);
+        assert!(is_made(&mut cluster, &[(GROUP_FEATURE, 0, true)]));
+        cluster.register(&older(3)).unwrap();
     }
 
     #[test]

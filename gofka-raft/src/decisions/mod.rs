@@ -55,7 +55,7 @@ pub use configs::alter_configs;
 pub(crate) use directories::{lose_replicas, step_aside};
 pub use durability::began_to_sync;
 pub(crate) use epochs::skip_leader_epochs;
-pub use features::{METADATA_VERSION_MAX, OWN_FEATURES};
+pub use features::{GROUP_FEATURE, METADATA_VERSION_MAX, OWN_FEATURES};
 pub(crate) use features::{finalize_features, update_features};
 pub use isr::alter_partitions;
 pub use leaders::{balance_leaders, elect_leaders};
@@ -78,6 +78,7 @@ pub const AGREED_SETTINGS: [&str; 2] = ["min.insync.replicas", "durability"];
 /// is written, and each end of a transaction raises its producer's epoch (KIP-890).
 pub(crate) const FEATURES: &[(&str, i16)] = &[
     ("eligible.leader.replicas.version", 1),
+    (GROUP_FEATURE, 1),
     ("kraft.version", 1),
     ("metadata.version", 30),
     ("transaction.version", 2),

@@ -13,7 +13,7 @@ use std::collections::BTreeMap;
 
 use gofka_core::error::ErrorCode;
 use gofka_core::ids::NodeId;
-use gofka_raft::{FeatureRange, METADATA_VERSION_MAX, MetadataImage, OWN_FEATURES};
+use gofka_raft::{FeatureRange, GROUP_FEATURE, METADATA_VERSION_MAX, MetadataImage, OWN_FEATURES};
 use kafka_protocol::protocol::StrBytes;
 
 use super::messages::api_versions::{
@@ -27,6 +27,7 @@ pub const API: Api = Api::new::<ApiVersionsRequest>(0, 5);
 /// The levels of features that this broker can serve; it registers with the same.
 pub const SUPPORTED_FEATURES: &[(&str, FeatureRange)] = &[
     ("eligible.leader.replicas.version", FeatureRange { min: 0, max: 1 }),
+    (GROUP_FEATURE, FeatureRange { min: 0, max: 1 }),
     ("kraft.version", FeatureRange { min: 0, max: 1 }),
     ("metadata.version", FeatureRange { min: 7, max: METADATA_VERSION_MAX }),
     ("transaction.version", FeatureRange { min: 0, max: 2 }),

@@ -1,6 +1,7 @@
 //! DescribeGroups (15), versions 0-6: classic groups with their members.
 //!
-//! Behaviour: members' subscriptions are shown once the group is stable. A group that is named
+//! Behaviour: members' subscriptions are shown once the group is stable. A group of another type
+//! is as if it were not there. A group that is named
 //! twice is answered once. Groups beyond what one answer may hold are refused one by one. Who asks
 //! with `tagged_fields::REBALANCES` hears why each group rebalanced.
 //!
@@ -48,9 +49,14 @@ pub async fn handle(context: &RequestContext, request: DescribeGroupsRequest) ->
         let mut groups = Vec::with_capacity(pending.len());
         let mut errors = Vec::new();
         for (pending, id) in pending {
+            let mut is_classic = true;
             let described = match pending {
                 Ok(pending) => match pending.reply().await {
                     GroupReply::Describe(group) => Ok(group),
+                    GroupReply::OtherType => {
+                        is_classic = false;
+                        Ok(None)
+                    }
                     other => Err(unavailable(&other)),
                 },
                 Err(error) => Err(error),
@@ -60,6 +66,9 @@ pub async fn handle(context: &RequestContext, request: DescribeGroupsRequest) ->
             let is_refused = matches!(described, Err(ErrorCode::GroupAuthorizationFailed));
             let operations = operations::of_group(&context, asked.as_str(), rights_are_asked);
             let mut group = group(context.api_version, id, described, operations);
+            if let Some(message) = group.error_message.as_mut().filter(|_| !is_classic) {
+                *message = text(&format!("Group {asked} is not a classic group."));
+            }
             if why_is_asked && !is_refused {
                 let changes = context.broker.groups.changes(&asked);
                 let json = serde_json::to_vec(&changes).expect("plain texts and numbers");

@@ -9,7 +9,7 @@ use std::sync::Arc;
 use gofka_core::authorizer::{Operation, ResourceType};
 use gofka_core::error::ErrorCode;
 use gofka_core::group::command::{ByTopic, OffsetToCommit};
-use gofka_core::group::{GroupId, InstanceId, MemberId, Reply};
+use gofka_core::group::{Assignment, GroupId, InstanceId, MemberId, Reply};
 use gofka_core::ids::{LeaderEpoch, Offset, PartitionIndex, TopicId, TopicName};
 use gofka_raft::MetadataImage;
 use kafka_protocol::messages;
@@ -26,6 +26,11 @@ pub(super) fn text(value: &str) -> StrBytes {
 /// A text of a request that is kept.
 pub(super) fn shared(value: &StrBytes) -> Arc<str> {
     Arc::from(value.as_str())
+}
+
+/// Where a member connects from, as Kafka writes it.
+pub(super) fn client_host(context: &RequestContext) -> Arc<str> {
+    format!("/{}", context.peer().ip().to_canonical()).into()
 }
 
 pub(super) fn group_id(id: &messages::GroupId) -> GroupId {
@@ -46,6 +51,18 @@ pub(super) fn instance_id(id: Option<&StrBytes>) -> Option<InstanceId> {
 
 pub(super) fn wire_topic(name: &TopicName) -> messages::TopicName {
     messages::TopicName(text(name.as_str()))
+}
+
+/// The numbers of the partitions, for each topic.
+pub(super) fn by_topic(assignment: &Assignment) -> Vec<(TopicId, Vec<i32>)> {
+    let mut topics: Vec<(TopicId, Vec<i32>)> = Vec::new();
+    for partition in assignment {
+        match topics.last_mut().filter(|(topic, _)| *topic == partition.topic) {
+            Some((_, indexes)) => indexes.push(partition.index.0),
+            None => topics.push((partition.topic, vec![partition.index.0])),
+        }
+    }
+    topics
 }
 
 /// The error of a reply that is not what the command is answered with: the shard was not there.

@@ -20,7 +20,7 @@ use kafka_protocol::messages::join_group_response::JoinGroupResponseMember;
 use kafka_protocol::messages::{JoinGroupRequest, JoinGroupResponse};
 use kafka_protocol::protocol::StrBytes;
 
-use super::group_wire::{group_id, instance_id, member_id, shared, text, unavailable};
+use super::group_wire::{client_host, group_id, instance_id, member_id, shared, text, unavailable};
 use super::{Api, Outcome, RequestContext, States};
 
 /// The row of the table.
@@ -70,7 +70,7 @@ fn command(context: &RequestContext, request: &JoinGroupRequest) -> Join {
         },
         client_id: context.client_id().into(),
         // As Java prints an address.
-        client_host: format!("/{}", context.peer().ip().to_canonical()).into(),
+        client_host: client_host(context),
         reason: request.reason.as_ref().map(|reason| reason.as_str().to_owned()),
         knows_member_id_required: version >= 4,
         knows_skip_assignment: version >= 9,

@@ -264,6 +264,7 @@ apis! {
     describe_transactions,
     list_transactions,
     consumer_group_heartbeat,
+    consumer_group_describe,
     list_config_resources,
     describe_topic_partitions,
     add_raft_voter,

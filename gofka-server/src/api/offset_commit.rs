@@ -52,6 +52,7 @@ pub async fn handle(context: &RequestContext, request: OffsetCommitRequest) -> O
             generation: Generation(request.generation_id_or_member_epoch),
         },
         transaction: None,
+        knows_member_epochs: context.api_version >= 9,
         retention_ms: Some(request.retention_time_ms).filter(|retention| *retention != -1),
         topics,
     };

@@ -16,13 +16,13 @@ use gofka_core::authorizer::{Operation, ResourceType};
 use gofka_core::error::ErrorCode;
 use gofka_core::group::command::{ByTopic, Fetch};
 use gofka_core::group::reply::FetchedOffset;
-use gofka_core::group::{Command, Reply as GroupReply};
+use gofka_core::group::{Command, Generation, Reply as GroupReply};
 use gofka_core::ids::{LeaderEpoch, Offset, PartitionIndex, TopicId, TopicName};
 use kafka_protocol::messages::GroupId;
 use kafka_protocol::protocol::StrBytes;
 
 use super::budget::AnswerBudget;
-use super::group_wire::{group_id, same_for_all, text, unavailable};
+use super::group_wire::{group_id, member_id, same_for_all, text, unavailable};
 use super::messages::offset_fetch::{
     OffsetFetchRequest, OffsetFetchResponse, RequestTopic, ResponseGroup, ResponsePartition,
     ResponseTopic,
@@ -50,7 +50,7 @@ struct Asked {
 
 /// Reads in stage one; the answer waits for what it shows to be committed.
 pub async fn handle(context: &RequestContext, request: OffsetFetchRequest) -> Outcome {
-    let stable = request.require_stable;
+    let require_stable = request.require_stable;
     let image = context.broker.controller.image();
     if context.api_version >= BATCHED_FROM {
         let mut budget = AnswerBudget::default();
@@ -59,14 +59,20 @@ pub async fn handle(context: &RequestContext, request: OffsetFetchRequest) -> Ou
             budget.turn().await;
             let mut naming = TopicNaming::new(image.clone(), context.api_version >= IDS_FROM);
             let topics = group.topics.map(|topics| named(&mut naming, &topics));
-            let asked = submit_within(&mut budget, context, &group.group_id, topics, stable);
+            let member = (group.member_id.is_some() || group.member_epoch >= 0).then(|| {
+                (member_id(&group.member_id.unwrap_or_default()), Generation(group.member_epoch))
+            });
+            let fetch = Fetch { group: group_id(&group.group_id), member, topics, require_stable };
+            let asked = submit_within(&mut budget, context, fetch);
             groups.push((asked, naming, group.group_id));
         }
         return answer_groups(context.clone(), groups);
     }
     let mut naming = TopicNaming::new(image, false);
     let topics = request.topics.map(|topics| named(&mut naming, &topics));
-    let asked = submit(context, &request.group_id, topics.clone(), stable);
+    let group = group_id(&request.group_id);
+    let asked =
+        submit(context, Fetch { group, member: None, topics: topics.clone(), require_stable });
     answer_one(context.clone(), asked, naming, topics.unwrap_or_default())
 }
 
@@ -84,14 +90,10 @@ fn may_describe(context: &RequestContext, topic: &TopicName) -> bool {
 }
 
 /// Asks for a group's offsets, if the client may see them.
-fn submit(
-    context: &RequestContext,
-    id: &GroupId,
-    topics: Option<ByTopic<()>>,
-    require_stable: bool,
-) -> Result<Asked, ErrorCode> {
-    context.check(Operation::Describe, ResourceType::Group, id)?;
-    let (topics, refused) = match topics {
+fn submit(context: &RequestContext, fetch: Fetch) -> Result<Asked, ErrorCode> {
+    let group = fetch.group.clone();
+    context.check(Operation::Describe, ResourceType::Group, group.as_str())?;
+    let (topics, refused) = match fetch.topics {
         Some(named) => {
             let (seen, refused): (ByTopic<()>, ByTopic<()>) =
                 named.into_iter().partition(|(topic, _)| may_describe(context, topic));
@@ -99,8 +101,7 @@ fn submit(
         }
         None => (None, None),
     };
-    let group = group_id(id);
-    let fetch = Fetch { group: group.clone(), topics, require_stable };
+    let fetch = Fetch { topics, ..fetch };
     let groups = &context.broker.groups;
     let pending = groups.submit(group.as_str(), context.now, Command::Fetch(fetch));
     Ok(Asked { pending, refused })
@@ -110,14 +111,12 @@ fn submit(
 fn submit_within(
     budget: &mut AnswerBudget,
     context: &RequestContext,
-    id: &GroupId,
-    topics: Option<ByTopic<()>>,
-    require_stable: bool,
+    fetch: Fetch,
 ) -> Result<Asked, ErrorCode> {
     if budget.is_spent() {
         return Err(ErrorCode::InvalidRequest);
     }
-    let mut asked = submit(context, id, topics, require_stable)?;
+    let mut asked = submit(context, fetch)?;
     if let Some(GroupReply::Fetch(topics)) = asked.pending.decided() {
         let partitions = topics.iter().flat_map(|(_, partitions)| partitions);
         let (mut structures, mut bytes) = (1 + topics.len(), 0);

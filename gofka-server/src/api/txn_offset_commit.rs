@@ -65,6 +65,7 @@ pub async fn handle(context: &RequestContext, request: TxnOffsetCommitRequest) -
             generation: Generation(request.generation_id),
         },
         transaction: Some(seen.producer),
+        knows_member_epochs: true,
         retention_ms: None,
         topics,
     });

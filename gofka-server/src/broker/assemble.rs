@@ -239,9 +239,9 @@ fn unusable_raft_dir(dir: &Path, error: &std::io::Error) -> RunError {
 fn coordinators(
     options: CoordinatorOptions,
     links: Arc<dyn Links>,
-    image: &MetadataImage,
+    image: &Arc<MetadataImage>,
 ) -> (GroupCoordinator, TransactionCoordinator) {
-    let watch = Watch::new(options.metrics.clone());
+    let watch = Watch::new(&options);
     let groups = GroupCoordinator::start(options.clone(), watch, image);
     let transactions = TransactionCoordinator::start_beside(groups.clone(), options, links, image);
     (groups, transactions)

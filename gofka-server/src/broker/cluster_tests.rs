@@ -276,6 +276,7 @@ fn commit_in((topic, partitions): (&str, i32), offset: i64) -> Command {
             generation: Generation::NONE,
         },
         transaction: None,
+        knows_member_epochs: true,
         retention_ms: None,
         topics: vec![(
             TopicName::new(topic),
@@ -399,7 +400,8 @@ async fn a_coordinator_answers_also_while_nothing_can_be_committed() {
     broker.controller.alter_configs(vec![alteration], false).await.remove(0).unwrap();
     cluster.nodes[at].take().unwrap().stop().await.unwrap();
 
-    let fetch = Fetch { group: GroupId::new(GROUP), topics: None, require_stable: true };
+    let fetch =
+        Fetch { group: GroupId::new(GROUP), member: None, topics: None, require_stable: true };
     let asking = async {
         loop {
             if let Some(at) = find_coordinator(&cluster).await {

@@ -39,6 +39,9 @@ pub(super) const DIFFERENCES: &[(&str, &[&str])] = &[
         "other defaults, which docs/differences-from-kafka.md lists",
         &[
             "broker default.replication.factor: default",
+            "broker group.consumer.assignment.interval.ms: default",
+            "broker group.consumer.max.assignment.interval.ms: takes",
+            "broker group.consumer.min.assignment.interval.ms: refuses",
             "broker group.initial.rebalance.delay.ms: default",
             "broker listeners: default",
             "broker log.dir: default",
@@ -46,6 +49,7 @@ pub(super) const DIFFERENCES: &[(&str, &[&str])] = &[
             "broker socket.listen.backlog.size: default",
             "broker socket.receive.buffer.bytes: default",
             "broker socket.send.buffer.bytes: default",
+            "group consumer.assignment.interval.ms: default",
             "topic flush.ms: default",
         ],
     ),
@@ -73,14 +77,19 @@ pub(super) const DIFFERENCES: &[(&str, &[&str])] = &[
         &[
             "broker cordoned.log.dirs: takes",
             "broker early.start.listeners: takes",
-            "broker group.consumer.assignors: takes",
-            "broker group.consumer.migration.policy: takes",
-            "broker group.coordinator.rebalance.protocols: takes",
             "broker group.share.assignors: takes",
             "broker group.streams.assignors: takes",
             "broker group.streams.rack.aware.assignment.tags: takes \"zz,zz\"",
             "broker sasl.oauthbearer.assertion.algorithm: takes",
             "group streams.rack.aware.assignment.tags: takes \"zz,zz\"",
+        ],
+    ),
+    (
+        "earlier releases started with any value: the log names what is not known",
+        &[
+            "broker group.consumer.assignors: takes",
+            "broker group.consumer.migration.policy: takes",
+            "broker group.coordinator.rebalance.protocols: takes",
         ],
     ),
     (

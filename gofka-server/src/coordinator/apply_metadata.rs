@@ -43,7 +43,7 @@ pub(super) async fn run<C: CoordinatorType>(
 }
 
 /// Brings the shards into line with `image`. Also called where the topic was just made.
-pub(super) fn reconcile<C: CoordinatorType>(inner: &Arc<Inner<C>>, image: &MetadataImage) {
+pub(super) fn reconcile<C: CoordinatorType>(inner: &Arc<Inner<C>>, image: &Arc<MetadataImage>) {
     let mut shards = inner.shards.write();
     // Where the topic was just made, its image may be newer than the one that the task has now.
     if inner.shared.stop.is_cancelled() || image.offset < shards.image {
@@ -78,6 +78,13 @@ pub(super) fn reconcile<C: CoordinatorType>(inner: &Arc<Inner<C>>, image: &Metad
             && let Some(shard) = begin(inner, index, epoch, message_bytes_max)
         {
             shards.insert(index, shard);
+        }
+    }
+    // Before a new shard can be asked anything.
+    if let Some(follow) = C::follow(&inner.shared.reporter, image) {
+        let now = options.clock.now();
+        for shard in shards.values() {
+            shard.command(now, follow.clone());
         }
     }
 }

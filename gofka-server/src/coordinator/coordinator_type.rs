@@ -9,6 +9,7 @@ use gofka_core::config::ConfigLayers;
 use gofka_core::coordinator::StateMachine;
 use gofka_core::ids::{Offset, TopicId, TopicName};
 use gofka_core::time::Now;
+use gofka_raft::MetadataImage;
 
 use super::settings::TopicSettings;
 use super::shard::ShardRuntime;
@@ -42,6 +43,11 @@ pub trait CoordinatorType:
     /// Whether a command asks for nothing but a change that is kept, in vain while nothing is
     /// committed.
     fn only_writes(command: &Self::Command) -> bool;
+
+    /// The command that tells a shard of `image`, where it has to know.
+    fn follow(_reporter: &Self::Reporter, _image: &Arc<MetadataImage>) -> Option<Self::Command> {
+        None
+    }
 
     /// The command that follows the deletion of topics, if there is one.
     fn forget(topics: DeletedTopics) -> Option<Self::Command>;

@@ -40,7 +40,7 @@ use tokio_util::sync::CancellationToken;
 use tokio_util::task::TaskTracker;
 
 use coordinator_type::CoordinatorType;
-pub use groups::{Change, GroupCoordinator, GroupMetrics, PendingGroupReply, Watch};
+pub use groups::{Change, GroupCoordinator, GroupMetrics, PendingGroupReply, View, Watch};
 pub use pending::Pending;
 use shard::{ShardRuntime, Shared};
 use shard_timers::ShardTimers;
@@ -101,7 +101,7 @@ impl<C: CoordinatorType> Coordinator<C> {
     pub fn start(
         options: CoordinatorOptions,
         reporter: C::Reporter,
-        image: &MetadataImage,
+        image: &Arc<MetadataImage>,
     ) -> Self {
         let layers = image.broker_layers(options.node, &options.fixed);
         let shared = Shared {

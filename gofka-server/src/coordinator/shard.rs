@@ -114,21 +114,23 @@ impl<C: CoordinatorType> ShardRuntime<C> {
         let events = runner.start(&mut self.log(now), now);
         *state = State::Active(Active { runner, armed: None });
         self.follow_up(&mut state, now, events);
-        drop(state);
         for command in later {
-            self.command(now, command);
+            self.command_locked(&mut state, now, command);
         }
     }
 
     /// Decides a command of the broker's own, whose reply nobody waits for. A shard that is being
     /// loaded decides the command later.
     pub(super) fn command(self: &Arc<Self>, now: Now, command: C::Command) {
-        let mut state = self.state.lock();
-        match &mut *state {
+        self.command_locked(&mut self.state.lock(), now, command);
+    }
+
+    fn command_locked(self: &Arc<Self>, state: &mut State<C>, now: Now, command: C::Command) {
+        match state {
             State::Loading(later) => later.push(command),
             State::Active(active) => {
                 let events = active.runner.command(&mut self.log(now), now, command);
-                self.follow_up(&mut state, now, events);
+                self.follow_up(state, now, events);
             }
             State::Stopped => {}
         }

@@ -60,6 +60,7 @@ fn commit(topic: &str, partitions: i32, offset: i64, note: &str) -> Command {
             generation: Generation::NONE,
         },
         transaction: None,
+        knows_member_epochs: true,
         retention_ms: None,
         topics: vec![(TopicName::new(topic), partitions.collect())],
     })
@@ -67,7 +68,7 @@ fn commit(topic: &str, partitions: i32, offset: i64, note: &str) -> Command {
 
 fn fetch() -> Command {
     let group = GroupId::new(GROUP);
-    Command::Fetch(Fetch { group, topics: None, require_stable: true })
+    Command::Fetch(Fetch { group, member: None, topics: None, require_stable: true })
 }
 
 fn committed(reply: Reply) -> Vec<i64> {

@@ -135,7 +135,7 @@ impl Copier {
                 }
                 let indexes = partitions.iter().map(|partition| (partition.index, ()));
                 let topics = Some(vec![(self.topic.clone(), indexes.collect())]);
-                let fetch = Fetch { group: group(), topics, require_stable: true };
+                let fetch = Fetch { group: group(), member: None, topics, require_stable: true };
                 let fetch = Box::new(group::Command::Fetch(fetch));
                 (groups, Message::Group(call, groups, fetch))
             }
@@ -195,6 +195,7 @@ impl Copier {
                 generation: Generation::NONE,
             },
             transaction: Some(self.producer),
+            knows_member_epochs: true,
             retention_ms: None,
             topics: vec![(self.topic.clone(), vec![(partition.index, offset)])],
         }

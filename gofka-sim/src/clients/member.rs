@@ -96,7 +96,12 @@ impl Member {
                 cx.tell(Fact::LooksUp { client: self.number });
                 let indexes = partitions.iter().map(|partition| (partition.index, ())).collect();
                 let topics = Some(vec![(self.topic.clone(), indexes)]);
-                Command::Fetch(Fetch { group: self.group(), topics, require_stable: false })
+                Command::Fetch(Fetch {
+                    group: self.group(),
+                    member: None,
+                    topics,
+                    require_stable: false,
+                })
             }
             Phase::Work if cx.now.monotonic < self.word_at => return None,
             Phase::Work if !self.is_finishing && cx.random.permille(10) => {
@@ -155,6 +160,7 @@ impl Member {
         Commit {
             member: self.myself(),
             transaction: None,
+            knows_member_epochs: true,
             retention_ms: None,
             topics: vec![(self.topic.clone(), offsets)],
         }

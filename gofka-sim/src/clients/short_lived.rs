@@ -33,6 +33,7 @@ fn commit(group: GroupId, offset: i64) -> Command {
     Command::Commit(Commit {
         member: MemberOf { group, member, instance: None, generation },
         transaction: None,
+        knows_member_epochs: true,
         retention_ms: None,
         topics: vec![(TopicName::new(CONSUMER_OFFSETS), vec![(PartitionIndex(0), offset)])],
     })

@@ -163,7 +163,7 @@ func allCases(restricted bool) []testCase {
 		return restrictedCases
 	}
 	return slices.Concat(
-		produceCases, compressedCases, fetchCases, offsetCases, groupCases, commitCases, protocolCases, adminCases,
+		produceCases, compressedCases, fetchCases, offsetCases, groupCases, consumerGroupCases, commitCases, protocolCases, adminCases,
 		createCases, topicCases, configCases, metadataCases, clusterCases, transactionCases,
 		securityCases, orderCases, featureCases,
 	)

@@ -33,18 +33,19 @@ func newSeen(bootstrap string) *seen {
 
 // replaced are the fields that may differ between brokers, and what stands in their place.
 var replaced = map[string]func(*seen, any) any{
-	"ThrottleMillis":         func(*seen, any) any { return nil },
-	"Host":                   func(s *seen, v any) any { return instead(v, s.host, "host") },
-	"Port":                   func(s *seen, v any) any { return instead(v, s.port, "port") },
-	"ClusterID":              func(*seen, any) any { return "cluster" },
-	"LogAppendTime":          func(_ *seen, v any) any { return sign(v, "a time") },
-	"Dir":                    func(*seen, any) any { return "a folder" },
-	"FinalizedFeaturesEpoch": func(_ *seen, v any) any { return sign(v, "an epoch") },
-	"TotalBytes":             func(_ *seen, v any) any { return sign(v, "bytes") },
-	"UsableBytes":            func(_ *seen, v any) any { return sign(v, "bytes") },
-	"ProducerID":             func(s *seen, v any) any { return s.ordinal("producer", v) },
-	"StartTimestamp":         func(_ *seen, v any) any { return sign(v, "a time") },
-	"SessionID":              func(s *seen, v any) any { return s.ordinal("session", v) },
+	"ThrottleMillis":          func(*seen, any) any { return nil },
+	"Host":                    func(s *seen, v any) any { return instead(v, s.host, "host") },
+	"Port":                    func(s *seen, v any) any { return instead(v, s.port, "port") },
+	"ClusterID":               func(*seen, any) any { return "cluster" },
+	"LogAppendTime":           func(_ *seen, v any) any { return sign(v, "a time") },
+	"Dir":                     func(*seen, any) any { return "a folder" },
+	"FinalizedFeaturesEpoch":  func(_ *seen, v any) any { return sign(v, "an epoch") },
+	"TotalBytes":              func(_ *seen, v any) any { return sign(v, "bytes") },
+	"UsableBytes":             func(_ *seen, v any) any { return sign(v, "bytes") },
+	"ProducerID":              func(s *seen, v any) any { return s.ordinal("producer", v) },
+	"StartTimestamp":          func(_ *seen, v any) any { return sign(v, "a time") },
+	"HeartbeatIntervalMillis": func(_ *seen, v any) any { return sign(v, "a time") },
+	"SessionID":               func(s *seen, v any) any { return s.ordinal("session", v) },
 }
 
 // The random part of member ids.

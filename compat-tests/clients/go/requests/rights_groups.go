@@ -3,6 +3,8 @@
 package main
 
 import (
+	"strings"
+
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
@@ -14,6 +16,8 @@ var groupRights = []testCase{
 	{kmsg.LeaveGroup, "rights/leave-group", mayLeave, nil},
 	{kmsg.SyncGroup, "rights/member", mayBeMember, atTop()},
 	{kmsg.ConsumerGroupHeartbeat, "rights/consumer-group-heartbeat", mayBeConsumer, nil},
+	{kmsg.ConsumerGroupHeartbeat, "rights/consumer-group-pattern", mayMatch, since(1)},
+	{kmsg.ConsumerGroupDescribe, "rights/consumer-group-describe", mayDescribeConsumers, nil},
 	{kmsg.OffsetCommit, "rights/offset-commit", mayCommit, nil},
 	{kmsg.OffsetFetch, "rights/offset-fetch", mayFetchOffsets, nil},
 	{kmsg.OffsetDelete, "rights/offset-delete", mayDeleteOffsets, nil},
@@ -79,6 +83,34 @@ func mayBeConsumer(r *run) {
 		req.Group, req.MemberID, req.MemberEpoch = group, "00000000-0000-0000-0000-000000000001", 5
 		r.ask("group "+group, req)
 	}
+	for _, topic := range named {
+		r.ask("topic "+topic, newConsumer(r.name, "a", topic).in(5).full())
+	}
+}
+
+// mayMatch subscribes to all things by an expression, and gets those that it may describe.
+func mayMatch(r *run) {
+	c := newConsumer(r.name, "a")
+	var told *kmsg.ConsumerGroupHeartbeatResponse
+	// Kafka matches after it has answered; everybody may see one of them.
+	eventually("it is matched", func() bool {
+		req := c.full()
+		req.SubscribedTopicRegex = pointer(strings.Join(things, "|"))
+		req.SetVersion(r.version)
+		told = r.connection().ask(req).(*kmsg.ConsumerGroupHeartbeatResponse)
+		c.follow(told)
+		return told.ErrorCode != 0 || len(c.owned) > 0
+	})
+	told.MemberEpoch = 0
+	r.note("matched", r.seen.plain(told))
+}
+
+func mayDescribeConsumers(r *run) {
+	r.use(newConsumer(r.name, "a", "orders").full())
+	r.use(newConsumer(r.name+".public", "a", "public", "no-such-thing").full())
+	req := describeConsumers(append([]string{r.name, r.name + ".public"}, named...)...)
+	req.IncludeAuthorizedOperations = true
+	r.ask("all", req)
 }
 
 // sameCommit commits in all versions the same: older ones know no leader epochs.

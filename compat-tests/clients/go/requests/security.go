@@ -19,7 +19,6 @@ var securityCases = []testCase{
 	{kmsg.AlterClientQuotas, "quotas/alter", alterQuotas, nil},
 	{kmsg.DescribeUserSCRAMCredentials, "scram/describe", describeUsers, nil},
 	{kmsg.AlterUserSCRAMCredentials, "scram/first", firstUser, nil},
-	{kmsg.ConsumerGroupHeartbeat, "consumer-groups/heartbeat", consumerHeartbeat, nil},
 }
 
 func pointer[T any](value T) *T { return &value }
@@ -255,13 +254,4 @@ func alterUsers(r *run) {
 	remove("removes the other", 2)
 	r.settle()
 	r.also("none is left", kmsg.NewPtrDescribeUserSCRAMCredentialsRequest())
-}
-
-// consumerHeartbeat joins a group of the newer protocol, which answers of its own kind decide.
-func consumerHeartbeat(r *run) {
-	req := kmsg.NewPtrConsumerGroupHeartbeatRequest()
-	req.Group, req.MemberID = r.name, "00000000-0000-0000-0000-000000000001"
-	req.RebalanceTimeoutMillis, req.SubscribedTopicNames = 60000, []string{"no-such-topic"}
-	req.Topics = []kmsg.ConsumerGroupHeartbeatRequestTopic{}
-	r.ask("joins", req)
 }

@@ -13,7 +13,7 @@ impl ClassicGroup {
         if let Err(error) = self.validate_member(&member.member, member.instance.as_ref()) {
             return error;
         }
-        if member.generation != self.generation {
+        if !self.is_current(member.generation) {
             return ErrorCode::IllegalGeneration;
         }
         self.refresh_session(cx, &member.member);
@@ -22,6 +22,11 @@ impl ClassicGroup {
             ClassicState::PreparingRebalance => ErrorCode::RebalanceInProgress,
             ClassicState::CompletingRebalance | ClassicState::Stable => ErrorCode::None,
         }
+    }
+
+    /// The members of a former consumer group go on in their own epochs until they have rejoined.
+    pub(super) fn is_current(&self, generation: Generation) -> bool {
+        (self.lowest_epoch.unwrap_or(self.generation)..=self.generation).contains(&generation)
     }
 
     fn refresh_session(&self, cx: &mut Context<'_>, member: &MemberId) {
@@ -46,7 +51,7 @@ impl ClassicGroup {
             || member.instance.is_some();
         if claims_membership {
             self.validate_member(&member.member, member.instance.as_ref())?;
-            if member.generation != self.generation {
+            if !self.is_current(member.generation) {
                 return Err(ErrorCode::IllegalGeneration);
             }
         } else if !empty && !in_transaction {

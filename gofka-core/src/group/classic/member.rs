@@ -118,11 +118,11 @@ impl Member {
     }
 }
 
-fn millis(value: i32) -> Duration {
+pub(in crate::group) fn millis(value: i32) -> Duration {
     Duration::from_millis(u64::try_from(value).unwrap_or(0))
 }
 
-fn distinct(protocols: &[Protocol]) -> Vec<Protocol> {
+pub(in crate::group) fn distinct(protocols: &[Protocol]) -> Vec<Protocol> {
     let mut kept: Vec<Protocol> = Vec::with_capacity(protocols.len());
     for protocol in protocols {
         if !kept.iter().any(|known| known.name == protocol.name) {

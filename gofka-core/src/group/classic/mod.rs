@@ -13,6 +13,7 @@ mod join;
 mod leave;
 mod member;
 mod membership;
+mod migration;
 mod protocol;
 mod rebalance;
 mod static_member;
@@ -23,10 +24,12 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use member::Member;
+pub(super) use member::{distinct, millis};
+pub(super) use migration::Migrant;
 
 use super::ids::{Generation, GroupId, InstanceId, MemberId};
 use super::record::{GroupMetadata, GroupRecord};
-use super::reply::{Event, Reply};
+use super::reply::{Event, RebalanceReason, Reply};
 use super::settings::GroupSettings;
 use super::timer::{Timer, Timers};
 use super::{Answer, Step};
@@ -113,6 +116,10 @@ pub(super) struct ClassicGroup {
     subscribed: Option<BTreeSet<TopicName>>,
     initial_delay: Option<InitialDelay>,
     joined_during_delay: bool,
+    /// After a downgrade, until the next generation: the lowest epoch that a member had.
+    lowest_epoch: Option<Generation>,
+    /// It was stored in the middle of a downgrade, so that not all partitions have a reader.
+    owes_rebalance: bool,
 }
 
 impl ClassicGroup {
@@ -134,6 +141,8 @@ impl ClassicGroup {
             subscribed: None,
             initial_delay: None,
             joined_during_delay: false,
+            lowest_epoch: None,
+            owes_rebalance: false,
         }
     }
 
@@ -157,6 +166,7 @@ impl ClassicGroup {
             .or_else(|| group.members.keys().next().cloned());
         if !group.members.is_empty() {
             group.state = ClassicState::Stable;
+            group.owes_rebalance = metadata.leader.is_none();
         }
         group.subscribed = group.read_subscriptions();
         group
@@ -169,9 +179,12 @@ impl ClassicGroup {
             self.start_session(cx, member, member.session_timeout());
         }
         if self.members.len() > cx.settings.members_max {
-            let reason = super::reply::RebalanceReason::OverCapacity;
-            self.prepare_rebalance(cx, reason, String::new());
+            self.prepare_rebalance(cx, RebalanceReason::OverCapacity, String::new());
+        } else if self.owes_rebalance {
+            let detail = "to the classic protocol".to_owned();
+            self.prepare_rebalance(cx, RebalanceReason::ProtocolChanged, detail);
         }
+        self.owes_rebalance = false;
     }
 
     pub(super) fn state(&self) -> ClassicState {
@@ -180,10 +193,6 @@ impl ClassicGroup {
 
     pub(super) fn generation(&self) -> Generation {
         self.generation
-    }
-
-    pub(super) fn member_count(&self) -> usize {
-        self.members.len()
     }
 
     /// Client id and host of each member.

@@ -109,6 +109,7 @@ impl ClassicGroup {
             return;
         }
         self.generation = self.generation.next();
+        self.lowest_epoch = None;
         self.pending_syncs.clear();
         if self.members.is_empty() {
             self.protocol_name = None;

@@ -54,7 +54,7 @@ impl ClassicGroup {
             return Err(ErrorCode::UnknownMemberId);
         }
         self.validate_member(&sync.member.member, sync.member.instance.as_ref())?;
-        if sync.member.generation != self.generation {
+        if !self.is_current(sync.member.generation) {
             return Err(ErrorCode::IllegalGeneration);
         }
         let differs = |theirs: Option<&str>, ours: Option<&str>| {

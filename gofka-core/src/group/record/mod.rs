@@ -2,13 +2,18 @@
 //! version prefix, and no value for a tombstone.
 //!
 //! Written by the coordinator's runtime when it appends, read when it loads. Layouts follow Kafka
-//! 4.3's message definitions of the group coordinator.
+//! 4.4's message definitions of the group coordinator.
 
+mod consumer;
 mod group_metadata;
 mod offset_commit;
 
 use bytes::Bytes;
 
+pub use consumer::{
+    ClassicDetails, ConsumerRecord, CurrentAssignment, GroupEpoch, HeldPartitions, MemberState,
+    ResolvedPattern, Subscription, TargetEpoch,
+};
 pub use group_metadata::{GroupMetadata, MemberMetadata};
 pub use offset_commit::CommittedOffset;
 
@@ -42,6 +47,13 @@ pub enum GroupRecord {
         /// Its members and assignment; `None` removes it.
         value: Option<GroupMetadata>,
     },
+    /// A part of a consumer group has changed, or was removed.
+    Consumer {
+        /// Which group.
+        group: GroupId,
+        /// The part.
+        part: ConsumerRecord,
+    },
 }
 
 impl GroupRecord {
@@ -49,7 +61,9 @@ impl GroupRecord {
     #[must_use]
     pub fn group(&self) -> &GroupId {
         match self {
-            Self::Offset { group, .. } | Self::Group { group, .. } => group,
+            Self::Offset { group, .. }
+            | Self::Group { group, .. }
+            | Self::Consumer { group, .. } => group,
         }
     }
 }
@@ -70,11 +84,11 @@ impl LogRecord for GroupRecord {
                 key.string(group.as_str());
                 (key.finish(), value.as_ref().map(GroupMetadata::encode))
             }
+            Self::Consumer { group, part } => part.encode(group),
         }
     }
 
-    /// Records of consumer, share and streams groups (types 3 and up), which are not served, are
-    /// [`Decoded::Other`].
+    /// Records of share and streams groups, which are not served, are [`Decoded::Other`].
     fn decode(key: Option<&[u8]>, value: Option<&[u8]>) -> Result<Decoded<Self>, RecordError> {
         let mut key = Reader::new(key.ok_or(RecordError::NoKey)?);
         let record_type = key.i16()?;
@@ -88,6 +102,10 @@ impl LogRecord for GroupRecord {
             TYPE_GROUP => Self::Group {
                 group: GroupId::new(key.string()?),
                 value: value.map(GroupMetadata::decode).transpose()?,
+            },
+            other if consumer::TYPES.contains(&other) => Self::Consumer {
+                group: GroupId::new(key.string()?),
+                part: ConsumerRecord::decode(other, &mut key, value)?,
             },
             other => return Ok(Decoded::Other(other)),
         };
@@ -124,7 +142,7 @@ mod tests {
 
     #[test]
     fn types_of_other_groups_are_told_apart_from_damage() {
-        for record_type in 3..24_i16 {
+        for record_type in (9..16).chain(17..24_i16) {
             let key = [&record_type.to_be_bytes()[..], b"\x00\x01g"].concat();
             assert_eq!(GroupRecord::decode(Some(&key), None), Ok(Decoded::Other(record_type)));
         }

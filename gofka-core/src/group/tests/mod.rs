@@ -1,5 +1,6 @@
 //! Tests of the group state machine through its commands, with a runtime that appends at once.
 
+mod consumer;
 mod expiry;
 mod membership;
 mod offsets;
@@ -60,6 +61,9 @@ impl World {
             assert_eq!(earlier, None, "a request was answered twice");
         }
         self.events.extend(step.events);
+        if let Some(step) = self.shard.proceed(self.now) {
+            self.settle(step);
+        }
     }
 
     fn send(&mut self, command: Command) -> ReplyTo {
@@ -186,7 +190,8 @@ impl World {
 
     fn committed(&mut self, topic: &str) -> Option<i64> {
         let topics = Some(vec![(TopicName::new(topic), vec![(PartitionIndex(0), ())])]);
-        let fetch = Fetch { group: GroupId::new(GROUP), topics, require_stable: true };
+        let fetch =
+            Fetch { group: GroupId::new(GROUP), member: None, topics, require_stable: true };
         match self.ask(Command::Fetch(fetch)) {
             Reply::Fetch(topics) => match &topics[0].1[0].1 {
                 FetchedOffset::Committed(committed) => Some(committed.offset.0),
@@ -302,6 +307,7 @@ fn commit(member: MemberOf, topic: &str, offset: i64) -> Commit {
     Commit {
         member,
         transaction: None,
+        knows_member_epochs: true,
         retention_ms: None,
         topics: vec![(TopicName::new(topic), vec![(PartitionIndex(0), offset)])],
     }

@@ -8,9 +8,9 @@ use super::recorder::Change;
 
 /// Counts, logs and remembers; on the thread that made it happen.
 pub(super) fn report(watch: &Watch, now: TimestampMs, events: Vec<Event>) {
-    let Watch { metrics, consumers, recorder } = watch;
+    let Watch { metrics, consumers, recorder, .. } = watch;
     let note = |group: &GroupId, generation: Generation, reason, detail| {
-        let change = Change { time_ms: now.0, generation: generation.0, reason, detail };
+        let change = Change::new(now, generation, reason, detail);
         recorder.note(group, change);
     };
     let begins = events.iter().any(|event| matches!(event, Event::Rebalance { .. }));
@@ -28,12 +28,16 @@ pub(super) fn report(watch: &Watch, now: TimestampMs, events: Vec<Event>) {
             Event::Joined { group, generation, members } => {
                 tracing::info!(%group, %generation, members, "group reached a generation");
             }
+            Event::Assigned { group, epoch, assignor, moved, moves } => {
+                tracing::info!(%group, %epoch, assignor, moved, "group has new targets");
+                recorder.note_moves(&group, moved, &moves);
+            }
             Event::MemberRemoved { group, member, reason, detail } => {
                 let reason = reason.label();
                 tracing::info!(%group, %member, reason, detail, "member left the group");
                 if !begins {
                     let detail = format!("{member} {detail}").trim().to_owned();
-                    let change = Change { time_ms: now.0, generation: 0, reason, detail };
+                    let change = Change::new(now, Generation(0), reason, detail);
                     recorder.note_more(&group, change);
                 }
             }

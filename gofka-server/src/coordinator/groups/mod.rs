@@ -1,4 +1,4 @@
-//! The group coordinator: classic groups and their offsets, in `__consumer_offsets`.
+//! The group coordinator: groups of all types and their offsets, in `__consumer_offsets`.
 //!
 //! Called by the handlers of the group APIs, and by fetches, which name no group.
 
@@ -6,6 +6,7 @@ mod consumers;
 mod events;
 mod recorder;
 mod settings;
+mod view;
 
 use std::collections::BTreeMap;
 use std::net::IpAddr;
@@ -18,16 +19,19 @@ use gofka_core::group::{
 };
 use gofka_core::ids::{Offset, PartitionIndex, TopicName};
 use gofka_core::time::{Now, TimestampMs};
+use gofka_raft::MetadataImage;
 use gofka_storage::VerificationGuard;
 
 use consumers::{Consumers, Members};
 pub use recorder::Change;
 use recorder::Recorder;
+pub use view::View;
+use view::Views;
 
 use super::coordinator_type::{CoordinatorType, DeletedTopics};
 use super::settings::TopicSettings;
 use super::shard::ShardRuntime;
-use super::{Coordinator, Pending};
+use super::{Coordinator, CoordinatorOptions, Pending};
 use crate::metrics::Metrics;
 use crate::partition::{Appended, Ended, Partition};
 
@@ -36,7 +40,8 @@ pub type GroupCoordinator = Coordinator<Shard>;
 /// The reply to a command about a group.
 pub type PendingGroupReply = Pending<Shard>;
 
-/// What is kept of groups beside their state: metrics, and why they rebalanced.
+/// What is kept of groups beside their state: metrics, why they rebalanced, and what they know
+/// of the cluster.
 #[derive(Debug)]
 pub struct Watch {
     metrics: Arc<Metrics>,
@@ -44,12 +49,20 @@ pub struct Watch {
     consumers: Consumers,
     /// Why groups rebalanced.
     recorder: Recorder,
+    views: Views,
 }
 
 impl Watch {
-    /// Counts in `metrics`.
-    pub fn new(metrics: Arc<Metrics>) -> Self {
-        Self { metrics, consumers: Consumers::default(), recorder: Recorder::default() }
+    /// For the coordinator that is started with `options`.
+    pub fn new(options: &CoordinatorOptions) -> Self {
+        let image = options.controller.image();
+        settings::warn_of_unknown(&image.broker_layers(options.node, &options.fixed));
+        Self {
+            metrics: options.metrics.clone(),
+            consumers: Consumers::default(),
+            recorder: Recorder::default(),
+            views: Views::new(options.node, options.fixed.clone(), image),
+        }
     }
 }
 
@@ -70,6 +83,10 @@ impl CoordinatorType for Shard {
 
     fn only_writes(command: &Command) -> bool {
         command.only_writes()
+    }
+
+    fn follow(watch: &Watch, image: &Arc<MetadataImage>) -> Option<Command> {
+        Some(Command::Cluster(watch.views.of(image)))
     }
 
     fn forget(topics: DeletedTopics) -> Option<Command> {
@@ -98,6 +115,11 @@ impl Coordinator<Shard> {
     /// The partition that keeps `group`, if that is coordinated here.
     pub fn partition_here(&self, group: &GroupId) -> Result<Arc<Partition>, ErrorCode> {
         self.shard_of(group.as_str()).map(|shard| shard.partition().clone())
+    }
+
+    /// The cluster as it is now, for a command that depends on it.
+    pub fn view(&self) -> Arc<View> {
+        self.reporter().views.of(&self.inner.options.controller.image())
     }
 
     /// Decides a commit in a transaction, unless that has ended since it was `seen`.
@@ -151,7 +173,7 @@ fn metrics_of(group: GroupSummary<'_>) -> GroupMetrics {
     GroupMetrics {
         last_commit: stored.map(|stored| stored.committed.committed_at).max(),
         group: group.group.clone(),
-        state: group.state.name(),
+        state: group.state,
         members: group.members,
         clients: group.clients,
         offsets: group.offsets.into_iter().flatten().flat_map(offsets_of).collect(),

@@ -5,7 +5,9 @@
 
 use std::collections::{BTreeMap, VecDeque};
 
-use gofka_core::group::GroupId;
+use gofka_core::group::reply::Move;
+use gofka_core::group::{Generation, GroupId, MemberId};
+use gofka_core::time::TimestampMs;
 use parking_lot::Mutex;
 use serde::Serialize;
 
@@ -15,6 +17,9 @@ const CHANGES_MAX: usize = 32;
 const GROUPS_MAX: usize = 1_000;
 /// Clients give reasons of their own, which may be long.
 const DETAIL_CHARS_MAX: usize = 300;
+
+/// Partitions that are remembered of each group as having moved; the oldest ones make room.
+const MOVES_MAX: usize = 128;
 
 /// Something that changed who reads what.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
@@ -27,6 +32,34 @@ pub struct Change {
     pub reason: &'static str,
     /// Who, and why in the client's words.
     pub detail: String,
+    /// How many partitions the broker's assignor has moved for it, and for the changes just before.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub moved: Option<usize>,
+    /// Some of these.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub moves: Vec<Moved>,
+}
+
+/// A partition that has changed hands.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize)]
+pub struct Moved {
+    topic: String,
+    partition: i32,
+    /// None where nobody had it, or who had it has gone.
+    from: Option<String>,
+    to: Option<String>,
+}
+
+impl Change {
+    pub(super) fn new(
+        time: TimestampMs,
+        generation: Generation,
+        reason: &'static str,
+        detail: String,
+    ) -> Self {
+        let (time_ms, generation) = (time.0, generation.0);
+        Self { time_ms, generation, reason, detail, moved: None, moves: Vec::new() }
+    }
 }
 
 /// The last changes of the groups that this node coordinates.
@@ -58,6 +91,27 @@ impl Recorder {
         self.note(group, Change { generation: last.unwrap_or(change.generation), ..change });
     }
 
+    /// Notes what the last change has led to.
+    pub(super) fn note_moves(&self, group: &GroupId, moved: usize, moves: &[Move]) {
+        let mut groups = self.0.lock();
+        let Some(changes) = groups.get_mut(group) else { return };
+        let Some(last) = changes.back_mut() else { return };
+        let id = |id: &MemberId| id.as_str().chars().take(DETAIL_CHARS_MAX / 2).collect();
+        let told = moves.iter().map(|Move { partition, from, to }| Moved {
+            topic: partition.topic.to_string(),
+            partition: partition.partition.0,
+            from: from.as_ref().map(id),
+            to: to.as_ref().map(id),
+        });
+        (last.moved, last.moves) = (Some(moved), told.collect());
+        let mut room = MOVES_MAX;
+        for change in changes.iter_mut().rev() {
+            change.moves.truncate(room);
+            change.moves.shrink_to_fit();
+            room -= change.moves.len();
+        }
+    }
+
     pub(super) fn forget(&self, group: &GroupId) {
         self.0.lock().remove(group);
     }
@@ -73,7 +127,7 @@ mod tests {
     use super::*;
 
     fn change(time_ms: i64) -> Change {
-        Change { time_ms, generation: 1, reason: "member_left", detail: "é".repeat(1_000) }
+        Change::new(TimestampMs(time_ms), Generation(1), "member_left", "é".repeat(1_000))
     }
 
     #[test]

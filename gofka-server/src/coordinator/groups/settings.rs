@@ -3,10 +3,14 @@
 use std::time::Duration;
 
 use gofka_core::config::ConfigLayers;
-use gofka_core::group::GroupSettings;
+use gofka_core::group::assignor::Assignor;
+use gofka_core::group::{GroupSettings, MigrationPolicy};
 use gofka_core::record::Compression;
 
 use crate::coordinator::settings::{TopicSettings, millis, number};
+
+const ASSIGNORS: &str = "group.consumer.assignors";
+const MIGRATION: &str = "group.consumer.migration.policy";
 
 /// How `__consumer_offsets` is made and written.
 pub(super) fn topic(layers: &ConfigLayers<'_>) -> TopicSettings {
@@ -30,6 +34,9 @@ pub(super) fn limits(layers: &ConfigLayers<'_>, record_bytes_max: usize) -> Grou
     let delay: i64 = number(layers, "group.initial.rebalance.delay.ms");
     let retention_minutes: i64 = number(layers, "offsets.retention.minutes");
     let metadata_max: i64 = number(layers, "offset.metadata.max.bytes");
+    let usual = GroupSettings::default();
+    let text = |name| layers.broker_value(name).unwrap_or_default();
+    let assignors: Vec<Assignor> = names(&text(ASSIGNORS)).filter_map(Assignor::named).collect();
     GroupSettings {
         session_timeout_min_ms: number(layers, "group.min.session.timeout.ms"),
         session_timeout_max_ms: number(layers, "group.max.session.timeout.ms"),
@@ -38,7 +45,29 @@ pub(super) fn limits(layers: &ConfigLayers<'_>, record_bytes_max: usize) -> Grou
         offset_metadata_max: usize::try_from(metadata_max).unwrap_or(0),
         offsets_retention_ms: retention_minutes.saturating_mul(60_000),
         record_bytes_max,
+        consumer_members_max: number(layers, "group.consumer.max.size"),
+        assignors: if assignors.is_empty() { usual.assignors } else { assignors },
+        migration: MigrationPolicy::named(&text(MIGRATION)).unwrap_or(usual.migration),
     }
+}
+
+/// Names the values that [`limits`] passes over. They end no start, as they never did.
+pub(super) fn warn_of_unknown(layers: &ConfigLayers<'_>) {
+    let text = |name| layers.broker_value(name).unwrap_or_default();
+    for name in names(&text(ASSIGNORS)).filter(|name| Assignor::named(name).is_none()) {
+        tracing::warn!("{ASSIGNORS}: {name} is left out; there are uniform and range");
+    }
+    let policy = text(MIGRATION);
+    if MigrationPolicy::named(&policy).is_none() {
+        tracing::warn!(
+            "{MIGRATION}: {policy} is none of bidirectional, upgrade, downgrade and disabled; \
+             the first one holds"
+        );
+    }
+}
+
+fn names(list: &str) -> impl Iterator<Item = &str> {
+    list.split(',').map(str::trim).filter(|name| !name.is_empty())
 }
 
 fn codec(number: i16) -> Compression {
@@ -72,6 +101,8 @@ mod tests {
     fn what_is_set_is_taken() {
         let set = [
             ("group.max.size", "7"),
+            (ASSIGNORS, "com.example.Own, range"),
+            (MIGRATION, "Upgrade"),
             ("group.initial.rebalance.delay.ms", "3000"),
             ("offsets.retention.minutes", "1"),
             ("offsets.topic.compression.codec", "4"),
@@ -80,6 +111,8 @@ mod tests {
         assert_eq!((groups.members_max, groups.record_bytes_max), (7, 5));
         assert_eq!(groups.initial_rebalance_delay, Duration::from_secs(3));
         assert_eq!(groups.offsets_retention_ms, 60_000);
+        assert_eq!(groups.assignors, [Assignor::Range]);
+        assert_eq!(groups.migration, MigrationPolicy::Upgrade);
         assert_eq!(resolved(&set, topic).compression, Compression::Zstd);
     }
 }

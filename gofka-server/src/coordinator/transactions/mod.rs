@@ -97,7 +97,7 @@ impl Coordinator<Shard> {
         groups: GroupCoordinator,
         options: CoordinatorOptions,
         links: Arc<dyn Links>,
-        image: &MetadataImage,
+        image: &Arc<MetadataImage>,
     ) -> Self {
         let layers = image.broker_layers(options.node, &options.fixed);
         let reporter = TransactionReporter {

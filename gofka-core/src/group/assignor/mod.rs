@@ -1,0 +1,82 @@
+//! The assignors of consumer groups: who is to read which partition.
+//!
+//! Called when a group needs new targets. Both work in the same way: topics are put into pools that
+//! have the same subscribers, the assignor says how many of a pool's partitions each member gets,
+//! and `placement` says which. Balance comes before racks, and racks before keeping what one has.
+//!
+//! The same members, topics and earlier targets give the same result.
+
+mod placement;
+mod range;
+#[cfg(test)]
+mod tests;
+mod uniform;
+
+use std::collections::BTreeSet;
+
+use super::cluster::{ClusterView, TopicShape};
+use super::ids::{Assignment, InstanceId};
+
+/// An assignor that the broker has.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Assignor {
+    /// All members get about as many partitions, and as few as possible move.
+    Uniform,
+    /// Each topic is cut into ranges: partitions with the same number go to the same member.
+    Range,
+}
+
+/// A member as an assignor sees it.
+#[derive(Debug)]
+pub(super) struct Candidate<'a> {
+    pub(super) instance: Option<&'a InstanceId>,
+    pub(super) rack: Option<&'a str>,
+    /// Its topics, by their places in the list of all.
+    pub(super) topics: BTreeSet<usize>,
+    /// Its target until now.
+    pub(super) before: &'a Assignment,
+}
+
+impl Assignor {
+    /// The assignor that has this name, or whose class in Kafka has.
+    #[must_use]
+    pub fn named(name: &str) -> Option<Self> {
+        match name.strip_prefix("org.apache.kafka.coordinator.group.assignor.").unwrap_or(name) {
+            "uniform" | "UniformAssignor" => Some(Self::Uniform),
+            "range" | "RangeAssignor" => Some(Self::Range),
+            _ => None,
+        }
+    }
+
+    /// What clients call it.
+    #[must_use]
+    pub const fn name(self) -> &'static str {
+        match self {
+            Self::Uniform => "uniform",
+            Self::Range => "range",
+        }
+    }
+
+    /// The target of each member, in their order.
+    pub(super) fn assign(
+        self,
+        members: &[Candidate<'_>],
+        topics: &[TopicShape],
+        cluster: &dyn ClusterView,
+    ) -> Vec<Assignment> {
+        let mut subscribers = vec![Vec::new(); topics.len()];
+        for (number, member) in members.iter().enumerate() {
+            for topic in &member.topics {
+                subscribers[*topic].push(number);
+            }
+        }
+        let topics = topics.iter().copied().zip(subscribers).filter(|(_, it)| !it.is_empty());
+        match self {
+            Self::Uniform => uniform::assign(members, topics.collect(), cluster),
+            Self::Range => range::assign(members, topics.collect(), cluster),
+        }
+    }
+}
+
+/// Topics, each with its subscribers by their places in the list of members.
+type Subscribed = Vec<(TopicShape, Vec<usize>)>;

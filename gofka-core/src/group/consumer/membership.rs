@@ -1,0 +1,203 @@
+//! Who is in a consumer group: members of either protocol come, change, fall silent and go.
+//!
+//! Called by the handlers beside it, and by `Shard` when a timer fires.
+
+use std::sync::Arc;
+
+use super::state::{Member, Named};
+use super::{Decider, FollowUp};
+use crate::error::{ApiError, ErrorCode};
+use crate::group::classic::millis;
+use crate::group::command::Matched;
+use crate::group::ids::{Generation, InstanceId, MemberId};
+use crate::group::record::{
+    ConsumerRecord, CurrentAssignment, MemberState, Subscription, TargetEpoch,
+};
+use crate::group::reply::{Event, RebalanceReason};
+use crate::group::timer::Timer;
+
+/// A member as its request has it.
+pub(super) struct Update<'a> {
+    pub(super) id: &'a MemberId,
+    /// The member that it was until now: itself, or an earlier one of its instance.
+    pub(super) former: Option<Named<'a>>,
+    /// Whether it takes over from `former`, and begins with epoch 0.
+    pub(super) replaces: bool,
+    pub(super) subscription: Subscription,
+    pub(super) matched: Option<&'a Matched>,
+}
+
+impl Decider<'_> {
+    /// Refuses a further member where the group is full.
+    pub(super) fn check_room(
+        &self,
+        id: &MemberId,
+        instance: Option<&InstanceId>,
+    ) -> Result<(), ApiError> {
+        let most = self.settings.consumer_members_max;
+        let is_known = self.group.members.contains_key(id)
+            || instance.is_some_and(|instance| self.group.instance(instance).is_some());
+        if is_known || self.group.members.len() < most {
+            return Ok(());
+        }
+        let text =
+            format!("The group has {most} members, as many as group.consumer.max.size allows");
+        Err(ApiError::new(ErrorCode::GroupMaxSizeReached, text))
+    }
+
+    /// Writes what is new of a member, or nothing if it is refused. Whether it subscribes to other
+    /// topics than before.
+    pub(super) fn update_member(&mut self, update: Update<'_>) -> Result<bool, ApiError> {
+        let Update { id, former, replaces, subscription, matched } = update;
+        let before = former.map(|(_, member)| &member.subscription);
+        let subscription = Arc::new(subscription);
+        let is_changed = replaces || before != Some(&subscription);
+        let record = ConsumerRecord::Member(id.clone(), Some(subscription.clone()));
+        if is_changed && !self.fits(&record) {
+            let text = "The subscription is larger than max.message.bytes of __consumer_offsets";
+            return Err(ApiError::new(ErrorCode::InvalidRequest, text));
+        }
+        let former_id = former.map_or(id, |(id, _)| id);
+        let matches_others = self.update_sight((former_id, id), &subscription.pattern, matched)?;
+        match former.filter(|_| replaces) {
+            Some((former_id, member)) => self.replace_member((former_id, member), id, record),
+            None if is_changed => self.record(record),
+            None => {}
+        }
+        let Some(before) = before else {
+            // Who subscribes to nothing changes nothing for the others, but for its vote.
+            let matters = !subscription.topics.is_empty()
+                || !subscription.pattern.is_empty()
+                || subscription.assignor.is_some();
+            if matters {
+                self.raise_epoch(RebalanceReason::MemberJoined, who(id, &subscription));
+            }
+            return Ok(true);
+        };
+        let resubscribes =
+            before.topics != subscription.topics || before.pattern != subscription.pattern;
+        let prefers_others =
+            before.assignor != subscription.assignor || before.rack != subscription.rack;
+        if resubscribes || prefers_others {
+            self.raise_epoch(RebalanceReason::MemberUpdated, who(id, &subscription));
+        } else if matches_others {
+            let detail = format!("those that match {}", subscription.pattern);
+            self.raise_epoch(RebalanceReason::TopicsChanged, detail);
+        }
+        if before.pattern != subscription.pattern {
+            self.then(FollowUp::Tidy);
+        }
+        Ok(resubscribes || matches_others)
+    }
+
+    /// A static member's new incarnation gets all that the former one had.
+    fn replace_member(
+        &mut self,
+        (former_id, former): Named<'_>,
+        id: &MemberId,
+        subscription: ConsumerRecord,
+    ) {
+        self.forget_member(former_id);
+        self.record(subscription);
+        self.record(ConsumerRecord::Target(id.clone(), Some(self.group.target(former_id).clone())));
+        let (epoch, previous_epoch) = (Generation::JOIN, Generation::JOIN);
+        let current = CurrentAssignment { epoch, previous_epoch, ..former.current.clone() };
+        self.record(ConsumerRecord::Current(id.clone(), Some(current)));
+        let (group, generation) = (self.id.clone(), self.group.epoch());
+        let detail = format!("{id} for {former_id}");
+        self.step.events.push(Event::Replaced { group, generation, detail });
+    }
+
+    /// A member is gone, and its partitions are free.
+    pub(super) fn remove_member(&mut self, id: &MemberId, reason: RebalanceReason, detail: String) {
+        let Some(member) = self.group.members.get(id) else { return };
+        self.forget_member(id);
+        self.live.sights.remove(id);
+        self.raise_epoch(reason, who(id, &member.subscription));
+        let (group, member) = (self.id.clone(), id.clone());
+        self.step.events.push(Event::MemberRemoved { group, member, reason, detail });
+        let is_due = |(id, next): &(_, _)| id == self.id && matches!(next, FollowUp::Tidy);
+        if !self.follow_ups.back().is_some_and(is_due) {
+            self.then(FollowUp::Tidy);
+        }
+    }
+
+    fn forget_member(&mut self, id: &MemberId) {
+        self.record(ConsumerRecord::Current(id.clone(), None));
+        self.record(ConsumerRecord::Target(id.clone(), None));
+        self.record(ConsumerRecord::Member(id.clone(), None));
+        self.timers.cancel(&Timer::Session(self.id.clone(), id.clone()));
+        self.end_deadline(id);
+    }
+
+    /// Forgets expressions that nobody has any more. An empty group has nothing to assign, and
+    /// remembers since when it is empty.
+    pub(super) fn tidy(&mut self) {
+        let group = self.group;
+        for pattern in group.patterns.keys() {
+            if group.members.values().all(|member| member.subscription.pattern != *pattern) {
+                self.record(ConsumerRecord::Pattern(pattern.clone(), None));
+            }
+        }
+        if group.is_empty() && group.needs_assignment() {
+            let since = TargetEpoch { epoch: group.epoch(), at: self.now.wall };
+            self.record(ConsumerRecord::TargetEpoch(Some(since)));
+        }
+    }
+
+    /// The member was heard.
+    pub(super) fn start_session(&mut self, id: &MemberId, subscription: &Subscription) {
+        let length = match &subscription.classic {
+            Some(classic) => millis(classic.session_timeout_ms),
+            None => self.duration("group.consumer.session.timeout.ms"),
+        };
+        let timer = Timer::Session(self.id.clone(), id.clone());
+        self.timers.schedule(timer, self.now.monotonic, length);
+    }
+
+    /// The member was told to do something, for which it has its rebalance timeout from the first
+    /// time on.
+    pub(super) fn start_deadline(&mut self, id: &MemberId, subscription: &Subscription) {
+        let timer = Timer::Rebalance(self.id.clone(), id.clone());
+        if !self.timers.is_set(&timer) {
+            let length = millis(subscription.rebalance_timeout_ms);
+            self.timers.schedule(timer, self.now.monotonic, length);
+        }
+    }
+
+    pub(super) fn end_deadline(&mut self, id: &MemberId) {
+        self.timers.cancel(&Timer::Rebalance(self.id.clone(), id.clone()));
+    }
+
+    /// Sessions and deadlines begin anew, in a group that was loaded or could not be heard.
+    pub(super) fn resume(&mut self) {
+        let group = self.group;
+        for (id, member) in &group.members {
+            self.start_session(id, &member.subscription);
+            self.end_deadline(id);
+            let owes = member.current.state == MemberState::Unrevoked;
+            if owes && !member.is_classic() && member.current.epoch != Generation::AWAY {
+                self.start_deadline(id, &member.subscription);
+            }
+        }
+    }
+
+    pub(in crate::group) fn on_timer(&mut self, timer: &Timer) {
+        let (id, reason) = match timer {
+            Timer::Session(_, id) => (id, RebalanceReason::SessionExpired),
+            Timer::Rebalance(_, id)
+                if self.group.members.get(id).is_some_and(Member::is_classic) =>
+            {
+                (id, RebalanceReason::JoinExpired)
+            }
+            Timer::Rebalance(_, id) => (id, RebalanceReason::RevocationExpired),
+            Timer::Join(_) | Timer::Sync(_) => return,
+        };
+        self.remove_member(id, reason, String::new());
+    }
+}
+
+/// A member for people: the ids that clients make say nothing.
+fn who(id: &MemberId, subscription: &Subscription) -> String {
+    format!("{id}; client {} at {}", subscription.client_id, subscription.client_host)
+}

@@ -1,0 +1,161 @@
+//! The members' targets: made anew when the group's epoch has risen, or its topics have changed.
+//!
+//! Called before each answer to a member. Assignors run under the shard's lock, so that a group
+//! gets new targets the more rarely the larger it is.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::hash::{DefaultHasher, Hash, Hasher};
+use std::time::Duration;
+
+use super::Decider;
+use crate::group::assignor::{Assignor, Candidate};
+use crate::group::cluster::TopicShape;
+use crate::group::ids::{Assignment, Generation, MemberId, TopicIdPartition};
+use crate::group::record::{ConsumerRecord, GroupEpoch, TargetEpoch};
+use crate::group::reply::{Event, Move, RebalanceReason};
+use crate::ids::{PartitionIndex, TopicName, TopicPartition};
+
+/// The pause after an assignment, for each partition and each topic of a member in it.
+const PAUSE_PER_ITEM: Duration = Duration::from_micros(20);
+
+/// Of the partitions that move with one assignment, so many are told by name.
+const MOVES_TOLD: usize = 64;
+
+type Topics<'a> = BTreeMap<&'a TopicName, TopicShape>;
+
+impl<'a> Decider<'a> {
+    pub(super) fn assign(&mut self) {
+        let is_compared = self.live.compared_with == Some(self.cluster.version());
+        let mut needs_assignment = self.group.needs_assignment();
+        if (is_compared && !needs_assignment) || (needs_assignment && self.pauses()) {
+            return;
+        }
+        let topics = self.topics();
+        let mut epoch = self.group.epoch();
+        let topics_hash = self.hash(&topics);
+        self.live.compared_with = Some(self.cluster.version());
+        if topics_hash != self.group.epoch.topics_hash {
+            if !needs_assignment {
+                self.raise_epoch(RebalanceReason::TopicsChanged, String::new());
+                (epoch, needs_assignment) = (epoch.next(), true);
+            }
+            self.record(ConsumerRecord::Epoch(Some(GroupEpoch { epoch, topics_hash })));
+        }
+        if needs_assignment && !self.pauses() {
+            self.make_targets(epoch, &topics);
+        }
+    }
+
+    fn pauses(&self) -> bool {
+        let wanted = self.duration("group.consumer.assignment.interval.ms");
+        let is_recent =
+            |(at, least): (_, Duration)| self.now.monotonic.since(at) < least.max(wanted);
+        self.live.assigned.is_some_and(is_recent)
+    }
+
+    /// The topics that members subscribe to, and that exist.
+    fn topics(&self) -> Topics<'a> {
+        let members = self.group.members.iter();
+        let names: BTreeSet<&TopicName> =
+            members.flat_map(|(id, member)| self.topics_of(id, &member.subscription)).collect();
+        names.into_iter().filter_map(|name| Some((name, self.cluster.topic(name)?))).collect()
+    }
+
+    /// Of all in `topics` that an assignor goes by. Another release may hash in another way, which
+    /// costs a group one more epoch, in which nothing moves.
+    fn hash(&self, topics: &Topics<'_>) -> i64 {
+        if topics.is_empty() {
+            return 0;
+        }
+        let has_racks = self.group.members.values().any(|it| it.subscription.rack.is_some());
+        let mut hasher = DefaultHasher::new();
+        for topic in topics.values() {
+            topic.hash(&mut hasher);
+            for index in
+                (0..).map(PartitionIndex).take(if has_racks { topic.partitions } else { 0 })
+            {
+                let mut racks = self.cluster.racks(TopicIdPartition { topic: topic.id, index });
+                racks.sort_unstable();
+                racks.hash(&mut hasher);
+            }
+        }
+        hasher.finish().cast_signed()
+    }
+
+    fn make_targets(&mut self, epoch: Generation, topics: &Topics<'_>) {
+        let group = self.group;
+        let shapes: Vec<TopicShape> = topics.values().copied().collect();
+        let numbers: BTreeMap<&TopicName, usize> = topics.keys().copied().zip(0..).collect();
+        let candidates = group.members.iter().map(|(id, member)| {
+            let names = self.topics_of(id, &member.subscription);
+            Candidate {
+                instance: member.subscription.instance.as_ref(),
+                rack: member.subscription.rack.as_deref(),
+                topics: names.filter_map(|name| numbers.get(name).copied()).collect(),
+                before: group.target(id),
+            }
+        });
+        let candidates: Vec<Candidate<'_>> = candidates.collect();
+        let assignor = group.assignor(self.settings);
+        let mut targets = assignor.assign(&candidates, &shapes, self.cluster);
+        for (id, target) in group.members.keys().zip(&mut targets) {
+            self.cut_to_size(epoch, id, target);
+        }
+        self.tell_moves(epoch, assignor, &targets);
+        for (id, target) in group.members.keys().zip(targets) {
+            if group.targets.get(id) != Some(&target) {
+                self.record(ConsumerRecord::Target(id.clone(), Some(target)));
+            }
+        }
+        self.record(ConsumerRecord::TargetEpoch(Some(TargetEpoch { epoch, at: self.now.wall })));
+        let items = candidates.iter().map(|it| 1 + it.topics.len()).sum::<usize>()
+            + shapes.iter().map(|topic| topic.partitions).sum::<usize>();
+        let pause = PAUSE_PER_ITEM * u32::try_from(items).unwrap_or(u32::MAX);
+        // The clock counts whole milliseconds: a small group does not wait for the next one.
+        let pause = Duration::from_millis(u64::try_from(pause.as_millis()).unwrap_or(u64::MAX));
+        self.live.assigned = Some((self.now.monotonic, pause));
+        self.live.changed_at = Some(self.now.monotonic);
+    }
+
+    /// Leaves out what the record of one member has no room for: more than 100,000 partitions.
+    fn cut_to_size(&mut self, generation: Generation, id: &MemberId, target: &mut Assignment) {
+        /// A partition with its epoch; a topic that is both kept and given up.
+        const PARTITION_BYTES: usize = 8;
+        const TOPIC_BYTES: usize = 60;
+        let room = self.settings.record_bytes_max.saturating_sub(self.id.as_str().len());
+        let mut room = room.saturating_sub(id.as_str().len());
+        let mut last = None;
+        let too_many = target.iter().copied().find(|partition| {
+            let is_first = last.replace(partition.topic) != Some(partition.topic);
+            let left = room.checked_sub(PARTITION_BYTES + if is_first { TOPIC_BYTES } else { 0 });
+            room = left.unwrap_or(0);
+            left.is_none()
+        });
+        if let Some(from) = too_many {
+            let unread = target.split_off(&from).len();
+            let detail = format!("{unread} partitions of {id} wait for more members");
+            let (group, reason) = (self.id.clone(), RebalanceReason::AssignmentTooLarge);
+            self.step.events.push(Event::Rebalance { group, generation, reason, detail });
+        }
+    }
+
+    fn tell_moves(&mut self, epoch: Generation, assignor: Assignor, targets: &[Assignment]) {
+        let mut changes: BTreeMap<TopicIdPartition, [Option<&MemberId>; 2]> = BTreeMap::new();
+        for (id, now) in self.group.members.keys().zip(targets) {
+            let before = self.group.target(id);
+            for (side, (these, others)) in [(before, now), (now, before)].into_iter().enumerate() {
+                for partition in these.difference(others) {
+                    changes.entry(*partition).or_default()[side] = Some(id);
+                }
+            }
+        }
+        let moves = changes.iter().filter_map(|(partition, [from, to])| {
+            let topic = self.cluster.topic_name(partition.topic)?.clone();
+            let partition = TopicPartition { topic, partition: partition.index };
+            Some(Move { partition, from: from.cloned(), to: to.cloned() })
+        });
+        let (moved, moves) = (changes.len(), moves.take(MOVES_TOLD).collect());
+        let (group, assignor) = (self.id.clone(), assignor.name());
+        self.step.events.push(Event::Assigned { group, epoch, assignor, moved, moves });
+    }
+}
