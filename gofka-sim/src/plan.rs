@@ -36,7 +36,24 @@ pub(crate) struct Plan {
     pub(crate) election_spread: Duration,
     /// How long a sync takes at most.
     pub(crate) sync: Duration,
+    pub(crate) protocol: GroupProtocol,
     pub(crate) mutation: Option<Mutation>,
+}
+
+/// What the members of groups speak.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum GroupProtocol {
+    Classic,
+    Consumer,
+    /// Each chooses whenever it comes, so that its group changes from one to the other.
+    Either,
+}
+
+impl GroupProtocol {
+    /// With how many of a thousand requests a member leaves.
+    pub(crate) fn leaves(self) -> u64 {
+        if self == Self::Classic { 10 } else { 60 }
+    }
 }
 
 impl TopicPlan {
@@ -113,6 +130,8 @@ impl Plan {
             fault_phase: Duration::from_secs(random.between(5, 15)),
             election_spread: Duration::from_millis(if random.below(2) == 0 { 10 } else { 700 }),
             sync: Duration::from_millis(if random.below(3) == 0 { 100 } else { 4 }),
+            protocol: [GroupProtocol::Classic, GroupProtocol::Consumer, GroupProtocol::Either]
+                [random.below(3) as usize],
             mutation,
         }
     }

@@ -23,7 +23,7 @@ impl Invariant for NothingPassedOver {
 
     fn hear(&mut self, fact: &Fact, _history: &History) -> Held {
         match fact {
-            Fact::Owns { client, .. } => {
+            Fact::LooksUp { client } => {
                 self.members.insert(*client);
             }
             Fact::Read { client, partition, from, batches, .. }

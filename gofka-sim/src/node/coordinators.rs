@@ -138,6 +138,19 @@ impl<M: Simulated> Coordinators<M> {
         }
     }
 
+    /// The same for the shard that there is now.
+    pub(super) fn command_now(
+        &mut self,
+        cx: &mut Cx<'_>,
+        replicas: &mut Replicas,
+        partition: PartitionId,
+        command: M::Command,
+    ) {
+        if let Some(epoch) = self.shards.get(&partition).map(|shard| shard.epoch) {
+            self.command(cx, replicas, (partition, epoch), command);
+        }
+    }
+
     /// Whether a shard is in service in this epoch.
     pub(super) fn is_here(&self, (partition, epoch): (PartitionId, LeaderEpoch)) -> bool {
         let shard = self.shards.get(&partition);

@@ -36,6 +36,7 @@ pub(crate) use transactions::home;
 use transactions::{Transactions, Wanted, Writes};
 
 use crate::Mutation;
+use crate::clients::cluster_view;
 use crate::fact::{Fact, Metadata};
 use crate::messages::{Address, Answer, Call, Message, Produce, Reply};
 use crate::quorum::{Member, Message as QuorumMessage, Stored};
@@ -151,6 +152,8 @@ impl Node {
             Message::Look => cx.send(from, Message::Metadata(Rc::clone(&self.image))),
             Message::Group(call, partition, command) => {
                 let replicas = &mut self.broker.replicas;
+                let cluster = group::Command::Cluster(cluster_view(&self.image));
+                self.groups.command_now(cx, replicas, partition, cluster);
                 self.groups.submit(cx, replicas, (from, call), partition, (*command, None));
             }
             Message::GroupWithin(call, partition, within, command) => {

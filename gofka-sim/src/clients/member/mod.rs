@@ -1,26 +1,30 @@
-//! A member of a consumer group: it joins, takes its part of the partitions, reads them from where
-//! the group has got to, and commits how far it is. Now and then it leaves and comes back.
+//! A member of a group: it joins, takes its part of the partitions, reads them from where the group
+//! has got to, and commits how far it is. Now and then it leaves and comes back, in some worlds with
+//! the other protocol. `classic` and `consumer` are how it gets its partitions in each.
+
+mod classic;
+mod consumer;
 
 use std::collections::BTreeMap;
-use std::sync::Arc;
 use std::time::Duration;
 
 use bytes::Bytes;
 use gofka_core::error::ErrorCode;
-use gofka_core::group::command::{
-    Commit, Fetch, Join, Leave, Leaver, MemberOf, OffsetToCommit, Protocol, Sync,
-};
-use gofka_core::group::reply::{FetchedOffset, JoinReply};
+use gofka_core::group::command::{Commit, Fetch, MemberOf, OffsetToCommit};
+use gofka_core::group::reply::FetchedOffset;
 use gofka_core::group::{Command, Generation, GroupId, MemberId, Reply};
 use gofka_core::ids::{LeaderEpoch, Offset, PartitionIndex, TopicName};
 use gofka_core::time::MonotonicMs;
 use gofka_core::topic_name::CONSUMER_OFFSETS;
+
+pub(crate) use consumer::cluster_view;
 
 use super::reading::Reading;
 use super::{ANSWER_LIMIT, Client, View, pause};
 use crate::fact::Fact;
 use crate::messages::{Call, Message, PartitionId};
 use crate::node::Cx;
+use crate::plan::GroupProtocol;
 
 const SESSION_MS: i32 = 1_500;
 const REBALANCE_MS: i32 = 1_000;
@@ -34,15 +38,28 @@ pub(crate) struct Member {
     topic: TopicName,
     view: View,
     phase: Phase,
+    /// Until it starts over.
+    protocol: Protocol,
     id: MemberId,
     generation: Generation,
     /// One request to the coordinator at a time: none overtakes another.
     asked: Option<(Call, MonotonicMs)>,
+    /// That request is a heartbeat of the newer protocol, whose answer may be lost without harm.
+    may_repeat: bool,
     reading: Reading,
     /// What was committed last.
     committed: Vec<(PartitionId, Offset)>,
     word_at: MonotonicMs,
     is_finishing: bool,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+enum Protocol {
+    Classic,
+    /// It is quiet once it is asked to report at the usual interval: its group has settled.
+    Consumer {
+        is_quiet: bool,
+    },
 }
 
 /// What comes next.
@@ -63,9 +80,11 @@ impl Member {
             topic: TopicName::new(topic),
             view,
             phase: Phase::Join,
+            protocol: Protocol::Classic,
             id: MemberId::new(""),
             generation: Generation::NONE,
             asked: None,
+            may_repeat: false,
             reading: Reading::default(),
             committed: Vec::new(),
             word_at: MonotonicMs(0),
@@ -78,6 +97,10 @@ impl Member {
         GroupId::new(self.topic.as_str())
     }
 
+    fn is_classic(&self) -> bool {
+        self.protocol == Protocol::Classic
+    }
+
     fn myself(&self) -> MemberOf {
         let (group, member, generation) = (self.group(), self.id.clone(), self.generation);
         MemberOf { group, member, instance: None, generation }
@@ -85,13 +108,17 @@ impl Member {
 
     fn next_command(&mut self, cx: &mut Cx<'_>) -> Option<Command> {
         Some(match &self.phase {
-            Phase::Join => Command::Join(self.join(cx)),
-            Phase::Sync(assignments) => Command::Sync(Sync {
-                member: self.myself(),
-                protocol_type: None,
-                protocol_name: None,
-                assignments: assignments.clone(),
-            }),
+            Phase::Join => {
+                if self.id.is_empty() {
+                    self.protocol = match cx.plan.protocol {
+                        GroupProtocol::Classic => Protocol::Classic,
+                        GroupProtocol::Either if cx.random.below(2) == 0 => Protocol::Classic,
+                        _ => Protocol::Consumer { is_quiet: false },
+                    };
+                }
+                if self.is_classic() { self.join(cx) } else { self.join_by_heartbeat(cx) }
+            }
+            Phase::Sync(assignments) => self.sync(assignments.clone()),
             Phase::Begin(partitions) => {
                 cx.tell(Fact::LooksUp { client: self.number });
                 let indexes = partitions.iter().map(|partition| (partition.index, ())).collect();
@@ -104,12 +131,11 @@ impl Member {
                 })
             }
             Phase::Work if cx.now.monotonic < self.word_at => return None,
-            Phase::Work if !self.is_finishing && cx.random.permille(10) => {
-                let member = self.id.clone();
-                let leaver = Leaver { member, instance: None, reason: None };
-                let leave = Leave { group: self.group(), members: vec![leaver] };
+            Phase::Work if !self.is_finishing && cx.random.permille(cx.plan.protocol.leaves()) => {
+                let leave =
+                    if self.is_classic() { self.leave() } else { self.heartbeat(Generation::NONE) };
                 self.start_over();
-                Command::Leave(leave)
+                leave
             }
             Phase::Work => {
                 self.word_at = cx.now.monotonic.after(WORD_EVERY);
@@ -117,29 +143,13 @@ impl Member {
                 // Only a heartbeat hears of others that want to join.
                 if is_new && cx.random.below(2) == 0 {
                     Command::Commit(self.commit(cx))
-                } else {
+                } else if self.is_classic() {
                     Command::Heartbeat(self.myself())
+                } else {
+                    self.heartbeat(self.generation)
                 }
             }
         })
-    }
-
-    fn join(&self, cx: &Cx<'_>) -> Join {
-        Join {
-            group: self.group(),
-            member: self.id.clone(),
-            instance: None,
-            protocol_type: Arc::from("consumer"),
-            protocols: vec![Protocol { name: Arc::from("range"), metadata: Bytes::new() }],
-            session_timeout_ms: SESSION_MS,
-            rebalance_timeout_ms: REBALANCE_MS,
-            client_id: Arc::from(self.number.to_string().as_str()),
-            client_host: Arc::from("/"),
-            reason: None,
-            knows_member_id_required: true,
-            knows_skip_assignment: true,
-            fresh: cx.numbers.id(),
-        }
     }
 
     fn commit(&mut self, cx: &mut Cx<'_>) -> Commit {
@@ -179,8 +189,12 @@ impl Member {
 
     fn fail(&mut self, error: ErrorCode) {
         match error {
-            ErrorCode::RebalanceInProgress => self.join_again(),
-            ErrorCode::UnknownMemberId | ErrorCode::IllegalGeneration => self.start_over(),
+            ErrorCode::RebalanceInProgress | ErrorCode::FencedMemberEpoch => self.join_again(),
+            ErrorCode::UnknownMemberId
+            | ErrorCode::IllegalGeneration
+            | ErrorCode::GroupIdNotFound => self.start_over(),
+            // Its next heartbeat brings its epoch.
+            ErrorCode::StaleMemberEpoch => self.committed.clear(),
             _ => self.view.doubt(),
         }
     }
@@ -193,11 +207,14 @@ impl Member {
             }
             Reply::Join(joined) => self.fail(joined.error),
             Reply::Sync(synced) if synced.error == ErrorCode::None => {
-                let (client, generation) = (self.number, self.generation.0);
                 let partitions = self.partitions(&synced.assignment);
-                cx.tell(Fact::Owns { client, generation, partitions: partitions.clone() });
+                self.own(cx, &partitions);
                 self.phase = Phase::Begin(partitions);
             }
+            // The answer to a leave comes when it is somebody else.
+            Reply::ConsumerHeartbeat(_) if self.id.is_empty() => {}
+            Reply::ConsumerHeartbeat(Ok(told)) => self.follow(cx, told),
+            Reply::ConsumerHeartbeat(Err(error)) => self.fail(error.code),
             Reply::Sync(synced) => self.fail(synced.error),
             Reply::Fetch(offsets) => self.begin(cx, offsets),
             Reply::Commit(outcome) => {
@@ -218,26 +235,13 @@ impl Member {
         }
     }
 
-    /// The leader gives the partitions to the members in turn.
-    fn joined(&mut self, joined: JoinReply) {
-        self.generation = joined.generation;
-        let mut given: Vec<(MemberId, Vec<u8>)> =
-            joined.members.into_iter().map(|other| (other.member, Vec::new())).collect();
-        if !given.is_empty() {
-            let count = given.len();
-            for (at, partition) in self.view.partitions(self.topic.as_str()).iter().enumerate() {
-                given[at % count].1.extend(partition.index.0.to_be_bytes());
-            }
+    /// Where a group changes its protocol while it is empty, its generations begin anew, and say
+    /// nothing about who came first: there it is the offsets that show a second owner.
+    fn own(&self, cx: &mut Cx<'_>, partitions: &[PartitionId]) {
+        if cx.plan.protocol != GroupProtocol::Either {
+            let (client, generation) = (self.number, self.generation.0);
+            cx.tell(Fact::Owns { client, generation, partitions: partitions.to_vec() });
         }
-        let given = given.into_iter().map(|(member, indexes)| (member, Bytes::from(indexes)));
-        self.phase = Phase::Sync(given.collect());
-    }
-
-    fn partitions(&mut self, assignment: &[u8]) -> Vec<PartitionId> {
-        let index = |four: &[u8]| four.try_into().map(i32::from_be_bytes).map(PartitionIndex).ok();
-        let given: Vec<_> = assignment.chunks(4).filter_map(index).collect();
-        let all = self.view.partitions(self.topic.as_str());
-        all.into_iter().filter(|partition| given.contains(&partition.index)).collect()
     }
 
     fn begin(
@@ -268,7 +272,9 @@ impl Client for Member {
             // What was asked may still be done: in another generation it would be refused.
             self.asked = None;
             self.view.doubt();
-            self.start_over();
+            if !self.may_repeat {
+                self.start_over();
+            }
         }
         self.reading.read(cx, &mut self.view);
         let partitions = self.view.partitions(CONSUMER_OFFSETS);
@@ -278,7 +284,8 @@ impl Client for Member {
             && let Some((node, _)) = self.view.leader(*partition)
             && let Some(command) = self.next_command(cx)
         {
-            let limit = if self.phase == Phase::Join { JOIN_LIMIT } else { ANSWER_LIMIT };
+            self.may_repeat = matches!(command, Command::ConsumerHeartbeat(_));
+            let limit = if matches!(command, Command::Join(_)) { JOIN_LIMIT } else { ANSWER_LIMIT };
             let call = cx.call();
             self.asked = Some((call, cx.now.monotonic.after(limit)));
             cx.send(node, Message::Group(call, *partition, Box::new(command)));
@@ -306,7 +313,10 @@ impl Client for Member {
 
     fn unfinished(&self) -> Option<String> {
         let has_committed = self.reading.positions() == self.committed;
-        let works = self.phase == Phase::Work && self.reading.is_at_end() && has_committed;
+        let works = self.phase == Phase::Work
+            && self.reading.is_at_end()
+            && has_committed
+            && self.protocol != Protocol::Consumer { is_quiet: false };
         (!works).then(|| format!("member {} is at {:?}", self.number, self.phase))
     }
 }
