@@ -53,7 +53,6 @@ pub const KNOWN_DIFFERENCES: &[KnownDifference] = &[
     known("add-raft-voter/refused", 0..=1, "there, other listener/", JOINS),
     known("api-versions/all", 3..=5, "good/FinalizedFeatures:", UNSERVED_FEATURE),
     known("api-versions/all", 4..=5, "good/SupportedFeatures:", UNSERVED_FEATURE),
-    known("consumer-groups/migration", 1..=1, "old leads/Generation", "a leave is an epoch, too"),
     known("consumer-groups/static", 0..=1, "a joins again/", SAME_MEMBER),
     known("create-topics/one", 5..=7, "new/Topics/0/Configs:", "durability and flush.ms are ours"),
     known("create-topics/doubtful", 7..=7, "collide/", COLLISION),

@@ -41,7 +41,7 @@ pub(super) fn moves(nodes: &mut Nodes, group: &str, output: Output) -> Result<()
     }
     output.print(&list)?;
     if untold > 0 {
-        say(&format!("{untold} more have moved, which the coordinator does not remember"));
+        say(&format!("{untold} more have moved, which the coordinator does not remember or tell"));
     } else if list.is_empty() && output.is_table() {
         say("its coordinator has moved none; in a classic group the members assign them");
     }

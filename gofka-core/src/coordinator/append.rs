@@ -43,7 +43,7 @@ pub(super) fn append<Record: LogRecord>(
     let mut batch = new_batch();
     for record in records {
         let (key, value) = record.encode();
-        let size = key.len() + value.as_ref().map_or(0, Bytes::len) + RECORD_OVERHEAD_MAX;
+        let size = size_in_batch(&key, value.as_ref());
         if batch.bytes + size > limit && batch.bytes > BATCH_HEADER_SIZE {
             let full = std::mem::replace(&mut batch, new_batch());
             first.get_or_insert(log.append(full.builder.build_batch())?);
@@ -52,6 +52,16 @@ pub(super) fn append<Record: LogRecord>(
     }
     let last = log.append(batch.builder.build_batch())?;
     Ok(first.unwrap_or(last))
+}
+
+/// The most that `records` take of one batch, beside its header.
+pub(crate) fn batch_bytes<Record: LogRecord>(records: &[Record]) -> usize {
+    let encoded = records.iter().map(Record::encode);
+    encoded.map(|(key, value)| size_in_batch(&key, value.as_ref())).sum()
+}
+
+fn size_in_batch(key: &Bytes, value: Option<&Bytes>) -> usize {
+    key.len() + value.map_or(0, Bytes::len) + RECORD_OVERHEAD_MAX
 }
 
 /// A batch that takes more records.

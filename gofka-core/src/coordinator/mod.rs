@@ -27,6 +27,7 @@ use crate::ids::{Offset, ProducerId, ProducerIdAndEpoch};
 use crate::time::{MonotonicMs, Now};
 
 pub use append::ShardLog;
+pub(crate) use append::batch_bytes;
 pub use replay::{Skipped, replay_batch};
 pub use runner::{DecidedReply, Runner};
 pub(crate) use timers::Timers;

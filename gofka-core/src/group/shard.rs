@@ -274,6 +274,8 @@ impl Shard {
         let names = join.protocols.iter().map(|protocol| &*protocol.name);
         let metadata: usize = join.protocols.iter().map(|protocol| protocol.metadata.len()).sum();
         let instance = join.instance.as_ref().map_or("", super::InstanceId::as_str);
+        // A consumer group takes any id, also into a record's key.
+        let is_too_long = i16::try_from(join.member.as_str().len()).is_err();
         if join.group.is_empty() {
             Some(ErrorCode::InvalidGroupId)
         } else if !session_timeouts.contains(&join.session_timeout_ms) {
@@ -284,7 +286,7 @@ impl Shard {
         } else if metadata > self.settings.record_bytes_max {
             // The group could never be stored, and all of it stays in memory.
             Some(ErrorCode::InvalidRequest)
-        } else if !join.member.is_empty() && self.group(&join.group).is_none() {
+        } else if !join.member.is_empty() && (is_too_long || self.group(&join.group).is_none()) {
             Some(ErrorCode::UnknownMemberId)
         } else {
             None

@@ -108,6 +108,9 @@ fn fits(budget: &mut AnswerBudget, member: &DescribedConsumer) -> bool {
     let names: usize =
         own.topics.iter().map(|name| size_of::<GroupId>() + name.as_str().len()).sum();
     let texts = member.member.as_str().len() + own.client_id.len() + own.pattern.len() + names;
+    let texts = texts
+        + own.instance.as_ref().map_or(0, |instance| instance.as_str().len())
+        + own.rack.as_deref().map_or(0, str::len);
     let partitions = member.assignment.len() + member.target.len();
     budget.take(3 + topics, texts + partitions * PARTITION_BYTES)
 }

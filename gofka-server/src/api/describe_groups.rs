@@ -3,7 +3,8 @@
 //! Behaviour: members' subscriptions are shown once the group is stable. A group of another type
 //! is as if it were not there. A group that is named
 //! twice is answered once. Groups beyond what one answer may hold are refused one by one. Who asks
-//! with `tagged_fields::REBALANCES` hears why each group rebalanced.
+//! with `tagged_fields::REBALANCES` hears why each group rebalanced; of a single group also which
+//! partitions moved, of the topics that it may describe.
 //!
 //! Rights: Describe on each group; others are refused alone.
 //!
@@ -48,6 +49,7 @@ pub async fn handle(context: &RequestContext, request: DescribeGroupsRequest) ->
     Outcome::later(async move {
         let mut groups = Vec::with_capacity(pending.len());
         let mut errors = Vec::new();
+        let is_alone = pending.len() == 1;
         for (pending, id) in pending {
             let mut is_classic = true;
             let described = match pending {
@@ -70,7 +72,12 @@ pub async fn handle(context: &RequestContext, request: DescribeGroupsRequest) ->
                 *message = text(&format!("Group {asked} is not a classic group."));
             }
             if why_is_asked && !is_refused {
-                let changes = context.broker.groups.changes(&asked);
+                let mut changes = context.broker.groups.changes(&asked);
+                let is_seen =
+                    |it: &str| context.is_allowed(Operation::Describe, ResourceType::Topic, it);
+                for change in &mut changes {
+                    change.moves.retain(|moved| is_alone && is_seen(&moved.topic));
+                }
                 let json = serde_json::to_vec(&changes).expect("plain texts and numbers");
                 group.unknown_tagged_fields.insert(tagged_fields::REBALANCES, json.into());
             }

@@ -13,7 +13,7 @@ impl ClassicGroup {
         if let Err(error) = self.validate_member(&member.member, member.instance.as_ref()) {
             return error;
         }
-        if !self.is_current(member.generation) {
+        if !self.is_current(member) {
             return ErrorCode::IllegalGeneration;
         }
         self.refresh_session(cx, &member.member);
@@ -25,8 +25,9 @@ impl ClassicGroup {
     }
 
     /// The members of a former consumer group go on in their own epochs until they have rejoined.
-    pub(super) fn is_current(&self, generation: Generation) -> bool {
-        (self.lowest_epoch.unwrap_or(self.generation)..=self.generation).contains(&generation)
+    pub(super) fn is_current(&self, claim: &MemberOf) -> bool {
+        let former = || self.members.get(&claim.member)?.former_epoch;
+        claim.generation == self.generation || former() == Some(claim.generation)
     }
 
     fn refresh_session(&self, cx: &mut Context<'_>, member: &MemberId) {
@@ -51,7 +52,7 @@ impl ClassicGroup {
             || member.instance.is_some();
         if claims_membership {
             self.validate_member(&member.member, member.instance.as_ref())?;
-            if !self.is_current(member.generation) {
+            if !self.is_current(member) {
                 return Err(ErrorCode::IllegalGeneration);
             }
         } else if !empty && !in_transaction {

@@ -9,7 +9,7 @@ use bytes::Bytes;
 
 use crate::coordinator::ReplyTo;
 use crate::group::command::{Join, Protocol};
-use crate::group::ids::{InstanceId, MemberId};
+use crate::group::ids::{Generation, InstanceId, MemberId};
 use crate::group::record::{GroupMetadata, MemberMetadata};
 
 #[derive(Debug)]
@@ -27,6 +27,8 @@ pub(super) struct Member {
     pub(super) awaiting_sync: Option<ReplyTo>,
     /// It has never been in a generation, so it cannot send heartbeats yet.
     pub(super) is_new: bool,
+    /// After a downgrade, until the next generation: the epoch that it goes on in.
+    pub(super) former_epoch: Option<Generation>,
 }
 
 impl Member {
@@ -44,6 +46,7 @@ impl Member {
             awaiting_join: None,
             awaiting_sync: None,
             is_new: true,
+            former_epoch: None,
         }
     }
 
@@ -62,6 +65,7 @@ impl Member {
             awaiting_join: None,
             awaiting_sync: None,
             is_new: false,
+            former_epoch: None,
         }
     }
 

@@ -16,6 +16,8 @@ use crate::group::reply::{JoinReply, SyncReply};
 #[derive(Debug)]
 pub(in crate::group) struct Migrant {
     pub(in crate::group) id: MemberId,
+    /// The generation that it is in.
+    pub(in crate::group) epoch: Generation,
     pub(in crate::group) instance: Option<InstanceId>,
     pub(in crate::group) client_id: Arc<str>,
     pub(in crate::group) client_host: Arc<str>,
@@ -36,6 +38,7 @@ impl ClassicGroup {
             protocols.sort_by_key(|protocol| Some(&protocol.name) != self.protocol_name.as_ref());
             Migrant {
                 id: member.id.clone(),
+                epoch: member.former_epoch.unwrap_or(self.generation),
                 instance: member.instance.clone(),
                 client_id: member.client_id.clone(),
                 client_host: member.client_host.clone(),
@@ -66,12 +69,12 @@ impl ClassicGroup {
         }
     }
 
-    /// A former consumer group, whose members are between these two epochs. It is stored without a
+    /// A former consumer group, whose members have come as far as `epoch`. It is stored without a
     /// leader, which tells whoever loads it that it has a rebalance ahead.
     pub(in crate::group) fn downgraded(
         cx: &mut Context<'_>,
         id: GroupId,
-        (lowest_epoch, epoch): (Generation, Generation),
+        epoch: Generation,
         migrants: Vec<Migrant>,
     ) -> Self {
         let mut group = Self::new(id, cx.now.wall);
@@ -85,7 +88,7 @@ impl ClassicGroup {
         group.protocol_type = Some(CONSUMER_PROTOCOL_TYPE.into());
         group.protocol_name = Some(group.select_protocol());
         group.subscribed = group.read_subscriptions();
-        (group.generation, group.lowest_epoch) = (epoch, Some(lowest_epoch));
+        group.generation = epoch;
         group.store(cx);
         group.leader = group.members.keys().next().cloned();
         group.owes_rebalance = true;
@@ -108,6 +111,7 @@ impl From<Migrant> for Member {
             awaiting_join: None,
             awaiting_sync: None,
             is_new: false,
+            former_epoch: Some(migrant.epoch),
         }
     }
 }

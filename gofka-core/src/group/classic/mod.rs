@@ -116,8 +116,6 @@ pub(super) struct ClassicGroup {
     subscribed: Option<BTreeSet<TopicName>>,
     initial_delay: Option<InitialDelay>,
     joined_during_delay: bool,
-    /// After a downgrade, until the next generation: the lowest epoch that a member had.
-    lowest_epoch: Option<Generation>,
     /// It was stored in the middle of a downgrade, so that not all partitions have a reader.
     owes_rebalance: bool,
 }
@@ -141,7 +139,6 @@ impl ClassicGroup {
             subscribed: None,
             initial_delay: None,
             joined_during_delay: false,
-            lowest_epoch: None,
             owes_rebalance: false,
         }
     }

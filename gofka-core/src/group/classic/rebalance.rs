@@ -109,7 +109,6 @@ impl ClassicGroup {
             return;
         }
         self.generation = self.generation.next();
-        self.lowest_epoch = None;
         self.pending_syncs.clear();
         if self.members.is_empty() {
             self.protocol_name = None;
@@ -155,7 +154,7 @@ impl ClassicGroup {
         for id in ids {
             let reply = self.join_reply(&id);
             let member = self.members.get_mut(&id).expect("listed above");
-            member.is_new = false;
+            (member.is_new, member.former_epoch) = (false, None);
             let waiting = member.awaiting_join.take();
             let session = member.session_timeout();
             if let Some(to) = waiting {

@@ -54,7 +54,7 @@ impl ClassicGroup {
             return Err(ErrorCode::UnknownMemberId);
         }
         self.validate_member(&sync.member.member, sync.member.instance.as_ref())?;
-        if !self.is_current(sync.member.generation) {
+        if !self.is_current(&sync.member) {
             return Err(ErrorCode::IllegalGeneration);
         }
         let differs = |theirs: Option<&str>, ours: Option<&str>| {

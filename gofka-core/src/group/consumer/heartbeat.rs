@@ -17,6 +17,7 @@ use crate::group::record::{ConsumerRecord, CurrentAssignment, MemberState, Subsc
 use crate::group::reply::{ConsumerHeartbeatReply, RebalanceReason, Reply};
 use crate::group::shard::{Shard, TEXT_BYTES_MAX};
 use crate::group::{Answer, Step};
+use crate::ids::TopicName;
 use crate::time::Now;
 
 /// No member is asked to report sooner than this,
@@ -86,11 +87,13 @@ impl Shard {
 }
 
 fn has_long_text(heartbeat: &ConsumerHeartbeat) -> bool {
-    let ConsumerHeartbeat { member, rack, pattern, client_id, .. } = heartbeat;
+    let ConsumerHeartbeat { member, rack, topics, pattern, client_id, .. } = heartbeat;
     let ids = [member.group.as_str(), member.member.as_str(), client_id];
     let others =
         [member.instance.as_ref().map(InstanceId::as_str), rack.as_deref(), pattern.as_deref()];
-    ids.into_iter().chain(others.into_iter().flatten()).any(|text| text.len() > TEXT_BYTES_MAX)
+    let topics = topics.iter().flatten().map(TopicName::as_str);
+    let mut texts = ids.into_iter().chain(others.into_iter().flatten()).chain(topics);
+    texts.any(|text| text.len() > TEXT_BYTES_MAX)
 }
 
 impl<'a> Decider<'a> {

@@ -2,6 +2,7 @@
 //!
 //! Called by the handlers beside it, and by `Shard` when a timer fires.
 
+use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use super::state::{Member, Named};
@@ -78,7 +79,9 @@ impl Decider<'_> {
             before.topics != subscription.topics || before.pattern != subscription.pattern;
         let prefers_others =
             before.assignor != subscription.assignor || before.rack != subscription.rack;
-        if resubscribes || prefers_others {
+        // One id for two members: what it had as the other one is nobody's now.
+        let was_another = id != former_id && self.group.members.contains_key(id);
+        if resubscribes || prefers_others || was_another {
             self.raise_epoch(RebalanceReason::MemberUpdated, who(id, &subscription));
         } else if matches_others {
             let detail = format!("those that match {}", subscription.pattern);
@@ -134,10 +137,10 @@ impl Decider<'_> {
     /// remembers since when it is empty.
     pub(super) fn tidy(&mut self) {
         let group = self.group;
-        for pattern in group.patterns.keys() {
-            if group.members.values().all(|member| member.subscription.pattern != *pattern) {
-                self.record(ConsumerRecord::Pattern(pattern.clone(), None));
-            }
+        let members = group.members.values().filter(|_| !group.patterns.is_empty());
+        let used: BTreeSet<&Arc<str>> = members.map(|it| &it.subscription.pattern).collect();
+        for pattern in group.patterns.keys().filter(|pattern| !used.contains(pattern)) {
+            self.record(ConsumerRecord::Pattern(pattern.clone(), None));
         }
         if group.is_empty() && group.needs_assignment() {
             let since = TargetEpoch { epoch: group.epoch(), at: self.now.wall };

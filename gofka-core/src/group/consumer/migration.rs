@@ -2,14 +2,16 @@
 //! first member of the newer protocol, and a classic one again when the last of these has gone.
 //!
 //! Called by `Shard`. The records are Kafka's, in its order: the old group's tombstones come first.
+//! They have to fit into one batch: a log that ended between them would not know who has which
+//! partition.
 
 use std::sync::Arc;
 
-use super::FollowUp;
 use super::classic_members::protocol_of;
 use super::embedded::{EmbeddedSubscription, decode_assignment, encode_assignment};
 use super::state::{ConsumerGroup, Member};
-use crate::coordinator::{ReplyTo, Wait};
+use super::{FollowUp, in_group};
+use crate::coordinator::{ReplyTo, Wait, batch_bytes};
 use crate::error::{ApiError, ErrorCode};
 use crate::group::classic::{ClassicGroup, ClassicState, Context, Migrant};
 use crate::group::cluster::ClusterView;
@@ -42,29 +44,31 @@ impl Shard {
                 ApiError::new(code, format!("Cannot upgrade classic group {id}: {why}"))
             })?
         };
+        let mut records = Vec::new();
+        if self.durable.group(id).is_some_and(|durable| durable.metadata.is_some()) {
+            records.push(GroupRecord::Group { group: id.clone(), value: None });
+        }
+        if !members.is_empty() {
+            records.extend(in_group(id, records_of(epoch, &members)));
+        }
+        if batch_bytes(&records) > self.settings.record_bytes_max {
+            let text = format!(
+                "Cannot upgrade classic group {id}: its records would be more than \
+                 max.message.bytes of __consumer_offsets"
+            );
+            return Err(ApiError::new(ErrorCode::GroupIdNotFound, text));
+        }
         let Self { settings, groups, timers, .. } = self;
         if let Some(classic) = groups.remove(id) {
             classic.dissolve(&mut Context { now, settings, timers, step });
         }
-        if self.durable.group(id).is_some_and(|durable| durable.metadata.is_some()) {
-            step.records.push(GroupRecord::Group { group: id.clone(), value: None });
-        }
+        step.records.extend(records);
         if members.is_empty() {
             return Ok(());
         }
         let mut group = self.decider(now, id, step);
         for (id, member) in &members {
-            group.record(ConsumerRecord::Member(id.clone(), Some(member.subscription.clone())));
             group.start_session(id, &member.subscription);
-        }
-        group.record(ConsumerRecord::Epoch(Some(GroupEpoch { epoch, topics_hash: 0 })));
-        for (id, member) in &members {
-            let target = member.current.assigned.keys().copied().collect();
-            group.record(ConsumerRecord::Target(id.clone(), Some(target)));
-        }
-        group.record(ConsumerRecord::TargetEpoch(Some(TargetEpoch { epoch, at: TimestampMs(0) })));
-        for (id, member) in members {
-            group.record(ConsumerRecord::Current(id, Some(member.current)));
         }
         let (reason, detail) =
             (RebalanceReason::ProtocolChanged, "to the consumer protocol".into());
@@ -93,8 +97,7 @@ impl Shard {
                 if is_over { ErrorCode::GroupIdNotFound } else { ErrorCode::GroupMaxSizeReached };
             return Err((code, "it would have more members than group.consumer.max.size allows"));
         }
-        let epoch = classic.generation();
-        let upgraded = migrants.into_iter().map(|it| upgraded(it, epoch, &*self.cluster));
+        let upgraded = migrants.into_iter().map(|it| upgraded(it, &*self.cluster));
         let mut members = upgraded.collect::<Result<Vec<_>, _>>().map_err(refused)?;
         // What a member said that it has is still its own, unless it was assigned to another since.
         let mut taken: Assignment =
@@ -133,11 +136,11 @@ impl Shard {
         self.settings.migration.allows_downgrade()
             && (1..=self.settings.members_max).contains(&group.members.len())
             && group.members.values().all(Member::is_classic)
-            && self.stored_bytes(group) <= self.settings.record_bytes_max
+            && self.downgrade_bytes(id, group) <= self.settings.record_bytes_max
     }
 
-    /// The most that the one record of a classic group with these members would take.
-    fn stored_bytes(&self, group: &ConsumerGroup) -> usize {
+    /// The most that the group's tombstones and its one record as a classic group would take.
+    fn downgrade_bytes(&self, id: &GroupId, group: &ConsumerGroup) -> usize {
         let size = |it: Migrant| {
             let texts = it.id.as_str().len() + it.client_id.len() + it.client_host.len();
             let instance = it.instance.map_or(0, |instance| instance.as_str().len());
@@ -145,7 +148,9 @@ impl Shard {
             // The id may stand twice, as the leader's; 64 for lengths and numbers.
             2 * texts + instance + protocols.max().unwrap_or(0) + it.assignment.len() + 64
         };
-        migrants(group, &*self.cluster).map(size).sum()
+        let mut records: Vec<GroupRecord> = in_group(id, group.tombstones()).collect();
+        records.push(GroupRecord::Group { group: id.clone(), value: None });
+        batch_bytes(&records) + migrants(group, &*self.cluster).map(size).sum::<usize>()
     }
 
     /// Makes a consumer group whose members are all classic a classic group. They rebalance: one of
@@ -153,19 +158,32 @@ impl Shard {
     pub(super) fn downgrade(&mut self, now: Now, id: &GroupId, step: &mut Step) {
         let Some(group) = self.durable.consumer_group(id) else { return };
         let migrants = migrants(group, &*self.cluster).collect();
-        let lowest = group.members.values().map(|member| member.current.epoch).min();
-        let epochs = (lowest.unwrap_or_default().max(Generation::JOIN), group.epoch());
+        let epoch = group.target_epoch.epoch;
         self.remove_consumer_group(id, step);
         let Self { settings, groups, timers, .. } = self;
         let cx = &mut Context { now, settings, timers, step };
-        groups.insert(id.clone(), ClassicGroup::downgraded(cx, id.clone(), epochs, migrants));
+        groups.insert(id.clone(), ClassicGroup::downgraded(cx, id.clone(), epoch, migrants));
     }
+}
+
+/// A consumer group whose `members` have their targets.
+fn records_of(epoch: Generation, members: &[(MemberId, Member)]) -> Vec<ConsumerRecord> {
+    let members = || members.iter().map(|(id, member)| (id.clone(), member));
+    let mut records = Vec::new();
+    records.extend(
+        members().map(|(id, it)| ConsumerRecord::Member(id, Some(it.subscription.clone()))),
+    );
+    records.push(ConsumerRecord::Epoch(Some(GroupEpoch { epoch, topics_hash: 0 })));
+    let target = |member: &Member| Some(member.current.assigned.keys().copied().collect());
+    records.extend(members().map(|(id, it)| ConsumerRecord::Target(id, target(it))));
+    records.push(ConsumerRecord::TargetEpoch(Some(TargetEpoch { epoch, at: TimestampMs(0) })));
+    records.extend(members().map(|(id, it)| ConsumerRecord::Current(id, Some(it.current.clone()))));
+    records
 }
 
 /// A classic group's member as a consumer group has it; all that it said it has counts as revoked.
 fn upgraded(
     migrant: Migrant,
-    epoch: Generation,
     cluster: &dyn ClusterView,
 ) -> Result<(MemberId, Member), &'static str> {
     let unreadable = |_| "what its members say cannot be read as the consumers' protocol";
@@ -179,7 +197,7 @@ fn upgraded(
     let metadata = migrant.protocols.first().map_or(&[][..], |protocol| &protocol.metadata);
     let EmbeddedSubscription { topics, owned, rack } =
         EmbeddedSubscription::decode(metadata, cluster).map_err(unreadable)?;
-    let Migrant { session_timeout_ms, protocols, .. } = migrant;
+    let Migrant { epoch, session_timeout_ms, protocols, .. } = migrant;
     let subscription = Arc::new(Subscription {
         instance: migrant.instance,
         rack,
@@ -208,6 +226,7 @@ fn migrants(group: &ConsumerGroup, cluster: &dyn ClusterView) -> impl Iterator<I
         let classic = subscription.classic.as_ref()?;
         Some(Migrant {
             id: id.clone(),
+            epoch: member.current.epoch,
             instance: subscription.instance.clone(),
             client_id: subscription.client_id.clone(),
             client_host: subscription.client_host.clone(),

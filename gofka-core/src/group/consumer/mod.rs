@@ -42,8 +42,10 @@ use crate::time::{MonotonicMs, Now};
 pub(super) struct Live {
     /// When it last needed, or got, new targets.
     changed_at: Option<MonotonicMs>,
-    /// When it last got them, and the least time until it gets the next ones.
-    assigned: Option<(MonotonicMs, Duration)>,
+    /// When it last got them.
+    assigned_at: Option<MonotonicMs>,
+    /// Until then its topics are not looked at again.
+    rests_until: MonotonicMs,
     /// The version of the cluster that its topics were last compared with.
     compared_with: Option<Offset>,
     /// Of the members with a regular expression.
@@ -146,14 +148,17 @@ impl Shard {
     /// Removes a consumer group but for its offsets, if there is one.
     pub(super) fn remove_consumer_group(&mut self, id: &GroupId, step: &mut Step) {
         let Some(group) = self.durable.consumer_group(id) else { return };
-        let record = |part| GroupRecord::Consumer { group: id.clone(), part };
-        step.records.extend(group.tombstones().into_iter().map(record));
+        step.records.extend(in_group(id, group.tombstones()));
         for member in group.members.keys() {
             self.timers.cancel(&Timer::Session(id.clone(), member.clone()));
             self.timers.cancel(&Timer::Rebalance(id.clone(), member.clone()));
         }
         self.live.remove(id);
     }
+}
+
+fn in_group(id: &GroupId, parts: Vec<ConsumerRecord>) -> impl Iterator<Item = GroupRecord> {
+    parts.into_iter().map(|part| GroupRecord::Consumer { group: id.clone(), part })
 }
 
 impl Decider<'_> {

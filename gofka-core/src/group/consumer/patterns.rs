@@ -67,6 +67,7 @@ impl<'a> Decider<'a> {
         let topics: BTreeSet<TopicName> = seen.union(&hidden).cloned().collect();
         let is_changed = !self.matched_for(former, pattern).eq(seen);
         if stored != Some(&topics) {
+            let has_more = stored.is_none_or(|stored| !topics.is_subset(stored));
             let resolved = ResolvedPattern { topics, version: *version, at: self.now.wall };
             let record = ConsumerRecord::Pattern(pattern.clone(), Some(resolved));
             if !self.fits(&record) {
@@ -78,6 +79,12 @@ impl<'a> Decider<'a> {
                 return Err(ApiError::new(ErrorCode::InvalidRequest, text));
             }
             self.record(record);
+            // Nobody knows yet which of the others may see them.
+            for sight in
+                self.live.sights.values_mut().filter(|it| has_more && it.pattern == *pattern)
+            {
+                sight.version = Offset::NONE;
+            }
         }
         self.live.sights.remove(former);
         let sight = Sight { pattern: pattern.clone(), version: *version, hidden };

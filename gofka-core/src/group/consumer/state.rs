@@ -224,7 +224,9 @@ impl ConsumerGroup {
         {
             return Ok(());
         }
-        let member = self.member(&claim.member, None)?;
+        // One that was replaced has to hear so: else it joins, and takes its instance back.
+        let instance = claim.instance.as_ref().filter(|it| self.instances.contains_key(*it));
+        let member = self.member(&claim.member, instance)?;
         if !commit.knows_member_epochs && !member.is_classic() {
             return Err(ErrorCode::UnsupportedVersion);
         }

@@ -15,8 +15,14 @@ use crate::group::record::{ConsumerRecord, GroupEpoch, TargetEpoch};
 use crate::group::reply::{Event, Move, RebalanceReason};
 use crate::ids::{PartitionIndex, TopicName, TopicPartition};
 
-/// The pause after an assignment, for each partition and each topic of a member in it.
-const PAUSE_PER_ITEM: Duration = Duration::from_micros(20);
+/// After an assignment a group rests a millisecond for so many partitions, members and topics of
+/// members.
+const ITEMS_PER_MS: usize = 50;
+/// A comparison of its topics is so many times cheaper.
+const COMPARISONS_PER_ITEM: usize = 10;
+
+/// The elements that a heartbeat may have: a member has to be able to say what it has.
+const ELEMENTS_MAX: usize = 100_000;
 
 /// Of the partitions that move with one assignment, so many are told by name.
 const MOVES_TOLD: usize = 64;
@@ -27,7 +33,9 @@ impl<'a> Decider<'a> {
     pub(super) fn assign(&mut self) {
         let is_compared = self.live.compared_with == Some(self.cluster.version());
         let mut needs_assignment = self.group.needs_assignment();
-        if (is_compared && !needs_assignment) || (needs_assignment && self.pauses()) {
+        if (is_compared && (!needs_assignment || self.is_too_soon()))
+            || self.now.monotonic < self.live.rests_until
+        {
             return;
         }
         let topics = self.topics();
@@ -41,23 +49,33 @@ impl<'a> Decider<'a> {
             }
             self.record(ConsumerRecord::Epoch(Some(GroupEpoch { epoch, topics_hash })));
         }
-        if needs_assignment && !self.pauses() {
+        if needs_assignment && !self.is_too_soon() {
             self.make_targets(epoch, &topics);
+        } else {
+            let named = self.group.members.values().map(|it| 1 + it.subscription.topics.len());
+            let partitions = topics.values().map(|topic| topic.partitions);
+            self.rest(named.chain(partitions).sum::<usize>() / COMPARISONS_PER_ITEM);
         }
     }
 
-    fn pauses(&self) -> bool {
+    /// Whether the group's own interval since its last assignment has not passed.
+    fn is_too_soon(&self) -> bool {
         let wanted = self.duration("group.consumer.assignment.interval.ms");
-        let is_recent =
-            |(at, least): (_, Duration)| self.now.monotonic.since(at) < least.max(wanted);
-        self.live.assigned.is_some_and(is_recent)
+        self.live.assigned_at.is_some_and(|at| self.now.monotonic.since(at) < wanted)
+    }
+
+    /// Leaves the shard to others after work on so many items. A small group does not wait for the
+    /// clock's next millisecond.
+    fn rest(&mut self, items: usize) {
+        self.live.rests_until =
+            self.now.monotonic.after(Duration::from_millis((items / ITEMS_PER_MS) as u64));
     }
 
     /// The topics that members subscribe to, and that exist.
     fn topics(&self) -> Topics<'a> {
-        let members = self.group.members.iter();
-        let names: BTreeSet<&TopicName> =
-            members.flat_map(|(id, member)| self.topics_of(id, &member.subscription)).collect();
+        let named = self.group.members.values().flat_map(|member| &member.subscription.topics);
+        let matched = self.group.patterns.values().flat_map(|resolved| &resolved.topics);
+        let names: BTreeSet<&TopicName> = named.chain(matched).collect();
         names.into_iter().filter_map(|name| Some((name, self.cluster.topic(name)?))).collect()
     }
 
@@ -110,26 +128,26 @@ impl<'a> Decider<'a> {
         self.record(ConsumerRecord::TargetEpoch(Some(TargetEpoch { epoch, at: self.now.wall })));
         let items = candidates.iter().map(|it| 1 + it.topics.len()).sum::<usize>()
             + shapes.iter().map(|topic| topic.partitions).sum::<usize>();
-        let pause = PAUSE_PER_ITEM * u32::try_from(items).unwrap_or(u32::MAX);
-        // The clock counts whole milliseconds: a small group does not wait for the next one.
-        let pause = Duration::from_millis(u64::try_from(pause.as_millis()).unwrap_or(u64::MAX));
-        self.live.assigned = Some((self.now.monotonic, pause));
+        self.rest(items);
+        self.live.assigned_at = Some(self.now.monotonic);
         self.live.changed_at = Some(self.now.monotonic);
     }
 
-    /// Leaves out what the record of one member has no room for: more than 100,000 partitions.
+    /// Leaves out what the record or the heartbeat of one member has no room for.
     fn cut_to_size(&mut self, generation: Generation, id: &MemberId, target: &mut Assignment) {
         /// A partition with its epoch; a topic that is both kept and given up.
         const PARTITION_BYTES: usize = 8;
         const TOPIC_BYTES: usize = 60;
         let room = self.settings.record_bytes_max.saturating_sub(self.id.as_str().len());
         let mut room = room.saturating_sub(id.as_str().len());
-        let mut last = None;
+        let named = self.group.members[id].subscription.topics.len();
+        let (mut elements, mut last) = (named, None);
         let too_many = target.iter().copied().find(|partition| {
             let is_first = last.replace(partition.topic) != Some(partition.topic);
             let left = room.checked_sub(PARTITION_BYTES + if is_first { TOPIC_BYTES } else { 0 });
             room = left.unwrap_or(0);
-            left.is_none()
+            elements += 1 + usize::from(is_first);
+            left.is_none() || elements > ELEMENTS_MAX
         });
         if let Some(from) = too_many {
             let unread = target.split_off(&from).len();

@@ -43,7 +43,8 @@ pub struct Change {
 /// A partition that has changed hands.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
 pub struct Moved {
-    topic: String,
+    /// Not for those who may not describe it.
+    pub topic: String,
     partition: i32,
     /// None where nobody had it, or who had it has gone.
     from: Option<String>,

@@ -72,15 +72,44 @@ fn the_group_is_classic_again_when_the_last_newer_member_has_gone() {
         group.leave(&new, -1);
         if restarts {
             group.restart();
-        } else {
-            assert_eq!(group.hears(&old), ErrorCode::RebalanceInProgress);
-            assert_eq!(group.world.commit(old.claim(), TOPIC, 8), ErrorCode::None);
         }
+        assert_eq!(group.hears(&old), ErrorCode::RebalanceInProgress);
+        assert_eq!(group.world.commit(old.claim(), TOPIC, 8), ErrorCode::None);
         assert_eq!((group.described(), group.world.state()), (None, "PreparingRebalance"));
         let to = group.world.join(old.join());
         let reply = group.world.joined(to);
-        assert_eq!((reply.leader, reply.generation.0), (Some(old.id), 4));
+        assert_eq!((reply.leader, reply.generation.0), (Some(old.id), 3));
     }
+}
+
+#[test]
+fn a_member_keeps_its_epoch_while_its_group_changes_back_and_forth() {
+    let mut group = Group::new(2);
+    let old = group.classic(None, embedded_assignment(&[0, 1]));
+    for _ in 0..3 {
+        let mut new = consumer("new");
+        group.beat(&mut new);
+        assert_eq!(group.world.commit(old.claim(), TOPIC, 8), ErrorCode::None);
+        group.leave(&new, -1);
+        assert_eq!(group.hears(&old), ErrorCode::RebalanceInProgress);
+        assert!(new.owned.is_empty());
+    }
+}
+
+#[test]
+fn a_group_whose_records_would_not_fit_into_one_batch_is_not_upgraded() {
+    let mut group = Group::with(GroupSettings { record_bytes_max: 500, ..Default::default() }, 1);
+    let old = group.classic(None, embedded_assignment(&[0]));
+    assert_eq!(group.unheard(&consumer("new")), Err(ErrorCode::GroupIdNotFound));
+    assert_eq!((group.hears(&old), group.world.state()), (ErrorCode::None, "Stable"));
+}
+
+#[test]
+fn a_member_id_that_no_record_can_hold_is_unknown() {
+    let mut group = Group::new(1);
+    group.beat(&mut consumer("new"));
+    let to = group.world.join(Classic::new(&"m".repeat(40_000)).join());
+    assert_eq!(group.world.joined(to).error, ErrorCode::UnknownMemberId);
 }
 
 #[test]
@@ -92,6 +121,7 @@ fn an_instance_keeps_its_partitions_from_one_protocol_to_the_other() {
     assert_eq!((indexes(&new.owned), group.members().len()), (vec![0, 1], 1));
     let fenced = Reply::Heartbeat(ErrorCode::FencedInstanceId);
     assert_eq!(group.world.ask(Command::Heartbeat(old.claim())), fenced);
+    assert_eq!(group.world.commit(old.claim(), TOPIC, 1), ErrorCode::FencedInstanceId);
     group.leave(&new, -2);
     let again = group.classic(Some("i"), embedded_assignment(&[0, 1]));
     assert_eq!((again.owned, group.world.state()), (vec![0, 1], "Stable"));

@@ -36,6 +36,14 @@ fn nobody_hears_of_a_topic_that_it_may_not_see() {
 }
 
 #[test]
+fn nor_of_one_that_only_a_later_member_has_brought() {
+    let (mut group, mut one, mut two) =
+        (Group::new(4), matching("a", &[TOPIC]), matching("b", &[]));
+    group.settle(&mut [&mut one, &mut two]);
+    assert_eq!((one.owned.len(), two.owned.len()), (0, 4));
+}
+
+#[test]
 fn rights_that_change_are_followed() {
     let (mut group, mut one) = (Group::new(2), matching("a", &[TOPIC]));
     group.beat(&mut one);

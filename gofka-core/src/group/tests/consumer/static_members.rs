@@ -44,6 +44,16 @@ fn one_whose_first_answer_was_lost_may_join_again() {
 }
 
 #[test]
+fn a_member_that_takes_over_an_instance_leaves_none_of_its_own_partitions_unread() {
+    let (mut group, mut first, mut other) = (Group::new(4), instance("a"), consumer("b"));
+    group.settle(&mut [&mut first, &mut other]);
+    group.leave(&first, -2);
+    let mut both = instance("b");
+    group.settle(&mut [&mut both]);
+    assert_eq!(both.owned.len(), 4);
+}
+
+#[test]
 fn an_administrator_removes_one_by_its_instance() {
     let mut group = Group::new(1);
     group.beat(&mut instance("a"));
