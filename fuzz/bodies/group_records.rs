@@ -4,12 +4,19 @@
 //! The first two bytes are the length of the key; what is left is the value. A first bit set
 //! makes the value null.
 
+use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use bytes::Bytes;
 use gofka_core::coordinator::{Decoded, LogRecord, StateMachine};
-use gofka_core::group::record::{CommittedOffset, GroupMetadata, MemberMetadata};
-use gofka_core::group::{Generation, GroupId, GroupRecord, GroupSettings, MemberId, Shard};
+use gofka_core::group::command::Protocol;
+use gofka_core::group::record::{
+    ClassicDetails, CommittedOffset, ConsumerRecord, CurrentAssignment, GroupEpoch, GroupMetadata,
+    MemberMetadata, ResolvedPattern, Subscription,
+};
+use gofka_core::group::{
+    Generation, GroupId, GroupRecord, GroupSettings, MemberId, Shard, TopicIdPartition,
+};
 use gofka_core::ids::{LeaderEpoch, Offset, PartitionIndex, TopicId, TopicName};
 use gofka_core::time::{Now, TimestampMs};
 
@@ -50,14 +57,35 @@ pub(crate) fn seeds() -> Vec<Vec<u8>> {
         value,
     };
     let whole = |value| GroupRecord::Group { group: group.clone(), value };
+    let consumer = |part| GroupRecord::Consumer { group: group.clone(), part };
     [offset(Some(committed)), offset(None), whole(Some(metadata)), whole(None)]
-        .iter()
+        .into_iter()
+        .chain(consumer_records().map(consumer))
         .map(|record| {
             let (key, value) = record.encode();
             let length = key.len() as u16 | if value.is_none() { NULL } else { 0 };
             [&length.to_be_bytes(), &key[..], &value.unwrap_or_default()].concat()
         })
         .collect()
+}
+
+fn consumer_records() -> [ConsumerRecord; 5] {
+    let (member, epoch) = (MemberId::new("m"), Generation(3));
+    let partition = TopicIdPartition { topic: TopicId::NONE, index: PartitionIndex(0) };
+    let protocols = vec![Protocol { name: "range".into(), metadata: Bytes::from_static(b"\0\0") }];
+    let classic = Some(ClassicDetails { session_timeout_ms: 6000, protocols });
+    let topics = BTreeSet::from([TopicName::new("t")]);
+    let subscription = Subscription { topics: topics.clone(), classic, ..Subscription::default() };
+    let assigned = [(partition, epoch)].into();
+    let current = CurrentAssignment { epoch, assigned, ..CurrentAssignment::default() };
+    let resolved = ResolvedPattern { topics, version: Offset(1), at: TimestampMs(1) };
+    [
+        ConsumerRecord::Epoch(Some(GroupEpoch { epoch, topics_hash: 1 })),
+        ConsumerRecord::Member(member.clone(), Some(Arc::new(subscription))),
+        ConsumerRecord::Target(member.clone(), Some([partition].into())),
+        ConsumerRecord::Current(member, Some(current)),
+        ConsumerRecord::Pattern("t.*".into(), Some(resolved)),
+    ]
 }
 
 /// One input.

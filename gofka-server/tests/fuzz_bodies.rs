@@ -36,6 +36,8 @@ mod request;
 mod settings;
 #[path = "../../fuzz/bodies/tokens.rs"]
 mod tokens;
+#[path = "../../fuzz/bodies/topic_patterns.rs"]
+mod topic_patterns;
 
 use random::Random;
 use std::panic;
@@ -79,6 +81,11 @@ fn codecs_take_any_bytes() {
 #[test]
 fn records_of_groups_take_any_bytes() {
     feed(group_records::seeds(), 500, group_records::run);
+}
+
+#[test]
+fn expressions_of_members_take_any_bytes() {
+    feed(topic_patterns::seeds(), 500, topic_patterns::run);
 }
 
 #[test]

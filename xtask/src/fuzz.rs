@@ -12,13 +12,14 @@ use crate::{root, step};
 const CARGO_FUZZ: &str = "0.13.1";
 
 /// Every target, and what it gets.
-const TARGETS: [&str; 17] = [
+const TARGETS: [&str; 18] = [
     "request",
     "handler",
     "records",
     "codecs",
     "settings",
     "group_records",
+    "topic_patterns",
     "log_files",
     "log_directory",
     "certificates",
