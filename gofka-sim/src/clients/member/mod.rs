@@ -1,6 +1,6 @@
 //! A member of a group: it joins, takes its part of the partitions, reads them from where the group
-//! has got to, and commits how far it is. Now and then it leaves and comes back, in some worlds with
-//! the other protocol. `classic` and `consumer` are how it gets its partitions in each.
+//! has got to, and commits how far it is. Now and then it leaves and comes back, in some worlds
+//! with the other protocol. `classic` and `consumer` are how it gets its partitions in each.
 
 mod classic;
 mod consumer;
