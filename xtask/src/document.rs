@@ -15,6 +15,7 @@ pub(crate) enum Place {
     Compare,
     Cluster,
     Security,
+    Groups,
     Micro,
     /// What faults came to, for each mode of durability.
     Faults,
@@ -23,7 +24,9 @@ pub(crate) enum Place {
 impl Place {
     fn document(self) -> &'static str {
         match self {
-            Self::Compare | Self::Cluster | Self::Security | Self::Micro => "docs/performance.md",
+            Self::Compare | Self::Cluster | Self::Security | Self::Groups | Self::Micro => {
+                "docs/performance.md"
+            }
             Self::Faults => "docs/durability.md",
         }
     }
@@ -33,6 +36,7 @@ impl Place {
             Self::Compare => "<!-- result of `cargo xtask compare --write` -->\n",
             Self::Cluster => "<!-- result of `cargo xtask compare --cluster --write` -->\n",
             Self::Security => "<!-- result of `cargo xtask compare --security --write` -->\n",
+            Self::Groups => "<!-- result of `cargo xtask compare --groups --write` -->\n",
             Self::Micro => "<!-- result of `cargo xtask micro --write` -->\n",
             Self::Faults => "<!-- result of `cargo xtask faults --write` -->\n",
         }
@@ -75,8 +79,14 @@ fn replaced(document: &str, begin: &str, text: &str) -> Option<String> {
 mod tests {
     use super::*;
 
-    const PLACES: [Place; 5] =
-        [Place::Compare, Place::Cluster, Place::Security, Place::Micro, Place::Faults];
+    const PLACES: [Place; 6] = [
+        Place::Compare,
+        Place::Cluster,
+        Place::Security,
+        Place::Groups,
+        Place::Micro,
+        Place::Faults,
+    ];
 
     #[test]
     fn what_stands_between_the_marks_is_replaced() {

@@ -59,6 +59,9 @@ enum Command {
         /// Measure TLS, logins, rights and quotas instead (needs valgrind)
         #[arg(long, conflicts_with = "cluster")]
         security: bool,
+        /// Consumer groups (KIP-848): how soon they read, who waits when they change, idle ones
+        #[arg(long, conflicts_with_all = ["cluster", "security"])]
+        groups: bool,
         #[command(flatten)]
         options: bench::Options,
     },
@@ -97,6 +100,9 @@ fn main() -> ExitCode {
         Command::Tidy => tidy::run(&root()),
         Command::Fix => fix(),
         Command::Bench(options) => bench::run(&options, bench::Selection::Short),
+        Command::Compare { groups: true, options, .. } => {
+            bench::run(&options, bench::Selection::Groups)
+        }
         Command::Compare { security: true, options, .. } => {
             bench::run(&options, bench::Selection::Security)
         }

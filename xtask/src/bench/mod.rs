@@ -7,12 +7,13 @@
 //! JVM with the flags of its start script. `docs/performance.md` says how to read the result.
 //! `benchmarks.rs` is the list of what is measured, `benchmark.rs` says what an entry has, and the
 //! other files do it. With `--cluster` there are three nodes of each kind, and other benchmarks:
-//! `cluster/`. Those of `--security` are in `security/`.
+//! `cluster/`. Those of `--security` are in `security/`, and those of `--groups` in `groups.rs`.
 
 mod benchmark;
 mod benchmarks;
 mod cluster;
 mod disk;
+mod groups;
 mod lifecycle;
 mod load;
 pub(crate) mod micro;
@@ -56,6 +57,8 @@ pub(crate) enum Selection {
     Cluster,
     /// Other benchmarks, of TLS, logins, rights and quotas.
     Security,
+    /// Other benchmarks, of consumer groups.
+    Groups,
 }
 
 pub(crate) fn run(options: &Options, selection: Selection) -> Result<(), String> {
@@ -77,8 +80,8 @@ pub(crate) fn run(options: &Options, selection: Selection) -> Result<(), String>
         }
     }
     process::allow_many_files()?;
-    // These touch what they need right before they write.
-    if selection != Selection::Security {
+    // These touch what they need right before they write, or write little.
+    if !matches!(selection, Selection::Security | Selection::Groups) {
         process::touch_free_memory()?;
     }
     let mut report = Report::new(&benchmarks);
@@ -137,12 +140,13 @@ impl Selection {
             Self::Short | Self::Whole => BENCHMARKS,
             Self::Cluster => cluster::BENCHMARKS,
             Self::Security => security::BENCHMARKS,
+            Self::Groups => groups::BENCHMARKS,
         }
     }
 
     fn rounds(self) -> u32 {
         match self {
-            Self::Short | Self::Security => 3,
+            Self::Short | Self::Security | Self::Groups => 3,
             Self::Whole => 5,
             Self::Cluster => 1,
         }
@@ -154,6 +158,7 @@ impl Selection {
             Self::Whole => "compare",
             Self::Cluster => "compare --cluster",
             Self::Security => "compare --security",
+            Self::Groups => "compare --groups",
         }
     }
 
@@ -164,6 +169,7 @@ impl Selection {
             Self::Whole => Some(Place::Compare),
             Self::Cluster => Some(Place::Cluster),
             Self::Security => Some(Place::Security),
+            Self::Groups => Some(Place::Groups),
         }
     }
 }
@@ -251,6 +257,7 @@ fn command(options: &Options, selection: Selection, rounds: u32) -> String {
         Selection::Security => {
             ["rounds", "megabytes", "warm-megabytes", "connections", "seconds"].contains(&name)
         }
+        Selection::Groups => ["rounds", "seconds"].contains(&name),
     };
     let used = numbers.iter().filter(|(name, _)| is_used(name));
     words.extend(used.map(|(name, value)| format!("--{name} {value}")));

@@ -7,7 +7,8 @@
 //	                             --seconds have passed or the standard input is closed
 //	bench many --producers N     N producers as fast as they can for --seconds
 //
-// security.go and handshakes.go have the commands of `cargo xtask compare --security`.
+// security.go and handshakes.go have the commands of `cargo xtask compare --security`, and
+// groups.go those of `--groups`.
 package main
 
 import (
@@ -103,6 +104,7 @@ func main() {
 		"logins": logins, "quotas": quotas, "share": share, "acls": acls, "busy": busy,
 		"stall": stall, "renegotiate": renegotiate, "garbage": garbage, "hellos": hellos,
 		"unanswered": unanswered, "sink": sink,
+		"cold": cold, "come-and-go": comeAndGo, "killed": killed, "idle": idle,
 	}
 	command, known := commands[os.Args[1]]
 	if !known {

@@ -1,0 +1,225 @@
+// The commands of `cargo xtask compare --groups`: members of the newer protocol (KIP-848), each a
+// client of its own, with franz-go's defaults.
+//
+//	bench cold --count N       N members begin at once, on three partitions each
+//	bench come-and-go          a member comes to a quiet group of ten, and leaves it again
+//	bench killed               one of ten is not heard any more
+//	bench idle --count N       N groups of two with nothing to read, for --seconds
+
+package main
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kgo"
+)
+
+// quietAfter is how long after a change both brokers have members report at their usual interval.
+const quietAfter = 16 * time.Second
+
+// reader is one member.
+type reader struct {
+	*kgo.Client
+	owned atomic.Int32
+}
+
+// join starts a member that tells of each record.
+func join(o options, group string, read func(*reader, *kgo.Record), more ...kgo.Opt) *reader {
+	r := &reader{}
+	count := func(sign int32) func(context.Context, *kgo.Client, map[string][]int32) {
+		return func(_ context.Context, _ *kgo.Client, partitions map[string][]int32) {
+			r.owned.Add(sign * int32(len(partitions[o.topic])))
+		}
+	}
+	r.Client = client(o, append(more, kgo.ConsumerGroup(group), kgo.ConsumeTopics(o.topic),
+		kgo.ServerSideBalancer(), kgo.ConsumeResetOffset(kgo.NewOffset().AtStart()),
+		kgo.OnPartitionsAssigned(count(1)), kgo.OnPartitionsRevoked(count(-1)),
+		kgo.OnPartitionsLost(count(-1)))...)
+	go func() {
+		for {
+			fetches := r.PollFetches(context.Background())
+			if fetches.IsClientClosed() {
+				return
+			}
+			fetches.EachRecord(func(record *kgo.Record) { read(r, record) })
+		}
+	}()
+	return r
+}
+
+func until(what string, ready func() bool) {
+	for deadline := time.Now().Add(3 * time.Minute); !ready(); time.Sleep(time.Millisecond) {
+		if time.Now().After(deadline) {
+			must(errors.New("not in time: " + what))
+		}
+	}
+}
+
+// haveShares says whether the members have all partitions, and none two more than another.
+func haveShares(members []*reader, partitions int) bool {
+	sum, least := 0, partitions/len(members)
+	for _, member := range members {
+		owned := int(member.owned.Load())
+		if sum += owned; owned < least || owned > least+1 {
+			return false
+		}
+	}
+	return sum == partitions
+}
+
+// filled makes the topic, and gives a function that writes a record to each of its partitions.
+func filled(o options, partitions int) func() {
+	producer := client(o, kgo.RecordPartitioner(kgo.ManualPartitioner()))
+	_, err := kadm.NewClient(producer).CreateTopic(context.Background(), int32(partitions), 1, nil, o.topic)
+	must(err)
+	write := func() {
+		records := make([]*kgo.Record, partitions)
+		for p := range records {
+			records[p] = &kgo.Record{Partition: int32(p), Value: payload(100)}
+		}
+		must(producer.ProduceSync(context.Background(), records...).FirstErr())
+	}
+	write()
+	return write
+}
+
+func millisSince(begin time.Time) float64 { return float64(time.Since(begin).Microseconds()) / 1e3 }
+
+// cold measures the last of three groups: a JIT compiler has seen the work by then.
+func cold(o options) (seen map[string]float64) {
+	partitions := 3 * o.count
+	filled(o, partitions)
+	for round := range 3 {
+		var read sync.Map
+		var distinct atomic.Int32
+		note := func(_ *reader, record *kgo.Record) {
+			if _, again := read.LoadOrStore(record.Partition, true); !again {
+				distinct.Add(1)
+			}
+		}
+		begin := time.Now()
+		members := make([]*reader, o.count)
+		for n := range members {
+			members[n] = join(o, fmt.Sprint("cold-", round), note)
+		}
+		until("all is read", func() bool { return int(distinct.Load()) == partitions })
+		seen = map[string]float64{"read_ms": millisSince(begin)}
+		until("each has its share", func() bool { return haveShares(members, partitions) })
+		seen["shared_ms"] = millisSince(begin)
+		var closing sync.WaitGroup
+		for _, member := range members {
+			closing.Go(member.Close)
+		}
+		closing.Wait()
+	}
+	return seen
+}
+
+// pauses keeps the longest time between two records of a partition.
+type pauses struct {
+	sync.Mutex
+	last map[int32]time.Time
+	by   map[int32]*reader
+	// Where the same member has read both, and where another one has read the second.
+	stayed, moved time.Duration
+}
+
+func (p *pauses) note(by *reader, record *kgo.Record) {
+	p.Lock()
+	defer p.Unlock()
+	if last, known := p.last[record.Partition]; known && p.by[record.Partition] == by {
+		p.stayed = max(p.stayed, time.Since(last))
+	} else if known {
+		p.moved = max(p.moved, time.Since(last))
+	}
+	p.last[record.Partition], p.by[record.Partition] = time.Now(), by
+}
+
+// during gives the longest pauses, in ms, from now until the members have their shares and read them.
+func (p *pauses) during(members []*reader, change func()) (stayed, moved float64) {
+	p.Lock()
+	p.stayed, p.moved = 0, 0
+	p.Unlock()
+	change()
+	until("each has its share", func() bool { return haveShares(members, len(p.last)) })
+	shared := time.Now()
+	until("all are read", func() bool {
+		p.Lock()
+		defer p.Unlock()
+		for _, last := range p.last {
+			if last.Before(shared) {
+				return false
+			}
+		}
+		stayed, moved = p.stayed.Seconds()*1e3, p.moved.Seconds()*1e3
+		return true
+	})
+	return stayed, moved
+}
+
+// quietGroup is ten members on 33 partitions, each of which gets a record every 5 ms. The options
+// are the first member's.
+func quietGroup(o options, first ...kgo.Opt) ([]*reader, *pauses) {
+	write := filled(o, 33)
+	go func() {
+		for range time.Tick(5 * time.Millisecond) {
+			write()
+		}
+	}()
+	p := &pauses{last: map[int32]time.Time{}, by: map[int32]*reader{}}
+	members := []*reader{join(o, "quiet", p.note, first...)}
+	for len(members) < 10 {
+		members = append(members, join(o, "quiet", p.note))
+	}
+	until("each has its share", func() bool { return haveShares(members, 33) })
+	time.Sleep(quietAfter)
+	return members, p
+}
+
+func comeAndGo(o options) map[string]float64 {
+	members, p := quietGroup(o)
+	seen := map[string]float64{}
+	seen["control_ms"], _ = p.during(members, func() { time.Sleep(5 * time.Second) })
+	all := append(members, nil)
+	seen["comes_stayed_ms"], seen["comes_moved_ms"] = p.during(all, func() { all[10] = join(o, "quiet", p.note) })
+	time.Sleep(quietAfter)
+	seen["goes_stayed_ms"], seen["goes_moved_ms"] = p.during(members, all[10].Close)
+	return seen
+}
+
+func killed(o options) map[string]float64 {
+	alive, kill := context.WithCancel(context.Background())
+	dial := func(_ context.Context, network, address string) (net.Conn, error) {
+		conn, err := new(net.Dialer).DialContext(alive, network, address)
+		if err == nil {
+			context.AfterFunc(alive, func() { _ = conn.Close() })
+		}
+		return conn, err
+	}
+	members, p := quietGroup(o, kgo.Dialer(dial))
+	stayed, moved := p.during(members[1:], kill)
+	return map[string]float64{"stayed_ms": stayed, "moved_ms": moved}
+}
+
+func idle(o options) map[string]float64 {
+	filled(o, 2)
+	var groups [][]*reader
+	for n := range o.count {
+		member := func() *reader { return join(o, fmt.Sprint("idle-", n), func(*reader, *kgo.Record) {}) }
+		groups = append(groups, []*reader{member(), member()})
+	}
+	for _, members := range groups {
+		until("each has its share", func() bool { return haveShares(members, 2) })
+	}
+	time.Sleep(quietAfter)
+	ready()
+	time.Sleep(time.Duration(o.seconds) * time.Second)
+	return map[string]float64{}
+}

@@ -1,0 +1,108 @@
+//! `cargo xtask compare --groups`: how soon consumer groups (KIP-848) read, who waits when they
+//! change, and what idle ones cost. The members are in `compat-tests/clients/go/bench/groups.go`.
+
+use super::benchmark::Goal::{self, Most, WorstMostAndRatio};
+use super::benchmark::Mode::PageCache;
+use super::benchmark::Repeat::{EveryRound, Once};
+use super::benchmark::{Benchmark, row};
+use super::load::Load;
+use super::process;
+use super::run::{Run, pid};
+
+pub(super) const BENCHMARKS: &[Benchmark] = &[
+    Benchmark {
+        name: "cold",
+        short: false,
+        repeat: EveryRound,
+        mode: PageCache,
+        measure: |run| times(run, "cold", &["--count", "100"], &["read_ms", "shared_ms"]),
+        rows: &[
+            row("read_ms", "100 members, 300 partitions, from cold: all is read, ms", Most(1000.0)),
+            row(
+                "shared_ms",
+                "the same: and each has its three, ms",
+                WorstMostAndRatio(1000.0, 0.5),
+            ),
+        ],
+    },
+    Benchmark {
+        name: "come-and-go",
+        short: false,
+        repeat: Once,
+        mode: PageCache,
+        measure: |run| {
+            let keys = [
+                "control_ms",
+                "comes_stayed_ms",
+                "comes_moved_ms",
+                "goes_stayed_ms",
+                "goes_moved_ms",
+            ];
+            times(run, "come-and-go", &[], &keys)
+        },
+        rows: &[
+            row("control_ms", "ten members, a record every 5 ms: longest pause, ms", Goal::None),
+            row("comes_stayed_ms", "one more comes: of partitions that stay, ms", Most(50.0)),
+            row("comes_moved_ms", "the same: of those that move, ms", Goal::None),
+            row("goes_stayed_ms", "it leaves: of partitions that stay, ms", Most(50.0)),
+            row("goes_moved_ms", "the same: of those that move, ms", Goal::None),
+        ],
+    },
+    Benchmark {
+        name: "killed",
+        short: false,
+        repeat: Once,
+        mode: PageCache,
+        measure: |run| times(run, "killed", &[], &["stayed_ms", "moved_ms"]),
+        rows: &[
+            row("stayed_ms", "one of ten is killed: of partitions that stay, ms", Goal::None),
+            row("moved_ms", "the same: of its own, ms", Goal::None),
+        ],
+    },
+    Benchmark {
+        name: "idle",
+        short: false,
+        repeat: Once,
+        mode: PageCache,
+        measure: idle,
+        rows: &[
+            row("cpu", "1,000 idle groups, 2,000 members: broker CPU, % of a core", Most(2.0)),
+            row("memory", "the same: more resident memory, with their connections, MB", Most(20.0)),
+        ],
+    },
+];
+
+/// Adds what the members have seen under these `keys`.
+fn times(
+    run: &mut Run<'_>,
+    command: &str,
+    words: &[&str],
+    keys: &[&'static str],
+) -> Result<(), String> {
+    let mut broker = run.prepare(&[]);
+    broker.resume();
+    let seen = Load::spawn_go(command, &broker.bootstrap(), words)?.seen()?;
+    for key in keys {
+        run.add(key, seen.number(key)?);
+    }
+    broker.stop();
+    Ok(())
+}
+
+fn idle(run: &mut Run<'_>) -> Result<(), String> {
+    let mut broker = run.prepare(&[]);
+    broker.resume();
+    let (pid, seconds) = (pid(&broker)?, run.options.seconds);
+    let empty = process::resident_bytes(pid)?;
+    let words = ["--count", "1000", "--seconds", &seconds.to_string()];
+    let mut members = Load::spawn_go("idle", &broker.bootstrap(), &words)?;
+    members.line()?;
+    run.add("memory", (process::resident_bytes(pid)? - empty) / 1e6);
+    let before = process::cpu_seconds(pid)?;
+    // They say that they are done before their connections end.
+    members.line()?;
+    run.add("cpu", (process::cpu_seconds(pid)? - before) * 100.0 / seconds as f64);
+    drop(members);
+    broker.stop();
+    Ok(())
+}
