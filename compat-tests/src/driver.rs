@@ -209,6 +209,18 @@ impl Driver {
         self.spawn(command, &user.bootstrap, prefix, scenarios).finish()
     }
 
+    /// Runs the scenarios to their end, with members of the newer protocol of groups (KIP-848).
+    pub fn run_in_consumer_groups(
+        self,
+        bootstrap: &str,
+        prefix: &str,
+        scenarios: &[&str],
+    ) -> BTreeMap<String, Outcome> {
+        let mut command = (self.command)();
+        command.env("COMPAT_GROUP_PROTOCOL", "consumer");
+        self.spawn(command, bootstrap, prefix, scenarios).finish()
+    }
+
     fn spawn(
         self,
         mut command: Command,

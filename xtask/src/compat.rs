@@ -84,7 +84,7 @@ fn program(message: &Value) -> Option<(String, Command)> {
 fn arguments(name: &str) -> &'static [&'static str] {
     match name {
         // Each test is a client, which waits most of the time.
-        "scenarios" | "secured_scenarios" => &["--test-threads=3"],
+        "scenarios" | "secured_scenarios" | "consumer_groups" => &["--test-threads=3"],
         // What they print is of interest where they pass, too.
         "cluster_faults" | "end_to_end" | "upgrade" => &["--nocapture"],
         _ => &[],

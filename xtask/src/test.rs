@@ -76,7 +76,13 @@ impl Tools {
 pub(crate) fn kafka() -> Result<(), String> {
     let environment = [("COMPAT_BROKERS", "kafka"), ("UPDATE", "1")];
     // All clients go through restarts together, and each test of them writes about all.
-    let tests = [("scenarios", "2"), ("restarts", "1"), ("settings", "1"), ("security_tools", "1")];
+    let tests = [
+        ("scenarios", "2"),
+        ("consumer_groups", "2"),
+        ("restarts", "1"),
+        ("settings", "1"),
+        ("security_tools", "1"),
+    ];
     for (test, threads) in tests {
         let arguments = ["test", "-p", "compat-tests", "--test", test, "--", "--test-threads"];
         step::cargo(test, &[&arguments[..], &[threads]].concat(), &environment)?;

@@ -2,6 +2,7 @@ package main
 
 import (
 	"errors"
+	"os"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
@@ -28,7 +29,17 @@ func newFranz(bootstrap string) (client, error) {
 func (f *franz) open(opts ...kgo.Opt) (*kgo.Client, error) {
 	// Metadata is looked at again soon: topics are new.
 	base := []kgo.Opt{kgo.SeedBrokers(addresses(f.bootstrap)...), kgo.MetadataMinAge(50 * time.Millisecond)}
-	return kgo.NewClient(login.Franz(append(base, opts...)...)...)
+	return kgo.NewClient(login.Franz(inProtocol(append(base, opts...)...)...)...)
+}
+
+// isNewer says whether members are to speak the newer protocol of groups (KIP-848).
+var isNewer = os.Getenv("COMPAT_GROUP_PROTOCOL") == "consumer"
+
+func inProtocol(opts ...kgo.Opt) []kgo.Opt {
+	if isNewer {
+		return append(opts, kgo.ServerSideBalancer())
+	}
+	return opts
 }
 
 func (f *franz) Close() { f.cl.Close() }
@@ -164,6 +175,11 @@ func (f *franz) Groups() ([]string, error) {
 func (f *franz) GroupState(group string) (string, error) {
 	ctx, cancel := brief()
 	defer cancel()
+	if isNewer {
+		if all, err := f.adm.DescribeConsumerGroups(ctx, group); err == nil && all[group].Err == nil {
+			return all[group].State, nil
+		}
+	}
 	all, err := f.adm.DescribeGroups(ctx, group)
 	if err != nil {
 		return "", err

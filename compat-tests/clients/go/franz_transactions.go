@@ -29,7 +29,7 @@ func (f *franz) Transactions(id string, from groupOf) (transactions, error) {
 		_, _, err = cl.ProducerID(context.Background())
 		return franzTransactions{cl: cl}, err
 	}
-	session, err := kgo.NewGroupTransactSession(append(opts, kgo.ConsumerGroup(from.group),
+	session, err := kgo.NewGroupTransactSession(append(inProtocol(opts...), kgo.ConsumerGroup(from.group),
 		kgo.ConsumeTopics(from.topic), kgo.ConsumeResetOffset(kgo.NewOffset().AtStart()),
 		kgo.FetchIsolationLevel(kgo.ReadCommitted()), kgo.RequireStableFetchOffsets())...)
 	if err != nil {

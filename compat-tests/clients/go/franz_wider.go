@@ -2,7 +2,10 @@ package main
 
 import (
 	"context"
+	"errors"
 	"fmt"
+	"maps"
+	"slices"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -118,6 +121,15 @@ func (f *franz) GroupStates() (map[string]string, error) {
 func (f *franz) GroupMembers(group, topic string) (groupInfo, error) {
 	ctx, cancel := brief()
 	defer cancel()
+	if isNewer {
+		all, err := f.adm.DescribeConsumerGroups(ctx, group)
+		info := groupInfo{state: all[group].State, assignor: all[group].AssignorName}
+		for _, each := range all[group].Members {
+			partitions := slices.Sorted(maps.Keys(each.Assignment[topic]))
+			info.members = append(info.members, []any{each.ClientHost, partitions})
+		}
+		return info, errors.Join(err, all[group].Err)
+	}
 	all, err := f.adm.DescribeGroups(ctx, group)
 	if err != nil {
 		return groupInfo{}, err

@@ -1,5 +1,6 @@
 """confluent-kafka: librdkafka 2.16 through its C binding."""
 
+import os
 import time
 from contextlib import suppress
 
@@ -266,6 +267,11 @@ class Confluent(Client):
 
     def consumer(self, **config):
         base = {"group.id": "unused", "enable.auto.commit": False, "fetch.wait.max.ms": 100}
+        if os.environ.get("COMPAT_GROUP_PROTOCOL") == "consumer":
+            # The broker decides these.
+            classic = "session.timeout.ms", "heartbeat.interval.ms", "partition.assignment.strategy"
+            config = {name: value for name, value in config.items() if name not in classic}
+            config["group.protocol"] = "consumer"
         return Consumer({**self.common, **base, "auto.offset.reset": "earliest", **config})
 
     def reader(self, starts, **options):

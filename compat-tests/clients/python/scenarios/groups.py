@@ -1,5 +1,7 @@
 """Groups: rebalances, static members, cooperative rebalances, commits, administration."""
 
+import os
+
 from adapters.base import Record, Unsupported
 
 from .member import MemberProcess, settle, wait_for_shares
@@ -37,7 +39,11 @@ def static_members(context):
     stays, restarts = join("one"), join("two")
     shares = wait_for_shares([stays, restarts], 6, "two static members")
     before, events = restarts.assignment, len(stays.assignments)
-    restarts.kill()
+    if os.environ.get("COMPAT_GROUP_PROTOCOL") == "consumer":
+        # There it has to say that it goes: nobody takes the place of an active one.
+        restarts.close()
+    else:
+        restarts.kill()
     back = join("two")
     eventually(lambda: back.assignment, "the member that restarted gets nothing")
     settle(1.0)

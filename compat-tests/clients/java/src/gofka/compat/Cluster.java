@@ -25,6 +25,8 @@ import org.apache.kafka.common.serialization.ByteArraySerializer;
 /** The broker under test and the topic name of one scenario: makes clients, owns the admin one. */
 final class Cluster implements AutoCloseable {
     static final Duration POLL = Duration.ofMillis(200);
+    /** Whether members speak the newer protocol of groups (KIP-848). */
+    static final boolean NEWER = "consumer".equals(System.getenv("COMPAT_GROUP_PROTOCOL"));
 
     final String bootstrap;
     final String topic;
@@ -65,6 +67,12 @@ final class Cluster implements AutoCloseable {
         all.put("bootstrap.servers", bootstrap);
         all.putIfAbsent("auto.offset.reset", "earliest");
         all.putIfAbsent("enable.auto.commit", "false");
+        if (NEWER) {
+            // The broker decides these.
+            all.keySet().removeAll(List.of(
+                    "session.timeout.ms", "heartbeat.interval.ms", "partition.assignment.strategy"));
+            all.put("group.protocol", "consumer");
+        }
         return new KafkaConsumer<>(all, new ByteArrayDeserializer(), new ByteArrayDeserializer());
     }
 

@@ -18,6 +18,7 @@ import org.apache.kafka.clients.consumer.ConsumerRecord;
 import org.apache.kafka.clients.consumer.KafkaConsumer;
 import org.apache.kafka.clients.consumer.OffsetAndMetadata;
 import org.apache.kafka.clients.consumer.OffsetOutOfRangeException;
+import org.apache.kafka.clients.consumer.SubscriptionPattern;
 import org.apache.kafka.clients.producer.KafkaProducer;
 import org.apache.kafka.clients.producer.ProducerRecord;
 import org.apache.kafka.common.TopicPartition;
@@ -188,7 +189,12 @@ final class WiderScenarios {
         c.create(c.topic + "-other", 1, Map.of());
         try (var consumer = c.consumer("group.id", c.topic + "-group",
                 "metadata.max.age.ms", 500)) {
-            consumer.subscribe(Pattern.compile(Pattern.quote(c.topic + ".") + "[ab-d]"));
+            String pattern = Pattern.quote(c.topic + ".") + "[ab-d]";
+            if (Cluster.NEWER) {
+                consumer.subscribe(new SubscriptionPattern(pattern));
+            } else {
+                consumer.subscribe(Pattern.compile(pattern));
+            }
             assigned(consumer, 3);
             int before = consumer.assignment().size();
             c.create(c.topic + ".d", 1, Map.of());
