@@ -110,6 +110,7 @@ pub const KNOWN_DIFFERENCES: &[KnownDifference] = &[
     known("scram/first", 0..=0, "a password/", FIRST_USER),
     known("scram/first", 0..=0, "removes it/", FIRST_USER),
     known("update-features/checked", 1..=2, "eligible leaders off/", "they are always kept"),
+    known("update-features/checked", 1..=2, "groups off/", "not while there is such a group"),
 ];
 
 /// Whether only the text of an error message differs. Gofka may explain an error where Kafka gives

@@ -46,7 +46,8 @@ pub async fn handle(context: &RequestContext, request: UpdateFeaturesRequest) ->
             (response.error_code, response.error_message) = error_parts(error);
         } else if context.api_version <= RESULTS_UNTIL {
             let made = |key: FeatureUpdateKey| {
-                UpdatableFeatureResult::default().with_feature(key.feature).with_error_message(None)
+                let none = Some(ErrorCode::None.name().into());
+                UpdatableFeatureResult::default().with_feature(key.feature).with_error_message(none)
             };
             response.results = request.feature_updates.into_iter().map(made).collect();
         }

@@ -55,6 +55,8 @@ func checkFeatures(r *run) {
 	for _, to := range []int16{0, 7, 29} {
 		r.ask("metadata down", featuresRequest(true, level("metadata.version", to, unsafeDowngrade)))
 	}
+	r.use(newConsumer(r.name, "member", r.knownTopic("", 1)).full())
+	r.ask("groups off", featuresRequest(true, level("group.version", 0, downgrade)))
 	r.ask("the quorum's off", featuresRequest(true, level("kraft.version", 0, downgrade)))
 	r.ask("eligible leaders off", featuresRequest(true, level("eligible.leader.replicas.version", 0, downgrade)))
 }
