@@ -33,6 +33,7 @@ const fn known(
 const INTERNAL_ERROR: &str = "Kafka fails inside, Gofka takes it for the lowest that is valid";
 const FAILS: &str = "Kafka fails inside, Gofka says what is wrong";
 const UNSERVED_FEATURE: &str = "a feature is announced when it is served";
+const PLUG_IN: &str = "Kafka announces it only with a plug-in that takes the metrics";
 const ONE_BATCH: &str = "what is stored is one whole batch as it came; nothing is cut off silently";
 
 const JOINS: &str = "a node joins first, and says itself where it is";
@@ -51,6 +52,8 @@ pub const KNOWN_DIFFERENCES: &[KnownDifference] = &[
     known("add-raft-voter/refused", 0..=1, "nobody there/", JOINS),
     known("add-raft-voter/refused", 0..=1, "there, no listeners/", JOINS),
     known("add-raft-voter/refused", 0..=1, "there, other listener/", JOINS),
+    known("api-versions/all", 0..=5, "good/GetTelemetrySubscriptions:", PLUG_IN),
+    known("api-versions/all", 0..=5, "good/PushTelemetry:", PLUG_IN),
     known("api-versions/all", 3..=5, "good/FinalizedFeatures:", UNSERVED_FEATURE),
     known("api-versions/all", 4..=5, "good/SupportedFeatures:", UNSERVED_FEATURE),
     known("consumer-groups/static", 0..=1, "a joins again/", SAME_MEMBER),

@@ -1,16 +1,18 @@
 //! What a dashboard sees while a client works: every promised family moves, and the series of a
-//! topic and of a group go with them.
+//! topic and of a group go with them. Clients push their own metrics to the same page.
 
 use std::collections::BTreeSet;
 use std::io::{Read, Write};
 use std::net::SocketAddr;
+use std::process::{Command, Stdio};
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::thread;
 use std::time::Duration;
 
-use compat_tests::broker::{Broker, Kind};
+use compat_tests::broker::{Broker, Kind, kafka_command};
 use compat_tests::driver::{Outcome, driver};
-use compat_tests::process::eventually;
+use compat_tests::process::{Process, eventually, passes};
+use compat_tests::setup::{self, Tool};
 use compat_tests::wire;
 
 const LIMIT: Duration = Duration::from_secs(30);
@@ -109,4 +111,51 @@ fn every_promised_family_moves_and_series_go_with_their_topic_and_group() {
         assert!(is_gone, "series that should be gone: {left:?}");
     }
     assert!(page(broker.http_address()).contains("topic=\"metrics-commit\""), "the topic is there");
+}
+
+/// A producer of librdkafka that writes until it is ended.
+const PYTHON_PRODUCER: &str = "
+import sys, confluent_kafka
+producer = confluent_kafka.Producer({'bootstrap.servers': sys.argv[1], 'client.id': 'till-c'})
+for _ in range(1200):
+    producer.produce('pushed', b'x')
+    producer.flush()
+    producer.poll(0.1)
+";
+
+#[test]
+fn clients_of_java_and_librdkafka_push_what_a_subscription_asks_for() {
+    Tool::Kafka.ensure();
+    Tool::Python.ensure();
+    let broker = Broker::start(Kind::Gofka, &[]);
+    let tool = |class: &str, line: &str| {
+        let mut command = kafka_command(&format!("org.apache.kafka.tools.{class}"));
+        command.args(["--bootstrap-server", &broker.bootstrap()]).args(line.split(' '));
+        command
+    };
+    let line = "--alter --name tills --interval 200 --match client_id=till-.* --metrics \
+                org.apache.kafka.producer.connection.,org.apache.kafka.producer.node.";
+    passes(&mut tool("ClientMetricsCommand", line));
+    let line = "--topic pushed --num-records 1200 --record-size 1 --throughput 10 \
+                --command-property client.id=till-java";
+    let mut python = Command::new(setup::python());
+    python.args(["-c", PYTHON_PRODUCER, &broker.bootstrap()]);
+    let _producers = [tool("ProducerPerformance", line), python]
+        .map(|mut it| Process::spawn(it.stdout(Stdio::null()), None).expect("it starts"));
+    let mut last = String::new();
+    for client in ["till-java", "till-c"] {
+        for (family, name, more) in [
+            ("total", "connection.creation.total", ""),
+            ("value", "node.request.latency.avg", ",node_id="),
+        ] {
+            let begins = format!("gofka_client_pushed_{family}{{client_id=\"{client}\"");
+            let name = format!("name=\"org.apache.kafka.producer.{name}\"{more}");
+            let is_shown = eventually(LIMIT * 2, || {
+                last = page(broker.http_address());
+                last.lines().any(|line| line.starts_with(&begins) && line.contains(&name))
+            });
+            assert!(is_shown, "{client} {name}:\n{last}");
+        }
+    }
+    assert!(!last.contains("producer.record."), "only what is asked for:\n{last}");
 }

@@ -29,6 +29,7 @@ pub mod sasl;
 pub mod security;
 mod substitution;
 pub mod tagged_fields;
+pub mod telemetry;
 pub mod time;
 pub mod topic_name;
 pub mod txn;

@@ -41,6 +41,7 @@ use crate::net::LogLimiter;
 use crate::partition::{FetchSessionTable, Partitions, ProducerIds};
 use crate::plain_clients::PlainClients;
 use crate::replication::{Links, Replication};
+use crate::telemetry::Telemetry;
 
 pub use run::run;
 
@@ -81,6 +82,8 @@ pub struct Broker {
     pub producer_ids: ProducerIds,
     /// How much clients may do here.
     pub client_quotas: ClientQuotas,
+    /// What clients push of their own metrics.
+    pub telemetry: Telemetry,
     /// Lines about what clients ask for and cannot have.
     pub hints: LogLimiter,
     /// Lines and counters about who gets in, and who may do what.

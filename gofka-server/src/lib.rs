@@ -20,3 +20,4 @@ pub mod net;
 pub mod partition;
 pub mod plain_clients;
 pub mod replication;
+pub mod telemetry;

@@ -5,6 +5,8 @@
 mod acls;
 #[path = "../../fuzz/bodies/certificates.rs"]
 mod certificates;
+#[path = "../../fuzz/bodies/client_metrics.rs"]
+mod client_metrics;
 #[path = "../../fuzz/bodies/codecs.rs"]
 mod codecs;
 #[path = "../../fuzz/bodies/group_records.rs"]
@@ -119,6 +121,11 @@ fn files_of_settings_take_any_bytes() {
 #[test]
 fn certificates_take_any_bytes() {
     feed(certificates::seeds(), 500, certificates::run);
+}
+
+#[test]
+fn metrics_of_clients_take_any_bytes() {
+    feed(client_metrics::seeds(), 2000, client_metrics::run);
 }
 
 #[test]

@@ -31,6 +31,7 @@ const TARGETS: [&str; 18] = [
     "name_rules",
     "kerberos_names",
     "acls",
+    "client_metrics",
 ];
 
 /// What an input may be at most; long ones are slow and find little.

@@ -111,6 +111,13 @@ pub(super) const NET: &[ConfigKey] = &[
     )
     .unit(Unit::Bytes),
     ConfigKey::new(
+        "telemetry.max.bytes",
+        Kind::Int(1, i32::MAX),
+        Some("1048576"),
+        "The most that a client pushes of its own metrics at once, compressed and not.",
+    )
+    .unit(Unit::Bytes),
+    ConfigKey::new(
         "max.incremental.fetch.session.cache.slots",
         Kind::Int(0, i32::MAX),
         Some("1000"),

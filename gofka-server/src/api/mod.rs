@@ -265,6 +265,8 @@ apis! {
     list_transactions,
     consumer_group_heartbeat,
     consumer_group_describe,
+    get_telemetry_subscriptions,
+    push_telemetry,
     list_config_resources,
     describe_topic_partitions,
     add_raft_voter,

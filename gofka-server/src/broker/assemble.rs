@@ -37,6 +37,7 @@ use crate::net::LogLimiter;
 use crate::partition::{FetchSessionTable, Partitions, PartitionsOptions, ProducerIds};
 use crate::plain_clients::PlainClients;
 use crate::replication::{Links, Replication, ReplicationOptions};
+use crate::telemetry::Telemetry;
 
 /// A node that is the only member of its cluster starts within less.
 const ALONE_START_TIMEOUT: Duration = Duration::from_secs(3);
@@ -313,6 +314,7 @@ impl Broker {
         let producer_ids = ProducerIds::new(controller.clone(), node);
         Ok(Arc::new(Self {
             client_quotas: ClientQuotas::new(&config, &image.quotas),
+            telemetry: Telemetry::new(config.integer("telemetry.max.bytes") as usize),
             audit: Audit::new(metrics.clone()),
             config,
             clock,

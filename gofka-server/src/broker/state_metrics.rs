@@ -80,6 +80,7 @@ pub(super) fn of_broker(broker: &Broker, listeners: &[ListenerSpec]) -> StateMet
         lags,
         transactions: broker.transactions.state_metrics(),
         certificates: certificates(broker, listeners, now),
+        pushed: broker.telemetry.shown(broker.clock.monotonic()),
     }
 }
 

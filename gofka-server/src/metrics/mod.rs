@@ -8,6 +8,7 @@ mod access;
 mod histogram;
 mod labels;
 mod process;
+mod pushed;
 mod requests;
 mod series;
 mod state;
@@ -27,6 +28,7 @@ use labels::{
     ConsumedLabels, PartitionLabels, RebalanceLabels, ResultLabels, TopicLabel, TopicLabels,
 };
 pub use process::ProcessMetrics;
+pub use pushed::{PushedByClient, PushedMetrics, PushedSeries};
 pub use requests::RequestMetrics;
 use series::Series;
 use state::StateCollector;

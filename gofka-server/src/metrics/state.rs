@@ -18,6 +18,7 @@ use super::labels::{
     BuildLabels, GroupLabels, LagLabels, ListenerLabels, LogDirLabels, PartitionLabels,
     ReplicaLabels, StateLabels, TopicLabel, TopicLabels,
 };
+use super::pushed::{self, PushedMetrics};
 
 /// The part that a node plays in the metadata quorum, as `gofka_raft_state` numbers it.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
@@ -143,6 +144,8 @@ pub struct StateMetrics {
     /// Each listener that speaks TLS, with the days until its certificate ends; less than none
     /// where it has ended.
     pub certificates: Vec<(Arc<str>, f64)>,
+    /// What clients say of themselves.
+    pub pushed: PushedMetrics,
 }
 
 type Source = dyn Fn() -> StateMetrics + Send + Sync;
@@ -227,6 +230,7 @@ impl Collector for StateCollector {
         let ages = of_lags(&state.lags, |lag| lag.age.as_secs_f64());
         gauges(&mut encoder, "consumer_lag_seconds", help, ages)?;
         transactions(&mut encoder, state.transactions)?;
+        pushed::encode(&mut encoder, &state.pushed)?;
         let certificates = state.certificates.into_iter();
         let days = certificates.map(|(listener, days)| (Some(ListenerLabels { listener }), days));
         let help = "Days until the certificate of a listener ends";

@@ -69,6 +69,7 @@ fn moved() -> Metrics {
             late_partitions: 31,
         },
         certificates: vec![("SSL".into(), 13.5)],
+        pushed: PushedMetrics::default(),
     });
     metrics
 }

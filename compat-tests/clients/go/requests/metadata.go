@@ -22,6 +22,8 @@ var restrictedCases = []testCase{
 	{kmsg.DeleteTopics, "restricted/delete-topics", deleteRestricted, nil},
 	{kmsg.Metadata, "restricted/auto-create", metadataAutoCreate, nil},
 	{kmsg.AlterUserSCRAMCredentials, "scram/alter", alterUsers, nil},
+	{kmsg.GetTelemetrySubscriptions, "telemetry/subscriptions", getSubscriptions, nil},
+	{kmsg.PushTelemetry, "telemetry/push", pushTelemetry, nil},
 	{kmsg.CreateACLs, "restricted/networks", createNetworkACLs, atTop()},
 	{kmsg.DescribeConfigs, "restricted/settings", describeRestricted, atTop()},
 }

@@ -45,6 +45,7 @@ var replaced = map[string]func(*seen, any) any{
 	"ProducerID":              func(s *seen, v any) any { return s.ordinal("producer", v) },
 	"StartTimestamp":          func(_ *seen, v any) any { return sign(v, "a time") },
 	"HeartbeatIntervalMillis": func(_ *seen, v any) any { return sign(v, "a time") },
+	"SubscriptionID":          func(s *seen, v any) any { return s.ordinal("subscription", v) },
 	"SessionID":               func(s *seen, v any) any { return s.ordinal("session", v) },
 }
 

@@ -17,6 +17,8 @@ var clusterRights = []testCase{
 	{kmsg.UpdateFeatures, "rights/update-features", mayUpdateFeatures, nil},
 	{kmsg.AddRaftVoter, "rights/add-raft-voter", mayAddVoters, nil},
 	{kmsg.RemoveRaftVoter, "rights/remove-raft-voter", mayRemoveVoters, nil},
+	{kmsg.GetTelemetrySubscriptions, "rights/telemetry-subscriptions", mayGetSubscriptions, nil},
+	{kmsg.PushTelemetry, "rights/push-telemetry", mayPushTelemetry, nil},
 	{kmsg.DescribeClientQuotas, "rights/describe-client-quotas", mayDescribeQuotas, nil},
 	{kmsg.AlterClientQuotas, "rights/alter-client-quotas", mayAlterQuotas, nil},
 	{kmsg.DescribeUserSCRAMCredentials, "rights/describe-passwords", mayDescribePasswords, nil},

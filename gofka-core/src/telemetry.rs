@@ -1,0 +1,73 @@
+//! Which clients a subscription to metrics is about (KIP-714): the entries of its setting `match`.
+//!
+//! Used by the controller, which refuses what cannot be read, and by the broker, which matches.
+
+use regex_lite::{Regex, RegexBuilder};
+
+/// What a client can be chosen by.
+pub const SELECTORS: [&str; 6] = [
+    "client_id",
+    "client_instance_id",
+    "client_software_name",
+    "client_software_version",
+    "client_source_address",
+    "client_source_port",
+];
+
+/// A match takes the product of these two in steps, at worst.
+const COMPILED_BYTES_MAX: usize = 64 << 10;
+const VALUE_BYTES_MAX: usize = 512;
+
+/// One `selector=expression`.
+#[derive(Debug)]
+pub struct ClientPattern {
+    /// The place in [`SELECTORS`].
+    selector: usize,
+    expression: Regex,
+}
+
+impl ClientPattern {
+    /// None where the selector is unknown, or the expression is wrong, too large, or looks around.
+    pub fn parse(text: &str) -> Option<Self> {
+        let (selector, expression) = text.split_once('=')?;
+        let selector = SELECTORS.iter().position(|known| *known == selector.trim())?;
+        let expression =
+            Some(expression.trim()).filter(|it| !it.is_empty() && !it.contains('='))?;
+        let compile = |text: &str| RegexBuilder::new(text).size_limit(COMPILED_BYTES_MAX).build();
+        // Alone first: `a)(b` would fit into the brackets.
+        compile(expression).ok()?;
+        Some(Self { selector, expression: compile(&format!("^(?:{expression})$")).ok()? })
+    }
+
+    /// Whether all of the client's value matches. `client` is in the order of [`SELECTORS`].
+    pub fn matches(&self, client: &[Option<String>; SELECTORS.len()]) -> bool {
+        let value = client[self.selector].as_deref();
+        value.is_some_and(|it| it.len() <= VALUE_BYTES_MAX && self.expression.is_match(it))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn patterns_name_a_selector_and_an_expression() {
+        for good in ["client_id=x", " client_software_name = apache-.*", "client_id=(a|[b)])"] {
+            assert!(ClientPattern::parse(good).is_some(), "{good}");
+        }
+        for bad in ["", "=[", "=a)(b", "=*", "=a=b", "=", "=(?!a)", "=(a{999}){999}", "s=1"] {
+            assert!(ClientPattern::parse(&format!("client_id{bad}")).is_none(), "{bad}");
+        }
+    }
+
+    #[test]
+    fn the_whole_value_has_to_match() {
+        let pattern = ClientPattern::parse("client_id=shop|till.*").unwrap();
+        let matches = |id: Option<&str>| {
+            pattern.matches(&[id.map(str::to_owned), None, None, None, None, None])
+        };
+        assert!(matches(Some("shop")) && matches(Some("till-1")));
+        assert!(!matches(Some("shop-1")) && !matches(Some("a-till")) && !matches(None));
+        assert!(!matches(Some(&"till".repeat(VALUE_BYTES_MAX))));
+    }
+}

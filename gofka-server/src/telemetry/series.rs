@@ -1,0 +1,74 @@
+//! From the points that a client has pushed to series that a page of metrics can have.
+//!
+//! Called by `mod.rs`. Clients choose names and attributes, and one line that is wrong or doubled
+//! would cost Prometheus the whole page: so a metric's name is a label, and labels are made legal.
+
+use std::collections::BTreeMap;
+
+use super::otlp::{self, ATTRIBUTES_MAX, Malformed, Point, Scalar};
+use crate::metrics::PushedSeries;
+
+/// Of the names and values of one series' labels together.
+const LABEL_BYTES_MAX: usize = 512;
+/// Labels that say whose a series is, and those that Prometheus has a meaning for.
+const RESERVED: [&str; 7] =
+    ["name", "client_id", "client_instance_id", "job", "instance", "le", "quantile"];
+
+/// At most `room` series of the metrics that `is_wanted`, and how many others of them there were.
+pub fn of(
+    data: &[u8],
+    is_wanted: &dyn Fn(&str) -> bool,
+    room: usize,
+) -> Result<(Vec<PushedSeries>, u64), Malformed> {
+    let (mut kept, mut dropped) = (BTreeMap::new(), 0);
+    otlp::read(data, &mut |point| {
+        if !is_wanted(point.name) {
+            return;
+        }
+        match (kept.len() < room).then(|| labels(point)).flatten() {
+            Some(labels) => drop(kept.insert(labels, (point.is_total, point.value))),
+            None => dropped += 1,
+        }
+    })?;
+    let series = |(labels, (is_total, value))| PushedSeries { labels, is_total, value };
+    Ok((kept.into_iter().map(series).collect(), dropped))
+}
+
+/// Each as `name=value` and a NUL, by their names; none where they are too many or too long.
+fn labels(point: &Point<'_>) -> Option<Box<str>> {
+    let length = |(key, value): &(&str, Scalar<'_>)| match value {
+        Scalar::Text(text) => key.len() + text.len(),
+        _ => key.len(),
+    };
+    let bytes = point.name.len() + point.attributes.iter().map(length).sum::<usize>();
+    if point.attributes.len() > ATTRIBUTES_MAX || bytes > LABEL_BYTES_MAX {
+        return None;
+    }
+    let mut labels = BTreeMap::new();
+    for (key, value) in point.attributes {
+        let key = key.replace(|letter: char| !letter.is_ascii_alphanumeric(), "_");
+        let value = match value {
+            Scalar::Text(text) => (*text).to_owned(),
+            Scalar::Integer(number) => number.to_string(),
+            Scalar::Double(number) => format!("{number:?}"),
+        };
+        // To Prometheus an empty label is none.
+        if key.starts_with(|first: char| first.is_ascii_alphabetic())
+            && !RESERVED.contains(&key.as_str())
+            && !value.is_empty()
+        {
+            labels.insert(key, value);
+        }
+    }
+    labels.insert("name".to_owned(), point.name.to_owned());
+    let mut text = String::new();
+    for (key, value) in labels {
+        text.extend([&key, "=", &printable(&value), "\0"]);
+    }
+    Some(text.into())
+}
+
+/// `text` without what is no letter on a page.
+pub(super) fn printable(text: &str) -> String {
+    text.replace(char::is_control, "?")
+}
