@@ -15,14 +15,15 @@ use std::sync::Arc;
 /// are synced as well.
 pub fn sync_together(logs: &[&Log]) -> Vec<Result<Offset, StorageError>> {
     let Some(first) = logs.first() else { return Vec::new() };
-    let health = &first.health;
-    let of_it = |log: &&Log| Arc::ptr_eq(&log.health, health);
-    assert!(logs.iter().all(of_it), "logs of one directory share a sync");
-    let Some(file_system) = health.file_system() else {
+    // Only this function holds more than one of these at a time, and a log is in one round only.
+    let alone: Vec<_> = logs.iter().map(|log| log.syncing.lock()).collect();
+    let health: &Arc<_> = &first.health;
+    // One may have moved since it was queued.
+    let is_one_directory = logs.iter().all(|log| Arc::ptr_eq(&log.health, health));
+    let Some(file_system) = health.file_system().filter(|_| is_one_directory) else {
+        drop(alone);
         return logs.iter().map(|log| log.sync()).collect();
     };
-    // Only this function holds more than one of these at a time, and a log is in one round only.
-    let _alone: Vec<_> = logs.iter().map(|log| log.syncing.lock()).collect();
     let usable: Vec<_> = logs.iter().map(|log| log.check_usable()).collect();
     let take = |(log, usable): (&&Log, &Result<(), StorageError>)| {
         usable.is_ok().then(|| log.take_unsynced()).flatten()

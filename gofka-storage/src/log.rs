@@ -7,12 +7,14 @@
 //!
 //! Locks, in the order in which they are taken: `maintenance` (retention, compaction, truncation),
 //! `syncing`, `writer`, `segments`. None but `maintenance` and `syncing` is held while waiting for
-//! the disk itself; readers take only `segments`, for as long as it takes to clone a pointer.
+//! the disk itself, but by a truncation and at the end of a move; readers take only `segments`, for
+//! as long as it takes to clone a pointer.
 
 use crate::disk::FileSlot;
 use crate::epoch_cache::EpochCache;
 use crate::error::StorageError;
 use crate::health::DirHealth;
+use crate::movable::Movable;
 use crate::names;
 use crate::producer_state::ProducerState;
 use crate::segment::{Growth, Segment};
@@ -66,8 +68,9 @@ pub struct LogOptions {
 pub struct Log {
     pub(crate) partition: TopicPartition,
     pub(crate) topic_id: TopicId,
-    pub(crate) dir: PathBuf,
-    pub(crate) health: Arc<DirHealth>,
+    /// These two change when it moves, under all of its locks.
+    pub(crate) dir: Movable<PathBuf>,
+    pub(crate) health: Movable<Arc<DirHealth>>,
     pub(crate) maintenance: Mutex<()>,
     /// How many callers wait for `maintenance` and want a running compaction to be aborted.
     pub(crate) compaction_aborts: AtomicUsize,
@@ -153,8 +156,8 @@ impl Log {
         Self {
             partition: place.partition,
             topic_id: place.topic_id,
-            dir: place.dir,
-            health: place.health,
+            dir: Movable::new(place.dir),
+            health: Movable::new(place.health),
             maintenance: Mutex::default(),
             compaction_aborts: AtomicUsize::new(0),
             syncing: Mutex::default(),

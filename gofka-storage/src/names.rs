@@ -1,4 +1,4 @@
-//! The names of files and folders, all but one of them Kafka's.
+//! The names of files and folders, most of them Kafka's.
 //!
 //! Called by every module that makes or finds a file.
 
@@ -19,6 +19,8 @@ pub(crate) const DELETED: &str = "deleted";
 
 pub(crate) const LEADER_EPOCHS: &str = "leader-epoch-checkpoint";
 pub(crate) const PARTITION_METADATA: &str = "partition.metadata";
+/// Not Kafka's: the folder is the copy of a log that moves, and nothing was appended to it.
+pub(crate) const UNUSED_COPY: &str = ".gofka_unused_copy";
 
 pub(crate) const META_PROPERTIES: &str = "meta.properties";
 pub(crate) const LOCK: &str = ".lock";
@@ -56,6 +58,8 @@ pub(crate) enum Folder {
     Log(TopicPartition),
     /// A log that was deleted.
     Deleted,
+    /// The copy of a log that moves here.
+    Future(TopicPartition),
     /// None of the broker's: a log set aside, the metadata log, or something foreign.
     Other,
 }
@@ -70,8 +74,14 @@ pub(crate) fn parse_folder(name: &str) -> Folder {
     if name.ends_with("-delete") {
         return Folder::Deleted;
     }
-    if is_metadata_log(name) || name.ends_with("-stray") || name.ends_with("-future") {
+    if is_metadata_log(name) || name.ends_with("-stray") {
         return Folder::Other;
+    }
+    if let Some(rest) = name.strip_suffix("-future") {
+        return match rest.rsplit_once('.').map(|(log, _)| parse_folder(log)) {
+            Some(Folder::Log(partition)) => Folder::Future(partition),
+            _ => Folder::Other,
+        };
     }
     match name.rsplit_once('-') {
         Some((topic, index)) if !topic.is_empty() && is_plain_number(index) => {
@@ -89,6 +99,11 @@ fn is_plain_number(text: &str) -> bool {
         || !text.is_empty()
             && !text.starts_with('0')
             && text.bytes().all(|byte| byte.is_ascii_digit())
+}
+
+/// Whether the name of the partition's copy in another directory has room for all of its own.
+pub(crate) fn fits_future_folder(partition: &TopicPartition) -> bool {
+    partition.to_string().len() + ".-future".len() + 2 * size_of::<Uuid>() <= 255
 }
 
 /// The name under which a folder waits to be removed, or is set aside (`kind`); at most 255 bytes

@@ -65,7 +65,7 @@ impl Log {
     }
 
     /// Aborts a running compaction. No other one begins before the guard is dropped.
-    fn abort_compaction(&self) -> MutexGuard<'_, ()> {
+    pub(crate) fn abort_compaction(&self) -> MutexGuard<'_, ()> {
         self.compaction_aborts.fetch_add(1, Ordering::AcqRel);
         let alone = self.maintenance.lock();
         self.compaction_aborts.fetch_sub(1, Ordering::AcqRel);
@@ -113,7 +113,7 @@ impl Log {
         disk.sync_dir(&self.dir)
     }
 
-    fn place(&self) -> LogPlace {
+    pub(crate) fn place(&self) -> LogPlace {
         LogPlace {
             partition: self.partition.clone(),
             topic_id: self.topic_id,

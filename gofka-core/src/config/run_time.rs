@@ -21,7 +21,7 @@ pub(super) const RUN_TIME: &[ConfigKey] = &[
     ),
     quota(
         "replica.alter.log.dirs.io.max.bytes.per.second",
-        "What moves between log directories may copy in a second. Without effect here.",
+        "What moves between log directories may copy in a second.",
     ),
 ];
 

@@ -1,9 +1,9 @@
 //! DescribeLogDirs (35), versions 1-5: where the partitions lie and how large they are (KIP-113).
 //!
 //! Behaviour: one result per log directory, with the partitions that were asked for, or all for
-//! null. A directory that is offline says KAFKA_STORAGE_ERROR and nothing else. Sizes come from
-//! the file system, so the work runs on a blocking thread. Who asks with
-//! `tagged_fields::NODE_FACTS` hears how the node itself does.
+//! null; one that moves is in both directories, as a future one in the new. A directory that is
+//! offline says KAFKA_STORAGE_ERROR and nothing else. Sizes come from the file system, so the work
+//! runs on a blocking thread. Who asks with `tagged_fields::NODE_FACTS` hears how the node does.
 //!
 //! Rights: Describe on the cluster.
 //!
@@ -11,13 +11,12 @@
 //! 5 whether a directory is cordoned (KIP-1066), which none is here.
 
 use std::collections::{BTreeMap, HashMap, HashSet};
-use std::sync::Arc;
 
 use gofka_core::authorizer::Operation;
 use gofka_core::error::ErrorCode;
-use gofka_core::ids::TopicName;
+use gofka_core::ids::{TopicName, TopicPartition};
 use gofka_core::tagged_fields::NodeFacts;
-use gofka_storage::{DirDescription, Log};
+use gofka_storage::DirDescription;
 use kafka_protocol::protocol::StrBytes;
 
 use super::messages::describe_log_dirs::{
@@ -76,8 +75,7 @@ impl Wanted {
         Self(Some(wanted))
     }
 
-    fn contains(&self, log: &Log) -> bool {
-        let name = log.partition();
+    fn contains(&self, name: &TopicPartition) -> bool {
         self.0.as_ref().is_none_or(|topics| {
             topics
                 .get(name.topic.as_str())
@@ -99,23 +97,23 @@ fn answer(
         } else {
             result.total_bytes = saturating(dir.total_bytes);
             result.usable_bytes = saturating(dir.usable_bytes);
-            result.topics = describe(&dir.logs, &wanted);
+            result.topics = describe(dir, &wanted);
         }
         result
     });
     DescribeLogDirsResponse { results: results.collect(), ..Default::default() }
 }
 
-fn describe(logs: &[Arc<Log>], wanted: &Wanted) -> Vec<DescribeLogDirsTopic> {
+fn describe(dir: &DirDescription, wanted: &Wanted) -> Vec<DescribeLogDirsTopic> {
     let mut topics: BTreeMap<TopicName, Vec<DescribeLogDirsPartition>> = BTreeMap::new();
-    for log in logs.iter().filter(|log| wanted.contains(log)) {
-        let name = log.partition();
-        // A leader lags behind nobody.
+    let logs = dir.logs.iter().map(|log| (log.partition(), log.size_bytes(), None));
+    let futures = dir.futures.iter().map(|it| (&it.partition, it.bytes, Some(it.lag)));
+    for (name, bytes, lag) in logs.chain(futures).filter(|(name, ..)| wanted.contains(name)) {
         let partition = DescribeLogDirsPartition {
             partition_index: name.partition.0,
-            partition_size: saturating(log.size_bytes()),
-            offset_lag: 0,
-            is_future_key: false,
+            partition_size: saturating(bytes),
+            offset_lag: lag.unwrap_or(0),
+            is_future_key: lag.is_some(),
         };
         topics.entry(name.topic.clone()).or_default().push(partition);
     }

@@ -239,6 +239,7 @@ apis! {
     delete_acls,
     describe_configs,
     alter_configs,
+    alter_replica_log_dirs,
     describe_log_dirs,
     sasl_authenticate,
     create_partitions,

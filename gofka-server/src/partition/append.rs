@@ -196,7 +196,7 @@ impl Partition {
         self.metrics.produced(records.unsigned_abs(), bytes);
         self.note_append(bytes);
         if config.durability == Durability::Fsync {
-            self.shared.flusher.request(self);
+            self.flusher().request(self);
             if self.is_replicated() {
                 // Nothing more is synced yet, but the leader has to know the new end of its log.
                 self.raise_high_watermark();

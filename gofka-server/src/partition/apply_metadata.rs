@@ -198,7 +198,7 @@ impl MetadataChange<'_> {
                 return Err(error);
             }
         };
-        let shared = self.inner.shared_by(&log);
+        let shared = self.inner.shared();
         let metrics = options.metrics.partition(&name);
         let committed = options.dirs.checkpointed_high_watermark(&name);
         let committed = committed.unwrap_or(Offset::ZERO);

@@ -134,9 +134,14 @@ impl Flusher {
                     let synced = partition.log().sync();
                     partition.metrics().synced(watch.elapsed());
                     partition.note_sync(synced);
-                    if partition.flush_state().end() {
+                    if !partition.flush_state().end() {
+                        continue;
+                    }
+                    if Arc::ptr_eq(&partition.flusher().shared, &self.shared) {
                         // Nobody is woken: this thread takes it next, or what waits before it.
                         self.shared.queue.lock().partitions.push_back(partition);
+                    } else {
+                        partition.flusher().push(partition.clone());
                     }
                 }
                 Work::Round(partitions) => self.round(partitions),
@@ -164,7 +169,7 @@ impl Flusher {
         for (partition, result) in partitions.into_iter().zip(results) {
             partition.note_sync(result);
             if partition.flush_state().end() {
-                self.push(partition);
+                partition.flusher().push(partition.clone());
             }
         }
     }

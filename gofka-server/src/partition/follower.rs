@@ -74,7 +74,7 @@ impl Partition {
         if self.counts_unsynced(config) {
             self.flush_later(config);
         } else {
-            self.shared.flusher.request(self);
+            self.flusher().request(self);
         }
     }
 

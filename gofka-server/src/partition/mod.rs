@@ -17,6 +17,7 @@ mod isr_changes;
 mod leadership;
 mod lease;
 mod map;
+mod moves;
 mod partitions;
 mod producer_ids;
 mod purgatory;

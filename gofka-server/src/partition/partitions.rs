@@ -17,7 +17,7 @@ use gofka_core::rate::Rate;
 use gofka_core::time::Now;
 use gofka_raft::{MetadataImage, RemovedTopics, TopicImage};
 use gofka_storage::{Claim, Log, LogDirs, StorageError};
-use tokio::sync::{Mutex, watch};
+use tokio::sync::{Mutex, Notify, watch};
 use tokio_util::sync::CancellationToken;
 use tokio_util::task::TaskTracker;
 
@@ -65,7 +65,7 @@ pub struct Partitions {
 pub(super) struct Inner {
     pub(super) options: PartitionsOptions,
     /// One for each log directory: whoever waits for a disk waits for no other one.
-    flushers: Vec<Flusher>,
+    flushers: Arc<[Flusher]>,
     unsynced: Arc<Unsynced<Partition>>,
     isr_changes: Arc<IsrChanges<Partition>>,
     corrupt_records: CorruptRecords,
@@ -80,6 +80,8 @@ pub(super) struct Inner {
     tasks: TaskTracker,
     cleaner_throttle: Throttle,
     copied: Copied,
+    /// Told when a log is to move to another directory.
+    moves: Notify,
 }
 
 /// What this broker has copied, as `replication_throttle` counts it.
@@ -120,11 +122,13 @@ impl Partitions {
             tasks: TaskTracker::new(),
             cleaner_throttle: Throttle::default(),
             copied: Copied::default(),
+            moves: Notify::new(),
         });
         let partitions = Self { inner };
         let loaded = partitions.load(image.clone()).await?;
         partitions.apply_with(image, Some(loaded)).await;
         housekeeping::spawn(&partitions);
+        partitions.spawn_mover();
         Ok(partitions)
     }
 
@@ -282,6 +286,10 @@ impl Partitions {
         &self.inner.copied
     }
 
+    pub(super) fn moves(&self) -> &Notify {
+        &self.inner.moves
+    }
+
     pub(super) fn unavailable_replicas(&self) -> &UnavailableReplicas {
         &self.inner.unavailable_replicas
     }
@@ -348,12 +356,12 @@ impl Partitions {
 }
 
 impl Inner {
-    /// What a partition with this log shares with others.
-    pub(super) fn shared_by(&self, log: &Log) -> PartitionShared {
-        let flusher = self.flushers[self.options.dirs.number_of(log)].clone();
+    /// What a partition shares with the others.
+    pub(super) fn shared(&self) -> PartitionShared {
         PartitionShared {
             node: self.options.node,
-            flusher,
+            dirs: self.options.dirs.clone(),
+            flushers: self.flushers.clone(),
             unsynced: self.unsynced.clone(),
             isr_changes: self.isr_changes.clone(),
             corrupt_records: self.corrupt_records.clone(),

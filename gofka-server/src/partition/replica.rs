@@ -14,7 +14,7 @@ use gofka_core::config::TopicConfig;
 use gofka_core::error::ErrorCode;
 use gofka_core::ids::{LeaderEpoch, NodeId, Offset, TopicId, TopicPartition};
 use gofka_core::replica::counts_unsynced;
-use gofka_storage::{Log, StorageError};
+use gofka_storage::{Log, LogDirs, StorageError};
 
 use crate::metrics::PartitionMetrics;
 
@@ -29,13 +29,15 @@ use super::unsynced::Unsynced;
 /// The wait after a sync that could not begin, for want of open files.
 const RETRY: Duration = Duration::from_secs(1);
 
-/// What the partitions of a log directory share.
+/// What all partitions share.
 #[derive(Clone, Debug)]
 pub(super) struct PartitionShared {
     /// This broker.
     pub(super) node: NodeId,
-    /// Syncs the logs of the directory.
-    pub(super) flusher: Flusher,
+    /// Where the logs lie.
+    pub(super) dirs: Arc<LogDirs>,
+    /// One for each of these directories, which syncs its logs.
+    pub(super) flushers: Arc<[Flusher]>,
     /// Partitions that are to be synced later, of all directories.
     pub(super) unsynced: Arc<Unsynced<Partition>>,
     /// Changes of in-sync replicas to ask the controller for.
@@ -86,7 +88,7 @@ impl Partition {
             metrics,
         });
         if partition.log.synced_offset() < partition.log.log_end_offset() {
-            partition.shared.flusher.request(&partition);
+            partition.flusher().request(&partition);
         }
         partition
     }
@@ -122,7 +124,7 @@ impl Partition {
         self.change_rules(config);
         // From `page-cache` to `fsync`: what is not synced yet becomes part of the promise.
         if self.log.synced_offset() < self.log.log_end_offset() {
-            self.shared.flusher.request(self);
+            self.flusher().request(self);
         }
         // The next append waits for as long as is set now.
         self.queued_for_background_flush.store(false, Ordering::Release);
@@ -163,7 +165,12 @@ impl Partition {
     /// Hands the partition, taken out of the list of unsynced ones, to the flusher.
     pub(super) fn background_flush(self: &Arc<Self>) {
         self.queued_for_background_flush.store(false, Ordering::Release);
-        self.shared.flusher.request(self);
+        self.flusher().request(self);
+    }
+
+    /// That of the directory which its log lies in now.
+    pub(super) fn flusher(&self) -> &Flusher {
+        &self.shared.flushers[self.shared.dirs.number_of(&self.log)]
     }
 
     pub(super) fn flush_state(&self) -> &FlushState {

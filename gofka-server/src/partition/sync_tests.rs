@@ -64,7 +64,7 @@ async fn who_writes_to_one_directory_does_not_wait_for_another() {
     let all = [0, 1, 2, 3].map(|index| fixture.partition(index));
     let (slow, quick): (Vec<_>, Vec<_>) = all.iter().partition(|one| number(one) == 0);
     assert_eq!((slow.len(), quick.len()), (2, 2));
-    let held = slow[0].shared.flusher.hold();
+    let held = slow[0].flusher().hold();
     for partition in quick {
         commit(partition, 3).await;
         assert_eq!(safe(partition), 3);

@@ -82,7 +82,7 @@ impl Partition {
     pub async fn synced(self: &Arc<Self>, up_to: Offset) -> Result<(), ErrorCode> {
         while self.log.synced_offset() < up_to {
             self.check_open()?;
-            self.shared.flusher.request(self);
+            self.flusher().request(self);
             let operation = DelayedGuard(Delayed::new(0));
             self.leadership.waiters().watch_sync(up_to, &operation.0);
             if self.log.synced_offset() < up_to && self.check_open().is_ok() {

@@ -24,6 +24,7 @@ impl LogDirs {
         number: usize,
         high_watermark: impl Fn(&TopicPartition) -> Option<Offset>,
     ) -> Result<(), StorageError> {
+        let _places = self.places.read_recursive();
         if_online(&self.dirs[number], |dir| {
             checkpoint_dir(dir, &self.logs_in(dir), &high_watermark, is_open)
         })
@@ -32,6 +33,7 @@ impl LogDirs {
     /// Writes the recovery points of a directory in which one has moved, for what lies above is
     /// what a start after a crash has to read. Costs next to nothing where nothing was synced.
     pub fn checkpoint_recovery_points(&self, number: usize) -> Result<(), StorageError> {
+        let _places = self.places.read_recursive();
         if_online(&self.dirs[number], |dir| {
             let sum = self.sum_of_synced_offsets(dir);
             if dir.checkpointed_sum.swap(sum, Ordering::Relaxed) == sum {
@@ -73,6 +75,7 @@ impl LogDirs {
         offset: Offset,
         work: impl FnOnce() -> Result<(), StorageError>,
     ) -> Result<(), StorageError> {
+        let _places = self.places.read_recursive();
         let dir = self.dir_of(log);
         let _alone = dir.recovery_points.lock();
         // Until the log is cut, nobody writes where it was safe before.
@@ -99,6 +102,7 @@ impl LogDirs {
     /// Writes the log start offsets of a directory, so that what DeleteRecords removed stays
     /// removed.
     pub fn checkpoint_log_starts(&self, number: usize) -> Result<(), StorageError> {
+        let _places = self.places.read_recursive();
         if_online(&self.dirs[number], |dir| {
             write(dir, names::LOG_STARTS, || log_starts(&self.logs_in(dir), is_open))
         })
@@ -293,7 +297,7 @@ fn store_lowered(
 }
 
 /// Log start offsets that the first segment's name does not tell.
-fn log_starts(logs: &[Arc<Log>], which: fn(&Log) -> bool) -> Offsets {
+pub(super) fn log_starts(logs: &[Arc<Log>], which: fn(&Log) -> bool) -> Offsets {
     let raised = logs.iter().filter(|log| log.start_is_inside_a_segment() && which(log));
     raised.map(|log| (log.partition().clone(), log.log_start_offset())).collect()
 }

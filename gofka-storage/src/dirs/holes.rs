@@ -29,10 +29,12 @@ impl LogDirs {
         if sealed_end == Offset::ZERO {
             return Ok(None);
         }
+        let places = self.places.read_recursive();
         let dir = self.dir_of(log);
         let noted = self.note_compacted(dir, log);
         let noted = noted.and_then(|()| self.raise_recovery_point(dir, log, sealed_end));
         let point = noted.map_err(|error| dir.health.judge_write(error))?;
+        drop(places);
         log.compact(&CompactionRun { up_to: run.up_to.min(point), ..*run })
     }
 
@@ -52,6 +54,7 @@ impl LogDirs {
         if !batches.iter().any(leaves_hole) {
             return log.append_as_follower(batches, now);
         }
+        let _places = self.places.read_recursive();
         let dir = self.dir_of(log);
         let judge = |error| AppendError::from(dir.health.judge_write(error));
         self.note_compacted(dir, log).map_err(judge)?;

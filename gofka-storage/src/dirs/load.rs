@@ -158,6 +158,7 @@ impl LogDirs {
             // Anything else has taken its directory offline.
             done.or_else(|error| if error.is_transient() { Err(error) } else { Ok(()) })?;
         }
+        self.resume_moves(&claim);
         if self.online().next().is_some() {
             Ok(opened)
         } else {
@@ -214,6 +215,9 @@ impl LogDirs {
                 }
                 _ => continue,
             };
+            if !self.is_the_log(dir, &partition, &folder)? {
+                continue;
+            }
             let topic_id = read_topic_id(&folder)?;
             if topic_id == TopicId::NONE && remove_if_empty(dir, &folder)? {
                 continue;

@@ -8,6 +8,7 @@ mod broker_epoch;
 mod checkpoints;
 mod close;
 mod delete;
+mod future_logs;
 mod holes;
 mod load;
 mod lock;
@@ -15,6 +16,7 @@ mod meta;
 mod moved;
 mod open;
 mod preflight;
+mod switch;
 
 use crate::disk::{self, Disk};
 use crate::error::StorageError;
@@ -23,6 +25,8 @@ use crate::log::{LoadedLog, Log, LogPlace};
 use crate::names;
 use crate::recovery::{self, RecoveryInput};
 use delete::DeletedFolder;
+pub use future_logs::FutureLog;
+use future_logs::Moves;
 use gofka_core::config::TopicConfig;
 use gofka_core::ids::{NodeId, Offset, TopicId, TopicPartition, Uuid};
 pub use load::Claim;
@@ -67,6 +71,8 @@ pub struct DirDescription {
     pub usable_bytes: u64,
     /// Its logs.
     pub logs: Vec<Arc<Log>>,
+    /// Those that are on their way to it.
+    pub futures: Vec<FutureLog>,
 }
 
 /// All log directories of a broker.
@@ -80,6 +86,10 @@ pub struct LogDirs {
     logs: RwLock<HashMap<TopicPartition, Arc<Log>>>,
     high_watermarks: RwLock<HashMap<TopicPartition, Offset>>,
     deleted: Mutex<Vec<DeletedFolder>>,
+    moves: Moves,
+    /// Shared, before any other lock, by who writes checkpoints by which logs lie where; held alone
+    /// while a log changes its directory.
+    places: RwLock<()>,
 }
 
 /// One of them.
@@ -120,7 +130,7 @@ impl LogDirs {
         dirs.any(|dir| dir.health.path().join(&name).is_dir())
     }
 
-    /// Makes an empty log, in the directory that has the fewest.
+    /// Makes an empty log, in the directory that was asked for it, or that has the fewest.
     pub fn create(
         &self,
         partition: &TopicPartition,
@@ -130,7 +140,9 @@ impl LogDirs {
         if let Some(log) = self.get(partition) {
             return Ok(log);
         }
-        let dir = self.emptiest(&self.logs.read())?;
+        let preferred = self.moves.preferred.lock().remove(partition).map(|at| &self.dirs[at]);
+        let preferred = preferred.filter(|dir| dir.health.offline().is_none());
+        let dir = preferred.map_or_else(|| self.emptiest(&self.logs.read()), Ok)?;
         self.forget(dir, partition)?;
         let mut logs = self.logs.write();
         if let Some(log) = logs.get(partition) {
@@ -190,7 +202,8 @@ impl LogDirs {
 
     /// Which of the directories `log` lies in, counted from zero.
     pub fn number_of(&self, log: &Log) -> usize {
-        let inside = |dir: &Dir| Arc::ptr_eq(&log.health, &dir.health);
+        let health: &Arc<DirHealth> = &log.health;
+        let inside = |dir: &Dir| Arc::ptr_eq(health, &dir.health);
         self.dirs.iter().position(inside).expect("a log of one of the directories")
     }
 
@@ -208,10 +221,11 @@ impl LogDirs {
 
     /// The directories as they are now.
     pub fn describe(&self) -> Vec<DirDescription> {
-        self.dirs.iter().map(|dir| self.describe_one(dir)).collect()
+        (0..self.dirs.len()).map(|number| self.describe_one(number)).collect()
     }
 
-    fn describe_one(&self, dir: &Dir) -> DirDescription {
+    fn describe_one(&self, number: usize) -> DirDescription {
+        let dir = &self.dirs[number];
         let path = dir.health.path();
         let space = rustix::fs::statvfs(path).ok();
         let bytes = |blocks: fn(&rustix::fs::StatVfs) -> u64| {
@@ -225,6 +239,7 @@ impl LogDirs {
             total_bytes: bytes(|stat| stat.f_blocks),
             usable_bytes: bytes(|stat| stat.f_bavail),
             logs: self.logs_in(dir),
+            futures: self.moves.shown_in(number),
         }
     }
 
@@ -273,6 +288,8 @@ mod broker_epoch_tests;
 mod checkpoint_race_tests;
 #[cfg(test)]
 mod full_tests;
+#[cfg(test)]
+mod move_tests;
 #[cfg(test)]
 mod power_tests;
 #[cfg(test)]

@@ -34,7 +34,7 @@ impl LogDirs {
         Self::open_on(&disk, &[dir.to_owned()], options)
     }
 
-    fn open_on(
+    pub(super) fn open_on(
         disk: &Arc<Disk>,
         dirs: &[PathBuf],
         options: &DirOptions,
@@ -89,6 +89,8 @@ impl LogDirs {
             logs: RwLock::new(HashMap::new()),
             high_watermarks: RwLock::new(HashMap::new()),
             deleted: Mutex::default(),
+            moves: super::Moves::default(),
+            places: RwLock::default(),
         })
     }
 }

@@ -60,7 +60,8 @@ pub(super) fn preflight(
             if let Some(problem) = old_in(&files, closed.filter(is_older)) {
                 old.push(format!("{name}: {problem}"));
             }
-            if dirs.len() == 1 {
+            // `load` knows what to do with the copy that a move has left.
+            if dirs.len() == 1 || files.iter().any(|file| file.file_name() == names::UNUSED_COPY) {
                 continue;
             }
             if let Some(other) = seen.insert(partition, folder.clone())

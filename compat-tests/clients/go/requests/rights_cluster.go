@@ -12,6 +12,7 @@ var clusterRights = []testCase{
 	{kmsg.ElectLeaders, "rights/elect-leaders", mayElectLeaders, nil},
 	{kmsg.AlterPartitionAssignments, "rights/alter-reassignments", mayMovePartitions, nil},
 	{kmsg.ListPartitionReassignments, "rights/list-reassignments", mayListMoves, nil},
+	{kmsg.AlterReplicaLogDirs, "rights/alter-log-dirs", mayAlterLogDirs, nil},
 	{kmsg.UnregisterBroker, "rights/unregister-broker", unregisterUnknown, nil},
 	{kmsg.UnregisterController, "rights/unregister-controller", unregisterControllers, nil},
 	{kmsg.UpdateFeatures, "rights/update-features", mayUpdateFeatures, nil},

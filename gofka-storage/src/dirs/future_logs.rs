@@ -1,0 +1,223 @@
+//! Logs that move to another directory: which, and how far each is (KIP-113).
+//!
+//! Called by the server's `partition/`: AlterReplicaLogDirs asks, and one task takes the steps. The
+//! copy grows in a folder whose name ends in `-future`; `switch` puts it in the log's place. A move
+//! that fails is given up, and the log stays where it is. One that a stop interrupts begins again.
+
+use super::load::{Claim, read_topic_id};
+use super::{Dir, LogDirs, meta};
+use crate::disk;
+use crate::error::StorageError;
+use crate::future_copy::{Failure, FutureCopy, write_synced};
+use crate::log::Log;
+use crate::names::{self, Folder};
+use gofka_core::error::ErrorCode;
+use gofka_core::ids::{TopicId, TopicPartition};
+use gofka_core::time::{MonotonicMs, TimestampMs};
+use parking_lot::Mutex;
+use std::collections::{BTreeMap, VecDeque};
+use std::path::Path;
+use std::sync::Arc;
+
+/// Wishes that are kept for logs that are not here yet; beyond that all are forgotten.
+const PREFERRED_MAX: usize = 10_000;
+
+/// The copy of a log in the directory that it moves to, as DescribeLogDirs shows it.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct FutureLog {
+    /// Whose.
+    pub partition: TopicPartition,
+    /// What it has.
+    pub bytes: u64,
+    /// The offsets that it may lack.
+    pub lag: i64,
+}
+
+/// One log on its way.
+#[derive(Debug)]
+pub(super) struct Move {
+    pub(super) log: Arc<Log>,
+    /// The number of the directory.
+    pub(super) to: usize,
+    pub(super) copy: FutureCopy,
+}
+
+/// All that are.
+#[derive(Debug, Default)]
+pub(super) struct Moves {
+    /// They take turns. Held for a whole step.
+    queue: Mutex<VecDeque<Move>>,
+    /// The same for who does not wait for a step, with the number of the directory.
+    shown: Mutex<BTreeMap<TopicPartition, (usize, FutureLog)>>,
+    /// Where logs are to be made.
+    pub(super) preferred: Mutex<BTreeMap<TopicPartition, usize>>,
+}
+
+impl Moves {
+    pub(super) fn shown_in(&self, number: usize) -> Vec<FutureLog> {
+        let shown = self.shown.lock();
+        shown.values().filter(|(to, _)| *to == number).map(|(_, log)| log.clone()).collect()
+    }
+
+    fn show(&self, Move { log, to, copy }: &Move) {
+        let (bytes, below) = copy.progress();
+        let lag = (log.log_end_offset().0 - below.unwrap_or(log.log_start_offset()).0).max(0);
+        let future = FutureLog { partition: log.partition.clone(), bytes, lag };
+        self.shown.lock().insert(log.partition.clone(), (*to, future));
+    }
+}
+
+impl LogDirs {
+    /// Has each log move to the directory with that path, in the place of an earlier wish; to the
+    /// one that it is in, that ends its move. A log that is not here is REPLICA_NOT_AVAILABLE, and
+    /// is made there if it comes. Waits for the disks.
+    pub fn request_moves(&self, wishes: &[(TopicPartition, &str)]) -> Vec<Result<(), ErrorCode>> {
+        let mut queue = self.moves.queue.lock();
+        let request = |(partition, path): &(TopicPartition, &str)| {
+            if !names::fits_future_folder(partition) {
+                return Err(ErrorCode::InvalidTopicException);
+            }
+            let to = self.dirs.iter().position(|dir| dir.health.path() == Path::new(path));
+            let to = to.ok_or(ErrorCode::LogDirNotFound)?;
+            self.dirs[to].health.check().map_err(|error| error.code())?;
+            let Some(log) = self.get(partition) else {
+                let mut preferred = self.moves.preferred.lock();
+                if preferred.len() >= PREFERRED_MAX {
+                    preferred.clear();
+                }
+                preferred.insert(partition.clone(), to);
+                return Err(ErrorCode::ReplicaNotAvailable);
+            };
+            self.request_move(&mut queue, log, to).map_err(|error| error.code())
+        };
+        wishes.iter().map(request).collect()
+    }
+
+    fn request_move(
+        &self,
+        queue: &mut VecDeque<Move>,
+        log: Arc<Log>,
+        to: usize,
+    ) -> Result<(), StorageError> {
+        log.check_usable()?;
+        if let Some(at) = queue.iter().position(|one| one.log.partition == log.partition) {
+            if queue[at].to == to && Arc::ptr_eq(&queue[at].log, &log) {
+                return Ok(());
+            }
+            self.give_up(&queue.remove(at).expect("it was found"));
+        }
+        if self.number_of(&log) == to {
+            return Ok(());
+        }
+        let health = &self.dirs[to].health;
+        let folder = health.path().join(names::renamed_folder(&log.partition, "future"));
+        let new = Move { log, to, copy: FutureCopy::new(folder, Arc::clone(health.disk())) };
+        if let Err(error) = make_folder(&self.dirs[to], &new) {
+            self.give_up(&new);
+            return Err(health.judge_write(error));
+        }
+        let (partition, to) = (&new.log.partition, health.path().display());
+        tracing::info!(%partition, %to, "a log begins to move");
+        self.moves.show(&new);
+        queue.push_back(new);
+        Ok(())
+    }
+
+    /// Copies about `bytes` of the log whose turn it is, and has it change its directory if that
+    /// was all. How many it has copied; none where no log moves. Waits for the disks.
+    pub fn move_on(&self, bytes: u64, now: TimestampMs) -> Option<u64> {
+        let mut queue = self.moves.queue.lock();
+        let mut one = queue.pop_front()?;
+        let (mut budget, target) = (bytes, &self.dirs[one.to].health);
+        let stepped = self.step(&mut one, &mut budget, now);
+        let (partition, to) = (&one.log.partition, target.path().display());
+        match stepped {
+            Ok(true) => {
+                tracing::info!(%partition, %to, "a log has moved");
+                self.moves.shown.lock().remove(partition);
+            }
+            Ok(false) => {
+                self.moves.show(&one);
+                queue.push_back(one);
+            }
+            Err(Failure::Source(StorageError::Closed)) => self.give_up(&one),
+            Err(failure) => {
+                let error = match failure {
+                    Failure::Source(error) => error,
+                    Failure::Target(error) => target.judge_write(error),
+                };
+                tracing::error!(%partition, %to, %error, "a log stays where it is");
+                self.give_up(&one);
+            }
+        }
+        Some(bytes - budget)
+    }
+
+    /// Whether the log has moved.
+    fn step(&self, one: &mut Move, budget: &mut u64, now: TimestampMs) -> Result<bool, Failure> {
+        let target = &self.dirs[one.to].health;
+        one.log.check_usable().map_err(Failure::Source)?;
+        target.check()?;
+        target.space().check(target.path(), one.log.size_bytes().min(*budget))?;
+        Ok(one.catch_up(budget)? && self.switch(one, budget, now)?)
+    }
+
+    fn give_up(&self, one: &Move) {
+        self.moves.shown.lock().remove(&one.log.partition);
+        self.discard(&self.dirs[one.to], &one.log.partition, &one.copy.folder);
+    }
+
+    /// A copy that cannot be removed is harmless: it has its mark.
+    fn discard(&self, dir: &Dir, partition: &TopicPartition, folder: &Path) {
+        let due = MonotonicMs::default();
+        if dir.health.check().is_ok()
+            && folder.exists()
+            && let Err(error) = self.rename_to_delete(&dir.health, partition, folder, due)
+        {
+            dir.health.judge_write(error);
+        }
+    }
+
+    /// Begins the moves again whose copies a start finds. Those of Apache Kafka are left alone, and
+    /// so is one whose log is missing.
+    pub(super) fn resume_moves(&self, claim: &dyn Fn(&TopicPartition, TopicId) -> Claim) {
+        let mut queue = self.moves.queue.lock();
+        for (to, dir) in self.dirs.iter().enumerate().filter(|(_, it)| it.health.check().is_ok()) {
+            for name in disk::list(dir.health.path()).unwrap_or_default() {
+                let Folder::Future(partition) = names::parse_folder(&name) else { continue };
+                let folder = dir.health.path().join(name);
+                if !folder.join(names::UNUSED_COPY).exists() {
+                    continue;
+                }
+                let topic_id = read_topic_id(&folder).unwrap_or(TopicId::NONE);
+                match self.get(&partition) {
+                    Some(log) if log.topic_id == topic_id => {
+                        let _told = self.request_move(&mut queue, log, to);
+                    }
+                    None if !matches!(claim(&partition, topic_id), Claim::Deleted) => continue,
+                    _ => {}
+                }
+                self.discard(dir, &partition, &folder);
+            }
+        }
+    }
+}
+
+impl Move {
+    /// See [`FutureCopy::catch_up`].
+    pub(super) fn catch_up(&mut self, budget: &mut u64) -> Result<bool, Failure> {
+        let segments = {
+            let _no_roll = self.log.writer.lock();
+            self.log.all_segments()
+        };
+        self.copy.catch_up(&self.log, &segments, budget)
+    }
+}
+
+fn make_folder(dir: &Dir, Move { log, copy, .. }: &Move) -> Result<(), StorageError> {
+    let (disk, folder) = (dir.health.disk(), &copy.folder);
+    disk.create_new_dir(folder)?;
+    disk.open(&folder.join(names::UNUSED_COPY), true)?;
+    let text = meta::partition_metadata(log.topic_id);
+    write_synced(disk, &folder.join(names::PARTITION_METADATA), text.as_bytes())
+}
