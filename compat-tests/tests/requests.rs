@@ -13,10 +13,12 @@ use compat_tests::setup::Tool;
 
 /// Old timestamps make the records the same in every run; nothing may expire by them.
 /// What a member is told may not depend on how soon it asks.
-const SETTINGS: [(&str, &str); 3] = [
+const SETTINGS: [(&str, &str); 5] = [
     ("log.retention.ms", "-1"),
     ("offsets.topic.num.partitions", "4"),
     ("group.consumer.assignment.interval.ms", "0"),
+    ("group.share.assignment.interval.ms", "0"),
+    ("share.coordinator.state.topic.num.partitions", "4"),
 ];
 
 /// With these the brokers are started again, for the cases that are about them.

@@ -16,7 +16,7 @@ use compat_tests::ports;
 use compat_tests::process::passes;
 use compat_tests::setup::{self, Tool};
 
-const SETTINGS: [(&str, &str); 8] = [
+const SETTINGS: [(&str, &str); 9] = [
     ("authorizer.class.name", "org.apache.kafka.metadata.authorizer.StandardAuthorizer"),
     // Who has not logged in is ANONYMOUS: what prepares the cases, and Kafka's own broker to its
     // controller.
@@ -31,6 +31,7 @@ const SETTINGS: [(&str, &str); 8] = [
     ("group.consumer.assignment.interval.ms", "0"),
     ("offsets.topic.num.partitions", "4"),
     ("transaction.state.log.num.partitions", "4"),
+    ("share.coordinator.state.topic.num.partitions", "4"),
 ];
 
 /// SaslHandshake, ApiVersions and SaslAuthenticate, which come before anybody has rights.

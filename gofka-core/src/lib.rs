@@ -27,6 +27,7 @@ pub mod record;
 pub mod replica;
 pub mod sasl;
 pub mod security;
+pub mod share;
 mod substitution;
 pub mod tagged_fields;
 pub mod telemetry;

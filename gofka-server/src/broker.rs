@@ -41,6 +41,7 @@ use crate::net::LogLimiter;
 use crate::partition::{FetchSessionTable, Partitions, ProducerIds};
 use crate::plain_clients::PlainClients;
 use crate::replication::{Links, Replication};
+use crate::share::Shares;
 use crate::telemetry::Telemetry;
 
 pub use run::run;
@@ -66,6 +67,8 @@ pub struct Broker {
     pub groups: GroupCoordinator,
     /// The transactions coordinated here.
     pub transactions: TransactionCoordinator,
+    /// What share groups read here, and the share coordinator.
+    pub shares: Shares,
     /// This broker's registration.
     pub lifecycle: Lifecycle,
     /// Whether its copies have caught up since it started.

@@ -111,6 +111,11 @@ impl ClientQuotas {
         limiter.give(client, bytes as f64, now)
     }
 
+    /// `client` gets `bytes` of records whatever its quota: how long it has to pause.
+    pub fn delivered(&self, client: Client<'_>, bytes: usize, now: MonotonicMs) -> Duration {
+        self.fetched.record(client, bytes as f64, now)
+    }
+
     /// The most bytes of records that `client` may have at once without a pause, if it has a quota.
     pub fn fetch_bytes_max(&self, client: Client<'_>) -> Option<usize> {
         let most = self.fetched.of(client)?.most_at_once(client)?;

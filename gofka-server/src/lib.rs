@@ -20,4 +20,5 @@ pub mod net;
 pub mod partition;
 pub mod plain_clients;
 pub mod replication;
+pub mod share;
 pub mod telemetry;

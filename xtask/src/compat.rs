@@ -20,7 +20,7 @@ const APART: [&str; 2] = ["logins", "suites"];
 const AT_ONCE: usize = 2;
 
 /// The longest, which begin first: short ones fill the time beside the last of them.
-const LONG: [&str; 9] = [
+const LONG: [&str; 10] = [
     "scenarios",
     "requests",
     "rights",
@@ -28,6 +28,7 @@ const LONG: [&str; 9] = [
     "many_partitions",
     "command_line",
     "restarts",
+    "queues",
     "files",
     "moving",
 ];

@@ -34,8 +34,10 @@ pub(super) fn properties(node: &NodeAddress, members: &[NodeAddress], data_dir: 
         text,
         "offsets.topic.replication.factor={replicas}\n\
          transaction.state.log.replication.factor={replicas}\n\
-         transaction.state.log.min.isr={}\n",
-        replicas.min(2)
+         transaction.state.log.min.isr={in_sync}\n\
+         share.coordinator.state.topic.replication.factor={replicas}\n\
+         share.coordinator.state.topic.min.isr={in_sync}\n",
+        in_sync = replicas.min(2)
     );
     text
 }

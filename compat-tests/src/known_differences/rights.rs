@@ -4,6 +4,8 @@
 use super::{KnownDifference, known};
 
 const FOLLOWERS: &str = "followers fetch on the internal listener only";
+const ALTER: &str = "rights/share-alter-offsets";
+const NO_ID: &str = "who is refused a topic does not hear that it is there";
 
 /// Every intended difference. Steps end with who asked.
 pub const KNOWN_RIGHTS: &[KnownDifference] = &[
@@ -11,4 +13,7 @@ pub const KNOWN_RIGHTS: &[KnownDifference] = &[
     known("rights/fetch-replica", 18..=18, "as a replica by cluster-all/", FOLLOWERS),
     known("rights/fetch-replica", 18..=18, "as a replica by cluster-no-alter/", FOLLOWERS),
     known("rights/fetch-replica", 18..=18, "as a replica by root/", FOLLOWERS),
+    known(ALTER, 0..=0, "group logs-idle-shares by all-but-orders/Topics/0/TopicID", NO_ID),
+    known(ALTER, 0..=0, "group logs-idle-shares by prefix/Topics/1/TopicID", NO_ID),
+    known(ALTER, 0..=0, "group logs-idle-shares by prefix/Topics/2/TopicID", NO_ID),
 ];

@@ -6,7 +6,7 @@ use super::key::{ConfigKey, Dynamic};
 use super::{
     broker_authorizer, broker_cluster, broker_consumer_groups, broker_log, broker_net, broker_own,
 };
-use super::{broker_replication, broker_security, broker_transactions};
+use super::{broker_replication, broker_security, broker_share, broker_transactions};
 use super::{group_keys, ignored, run_time, topic_keys};
 use crate::sasl::Mechanism;
 
@@ -33,6 +33,7 @@ pub const BROKER_CONFIGS: &[&[ConfigKey]] = &[
     broker_security::SECURITY,
     broker_authorizer::AUTHORIZER,
     broker_transactions::TRANSACTIONS,
+    broker_share::SHARE,
 ];
 
 /// What a name is among the broker settings.

@@ -13,6 +13,7 @@ mod broker_net;
 mod broker_own;
 mod broker_replication;
 mod broker_security;
+mod broker_share;
 mod broker_transactions;
 mod effective;
 pub mod encoding;

@@ -165,14 +165,7 @@ fn throttled_replicas(text: &str) -> Result<ConfigValue, String> {
 }
 
 fn offset_reset(text: &str) -> Result<ConfigValue, String> {
-    let is_duration = |duration: &str| {
-        let digits = duration.strip_prefix(['P', 'p']).unwrap_or("");
-        digits.chars().any(|c| c.is_ascii_digit())
-            && digits.chars().all(|c| c.is_ascii_digit() || ".TDHMStdhms".contains(c))
-    };
-    let known = matches!(text, "earliest" | "latest")
-        || text.strip_prefix("by_duration:").is_some_and(is_duration);
-    if known {
+    if crate::share::OffsetReset::parse(text).is_some() {
         return Ok(ConfigValue::Text(text.to_owned()));
     }
     Err("The value must be either 'earliest', 'latest' or of the format \

@@ -1,4 +1,4 @@
-//! What the state machines of coordinators have in common: groups, and transactions.
+//! What the state machines of coordinators have in common: groups, transactions and shares.
 //!
 //! A machine holds what the records of one partition of an internal topic add up to. It decides
 //! and returns a [`Step`]: records, replies and events. Its [`Runner`] appends the records, gives

@@ -1,6 +1,6 @@
 //! Kafka's primitive types for the records of coordinators, checked against the bytes that remain.
 //!
-//! Called by the record layouts of `group` and `txn`.
+//! Called by the record layouts of `group`, `txn` and `share`.
 
 use bytes::{BufMut, Bytes, BytesMut};
 

@@ -48,6 +48,9 @@ impl Shard {
     }
 
     pub(super) fn delete_group(&mut self, id: GroupId, to: ReplyTo, step: &mut Step) {
+        if self.durable.share_group(&id).is_some() {
+            return self.delete_share_group(&id, to, step);
+        }
         let outcome = match self.group(&id).map(AnyGroup::is_empty) {
             None => ErrorCode::GroupIdNotFound,
             Some(true) => ErrorCode::None,

@@ -10,12 +10,14 @@ use super::durable::OffsetsByTopic;
 use super::ids::{Generation, GroupId};
 use super::reply::ListedGroup;
 use super::shard::Shard;
+use super::share::ShareGroup;
 use crate::ids::TopicName;
 
 #[derive(Clone, Copy)]
 pub(super) enum AnyGroup<'a> {
     Classic(&'a ClassicGroup),
     Consumer(&'a ConsumerGroup),
+    Share(&'a ShareGroup),
 }
 
 /// A group in one line, for metrics.
@@ -38,13 +40,15 @@ pub struct GroupSummary<'a> {
 impl Shard {
     pub(super) fn group(&self, id: &GroupId) -> Option<AnyGroup<'_>> {
         let consumer = || self.durable.consumer_group(id).map(AnyGroup::Consumer);
-        self.groups.get(id).map(AnyGroup::Classic).or_else(consumer)
+        let share = || self.durable.share_group(id).map(AnyGroup::Share);
+        self.groups.get(id).map(AnyGroup::Classic).or_else(consumer).or_else(share)
     }
 
     pub(super) fn all_groups(&self) -> impl Iterator<Item = (&GroupId, AnyGroup<'_>)> {
         let classic = self.groups.iter().map(|(id, group)| (id, AnyGroup::Classic(group)));
         let consumer = self.durable.consumer_groups();
-        classic.chain(consumer.map(|(id, group)| (id, AnyGroup::Consumer(group))))
+        let share = self.durable.share_groups().map(|(id, group)| (id, AnyGroup::Share(group)));
+        classic.chain(consumer.map(|(id, group)| (id, AnyGroup::Consumer(group)))).chain(share)
     }
 }
 
@@ -54,6 +58,7 @@ impl AnyGroup<'_> {
         match self {
             Self::Classic(group) => group.state() == ClassicState::Empty,
             Self::Consumer(group) => group.is_empty(),
+            Self::Share(group) => group.is_empty(),
         }
     }
 
@@ -62,6 +67,8 @@ impl AnyGroup<'_> {
         match self {
             Self::Classic(group) => group.is_idle(),
             Self::Consumer(group) => group.is_empty(),
+            // Its state is elsewhere: it stays until it is deleted.
+            Self::Share(_) => false,
         }
     }
 
@@ -70,6 +77,7 @@ impl AnyGroup<'_> {
         match self {
             Self::Classic(group) => group.is_consumer(),
             Self::Consumer(_) => true,
+            Self::Share(_) => false,
         }
     }
 
@@ -78,6 +86,7 @@ impl AnyGroup<'_> {
         match self {
             Self::Classic(group) => group.is_subscribed(topic),
             Self::Consumer(group) => group.is_subscribed(topic),
+            Self::Share(_) => false,
         }
     }
 
@@ -90,6 +99,12 @@ impl AnyGroup<'_> {
                 state: group.state(),
                 group_type: "consumer",
             },
+            Self::Share(group) => ListedGroup {
+                group: id.clone(),
+                protocol_type: "share".into(),
+                state: group.state(),
+                group_type: "share",
+            },
         }
     }
 
@@ -101,6 +116,7 @@ impl AnyGroup<'_> {
         let (state, generation, clients): (_, _, Vec<_>) = match self {
             Self::Classic(it) => (it.state().name(), it.generation(), it.clients().collect()),
             Self::Consumer(it) => (it.state(), it.epoch(), it.clients().collect()),
+            Self::Share(it) => (it.state(), it.epoch(), it.clients().collect()),
         };
         GroupSummary { group, state, generation, members: clients.len(), clients, offsets }
     }

@@ -8,6 +8,7 @@ use bytes::Bytes;
 
 use super::cluster::ClusterView;
 use super::ids::{Assignment, Generation, GroupId, InstanceId, MemberId};
+use super::share::ShareCommand;
 use crate::ids::{
     LeaderEpoch, Offset, PartitionIndex, ProducerIdAndEpoch, TopicId, TopicName, Uuid,
 };
@@ -31,6 +32,8 @@ pub enum Command {
     ConsumerHeartbeat(Box<ConsumerHeartbeat>),
     /// ConsumerGroupDescribe, of one group.
     DescribeConsumerGroup(GroupId),
+    /// About a share group.
+    Share(GroupId, ShareCommand),
     /// The cluster is like this by now.
     Cluster(Arc<dyn ClusterView>),
     /// OffsetCommit, and TxnOffsetCommit.

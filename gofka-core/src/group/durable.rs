@@ -8,6 +8,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use super::consumer::ConsumerGroup;
 use super::ids::GroupId;
 use super::record::{CommittedOffset, ConsumerRecord, GroupMetadata, GroupRecord};
+use super::share::{ShareGroup, ShareGroupRecord};
 use crate::ids::{Offset, PartitionIndex, ProducerId, TopicName};
 
 /// Committed offsets of one group.
@@ -29,6 +30,8 @@ pub struct DurableGroup {
     pub metadata: Option<GroupMetadata>,
     /// Its members and their partitions, if it is a consumer group. Never beside `metadata`.
     pub consumer: Option<Box<ConsumerGroup>>,
+    /// The same, if it is a share group.
+    pub share: Option<Box<ShareGroup>>,
     /// Its offsets.
     pub offsets: OffsetsByTopic,
     /// Position of the last record about it.
@@ -56,6 +59,7 @@ impl Durable {
                 (durable.metadata, durable.consumer) = (Some(metadata), None);
             }
             GroupRecord::Consumer { group, part } => self.replay_consumer(group, part, at),
+            GroupRecord::Share { group, part } => self.replay_share(group, part, at),
             GroupRecord::Group { group, value: None } => {
                 if let Some(durable) = self.groups.get_mut(&group) {
                     durable.metadata = None;
@@ -94,6 +98,20 @@ impl Durable {
             self.drop_if_blank(&group);
         } else if let Some(consumer) = &mut durable.consumer {
             consumer.replay(part);
+        }
+    }
+
+    fn replay_share(&mut self, group: GroupId, part: ShareGroupRecord, at: Offset) {
+        if !part.is_tombstone() {
+            return self.group_mut(group, at).share.get_or_insert_default().replay(part);
+        }
+        let Some(durable) = self.groups.get_mut(&group) else { return };
+        durable.last_record = at;
+        if part == ShareGroupRecord::Epoch(None) {
+            durable.share = None;
+            self.drop_if_blank(&group);
+        } else if let Some(share) = &mut durable.share {
+            share.replay(part);
         }
     }
 
@@ -160,6 +178,7 @@ impl Durable {
         let durable = self.groups.entry(group).or_insert_with(|| DurableGroup {
             metadata: None,
             consumer: None,
+            share: None,
             offsets: OffsetsByTopic::new(),
             last_record: at,
         });
@@ -169,7 +188,10 @@ impl Durable {
 
     fn drop_if_blank(&mut self, group: &GroupId) {
         let blank = |durable: &DurableGroup| {
-            durable.metadata.is_none() && durable.consumer.is_none() && durable.offsets.is_empty()
+            durable.metadata.is_none()
+                && durable.consumer.is_none()
+                && durable.share.is_none()
+                && durable.offsets.is_empty()
         };
         if self.groups.get(group).is_some_and(blank) {
             self.groups.remove(group);
@@ -189,6 +211,16 @@ impl Durable {
     /// All consumer groups.
     pub fn consumer_groups(&self) -> impl Iterator<Item = (&GroupId, &ConsumerGroup)> {
         self.groups.iter().filter_map(|(id, durable)| Some((id, durable.consumer.as_deref()?)))
+    }
+
+    /// The share group of this id.
+    pub fn share_group(&self, group: &GroupId) -> Option<&ShareGroup> {
+        self.groups.get(group)?.share.as_deref()
+    }
+
+    /// All share groups.
+    pub fn share_groups(&self) -> impl Iterator<Item = (&GroupId, &ShareGroup)> {
+        self.groups.iter().filter_map(|(id, durable)| Some((id, durable.share.as_deref()?)))
     }
 
     /// All groups with something durable.

@@ -93,6 +93,7 @@ impl Shard {
 fn retention_from(group: AnyGroup<'_>) -> Option<RetentionFrom> {
     match group {
         AnyGroup::Classic(group) => classic_retention_from(group),
+        AnyGroup::Share(_) => None,
         AnyGroup::Consumer(group) => {
             Some(group.empty_since().map_or(RetentionFrom::Commit, RetentionFrom::CommitOrEmpty))
         }

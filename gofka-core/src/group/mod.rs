@@ -1,9 +1,9 @@
-//! The group coordinator's state machine: classic groups, consumer groups (KIP-848), their
-//! members and their offsets.
+//! The group coordinator's state machine: classic groups, consumer groups (KIP-848) and share
+//! groups (KIP-932), their members and their offsets.
 //!
 //! [`Shard`] holds the groups of one partition of `__consumer_offsets`, as a
-//! [`StateMachine`](crate::coordinator::StateMachine) does. Share and streams groups (KIP-932,
-//! 1071) are not served; their records are passed over at load.
+//! [`StateMachine`](crate::coordinator::StateMachine) does. Streams groups (KIP-1071) are not
+//! served; their records are passed over at load.
 
 mod admin;
 mod any_group;
@@ -21,6 +21,7 @@ pub mod record;
 pub mod reply;
 mod settings;
 mod shard;
+mod share;
 #[cfg(test)]
 mod tests;
 mod timer;
@@ -36,6 +37,7 @@ pub use record::GroupRecord;
 pub use reply::{Event, RebalanceReason, Reply};
 pub use settings::{GroupSettings, MigrationPolicy};
 pub use shard::Shard;
+pub use share::{Failures, ShareCommand, ShareGroup, ShareGroupRecord, ShareHeartbeat, ShareReply};
 
 /// What a command or a timer led to.
 pub type Step = crate::coordinator::Step<Shard>;

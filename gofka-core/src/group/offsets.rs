@@ -51,6 +51,9 @@ impl Shard {
         if let Some(group) = self.durable.consumer_group(id) {
             return group.validate_commit(commit);
         }
+        if self.durable.share_group(id).is_some() {
+            return Err(ErrorCode::GroupIdNotFound);
+        }
         if id.as_str().len() > TEXT_BYTES_MAX {
             return Err(ErrorCode::InvalidGroupId);
         }
@@ -183,7 +186,8 @@ impl Shard {
         if id.is_empty() {
             return Err(ErrorCode::InvalidGroupId);
         }
-        let group = self.group(id).ok_or(ErrorCode::GroupIdNotFound)?;
+        let group = self.group(id).filter(|group| !matches!(group, AnyGroup::Share(_)));
+        let group = group.ok_or(ErrorCode::GroupIdNotFound)?;
         // Whether other kinds of members need a topic cannot be known.
         if !group.is_empty() && !group.has_consumers() {
             return Err(ErrorCode::NonEmptyGroup);

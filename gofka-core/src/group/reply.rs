@@ -8,10 +8,12 @@ use std::time::Duration;
 use bytes::Bytes;
 
 use super::command::ByTopic;
-use super::ids::{Assignment, Generation, GroupId, InstanceId, MemberId};
+use super::ids::{Assignment, Generation, GroupId, InstanceId, MemberId, TopicIdPartition};
 use super::record::{CommittedOffset, Subscription};
+use super::share::ShareReply;
 use crate::error::{ApiError, ErrorCode};
 use crate::ids::TopicPartition;
+use crate::share;
 
 /// A reply to one command.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -30,6 +32,8 @@ pub enum Reply {
     Match(Arc<str>),
     /// To the description of a consumer group; `None` where there is no such group.
     DescribeConsumerGroup(Option<DescribedConsumerGroup>),
+    /// To a command about a share group.
+    Share(Result<ShareReply, ApiError>),
     /// To a description: the group is of another type.
     OtherType,
     /// To a commit: the outcome of each partition.
@@ -247,6 +251,13 @@ pub enum Event {
         moved: usize,
         /// The first ones of them.
         moves: Vec<Move>,
+    },
+    /// The share coordinators are to do this for a share group, and the shard is to hear of it.
+    ShareState {
+        /// The group.
+        group: GroupId,
+        /// What is asked about each partition.
+        operations: Vec<(TopicIdPartition, share::Operation)>,
     },
     /// A member is gone.
     MemberRemoved {

@@ -15,6 +15,7 @@ use super::ids::GroupId;
 use super::record::GroupRecord;
 use super::reply::{Event, JoinReply, Reply, SyncReply};
 use super::settings::GroupSettings;
+use super::share::LiveShares;
 use super::timer::{Timer, Timers};
 use super::{Answer, Step};
 use crate::coordinator::{ReplyTo, StateMachine, Wait};
@@ -37,6 +38,8 @@ pub struct Shard {
     pub(super) live: BTreeMap<GroupId, Live>,
     /// What is decided as soon as the last step is replayed.
     pub(super) follow_ups: VecDeque<(GroupId, FollowUp)>,
+    /// The same of share groups.
+    pub(super) shares: LiveShares,
     pub(super) cluster: Arc<dyn ClusterView>,
     pub(super) timers: Timers,
     /// Its groups are alive: before, the log says what becomes of them.
@@ -59,6 +62,7 @@ impl StateMachine for Shard {
             groups: BTreeMap::new(),
             live: BTreeMap::new(),
             follow_ups: VecDeque::new(),
+            shares: LiveShares::default(),
             cluster: Arc::new(FixedCluster::unknown()),
             timers: Timers::default(),
             is_loaded: false,
@@ -110,6 +114,7 @@ impl StateMachine for Shard {
             group.resume(&mut Context { now, settings, timers, step: &mut step });
         }
         self.resume_consumer_groups(now, &mut step);
+        self.resume_share_groups(now);
         step
     }
 
@@ -125,6 +130,7 @@ impl StateMachine for Shard {
                 self.consumer_heartbeat(now, heartbeat, to, &mut step);
             }
             Command::DescribeConsumerGroup(id) => self.describe_consumer_group(&id, to, &mut step),
+            Command::Share(id, command) => self.share_command(now, (&id, to), command, &mut step),
             Command::Cluster(cluster) => {
                 self.see(now, cluster, &mut step);
                 step.answers.push(Answer { to, reply: Reply::Done, wait: Wait::No });
@@ -137,14 +143,19 @@ impl StateMachine for Shard {
             Command::List(filter) => self.list(&filter, to, &mut step),
             Command::Describe(group) => self.describe(&group, to, &mut step),
             Command::DeleteGroup(group) => self.delete_group(group, to, &mut step),
-            Command::TopicsDeleted(topics) => self.topics_deleted(&topics, to, &mut step),
+            Command::TopicsDeleted(topics) => {
+                self.forget_deleted_shares(&topics, &mut step);
+                self.topics_deleted(&topics, to, &mut step);
+            }
             Command::Expire => self.expire(now, to, &mut step),
         }
         step
     }
 
     fn proceed(&mut self, now: Now) -> Option<Step> {
-        let (id, follow_up) = self.follow_ups.pop_front()?;
+        let Some((id, follow_up)) = self.follow_ups.pop_front() else {
+            return self.share_follow_up(now);
+        };
         let mut step = Step::default();
         self.follow_up(now, &id, follow_up, &mut step);
         Some(step)
@@ -158,6 +169,7 @@ impl StateMachine for Shard {
         let mut step = Step::default();
         while let Some(timer) = self.timers.pop_due(now.monotonic) {
             let id = timer.group().clone();
+            self.on_share_timer(&timer, &mut step);
             self.with_consumer_group(now, &id, &mut step, |group| group.on_timer(&timer));
             self.with_group(now, &id, &mut step, |group, cx| match &timer {
                 Timer::Join(_) => group.on_join_timer(cx),
@@ -191,12 +203,13 @@ impl Shard {
     }
 
     /// Takes a newer view of the cluster. The first one brings the groups' own settings.
-    fn see(&mut self, now: Now, cluster: Arc<dyn ClusterView>, step: &mut Step) {
+    pub(super) fn see(&mut self, now: Now, cluster: Arc<dyn ClusterView>, step: &mut Step) {
         let known = self.cluster.version();
         if cluster.version() > known {
             self.cluster = cluster;
             if known == Offset::NONE {
                 self.resume_consumer_groups(now, step);
+                self.resume_share_groups(now);
             }
         }
     }
@@ -286,6 +299,8 @@ impl Shard {
         } else if metadata > self.settings.record_bytes_max {
             // The group could never be stored, and all of it stays in memory.
             Some(ErrorCode::InvalidRequest)
+        } else if self.durable.share_group(&join.group).is_some() {
+            Some(ErrorCode::InconsistentGroupProtocol)
         } else if !join.member.is_empty() && (is_too_long || self.group(&join.group).is_none()) {
             Some(ErrorCode::UnknownMemberId)
         } else {

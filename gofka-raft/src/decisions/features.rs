@@ -27,9 +27,11 @@ const ALWAYS_ON: [&str; 2] = ["eligible.leader.replicas.version", "kraft.version
 
 /// At level 1, consumer groups are served (KIP-848).
 pub const GROUP_FEATURE: &str = "group.version";
+/// At level 1, share groups are served (KIP-932).
+pub const SHARE_FEATURE: &str = "share.version";
 /// A broker that lacks one of these passes over its records, and would give partitions a second
 /// owner.
-const OF_GROUPS: &[&str] = &[GROUP_FEATURE];
+const OF_GROUPS: &[&str] = &[GROUP_FEATURE, SHARE_FEATURE];
 
 /// Whether a broker that does not even name the feature is kept out.
 pub(super) fn is_needed(name: &str, level: i16) -> bool {

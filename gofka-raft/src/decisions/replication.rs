@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use gofka_core::config::{ConfigSource, broker_key};
 use gofka_core::error::ApiError;
 use gofka_core::ids::{NodeId, PartitionIndex, TopicPartition};
-use gofka_core::topic_name::{CONSUMER_OFFSETS, TRANSACTION_STATE};
+use gofka_core::topic_name::{CONSUMER_OFFSETS, SHARE_GROUP_STATE, TRANSACTION_STATE};
 
 use super::partition_change::{Revision, Rules};
 use super::{Decision, Draft, Environment, reassignments};
@@ -21,6 +21,7 @@ pub(super) const CHOSEN_CONFIG: &str = "replication.factor.chosen";
 const FACTOR_SETTINGS: &[(&str, &str)] = &[
     (CONSUMER_OFFSETS, "offsets.topic.replication.factor"),
     (TRANSACTION_STATE, "transaction.state.log.replication.factor"),
+    (SHARE_GROUP_STATE, "share.coordinator.state.topic.replication.factor"),
 ];
 
 /// Copies of a new topic for which nobody says how many.

@@ -13,7 +13,9 @@ use std::collections::BTreeMap;
 
 use gofka_core::error::ErrorCode;
 use gofka_core::ids::NodeId;
-use gofka_raft::{FeatureRange, GROUP_FEATURE, METADATA_VERSION_MAX, MetadataImage, OWN_FEATURES};
+use gofka_raft::{
+    FeatureRange, GROUP_FEATURE, METADATA_VERSION_MAX, MetadataImage, OWN_FEATURES, SHARE_FEATURE,
+};
 use kafka_protocol::protocol::StrBytes;
 
 use super::messages::api_versions::{
@@ -30,6 +32,7 @@ pub const SUPPORTED_FEATURES: &[(&str, FeatureRange)] = &[
     (GROUP_FEATURE, FeatureRange { min: 0, max: 1 }),
     ("kraft.version", FeatureRange { min: 0, max: 1 }),
     ("metadata.version", FeatureRange { min: 7, max: METADATA_VERSION_MAX }),
+    (SHARE_FEATURE, FeatureRange { min: 0, max: 1 }),
     ("transaction.version", FeatureRange { min: 0, max: 2 }),
 ];
 

@@ -16,6 +16,7 @@ use super::{AllowedTopics, ApiKey, Cost, Mute, Outcome, Reply, Unanswered, WorkT
 use crate::audit;
 use crate::broker::Broker;
 use crate::net::MemoryBudget;
+use crate::share::SessionOwner;
 
 /// Who may connect to a listener, and so which APIs it serves.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -62,6 +63,8 @@ pub struct ConnectionInfo {
     pub has_password: AtomicBool,
     /// What ACLs have let it read and write.
     pub allowed_topics: AllowedTopics,
+    /// Ends the share sessions that it has opened, when it ends itself.
+    pub share_sessions: OnceLock<Box<SessionOwner>>,
 }
 
 impl ConnectionInfo {
@@ -79,6 +82,7 @@ impl ConnectionInfo {
             work_time: WorkTime::default(),
             has_password: false.into(),
             allowed_topics: AllowedTopics::default(),
+            share_sessions: OnceLock::new(),
         }
     }
 

@@ -1,18 +1,19 @@
-//! FindCoordinator (10), versions 0-6: which broker coordinates a group, or a transactional id.
+//! FindCoordinator (10), versions 0-6: which broker coordinates a group, a transactional id, or a
+//! share partition.
 //!
-//! Behaviour: the leader of the key's partition of `__consumer_offsets`, or of
-//! `__transaction_state`. The topic is made on
-//! first use, and the answer waits for that, so that the first consumer finds its coordinator at
-//! once (Kafka answers COORDINATOR_NOT_AVAILABLE first). Share coordinators are refused, as by a
-//! Kafka without them.
+//! Behaviour: the leader of the key's partition of `__consumer_offsets`, `__transaction_state` or
+//! `__share_group_state`. The topic is made on first use, and the answer waits for that, so that
+//! the first consumer finds its coordinator at once (Kafka says COORDINATOR_NOT_AVAILABLE first).
 //!
-//! Rights: Describe on the group, or on the transactional id, for each key.
+//! Rights: Describe on the group, or on the transactional id, for each key; ClusterAction on the
+//! cluster for a share partition.
 //!
 //! Version notes: 1 brings the type and the message; 4 several keys (KIP-699); 6 share groups
 //! (KIP-932).
 
 use gofka_core::authorizer::{Operation, ResourceType};
 use gofka_core::error::ErrorCode;
+use gofka_core::share::ShareKey;
 use kafka_protocol::messages::find_coordinator_response::Coordinator;
 use kafka_protocol::messages::{BrokerId, FindCoordinatorRequest, FindCoordinatorResponse};
 use kafka_protocol::protocol::StrBytes;
@@ -103,7 +104,7 @@ fn message(error: ErrorCode) -> StrBytes {
             StrBytes::from_static_str("The coordinator is not available.")
         }
         ErrorCode::InvalidRequest => {
-            StrBytes::from_static_str("This broker has no coordinators of that type.")
+            StrBytes::from_static_str("No coordinator has this type, or such a key.")
         }
         ErrorCode::GroupAuthorizationFailed => {
             StrBytes::from_static_str("This client may not describe the group.")
@@ -130,13 +131,11 @@ async fn find(
             context.broker.transactions.find(key.as_str()).await?
         }
         // Only brokers ask for those.
-        TYPE_SHARE
-            if context.api_version >= SHARE_FROM
-                && !context.may_on_cluster(Operation::ClusterAction) =>
-        {
-            return Err(ErrorCode::ClusterAuthorizationFailed);
+        TYPE_SHARE if context.api_version >= SHARE_FROM => {
+            context.check_on_cluster(Operation::ClusterAction)?;
+            ShareKey::parse(key).ok_or(ErrorCode::InvalidRequest)?;
+            context.broker.shares.coordinator().find(key.as_str()).await?
         }
-        // Share groups are not served, so their type is as unknown as any other.
         _ => return Err(ErrorCode::InvalidRequest),
     };
     let image = context.broker.controller.image();

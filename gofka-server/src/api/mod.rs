@@ -41,6 +41,8 @@ mod order;
 mod permission;
 mod reply;
 mod security_requests;
+mod share_state_wire;
+mod share_wire;
 #[cfg(test)]
 mod support;
 mod throttle;
@@ -270,8 +272,20 @@ apis! {
     push_telemetry,
     list_config_resources,
     describe_topic_partitions,
+    share_group_heartbeat,
+    share_group_describe,
+    share_fetch,
+    share_acknowledge,
     add_raft_voter,
     remove_raft_voter,
+    initialize_share_group_state,
+    read_share_group_state,
+    write_share_group_state,
+    delete_share_group_state,
+    read_share_group_state_summary,
+    describe_share_group_offsets,
+    alter_share_group_offsets,
+    delete_share_group_offsets,
     unregister_controller,
 }
 

@@ -188,6 +188,14 @@ impl RequestContext {
         may
     }
 
+    /// Counts `bytes` of records that are locked for the client, and so go to it in any case.
+    pub(super) fn count_delivered(&self, bytes: usize) {
+        let Some(cost) = &self.cost else { return };
+        let now = self.broker.clock.monotonic();
+        let pause = self.broker.client_quotas.delivered(self.payer(), bytes, now);
+        cost.state.lock().ask_for(pause, QuotaKey::ConsumerByteRate);
+    }
+
     /// `most`, or as many bytes as the client may fetch at once: more would only have it pause.
     pub(super) fn fetch_bytes_max(&self, most: usize) -> usize {
         if self.cost.is_none() {
@@ -241,6 +249,11 @@ fn place_of_throttle_time(api: ApiKey, version: i16) -> Option<usize> {
         | ApiKey::SaslHandshake
         | ApiKey::SaslAuthenticate
         | ApiKey::WriteTxnMarkers
+        | ApiKey::InitializeShareGroupState
+        | ApiKey::ReadShareGroupState
+        | ApiKey::WriteShareGroupState
+        | ApiKey::DeleteShareGroupState
+        | ApiKey::ReadShareGroupStateSummary
         | ApiKey::DescribeQuorum => return None,
         _ => (0, 0),
     };

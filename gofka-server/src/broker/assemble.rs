@@ -30,13 +30,16 @@ use crate::cluster::trust::keeper::TrustKeeper;
 use crate::cluster::trust::keyring::Keyring;
 use crate::cluster::trust::server_certificate::ServerCertificate;
 use crate::config::{Address, ServerConfig};
-use crate::coordinator::{CoordinatorOptions, GroupCoordinator, TransactionCoordinator, Watch};
+use crate::coordinator::{
+    CoordinatorOptions, GroupCoordinator, ShareCoordinator, TransactionCoordinator, Watch,
+};
 use crate::logging::Logging;
 use crate::metrics::Metrics;
 use crate::net::LogLimiter;
 use crate::partition::{FetchSessionTable, Partitions, PartitionsOptions, ProducerIds};
 use crate::plain_clients::PlainClients;
 use crate::replication::{Links, Replication, ReplicationOptions};
+use crate::share::Shares;
 use crate::telemetry::Telemetry;
 
 /// A node that is the only member of its cluster starts within less.
@@ -241,11 +244,13 @@ fn coordinators(
     options: CoordinatorOptions,
     links: Arc<dyn Links>,
     image: &Arc<MetadataImage>,
-) -> (GroupCoordinator, TransactionCoordinator) {
-    let watch = Watch::new(&options);
+) -> (GroupCoordinator, TransactionCoordinator, Shares) {
+    let keeper = ShareCoordinator::start_with(options.clone(), links.clone(), image);
+    let shares = Shares::new(options.clone(), keeper);
+    let watch = Watch::new(&options, shares.coordinator().clone());
     let groups = GroupCoordinator::start(options.clone(), watch, image);
     let transactions = TransactionCoordinator::start_beside(groups.clone(), options, links, image);
-    (groups, transactions)
+    (groups, transactions, shares)
 }
 
 impl Broker {
@@ -308,7 +313,7 @@ impl Broker {
             clock,
             metrics: metrics.clone(),
         };
-        let (groups, transactions) = coordinators(options, links.clone(), &image);
+        let (groups, transactions, shares) = coordinators(options, links.clone(), &image);
         let slots = partitions.settings().fetch_session_slots;
         partitions.outrun(&controller).await;
         let producer_ids = ProducerIds::new(controller.clone(), node);
@@ -325,6 +330,7 @@ impl Broker {
             partitions,
             groups,
             transactions,
+            shares,
             lifecycle,
             readiness: Readiness::begin(clock.now().monotonic),
             replication,
@@ -343,7 +349,7 @@ impl Broker {
 
     /// Stops the coordinators. To be called while answers to clients can still leave.
     pub async fn stop_coordinating(&self) {
-        tokio::join!(self.transactions.stop(), self.groups.stop());
+        tokio::join!(self.transactions.stop(), self.groups.stop(), self.shares.stop());
     }
 
     /// Flushes and closes everything else, after [`Broker::stop_coordinating`].

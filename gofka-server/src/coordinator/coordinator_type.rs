@@ -1,6 +1,6 @@
 //! What a type of coordinator has beside its state machine: settings, and what its events lead to.
 //!
-//! Implemented in `groups` and `transactions`.
+//! Implemented in `groups`, `transactions` and `shares`.
 
 use std::fmt;
 use std::sync::Arc;
@@ -17,7 +17,7 @@ use super::shard::ShardRuntime;
 /// Deleted topics, with the ids that they had.
 pub(super) type DeletedTopics = Vec<(TopicName, TopicId)>;
 
-/// A type of coordinator: of groups, or of transactions.
+/// A type of coordinator: of groups, of transactions, or of share partitions.
 pub trait CoordinatorType:
     StateMachine<
         Settings: fmt::Debug + Send + Sync,

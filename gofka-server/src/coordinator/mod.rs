@@ -1,5 +1,5 @@
 //! Coordinators: they run core's state machines, a shard for each partition of an internal topic
-//! that this broker leads. There are two types: `groups` and `transactions`.
+//! that this broker leads. There are three types: `groups`, `transactions` and `shares`.
 //!
 //! Owned by `broker.rs`, called by the handlers. A command is decided, appended and replayed at
 //! once, under its shard's lock, on the caller's thread; its reply waits outside of the lock until
@@ -20,6 +20,7 @@ mod routing;
 mod settings;
 mod shard;
 mod shard_timers;
+mod shares;
 #[cfg(test)]
 mod tests;
 mod timers;
@@ -44,6 +45,7 @@ pub use groups::{Change, GroupCoordinator, GroupMetrics, PendingGroupReply, View
 pub use pending::Pending;
 use shard::{ShardRuntime, Shared};
 use shard_timers::ShardTimers;
+pub use shares::ShareCoordinator;
 pub use transactions::{Excluded, TransactionCoordinator};
 
 use crate::clock::Clock;

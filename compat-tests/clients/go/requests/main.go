@@ -165,6 +165,7 @@ func allCases(restricted bool) []testCase {
 	return slices.Concat(
 		produceCases, compressedCases, fetchCases, offsetCases, groupCases, consumerGroupCases, commitCases, protocolCases, adminCases,
 		createCases, topicCases, configCases, metadataCases, clusterCases, transactionCases,
-		securityCases, orderCases, featureCases, logDirCases,
+		securityCases, orderCases, featureCases, logDirCases, shareStateCases, shareFetchCases,
+		shareGroupCases,
 	)
 }

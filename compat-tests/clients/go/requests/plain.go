@@ -136,7 +136,7 @@ func (s *seen) value(field string, v reflect.Value) any {
 			return s.ordinal("id", id).(string)
 		})
 	case reflect.Int16:
-		if field == "ErrorCode" {
+		if field == "ErrorCode" || field == "AcknowledgeErrorCode" {
 			return errorName(int16(v.Int()))
 		}
 	}
@@ -184,7 +184,7 @@ func (s *seen) list(v reflect.Value) any {
 }
 
 func (s *seen) bytes(field string, v reflect.Value) any {
-	if field == "RecordBatches" {
+	if field == "RecordBatches" || field == "Records" {
 		if v.IsNil() {
 			return "null"
 		}

@@ -45,6 +45,7 @@ func (w *world) furnish() {
 		}
 	}
 	r.warmIDs()
+	r.furnishShares()
 	for _, id := range things {
 		r.openTransaction(id, "orders", "secret")
 	}

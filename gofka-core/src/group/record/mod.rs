@@ -18,6 +18,7 @@ pub use group_metadata::{GroupMetadata, MemberMetadata};
 pub use offset_commit::CommittedOffset;
 
 use super::ids::GroupId;
+use super::share::{SHARE_TYPES, ShareGroupRecord};
 use crate::coordinator::{Decoded, LogRecord, Reader, RecordError, Writer};
 use crate::ids::{PartitionIndex, TopicName};
 
@@ -54,6 +55,13 @@ pub enum GroupRecord {
         /// The part.
         part: ConsumerRecord,
     },
+    /// A part of a share group.
+    Share {
+        /// The group.
+        group: GroupId,
+        /// The part.
+        part: ShareGroupRecord,
+    },
 }
 
 impl GroupRecord {
@@ -63,7 +71,8 @@ impl GroupRecord {
         match self {
             Self::Offset { group, .. }
             | Self::Group { group, .. }
-            | Self::Consumer { group, .. } => group,
+            | Self::Consumer { group, .. }
+            | Self::Share { group, .. } => group,
         }
     }
 }
@@ -85,10 +94,11 @@ impl LogRecord for GroupRecord {
                 (key.finish(), value.as_ref().map(GroupMetadata::encode))
             }
             Self::Consumer { group, part } => part.encode(group),
+            Self::Share { group, part } => part.encode(group),
         }
     }
 
-    /// Records of share and streams groups, which are not served, are [`Decoded::Other`].
+    /// Records of streams groups, which are not served, are [`Decoded::Other`].
     fn decode(key: Option<&[u8]>, value: Option<&[u8]>) -> Result<Decoded<Self>, RecordError> {
         let mut key = Reader::new(key.ok_or(RecordError::NoKey)?);
         let record_type = key.i16()?;
@@ -106,6 +116,10 @@ impl LogRecord for GroupRecord {
             other if consumer::TYPES.contains(&other) => Self::Consumer {
                 group: GroupId::new(key.string()?),
                 part: ConsumerRecord::decode(other, &mut key, value)?,
+            },
+            other if SHARE_TYPES.contains(&other) => Self::Share {
+                group: GroupId::new(key.string()?),
+                part: ShareGroupRecord::decode(other, &mut key, value)?,
             },
             other => return Ok(Decoded::Other(other)),
         };
@@ -142,7 +156,7 @@ mod tests {
 
     #[test]
     fn types_of_other_groups_are_told_apart_from_damage() {
-        for record_type in (9..16).chain(17..24_i16) {
+        for record_type in (9..10).chain(17..24_i16) {
             let key = [&record_type.to_be_bytes()[..], b"\x00\x01g"].concat();
             assert_eq!(GroupRecord::decode(Some(&key), None), Ok(Decoded::Other(record_type)));
         }

@@ -29,11 +29,16 @@ pub mod add_raft_voter;
 pub mod api_versions;
 pub mod delete_groups;
 pub mod describe_log_dirs;
+pub mod describe_share_group_offsets;
 pub mod list_offsets;
 pub mod offset_commit;
 pub mod offset_fetch;
+pub mod read_share_group_state_summary;
+pub mod share_acknowledge;
+pub mod share_fetch;
 pub mod txn_offset_commit;
 pub mod unregister_controller;
+pub mod write_share_group_state;
 pub mod write_txn_markers;
 
 use declare::messages;

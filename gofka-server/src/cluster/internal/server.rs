@@ -292,7 +292,7 @@ async fn follower(
 }
 
 /// Fetch, what a follower needs to know before it, and what brokers ask each other about
-/// transactions and groups.
+/// transactions, groups and share partitions.
 fn is_for_members(key: i16) -> bool {
     let known = [
         ApiKey::Fetch,
@@ -301,6 +301,11 @@ fn is_for_members(key: i16) -> bool {
         ApiKey::OffsetForLeaderEpoch,
         ApiKey::AddPartitionsToTxn,
         ApiKey::WriteTxnMarkers,
+        ApiKey::InitializeShareGroupState,
+        ApiKey::ReadShareGroupState,
+        ApiKey::WriteShareGroupState,
+        ApiKey::DeleteShareGroupState,
+        ApiKey::ReadShareGroupStateSummary,
     ];
     known.iter().any(|known| *known as i16 == key)
 }

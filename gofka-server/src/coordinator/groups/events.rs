@@ -52,6 +52,7 @@ pub(super) fn report(watch: &Watch, now: TimestampMs, events: Vec<Event>) {
                 metrics.rebalanced(group.as_str(), reason);
                 note(&group, generation, reason, detail);
             }
+            Event::ShareState { .. } => {}
             Event::GroupRemoved(group) => {
                 metrics.remove_group(group.as_str());
                 recorder.forget(&group);

@@ -31,7 +31,7 @@ use view::Views;
 use super::coordinator_type::{CoordinatorType, DeletedTopics};
 use super::settings::TopicSettings;
 use super::shard::ShardRuntime;
-use super::{Coordinator, CoordinatorOptions, Pending};
+use super::{Coordinator, CoordinatorOptions, Pending, ShareCoordinator};
 use crate::metrics::Metrics;
 use crate::partition::{Appended, Ended, Partition};
 
@@ -50,17 +50,20 @@ pub struct Watch {
     /// Why groups rebalanced.
     recorder: Recorder,
     views: Views,
+    /// Keeps the partitions of share groups.
+    shares: ShareCoordinator,
 }
 
 impl Watch {
     /// For the coordinator that is started with `options`.
-    pub fn new(options: &CoordinatorOptions) -> Self {
+    pub fn new(options: &CoordinatorOptions, shares: ShareCoordinator) -> Self {
         let image = options.controller.image();
         settings::warn_of_unknown(&image.broker_layers(options.node, &options.fixed));
         Self {
             metrics: options.metrics.clone(),
             consumers: Consumers::default(),
             recorder: Recorder::default(),
+            shares,
             views: Views::new(options.node, options.fixed.clone(), image),
         }
     }
@@ -77,7 +80,12 @@ impl CoordinatorType for Shard {
         settings::limits(layers, record_bytes_max)
     }
 
-    fn report(shard: &Arc<ShardRuntime<Self>>, now: Now, events: Vec<Event>, _decided: Offset) {
+    fn report(shard: &Arc<ShardRuntime<Self>>, now: Now, mut events: Vec<Event>, decided: Offset) {
+        for event in events.extract_if(.., |event| matches!(event, Event::ShareState { .. })) {
+            let Event::ShareState { group, operations } = event else { continue };
+            let shares = shard.reporter().shares.clone();
+            shard.spawn(shares.change_state((shard.clone(), decided), group, operations));
+        }
         events::report(shard.reporter(), now.wall, events);
     }
 

@@ -1,0 +1,118 @@
+//! Share groups with Java's share consumer and Apache Kafka's tools: the life of one, beside Apache
+//! Kafka, and what becomes of records while the nodes of a broker and of a cluster stop and die.
+//!
+//! `clients/java/src/gofka/compat/Queues.java` and `QueueLoad.java` are the clients.
+
+use std::io::{BufRead, BufReader, Lines, Write};
+use std::process::{ChildStdout, Command, Stdio};
+use std::thread;
+
+use compat_tests::broker::{Broker, Kind};
+use compat_tests::cluster::{Cluster, Environment, NODES};
+use compat_tests::compare::differences;
+use compat_tests::process::{Process, passes};
+use compat_tests::setup::{self, Release, Tool};
+use serde_json::{Value, json};
+
+/// With one partition each, the tools know where the records are.
+const SMALL: [(&str, &str); 2] =
+    [("offsets.topic.num.partitions", "1"), ("share.coordinator.state.topic.num.partitions", "1")];
+
+/// Coordinators on every node, whose logs are cut while the clients work.
+const BUSY: [(&str, &str); 5] = [
+    ("offsets.topic.num.partitions", "3"),
+    ("share.coordinator.state.topic.num.partitions", "3"),
+    ("share.coordinator.snapshot.update.records.per.snapshot", "5"),
+    ("share.coordinator.state.topic.prune.interval.ms", "200"),
+    ("share.coordinator.cold.partition.snapshot.interval.ms", "500"),
+];
+
+fn client(bootstrap: &str) -> Command {
+    Tool::Java.ensure();
+    let mut command = Command::new("java");
+    command.args(["-Xmx256m", "-XX:TieredStopAtLevel=1", "-cp"]);
+    command.arg(setup::java_class_path(Release::Newest));
+    command.args(["gofka.compat.Queues", "--bootstrap", bootstrap]);
+    command
+}
+
+/// A producer and members at work.
+struct Load {
+    process: Process,
+    lines: Lines<BufReader<ChildStdout>>,
+}
+
+impl Load {
+    fn start(bootstrap: &str) -> Self {
+        let mut command = client(bootstrap);
+        command.arg("--load").stdin(Stdio::piped()).stdout(Stdio::piped());
+        let mut process = Process::spawn(&mut command, None).expect("java runs");
+        let lines = BufReader::new(process.child().stdout.take().expect("it is piped")).lines();
+        let mut load = Self { process, lines };
+        load.moves_on();
+        load
+    }
+
+    fn line(&mut self) -> String {
+        self.lines.next().expect("the clients have given up").expect("it is text")
+    }
+
+    /// Waits until new records of every partition are acknowledged.
+    fn moves_on(&mut self) {
+        let input = self.process.child().stdin.as_mut().expect("it is piped");
+        input.write_all(b"\n").expect("the clients run");
+        assert_eq!(self.line(), "moved on");
+    }
+
+    /// Each record was dealt with, and none came again after its member heard that this holds.
+    fn finish(mut self) {
+        drop(self.process.child().stdin.take());
+        let seen: Value = serde_json::from_str(&self.line()).expect("it is JSON");
+        assert_eq!((&seen["lost"], &seen["resurrected"]), (&json!([]), &json!([])), "{seen}");
+        assert!(seen["released"].as_u64() > Some(0), "{seen}");
+    }
+}
+
+#[test]
+fn the_share_consumer_and_the_tools_see_what_they_see_on_kafka() {
+    Tool::Kafka.ensure();
+    let life = |kind| -> Value {
+        let broker = Broker::start(kind, &SMALL);
+        let printed = passes(&mut client(&broker.bootstrap()));
+        serde_json::from_str(printed.lines().next().unwrap_or_default()).expect("it is JSON")
+    };
+    let (kafka, gofka) = thread::scope(|scope| {
+        let kafka = scope.spawn(|| life(Kind::Kafka));
+        let gofka = life(Kind::Gofka);
+        (kafka.join().expect("it ends"), gofka)
+    });
+    let found = differences(("Kafka", &kafka), ("Gofka", &gofka));
+    assert!(found.is_empty(), "{}\n{gofka:#}", found.join("\n"));
+    assert_eq!(gofka["delivered"].as_array().map(Vec::len), Some(9), "{gofka:#}");
+}
+
+#[test]
+fn every_record_is_accounted_for_when_one_node_stops_and_dies() {
+    let mut broker = Broker::start(Kind::Gofka, &BUSY);
+    let mut load = Load::start(&broker.bootstrap());
+    for end in [Broker::stop, Broker::kill] {
+        end(&mut broker);
+        broker.resume();
+        load.moves_on();
+    }
+    load.finish();
+}
+
+#[test]
+fn every_record_is_accounted_for_when_each_of_three_nodes_dies() {
+    let mut cluster = Cluster::start(Kind::Gofka, &BUSY, Environment::Loopback);
+    let mut load = Load::start(&cluster.bootstrap());
+    for node in 0..NODES {
+        cluster.nodes[node].kill();
+        load.moves_on();
+        cluster.start_again();
+        cluster.wait_until_whole();
+    }
+    load.moves_on();
+    load.finish();
+}

@@ -1,0 +1,163 @@
+//! The records of `__share_group_state` in Kafka's bytes: `ShareSnapshot` (type 0) and
+//! `ShareUpdate` (type 1), both at version 0.
+//!
+//! Written and replayed by `coordinator`.
+
+use bytes::Bytes;
+
+use super::{DeliveryState, ShareKey, ShareState, StateBatch, StateEpoch};
+use crate::coordinator::{Decoded, LogRecord, Reader, RecordError, Writer, exactly};
+use crate::group::{GroupId, TopicIdPartition};
+use crate::ids::{LeaderEpoch, Offset, PartitionIndex};
+use crate::time::TimestampMs;
+
+const SNAPSHOT: i16 = 0;
+const UPDATE: i16 = 1;
+const VERSION: i16 = 0;
+const COMPLETE_TAG: u32 = 0;
+
+/// What a batch takes in a record.
+pub(super) const BATCH_BYTES: usize = 20;
+
+/// One record of the topic.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum ShareRecord {
+    /// All of a share partition; `None` where it is deleted.
+    Snapshot(ShareKey, Option<Snapshot>),
+    /// A change since the last snapshot.
+    Update(ShareKey, Update),
+}
+
+/// A share partition in full.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Snapshot {
+    /// Counts its snapshots.
+    pub epoch: i32,
+    /// The state.
+    pub state: ShareState,
+    /// When the state was made.
+    pub created: TimestampMs,
+    /// When it was written; later, where it was only copied to the end of the log.
+    pub written: TimestampMs,
+}
+
+/// What one write has changed.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Update {
+    /// The snapshot that it changes.
+    pub snapshot_epoch: i32,
+    /// The leader; -1 leaves it.
+    pub leader_epoch: LeaderEpoch,
+    /// The start; -1 leaves it.
+    pub start: Offset,
+    /// As [`ShareState::complete`].
+    pub complete: i32,
+    /// To be combined with those that there are.
+    pub batches: Vec<StateBatch>,
+}
+
+impl LogRecord for ShareRecord {
+    fn encode(&self) -> (Bytes, Option<Bytes>) {
+        let mut value = Writer::default();
+        value.i16(VERSION);
+        match self {
+            Self::Snapshot(key, None) => (encode_key(SNAPSHOT, key), None),
+            Self::Snapshot(key, Some(Snapshot { epoch, state, created, written })) => {
+                value.i32(*epoch);
+                value.i32(state.state_epoch.0);
+                value.i32(state.leader_epoch.0);
+                value.i64(state.start.0);
+                value.i64(created.0);
+                value.i64(written.0);
+                (encode_key(SNAPSHOT, key), Some(finish(value, &state.batches, state.complete)))
+            }
+            Self::Update(key, update) => {
+                value.i32(update.snapshot_epoch);
+                value.i32(update.leader_epoch.0);
+                value.i64(update.start.0);
+                (encode_key(UPDATE, key), Some(finish(value, &update.batches, update.complete)))
+            }
+        }
+    }
+
+    fn decode(key: Option<&[u8]>, value: Option<&[u8]>) -> Result<Decoded<Self>, RecordError> {
+        let mut reader = Reader::new(key.ok_or(RecordError::NoKey)?);
+        let record_type = reader.i16()?;
+        if ![SNAPSHOT, UPDATE].contains(&record_type) {
+            return Ok(Decoded::Other(record_type));
+        }
+        let group = GroupId::new(reader.string()?);
+        let topic = reader.topic_id()?;
+        let partition = TopicIdPartition { topic, index: PartitionIndex(reader.i32()?) };
+        let key = ShareKey { group, partition };
+        let mut reader = match value {
+            Some(value) => Reader::new(value),
+            None if record_type == SNAPSHOT => {
+                return Ok(Decoded::Known(Self::Snapshot(key, None)));
+            }
+            None => return Err(RecordError::Meaningless),
+        };
+        let version = reader.i16()?;
+        if version != VERSION {
+            return Err(RecordError::UnknownVersion { record_type, version });
+        }
+        reader.set_flexible(true);
+        let epoch = reader.i32()?;
+        if record_type == UPDATE {
+            let (leader_epoch, start) = (LeaderEpoch(reader.i32()?), Offset(reader.i64()?));
+            let (batches, complete) = decode_rest(&mut reader)?;
+            let update = Update { snapshot_epoch: epoch, leader_epoch, start, complete, batches };
+            return Ok(Decoded::Known(Self::Update(key, update)));
+        }
+        let state_epoch = StateEpoch(reader.i32()?);
+        let (leader_epoch, start) = (LeaderEpoch(reader.i32()?), Offset(reader.i64()?));
+        let (created, written) = (TimestampMs(reader.i64()?), TimestampMs(reader.i64()?));
+        let (batches, complete) = decode_rest(&mut reader)?;
+        let state = ShareState { state_epoch, leader_epoch, start, complete, batches };
+        Ok(Decoded::Known(Self::Snapshot(key, Some(Snapshot { epoch, state, created, written }))))
+    }
+}
+
+fn encode_key(record_type: i16, key: &ShareKey) -> Bytes {
+    let mut writer = Writer::default();
+    writer.i16(record_type);
+    writer.string(key.group.as_str());
+    writer.topic_id(key.partition.topic);
+    writer.i32(key.partition.index.0);
+    writer.finish()
+}
+
+/// Both values end alike.
+fn finish(mut value: Writer, batches: &[StateBatch], complete: i32) -> Bytes {
+    value.compact_length(batches.len());
+    for batch in batches {
+        value.i64(batch.first.0);
+        value.i64(batch.last.0);
+        value.i8(batch.state as i8);
+        value.i16(batch.count);
+        value.unsigned_varint(0);
+    }
+    value.unsigned_varint(u32::from(complete != -1));
+    if complete != -1 {
+        value.tagged(COMPLETE_TAG, &complete.to_be_bytes());
+    }
+    value.finish()
+}
+
+fn decode_rest(reader: &mut Reader<'_>) -> Result<(Vec<StateBatch>, i32), RecordError> {
+    let mut batches = Vec::new();
+    for _ in 0..reader.length()? {
+        let (first, last) = (Offset(reader.i64()?), Offset(reader.i64()?));
+        let state = DeliveryState::from_code(reader.i8()?).ok_or(RecordError::Meaningless)?;
+        batches.push(StateBatch { first, last, state, count: reader.i16()? });
+        reader.tagged_fields(|_, _| Ok(()))?;
+    }
+    let mut complete = -1;
+    reader.tagged_fields(|tag, bytes| {
+        if tag == COMPLETE_TAG {
+            complete = i32::from_be_bytes(exactly(bytes)?);
+        }
+        Ok(())
+    })?;
+    Ok((batches, complete))
+}

@@ -1,0 +1,135 @@
+//! The settings of one share group that the leaders of its partitions go by.
+
+use std::time::Duration;
+
+use crate::config::{ConfigLayers, group_key};
+
+/// Where a group begins to read a partition.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum OffsetReset {
+    /// At its first record.
+    Earliest,
+    /// After its last one.
+    Latest,
+    /// At the first one that is not older than this.
+    ByDuration(Duration),
+}
+
+/// How the records of a group are delivered.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct ShareSettings {
+    /// How long a member may keep a record.
+    pub lock_duration: Duration,
+    /// How often a record is delivered at most.
+    pub delivery_limit: i16,
+    /// How far beyond the first record that is not done with others are delivered.
+    pub window: i64,
+    /// Whether locks may be renewed (KIP-1222).
+    pub may_renew: bool,
+    /// Whether records of open and aborted transactions are left out.
+    pub reads_committed: bool,
+    /// Where it begins.
+    pub reset: OffsetReset,
+}
+
+impl ShareSettings {
+    /// Those of the group whose own settings `layers` has. What the group has set is held within
+    /// the limits of the broker, which may have changed since.
+    #[must_use]
+    pub fn of(layers: &ConfigLayers<'_>) -> Self {
+        let text = |name: &str| {
+            let value = group_key(&format!("share.{name}")).and_then(|key| layers.own_value(key));
+            value.unwrap_or_default().trim().to_ascii_lowercase()
+        };
+        let number = |name: &str| {
+            let limit = |end: &str| -> Option<i64> {
+                layers.broker_value(&format!("group.share.{end}.{name}"))?.parse().ok()
+            };
+            let value: i64 = text(name).parse().unwrap_or_default();
+            if !layers.own.contains_key(&format!("share.{name}")) {
+                return value;
+            }
+            value.min(limit("max").unwrap_or(value)).max(limit("min").unwrap_or_default())
+        };
+        Self {
+            lock_duration: Duration::from_millis(number("record.lock.duration.ms").unsigned_abs()),
+            delivery_limit: number("delivery.count.limit").try_into().unwrap_or(i16::MAX),
+            window: number("partition.max.record.locks"),
+            may_renew: text("renew.acknowledge.enable") != "false",
+            reads_committed: text("isolation.level") == "read_committed",
+            reset: OffsetReset::parse(&text("auto.offset.reset")).unwrap_or(OffsetReset::Latest),
+        }
+    }
+}
+
+impl OffsetReset {
+    /// Reads a value of `share.auto.offset.reset`.
+    #[must_use]
+    pub fn parse(text: &str) -> Option<Self> {
+        match text {
+            "earliest" => Some(Self::Earliest),
+            "latest" => Some(Self::Latest),
+            _ => iso_duration(text.strip_prefix("by_duration:")?).map(Self::ByDuration),
+        }
+    }
+}
+
+/// Reads `PnDTnHnMn.nS` of ISO 8601, as Java does.
+fn iso_duration(text: &str) -> Option<Duration> {
+    let text = text.to_ascii_uppercase();
+    let rest = text.strip_prefix('P').filter(|rest| !rest.is_empty() && !rest.ends_with('T'))?;
+    let (days, time) = rest.split_once('T').unwrap_or((rest, ""));
+    let mut seconds = 0.0;
+    let time_units = [('H', 3_600.0), ('M', 60.0), ('S', 1.0)];
+    for (mut rest, units) in [(days, &[('D', 86_400.0)][..]), (time, &time_units[..])] {
+        for (unit, length) in units {
+            let Some((number, after)) = rest.split_once(*unit) else { continue };
+            if !number.bytes().all(|c| c.is_ascii_digit() || (c == b'.' && *unit == 'S')) {
+                return None;
+            }
+            seconds += number.parse::<f64>().ok()? * length;
+            rest = after;
+        }
+        if !rest.is_empty() {
+            return None;
+        }
+    }
+    Duration::try_from_secs_f64(seconds).ok()
+}
+
+#[cfg(test)]
+mod tests {
+    use std::collections::BTreeMap;
+
+    use super::*;
+    use crate::config::StaticConfig;
+
+    #[test]
+    fn durations_are_those_of_iso_8601() {
+        for (text, millis) in
+            [("P2D", 172_800_000), ("pt1h1m", 3_660_000), ("P1DT0.5S", 86_400_500)]
+        {
+            assert_eq!(iso_duration(text), Some(Duration::from_millis(millis)), "{text}");
+        }
+        for text in ["", "P", "PT", "P1DT", "P1H", "PT1M1H", "PT1.5H", "PT-1S", "1D", "PTS"] {
+            assert_eq!(iso_duration(text), None, "{text}");
+        }
+    }
+
+    #[test]
+    fn what_a_group_sets_is_held_within_the_limits_of_the_broker() {
+        let own = [("share.delivery.count.limit", "99"), ("share.auto.offset.reset", "earliest")];
+        let own = own.map(|(name, value)| (name.to_owned(), value.to_owned())).into();
+        let (none, fixed) = (&BTreeMap::new(), &StaticConfig(BTreeMap::new()));
+        let layers = ConfigLayers { own: &own, broker: none, cluster: none, fixed, replicas: 1 };
+        let expected = ShareSettings {
+            lock_duration: Duration::from_secs(30),
+            delivery_limit: 10,
+            window: 2_000,
+            may_renew: true,
+            reads_committed: false,
+            reset: OffsetReset::Earliest,
+        };
+        assert_eq!(ShareSettings::of(&layers), expected);
+    }
+}

@@ -1,0 +1,122 @@
+//! What is kept of a share partition: where it starts, and what became of the records after that.
+//!
+//! Written by the partition's leader, added up by the share coordinator.
+
+use std::collections::BTreeMap;
+
+use crate::ids::{LeaderEpoch, Offset};
+
+/// Raised each time that a share partition is set up or reset. A leader that has read an earlier
+/// one is fenced.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
+pub struct StateEpoch(pub i32);
+
+/// Where a record is on its way, with Kafka's numbers.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+#[repr(i8)]
+pub enum DeliveryState {
+    /// The next member that asks gets it.
+    Available = 0,
+    /// A member has it.
+    Acquired = 1,
+    /// A member has dealt with it.
+    Acknowledged = 2,
+    /// It is given up once its dead letter is written (KIP-1191).
+    Archiving = 3,
+    /// It is given up, or there is no record.
+    Archived = 4,
+}
+
+impl DeliveryState {
+    /// The state of this number, if there is one.
+    #[must_use]
+    pub fn from_code(code: i8) -> Option<Self> {
+        let all =
+            [Self::Available, Self::Acquired, Self::Acknowledged, Self::Archiving, Self::Archived];
+        all.into_iter().find(|state| *state as i8 == code)
+    }
+}
+
+/// Consecutive offsets in one state.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct StateBatch {
+    /// The first.
+    pub first: Offset,
+    /// The last, which is included.
+    pub last: Offset,
+    /// Their state.
+    pub state: DeliveryState,
+    /// How often they were delivered.
+    pub count: i16,
+}
+
+impl StateBatch {
+    /// Whether a log can have these offsets.
+    pub(super) fn is_valid(&self) -> bool {
+        Offset::ZERO <= self.first && self.first <= self.last && self.last.0 < i64::MAX
+    }
+}
+
+/// The state of a share partition, or what a write changes of it.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct ShareState {
+    /// Since when it is.
+    pub state_epoch: StateEpoch,
+    /// Of the leader that has read it last, or that writes.
+    pub leader_epoch: LeaderEpoch,
+    /// All before is done with. [`Offset::NONE`] until the first leader has chosen it.
+    pub start: Offset,
+    /// How many offsets after the start are done with (KIP-1226); -1 where that is unknown.
+    pub complete: i32,
+    /// What is not listed was never given back, nor is it done with.
+    pub batches: Vec<StateBatch>,
+}
+
+impl Default for ShareState {
+    /// That of a share partition of which nothing is known.
+    fn default() -> Self {
+        Self {
+            state_epoch: StateEpoch(0),
+            leader_epoch: LeaderEpoch(0),
+            start: Offset::NONE,
+            complete: -1,
+            batches: Vec::new(),
+        }
+    }
+}
+
+/// What `old` and `new` say together of the offsets from `start` on, in order and in as few batches
+/// as possible. Where they overlap, the higher delivery count wins, and then the later state: so
+/// writes may be repeated, and may overtake each other.
+pub(super) fn combine(old: &[StateBatch], new: &[StateBatch], start: Offset) -> Vec<StateBatch> {
+    let mut edges = Vec::with_capacity(2 * (old.len() + new.len()));
+    for batch in old.iter().chain(new).filter(|batch| batch.is_valid() && batch.last >= start) {
+        let rank = (batch.count, batch.state);
+        edges.push((batch.first.max(start), rank, 1));
+        edges.push((batch.last.plus(1), rank, -1));
+    }
+    edges.sort_unstable_by_key(|(at, ..)| *at);
+    let mut open: BTreeMap<(i16, DeliveryState), i32> = BTreeMap::new();
+    let mut combined: Vec<StateBatch> = Vec::new();
+    let mut first = start;
+    for (at, rank, change) in edges {
+        if let Some((&(count, state), _)) = open.last_key_value().filter(|_| at > first) {
+            let last = at.plus(-1);
+            match combined.last_mut() {
+                Some(tail)
+                    if (tail.last.plus(1), tail.state, tail.count) == (first, state, count) =>
+                {
+                    tail.last = last;
+                }
+                _ => combined.push(StateBatch { first, last, state, count }),
+            }
+        }
+        first = at;
+        let depth = open.entry(rank).or_default();
+        *depth += change;
+        if *depth == 0 {
+            open.remove(&rank);
+        }
+    }
+    combined
+}

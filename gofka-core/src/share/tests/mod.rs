@@ -1,0 +1,86 @@
+//! Tests of share partitions, their coordinator and sessions, and what they have in common.
+
+mod coordinator;
+mod partition;
+mod random;
+mod sessions;
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use super::*;
+use crate::coordinator::{Decoded, LogRecord, ReplyTo, StateMachine};
+use crate::error::ErrorCode;
+use crate::group::{GroupId, MemberId, TopicIdPartition};
+use crate::ids::{LeaderEpoch, Offset, PartitionIndex, TopicId, Uuid};
+use crate::time::{MonotonicMs, Now, TimestampMs};
+
+const SETTINGS: ShareSettings = ShareSettings {
+    lock_duration: Duration::from_millis(100),
+    delivery_limit: 5,
+    window: 100,
+    may_renew: true,
+    reads_committed: false,
+    reset: OffsetReset::Earliest,
+};
+
+fn id(index: i32) -> TopicIdPartition {
+    TopicIdPartition { topic: TopicId(Uuid::from_u128(7)), index: PartitionIndex(index) }
+}
+
+fn key(index: i32) -> ShareKey {
+    ShareKey { group: GroupId::new("g"), partition: id(index) }
+}
+
+fn batch(first: i64, last: i64, state: DeliveryState, count: i16) -> StateBatch {
+    StateBatch { first: Offset(first), last: Offset(last), state, count }
+}
+
+/// A shard, and its log.
+struct Coordinator {
+    shard: Shard,
+    log: Vec<ShareRecord>,
+    now: Now,
+}
+
+impl Coordinator {
+    fn new() -> Self {
+        Self { shard: Self::empty_shard(), log: Vec::new(), now: Now::default() }
+    }
+
+    fn empty_shard() -> Shard {
+        Shard::new(Arc::new(CoordinatorSettings {
+            updates_per_snapshot: 3,
+            snapshot_age_max_ms: 1_000,
+            record_bytes_max: 4_000,
+        }))
+    }
+
+    /// Every record goes through its bytes.
+    fn command(&mut self, command: Command) -> (Reply, Vec<Redundant>) {
+        let mut step = self.shard.handle(self.now, ReplyTo(0), command);
+        for record in step.records {
+            let (key, value) = record.encode();
+            let decoded = ShareRecord::decode(Some(&key), value.as_deref());
+            assert_eq!(decoded, Ok(Decoded::Known(record.clone())));
+            self.shard.replay(Offset(self.log.len() as i64), None, record.clone());
+            self.log.push(record);
+        }
+        (step.answers.remove(0).reply, step.events)
+    }
+
+    fn ask(&mut self, index: i32, operation: Operation) -> Result<ShareState, ErrorCode> {
+        let (reply, _) = self.command(Command::Ask { key: key(index), exists: true, operation });
+        reply.map_err(|error| error.code)
+    }
+
+    /// Prunes, and loads what is left of the log.
+    fn prune_and_restart(&mut self) -> Offset {
+        let Redundant(start) = self.command(Command::Prune).1[0];
+        self.shard = Self::empty_shard();
+        for (at, record) in (0..).map(Offset).zip(&self.log).filter(|(at, _)| *at >= start) {
+            self.shard.replay(at, None, record.clone());
+        }
+        start
+    }
+}

@@ -1,0 +1,129 @@
+//! DescribeShareGroupOffsets (90), versions 0-1: where the partitions of share groups start
+//! (KIP-932).
+//!
+//! Behaviour: as the share coordinators have it; -1 for a partition that the group has not begun.
+//! The lag is -1 while a partition has no leader that tells its end. Groups beyond what one answer
+//! may hold are refused one by one.
+//!
+//! Rights: Describe on each group, and on each topic; where all topics are asked for, others are
+//! left out.
+//!
+//! Version notes: 1 brings the lag: records that are neither accepted nor given up (KIP-1226).
+
+use gofka_core::authorizer::{Operation, ResourceType};
+use gofka_core::error::{ApiError, ErrorCode};
+use gofka_core::group::{ShareCommand, ShareReply};
+use gofka_core::ids::{Offset, TopicPartition};
+use gofka_core::share::{self, ShareState};
+
+use super::budget::{AnswerBudget, TOO_MUCH};
+use super::group_wire::{group_id, wire_topic};
+use super::messages::describe_share_group_offsets::{
+    DescribeShareGroupOffsetsRequest, DescribeShareGroupOffsetsResponse, Group, Partition,
+    RequestGroup, RequestTopic, Topic,
+};
+use super::share_wire::{self, by_topic_id, partition_id, unexpected};
+use super::wire::error_parts;
+use super::{Api, Outcome, RequestContext, permission};
+
+/// The row of the table.
+pub const API: Api = Api::new::<DescribeShareGroupOffsetsRequest>(0, 1);
+
+/// Asks the share coordinators, and the leaders, group by group.
+pub async fn handle(
+    context: &RequestContext,
+    request: DescribeShareGroupOffsetsRequest,
+) -> Outcome {
+    let context = context.clone();
+    Outcome::later(async move {
+        let mut response = DescribeShareGroupOffsetsResponse::default();
+        let mut budget = AnswerBudget::default();
+        for asked in request.groups {
+            let mut group = Group { group_id: asked.group_id.clone(), ..Group::default() };
+            match describe(&context, asked, &mut budget).await {
+                Ok(topics) => group.topics = topics,
+                Err(error) => (group.error_code, group.error_message) = error_parts(error),
+            }
+            response.groups.push(group);
+        }
+        context.reply(&response).with_errors(response.groups.iter().map(|it| it.error_code.into()))
+    })
+}
+
+async fn describe(
+    context: &RequestContext,
+    asked: RequestGroup,
+    budget: &mut AnswerBudget,
+) -> Result<Vec<Topic>, ApiError> {
+    let id = &asked.group_id;
+    share_wire::check_group(context, Operation::Describe, id).map_err(|error| error.code)?;
+    let asked = match asked.topics {
+        Some(topics) => topics,
+        None if budget.is_spent() => Vec::new(),
+        None => all_topics(context, id).await?,
+    };
+    let structures = asked.iter().map(|topic| 1 + topic.partitions.len()).sum();
+    if !budget.take(structures, asked.iter().map(|topic| topic.topic_name.len()).sum()) {
+        return Err(ApiError::new(ErrorCode::InvalidRequest, TOO_MUCH));
+    }
+    let mut topics: Vec<Topic> = asked.into_iter().map(|it| unknown(context, it)).collect();
+    let mut known = Vec::new();
+    for topic in topics.iter_mut().filter(|topic| !topic.topic_id.is_nil()) {
+        for told in &mut topic.partitions {
+            let name = TopicPartition::new(&topic.topic_name, told.partition_index);
+            known.push((partition_id(topic.topic_id, told.partition_index), name, told));
+        }
+    }
+    let coordinator = context.broker.shares.coordinator();
+    let summaries = known.iter().map(|(id, ..)| (*id, share::Operation::Summary)).collect();
+    let replies = coordinator.ask_all(&group_id(id), summaries).await;
+    let has_lag = |state: &ShareState| state.start >= Offset::ZERO && state.complete >= 0;
+    let lagging = known.iter().zip(&replies).filter(|(_, it)| it.as_ref().is_ok_and(has_lag));
+    let ends = coordinator.ends(lagging.map(|((_, name, _), _)| name.clone()).collect()).await;
+    for ((_, name, told), reply) in known.into_iter().zip(replies) {
+        match reply {
+            Ok(state) => {
+                (told.start_offset, told.leader_epoch) = (state.start.0, state.leader_epoch.0);
+                let done = state.start.plus(state.complete.into());
+                told.lag = ends.get(&name).map_or(-1, |end| (end.0 - done.0).max(0));
+            }
+            // Not to be taken for a partition that the group has not begun.
+            Err(error) if error.code == ErrorCode::CoordinatorNotAvailable => return Err(error),
+            Err(_) => {}
+        }
+    }
+    Ok(topics)
+}
+
+/// Those that the group has state for, and that the client may see.
+async fn all_topics(context: &RequestContext, group: &str) -> Result<Vec<RequestTopic>, ApiError> {
+    let pending = share_wire::submit(context, group, ShareCommand::Partitions);
+    let partitions = match share_wire::reply(Ok(pending)).await? {
+        ShareReply::Partitions(partitions) => partitions,
+        other => return Err(unexpected(other)),
+    };
+    let image = context.broker.controller.image();
+    let topics = by_topic_id(&partitions).into_iter().filter_map(|(id, partitions)| {
+        let name = &image.topic_by_id(id)?.name;
+        let is_seen = context.is_allowed(Operation::Describe, ResourceType::Topic, name.as_str());
+        is_seen.then(|| RequestTopic { topic_name: wire_topic(name), partitions })
+    });
+    Ok(topics.collect())
+}
+
+/// A topic of which nothing is known yet. It has its id if there is more to find out.
+fn unknown(context: &RequestContext, asked: RequestTopic) -> Topic {
+    let mut topic = Topic { topic_name: asked.topic_name, ..Topic::default() };
+    let mut told = Partition { start_offset: -1, ..Partition::default() };
+    let image = context.broker.controller.image();
+    match context.check(Operation::Describe, ResourceType::Topic, &topic.topic_name) {
+        Ok(()) => {
+            topic.topic_id = image.topic(&topic.topic_name).map(|it| it.id.0).unwrap_or_default();
+        }
+        Err(code) => (told.error_code, told.error_message) = error_parts(permission::denied(code)),
+    }
+    let partitions = asked.partitions.into_iter();
+    topic.partitions =
+        partitions.map(|partition_index| Partition { partition_index, ..told.clone() }).collect();
+    topic
+}

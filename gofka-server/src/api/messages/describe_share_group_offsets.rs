@@ -1,0 +1,28 @@
+//! DescribeShareGroupOffsets (90), versions 0-1.
+
+use kafka_protocol::messages::{GroupId, TopicName};
+use kafka_protocol::protocol::StrBytes;
+use uuid::Uuid;
+
+super::messages! {
+    api DescribeShareGroupOffsets, versions 0..=1, flexible from 0, older in the codec;
+    request DescribeShareGroupOffsetsRequest { groups: Vec<RequestGroup> }
+    response DescribeShareGroupOffsetsResponse { throttle_time_ms: i32, groups: Vec<Group> }
+    struct RequestGroup { group_id: GroupId, topics: Option<Vec<RequestTopic>> }
+    struct RequestTopic { topic_name: TopicName, partitions: Vec<i32> }
+    struct Group {
+        group_id: GroupId,
+        topics: Vec<Topic>,
+        error_code: i16,
+        error_message: Option<StrBytes>,
+    }
+    struct Topic { topic_name: TopicName, topic_id: Uuid, partitions: Vec<Partition> }
+    struct Partition {
+        partition_index: i32,
+        start_offset: i64,
+        leader_epoch: i32,
+        lag: i64 [1..] = -1,
+        error_code: i16,
+        error_message: Option<StrBytes>,
+    }
+}

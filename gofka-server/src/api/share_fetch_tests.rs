@@ -1,0 +1,224 @@
+//! ShareFetch and ShareAcknowledge on a broker without sockets: who is woken, and by what.
+
+use std::net::SocketAddr;
+use std::pin::pin;
+
+use bytes::Bytes;
+use futures_util::FutureExt;
+use gofka_core::group::GroupId;
+use gofka_core::ids::{Offset, TopicPartition};
+use gofka_core::share::{Operation, StateEpoch};
+use gofka_raft::NewTopic;
+use kafka_protocol::protocol::{Decodable, StrBytes};
+
+use super::*;
+use crate::api::messages::share_acknowledge::{
+    AcknowledgePartition, AcknowledgeTopic, AcknowledgementBatch,
+};
+use crate::api::{ApiKey, ConnectionInfo, ListenerInfo, ListenerKind};
+use crate::broker::Broker;
+use crate::config::{Inputs, Role, ServerConfig};
+use crate::net::MemoryBudget;
+use crate::partition::testing::batch;
+use crate::partition::{AppendOptions, Partition};
+
+const ACCEPT: i8 = 1;
+const RELEASE: i8 = 2;
+const TEST_TIMEOUT: Duration = Duration::from_secs(20);
+
+/// A broker with one share partition, which starts at 0.
+struct World {
+    broker: Arc<Broker>,
+    partition: Arc<Partition>,
+    key: ShareKey,
+    _dir: tempfile::TempDir,
+}
+
+/// A member with its connection.
+struct Member {
+    context: RequestContext,
+    next: ShareFetchRequest,
+}
+
+impl World {
+    async fn start(lock_ms: &str) -> Self {
+        let dir = tempfile::tempdir().unwrap();
+        let flags = [
+            ("log.dir", dir.path().to_str().unwrap()),
+            ("share.coordinator.state.topic.num.partitions", "1"),
+            ("group.share.min.record.lock.duration.ms", "1000"),
+            ("group.share.record.lock.duration.ms", lock_ms),
+        ];
+        let flags = flags.map(|(name, value)| (name.to_owned(), value.to_owned())).into();
+        let inputs = Inputs { role: Role::Combined, file: None, environment: Vec::new(), flags };
+        let broker = Broker::without_sockets(ServerConfig::load(&inputs).unwrap()).await.unwrap();
+        let topic = NewTopic { name: "t".to_owned(), partitions: Some(1), ..NewTopic::default() };
+        broker.controller.create_topics(vec![topic], false).await.remove(0).unwrap();
+        broker.partitions.apply(broker.controller.image()).await;
+        let partition = broker.partitions.get(&TopicPartition::new("t", 0)).unwrap();
+        let id = partition_id(partition.topic_id().0, 0);
+        let key = ShareKey { group: GroupId::new("g"), partition: id };
+        let world = Self { broker, partition, key, _dir: dir };
+        world.reset(1, Offset::ZERO).await;
+        world
+    }
+
+    async fn reset(&self, epoch: i32, start: Offset) {
+        let operation = Operation::Initialize(StateEpoch(epoch), start);
+        self.broker.shares.coordinator().ask(&self.key, &operation).await.unwrap();
+    }
+
+    async fn append(&self, records: usize) {
+        let options = AppendOptions::internal(self.broker.clock.now().wall);
+        let appended = self.partition.append(batch(records), options).unwrap();
+        self.partition.committed(appended.commit_offset(), appended.epoch).await.unwrap();
+    }
+
+    fn member(&self, id: u64) -> Member {
+        let address = SocketAddr::from(([127, 0, 0, 1], 1));
+        let listener = ListenerInfo { name: "PLAINTEXT".to_owned(), kind: ListenerKind::Client };
+        let context = RequestContext {
+            broker: self.broker.clone(),
+            connection: Arc::new(ConnectionInfo::new(id, address, address, Arc::new(listener))),
+            api_key: ApiKey::ShareFetch,
+            api_version: 2,
+            client_id: None,
+            now: self.broker.clock.now(),
+            reply_memory: MemoryBudget::new(1 << 20),
+            cost: None,
+        };
+        let partitions = vec![AcknowledgePartition::default()];
+        let next = ShareFetchRequest {
+            group_id: Some(StrBytes::from_static_str("g").into()),
+            member_id: Some(StrBytes::from_string(id.to_string())),
+            max_wait_ms: i32::MAX,
+            max_records: 100,
+            batch_size: 100,
+            topics: vec![AcknowledgeTopic { topic_id: self.key.partition.topic.0, partitions }],
+            ..Default::default()
+        };
+        Member { context, next }
+    }
+
+    async fn stop(self) {
+        self.broker.stop_coordinating().await;
+        self.broker.close().await.unwrap();
+    }
+}
+
+impl Member {
+    /// Stage one of a fetch; the future is stage two.
+    async fn send(
+        &mut self,
+        request: ShareFetchRequest,
+    ) -> impl Future<Output = PartitionData> + use<> {
+        self.next.share_session_epoch += 1;
+        let Outcome::Later(reply) = handle(&self.context, request).await else { unreachable!() };
+        async {
+            let (parts, _) = tokio::time::timeout(TEST_TIMEOUT, reply).await.unwrap().into_parts();
+            let mut body: Bytes = parts.iter().flat_map(|it| it.in_memory().to_vec()).collect();
+            let mut response = ShareFetchResponse::decode(&mut body, 2).unwrap();
+            response.responses.remove(0).partitions.remove(0)
+        }
+    }
+
+    async fn fetch(&mut self) -> Vec<(i64, i64, i16)> {
+        ranges(&self.send(self.next.clone()).await.await)
+    }
+
+    async fn say(&mut self, first_offset: i64, last_offset: i64, verdict: i8) -> ErrorCode {
+        let mut request = ShareFetchRequest { max_wait_ms: 0, max_records: 0, ..self.next.clone() };
+        let said =
+            AcknowledgementBatch { first_offset, last_offset, acknowledge_types: vec![verdict] };
+        request.topics[0].partitions[0].acknowledgement_batches.push(said);
+        self.send(request).await.await.acknowledge_error_code.into()
+    }
+}
+
+fn ranges(told: &PartitionData) -> Vec<(i64, i64, i16)> {
+    let all = told.acquired_records.iter();
+    all.map(|it| (it.first_offset, it.last_offset, it.delivery_count)).collect()
+}
+
+#[tokio::test]
+async fn a_fetch_is_woken_by_a_release_and_by_the_end_of_a_connection() {
+    let world = World::start("60000").await;
+    let (mut first, mut second) = (world.member(1), world.member(2));
+    world.append(3).await;
+    assert_eq!(first.fetch().await, [(0, 2, 1)]);
+    let mut waiting = pin!(second.send(second.next.clone()).await);
+    assert_eq!(waiting.as_mut().now_or_never(), None);
+    assert_eq!(first.say(1, 1, RELEASE).await, ErrorCode::None);
+    assert_eq!(ranges(&waiting.await), [(1, 1, 2)]);
+    let mut waiting = pin!(second.send(second.next.clone()).await);
+    assert_eq!(waiting.as_mut().now_or_never(), None);
+    drop(first);
+    assert_eq!(ranges(&waiting.await), [(0, 0, 2), (2, 2, 2)]);
+    world.stop().await;
+}
+
+#[tokio::test]
+async fn a_fetch_is_woken_by_a_lock_that_runs_out() {
+    let world = World::start("1000").await;
+    let (mut first, mut second) = (world.member(1), world.member(2));
+    world.append(1).await;
+    assert_eq!(first.fetch().await, [(0, 0, 1)]);
+    assert_eq!(second.fetch().await, [(0, 0, 2)]);
+    assert_eq!(first.say(0, 0, ACCEPT).await, ErrorCode::InvalidRecordState);
+    world.stop().await;
+}
+
+#[tokio::test]
+async fn a_fetch_waits_for_the_bytes_that_it_wants() {
+    let world = World::start("60000").await;
+    let mut member = world.member(1);
+    world.append(1).await;
+    member.fetch().await;
+    world.append(1).await;
+    let min_bytes = batch(1).len() as i32 + 1;
+    let mut waiting =
+        pin!(member.send(ShareFetchRequest { min_bytes, ..member.next.clone() }).await);
+    assert_eq!(waiting.as_mut().now_or_never(), None);
+    world.append(1).await;
+    assert_eq!(ranges(&waiting.await), [(1, 2, 1)]);
+    world.stop().await;
+}
+
+#[tokio::test]
+async fn what_cannot_be_written_is_not_acknowledged() {
+    let world = World::start("60000").await;
+    let mut member = world.member(1);
+    world.append(1).await;
+    member.fetch().await;
+    world.broker.shares.coordinator().stop().await;
+    for _ in 0..2 {
+        assert_eq!(member.say(0, 0, ACCEPT).await, ErrorCode::CoordinatorNotAvailable);
+    }
+    world.stop().await;
+}
+
+#[tokio::test]
+async fn a_new_member_sees_a_reset_although_an_old_session_is_left() {
+    let world = World::start("60000").await;
+    let mut old = world.member(1);
+    world.append(3).await;
+    old.fetch().await;
+    assert_eq!(old.say(0, 2, ACCEPT).await, ErrorCode::None);
+    world.reset(2, Offset(1)).await;
+    assert_eq!(world.member(2).fetch().await, [(1, 2, 1)]);
+    world.stop().await;
+}
+
+#[tokio::test]
+async fn a_leader_that_is_deposed_sends_away_who_waits_and_takes_no_acknowledgement() {
+    let world = World::start("60000").await;
+    let mut member = world.member(1);
+    world.append(1).await;
+    member.fetch().await;
+    let mut waiting = pin!(member.send(member.next.clone()).await);
+    assert_eq!(waiting.as_mut().now_or_never(), None);
+    world.partition.close(ErrorCode::NotLeaderOrFollower);
+    assert_eq!(waiting.await.error_code, ErrorCode::NotLeaderOrFollower.code());
+    assert_eq!(member.say(0, 0, ACCEPT).await, ErrorCode::NotLeaderOrFollower);
+    world.stop().await;
+}

@@ -1,0 +1,195 @@
+//! The task of a share partition: it loads the state, writes what changes, and takes locks back
+//! that have run out.
+//!
+//! Started by [`Shares::open`]. It ends with the leader's term, or when the group has no session
+//! on this broker and all is written.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use gofka_core::error::ErrorCode;
+use gofka_core::ids::Offset;
+use gofka_core::share::{
+    OffsetReset, Operation, SharePartition, ShareSettings, ShareState, StateEpoch,
+};
+use gofka_core::time::TimestampMs;
+
+use super::read::isolation;
+use super::{LedShare, Shares};
+use crate::partition::blocking;
+
+/// Before a load is tried again.
+const LOAD_PAUSE: Duration = Duration::from_millis(50);
+
+/// Keeps `share` until its end.
+pub(super) async fn run(shares: Shares, share: Arc<LedShare>) {
+    let mut keeper = Keeper { shares: &shares, share: &share, kept: Default::default() };
+    let ended = shares.inner.stop.run_until_cancelled(Box::pin(keeper.keep())).await;
+    shares.inner.table.lock().remove(&share);
+    let mut state = share.state.lock();
+    state.unload();
+    state.ended = Some(ended.unwrap_or(ErrorCode::NotLeaderOrFollower));
+    state.wake();
+}
+
+struct Keeper<'a> {
+    shares: &'a Shares,
+    share: &'a Arc<LedShare>,
+    /// The state epoch, and the start that the coordinator has at least.
+    kept: (StateEpoch, Offset),
+}
+
+impl Keeper<'_> {
+    /// Returns what clients hear afterwards.
+    async fn keep(&mut self) -> ErrorCode {
+        let (options, share) = (&self.shares.inner.options, self.share);
+        let mut images = options.partitions.applied();
+        loop {
+            if share.partition.check_leader(share.epoch).is_err() || self.retires() {
+                return ErrorCode::NotLeaderOrFollower;
+            }
+            let (is_loaded, is_doubted) = {
+                let state = share.state.lock();
+                (state.machine.is_some(), state.is_doubted)
+            };
+            if !is_loaded {
+                match self.load().await {
+                    Ok(()) => {}
+                    // Fetches wait meanwhile, as for records.
+                    Err(ErrorCode::CoordinatorNotAvailable | ErrorCode::FencedStateEpoch) => {
+                        tokio::time::sleep(LOAD_PAUSE).await;
+                    }
+                    Err(error) => return for_clients(error),
+                }
+                continue;
+            }
+            if is_doubted {
+                self.verify().await;
+            }
+            if images.has_changed().unwrap_or(false) {
+                images.mark_unchanged();
+                let settings = self.shares.settings(&share.key.group);
+                share.state.lock().change(|machine| machine.settings = settings);
+            }
+            let now = share.clock.monotonic();
+            share.state.lock().change(|machine| machine.on_timer(now));
+            if self.write().await {
+                continue;
+            }
+            let deadline = share.state.lock().machine.as_ref().map(SharePartition::next_deadline);
+            let Some(deadline) = deadline else { continue };
+            let pause = deadline.map(|at| at.since(now) + Duration::from_millis(1));
+            tokio::select! {
+                () = share.work.notified() => {}
+                () = tokio::time::sleep(pause.unwrap_or_default()), if pause.is_some() => {}
+                Ok(()) = images.changed() => images.mark_changed(),
+            }
+        }
+    }
+
+    /// Leaves the table, if nobody needs the share partition any more.
+    fn retires(&self) -> bool {
+        let mut table = self.shares.inner.table.lock();
+        let is_busy = |it: &SharePartition| it.has_unwritten() || it.next_deadline().is_some();
+        let retires = !table.sessions.has_group(&self.share.key.group)
+            && !self.share.state.lock().machine.as_ref().is_some_and(is_busy);
+        if retires {
+            table.remove(self.share);
+        }
+        retires
+    }
+
+    async fn ask(&self, operation: Operation) -> Result<ShareState, ErrorCode> {
+        let key = &self.share.key;
+        self.shares.coordinator().ask(key, &operation).await.map_err(|error| {
+            tracing::debug!(share_partition = %key, %error, "the share coordinator refused");
+            error.code
+        })
+    }
+
+    async fn load(&mut self) -> Result<(), ErrorCode> {
+        let leader_epoch = self.share.epoch;
+        let mut state =
+            ShareState { leader_epoch, ..self.ask(Operation::Read(leader_epoch)).await? };
+        let settings = self.shares.settings(&self.share.key.group);
+        if state.start < Offset::ZERO {
+            (state.start, state.complete) = (self.first_offset(&settings).await?, 0);
+            // Else the next leader would choose again, and skip what has come since.
+            self.ask(Operation::Write(state.clone())).await?;
+        }
+        self.kept = (state.state_epoch, state.start);
+        let mut shared = self.share.state.lock();
+        shared.machine = Some(SharePartition::new(&state, settings));
+        shared.wake();
+        Ok(())
+    }
+
+    /// Where a group begins that has not read the partition yet.
+    async fn first_offset(&self, settings: &ShareSettings) -> Result<Offset, ErrorCode> {
+        let partition = self.share.partition.clone();
+        let age = match settings.reset {
+            OffsetReset::Earliest => return Ok(partition.log().log_start_offset()),
+            // A new leader does not know its end at once.
+            _ if !partition.is_established() => return Err(ErrorCode::CoordinatorNotAvailable),
+            OffsetReset::Latest => return Ok(partition.readable_end(isolation(settings))),
+            OffsetReset::ByDuration(age) => i64::try_from(age.as_millis()).unwrap_or(i64::MAX),
+        };
+        let since = TimestampMs(self.share.clock.now().wall.0.saturating_sub(age).max(0));
+        let end = partition.readable_end(isolation(settings));
+        blocking(move || match partition.log().offset_for_timestamp(since, end) {
+            Ok(found) => Ok(found.map_or(end, |(offset, _)| offset)),
+            Err(error) => Err(partition.storage_failure(&error, "search")),
+        })
+        .await
+    }
+
+    /// Unloads the share partition, if the coordinator has another state than the one it was given.
+    async fn verify(&self) {
+        let (epoch, start) = self.kept;
+        let holds = match self.ask(Operation::Summary).await {
+            Ok(state) => state.state_epoch == epoch && state.start >= start,
+            // The next write finds out.
+            Err(error) => error == ErrorCode::CoordinatorNotAvailable,
+        };
+        let mut state = self.share.state.lock();
+        if holds {
+            state.is_doubted = false;
+            state.wake();
+        } else {
+            state.unload();
+        }
+    }
+
+    /// Writes what has changed; false where nothing has.
+    async fn write(&mut self) -> bool {
+        let taken = self.share.state.lock().machine.as_mut().and_then(SharePartition::take_write);
+        let Some((number, change)) = taken else { return false };
+        let start = change.start;
+        let outcome = self.ask(Operation::Write(change)).await.map(drop);
+        let mut state = self.share.state.lock();
+        state.written(number, outcome.map_err(for_clients));
+        match outcome {
+            Ok(()) => self.kept.1 = start,
+            Err(ErrorCode::CoordinatorNotAvailable | ErrorCode::UnknownServerError) => {
+                let share_partition = &self.share.key;
+                tracing::warn!(%share_partition, "acknowledgements could not be written");
+            }
+            // Fenced, reset or deleted: the next load tells which.
+            Err(_) => state.unload(),
+        }
+        true
+    }
+}
+
+/// What a client hears of a refusal by the coordinator.
+fn for_clients(error: ErrorCode) -> ErrorCode {
+    match error {
+        ErrorCode::FencedLeaderEpoch | ErrorCode::FencedStateEpoch => {
+            ErrorCode::NotLeaderOrFollower
+        }
+        ErrorCode::CoordinatorNotAvailable
+        | ErrorCode::UnknownTopicOrPartition
+        | ErrorCode::KafkaStorageError => error,
+        _ => ErrorCode::UnknownServerError,
+    }
+}

@@ -1,0 +1,165 @@
+//! A share partition in one term of its leader: core's state machine, with a lock and with those
+//! who wait for it.
+//!
+//! Used by any thread; `keeper` loads it, writes it and ends it. The lock is never held across an
+//! await.
+
+use std::sync::Arc;
+
+use gofka_core::error::{ApiError, ErrorCode};
+use gofka_core::group::MemberId;
+use gofka_core::ids::LeaderEpoch;
+use gofka_core::share::{Acknowledgement, ShareKey, SharePartition, WriteNumber};
+use parking_lot::Mutex;
+use tokio::sync::{Notify, oneshot};
+
+use crate::clock::Clock;
+use crate::partition::{Delayed, Isolation, Partition};
+
+/// One group's reading of a partition that this broker leads.
+#[derive(Debug)]
+pub struct LedShare {
+    pub(super) key: ShareKey,
+    pub(super) partition: Arc<Partition>,
+    pub(super) epoch: LeaderEpoch,
+    pub(super) clock: Clock,
+    pub(super) state: Mutex<State>,
+    /// The keeper has something to look at.
+    pub(super) work: Notify,
+    /// Held from the choice of an offset until its records are locked, so that no two members read
+    /// the same ones. It has the bytes that an offset took in the last read.
+    pub(super) reading: tokio::sync::Mutex<usize>,
+}
+
+#[derive(Debug, Default)]
+pub(super) struct State {
+    /// `None` while it is loaded, and after its end.
+    pub(super) machine: Option<SharePartition>,
+    /// What clients hear after its end.
+    pub(super) ended: Option<ErrorCode>,
+    /// The group may have been reset: nothing is delivered before the coordinator was asked.
+    pub(super) is_doubted: bool,
+    fetches: Vec<Arc<Delayed>>,
+    receipts: Vec<(WriteNumber, oneshot::Sender<Result<(), ErrorCode>>)>,
+}
+
+/// Tells whether acknowledgements hold.
+#[derive(Debug, Default)]
+pub struct Receipt(Option<oneshot::Receiver<Result<(), ErrorCode>>>);
+
+impl Receipt {
+    /// Waits until the replicas of the coordinator have them.
+    pub async fn kept(self) -> Result<(), ErrorCode> {
+        let Some(receiver) = self.0 else { return Ok(()) };
+        receiver.await.unwrap_or(Err(ErrorCode::NotLeaderOrFollower))
+    }
+}
+
+impl LedShare {
+    pub(super) fn new(key: ShareKey, partition: Arc<Partition>, clock: Clock) -> Self {
+        Self {
+            key,
+            epoch: partition.leader_epoch(),
+            partition,
+            clock,
+            state: Mutex::default(),
+            work: Notify::new(),
+            reading: tokio::sync::Mutex::new(0),
+        }
+    }
+
+    /// Whether it belongs to the present term of `partition`.
+    pub(super) fn is_of(&self, partition: &Arc<Partition>) -> bool {
+        Arc::ptr_eq(&self.partition, partition) && self.epoch == partition.leader_epoch()
+    }
+
+    /// Refuses once the term is over, and while another broker may lead.
+    pub(super) fn check_leader(&self) -> Result<(), ErrorCode> {
+        self.partition.check_leader_for_client(self.epoch).map_err(|error| match error {
+            ErrorCode::FencedLeaderEpoch => ErrorCode::NotLeaderOrFollower,
+            other => other,
+        })
+    }
+
+    /// A member comes that did not fetch it before. The group may have been empty meanwhile, and
+    /// reset or deleted, of which leaders are not told.
+    pub fn doubt(&self) {
+        let mut state = self.state.lock();
+        if state.machine.is_some() {
+            state.is_doubted = true;
+            self.work.notify_one();
+        }
+    }
+
+    /// Completes `fetch` when there may be more to deliver than there is now.
+    pub fn watch(&self, fetch: &Arc<Delayed>) {
+        let isolation = Isolation::ReadUncommitted;
+        // The caller looks afterwards, so it need not know what has come meanwhile.
+        self.partition.watch(fetch, isolation, self.partition.readable_end(isolation));
+        let fetches = &mut self.state.lock().fetches;
+        if fetches.len() == fetches.capacity() {
+            fetches.retain(|fetch| !fetch.is_done());
+        }
+        fetches.push(fetch.clone());
+    }
+
+    pub(super) fn acknowledge(
+        &self,
+        member: &MemberId,
+        all: &[Acknowledgement],
+    ) -> Result<Receipt, ApiError> {
+        self.check_leader()?;
+        let mut state = self.state.lock();
+        let refusal = state.ended.unwrap_or(ErrorCode::InvalidRecordState);
+        let now = self.clock.monotonic();
+        let taken = state.change(|machine| machine.acknowledge(now, member, all));
+        let Some(write) = taken.ok_or(refusal)?? else { return Ok(Receipt::default()) };
+        let (sender, receiver) = oneshot::channel();
+        state.receipts.push((write, sender));
+        self.work.notify_one();
+        Ok(Receipt(Some(receiver)))
+    }
+
+    /// Changes the state machine, if it is loaded, and has the keeper see to what follows.
+    pub(super) fn change<T>(&self, change: impl FnOnce(&mut SharePartition) -> T) -> Option<T> {
+        let outcome = self.state.lock().change(change);
+        self.work.notify_one();
+        outcome
+    }
+}
+
+impl State {
+    /// Changes the state machine, if it is loaded. Where that makes records available, those who
+    /// wait for some look again.
+    pub(super) fn change<T>(&mut self, change: impl FnOnce(&mut SharePartition) -> T) -> Option<T> {
+        let machine = self.machine.as_mut()?;
+        if self.fetches.is_empty() {
+            return Some(change(machine));
+        }
+        let before = machine.next_offset();
+        let outcome = change(machine);
+        if machine.next_offset().is_some_and(|next| before.is_none_or(|before| next < before)) {
+            self.wake();
+        }
+        Some(outcome)
+    }
+
+    pub(super) fn wake(&mut self) {
+        self.fetches.drain(..).for_each(|fetch| fetch.complete());
+    }
+
+    /// A write has ended: those hear of it whose acknowledgements it had.
+    pub(super) fn written(&mut self, number: WriteNumber, outcome: Result<(), ErrorCode>) {
+        self.change(|machine| machine.written(number, outcome.is_ok()));
+        for (_, sender) in self.receipts.extract_if(.., |(write, _)| *write == number) {
+            // Where the connection is gone, nobody receives it.
+            let _ = sender.send(outcome);
+        }
+    }
+
+    /// Forgets all locks, and fails the acknowledgements that wait.
+    pub(super) fn unload(&mut self) {
+        (self.machine, self.is_doubted) = (None, false);
+        self.receipts.clear();
+    }
+}

@@ -1,0 +1,172 @@
+//! Share groups at the leader of a partition: sessions, and who has which records.
+//!
+//! Owned by `broker.rs`, called by ShareFetch and ShareAcknowledge. Each share partition that
+//! members fetch from has a task (`keeper`), joined by [`Shares::stop`]; without members there is
+//! none. The table is locked before a share partition is, never after.
+
+mod keeper;
+mod led;
+mod read;
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+
+use gofka_core::error::{ApiError, ErrorCode};
+use gofka_core::group::{GroupId, TopicIdPartition};
+use gofka_core::ids::{LeaderEpoch, PartitionIndex, TopicId};
+use gofka_core::share::{Acknowledgement, SessionKey, ShareKey, ShareSessions, ShareSettings};
+use gofka_raft::ConfigResource;
+use parking_lot::{MappedMutexGuard, Mutex, MutexGuard};
+use tokio_util::sync::CancellationToken;
+use tokio_util::task::TaskTracker;
+
+pub use led::{LedShare, Receipt};
+pub use read::{Delivery, Room};
+
+use crate::coordinator::{CoordinatorOptions, ShareCoordinator};
+use crate::partition::Partition;
+
+/// Partitions in all sessions of a broker.
+const SESSION_PARTITIONS_MAX: usize = 1_000_000;
+
+/// A cheap handle; clones share everything.
+#[derive(Clone, Debug)]
+pub struct Shares {
+    inner: Arc<Inner>,
+}
+
+#[derive(Debug)]
+struct Inner {
+    options: CoordinatorOptions,
+    coordinator: ShareCoordinator,
+    table: Mutex<Table>,
+    stop: CancellationToken,
+    tasks: TaskTracker,
+}
+
+#[derive(Debug)]
+struct Table {
+    sessions: ShareSessions,
+    partitions: BTreeMap<ShareKey, Arc<LedShare>>,
+}
+
+/// Kept by a connection that has opened a session: its end is that of its sessions.
+#[derive(Debug)]
+pub struct SessionOwner {
+    shares: Shares,
+    connection: u64,
+}
+
+impl Drop for SessionOwner {
+    fn drop(&mut self) {
+        let mut table = self.shares.inner.table.lock();
+        for session in table.sessions.of_connection(self.connection) {
+            table.close(&session);
+        }
+    }
+}
+
+impl Shares {
+    /// Without sessions; state is kept by way of `coordinator`.
+    pub fn new(options: CoordinatorOptions, coordinator: ShareCoordinator) -> Self {
+        let sessions_max = options.partitions.number_now("group.share.max.share.sessions");
+        let sessions = ShareSessions::new(sessions_max.unwrap_or(0), SESSION_PARTITIONS_MAX);
+        let table = Mutex::new(Table { sessions, partitions: BTreeMap::new() });
+        let (stop, tasks) = (CancellationToken::new(), TaskTracker::new());
+        Self { inner: Arc::new(Inner { options, coordinator, table, stop, tasks }) }
+    }
+
+    /// The share coordinator, and the way to those of other brokers.
+    pub fn coordinator(&self) -> &ShareCoordinator {
+        &self.inner.coordinator
+    }
+
+    /// The sessions, for a moment. They are ended by [`Shares::close`].
+    pub fn sessions(&self) -> MappedMutexGuard<'_, ShareSessions> {
+        MutexGuard::map(self.inner.table.lock(), |table| &mut table.sessions)
+    }
+
+    /// What `connection` has to keep once it opens a session.
+    pub fn owner(&self, connection: u64) -> SessionOwner {
+        SessionOwner { shares: self.clone(), connection }
+    }
+
+    /// Ends a session. What its member has is delivered to others.
+    pub fn close(&self, session: &SessionKey) {
+        self.inner.table.lock().close(session);
+    }
+
+    /// The settings of a group as they are now.
+    pub fn settings(&self, group: &GroupId) -> ShareSettings {
+        let options = &self.inner.options;
+        let image = options.controller.image();
+        let mut layers = image.broker_layers(options.node, &options.fixed);
+        layers.own = image.configs_of(&ConfigResource::group(group.as_str()));
+        ShareSettings::of(&layers)
+    }
+
+    /// A share partition to fetch from; it is loaded if nobody has done so in this term.
+    pub fn open(&self, key: &ShareKey) -> Result<Arc<LedShare>, ErrorCode> {
+        let partition = self.led(key.partition)?;
+        let mut table = self.inner.table.lock();
+        if let Some(share) = table.partitions.get(key).filter(|share| share.is_of(&partition)) {
+            return Ok(share.clone());
+        }
+        let share = Arc::new(LedShare::new(key.clone(), partition, self.inner.options.clock));
+        table.partitions.insert(key.clone(), share.clone());
+        self.inner.tasks.spawn(keeper::run(self.clone(), share.clone()));
+        Ok(share)
+    }
+
+    /// Applies what the member of `session` says about records of one partition.
+    pub fn acknowledge(
+        &self,
+        session: &SessionKey,
+        partition: TopicIdPartition,
+        all: &[Acknowledgement],
+    ) -> Result<Receipt, ApiError> {
+        self.led(partition)?;
+        let key = ShareKey { group: session.group.clone(), partition };
+        let share = self.inner.table.lock().partitions.get(&key).cloned();
+        let why = "No member of the group has fetched the partition from this leader.";
+        let unknown = || ApiError::new(ErrorCode::UnknownTopicOrPartition, why);
+        share.ok_or_else(unknown)?.acknowledge(&session.member, all)
+    }
+
+    fn led(&self, id: TopicIdPartition) -> Result<Arc<Partition>, ErrorCode> {
+        if self.inner.stop.is_cancelled() {
+            return Err(ErrorCode::NotLeaderOrFollower);
+        }
+        let partition = self.inner.options.partitions.get_by_id(id.topic, id.index)?;
+        partition.check_leader_for_client(LeaderEpoch::NONE)?;
+        Ok(partition)
+    }
+
+    /// Sends away everyone who waits, and ends the tasks and the coordinator. To be called while
+    /// answers can still leave.
+    pub async fn stop(&self) {
+        self.inner.stop.cancel();
+        self.inner.tasks.close();
+        self.inner.tasks.wait().await;
+        self.inner.coordinator.stop().await;
+    }
+}
+
+impl Table {
+    fn close(&mut self, session: &SessionKey) {
+        self.sessions.close(session);
+        let partition = TopicIdPartition { topic: TopicId::NONE, index: PartitionIndex(0) };
+        let first = ShareKey { group: session.group.clone(), partition };
+        // Also those that the session has forgotten.
+        let own = self.partitions.range(first..).take_while(|(key, _)| key.group == session.group);
+        for (_, share) in own {
+            share.change(|machine| machine.release_all(&session.member));
+        }
+    }
+
+    fn remove(&mut self, share: &Arc<LedShare>) {
+        if self.partitions.get(&share.key).is_some_and(|it| Arc::ptr_eq(it, share)) {
+            self.partitions.remove(&share.key);
+        }
+    }
+}

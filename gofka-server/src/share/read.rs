@@ -1,0 +1,234 @@
+//! Reading the log for a member of a share group, and locking what it gets.
+//!
+//! Called by ShareFetch. Batches are loaded and their headers read before anything is locked, so
+//! that no range has an offset whose batch is not in the answer: a client would take that for a
+//! gap, and the record would be lost.
+
+use std::collections::HashSet;
+use std::ops::Range;
+use std::sync::Arc;
+use std::time::Duration;
+
+use bytes::Bytes;
+use gofka_core::error::ErrorCode;
+use gofka_core::ids::Offset;
+use gofka_core::record::BatchHeader;
+use gofka_core::share::{Acquired, LogBatch, ShareSettings, Wanted};
+use gofka_storage::{AbortedTransaction, Records};
+
+use super::LedShare;
+use crate::net::MemoryPermit;
+use crate::partition::{Isolation, PartitionRead, ReadRequest, blocking};
+
+/// What is read at a time. Between these, as much as the wanted records took the last time.
+const READ_BYTES_MIN: usize = 32 << 10;
+const READ_BYTES_MAX: usize = 8 << 20;
+/// What is read before anything is known of the records, and at most on a connection's thread.
+const READ_BYTES_FIRST: usize = 1 << 20;
+/// How long a read waits for memory.
+const MEMORY_WAIT_MAX: Duration = Duration::from_secs(5);
+/// Reads in one call that find nothing but what no consumer gets.
+const READS_MAX: usize = 16;
+
+/// What is left of an answer.
+#[derive(Debug)]
+pub struct Room {
+    /// Bytes of records that it may have; its first batch comes even if it is larger.
+    pub bytes_max: usize,
+    /// Those that it has.
+    pub bytes: usize,
+    /// The memory for them.
+    pub permit: MemoryPermit,
+    /// There is more to look through: nobody should wait.
+    pub is_unfinished: bool,
+}
+
+/// What a member gets of one partition.
+#[derive(Debug, Default)]
+pub struct Delivery {
+    /// Whole batches.
+    pub records: Bytes,
+    /// Which of their records are the member's.
+    pub ranges: Vec<Acquired>,
+}
+
+impl Delivery {
+    /// The number of offsets in its ranges.
+    pub fn count(&self) -> i64 {
+        self.ranges.iter().map(|range| range.offsets.end.0 - range.offsets.start.0).sum()
+    }
+}
+
+pub(super) fn isolation(settings: &ShareSettings) -> Isolation {
+    if settings.reads_committed { Isolation::ReadCommitted } else { Isolation::ReadUncommitted }
+}
+
+impl LedShare {
+    /// A read of the first records that may be delivered, if there are any.
+    fn next_read(&self, max_bytes: usize) -> Result<Option<ReadRequest>, ErrorCode> {
+        self.check_leader()?;
+        let log_start = self.partition.log().log_start_offset();
+        let mut state = self.state.lock();
+        state.ended.map_or(Ok(()), Err)?;
+        if state.machine.as_ref().is_some_and(|machine| machine.start() < log_start) {
+            state.change(|machine| machine.log_starts_at(log_start));
+            self.work.notify_one();
+        }
+        let machine = state.machine.as_ref().filter(|_| !state.is_doubted);
+        let request = machine.and_then(|machine| {
+            let (from, isolation) = (machine.next_offset()?, isolation(&machine.settings));
+            Some(ReadRequest { from, max_bytes, isolation, at_least_one_batch: true })
+        });
+        drop(state);
+        Ok(request.filter(|it| it.from < self.partition.readable_end(it.isolation)))
+    }
+
+    /// About how many bytes there are to deliver, counted up to `enough`.
+    pub fn bytes_waiting(&self, enough: usize) -> usize {
+        match self.next_read(enough) {
+            Ok(None) => 0,
+            Ok(Some(request)) if self.partition.is_hot(request.from, request.isolation) => {
+                let read = self.partition.read(&request).ok();
+                let end = |read: &PartitionRead| match request.isolation {
+                    Isolation::ReadCommitted => read.last_stable_offset,
+                    _ => read.high_watermark,
+                };
+                let all = read.filter(|read| read.next_offset >= end(read));
+                all.map_or(enough, |read| read.records.len())
+            }
+            // What is old, or fails, is not waited for.
+            Ok(Some(_)) | Err(_) => enough,
+        }
+    }
+
+    /// Locks records for a member, and takes their bytes from `room`.
+    pub async fn deliver(
+        self: &Arc<Self>,
+        wanted: &Wanted<'_>,
+        room: &mut Room,
+    ) -> Result<Delivery, ErrorCode> {
+        if self.next_read(0)?.is_none() || wanted.records <= 0 {
+            return Ok(Delivery::default());
+        }
+        let mut offset_bytes = self.reading.lock().await;
+        for _ in 0..READS_MAX {
+            let likely = offset_bytes.saturating_mul(usize::try_from(wanted.records).unwrap_or(0));
+            let size = if likely == 0 { READ_BYTES_FIRST } else { likely.saturating_mul(5) / 4 };
+            let left = room.bytes_max.saturating_sub(room.bytes);
+            let size = size.clamp(READ_BYTES_MIN, READ_BYTES_MAX).min(left);
+            let Some(mut request) = self.next_read(size)? else { return Ok(Delivery::default()) };
+            request.at_least_one_batch = room.bytes == 0;
+            let (bytes, aborted) = match self.read(request, room).await {
+                Ok(read) => read,
+                // The log's start has just moved.
+                Err(ErrorCode::OffsetOutOfRange) => continue,
+                Err(ErrorCode::CorruptMessage) if self.partition.is_being_repaired() => {
+                    return Ok(Delivery::default());
+                }
+                Err(error) => return Err(error),
+            };
+            let (batches, places) = batches(&bytes, aborted);
+            if batches.is_empty() {
+                return Ok(Delivery::default());
+            }
+            let offsets = batches.iter().map(|it| (it.offsets.end.0 - it.offsets.start.0) as usize);
+            *offset_bytes = bytes.len().div_ceil(offsets.sum::<usize>().max(1));
+            // Who has lost the lead meanwhile may have read what is cut off by now.
+            self.check_leader()?;
+            let now = self.clock.monotonic();
+            let ranges =
+                self.change(|machine| machine.acquire(now, wanted, request.from, &batches));
+            if let Some(delivery) = delivery(&bytes, &batches, &places, ranges.unwrap_or_default())
+            {
+                room.bytes += delivery.records.len();
+                let (count, size) = (delivery.count() as u64, delivery.records.len() as u64);
+                self.partition.metrics().consumed(self.key.group.as_str(), count, size);
+                return Ok(delivery);
+            }
+        }
+        room.is_unfinished = true;
+        Ok(Delivery::default())
+    }
+
+    /// Nothing where there is no memory for it.
+    async fn read(
+        self: &Arc<Self>,
+        request: ReadRequest,
+        room: &mut Room,
+    ) -> Result<(Bytes, Vec<AbortedTransaction>), ErrorCode> {
+        let partition = self.partition.clone();
+        let PartitionRead { records, aborted, .. } =
+            if partition.is_hot(request.from, request.isolation) {
+                partition.read(&request)?
+            } else {
+                blocking(move || partition.read(&request)).await?
+            };
+        let needed = room.bytes + records.len();
+        if !room.permit.try_hold(needed) {
+            // Locks that the answer has already do not wait for more.
+            let limit = if room.bytes == 0 { MEMORY_WAIT_MAX } else { Duration::ZERO };
+            if tokio::time::timeout(limit, room.permit.hold(needed)).await.is_err() {
+                return Ok(Default::default());
+            }
+        }
+        let partition = self.partition.clone();
+        let bytes = match &records {
+            Records::InFile(range) if range.len() > READ_BYTES_FIRST || !range.is_warm() => {
+                blocking(move || partition.load(records, request.from)).await?
+            }
+            _ => partition.load(records, request.from)?,
+        };
+        Ok((bytes, aborted))
+    }
+}
+
+/// The whole batches in `bytes`, and where each is.
+fn batches(
+    bytes: &[u8],
+    mut aborted: Vec<AbortedTransaction>,
+) -> (Vec<LogBatch>, Vec<Range<usize>>) {
+    aborted.sort_unstable_by_key(|it| std::cmp::Reverse(it.first_offset));
+    let mut aborting = HashSet::new();
+    let (mut batches, mut places, mut at) = (Vec::new(), Vec::new(), 0);
+    while let Ok(header) = BatchHeader::parse(&bytes[at..])
+        && at + header.size() <= bytes.len()
+    {
+        while let Some(begun) = aborted.pop_if(|it| it.first_offset <= header.last_offset()) {
+            aborting.insert(begun.producer_id);
+        }
+        let (is_marker, producer) = (header.attributes.is_control(), &header.producer_id);
+        if is_marker {
+            aborting.remove(producer);
+        }
+        let is_aborted = header.attributes.is_transactional() && aborting.contains(producer);
+        let is_hidden = is_marker || is_aborted || header.record_count == 0;
+        batches.push(LogBatch { offsets: header.base_offset..header.next_offset(), is_hidden });
+        places.push(at..at + header.size());
+        at += header.size();
+    }
+    (batches, places)
+}
+
+/// `ranges` with the batches that have any of their offsets; `None` where there are none.
+fn delivery(
+    bytes: &Bytes,
+    batches: &[LogBatch],
+    places: &[Range<usize>],
+    ranges: Vec<Acquired>,
+) -> Option<Delivery> {
+    let (first, end): (Offset, Offset) =
+        (ranges.first()?.offsets.start, ranges.last()?.offsets.end);
+    let from = batches.partition_point(|batch| batch.offsets.end <= first);
+    let to = batches.partition_point(|batch| batch.offsets.start < end);
+    let is_needed = |at: &usize| {
+        let offsets = &batches[*at].offsets;
+        let next = ranges.partition_point(|range| range.offsets.end <= offsets.start);
+        ranges.get(next).is_some_and(|range| range.offsets.start < offsets.end)
+    };
+    let needed: Vec<&[u8]> =
+        (from..to).filter(is_needed).map(|at| &bytes[places[at].clone()]).collect();
+    // A part would keep all of what was read in memory.
+    let records =
+        if needed.len() == batches.len() { bytes.clone() } else { needed.concat().into() };
+    Some(Delivery { records, ranges })
+}
