@@ -36,10 +36,13 @@ fn broker(kind: Kind) -> &'static Broker {
 fn check(client: &str) {
     Tool::Kafka.ensure();
     driver(client).tool.ensure();
+    let mut scenarios = chosen(&SCENARIOS);
+    // Its static member leaves without naming its instance, which Apache Kafka refuses, too.
+    scenarios.retain(|scenario| (client, *scenario) != ("franz-go", "static-members"));
     let on = |kind: Kind| {
         live().contains(&kind).then(|| {
             let bootstrap = broker(kind).bootstrap();
-            driver(client).run_in_consumer_groups(&bootstrap, client, &chosen(&SCENARIOS))
+            driver(client).run_in_consumer_groups(&bootstrap, client, &scenarios)
         })
     };
     let kafka = or_baseline(&format!("{client}.consumer-groups"), on(Kind::Kafka));
