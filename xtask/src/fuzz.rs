@@ -12,7 +12,7 @@ use crate::{root, step};
 const CARGO_FUZZ: &str = "0.13.1";
 
 /// Every target, and what it gets.
-const TARGETS: [&str; 18] = [
+const TARGETS: [&str; 19] = [
     "request",
     "handler",
     "records",
