@@ -107,7 +107,8 @@ func cold(o options) (seen map[string]float64) {
 		begin := time.Now()
 		members := make([]*reader, o.count)
 		for n := range members {
-			members[n] = join(o, fmt.Sprint("cold-", round), note)
+			// A new partition waits for the fetch that is under way. So long do Java and librdkafka.
+			members[n] = join(o, fmt.Sprint("cold-", round), note, kgo.FetchMaxWait(500*time.Millisecond))
 		}
 		until("all is read", func() bool { return int(distinct.Load()) == partitions })
 		seen = map[string]float64{"read_ms": millisSince(begin)}
