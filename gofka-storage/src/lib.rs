@@ -49,7 +49,9 @@ mod truncate;
 mod verified_ranges;
 
 pub use compaction::{CompactionOutcome, CompactionRun, StillWanted};
-pub use dirs::{Claim, DirDescription, DirOptions, FutureLog, LogDirs, any_log, new_id};
+pub use dirs::{
+    Claim, DirDescription, DirNumbers, DirOptions, FutureLog, LogDirs, any_log, new_id,
+};
 pub use disk::{PowerLoss, WriteProbe, sync_folder};
 pub use error::{AppendError, OpenError, ReadError, StorageError};
 pub use export::{Export, ExportError};

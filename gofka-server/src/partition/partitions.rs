@@ -16,7 +16,7 @@ use gofka_core::leader_lease::LeaderLease;
 use gofka_core::rate::Rate;
 use gofka_core::time::Now;
 use gofka_raft::{MetadataImage, RemovedTopics, TopicImage};
-use gofka_storage::{Claim, Log, LogDirs, StorageError};
+use gofka_storage::{Claim, DirNumbers, Log, LogDirs, StorageError};
 use tokio::sync::{Mutex, Notify, watch};
 use tokio_util::sync::CancellationToken;
 use tokio_util::task::TaskTracker;
@@ -66,6 +66,7 @@ pub(super) struct Inner {
     pub(super) options: PartitionsOptions,
     /// One for each log directory: whoever waits for a disk waits for no other one.
     flushers: Arc<[Flusher]>,
+    dir_numbers: DirNumbers,
     unsynced: Arc<Unsynced<Partition>>,
     isr_changes: Arc<IsrChanges<Partition>>,
     corrupt_records: CorruptRecords,
@@ -108,6 +109,7 @@ impl Partitions {
         let empty = Arc::new(MetadataImage::default());
         let lease = BrokerLease::new(options.clock);
         let inner = Arc::new(Inner {
+            dir_numbers: options.dirs.numbers(),
             options,
             flushers,
             unsynced,
@@ -360,7 +362,7 @@ impl Inner {
     pub(super) fn shared(&self) -> PartitionShared {
         PartitionShared {
             node: self.options.node,
-            dirs: self.options.dirs.clone(),
+            dirs: self.dir_numbers.clone(),
             flushers: self.flushers.clone(),
             unsynced: self.unsynced.clone(),
             isr_changes: self.isr_changes.clone(),

@@ -14,7 +14,7 @@ use gofka_core::config::TopicConfig;
 use gofka_core::error::ErrorCode;
 use gofka_core::ids::{LeaderEpoch, NodeId, Offset, TopicId, TopicPartition};
 use gofka_core::replica::counts_unsynced;
-use gofka_storage::{Log, LogDirs, StorageError};
+use gofka_storage::{DirNumbers, Log, StorageError};
 
 use crate::metrics::PartitionMetrics;
 
@@ -35,7 +35,7 @@ pub(super) struct PartitionShared {
     /// This broker.
     pub(super) node: NodeId,
     /// Where the logs lie.
-    pub(super) dirs: Arc<LogDirs>,
+    pub(super) dirs: DirNumbers,
     /// One for each of these directories, which syncs its logs.
     pub(super) flushers: Arc<[Flusher]>,
     /// Partitions that are to be synced later, of all directories.
@@ -170,7 +170,7 @@ impl Partition {
 
     /// That of the directory which its log lies in now.
     pub(super) fn flusher(&self) -> &Flusher {
-        &self.shared.flushers[self.shared.dirs.number_of(&self.log)]
+        &self.shared.flushers[self.shared.dirs.of(&self.log)]
     }
 
     pub(super) fn flush_state(&self) -> &FlushState {
