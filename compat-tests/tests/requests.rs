@@ -13,8 +13,10 @@ use compat_tests::setup::Tool;
 
 /// Old timestamps make the records the same in every run; nothing may expire by them.
 /// What a member is told may not depend on how soon it asks.
-const SETTINGS: [(&str, &str); 5] = [
+const SETTINGS: [(&str, &str); 7] = [
     ("log.retention.ms", "-1"),
+    ("group.streams.assignment.interval.ms", "0"),
+    ("group.streams.initial.rebalance.delay.ms", "0"),
     ("offsets.topic.num.partitions", "4"),
     ("group.consumer.assignment.interval.ms", "0"),
     ("group.share.assignment.interval.ms", "0"),

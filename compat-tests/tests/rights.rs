@@ -16,7 +16,7 @@ use compat_tests::ports;
 use compat_tests::process::passes;
 use compat_tests::setup::{self, Tool};
 
-const SETTINGS: [(&str, &str); 9] = [
+const SETTINGS: [(&str, &str); 11] = [
     ("authorizer.class.name", "org.apache.kafka.metadata.authorizer.StandardAuthorizer"),
     // Who has not logged in is ANONYMOUS: what prepares the cases, and Kafka's own broker to its
     // controller.
@@ -28,6 +28,8 @@ const SETTINGS: [(&str, &str); 9] = [
     ),
     // Old timestamps make the records the same in every run; nothing may expire by them.
     ("log.retention.ms", "-1"),
+    ("group.streams.assignment.interval.ms", "0"),
+    ("group.streams.initial.rebalance.delay.ms", "0"),
     ("group.consumer.assignment.interval.ms", "0"),
     ("offsets.topic.num.partitions", "4"),
     ("transaction.state.log.num.partitions", "4"),

@@ -30,7 +30,7 @@ mod tests;
 pub use controller::Controller;
 pub use decisions::{
     AGREED_SETTINGS, GROUP_FEATURE, METADATA_VERSION_MAX, NODE_NAME_CONFIG, OWN_FEATURES,
-    SECURITY_FEATURE, SHARE_FEATURE, began_to_sync, list_reassignments,
+    SECURITY_FEATURE, SHARE_FEATURE, STREAMS_FEATURE, began_to_sync, list_reassignments,
 };
 pub use image::{
     BrokerImage, ConfigResource, Endpoint, MetadataImage, PartitionImage, ResourceKind, TopicImage,

@@ -100,6 +100,7 @@ fn what_helps(reason: &str) -> Option<&'static str> {
              to others"
         }
         "topics_changed" => "a topic was made or deleted, or has more partitions",
+        "settings_changed" => "the group is to have other standby tasks or tags",
         "coordinator_moved" => {
             "another broker looks after the group, or the same one was started again; members go on"
         }

@@ -95,6 +95,6 @@ pub(super) const CONSUMER_GROUPS: &[ConfigKey] = &[
         "group.coordinator.rebalance.protocols",
         Kind::ListOf(&["consumer", "classic", "share", "streams"]),
         Some("classic,consumer,streams"),
-        "Without `consumer` in it, members with `group.protocol=consumer` are refused.",
+        "Without `consumer` or `streams` in it, members with that `group.protocol` are refused.",
     ),
 ];

@@ -7,7 +7,7 @@ use super::{
     broker_authorizer, broker_cluster, broker_consumer_groups, broker_log, broker_net, broker_own,
 };
 use super::{broker_replication, broker_security, broker_share, broker_transactions};
-use super::{group_keys, ignored, run_time, topic_keys};
+use super::{broker_streams_groups, group_keys, ignored, run_time, topic_keys};
 use crate::sasl::Mechanism;
 
 /// How a setting for one listener begins.
@@ -27,6 +27,7 @@ pub const BROKER_CONFIGS: &[&[ConfigKey]] = &[
     broker_own::OWN,
     broker_cluster::CLUSTER,
     broker_consumer_groups::CONSUMER_GROUPS,
+    broker_streams_groups::STREAMS_GROUPS,
     broker_net::NET,
     broker_log::LOG,
     broker_replication::REPLICATION,

@@ -14,6 +14,7 @@ mod broker_own;
 mod broker_replication;
 mod broker_security;
 mod broker_share;
+mod broker_streams_groups;
 mod broker_transactions;
 mod effective;
 pub mod encoding;

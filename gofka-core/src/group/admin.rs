@@ -15,7 +15,11 @@ use crate::error::ErrorCode;
 impl Shard {
     pub(super) fn list(&self, filter: &ListFilter, to: ReplyTo, step: &mut Step) {
         let passes = |wanted: &[String], name: &str| {
-            wanted.is_empty() || wanted.iter().any(|wanted| wanted.eq_ignore_ascii_case(name))
+            // Kafka's filter spells one state in another way.
+            let spelled = if name == "NotReady" { "not_ready" } else { name };
+            let is_named =
+                |it: &String| it.eq_ignore_ascii_case(name) || it.eq_ignore_ascii_case(spelled);
+            wanted.is_empty() || wanted.iter().any(is_named)
         };
         let shown = |group: &ListedGroup| {
             passes(&filter.states, group.state) && passes(&filter.types, group.group_type)

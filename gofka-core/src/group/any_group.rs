@@ -11,11 +11,13 @@ use super::ids::{Generation, GroupId};
 use super::reply::ListedGroup;
 use super::shard::Shard;
 use super::share::ShareGroup;
+use super::streams::StreamsGroup;
 use crate::ids::TopicName;
 
 #[derive(Clone, Copy)]
 pub(super) enum AnyGroup<'a> {
     Classic(&'a ClassicGroup),
+    Streams(&'a StreamsGroup),
     Consumer(&'a ConsumerGroup),
     Share(&'a ShareGroup),
 }
@@ -41,14 +43,19 @@ impl Shard {
     pub(super) fn group(&self, id: &GroupId) -> Option<AnyGroup<'_>> {
         let consumer = || self.durable.consumer_group(id).map(AnyGroup::Consumer);
         let share = || self.durable.share_group(id).map(AnyGroup::Share);
-        self.groups.get(id).map(AnyGroup::Classic).or_else(consumer).or_else(share)
+        let streams = || self.durable.streams_group(id).map(AnyGroup::Streams);
+        self.groups.get(id).map(AnyGroup::Classic).or_else(consumer).or_else(share).or_else(streams)
     }
 
     pub(super) fn all_groups(&self) -> impl Iterator<Item = (&GroupId, AnyGroup<'_>)> {
         let classic = self.groups.iter().map(|(id, group)| (id, AnyGroup::Classic(group)));
         let consumer = self.durable.consumer_groups();
         let share = self.durable.share_groups().map(|(id, group)| (id, AnyGroup::Share(group)));
-        classic.chain(consumer.map(|(id, group)| (id, AnyGroup::Consumer(group)))).chain(share)
+        let streams = self.durable.streams_groups().map(|(id, it)| (id, AnyGroup::Streams(it)));
+        classic
+            .chain(consumer.map(|(id, group)| (id, AnyGroup::Consumer(group))))
+            .chain(share)
+            .chain(streams)
     }
 }
 
@@ -57,6 +64,7 @@ impl AnyGroup<'_> {
     pub(super) fn is_empty(self) -> bool {
         match self {
             Self::Classic(group) => group.state() == ClassicState::Empty,
+            Self::Streams(group) => group.is_empty(),
             Self::Consumer(group) => group.is_empty(),
             Self::Share(group) => group.is_empty(),
         }
@@ -66,6 +74,7 @@ impl AnyGroup<'_> {
     pub(super) fn is_idle(self) -> bool {
         match self {
             Self::Classic(group) => group.is_idle(),
+            Self::Streams(group) => group.is_empty(),
             Self::Consumer(group) => group.is_empty(),
             // Its state is elsewhere: it stays until it is deleted.
             Self::Share(_) => false,
@@ -76,7 +85,7 @@ impl AnyGroup<'_> {
     pub(super) fn has_consumers(self) -> bool {
         match self {
             Self::Classic(group) => group.is_consumer(),
-            Self::Consumer(_) => true,
+            Self::Consumer(_) | Self::Streams(_) => true,
             Self::Share(_) => false,
         }
     }
@@ -85,6 +94,7 @@ impl AnyGroup<'_> {
     pub(super) fn is_subscribed(self, topic: &TopicName) -> bool {
         match self {
             Self::Classic(group) => group.is_subscribed(topic),
+            Self::Streams(group) => group.is_subscribed(topic),
             Self::Consumer(group) => group.is_subscribed(topic),
             Self::Share(_) => false,
         }
@@ -93,6 +103,12 @@ impl AnyGroup<'_> {
     pub(super) fn list(self, id: &GroupId) -> ListedGroup {
         match self {
             Self::Classic(group) => group.list(),
+            Self::Streams(group) => ListedGroup {
+                group: id.clone(),
+                protocol_type: "streams".into(),
+                state: group.state(),
+                group_type: "streams",
+            },
             Self::Consumer(group) => ListedGroup {
                 group: id.clone(),
                 protocol_type: CONSUMER_PROTOCOL_TYPE.into(),
@@ -115,6 +131,7 @@ impl AnyGroup<'_> {
     ) -> GroupSummary<'a> {
         let (state, generation, clients): (_, _, Vec<_>) = match self {
             Self::Classic(it) => (it.state().name(), it.generation(), it.clients().collect()),
+            Self::Streams(it) => (it.state(), it.epoch(), it.clients().collect()),
             Self::Consumer(it) => (it.state(), it.epoch(), it.clients().collect()),
             Self::Share(it) => (it.state(), it.epoch(), it.clients().collect()),
         };

@@ -40,11 +40,16 @@ pub struct TopicShape {
     pub partitions: usize,
 }
 
-/// A time that a group has: its own, or else the broker's, whose name is `broker_name`. The group's
-/// has the same without `group.` before it.
-pub(super) fn duration(layers: &ConfigLayers<'_>, broker_name: &str) -> Duration {
+/// A setting that a group has: its own, or else the broker's, whose name is `broker_name`. The
+/// group's has the same without `group.` before it.
+pub(super) fn setting(layers: &ConfigLayers<'_>, broker_name: &str) -> Option<String> {
     let own = broker_name.strip_prefix("group.").and_then(|name| layers.own.get(name));
-    let text = own.cloned().or_else(|| layers.broker_value(broker_name));
+    own.cloned().or_else(|| layers.broker_value(broker_name))
+}
+
+/// Such a setting that is a time.
+pub(super) fn duration(layers: &ConfigLayers<'_>, broker_name: &str) -> Duration {
+    let text = setting(layers, broker_name);
     Duration::from_millis(text.and_then(|text| text.trim().parse().ok()).unwrap_or(0))
 }
 

@@ -9,6 +9,7 @@ use bytes::Bytes;
 use super::cluster::ClusterView;
 use super::ids::{Assignment, Generation, GroupId, InstanceId, MemberId};
 use super::share::ShareCommand;
+use super::streams::StreamsHeartbeat;
 use crate::ids::{
     LeaderEpoch, Offset, PartitionIndex, ProducerIdAndEpoch, TopicId, TopicName, Uuid,
 };
@@ -36,6 +37,10 @@ pub enum Command {
     Share(GroupId, ShareCommand),
     /// The cluster is like this by now.
     Cluster(Arc<dyn ClusterView>),
+    /// StreamsGroupHeartbeat.
+    StreamsHeartbeat(Box<StreamsHeartbeat>),
+    /// StreamsGroupDescribe, of one group.
+    DescribeStreamsGroup(GroupId),
     /// OffsetCommit, and TxnOffsetCommit.
     Commit(Commit),
     /// OffsetFetch, of one group.
@@ -203,6 +208,18 @@ pub struct Commit {
     pub retention_ms: Option<i64>,
     /// The offsets.
     pub topics: ByTopic<OffsetToCommit>,
+}
+
+impl Commit {
+    /// Whether a group with member epochs takes it from an outsider: while it is empty, and in a
+    /// transaction, whose earlier versions name no member.
+    pub(super) fn needs_no_member(&self, group_is_empty: bool) -> bool {
+        let MemberOf { member, instance, generation, .. } = &self.member;
+        let names_nobody =
+            *generation == Generation::NONE && member.is_empty() && instance.is_none();
+        (*generation < Generation::JOIN && group_is_empty)
+            || (self.transaction.is_some() && names_nobody)
+    }
 }
 
 /// One offset to commit.

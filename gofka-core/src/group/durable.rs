@@ -7,8 +7,9 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use super::consumer::ConsumerGroup;
 use super::ids::GroupId;
-use super::record::{CommittedOffset, ConsumerRecord, GroupMetadata, GroupRecord};
+use super::record::{CommittedOffset, ConsumerRecord, GroupMetadata, GroupRecord, StreamsRecord};
 use super::share::{ShareGroup, ShareGroupRecord};
+use super::streams::StreamsGroup;
 use crate::ids::{Offset, PartitionIndex, ProducerId, TopicName};
 
 /// Committed offsets of one group.
@@ -34,6 +35,8 @@ pub struct DurableGroup {
     pub share: Option<Box<ShareGroup>>,
     /// Its offsets.
     pub offsets: OffsetsByTopic,
+    /// Its topology, members and tasks, if it is a streams group.
+    pub streams: Option<Box<StreamsGroup>>,
     /// Position of the last record about it.
     pub last_record: Offset,
 }
@@ -57,7 +60,9 @@ impl Durable {
             GroupRecord::Group { group, value: Some(metadata) } => {
                 let durable = self.group_mut(group, at);
                 (durable.metadata, durable.consumer) = (Some(metadata), None);
+                durable.streams = None;
             }
+            GroupRecord::Streams { group, part } => self.replay_streams(group, part, at),
             GroupRecord::Consumer { group, part } => self.replay_consumer(group, part, at),
             GroupRecord::Share { group, part } => self.replay_share(group, part, at),
             GroupRecord::Group { group, value: None } => {
@@ -128,6 +133,22 @@ impl Durable {
         committed.chain(pending.map(|((id, _, partition), stored)| (id, *partition, stored)))
     }
 
+    fn replay_streams(&mut self, group: GroupId, part: StreamsRecord, at: Offset) {
+        if !part.is_tombstone() {
+            let durable = self.group_mut(group, at);
+            durable.metadata = None;
+            return durable.streams.get_or_insert_default().replay(part);
+        }
+        let Some(durable) = self.groups.get_mut(&group) else { return };
+        durable.last_record = at;
+        if part == StreamsRecord::Epoch(None) {
+            durable.streams = None;
+            self.drop_if_blank(&group);
+        } else if let Some(streams) = &mut durable.streams {
+            streams.replay(part);
+        }
+    }
+
     /// Applies the end of a transaction: its offsets become those of their groups, or vanish. The
     /// groups that have got some.
     pub fn replay_marker(
@@ -180,6 +201,7 @@ impl Durable {
             consumer: None,
             share: None,
             offsets: OffsetsByTopic::new(),
+            streams: None,
             last_record: at,
         });
         durable.last_record = at;
@@ -191,6 +213,7 @@ impl Durable {
             durable.metadata.is_none()
                 && durable.consumer.is_none()
                 && durable.share.is_none()
+                && durable.streams.is_none()
                 && durable.offsets.is_empty()
         };
         if self.groups.get(group).is_some_and(blank) {
@@ -226,6 +249,16 @@ impl Durable {
     /// All groups with something durable.
     pub fn groups(&self) -> impl Iterator<Item = (&GroupId, &DurableGroup)> {
         self.groups.iter()
+    }
+
+    /// The streams group of this id.
+    pub fn streams_group(&self, group: &GroupId) -> Option<&StreamsGroup> {
+        self.groups.get(group)?.streams.as_deref()
+    }
+
+    /// All streams groups.
+    pub fn streams_groups(&self) -> impl Iterator<Item = (&GroupId, &StreamsGroup)> {
+        self.groups.iter().filter_map(|(id, durable)| Some((id, durable.streams.as_deref()?)))
     }
 
     /// One committed offset.

@@ -85,6 +85,7 @@ impl Shard {
             step.records.push(GroupRecord::Group { group: id.clone(), value: None });
         }
         self.remove_consumer_group(&id, step);
+        self.remove_streams_group(&id, step);
         step.events.push(Event::GroupRemoved(id));
     }
 }
@@ -95,6 +96,9 @@ fn retention_from(group: AnyGroup<'_>) -> Option<RetentionFrom> {
         AnyGroup::Classic(group) => classic_retention_from(group),
         AnyGroup::Share(_) => None,
         AnyGroup::Consumer(group) => {
+            Some(group.empty_since().map_or(RetentionFrom::Commit, RetentionFrom::CommitOrEmpty))
+        }
+        AnyGroup::Streams(group) => {
             Some(group.empty_since().map_or(RetentionFrom::Commit, RetentionFrom::CommitOrEmpty))
         }
     }

@@ -1,9 +1,8 @@
-//! The group coordinator's state machine: classic groups, consumer groups (KIP-848) and share
-//! groups (KIP-932), their members and their offsets.
+//! The group coordinator's state machine: classic groups, consumer groups (KIP-848), share groups
+//! (KIP-932) and streams groups (KIP-1071), their members and their offsets.
 //!
 //! [`Shard`] holds the groups of one partition of `__consumer_offsets`, as a
-//! [`StateMachine`](crate::coordinator::StateMachine) does. Streams groups (KIP-1071) are not
-//! served; their records are passed over at load.
+//! [`StateMachine`](crate::coordinator::StateMachine) does.
 
 mod admin;
 mod any_group;
@@ -22,6 +21,7 @@ pub mod reply;
 mod settings;
 mod shard;
 mod share;
+pub mod streams;
 #[cfg(test)]
 mod tests;
 mod timer;

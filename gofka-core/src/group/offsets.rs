@@ -48,6 +48,9 @@ impl Shard {
         if let Some(group) = self.groups.get(id) {
             return group.validate_commit(&commit.member, commit.transaction.is_some());
         }
+        if let Some(group) = self.durable.streams_group(id) {
+            return group.validate_commit(commit);
+        }
         if let Some(group) = self.durable.consumer_group(id) {
             return group.validate_commit(commit);
         }
@@ -105,8 +108,11 @@ impl Shard {
 
     pub(super) fn fetch(&self, fetch: &Fetch, to: ReplyTo, step: &mut Step) {
         if let Some((member, epoch)) = &fetch.member
-            && let Some(group) = self.durable.consumer_group(&fetch.group)
-            && let Err(error) = group.validate_fetch(member, *epoch)
+            && let Err(error) = match self.group(&fetch.group) {
+                Some(AnyGroup::Consumer(group)) => group.validate_fetch(member, *epoch),
+                Some(AnyGroup::Streams(group)) => group.validate_fetch(member, *epoch),
+                _ => Ok(()),
+            }
         {
             return step.answers.push(Answer {
                 to,

@@ -11,6 +11,7 @@ use super::command::ByTopic;
 use super::ids::{Assignment, Generation, GroupId, InstanceId, MemberId, TopicIdPartition};
 use super::record::{CommittedOffset, Subscription};
 use super::share::ShareReply;
+use super::streams::{DescribedStreamsGroup, StreamsHeartbeatReply};
 use crate::error::{ApiError, ErrorCode};
 use crate::ids::TopicPartition;
 use crate::share;
@@ -36,6 +37,10 @@ pub enum Reply {
     Share(Result<ShareReply, ApiError>),
     /// To a description: the group is of another type.
     OtherType,
+    /// To a heartbeat of a streams group.
+    StreamsHeartbeat(Result<StreamsHeartbeatReply, ApiError>),
+    /// To the description of a streams group; `None` where there is no such group.
+    DescribeStreamsGroup(Option<DescribedStreamsGroup>),
     /// To a commit: the outcome of each partition.
     Commit(Result<ByTopic<ErrorCode>, ErrorCode>),
     /// To a fetch of offsets.
@@ -316,6 +321,8 @@ pub enum RebalanceReason {
     MemberUpdated,
     /// A member saw that topics or their partitions have changed.
     TopicsChanged,
+    /// The settings that the assignor goes by have changed.
+    SettingsChanged,
     /// A member left of its own.
     MemberLeft,
     /// A member was silent too long.
@@ -344,6 +351,7 @@ impl RebalanceReason {
             Self::MemberJoined => "member_joined",
             Self::MemberUpdated => "member_updated",
             Self::TopicsChanged => "topics_changed",
+            Self::SettingsChanged => "settings_changed",
             Self::MemberLeft => "member_left",
             Self::SessionExpired => "session_expired",
             Self::JoinExpired => "join_expired",

@@ -26,6 +26,8 @@ pub struct GroupSettings {
     pub record_bytes_max: usize,
     /// `group.consumer.max.size`: members of one consumer group.
     pub consumer_members_max: usize,
+    /// `group.streams.max.size`: members of one streams group.
+    pub streams_members_max: usize,
     /// `group.consumer.assignors`; the first one is for groups whose members name none.
     pub assignors: Vec<Assignor>,
     /// `group.consumer.migration.policy`.
@@ -78,6 +80,7 @@ impl Default for GroupSettings {
             offsets_retention_ms: 10_080 * 60_000,
             record_bytes_max: 1_000_000,
             consumer_members_max: i32::MAX as usize,
+            streams_members_max: i32::MAX as usize,
             assignors: vec![Assignor::Uniform, Assignor::Range],
             migration: MigrationPolicy::Bidirectional,
         }

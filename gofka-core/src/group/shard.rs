@@ -16,6 +16,7 @@ use super::record::GroupRecord;
 use super::reply::{Event, JoinReply, Reply, SyncReply};
 use super::settings::GroupSettings;
 use super::share::LiveShares;
+use super::streams::LiveStreams;
 use super::timer::{Timer, Timers};
 use super::{Answer, Step};
 use crate::coordinator::{ReplyTo, StateMachine, Wait};
@@ -42,6 +43,7 @@ pub struct Shard {
     pub(super) shares: LiveShares,
     pub(super) cluster: Arc<dyn ClusterView>,
     pub(super) timers: Timers,
+    pub(super) streams: LiveStreams,
     /// Its groups are alive: before, the log says what becomes of them.
     is_loaded: bool,
 }
@@ -65,6 +67,7 @@ impl StateMachine for Shard {
             shares: LiveShares::default(),
             cluster: Arc::new(FixedCluster::unknown()),
             timers: Timers::default(),
+            streams: LiveStreams::default(),
             is_loaded: false,
         }
     }
@@ -113,6 +116,7 @@ impl StateMachine for Shard {
         for group in groups.values_mut() {
             group.resume(&mut Context { now, settings, timers, step: &mut step });
         }
+        self.resume_streams_groups(now, &mut step);
         self.resume_consumer_groups(now, &mut step);
         self.resume_share_groups(now);
         step
@@ -135,6 +139,11 @@ impl StateMachine for Shard {
                 self.see(now, cluster, &mut step);
                 step.answers.push(Answer { to, reply: Reply::Done, wait: Wait::No });
             }
+            Command::StreamsHeartbeat(heartbeat) => {
+                self.see(now, heartbeat.cluster.clone(), &mut step);
+                self.streams_heartbeat(now, heartbeat, to, &mut step);
+            }
+            Command::DescribeStreamsGroup(id) => self.describe_streams_group(&id, to, &mut step),
             Command::Commit(commit) => self.commit(now, commit, to, &mut step),
             Command::Fetch(fetch) => self.fetch(&fetch, to, &mut step),
             Command::DeleteOffsets { group, topics } => {
@@ -153,6 +162,9 @@ impl StateMachine for Shard {
     }
 
     fn proceed(&mut self, now: Now) -> Option<Step> {
+        if let Some(step) = self.streams_follow_up(now) {
+            return Some(step);
+        }
         let Some((id, follow_up)) = self.follow_ups.pop_front() else {
             return self.share_follow_up(now);
         };
@@ -177,6 +189,7 @@ impl StateMachine for Shard {
                 Timer::Session(_, member) => group.on_session_timer(cx, member),
                 Timer::Rebalance(..) => {}
             });
+            self.on_streams_timer(now, &timer, &mut step);
             self.drop_if_unused(&id, &mut step);
         }
         step
@@ -208,6 +221,7 @@ impl Shard {
         if cluster.version() > known {
             self.cluster = cluster;
             if known == Offset::NONE {
+                self.resume_streams_groups(now, step);
                 self.resume_consumer_groups(now, step);
                 self.resume_share_groups(now);
             }
@@ -271,6 +285,9 @@ impl Shard {
         }
         if self.durable.consumer_group(&join.group).is_some() {
             return self.join_consumer_group(now, join, to, step);
+        }
+        if self.durable.streams_group(&join.group).is_some() {
+            return self.join_streams_group(join, to, step);
         }
         let id = &join.group;
         if !self.groups.contains_key(id) {

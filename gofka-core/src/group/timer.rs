@@ -15,8 +15,8 @@ pub(super) enum Timer {
     Sync(GroupId),
     /// The member's session ends without a heartbeat.
     Session(GroupId, MemberId),
-    /// The member of a consumer group has not done what it was told: to give up partitions, or, as
-    /// a classic one, to join and to sync.
+    /// The member of a consumer or streams group has not done what it was told: to give something
+    /// up, or, as a classic one, to join and to sync.
     Rebalance(GroupId, MemberId),
 }
 

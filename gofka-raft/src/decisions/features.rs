@@ -29,9 +29,11 @@ const ALWAYS_ON: [&str; 2] = ["eligible.leader.replicas.version", "kraft.version
 pub const GROUP_FEATURE: &str = "group.version";
 /// At level 1, share groups are served (KIP-932).
 pub const SHARE_FEATURE: &str = "share.version";
+/// At level 1, streams groups are served (KIP-1071).
+pub const STREAMS_FEATURE: &str = "streams.version";
 /// A broker that lacks one of these passes over its records, and would give partitions a second
 /// owner.
-const OF_GROUPS: &[&str] = &[GROUP_FEATURE, SHARE_FEATURE];
+const OF_GROUPS: &[&str] = &[GROUP_FEATURE, SHARE_FEATURE, STREAMS_FEATURE];
 
 /// Whether a broker that does not even name the feature is kept out.
 pub(super) fn is_needed(name: &str, level: i16) -> bool {

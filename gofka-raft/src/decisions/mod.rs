@@ -55,7 +55,9 @@ pub use configs::alter_configs;
 pub(crate) use directories::{lose_replicas, step_aside};
 pub use durability::began_to_sync;
 pub(crate) use epochs::skip_leader_epochs;
-pub use features::{GROUP_FEATURE, METADATA_VERSION_MAX, OWN_FEATURES, SHARE_FEATURE};
+pub use features::{
+    GROUP_FEATURE, METADATA_VERSION_MAX, OWN_FEATURES, SHARE_FEATURE, STREAMS_FEATURE,
+};
 pub(crate) use features::{finalize_features, update_features};
 pub use isr::alter_partitions;
 pub use leaders::{balance_leaders, elect_leaders};
@@ -82,6 +84,7 @@ pub(crate) const FEATURES: &[(&str, i16)] = &[
     ("kraft.version", 1),
     ("metadata.version", 30),
     (SHARE_FEATURE, 1),
+    (STREAMS_FEATURE, 1),
     ("transaction.version", 2),
 ];
 

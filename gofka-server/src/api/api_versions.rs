@@ -15,6 +15,7 @@ use gofka_core::error::ErrorCode;
 use gofka_core::ids::NodeId;
 use gofka_raft::{
     FeatureRange, GROUP_FEATURE, METADATA_VERSION_MAX, MetadataImage, OWN_FEATURES, SHARE_FEATURE,
+    STREAMS_FEATURE,
 };
 use kafka_protocol::protocol::StrBytes;
 
@@ -33,6 +34,7 @@ pub const SUPPORTED_FEATURES: &[(&str, FeatureRange)] = &[
     ("kraft.version", FeatureRange { min: 0, max: 1 }),
     ("metadata.version", FeatureRange { min: 7, max: METADATA_VERSION_MAX }),
     (SHARE_FEATURE, FeatureRange { min: 0, max: 1 }),
+    (STREAMS_FEATURE, FeatureRange { min: 0, max: 1 }),
     ("transaction.version", FeatureRange { min: 0, max: 2 }),
 ];
 

@@ -25,7 +25,7 @@ use kafka_protocol::messages::{
 };
 
 use super::budget::{AnswerBudget, TOO_MUCH};
-use super::consumer_group_heartbeat::not_served;
+use super::group_protocols::CONSUMER;
 use super::group_wire::{by_topic, group_id, text, unavailable, wire_topic};
 use super::{Api, Outcome, RequestContext, States, operations};
 use crate::coordinator::PendingGroupReply;
@@ -36,14 +36,14 @@ pub const API: Api = Api::new::<ConsumerGroupDescribeRequest>(0, 1).sees(States:
 /// Reads in stage one, as much as the answer has room for.
 pub async fn handle(context: &RequestContext, request: ConsumerGroupDescribeRequest) -> Outcome {
     let view = context.broker.groups.view();
-    let not_served = not_served(context, &view);
+    let not_served = CONSUMER.not_served(context, &view);
     let mut pending = Vec::with_capacity(request.group_ids.len());
     let mut seen = HashSet::new();
     let mut budget = AnswerBudget::default();
     for id in request.group_ids.into_iter().filter(|id| seen.insert(id.clone())) {
         budget.turn().await;
-        let submitted = match not_served {
-            Some(why) => Err(ApiError::new(ErrorCode::UnsupportedVersion, why)),
+        let submitted = match &not_served {
+            Some(refusal) => Err(refusal.clone()),
             None => submit_within(&mut budget, context, &id),
         };
         pending.push((submitted, id));

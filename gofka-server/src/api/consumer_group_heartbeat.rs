@@ -19,11 +19,11 @@ use gofka_core::group::{
     Assignment, ClusterView, Command, Generation, MemberId, Reply as GroupReply, TopicIdPartition,
 };
 use gofka_core::ids::{PartitionIndex, TopicId, TopicName, Uuid};
-use gofka_raft::GROUP_FEATURE;
 use kafka_protocol::messages::consumer_group_heartbeat_response::{self, TopicPartitions};
 use kafka_protocol::messages::{ConsumerGroupHeartbeatRequest, ConsumerGroupHeartbeatResponse};
 use kafka_protocol::protocol::StrBytes;
 
+use super::group_protocols::CONSUMER;
 use super::group_wire::{
     by_topic, client_host, group_id, instance_id, member_id, shared, text, unavailable,
 };
@@ -57,7 +57,7 @@ async fn submit(
 ) -> Result<(MemberId, PendingGroupReply), ApiError> {
     let groups = &context.broker.groups;
     let view = groups.view();
-    check_served(context, &view)?;
+    CONSUMER.check_served(context, &view)?;
     context.check(Operation::Read, ResourceType::Group, &request.group_id)?;
     for topic in request.subscribed_topic_names.iter().flatten() {
         context.check(Operation::Describe, ResourceType::Topic, topic)?;
@@ -79,28 +79,6 @@ async fn submit(
         pending = send(Box::new(ConsumerHeartbeat { cluster: view, ..heartbeat }));
     }
     Ok((member, pending))
-}
-
-/// Refuses where consumer groups are not served, and tells the log, as some clients fall back on
-/// classic groups without a word.
-fn check_served(context: &RequestContext, view: &View) -> Result<(), ApiError> {
-    let Some(why) = not_served(context, view) else { return Ok(()) };
-    let problem =
-        format_args!("client {:?} has group.protocol=consumer: {why}", context.client_shown());
-    context.broker.hints.warn(context.now.monotonic, context.peer(), problem);
-    Err(ApiError::new(ErrorCode::UnsupportedVersion, why))
-}
-
-/// Why consumer groups are not served, if they are not.
-pub(super) fn not_served(context: &RequestContext, view: &View) -> Option<&'static str> {
-    let listed = context.broker.config.fixed.0.get("group.coordinator.rebalance.protocols");
-    if view.image().features.get(GROUP_FEATURE).is_none_or(|level| *level < 1) {
-        Some("group.version is 0, until all brokers have a release that serves it, or it is raised")
-    } else if listed.is_some_and(|all| all.split(',').all(|it| it.trim() != "consumer")) {
-        Some("group.coordinator.rebalance.protocols does not list consumer")
-    } else {
-        None
-    }
 }
 
 /// What is wrong with a request in itself.

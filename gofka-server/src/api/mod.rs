@@ -30,6 +30,7 @@ mod context;
 mod delegation;
 mod duplicates;
 pub(crate) mod group_census;
+mod group_protocols;
 mod group_wire;
 mod key;
 mod leader_hint;
@@ -43,6 +44,7 @@ mod reply;
 mod security_requests;
 mod share_state_wire;
 mod share_wire;
+mod streams_wire;
 #[cfg(test)]
 mod support;
 mod throttle;
@@ -283,9 +285,12 @@ apis! {
     write_share_group_state,
     delete_share_group_state,
     read_share_group_state_summary,
+    streams_group_heartbeat,
+    streams_group_describe,
     describe_share_group_offsets,
     alter_share_group_offsets,
     delete_share_group_offsets,
+    streams_group_topology_description_update,
     unregister_controller,
 }
 

@@ -79,8 +79,13 @@ pub(super) const DIFFERENCES: &[(&str, &[&str])] = &[
             "broker early.start.listeners: takes",
             "broker group.share.assignors: takes",
             "broker group.streams.assignors: takes",
-            "broker group.streams.rack.aware.assignment.tags: takes \"zz,zz\"",
             "broker sasl.oauthbearer.assertion.algorithm: takes",
+        ],
+    ),
+    (
+        "a tag that is named twice does no harm",
+        &[
+            "broker group.streams.rack.aware.assignment.tags: takes \"zz,zz\"",
             "group streams.rack.aware.assignment.tags: takes \"zz,zz\"",
         ],
     ),

@@ -166,6 +166,6 @@ func allCases(restricted bool) []testCase {
 		produceCases, compressedCases, fetchCases, offsetCases, groupCases, consumerGroupCases, commitCases, protocolCases, adminCases,
 		createCases, topicCases, configCases, metadataCases, clusterCases, transactionCases,
 		securityCases, orderCases, featureCases, logDirCases, shareStateCases, shareFetchCases,
-		shareGroupCases,
+		shareGroupCases, streamsGroupCases,
 	)
 }

@@ -46,6 +46,7 @@ var replaced = map[string]func(*seen, any) any{
 	"StartTimestamp":          func(_ *seen, v any) any { return sign(v, "a time") },
 	"HeartbeatIntervalMillis": func(_ *seen, v any) any { return sign(v, "a time") },
 	"SubscriptionID":          func(s *seen, v any) any { return s.ordinal("subscription", v) },
+	"StatusDetail":            func(*seen, any) any { return "a sentence" },
 	"SessionID":               func(s *seen, v any) any { return s.ordinal("session", v) },
 }
 

@@ -18,7 +18,7 @@ import (
 // rightCases are what every user asks.
 func rightCases() []testCase {
 	return slices.Concat(recordRights, topicRights, configRights, groupRights, transactionRights,
-		clusterRights, aclRights, shareRights)
+		clusterRights, aclRights, shareRights, streamsRights)
 }
 
 // openCases are what some users ask where everybody may do what no ACL is about.

@@ -215,11 +215,14 @@ impl<'a> Decider<'a> {
             self.live.changed_at.get_or_insert(self.now.monotonic);
         }
         let Some(changed_at) = self.live.changed_at else { return usual };
-        let members = u32::try_from(self.group.members.len()).unwrap_or(u32::MAX);
-        let soonest = INTERVAL_MIN.max(GROUP_INTERVAL_MIN * members);
-        let quiet = self.now.monotonic.since(changed_at);
-        (quiet / if waits { 32 } else { 2 }).max(soonest).min(usual)
+        sooner(self.now.monotonic.since(changed_at), waits, self.group.members.len()).min(usual)
     }
+}
+
+/// When a member is to report again whose group has been `quiet` for so long.
+pub(in crate::group) fn sooner(quiet: Duration, waits: bool, members: usize) -> Duration {
+    let soonest = INTERVAL_MIN.max(GROUP_INTERVAL_MIN * u32::try_from(members).unwrap_or(u32::MAX));
+    (quiet / if waits { 32 } else { 2 }).max(soonest)
 }
 
 /// A member may be one epoch behind if it has nothing that it should not: the answer was lost.

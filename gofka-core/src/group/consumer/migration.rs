@@ -28,7 +28,7 @@ use crate::time::{Now, TimestampMs};
 
 impl Shard {
     /// Makes the classic group that `newcomer` wants into a consumer group, or says why it cannot.
-    pub(super) fn upgrade(
+    pub(in crate::group) fn upgrade(
         &mut self,
         now: Now,
         newcomer: &MemberOf,

@@ -22,6 +22,7 @@ mod target;
 use std::collections::{BTreeMap, VecDeque};
 use std::time::Duration;
 
+pub(super) use heartbeat::sooner;
 pub use state::ConsumerGroup;
 
 use super::cluster::{self, ClusterView};

@@ -217,11 +217,7 @@ impl ConsumerGroup {
     /// sent the request may for the partitions that it had by then, and has now (KIP-1251).
     pub(in crate::group) fn validate_commit(&self, commit: &Commit) -> Result<(), ErrorCode> {
         let (claim, epoch) = (&commit.member, commit.member.generation);
-        let names_nobody =
-            epoch == Generation::NONE && claim.member.is_empty() && claim.instance.is_none();
-        if (epoch < Generation::JOIN && self.is_empty())
-            || (commit.transaction.is_some() && names_nobody)
-        {
+        if commit.needs_no_member(self.is_empty()) {
             return Ok(());
         }
         // One that was replaced has to hear so: else it joins, and takes its instance back.

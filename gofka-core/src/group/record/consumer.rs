@@ -342,7 +342,7 @@ impl ResolvedPattern {
 }
 
 /// Ends a structure. No structure here has another tagged field than number 0.
-fn end(value: &mut Writer, tagged: Option<&[u8]>) {
+pub(super) fn end(value: &mut Writer, tagged: Option<&[u8]>) {
     value.unsigned_varint(u32::from(tagged.is_some()));
     if let Some(bytes) = tagged {
         value.tagged(0, bytes);
@@ -350,7 +350,7 @@ fn end(value: &mut Writer, tagged: Option<&[u8]>) {
 }
 
 /// Reads the end of a structure, and its tagged field 0 if it has one.
-fn tagged<'a, T>(
+pub(super) fn tagged<'a, T>(
     value: &mut Reader<'a>,
     read: impl Fn(&mut Reader<'a>) -> Result<T, RecordError>,
 ) -> Result<Option<T>, RecordError> {
@@ -366,12 +366,12 @@ fn tagged<'a, T>(
     Ok(found)
 }
 
-fn write_epoch(value: &mut Writer, epoch: Generation, number: i64) {
+pub(super) fn write_epoch(value: &mut Writer, epoch: Generation, number: i64) {
     value.i32(epoch.0);
     end(value, (number != 0).then_some(&number.to_be_bytes()));
 }
 
-fn read_epoch(value: &mut Reader<'_>) -> Result<(Generation, i64), RecordError> {
+pub(super) fn read_epoch(value: &mut Reader<'_>) -> Result<(Generation, i64), RecordError> {
     let epoch = Generation(value.i32()?);
     Ok((epoch, tagged(value, Reader::i64)?.unwrap_or(0)))
 }

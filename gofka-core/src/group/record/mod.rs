@@ -7,6 +7,7 @@
 mod consumer;
 mod group_metadata;
 mod offset_commit;
+mod streams;
 
 use bytes::Bytes;
 
@@ -16,6 +17,7 @@ pub use consumer::{
 };
 pub use group_metadata::{GroupMetadata, MemberMetadata};
 pub use offset_commit::CommittedOffset;
+pub use streams::{CurrentTasks, HeldTasks, StreamsEpoch, StreamsProfile, StreamsRecord};
 
 use super::ids::GroupId;
 use super::share::{SHARE_TYPES, ShareGroupRecord};
@@ -48,6 +50,13 @@ pub enum GroupRecord {
         /// Its members and assignment; `None` removes it.
         value: Option<GroupMetadata>,
     },
+    /// A part of a streams group has changed, or was removed.
+    Streams {
+        /// Which group.
+        group: GroupId,
+        /// The part.
+        part: StreamsRecord,
+    },
     /// A part of a consumer group has changed, or was removed.
     Consumer {
         /// Which group.
@@ -70,6 +79,7 @@ impl GroupRecord {
     pub fn group(&self) -> &GroupId {
         match self {
             Self::Offset { group, .. }
+            | Self::Streams { group, .. }
             | Self::Group { group, .. }
             | Self::Consumer { group, .. }
             | Self::Share { group, .. } => group,
@@ -93,12 +103,13 @@ impl LogRecord for GroupRecord {
                 key.string(group.as_str());
                 (key.finish(), value.as_ref().map(GroupMetadata::encode))
             }
+            Self::Streams { group, part } => part.encode(group),
             Self::Consumer { group, part } => part.encode(group),
             Self::Share { group, part } => part.encode(group),
         }
     }
 
-    /// Records of streams groups, which are not served, are [`Decoded::Other`].
+    /// Records of types that no Kafka writes today are [`Decoded::Other`].
     fn decode(key: Option<&[u8]>, value: Option<&[u8]>) -> Result<Decoded<Self>, RecordError> {
         let mut key = Reader::new(key.ok_or(RecordError::NoKey)?);
         let record_type = key.i16()?;
@@ -112,6 +123,10 @@ impl LogRecord for GroupRecord {
             TYPE_GROUP => Self::Group {
                 group: GroupId::new(key.string()?),
                 value: value.map(GroupMetadata::decode).transpose()?,
+            },
+            other if streams::TYPES.contains(&other) => Self::Streams {
+                group: GroupId::new(key.string()?),
+                part: StreamsRecord::decode(other, &mut key, value)?,
             },
             other if consumer::TYPES.contains(&other) => Self::Consumer {
                 group: GroupId::new(key.string()?),
@@ -156,7 +171,7 @@ mod tests {
 
     #[test]
     fn types_of_other_groups_are_told_apart_from_damage() {
-        for record_type in (9..10).chain(17..24_i16) {
+        for record_type in [9, 18, 24_i16] {
             let key = [&record_type.to_be_bytes()[..], b"\x00\x01g"].concat();
             assert_eq!(GroupRecord::decode(Some(&key), None), Ok(Decoded::Other(record_type)));
         }

@@ -8,6 +8,7 @@ mod random;
 mod rebalance;
 mod restart;
 mod static_members;
+mod streams;
 
 use std::collections::BTreeMap;
 use std::sync::Arc;

@@ -46,6 +46,7 @@ pub(super) fn limits(layers: &ConfigLayers<'_>, record_bytes_max: usize) -> Grou
         offsets_retention_ms: retention_minutes.saturating_mul(60_000),
         record_bytes_max,
         consumer_members_max: number(layers, "group.consumer.max.size"),
+        streams_members_max: number(layers, "group.streams.max.size"),
         assignors: if assignors.is_empty() { usual.assignors } else { assignors },
         migration: MigrationPolicy::named(&text(MIGRATION)).unwrap_or(usual.migration),
     }

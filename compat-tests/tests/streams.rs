@@ -1,0 +1,114 @@
+//! Kafka Streams in a streams group (KIP-1071), while one of its instances dies, and the broker.
+//!
+//! `clients/streams/Counter.java` is the application.
+
+use std::collections::BTreeMap;
+use std::fs;
+use std::io::Write;
+use std::path::Path;
+use std::process::Stdio;
+use std::time::Duration;
+
+use compat_tests::broker::{Broker, Kind, gofka_command, kafka_command};
+use compat_tests::paths;
+use compat_tests::process::{Process, eventually, passes};
+use compat_tests::setup::Tool;
+
+const LIMIT: Duration = Duration::from_secs(120);
+const WORDS: [&str; 8] = ["a", "b", "c", "d", "e", "f", "g", "h"];
+const LINES: usize = 200;
+
+const SETTINGS: [(&str, &str); 7] = [
+    ("offsets.topic.num.partitions", "1"),
+    ("group.streams.min.session.timeout.ms", "6000"),
+    ("group.streams.session.timeout.ms", "6000"),
+    ("group.streams.min.heartbeat.interval.ms", "500"),
+    ("group.streams.heartbeat.interval.ms", "500"),
+    ("group.streams.initial.rebalance.delay.ms", "0"),
+    ("group.streams.num.standby.replicas", "1"),
+];
+
+fn instance(broker: &Broker, state: &Path) -> Process {
+    let source = paths::root().join("compat-tests/clients/streams/Counter.java");
+    let mut command = kafka_command(source.to_str().expect("text"));
+    command.arg(broker.bootstrap()).arg(state).stdin(Stdio::null()).stderr(Stdio::null());
+    Process::spawn(&mut command, None).expect("java runs")
+}
+
+/// Runs `gofka LINE` and returns what it printed.
+fn gofka(broker: &Broker, line: &str, input: &str) -> String {
+    let mut command = gofka_command();
+    command.args(line.split(' ')).args(["-b", &broker.bootstrap()]);
+    let mut child =
+        command.stdin(Stdio::piped()).stdout(Stdio::piped()).spawn().expect("the binary starts");
+    child.stdin.take().expect("a pipe").write_all(input.as_bytes()).expect("it reads");
+    String::from_utf8(child.wait_with_output().expect("it ends").stdout).expect("text")
+}
+
+/// Each word [`LINES`] times more, in all partitions.
+fn write_lines(broker: &Broker) {
+    let lines: Vec<String> = (0..LINES).map(|key| format!("{key}:{}\n", WORDS.join(" "))).collect();
+    gofka(broker, "produce lines -K :", &lines.concat());
+}
+
+fn wait_for_counts(broker: &Broker, rounds: usize) {
+    let counts = || -> BTreeMap<String, String> {
+        let read = gofka(broker, "consume counts --to end -f %k\\t%s\\n", "");
+        let pairs = read.lines().filter_map(|line| line.split_once('\t'));
+        pairs.map(|(word, count)| (word.to_owned(), count.to_owned())).collect()
+    };
+    let right = BTreeMap::from(WORDS.map(|word| (word.to_owned(), (rounds * LINES).to_string())));
+    assert!(eventually(LIMIT, || counts() == right), "{:?}\n{}", counts(), broker.output());
+}
+
+fn wait_for_description(broker: &Broker, what: &str, is_right: fn(&str) -> bool) {
+    let described = || {
+        let mut command = kafka_command("org.apache.kafka.tools.streams.StreamsGroupCommand");
+        command.args(["--bootstrap-server", &broker.bootstrap(), "--group", "counter"]);
+        passes(command.args(["--describe", what]))
+    };
+    assert!(eventually(LIMIT, || is_right(&described())), "{}", described());
+}
+
+/// The group's records as Kafka reads them.
+fn dumped(broker: &Broker) -> String {
+    let folder = fs::read_dir(broker.data_dir().join("__consumer_offsets-0")).expect("its folder");
+    let mut files = folder.map(|entry| entry.expect("a file").path());
+    let log = files.find(|path| path.extension().is_some_and(|it| it == "log")).expect("a segment");
+    let mut command = kafka_command("org.apache.kafka.tools.DumpLogSegments");
+    passes(command.args(["--offsets-decoder", "--files"]).arg(log))
+}
+
+#[test]
+fn words_are_counted_once_though_an_instance_and_the_broker_are_killed() {
+    Tool::Kafka.ensure();
+    let dir = tempfile::tempdir().expect("a folder");
+    let mut broker = Broker::start(Kind::Gofka, &SETTINGS);
+    gofka(&broker, "topic create lines -p 4", "");
+    gofka(&broker, "topic create counts", "");
+    let [mut first, _second] = ["1", "2"].map(|name| instance(&broker, &dir.path().join(name)));
+    write_lines(&broker);
+    wait_for_counts(&broker, 1);
+    wait_for_description(&broker, "--members", |members| members.matches("STANDBY").count() == 4);
+
+    write_lines(&broker);
+    first.kill();
+    write_lines(&broker);
+    wait_for_counts(&broker, 3);
+
+    write_lines(&broker);
+    broker.kill();
+    broker.resume();
+    write_lines(&broker);
+    wait_for_counts(&broker, 5);
+
+    wait_for_description(&broker, "--state", |state| {
+        state.lines().any(|line| line.split_whitespace().rev().take(2).eq(["2", "Stable"]))
+    });
+    broker.stop();
+    let records = dumped(&broker);
+    for part in ["validatedTopologyEpoch", "userEndpoint", "assignmentEpochs", "-repartition"] {
+        assert!(records.contains(part), "{part}: {records}");
+    }
+    assert!(!records.contains("Error at offset"), "{records}");
+}

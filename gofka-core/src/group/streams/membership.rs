@@ -1,0 +1,124 @@
+//! Who is in a streams group: members take each other's place, fall silent and go.
+//!
+//! Called for heartbeats, and by `Shard` when a timer fires.
+
+use super::state::Named;
+use super::{Decider, FollowUp, Live};
+use crate::group::classic::millis;
+use crate::group::ids::{Generation, MemberId};
+use crate::group::record::{
+    CurrentTasks, MemberState, StreamsEpoch, StreamsProfile, StreamsRecord, TargetEpoch,
+};
+use crate::group::reply::{Event, RebalanceReason};
+use crate::group::timer::Timer;
+
+impl Decider<'_> {
+    /// The group needs new targets, for what `of` says. However often a step says so, its epoch
+    /// rises by one.
+    pub(super) fn raise_epoch(
+        &mut self,
+        of: StreamsEpoch,
+        reason: RebalanceReason,
+        detail: String,
+    ) {
+        let (group, generation) = (self.id.clone(), self.group.epoch());
+        self.record(StreamsRecord::Epoch(Some(StreamsEpoch { epoch: generation.next(), ..of })));
+        self.live.changed_at = Some(self.now.monotonic);
+        self.step.events.push(Event::Rebalance { group, generation, reason, detail });
+    }
+
+    /// A static member's new incarnation gets all that the former one had.
+    pub(super) fn replace_member(
+        &mut self,
+        (former_id, former): Named<'_>,
+        id: &MemberId,
+        profile: StreamsRecord,
+    ) {
+        self.forget_member(former_id);
+        self.record(profile);
+        self.record(StreamsRecord::Target(id.clone(), Some(self.group.target(former_id).clone())));
+        let (epoch, previous_epoch) = (Generation::JOIN, Generation::JOIN);
+        let current = CurrentTasks { epoch, previous_epoch, ..former.current.clone() };
+        self.record(StreamsRecord::Current(id.clone(), Some(current)));
+        let (group, generation) = (self.id.clone(), self.group.epoch());
+        let detail = format!("{id} for {former_id}");
+        self.step.events.push(Event::Replaced { group, generation, detail });
+    }
+
+    /// A member is gone, and its tasks are free.
+    pub(super) fn remove_member(&mut self, id: &MemberId, reason: RebalanceReason) {
+        let Some(member) = self.group.members.get(id) else { return };
+        self.forget_member(id);
+        if member.profile.endpoint.is_some() {
+            self.endpoints_change();
+        }
+        self.raise_epoch(self.group.epoch.clone(), reason, who(id, &member.profile));
+        let (group, member, detail) = (self.id.clone(), id.clone(), String::new());
+        self.step.events.push(Event::MemberRemoved { group, member, reason, detail });
+        self.then(FollowUp::Tidy);
+    }
+
+    fn forget_member(&mut self, id: &MemberId) {
+        self.record(StreamsRecord::Current(id.clone(), None));
+        self.record(StreamsRecord::Target(id.clone(), None));
+        self.record(StreamsRecord::Member(id.clone(), None));
+        self.live.offsets.remove(id);
+        self.timers.cancel(&Timer::Session(self.id.clone(), id.clone()));
+        self.end_deadline(id);
+    }
+
+    /// An empty group has nothing to assign and nobody to shut down, and remembers since when.
+    pub(super) fn tidy(&mut self) {
+        if self.group.is_empty() && self.group.needs_assignment() {
+            let since = TargetEpoch { epoch: self.group.epoch(), at: self.now.wall };
+            self.record(StreamsRecord::TargetEpoch(Some(since)));
+            *self.live = Live { endpoints_epoch: self.live.endpoints_epoch, ..Live::default() };
+        }
+    }
+
+    /// The member was heard.
+    pub(super) fn start_session(&mut self, id: &MemberId) {
+        let length = self.duration("group.streams.session.timeout.ms");
+        let timer = Timer::Session(self.id.clone(), id.clone());
+        self.timers.schedule(timer, self.now.monotonic, length);
+    }
+
+    /// The member was told to give up tasks, for which it has its rebalance timeout from the first
+    /// time on.
+    pub(super) fn start_deadline(&mut self, id: &MemberId, profile: &StreamsProfile) {
+        let timer = Timer::Rebalance(self.id.clone(), id.clone());
+        if !self.timers.is_set(&timer) {
+            self.timers.schedule(timer, self.now.monotonic, millis(profile.rebalance_timeout_ms));
+        }
+    }
+
+    pub(super) fn end_deadline(&mut self, id: &MemberId) {
+        self.timers.cancel(&Timer::Rebalance(self.id.clone(), id.clone()));
+    }
+
+    /// Sessions and deadlines begin anew, in a group that was loaded or could not be heard.
+    pub(super) fn resume(&mut self) {
+        let group = self.group;
+        for (id, member) in &group.members {
+            self.start_session(id);
+            self.end_deadline(id);
+            let CurrentTasks { state, epoch, .. } = member.current;
+            if state == MemberState::Unrevoked && epoch != Generation::AWAY {
+                self.start_deadline(id, &member.profile);
+            }
+        }
+    }
+
+    pub(super) fn on_timer(&mut self, timer: &Timer) {
+        match timer {
+            Timer::Session(_, id) => self.remove_member(id, RebalanceReason::SessionExpired),
+            Timer::Rebalance(_, id) => self.remove_member(id, RebalanceReason::RevocationExpired),
+            Timer::Join(_) | Timer::Sync(_) => {}
+        }
+    }
+}
+
+/// A member for people: the ids that clients make say nothing.
+pub(super) fn who(id: &MemberId, profile: &StreamsProfile) -> String {
+    format!("{id}; client {} at {}", profile.client_id, profile.client_host)
+}

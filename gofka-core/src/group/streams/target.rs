@@ -1,0 +1,77 @@
+//! The members' targets: made anew when the group's epoch has risen.
+//!
+//! Called before each answer to a member. The assignor runs under the shard's lock, so that a group
+//! gets new targets the more rarely the larger it is.
+
+use std::time::Duration;
+
+use super::assignor::{self, Candidate};
+use super::tasks::{Role, TaskId};
+use super::topology::Pairs;
+use super::{ASSIGNOR, Decider};
+use crate::group::record::{StreamsRecord, TargetEpoch};
+use crate::group::reply::Event;
+
+/// So many tasks and members make a millisecond of pause after an assignment.
+const ITEMS_PER_PAUSE_MS: usize = 50;
+
+const STANDBYS: &str = "num.standby.replicas";
+/// Among a group's settings: the tags that each member should have, with commas between.
+pub(super) const TAGS: &str = "rack.aware.assignment.tags";
+
+impl Decider<'_> {
+    /// The group's settings of which a change needs new targets, as Kafka records them.
+    pub(super) fn assignor_settings(&self) -> Pairs {
+        let number = |name| self.setting(name).trim().parse().unwrap_or(0_usize);
+        let standbys = number("group.streams.num.standby.replicas")
+            .min(number("group.streams.max.standby.replicas"));
+        let mut settings = Pairs::from([(STANDBYS.to_owned(), standbys.to_string())]);
+        let tags = self.setting("group.streams.rack.aware.assignment.tags");
+        if !tags.trim().is_empty() {
+            settings.insert(TAGS.to_owned(), tags);
+        }
+        settings
+    }
+
+    pub(super) fn assign(&mut self) {
+        let (group, now) = (self.group, self.now.monotonic);
+        let Some(topology) = group.topology.as_ref().filter(|_| group.needs_assignment()) else {
+            return;
+        };
+        if self.live.pause.is_some_and(|(since, length)| now.since(since) < length) {
+            return;
+        }
+        let (mut stateful, mut stateless) = (Vec::new(), Vec::new());
+        for (id, count) in &self.layout(topology).tasks {
+            let has_state = !topology.subtopologies[id].changelogs.is_empty();
+            let tasks = (0..*count).map(|partition| TaskId { subtopology: id.clone(), partition });
+            if has_state { &mut stateful } else { &mut stateless }.extend(tasks);
+        }
+        let candidates = group.members.iter().map(|(id, member)| Candidate {
+            process: &member.profile.process,
+            before: group.target(id),
+            offsets: self.live.offsets.get(id).map(|[offsets, _]| offsets),
+        });
+        let standbys = group.epoch.settings.get(STANDBYS).and_then(|it| it.parse().ok());
+        let targets = assignor::assign(
+            &candidates.collect::<Vec<_>>(),
+            (&stateful, &stateless),
+            standbys.unwrap_or(0),
+        );
+        let (mut moved, mut items) = (0, targets.len());
+        for (id, target) in group.members.keys().zip(targets) {
+            items += target.len();
+            moved += target.difference(group.target(id)).filter(|it| it.0 == Role::Active).count();
+            if group.targets.get(id) != Some(&target) {
+                self.record(StreamsRecord::Target(id.clone(), Some(target)));
+            }
+        }
+        let epoch = group.epoch();
+        self.record(StreamsRecord::TargetEpoch(Some(TargetEpoch { epoch, at: self.now.wall })));
+        let least = Duration::from_millis((items / ITEMS_PER_PAUSE_MS) as u64);
+        let pause = self.duration("group.streams.assignment.interval.ms").max(least);
+        (self.live.pause, self.live.changed_at) = (Some((now, pause)), Some(now));
+        let (group, moves) = (self.id.clone(), Vec::new());
+        self.step.events.push(Event::Assigned { group, epoch, assignor: ASSIGNOR, moved, moves });
+    }
+}

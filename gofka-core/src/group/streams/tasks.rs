@@ -1,0 +1,45 @@
+//! What a streams group gives out: tasks, each in one of three roles.
+
+use std::collections::BTreeSet;
+use std::sync::Arc;
+
+/// The work on one partition of all that a subtopology reads.
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub struct TaskId {
+    /// The subtopology.
+    pub subtopology: Arc<str>,
+    /// The partition.
+    pub partition: i32,
+}
+
+/// What a member does with a task.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub enum Role {
+    /// It processes its records.
+    Active,
+    /// It keeps a copy of its state.
+    Standby,
+    /// It builds a copy of its state to take it over. The sticky assignor gives out none.
+    Warmup,
+}
+
+impl Role {
+    /// In their order, which is that of messages and records.
+    pub const ALL: [Self; 3] = [Self::Active, Self::Standby, Self::Warmup];
+}
+
+/// The tasks of one member.
+pub type Tasks = BTreeSet<(Role, TaskId)>;
+
+/// The tasks of one role, as messages and records list them.
+#[must_use]
+pub fn by_subtopology(tasks: &Tasks, role: Role) -> Vec<(&str, Vec<i32>)> {
+    let mut listed: Vec<(&str, Vec<i32>)> = Vec::new();
+    for (_, task) in tasks.iter().filter(|(its, _)| *its == role) {
+        match listed.last_mut() {
+            Some((id, partitions)) if **id == *task.subtopology => partitions.push(task.partition),
+            _ => listed.push((&task.subtopology, vec![task.partition])),
+        }
+    }
+    listed
+}

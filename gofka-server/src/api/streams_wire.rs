@@ -1,0 +1,105 @@
+//! Topologies and tasks between their messages and the coordinator's types.
+//!
+//! Called by the handlers of streams groups.
+
+use std::sync::Arc;
+
+use gofka_core::group::streams::{
+    self, Copartitioned, InternalTopic, Pairs, Role, Subtopology, TaskId, TaskOffsets, Tasks,
+    by_subtopology,
+};
+use gofka_core::ids::TopicName;
+use kafka_protocol::messages;
+
+use super::group_wire::{shared, text, wire_topic};
+use super::messages::streams_group_heartbeat::{
+    Endpoint, KeyValue, TaskIds, TaskOffset, TopicInfo, Topology,
+};
+
+/// Of subtopologies with one id, the last.
+pub(super) fn topology(topology: &Topology) -> streams::Topology {
+    let names = |all: &[messages::TopicName]| all.iter().map(|it| TopicName::new(it)).collect();
+    let subtopologies = topology.subtopologies.iter().map(|it| {
+        let copartitioned = it.copartition_groups.iter().map(|group| Copartitioned {
+            sources: group.source_topics.clone(),
+            repartition_sources: group.repartition_source_topics.clone(),
+        });
+        let subtopology = Subtopology {
+            sources: names(&it.source_topics),
+            changelogs: internal_topics(&it.state_changelog_topics),
+            repartition_sinks: names(&it.repartition_sink_topics),
+            repartition_sources: internal_topics(&it.repartition_source_topics),
+            copartitioned: copartitioned.collect(),
+        };
+        (shared(&it.subtopology_id), subtopology)
+    });
+    streams::Topology { epoch: topology.epoch, subtopologies: subtopologies.collect() }
+}
+
+fn internal_topics(topics: &[TopicInfo]) -> Vec<InternalTopic> {
+    let topic = |it: &TopicInfo| InternalTopic {
+        name: TopicName::new(&it.name),
+        partitions: it.partitions,
+        replication_factor: it.replication_factor,
+        configs: pairs(&it.topic_configs),
+    };
+    topics.iter().map(topic).collect()
+}
+
+pub(super) fn wire_internal_topics(topics: &[InternalTopic]) -> Vec<TopicInfo> {
+    let topic = |it: &InternalTopic| TopicInfo {
+        name: wire_topic(&it.name),
+        partitions: it.partitions,
+        replication_factor: it.replication_factor,
+        topic_configs: wire_pairs(&it.configs),
+    };
+    topics.iter().map(topic).collect()
+}
+
+pub(super) fn pairs(pairs: &[KeyValue]) -> Pairs {
+    pairs.iter().map(|it| (it.key.to_string(), it.value.to_string())).collect()
+}
+
+pub(super) fn wire_pairs(pairs: &Pairs) -> Vec<KeyValue> {
+    pairs.iter().map(|(key, value)| KeyValue { key: text(key), value: text(value) }).collect()
+}
+
+/// From a list for each role.
+pub(super) fn tasks(lists: [&[TaskIds]; 3]) -> Tasks {
+    let mut tasks = Tasks::new();
+    for (role, list) in Role::ALL.into_iter().zip(lists) {
+        for TaskIds { subtopology_id, partitions } in list {
+            let id = shared(subtopology_id);
+            let task = |at: &i32| (role, TaskId { subtopology: id.clone(), partition: *at });
+            tasks.extend(partitions.iter().map(task));
+        }
+    }
+    tasks
+}
+
+/// A list for each role.
+pub(super) fn wire_tasks(tasks: &Tasks) -> [Vec<TaskIds>; 3] {
+    let ids = |(id, partitions)| TaskIds { subtopology_id: text(id), partitions };
+    Role::ALL.map(|role| by_subtopology(tasks, role).into_iter().map(ids).collect())
+}
+
+pub(super) fn offsets(offsets: &[TaskOffset]) -> TaskOffsets {
+    let task = |it: &TaskOffset| TaskId {
+        subtopology: shared(&it.subtopology_id),
+        partition: it.partition,
+    };
+    offsets.iter().map(|it| (task(it), it.offset)).collect()
+}
+
+pub(super) fn wire_offsets(offsets: &TaskOffsets) -> Vec<TaskOffset> {
+    let offset = |(task, offset): (&TaskId, &i64)| TaskOffset {
+        subtopology_id: text(&task.subtopology),
+        partition: task.partition,
+        offset: *offset,
+    };
+    offsets.iter().map(offset).collect()
+}
+
+pub(super) fn wire_endpoint((host, port): &(Arc<str>, u16)) -> Endpoint {
+    Endpoint { host: text(host), port: *port }
+}
