@@ -298,8 +298,13 @@ fn there_are_no_users_beside_the_last_release() {
         return;
     };
     let mut cluster = Cluster::prepare(Kind::Gofka, &[], Environment::Loopback, &[]);
-    cluster.nodes[2].run_program(&earlier);
+    cluster.nodes.iter_mut().for_each(|node| node.run_program(&earlier));
     cluster.form();
+    for node in 0..2 {
+        cluster.nodes[node].stop();
+        cluster.nodes[node].run_program(&compat_tests::paths::gofka());
+        cluster.start_again();
+    }
     let refused = ask(&cluster.nodes[0], "cert renew").complaint;
     assert!(refused.contains("with a release that knows them"), "{refused}");
     assert_eq!(authority_keys(&cluster.nodes[0]), 0);
