@@ -121,6 +121,19 @@ fn task_lists(request: &StreamsGroupHeartbeatRequest) -> [Option<&[TaskIds]>; 3]
     [&request.active_tasks, &request.standby_tasks, &request.warmup_tasks].map(Option::as_deref)
 }
 
+/// These are repeated for each task and for each member, in memory and in answers.
+fn has_long_name(request: &StreamsGroupHeartbeatRequest) -> bool {
+    let defined = request.topology.iter().flat_map(|it| &it.subtopologies);
+    let owned = task_lists(request).into_iter().flatten().flatten();
+    let reported = request.task_offsets.iter().chain(&request.task_end_offsets).flatten();
+    defined
+        .map(|it| &it.subtopology_id)
+        .chain(owned.map(|it| &it.subtopology_id))
+        .chain(reported.map(|it| &it.subtopology_id))
+        .chain(request.user_endpoint.as_ref().map(|it| &it.host))
+        .any(|name| name.len() > usize::from(u8::MAX))
+}
+
 /// What is wrong with a request in itself.
 fn check_fields(request: &StreamsGroupHeartbeatRequest) -> Result<(), &'static str> {
     let is_blank = |text: &StrBytes| text.trim().is_empty();
@@ -140,6 +153,7 @@ fn check_fields(request: &StreamsGroupHeartbeatRequest) -> Result<(), &'static s
         (epoch == Generation::AWAY && request.instance_id.is_none(), "Epoch -2 needs InstanceId"),
         (epoch < Generation::AWAY, "MemberEpoch is below -2"),
         (lists.iter().any(|it| it.is_some() != lists[0].is_some()), "A list of tasks is left out"),
+        (has_long_name(request), "A subtopology's id or the endpoint's host is over 255 bytes"),
         (has_pattern, "Sources by regular expressions need group.protocol=classic"),
     ];
     faults.into_iter().find(|(is_so, _)| *is_so).map_or(Ok(()), |(_, why)| Err(why))

@@ -114,9 +114,10 @@ impl Decider<'_> {
     /// A member is gone, and its partitions are free.
     pub(super) fn remove_member(&mut self, id: &MemberId, reason: RebalanceReason, detail: String) {
         let Some(member) = self.group.members.get(id) else { return };
+        // The epoch first: a log that ends between the records still calls for new targets.
+        self.raise_epoch(reason, who(id, &member.subscription));
         self.forget_member(id);
         self.live.sights.remove(id);
-        self.raise_epoch(reason, who(id, &member.subscription));
         let (group, member) = (self.id.clone(), id.clone());
         self.step.events.push(Event::MemberRemoved { group, member, reason, detail });
         let is_due = |(id, next): &(_, _)| id == self.id && matches!(next, FollowUp::Tidy);
@@ -183,6 +184,7 @@ impl Decider<'_> {
                 self.start_deadline(id, &member.subscription);
             }
         }
+        self.tidy();
     }
 
     pub(in crate::group) fn on_timer(&mut self, timer: &Timer) {

@@ -140,7 +140,10 @@ impl Shard {
 
     /// The sessions of all members begin anew.
     pub(super) fn resume_consumer_groups(&mut self, now: Now, step: &mut Step) {
-        let living = self.durable.consumer_groups().filter(|(_, group)| !group.is_empty());
+        let living = self
+            .durable
+            .consumer_groups()
+            .filter(|(_, it)| !it.is_empty() || it.needs_assignment());
         for id in living.map(|(id, _)| id.clone()).collect::<Vec<_>>() {
             self.decider(now, &id, step).resume();
         }

@@ -3,6 +3,7 @@
 //! Called by `Shard::handle`. The handler has checked what can be told from the request alone.
 //! A heartbeat that is refused changes nothing.
 
+use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use super::answer::Admitted;
@@ -80,6 +81,11 @@ fn has_long_text(heartbeat: &StreamsHeartbeat) -> bool {
     let configs = subtopologies().flat_map(|(_, it)| it.internal()).map(|it| &it.configs);
     texts.extend(configs.chain(tags).flatten().flat_map(|(key, it)| [key.as_str(), it.as_str()]));
     texts.iter().any(|text| text.len() > TEXT_BYTES_MAX)
+}
+
+fn covers(topology: &Topology, other: &Topology) -> bool {
+    let topics: BTreeSet<_> = topology.topics().collect();
+    other.topics().all(|topic| topics.contains(topic))
 }
 
 impl<'a> Decider<'a> {
@@ -161,6 +167,10 @@ impl<'a> Decider<'a> {
         match (&self.group.topology, brought) {
             (Some(known), Some(brought)) if brought.epoch >= known.epoch && brought != known => {
                 invalid("The group has another topology: a new one needs a new group")
+            }
+            // The client's rights were checked for the topics that it has named.
+            (Some(known), Some(brought)) if !covers(brought, known) => {
+                invalid("The group has a newer topology, with topics that this one lacks")
             }
             (Some(known), _) => Ok(known.clone()),
             (None, Some(brought)) => {

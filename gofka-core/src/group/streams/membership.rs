@@ -48,11 +48,12 @@ impl Decider<'_> {
     /// A member is gone, and its tasks are free.
     pub(super) fn remove_member(&mut self, id: &MemberId, reason: RebalanceReason) {
         let Some(member) = self.group.members.get(id) else { return };
+        // The epoch first: a log that ends between the records still calls for new targets.
+        self.raise_epoch(self.group.epoch.clone(), reason, who(id, &member.profile));
         self.forget_member(id);
         if member.profile.endpoint.is_some() {
             self.endpoints_change();
         }
-        self.raise_epoch(self.group.epoch.clone(), reason, who(id, &member.profile));
         let (group, member, detail) = (self.id.clone(), id.clone(), String::new());
         self.step.events.push(Event::MemberRemoved { group, member, reason, detail });
         self.then(FollowUp::Tidy);
@@ -107,6 +108,7 @@ impl Decider<'_> {
                 self.start_deadline(id, &member.profile);
             }
         }
+        self.tidy();
     }
 
     pub(super) fn on_timer(&mut self, timer: &Timer) {

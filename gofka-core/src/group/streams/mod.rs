@@ -156,7 +156,8 @@ impl Shard {
 
     /// The sessions of all members begin anew.
     pub(super) fn resume_streams_groups(&mut self, now: Now, step: &mut Step) {
-        let living = self.durable.streams_groups().filter(|(_, group)| !group.is_empty());
+        let living =
+            self.durable.streams_groups().filter(|(_, it)| !it.is_empty() || it.needs_assignment());
         for id in living.map(|(id, _)| id.clone()).collect::<Vec<_>>() {
             self.streams_decider(now, &id, step).resume();
         }

@@ -38,7 +38,10 @@ impl Decider<'_> {
         let Some(topology) = group.topology.as_ref().filter(|_| group.needs_assignment()) else {
             return;
         };
-        if self.live.pause.is_some_and(|(since, length)| now.since(since) < length) {
+        // Tasks whose topics are gone are taken back at once.
+        let is_urgent =
+            group.epoch.validated.is_none() && group.targets.values().any(|it| !it.is_empty());
+        if !is_urgent && self.live.pause.is_some_and(|(since, length)| now.since(since) < length) {
             return;
         }
         let (mut stateful, mut stateless) = (Vec::new(), Vec::new());
