@@ -1,8 +1,8 @@
 //! The copy of a log's files that grows in another directory while the log is written (KIP-113).
 //!
-//! Called by `dirs/future_logs.rs`, one call at a time. Bytes of a segment never change, and
-//! compaction and truncation make new segments: so what was copied of a segment holds for as long
-//! as the log has that very segment. All that is written here is synced at once.
+//! Called by `dirs/future_logs.rs`, one call at a time. Only a repair changes the bytes of a
+//! segment; compaction and truncation make new ones. So what was copied of a segment holds while
+//! the log has that very segment, unrepaired. All that is written here is synced at once.
 
 use crate::disk::{self, Disk};
 use crate::error::StorageError;
@@ -14,6 +14,7 @@ use std::collections::BTreeMap;
 use std::io::IoSlice;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
+use std::sync::atomic::Ordering;
 
 /// Bytes that are in memory at once.
 const CHUNK_BYTES: u64 = 1 << 20;
@@ -26,6 +27,8 @@ const BESIDE: [&str; 4] = [names::INDEX, names::TIME_INDEX, names::TXN_INDEX, na
 pub(crate) enum Failure {
     Source(StorageError),
     Target(StorageError),
+    /// The source has failed, and may have given the log up: the copy has to stay.
+    Undecided(StorageError),
 }
 
 impl From<StorageError> for Failure {
@@ -37,6 +40,8 @@ impl From<StorageError> for Failure {
 #[derive(Debug)]
 struct Copied {
     segment: Arc<Segment>,
+    /// Those of the segment before any of it was read.
+    repairs: u32,
     bytes: u64,
     /// It is sealed, and the files beside it are copied, too.
     is_whole: bool,
@@ -87,6 +92,7 @@ impl FutureCopy {
         let is_gone = |copied: &&Copied| {
             let found = segments.binary_search_by_key(&copied.segment.base, |segment| segment.base);
             !found.is_ok_and(|at| Arc::ptr_eq(&segments[at], &copied.segment))
+                || copied.segment.repairs.load(Ordering::Acquire) != copied.repairs
         };
         let gone: Vec<_> =
             self.segments.values().filter(is_gone).map(|it| it.segment.base).collect();
@@ -114,7 +120,8 @@ impl FutureCopy {
         if *budget == 0 {
             return Ok(false);
         }
-        let new = || Copied { segment: Arc::clone(segment), bytes: 0, is_whole: false };
+        let repairs = segment.repairs.load(Ordering::Acquire);
+        let new = || Copied { segment: Arc::clone(segment), repairs, bytes: 0, is_whole: false };
         let copied = self.segments.entry(segment.base).or_insert_with(new);
         let path = self.folder.join(names::file(segment.base, names::LOG));
         let file = self.disk.open(&path, true)?;

@@ -13,6 +13,7 @@ use gofka_core::record::{BATCH_HEADER_SIZE, Batch, BatchHeader};
 use std::fmt;
 use std::io::IoSlice;
 use std::sync::Arc;
+use std::sync::atomic::Ordering;
 
 /// A range of corrupt batches in a segment, by the place where it begins.
 #[derive(Clone, Debug)]
@@ -62,6 +63,7 @@ impl Log {
         // Reads that run meanwhile verify the checksums.
         segment.verified.mark_unverified(*position..u64::MAX);
         let written = disk.write_at(&file, path, &mut slices, *position);
+        segment.repairs.fetch_add(1, Ordering::Release);
         written.map_err(|error| self.health.judge_write(error))?;
         disk.sync_file(&file, path).map_err(|error| self.health.judge_sync(error))?;
         Ok(true)

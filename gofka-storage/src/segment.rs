@@ -1,7 +1,7 @@
 //! One segment: a file of batches, and the indexes beside it.
 //!
 //! Called by `log` and its parts. One thread at a time appends (it holds the log's writer);
-//! any number read what is published. **Invariant:** bytes below `size` never change.
+//! any number read what is published. **Invariant:** only a repair changes bytes below `size`.
 
 use crate::disk::{Disk, FileSlot};
 use crate::error::StorageError;
@@ -18,7 +18,7 @@ use std::io::{ErrorKind, IoSlice};
 use std::ops::Range;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
-use std::sync::atomic::{AtomicI64, AtomicU64, Ordering};
+use std::sync::atomic::{AtomicI64, AtomicU32, AtomicU64, Ordering};
 
 /// One segment of a log.
 #[derive(Debug)]
@@ -32,6 +32,8 @@ pub(crate) struct Segment {
     /// No batch in it ends after this offset: its own end, or where the next segment begins.
     end_offset: AtomicI64,
     pub(crate) verified: Arc<VerifiedRanges>,
+    /// How often bytes were overwritten, counted afterwards.
+    pub(crate) repairs: AtomicU32,
     /// Up to where disk blocks were taken ahead of appends; 0 where none were.
     pub(crate) allocated: AtomicU64,
     /// The largest timestamp and the batch that has it; unknown until a sealed segment is asked.
@@ -89,6 +91,7 @@ impl Segment {
             size: AtomicU64::new(size),
             end_offset: AtomicI64::new(i64::MAX),
             verified: Arc::new(VerifiedRanges::new(size)),
+            repairs: AtomicU32::new(0),
             allocated: AtomicU64::new(0),
             largest: Mutex::new(if growing { Largest::Known(None) } else { Largest::Unknown }),
             rebuilding: Mutex::new(()),

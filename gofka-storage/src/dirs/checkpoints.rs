@@ -235,7 +235,9 @@ pub(super) fn write_recovery_points(
 
 /// Puts every leader epoch on the disk; after a start, those of every log that is written to.
 fn store_epochs(dir: &Dir, logs: &[Arc<Log>]) -> Result<(), StorageError> {
-    let changed: Vec<&Arc<Log>> = logs.iter().filter(|log| log.epochs.read().dirty).collect();
+    // The copy of one that moves here gets its epochs by itself; where it comes from may be full.
+    let here = logs.iter().filter(|log| Arc::ptr_eq(&log.health, &dir.health));
+    let changed: Vec<&Arc<Log>> = here.filter(|log| log.epochs.read().dirty).collect();
     let many = changed.len() > SYNCED_ONE_BY_ONE;
     let file_system = dir.health.file_system().filter(|_| many);
     for log in &changed {

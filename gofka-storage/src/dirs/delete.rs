@@ -102,14 +102,14 @@ impl LogDirs {
     }
 }
 
-/// Removes a folder that has a log's name. What tells whose it is goes last, so that a start after
-/// a crash in between knows what was to be done with it.
+/// Removes a folder that has a log's name. What tells whose and what it is goes last, so that a
+/// start after a crash in between knows what was to be done with it.
 fn remove_in_place(disk: &Disk, folder: &Path) -> Result<(), StorageError> {
     for name in disk::list(folder)? {
         let path = folder.join(&name);
         if path.is_dir() {
             disk.remove_dir_all(&path)?;
-        } else if name != names::PARTITION_METADATA {
+        } else if name != names::PARTITION_METADATA && name != names::UNUSED_COPY {
             disk.remove(&path)?;
         }
     }

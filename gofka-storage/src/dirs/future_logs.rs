@@ -5,7 +5,7 @@
 //! that fails is given up, and the log stays where it is. One that a stop interrupts begins again.
 
 use super::load::{Claim, read_topic_id};
-use super::{Dir, LogDirs, meta};
+use super::{Dir, LogDirs, is_unused_copy, meta};
 use crate::disk;
 use crate::error::StorageError;
 use crate::future_copy::{Failure, FutureCopy, write_synced};
@@ -141,11 +141,16 @@ impl LogDirs {
                 queue.push_back(one);
             }
             Err(Failure::Source(StorageError::Closed)) => self.give_up(&one),
-            Err(failure) => {
-                let error = match failure {
-                    Failure::Source(error) => error,
-                    Failure::Target(error) => target.judge_write(error),
-                };
+            Err(Failure::Undecided(error)) => {
+                tracing::error!(%partition, %to, %error, "the next start tells where a log is");
+                self.moves.shown.lock().remove(partition);
+            }
+            Err(Failure::Source(error)) => {
+                tracing::error!(%partition, %to, %error, "a log stays where it is");
+                self.give_up(&one);
+            }
+            Err(Failure::Target(error)) => {
+                let error = target.judge_write(error);
                 tracing::error!(%partition, %to, %error, "a log stays where it is");
                 self.give_up(&one);
             }
@@ -167,11 +172,11 @@ impl LogDirs {
         self.discard(&self.dirs[one.to], &one.log.partition, &one.copy.folder);
     }
 
-    /// A copy that cannot be removed is harmless: it has its mark.
+    /// Tried in a directory that is offline, too: a copy that keeps the log's name grows stale, and
+    /// only its mark tells so.
     fn discard(&self, dir: &Dir, partition: &TopicPartition, folder: &Path) {
         let due = MonotonicMs::default();
-        if dir.health.check().is_ok()
-            && folder.exists()
+        if folder.exists()
             && let Err(error) = self.rename_to_delete(&dir.health, partition, folder, due)
         {
             dir.health.judge_write(error);
@@ -186,7 +191,7 @@ impl LogDirs {
             for name in disk::list(dir.health.path()).unwrap_or_default() {
                 let Folder::Future(partition) = names::parse_folder(&name) else { continue };
                 let folder = dir.health.path().join(name);
-                if !folder.join(names::UNUSED_COPY).exists() {
+                if !is_unused_copy(&folder) {
                     continue;
                 }
                 let topic_id = read_topic_id(&folder).unwrap_or(TopicId::NONE);

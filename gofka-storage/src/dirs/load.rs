@@ -4,7 +4,7 @@
 //! start that is interrupted is followed by a recovery.
 
 use super::checkpoints::{SYNCED_ONE_BY_ONE, remove_recovery_points, write};
-use super::{Dir, LogDirs, meta, moved};
+use super::{Dir, LogDirs, is_unused_copy, meta, moved};
 use crate::checkpoint;
 use crate::disk;
 use crate::error::StorageError;
@@ -215,6 +215,7 @@ impl LogDirs {
                 }
                 _ => continue,
             };
+            let was_copy = is_unused_copy(&folder);
             if !self.is_the_log(dir, &partition, &folder)? {
                 continue;
             }
@@ -246,12 +247,14 @@ impl LogDirs {
             };
             let point = notes.recovery_points.as_ref().and_then(|points| points.get(&partition));
             let holes_are_synced = notes.holes_are_synced(&partition, dir.keeps_page_cache);
+            // Checkpoints that were written since a move broke off do not tell of its holes.
+            let is_untold = was_copy && point.is_none();
             let before = RecoveryInput {
                 clean: notes.clean,
                 recovery_point: point.copied().unwrap_or(Offset::ZERO),
                 start: at(&notes.starts),
-                compacted: notes.may_have_holes(&partition),
-                holes_are_synced: !notes.clean && holes_are_synced,
+                compacted: is_untold || notes.may_have_holes(&partition),
+                holes_are_synced: !notes.clean && !is_untold && holes_are_synced,
                 newest_epoch,
                 now,
             };

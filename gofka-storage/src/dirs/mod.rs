@@ -37,7 +37,7 @@ pub use numbers::DirNumbers;
 use parking_lot::{Mutex, RwLock};
 pub use preflight::any_log;
 use std::collections::HashMap;
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::sync::atomic::AtomicI64;
 
@@ -125,11 +125,13 @@ impl LogDirs {
         self.logs.read().get(partition).cloned()
     }
 
-    /// Whether there is a folder for `partition` in one of the directories with these `ids`.
+    /// Whether there is a folder for `partition` in one of the directories with these `ids`. Not
+    /// the copy that a move has left, which may be old: to be asked before `load` takes that.
     pub fn has_folder(&self, partition: &TopicPartition, ids: &[Uuid]) -> bool {
         let name = partition.to_string();
-        let mut dirs = self.dirs.iter().filter(|dir| ids.contains(&dir.id));
-        dirs.any(|dir| dir.health.path().join(&name).is_dir())
+        let dirs = self.dirs.iter().filter(|dir| ids.contains(&dir.id));
+        let mut folders = dirs.map(|dir| dir.health.path().join(&name));
+        folders.any(|folder| folder.is_dir() && !is_unused_copy(&folder))
     }
 
     /// Makes an empty log, in the directory that was asked for it, or that has the fewest.
@@ -254,15 +256,21 @@ impl LogDirs {
     }
 }
 
+/// Whether a move has made it, and nothing was appended to it since.
+fn is_unused_copy(folder: &Path) -> bool {
+    folder.join(names::UNUSED_COPY).exists()
+}
+
 /// Makes the folder of a log, with its topic's id. A folder that is there already is taken over
-/// where it is of the same topic, and set aside where it is of another one.
+/// where it is of the same topic, and set aside where it is of another one or left by a move.
 fn make_log(place: LogPlace) -> Result<Log, StorageError> {
     let disk: Arc<Disk> = Arc::clone(place.health.disk());
     let metadata = place.dir.join(names::PARTITION_METADATA);
     let text = meta::partition_metadata(place.topic_id);
     let health = Arc::clone(&place.health);
     let mut is_new = disk.create_new_dir(&place.dir)?;
-    if !is_new && load::read_topic_id(&place.dir)? != place.topic_id {
+    if !is_new && (is_unused_copy(&place.dir) || load::read_topic_id(&place.dir)? != place.topic_id)
+    {
         load::rename_to_stray(&health, &place.partition, &place.dir)?;
         is_new = disk.create_new_dir(&place.dir)?;
     }

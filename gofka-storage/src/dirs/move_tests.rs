@@ -26,6 +26,24 @@ impl Faults for Countdown {
     }
 }
 
+/// Fails each such call on a path that ends so, once it is armed.
+#[derive(Debug, Default)]
+struct Trap(Mutex<Vec<(Operation, PathBuf, io::ErrorKind)>>);
+
+impl Trap {
+    fn arm(&self, operation: Operation, end: &str, kind: io::ErrorKind) {
+        self.0.lock().push((operation, end.into(), kind));
+    }
+}
+
+impl Faults for Trap {
+    fn check(&self, operation: Operation, path: &Path, len: usize) -> io::Result<usize> {
+        let armed = self.0.lock();
+        let found = armed.iter().find(|(it, end, _)| *it == operation && path.ends_with(end));
+        found.map_or(Ok(len), |(.., kind)| Err((*kind).into()))
+    }
+}
+
 struct Disks {
     _root: tempfile::TempDir,
     paths: [PathBuf; 2],
@@ -60,6 +78,27 @@ impl Disks {
 
     fn request(&self, dirs: &LogDirs, to: usize) -> Result<(), ErrorCode> {
         dirs.request_moves(&[(partition(), self.paths[to].to_str().unwrap())])[0]
+    }
+
+    /// With a move to the second one that has not copied anything yet.
+    fn moving(&self) -> (LogDirs, Arc<Log>, Arc<Trap>) {
+        let trap = Arc::new(Trap::default());
+        let dirs = self.open_on(&Disk::with_faults(trap.clone())).unwrap();
+        self.request(&dirs, 1).unwrap();
+        let log = dirs.get(&partition()).unwrap();
+        (dirs, log, trap)
+    }
+
+    /// Leaves a whole copy with its mark in the second one, and the log in the first.
+    fn break_off(&self) {
+        let (dirs, _, trap) = self.moving();
+        trap.arm(Operation::Rename, &format!("a/{}", partition()), io::ErrorKind::Other);
+        finish(&dirs);
+        assert!(is_unused_copy(&self.folder(1)));
+    }
+
+    fn folder(&self, number: usize) -> PathBuf {
+        self.paths[number].join(partition().to_string())
     }
 
     /// The folders that are left in each, when all that waits for it is deleted.
@@ -210,4 +249,102 @@ fn producers_are_known_in_the_new_directory_also_after_a_kill() {
     assert!(append(&log, &idempotent(7, 0, 0, 1)).duplicate);
     drop((dirs, log));
     assert!(append(&disks.open().get(&partition()).unwrap(), &idempotent(7, 0, 0, 1)).duplicate);
+}
+
+#[test]
+fn the_old_folder_stays_until_the_new_disk_has_confirmed_all_and_the_mark_is_gone() {
+    for (operation, end, left_in) in
+        [(Operation::SetLength, "b", 0), (Operation::Remove, names::UNUSED_COPY, 1)]
+    {
+        let disks = Disks::new(config());
+        let (dirs, log, trap) = disks.moving();
+        if dirs.dirs[1].health.file_system().is_none() {
+            dirs.dirs[1].health.open_any_file_system();
+        }
+        trap.arm(operation, end, io::ErrorKind::Other);
+        finish(&dirs);
+        assert_eq!((dirs.number_of(&log), disks.folders(&dirs)[0]), (left_in, 1));
+        assert!(dirs.describe()[1].offline.is_some());
+        assert_eq!(disks.folder(1).exists(), left_in == 1, "no stale copy keeps the name");
+    }
+}
+
+#[test]
+fn nothing_is_appended_where_the_old_folder_may_come_back() {
+    for comes_back in [true, false] {
+        let disks = Disks::new(compacted());
+        let (dirs, log, trap) = disks.moving();
+        let run =
+            CompactionRun { now: NOW, up_to: Offset(20), map_bytes: 1 << 16, pace: &|_, _| true };
+        dirs.compact(&log, &run).unwrap().expect("it is compacted");
+        let before = offsets(&log);
+        trap.arm(Operation::SyncDir, "a", io::ErrorKind::Other);
+        finish(&dirs);
+        assert!(append_next(&log).is_none() && is_unused_copy(&disks.folder(1)));
+        dirs.checkpoint(1, no_watermark).unwrap();
+        drop((dirs, log));
+        if comes_back {
+            let names = disk::list(&disks.paths[0]).unwrap();
+            let left = names.iter().find(|name| name.ends_with("-delete")).unwrap();
+            std::fs::rename(disks.paths[0].join(left), disks.folder(0)).unwrap();
+        }
+        let mut dirs = LogDirs::open(&disks.paths, &dir_options()).unwrap();
+        dirs.dirs[1].keeps_page_cache = false;
+        dirs.load(claim(&disks.config), NOW).unwrap();
+        let log = dirs.get(&partition()).unwrap();
+        assert_eq!((dirs.number_of(&log), offsets(&log)), (usize::from(!comes_back), before));
+    }
+}
+
+#[test]
+fn what_is_repaired_meanwhile_is_copied_again() {
+    let disks = Disks::new(config());
+    let (dirs, log, _) = disks.moving();
+    let first = log.read(Offset(0), 1 << 20, log.log_end_offset(), true).unwrap();
+    let batches = gofka_core::record::split(first.records.load().unwrap()).unwrap();
+    let name = names::file(Offset(0), names::LOG);
+    let good = std::fs::read(disks.folder(0).join(&name)).unwrap();
+    let mut bad = good.clone();
+    bad[65] ^= 4;
+    std::fs::write(disks.folder(0).join(&name), bad).unwrap();
+    assert_eq!(dirs.move_on(100, NOW), Some(100));
+    assert!(log.repair(&log.find_corrupt(Offset(0)).unwrap().unwrap(), &batches).unwrap());
+    finish(&dirs);
+    assert!(std::fs::read(disks.folder(1).join(&name)).unwrap() == good);
+}
+
+#[test]
+fn a_copy_does_not_stand_for_a_log_that_is_missing_and_no_new_log_takes_it_over() {
+    let disks = Disks::new(config());
+    disks.break_off();
+    std::fs::remove_dir_all(&disks.paths[0]).unwrap();
+    let dirs = LogDirs::open(&disks.paths, &dir_options()).unwrap();
+    assert!(!dirs.has_folder(&partition(), &[dirs.dirs[1].id]));
+    dirs.dirs[0].health.fail(&StorageError::Closed);
+    assert!(dirs.load(claim(&disks.config), NOW).unwrap().is_empty());
+    let log = dirs.create(&partition(), TOPIC_ID, disks.config.clone()).unwrap();
+    assert!(log.log_end_offset() == Offset(0) && !is_unused_copy(&disks.folder(1)));
+}
+
+#[test]
+fn a_copy_is_not_deleted_for_the_folder_of_another_topic_with_its_name() {
+    let disks = Disks::new(config());
+    disks.break_off();
+    let other = meta::partition_metadata(TopicId(Uuid::from_u128(987_654)));
+    std::fs::write(disks.folder(0).join(names::PARTITION_METADATA), other).unwrap();
+    let dirs = LogDirs::open(&disks.paths, &dir_options()).unwrap();
+    let claim = |_: &_, id| if id == TOPIC_ID { wants(id, &disks.config) } else { Claim::Deleted };
+    dirs.load(claim, NOW).unwrap();
+    assert!(offsets(&dirs.get(&partition()).unwrap()).into_iter().eq(0..20));
+}
+
+#[test]
+fn a_log_leaves_a_disk_that_has_no_room_for_its_epochs() {
+    let disks = Disks::new(config());
+    let (dirs, log, trap) = disks.moving();
+    log.epochs.write().dirty = true;
+    let epochs = format!("a/{}/{}.tmp", partition(), names::LEADER_EPOCHS);
+    trap.arm(Operation::Create, &epochs, io::ErrorKind::StorageFull);
+    finish(&dirs);
+    assert_eq!((dirs.number_of(&log), disks.folders(&dirs)), (1, [0, 1]));
 }

@@ -99,7 +99,7 @@ pub fn any_log(dirs: &[PathBuf]) -> Option<PathBuf> {
 
 /// Whether two folders of the same name may be of the same topic: a folder of another topic with
 /// that name is renamed later on, and a folder without a topic id may be of any topic.
-fn may_be_same(folder: &Path, other: &Path) -> bool {
+pub(super) fn may_be_same(folder: &Path, other: &Path) -> bool {
     let id = |folder| read_topic_id(folder).unwrap_or(TopicId::NONE);
     let (id, other) = (id(folder), id(other));
     id == other || id == TopicId::NONE || other == TopicId::NONE

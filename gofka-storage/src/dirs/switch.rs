@@ -10,19 +10,23 @@
 //! 4. the mark is removed, and appends go on
 //!
 //! **Invariant:** nothing was ever appended to a folder that has the mark. So a start that finds
-//! one under a log's name deletes it where another directory has the log, and else takes it.
+//! one under a log's name deletes it where another directory has the log, and else takes it. Where
+//! the third step may or may not be on the disk, the old directory goes offline and both stay.
 
 use super::checkpoints::{first_dirty, is_open, log_starts, write, write_recovery_points};
 use super::future_logs::Move;
-use super::{Dir, LogDirs};
+use super::preflight::may_be_same;
+use super::{Dir, LogDirs, is_unused_copy};
 use crate::error::StorageError;
 use crate::future_copy::Failure;
+use crate::health::DirHealth;
 use crate::log::{LoadedLog, Log, LogPlace, Writer, note_ends};
 use crate::names;
 use crate::recovery::{self, RecoveryInput};
 use crate::segment::Growth;
 use gofka_core::ids::TopicPartition;
 use gofka_core::time::{MonotonicMs, TimestampMs};
+use std::fs::File;
 use std::path::Path;
 use std::sync::Arc;
 use std::time::Duration;
@@ -42,10 +46,10 @@ impl LogDirs {
         let (log, target) = (Arc::clone(&one.log), &self.dirs[one.to]);
         let _alone = log.abort_compaction();
         self.announce(target, &log)?;
-        let _no_sync = log.syncing.lock();
         if !one.catch_up(budget)? {
             return Ok(false);
         }
+        let _no_sync = log.syncing.lock();
         let mut writer = log.writer.lock();
         log.check_usable().map_err(Failure::Source)?;
         one.copy.complete(&log, &writer)?;
@@ -55,10 +59,14 @@ impl LogDirs {
         one.copy.folder = folder;
         disk.sync_dir(target.health.path())?;
         let opened = open_copy(target, &log, &one.copy.folder, now)?;
+        target.health.confirm_sync().map_err(|error| target.health.judge_sync(error))?;
         let source = Arc::clone(&log.health);
+        // Beyond the next step, a lack of open files would take a directory offline.
+        let old_root = disk.open_dir(source.path()).map_err(Failure::Source)?;
+        let new_folder = disk.open_dir(&one.copy.folder)?;
         let left = source.path().join(names::renamed_folder(&log.partition, "delete"));
         let mut segments = log.segments.write();
-        disk.rename(&log.dir, &left).map_err(Failure::Source)?;
+        leave(&source, &old_root, &log.dir, &left)?;
         segments.iter().for_each(|segment| segment.retire());
         note_ends(&opened.segments, opened.end);
         *segments = opened.segments;
@@ -67,12 +75,9 @@ impl LogDirs {
         drop(segments);
         take_files(&mut writer, opened.writer);
         // There is no way back: a directory that fails from here on goes offline.
-        match disk.sync_dir(source.path()) {
+        match remove_mark(target, &new_folder, &log.dir) {
             Ok(()) => self.remove_later(left, &source, MonotonicMs::default()),
-            Err(error) => drop(source.fail(&error)),
-        }
-        if let Err(error) = remove_mark(target, &log.dir) {
-            target.health.fail(&error);
+            Err(error) => drop(target.health.fail(&error)),
         }
         drop(writer);
         // Who has deleted records meanwhile takes the log for the other directory's.
@@ -84,11 +89,7 @@ impl LogDirs {
 
     /// Has the checkpoints of `target` tell of a log that is about to be there.
     fn announce(&self, target: &Dir, log: &Arc<Log>) -> Result<(), Failure> {
-        {
-            // Else it is done below, and a failure is taken for the target's.
-            let _not_deleted = log.syncing.lock();
-            log.check_usable().and_then(|()| log.store_epochs(true)).map_err(Failure::Source)?;
-        }
+        log.check_usable().map_err(Failure::Source)?;
         self.forget(target, &log.partition)?;
         let mut logs = self.logs_in(target);
         logs.insert(logs.partition_point(|it| it.partition < log.partition), Arc::clone(log));
@@ -105,11 +106,12 @@ impl LogDirs {
         partition: &TopicPartition,
         folder: &Path,
     ) -> Result<bool, StorageError> {
-        if !folder.join(names::UNUSED_COPY).exists() {
+        if !is_unused_copy(folder) {
             return Ok(true);
         }
         let others = || self.online().filter(|other| !Arc::ptr_eq(&other.health, &dir.health));
-        if others().any(|other| other.health.path().join(partition.to_string()).is_dir()) {
+        let mut namesakes = others().map(|other| other.health.path().join(partition.to_string()));
+        if namesakes.any(|other| other.is_dir() && may_be_same(folder, &other)) {
             self.rename_to_delete(&dir.health, partition, folder, MonotonicMs::default())?;
             return Ok(false);
         }
@@ -122,13 +124,27 @@ impl LogDirs {
         if self.is_any_offline() {
             return Ok(false);
         }
-        remove_mark(dir, folder).map(|()| true)
+        remove_mark(dir, &dir.health.disk().open_dir(folder)?, folder).map(|()| true)
     }
 }
 
-fn remove_mark(dir: &Dir, folder: &Path) -> Result<(), StorageError> {
+/// The third step. A `folder` that there is no room to rename stays the log: were it removed in its
+/// place, a start after a crash would take what is left of it for the log.
+fn leave(source: &DirHealth, root: &File, folder: &Path, left: &Path) -> Result<(), Failure> {
+    source.disk().rename(folder, left).map_err(|error| match error {
+        StorageError::Full { .. } => Failure::Source(error),
+        _ => Failure::Undecided(source.fail(&error)),
+    })?;
+    let synced = source.disk().sync_open_dir(root, source.path());
+    let synced = synced.and_then(|()| source.confirm_sync());
+    synced.map_err(|error| Failure::Undecided(source.fail(&source.judge_sync(error))))
+}
+
+/// The fourth step; `open` is `folder`.
+fn remove_mark(dir: &Dir, open: &File, folder: &Path) -> Result<(), StorageError> {
     dir.health.disk().remove(&folder.join(names::UNUSED_COPY))?;
-    dir.health.disk().sync_dir(folder)
+    dir.health.disk().sync_open_dir(open, folder)?;
+    dir.health.confirm_sync()
 }
 
 /// Opens the copy as a start after a clean stop would.

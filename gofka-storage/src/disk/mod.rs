@@ -157,9 +157,18 @@ impl Disk {
 
     /// Waits until a folder's entries are on the disk.
     pub(crate) fn sync_dir(&self, path: &Path) -> Result<(), StorageError> {
+        self.sync_open_dir(&self.open_dir(path)?, path)
+    }
+
+    /// Opens a folder, for [`sync_open_dir`](Self::sync_open_dir).
+    pub(crate) fn open_dir(&self, path: &Path) -> Result<File, StorageError> {
+        self.open_with(OpenOptions::new().read(true), path)
+    }
+
+    /// As [`sync_dir`](Self::sync_dir), but cannot fail for a lack of open files.
+    pub(crate) fn sync_open_dir(&self, dir: &File, path: &Path) -> Result<(), StorageError> {
         self.gate(Operation::SyncDir, path)?;
-        let dir = self.open_with(OpenOptions::new().read(true), path)?;
-        sync_folder(&dir).map_err(|e| fail(path, e))
+        sync_folder(dir).map_err(|e| fail(path, e))
     }
 
     /// Renames a file or folder.
