@@ -14,19 +14,25 @@ const LABEL_BYTES_MAX: usize = 512;
 const RESERVED: [&str; 7] =
     ["name", "client_id", "client_instance_id", "job", "instance", "le", "quantile"];
 
-/// At most `room` series of the metrics that `is_wanted`, and how many others of them there were.
+/// The series of the first `room` points of the metrics that `is_wanted`, and how many of their
+/// points were dropped. One that is repeated takes room each time, for it costs as much.
 pub fn of(
     data: &[u8],
     is_wanted: &dyn Fn(&str) -> bool,
-    room: usize,
+    mut room: usize,
 ) -> Result<(Vec<PushedSeries>, u64), Malformed> {
     let (mut kept, mut dropped) = (BTreeMap::new(), 0);
     otlp::read(data, &mut |point| {
         if !is_wanted(point.name) {
             return;
         }
-        match (kept.len() < room).then(|| labels(point)).flatten() {
-            Some(labels) => drop(kept.insert(labels, (point.is_total, point.value))),
+        // OpenMetrics has no counter that is negative or no number.
+        let is_legal = !point.is_total || (0.0..f64::INFINITY).contains(&point.value);
+        match (room > 0 && is_legal).then(|| labels(point)).flatten() {
+            Some(labels) => {
+                room -= 1;
+                kept.insert(labels, (point.is_total, point.value));
+            }
             None => dropped += 1,
         }
     })?;

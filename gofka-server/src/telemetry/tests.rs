@@ -159,3 +159,20 @@ fn clients_are_bounded() {
     }
     assert_eq!(broker.telemetry.clients.lock().known.len(), CLIENTS_MAX);
 }
+
+#[test]
+fn a_point_that_is_repeated_takes_room_each_time() {
+    let (kept, dropped) = series::of(&metric("a.b", false, &[]).repeat(10), &|_| true, 3).unwrap();
+    assert_eq!((kept.len(), dropped), (1, 7));
+}
+
+#[test]
+fn a_counter_that_is_negative_or_no_number_is_dropped() {
+    for (value, is_total) in [(-1.0, true), (f64::NAN, true), (-1.0, false)] {
+        let mut data = metric("a.b", is_total, &[]);
+        let at = data.windows(8).position(|bytes| bytes == 1.5_f64.to_le_bytes()).unwrap();
+        data[at..at + 8].copy_from_slice(&f64::to_le_bytes(value));
+        let (kept, dropped) = series::of(&data, &|_| true, 3).unwrap();
+        assert_eq!((kept.is_empty(), dropped), (is_total, u64::from(is_total)));
+    }
+}
