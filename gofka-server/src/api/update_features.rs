@@ -3,7 +3,8 @@
 //! Behaviour: all updates are made or none; of a feature that is named twice the last one counts.
 //! Other than in Kafka, the feature of a type of groups is not lowered while there is such a group,
 //! or while a coordinator cannot say: a program without the feature skips its records, and would
-//! give its partitions a second owner.
+//! give its partitions a second owner. Where one is made meanwhile, those features get their levels
+//! back and the request is refused; its other updates stay.
 //!
 //! Rights: Alter on the cluster.
 //!
@@ -73,31 +74,61 @@ async fn update(context: &RequestContext, request: &UpdateFeaturesRequest) -> Re
         updates.push(update);
     }
     controller.check_features(&updates).await?;
-    for update in &updates {
-        check_groups(context, update).await?;
+    let before = controller.image().features.clone();
+    let lowered: Vec<_> = updates.iter().filter_map(|it| Lowered::of(it, &before)).collect();
+    check_groups(context, &lowered).await?;
+    if request.validate_only {
+        return Ok(());
     }
-    if !request.validate_only {
-        controller.update_features(updates.clone()).await?;
-        for update in &updates {
-            change_lines::feature_set(context, update);
-        }
+    set(context, &updates).await?;
+    let checked = check_groups(context, &lowered).await;
+    if checked.is_err() {
+        let back = |it: &Lowered<'_>| FeatureUpdate {
+            name: it.update.name.clone(),
+            level: it.from,
+            is_downgrade: false,
+        };
+        set(context, &lowered.iter().map(back).collect::<Vec<_>>()).await?;
+    }
+    checked
+}
+
+async fn set(context: &RequestContext, updates: &[FeatureUpdate]) -> Result<(), ApiError> {
+    context.broker.controller.update_features(updates.to_vec()).await?;
+    for update in updates {
+        change_lines::feature_set(context, update);
     }
     Ok(())
 }
 
-async fn check_groups(context: &RequestContext, update: &FeatureUpdate) -> Result<(), ApiError> {
-    let now = context.broker.controller.image().features.get(&update.name).copied();
-    let kind = OF_GROUPS.iter().find(|(feature, _)| *feature == update.name);
-    let Some((_, kind)) = kind.filter(|_| now.is_some_and(|now| update.level < now)) else {
-        return Ok(());
-    };
-    let why = match any_of_type(&context.broker, kind).await {
-        Ok(None) => return Ok(()),
-        Ok(Some(group)) => format!("Delete the groups of the type {kind} first, such as {group}."),
-        Err(error) => {
-            let error = ErrorCode::name(error);
-            format!("It is not known whether there are groups of the type {kind} ({error}).")
-        }
-    };
-    Err(update.refused(why))
+/// An update that lowers the feature of the groups of the type `kind`.
+struct Lowered<'a> {
+    update: &'a FeatureUpdate,
+    kind: &'static str,
+    from: i16,
+}
+
+impl<'a> Lowered<'a> {
+    fn of(update: &'a FeatureUpdate, levels: &BTreeMap<String, i16>) -> Option<Self> {
+        let (_, kind) = OF_GROUPS.into_iter().find(|(feature, _)| *feature == update.name)?;
+        let from = *levels.get(&update.name)?;
+        (update.level < from).then_some(Self { update, kind, from })
+    }
+}
+
+async fn check_groups(context: &RequestContext, lowered: &[Lowered<'_>]) -> Result<(), ApiError> {
+    for Lowered { update, kind, .. } in lowered {
+        let why = match any_of_type(&context.broker, kind).await {
+            Ok(None) => continue,
+            Ok(Some(group)) => {
+                format!("Delete the groups of the type {kind} first, such as {group}.")
+            }
+            Err(error) => {
+                let error = ErrorCode::name(error);
+                format!("It is not known whether there are groups of the type {kind} ({error}).")
+            }
+        };
+        return Err(update.refused(why));
+    }
+    Ok(())
 }
