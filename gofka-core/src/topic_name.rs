@@ -12,7 +12,8 @@ pub const SHARE_GROUP_STATE: &str = "__share_group_state";
 /// The name of the metadata log. There is no topic of this name, internal or not.
 pub const CLUSTER_METADATA: &str = "__cluster_metadata";
 
-const LENGTH_MAX: usize = 249;
+/// The most bytes that a name has.
+pub const LENGTH_MAX: usize = 249;
 
 /// Refuses names that could not be folders, with Kafka's sentence.
 pub fn check(name: &str) -> Result<(), String> {

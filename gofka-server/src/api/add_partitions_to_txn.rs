@@ -22,7 +22,7 @@ use kafka_protocol::messages::add_partitions_to_txn_response::{
 };
 use kafka_protocol::messages::{AddPartitionsToTxnRequest, AddPartitionsToTxnResponse};
 
-use super::txn_wire::{partitions, producer, transactional_id, unavailable};
+use super::txn_wire::{bounded, partitions, producer, transactional_id, unavailable};
 use super::{Api, Outcome, RequestContext, States};
 
 /// The row of the table.
@@ -113,7 +113,7 @@ fn closed_topics<'a>(
     }
     let may_write = |topic: &str| context.may(Operation::Write, ResourceType::Topic, topic);
     let topics = asked.topics.iter().map(|topic| topic.name.as_str());
-    topics.filter(|topic| is_internal(topic) || !may_write(topic)).collect()
+    topics.filter(|topic| is_internal(topic) || !may_write(topic)).map(bounded).collect()
 }
 
 /// Why nothing is added, where a partition does not exist, or is of one of the `closed` topics.

@@ -11,15 +11,15 @@
 use std::collections::BTreeMap;
 
 use gofka_core::authorizer::Operation;
-use gofka_core::ids::TopicPartition;
 use kafka_protocol::messages::alter_replica_log_dirs_response::{
     AlterReplicaLogDirPartitionResult, AlterReplicaLogDirTopicResult,
 };
-use kafka_protocol::messages::{AlterReplicaLogDirsRequest, AlterReplicaLogDirsResponse};
+use kafka_protocol::messages::{
+    AlterReplicaLogDirsRequest, AlterReplicaLogDirsResponse, TopicName,
+};
 use kafka_protocol::protocol::StrBytes;
 
 use super::txn_wire::partitions;
-use super::wire::by_topic;
 use super::{Api, Outcome, RequestContext};
 
 /// The row of the table.
@@ -27,25 +27,34 @@ pub const API: Api = Api::new::<AlterReplicaLogDirsRequest>(1, 2);
 
 /// Waits for the disks in stage one, so that the connection's next request sees the moves.
 pub async fn handle(context: &RequestContext, request: AlterReplicaLogDirsRequest) -> Outcome {
-    let mut wishes: BTreeMap<TopicPartition, StrBytes> = BTreeMap::new();
+    // By topic first: a name may be as long as the request.
+    let mut wishes: BTreeMap<&TopicName, BTreeMap<i32, &StrBytes>> = BTreeMap::new();
     for dir in &request.dirs {
-        let named = dir.topics.iter().flat_map(|topic| partitions(&topic.name, &topic.partitions));
-        wishes.extend(named.map(|partition| (partition, dir.path.clone())));
+        for topic in dir.topics.iter().filter(|topic| !topic.partitions.is_empty()) {
+            let named = topic.partitions.iter().map(|index| (*index, &dir.path));
+            wishes.entry(&topic.name).or_default().extend(named);
+        }
     }
-    let names: Vec<TopicPartition> = wishes.keys().cloned().collect();
+    let mut all = Vec::new();
+    for (topic, paths) in &wishes {
+        let indexes: Vec<i32> = paths.keys().copied().collect();
+        all.extend(partitions(topic, &indexes).zip(paths.values().map(|path| (*path).clone())));
+    }
     let codes = match context.check_on_cluster(Operation::Alter) {
-        Ok(()) => context.broker.partitions.move_logs(wishes.into_iter().collect()).await,
-        Err(code) => vec![code; names.len()],
+        Ok(()) => context.broker.partitions.move_logs(all).await,
+        Err(code) => vec![code; all.len()],
     };
     let mut told = codes.iter();
-    let results = by_topic(&names).map(|(name, indexes)| {
-        let results = indexes.into_iter().zip(&mut told).map(|(index, code)| {
+    let results = wishes.into_iter().map(|(name, paths)| {
+        let results = paths.into_keys().zip(&mut told).map(|(index, code)| {
             AlterReplicaLogDirPartitionResult::default()
                 .with_partition_index(index)
                 .with_error_code(code.code())
         });
         let results = results.collect();
-        AlterReplicaLogDirTopicResult::default().with_topic_name(name).with_partitions(results)
+        AlterReplicaLogDirTopicResult::default()
+            .with_topic_name(name.clone())
+            .with_partitions(results)
     });
     let response = AlterReplicaLogDirsResponse::default().with_results(results.collect());
     Outcome::Now(context.reply(&response).with_errors(codes))

@@ -20,9 +20,16 @@ pub(super) fn producer(id: messages::ProducerId, epoch: i16) -> ProducerIdAndEpo
     ProducerIdAndEpoch { id: ProducerId(id.0), epoch: ProducerEpoch(epoch) }
 }
 
-/// The partitions `indexes` of a topic.
+/// As much of a topic's name as tells that it is too long, where it is: a name is compared and
+/// hashed for each of its partitions. Answers name the topic as the request does.
+pub(super) fn bounded(topic: &str) -> &str {
+    let beyond = topic.char_indices().find(|(at, _)| *at > gofka_core::topic_name::LENGTH_MAX);
+    beyond.map_or(topic, |(at, _)| &topic[..at])
+}
+
+/// The partitions `indexes` of a topic, whose name is [`bounded`].
 pub(super) fn partitions(topic: &str, indexes: &[i32]) -> impl Iterator<Item = TopicPartition> {
-    let topic = gofka_core::ids::TopicName::new(topic);
+    let topic = gofka_core::ids::TopicName::new(bounded(topic));
     let name = move |index: &i32| TopicPartition {
         topic: topic.clone(),
         partition: PartitionIndex(*index),
@@ -89,6 +96,19 @@ pub(super) fn unavailable(reply: &Reply) -> ErrorCode {
         other => {
             tracing::error!(reply = ?other, "a command of transactions got another one's reply");
             ErrorCode::UnknownServerError
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_names_that_are_too_long_are_cut_and_they_stay_too_long() {
+        for (letter, count, bytes) in [("a", 249, 249), ("a", 1 << 20, 250), ("€", 1000, 252)] {
+            let name = partitions(&letter.repeat(count), &[0]).next().unwrap();
+            assert_eq!(name.topic.as_str().len(), bytes);
         }
     }
 }
