@@ -46,12 +46,15 @@ public final class Queues {
 
     /** The group has the name of the topic. */
     static KafkaShareConsumer<byte[], byte[]> consumer(Cluster c, Object... config) {
-        Map<String, Object> all = fields(config);
-        all.putAll(fields("bootstrap.servers", c.bootstrap, "group.id", c.topic,
-                "share.acknowledgement.mode", "explicit"));
-        var consumer = new KafkaShareConsumer<>(all, new ByteArrayDeserializer(),
+        String broker = c.bootstrap, group = c.topic, topic = c.topic;
+        Map<String, Object> settings = fields(config);
+        // Quoted in docs/queues.md.
+        settings.put("bootstrap.servers", broker);
+        settings.put("group.id", group);
+        settings.put("share.acknowledgement.mode", "explicit");
+        var consumer = new KafkaShareConsumer<>(settings, new ByteArrayDeserializer(),
                 new ByteArrayDeserializer());
-        consumer.subscribe(List.of(c.topic));
+        consumer.subscribe(List.of(topic));
         return consumer;
     }
 
@@ -105,16 +108,24 @@ public final class Queues {
     private static TreeSet<String> work(KafkaShareConsumer<byte[], byte[]> consumer, int count,
             Function<ConsumerRecord<byte[], byte[]>, AcknowledgeType> verdict) throws Exception {
         TreeSet<String> seen = new TreeSet<>();
-        Cluster.until(count + " deliveries", () -> {
-            for (var record : consumer.poll(Cluster.POLL)) {
-                AcknowledgeType type = verdict.apply(record);
-                consumer.acknowledge(record, type);
-                if (type != AcknowledgeType.RENEW) {
-                    seen.add(record.offset() + "#" + record.deliveryCount().get() + " " + type);
-                }
+        Function<ConsumerRecord<byte[], byte[]>, AcknowledgeType> job = record -> {
+            AcknowledgeType type = verdict.apply(record);
+            if (type != AcknowledgeType.RENEW) {
+                seen.add(record.offset() + "#" + record.deliveryCount().get() + " " + type);
             }
-            var outcomes = consumer.commitSync(Duration.ofSeconds(30)).values().stream();
-            outcomes.flatMap(Optional::stream).forEach(error -> seen.add(error.toString()));
+            return type;
+        };
+        Duration timeout = Cluster.POLL;
+        Cluster.until(count + " deliveries", () -> {
+            // Quoted in docs/queues.md.
+            for (var record : consumer.poll(timeout)) {
+                // ACCEPT, RELEASE, REJECT or RENEW.
+                AcknowledgeType outcome = job.apply(record);
+                consumer.acknowledge(record, outcome);
+            }
+            var errors = consumer.commitSync(Duration.ofSeconds(30));
+            errors.values().stream().flatMap(Optional::stream)
+                    .forEach(error -> seen.add(error.toString()));
             return seen.size() >= count;
         });
         return seen;
