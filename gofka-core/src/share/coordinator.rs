@@ -8,7 +8,7 @@
 //! **Invariant:** within a state epoch the start never goes back, and nobody writes whose leader
 //! epoch is below that of the last reader.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use super::record::BATCH_BYTES;
@@ -175,10 +175,20 @@ impl StateMachine for Shard {
 }
 
 impl Shard {
+    /// The topics of state that is older than a snapshot may be. A broker that does not know one of
+    /// them is not just behind: the topic is deleted.
+    #[must_use]
+    pub fn old_topics(&self, now: TimestampMs) -> BTreeSet<TopicId> {
+        let before = now.0.saturating_sub(self.settings.snapshot_age_max_ms);
+        let old = self.entries.iter().filter(|(_, entry)| entry.snapshot.created.0 <= before);
+        old.map(|(key, _)| key.partition.topic).collect()
+    }
+
     fn decide(&self, key: ShareKey, exists: bool, asked: Operation, now: TimestampMs) -> Decision {
         let entry = self.entries.get(&key);
         check(&key, entry, &asked)?;
-        if !exists {
+        let is_left_over = entry.is_some() && asked == Operation::Delete;
+        if !exists && !is_left_over {
             let why = "The cluster has no such partition.";
             return Err(ApiError::new(ErrorCode::UnknownTopicOrPartition, why));
         }
@@ -265,6 +275,7 @@ fn check(key: &ShareKey, entry: Option<&Entry>, asked: &Operation) -> Result<(),
         Operation::Write(it) => (Some(it.leader_epoch), Some(it.state_epoch), &it.batches),
         Operation::Delete | Operation::Summary => (None, None, &[]),
     };
+    ShareKey::check_group(key.group.as_str())?;
     if key.partition.index.0 < 0 {
         return invalid("The partition is negative.");
     }

@@ -5,8 +5,12 @@ use std::fmt;
 use base64::Engine;
 use base64::prelude::BASE64_URL_SAFE_NO_PAD;
 
+use crate::error::{ApiError, ErrorCode};
 use crate::group::{GroupId, TopicIdPartition};
 use crate::ids::{PartitionIndex, TopicId};
+
+/// Longest id of a group that the key of a record can hold.
+const GROUP_BYTES_MAX: usize = 32_000;
 
 /// A share partition. It is displayed as the key by which Kafka finds its coordinator.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
@@ -18,6 +22,14 @@ pub struct ShareKey {
 }
 
 impl ShareKey {
+    /// Refuses the id of a group that is too long to be stored.
+    pub fn check_group(group: &str) -> Result<(), ApiError> {
+        if group.len() <= GROUP_BYTES_MAX {
+            return Ok(());
+        }
+        Err(ApiError::new(ErrorCode::InvalidGroupId, "The id of the group is too long."))
+    }
+
     /// Reads `group:topic id:partition`. The group's id may hold colons itself.
     #[must_use]
     pub fn parse(text: &str) -> Option<Self> {

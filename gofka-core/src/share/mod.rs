@@ -25,6 +25,6 @@ pub use coordinator::{Command, CoordinatorSettings, Operation, Redundant, Reply,
 pub use key::ShareKey;
 pub use partition::{Acquired, LogBatch, SharePartition, Wanted, WriteNumber};
 pub use record::{ShareRecord, Snapshot, Update};
-pub use session::{Fetching, SESSION_CLOSES, SESSION_OPENS, SessionKey, ShareSessions};
+pub use session::{Fetching, Opening, SESSION_CLOSES, SESSION_OPENS, SessionKey, ShareSessions};
 pub use settings::{OffsetReset, ShareSettings};
 pub use state::{DeliveryState, ShareState, StateBatch, StateEpoch};

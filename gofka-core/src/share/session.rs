@@ -13,6 +13,13 @@ pub const SESSION_OPENS: i32 = 0;
 /// The epoch of one that closes it.
 pub const SESSION_CLOSES: i32 = -1;
 
+/// Partitions in one session.
+const PARTITIONS_MAX: usize = 50_000;
+
+/// Tells a session from the earlier and later ones of its member.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub struct Opening(u64);
+
 /// Whose a session is.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub struct SessionKey {
@@ -25,6 +32,8 @@ pub struct SessionKey {
 /// The partitions of one fetch.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Fetching {
+    /// The session that it belongs to.
+    pub opening: Opening,
     /// All of the session. Each request begins with another one, so that none is starved.
     pub partitions: Vec<TopicIdPartition>,
     /// Those that the request has added.
@@ -33,6 +42,7 @@ pub struct Fetching {
 
 #[derive(Debug)]
 struct Session {
+    opening: Opening,
     connection: u64,
     /// That of the next request.
     epoch: i32,
@@ -46,6 +56,7 @@ pub struct ShareSessions {
     sessions_max: usize,
     partitions_max: usize,
     partitions: usize,
+    last_opening: Opening,
     sessions: BTreeMap<SessionKey, Session>,
 }
 
@@ -53,7 +64,8 @@ impl ShareSessions {
     /// With room for so many sessions, and so many partitions in all of them.
     #[must_use]
     pub fn new(sessions_max: usize, partitions_max: usize) -> Self {
-        Self { sessions_max, partitions_max, partitions: 0, sessions: BTreeMap::new() }
+        let (last_opening, sessions) = (Opening::default(), BTreeMap::new());
+        Self { sessions_max, partitions_max, partitions: 0, last_opening, sessions }
     }
 
     /// Takes a fetch. One that closes the session has no partitions; [`Self::close`] follows it.
@@ -69,7 +81,9 @@ impl ShareSessions {
             if self.sessions.len() >= self.sessions_max {
                 return Err(ErrorCode::ShareSessionLimitReached);
             }
-            let session = Session { connection, epoch, fetches: 0, partitions: BTreeSet::new() };
+            self.last_opening.0 += 1;
+            let (opening, partitions) = (self.last_opening, BTreeSet::new());
+            let session = Session { opening, connection, epoch, fetches: 0, partitions };
             self.sessions.insert(key.clone(), session);
         }
         let session = next(&mut self.sessions, key, epoch)?;
@@ -82,7 +96,7 @@ impl ShareSessions {
             session.partitions.remove(id);
         }
         self.partitions += session.partitions.len();
-        if self.partitions > self.partitions_max {
+        if self.partitions > self.partitions_max || session.partitions.len() > PARTITIONS_MAX {
             self.close(key);
             return Err(ErrorCode::ShareSessionLimitReached);
         }
@@ -90,7 +104,7 @@ impl ShareSessions {
         let turn = session.fetches.checked_rem(partitions.len()).unwrap_or(0);
         partitions.rotate_left(turn);
         session.fetches = session.fetches.wrapping_add(1);
-        Ok(Fetching { partitions, added })
+        Ok(Fetching { opening: session.opening, partitions, added })
     }
 
     /// Takes a request that only acknowledges. It cannot open a session.
@@ -115,10 +129,16 @@ impl ShareSessions {
         own.map(|(key, _)| key.clone()).collect()
     }
 
-    /// Whether the member has a session.
+    /// The connection that has opened the member's session, if it has one.
     #[must_use]
-    pub fn is_open(&self, key: &SessionKey) -> bool {
-        self.sessions.contains_key(key)
+    pub fn connection_of(&self, key: &SessionKey) -> Option<u64> {
+        self.sessions.get(key).map(|session| session.connection)
+    }
+
+    /// Whether that session of the member is neither closed nor replaced.
+    #[must_use]
+    pub fn is_open(&self, key: &SessionKey, opening: Opening) -> bool {
+        self.sessions.get(key).is_some_and(|session| session.opening == opening)
     }
 
     /// Whether any member of the group has one.

@@ -15,7 +15,9 @@ use std::time::Duration;
 
 use gofka_core::error::{ApiError, ErrorCode};
 use gofka_core::group::TopicIdPartition;
-use gofka_core::share::{Fetching, SESSION_CLOSES, SESSION_OPENS, SessionKey, ShareKey, Wanted};
+use gofka_core::share::{
+    Fetching, Opening, SESSION_CLOSES, SESSION_OPENS, SessionKey, ShareKey, Wanted,
+};
 
 use super::messages::Records;
 use super::messages::share_fetch::{
@@ -36,6 +38,10 @@ pub const API: Api = Api::new::<ShareFetchRequest>(1, 2);
 /// what the grammar allows a request.
 const RECORDS_MAX: i32 = 20_000;
 
+/// Partitions in a session that are not there, or that its client may not read. With more, the
+/// session ends: if they were only taken out of it, its client would never name them again.
+const REFUSED_MAX: usize = 1_000;
+
 const MODE_BATCHES: i8 = 0;
 const MODE_RECORD_LIMIT: i8 = 1;
 
@@ -47,6 +53,7 @@ struct ShareFetch {
     context: RequestContext,
     request: ShareFetchRequest,
     session: SessionKey,
+    opening: Opening,
     /// In the order in which they get their turn.
     shares: Vec<(TopicIdPartition, Arc<LedShare>)>,
     found: Found,
@@ -92,12 +99,8 @@ fn begin(
     let (named, forgotten): (Vec<_>, Vec<_>) = (named.collect(), forgotten.collect());
     let connection = &context.connection;
     connection.share_sessions.get_or_init(|| Box::new(shares.owner(connection.id)));
-    let fetching = shares.sessions().fetch(&session, (connection.id, epoch), &named, &forgotten);
-    let Fetching { partitions, added } = fetching.inspect_err(|error| {
-        if *error == ErrorCode::ShareSessionLimitReached {
-            shares.close(&session);
-        }
-    })?;
+    let Fetching { opening, partitions, added } =
+        shares.fetch(&session, (connection.id, epoch), &named, &forgotten)?;
     let mut receipts = Receipts::new();
     if acknowledges {
         receipts =
@@ -107,7 +110,7 @@ fn begin(
         shares.close(&session);
     }
     let (context, found) = (context.clone(), Found::new());
-    let mut fetch = ShareFetch { context, request, session, shares: Vec::new(), found };
+    let mut fetch = ShareFetch { context, request, session, opening, shares: Vec::new(), found };
     fetch.open(&partitions, &added);
     Ok((fetch, receipts))
 }
@@ -135,9 +138,11 @@ impl ShareFetch {
     fn open(&mut self, partitions: &[TopicIdPartition], added: &BTreeSet<TopicIdPartition>) {
         let broker = &self.context.broker;
         let image = broker.controller.image();
+        let mut refused = 0;
         for &partition in partitions {
             let key = ShareKey { group: self.session.group.clone(), partition };
             let checked = share_wire::check_partition(&self.context, &image, partition);
+            refused += usize::from(checked.is_err());
             match checked.and_then(|()| broker.shares.open(&key)) {
                 Ok(share) => {
                     if added.contains(&partition) {
@@ -148,6 +153,9 @@ impl ShareFetch {
                 }
                 Err(error) => drop(self.found.insert(partition, Err(error))),
             }
+        }
+        if refused > REFUSED_MAX {
+            broker.shares.close(&self.session);
         }
     }
 
@@ -176,12 +184,19 @@ impl ShareFetch {
         let deadline =
             timer_now() + if may_wait { max_wait(&self.request) } else { Duration::ZERO };
         let mut waiting: Option<DelayedGuard> = None;
-        while broker.shares.sessions().is_open(&self.session) {
+        while broker.shares.sessions().is_open(&self.session, self.opening) {
             let is_last = timer_now() >= deadline || broker.stopping.is_cancelled();
             let has_news = (is_last || self.has_enough()) && self.deliver(room).await;
+            // The session may have ended while the log was read.
+            if has_news && broker.shares.release_if_closed(&self.session) {
+                self.found.retain(|_, found| found.is_err());
+                room.bytes = 0;
+            }
             if has_news || is_last {
                 return;
             }
+            // What was read has given nothing: its memory is not kept while waiting.
+            room.permit = self.context.reply_memory.permit();
             if std::mem::take(&mut room.is_unfinished) {
                 tokio::task::yield_now().await;
                 continue;

@@ -6,8 +6,9 @@ use std::pin::pin;
 use bytes::Bytes;
 use futures_util::FutureExt;
 use gofka_core::group::GroupId;
-use gofka_core::ids::{Offset, TopicPartition};
-use gofka_core::share::{Operation, StateEpoch};
+use gofka_core::ids::{Offset, ProducerEpoch, ProducerId, ProducerIdAndEpoch, TopicPartition};
+use gofka_core::record::EndTransactionMarker;
+use gofka_core::share::{Command, Operation, StateEpoch};
 use gofka_raft::NewTopic;
 use kafka_protocol::protocol::{Decodable, StrBytes};
 
@@ -18,9 +19,9 @@ use crate::api::messages::share_acknowledge::{
 use crate::api::{ApiKey, ConnectionInfo, ListenerInfo, ListenerKind};
 use crate::broker::Broker;
 use crate::config::{Inputs, Role, ServerConfig};
-use crate::net::MemoryBudget;
+use crate::net::{MemoryBudget, MemoryPermit};
 use crate::partition::testing::batch;
-use crate::partition::{AppendOptions, Partition};
+use crate::partition::{AppendOptions, Ended, Partition};
 
 const ACCEPT: i8 = 1;
 const RELEASE: i8 = 2;
@@ -118,12 +119,24 @@ impl Member {
             let (parts, _) = tokio::time::timeout(TEST_TIMEOUT, reply).await.unwrap().into_parts();
             let mut body: Bytes = parts.iter().flat_map(|it| it.in_memory().to_vec()).collect();
             let mut response = ShareFetchResponse::decode(&mut body, 2).unwrap();
+            if response.responses.is_empty() {
+                return PartitionData { error_code: response.error_code, ..Default::default() };
+            }
             response.responses.remove(0).partitions.remove(0)
         }
     }
 
     async fn fetch(&mut self) -> Vec<(i64, i64, i16)> {
         ranges(&self.send(self.next.clone()).await.await)
+    }
+
+    /// All memory for its answers: until that is dropped, its fetches stand still in their reads.
+    async fn take_memory(&self) -> [MemoryPermit; 2] {
+        let mut permits = [(); 2].map(|()| self.context.reply_memory.permit());
+        for permit in &mut permits {
+            permit.hold(1 << 20).await;
+        }
+        permits
     }
 
     async fn say(&mut self, first_offset: i64, last_offset: i64, verdict: i8) -> ErrorCode {
@@ -220,5 +233,111 @@ async fn a_leader_that_is_deposed_sends_away_who_waits_and_takes_no_acknowledgem
     world.partition.close(ErrorCode::NotLeaderOrFollower);
     assert_eq!(waiting.await.error_code, ErrorCode::NotLeaderOrFollower.code());
     assert_eq!(member.say(0, 0, ACCEPT).await, ErrorCode::NotLeaderOrFollower);
+    world.stop().await;
+}
+
+#[tokio::test]
+async fn a_fetch_that_stands_still_holds_up_no_other_member() {
+    let world = World::start("60000").await;
+    let mut stalled = world.member(1);
+    world.append(1).await;
+    stalled.fetch().await;
+    world.append(1).await;
+    let _memory = stalled.take_memory().await;
+    let mut reading = pin!(stalled.send(stalled.next.clone()).await);
+    assert_eq!(reading.as_mut().now_or_never(), None);
+    assert_eq!(world.member(2).fetch().await, [(1, 1, 1)]);
+    world.stop().await;
+}
+
+#[tokio::test]
+async fn a_member_that_connects_again_leaves_nothing_to_its_old_connection() {
+    let world = World::start("60000").await;
+    let (mut old, mut new) = (world.member(1), world.member(2));
+    new.next.member_id = old.next.member_id.clone();
+    world.append(1).await;
+    old.fetch().await;
+    let mut waiting = pin!(old.send(old.next.clone()).await);
+    assert_eq!(waiting.as_mut().now_or_never(), None);
+    let opened = new.send(new.next.clone()).await;
+    assert_eq!(ranges(&waiting.await), []);
+    assert_eq!(ranges(&opened.await), [(0, 0, 2)]);
+    world.stop().await;
+}
+
+#[tokio::test]
+async fn what_is_read_for_a_session_that_has_ended_goes_to_others() {
+    let world = World::start("60000").await;
+    let (mut gone, mut other) = (world.member(1), world.member(2));
+    for member in [&mut gone, &mut other] {
+        world.append(1).await;
+        member.fetch().await;
+    }
+    assert_eq!(gone.say(0, 0, ACCEPT).await, ErrorCode::None);
+    world.append(1).await;
+    let memory = gone.take_memory().await;
+    let mut reading = pin!(gone.send(gone.next.clone()).await);
+    assert_eq!(reading.as_mut().now_or_never(), None);
+    let closes = ShareFetchRequest { share_session_epoch: SESSION_CLOSES, ..gone.next.clone() };
+    gone.send(closes).await.await;
+    drop(memory);
+    assert_eq!(ranges(&reading.await), []);
+    assert_eq!(other.fetch().await, [(2, 2, 2)]);
+    world.stop().await;
+}
+
+#[tokio::test]
+async fn no_session_is_kept_for_a_long_id_or_for_many_unknown_partitions() {
+    let world = World::start("60000").await;
+    let mut long = world.member(1);
+    long.next.group_id = Some(StrBytes::from_string("g".repeat(32_001)).into());
+    let told = long.send(long.next.clone()).await.await;
+    assert_eq!(told.error_code, ErrorCode::InvalidGroupId.code());
+    let mut lost = world.member(2);
+    let unknown = |partition_index| AcknowledgePartition { partition_index, ..Default::default() };
+    lost.next.topics[0].partitions = (1..=REFUSED_MAX as i32 + 1).map(unknown).collect();
+    for error in [ErrorCode::UnknownTopicOrPartition, ErrorCode::ShareSessionNotFound] {
+        assert_eq!(lost.send(lost.next.clone()).await.await.error_code, error.code());
+    }
+    world.stop().await;
+}
+
+#[tokio::test]
+async fn pruning_forgets_the_state_of_topics_that_are_gone_and_no_other() {
+    let world = World::start("60000").await;
+    let (coordinator, mut now) = (world.broker.shares.coordinator(), world.broker.clock.now());
+    let gone = ShareKey { partition: partition_id(uuid::Uuid::max(), 0), ..world.key.clone() };
+    let then = now;
+    let ask = async |key: &ShareKey, operation| {
+        let command = Command::Ask { key: key.clone(), exists: true, operation };
+        coordinator.submit(&key.to_string(), then, command).reply().await.unwrap().start
+    };
+    ask(&gone, Operation::Initialize(StateEpoch(1), Offset::ZERO)).await;
+    now.wall.0 += 3_600_000;
+    drop(coordinator.submit_all(now, &Command::Prune));
+    let forgotten = async {
+        while ask(&gone, Operation::Summary).await == Offset::ZERO {
+            tokio::task::yield_now().await;
+        }
+    };
+    tokio::time::timeout(TEST_TIMEOUT, forgotten).await.unwrap();
+    assert_eq!(ask(&world.key, Operation::Summary).await, Offset::ZERO);
+    world.stop().await;
+}
+
+#[tokio::test]
+async fn a_fetch_that_has_read_only_a_marker_waits_without_memory() {
+    let world = World::start("60000").await;
+    let mut member = world.member(1);
+    world.append(1).await;
+    member.fetch().await;
+    let producer = ProducerIdAndEpoch { id: ProducerId(7), epoch: ProducerEpoch(0) };
+    let marker = EndTransactionMarker { commits: true, coordinator_epoch: 0 };
+    let ended = Ended { producer, marker, number: -1, raises_epoch: false };
+    let at = world.partition.append_marker(&ended, None, member.context.now.wall).unwrap();
+    world.partition.committed(at.commit_offset(), at.epoch).await.unwrap();
+    let mut waiting = pin!(member.send(member.next.clone()).await);
+    assert_eq!(waiting.as_mut().now_or_never(), None);
+    assert_eq!(member.context.reply_memory.available_bytes(), 1 << 20);
     world.stop().await;
 }

@@ -22,7 +22,8 @@ pub(super) fn decide(
     group: &str,
     mut asked: ByPartition<Result<Operation, ApiError>>,
 ) -> BoxFuture<'static, ByPartition<Reply>> {
-    let allowed = permission::on_cluster(context, Right::ClusterAction);
+    let allowed = permission::on_cluster(context, Right::ClusterAction)
+        .and_then(|()| ShareKey::check_group(group));
     if allowed.is_ok() && (group.is_empty() || asked.iter().any(|(_, its)| its.is_empty())) {
         asked.clear();
     }

@@ -9,7 +9,7 @@ use gofka_core::group::{
     Assignment, Command, Reply as GroupReply, ShareCommand, ShareReply, TopicIdPartition,
 };
 use gofka_core::ids::{Offset, PartitionIndex, TopicId};
-use gofka_core::share::{Acknowledgement, SessionKey};
+use gofka_core::share::{Acknowledgement, SessionKey, ShareKey};
 use gofka_raft::{MetadataImage, SHARE_FEATURE};
 use kafka_protocol::messages::GroupId;
 use kafka_protocol::protocol::StrBytes;
@@ -44,14 +44,15 @@ fn check_feature(context: &RequestContext) -> Result<(), ApiError> {
     Err(ApiError::new(ErrorCode::UnsupportedVersion, why))
 }
 
-/// Refuses, too, a client that may not do `operation` with the group.
+/// Refuses, too, a client that may not do `operation` with the group, and an id that is too long.
 pub(super) fn check_group(
     context: &RequestContext,
     operation: Operation,
     group: &str,
 ) -> Result<(), ApiError> {
     check_feature(context)?;
-    context.check(operation, ResourceType::Group, group).map_err(permission::denied)
+    context.check(operation, ResourceType::Group, group).map_err(permission::denied)?;
+    ShareKey::check_group(group)
 }
 
 /// Has the coordinator of `group` decide.
@@ -107,7 +108,7 @@ pub(super) fn session_key(
     check_feature(context)?;
     let group =
         group.ok_or_else(|| ApiError::new(ErrorCode::InvalidRequest, "There is no group."))?;
-    context.check(Operation::Read, ResourceType::Group, group).map_err(permission::denied)?;
+    check_group(context, Operation::Read, group)?;
     let member = member.cloned().unwrap_or_default();
     check_member(&member)?;
     Ok(SessionKey { group: group_id(group), member: member_id(&member) })

@@ -117,6 +117,15 @@ impl Keeper<'_> {
             // Else the next leader would choose again, and skip what has come since.
             self.ask(Operation::Write(state.clone())).await?;
         }
+        let known = state.batches.last().map_or(state.start, |batch| batch.last.plus(1));
+        let end = self.share.partition.log().log_end_offset();
+        if known > end {
+            let share_partition = &self.share.key;
+            tracing::warn!(
+                %share_partition, %known, %end,
+                "a share group is beyond the end of the log, and may skip new records: reset it"
+            );
+        }
         self.kept = (state.state_epoch, state.start);
         let mut shared = self.share.state.lock();
         shared.machine = Some(SharePartition::new(&state, settings));

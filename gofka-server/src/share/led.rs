@@ -5,6 +5,7 @@
 //! await.
 
 use std::sync::Arc;
+use std::sync::atomic::AtomicUsize;
 
 use gofka_core::error::{ApiError, ErrorCode};
 use gofka_core::group::MemberId;
@@ -27,8 +28,10 @@ pub struct LedShare {
     /// The keeper has something to look at.
     pub(super) work: Notify,
     /// Held from the choice of an offset until its records are locked, so that no two members read
-    /// the same ones. It has the bytes that an offset took in the last read.
-    pub(super) reading: tokio::sync::Mutex<usize>,
+    /// the same ones. That only saves work: nothing is locked twice without it.
+    pub(super) reading: tokio::sync::Mutex<()>,
+    /// The bytes that an offset took in the last read.
+    pub(super) offset_bytes: AtomicUsize,
 }
 
 #[derive(Debug, Default)]
@@ -64,7 +67,8 @@ impl LedShare {
             clock,
             state: Mutex::default(),
             work: Notify::new(),
-            reading: tokio::sync::Mutex::new(0),
+            reading: tokio::sync::Mutex::default(),
+            offset_bytes: AtomicUsize::new(0),
         }
     }
 

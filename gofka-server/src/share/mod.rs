@@ -14,7 +14,9 @@ use std::sync::Arc;
 use gofka_core::error::{ApiError, ErrorCode};
 use gofka_core::group::{GroupId, TopicIdPartition};
 use gofka_core::ids::{LeaderEpoch, PartitionIndex, TopicId};
-use gofka_core::share::{Acknowledgement, SessionKey, ShareKey, ShareSessions, ShareSettings};
+use gofka_core::share::{
+    Acknowledgement, Fetching, SESSION_OPENS, SessionKey, ShareKey, ShareSessions, ShareSettings,
+};
 use gofka_raft::ConfigResource;
 use parking_lot::{MappedMutexGuard, Mutex, MutexGuard};
 use tokio_util::sync::CancellationToken;
@@ -89,6 +91,37 @@ impl Shares {
     /// What `connection` has to keep once it opens a session.
     pub fn owner(&self, connection: u64) -> SessionOwner {
         SessionOwner { shares: self.clone(), connection }
+    }
+
+    /// Takes a fetch into its session. A member that opens one on another connection has lost the
+    /// last, and with it its records.
+    pub fn fetch(
+        &self,
+        session: &SessionKey,
+        (connection, epoch): (u64, i32),
+        named: &[TopicIdPartition],
+        forgotten: &[TopicIdPartition],
+    ) -> Result<Fetching, ErrorCode> {
+        let mut table = self.inner.table.lock();
+        let has_moved = table.sessions.connection_of(session).is_some_and(|it| it != connection);
+        if epoch == SESSION_OPENS && has_moved {
+            table.close(session);
+        }
+        let fetching = table.sessions.fetch(session, (connection, epoch), named, forgotten);
+        if matches!(fetching, Err(ErrorCode::ShareSessionLimitReached)) {
+            table.close(session);
+        }
+        fetching
+    }
+
+    /// Takes back what a member has that is without a session; false where it has one.
+    pub fn release_if_closed(&self, session: &SessionKey) -> bool {
+        let mut table = self.inner.table.lock();
+        let is_closed = table.sessions.connection_of(session).is_none();
+        if is_closed {
+            table.close(session);
+        }
+        is_closed
     }
 
     /// Ends a session. What its member has is delivered to others.

@@ -7,6 +7,7 @@
 use std::collections::HashSet;
 use std::ops::Range;
 use std::sync::Arc;
+use std::sync::atomic::Ordering::Relaxed;
 use std::time::Duration;
 
 use bytes::Bytes;
@@ -27,6 +28,9 @@ const READ_BYTES_MAX: usize = 8 << 20;
 const READ_BYTES_FIRST: usize = 1 << 20;
 /// How long a read waits for memory.
 const MEMORY_WAIT_MAX: Duration = Duration::from_secs(5);
+/// How long a read waits for that of another member, which stands still while its client takes no
+/// answers.
+const TURN_WAIT_MAX: Duration = Duration::from_millis(50);
 /// Reads in one call that find nothing but what no consumer gets.
 const READS_MAX: usize = 16;
 
@@ -110,8 +114,9 @@ impl LedShare {
         if self.next_read(0)?.is_none() || wanted.records <= 0 {
             return Ok(Delivery::default());
         }
-        let mut offset_bytes = self.reading.lock().await;
+        let _turn = tokio::time::timeout(TURN_WAIT_MAX, self.reading.lock()).await;
         for _ in 0..READS_MAX {
+            let offset_bytes = self.offset_bytes.load(Relaxed);
             let likely = offset_bytes.saturating_mul(usize::try_from(wanted.records).unwrap_or(0));
             let size = if likely == 0 { READ_BYTES_FIRST } else { likely.saturating_mul(5) / 4 };
             let left = room.bytes_max.saturating_sub(room.bytes);
@@ -132,7 +137,7 @@ impl LedShare {
                 return Ok(Delivery::default());
             }
             let offsets = batches.iter().map(|it| (it.offsets.end.0 - it.offsets.start.0) as usize);
-            *offset_bytes = bytes.len().div_ceil(offsets.sum::<usize>().max(1));
+            self.offset_bytes.store(bytes.len().div_ceil(offsets.sum::<usize>().max(1)), Relaxed);
             // Who has lost the lead meanwhile may have read what is cut off by now.
             self.check_leader()?;
             let now = self.clock.monotonic();

@@ -99,6 +99,7 @@ impl Shard {
         } else if beat.epoch == Generation::JOIN && names.clone().next().is_none() {
             "A member that joins has to name its topics."
         } else if texts.iter().any(|text| text.len() > TEXT_BYTES_MAX)
+            || names.clone().any(|bytes| bytes > TEXT_BYTES_MAX)
             || names.sum::<usize>() + 4 * TEXT_BYTES_MAX > self.settings.record_bytes_max
         {
             "What the member says of itself is too long to be stored."

@@ -233,3 +233,22 @@ fn a_topic_that_was_half_forgotten_or_deleted_is_set_up_anew() {
         assert!(matches!(world.asked[..], [(_, Operation::Initialize(..)), _]));
     }
 }
+
+#[test]
+fn a_topic_whose_name_no_record_could_hold_is_refused() {
+    let mut world = World::new();
+    let heartbeat = ShareHeartbeat {
+        member: MemberId::new("a"),
+        epoch: Generation::JOIN,
+        rack: None,
+        topics: Some([TopicName::new(&"t".repeat(32_768))].into()),
+        client_id: "client".into(),
+        client_host: "/host".into(),
+        cluster: Arc::new(world.cluster.clone()),
+    };
+    let Some(Reply::Share(Err(error))) = world.ask(ShareCommand::Heartbeat(heartbeat.into()))
+    else {
+        panic!("it is taken");
+    };
+    assert_eq!(error.code, ErrorCode::InvalidRequest);
+}

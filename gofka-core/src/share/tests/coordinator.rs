@@ -99,3 +99,25 @@ fn the_log_is_cut_before_the_last_snapshots_and_an_idle_one_does_not_grow() {
     assert!(coordinator.command(Command::Forget(vec![id(0).topic])).0.is_ok());
     assert_eq!(coordinator.prune_and_restart(), Offset(11));
 }
+
+#[test]
+fn a_group_whose_id_no_record_could_hold_is_refused() {
+    let mut coordinator = Coordinator::new();
+    let mut initialize = |bytes| {
+        let key = ShareKey { group: GroupId::new(&"g".repeat(bytes)), partition: id(0) };
+        let operation = Operation::Initialize(StateEpoch(1), Offset::NONE);
+        let (reply, _) = coordinator.command(Command::Ask { key, exists: true, operation });
+        reply.err().map(|error| error.code)
+    };
+    assert_eq!([initialize(32_000), initialize(32_768)], [None, Some(ErrorCode::InvalidGroupId)]);
+}
+
+#[test]
+fn the_state_of_a_topic_that_is_gone_can_be_deleted() {
+    let mut coordinator = initialized();
+    let old = |it: &Coordinator, now| it.shard.old_topics(TimestampMs(now)).len();
+    assert_eq!([old(&coordinator, 999), old(&coordinator, 1_000)], [0, 1]);
+    let delete = Command::Ask { key: key(0), exists: false, operation: Operation::Delete };
+    assert!(coordinator.command(delete).0.is_ok());
+    assert_eq!(coordinator.log.last(), Some(&ShareRecord::Snapshot(key(0), None)));
+}

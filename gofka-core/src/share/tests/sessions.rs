@@ -24,7 +24,8 @@ fn partitions_are_added_and_forgotten_and_take_turns() {
     let (mut sessions, a) = (ShareSessions::new(9, 9), member("a"));
     sessions.fetch(&a, (7, 0), &[id(0), id(1)], &[]).expect("there is room");
     let fetching = sessions.fetch(&a, (7, 1), &[id(1), id(2)], &[id(0)]);
-    assert_eq!(fetching, Ok(Fetching { partitions: vec![id(2), id(1)], added: [id(2)].into() }));
+    let Fetching { partitions, added, .. } = fetching.expect("it is its turn");
+    assert_eq!((partitions, added), (vec![id(2), id(1)], [id(2)].into()));
 }
 
 #[test]
@@ -36,4 +37,14 @@ fn sessions_and_their_partitions_have_limits() {
     };
     let opened = [open("a", 2), open("b", 2), open("b", 1), open("c", 0), open("a", 2)];
     assert_eq!(opened, [true, false, true, false, true]);
+}
+
+#[test]
+fn one_session_cannot_take_the_room_of_all() {
+    let (mut sessions, a) = (ShareSessions::new(9, usize::MAX), member("a"));
+    let named: Vec<_> = (0..50_000).map(id).collect();
+    assert!(sessions.fetch(&a, (7, 0), &named, &[]).is_ok());
+    let refused = sessions.fetch(&a, (7, 1), &[id(50_000)], &[]);
+    assert_eq!(refused, Err(ErrorCode::ShareSessionLimitReached));
+    assert_eq!(sessions.connection_of(&a), None);
 }

@@ -16,7 +16,7 @@ use crate::coordinator::shard::ShardRuntime;
 
 /// Share partitions that are asked about at a time.
 const AT_ONCE: usize = 64;
-/// How soon a job ends after its group has gone to another coordinator.
+/// How soon a job ends after its group may have gone to another coordinator.
 const LOOK_INTERVAL: Duration = Duration::from_millis(50);
 
 impl ShareCoordinator {
@@ -54,13 +54,14 @@ impl ShareCoordinator {
         }
         // What comes late might undo what the next coordinator does.
         let deposed = async {
-            while !shard.is_stopped() {
+            while !shard.is_stopped() && !shard.partition().may_be_outdated() {
                 tokio::time::sleep(LOOK_INTERVAL).await;
             }
         };
         let replies = tokio::select! {
             biased;
-            () = deposed => return,
+            // Where it still leads, it is loaded again, without the job.
+            () = deposed => return shard.fail(ErrorCode::NotLeaderOrFollower),
             replies = self.ask_all(&group, operations.clone()) => replies,
         };
         let mut failures = Failures::new();

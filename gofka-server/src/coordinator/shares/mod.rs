@@ -20,7 +20,7 @@ use gofka_core::share::{
     Command, CoordinatorSettings, Operation, Redundant, Reply, Shard, ShareKey,
 };
 use gofka_core::time::Now;
-use gofka_raft::MetadataImage;
+use gofka_raft::{Controller, MetadataImage};
 use parking_lot::Mutex;
 use tokio::sync::Semaphore;
 
@@ -45,9 +45,10 @@ const CALLS_MAX: usize = 6;
 /// The share partitions whose state this broker keeps.
 pub type ShareCoordinator = Coordinator<Shard>;
 
-/// The ways to the share coordinators of other brokers.
+/// The ways to the controller, and to the share coordinators of other brokers.
 #[derive(Debug)]
 pub struct Remotes {
+    controller: Controller,
     links: Arc<dyn Links>,
     calls: Mutex<BTreeMap<NodeId, Arc<Semaphore>>>,
 }
@@ -63,8 +64,9 @@ impl CoordinatorType for Shard {
         settings::limits(layers, record_bytes_max)
     }
 
-    fn report(shard: &Arc<ShardRuntime<Self>>, _now: Now, events: Vec<Redundant>, decided: Offset) {
+    fn report(shard: &Arc<ShardRuntime<Self>>, now: Now, events: Vec<Redundant>, decided: Offset) {
         for Redundant(before) in events {
+            shard.spawn(forget_deleted(shard.clone(), now));
             if before > shard.partition().log().log_start_offset() {
                 shard.spawn(prune(shard.clone(), before, decided));
             }
@@ -77,6 +79,17 @@ impl CoordinatorType for Shard {
 
     fn forget(topics: DeletedTopics) -> Option<Command> {
         Some(Command::Forget(topics.into_iter().map(|(_, id)| id).collect()))
+    }
+}
+
+/// Forgets the topics that were deleted while no shard was there to hear of it.
+async fn forget_deleted(shard: Arc<ShardRuntime<Shard>>, now: Now) {
+    let topics = shard.look(|shard| shard.old_topics(now.wall)).unwrap_or_default();
+    let image = shard.reporter().controller.image();
+    let gone: Vec<_> = topics.into_iter().filter(|id| image.topic_by_id(*id).is_none()).collect();
+    if !gone.is_empty() {
+        // Where that fails, the next time finds them again.
+        drop(shard.submit(now, Command::Forget(gone)).reply().await);
     }
 }
 
@@ -104,7 +117,8 @@ impl ShareCoordinator {
         links: Arc<dyn Links>,
         image: &Arc<MetadataImage>,
     ) -> Self {
-        Self::start(options, Remotes { links, calls: Mutex::default() }, image)
+        let controller = options.controller.clone();
+        Self::start(options, Remotes { controller, links, calls: Mutex::default() }, image)
     }
 
     /// Decides `operation`, if this broker is the coordinator of `key`.
@@ -151,7 +165,7 @@ impl ShareCoordinator {
         if node == self.inner.options.node {
             return self.decide(key.clone(), operation.clone()).reply().await;
         }
-        let Remotes { links, calls } = self.reporter();
+        let Remotes { links, calls, .. } = self.reporter();
         let new = || Arc::new(Semaphore::new(CALLS_MAX));
         let calls = calls.lock().entry(node).or_insert_with(new).clone();
         let _call = calls.acquire().await;
