@@ -29,8 +29,9 @@ const ELSEWHERE: [(&str, &str); 6] = [
 ];
 
 /// The classes of Apache Kafka's tools, by the names of their scripts.
-const TOOLS: [(&str, &str); 10] = [
+const TOOLS: [(&str, &str); 11] = [
     ("kafka-acls.sh", "AclCommand"),
+    ("kafka-client-metrics.sh", "ClientMetricsCommand"),
     ("kafka-cluster.sh", "ClusterTool"),
     ("kafka-configs.sh", "ConfigCommand"),
     ("kafka-features.sh", "FeatureCommand"),
