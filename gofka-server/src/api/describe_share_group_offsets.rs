@@ -46,7 +46,9 @@ pub async fn handle(
             }
             response.groups.push(group);
         }
-        context.reply(&response).with_errors(response.groups.iter().map(|it| it.error_code.into()))
+        context
+            .reply_large(&response)
+            .with_errors(response.groups.iter().map(|it| it.error_code.into()))
     })
 }
 

@@ -22,7 +22,7 @@ use kafka_protocol::messages::GroupId;
 use kafka_protocol::protocol::StrBytes;
 
 use super::budget::AnswerBudget;
-use super::group_wire::{group_id, member_id, same_for_all, text, unavailable};
+use super::group_wire::{group_id, member_id, same_for_all, unavailable};
 use super::messages::offset_fetch::{
     OffsetFetchRequest, OffsetFetchResponse, RequestTopic, ResponseGroup, ResponsePartition,
     ResponseTopic,
@@ -194,7 +194,7 @@ fn answer_groups(
             codes.push(error);
             response.groups.push(ResponseGroup { group_id, topics, error_code: error.code() });
         }
-        context.reply(&response).with_errors(codes)
+        context.reply_large(&response).with_errors(codes)
     })
 }
 
@@ -214,7 +214,7 @@ fn answer_one(
         let topics = answered(naming, topics, &mut codes);
         let response =
             OffsetFetchResponse { topics, error_code: error.code(), ..Default::default() };
-        context.reply(&response).with_errors(codes)
+        context.reply_large(&response).with_errors(codes)
     })
 }
 
@@ -237,7 +237,7 @@ fn partition(index: PartitionIndex, told: Told) -> ResponsePartition {
     let none = |error| (Offset::NONE, LeaderEpoch::NONE, StrBytes::default(), error);
     let (offset, epoch, metadata, error) = match told {
         Ok(FetchedOffset::Committed(it)) => {
-            (it.offset, it.leader_epoch, text(&it.metadata), ErrorCode::None)
+            (it.offset, it.leader_epoch, StrBytes::from_string(it.metadata), ErrorCode::None)
         }
         Ok(FetchedOffset::None) => none(ErrorCode::None),
         Ok(FetchedOffset::Unstable) => none(ErrorCode::UnstableOffsetCommit),

@@ -125,8 +125,14 @@ impl Reply {
     /// connection is closed, since the client could not tell what happened.
     pub fn encode<R: Encodable + HeaderVersion>(key: ApiKey, version: i16, response: &R) -> Self {
         let mut buffer = BytesMut::with_capacity(ENCODED_BYTES);
-        match response.encode(&mut buffer, version) {
-            Ok(()) => Self::parts(vec![buffer.freeze()]),
+        let outcome = response.encode(&mut buffer, version);
+        Self::encoded(key, version, outcome.map(|()| buffer.freeze()))
+    }
+
+    /// As [`Reply::encode`], for what has been encoded already.
+    pub(super) fn encoded(key: ApiKey, version: i16, body: anyhow::Result<Bytes>) -> Self {
+        match body {
+            Ok(body) => Self::parts([body]),
             Err(error) => {
                 tracing::error!(api = ?key, version, %error, "an answer could not be encoded");
                 Self::close()

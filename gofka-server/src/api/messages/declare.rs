@@ -105,12 +105,12 @@ macro_rules! body {
 
             impl Encodable for $name {
                 fn encode<B: ByteBufMut>(&self, out: &mut B, version: i16) -> anyhow::Result<()> {
-                    out.put_slice(&field::encode(self, version, Self::VERSIONS, $flexible)?);
+                    out.put_slice(&self.encoded(version)?);
                     Ok(())
                 }
 
                 fn compute_size(&self, version: i16) -> anyhow::Result<usize> {
-                    Ok(field::encode(self, version, Self::VERSIONS, $flexible)?.len())
+                    Ok(self.encoded(version)?.len())
                 }
             }
 

@@ -7,7 +7,7 @@
 use anyhow::{bail, ensure};
 use bytes::{Buf, BufMut, Bytes, BytesMut};
 use kafka_protocol::messages::{BrokerId, GroupId, ProducerId, TopicName, TransactionalId};
-use kafka_protocol::protocol::{StrBytes, VersionRange};
+use kafka_protocol::protocol::{Message, StrBytes, VersionRange};
 use uuid::Uuid;
 
 use crate::api::Part;
@@ -54,9 +54,14 @@ impl<T: Field> Written for T {
 }
 
 /// A request or a response.
-pub trait Body: Field {
+pub trait Body: Field + Message {
     /// The first version with compact lengths and tagged fields.
     const FLEXIBLE_FROM: i16;
+
+    /// The whole message, in the buffer that it was written to.
+    fn encoded(&self, version: i16) -> anyhow::Result<Bytes> {
+        encode(self, version, Self::VERSIONS, Self::FLEXIBLE_FROM)
+    }
 
     /// The message in pieces, of which its [`Records`] are some.
     fn parts(&self, version: i16) -> Vec<Part> {
