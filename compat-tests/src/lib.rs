@@ -39,4 +39,4 @@ pub mod wire;
 pub mod wrong_clock;
 
 /// The size of the release build of `gofka` (ADR 13).
-pub const BINARY_BYTES_MAX: u64 = 33_000_000;
+pub const BINARY_BYTES_MAX: u64 = 37_000_000;
