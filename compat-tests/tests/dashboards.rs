@@ -194,8 +194,9 @@ fn add_tls(node: &mut Broker) {
     node.set("ssl.keystore.location", &key.display().to_string());
 }
 
-/// A producer, a group that keeps up, and one that has read ten records and left.
-fn load(node: &Broker, dir: &Path) -> [Process; 3] {
+/// A producer, a group that keeps up, one that has read ten records and left, and a share group.
+fn load(node: &Broker, dir: &Path) -> [Process; 4] {
+    Tool::Go.ensure();
     let mut client = Client::connect(node.address());
     assert_eq!(client.create(TOPIC, PARTITIONS, &[]), NONE);
     assert_ne!(client.create(TOPIC, PARTITIONS, &[]), NONE, "errors are shown, too");
@@ -211,7 +212,9 @@ fn load(node: &Broker, dir: &Path) -> [Process; 3] {
         kcat.args(arguments).args(["-G", name, TOPIC]);
         kcat
     };
-    [producer, group("readers", &[]), group("late", &["-c", "10"])].map(|mut command| {
+    let mut workers = Command::new(setup::go_bench());
+    workers.args(["workers", "--bootstrap", &bootstrap, "--topic", TOPIC]);
+    [producer, group("readers", &[]), group("late", &["-c", "10"]), workers].map(|mut command| {
         command.stdin(Stdio::null()).stdout(Stdio::null()).stderr(Stdio::null());
         Process::spawn(&mut command, None).expect("it is installed")
     })

@@ -65,11 +65,14 @@ impl Load {
     }
 
     /// Each record was dealt with, and none came again after its member heard that this holds.
+    /// None came before it was due, and each that was rejected has its dead letter.
     fn finish(mut self) {
         drop(self.process.child().stdin.take());
         let seen: Value = serde_json::from_str(&self.line()).expect("it is JSON");
-        assert_eq!((&seen["lost"], &seen["resurrected"]), (&json!([]), &json!([])), "{seen}");
-        assert!(seen["released"].as_u64() > Some(0), "{seen}");
+        for fault in ["lost", "resurrected", "early", "without_letter"] {
+            assert_eq!(seen[fault], json!([]), "{fault}: {seen}");
+        }
+        assert!(seen["released"].as_u64().min(seen["rejected"].as_u64()) > Some(0), "{seen}");
     }
 }
 
@@ -89,6 +92,9 @@ fn the_share_consumer_and_the_tools_see_what_they_see_on_kafka() {
     let found = differences(("Kafka", &kafka), ("Gofka", &gofka));
     assert!(found.is_empty(), "{}\n{gofka:#}", found.join("\n"));
     assert_eq!(gofka["delivered"].as_array().map(Vec::len), Some(9), "{gofka:#}");
+    for letters in ["letters-false", "letters-true"] {
+        assert_eq!(gofka[letters].as_array().map(Vec::len), Some(2), "{gofka:#}");
+    }
 }
 
 #[test]

@@ -170,6 +170,27 @@ tests:
               summary: stuck is 30m 0s behind in orders.
               runbook: docs/operations/alerts.md#gofkagroupbehind
 
+  - name: a group whose dead letters are written, and one whose are not
+    interval: 1m
+    input_series:
+      - series: gofka_share_records_archiving{job="gofka",group="busy",topic="mails",partition="0"}
+        values: "3x20"
+      - series: gofka_share_records_given_up_total{job="gofka",group="busy",topic="mails",partition="0"}
+        values: "0+50x20"
+      - series: gofka_share_records_archiving{job="gofka",group="stuck",topic="mails",partition="0"}
+        values: "0x9 2x10"
+      - series: gofka_share_records_given_up_total{job="gofka",group="stuck",topic="mails",partition="0"}
+        values: "7x20"
+    alert_rule_test:
+      - {alertname: GofkaDeadLettersStuck, eval_time: 12m}
+      - alertname: GofkaDeadLettersStuck
+        eval_time: 18m
+        exp_alerts:
+          - exp_labels: {severity: warning, job: gofka, group: stuck, topic: mails}
+            exp_annotations:
+              summary: stuck cannot write 2 dead letters about mails.
+              runbook: docs/operations/alerts.md#gofkadeadlettersstuck
+
   - name: a transaction that ends late, and two that do not end
     interval: 1m
     input_series:

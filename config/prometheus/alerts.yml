@@ -85,6 +85,17 @@ groups:
           summary: "{{ $labels.group }} is {{ $value | humanizeDuration }} behind in {{ $labels.topic }}."
           runbook: docs/operations/alerts.md#gofkagroupbehind
 
+      # The second part spares a group that gives up all the time, and whose letters are written.
+      - alert: GofkaDeadLettersStuck
+        expr: >-
+          sum by (job, group, topic) (gofka_share_records_archiving > 0
+          unless increase(gofka_share_records_given_up_total[5m]) > 0)
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.group }} cannot write {{ $value }} dead letters about {{ $labels.topic }}."
+          runbook: docs/operations/alerts.md#gofkadeadlettersstuck
+
       - alert: GofkaTransactionHangs
         expr: sum by (job) (gofka_partitions_with_late_transactions) > 0
         for: 5m

@@ -28,6 +28,37 @@ pub const VERSIONS: i32 = 7_004;
 /// field. The answer is a [`crate::security::SecurityStatus`], or why the request is refused.
 pub const SECURITY: i32 = 7_005;
 
+/// In DescribeShareGroupOffsets, sent to the leader of the partitions that it names: an array of
+/// [`ShareCounts`], in the place of the groups.
+pub const SHARE_COUNTS: i32 = 7_006;
+
+/// In each batch of share state, in the log and between brokers: when its records are due, as 8
+/// bytes of ms since 1970.
+pub const DUE: i32 = 7_007;
+
+/// In the state of a share partition, in the log and between brokers: how many records were given
+/// up, as 8 bytes.
+pub const GIVEN_UP: i32 = 7_008;
+
+/// How many records of one partition fare how in a share group.
+#[derive(Debug, PartialEq, Eq, serde::Serialize, serde::Deserialize)]
+pub struct ShareCounts {
+    /// The group.
+    pub group: String,
+    /// The topic.
+    pub topic: String,
+    /// The partition of it.
+    pub partition: i32,
+    /// Members have them.
+    pub locked: i64,
+    /// They are not due yet.
+    pub waiting: i64,
+    /// They are given up once their dead letters are written.
+    pub archiving: i64,
+    /// All that were given up since the group began, or was reset.
+    pub given_up: i64,
+}
+
 /// What only a node itself can tell of how it does.
 #[derive(Debug, serde::Serialize, serde::Deserialize)]
 pub struct NodeFacts {

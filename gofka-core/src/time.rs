@@ -3,7 +3,7 @@
 //! Values only; reading a clock belongs to `clock.rs` of the crates that run.
 
 use std::fmt;
-use std::time::Duration;
+use std::time::{Duration, UNIX_EPOCH};
 
 use serde::{Deserialize, Serialize};
 
@@ -16,6 +16,26 @@ pub struct TimestampMs(pub i64);
 impl TimestampMs {
     /// "No timestamp" as Kafka writes it.
     pub const NONE: Self = Self(-1);
+
+    /// Reads a time of RFC 3339, or its date alone. Without a zone it is UTC.
+    #[must_use]
+    pub fn parse(text: &str) -> Option<Self> {
+        let (time, ahead_ms) = without_zone(text).unwrap_or((text, 0));
+        let time =
+            if time.len() == "2026-01-31".len() { &format!("{time}T00:00:00") } else { time };
+        let since = humantime::parse_rfc3339_weak(time).ok()?.duration_since(UNIX_EPOCH).ok()?;
+        Some(Self((i64::try_from(since.as_millis()).ok()? - ahead_ms).max(0)))
+    }
+}
+
+/// Splits a time such as `12:00:00+02:00` into the time without its zone, and how many ms the zone
+/// is ahead of UTC.
+fn without_zone(text: &str) -> Option<(&str, i64)> {
+    let (time, zone) = text.split_at_checked(text.len().checked_sub("+00:00".len())?)?;
+    let (hours, minutes) = zone.strip_prefix(['+', '-'])?.split_once(':')?;
+    let minutes = hours.parse::<i64>().ok()? * 60 + minutes.parse::<i64>().ok()?;
+    let ahead_ms = minutes * 60_000;
+    Some((time, if zone.starts_with('-') { -ahead_ms } else { ahead_ms }))
 }
 
 impl fmt::Display for TimestampMs {

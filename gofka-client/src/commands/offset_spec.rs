@@ -4,7 +4,6 @@
 //! console; `offsets.rs` asks brokers for the offset in each partition.
 
 use std::str::FromStr;
-use std::time::{SystemTime, UNIX_EPOCH};
 
 use gofka_core::time::TimestampMs;
 
@@ -62,24 +61,9 @@ impl FromStr for OffsetSpec {
         if let Ok(age) = humantime::parse_duration(text) {
             return Ok(Self::Ago(ms(age)));
         }
-        let wrong = || format!("it may be {OFFSET_SPECS}");
-        let (time, ahead_ms) = without_zone(text).unwrap_or((text, 0));
-        let time =
-            if time.len() == "2026-01-31".len() { &format!("{time}T00:00:00") } else { time };
-        let time: SystemTime = humantime::parse_rfc3339_weak(time).map_err(|_| wrong())?;
-        let since = time.duration_since(UNIX_EPOCH).map_err(|_| wrong())?;
-        Ok(Self::Since((ms(since) - ahead_ms).max(0)))
+        let time = TimestampMs::parse(text).ok_or_else(|| format!("it may be {OFFSET_SPECS}"))?;
+        Ok(Self::Since(time.0))
     }
-}
-
-/// Splits a time such as `12:00:00+02:00` into the time without its zone, and how many ms the zone
-/// is ahead of UTC.
-fn without_zone(text: &str) -> Option<(&str, i64)> {
-    let (time, zone) = text.split_at_checked(text.len().checked_sub("+00:00".len())?)?;
-    let (hours, minutes) = zone.strip_prefix(['+', '-'])?.split_once(':')?;
-    let minutes = hours.parse::<i64>().ok()? * 60 + minutes.parse::<i64>().ok()?;
-    let ahead_ms = minutes * 60_000;
-    Some((time, if zone.starts_with('-') { -ahead_ms } else { ahead_ms }))
 }
 
 #[cfg(test)]

@@ -2,10 +2,24 @@
 //!
 //! Facts as Apache Kafka 4.4.0 has them, in the order of the names.
 
-use super::key::{ConfigKey, Kind, Unit};
+use super::key::{ConfigKey, Dynamic, Kind, Unit};
 
 /// The table.
 pub(super) const SHARE: &[ConfigKey] = &[
+    ConfigKey::new(
+        "errors.deadletterqueue.auto.create.topics.enable",
+        Kind::Bool,
+        Some("false"),
+        "Whether topics for records that a share group gave up are made by themselves.",
+    )
+    .dynamic(Dynamic::ClusterWide),
+    ConfigKey::new(
+        "errors.deadletterqueue.topic.name.prefix",
+        Kind::Text,
+        Some("dlq."),
+        "How the names of topics begin that take what share groups gave up.",
+    )
+    .dynamic(Dynamic::ClusterWide),
     ConfigKey::new(
         "group.share.delivery.count.limit",
         Kind::Int(2, 10),

@@ -81,6 +81,13 @@ pub(super) const GROUP: &[ConfigKey] = &[
     )
     .synonyms(&[("group.share.delivery.count.limit", 1)]),
     ConfigKey::new(
+        "share.delivery.time.header",
+        Kind::Text,
+        Some(""),
+        "Header with the time before which a share group does not deliver its record; none where \
+         it is empty. Gofka's own.",
+    ),
+    ConfigKey::new(
         "share.heartbeat.interval.ms",
         Kind::Int(1, i32::MAX),
         Some("5000"),
@@ -115,6 +122,21 @@ pub(super) const GROUP: &[ConfigKey] = &[
         Some("true"),
         "Lets a share group's member keep a record for longer.",
     ),
+    ConfigKey::new(
+        "share.retry.backoff.max.ms",
+        Kind::Int(0, i32::MAX),
+        Some("3600000"),
+        "Up to where `share.retry.backoff.ms` doubles. Gofka's own.",
+    )
+    .unit(Unit::Milliseconds),
+    ConfigKey::new(
+        "share.retry.backoff.ms",
+        Kind::Int(0, i32::MAX),
+        Some("0"),
+        "How long a record waits that a share group's member has released, or kept for too long; \
+         twice as long each time. Gofka's own.",
+    )
+    .unit(Unit::Milliseconds),
     ConfigKey::new(
         "share.session.timeout.ms",
         Kind::Int(1, i32::MAX),

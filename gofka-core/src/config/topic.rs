@@ -98,6 +98,8 @@ pub struct TopicConfig {
     /// `max.decompressed.message.bytes`: the largest record of a compressed batch. `None`, the
     /// default, sets no limit.
     pub max_record_bytes: Option<u32>,
+    /// `errors.deadletterqueue.group.enable`
+    pub takes_dead_letters: bool,
     /// `message.timestamp.type`
     pub timestamp_type: TimestampType,
     /// `message.timestamp.before.max.ms`
@@ -174,6 +176,8 @@ impl TopicConfig {
             max_message_bytes: read.count("max.message.bytes") as u32,
             max_record_bytes: Some(read.count("max.decompressed.message.bytes") as u32)
                 .filter(|limit| *limit < RECORD_BYTES_MAX),
+            takes_dead_letters: read.value("errors.deadletterqueue.group.enable")
+                == Some(ConfigValue::Bool(true)),
             timestamp_type: match read.text("message.timestamp.type").as_str() {
                 "LogAppendTime" => TimestampType::LogAppendTime,
                 _ => TimestampType::CreateTime,

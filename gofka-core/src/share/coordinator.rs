@@ -11,9 +11,11 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-use super::record::BATCH_BYTES;
-use super::state::combine;
-use super::{ShareKey, ShareRecord, ShareState, Snapshot, StateBatch, StateEpoch, Update};
+use super::record::{BATCH_BYTES_MAX, bytes_of};
+use super::state::{combine, fold};
+use super::{
+    Progress, ShareKey, ShareRecord, ShareState, Snapshot, StateBatch, StateEpoch, Update,
+};
 use crate::coordinator::{Answer, ReplyTo, StateMachine, Step, Wait};
 use crate::error::{ApiError, ErrorCode};
 use crate::ids::{LeaderEpoch, Offset, ProducerId, TopicId};
@@ -184,6 +186,12 @@ impl Shard {
         old.map(|(key, _)| key.partition.topic).collect()
     }
 
+    /// How far each share partition is that has a start.
+    pub fn progress(&self, now: TimestampMs) -> impl Iterator<Item = (&ShareKey, Progress)> {
+        let entries = self.entries.iter();
+        entries.filter_map(move |(key, entry)| Some((key, entry.snapshot.state.progress(now)?)))
+    }
+
     fn decide(&self, key: ShareKey, exists: bool, asked: Operation, now: TimestampMs) -> Decision {
         let entry = self.entries.get(&key);
         check(&key, entry, &asked)?;
@@ -230,15 +238,15 @@ impl Shard {
         let (_, complete) = (state.start, state.complete).max((change.start, change.complete));
         let batches = combine(&[], &change.batches, start);
         let room = self.settings.record_bytes_max.saturating_sub(key.group.as_str().len());
-        let batches_max = room / BATCH_BYTES;
-        let fits = state.batches.len() + 2 * batches.len() <= batches_max;
-        let leader_epoch = change.leader_epoch;
-        let update = Update { snapshot_epoch: *epoch, leader_epoch, start, complete, batches };
+        let fits = bytes_of(&state.batches) + 2 * batches.len() * BATCH_BYTES_MAX <= room;
+        let (leader_epoch, given_up) = (change.leader_epoch, state.given_up.max(change.given_up));
+        let update =
+            Update { snapshot_epoch: *epoch, leader_epoch, start, complete, given_up, batches };
         if fits && entry.updates < self.settings.updates_per_snapshot {
             return Ok(ShareRecord::Update(key, update));
         }
         let state = updated(state, &update);
-        if state.batches.len() > batches_max {
+        if bytes_of(&state.batches) > room {
             let why = "The state of the share partition would not fit into one record.";
             return Err(ApiError::new(ErrorCode::UnknownServerError, why));
         }
@@ -318,11 +326,14 @@ fn initialize(
 fn updated(state: &ShareState, update: &Update) -> ShareState {
     let start = if update.start == Offset::NONE { state.start } else { update.start };
     let has_leader = update.leader_epoch != LeaderEpoch::NONE;
+    let mut batches = combine(&state.batches, &update.batches, start);
+    fold(&mut batches);
     ShareState {
         state_epoch: state.state_epoch,
         leader_epoch: if has_leader { update.leader_epoch } else { state.leader_epoch },
         start,
         complete: update.complete,
-        batches: combine(&state.batches, &update.batches, start),
+        given_up: update.given_up,
+        batches,
     }
 }

@@ -10,6 +10,8 @@
 
 mod acknowledgement;
 mod coordinator;
+mod dead_letter;
+mod delay;
 mod key;
 mod partition;
 mod record;
@@ -22,9 +24,11 @@ mod tests;
 
 pub use acknowledgement::{Acknowledgement, Verdict};
 pub use coordinator::{Command, CoordinatorSettings, Operation, Redundant, Reply, Shard};
+pub use dead_letter::{Cause, DeadLetter, DeadLetterBatch, DeadLetterTopic};
+pub use delay::{Delays, DueTimes};
 pub use key::ShareKey;
 pub use partition::{Acquired, LogBatch, SharePartition, Wanted, WriteNumber};
 pub use record::{ShareRecord, Snapshot, Update};
 pub use session::{Fetching, Opening, SESSION_CLOSES, SESSION_OPENS, SessionKey, ShareSessions};
 pub use settings::{OffsetReset, ShareSettings};
-pub use state::{DeliveryState, ShareState, StateBatch, StateEpoch};
+pub use state::{DeliveryState, Progress, ShareState, StateBatch, StateEpoch};

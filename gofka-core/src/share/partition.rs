@@ -3,29 +3,37 @@
 //! Its owner reads the log from [`SharePartition::next_offset`], has a member
 //! [`acquire`](SharePartition::acquire) of what it has found, and sends the coordinator what
 //! [`take_write`](SharePartition::take_write) gives, one write at a time; what happens meanwhile
-//! goes into the next one.
+//! goes into the next one. It also writes the [`dead_letters`](SharePartition::dead_letters).
 //!
 //! **Invariants:** a record has one lock at most. The start passes no record that is not accepted,
-//! rejected, delivered as often as it may be, or missing from the log. An acknowledgement holds
-//! once its write has succeeded; where that fails, the member has its lock again. A record that is
-//! given back does not wait for the write: it is delivered again at once.
+//! given up, or missing from the log. Where the group has a dead-letter topic, nothing is given up
+//! before its letter is written. An acknowledgement holds once its write has succeeded; where that
+//! fails, the member has its lock again. A record that is given back does not wait for the write,
+//! and none is delivered before it is due.
 
 use std::mem;
 use std::ops::Range;
+use std::time::Duration;
 
 use super::runs::{Lock, Run, Runs, Stage};
 use super::state::combine;
 use super::{
-    Acknowledgement, DeliveryState, ShareSettings, ShareState, StateBatch, StateEpoch, Verdict,
+    Acknowledgement, Cause, DeadLetter, DeliveryState, ShareSettings, ShareState, StateBatch,
+    StateEpoch, Verdict,
 };
 use crate::error::{ApiError, ErrorCode};
 use crate::group::MemberId;
 use crate::ids::{LeaderEpoch, Offset};
-use crate::time::MonotonicMs;
+use crate::time::{MonotonicMs, Now, TimestampMs};
 
 /// How far the rest of a batch may reach beyond the window. With the largest window, the state
 /// still fits into one record of the coordinator if each offset fares otherwise.
 const OVERSHOOT_MAX: i64 = 20_000;
+/// Records that are not done with, in a group with delays. The state still fits into one record of
+/// the coordinator if each has a due time of its own, and lies between others that are done with.
+const OPEN_MAX: i64 = 20_000;
+/// The end of a lock whose member has left.
+const ABANDONED: MonotonicMs = MonotonicMs(0);
 
 /// Counts the writes of a share partition.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
@@ -38,6 +46,8 @@ pub struct LogBatch {
     pub offsets: Range<Offset>,
     /// It is for no consumer: a marker, or aborted, or empty.
     pub is_hidden: bool,
+    /// Its records that are not due yet by their headers, in order.
+    pub waits: Vec<(Offset, TimestampMs)>,
 }
 
 /// What a member asks for.
@@ -70,9 +80,26 @@ pub struct SharePartition {
     state_epoch: StateEpoch,
     leader_epoch: LeaderEpoch,
     runs: Runs,
+    ledger: Ledger,
+    next_write: WriteNumber,
+}
+
+/// What has become of records.
+#[derive(Debug, Default)]
+struct Ledger {
     /// What the next write tells.
     unwritten: Vec<StateBatch>,
-    next_write: WriteNumber,
+    given_up: i64,
+    /// Those that the log has lost while they waited, and of which nobody was told yet.
+    removed: i64,
+}
+
+/// Up to where new offsets are taken in.
+#[derive(Clone, Copy)]
+struct Window {
+    end: Offset,
+    /// The same for the rest of a batch.
+    batch_end: Offset,
 }
 
 /// One call of `acquire` on its way through the batches.
@@ -81,6 +108,8 @@ struct Taking {
     ranges: Vec<Acquired>,
     /// Records that are still wanted.
     left: i64,
+    /// Where the group has delays.
+    window: Option<Window>,
 }
 
 impl SharePartition {
@@ -93,9 +122,16 @@ impl SharePartition {
             for run in runs.cut(batch.first..batch.last.plus(1)) {
                 run.count = batch.count.clamp(0, i16::MAX - 1);
                 run.stage = match batch.state {
-                    DeliveryState::Available | DeliveryState::Acquired => Stage::Available,
+                    DeliveryState::Available | DeliveryState::Acquired => {
+                        batch.due.map_or(Stage::Available, Stage::Waiting)
+                    }
                     DeliveryState::Acknowledged => Stage::Acknowledged,
-                    DeliveryState::Archiving | DeliveryState::Archived => Stage::Archived,
+                    // As in Kafka, the cause is not kept.
+                    DeliveryState::Archiving if batch.count >= settings.delivery_limit => {
+                        Stage::Archiving(Cause::DeliveryLimit)
+                    }
+                    DeliveryState::Archiving => Stage::Archiving(Cause::Rejected),
+                    DeliveryState::Archived => Stage::Archived,
                 };
             }
         }
@@ -105,7 +141,7 @@ impl SharePartition {
             state_epoch: state.state_epoch,
             leader_epoch: state.leader_epoch,
             runs,
-            unwritten: Vec::new(),
+            ledger: Ledger { given_up: state.given_up, ..Ledger::default() },
             next_write: WriteNumber(1),
         }
     }
@@ -116,16 +152,37 @@ impl SharePartition {
         self.runs.start()
     }
 
+    /// The records that members have.
+    #[must_use]
+    pub fn locked(&self) -> i64 {
+        self.runs.count(|run| run.lock().is_some())
+    }
+
     /// Where the next record is looked for; `None` while the window is full.
     #[must_use]
     pub fn next_offset(&self) -> Option<Offset> {
-        let again = self.runs.all().iter().find(|run| run.stage == Stage::Available);
-        let end = self.runs.end();
-        again.map(|run| run.offsets.start).or((end < self.window_end()).then_some(end))
+        let again = self.runs.all().iter().find(|run| run.is_available());
+        again.map(|run| run.offsets.start).or_else(|| {
+            let window = self.counted_window().unwrap_or_else(|| self.window());
+            Some(self.runs.end()).filter(|end| *end < window.end)
+        })
     }
 
-    fn window_end(&self) -> Offset {
-        self.runs.start().plus(self.settings.window)
+    /// Kafka's: it begins at the first record that is not done with.
+    fn window(&self) -> Window {
+        let end = self.runs.start().plus(self.settings.window);
+        Window { end, batch_end: end.plus(OVERSHOOT_MAX) }
+    }
+
+    /// That of a group with delays: it counts records, so that one that waits holds up no others.
+    fn counted_window(&self) -> Option<Window> {
+        self.settings.delays.are_set().then(|| {
+            let open = self.runs.count(|run| !run.is_done());
+            let in_flight = open - self.runs.count(|run| run.due().is_some());
+            let batch_end = self.runs.end().plus(OPEN_MAX - open);
+            let end = self.runs.end().plus(self.settings.window - in_flight);
+            Window { end: end.min(batch_end), batch_end }
+        })
     }
 
     /// Locks records of `batches`, which a read from `from` on has found. Offsets that lie between
@@ -139,14 +196,16 @@ impl SharePartition {
     ) -> Vec<Acquired> {
         let until = now.after(self.settings.lock_duration);
         let lock = Lock { member: wanted.member.clone(), until };
-        let mut taking = Taking { lock, ranges: Vec::new(), left: wanted.records };
-        for LogBatch { offsets, is_hidden } in batches {
-            let is_beyond = from >= self.runs.end().max(self.window_end());
+        let window = self.counted_window();
+        let mut taking = Taking { lock, ranges: Vec::new(), left: wanted.records, window };
+        for batch @ LogBatch { offsets, is_hidden, .. } in batches {
+            let is_beyond = from >= self.runs.end().max(self.window_of(&taking).end);
             if is_beyond || from > self.runs.end() || (taking.left <= 0 && !is_hidden) {
                 break;
             }
             self.archive(from..if *is_hidden { offsets.end } else { offsets.start });
             if !is_hidden {
+                self.take_in(batch, wanted, self.window_of(&taking));
                 self.take(offsets, wanted, &mut taking);
             }
             from = from.max(offsets.end);
@@ -155,16 +214,30 @@ impl SharePartition {
         taking.ranges
     }
 
+    fn window_of(&self, taking: &Taking) -> Window {
+        taking.window.unwrap_or_else(|| self.window())
+    }
+
+    /// Takes in as much of a batch as `window` has room for, and has those wait that are not due.
+    fn take_in(&mut self, batch: &LogBatch, wanted: &Wanted<'_>, window: Window) {
+        if self.runs.end() < window.end {
+            let end = if wanted.is_strict { window.end } else { window.batch_end };
+            self.runs.extend_to(batch.offsets.end.min(end));
+        }
+        let is_new = |run: &Run| run.is_available() && run.count == 0;
+        for &(offset, due) in &batch.waits {
+            if self.runs.touching(offset..offset.plus(1)).any(is_new) {
+                let run = &mut self.runs.cut(offset..offset.plus(1))[0];
+                self.ledger.enter(run, Stage::Waiting(due));
+            }
+        }
+    }
+
     /// Locks what is available of one batch.
     fn take(&mut self, batch: &Range<Offset>, wanted: &Wanted<'_>, taking: &mut Taking) {
-        let limit = self.window_end();
-        if self.runs.end() < limit {
-            let overshoot = if wanted.is_strict { 0 } else { OVERSHOOT_MAX };
-            self.runs.extend_to(batch.end.min(limit.plus(overshoot)));
-        }
         let mut from = batch.start;
         loop {
-            let is_available = |run: &&Run| run.stage == Stage::Available;
+            let is_available = |run: &&Run| run.is_available();
             let Some(run) = self.runs.touching(from..batch.end).find(is_available) else { return };
             let (first, count) = (run.offsets.start.max(from), run.count + 1);
             let mut end = run.offsets.end.min(batch.end);
@@ -206,9 +279,17 @@ impl SharePartition {
             return;
         }
         self.runs.extend_to(offsets.end);
-        for run in self.runs.cut(offsets).iter_mut().filter(|run| run.stage == Stage::Available) {
-            (run.stage, run.undo) = (Stage::Archived, None);
-            self.unwritten.push(run.batch());
+        for run in self.runs.cut(offsets) {
+            let stage = match run.stage {
+                Stage::Available => Stage::Archived,
+                Stage::Waiting(_) | Stage::Due => {
+                    self.ledger.removed += run.len();
+                    given_up(Cause::Removed, &self.settings)
+                }
+                _ => continue,
+            };
+            run.undo = None;
+            self.ledger.enter(run, stage);
         }
         self.runs.advance();
     }
@@ -222,31 +303,36 @@ impl SharePartition {
         }
     }
 
+    /// How many records the log has lost while they waited, since the last call.
+    pub fn take_removed(&mut self) -> i64 {
+        mem::take(&mut self.ledger.removed)
+    }
+
     /// Applies all of a member's verdicts, or none. They hold once the write has succeeded whose
     /// number is returned; `None` where there is nothing to write.
     pub fn acknowledge(
         &mut self,
-        now: MonotonicMs,
+        now: Now,
         member: &MemberId,
         all: &[Acknowledgement],
     ) -> Result<Option<WriteNumber>, ApiError> {
         all.iter().try_for_each(|one| self.check(member, one))?;
-        let (settings, mut write) = (self.settings, None);
+        let (settings, mut write) = (&self.settings, None);
         for one in all {
             for run in self.runs.cut(one.first..one.last.plus(1)) {
                 let Stage::Acquired(lock) = &mut run.stage else { continue };
                 let stage = match one.verdict {
                     Verdict::Renew => {
-                        lock.until = now.after(settings.lock_duration);
+                        lock.until = now.monotonic.after(settings.lock_duration);
                         continue;
                     }
                     Verdict::Accept => Stage::Acknowledged,
-                    Verdict::Release => given_back(run.count, &settings),
-                    Verdict::Gap | Verdict::Reject => Stage::Archived,
+                    Verdict::Release => given_back(run.count, settings, Some(now.wall)),
+                    Verdict::Reject => given_up(Cause::Rejected, settings),
+                    Verdict::Gap => Stage::Archived,
                 };
                 run.undo = Some((self.next_write, lock.clone()));
-                run.stage = stage;
-                self.unwritten.push(run.batch());
+                self.ledger.enter(run, stage);
                 write = Some(self.next_write);
             }
         }
@@ -282,40 +368,92 @@ impl SharePartition {
         for run in self.runs.all_mut() {
             // Where its last acknowledgement fails, nobody is left to repeat it.
             if let Some((_, lock)) = run.undo.as_mut().filter(|(_, lock)| lock.member == *member) {
-                lock.until = MonotonicMs(0);
+                lock.until = ABANDONED;
+            }
+            if run.lock().is_some_and(|lock| lock.member == *member) {
+                self.ledger.enter(run, given_back(run.count, &self.settings, None));
             }
         }
-        self.unlock(&|lock| lock.member == *member);
+        self.runs.tidy();
     }
 
-    /// When the next lock runs out.
+    /// How long it is until the next lock runs out, or the next record is due.
     #[must_use]
-    pub fn next_deadline(&self) -> Option<MonotonicMs> {
-        self.runs.all().iter().filter_map(|run| Some(run.lock()?.until)).min()
+    pub fn next_timer(&self, now: Now) -> Option<Duration> {
+        let pause = |run: &Run| match &run.stage {
+            Stage::Acquired(lock) => Some(lock.until.since(now.monotonic)),
+            Stage::Waiting(due) => {
+                Some(Duration::from_millis(due.0.saturating_sub(now.wall.0).max(0).unsigned_abs()))
+            }
+            _ => None,
+        };
+        self.runs.all().iter().filter_map(pause).min()
     }
 
-    /// Takes back the records whose locks have run out.
-    pub fn on_timer(&mut self, now: MonotonicMs) {
-        self.unlock(&|lock| lock.until <= now);
-    }
-
-    fn unlock(&mut self, is_over: &dyn Fn(&Lock) -> bool) {
-        for run in self.runs.all_mut().iter_mut().filter(|run| run.lock().is_some_and(is_over)) {
-            run.stage = given_back(run.count, &self.settings);
-            self.unwritten.push(run.batch());
+    /// Takes back the records whose locks have run out, and ends the waits that are over, by the
+    /// clock or by the settings.
+    pub fn on_timer(&mut self, now: Now) {
+        let settings = &self.settings;
+        for run in self.runs.all_mut() {
+            match &run.stage {
+                Stage::Acquired(lock) if lock.until <= now.monotonic => {
+                    let failed_at = (lock.until != ABANDONED).then_some(now.wall);
+                    self.ledger.enter(run, given_back(run.count, settings, failed_at));
+                }
+                Stage::Waiting(due) if settings.delays.is_over(run.count, *due, now.wall) => {
+                    run.stage = Stage::Due;
+                }
+                Stage::Archiving(_) if settings.dead_letters.is_none() && run.undo.is_none() => {
+                    self.ledger.enter(run, Stage::GivenUp);
+                }
+                _ => {}
+            }
         }
         self.runs.tidy();
+    }
+
+    /// The records that wait for their dead letters, in order. One that was rejected is among them
+    /// once that holds.
+    pub fn dead_letters(&self) -> impl Iterator<Item = DeadLetter> {
+        let held = self.runs.all().iter().filter(|run| run.undo.is_none());
+        let archiving = held.filter_map(|run| match run.stage {
+            Stage::Archiving(cause) => Some((run, cause)),
+            _ => None,
+        });
+        archiving.flat_map(|(run, cause)| {
+            let letter = move |at| DeadLetter { offset: Offset(at), count: run.count, cause };
+            (run.offsets.start.0..run.offsets.end.0).map(letter)
+        })
+    }
+
+    /// The dead-letter topic has acknowledged these.
+    pub fn dead_letters_written(&mut self, letters: &[DeadLetter]) {
+        for DeadLetter { offset, .. } in letters {
+            for run in self.runs.cut(*offset..offset.plus(1)) {
+                if matches!(run.stage, Stage::Archiving(_)) && run.undo.is_none() {
+                    self.ledger.enter(run, Stage::GivenUp);
+                }
+            }
+        }
+        self.runs.tidy();
+    }
+
+    /// Whether anything would be lost with it: a lock, a dead letter, or what is not written.
+    #[must_use]
+    pub fn is_busy(&self) -> bool {
+        let is_busy = |run: &Run| matches!(run.stage, Stage::Acquired(_) | Stage::Archiving(_));
+        self.has_unwritten() || self.runs.all().iter().any(is_busy)
     }
 
     /// Whether [`Self::take_write`] has anything.
     #[must_use]
     pub fn has_unwritten(&self) -> bool {
-        !self.unwritten.is_empty()
+        !self.ledger.unwritten.is_empty()
     }
 
     /// What the coordinator has to be told. [`Self::written`] comes before the next call.
     pub fn take_write(&mut self) -> Option<(WriteNumber, ShareState)> {
-        if self.unwritten.is_empty() {
+        if !self.has_unwritten() {
             return None;
         }
         let runs = self.runs.all();
@@ -327,7 +465,8 @@ impl SharePartition {
             leader_epoch: self.leader_epoch,
             start,
             complete: complete.map(Run::len).sum::<i64>().try_into().unwrap_or(i32::MAX),
-            batches: combine(&[], &mem::take(&mut self.unwritten), start),
+            given_up: self.ledger.given_up,
+            batches: combine(&[], &mem::take(&mut self.ledger.unwritten), start),
         };
         let number = self.next_write;
         self.next_write.0 += 1;
@@ -339,10 +478,23 @@ impl SharePartition {
         for run in self.runs.all_mut() {
             let undo = run.undo.take_if(|(write, _)| *write == number);
             if let Some((_, lock)) = undo.filter(|_| !has_succeeded) {
+                self.ledger.given_up -= if run.stage == Stage::GivenUp { run.len() } else { 0 };
                 run.stage = Stage::Acquired(lock);
             }
         }
         self.runs.tidy();
+    }
+}
+
+impl Ledger {
+    /// Moves `run` on to a stage that the coordinator has to know of.
+    fn enter(&mut self, run: &mut Run, stage: Stage) {
+        self.given_up += if stage == Stage::GivenUp { run.len() } else { 0 };
+        run.stage = stage;
+        // The next leader could not tell the cause. It finds for itself that they are missing.
+        if run.stage != Stage::Archiving(Cause::Removed) {
+            self.unwritten.push(run.batch());
+        }
     }
 }
 
@@ -364,7 +516,16 @@ impl Taking {
     }
 }
 
-/// What becomes of records that come back after `count` deliveries.
-fn given_back(count: i16, settings: &ShareSettings) -> Stage {
-    if count >= settings.delivery_limit { Stage::Archived } else { Stage::Available }
+/// What becomes of records that come back after `count` deliveries. They wait only where a member
+/// has failed at them, not where it has left.
+fn given_back(count: i16, settings: &ShareSettings, failed_at: Option<TimestampMs>) -> Stage {
+    if count >= settings.delivery_limit {
+        return given_up(Cause::DeliveryLimit, settings);
+    }
+    let due = failed_at.and_then(|now| settings.delays.retry_at(count, now));
+    due.map_or(Stage::Available, Stage::Waiting)
+}
+
+fn given_up(cause: Cause, settings: &ShareSettings) -> Stage {
+    if settings.dead_letters.is_some() { Stage::Archiving(cause) } else { Stage::GivenUp }
 }

@@ -1,5 +1,5 @@
 //! The records of `__share_group_state` in Kafka's bytes: `ShareSnapshot` (type 0) and
-//! `ShareUpdate` (type 1), both at version 0.
+//! `ShareUpdate` (type 1), both at version 0, with two tagged fields of Gofka's own.
 //!
 //! Written and replayed by `coordinator`.
 
@@ -9,6 +9,7 @@ use super::{DeliveryState, ShareKey, ShareState, StateBatch, StateEpoch};
 use crate::coordinator::{Decoded, LogRecord, Reader, RecordError, Writer, exactly};
 use crate::group::{GroupId, TopicIdPartition};
 use crate::ids::{LeaderEpoch, Offset, PartitionIndex};
+use crate::tagged_fields::{DUE, GIVEN_UP};
 use crate::time::TimestampMs;
 
 const SNAPSHOT: i16 = 0;
@@ -16,8 +17,15 @@ const UPDATE: i16 = 1;
 const VERSION: i16 = 0;
 const COMPLETE_TAG: u32 = 0;
 
-/// What a batch takes in a record.
-pub(super) const BATCH_BYTES: usize = 20;
+/// What a batch takes in a record, and what its due time adds.
+const BATCH_BYTES: usize = 20;
+const DUE_BYTES: usize = 11;
+pub(super) const BATCH_BYTES_MAX: usize = BATCH_BYTES + DUE_BYTES;
+
+/// What `batches` take in a record.
+pub(super) fn bytes_of(batches: &[StateBatch]) -> usize {
+    batches.iter().map(|it| if it.due.is_some() { BATCH_BYTES_MAX } else { BATCH_BYTES }).sum()
+}
 
 /// One record of the topic.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -52,6 +60,8 @@ pub struct Update {
     pub start: Offset,
     /// As [`ShareState::complete`].
     pub complete: i32,
+    /// As [`ShareState::given_up`].
+    pub given_up: i64,
     /// To be combined with those that there are.
     pub batches: Vec<StateBatch>,
 }
@@ -69,13 +79,15 @@ impl LogRecord for ShareRecord {
                 value.i64(state.start.0);
                 value.i64(created.0);
                 value.i64(written.0);
-                (encode_key(SNAPSHOT, key), Some(finish(value, &state.batches, state.complete)))
+                let counts = (state.complete, state.given_up);
+                (encode_key(SNAPSHOT, key), Some(finish(value, &state.batches, counts)))
             }
             Self::Update(key, update) => {
                 value.i32(update.snapshot_epoch);
                 value.i32(update.leader_epoch.0);
                 value.i64(update.start.0);
-                (encode_key(UPDATE, key), Some(finish(value, &update.batches, update.complete)))
+                let counts = (update.complete, update.given_up);
+                (encode_key(UPDATE, key), Some(finish(value, &update.batches, counts)))
             }
         }
     }
@@ -105,15 +117,16 @@ impl LogRecord for ShareRecord {
         let epoch = reader.i32()?;
         if record_type == UPDATE {
             let (leader_epoch, start) = (LeaderEpoch(reader.i32()?), Offset(reader.i64()?));
-            let (batches, complete) = decode_rest(&mut reader)?;
-            let update = Update { snapshot_epoch: epoch, leader_epoch, start, complete, batches };
+            let (batches, (complete, given_up)) = decode_rest(&mut reader)?;
+            let update =
+                Update { snapshot_epoch: epoch, leader_epoch, start, complete, given_up, batches };
             return Ok(Decoded::Known(Self::Update(key, update)));
         }
         let state_epoch = StateEpoch(reader.i32()?);
         let (leader_epoch, start) = (LeaderEpoch(reader.i32()?), Offset(reader.i64()?));
         let (created, written) = (TimestampMs(reader.i64()?), TimestampMs(reader.i64()?));
-        let (batches, complete) = decode_rest(&mut reader)?;
-        let state = ShareState { state_epoch, leader_epoch, start, complete, batches };
+        let (batches, (complete, given_up)) = decode_rest(&mut reader)?;
+        let state = ShareState { state_epoch, leader_epoch, start, complete, given_up, batches };
         Ok(Decoded::Known(Self::Snapshot(key, Some(Snapshot { epoch, state, created, written }))))
     }
 }
@@ -127,37 +140,54 @@ fn encode_key(record_type: i16, key: &ShareKey) -> Bytes {
     writer.finish()
 }
 
+/// Offsets that are complete, and records that were given up.
+type Counts = (i32, i64);
+
 /// Both values end alike.
-fn finish(mut value: Writer, batches: &[StateBatch], complete: i32) -> Bytes {
+fn finish(mut value: Writer, batches: &[StateBatch], (complete, given_up): Counts) -> Bytes {
     value.compact_length(batches.len());
     for batch in batches {
         value.i64(batch.first.0);
         value.i64(batch.last.0);
         value.i8(batch.state as i8);
         value.i16(batch.count);
-        value.unsigned_varint(0);
+        value.unsigned_varint(u32::from(batch.due.is_some()));
+        if let Some(due) = batch.due {
+            value.tagged(DUE as u32, &due.0.to_be_bytes());
+        }
     }
-    value.unsigned_varint(u32::from(complete != -1));
+    value.unsigned_varint(u32::from(complete != -1) + u32::from(given_up != 0));
     if complete != -1 {
         value.tagged(COMPLETE_TAG, &complete.to_be_bytes());
+    }
+    if given_up != 0 {
+        value.tagged(GIVEN_UP as u32, &given_up.to_be_bytes());
     }
     value.finish()
 }
 
-fn decode_rest(reader: &mut Reader<'_>) -> Result<(Vec<StateBatch>, i32), RecordError> {
+fn decode_rest(reader: &mut Reader<'_>) -> Result<(Vec<StateBatch>, Counts), RecordError> {
     let mut batches = Vec::new();
     for _ in 0..reader.length()? {
         let (first, last) = (Offset(reader.i64()?), Offset(reader.i64()?));
         let state = DeliveryState::from_code(reader.i8()?).ok_or(RecordError::Meaningless)?;
-        batches.push(StateBatch { first, last, state, count: reader.i16()? });
-        reader.tagged_fields(|_, _| Ok(()))?;
+        let (count, mut due) = (reader.i16()?, None);
+        reader.tagged_fields(|tag, bytes| {
+            if tag == DUE as u32 {
+                due = Some(TimestampMs(i64::from_be_bytes(exactly(bytes)?)));
+            }
+            Ok(())
+        })?;
+        batches.push(StateBatch { first, last, state, count, due });
     }
-    let mut complete = -1;
+    let (mut complete, mut given_up) = (-1, 0);
     reader.tagged_fields(|tag, bytes| {
         if tag == COMPLETE_TAG {
             complete = i32::from_be_bytes(exactly(bytes)?);
+        } else if tag == GIVEN_UP as u32 {
+            given_up = i64::from_be_bytes(exactly(bytes)?);
         }
         Ok(())
     })?;
-    Ok((batches, complete))
+    Ok((batches, (complete, given_up)))
 }

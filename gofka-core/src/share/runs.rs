@@ -6,10 +6,10 @@
 
 use std::ops::Range;
 
-use super::{DeliveryState, StateBatch, WriteNumber};
+use super::{Cause, DeliveryState, StateBatch, WriteNumber};
 use crate::group::MemberId;
 use crate::ids::Offset;
-use crate::time::MonotonicMs;
+use crate::time::{MonotonicMs, TimestampMs};
 
 /// Who has records, and until when.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -22,8 +22,16 @@ pub(super) struct Lock {
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) enum Stage {
     Available,
+    /// Until this time.
+    Waiting(TimestampMs),
+    /// Available, after a wait.
+    Due,
     Acquired(Lock),
     Acknowledged,
+    /// Given up once the dead letter is written.
+    Archiving(Cause),
+    GivenUp,
+    /// There is no record, or it is not known any more how it came to be done with.
     Archived,
 }
 
@@ -45,7 +53,23 @@ impl Run {
 
     /// Whether they are not delivered again, if what is being written holds.
     pub(super) fn is_complete(&self) -> bool {
-        matches!(self.stage, Stage::Acknowledged | Stage::Archived)
+        matches!(self.stage, Stage::Acknowledged | Stage::GivenUp | Stage::Archived)
+    }
+
+    /// Whether they are done with for good.
+    pub(super) fn is_done(&self) -> bool {
+        self.is_complete() && self.undo.is_none()
+    }
+
+    pub(super) fn is_available(&self) -> bool {
+        matches!(self.stage, Stage::Available | Stage::Due)
+    }
+
+    pub(super) fn due(&self) -> Option<TimestampMs> {
+        match self.stage {
+            Stage::Waiting(due) => Some(due),
+            _ => None,
+        }
     }
 
     pub(super) fn lock(&self) -> Option<&Lock> {
@@ -58,13 +82,14 @@ impl Run {
     /// As the coordinator keeps it.
     pub(super) fn batch(&self) -> StateBatch {
         let state = match self.stage {
-            Stage::Available => DeliveryState::Available,
+            Stage::Available | Stage::Waiting(_) | Stage::Due => DeliveryState::Available,
             Stage::Acquired(_) => DeliveryState::Acquired,
             Stage::Acknowledged => DeliveryState::Acknowledged,
-            Stage::Archived => DeliveryState::Archived,
+            Stage::Archiving(_) => DeliveryState::Archiving,
+            Stage::GivenUp | Stage::Archived => DeliveryState::Archived,
         };
         let (first, last) = (self.offsets.start, self.offsets.end.plus(-1));
-        StateBatch { first, last, state, count: self.count }
+        StateBatch { first, last, state, count: self.count, due: self.due() }
     }
 }
 
@@ -96,6 +121,11 @@ impl Runs {
 
     pub(super) fn all_mut(&mut self) -> &mut [Run] {
         &mut self.runs
+    }
+
+    /// The number of offsets in the runs that are `such`.
+    pub(super) fn count(&self, such: impl Fn(&Run) -> bool) -> i64 {
+        self.runs.iter().filter(|run| such(run)).map(Run::len).sum()
     }
 
     /// Takes in the offsets before `end`, as never delivered.
@@ -134,7 +164,7 @@ impl Runs {
 
     /// Moves the start past what is done with for good.
     pub(super) fn advance(&mut self) {
-        let done = self.runs.iter().take_while(|run| run.is_complete() && run.undo.is_none());
+        let done = self.runs.iter().take_while(|run| run.is_done());
         if let Some(last) = self.runs.drain(..done.count()).next_back() {
             self.start = last.offsets.end;
         }
@@ -144,8 +174,8 @@ impl Runs {
     pub(super) fn tidy(&mut self) {
         self.advance();
         self.runs.dedup_by(|next, run| {
-            let is_alike =
-                (&run.stage, run.count, &run.undo) == (&next.stage, next.count, &next.undo);
+            let is_alike = (run.is_done() && next.is_done())
+                || (&run.stage, run.count, &run.undo) == (&next.stage, next.count, &next.undo);
             if is_alike {
                 run.offsets.end = next.offsets.end;
             }

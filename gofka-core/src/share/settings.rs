@@ -1,7 +1,9 @@
 //! The settings of one share group that the leaders of its partitions go by.
 
+use std::sync::Arc;
 use std::time::Duration;
 
+use super::{DeadLetterTopic, Delays};
 use crate::config::{ConfigLayers, group_key};
 
 /// Where a group begins to read a partition.
@@ -16,7 +18,7 @@ pub enum OffsetReset {
 }
 
 /// How the records of a group are delivered.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, PartialEq, Eq)]
 pub struct ShareSettings {
     /// How long a member may keep a record.
     pub lock_duration: Duration,
@@ -30,6 +32,10 @@ pub struct ShareSettings {
     pub reads_committed: bool,
     /// Where it begins.
     pub reset: OffsetReset,
+    /// Which records wait.
+    pub delays: Delays,
+    /// Where it tells of what it gives up (KIP-1191).
+    pub dead_letters: Option<DeadLetterTopic>,
 }
 
 impl ShareSettings {
@@ -37,10 +43,12 @@ impl ShareSettings {
     /// the limits of the broker, which may have changed since.
     #[must_use]
     pub fn of(layers: &ConfigLayers<'_>) -> Self {
-        let text = |name: &str| {
-            let value = group_key(&format!("share.{name}")).and_then(|key| layers.own_value(key));
-            value.unwrap_or_default().trim().to_ascii_lowercase()
+        let value = |name: &str| {
+            let value = group_key(name).and_then(|key| layers.own_value(key));
+            value.unwrap_or_default().trim().to_owned()
         };
+        let name = |name: &str| Some(value(name)).filter(|it| !it.is_empty()).map(Arc::from);
+        let text = |name: &str| value(&format!("share.{name}")).to_ascii_lowercase();
         let number = |name: &str| {
             let limit = |end: &str| -> Option<i64> {
                 layers.broker_value(&format!("group.share.{end}.{name}"))?.parse().ok()
@@ -51,13 +59,23 @@ impl ShareSettings {
             }
             value.min(limit("max").unwrap_or(value)).max(limit("min").unwrap_or_default())
         };
+        let millis = |name: &str| Duration::from_millis(number(name).unsigned_abs());
+        let copies =
+            value("errors.deadletterqueue.copy.record.enable").eq_ignore_ascii_case("true");
         Self {
-            lock_duration: Duration::from_millis(number("record.lock.duration.ms").unsigned_abs()),
+            lock_duration: millis("record.lock.duration.ms"),
             delivery_limit: number("delivery.count.limit").try_into().unwrap_or(i16::MAX),
             window: number("partition.max.record.locks"),
             may_renew: text("renew.acknowledge.enable") != "false",
             reads_committed: text("isolation.level") == "read_committed",
             reset: OffsetReset::parse(&text("auto.offset.reset")).unwrap_or(OffsetReset::Latest),
+            delays: Delays {
+                backoff: millis("retry.backoff.ms"),
+                backoff_max: millis("retry.backoff.max.ms"),
+                header: name("share.delivery.time.header"),
+            },
+            dead_letters: name("errors.deadletterqueue.topic.name")
+                .map(|name| DeadLetterTopic { name, copies }),
         }
     }
 }
@@ -118,7 +136,14 @@ mod tests {
 
     #[test]
     fn what_a_group_sets_is_held_within_the_limits_of_the_broker() {
-        let own = [("share.delivery.count.limit", "99"), ("share.auto.offset.reset", "earliest")];
+        let own = [
+            ("share.delivery.count.limit", "99"),
+            ("share.auto.offset.reset", "earliest"),
+            ("share.retry.backoff.ms", "250"),
+            ("share.delivery.time.header", " Not-Before "),
+            ("errors.deadletterqueue.topic.name", "dlq.Mails"),
+            ("errors.deadletterqueue.copy.record.enable", "TRUE"),
+        ];
         let own = own.map(|(name, value)| (name.to_owned(), value.to_owned())).into();
         let (none, fixed) = (&BTreeMap::new(), &StaticConfig(BTreeMap::new()));
         let layers = ConfigLayers { own: &own, broker: none, cluster: none, fixed, replicas: 1 };
@@ -129,6 +154,12 @@ mod tests {
             may_renew: true,
             reads_committed: false,
             reset: OffsetReset::Earliest,
+            delays: Delays {
+                backoff: Duration::from_millis(250),
+                backoff_max: Duration::from_secs(3_600),
+                header: Some("Not-Before".into()),
+            },
+            dead_letters: Some(DeadLetterTopic { name: "dlq.Mails".into(), copies: true }),
         };
         assert_eq!(ShareSettings::of(&layers), expected);
     }

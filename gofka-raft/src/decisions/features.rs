@@ -27,7 +27,7 @@ const ALWAYS_ON: [&str; 2] = ["eligible.leader.replicas.version", "kraft.version
 
 /// At level 1, consumer groups are served (KIP-848).
 pub const GROUP_FEATURE: &str = "group.version";
-/// At level 1, share groups are served (KIP-932).
+/// At level 1, share groups are served (KIP-932); at 2, they write dead letters (KIP-1191).
 pub const SHARE_FEATURE: &str = "share.version";
 /// At level 1, streams groups are served (KIP-1071).
 pub const STREAMS_FEATURE: &str = "streams.version";

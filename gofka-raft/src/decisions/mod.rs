@@ -83,7 +83,7 @@ pub(crate) const FEATURES: &[(&str, i16)] = &[
     (GROUP_FEATURE, 1),
     ("kraft.version", 1),
     ("metadata.version", 30),
-    (SHARE_FEATURE, 1),
+    (SHARE_FEATURE, 2),
     (STREAMS_FEATURE, 1),
     ("transaction.version", 2),
 ];

@@ -33,7 +33,7 @@ pub const SUPPORTED_FEATURES: &[(&str, FeatureRange)] = &[
     (GROUP_FEATURE, FeatureRange { min: 0, max: 1 }),
     ("kraft.version", FeatureRange { min: 0, max: 1 }),
     ("metadata.version", FeatureRange { min: 7, max: METADATA_VERSION_MAX }),
-    (SHARE_FEATURE, FeatureRange { min: 0, max: 1 }),
+    (SHARE_FEATURE, FeatureRange { min: 0, max: 2 }),
     (STREAMS_FEATURE, FeatureRange { min: 0, max: 1 }),
     ("transaction.version", FeatureRange { min: 0, max: 2 }),
 ];

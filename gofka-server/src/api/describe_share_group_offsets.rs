@@ -3,7 +3,8 @@
 //!
 //! Behaviour: as the share coordinators have it; -1 for a partition that the group has not begun.
 //! The lag is -1 while a partition has no leader that tells its end. Groups beyond what one answer
-//! may hold are refused one by one.
+//! may hold are refused one by one. Gofka's commands ask the leaders of partitions, with a tagged
+//! field, what is locked, waiting and given up.
 //!
 //! Rights: Describe on each group, and on each topic; where all topics are asked for, others are
 //! left out.
@@ -14,10 +15,12 @@ use gofka_core::authorizer::{Operation, ResourceType};
 use gofka_core::error::{ApiError, ErrorCode};
 use gofka_core::group::{ShareCommand, ShareReply};
 use gofka_core::ids::{Offset, TopicPartition};
-use gofka_core::share::{self, ShareState};
+use gofka_core::share::{self, Progress, ShareKey, ShareState};
+use gofka_core::tagged_fields::ShareCounts;
 
 use super::budget::{AnswerBudget, TOO_MUCH};
 use super::group_wire::{group_id, wire_topic};
+use super::messages::Raw;
 use super::messages::describe_share_group_offsets::{
     DescribeShareGroupOffsetsRequest, DescribeShareGroupOffsetsResponse, Group, Partition,
     RequestGroup, RequestTopic, Topic,
@@ -38,6 +41,11 @@ pub async fn handle(
     Outcome::later(async move {
         let mut response = DescribeShareGroupOffsetsResponse::default();
         let mut budget = AnswerBudget::default();
+        if request.share_counts.0.is_some() {
+            let counts = counts(&context, &request.groups, &mut budget).await;
+            response.share_counts = Raw(serde_json::to_vec(&counts).ok().map(Into::into));
+            return context.reply(&response);
+        }
         for asked in request.groups {
             let mut group = Group { group_id: asked.group_id.clone(), ..Group::default() };
             match describe(&context, asked, &mut budget).await {
@@ -95,6 +103,45 @@ async fn describe(
         }
     }
     Ok(topics)
+}
+
+/// Of the partitions that are led here, and that the client may see. Those of a group whose state
+/// is not to be had are left out.
+async fn counts(
+    context: &RequestContext,
+    groups: &[RequestGroup],
+    budget: &mut AnswerBudget,
+) -> Vec<ShareCounts> {
+    let (shares, image) = (&context.broker.shares, context.broker.controller.image());
+    let (locked, mut all) = (shares.locked(), Vec::new());
+    for RequestGroup { group_id: id, topics } in groups {
+        if share_wire::check_group(context, Operation::Describe, id).is_err() {
+            continue;
+        }
+        let group = group_id(id);
+        for RequestTopic { topic_name: name, partitions } in topics.iter().flatten() {
+            let is_seen = context.may(Operation::Describe, ResourceType::Topic, name);
+            let Some(topic) = image.topic(name).filter(|_| is_seen) else { continue };
+            if !budget.take(partitions.len(), partitions.len() * (id.len() + name.len())) {
+                return all;
+            }
+            let asked = partitions.iter().map(|index| partition_id(topic.id.0, *index));
+            let Ok(found) = shares.progress(&group, asked).await else { return all };
+            for (partition, Progress { waiting, archiving, given_up, .. }) in found {
+                let locked = locked.get(&ShareKey { group: group.clone(), partition });
+                all.push(ShareCounts {
+                    group: id.to_string(),
+                    topic: name.to_string(),
+                    partition: partition.index.0,
+                    locked: locked.copied().unwrap_or(0),
+                    waiting,
+                    archiving,
+                    given_up,
+                });
+            }
+        }
+    }
+    all
 }
 
 /// Those that the group has state for, and that the client may see.

@@ -7,9 +7,11 @@ use bytes::Bytes;
 use futures_util::FutureExt;
 use gofka_core::group::GroupId;
 use gofka_core::ids::{Offset, ProducerEpoch, ProducerId, ProducerIdAndEpoch, TopicPartition};
-use gofka_core::record::EndTransactionMarker;
+use gofka_core::record::{
+    self, BatchBuilder, Compression, EndTransactionMarker, NewRecord, Record, TimestampType,
+};
 use gofka_core::share::{Command, Operation, StateEpoch};
-use gofka_raft::NewTopic;
+use gofka_raft::{AlterOp, ConfigAlteration, ConfigResource, NewTopic};
 use kafka_protocol::protocol::{Decodable, StrBytes};
 
 use super::*;
@@ -21,10 +23,11 @@ use crate::broker::Broker;
 use crate::config::{Inputs, Role, ServerConfig};
 use crate::net::{MemoryBudget, MemoryPermit};
 use crate::partition::testing::batch;
-use crate::partition::{AppendOptions, Ended, Partition};
+use crate::partition::{AppendOptions, Ended, Isolation, Partition, ReadRequest};
 
 const ACCEPT: i8 = 1;
 const RELEASE: i8 = 2;
+const REJECT: i8 = 3;
 const TEST_TIMEOUT: Duration = Duration::from_secs(20);
 
 /// A broker with one share partition, which starts at 0.
@@ -70,9 +73,60 @@ impl World {
     }
 
     async fn append(&self, records: usize) {
+        self.append_batch(batch(records)).await;
+    }
+
+    async fn append_batch(&self, batch: Bytes) {
         let options = AppendOptions::internal(self.broker.clock.now().wall);
-        let appended = self.partition.append(batch(records), options).unwrap();
+        let appended = self.partition.append(batch, options).unwrap();
         self.partition.committed(appended.commit_offset(), appended.epoch).await.unwrap();
+    }
+
+    /// One compressed batch: a record of `size` bytes for each value of the header `due`.
+    async fn append_due(&self, size: usize, dues: &[&str]) {
+        let mut batch =
+            BatchBuilder::new(Offset::ZERO, Compression::Lz4, TimestampType::CreateTime);
+        for due in dues {
+            let (timestamp, value) = (self.broker.clock.now().wall, vec![b'v'; size]);
+            let headers = &[(&b"due"[..], Some(due.as_bytes()))];
+            batch.push(&NewRecord { timestamp, key: None, value: Some(&value), headers });
+        }
+        self.append_batch(batch.build()).await;
+    }
+
+    async fn set(&self, resource: ConfigResource, name: &str, value: &str) {
+        let changes = vec![(name.to_owned(), AlterOp::Set, Some(value.to_owned()))];
+        let change = vec![ConfigAlteration::Incremental { resource, changes }];
+        self.broker.controller.alter_configs(change, false).await.remove(0).unwrap();
+        self.broker.partitions.apply(self.broker.controller.image()).await;
+    }
+
+    async fn set_group(&self, name: &str, value: &str) {
+        self.set(ConfigResource::group("g"), name, value).await;
+    }
+
+    /// Waits until so many records wait, are archiving, and were given up.
+    async fn comes_to(&self, counts: [i64; 3]) {
+        let reached = async {
+            loop {
+                let asked = std::iter::once(self.key.partition);
+                let (_, it) = self.broker.shares.progress(&self.key.group, asked).await.unwrap()[0];
+                if [it.waiting, it.archiving, it.given_up] == counts {
+                    return;
+                }
+                tokio::task::yield_now().await;
+            }
+        };
+        tokio::time::timeout(TEST_TIMEOUT, reached).await.unwrap();
+    }
+
+    fn dead_letters(&self) -> Vec<Record> {
+        let topic = self.broker.partitions.get(&TopicPartition::new("dlq.t", 0)).unwrap();
+        let (from, isolation) = (Offset::ZERO, Isolation::ReadUncommitted);
+        let request = ReadRequest { from, max_bytes: 1 << 20, isolation, at_least_one_batch: true };
+        let bytes = topic.load(topic.read(&request).unwrap().records, from).unwrap();
+        let batches = record::split(bytes).unwrap();
+        batches.iter().flat_map(|batch| record::records(batch, 0).unwrap()).collect()
     }
 
     fn member(&self, id: u64) -> Member {
@@ -339,5 +393,72 @@ async fn a_fetch_that_has_read_only_a_marker_waits_without_memory() {
     let mut waiting = pin!(member.send(member.next.clone()).await);
     assert_eq!(waiting.as_mut().now_or_never(), None);
     assert_eq!(member.context.reply_memory.available_bytes(), 1 << 20);
+    world.stop().await;
+}
+
+#[tokio::test]
+async fn a_fetch_is_woken_when_a_record_is_due_and_not_before() {
+    let world = World::start("60000").await;
+    world.set_group("share.delivery.time.header", "due").await;
+    world.set_group("share.retry.backoff.ms", "100").await;
+    let mut member = world.member(1);
+    world.append_due(1, &["2999-01-01", "", "tomorrow"]).await;
+    assert_eq!(member.fetch().await, [(1, 2, 1)]);
+    let released = world.broker.clock.now().wall.0;
+    assert_eq!(member.say(2, 2, RELEASE).await, ErrorCode::None);
+    assert_eq!(member.fetch().await, [(2, 2, 2)]);
+    assert!(world.broker.clock.now().wall.0 >= released + 100);
+    let due = world.broker.clock.now().wall.0 + 100;
+    world.append_due(1, &[&due.to_string()]).await;
+    assert_eq!(member.fetch().await, [(3, 3, 1)]);
+    assert!(world.broker.clock.now().wall.0 >= due);
+    world.comes_to([1, 0, 0]).await;
+    world.set_group("share.delivery.time.header", "").await;
+    assert_eq!(member.fetch().await, [(0, 0, 1)]);
+    world.stop().await;
+}
+
+#[tokio::test]
+async fn a_record_stays_archiving_until_a_topic_takes_its_letter() {
+    let world = World::start("60000").await;
+    let configs = vec![("max.message.bytes".to_owned(), Some("1000".to_owned()))];
+    let topic = NewTopic { name: "dlq.t".to_owned(), configs, ..NewTopic::default() };
+    world.broker.controller.create_topics(vec![topic], false).await.remove(0).unwrap();
+    world.set_group("errors.deadletterqueue.topic.name", "dlq.t").await;
+    world.set_group("errors.deadletterqueue.copy.record.enable", "true").await;
+    let mut member = world.member(1);
+    world.append_due(600, &["", "", ""]).await;
+    world.append_due(1_000, &[""]).await;
+    assert_eq!(member.fetch().await, [(0, 3, 1)]);
+    assert_eq!(member.say(1, 3, REJECT).await, ErrorCode::None);
+    // Nor does it need a member.
+    drop(member);
+    world.comes_to([0, 3, 0]).await;
+    assert_eq!(world.dead_letters(), []);
+    world.set(ConfigResource::topic("dlq.t"), "errors.deadletterqueue.group.enable", "true").await;
+    world.comes_to([0, 0, 3]).await;
+    let told = |it: Record| (it.headers[2].1.clone().unwrap(), it.value.map(|value| value.len()));
+    let told: Vec<_> = world.dead_letters().into_iter().map(told).collect();
+    assert_eq!(told, [("1".into(), Some(600)), ("2".into(), Some(600)), ("3".into(), None)]);
+    world.stop().await;
+}
+
+#[tokio::test]
+async fn a_waiting_record_that_is_deleted_has_a_letter_in_a_topic_that_is_made_for_it() {
+    let world = World::start("60000").await;
+    let makes = "errors.deadletterqueue.auto.create.topics.enable";
+    world.set(ConfigResource::all_brokers(), makes, "true").await;
+    world.set_group("errors.deadletterqueue.topic.name", "dlq.t").await;
+    world.set_group("errors.deadletterqueue.copy.record.enable", "true").await;
+    world.set_group("share.delivery.time.header", "due").await;
+    let mut member = world.member(1);
+    world.append_due(1, &["2999-01-01", ""]).await;
+    assert_eq!(member.fetch().await, [(1, 1, 1)]);
+    world.partition.log().set_log_start_offset(Offset(1)).unwrap();
+    world.append(1).await;
+    assert_eq!(member.fetch().await, [(2, 2, 1)]);
+    world.comes_to([0, 0, 1]).await;
+    let [Record { value: None, headers, .. }] = &world.dead_letters()[..] else { panic!() };
+    assert_eq!(headers[5].1.as_deref(), Some(&b"Offset removed from the log while it waited."[..]));
     world.stop().await;
 }

@@ -4,11 +4,13 @@
 //! Behaviour: fenced by leader epoch and state epoch. Batches with an unknown state, or offsets
 //! that no log has, are refused; Kafka keeps them. Rights: see `share_state_wire`.
 //!
-//! Version notes: 1 brings the number of records that are done with, for the lag (KIP-1226).
+//! Version notes: 1 brings the number of records that are done with, for the lag (KIP-1226);
+//! and tagged fields of Gofka's own: due times, and how many records were given up.
 
 use gofka_core::error::{ApiError, ErrorCode};
 use gofka_core::ids::{LeaderEpoch, Offset};
 use gofka_core::share::{DeliveryState, Operation, ShareState, StateBatch, StateEpoch};
+use gofka_core::time::TimestampMs;
 
 use super::messages::write_share_group_state::{
     PartitionData, WriteShareGroupStateRequest, WriteShareGroupStateResponse,
@@ -31,6 +33,7 @@ fn operation(asked: &PartitionData) -> Result<Operation, ApiError> {
             last: Offset(batch.last_offset),
             state: DeliveryState::from_code(batch.delivery_state)?,
             count: batch.delivery_count,
+            due: (batch.due >= 0).then_some(TimestampMs(batch.due)),
         })
     });
     let unknown = || ApiError::new(ErrorCode::InvalidRequest, "A delivery state is unknown.");
@@ -39,6 +42,7 @@ fn operation(asked: &PartitionData) -> Result<Operation, ApiError> {
         leader_epoch: LeaderEpoch(asked.leader_epoch),
         start: Offset(asked.start_offset),
         complete: asked.delivery_complete_count,
+        given_up: asked.given_up,
         batches: batches.collect::<Option<_>>().ok_or_else(unknown)?,
     }))
 }

@@ -2,11 +2,13 @@
 //!
 //! `start.rs` hands these functions to `metrics/`, which calls them at each scrape.
 
+use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
 use gofka_core::ids::{Offset, TopicPartition};
 use gofka_core::security::TLS_LISTENER;
+use gofka_core::share::ShareKey;
 use gofka_core::time::TimestampMs;
 use gofka_raft::{Controller, RaftState, RaftStatus};
 use gofka_storage::DirDescription;
@@ -15,7 +17,7 @@ use super::Broker;
 use crate::coordinator::GroupMetrics;
 use crate::metrics::{
     GROUPS_SHOWN_MAX, Lag, LogDirSpace, PARTITIONS_SHOWN_MAX, PartitionSize, RaftMetrics, RaftRole,
-    ReplicationMetrics, StateMetrics,
+    ReplicationMetrics, ShareMetrics, ShareRecords, StateMetrics,
 };
 use crate::net::ListenerSpec;
 use crate::replication::{Oldest, Reader};
@@ -45,28 +47,17 @@ pub(super) fn of_broker(broker: &Broker, listeners: &[ListenerSpec]) -> StateMet
     keep_most_used(&mut shown, GROUPS_SHOWN_MAX);
     keep_first_offsets(&mut shown, PARTITIONS_SHOWN_MAX);
     let now = broker.clock.now().wall;
-    let (mut lags, mut remote) = (Vec::new(), Vec::new());
+    let mut places = BTreeMap::new();
     let mut group_members = Vec::with_capacity(shown.len());
     for summary in shown {
         let group: Arc<str> = summary.group.as_str().into();
-        for (topic, partition, committed) in summary.offsets {
+        for (topic, partition, next) in summary.offsets {
             let reader = (group.clone(), TopicPartition { topic, partition });
-            let Ok(found) = broker.partitions.get(&reader.1) else {
-                remote.push((reader, committed));
-                continue;
-            };
-            // A consumer that reads the record gets the error.
-            let oldest = || match found.log().time_at(committed) {
-                Ok(made) => made.map_or(Oldest::Nothing, Oldest::Made),
-                Err(_) => Oldest::Unknown,
-            };
-            lags.push(lag(reader, found.high_watermark(), committed, now, oldest));
+            places.insert(reader, Place { next, passed: 0 });
         }
         group_members.push((group, summary.members as u64));
     }
-    for (reader, told) in broker.replication.remote_lag.look(remote) {
-        lags.push(lag(reader, told.high_watermark, told.committed, now, || told.oldest));
-    }
+    let shares = shares(broker, &mut places);
     StateMetrics {
         raft: Some(raft(&broker.controller.status())),
         replication: replication(broker),
@@ -77,11 +68,63 @@ pub(super) fn of_broker(broker: &Broker, listeners: &[ListenerSpec]) -> StateMet
         log_dirs: broker.partitions.dirs().describe().iter().map(space).collect(),
         groups,
         group_members,
-        lags,
+        lags: lags(broker, &places, now),
+        shares,
         transactions: broker.transactions.state_metrics(),
         certificates: certificates(broker, listeners, now),
         pushed: broker.telemetry.shown(broker.clock.monotonic()),
     }
+}
+
+/// Where a group is in a partition.
+struct Place {
+    /// The first offset that it has still to read.
+    next: Offset,
+    /// Offsets after that which a share group is done with, or which wait.
+    passed: i64,
+}
+
+/// The records of share groups; where these groups are is added to `places`.
+fn shares(broker: &Broker, places: &mut BTreeMap<Reader, Place>) -> ShareMetrics {
+    let image = broker.controller.image();
+    let records = |key: &ShareKey, records| {
+        let topic = image.topic_by_id(key.partition.topic)?.name.clone();
+        let partition = TopicPartition { topic, partition: key.partition.index };
+        Some(ShareRecords { group: key.group.as_str().into(), partition, records })
+    };
+    let locked = broker.shares.locked().into_iter().take(PARTITIONS_SHOWN_MAX);
+    let locked = locked.filter_map(|(key, locked)| records(&key, locked)).collect();
+    let mut metrics = ShareMetrics { locked, ..ShareMetrics::default() };
+    for (key, it) in broker.shares.coordinator().progress().iter().take(PARTITIONS_SHOWN_MAX) {
+        let Some(waiting) = records(key, it.waiting) else { continue };
+        let reader = (waiting.group.clone(), waiting.partition.clone());
+        places.insert(reader, Place { next: it.next, passed: it.passed });
+        metrics.archiving.push(ShareRecords { records: it.archiving, ..waiting.clone() });
+        metrics.given_up.push(ShareRecords { records: it.given_up, ..waiting.clone() });
+        metrics.waiting.push(waiting);
+    }
+    metrics
+}
+
+fn lags(broker: &Broker, places: &BTreeMap<Reader, Place>, now: TimestampMs) -> Vec<Lag> {
+    let (mut lags, mut remote) = (Vec::new(), Vec::new());
+    for (reader, Place { next, passed }) in places {
+        let Ok(found) = broker.partitions.get(&reader.1) else {
+            remote.push((reader.clone(), *next));
+            continue;
+        };
+        // A consumer that reads the record gets the error.
+        let oldest = || match found.log().time_at(*next) {
+            Ok(made) => made.map_or(Oldest::Nothing, Oldest::Made),
+            Err(_) => Oldest::Unknown,
+        };
+        lags.push(lag(reader.clone(), found.high_watermark(), next.plus(*passed), now, oldest));
+    }
+    for (reader, told) in broker.replication.remote_lag.look(remote) {
+        let read = told.committed.plus(places.get(&reader).map_or(0, |place| place.passed));
+        lags.push(lag(reader, told.high_watermark, read, now, || told.oldest));
+    }
+    lags
 }
 
 /// The days until the certificate of each listener ends.

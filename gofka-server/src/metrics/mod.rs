@@ -33,8 +33,8 @@ pub use requests::RequestMetrics;
 use series::Series;
 use state::StateCollector;
 pub use state::{
-    Lag, LogDirSpace, PartitionSize, RaftMetrics, RaftRole, ReplicationMetrics, StateMetrics,
-    TransactionMetrics,
+    Lag, LogDirSpace, PartitionSize, RaftMetrics, RaftRole, ReplicationMetrics, ShareMetrics,
+    ShareRecords, StateMetrics, TransactionMetrics,
 };
 
 /// Groups that one partition's consumption is split by; what others fetch counts as no group's.

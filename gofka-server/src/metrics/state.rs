@@ -6,12 +6,14 @@ use std::fmt;
 use std::sync::Arc;
 use std::time::Duration;
 
-use gofka_core::ids::TopicName;
+use gofka_core::ids::{TopicName, TopicPartition};
 use parking_lot::RwLock;
 use prometheus_client::collector::Collector;
 use prometheus_client::encoding::{
     DescriptorEncoder, EncodeGaugeValue, EncodeLabelSet, EncodeMetric,
 };
+use prometheus_client::metrics::MetricType;
+use prometheus_client::metrics::counter::ConstCounter;
 use prometheus_client::metrics::gauge::ConstGauge;
 
 use super::labels::{
@@ -62,6 +64,30 @@ pub struct Lag {
     pub records: i64,
     /// How long ago the oldest of them was made; zero where there is none.
     pub age: Duration,
+}
+
+/// How many records of one partition fare alike in a share group.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct ShareRecords {
+    /// The group.
+    pub group: Arc<str>,
+    /// The partition.
+    pub partition: TopicPartition,
+    /// How many.
+    pub records: i64,
+}
+
+/// The records of share groups: locks at the leaders, the rest at the share coordinators.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct ShareMetrics {
+    /// Members have them.
+    pub locked: Vec<ShareRecords>,
+    /// They are not due yet.
+    pub waiting: Vec<ShareRecords>,
+    /// Their dead letters are not written yet.
+    pub archiving: Vec<ShareRecords>,
+    /// Since the group began, or was reset.
+    pub given_up: Vec<ShareRecords>,
 }
 
 /// What a partition takes on the disks of this node.
@@ -139,6 +165,8 @@ pub struct StateMetrics {
     pub group_members: Vec<(Arc<str>, u64)>,
     /// Each partition that a group has committed an offset for.
     pub lags: Vec<Lag>,
+    /// Share groups.
+    pub shares: ShareMetrics,
     /// Transactions.
     pub transactions: TransactionMetrics,
     /// Each listener that speaks TLS, with the days until its certificate ends; less than none
@@ -229,6 +257,7 @@ impl Collector for StateCollector {
         let help = "Age of the oldest record that a group has still to read";
         let ages = of_lags(&state.lags, |lag| lag.age.as_secs_f64());
         gauges(&mut encoder, "consumer_lag_seconds", help, ages)?;
+        shares(&mut encoder, state.shares)?;
         transactions(&mut encoder, state.transactions)?;
         pushed::encode(&mut encoder, &state.pushed)?;
         let certificates = state.certificates.into_iter();
@@ -263,6 +292,27 @@ fn disks(
     gauges(encoder, "log_dir_total_bytes", help, of_dirs(|dir| dir.total_bytes))
 }
 
+fn shares(encoder: &mut DescriptorEncoder, metrics: ShareMetrics) -> fmt::Result {
+    let series = |ShareRecords { group, partition, records }| {
+        let (topic, partition) = (TopicLabel(partition.topic), partition.partition.0);
+        (LagLabels { group, topic, partition }, records)
+    };
+    for (name, help, all) in [
+        ("share_records_locked", "Records that members of a share group have", metrics.locked),
+        ("share_records_waiting", "Records that are not due yet", metrics.waiting),
+        ("share_records_archiving", "Records that wait for their dead letters", metrics.archiving),
+    ] {
+        let all = all.into_iter().map(series);
+        gauges(encoder, name, help, all.map(|(labels, records)| (Some(labels), records)))?;
+    }
+    let (name, help) = ("share_records_given_up", "Records that a share group has given up");
+    let mut metric = encoder.encode_descriptor(name, help, None, MetricType::Counter)?;
+    for (labels, records) in metrics.given_up.into_iter().map(series) {
+        ConstCounter::new(records.unsigned_abs()).encode(metric.encode_family(&labels)?)?;
+    }
+    Ok(())
+}
+
 fn transactions(encoder: &mut DescriptorEncoder, metrics: TransactionMetrics) -> fmt::Result {
     let by_state = metrics.by_state.into_iter();
     let by_state = by_state.map(|(state, ids)| (Some(StateLabels { state }), ids as i64));
@@ -291,8 +341,7 @@ fn gauges<L: EncodeLabelSet, N: EncodeGaugeValue + Copy>(
     help: &str,
     values: impl IntoIterator<Item = (Option<L>, N)>,
 ) -> fmt::Result {
-    let kind = prometheus_client::metrics::MetricType::Gauge;
-    let mut metric = encoder.encode_descriptor(name, help, None, kind)?;
+    let mut metric = encoder.encode_descriptor(name, help, None, MetricType::Gauge)?;
     for (labels, value) in values {
         let gauge = ConstGauge::new(value);
         match labels {

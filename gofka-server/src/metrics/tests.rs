@@ -63,6 +63,7 @@ fn moved() -> Metrics {
             records: 10,
             age: Duration::from_millis(1_500),
         }],
+        shares: shares(),
         log_dirs: vec![LogDirSpace { path: "/data".into(), free_bytes: 27, total_bytes: 28 }],
         transactions: TransactionMetrics {
             by_state: [("Ongoing", 30)].into(),
@@ -72,6 +73,14 @@ fn moved() -> Metrics {
         pushed: PushedMetrics::default(),
     });
     metrics
+}
+
+fn shares() -> ShareMetrics {
+    let partition = TopicPartition::new("orders", 3);
+    let [locked, waiting, archiving, given_up] = [32, 33, 34, 35].map(|records| {
+        vec![ShareRecords { group: "q".into(), partition: partition.clone(), records }]
+    });
+    ShareMetrics { locked, waiting, archiving, given_up }
 }
 
 /// Every family of the promise, as one line of the text that must be there.
@@ -90,6 +99,10 @@ const PROMISED: &[&str] = &[
     "gofka_consumer_group_rebalances_total{group=\"readers\",reason=\"member joined\"} 1",
     "gofka_consumer_lag{group=\"readers\",topic=\"orders\",partition=\"3\"} 10",
     "gofka_consumer_lag_seconds{group=\"readers\",topic=\"orders\",partition=\"3\"} 1.5",
+    "gofka_share_records_locked{group=\"q\",topic=\"orders\",partition=\"3\"} 32",
+    "gofka_share_records_waiting{group=\"q\",topic=\"orders\",partition=\"3\"} 33",
+    "gofka_share_records_archiving{group=\"q\",topic=\"orders\",partition=\"3\"} 34",
+    "gofka_share_records_given_up_total{group=\"q\",topic=\"orders\",partition=\"3\"} 35",
     "gofka_log_dir_free_bytes{log_dir=\"/data\"} 27",
     "gofka_log_dir_total_bytes{log_dir=\"/data\"} 28",
     "gofka_log_segments 8",

@@ -1,5 +1,5 @@
-//! The task of a share partition: it loads the state, writes what changes, and takes locks back
-//! that have run out.
+//! The task of a share partition: it loads the state, writes what changes, takes locks back that
+//! have run out, and ends waits.
 //!
 //! Started by [`Shares::open`]. It ends with the leader's term, or when the group has no session
 //! on this broker and all is written.
@@ -15,16 +15,24 @@ use gofka_core::share::{
 use gofka_core::time::TimestampMs;
 
 use super::read::isolation;
-use super::{LedShare, Shares};
+use super::{LedShare, Shares, dead_letters};
 use crate::partition::blocking;
 
 /// Before a load is tried again.
 const LOAD_PAUSE: Duration = Duration::from_millis(50);
+/// Due times are of the wall clock, which may be set meanwhile.
+const SLEEP_MAX: Duration = Duration::from_secs(10);
 
 /// Keeps `share` until its end.
 pub(super) async fn run(shares: Shares, share: Arc<LedShare>) {
     let mut keeper = Keeper { shares: &shares, share: &share, kept: Default::default() };
-    let ended = shares.inner.stop.run_until_cancelled(Box::pin(keeper.keep())).await;
+    let both = Box::pin(async {
+        tokio::select! {
+            ended = keeper.keep() => ended,
+            never = dead_letters::write_all(&shares, &share) => match never {},
+        }
+    });
+    let ended = shares.inner.stop.run_until_cancelled(both).await;
     shares.inner.table.lock().remove(&share);
     let mut state = share.state.lock();
     state.unload();
@@ -71,14 +79,14 @@ impl Keeper<'_> {
                 let settings = self.shares.settings(&share.key.group);
                 share.state.lock().change(|machine| machine.settings = settings);
             }
-            let now = share.clock.monotonic();
-            share.state.lock().change(|machine| machine.on_timer(now));
+            self.on_timer();
             if self.write().await {
                 continue;
             }
-            let deadline = share.state.lock().machine.as_ref().map(SharePartition::next_deadline);
-            let Some(deadline) = deadline else { continue };
-            let pause = deadline.map(|at| at.since(now) + Duration::from_millis(1));
+            let now = share.clock.now();
+            let pause = share.state.lock().machine.as_ref().map(|machine| machine.next_timer(now));
+            let Some(pause) = pause else { continue };
+            let pause = pause.map(|pause| pause.min(SLEEP_MAX) + Duration::from_millis(1));
             tokio::select! {
                 () = share.work.notified() => {}
                 () = tokio::time::sleep(pause.unwrap_or_default()), if pause.is_some() => {}
@@ -87,12 +95,30 @@ impl Keeper<'_> {
         }
     }
 
+    fn on_timer(&self) {
+        let (share, now) = (self.share, self.share.clock.now());
+        let removed = share.state.lock().change(|machine| {
+            machine.on_timer(now);
+            if machine.dead_letters().next().is_some() {
+                share.letters.notify_one();
+            }
+            machine.take_removed()
+        });
+        if let Some(records @ 1..) = removed {
+            let (group, partition) = (&share.key.group, share.partition.name());
+            tracing::warn!(
+                %group, %partition, records,
+                "records were removed from the log while they waited, and are given up: keep the \
+                 topic's records for longer than the group's delays"
+            );
+        }
+    }
+
     /// Leaves the table, if nobody needs the share partition any more.
     fn retires(&self) -> bool {
         let mut table = self.shares.inner.table.lock();
-        let is_busy = |it: &SharePartition| it.has_unwritten() || it.next_deadline().is_some();
         let retires = !table.sessions.has_group(&self.share.key.group)
-            && !self.share.state.lock().machine.as_ref().is_some_and(is_busy);
+            && !self.share.state.lock().machine.as_ref().is_some_and(SharePartition::is_busy);
         if retires {
             table.remove(self.share);
         }

@@ -5,7 +5,7 @@
 //! await.
 
 use std::sync::Arc;
-use std::sync::atomic::AtomicUsize;
+use std::sync::atomic::{AtomicBool, AtomicUsize};
 
 use gofka_core::error::{ApiError, ErrorCode};
 use gofka_core::group::MemberId;
@@ -27,11 +27,15 @@ pub struct LedShare {
     pub(super) state: Mutex<State>,
     /// The keeper has something to look at.
     pub(super) work: Notify,
+    /// There may be dead letters to write.
+    pub(super) letters: Notify,
     /// Held from the choice of an offset until its records are locked, so that no two members read
     /// the same ones. That only saves work: nothing is locked twice without it.
     pub(super) reading: tokio::sync::Mutex<()>,
     /// The bytes that an offset took in the last read.
     pub(super) offset_bytes: AtomicUsize,
+    /// The log has told of a record whose due time cannot be read.
+    pub(super) has_told_of_header: AtomicBool,
 }
 
 #[derive(Debug, Default)]
@@ -67,8 +71,10 @@ impl LedShare {
             clock,
             state: Mutex::default(),
             work: Notify::new(),
+            letters: Notify::new(),
             reading: tokio::sync::Mutex::default(),
             offset_bytes: AtomicUsize::new(0),
+            has_told_of_header: AtomicBool::new(false),
         }
     }
 
@@ -115,7 +121,7 @@ impl LedShare {
         self.check_leader()?;
         let mut state = self.state.lock();
         let refusal = state.ended.unwrap_or(ErrorCode::InvalidRecordState);
-        let now = self.clock.monotonic();
+        let now = self.clock.now();
         let taken = state.change(|machine| machine.acknowledge(now, member, all));
         let Some(write) = taken.ok_or(refusal)?? else { return Ok(Receipt::default()) };
         let (sender, receiver) = oneshot::channel();

@@ -4,6 +4,7 @@
 //! members fetch from has a task (`keeper`), joined by [`Shares::stop`]; without members there is
 //! none. The table is locked before a share partition is, never after.
 
+mod dead_letters;
 mod keeper;
 mod led;
 mod read;
@@ -15,10 +16,12 @@ use gofka_core::error::{ApiError, ErrorCode};
 use gofka_core::group::{GroupId, TopicIdPartition};
 use gofka_core::ids::{LeaderEpoch, PartitionIndex, TopicId};
 use gofka_core::share::{
-    Acknowledgement, Fetching, SESSION_OPENS, SessionKey, ShareKey, ShareSessions, ShareSettings,
+    Acknowledgement, Fetching, Operation, Progress, SESSION_OPENS, SessionKey, ShareKey,
+    ShareSessions, ShareSettings,
 };
-use gofka_raft::ConfigResource;
+use gofka_raft::{ConfigResource, SHARE_FEATURE};
 use parking_lot::{MappedMutexGuard, Mutex, MutexGuard};
+use tokio::sync::Semaphore;
 use tokio_util::sync::CancellationToken;
 use tokio_util::task::TaskTracker;
 
@@ -27,9 +30,14 @@ pub use read::{Delivery, Room};
 
 use crate::coordinator::{CoordinatorOptions, ShareCoordinator};
 use crate::partition::Partition;
+use crate::replication::Links;
 
 /// Partitions in all sessions of a broker.
 const SESSION_PARTITIONS_MAX: usize = 1_000_000;
+/// Batches of dead letters that are under way at a time.
+const LETTER_WRITERS_MAX: usize = 16;
+/// The level of the feature from which on there are dead letters.
+const DEAD_LETTERS_SINCE: i16 = 2;
 
 /// A cheap handle; clones share everything.
 #[derive(Clone, Debug)]
@@ -41,6 +49,8 @@ pub struct Shares {
 struct Inner {
     options: CoordinatorOptions,
     coordinator: ShareCoordinator,
+    links: Arc<dyn Links>,
+    letter_writers: Semaphore,
     table: Mutex<Table>,
     stop: CancellationToken,
     tasks: TaskTracker,
@@ -69,13 +79,19 @@ impl Drop for SessionOwner {
 }
 
 impl Shares {
-    /// Without sessions; state is kept by way of `coordinator`.
-    pub fn new(options: CoordinatorOptions, coordinator: ShareCoordinator) -> Self {
+    /// Without sessions; state is kept by way of `coordinator`, and dead letters leave by `links`.
+    pub fn new(
+        options: CoordinatorOptions,
+        coordinator: ShareCoordinator,
+        links: Arc<dyn Links>,
+    ) -> Self {
         let sessions_max = options.partitions.number_now("group.share.max.share.sessions");
         let sessions = ShareSessions::new(sessions_max.unwrap_or(0), SESSION_PARTITIONS_MAX);
         let table = Mutex::new(Table { sessions, partitions: BTreeMap::new() });
         let (stop, tasks) = (CancellationToken::new(), TaskTracker::new());
-        Self { inner: Arc::new(Inner { options, coordinator, table, stop, tasks }) }
+        let letter_writers = Semaphore::new(LETTER_WRITERS_MAX);
+        let inner = Inner { options, coordinator, links, letter_writers, table, stop, tasks };
+        Self { inner: Arc::new(inner) }
     }
 
     /// The share coordinator, and the way to those of other brokers.
@@ -135,7 +151,39 @@ impl Shares {
         let image = options.controller.image();
         let mut layers = image.broker_layers(options.node, &options.fixed);
         layers.own = image.configs_of(&ConfigResource::group(group.as_str()));
-        ShareSettings::of(&layers)
+        let mut settings = ShareSettings::of(&layers);
+        if image.features.get(SHARE_FEATURE).is_none_or(|level| *level < DEAD_LETTERS_SINCE) {
+            settings.dead_letters = None;
+        }
+        settings
+    }
+
+    /// How many records members have of each share partition that is loaded here.
+    pub fn locked(&self) -> BTreeMap<ShareKey, i64> {
+        let all: Vec<_> = self.inner.table.lock().partitions.values().cloned().collect();
+        let locked =
+            |it: &Arc<LedShare>| Some((it.key.clone(), it.state.lock().machine.as_ref()?.locked()));
+        all.iter().filter_map(locked).collect()
+    }
+
+    /// How far `group` is with each of `partitions`, where it has begun and this broker leads.
+    pub async fn progress(
+        &self,
+        group: &GroupId,
+        partitions: impl Iterator<Item = TopicIdPartition>,
+    ) -> Result<Vec<(TopicIdPartition, Progress)>, ErrorCode> {
+        let read = |id| Some((id, Operation::Read(self.led(id).ok()?.leader_epoch())));
+        let reads: Vec<_> = partitions.filter_map(read).collect();
+        let replies = self.coordinator().ask_all(group, reads.clone()).await;
+        let (now, mut all) = (self.inner.options.clock.now().wall, Vec::new());
+        for ((id, _), reply) in reads.into_iter().zip(replies) {
+            match reply.map_err(|error| error.code) {
+                Ok(state) => all.extend(state.progress(now).map(|progress| (id, progress))),
+                Err(error @ ErrorCode::CoordinatorNotAvailable) => return Err(error),
+                Err(_) => {}
+            }
+        }
+        Ok(all)
     }
 
     /// A share partition to fetch from; it is loaded if nobody has done so in this term.

@@ -13,8 +13,8 @@ use std::time::Duration;
 use bytes::Bytes;
 use gofka_core::error::ErrorCode;
 use gofka_core::ids::Offset;
-use gofka_core::record::BatchHeader;
-use gofka_core::share::{Acquired, LogBatch, ShareSettings, Wanted};
+use gofka_core::record::{BATCH_HEADER_SIZE, BatchHeader, BatchView};
+use gofka_core::share::{Acquired, DueTimes, LogBatch, ShareSettings, Wanted};
 use gofka_storage::{AbortedTransaction, Records};
 
 use super::LedShare;
@@ -132,12 +132,17 @@ impl LedShare {
                 }
                 Err(error) => return Err(error),
             };
-            let (batches, places) = batches(&bytes, aborted);
+            let (mut batches, places) = batches(&bytes, aborted);
             if batches.is_empty() {
                 return Ok(Delivery::default());
             }
             let offsets = batches.iter().map(|it| (it.offsets.end.0 - it.offsets.start.0) as usize);
             self.offset_bytes.store(bytes.len().div_ceil(offsets.sum::<usize>().max(1)), Relaxed);
+            let header =
+                self.state.lock().machine.as_ref().map(|it| it.settings.delays.header.clone());
+            if let Some(header) = header.flatten() {
+                batches = self.with_waits(header, bytes.clone(), batches).await;
+            }
             // Who has lost the lead meanwhile may have read what is cut off by now.
             self.check_leader()?;
             let now = self.clock.monotonic();
@@ -153,6 +158,42 @@ impl LedShare {
         }
         room.is_unfinished = true;
         Ok(Delivery::default())
+    }
+
+    /// The first of `batches`, which are those of `bytes`, with the records that `header` has wait.
+    async fn with_waits(
+        &self,
+        header: Arc<str>,
+        bytes: Bytes,
+        mut batches: Vec<LogBatch>,
+    ) -> Vec<LogBatch> {
+        let mut times = DueTimes::new(header.clone(), self.clock.now().wall);
+        let (batches, unreadable) = blocking(move || {
+            let mut opened = 0;
+            for (batch, (_, stored)) in batches.iter_mut().zip(stored(&bytes)) {
+                if !batch.is_hidden {
+                    batch.waits = times.of(&stored);
+                }
+                opened += 1;
+                if times.bytes >= READ_BYTES_MAX {
+                    break;
+                }
+            }
+            batches.truncate(opened);
+            (batches, times.unreadable)
+        })
+        .await;
+        if let Some(offset) = unreadable
+            && !self.has_told_of_header.swap(true, Relaxed)
+        {
+            let (group, partition) = (&self.key.group, self.partition.name());
+            tracing::warn!(
+                %group, %partition, %offset, header = &*header,
+                "a record is delivered at once, as its due time cannot be read: write ms or \
+                 seconds since 1970, or a time such as 2026-01-31T12:00:00Z"
+            );
+        }
+        batches
     }
 
     /// Nothing where there is no memory for it.
@@ -188,16 +229,26 @@ impl LedShare {
 }
 
 /// The whole batches in `bytes`, and where each is.
+pub(super) fn stored(bytes: &[u8]) -> impl Iterator<Item = (Range<usize>, BatchView<'_>)> {
+    let mut at = 0;
+    std::iter::from_fn(move || {
+        let header = BatchHeader::parse(&bytes[at..]).ok()?;
+        let place = at..at + header.size();
+        let payload = bytes.get(at + BATCH_HEADER_SIZE..place.end)?;
+        at = place.end;
+        Some((place, BatchView { header, payload }))
+    })
+}
+
+/// The same, as a share partition sees them.
 fn batches(
     bytes: &[u8],
     mut aborted: Vec<AbortedTransaction>,
 ) -> (Vec<LogBatch>, Vec<Range<usize>>) {
     aborted.sort_unstable_by_key(|it| std::cmp::Reverse(it.first_offset));
     let mut aborting = HashSet::new();
-    let (mut batches, mut places, mut at) = (Vec::new(), Vec::new(), 0);
-    while let Ok(header) = BatchHeader::parse(&bytes[at..])
-        && at + header.size() <= bytes.len()
-    {
+    let (mut batches, mut places) = (Vec::new(), Vec::new());
+    for (place, BatchView { header, .. }) in stored(bytes) {
         while let Some(begun) = aborted.pop_if(|it| it.first_offset <= header.last_offset()) {
             aborting.insert(begun.producer_id);
         }
@@ -207,9 +258,9 @@ fn batches(
         }
         let is_aborted = header.attributes.is_transactional() && aborting.contains(producer);
         let is_hidden = is_marker || is_aborted || header.record_count == 0;
-        batches.push(LogBatch { offsets: header.base_offset..header.next_offset(), is_hidden });
-        places.push(at..at + header.size());
-        at += header.size();
+        let offsets = header.base_offset..header.next_offset();
+        batches.push(LogBatch { offsets, is_hidden, waits: Vec::new() });
+        places.push(place);
     }
     (batches, places)
 }
@@ -233,7 +284,6 @@ fn delivery(
     let needed: Vec<&[u8]> =
         (from..to).filter(is_needed).map(|at| &bytes[places[at].clone()]).collect();
     // A part would keep all of what was read in memory.
-    let records =
-        if needed.len() == batches.len() { bytes.clone() } else { needed.concat().into() };
+    let records = if needed.len() == places.len() { bytes.clone() } else { needed.concat().into() };
     Some(Delivery { records, ranges })
 }

@@ -8,7 +8,7 @@
 //	bench many --producers N     N producers as fast as they can for --seconds
 //
 // security.go and handshakes.go have the commands of `cargo xtask compare --security`, and
-// groups.go those of `--groups`.
+// groups.go and queues.go those of `--groups`.
 package main
 
 import (
@@ -105,6 +105,7 @@ func main() {
 		"stall": stall, "renegotiate": renegotiate, "garbage": garbage, "hellos": hellos,
 		"unanswered": unanswered, "sink": sink,
 		"cold": cold, "come-and-go": comeAndGo, "killed": killed, "idle": idle,
+		"workers": workers, "queue": queue, "given-back": givenBack, "under-way": underWay,
 	}
 	command, known := commands[os.Args[1]]
 	if !known {

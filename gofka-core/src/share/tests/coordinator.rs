@@ -10,6 +10,7 @@ fn write(epochs: (i32, i32), start: i64, batches: &[StateBatch]) -> Operation {
         leader_epoch: LeaderEpoch(epochs.1),
         start: Offset(start),
         complete: batches.len() as i32,
+        given_up: 0,
         batches: batches.to_vec(),
     })
 }

@@ -1,6 +1,8 @@
 //! Tests of share partitions, their coordinator and sessions, and what they have in common.
 
 mod coordinator;
+mod dead_letters;
+mod delays;
 mod partition;
 mod random;
 mod sessions;
@@ -22,6 +24,8 @@ const SETTINGS: ShareSettings = ShareSettings {
     may_renew: true,
     reads_committed: false,
     reset: OffsetReset::Earliest,
+    delays: Delays::NONE,
+    dead_letters: None,
 };
 
 fn id(index: i32) -> TopicIdPartition {
@@ -33,27 +37,48 @@ fn key(index: i32) -> ShareKey {
 }
 
 fn batch(first: i64, last: i64, state: DeliveryState, count: i16) -> StateBatch {
-    StateBatch { first: Offset(first), last: Offset(last), state, count }
+    StateBatch { first: Offset(first), last: Offset(last), state, count, due: None }
+}
+
+/// Both clocks show `millis`.
+fn at(millis: u64) -> Now {
+    Now { monotonic: MonotonicMs(millis), wall: TimestampMs(millis as i64) }
+}
+
+fn log_batch(offsets: std::ops::Range<i64>, is_hidden: bool) -> LogBatch {
+    LogBatch { offsets: Offset(offsets.start)..Offset(offsets.end), is_hidden, waits: Vec::new() }
+}
+
+/// Retries after 10 ms, 20 ms and so on, and due times in a header.
+fn delays() -> Delays {
+    let [backoff, backoff_max] = [10, 1_000].map(Duration::from_millis);
+    Delays { backoff, backoff_max, header: Some("due".into()) }
+}
+
+fn dead_letter_topic() -> DeadLetterTopic {
+    DeadLetterTopic { name: "dlq.t".into(), copies: false }
 }
 
 /// A shard, and its log.
 struct Coordinator {
     shard: Shard,
+    settings: Arc<CoordinatorSettings>,
     log: Vec<ShareRecord>,
     now: Now,
 }
 
 impl Coordinator {
     fn new() -> Self {
-        Self { shard: Self::empty_shard(), log: Vec::new(), now: Now::default() }
+        Self::with_records_of(4_000)
     }
 
-    fn empty_shard() -> Shard {
-        Shard::new(Arc::new(CoordinatorSettings {
+    fn with_records_of(record_bytes_max: usize) -> Self {
+        let settings = Arc::new(CoordinatorSettings {
             updates_per_snapshot: 3,
             snapshot_age_max_ms: 1_000,
-            record_bytes_max: 4_000,
-        }))
+            record_bytes_max,
+        });
+        Self { shard: Shard::new(settings.clone()), settings, log: Vec::new(), now: Now::default() }
     }
 
     /// Every record goes through its bytes.
@@ -77,7 +102,7 @@ impl Coordinator {
     /// Prunes, and loads what is left of the log.
     fn prune_and_restart(&mut self) -> Offset {
         let Redundant(start) = self.command(Command::Prune).1[0];
-        self.shard = Self::empty_shard();
+        self.shard = Shard::new(self.settings.clone());
         for (at, record) in (0..).map(Offset).zip(&self.log).filter(|(at, _)| *at >= start) {
             self.shard.replay(at, None, record.clone());
         }

@@ -4,33 +4,36 @@ use super::Verdict::{Accept, Reject, Release, Renew};
 use super::*;
 
 /// A share partition over a log with batches of ten records.
-struct World {
-    partition: SharePartition,
-    log: Vec<LogBatch>,
-    now: MonotonicMs,
+pub(super) struct World {
+    pub(super) partition: SharePartition,
+    pub(super) log: Vec<LogBatch>,
+    pub(super) now: Now,
     is_strict: bool,
 }
 
 impl World {
-    fn new() -> Self {
+    pub(super) fn new() -> Self {
         let state = ShareState { start: Offset::ZERO, ..ShareState::default() };
-        let ten =
-            |at: i64| LogBatch { offsets: Offset(at * 10)..Offset(at * 10 + 10), is_hidden: false };
+        let ten = |at: i64| log_batch(at * 10..at * 10 + 10, false);
         let (partition, log) = (SharePartition::new(&state, SETTINGS), (0..20).map(ten).collect());
-        Self { partition, log, now: MonotonicMs(0), is_strict: false }
+        Self { partition, log, now: at(0), is_strict: false }
     }
 
     /// First and last offset, and delivery count.
-    fn fetch(&mut self, member: &str, records: i64) -> Vec<(i64, i64, i16)> {
+    pub(super) fn fetch(&mut self, member: &str, records: i64) -> Vec<(i64, i64, i16)> {
         let Some(from) = self.partition.next_offset() else { return Vec::new() };
         let at = self.log.partition_point(|batch| batch.offsets.end <= from);
         let member = &MemberId::new(member);
         let wanted = Wanted { member, records, is_strict: self.is_strict, range_size: 50 };
-        let got = self.partition.acquire(self.now, &wanted, from, &self.log[at..]);
+        let got = self.partition.acquire(self.now.monotonic, &wanted, from, &self.log[at..]);
         got.iter().map(|it| (it.offsets.start.0, it.offsets.end.0 - 1, it.count)).collect()
     }
 
-    fn say(&mut self, member: &str, all: &[(i64, i64, Verdict)]) -> Result<(), ErrorCode> {
+    pub(super) fn say(
+        &mut self,
+        member: &str,
+        all: &[(i64, i64, Verdict)],
+    ) -> Result<(), ErrorCode> {
         let one = |&(first, last, verdict): &(i64, i64, Verdict)| Acknowledgement {
             first: Offset(first),
             last: Offset(last),
@@ -41,14 +44,14 @@ impl World {
         taken.map(drop).map_err(|error| error.code)
     }
 
-    fn write(&mut self, succeeds: bool) -> ShareState {
+    pub(super) fn write(&mut self, succeeds: bool) -> ShareState {
         let (number, state) = self.partition.take_write().expect("something has changed");
         self.partition.written(number, succeeds);
         state
     }
 
-    fn wait_until(&mut self, millis: u64) {
-        self.now = MonotonicMs(millis);
+    pub(super) fn wait_until(&mut self, millis: u64) {
+        self.now = at(millis);
         self.partition.on_timer(self.now);
     }
 }
@@ -118,7 +121,7 @@ fn locks_run_out_unless_they_are_renewed() {
     assert_eq!(world.say("a", &[(0, 4, Renew)]), Ok(()));
     assert!(!world.partition.has_unwritten());
     world.wait_until(100);
-    assert_eq!(world.partition.next_deadline(), Some(MonotonicMs(199)));
+    assert_eq!(world.partition.next_timer(world.now), Some(Duration::from_millis(99)));
     assert_eq!(world.fetch("b", 1), [(5, 9, 2)]);
     world.partition.settings.may_renew = false;
     assert_eq!(world.say("a", &[(0, 4, Renew)]), Err(ErrorCode::InvalidRecordState));

@@ -1,5 +1,5 @@
 //! Members, time, failing writes and changing leaders at random, against a model that keeps each
-//! record by itself.
+//! record by itself. Some of the worlds have delays, dead letters, or both.
 
 use super::*;
 
@@ -19,6 +19,10 @@ struct Seen {
     accepted_in: Option<WriteNumber>,
     /// A member was told that its acceptance holds.
     is_done: bool,
+    /// How often it was accepted, or its dead letter written.
+    dealt_with: u32,
+    /// What its header says.
+    due: u64,
 }
 
 struct World {
@@ -34,13 +38,18 @@ struct World {
 
 impl World {
     fn new(seed: u64) -> Self {
-        let mut coordinator = Coordinator::new();
+        let mut coordinator = Coordinator::with_records_of(20_000);
+        let settings = ShareSettings {
+            delays: if seed & 1 == 0 { Delays::NONE } else { delays() },
+            dead_letters: (seed & 2 != 0).then(dead_letter_topic),
+            ..SETTINGS
+        };
         coordinator.ask(0, Operation::Initialize(StateEpoch(1), Offset::ZERO)).expect("it is new");
         let state = coordinator.ask(0, Operation::Read(LeaderEpoch(0))).expect("it is there");
         let mut world = Self {
             seed,
             coordinator,
-            partition: SharePartition::new(&state, SETTINGS),
+            partition: SharePartition::new(&state, settings),
             epoch: 0,
             writing: None,
             log: Vec::new(),
@@ -51,11 +60,13 @@ impl World {
         while first < LOG_END {
             let (end, kind) = (LOG_END.min(first + 1 + world.below(20)), world.below(8));
             if kind > 0 || end == LOG_END {
-                world
-                    .log
-                    .push(LogBatch { offsets: Offset(first)..Offset(end), is_hidden: kind < 2 });
+                world.log.push(log_batch(first..end, kind < 2));
             }
             (first..end).for_each(|at| world.seen[at as usize].is_record = kind >= 2);
+            if seed & 1 != 0 {
+                let waits = (first + world.below(end - first)) as usize;
+                world.seen[waits].due = world.below(2_000) as u64;
+            }
             first = end;
         }
         world
@@ -71,8 +82,13 @@ impl World {
         let (records, is_strict) = (1 + self.below(30), self.below(2) == 0);
         let at = self.log.partition_point(|batch| batch.offsets.end <= from);
         let read = at..(at + 1 + self.below(4) as usize).min(self.log.len());
-        let (wanted, read) =
-            (Wanted { member, records, is_strict, range_size: 9 }, &self.log[read]);
+        let wanted = Wanted { member, records, is_strict, range_size: 9 };
+        let read = &mut self.log[read];
+        for batch in read.iter_mut() {
+            let due = |at| (Offset(at), TimestampMs(self.seen[at as usize].due as i64));
+            let all = (batch.offsets.start.0..batch.offsets.end.0).map(due);
+            batch.waits = all.filter(|(_, due)| due.0 > self.now.0 as i64).collect();
+        }
         let ranges = self.partition.acquire(self.now, &wanted, from, read);
         let offsets = |range: &Acquired| range.offsets.start.0..range.offsets.end.0;
         assert!(!is_strict || ranges.iter().flat_map(offsets).count() <= records as usize);
@@ -80,7 +96,10 @@ impl World {
             for at in offsets(range) {
                 assert!(read.iter().any(|batch| batch.offsets.contains(&Offset(at))));
                 let seen = &mut self.seen[at as usize];
-                assert!(seen.is_record && !seen.is_done, "{at}: {seen:?}");
+                assert!(
+                    seen.is_record && !seen.is_done && seen.due <= self.now.0,
+                    "{at}: {seen:?}"
+                );
                 let is_held = seen.holder.as_ref().is_some_and(|(_, until)| *until > self.now);
                 assert!(!is_held && range.count > seen.count, "{at}: {seen:?}");
                 assert!(range.count <= SETTINGS.delivery_limit);
@@ -93,13 +112,14 @@ impl World {
 
     fn acknowledge(&mut self, member: &MemberId, verdict: Verdict, first: i64, last: i64) {
         let one = Acknowledgement { first: Offset(first), last: Offset(last), verdict };
-        let Ok(write) = self.partition.acknowledge(self.now, member, &[one]) else { return };
+        let Ok(write) = self.partition.acknowledge(at(self.now.0), member, &[one]) else { return };
         for seen in &mut self.seen[first as usize..=last as usize] {
             seen.holder = (verdict == Verdict::Renew)
                 .then(|| (member.clone(), self.now.after(SETTINGS.lock_duration)));
             if [Verdict::Accept, Verdict::Reject].contains(&verdict) {
                 (seen.may_be_done, seen.accepted_in) = (true, write);
             }
+            seen.dealt_with += u32::from(verdict == Verdict::Accept);
         }
     }
 
@@ -124,7 +144,8 @@ impl World {
         let leader_epoch = LeaderEpoch(self.epoch);
         let state =
             self.coordinator.ask(0, Operation::Read(leader_epoch)).expect("it is the latest");
-        self.partition = SharePartition::new(&ShareState { leader_epoch, ..state }, SETTINGS);
+        let settings = self.partition.settings.clone();
+        self.partition = SharePartition::new(&ShareState { leader_epoch, ..state }, settings);
         if let Some((_, late)) = self.writing.take() {
             let refused = self.coordinator.ask(0, Operation::Write(late));
             assert_eq!(refused, Err(ErrorCode::FencedLeaderEpoch));
@@ -137,7 +158,20 @@ impl World {
     fn pass(&mut self, millis: i64) {
         self.now.0 += millis as u64;
         self.coordinator.now.wall.0 += millis;
-        self.partition.on_timer(self.now);
+        self.partition.on_timer(at(self.now.0));
+    }
+
+    /// The answer of the dead-letter topic may be lost.
+    fn write_dead_letters(&mut self, most: usize, is_answered: bool) {
+        let letters: Vec<_> = self.partition.dead_letters().take(most).collect();
+        for letter in &letters {
+            let seen = &mut self.seen[letter.offset.0 as usize];
+            assert!(seen.may_be_done, "{letter:?}: {seen:?}");
+            seen.dealt_with += 1;
+        }
+        if is_answered {
+            self.partition.dead_letters_written(&letters);
+        }
     }
 
     fn step(&mut self) {
@@ -159,6 +193,10 @@ impl World {
                 let (arrives, succeeds) = (self.below(6) > 0, self.below(6) > 0);
                 self.write(arrives, succeeds);
             }
+            21..23 => {
+                let (most, is_answered) = (self.below(9) as usize, self.below(4) > 0);
+                self.write_dead_letters(most, is_answered);
+            }
             _ => {
                 let first = self.partition.start().0 + self.below(60);
                 let Some(Seen { holder, .. }) = self.seen.get(first as usize) else { return };
@@ -174,12 +212,14 @@ impl World {
         let kept = self.coordinator.ask(0, Operation::Summary).expect("it is there").start;
         let passed = &self.seen[..kept.max(self.partition.start()).0 as usize];
         assert!(passed.iter().all(|seen| seen.may_be_done || !seen.is_record));
+        let is_told = |seen: &Seen| seen.dealt_with > 0 || !seen.is_record;
+        assert!(self.partition.settings.dead_letters.is_none() || passed.iter().all(is_told));
     }
 }
 
 #[test]
 fn no_record_is_lost_locked_twice_or_delivered_after_it_was_accepted() {
-    for seed in 0..100 {
+    for seed in 0..160 {
         let mut world = World::new(seed);
         for _ in 0..600 {
             world.step();
@@ -197,6 +237,7 @@ fn no_record_is_lost_locked_twice_or_delivered_after_it_was_accepted() {
                 }
             }
             world.write(true, true);
+            world.write_dead_letters(100, true);
         }
         world.check_nothing_is_lost();
         assert_eq!(world.partition.start(), Offset(LOG_END), "seed {seed}");

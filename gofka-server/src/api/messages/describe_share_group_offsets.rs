@@ -1,13 +1,23 @@
 //! DescribeShareGroupOffsets (90), versions 0-1.
 
+use gofka_core::tagged_fields::SHARE_COUNTS;
 use kafka_protocol::messages::{GroupId, TopicName};
 use kafka_protocol::protocol::StrBytes;
 use uuid::Uuid;
 
+use super::Raw;
+
 super::messages! {
     api DescribeShareGroupOffsets, versions 0..=1, flexible from 0, older in the codec;
-    request DescribeShareGroupOffsetsRequest { groups: Vec<RequestGroup> }
-    response DescribeShareGroupOffsetsResponse { throttle_time_ms: i32, groups: Vec<Group> }
+    request DescribeShareGroupOffsetsRequest {
+        groups: Vec<RequestGroup>,
+        share_counts: Raw [1..] as tag SHARE_COUNTS,
+    }
+    response DescribeShareGroupOffsetsResponse {
+        throttle_time_ms: i32,
+        groups: Vec<Group>,
+        share_counts: Raw [1..] as tag SHARE_COUNTS,
+    }
     struct RequestGroup { group_id: GroupId, topics: Option<Vec<RequestTopic>> }
     struct RequestTopic { topic_name: TopicName, partitions: Vec<i32> }
     struct Group {

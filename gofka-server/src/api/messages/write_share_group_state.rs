@@ -1,5 +1,6 @@
 //! WriteShareGroupState (85), versions 0-1.
 
+use gofka_core::tagged_fields::{DUE, GIVEN_UP};
 use kafka_protocol::protocol::StrBytes;
 use uuid::Uuid;
 
@@ -15,12 +16,14 @@ super::messages! {
         start_offset: i64,
         delivery_complete_count: i32 [1..] = -1,
         state_batches: Vec<StateBatch>,
+        given_up: i64 [1..] as tag GIVEN_UP,
     }
     struct StateBatch {
         first_offset: i64,
         last_offset: i64,
         delivery_state: i8,
         delivery_count: i16,
+        due: i64 [1..] as tag DUE = -1,
     }
     struct WriteStateResult { topic_id: Uuid, partitions: Vec<PartitionResult> }
     struct PartitionResult { partition: i32, error_code: i16, error_message: Option<StrBytes> }

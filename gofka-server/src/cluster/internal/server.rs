@@ -292,7 +292,7 @@ async fn follower(
 }
 
 /// Fetch, what a follower needs to know before it, and what brokers ask each other about
-/// transactions, groups and share partitions.
+/// transactions, groups and share partitions; Produce brings dead letters.
 fn is_for_members(key: i16) -> bool {
     let known = [
         ApiKey::Fetch,
@@ -306,6 +306,7 @@ fn is_for_members(key: i16) -> bool {
         ApiKey::WriteShareGroupState,
         ApiKey::DeleteShareGroupState,
         ApiKey::ReadShareGroupStateSummary,
+        ApiKey::Produce,
     ];
     known.iter().any(|known| *known as i16 == key)
 }

@@ -17,7 +17,7 @@ use gofka_core::config::ConfigLayers;
 use gofka_core::error::ErrorCode;
 use gofka_core::ids::{NodeId, Offset};
 use gofka_core::share::{
-    Command, CoordinatorSettings, Operation, Redundant, Reply, Shard, ShareKey,
+    Command, CoordinatorSettings, Operation, Progress, Redundant, Reply, Shard, ShareKey,
 };
 use gofka_core::time::Now;
 use gofka_raft::{Controller, MetadataImage};
@@ -126,6 +126,12 @@ impl ShareCoordinator {
         let (options, name) = (&self.inner.options, key.to_string());
         let exists = self.exists(&key);
         self.submit(&name, options.clock.now(), Command::Ask { key, exists, operation })
+    }
+
+    /// How far the share partitions are that are kept here, for metrics.
+    pub fn progress(&self) -> Vec<(ShareKey, Progress)> {
+        let now = self.inner.options.clock.now().wall;
+        self.look(|shard| shard.progress(now).map(|(key, it)| (key.clone(), it)).collect())
     }
 
     fn exists(&self, key: &ShareKey) -> bool {

@@ -1,11 +1,15 @@
 //! What brokers ask each other about share partitions, in Kafka's own requests.
 
+use std::collections::BTreeMap;
+
 use bytes::{Bytes, BytesMut};
 use gofka_core::error::{ApiError, ErrorCode};
 use gofka_core::ids::{LeaderEpoch, NodeId, Offset, TopicPartition};
 use gofka_core::share::{
     DeliveryState, Operation, Reply, ShareKey, ShareState, StateBatch, StateEpoch,
 };
+use gofka_core::tagged_fields::{DUE, GIVEN_UP};
+use gofka_core::time::TimestampMs;
 use kafka_protocol::messages::list_offsets_request::{ListOffsetsPartition, ListOffsetsTopic};
 use kafka_protocol::messages::{
     DeleteShareGroupStateRequest, DeleteShareGroupStateResponse, InitializeShareGroupStateRequest,
@@ -73,6 +77,7 @@ pub(super) fn encode(key: &ShareKey, operation: &Operation) -> Call {
                 last_offset: it.last.0,
                 delivery_state: it.state as i8,
                 delivery_count: it.count,
+                due: it.due.map_or(-1, |due| due.0),
             });
             call!(
                 WriteShareGroupStateRequest, 1, key,
@@ -80,6 +85,7 @@ pub(super) fn encode(key: &ShareKey, operation: &Operation) -> Call {
                 leader_epoch: state.leader_epoch.0,
                 start_offset: state.start.0,
                 delivery_complete_count: state.complete,
+                given_up: state.given_up,
                 state_batches: batches.collect()
             )
         }
@@ -97,12 +103,14 @@ pub(super) fn decode(operation: &Operation, mut answer: Bytes) -> Option<Reply> 
             let read = result!(ReadShareGroupStateResponse, 0, answer);
             state.state_epoch = StateEpoch(read.state_epoch);
             state.start = Offset(read.start_offset);
+            state.given_up = tagged(&read.unknown_tagged_fields, GIVEN_UP).unwrap_or(0);
             for batch in read.state_batches {
                 state.batches.push(StateBatch {
                     first: Offset(batch.first_offset),
                     last: Offset(batch.last_offset),
                     state: DeliveryState::from_code(batch.delivery_state)?,
                     count: batch.delivery_count,
+                    due: tagged(&batch.unknown_tagged_fields, DUE).map(TimestampMs),
                 });
             }
         }
@@ -115,6 +123,10 @@ pub(super) fn decode(operation: &Operation, mut answer: Bytes) -> Option<Reply> 
         }
     }
     Some(Ok(state))
+}
+
+fn tagged(fields: &BTreeMap<i32, Bytes>, tag: i32) -> Option<i64> {
+    Some(i64::from_be_bytes(fields.get(&tag)?.as_ref().try_into().ok()?))
 }
 
 /// Asks a leader where these partitions end.

@@ -123,7 +123,10 @@ pub(super) static ROWS: &[Row] = &[
     row(Key::RemoveRaftVoter, 0, &MEDIUM, "s? 4 16"),
     row(Key::InitializeShareGroupState, 0, &MEDIUM, "s []{ 16 []{ 4 4 8 } }"),
     row(Key::ReadShareGroupState, 0, &MEDIUM, "s []{ 16 []{ 4 4 } }"),
-    row(Key::WriteShareGroupState, 0, &MEDIUM, "s []{ 16 []{ 4 4 4 8 4@1 []{ 8 8 1 2 } } }"),
+    row(
+        Key::WriteShareGroupState, 0, &MEDIUM,
+        "s []{ 16 []{ 4 4 4 8 4@1 []{ 8 8 1 2 #7007 8@1 } #7008 8@1 } }",
+    ),
     row(Key::DeleteShareGroupState, 0, &MEDIUM, "s []{ 16 []{ 4 } }"),
     row(Key::ReadShareGroupStateSummary, 0, &MEDIUM, "s []{ 16 []{ 4 4 } }"),
     row(Key::StreamsGroupHeartbeat, 0, &LARGE,

@@ -1,6 +1,7 @@
 package gofka.compat;
 
 import static gofka.compat.Data.fields;
+import static java.nio.charset.StandardCharsets.UTF_8;
 
 import java.io.BufferedReader;
 import java.io.InputStreamReader;
@@ -8,29 +9,33 @@ import java.io.PrintStream;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.HashMap;
+import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.Executors;
 import java.util.concurrent.Future;
-import java.util.concurrent.atomic.AtomicInteger;
 import org.apache.kafka.clients.admin.ListShareGroupOffsetsSpec;
 import org.apache.kafka.clients.admin.OffsetSpec;
 import org.apache.kafka.clients.consumer.AcknowledgeType;
 import org.apache.kafka.clients.consumer.ConsumerRecord;
+import org.apache.kafka.clients.consumer.KafkaConsumer;
 import org.apache.kafka.common.TopicPartition;
 
 /**
  * A producer, and members of a share group who accept, release and reject, while the test does
- * things to the brokers. Each line of input is answered once every partition has moved on; the end
- * of the input ends the producer, and what has become of its records is returned.
+ * things to the brokers. The group has dead letters and delays. Each line of input is answered once
+ * every partition has moved on; the end of the input ends the producer, and what has become of its
+ * records is returned.
  */
 final class QueueLoad {
     private static final int PARTITIONS = 3;
     private static final int MEMBERS = 2;
     /** As the test has set it. */
     private static final int STATE_PARTITIONS = 3;
+    /** Longer than another leader takes. */
+    private static final long DELAY_MS = 3000;
 
     private record Place(int partition, long offset) {}
 
@@ -42,7 +47,14 @@ final class QueueLoad {
     /** When the member heard that this holds. */
     private final Map<Place, Long> confirmed = new ConcurrentHashMap<>();
     private final Set<Place> resurrected = ConcurrentHashMap.newKeySet();
-    private final AtomicInteger released = new AtomicInteger();
+    /** When they were first released, and first delivered for the second time. */
+    private final Map<Place, Long> releasedAt = new ConcurrentHashMap<>();
+    private final Map<Place, Long> retriedAt = new ConcurrentHashMap<>();
+    /** A member has heard that their release holds. */
+    private final Set<Place> released = ConcurrentHashMap.newKeySet();
+    private final Set<Place> early = ConcurrentHashMap.newKeySet();
+    /** The values of those that were rejected. */
+    private final Map<Place, String> rejected = new ConcurrentHashMap<>();
     private volatile boolean writes = true;
     private volatile boolean reads = true;
 
@@ -56,6 +68,10 @@ final class QueueLoad {
         Queues.set(c, "share.auto.offset.reset", "earliest");
         // No record is to be given up for what happens to brokers.
         Queues.set(c, "share.delivery.count.limit", "10");
+        Queues.set(c, "share.retry.backoff.ms", String.valueOf(DELAY_MS));
+        Queues.set(c, "share.delivery.time.header", "due");
+        Queues.set(c, "errors.deadletterqueue.copy.record.enable", "true");
+        var letters = Queues.deadLetters(c);
         var threads = Executors.newCachedThreadPool();
         Future<?> producer = threads.submit(this::write);
         List<Future<?>> members = new ArrayList<>();
@@ -79,9 +95,35 @@ final class QueueLoad {
             member.get();
         }
         var lost = written.stream().filter(place -> !handled.contains(place));
+        released.stream().filter(it -> retriedAt.getOrDefault(it, Long.MAX_VALUE)
+                < releasedAt.get(it) + DELAY_MS).forEach(early::add);
         return fields("lost", lost.map(Place::toString).toList(),
                 "resurrected", resurrected.stream().map(Place::toString).toList(),
-                "written", written.size(), "released", released.get());
+                "early", early.stream().map(Place::toString).toList(),
+                "without_letter", withoutLetter(letters),
+                "written", written.size(), "released", released.size(), "rejected", rejected.size());
+    }
+
+    private List<String> withoutLetter(KafkaConsumer<byte[], byte[]> letters) throws Exception {
+        Set<Place> missing = new HashSet<>(rejected.keySet());
+        var partition = letters.assignment().iterator().next();
+        long end = letters.endOffsets(List.of(partition)).get(partition);
+        Cluster.until("the dead letters are read", () -> {
+            for (var letter : letters.poll(Cluster.POLL)) {
+                var place = new Place((int) number(letter, "__dlq.errors.partition"),
+                        number(letter, "__dlq.errors.offset"));
+                if (Data.render(letter.value()).equals(rejected.get(place))) {
+                    missing.remove(place);
+                }
+            }
+            return letters.position(partition) >= end;
+        });
+        return missing.stream().map(Place::toString).toList();
+    }
+
+    private static long number(ConsumerRecord<byte[], byte[]> record, String name) {
+        var header = record.headers().lastHeader(name);
+        return header == null ? 0 : Long.parseLong(new String(header.value(), UTF_8));
     }
 
     private static void await(String what, List<Future<?>> members,
@@ -117,7 +159,12 @@ final class QueueLoad {
     private Void write() throws InterruptedException {
         try (var producer = c.producer("retry.backoff.max.ms", 200, "reconnect.backoff.max.ms", 200)) {
             for (int i = 0; writes; i++) {
-                producer.send(Cluster.record(c.topic, PARTITIONS, i), (at, error) -> {
+                var record = Cluster.record(c.topic, PARTITIONS, i);
+                if (i % 7 == 0) {
+                    long due = System.currentTimeMillis() + DELAY_MS;
+                    record.headers().add("due", Data.bytes(String.valueOf(due)));
+                }
+                producer.send(record, (at, error) -> {
                     if (error == null) {
                         written.add(new Place(at.partition(), at.offset()));
                     }
@@ -133,15 +180,26 @@ final class QueueLoad {
             while (reads) {
                 // What was under way to a member when another one finished it does not count.
                 long asked = System.nanoTime() - Duration.ofSeconds(1).toNanos();
-                List<Place> done = new ArrayList<>();
+                List<Place> done = new ArrayList<>(), back = new ArrayList<>();
                 for (ConsumerRecord<byte[], byte[]> record : consumer.poll(Cluster.POLL)) {
                     Place place = new Place(record.partition(), record.offset());
                     if (confirmed.getOrDefault(place, Long.MAX_VALUE) < asked) {
                         resurrected.add(place);
                     }
+                    long now = System.currentTimeMillis();
+                    if (now < number(record, "due")) {
+                        early.add(place);
+                    }
+                    if (record.deliveryCount().get() == 2) {
+                        retriedAt.putIfAbsent(place, now);
+                    }
+                    if (record.offset() % 10 == 7) {
+                        rejected.put(place, Data.render(record.value()));
+                    }
                     if (record.offset() % 10 == 3 && record.deliveryCount().get() == 1) {
                         consumer.acknowledge(record, AcknowledgeType.RELEASE);
-                        released.incrementAndGet();
+                        releasedAt.putIfAbsent(place, now);
+                        back.add(place);
                         continue;
                     }
                     consumer.acknowledge(record, record.offset() % 10 == 7
@@ -153,6 +211,8 @@ final class QueueLoad {
                     TopicPartition partition = id.topicPartition();
                     done.stream().filter(it -> error.isEmpty() && it.partition() == partition.partition())
                             .forEach(it -> confirmed.putIfAbsent(it, System.nanoTime()));
+                    back.stream().filter(it -> error.isEmpty() && it.partition() == partition.partition())
+                            .forEach(released::add);
                 });
             }
         }

@@ -2,6 +2,7 @@ package gofka.compat;
 
 import static gofka.compat.Data.fields;
 import static gofka.compat.ToolScenarios.with;
+import static java.nio.charset.StandardCharsets.UTF_8;
 
 import com.fasterxml.jackson.databind.ObjectMapper;
 import java.io.PrintStream;
@@ -16,7 +17,9 @@ import org.apache.kafka.clients.admin.AlterConfigOp;
 import org.apache.kafka.clients.admin.ConfigEntry;
 import org.apache.kafka.clients.consumer.AcknowledgeType;
 import org.apache.kafka.clients.consumer.ConsumerRecord;
+import org.apache.kafka.clients.consumer.KafkaConsumer;
 import org.apache.kafka.clients.consumer.KafkaShareConsumer;
+import org.apache.kafka.common.TopicPartition;
 import org.apache.kafka.common.config.ConfigResource;
 import org.apache.kafka.common.serialization.ByteArrayDeserializer;
 
@@ -101,7 +104,39 @@ public final class Queues {
         out.put("without_offsets", tool(c, "--describe"));
         out.put("delete", tool(c, "--delete"));
         describe(c, out, "gone");
+        for (boolean copies : List.of(false, true)) {
+            try (Cluster other = new Cluster(c.bootstrap, "letters-" + copies)) {
+                out.put(other.topic, givenUp(other, copies));
+            }
+        }
         return out;
+    }
+
+    /** The dead letters of a record that is rejected, and of one that fails every time. */
+    private static List<String> givenUp(Cluster c, boolean copies) throws Exception {
+        c.create(1);
+        set(c, "share.auto.offset.reset", "earliest");
+        set(c, "share.delivery.count.limit", "2");
+        set(c, "errors.deadletterqueue.copy.record.enable", String.valueOf(copies));
+        c.produce(1, 3, "compression.type", "gzip");
+        try (var letters = deadLetters(c); var consumer = consumer(c)) {
+            work(consumer, 4, r -> List.of(AcknowledgeType.ACCEPT, AcknowledgeType.REJECT,
+                    AcknowledgeType.RELEASE).get((int) r.offset()));
+            return Cluster.drain(letters, 2).stream().map(letter -> Data.render(letter.key()) + " "
+                    + Data.render(letter.value()) + " " + Stream.of(letter.headers().toArray())
+                    .map(it -> it.key() + "=" + new String(it.value(), UTF_8)).toList())
+                    .sorted().toList();
+        }
+    }
+
+    /** Gives the group a dead-letter topic, and reads that. */
+    static KafkaConsumer<byte[], byte[]> deadLetters(Cluster c) throws Exception {
+        String name = "dlq." + c.topic;
+        c.create(name, 1, Map.of("errors.deadletterqueue.group.enable", "true"));
+        set(c, "errors.deadletterqueue.topic.name", name);
+        var reader = c.consumer();
+        reader.assign(List.of(new TopicPartition(name, 0)));
+        return reader;
     }
 
     /** Until {@code count} deliveries have their last word: each as offset and delivery count. */
