@@ -3,12 +3,13 @@
 use std::collections::BTreeMap;
 use std::fmt;
 use std::hash::{DefaultHasher, Hash, Hasher};
+use std::ops::Range;
 use std::rc::Rc;
 
 use bytes::Bytes;
 use gofka_core::ids::{LeaderEpoch, NodeId, Offset, ProducerEpoch, ProducerId};
 use gofka_core::record::{Batch, records};
-use gofka_core::time::TimestampMs;
+use gofka_core::time::{MonotonicMs, TimestampMs};
 use gofka_raft::MetadataImage;
 use gofka_raft::record::MetadataRecord;
 
@@ -132,6 +133,19 @@ pub(crate) enum Outcome {
     Unknown,
 }
 
+/// A partition under one of its leaders.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
+pub(crate) struct Term {
+    pub(crate) partition: PartitionId,
+    pub(crate) epoch: LeaderEpoch,
+}
+
+impl fmt::Display for Term {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "{} in epoch {}", self.partition, self.epoch)
+    }
+}
+
 /// How a process ends.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub(crate) enum End {
@@ -220,6 +234,14 @@ pub(crate) enum Fact {
     HasEnded { transaction: u64, commits: bool },
     /// A consumer was shown what is committed of some more of a partition.
     ReadCommitted { client: u32, partition: PartitionId, values: Vec<Value> },
+    /// A leader has locked records for a member of a share group, by its own clock.
+    Locks { term: Term, offsets: Range<Offset>, lasts: Range<MonotonicMs> },
+    /// It has taken what the member says about one of them.
+    Unlocks { term: Term, offset: Offset, accepts: bool },
+    /// It tells the member that these are accepted or rejected for good.
+    DoneWith { term: Term, offsets: Vec<Offset> },
+    /// The dead-letter topic has acknowledged the letters about these.
+    DeadLetters { partition: PartitionId, offsets: Vec<Offset> },
     /// A log was compacted.
     Compacted { node: NodeId, partition: PartitionId, kept: Rc<Kept>, batches: Vec<Written> },
     /// A consumer has read records from `from` on, and was told the high watermark.
@@ -267,6 +289,16 @@ impl fmt::Display for Fact {
             }
             Self::Compacted { node, partition, batches, .. } => {
                 write!(f, "node {node} compacts {partition}{}", Span(batches))
+            }
+            Self::Locks { term, offsets, .. } => {
+                write!(f, "{}..{} of {term} are locked", offsets.start, offsets.end)
+            }
+            Self::Unlocks { term, offset, accepts } => {
+                write!(f, "{offset} of {term} is unlocked, accepted: {accepts}")
+            }
+            Self::DoneWith { term, offsets } => write!(f, "{offsets:?} of {term} are done with"),
+            Self::DeadLetters { partition, offsets } => {
+                write!(f, "{offsets:?} of {partition} have dead letters")
             }
             _ => self.write_of_client(f),
         }

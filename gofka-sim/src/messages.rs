@@ -6,13 +6,14 @@ use std::rc::Rc;
 
 use bytes::Bytes;
 use gofka_core::error::{ApiError, ErrorCode};
-use gofka_core::group;
+use gofka_core::group::{self, MemberId};
 use gofka_core::ids::{
     BrokerEpoch, LeaderEpoch, NodeId, Offset, PartitionIndex, ProducerIdAndEpoch, TopicId,
     TopicName, TopicPartition, TransactionalId,
 };
 use gofka_core::record::EndTransactionMarker;
 use gofka_core::replica::{Answer as FetchAnswer, Position};
+use gofka_core::share::{self, Acknowledgement, Acquired};
 use gofka_core::time::TimestampMs;
 use gofka_core::txn;
 use gofka_raft::{
@@ -91,6 +92,15 @@ pub(crate) enum Message {
     TransactionReply(Call, txn::Reply),
     /// The end of a transaction, for the leader of a partition. It answers as to a produce.
     Mark(Call, WriteMarker),
+    /// To the share coordinator that leads this partition.
+    ShareState(Call, PartitionId, Box<share::Command>),
+    ShareStateReply(Call, share::Reply),
+    /// A member of the share group asks for records.
+    Acquire(Call, PartitionId, MemberId),
+    Acquired(Call, Result<Delivery, ErrorCode>),
+    /// It says what is to become of them, one by one.
+    Acknowledge(Call, PartitionId, MemberId, Vec<Acknowledgement>),
+    Acknowledged(Call, Result<(), ErrorCode>),
 }
 
 impl Message {
@@ -235,4 +245,12 @@ pub(crate) struct Readable {
     pub(crate) high_watermark: Offset,
     /// For who reads what is committed: aborted transactions among the records.
     pub(crate) aborted: Vec<AbortedTransaction>,
+}
+
+/// What a member of the share group gets.
+#[derive(Clone, Debug)]
+pub(crate) struct Delivery {
+    pub(crate) ranges: Vec<Acquired>,
+    /// The group is done with all of the partition.
+    pub(crate) is_at_end: bool,
 }

@@ -34,11 +34,17 @@ pub enum Mutation {
     UnknownEndIsTold,
     /// A leader that hears nobody goes on telling where a partition ends.
     IsolatedLeadersAnswer,
+    /// The locks of a share group end half-way.
+    LocksEndEarly,
+    /// A member of a share group is answered before the coordinator has what it says.
+    AcknowledgedBeforeWritten,
+    /// A record is given up as soon as its dead letter is sent.
+    DeadLettersAreNotAwaited,
 }
 
 impl Mutation {
     /// All of them.
-    pub const ALL: [Self; 15] = [
+    pub const ALL: [Self; 18] = [
         Self::EarlyHighWatermark,
         Self::AcknowledgedWhenAppended,
         Self::OldEpochIsWritten,
@@ -54,6 +60,9 @@ impl Mutation {
         Self::ToldBeforeItIsKnown,
         Self::UnknownEndIsTold,
         Self::IsolatedLeadersAnswer,
+        Self::LocksEndEarly,
+        Self::AcknowledgedBeforeWritten,
+        Self::DeadLettersAreNotAwaited,
     ];
 
     /// The names of the invariants that are there to find it.
@@ -82,6 +91,9 @@ impl Mutation {
                 &["what is aborted is not shown"]
             }
             Self::TombstonesGoEarly => &["compaction keeps what counts"],
+            Self::LocksEndEarly => &["one lock on each record"],
+            Self::AcknowledgedBeforeWritten => &["what a queue is done with stays so"],
+            Self::DeadLettersAreNotAwaited => &["a queue loses nothing"],
             Self::ToldBeforeItIsKnown => &["you read what you wrote"],
             Self::UnknownEndIsTold | Self::IsolatedLeadersAnswer => {
                 &["the ends are found where they are read"]

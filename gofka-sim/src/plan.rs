@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use gofka_core::config::StaticConfig;
 use gofka_core::ids::NodeId;
-use gofka_core::topic_name::{CONSUMER_OFFSETS, TRANSACTION_STATE, is_internal};
+use gofka_core::topic_name::{CONSUMER_OFFSETS, SHARE_GROUP_STATE, TRANSACTION_STATE, is_internal};
 
 use crate::Mutation;
 use crate::network::NetworkConditions;
@@ -14,6 +14,9 @@ use crate::random::Random;
 
 /// Where the copies of a plain topic go.
 pub(crate) const COPIES_TOPIC: &str = "copies";
+/// The share group, and where it tells of what it gives up.
+pub(crate) const QUEUE: &str = "queue";
+pub(crate) const DEAD_LETTERS_TOPIC: &str = "dlq.queue";
 
 #[derive(Clone, Debug)]
 pub(crate) struct Plan {
@@ -59,7 +62,8 @@ impl GroupProtocol {
 impl TopicPlan {
     /// Whether plain clients write to it.
     pub(crate) fn is_plain(&self) -> bool {
-        !is_internal(&self.name) && self.name != COPIES_TOPIC
+        !is_internal(&self.name)
+            && ![COPIES_TOPIC, DEAD_LETTERS_TOPIC].contains(&self.name.as_str())
     }
 }
 
@@ -113,7 +117,7 @@ impl Plan {
         let bad = |random: &mut Random, most: u64| {
             if random.below(2) == 0 { 0 } else { random.below(most) }
         };
-        Self {
+        let mut plan = Self {
             seed,
             dir,
             node_count: random.between(3, 6) as i32,
@@ -133,7 +137,22 @@ impl Plan {
             protocol: [GroupProtocol::Classic, GroupProtocol::Consumer, GroupProtocol::Either]
                 [random.below(3) as usize],
             mutation,
+        };
+        if random.below(3) == 0 {
+            for (name, partitions) in [(SHARE_GROUP_STATE, 2), (DEAD_LETTERS_TOPIC, 1)] {
+                plan.topics.push(TopicPlan {
+                    name: name.to_owned(),
+                    partitions,
+                    configs: Vec::new(),
+                });
+            }
         }
+        plan
+    }
+
+    /// Whether a share group reads the first plain topic.
+    pub(crate) fn has_queue(&self) -> bool {
+        self.topics.iter().any(|topic| topic.name == SHARE_GROUP_STATE)
     }
 
     pub(crate) fn nodes(&self) -> impl Iterator<Item = NodeId> + use<> {

@@ -6,7 +6,9 @@ use std::time::Duration;
 use gofka_core::ids::NodeId;
 
 use crate::checker::{Checker, Failure};
-use crate::clients::{Admin, Client, Consumer, Copier, Member, Names, Producer, ShortLived, View};
+use crate::clients::{
+    Admin, Client, Consumer, Copier, Member, Names, Producer, ShortLived, View, Worker,
+};
 use crate::converge;
 use crate::fact::{End, Fact};
 use crate::machine::{Incoming, Machine, Process};
@@ -120,6 +122,9 @@ impl World {
             for _ in 0..2 {
                 let number = self.clients.len() as u32;
                 self.clients.push(Box::new(Copier::new(number, &topic.name, view())));
+                if self.plan.has_queue() {
+                    self.clients.push(Box::new(Worker::new(number + 1, &topic.name, view())));
+                }
             }
         }
         for number in 0..self.clients.len() as u32 {

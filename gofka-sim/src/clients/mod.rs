@@ -9,6 +9,7 @@ mod names;
 mod producer;
 mod reading;
 mod short_lived;
+mod worker;
 
 use std::rc::Rc;
 use std::time::Duration;
@@ -23,6 +24,7 @@ pub(crate) use member::{Member, cluster_view};
 pub(crate) use names::Names;
 pub(crate) use producer::Producer;
 pub(crate) use short_lived::ShortLived;
+pub(crate) use worker::Worker;
 
 use crate::messages::{Address, Message, PartitionId};
 use crate::node::{Cx, Timer};

@@ -2,6 +2,7 @@
 //! of the end.
 
 mod aborted_is_not_shown;
+mod accepted_or_dead_letter;
 mod acknowledged_as_stored;
 mod acknowledged_is_kept;
 mod all_or_nothing;
@@ -9,6 +10,7 @@ mod committed_offsets;
 mod compaction_keeps;
 mod copied_exactly_once;
 mod disks_keep_what_is_synced;
+mod done_stays_done;
 mod eligible_leaders;
 mod everyone_reads_the_same;
 mod fenced_producers;
@@ -23,6 +25,7 @@ mod nobody_reads_ahead;
 mod nothing_passed_over;
 mod offsets_rise_in_time;
 mod one_leader;
+mod one_lock;
 mod one_owner;
 mod order_of_sending;
 mod producer_ids;
@@ -50,6 +53,7 @@ pub(crate) trait Invariant {
 pub(crate) fn all() -> Vec<Box<dyn Invariant>> {
     vec![
         Box::new(aborted_is_not_shown::AbortedIsNotShown::default()),
+        Box::new(accepted_or_dead_letter::AcceptedOrDeadLetter::default()),
         Box::new(acknowledged_as_stored::AcknowledgedAsStored),
         Box::new(acknowledged_is_kept::AcknowledgedIsKept::default()),
         Box::new(all_or_nothing::AllOrNothing::default()),
@@ -57,6 +61,7 @@ pub(crate) fn all() -> Vec<Box<dyn Invariant>> {
         Box::new(compaction_keeps::CompactionKeeps),
         Box::new(copied_exactly_once::CopiedExactlyOnce::default()),
         Box::new(disks_keep_what_is_synced::DisksKeepWhatIsSynced),
+        Box::new(done_stays_done::DoneStaysDone::default()),
         Box::new(eligible_leaders::EligibleLeaders::default()),
         Box::new(everyone_reads_the_same::EveryoneReadsTheSame),
         Box::new(fenced_producers::FencedProducers::default()),
@@ -71,6 +76,7 @@ pub(crate) fn all() -> Vec<Box<dyn Invariant>> {
         Box::new(nothing_passed_over::NothingPassedOver::default()),
         Box::new(offsets_rise_in_time::OffsetsRiseInTime::default()),
         Box::new(one_leader::OneLeader::default()),
+        Box::new(one_lock::OneLock::default()),
         Box::new(one_owner::OneOwner::default()),
         Box::new(order_of_sending::OrderOfSending::default()),
         Box::new(producer_ids::ProducerIds::default()),

@@ -10,6 +10,7 @@ use gofka_core::error::ErrorCode;
 use gofka_core::group::{self, GroupSettings};
 use gofka_core::ids::{LeaderEpoch, Offset};
 use gofka_core::record::{Batch, Compression};
+use gofka_core::share::{self, CoordinatorSettings};
 use gofka_core::txn::{self, TransactionSettings};
 use gofka_storage::VerificationGuard;
 
@@ -55,6 +56,23 @@ impl Simulated for txn::Shard {
 
     fn answer(call: Call, reply: txn::Reply) -> Message {
         Message::TransactionReply(call, reply)
+    }
+}
+
+impl Simulated for share::Shard {
+    /// No log's start moves here.
+    const EXPIRES: bool = false;
+
+    fn limits() -> CoordinatorSettings {
+        CoordinatorSettings {
+            updates_per_snapshot: 10,
+            snapshot_age_max_ms: i64::MAX,
+            record_bytes_max: 1 << 19,
+        }
+    }
+
+    fn answer(call: Call, reply: share::Reply) -> Message {
+        Message::ShareStateReply(call, reply)
     }
 }
 

@@ -12,6 +12,7 @@ mod cx;
 mod following;
 mod leading;
 mod replica;
+mod shares;
 mod transactions;
 
 use std::collections::BTreeMap;
@@ -22,6 +23,7 @@ use gofka_core::error::ErrorCode;
 use gofka_core::group;
 use gofka_core::ids::{BrokerEpoch, NodeId, Offset};
 use gofka_core::leader_lease::LeaderLease;
+use gofka_core::share;
 use gofka_core::time::MonotonicMs;
 use gofka_core::txn;
 use gofka_raft::MetadataImage;
@@ -32,6 +34,7 @@ pub(crate) use broker::Broker;
 use controller::{Controller, Decided, Surroundings, Wait};
 use coordinators::Coordinators;
 pub(crate) use cx::{Cx, Effect, Numbers, Timer};
+use shares::Shares;
 pub(crate) use transactions::home;
 use transactions::{Transactions, Wanted, Writes};
 
@@ -58,6 +61,8 @@ pub(crate) struct Node {
     groups: Coordinators<group::Shard>,
     coordinated: Coordinators<txn::Shard>,
     transactions: Transactions,
+    share_state: Coordinators<share::Shard>,
+    shares: Shares,
     asked: BTreeMap<Call, Asked>,
     /// By which the broker leads. Answers to its signs of life bring the metadata up to date.
     lease: LeaderLease,
@@ -84,6 +89,8 @@ impl Node {
             groups: Coordinators::default(),
             coordinated: Coordinators::default(),
             transactions: Transactions::default(),
+            share_state: Coordinators::default(),
+            shares: Shares::default(),
             asked: BTreeMap::new(),
             lease: LeaderLease::new(now),
             check_lease_at: now,
@@ -172,6 +179,7 @@ impl Node {
             Message::Mark(call, marker) => self.mark(cx, from, call, &marker),
             Message::Produced(call, outcome) => {
                 self.transactions.marked(call, outcome.map(|_| ()));
+                self.shares.produced(cx, call, outcome.is_ok());
             }
             Message::Fetch(call, fetch) => match self.broker.replicas.get_mut(&fetch.partition) {
                 Some(replica) => replica.serve(cx, from, call, fetch),
@@ -206,12 +214,29 @@ impl Node {
                 let found = found.and_then(|replica| replica.find(cx, asked, followed_since));
                 cx.send(from, Message::Found(call, found));
             }
-            Message::Records(..)
-            | Message::Found(..)
-            | Message::Metadata(..)
-            | Message::GroupReply(..) => {}
+            other => self.receive_of_shares(cx, from, other),
         }
         self.settle(cx);
+    }
+
+    /// What is not about share groups either is for clients.
+    fn receive_of_shares(&mut self, cx: &mut Cx<'_>, from: Address, message: Message) {
+        let replicas = &mut self.broker.replicas;
+        match message {
+            Message::ShareState(call, partition, command) => {
+                self.share_state.submit(cx, replicas, (from, call), partition, (*command, None));
+            }
+            Message::ShareStateReply(call, reply) => self.shares.told(cx, call, &reply),
+            Message::Acquire(call, partition, member) => {
+                let replica = replicas.get(&partition).ok_or(ErrorCode::UnknownTopicId);
+                let delivery = replica.and_then(|it| self.shares.acquire(cx, it, &member));
+                cx.send(from, Message::Acquired(call, delivery));
+            }
+            Message::Acknowledge(call, partition, member, all) => {
+                self.shares.acknowledge(cx, (from, call), (partition, &member), &all);
+            }
+            _ => {}
+        }
     }
 
     /// The process of `other` has ended: its machine refuses connections.
@@ -253,6 +278,8 @@ impl Node {
         self.coordinated.follow(cx, replicas);
         self.transactions.take(std::mem::take(&mut self.coordinated.events));
         self.transactions.follow(cx, &self.image, replicas, &mut self.coordinated);
+        self.share_state.follow(cx, replicas);
+        self.shares.follow(cx, &self.image, replicas, &mut self.groups);
         for (partition, change) in std::mem::take(&mut cx.changes) {
             let ask = self.alteration(partition, &change);
             self.ask(cx, Why::Alter(partition, change), ask);

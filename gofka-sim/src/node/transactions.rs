@@ -22,7 +22,7 @@ use crate::Mutation;
 use crate::messages::{Address, Call, Message, PartitionId, Produce, Within, WriteMarker};
 
 /// For an answer of another node.
-const ANSWER_LIMIT: std::time::Duration = std::time::Duration::from_millis(800);
+pub(super) const ANSWER_LIMIT: std::time::Duration = std::time::Duration::from_millis(800);
 
 /// The partition of an internal topic that `key` belongs to.
 pub(crate) fn home(image: &MetadataImage, topic: &str, key: &str) -> Option<PartitionId> {
@@ -31,7 +31,7 @@ pub(crate) fn home(image: &MetadataImage, topic: &str, key: &str) -> Option<Part
     Some(PartitionId { topic: topic.id, index })
 }
 
-fn partition(image: &MetadataImage, id: PartitionId) -> Option<&PartitionImage> {
+pub(super) fn partition(image: &MetadataImage, id: PartitionId) -> Option<&PartitionImage> {
     image.topic_by_id(id.topic)?.partitions.get(id.index.0 as usize)
 }
 
