@@ -59,7 +59,7 @@ enum Command {
         /// Measure TLS, logins, rights and quotas instead (needs valgrind)
         #[arg(long, conflicts_with = "cluster")]
         security: bool,
-        /// Consumer groups (KIP-848): how soon they read, who waits when they change, idle ones
+        /// Measure consumer groups (KIP-848) and share groups instead
         #[arg(long, conflicts_with_all = ["cluster", "security"])]
         groups: bool,
         #[command(flatten)]

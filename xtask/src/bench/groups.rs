@@ -1,7 +1,8 @@
 //! `cargo xtask compare --groups`: how soon consumer groups (KIP-848) read, who waits when they
-//! change, and what idle ones cost. The members are in `compat-tests/clients/go/bench/groups.go`.
+//! change, and what idle ones cost; how fast share groups are. The members are in
+//! `compat-tests/clients/go/bench/groups.go` and `queues.go`.
 
-use super::benchmark::Goal::{self, Most, WorstMostAndRatio};
+use super::benchmark::Goal::{self, Most, RatioLeast, RatioMost, WorstMostAndRatio};
 use super::benchmark::Mode::PageCache;
 use super::benchmark::Repeat::{EveryRound, Once};
 use super::benchmark::{Benchmark, row};
@@ -70,6 +71,39 @@ pub(super) const BENCHMARKS: &[Benchmark] = &[
             row("memory", "the same: more resident memory, with their connections, MB", Most(20.0)),
         ],
     },
+    Benchmark {
+        name: "queue",
+        short: false,
+        repeat: EveryRound,
+        mode: PageCache,
+        measure: queue,
+        rows: &[
+            row("rate", "a share group of four, 100 B: 1,000 records a second", RatioLeast(3.0)),
+            row("cpu", "the same: broker CPU, ns a record", RatioMost(0.25)),
+            row("client", "the same: client CPU, ns a record", Goal::None),
+        ],
+    },
+    Benchmark {
+        name: "given-back",
+        short: false,
+        repeat: Once,
+        mode: PageCache,
+        measure: |run| {
+            times(run, "given-back", &["--count", "1000", "--warm", "1000"], &["p50_ms", "p99_ms"])
+        },
+        rows: &[
+            row("p50_ms", "from a release to the next delivery: p50, ms", Goal::None),
+            row("p99_ms", "the same: p99, ms", Most(5.0)),
+        ],
+    },
+    Benchmark {
+        name: "under-way",
+        short: false,
+        repeat: Once,
+        mode: PageCache,
+        measure: under_way,
+        rows: &[row("memory", "a million records locked: more resident memory, MB", Goal::None)],
+    },
 ];
 
 /// Adds what the members have seen under these `keys`.
@@ -103,6 +137,36 @@ fn idle(run: &mut Run<'_>) -> Result<(), String> {
     members.line()?;
     run.add("cpu", (process::cpu_seconds(pid)? - before) * 100.0 / seconds as f64);
     drop(members);
+    broker.stop();
+    Ok(())
+}
+
+fn queue(run: &mut Run<'_>) -> Result<(), String> {
+    let mut broker = run.prepare(&[]);
+    broker.resume();
+    let words = ["--size", "100", "--warm", "2000000", "--count", "3000000"];
+    let mut members = Load::spawn_go("queue", &broker.bootstrap(), &words)?;
+    members.line()?;
+    let before = process::cpu_seconds(pid(&broker)?)?;
+    let seen = members.seen()?;
+    let (used, records) = (process::cpu_seconds(pid(&broker)?)? - before, seen.number("records")?);
+    run.add("rate", records / seen.number("ms")?);
+    run.add("cpu", used * 1e9 / records);
+    run.add("client", seen.number("client_cpu_seconds")? * 1e9 / records);
+    broker.stop();
+    Ok(())
+}
+
+fn under_way(run: &mut Run<'_>) -> Result<(), String> {
+    let mut broker = run.prepare(&[]);
+    broker.resume();
+    let words = ["--size", "100", "--count", "1000000"];
+    let mut member = Load::spawn_go("under-way", &broker.bootstrap(), &words)?;
+    member.line()?;
+    let before = process::resident_bytes(pid(&broker)?)?;
+    member.line()?;
+    run.add("memory", (process::resident_bytes(pid(&broker)?)? - before) / 1e6);
+    member.seen()?;
     broker.stop();
     Ok(())
 }
