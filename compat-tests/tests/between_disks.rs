@@ -1,8 +1,8 @@
 //! Apache Kafka's tool moves a partition to another log directory of its node while a client writes
-//! to it, and the node is killed on the way.
+//! to it, and the node is killed on the way; a directory that is cordoned gets none.
 
 use std::io::Write;
-use std::process::Stdio;
+use std::process::{Command, Stdio};
 use std::time::Duration;
 
 use compat_tests::broker::{Broker, Kind, gofka_command, kafka_command};
@@ -69,4 +69,43 @@ fn a_partition_moves_to_another_disk_while_it_is_written() {
     let read = passes(kcat_command().args(["-C", "-e", "-q", "-b", &address, "-t", "moved"]));
     assert!(read.lines().map(|line| line.parse().ok()).eq((0..written).map(Some)));
     assert!(second.join("moved-0").is_dir());
+}
+
+#[test]
+fn a_cordoned_disk_gets_no_partition_and_neither_does_a_node_without_another() {
+    Tool::Kafka.ensure();
+    let root = tempfile::tempdir().expect("a temporary folder");
+    let [first, second, plan] = ["a", "b", "plan.json"].map(|name| root.path().join(name));
+    let [a, b] = [&first, &second].map(|dir| dir.display().to_string());
+    let broker = Broker::start(Kind::Gofka, &[("log.dirs", &format!("{a},{b}"))]);
+    let address = broker.bootstrap();
+    let said = |command: &mut Command, line: &str| {
+        let output = command.args(line.split(' ')).output().expect("it starts");
+        String::from_utf8_lossy(&[output.stdout, output.stderr].concat()).into_owned()
+    };
+    let gofka = |line: &str| said(&mut gofka_command(), &format!("{line} -b {address}"));
+    let tool = |class: &str, line: &str| {
+        let mut command = kafka_command(&format!("org.apache.kafka.tools.{class}"));
+        said(&mut command, &format!("--bootstrap-server {address} {line}"))
+    };
+    let cordon = |dirs: &str| gofka(&format!("config set --broker 0 cordoned.log.dirs={dirs}"));
+
+    let refused = cordon("/elsewhere");
+    assert!(refused.contains("/elsewhere is none of log.dirs"), "{refused}");
+    cordon(&a);
+    gofka("topic create new --partitions 2");
+    assert!(second.join("new-0").is_dir() && second.join("new-1").is_dir(), "{}", broker.output());
+    let place = format!(r#""topic":"new","partition":0,"replicas":[0],"log_dirs":["{a}"]"#);
+    std::fs::write(&plan, format!(r#"{{"version":1,"partitions":[{{{place}}}]}}"#))
+        .expect("a file");
+    let line = format!("--reassignment-json-file {} --execute", plan.display());
+    let refused = tool("reassign.ReassignPartitionsCommand", &line);
+    assert!(refused.contains("InvalidReplicaAssignmentException"), "{refused}");
+
+    cordon(&format!("{a},{b}"));
+    let refused = gofka("topic create later");
+    assert!(refused.contains("cordoned"), "{refused}");
+    cordon(&b);
+    gofka("topic create later --partitions 1");
+    assert!(first.join("later-0").is_dir(), "{}", broker.output());
 }

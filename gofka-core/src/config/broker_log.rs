@@ -15,6 +15,13 @@ pub(super) const LOG: &[ConfigKey] = &[
     ),
     ConfigKey::new("log.dirs", Kind::List, None, "Folders of the data, separated by commas."),
     ConfigKey::new(
+        "cordoned.log.dirs",
+        Kind::List,
+        Some(""),
+        "Those of `log.dirs` that get no new partitions, or `*` for all.",
+    )
+    .dynamic(Dynamic::PerBroker),
+    ConfigKey::new(
         "durability",
         Kind::OneOf(DURABILITY),
         Some("auto"),

@@ -16,6 +16,7 @@ mod broker_security;
 mod broker_share;
 mod broker_streams_groups;
 mod broker_transactions;
+mod cordoned;
 mod effective;
 pub mod encoding;
 mod group_keys;
@@ -30,6 +31,7 @@ mod topic;
 mod topic_keys;
 mod validate;
 
+pub use cordoned::CordonedDirs;
 pub use effective::{ConfigLayers, ConfigSource, Setting, StaticConfig};
 pub use jaas::LoginModule;
 pub use key::{ConfigKey, ConfigValue, Dynamic, Kind, Unit};

@@ -82,7 +82,7 @@ fn replicas_of(
         return Err(ApiError::new(ErrorCode::InvalidReplicaAssignment, text));
     }
     for replicas in assignments {
-        placement::check(image, replicas, Some(copies))?;
+        placement::check(image, (replicas, &[]), Some(copies))?;
     }
     Ok(assignments.clone())
 }

@@ -3,10 +3,11 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
+use gofka_core::config::CordonedDirs;
 use gofka_core::error::{ApiError, ErrorCode};
 use gofka_core::ids::{LeaderEpoch, NodeId, PartitionEpoch, Uuid};
 
-use crate::image::{BrokerImage, MetadataImage, PartitionImage};
+use crate::image::{BrokerImage, ConfigResource, MetadataImage, PartitionImage};
 
 /// Replicas of `count` partitions with `factor` copies each. Leaders take turns, beginning where
 /// the topics that are there have left off; the copies of a partition lie in as many racks as can
@@ -20,13 +21,14 @@ pub(super) fn choose(
         let text = format!("Unable to replicate the partition {factor} time(s): {why}");
         ApiError::new(ErrorCode::InvalidReplicationFactor, text)
     };
-    let (live, others): (Vec<_>, Vec<_>) = image.brokers.values().partition(|b| b.is_live());
+    let usable = image.brokers.values().filter(|broker| !is_cordoned(image, broker));
+    let (live, others): (Vec<_>, Vec<_>) = usable.partition(|broker| broker.is_live());
     let copies = usize::try_from(factor).unwrap_or(0);
-    if image.brokers.len() < copies {
+    if live.len() + others.len() < copies {
         return Err(unreachable(format!(
             "The target replication factor of {factor} cannot be reached because only {} \
              broker(s) are registered or some brokers have all their log directories cordoned.",
-            image.brokers.len()
+            live.len() + others.len()
         )));
     }
     if live.is_empty() {
@@ -36,6 +38,12 @@ pub(super) fn choose(
     let first = image.partition_count();
     let replicas = 0..usize::try_from(count).unwrap_or(0);
     Ok(replicas.map(|index| spread(&rings, first + index, copies)).collect())
+}
+
+/// Whether all of its directories are. What it was started with is not known here.
+fn is_cordoned(image: &MetadataImage, broker: &BrokerImage) -> bool {
+    let own = image.configs_of(&ConfigResource::broker(broker.id)).get(CordonedDirs::SETTING);
+    own.is_some_and(|dirs| CordonedDirs::parse(dirs).covers(broker.log_dirs.len()))
 }
 
 /// `brokers` in an order in which their racks alternate.
@@ -73,10 +81,10 @@ fn spread(rings: &[Vec<&BrokerImage>], turn: usize, copies: usize) -> Vec<NodeId
     chosen.into_iter().map(|broker| broker.id).collect()
 }
 
-/// Checks replicas that the caller chose for one partition.
+/// Checks replicas that the caller chose for one partition, which has those of `present` already.
 pub(super) fn check(
     image: &MetadataImage,
-    replicas: &[NodeId],
+    (replicas, present): (&[NodeId], &[NodeId]),
     copies: Option<usize>,
 ) -> Result<(), ApiError> {
     let refuse = |what: String| {
@@ -88,8 +96,11 @@ pub(super) fn check(
     }
     let mut seen = BTreeSet::new();
     for node in replicas {
-        if !image.brokers.contains_key(node) {
+        let Some(broker) = image.brokers.get(node) else {
             return refuse(format!("broker {node}, but no such broker is registered."));
+        };
+        if is_cordoned(image, broker) && !present.contains(node) {
+            return refuse(format!("broker {node}, but all its log directories are cordoned."));
         }
         if !seen.insert(node) {
             return refuse(format!("the broker {node} more than once."));

@@ -52,7 +52,7 @@ fn reassign(
     let mut revision = rules.revise(now);
     match &wanted.replicas {
         Some(target) => {
-            placement::check(image, target, None)?;
+            placement::check(image, (target, &now.replicas), None)?;
             if !allow_factor_change {
                 check_factor(now, target)?;
             }

@@ -148,7 +148,7 @@ fn assigned(image: &MetadataImage, topic: &NewTopic) -> Result<Vec<Vec<NodeId>>,
             let text = "partitions should be a consecutive 0-based integer sequence";
             return Err(ApiError::new(ErrorCode::InvalidReplicaAssignment, text));
         }
-        placement::check(image, &nodes, replicas.first().map(Vec::len))?;
+        placement::check(image, (&nodes, &[]), replicas.first().map(Vec::len))?;
         replicas.push(nodes);
     }
     Ok(replicas)

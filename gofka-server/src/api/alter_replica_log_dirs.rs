@@ -4,7 +4,7 @@
 //! Behaviour: answered when the moves have begun; DescribeLogDirs tells how far they are. A move to
 //! where the partition lies ends an earlier one. A partition that is not here yet is
 //! REPLICA_NOT_AVAILABLE, and goes to that directory when it comes. Of one that is named twice, the
-//! last wish counts.
+//! last wish counts. A directory that is cordoned is INVALID_REPLICA_ASSIGNMENT.
 //!
 //! Rights: Alter on the cluster.
 

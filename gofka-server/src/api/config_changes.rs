@@ -4,6 +4,7 @@
 //! Called by the two handlers. Log levels change here; everything else is the controller's.
 
 use gofka_core::authorizer::Operation;
+use gofka_core::config::CordonedDirs;
 use gofka_core::error::{ApiError, ErrorCode};
 use gofka_raft::{AlterOp, ConfigAlteration, ConfigResource, ResourceKind};
 use kafka_protocol::protocol::StrBytes;
@@ -70,7 +71,8 @@ async fn change_each(
                 alter_loggers(context, &alteration, validate_only)
             }
             Ok(alteration) => {
-                let checked = check(context, alteration.resource());
+                let checked = check(context, alteration.resource())
+                    .and_then(|()| check_cordoned(context, &alteration));
                 if checked.is_ok() {
                     for_controller.push((answers.len(), alteration));
                 }
@@ -112,6 +114,24 @@ fn check_addressee(context: &RequestContext, resource: &ConfigResource) -> Resul
         return Ok(());
     }
     Err(invalid(format!("Unexpected broker id, expected {node}, but received {id}")))
+}
+
+/// The controller does not know the paths of this broker's directories.
+fn check_cordoned(context: &RequestContext, alteration: &ConfigAlteration) -> Result<(), ApiError> {
+    let is_it = |name: &String| name == CordonedDirs::SETTING;
+    let value = match alteration {
+        ConfigAlteration::Incremental { changes, .. } => {
+            let adds = |op: &AlterOp| matches!(op, AlterOp::Set | AlterOp::Append);
+            changes.iter().find(|(name, op, _)| is_it(name) && adds(op)).map(|change| &change.2)
+        }
+        ConfigAlteration::Replace { configs, .. } => {
+            configs.iter().find(|(name, _)| is_it(name)).map(|(_, value)| value)
+        }
+    };
+    let is_own = *alteration.resource() == ConfigResource::broker(context.broker.node);
+    let Some(Some(value)) = value.filter(|_| is_own) else { return Ok(()) };
+    let misfit = CordonedDirs::parse(value).misfit(&context.broker.config.log_dirs);
+    misfit.map_or(Ok(()), |why| Err(invalid(why)))
 }
 
 fn node_id(name: &str) -> Result<i32, ApiError> {

@@ -8,7 +8,7 @@
 //! Rights: Describe on the cluster.
 //!
 //! Version notes: 2 flexible, 3 an error for the whole answer, 4 total and usable bytes (KIP-827),
-//! 5 whether a directory is cordoned (KIP-1066), which none is here.
+//! 5 whether a directory is cordoned (KIP-1066).
 
 use std::collections::{BTreeMap, HashMap, HashSet};
 
@@ -97,6 +97,7 @@ fn answer(
         } else {
             result.total_bytes = saturating(dir.total_bytes);
             result.usable_bytes = saturating(dir.usable_bytes);
+            result.is_cordoned = dir.is_cordoned;
             result.topics = describe(dir, &wanted);
         }
         result

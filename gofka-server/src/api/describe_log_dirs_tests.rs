@@ -24,9 +24,11 @@ async fn all_or_what_was_asked_for_with_real_sizes() {
     let mut fixture = Fixture::with_topic(3).await;
     fixture.create("u", 2, 1).await;
     fixture.partition(1).append(batch(10), AppendOptions::client(NOW, true)).unwrap();
+    assert!(!describe_at(&fixture, 5, None).is_cordoned);
+    fixture.partitions.dirs().cordon(gofka_core::config::CordonedDirs::parse("*"));
     for version in API.lowest()..=API.highest() {
         let all = describe_at(&fixture, version, None);
-        assert_eq!(all.error_code, 0);
+        assert_eq!((all.error_code, all.is_cordoned), (0, version >= 5));
         let sizes: Vec<_> = all.topics[0]
             .partitions
             .iter()

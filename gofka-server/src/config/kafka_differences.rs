@@ -75,10 +75,10 @@ pub(super) const DIFFERENCES: &[(&str, &[&str])] = &[
             "broker replica.selector.class: refuses",
         ],
     ),
+    ("0.1.0 started with any value: a start warns", &["broker cordoned.log.dirs: takes"]),
     (
         "has no effect here, and only its type is looked at",
         &[
-            "broker cordoned.log.dirs: takes",
             "broker early.start.listeners: takes",
             "broker group.share.assignors: takes",
             "broker group.streams.assignors: takes",

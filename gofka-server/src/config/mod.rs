@@ -26,7 +26,8 @@ use std::sync::Arc;
 
 use gofka_core::authorizer::AuthorizerRules;
 use gofka_core::config::{
-    BrokerName, ConfigLayers, ConfigValue, StaticConfig, broker_name, listener_setting,
+    BrokerName, ConfigLayers, ConfigValue, CordonedDirs, StaticConfig, broker_name,
+    listener_setting,
 };
 use gofka_core::sasl::{LoginRules, TokenKey};
 use gofka_core::security::TLS_LISTENER;
@@ -167,6 +168,9 @@ impl ServerConfig {
             Some(config) if problems.is_empty() => {
                 // Kafka refuses them here, too; a broker that was started with them goes on.
                 warnings.extend(config.layers(&BTreeMap::new()).misfits());
+                let cordoned = config.fixed.0.get(CordonedDirs::SETTING);
+                let cordoned = cordoned.map(|text| CordonedDirs::parse(text));
+                warnings.extend(cordoned.and_then(|it| it.misfit(&config.log_dirs)));
                 warnings.extend(Resolver(&config.fixed.0).too_many_replicas(config.role));
                 warnings.extend(security::without_effect(&config.fixed.0, &config.listeners));
                 warnings.extend(authorizer::without_effect(&config.fixed.0));

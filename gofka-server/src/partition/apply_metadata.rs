@@ -7,7 +7,7 @@
 use std::collections::HashMap;
 use std::sync::Arc;
 
-use gofka_core::config::{Durability, TopicConfig};
+use gofka_core::config::{CordonedDirs, Durability, TopicConfig};
 use gofka_core::error::ErrorCode;
 use gofka_core::ids::{Offset, PartitionIndex, TopicPartition};
 use gofka_raft::{ConfigResource, MetadataImage, PartitionImage, TopicImage};
@@ -37,6 +37,10 @@ impl MetadataChange<'_> {
         current: &PartitionMap,
         publish: impl Fn(PartitionMap),
     ) -> PartitionMap {
+        let options = &self.inner.options;
+        let layers = self.new.broker_layers(options.node, &options.fixed);
+        let cordoned = layers.broker_value(CordonedDirs::SETTING).unwrap_or_default();
+        options.dirs.cordon(CordonedDirs::parse(&cordoned));
         let mut map = current.clone();
         let deleted: Vec<_> =
             map.by_id.values().filter(|entry| self.is_deleted(entry)).cloned().collect();

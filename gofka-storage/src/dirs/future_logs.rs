@@ -80,7 +80,12 @@ impl LogDirs {
             let to = self.dirs.iter().position(|dir| dir.health.path() == Path::new(path));
             let to = to.ok_or(ErrorCode::LogDirNotFound)?;
             self.dirs[to].health.check().map_err(|error| error.code())?;
-            let Some(log) = self.get(partition) else {
+            let log = self.get(partition);
+            let stays = log.as_ref().is_some_and(|log| self.number_of(log) == to);
+            if self.is_cordoned(&self.dirs[to]) && !stays {
+                return Err(ErrorCode::InvalidReplicaAssignment);
+            }
+            let Some(log) = log else {
                 let mut preferred = self.moves.preferred.lock();
                 if preferred.len() >= PREFERRED_MAX {
                     preferred.clear();

@@ -28,7 +28,7 @@ use crate::recovery::{self, RecoveryInput};
 use delete::DeletedFolder;
 pub use future_logs::FutureLog;
 use future_logs::Moves;
-use gofka_core::config::TopicConfig;
+use gofka_core::config::{CordonedDirs, TopicConfig};
 use gofka_core::ids::{NodeId, Offset, TopicId, TopicPartition, Uuid};
 pub use load::Claim;
 pub(crate) use lock::DirLock;
@@ -67,6 +67,8 @@ pub struct DirDescription {
     pub offline: Option<Arc<str>>,
     /// Appends of clients are refused until there is more room.
     pub low_on_space: bool,
+    /// It gets no new logs.
+    pub is_cordoned: bool,
     /// Size of its file system.
     pub total_bytes: u64,
     /// What is free there.
@@ -89,6 +91,7 @@ pub struct LogDirs {
     high_watermarks: RwLock<HashMap<TopicPartition, Offset>>,
     deleted: Mutex<Vec<DeletedFolder>>,
     moves: Moves,
+    cordoned: RwLock<CordonedDirs>,
     /// Shared, before any other lock, by who writes checkpoints by which logs lie where; held alone
     /// while a log changes its directory.
     places: RwLock<()>,
@@ -145,7 +148,8 @@ impl LogDirs {
             return Ok(log);
         }
         let preferred = self.moves.preferred.lock().remove(partition).map(|at| &self.dirs[at]);
-        let preferred = preferred.filter(|dir| dir.health.offline().is_none());
+        let preferred =
+            preferred.filter(|dir| dir.health.offline().is_none() && !self.is_cordoned(dir));
         let dir = preferred.map_or_else(|| self.emptiest(&self.logs.read()), Ok)?;
         self.forget(dir, partition)?;
         let mut logs = self.logs.write();
@@ -174,8 +178,17 @@ impl LogDirs {
         }
         let count =
             |dir: &Dir| logs.values().filter(|log| Arc::ptr_eq(&log.health, &dir.health)).count();
-        let emptiest = self.online().min_by_key(|dir| count(dir));
+        let emptiest = self.online().min_by_key(|dir| (self.is_cordoned(dir), count(dir)));
         emptiest.ok_or_else(|| self.dirs[0].health.check().unwrap_err())
+    }
+
+    /// No log moves to these from now on, and none is made there while another one can have it.
+    pub fn cordon(&self, dirs: CordonedDirs) {
+        *self.cordoned.write() = dirs;
+    }
+
+    fn is_cordoned(&self, dir: &Dir) -> bool {
+        self.cordoned.read().contains(dir.health.path())
     }
 
     /// Of each directory, whether [`sync_together`](crate::sync_together) is one sync for all of
@@ -240,6 +253,7 @@ impl LogDirs {
             id: dir.id,
             offline: dir.health.offline().cloned(),
             low_on_space: dir.health.space().is_low(),
+            is_cordoned: self.is_cordoned(dir),
             total_bytes: bytes(|stat| stat.f_blocks),
             usable_bytes: bytes(|stat| stat.f_bavail),
             logs: self.logs_in(dir),

@@ -90,6 +90,7 @@ impl LogDirs {
             high_watermarks: RwLock::new(HashMap::new()),
             deleted: Mutex::default(),
             moves: super::Moves::default(),
+            cordoned: RwLock::default(),
             places: RwLock::default(),
         })
     }
