@@ -348,3 +348,19 @@ fn a_log_leaves_a_disk_that_has_no_room_for_its_epochs() {
     finish(&dirs);
     assert_eq!((dirs.number_of(&log), disks.folders(&dirs)), (1, [0, 1]));
 }
+
+#[test]
+fn of_two_copies_without_a_log_a_start_takes_that_of_the_later_move() {
+    for later in [0, 1] {
+        let disks = Disks::new(TopicConfig::default());
+        disks.break_off();
+        for number in [0, 1] {
+            let mark = std::fs::File::create(disks.folder(number).join(crate::names::UNUSED_COPY));
+            let began = std::time::Duration::from_secs(1 + u64::from(number == later));
+            mark.unwrap().set_modified(std::time::UNIX_EPOCH + began).unwrap();
+        }
+        let dirs = disks.open();
+        assert_eq!(dirs.number_of(&dirs.get(&partition()).unwrap()), later);
+        assert_eq!(disks.folders(&dirs)[1 - later], 0);
+    }
+}

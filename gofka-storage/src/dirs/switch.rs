@@ -10,8 +10,9 @@
 //! 4. the mark is removed, and appends go on
 //!
 //! **Invariant:** nothing was ever appended to a folder that has the mark. So a start that finds
-//! one under a log's name deletes it where another directory has the log, and else takes it. Where
-//! the third step may or may not be on the disk, the old directory goes offline and both stay.
+//! one under a log's name deletes it where another directory has the log, and else takes it; of two
+//! with a mark, the one whose move began later. Where the third step may or may not be on the disk,
+//! the old directory goes offline and both stay.
 
 use super::checkpoints::{first_dirty, is_open, log_starts, write, write_recovery_points};
 use super::future_logs::Move;
@@ -111,7 +112,10 @@ impl LogDirs {
         }
         let others = || self.online().filter(|other| !Arc::ptr_eq(&other.health, &dir.health));
         let mut namesakes = others().map(|other| other.health.path().join(partition.to_string()));
-        if namesakes.any(|other| other.is_dir() && may_be_same(folder, &other)) {
+        let began = |it: &Path| it.join(names::UNUSED_COPY).metadata().ok()?.modified().ok();
+        let is_later = |other: &Path| began(other).is_none_or(|at| Some(at) >= began(folder));
+        if namesakes.any(|other| other.is_dir() && may_be_same(folder, &other) && is_later(&other))
+        {
             self.rename_to_delete(&dir.health, partition, folder, MonotonicMs::default())?;
             return Ok(false);
         }
