@@ -11,7 +11,7 @@ use super::users::Users;
 use super::watch::Watch;
 use super::{Cluster, Environment, NODE_JVM, NODES, logs, metadata, metadata_log};
 use crate::faults::checks::{Guarantees, Loss};
-use crate::faults::history::History;
+use crate::faults::history::{History, now};
 use crate::faults::load::{Client, Load, Workload};
 use crate::faults::power::{Durability, WINDOW, loss};
 use crate::faults::report::Report;
@@ -172,12 +172,13 @@ fn all_lose_power(
     for load in loads {
         test_bed.add(load.kill());
     }
+    let times = (cut, now());
     test_bed.cluster.start_again();
     test_bed.in_sync()?;
     test_bed.check_users()?;
     let mut first = History::default();
     test_bed.read_into(&mut first)?;
-    let loss = loss(run.durability.broker(), (WINDOW, WINDOW), cut, first.last());
+    let loss = loss(run.durability.broker(), (WINDOW, WINDOW), times, first.last());
     let mut load = test_bed.load(LATER);
     all_is_well(test_bed, &mut load)?;
     test_bed.add(load.finish()?);

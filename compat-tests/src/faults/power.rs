@@ -9,7 +9,7 @@ use std::time::Duration;
 
 use super::checks::{Guarantees, Loss};
 use super::disk::Cut;
-use super::history::{History, Reading};
+use super::history::{History, Nanos, Reading, now};
 use super::load::Workload;
 use super::report::Report;
 use super::test_bed::TestBed;
@@ -191,7 +191,7 @@ fn one_of_two(test_bed: &mut TestBed, run: &Run) -> Result<Outcome, String> {
 pub(crate) fn loss(
     kind: Kind,
     (window, others): (Duration, Duration),
-    cut: Cut,
+    (cut, clients_ended): (Cut, Nanos),
     reading: &Reading,
 ) -> Loss {
     let ends = reading.bounds.iter().map(|(partition, (_, end))| (*partition, *end));
@@ -206,6 +206,7 @@ pub(crate) fn loss(
         acknowledged_since: since(window),
         others_since: since(others),
         at: cut.after,
+        clients_ended,
         ends: ends.collect(),
     }
 }
@@ -218,10 +219,11 @@ fn read_at_once(test_bed: &mut TestBed, run: &Run) -> Result<Outcome, String> {
     let (cut, moment) = test_bed.cut(&mut load, run.after)?;
     let mut history = History::default();
     test_bed.add_load(&mut history, &load.kill());
+    let times = (cut, now());
     test_bed.power_returns()?;
     test_bed.start_again();
     test_bed.read_into(&mut history)?;
-    let loss = loss(run.durability.broker(), run.topic.windows(WINDOW), cut, history.last());
+    let loss = loss(run.durability.broker(), run.topic.windows(WINDOW), times, history.last());
     let guarantees = run.topic.guarantees(run.durability.may_lose().then_some(loss));
     let mut load = test_bed.load(Workload { first: LATER, ..run.topic.workload() });
     if !load.goes_on(ENOUGH) {

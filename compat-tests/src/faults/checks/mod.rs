@@ -65,6 +65,9 @@ pub struct Loss {
     pub others_since: Nanos,
     /// When the power was gone.
     pub at: Nanos,
+    /// When the clients were, before the power came back. Until then they go on with what they were
+    /// told earlier.
+    pub clients_ended: Nanos,
     /// Where each partition ended when it was read first after that.
     pub ends: BTreeMap<i32, i64>,
 }
@@ -73,12 +76,14 @@ impl Guarantees {
     /// Whether what a client learned at `at` of an offset may be gone, and its offset given again.
     fn may_be_lost(&self, partition: i32, offset: i64, at: Nanos) -> bool {
         let Some(loss) = &self.loss else { return false };
-        at <= loss.at && offset >= loss.ends.get(&partition).copied().unwrap_or(0)
+        at <= loss.clients_ended && offset >= loss.ends.get(&partition).copied().unwrap_or(0)
     }
 
     /// The same of what is not in the topic that is written to all the time.
     fn other_may_be_lost(&self, at: Nanos) -> bool {
-        self.loss.as_ref().is_some_and(|loss| (loss.others_since..=loss.at).contains(&at))
+        self.loss
+            .as_ref()
+            .is_some_and(|loss| (loss.others_since..=loss.clients_ended).contains(&at))
     }
 
     /// Whether a partition may begin later than it did.
@@ -218,7 +223,8 @@ mod tests {
     /// Power that was lost at 42, where what was acknowledged from 35 on may go.
     pub(super) fn lossy(ends: &[(i32, i64)]) -> Guarantees {
         let ends = ends.iter().copied().collect();
-        let loss = Loss { acknowledged_since: 35, others_since: 35, at: 42, ends };
+        let loss =
+            Loss { acknowledged_since: 35, others_since: 35, at: 42, clients_ended: 43, ends };
         Guarantees { loss: Some(loss), ..Guarantees::default() }
     }
 

@@ -61,11 +61,14 @@ mod tests {
     fn what_somebody_read_stays() {
         let history = read_otherwise(&["R 0 2", "B 0"], &["B 0 0 2"]);
         assert_eq!(check(&history, &Guarantees::default()).len(), 1);
-        // It was read at 45, after the power was lost.
+        // It was read at 45, after the power was lost and the clients were ended.
         assert_eq!(check(&history, &lossy(&[(0, 2)])).len(), 1);
         let mut early = history;
-        early.live[2].1 = 41;
-        assert!(check(&early, &lossy(&[(0, 2)])).is_empty());
+        // A slow reader tells at 43 what it has fetched before.
+        for at in [41, 43] {
+            early.live[2].1 = at;
+            assert!(check(&early, &lossy(&[(0, 2)])).is_empty());
+        }
     }
 
     #[test]
