@@ -219,10 +219,12 @@ def test_who_is_not_waited_for_does_not_look_for_brokers() -> None:
     eventually(lambda: not left(), "the consumer's thread ends")
 
 
-@pytest.mark.parametrize("strategy", ["range", "cooperative-sticky"])
+@pytest.mark.parametrize("strategy", ["range", "cooperative-sticky", "KIP-848"])
 def test_two_members_share_and_hand_over(bootstrap: str, topic: str, strategy: str) -> None:
     """A second member joins while the first one reads, and leaves: no record is read twice."""
     settings = {"partition.assignment.strategy": strategy, "heartbeat.interval.ms": 100}
+    if strategy == "KIP-848":
+        settings = {"group.protocol": "consumer"}
     sent: List[bytes] = []
     done: List[Optional[bytes]] = []
 

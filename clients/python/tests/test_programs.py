@@ -43,7 +43,7 @@ def test_the_readme(own_broker: Callable[..., Broker]) -> None:
         own_broker(port=9092)
     readme = (ROOT / "clients/python/README.md").read_text()
     programs: List[str] = re.findall(r"```python\n(.*?)```", readme, re.DOTALL)
-    assert len(programs) == 5
+    assert len(programs) == 6
     for program in programs:
         promised = re.findall(r"print\(.*\)  # (.*)", program)
         with running("-c", program) as lines, AdminClient(ADDRESS) as admin:
@@ -66,6 +66,14 @@ def test_greetings(own_broker: Callable[..., Broker]) -> None:
         assert list(itertools.islice(lines, 9))[-1] == "ciao (it) from offset 9"
         done = {("greetings", 0): 0}
         eventually(lambda: admin.lag("python-readers") == done, "all is committed")
+
+
+def test_a_worker(own_broker: Callable[..., Broker]) -> None:
+    broker = own_broker()
+    with Producer(broker.bootstrap) as p:
+        p.send_batch("greetings", [b"hello", b"\xff", b"ciao"])
+    with running(*example("worker.py", broker)) as lines:
+        assert list(itertools.islice(lines, 2)) == ["hello, delivery 1", "ciao, delivery 1"]
 
 
 def test_word_count(own_broker: Callable[..., Broker]) -> None:

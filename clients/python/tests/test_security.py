@@ -25,6 +25,7 @@ from gofka import (
     MetadataError,
     ProduceError,
     Producer,
+    Worker,
     read_settings,
 )
 from gofka.connection import Connection
@@ -90,6 +91,21 @@ def test_with_asyncio(alice: Path, topic: str) -> None:
             assert (await admin.topics())[topic] == 1
 
     asyncio.run(work())
+
+
+def test_a_worker_logs_in_and_hears_of_refusals(alice: Path, topic: str) -> None:
+    with Worker(group=topic, topics=[topic], settings=alice) as w, Producer(settings=alice) as p:
+        # She may not change where the group begins: with what comes after its first fetch.
+        while (job := w.poll(0.05)) is None:
+            p.send(topic, b"tea")
+        assert job.value == b"tea" and w.acknowledge(job)
+    with Worker(group="others", topics=[topic], settings=alice) as w:
+        assert "lacks a right to the group" in refusal(GroupCoordinationError, lambda: w.poll(30))
+    forbidden = Worker(group=topic, topics=["payments"], settings=alice)
+    assert "lacks a right to the topic" in refusal(MetadataError, forbidden.open)
+    settings = {**read_settings(alice), "sasl.password": "close sesame"}
+    stranger = Worker(group=topic, topics=[topic], settings=settings)
+    assert "the login is refused" in refusal(ConnectionError, stranger.open)
 
 
 def test_pools_and_standby_clusters(alice: Path, topic: str) -> None:

@@ -26,17 +26,20 @@ from .errors import (
     ProduceError,
 )
 from .failover import BrokerFailoverManager
-from .message import Message
+from .groups import Group, GroupMember
+from .message import Job, Message
 from .pool import ConnectionPool
 from .producer import Delivery, Producer
 from .retry import RetryPolicy
 from .settings_file import read_settings
+from .worker import AsyncWorker, Worker
 
 __all__ = [
     "AdminClient",
     "AsyncAdminClient",
     "AsyncConsumer",
     "AsyncProducer",
+    "AsyncWorker",
     "BatchError",
     "BrokerFailoverManager",
     "ConnectionError",
@@ -45,12 +48,16 @@ __all__ = [
     "Consumer",
     "Delivery",
     "GofkaError",
+    "Group",
     "GroupCoordinationError",
+    "GroupMember",
+    "Job",
     "Message",
     "MetadataError",
     "OffsetError",
     "ProduceError",
     "Producer",
     "RetryPolicy",
+    "Worker",
     "read_settings",
 ]

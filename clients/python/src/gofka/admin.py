@@ -5,7 +5,7 @@ from __future__ import annotations
 import asyncio
 import copy
 from concurrent.futures import wait
-from typing import Any, Callable, Dict, List, Mapping, Optional, TypeVar
+from typing import Any, Callable, Dict, List, Mapping, Optional, TypeVar, Union
 
 from confluent_kafka import (
     ConsumerGroupTopicPartitions,
@@ -17,6 +17,7 @@ from confluent_kafka import admin
 
 from .connection import Connection, Place, Settings, invalid
 from .errors import GofkaError, MetadataError, explain, reason
+from .groups import Group, GroupType, described, listed, not_described, type_of, without_lag
 from .retry import RetryPolicy
 
 # For one attempt; after it, the request is made again.
@@ -83,21 +84,65 @@ class AdminClient:
         return self._connection.find_brokers(self._open_client())
 
     def groups(self) -> List[str]:
-        """The names of all consumer groups."""
+        """The names of all consumer groups, of both protocols. `group_types` has the others."""
         (answer,) = self._ask("groups", lambda client: {"": client.list_consumer_groups()})
         return sorted(group.group_id for group in answer.valid)
+
+    def group_types(self) -> Dict[str, GroupType]:
+        """The names of the groups of all types, each with its type as far as librdkafka tells."""
+        types = self._list(None)
+        # Asked last: a consumer group that comes meanwhile is not taken for something else.
+        (answer,) = self._ask("groups", lambda client: {"": client.list_consumer_groups()})
+        types.update((group.group_id, type_of(group)) for group in answer.valid)
+        return dict(sorted(types.items()))
+
+    def describe_group(self, group: str) -> Group:
+        """The state and the members of a consumer group, of either protocol.
+
+        Raises a `MetadataError` for a share group and a streams group: librdkafka cannot ask.
+        """
+        found = self._describe(group)
+        if found is None:
+            raise not_described(group, exists=group in self._list(group))
+        return found
+
+    def group_settings(self, group: str) -> Dict[str, Optional[str]]:
+        """All settings of a group of any type, with the defaults. It need not be there yet."""
+        wanted = _kafka.ConfigResource(_kafka.ResourceType.GROUP, group)
+        (answer,) = self._ask(f"group {group}", lambda client: client.describe_configs([wanted]))
+        return {name: entry.value for name, entry in answer.items()}
+
+    def set_group_settings(self, group: str, settings: Mapping[str, Union[str, int, None]]) -> None:
+        """Changes these settings of a group, also before it is there. None brings back a default.
+
+        For example `{"share.auto.offset.reset": "earliest"}`.
+        """
+        kinds = _kafka.AlterConfigOpType
+        changes = [
+            _kafka.ConfigEntry(name, None, incremental_operation=kinds.DELETE)
+            if value is None
+            else _kafka.ConfigEntry(name, str(value), incremental_operation=kinds.SET)
+            for name, value in settings.items()
+        ]
+        to = _kafka.ConfigResource(_kafka.ResourceType.GROUP, group, incremental_configs=changes)
+        self._ask(f"group {group}", lambda client: client.incremental_alter_configs([to]))
 
     def delete_group(self, group: str) -> None:
         """Forgets a group that has no members, with its offsets."""
         self._ask(f"group {group}", lambda client: client.delete_consumer_groups([group]))
 
     def lag(self, group: str) -> Dict[Place, int]:
-        """How many records the group has not committed yet, of each partition of its topics."""
+        """How many records the group has not committed yet, of each partition of its topics.
+
+        Raises a `MetadataError` for a share group: librdkafka cannot ask for its lag.
+        """
         wanted = ConsumerGroupTopicPartitions(group)
         what = f"group {group}"
         (answer,) = self._ask(what, lambda client: client.list_consumer_group_offsets([wanted]))
         begins = {(at.topic, at.partition): at.offset for at in answer.topic_partitions}
         begins = {place: offset for place, offset in begins.items() if offset >= 0}
+        if not begins and self._describe(group) is None and group in self._list(group):
+            raise without_lag(group)
         sizes = self.topics() if begins else {}
         topics = sorted({topic for topic, _ in begins} & sizes.keys())
         read = [(topic, number) for topic in topics for number in range(sizes[topic])]
@@ -125,6 +170,26 @@ class AdminClient:
     async def __aexit__(self, *_: object) -> None:
         assert self._asynchronous is not None
         await self._asynchronous.close()
+
+    def _describe(self, group: str) -> Optional[Group]:
+        what = f"group {group}"
+        (answer,) = self._ask(what, lambda client: client.describe_consumer_groups([group]))
+        return described(answer)
+
+    def _list(self, group: Optional[str]) -> Dict[str, GroupType]:
+        client = self._open_client()
+
+        def attempt() -> Dict[str, GroupType]:
+            self._go_on()
+            try:
+                return self._connection.ask(lambda limit: listed(client, group, limit))
+            except KafkaException as cause:
+                error = explain(MetadataError, "groups", reason(cause))
+                # Some brokers have not answered in time.
+                error.retriable = error.retriable or error.code == KafkaError._PARTIAL
+                raise error from None
+
+        return self._connection.retry.run(attempt)
 
     def _offsets(self, what: str, wanted: List[Place], spec: Any) -> Dict[Place, int]:
         if not wanted:
@@ -195,6 +260,20 @@ class AsyncAdminClient:
 
     async def groups(self) -> List[str]:
         return await self._call(AdminClient.groups)
+
+    async def group_types(self) -> Dict[str, GroupType]:
+        return await self._call(AdminClient.group_types)
+
+    async def describe_group(self, group: str) -> Group:
+        return await self._call(AdminClient.describe_group, group)
+
+    async def group_settings(self, group: str) -> Dict[str, Optional[str]]:
+        return await self._call(AdminClient.group_settings, group)
+
+    async def set_group_settings(
+        self, group: str, settings: Mapping[str, Union[str, int, None]]
+    ) -> None:
+        await self._call(AdminClient.set_group_settings, group, settings)
 
     async def delete_group(self, group: str) -> None:
         await self._call(AdminClient.delete_group, group)

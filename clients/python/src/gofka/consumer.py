@@ -2,20 +2,16 @@
 
 from __future__ import annotations
 
-import time
-from typing import Iterator, List, Optional, Sequence
+from typing import List, Sequence
 
 from .async_consumer import AsyncConsumer
-from .connection import Connection, Place, Settings
-from .errors import GofkaError
-from .membership import Closed, Membership
+from .connection import Connection, Place
+from .membership import Membership
 from .message import Message
-from .retry import RetryPolicy
-
-_STEP = 0.2  # Seconds between two chances for Ctrl-C.
+from .reader import Reader
 
 
-class Consumer:
+class Consumer(Reader[Message, Membership, AsyncConsumer]):
     """Reads topics as a member of a group, from the earliest record that the group has not done.
 
         with Consumer("localhost:9092", "my-group", ["orders"]) as c:
@@ -31,43 +27,7 @@ class Consumer:
     `async with` gives an `AsyncConsumer`. For one thread at a time.
     """
 
-    def __init__(
-        self,
-        bootstrap: Optional[str] = None,
-        group: str = "",
-        topics: Sequence[str] = (),
-        settings: Optional[Settings] = None,
-        *,
-        retry: RetryPolicy = RetryPolicy(),
-    ) -> None:
-        self._arguments = (bootstrap, group, topics, settings, retry)
-        self._membership: Optional[Membership] = None
-        self._entered = False
-        self._unwanted = False
-        self._asynchronous: Optional[AsyncConsumer] = None
-
-    def open(self) -> Consumer:
-        """What `with` does at its begin: finds the brokers, and joins the group."""
-        if self._membership is not None:
-            if not self._membership.ended:
-                return self
-            self._membership.leave()
-        self._unwanted = False
-        bootstrap, group, topics, settings, retry = self._arguments
-        self._membership = Membership(Connection(bootstrap, settings, retry), group, topics)
-        self._membership.ended = self._unwanted  # It may have been closed meanwhile.
-        return self
-
-    def poll(self, timeout: float) -> Optional[Message]:
-        """The next record, or None when there is none within `timeout` seconds."""
-        member = self._member()
-        end = time.monotonic() + timeout
-        while (message := member.take()) is None:
-            left = end - time.monotonic()
-            member.fill(min(max(left, 0), _STEP))
-            if left <= 0:
-                return member.take()
-        return message
+    _NAME = "Consumer"
 
     def commit(self) -> None:
         """Has the group go on after the last record that was given, from every partition.
@@ -82,51 +42,9 @@ class Consumer:
         """The topics and partitions that this member reads now."""
         return self._member().assignment()
 
-    def close(self) -> None:
-        """Ends a loop after the record that it is at, and leaves the group.
+    def _join(self, connection: Connection, group: str, topics: Sequence[str]) -> Membership:
+        return Membership(connection, group, topics)
 
-        Other threads and signal handlers may call it. Inside of a `with`, the group is left at the
-        end of that, so that the last record can be committed.
-        """
-        self._unwanted = True
-        if self._membership is not None:
-            self._membership.ended = True
-            if not self._entered:
-                self._membership.leave()
-
-    def __iter__(self) -> Iterator[Message]:
-        return self
-
-    def __next__(self) -> Message:
-        member = self._member()
-        while (message := member.take()) is None:
-            try:
-                member.fill(_STEP)
-            except Closed:
-                raise StopIteration from None
-        return message
-
-    def __enter__(self) -> Consumer:
-        self.open()
-        self._entered = True
-        return self
-
-    def __exit__(self, *_: object) -> None:
-        self._entered = False
-        self.close()
-
-    async def __aenter__(self) -> AsyncConsumer:
+    def _for_asyncio(self) -> AsyncConsumer:
         bootstrap, group, topics, settings, retry = self._arguments
-        self._asynchronous = AsyncConsumer(bootstrap, group, topics, settings, retry=retry)
-        return await self._asynchronous.__aenter__()
-
-    async def __aexit__(self, *_: object) -> None:
-        assert self._asynchronous is not None
-        await self._asynchronous.__aexit__()
-
-    def _member(self) -> Membership:
-        if self._membership is not None:
-            return self._membership
-        if self._asynchronous is not None:
-            raise GofkaError("write `async with Consumer(...) as c`, and use that `c`")
-        raise GofkaError("open the consumer first: `with Consumer(...) as c`")
+        return AsyncConsumer(bootstrap, group, topics, settings, retry=retry)

@@ -95,6 +95,7 @@ _NOT_ALLOWED = (
     "this user lacks a right to the {}: have an administrator allow it (`gofka acl add`), or use "
     "another `sasl.username`"
 )
+_OTHER_TYPE = "look at its name: it may belong to a group of another type"
 _NO_TOPIC = "create the topic first, for example with `AdminClient.create_topic`"
 
 _ADVICE = {
@@ -122,9 +123,19 @@ _ADVICE = {
     ),
     KafkaError.FENCED_INSTANCE_ID: "another member has the same `group.instance.id`",
     KafkaError.INCONSISTENT_GROUP_PROTOCOL: (
-        "use the `partition.assignment.strategy` of the group's other members"
+        "use the `partition.assignment.strategy` of the group's other members; or the name "
+        "belongs to a group of another type"
     ),
+    KafkaError.GROUP_ID_NOT_FOUND: _OTHER_TYPE,
     KafkaError.NON_EMPTY_GROUP: "stop the group's members first",
+}
+
+# Those that confluent-kafka 2.11 does not know.
+_ADVICE_BY_NAME = {
+    "INVALID_RECORD_STATE": (
+        "the lock has run out, or its broker has restarted; where jobs are slow, raise the group's "
+        "`share.record.lock.duration.ms`, or lower `max.poll.records`"
+    ),
 }
 
 # Causes that share their code with others, by the words of brokers and of OpenSSL.
@@ -132,6 +143,7 @@ _ADVICE_BY_WORDS = {
     "invalid credentials": _WRONG_PASSWORD,
     "Invalid username or password": _WRONG_PASSWORD,
     "certificate verify failed": _UNTRUSTED,
+    "fatal error: Broker: The group id does not exist": _OTHER_TYPE,
 }
 
 E = TypeVar("E", bound=GofkaError)
@@ -141,7 +153,7 @@ def explain(kind: Type[E], what: str, error: KafkaError) -> E:
     """An error of this kind that says what failed, why, and what to do."""
     code = error.code()
     by_words = (advice for words, advice in _ADVICE_BY_WORDS.items() if words in error.str())
-    advice = next(by_words, _ADVICE.get(code))
+    advice = next(by_words, _ADVICE.get(code) or _ADVICE_BY_NAME.get(error.name()))
     text = f"{what}: {error.str()}" + (f"; {advice}" if advice else "")
     return kind(text, code, error.name(), code in RETRIABLE)
 

@@ -1,17 +1,14 @@
 """One member of a consumer group: what it has fetched, given, and may commit.
 
-Used by `Consumer` on the caller's thread, by `AsyncConsumer` on a thread of its own. Only one call
-at a time may reach Kafka's client; only `leave` may be called from anywhere.
+Used by `Consumer` on the caller's thread, by `AsyncConsumer` on a thread of its own.
 """
 
 from __future__ import annotations
 
-import functools
 import threading
 import time
 from collections import deque
-from contextlib import contextmanager
-from typing import Deque, Dict, Iterator, List, Optional, Sequence, Tuple
+from typing import Deque, Dict, List, Optional, Sequence, Tuple
 
 import confluent_kafka
 from confluent_kafka import KafkaError, KafkaException, TopicPartition
@@ -22,11 +19,11 @@ from .errors import (
     ConsumeError,
     GofkaError,
     GroupCoordinationError,
-    MetadataError,
     OffsetError,
     explain,
     reason,
 )
+from .member import GROUP_ERRORS, Member, check_group, find_topics, names
 from .message import Message, read
 
 _BATCH = 500
@@ -48,15 +45,6 @@ _REJOINS = (
     KafkaError.UNKNOWN_MEMBER_ID,
     KafkaError._MAX_POLL_EXCEEDED,
 )
-_GROUP = (
-    KafkaError.GROUP_AUTHORIZATION_FAILED,
-    KafkaError.INVALID_GROUP_ID,
-    KafkaError.INCONSISTENT_GROUP_PROTOCOL,
-    KafkaError.INVALID_SESSION_TIMEOUT,
-    KafkaError.GROUP_MAX_SIZE_REACHED,
-    KafkaError.FENCED_INSTANCE_ID,
-    KafkaError._FATAL,  # As when another member takes its place.
-)
 _OFFSET = (KafkaError._AUTO_OFFSET_RESET, KafkaError.OFFSET_OUT_OF_RANGE, KafkaError._NO_OFFSET)
 
 # What `auto.offset.reset` may say. With `error` there is nothing to look up.
@@ -66,23 +54,14 @@ _RESETS = {
 }
 
 
-class Closed(GofkaError):
-    """The consumer was closed, perhaps by another thread."""
-
-    def __init__(self) -> None:
-        super().__init__("the consumer is closed")
-
-
-class Membership:
+class Membership(Member[Message]):
     """A member, from `Membership(...)` to `leave`."""
 
     def __init__(self, connection: Connection, group: str, topics: Sequence[str]) -> None:
-        # A text is a sequence of texts, too: its letters.
-        topics = [topics] if isinstance(topics, str) else list(dict.fromkeys(topics))
+        super().__init__()
+        topics = names(topics)
         config = connection.config({**_DEFAULTS, "group.id": group})
-        group = config["group.id"]
-        if not isinstance(group, str) or not group:  # Kafka's client would end the program.
-            raise GofkaError(f"the group's name must be a text that is not empty, not {group!r}")
+        check_group(config["group.id"])
         # As Kafka's client reads it.
         self._stores = str(config["enable.auto.commit"]).lower() in ("true", "t", "1")
         self._reset = _RESETS.get(str(config["auto.offset.reset"]))
@@ -98,11 +77,6 @@ class Membership:
         self._fetch_limit = float(config.get("fetch.wait.max.ms", 500)) / 1000
         self._retry = connection.retry
         self._ask = connection.ask
-        self.ended = False
-        """Set where no more records are wanted. What was given may still be committed."""
-        self._leaving = False
-        self._at_work = threading.Lock()
-        self._worker: Optional[int] = None
         # Guards what follows: a cancelled task may leave a `fill` at work. A signal handler that
         # leaves the group may interrupt who holds it.
         self._lock = threading.RLock()
@@ -116,10 +90,7 @@ class Membership:
         self._ask_at = 0.0
         self._early_trouble: Optional[GofkaError] = None
         try:
-            there = connection.find_brokers(self._client, self._keep_early)
-            for topic in topics:
-                if not topic.startswith("^") and topic not in there:
-                    connection.retry.run(functools.partial(self._look_up, topic))
+            find_topics(connection, self._client, topics, self._keep_early)
             self._subscribe(topics)
         except BaseException:
             self._client.close()
@@ -137,16 +108,6 @@ class Membership:
             if self._fetched and not self.ended and time.monotonic() < self._ask_at:
                 self._given = self._fetched.popleft()
             return self._given
-
-    def fill(self, timeout: float) -> None:
-        """Fetches records and takes part in rebalances; waits only where no record is here.
-
-        Raises `Closed` where no more are wanted.
-        """
-        if self.ended:
-            raise Closed()
-        with self._call():
-            self._fill(timeout)
 
     def _fill(self, timeout: float) -> None:
         self._store()
@@ -183,38 +144,12 @@ class Membership:
         with self._call():
             return places(self._client.assignment())
 
-    def leave(self) -> None:
-        """Leaves the group; with `enable.auto.commit`, after a last commit.
-
-        Where another call is at work, that one does it at its end.
-        """
-        self.ended = self._leaving = True
-        # Not waited for: a signal handler would wait for the call that it interrupts.
-        if self._at_work.acquire(blocking=False):
-            try:
-                self._store()
-            finally:
-                self._client.close()
-                self._at_work.release()
-
-    @contextmanager
-    def _call(self) -> Iterator[None]:
-        """Around all that reaches Kafka's client."""
-        if self._worker == threading.get_ident():  # From a signal handler, or a callback.
-            yield
-            return
+    def _close(self) -> None:
+        """With `enable.auto.commit`, after a last commit."""
         try:
-            with self._at_work:
-                if self._leaving:
-                    raise Closed()
-                self._worker = threading.get_ident()
-                try:
-                    yield
-                finally:
-                    self._worker = None
+            self._store()
         finally:
-            if self._leaving:
-                self.leave()
+            self._client.close()
 
     def _subscribe(self, topics: List[str]) -> None:
         try:
@@ -228,16 +163,6 @@ class Membership:
         processed = self._processed() if self._stores else []
         if processed:
             self._client.store_offsets(offsets=processed)
-
-    def _look_up(self, topic: str) -> None:
-        """Has the broker create the topic where it does that."""
-        try:
-            found = self._ask(lambda limit: self._client.list_topics(topic, timeout=limit))
-            error = found.topics[topic].error
-        except KafkaException as cause:
-            error = reason(cause)
-        if error is not None:
-            raise explain(MetadataError, f"topic {topic}", error)
 
     def _commit(self) -> None:
         offsets = self._processed(with_given=True)
@@ -306,7 +231,7 @@ class Membership:
             log.warning("reading goes on after: %s", error.str())
             return None
         kind = ConsumeError
-        if code in _GROUP:
+        if code in GROUP_ERRORS:
             kind = GroupCoordinationError
         elif code in _OFFSET:
             kind = OffsetError

@@ -32,6 +32,13 @@ class Message(NamedTuple):
     offset: int = -1
 
 
+class Job(Message):
+    """A record that a `Worker` has taken from its queue."""
+
+    deliveries: int = 1
+    """How often the group has given it out, with this time."""
+
+
 def read(record: confluent_kafka.Message) -> Message:
     """The client's record as ours."""
     kind, timestamp_ms = record.timestamp()

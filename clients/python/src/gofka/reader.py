@@ -1,0 +1,119 @@
+"""What `Consumer` and `Worker` have in common: `with`, `for`, and the ways to end."""
+
+from __future__ import annotations
+
+import time
+from abc import ABC, abstractmethod
+from collections.abc import Iterator, Sequence
+from typing import Any, ClassVar, Generic, TypeVar
+
+from .async_reader import AsyncReader
+from .connection import Connection, Settings
+from .errors import GofkaError
+from .member import Closed, Member
+from .retry import RetryPolicy
+
+R = TypeVar("R")
+M = TypeVar("M", bound=Member[Any])
+A = TypeVar("A", bound=AsyncReader[Any, Any])
+Self = TypeVar("Self", bound="Reader[Any, Any, Any]")
+
+_STEP = 0.2  # Seconds between two chances for Ctrl-C.
+
+
+class Reader(ABC, Generic[R, M, A]):
+    """Gives the records `R` of a member `M`; `async with` gives an `A`."""
+
+    _NAME: ClassVar[str]
+
+    def __init__(
+        self,
+        bootstrap: str | None = None,
+        group: str = "",
+        topics: Sequence[str] = (),
+        settings: Settings | None = None,
+        *,
+        retry: RetryPolicy = RetryPolicy(),  # noqa: B008 (it is frozen)
+    ) -> None:
+        self._arguments = (bootstrap, group, topics, settings, retry)
+        self._membership: M | None = None
+        self._entered = False
+        self._unwanted = False
+        self._asynchronous: A | None = None
+
+    def open(self: Self) -> Self:
+        """What `with` does at its begin: finds the brokers, and joins the group."""
+        if self._membership is not None:
+            if not self._membership.ended:
+                return self
+            self._membership.leave()
+        self._unwanted = False
+        bootstrap, group, topics, settings, retry = self._arguments
+        self._membership = self._join(Connection(bootstrap, settings, retry), group, topics)
+        self._membership.ended = self._unwanted  # It may have been closed meanwhile.
+        return self
+
+    def poll(self, timeout: float) -> R | None:
+        """The next record, or None when there is none within `timeout` seconds."""
+        member: Member[R] = self._member()
+        end = time.monotonic() + timeout
+        while (message := member.take()) is None:
+            left = end - time.monotonic()
+            member.fill(min(max(left, 0), _STEP))
+            if left <= 0:
+                return member.take()
+        return message
+
+    def close(self) -> None:
+        """Ends a loop after the record that it is at, and leaves the group.
+
+        Other threads and signal handlers may call it. Inside of a `with`, the group is left at the
+        end of that, so that the last record can be committed or acknowledged.
+        """
+        self._unwanted = True
+        if self._membership is not None:
+            self._membership.ended = True
+            if not self._entered:
+                self._membership.leave()
+
+    def __iter__(self) -> Iterator[R]:
+        return self
+
+    def __next__(self) -> R:
+        member: Member[R] = self._member()
+        while (message := member.take()) is None:
+            try:
+                member.fill(_STEP)
+            except Closed:
+                raise StopIteration from None
+        return message
+
+    def __enter__(self: Self) -> Self:
+        self.open()
+        self._entered = True
+        return self
+
+    def __exit__(self, *_: object) -> None:
+        self._entered = False
+        self.close()
+
+    async def __aenter__(self) -> A:
+        self._asynchronous = self._for_asyncio()
+        return await self._asynchronous.__aenter__()
+
+    async def __aexit__(self, *_: object) -> None:
+        assert self._asynchronous is not None
+        await self._asynchronous.__aexit__()
+
+    def _member(self) -> M:
+        if self._membership is not None:
+            return self._membership
+        if self._asynchronous is not None:
+            raise GofkaError(f"write `async with {self._NAME}(...) as c`, and use that `c`")
+        raise GofkaError(f"open the {self._NAME.lower()} first: `with {self._NAME}(...) as c`")
+
+    @abstractmethod
+    def _join(self, connection: Connection, group: str, topics: Sequence[str]) -> M: ...
+
+    @abstractmethod
+    def _for_asyncio(self) -> A: ...

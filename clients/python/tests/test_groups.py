@@ -1,0 +1,56 @@
+"""Consumer groups of both protocols, as their members and an administrator see them."""
+
+from __future__ import annotations
+
+import asyncio
+
+import pytest
+from broker import LIMIT, eventually
+from gofka import AdminClient, Consumer, Group, MetadataError, Producer
+
+RESET = "share.auto.offset.reset"
+
+
+@pytest.mark.parametrize("protocol", ["classic", "consumer"])
+def test_a_group_is_described(bootstrap: str, topic: str, protocol: str) -> None:
+    async def ask() -> Group:
+        async with AdminClient(bootstrap) as admin:
+            assert (await admin.group_types())[topic] == protocol
+            return await admin.describe_group(topic)
+
+    settings = {"group.protocol": protocol, "client.id": "till"}
+    with AdminClient(bootstrap) as admin:
+        with pytest.raises(MetadataError, match="none of this name") as told:
+            admin.describe_group(topic)
+        assert told.value.name == "GROUP_ID_NOT_FOUND" and admin.lag(topic) == {}
+        with Producer(bootstrap) as p:
+            p.send_batch(topic, ["0", "1", "2"])
+        with Consumer(bootstrap, topic, [topic], settings) as c:
+            assert next(c).value == b"0" and admin.lag(topic) == {}
+            c.commit()
+            group = asyncio.run(ask())
+        assert group[:3] == (topic, protocol, "stable")
+        [member] = group.members
+        assert (member.client_id, member.instance_id) == ("till", None)
+        assert member.assignment == [(topic, 0)] and "127.0.0.1" in member.host
+        assert admin.describe_group(topic) == (topic, protocol, "empty", [])
+        assert admin.lag(topic) == {(topic, 0): 2} and topic in admin.groups()
+    with Consumer(bootstrap, topic, [topic], settings) as c:
+        assert next(c).value == b"1"
+
+
+def test_the_settings_of_a_group(bootstrap: str, topic: str) -> None:
+    async def forget() -> None:
+        async with AdminClient(bootstrap) as admin:
+            await admin.set_group_settings(topic, {RESET: None})
+            while (await admin.group_settings(topic))[RESET] != "latest":
+                pass  # Apache Kafka takes a moment.
+
+    with AdminClient(bootstrap) as admin:
+        admin.set_group_settings(topic, {RESET: "earliest", "share.delivery.count.limit": 7})
+        eventually(lambda: admin.group_settings(topic)[RESET] == "earliest", "it is set")
+        asyncio.run(asyncio.wait_for(forget(), LIMIT))
+        assert admin.group_settings(topic)["share.delivery.count.limit"] == "7"
+        for name in (RESET, "no.such.setting"):
+            with pytest.raises(MetadataError, match=name):
+                admin.set_group_settings(topic, {name: "soon"})
