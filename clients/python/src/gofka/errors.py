@@ -81,6 +81,7 @@ RETRIABLE = frozenset(
         "_TRANSPORT _RESOLVE _ALL_BROKERS_DOWN _TIMED_OUT _MSG_TIMED_OUT _TIMED_OUT_QUEUE "
         "_QUEUE_FULL _WAIT_COORD _DESTROY_BROKER"
     ).split()
+    if hasattr(KafkaError, name)  # confluent-kafka 2.11 lacks INCONSISTENT_TOPIC_ID.
 )
 
 _REFUSED = "check `security.protocol` and the `sasl.` and `ssl.` settings"
