@@ -6,7 +6,7 @@ import asyncio
 
 import pytest
 from broker import LIMIT, eventually
-from gofka import AdminClient, Consumer, Group, MetadataError, Producer
+from gofka import AdminClient, Consumer, GofkaError, Group, MetadataError, Producer
 
 RESET = "share.auto.offset.reset"
 
@@ -51,6 +51,9 @@ def test_the_settings_of_a_group(bootstrap: str, topic: str) -> None:
         eventually(lambda: admin.group_settings(topic)[RESET] == "earliest", "it is set")
         asyncio.run(asyncio.wait_for(forget(), LIMIT))
         assert admin.group_settings(topic)["share.delivery.count.limit"] == "7"
+        admin.set_group_settings(topic, {})
+        with pytest.raises(GofkaError, match="the group's name"):
+            admin.group_settings("")
         for name in (RESET, "no.such.setting"):
             with pytest.raises(MetadataError, match=name):
                 admin.set_group_settings(topic, {name: "soon"})

@@ -18,6 +18,7 @@ from confluent_kafka import admin
 from .connection import Connection, Place, Settings, invalid
 from .errors import GofkaError, MetadataError, explain, reason
 from .groups import Group, GroupType, described, listed, not_described, type_of, without_lag
+from .member import check_group
 from .retry import RetryPolicy
 
 # For one attempt; after it, the request is made again.
@@ -101,6 +102,7 @@ class AdminClient:
 
         Raises a `MetadataError` for a share group and a streams group: librdkafka cannot ask.
         """
+        check_group(group)
         found = self._describe(group)
         if found is None:
             raise not_described(group, exists=group in self._list(group))
@@ -108,6 +110,7 @@ class AdminClient:
 
     def group_settings(self, group: str) -> Dict[str, Optional[str]]:
         """All settings of a group of any type, with the defaults. It need not be there yet."""
+        check_group(group)
         wanted = _kafka.ConfigResource(_kafka.ResourceType.GROUP, group)
         (answer,) = self._ask(f"group {group}", lambda client: client.describe_configs([wanted]))
         return {name: entry.value for name, entry in answer.items()}
@@ -117,6 +120,9 @@ class AdminClient:
 
         For example `{"share.auto.offset.reset": "earliest"}`.
         """
+        check_group(group)
+        if not settings:
+            return
         kinds = _kafka.AlterConfigOpType
         changes = [
             _kafka.ConfigEntry(name, None, incremental_operation=kinds.DELETE)
