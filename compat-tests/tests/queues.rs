@@ -3,6 +3,9 @@
 //!
 //! `clients/java/src/gofka/compat/Queues.java` and `QueueLoad.java` are the clients.
 
+#[path = "queues/librdkafka.rs"]
+mod librdkafka;
+
 use std::io::{BufRead, BufReader, Lines, Write};
 use std::process::{ChildStdout, Command, Stdio};
 use std::thread;
@@ -44,9 +47,12 @@ struct Load {
 
 impl Load {
     fn start(bootstrap: &str) -> Self {
-        let mut command = client(bootstrap);
-        command.arg("--load").stdin(Stdio::piped()).stdout(Stdio::piped());
-        let mut process = Process::spawn(&mut command, None).expect("java runs");
+        Self::of(client(bootstrap).arg("--load"))
+    }
+
+    fn of(command: &mut Command) -> Self {
+        command.stdin(Stdio::piped()).stdout(Stdio::piped());
+        let mut process = Process::spawn(command, None).expect("the client runs");
         let lines = BufReader::new(process.child().stdout.take().expect("it is piped")).lines();
         let mut load = Self { process, lines };
         load.moves_on();

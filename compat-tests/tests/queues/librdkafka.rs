@@ -1,0 +1,83 @@
+//! The same with librdkafka's share consumer, which neither renews locks nor asks about groups.
+//!
+//! `clients/python/queues.py` is the client.
+
+use std::process::Command;
+use std::thread;
+
+use compat_tests::broker::{Broker, Kind};
+use compat_tests::cluster::{Cluster, Environment, NODES};
+use compat_tests::compare::{contradictions, differences};
+use compat_tests::paths;
+use compat_tests::process::passes;
+use compat_tests::setup::{self, Tool};
+use serde_json::{Value, json};
+
+use super::{BUSY, Load, SMALL};
+
+/// Apache Kafka's members hear of their partitions soon, and locks may be short.
+const QUICK: [(&str, &str); 4] = [
+    ("group.share.min.heartbeat.interval.ms", "200"),
+    ("group.share.heartbeat.interval.ms", "200"),
+    ("group.share.min.record.lock.duration.ms", "1000"),
+    ("transaction.state.log.num.partitions", "1"),
+];
+
+fn client(what: &str, bootstrap: &str) -> Command {
+    Tool::Python.ensure();
+    let mut command = Command::new(setup::python());
+    command.arg("-B").arg(paths::clients().join("python/queues.py")).args([what, bootstrap]);
+    command
+}
+
+#[test]
+fn it_sees_what_it_sees_on_kafka() {
+    Tool::Kafka.ensure();
+    let life = |kind| -> Value {
+        let broker = Broker::start(kind, &[&SMALL[..], &QUICK].concat());
+        let printed = passes(&mut client("life", &broker.bootstrap()));
+        serde_json::from_str(printed.lines().next().unwrap_or_default()).expect("it is JSON")
+    };
+    let (kafka, gofka) = thread::scope(|scope| {
+        let kafka = scope.spawn(|| life(Kind::Kafka));
+        let gofka = life(Kind::Gofka);
+        (kafka.join().expect("it ends"), gofka)
+    });
+    let expected = json!({
+        "outcomes": {"later": ["6#1 ACCEPT"], "busy": "NON_EMPTY_GROUP", "empty": "NONE"},
+        "closing": ["0#2 ACCEPT", "2#2 ACCEPT"],
+        "lock_runs_out": {"again": ["0#2", "1#2"], "while_held": ["INVALID_RECORD_STATE"]},
+        "read_committed": ["0#1 ACCEPT", "1#1 ACCEPT", "6#1 ACCEPT", "7#1 ACCEPT"],
+        "latest": {"skips_the_old": true},
+        "other_type": "GROUP_ID_NOT_FOUND",
+    });
+    let mut found = differences(("Kafka", &kafka), ("Gofka", &gofka));
+    found.extend(contradictions(&expected, &gofka));
+    assert!(found.is_empty(), "{}\n{gofka:#}", found.join("\n"));
+}
+
+#[test]
+fn every_record_is_accounted_for_when_one_node_stops_and_dies() {
+    let mut broker = Broker::start(Kind::Gofka, &BUSY);
+    let mut load = Load::of(&mut client("load", &broker.bootstrap()));
+    for end in [Broker::stop, Broker::kill] {
+        end(&mut broker);
+        broker.resume();
+        load.moves_on();
+    }
+    load.finish();
+}
+
+#[test]
+fn every_record_is_accounted_for_when_each_of_three_nodes_dies() {
+    let mut cluster = Cluster::start(Kind::Gofka, &BUSY, Environment::Loopback);
+    let mut load = Load::of(&mut client("load", &cluster.bootstrap()));
+    for node in 0..NODES {
+        cluster.nodes[node].kill();
+        load.moves_on();
+        cluster.start_again();
+        cluster.wait_until_whole();
+    }
+    load.moves_on();
+    load.finish();
+}
