@@ -6,8 +6,12 @@
 //! All of it goes through the TLS port that `gofka user add` opens. One user may write the index,
 //! one may read it, and a third has a topic of its own and is refused the index.
 
+#[path = "end_to_end/three_ways.rs"]
+mod three_ways;
+
 use std::io::{BufRead, BufReader, Read, Write};
 use std::process::{ChildStdin, Command, Stdio};
+use std::sync::LazyLock;
 use std::sync::atomic::{AtomicUsize, Ordering};
 use std::sync::mpsc::{Receiver, sync_channel};
 use std::thread;
@@ -34,6 +38,8 @@ struct Package {
     name: String,
     stanza: String,
 }
+
+static INDEX: LazyLock<Vec<Package>> = LazyLock::new(package_index);
 
 fn package_index() -> Vec<Package> {
     let stanzas = || {
@@ -81,12 +87,16 @@ fn feed(mut kcat: ChildStdin, packages: &[Package], go_on: &Receiver<()>) {
         if index == packages.len() / 2 {
             go_on.recv_timeout(LIMIT).expect("the other half is wanted");
         }
-        let mut record = package.name.clone().into_bytes();
-        record.push(KEY_END);
-        record.extend(package.stanza.as_bytes());
-        record.push(RECORD_END);
-        kcat.write_all(&record).expect("kcat reads");
+        write(&mut kcat, package);
     }
+}
+
+fn write(kcat: &mut ChildStdin, package: &Package) {
+    let mut record = package.name.clone().into_bytes();
+    record.push(KEY_END);
+    record.extend(package.stanza.as_bytes());
+    record.push(RECORD_END);
+    kcat.write_all(&record).expect("kcat reads");
 }
 
 /// Users of three rights.
@@ -193,8 +203,8 @@ fn start(kind: Kind) -> (Broker, Option<Users>) {
 }
 
 fn run(kind: Kind, drivers: &[Driver]) {
-    let packages = package_index();
-    let expected = checksum(&packages);
+    let packages = &*INDEX;
+    let expected = checksum(packages);
     let bytes: usize = packages.iter().map(|package| package.stanza.len()).sum();
     let (mut broker, users) = start(kind);
     let (writer, reader) = users.as_ref().map(|users| (&users.writer, &users.reader)).unzip();
@@ -207,7 +217,6 @@ fn run(kind: Kind, drivers: &[Driver]) {
     let mut producer = kcat(&bootstrap, writer);
     let input = producer.child().stdin.take().expect("a pipe");
     let collected: Vec<Result<Collected, String>> = thread::scope(|scope| {
-        let packages = &packages;
         scope.spawn(move || feed(input, packages, &go_on));
         let follow = |(driver, read): (&Driver, _)| {
             let group = format!("readers-{}", driver.client);
