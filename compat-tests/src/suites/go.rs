@@ -6,8 +6,9 @@ use std::time::Duration;
 use super::{Verdict, Verdicts, captured};
 use crate::setup;
 
-/// The tests that need nothing of later issues.
-const TESTS: &str = "TestPing|TestIssue|TestClient_Produce|TestGroupETL|TestTxnEtl";
+/// Those of producing and of transactions, and those of groups of each type that need a broker.
+const TESTS: &str = "TestPing|TestIssue|TestClient_Produce|TestTxnEtl|TestGroupETL|TestGroupSimple\
+    |Test848RegexBrokerResolves|TestShareGroup|TestConsumeRegexShareSkipsInternal";
 const LIMIT: Duration = Duration::from_secs(330);
 
 pub(super) fn franz(address: &str) -> (Verdicts, String) {
