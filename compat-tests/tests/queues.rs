@@ -72,10 +72,14 @@ impl Load {
 
     /// Each record was dealt with, and none came again after its member heard that this holds.
     /// None came before it was due, and each that was rejected has its dead letter.
-    fn finish(mut self) {
+    fn finish(self) {
+        self.finish_without(&["lost", "resurrected", "early", "without_letter"]);
+    }
+
+    fn finish_without(mut self, faults: &[&str]) {
         drop(self.process.child().stdin.take());
         let seen: Value = serde_json::from_str(&self.line()).expect("it is JSON");
-        for fault in ["lost", "resurrected", "early", "without_letter"] {
+        for fault in faults {
             assert_eq!(seen[fault], json!([]), "{fault}: {seen}");
         }
         assert!(seen["released"].as_u64().min(seen["rejected"].as_u64()) > Some(0), "{seen}");

@@ -64,6 +64,7 @@ class Load:
             "resurrected": sorted(self._resurrected),
             "written": len(self._written),
             "released": len(self._released),
+            "rejected": sum(offset % 10 == 7 for _, offset in self._handled),
         }
 
     def _move_on(self) -> None:

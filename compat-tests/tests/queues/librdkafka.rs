@@ -23,6 +23,9 @@ const QUICK: [(&str, &str); 4] = [
     ("transaction.state.log.num.partitions", "1"),
 ];
 
+/// Its group has neither delays nor dead letters.
+const FAULTS: [&str; 2] = ["lost", "resurrected"];
+
 fn client(what: &str, bootstrap: &str) -> Command {
     Tool::Python.ensure();
     let mut command = Command::new(setup::python());
@@ -65,7 +68,7 @@ fn every_record_is_accounted_for_when_one_node_stops_and_dies() {
         broker.resume();
         load.moves_on();
     }
-    load.finish();
+    load.finish_without(&FAULTS);
 }
 
 #[test]
@@ -79,5 +82,5 @@ fn every_record_is_accounted_for_when_each_of_three_nodes_dies() {
         cluster.wait_until_whole();
     }
     load.moves_on();
-    load.finish();
+    load.finish_without(&FAULTS);
 }
