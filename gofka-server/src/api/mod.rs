@@ -32,9 +32,7 @@ mod duplicates;
 pub(crate) mod group_census;
 mod group_protocols;
 mod group_wire;
-mod key;
 mod leader_hint;
-pub mod messages;
 mod mutations;
 mod older_clients;
 mod operations;
@@ -54,9 +52,9 @@ pub(crate) mod wire;
 
 pub use allowed_topics::AllowedTopics;
 pub use context::{ConnectionInfo, ListenerInfo, ListenerKind, RequestContext};
-pub use key::ApiKey;
+pub use gofka_wire::{ApiKey, FileRange, Part, messages};
 pub use order::{States, Unanswered};
-pub use reply::{BoxFuture, FileRange, Outcome, Part, Reply, UndecodableBody};
+pub use reply::{BoxFuture, Outcome, Reply, UndecodableBody};
 pub(crate) use throttle::counted;
 pub use throttle::{Cost, Mute, WorkTime};
 

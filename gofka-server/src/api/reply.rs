@@ -3,13 +3,12 @@
 //! Made by handlers; `net::connection` puts size and header before it and writes it.
 
 use std::fmt;
-use std::fs::File;
 use std::pin::Pin;
-use std::sync::Arc;
 
 use bytes::{BufMut, Bytes, BytesMut};
 use gofka_core::error::ErrorCode;
-use gofka_storage::{LogRange, Records};
+use gofka_storage::Records;
+use gofka_wire::{FileRange, Part};
 use kafka_protocol::protocol::{Encodable, HeaderVersion};
 
 use crate::api::ApiKey;
@@ -43,68 +42,13 @@ impl Outcome {
     }
 }
 
-/// A piece of an answer.
-#[derive(Clone, Debug)]
-pub enum Part {
-    /// In memory.
-    Bytes(Bytes),
-    /// In a file, and in the page cache.
-    File(FileRange),
-}
-
-/// Where bytes are in a file.
-#[derive(Clone, Debug)]
-pub struct FileRange {
-    /// The file.
-    pub file: Arc<File>,
-    /// Its first byte.
-    pub position: u64,
-    /// Number of bytes.
-    pub len: usize,
-}
-
-impl Part {
-    /// Number of bytes.
-    pub fn len(&self) -> usize {
-        match self {
-            Self::Bytes(bytes) => bytes.len(),
-            Self::File(range) => range.len,
-        }
-    }
-
-    /// Whether it has none.
-    pub fn is_empty(&self) -> bool {
-        self.len() == 0
-    }
-
-    /// The bytes of a part that is in memory.
-    #[cfg(test)]
-    pub(crate) fn in_memory(&self) -> &Bytes {
-        match self {
-            Self::Bytes(bytes) => bytes,
-            Self::File(range) => panic!("it is in a file: {range:?}"),
-        }
-    }
-}
-
-impl From<Bytes> for Part {
-    fn from(bytes: Bytes) -> Self {
-        Self::Bytes(bytes)
-    }
-}
-
-impl From<&LogRange> for Part {
-    fn from(range: &LogRange) -> Self {
-        let (file, position, len) = (range.file().clone(), range.position(), range.len());
-        Self::File(FileRange { file, position, len })
-    }
-}
-
-impl From<&Records> for Part {
-    fn from(records: &Records) -> Self {
-        match records {
-            Records::Loaded(bytes) => bytes.clone().into(),
-            Records::InFile(range) => range.into(),
+/// Records as a piece of an answer, from where they are.
+pub(super) fn part_of(records: &Records) -> Part {
+    match records {
+        Records::Loaded(bytes) => bytes.clone().into(),
+        Records::InFile(range) => {
+            let (file, position, len) = (range.file().clone(), range.position(), range.len());
+            Part::File(FileRange { file, position, len })
         }
     }
 }

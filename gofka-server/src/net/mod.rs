@@ -3,7 +3,7 @@
 //!
 //! `broker/` binds listeners before it touches anything, starts them when it serves, and stops
 //! them first. A connection is one task (`connection.rs`): frames come in (`frames.rs`, with
-//! memory taken from `memory.rs` as bytes arrive), are checked (`header.rs`, `grammar/`), go
+//! memory taken from `memory.rs` as bytes arrive), are checked (`header.rs`, `grammar`), go
 //! through the table of `api/`, wait their turn (`queue.rs`) and leave (`writer.rs`), while a
 //! watchdog ends what takes too long.
 
@@ -14,7 +14,6 @@ mod certificate_refusal;
 mod connection;
 mod connection_context;
 mod frames;
-pub mod grammar;
 mod handshake_pace;
 mod handshake_threads;
 mod header;
@@ -51,6 +50,7 @@ mod hostile_tests;
 mod tests;
 
 pub use bind::{BindError, Bound, ListenerSpec, Protection};
+pub use gofka_wire::grammar;
 pub(crate) use handshake_pace::HandshakePace;
 pub use listener::{ListenerControl, Listeners};
 pub use log_limiter::LogLimiter;

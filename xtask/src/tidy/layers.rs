@@ -7,10 +7,11 @@ const LAYERS: &[(&str, &[&str], &[&str])] = &[
     ("gofka-core", &[], &["tokio", "rustix", "openraft", "kafka-protocol", "tracing"]),
     ("gofka-storage", &["gofka-core"], &["tokio", "openraft", "kafka-protocol", "axum"]),
     ("gofka-raft", &["gofka-core", "gofka-storage"], &["kafka-protocol", "axum"]),
-    ("gofka-client", &["gofka-core"], &["openraft"]),
+    ("gofka-wire", &["gofka-core"], &["tokio", "openraft", "axum"]),
+    ("gofka-client", &["gofka-core", "gofka-wire"], &["openraft"]),
     (
         "gofka-server",
-        &["gofka-core", "gofka-storage", "gofka-raft", "gofka-client"],
+        &["gofka-core", "gofka-wire", "gofka-storage", "gofka-raft", "gofka-client"],
         &["openraft", "rdkafka", "openssl"],
     ),
     (

@@ -12,6 +12,7 @@ use gofka_storage::Records;
 use super::read::Outcome;
 use crate::api::Part;
 use crate::api::leader_hint::LeaderEndpoint;
+use crate::api::reply::part_of;
 
 const LOG_START_SINCE: i16 = 5;
 const SESSION_SINCE: i16 = 7;
@@ -135,14 +136,14 @@ impl Writer {
             }
             other => {
                 self.parts.push(self.buffer.split().freeze().into());
-                self.parts.push(other.into());
+                self.parts.push(part_of(other));
             }
         }
     }
 
     fn partition_tags(&mut self, outcome: &Outcome) {
-        let count = u32::from(outcome.diverging.is_some())
-            + u32::from(outcome.leader_hint.is_some());
+        let count =
+            u32::from(outcome.diverging.is_some()) + u32::from(outcome.leader_hint.is_some());
         self.unsigned_varint(count);
         if let Some((epoch, end)) = outcome.diverging {
             self.unsigned_varint(DIVERGING_EPOCH_TAG);

@@ -17,7 +17,7 @@
 //! versions that have the field.
 
 use super::limits::{GROUP, LARGE, Limits, MEDIUM, RECORDS, SMALL};
-use crate::api::ApiKey as Key;
+use crate::ApiKey as Key;
 
 /// No version of the API is flexible.
 const NEVER: i16 = i16::MAX;

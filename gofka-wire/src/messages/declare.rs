@@ -22,8 +22,8 @@ macro_rules! structure {
         }
 
         const _: () = {
-            use $crate::api::messages::declare::first;
-            use $crate::api::messages::field::{Field, Framing, Reader, Writer};
+            use $crate::messages::declare::first;
+            use $crate::messages::field::{Field, Framing, Reader, Writer};
 
             impl Default for $name {
                 fn default() -> Self {
@@ -35,7 +35,7 @@ macro_rules! structure {
                 const FRAMING: Framing = Framing::Structure;
 
                 fn write(&self, out: &mut Writer) {
-                    let mut tagged: Vec<(i32, &dyn $crate::api::messages::field::Written)> =
+                    let mut tagged: Vec<(i32, &dyn $crate::messages::field::Written)> =
                         Vec::new();
                     $(if first!($(matches!(out.version, $versions),)? true) {
                         if let Some(tag) = const { first!($(Some($tag),)? None::<i32>) } {
@@ -85,7 +85,7 @@ macro_rules! body {
             use kafka_protocol::protocol::{
                 Decodable, Encodable, HeaderVersion, Message, VersionRange,
             };
-            use $crate::api::messages::field::{self, Body};
+            use $crate::messages::field::{self, Body};
 
             impl Body for $name {
                 const FLEXIBLE_FROM: i16 = $flexible;
@@ -135,8 +135,8 @@ macro_rules! messages {
         $(#[$response_doc:meta])* response $response:ident $response_fields:tt
         $($(#[$doc:meta])* struct $name:ident $fields:tt)*
     ) => {
-        use $crate::api::ApiKey;
-        use $crate::api::messages::declare::{body, structure};
+        use $crate::ApiKey;
+        use $crate::messages::declare::{body, structure};
 
         structure!($(#[$request_doc])* $request $request_fields);
         structure!($(#[$response_doc])* $response $response_fields);
@@ -155,20 +155,20 @@ macro_rules! messages {
 
         #[test]
         fn the_request_is_as_its_grammar_says() {
-            $crate::api::messages::checks::against_grammar::<$request>();
+            $crate::messages::checks::against_grammar::<$request>();
         }
 
         #[test]
         fn what_is_written_is_read() {
-            $crate::api::messages::checks::round_trip::<$request>();
-            $crate::api::messages::checks::round_trip::<$response>();
+            $crate::messages::checks::round_trip::<$request>();
+            $crate::messages::checks::round_trip::<$response>();
         }
 
         $(
             #[test]
             fn older_versions_are_the_codecs() {
                 use kafka_protocol::messages as $codec;
-                use $crate::api::messages::checks::against_codec;
+                use $crate::messages::checks::against_codec;
                 against_codec::<$request, $codec::$request>();
                 against_codec::<$response, $codec::$response>();
             }

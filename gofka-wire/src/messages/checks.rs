@@ -8,7 +8,7 @@ use bytes::{Bytes, BytesMut};
 use kafka_protocol::protocol::{Decodable, Encodable, HeaderVersion, Message, Request};
 
 use super::field::Field;
-use crate::net::grammar;
+use crate::grammar;
 
 fn filled<M: Field>(version: i16) -> M {
     let mut message = M::default();
@@ -93,7 +93,7 @@ mod null_structures {
     use kafka_protocol::messages::{BrokerId, TopicName};
     use uuid::Uuid;
 
-    crate::api::messages::messages! {
+    crate::messages::messages! {
         api DescribeTopicPartitions, versions 0..=0, flexible from 0, older in the codec;
         request DescribeTopicPartitionsRequest {
             topics: Vec<Named>,
@@ -137,10 +137,10 @@ mod records {
     use kafka_protocol::messages::TopicName;
     use kafka_protocol::protocol::{Encodable, StrBytes};
 
-    use crate::api::messages::{Body, Records};
-    use crate::api::{FileRange, Part};
+    use crate::messages::{Body, Records};
+    use crate::{FileRange, Part};
 
-    crate::api::messages::messages! {
+    crate::messages::messages! {
         api Produce, versions 8..=12, flexible from 9, older in the codec;
         request ProduceRequest {
             transactional_id: Option<StrBytes>,

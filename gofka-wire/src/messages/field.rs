@@ -10,7 +10,7 @@ use kafka_protocol::messages::{BrokerId, GroupId, ProducerId, TopicName, Transac
 use kafka_protocol::protocol::{Message, StrBytes, VersionRange};
 use uuid::Uuid;
 
-use crate::api::Part;
+use crate::Part;
 
 /// Most messages fit into this.
 const FIRST_BYTES: usize = 256;

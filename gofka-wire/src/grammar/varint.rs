@@ -6,7 +6,7 @@ use super::Refusal;
 
 /// Reads a number of at most five bytes, and how many it took. Longer than needed is accepted,
 /// as Kafka does; bits above the 32nd are lost, as there.
-pub(in crate::net) fn read(bytes: &[u8]) -> Result<(u32, usize), Refusal> {
+pub fn read(bytes: &[u8]) -> Result<(u32, usize), Refusal> {
     let mut value = 0u32;
     for (index, byte) in bytes.iter().take(5).enumerate() {
         value |= u32::from(byte & 0x7f) << (7 * index);

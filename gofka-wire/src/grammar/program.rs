@@ -140,7 +140,7 @@ fn push_merged(fields: &mut Vec<Field>, field: Field) {
 mod tests {
     use super::super::limits::SMALL;
     use super::*;
-    use crate::api::ApiKey;
+    use crate::ApiKey;
 
     fn body(text: &'static str, version: i16) -> Structure {
         let row = Row { key: ApiKey::Produce, flexible_from: 0, limits: &SMALL, text };
