@@ -244,7 +244,7 @@ pub enum Event {
         /// How many members it has.
         members: usize,
     },
-    /// A consumer group's assignor has decided who is to read what.
+    /// The broker's assignor has decided who is to read what.
     Assigned {
         /// The group.
         group: GroupId,

@@ -11,6 +11,7 @@ use crate::error::{ApiError, ErrorCode};
 use crate::group::classic::millis;
 use crate::group::command::Matched;
 use crate::group::ids::{Generation, InstanceId, MemberId};
+use crate::group::moves::who;
 use crate::group::record::{
     ConsumerRecord, CurrentAssignment, MemberState, Subscription, TargetEpoch,
 };
@@ -200,9 +201,4 @@ impl Decider<'_> {
         };
         self.remove_member(id, reason, String::new());
     }
-}
-
-/// A member for people: the ids that clients make say nothing.
-fn who(id: &MemberId, subscription: &Subscription) -> String {
-    format!("{id}; client {} at {}", subscription.client_id, subscription.client_host)
 }

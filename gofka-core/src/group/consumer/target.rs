@@ -11,9 +11,10 @@ use super::Decider;
 use crate::group::assignor::{Assignor, Candidate};
 use crate::group::cluster::TopicShape;
 use crate::group::ids::{Assignment, Generation, MemberId, TopicIdPartition};
+use crate::group::moves::moves;
 use crate::group::record::{ConsumerRecord, GroupEpoch, TargetEpoch};
-use crate::group::reply::{Event, Move, RebalanceReason};
-use crate::ids::{PartitionIndex, TopicName, TopicPartition};
+use crate::group::reply::{Event, RebalanceReason};
+use crate::ids::{PartitionIndex, TopicName};
 
 /// After an assignment a group rests a millisecond for so many partitions, members and topics of
 /// members.
@@ -23,9 +24,6 @@ const COMPARISONS_PER_ITEM: usize = 10;
 
 /// The elements that a heartbeat may have: a member has to be able to say what it has.
 const ELEMENTS_MAX: usize = 100_000;
-
-/// Of the partitions that move with one assignment, so many are told by name.
-const MOVES_TOLD: usize = 64;
 
 type Topics<'a> = BTreeMap<&'a TopicName, TopicShape>;
 
@@ -158,21 +156,9 @@ impl<'a> Decider<'a> {
     }
 
     fn tell_moves(&mut self, epoch: Generation, assignor: Assignor, targets: &[Assignment]) {
-        let mut changes: BTreeMap<TopicIdPartition, [Option<&MemberId>; 2]> = BTreeMap::new();
-        for (id, now) in self.group.members.keys().zip(targets) {
-            let before = self.group.target(id);
-            for (side, (these, others)) in [(before, now), (now, before)].into_iter().enumerate() {
-                for partition in these.difference(others) {
-                    changes.entry(*partition).or_default()[side] = Some(id);
-                }
-            }
-        }
-        let moves = changes.iter().filter_map(|(partition, [from, to])| {
-            let topic = self.cluster.topic_name(partition.topic)?.clone();
-            let partition = TopicPartition { topic, partition: partition.index };
-            Some(Move { partition, from: from.cloned(), to: to.cloned() })
-        });
-        let (moved, moves) = (changes.len(), moves.take(MOVES_TOLD).collect());
+        let members = self.group.members.keys().zip(targets);
+        let members = members.map(|(id, now)| (id, self.group.target(id), now));
+        let (moved, moves) = moves(self.cluster, members);
         let (group, assignor) = (self.id.clone(), assignor.name());
         self.step.events.push(Event::Assigned { group, epoch, assignor, moved, moves });
     }

@@ -10,13 +10,14 @@ use std::time::Duration;
 use super::state::{Current, Member};
 use super::{
     FollowUp, ShareGroup, ShareGroupRecord, ShareHeartbeat, ShareReply, assignor, partitions_of,
-    write,
+    tell, write,
 };
 use crate::coordinator::ReplyTo;
 use crate::error::{ApiError, ErrorCode};
 use crate::group::Step;
 use crate::group::cluster::duration;
 use crate::group::ids::{Generation, GroupId, MemberId};
+use crate::group::moves::{moves, who};
 use crate::group::record::{GroupEpoch, Subscription, TargetEpoch};
 use crate::group::reply::{ConsumerHeartbeatReply, Event, RebalanceReason};
 use crate::group::shard::{Shard, TEXT_BYTES_MAX};
@@ -71,7 +72,12 @@ impl Shard {
         };
         let has_changed = before.is_none_or(|before| before.topics != subscription.topics);
         if has_changed {
-            write(step, id, group.unwrap_or(&ShareGroup::default()).next_epoch());
+            let new = ShareGroup::default();
+            let (group, is_new) = (group.unwrap_or(&new), before.is_none());
+            let reason =
+                if is_new { RebalanceReason::MemberJoined } else { RebalanceReason::MemberUpdated };
+            tell(step, (id, group), reason, who(&beat.member, &subscription));
+            write(step, id, group.next_epoch());
         }
         if before != Some(&subscription) {
             let record =
@@ -143,12 +149,24 @@ impl Shard {
         }
         let (mut epoch, topics_hash) = (group.epoch, i64::from(hash));
         if topics_hash != group.topics_hash {
+            // Partitions that come were told of when they were set up.
+            let mut assigned = group.members.values().flat_map(|member| &member.target);
+            if assigned.any(|it| {
+                !group.topics.is_initialized(*it) || self.cluster.topic_name(it.topic).is_none()
+            }) {
+                let detail = "one that it read is deleted".to_owned();
+                tell(step, (id, group), RebalanceReason::TopicsChanged, detail);
+            }
             epoch = if epoch == group.target_epoch { epoch.next() } else { epoch };
             write(step, id, ShareGroupRecord::Epoch(Some(GroupEpoch { epoch, topics_hash })));
         }
         if epoch != group.target_epoch {
             let members: Vec<&Member> = group.members.values().collect();
             let targets = assignor::assign(&members, &topics);
+            let changes = group.members.iter().zip(&targets);
+            let changes = changes.map(|((name, member), now)| (name, &member.target, now));
+            let ((moved, moves), assignor) = (moves(&*self.cluster, changes), assignor::NAME);
+            step.events.push(Event::Assigned { group: id.clone(), epoch, assignor, moved, moves });
             for ((name, member), target) in group.members.iter().zip(targets) {
                 if member.target != target {
                     write(step, id, ShareGroupRecord::Target(name.clone(), Some(target)));
@@ -219,6 +237,8 @@ impl Shard {
         step: &mut Step,
     ) {
         let Some(group) = self.durable.share_group(id) else { return };
+        let known = group.members.get(member).map(|it| who(member, &it.subscription));
+        tell(step, (id, group), reason, known.unwrap_or_else(|| member.to_string()));
         write(step, id, ShareGroupRecord::Current(member.clone(), None));
         write(step, id, ShareGroupRecord::Target(member.clone(), None));
         write(step, id, ShareGroupRecord::Member(member.clone(), None));

@@ -27,7 +27,7 @@ pub use state::ShareGroup;
 use super::cluster::ClusterView;
 use super::ids::{Assignment, Generation, GroupId, MemberId, TopicIdPartition};
 use super::record::GroupRecord;
-use super::reply::{ConsumerHeartbeatReply, DescribedConsumerGroup, Reply};
+use super::reply::{ConsumerHeartbeatReply, DescribedConsumerGroup, Event, RebalanceReason, Reply};
 use super::shard::Shard;
 use super::{Answer, Step};
 use crate::coordinator::{ReplyTo, Wait};
@@ -48,7 +48,7 @@ pub enum ShareCommand {
     Reset(Vec<(TopicName, TopicIdPartition, Offset)>),
     /// DeleteShareGroupOffsets.
     Forget(Vec<TopicId>),
-    /// The share coordinators have done what an [`Event::ShareState`](super::Event) has asked for,
+    /// The share coordinators have done what an [`Event::ShareState`] has asked for,
     /// but for these.
     StateChanged(Failures),
 }
@@ -205,6 +205,17 @@ impl Shard {
 
 fn write(step: &mut Step, id: &GroupId, part: ShareGroupRecord) {
     step.records.push(GroupRecord::Share { group: id.clone(), part });
+}
+
+/// Says why the group leaves its epoch.
+fn tell(
+    step: &mut Step,
+    (id, group): (&GroupId, &ShareGroup),
+    reason: RebalanceReason,
+    detail: String,
+) {
+    let (group, generation) = (id.clone(), group.epoch);
+    step.events.push(Event::Rebalance { group, generation, reason, detail });
 }
 
 /// The partitions that the cluster has of a topic.

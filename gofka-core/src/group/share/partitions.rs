@@ -8,11 +8,11 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use super::state::StateTopics;
-use super::{Failures, ShareGroup, ShareGroupRecord, ShareReply, partitions_of, write};
+use super::{Failures, ShareGroup, ShareGroupRecord, ShareReply, partitions_of, tell, write};
 use crate::coordinator::{ReplyTo, Wait};
 use crate::error::{ApiError, ErrorCode};
 use crate::group::ids::{GroupId, TopicIdPartition};
-use crate::group::reply::{Event, Reply};
+use crate::group::reply::{Event, RebalanceReason, Reply};
 use crate::group::shard::Shard;
 use crate::group::{Answer, Step};
 use crate::ids::{Offset, TopicId, TopicName};
@@ -63,6 +63,14 @@ impl Shard {
             let is_read = group.topics.initialized.contains_key(&first.topic);
             let start = if is_read { Offset::ZERO } else { Offset::NONE };
             starts.extend(new.into_iter().map(|it| (name.clone(), it, start)));
+        }
+        // Neither what a member has just subscribed to, nor what is tried again.
+        let is_news = |(_, it, _): &(_, TopicIdPartition, _)| {
+            group.epoch == group.target_epoch && !group.topics.initializing.contains_key(&it.topic)
+        };
+        if starts.iter().any(is_news) {
+            let detail = "there are new partitions to read".to_owned();
+            tell(step, (id, group), RebalanceReason::TopicsChanged, detail);
         }
         if !starts.is_empty() {
             let job = begin_initializing(id, group, &starts, None, step);

@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use super::*;
 use crate::coordinator::{Runner, ShardLog, StateMachine, replay_batch};
-use crate::group::{Command, Event, FixedCluster, TopicShape};
+use crate::group::{Command, FixedCluster, TopicShape};
 use crate::ids::Uuid;
 use crate::record::{Batch, Compression};
 use crate::share::{Operation, StateEpoch};
@@ -39,6 +39,8 @@ struct World {
     cluster: FixedCluster,
     /// What the share coordinators were asked last.
     asked: Vec<(TopicIdPartition, Operation)>,
+    /// Reasons and moves, as `gofka group explain` gets them.
+    told: Vec<String>,
 }
 
 fn partition(index: i32) -> TopicIdPartition {
@@ -49,7 +51,7 @@ impl World {
     fn new() -> Self {
         let runner = Runner::new(Shard::new(Arc::default()), Offset::ZERO);
         let (log, now, cluster) = Default::default();
-        let mut world = Self { runner, log, now, cluster, asked: Vec::new() };
+        let mut world = Self { runner, log, now, cluster, asked: Vec::new(), told: Vec::new() };
         world.grow_to(2);
         world
     }
@@ -63,12 +65,22 @@ impl World {
     /// The last reply that this leads to.
     fn send(&mut self, command: Command) -> Option<Reply> {
         for event in self.runner.submit(&mut self.log, self.now, (), command).unwrap() {
-            if let Event::ShareState { operations, .. } = event {
-                self.asked = operations;
-            }
+            self.hear(event);
         }
         let replies = self.runner.take_replies().map(|((), decided)| decided.reply);
         replies.filter(|reply| *reply != Reply::Done).last()
+    }
+
+    fn hear(&mut self, event: Event) {
+        let name = |member: Option<MemberId>| member.map_or("-".to_owned(), |it| it.to_string());
+        match event {
+            Event::ShareState { operations, .. } => self.asked = operations,
+            Event::Rebalance { reason, .. } => self.told.push(reason.label().to_owned()),
+            Event::Assigned { moves, .. } => self.told.extend(moves.into_iter().map(|it| {
+                format!("{} {} {}", it.partition.partition.0, name(it.from), name(it.to))
+            })),
+            _ => {}
+        }
     }
 
     fn ask(&mut self, command: ShareCommand) -> Option<Reply> {
@@ -106,7 +118,9 @@ impl World {
 
     fn pass(&mut self, time: Duration) {
         self.now.monotonic = self.now.monotonic.after(time);
-        self.runner.on_timer(&mut self.log, self.now).unwrap();
+        for event in self.runner.on_timer(&mut self.log, self.now).unwrap() {
+            self.hear(event);
+        }
     }
 
     /// Another coordinator takes over, and finds in the log what this one has had.
@@ -251,4 +265,33 @@ fn a_topic_whose_name_no_record_could_hold_is_refused() {
         panic!("it is taken");
     };
     assert_eq!(error.code, ErrorCode::InvalidRequest);
+}
+
+#[test]
+fn each_change_is_told_once_with_the_partitions_that_it_moves() {
+    let mut world = World::new();
+    let (epoch, _) = world.beat("a", 0).unwrap();
+    world.answer(&[1]);
+    world.pass(Duration::from_secs(1));
+    world.beat("a", epoch).unwrap();
+    world.answer(&[]);
+    assert_eq!(std::mem::take(&mut world.told), ["member_joined", "0 - a", "1 - a"]);
+    world.beat("b", 0).unwrap();
+    assert_eq!(std::mem::take(&mut world.told), ["member_joined", "1 a b"]);
+    // Each partition has two readers now.
+    world.beat("c", 0).unwrap();
+    assert_eq!(std::mem::take(&mut world.told), ["member_joined", "0 - c", "1 - a"]);
+    world.beat("c", -1).unwrap();
+    assert_eq!(std::mem::take(&mut world.told), ["member_left", "1 a -"]);
+    world.pass(Duration::from_secs(44));
+    world.grow_to(3);
+    world.beat("b", 0).unwrap();
+    world.answer(&[]);
+    assert_eq!(std::mem::take(&mut world.told), ["topics_changed", "2 - a"]);
+    world.pass(Duration::from_secs(1));
+    assert_eq!(std::mem::take(&mut world.told), ["session_expired", "0 - b", "2 - b"]);
+    world.cluster.topics.clear();
+    world.cluster.version.0 += 1;
+    world.beat("b", 0).unwrap();
+    assert_eq!(world.told, ["topics_changed"]);
 }

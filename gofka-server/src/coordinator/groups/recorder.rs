@@ -104,7 +104,9 @@ impl Recorder {
             from: from.as_ref().map(id),
             to: to.as_ref().map(id),
         });
-        (last.moved, last.moves) = (Some(moved), told.collect());
+        // A share group assigns again when its partitions are set up.
+        last.moved = Some(last.moved.unwrap_or(0) + moved);
+        last.moves.extend(told);
         let mut room = MOVES_MAX;
         for change in changes.iter_mut().rev() {
             change.moves.truncate(room);
