@@ -5,6 +5,8 @@
 mod errors;
 #[path = "command_line/every_command.rs"]
 mod every_command;
+#[path = "command_line/group_types.rs"]
+mod group_types;
 #[path = "command_line/open_transactions.rs"]
 mod open_transactions;
 #[path = "command_line/secured.rs"]

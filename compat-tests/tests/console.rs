@@ -27,6 +27,7 @@ const TOPICS: &str = "/console/api/topics";
 fn a_browser_shows_everything_and_runs_nothing_that_records_say() {
     Tool::Node.ensure();
     Tool::Chromium.ensure();
+    Tool::Python.ensure();
     let shell = Shell::start(Kind::Gofka);
     let broker = &shell.broker;
     let pictures = paths::target().join("pictures");
@@ -35,6 +36,7 @@ fn a_browser_shows_everything_and_runs_nothing_that_records_say() {
     let said = dir.path().join("said");
     let mut command = Command::new("node");
     command.env("NODE_PATH", setup::node_modules()).env("CHROMIUM", setup::CHROMIUM);
+    command.env("PYTHON", setup::python()).env("GOFKA", paths::gofka());
     command.arg(paths::clients().join("node/console.js"));
     command.arg(broker.bootstrap()).arg(format!("http://{}", broker.http_address()));
     command.arg(&pictures).stdin(Stdio::null()).stdout(Stdio::null());
@@ -46,7 +48,7 @@ fn a_browser_shows_everything_and_runs_nothing_that_records_say() {
     // What its clients made, and nothing by looking at it.
     let topics = ["large", "orders", "payments", "shipments", "strange"];
     assert_eq!(names(&shell, "topic list"), topics);
-    assert_eq!(names(&shell, "group list")[1..], ["billing", "mail", "search"]);
+    assert_eq!(names(&shell, "group list")[1..], ["billing", "mail", "packers", "search"]);
 
     let root = paths::root();
     let (shown, made_from) = (root.join("docs/pictures"), shown_by(&root, &pictures));

@@ -1,10 +1,12 @@
 // The web console in a real Chromium: what it shows of a shop's topics and groups, that records
 // which would like to be code stay text, and that nothing is asked elsewhere.
 //
-// node console.js BOOTSTRAP HTTP PICTURES, where PICTURES is a folder; CHROMIUM names the browser.
+// node console.js BOOTSTRAP HTTP PICTURES, where PICTURES is a folder; CHROMIUM names the browser,
+// PYTHON an interpreter with confluent-kafka, and GOFKA the program.
 'use strict'
 
 const assert = require('assert/strict')
+const { execFileSync, spawn } = require('child_process')
 const fs = require('fs')
 const path = require('path')
 const puppeteer = require('puppeteer-core')
@@ -134,6 +136,21 @@ async function looksAround(visitor) {
   await visitor.sees('Node 0', 'log.retention.hours', 'file or flag')
 }
 
+// Its member rejects one record, holds the last 40, and leaves when this process ends.
+async function seesAShareGroup(visitor) {
+  execFileSync(process.env.GOFKA, ['config', 'set', '-b', bootstrap, '--group', 'packers',
+    'share.auto.offset.reset=earliest', 'share.record.lock.duration.ms=60000'])
+  const worker = path.join(__dirname, '../queue/worker.py')
+  spawn(process.env.PYTHON, [worker, bootstrap, 'packers', 'shipments', '7', '200'],
+    { stdio: ['pipe', 'ignore', 'inherit'] })
+  await visitor.click('Groups')
+  await visitor.sees('packers\tStable\tshare\t40')
+  await visitor.click('packers')
+  await visitor.sees('Stable, lag 40', 'shipments-0\t200\t240\t40\t40\t0\t0\t1\tworker',
+    'member joined')
+  await visitor.picture('queue')
+}
+
 async function findsByKeyboard(visitor) {
   const { page } = visitor
   await visitor.click('Topics')
@@ -187,6 +204,7 @@ async function main() {
   await seesHowToBegin(visitor)
   await openShop()
   await looksAround(visitor)
+  await seesAShareGroup(visitor)
   await findsByKeyboard(visitor)
   await letStrangersIn()
   await meetsStrangers(visitor)

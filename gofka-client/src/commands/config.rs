@@ -1,4 +1,4 @@
-//! `gofka config`: settings of topics and brokers, looked at and changed.
+//! `gofka config`: settings of topics, groups and brokers, looked at and changed.
 
 use clap::{Args, Parser, Subcommand};
 use kafka_protocol::messages::describe_configs_request::DescribeConfigsResource;
@@ -70,6 +70,9 @@ struct Owner {
     /// Of this topic
     #[arg(long, value_name = "NAME")]
     topic: Option<String>,
+    /// Of this group, which need not be there yet
+    #[arg(long, value_name = "NAME")]
+    group: Option<String>,
     /// Of the broker with this id
     #[arg(long, value_name = "ID")]
     broker: Option<i32>,
@@ -80,6 +83,8 @@ struct Owner {
 
 /// Kafka's `ConfigResource.Type` of a broker.
 const BROKER: i8 = 4;
+/// The same of a group.
+const GROUP: i8 = 32;
 /// Kafka's `ConfigEntry.ConfigSource` of what a broker was started with.
 const STATIC_BROKER: i8 = 4;
 
@@ -102,6 +107,7 @@ impl Resource {
     fn shown(&self) -> String {
         match (self.kind, self.name.as_str()) {
             (2, name) => format!("topic {name}"),
+            (GROUP, name) => format!("group {name}"),
             (_, "") => "all brokers".to_owned(),
             (_, id) => format!("broker {id}"),
         }
@@ -110,10 +116,11 @@ impl Resource {
 
 impl Owner {
     fn resource(&self) -> Resource {
-        match (&self.topic, self.broker) {
-            (Some(name), _) => Resource::topic(name),
-            (None, Some(id)) => Resource::broker(id.to_string()),
-            (None, None) => Resource::broker(String::new()),
+        match (&self.topic, &self.group, self.broker) {
+            (Some(name), ..) => Resource::topic(name),
+            (_, Some(name), _) => Resource { kind: GROUP, name: name.clone() },
+            (.., Some(id)) => Resource::broker(id.to_string()),
+            (None, None, None) => Resource::broker(String::new()),
         }
     }
 }
@@ -287,6 +294,7 @@ fn source_name(source: i8) -> &'static str {
         STATIC_BROKER => "file or flag",
         5 => "default",
         6 => "logger",
+        8 => "group",
         _ => "unknown",
     }
 }
@@ -295,6 +303,7 @@ fn source_name(source: i8) -> &'static str {
 fn resource_source(resource: &Resource) -> &'static str {
     match (resource.kind, resource.name.as_str()) {
         (2, _) => source_name(1),
+        (GROUP, _) => source_name(8),
         (_, "") => source_name(3),
         _ => source_name(2),
     }

@@ -15,10 +15,11 @@ use rdkafka::message::{BorrowedMessage, Headers as _, Message as _};
 use serde_json::{Value, json};
 
 use super::access::Access;
+use super::lag::{self, Question};
 use super::nodes::{Nodes, name_of};
 use super::offset_spec::OffsetSpec;
 use super::offsets::{self, Offsets};
-use super::{cluster, config, explain, group, reader, records, topic};
+use super::{cluster, config, explain, group, members, reader, records, topic};
 use crate::clock;
 
 /// The most records of one answer.
@@ -75,8 +76,9 @@ pub(crate) fn node(settings: &ClientSettings, id: i32) -> Result<Value, String> 
 pub(crate) fn groups(settings: &ClientSettings) -> Result<Value, String> {
     let mut nodes = connect(settings)?;
     let found = group::names(&mut nodes)?;
-    let first: Vec<String> = found.keys().take(LAGS_MAX).cloned().collect();
-    let lags = group::lags(&mut nodes, &first)?;
+    let first = found.iter().take(LAGS_MAX);
+    let first = first.map(|(group, (_, kind))| (group.as_str(), kind == "share"));
+    let lags = lag::totals(&mut nodes, first)?;
     let rows = found.into_iter().map(|(group, (state, kind))| {
         let lag = lags.get(&group);
         json!({"group": group, "state": state, "type": kind, "lag": lag})
@@ -87,10 +89,11 @@ pub(crate) fn groups(settings: &ClientSettings) -> Result<Value, String> {
 /// A group's members, its lag, and the reasons for its last rebalances.
 pub(crate) fn group(settings: &ClientSettings, name: &str) -> Result<Value, String> {
     let mut nodes = connect(settings)?;
-    let name = [name.to_owned()];
-    let members = group::describe(&mut nodes, &name)?;
-    let lag = group::lag(&mut nodes, &name, true)?;
-    let rebalances = explain::rebalances(&mut nodes, &name[0])?.unwrap_or_default();
+    let (kind, described) = members::described(&mut nodes, name)?;
+    let rebalances = explain::rebalances(&described).unwrap_or_default();
+    let members = group::members(vec![group::Shown { group: name, kind, described, counts: None }]);
+    let asked = Question { are_named: true, in_seconds: false };
+    let lag = lag::lag(&mut nodes, &[name.to_owned()], asked)?;
     Ok(json!({
         "members": members.to_json(),
         "lag": lag.to_json(),

@@ -4,27 +4,28 @@ use std::collections::BTreeMap;
 
 use serde_json::Value;
 
+use super::Stop;
+use super::members::{self, Described, Kind};
 use super::nodes::Nodes;
 use super::output::{List, Output, time};
 use super::progress::say;
-use super::{Stop, members};
 
 /// Why a group changed; `None` where the broker does not remember it.
-pub(super) fn rebalances(nodes: &mut Nodes, group: &str) -> Result<Option<Vec<Value>>, String> {
-    let told = members::described(nodes, group)?.rebalances;
-    Ok(told.and_then(|json| serde_json::from_slice(&json).ok()))
+pub(super) fn rebalances(group: &Described) -> Option<Vec<Value>> {
+    serde_json::from_slice(group.rebalances.as_ref()?).ok()
 }
 
-fn changes(nodes: &mut Nodes, group: &str) -> Result<Vec<Value>, Stop> {
+fn changes(nodes: &mut Nodes, group: &str) -> Result<(Kind, Vec<Value>), Stop> {
     let why = "this broker does not tell why groups rebalance; its log may";
-    rebalances(nodes, group)?.ok_or_else(|| Stop::Failed(why.to_owned()))
+    let (kind, described) = members::described(nodes, group)?;
+    Ok((kind, rebalances(&described).ok_or_else(|| Stop::Failed(why.to_owned()))?))
 }
 
 /// The partitions that have changed hands, each with the change that moved it.
 pub(super) fn moves(nodes: &mut Nodes, group: &str, output: Output) -> Result<(), Stop> {
     let mut list = List::new(&["time", "generation", "partition", "from", "to", "reason"]);
     let mut untold = 0;
-    for change in changes(nodes, group)? {
+    for change in changes(nodes, group)?.1 {
         let moves = change["moves"].as_array().map_or(&[][..], Vec::as_slice);
         untold += change["moved"].as_u64().unwrap_or(0).saturating_sub(moves.len() as u64);
         for moved in moves {
@@ -51,9 +52,10 @@ pub(super) fn moves(nodes: &mut Nodes, group: &str, output: Output) -> Result<()
 pub(super) fn explain(nodes: &mut Nodes, group: &str, output: Output) -> Result<(), Stop> {
     let mut list = List::new(&["time", "generation", "reason", "detail"]);
     let mut advice = BTreeMap::new();
-    for change in changes(nodes, group)? {
+    let (kind, changes) = changes(nodes, group)?;
+    for change in changes {
         let reason = change["reason"].as_str().unwrap_or_default();
-        advice.extend(what_helps(reason).map(|helps| (reason.to_owned(), helps)));
+        advice.extend(what_helps(kind, reason).map(|helps| (reason.to_owned(), helps)));
         list.push([
             time(change["time_ms"].as_i64().unwrap_or(-1)),
             change["generation"].clone(),
@@ -74,8 +76,20 @@ pub(super) fn explain(nodes: &mut Nodes, group: &str, output: Output) -> Result<
 }
 
 /// What a person may do about changes that nobody wanted.
-fn what_helps(reason: &str) -> Option<&'static str> {
+fn what_helps(kind: Kind, reason: &str) -> Option<&'static str> {
     Some(match reason {
+        "session_expired" if kind == Kind::Share => {
+            "the member was not heard for share.session.timeout.ms: it died, or its process or \
+             network stood still; what it had locked is delivered again"
+        }
+        "member_left" | "member_joined" if kind == Kind::Share => {
+            "nobody stops reading for that: partitions are shared, and only move to spread the work"
+        }
+        "member_updated" if kind == Kind::Share => "a member subscribed to other topics",
+        "session_expired" if kind == Kind::Streams => {
+            "the member was not heard for streams.session.timeout.ms: it died, was closed without \
+             leaving, or its process or network stood still"
+        }
         "session_expired" => {
             "the member was not heard for session.timeout.ms: it died, or its process or network \
              stood still"

@@ -1,22 +1,42 @@
 //! The members of a group, whichever of Kafka's protocols it speaks.
 //!
-//! Asked of the group's coordinator. Groups of the newer protocol (KIP-848) have a question of
-//! their own.
+//! Asked of the group's coordinator. Each type of group has a question of its own, to which those
+//! of other types are not there.
 
 use bytes::{Buf as _, Bytes};
 use gofka_core::error::ErrorCode;
 use gofka_core::tagged_fields::REBALANCES;
+use gofka_wire::messages::streams_group_describe::StreamsGroupDescribeRequest;
 use kafka_protocol::messages::consumer_group_describe_response as newer;
 use kafka_protocol::messages::describe_groups_response as classic;
+use kafka_protocol::messages::share_group_describe_response as share;
 use kafka_protocol::messages::{
     ConsumerGroupDescribeRequest, ConsumerProtocolAssignment, DescribeGroupsRequest, GroupId,
-    ListGroupsRequest, TopicName,
+    ShareGroupDescribeRequest, TopicName,
 };
-use kafka_protocol::protocol::{Decodable as _, StrBytes};
+use kafka_protocol::protocol::{Decodable as _, Request, StrBytes};
 
 use super::client::Client;
 use super::errors::{check, explained};
 use super::nodes::Nodes;
+use super::streams;
+
+/// The types of groups, as far as commands have to tell them apart.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Kind {
+    /// Classic groups, and those of KIP-848.
+    Consumers,
+    Share,
+    Streams,
+}
+
+/// What a coordinator has under a name.
+pub(super) struct Found {
+    /// `None` where there is no such group.
+    pub(super) kind: Option<Kind>,
+    /// Or why it is not described.
+    pub(super) described: Result<Described, String>,
+}
 
 /// A group as its coordinator describes it.
 pub(super) struct Described {
@@ -24,6 +44,8 @@ pub(super) struct Described {
     pub(super) members: Vec<Member>,
     /// Why it rebalanced, as JSON; Gofka alone tells.
     pub(super) rebalances: Option<Bytes>,
+    /// The topics that a streams group writes for itself to read.
+    pub(super) repartitions: Vec<String>,
 }
 
 pub(super) struct Member {
@@ -32,13 +54,21 @@ pub(super) struct Member {
     pub(super) host: String,
     /// Topics and partitions that it reads.
     pub(super) partitions: Vec<(String, i32)>,
+    /// In a streams group: its active, standby and warm-up tasks.
+    pub(super) tasks: Option<[Vec<String>; 3]>,
 }
 
 pub(super) fn id(group: &str) -> GroupId {
     GroupId(StrBytes::from_string(group.to_owned()))
 }
 
-pub(super) fn described(nodes: &mut Nodes, group: &str) -> Result<Described, String> {
+/// A group that has to be there.
+pub(super) fn described(nodes: &mut Nodes, group: &str) -> Result<(Kind, Described), String> {
+    let Found { kind, described } = find(nodes, group)?;
+    Ok((kind.unwrap_or(Kind::Consumers), described?))
+}
+
+pub(super) fn find(nodes: &mut Nodes, group: &str) -> Result<Found, String> {
     let ask = |coordinator: &mut Client| {
         let mut request = DescribeGroupsRequest::default().with_groups(vec![id(group)]);
         if coordinator.serves::<DescribeGroupsRequest>(5) {
@@ -52,74 +82,104 @@ pub(super) fn described(nodes: &mut Nodes, group: &str) -> Result<Described, Str
     let mut groups = nodes.ask_coordinator(group, ask, codes)?;
     let rebalances =
         groups.first().and_then(|it| it.unknown_tagged_fields.get(&REBALANCES).cloned());
+    let found = |kind, code, message: Option<StrBytes>, described| {
+        let checked = check(&format!("group {group}"), code, message.as_ref());
+        let described = checked.map(|()| Described { rebalances, ..described });
+        Ok(Found { kind: Some(kind), described })
+    };
     // Before version 6, one that does not exist is dead.
     groups.retain(|it| !is_missing(it.error_code) && it.group_state.as_str() != "Dead");
-    if let Some(found) = groups.pop() {
-        check(&format!("group {group}"), found.error_code, found.error_message.as_ref())?;
-        return Ok(Described { rebalances, ..found.into() });
+    if let Some(it) = groups.pop() {
+        return found(Kind::Consumers, it.error_code, it.error_message.clone(), it.into());
     }
-    let coordinator = nodes.coordinator(group)?;
-    if coordinator.serves::<ConsumerGroupDescribeRequest>(0) {
-        let request = ConsumerGroupDescribeRequest::default().with_group_ids(vec![id(group)]);
-        let mut groups = coordinator.ask(1, &request)?.groups;
-        groups.retain(|it| !is_missing(it.error_code));
-        if let Some(found) = groups.pop() {
-            check(&format!("group {group}"), found.error_code, found.error_message.as_ref())?;
-            return Ok(Described { rebalances, ..found.into() });
+    let request = ConsumerGroupDescribeRequest::default().with_group_ids(vec![id(group)]);
+    if let Some(it) = of_type(nodes, group, (0, 1), &request, |it| it.groups, |it| it.error_code)? {
+        return found(Kind::Consumers, it.error_code, it.error_message.clone(), it.into());
+    }
+    let request = ShareGroupDescribeRequest::default().with_group_ids(vec![id(group)]);
+    if let Some(it) = of_type(nodes, group, (1, 1), &request, |it| it.groups, |it| it.error_code)? {
+        return found(Kind::Share, it.error_code, it.error_message.clone(), it.into());
+    }
+    let request = StreamsGroupDescribeRequest { group_ids: vec![id(group)], ..Default::default() };
+    if let Some(it) = of_type(nodes, group, (0, 1), &request, |it| it.groups, |it| it.error_code)? {
+        let described = streams::described(nodes, &it)?;
+        return found(Kind::Streams, it.error_code, it.error_message, described);
+    }
+    let why = explained(ErrorCode::GroupIdNotFound.code(), "");
+    Ok(Found { kind: None, described: Err(format!("group {group}: {why}")) })
+}
+
+/// What the coordinator says to `request`, unless it has no such group, or none of that type.
+fn of_type<R: Request, G>(
+    nodes: &mut Nodes,
+    group: &str,
+    (oldest, newest): (i16, i16),
+    request: &R,
+    groups: impl Fn(R::Response) -> Vec<G>,
+    code: impl Fn(&G) -> i16,
+) -> Result<Option<G>, String> {
+    let ask = |coordinator: &mut Client| {
+        if !coordinator.serves::<R>(oldest) {
+            return Ok(None);
         }
-    }
-    Err(missing(coordinator, group))
+        Ok(groups(coordinator.ask(newest, request)?).pop())
+    };
+    let found = nodes.ask_coordinator(group, ask, |found| found.iter().map(&code).collect())?;
+    let is_turned_off = |code| code == ErrorCode::UnsupportedVersion.code();
+    Ok(found.filter(|it| !is_missing(code(it)) && !is_turned_off(code(it))))
 }
 
 pub(super) fn is_missing(code: i16) -> bool {
     code == ErrorCode::GroupIdNotFound.code()
 }
 
-/// Why there is no such group of consumers.
-pub(super) fn missing(coordinator: &mut Client, group: &str) -> String {
-    let listed = coordinator.ask(5, &ListGroupsRequest::default());
-    let mut listed = listed.into_iter().flat_map(|answer| answer.groups);
-    let found = listed.find(|it| it.group_id.as_str() == group);
-    let why = match found.as_ref().map(|it| it.group_type.as_str()) {
-        Some(kind @ ("share" | "streams")) => {
-            format!("it is a {kind} group; kafka-{kind}-groups.sh describes it")
-        }
-        _ => explained(ErrorCode::GroupIdNotFound.code(), ""),
-    };
-    format!("group {group}: {why}")
+impl Described {
+    pub(super) fn new(state: &StrBytes, members: impl Iterator<Item = Member>) -> Self {
+        let (state, members) = (state.as_str().to_owned(), members.collect());
+        Self { state, members, rebalances: None, repartitions: Vec::new() }
+    }
+}
+
+impl Member {
+    pub(super) fn new(
+        id: &StrBytes,
+        client: &StrBytes,
+        address: &StrBytes,
+        partitions: Vec<(String, i32)>,
+    ) -> Self {
+        let (id, client) = (id.as_str().to_owned(), client.as_str().to_owned());
+        Self { id, client, host: host(address), partitions, tasks: None }
+    }
 }
 
 impl From<classic::DescribedGroup> for Described {
     fn from(found: classic::DescribedGroup) -> Self {
-        let members = found.members.iter().map(|member| Member {
-            id: member.member_id.as_str().to_owned(),
-            client: member.client_id.as_str().to_owned(),
-            host: host(&member.client_host),
-            partitions: assigned(member.member_assignment.clone()),
+        let members = found.members.iter().map(|member| {
+            let partitions = assigned(member.member_assignment.clone());
+            Member::new(&member.member_id, &member.client_id, &member.client_host, partitions)
         });
-        Self {
-            state: found.group_state.as_str().to_owned(),
-            members: members.collect(),
-            rebalances: None,
-        }
+        Self::new(&found.group_state, members)
     }
 }
 
-impl From<newer::DescribedGroup> for Described {
-    fn from(found: newer::DescribedGroup) -> Self {
-        let members = found.members.iter().map(|member| {
-            let topics = member.assignment.topic_partitions.iter();
-            Member {
-                id: member.member_id.as_str().to_owned(),
-                client: member.client_id.as_str().to_owned(),
-                host: host(&member.client_host),
-                partitions: topics.flat_map(|it| named(&it.topic_name, &it.partitions)).collect(),
+/// The two answers have the same fields, in types of their own.
+macro_rules! from_assigned_by_the_broker {
+    ($($group:ty),*) => {$(
+        impl From<$group> for Described {
+            fn from(found: $group) -> Self {
+                let members = found.members.iter().map(|member| {
+                    let topics = member.assignment.topic_partitions.iter();
+                    let read = topics.flat_map(|it| named(&it.topic_name, &it.partitions));
+                    let (id, client) = (&member.member_id, &member.client_id);
+                    Member::new(id, client, &member.client_host, read.collect())
+                });
+                Self::new(&found.group_state, members)
             }
-        });
-        let (state, members) = (found.group_state.as_str().to_owned(), members.collect());
-        Self { state, members, rebalances: None }
-    }
+        }
+    )*};
 }
+
+from_assigned_by_the_broker!(newer::DescribedGroup, share::DescribedGroup);
 
 /// Java writes an address so.
 fn host(host: &StrBytes) -> String {

@@ -28,6 +28,7 @@ mod export;
 mod group;
 mod interrupt;
 mod invite;
+mod lag;
 mod listener;
 mod log;
 mod members;
@@ -44,7 +45,9 @@ mod reader;
 mod records;
 mod scram_users;
 mod security;
+mod shares;
 mod stop;
+mod streams;
 mod topic;
 mod transaction;
 mod unread;
@@ -83,7 +86,7 @@ enum Command {
     Group(group::Line),
     /// Transactions: who writes in one, and an end for one that hangs
     Transaction(transaction::Line),
-    /// Settings of topics and brokers
+    /// Settings of topics, groups and brokers
     Config(config::Line),
     /// Users who log in with a password, and what a new one may do
     User(user::Line),

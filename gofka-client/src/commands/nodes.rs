@@ -149,11 +149,6 @@ impl Nodes {
         Ok(self.connected.get_mut(&id).expect("inserted above"))
     }
 
-    /// The broker that coordinates `group`.
-    pub(super) fn coordinator(&mut self, group: &str) -> Result<&mut Client, String> {
-        self.find(OF_GROUPS, group)
-    }
-
     /// Asks the broker that coordinates `group`, as [`Self::settle`] does.
     pub(super) fn ask_coordinator<A>(
         &mut self,

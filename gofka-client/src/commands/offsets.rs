@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use kafka_protocol::messages::list_offsets_request::{ListOffsetsPartition, ListOffsetsTopic};
 use kafka_protocol::messages::metadata_response::MetadataResponseTopic;
-use kafka_protocol::messages::{BrokerId, ListOffsetsRequest, ListOffsetsResponse};
+use kafka_protocol::messages::{BrokerId, ListOffsetsRequest, ListOffsetsResponse, TopicName};
 use kafka_protocol::protocol::Request;
 
 use super::errors::check;
@@ -76,6 +76,18 @@ pub(super) fn stable(
     topics: &[MetadataResponseTopic],
 ) -> Result<Offsets, String> {
     list(nodes, topics, LATEST, COMMITTED)
+}
+
+/// As requests have them: each topic with what `partition` makes of each index and offset.
+pub(super) fn by_topic<P>(
+    offsets: &Offsets,
+    partition: impl Fn(i32, i64) -> P,
+) -> impl Iterator<Item = (TopicName, Vec<P>)> {
+    let mut topics: BTreeMap<&str, Vec<P>> = BTreeMap::new();
+    for ((name, index), offset) in offsets {
+        topics.entry(name).or_default().push(partition(*index, *offset));
+    }
+    topics.into_iter().map(|(name, partitions)| (topic(name), partitions))
 }
 
 /// The topics with only those partitions that have a leader: of others nothing can be asked.

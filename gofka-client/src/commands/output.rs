@@ -43,19 +43,33 @@ pub(super) fn time(ms: i64) -> Value {
 /// Rows under named columns.
 pub(super) struct List {
     /// As JSON has them, such as `log_end_offset`.
-    columns: &'static [&'static str],
+    columns: Vec<&'static str>,
     rows: Vec<Vec<Value>>,
 }
 
 impl List {
-    pub(super) fn new(columns: &'static [&'static str]) -> Self {
-        Self { columns, rows: Vec::new() }
+    pub(super) fn new(columns: &[&'static str]) -> Self {
+        Self { columns: columns.to_vec(), rows: Vec::new() }
     }
 
     /// Adds a row with a value for each column.
     pub(super) fn push<const N: usize>(&mut self, row: [Value; N]) {
-        assert_eq!(N, self.columns.len(), "{:?}", self.columns);
-        self.rows.push(row.into());
+        self.push_all(row.into());
+    }
+
+    /// The same for a row that is put together.
+    pub(super) fn push_all(&mut self, row: Vec<Value>) {
+        assert_eq!(row.len(), self.columns.len(), "{:?}", self.columns);
+        self.rows.push(row);
+    }
+
+    /// Takes columns away, with their values.
+    pub(super) fn leave_out(&mut self, names: &[&str]) {
+        for row in &mut self.rows {
+            let mut columns = self.columns.iter();
+            row.retain(|_| columns.next().is_some_and(|name| !names.contains(name)));
+        }
+        self.columns.retain(|name| !names.contains(name));
     }
 
     /// An array of objects.

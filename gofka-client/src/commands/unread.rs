@@ -6,7 +6,8 @@ use std::collections::BTreeMap;
 
 use bytes::Bytes;
 use gofka_core::ids::{Offset, ProducerId};
-use gofka_core::record::skip_unseen;
+use gofka_core::record::{NextSeen, skip_unseen};
+use gofka_core::time::TimestampMs;
 use kafka_protocol::messages::fetch_request::{FetchPartition, FetchTopic};
 use kafka_protocol::messages::fetch_response::PartitionData;
 use kafka_protocol::messages::{BrokerId, FetchRequest, FetchResponse};
@@ -20,15 +21,29 @@ const PARTITION_BYTES: i32 = 4 << 10;
 const ANSWER_BYTES: i32 = 16 << 20;
 const COMMITTED: i8 = 1;
 
+/// Times by topic and partition.
+type Times = BTreeMap<(String, i32), TimestampMs>;
+
 /// Where consumers get the next record from each of these offsets on; behind all that is committed
 /// where there is none.
 pub(super) fn next_records(nodes: &mut Nodes, from: &Offsets) -> Result<Offsets, String> {
-    let mut next = from.clone();
+    Ok(look(nodes, from, ROUNDS)?.0)
+}
+
+/// When the batch was begun that has the next record from each of these offsets on, where there is
+/// one that this user may read.
+pub(super) fn next_made(nodes: &mut Nodes, from: &Offsets) -> Result<Times, String> {
+    // A round may bring the large batch of one partition alone.
+    Ok(look(nodes, from, ROUNDS + from.len())?.1)
+}
+
+fn look(nodes: &mut Nodes, from: &Offsets, rounds: usize) -> Result<(Offsets, Times), String> {
+    let (mut next, mut times) = (from.clone(), Times::new());
     let mut left: Offsets = from.clone();
     let mut names: Vec<String> = from.keys().map(|(name, _)| name.clone()).collect();
     names.dedup();
     let mut topics = nodes.topics(Some(&names))?;
-    for _ in 0..ROUNDS {
+    for _ in 0..rounds {
         for topic in &mut topics {
             let name = name_of(topic).to_owned();
             let is_left = |index| left.contains_key(&(name.clone(), index));
@@ -50,18 +65,19 @@ pub(super) fn next_records(nodes: &mut Nodes, from: &Offsets) -> Result<Offsets,
                 // Of several, only the first gets a batch that is larger than it asked for.
                 let waits = partition.last_stable_offset > at
                     && partition.records.as_ref().is_none_or(Bytes::is_empty);
-                let (offset, is_record) = go_on(partition, at);
+                let NextSeen { offset: Offset(offset), made } = go_on(partition, at);
+                times.extend(made.map(|made| (key.clone(), made)));
                 if offset > at {
                     next.insert(key.clone(), offset);
                 }
-                if waits || offset > at && !is_record {
+                if waits || offset > at && made.is_none() {
                     moved.insert(key, offset);
                 }
             }
         }
         left = moved;
     }
-    Ok(next)
+    Ok((next, times))
 }
 
 fn fetch(partitions: BTreeMap<&str, Vec<i32>>, from: &Offsets) -> FetchRequest {
@@ -84,10 +100,9 @@ fn fetch(partitions: BTreeMap<&str, Vec<i32>>, from: &Offsets) -> FetchRequest {
 }
 
 /// Where a consumer goes on from `at`, and whether a record is there.
-fn go_on(answered: PartitionData, at: i64) -> (i64, bool) {
+fn go_on(answered: PartitionData, at: i64) -> NextSeen {
     let aborted = answered.aborted_transactions.into_iter().flatten();
     let aborted = aborted.map(|it| (ProducerId(it.producer_id.0), Offset(it.first_offset)));
     let records = answered.records.unwrap_or_default();
-    let next = skip_unseen(&records, Offset(at), aborted.collect());
-    (next.offset.0, next.made.is_some())
+    skip_unseen(&records, Offset(at), aborted.collect())
 }

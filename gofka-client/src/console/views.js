@@ -103,6 +103,22 @@ export const groups = (page) => ({
     }, rows)],
 })
 
+/** The columns of these names that a row has something in. */
+const filled = (rows, cells) => Object.fromEntries(Object.entries(cells).filter(([name]) =>
+  rows.some((row) => [row[name] ?? []].flat().length > 0)))
+
+/** What has become of the records of a share group. */
+const COUNTS = {
+  locked: ({ locked }) => number(locked),
+  waiting: ({ waiting }) => number(waiting),
+  archiving: ({ archiving }) => number(archiving),
+  given_up: ({ given_up: givenUp }) => givenUp > 0 && warning(number(givenUp)),
+}
+
+/** What the members of a streams group run. */
+const TASKS = Object.fromEntries(['active_tasks', 'standby_tasks', 'warmup_tasks'].map((name) =>
+  [name, (row) => some(row[name])]))
+
 export const group = (page) => ({
   title: page.path[1],
   head: [filterField(page)],
@@ -122,6 +138,7 @@ export const group = (page) => ({
           link(committed, ['topics', topic], { partition: index, from: committed }),
         end: null,
         lag: ({ lag }) => number(lag),
+        ...filled(lag, COUNTS),
         client: null,
       }, lag.map((row) =>
         ({ ...row, partition: `${row.topic}-${row.partition}`, index: row.partition }))),
@@ -130,6 +147,7 @@ export const group = (page) => ({
         client: null,
         host: null,
         partitions: ({ partitions }) => some(partitions),
+        ...filled(there, TASKS),
       }, there),
       rebalances.length > 0 && table(page, 'rebalance', {
         time: (row) => time(row.time_ms),

@@ -1,0 +1,251 @@
+//! How far groups of every type are behind: `gofka group lag`, and the console's numbers.
+//!
+//! A share group is told its lag by the broker. That of the others lies between what they have
+//! committed and the end.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use kafka_protocol::messages::OffsetFetchRequest;
+use kafka_protocol::messages::metadata_response::MetadataResponseTopic;
+use serde_json::Value;
+
+use super::errors::check;
+use super::members::{self, Kind, id};
+use super::nodes::{Nodes, name_of};
+use super::offset_spec::OffsetSpec;
+use super::offsets::{self, Offsets};
+use super::output::List;
+use super::shares::{self, COUNTS};
+use super::{progress, unread};
+use crate::clock;
+
+/// Where so few offsets are left, they may be nothing but markers of transactions.
+const UNCLEAR_MAX: i64 = 1_000;
+
+const COLUMNS: [&str; 7] = ["group", "topic", "partition", "committed", "end", "lag", "client"];
+const SECONDS: [&str; 1] = ["lag_seconds"];
+
+/// The high watermarks of partitions that exist; none where nobody leads.
+type Ends = BTreeMap<(String, i32), Option<i64>>;
+
+/// Where a group is.
+pub(super) struct Position {
+    /// Where it goes on: what it has committed, or where its share partitions start.
+    pub(super) offsets: Offsets,
+    /// Of a share group, and of no other: its lags.
+    told: Option<Offsets>,
+}
+
+impl Position {
+    pub(super) fn of(nodes: &mut Nodes, group: &str, is_share: bool) -> Result<Self, String> {
+        if is_share {
+            let starts = shares::starts(nodes, group)?;
+            return Ok(Self { offsets: starts.offsets, told: Some(starts.lags) });
+        }
+        Ok(Self { offsets: committed(nodes, group)?, told: None })
+    }
+
+    /// How many records are left in each partition of which that is known.
+    fn behind(&self, nodes: &mut Nodes, ends: &Ends) -> Result<Offsets, String> {
+        self.told.clone().map_or_else(|| behind(nodes, &self.offsets, ends), Ok)
+    }
+}
+
+/// What is asked about the lag of groups.
+#[derive(Clone, Copy)]
+pub(super) struct Question {
+    /// A person gave their names, which may be wrong.
+    pub(super) are_named: bool,
+    /// The age of the oldest record that is left, too.
+    pub(super) in_seconds: bool,
+}
+
+/// A group with its position, and the clients that read each partition.
+struct Reading<'a> {
+    group: &'a str,
+    position: Position,
+    readers: BTreeMap<(String, i32), Vec<String>>,
+}
+
+/// How far `groups` are behind, by partition.
+pub(super) fn lag(nodes: &mut Nodes, groups: &[String], asked: Question) -> Result<List, String> {
+    let mut found = Vec::new();
+    for group in progress::over("groups", groups) {
+        found.push(reading(nodes, group, asked)?);
+    }
+    let all = found.iter().flat_map(|it| it.position.offsets.keys().chain(it.readers.keys()));
+    let topics = topics_of(&nodes.topics(None)?, all);
+    let ends = ends(nodes, &topics)?;
+    let mut list = List::new(&[&COLUMNS[..], &SECONDS, &COUNTS].concat());
+    for Reading { group, position, readers } in &found {
+        let behind = position.behind(nodes, &ends)?;
+        let ages = if asked.in_seconds { ages(nodes, position, &behind)? } else { Offsets::new() };
+        let mut counts = BTreeMap::new();
+        if position.told.is_some() {
+            counts = shares::counts(nodes, group, &topics_of(&topics, position.offsets.keys()))?;
+        }
+        let read: BTreeSet<&str> = position.offsets.keys().map(|(it, _)| it.as_str()).collect();
+        let mut partitions: BTreeSet<&(String, i32)> = readers.keys().collect();
+        // Those too of which it has read nothing yet.
+        partitions.extend(ends.keys().filter(|(topic, _)| read.contains(topic.as_str())));
+        for partition in partitions {
+            // Of a topic that is gone nothing is left to read.
+            let Some(end) = ends.get(partition).copied() else { continue };
+            let [locked, waiting, archiving, given_up] = shares::counted(counts.get(partition));
+            list.push([
+                (*group).into(),
+                partition.0.as_str().into(),
+                partition.1.into(),
+                position.offsets.get(partition).copied().into(),
+                end.into(),
+                behind.get(partition).copied().into(),
+                readers.get(partition).map_or(Value::Null, |clients| clients.join(",").into()),
+                ages.get(partition).copied().into(),
+                locked,
+                waiting,
+                archiving,
+                given_up,
+            ]);
+        }
+    }
+    if !asked.in_seconds {
+        list.leave_out(&SECONDS);
+    }
+    if found.iter().all(|it| it.position.told.is_none()) {
+        list.leave_out(&COUNTS);
+    }
+    Ok(list)
+}
+
+fn reading<'a>(nodes: &mut Nodes, group: &'a str, asked: Question) -> Result<Reading<'a>, String> {
+    let found = members::find(nodes, group)?;
+    let position = Position::of(nodes, group, found.kind == Some(Kind::Share))?;
+    let members = match found.described {
+        Ok(described) => described.members,
+        // Else a name that is wrong looks like a group that is done.
+        Err(why) if position.offsets.is_empty() && asked.are_named => return Err(why),
+        Err(_) => Vec::new(),
+    };
+    let mut readers: BTreeMap<_, Vec<String>> = BTreeMap::new();
+    for member in members {
+        for partition in member.partitions {
+            let clients = readers.entry(partition).or_default();
+            // Only in a share group do several read one; in others it is changing hands.
+            if position.told.is_none() {
+                clients.clear();
+            }
+            if let Err(at) = clients.binary_search(&member.client) {
+                clients.insert(at, member.client.clone());
+            }
+        }
+    }
+    Ok(Reading { group, position, readers })
+}
+
+/// How much each group, named with whether it is a share group, has still to read; those are
+/// missing that have read nothing.
+pub(super) fn totals<'a>(
+    nodes: &mut Nodes,
+    groups: impl Iterator<Item = (&'a str, bool)>,
+) -> Result<BTreeMap<String, i64>, String> {
+    let mut positions = Vec::new();
+    for (group, is_share) in groups {
+        positions.push((group, Position::of(nodes, group, is_share)?));
+    }
+    let partitions = positions.iter().flat_map(|(_, position)| position.offsets.keys());
+    let topics = topics_of(&nodes.topics(None)?, partitions);
+    let ends = ends(nodes, &topics)?;
+    let mut lags = BTreeMap::new();
+    for (group, position) in &positions {
+        if !position.told.as_ref().unwrap_or(&position.offsets).is_empty() {
+            lags.insert((*group).to_owned(), position.behind(nodes, &ends)?.values().sum());
+        }
+    }
+    Ok(lags)
+}
+
+/// What has become of the records of a share group, over all of its partitions.
+pub(super) fn counts(nodes: &mut Nodes, group: &str) -> Result<[Value; 4], String> {
+    let starts = shares::starts(nodes, group)?;
+    let topics = topics_of(&nodes.topics(None)?, starts.offsets.keys());
+    Ok(shares::counted(shares::counts(nodes, group, &topics)?.values()))
+}
+
+/// Those of `topics` that `partitions` belong to.
+fn topics_of<'a>(
+    topics: &[MetadataResponseTopic],
+    partitions: impl Iterator<Item = &'a (String, i32)>,
+) -> Vec<MetadataResponseTopic> {
+    let names: BTreeSet<&str> = partitions.map(|partition| partition.0.as_str()).collect();
+    topics.iter().filter(|topic| names.contains(name_of(topic))).cloned().collect()
+}
+
+fn ends(nodes: &mut Nodes, topics: &[MetadataResponseTopic]) -> Result<Ends, String> {
+    let found = offsets::resolve(nodes, &offsets::led(topics), OffsetSpec::End)?;
+    let all = topics.iter().flat_map(|topic| {
+        topic.partitions.iter().map(|it| (name_of(topic).to_owned(), it.partition_index))
+    });
+    Ok(all.map(|partition| (partition.clone(), found.get(&partition).copied())).collect())
+}
+
+/// The age in seconds of the oldest record that is left in each partition; 0 where none is.
+fn ages(nodes: &mut Nodes, position: &Position, behind: &Offsets) -> Result<Offsets, String> {
+    let (mut ages, mut from) = (behind.clone(), position.offsets.clone());
+    ages.retain(|_, records| *records == 0);
+    from.retain(|partition, _| behind.get(partition).is_some_and(|records| *records > 0));
+    let made = unread::next_made(nodes, &from)?;
+    let now = clock::now();
+    // Producers choose the times, and may give none.
+    for (partition, made) in made.into_iter().filter(|(_, made)| made.0 >= 0) {
+        ages.insert(partition, (now.0 - made.0).max(0) / 1_000);
+    }
+    Ok(ages)
+}
+
+/// What a group has committed.
+fn committed(nodes: &mut Nodes, group: &str) -> Result<Offsets, String> {
+    // Version 7 is the newest that asks for one group.
+    let request = OffsetFetchRequest::default().with_group_id(id(group)).with_topics(None);
+    let answer = nodes.ask_coordinator(
+        group,
+        |coordinator| coordinator.ask(7, &request),
+        |answer| {
+            let partitions = answer.topics.iter().flat_map(|it| &it.partitions);
+            partitions.map(|it| it.error_code).chain([answer.error_code]).collect()
+        },
+    )?;
+    check(&format!("group {group}"), answer.error_code, None)?;
+    let mut offsets = Offsets::new();
+    for found in answer.topics {
+        for partition in found.partitions {
+            let name = found.name.as_str().to_owned();
+            check(&name, partition.error_code, None)?;
+            if partition.committed_offset >= 0 {
+                offsets.insert((name, partition.partition_index), partition.committed_offset);
+            }
+        }
+    }
+    Ok(offsets)
+}
+
+/// How many records a group has still to read in each partition where it has committed something.
+fn behind(nodes: &mut Nodes, committed: &Offsets, ends: &Ends) -> Result<Offsets, String> {
+    let behind = committed.iter().filter_map(|(partition, at)| {
+        let end = ends.get(partition).copied().flatten()?;
+        Some((partition.clone(), (end - at).max(0)))
+    });
+    let mut behind: Offsets = behind.collect();
+    let mut unclear = committed.clone();
+    unclear.retain(|partition, _| {
+        behind.get(partition).is_some_and(|records| (1..=UNCLEAR_MAX).contains(records))
+    });
+    if unclear.is_empty() {
+        return Ok(behind);
+    }
+    for (partition, next) in unread::next_records(nodes, &unclear)? {
+        if ends[&partition].is_some_and(|end| next >= end) {
+            behind.insert(partition, 0);
+        }
+    }
+    Ok(behind)
+}
