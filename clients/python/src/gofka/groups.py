@@ -81,7 +81,7 @@ def not_described(group: str, exists: bool) -> MetadataError:
         return MetadataError(text, KafkaError.GROUP_ID_NOT_FOUND, "GROUP_ID_NOT_FOUND")
     return MetadataError(
         f"group {group} is a share group or a streams group, which librdkafka cannot describe: "
-        "use `kafka-share-groups.sh` or `kafka-streams-groups.sh`"
+        "use `gofka group describe`"
     )
 
 
@@ -89,5 +89,5 @@ def without_lag(group: str) -> MetadataError:
     """For a group of another type that has no committed offsets."""
     return MetadataError(
         f"group {group} is a share group, whose lag librdkafka cannot ask for, or a streams group "
-        "that has committed nothing: use `kafka-share-groups.sh` or `kafka-streams-groups.sh`"
+        "that has committed nothing: use `gofka group lag`"
     )
