@@ -32,7 +32,7 @@ const fn known(
 
 const INTERNAL_ERROR: &str = "Kafka fails inside, Gofka takes it for the lowest that is valid";
 const FAILS: &str = "Kafka fails inside, Gofka says what is wrong";
-const UNSERVED_FEATURE: &str = "a feature is announced when it is served";
+const EARLIER_LEVEL: &str = "metadata.version is that of 4.3 until it is raised by hand";
 const PLUG_IN: &str = "Kafka announces it only with a plug-in that takes the metrics";
 const ONE_BATCH: &str = "what is stored is one whole batch as it came; nothing is cut off silently";
 
@@ -55,8 +55,7 @@ pub const KNOWN_DIFFERENCES: &[KnownDifference] = &[
     known("add-raft-voter/refused", 0..=1, "there, other listener/", JOINS),
     known("api-versions/all", 0..=5, "good/GetTelemetrySubscriptions:", PLUG_IN),
     known("api-versions/all", 0..=5, "good/PushTelemetry:", PLUG_IN),
-    known("api-versions/all", 3..=5, "good/FinalizedFeatures:", UNSERVED_FEATURE),
-    known("api-versions/all", 4..=5, "good/SupportedFeatures/", UNSERVED_FEATURE),
+    known("api-versions/all", 3..=5, "good/FinalizedFeatures:", EARLIER_LEVEL),
     known("consumer-groups/static", 0..=1, "a joins again/", SAME_MEMBER),
     known("create-topics/one", 5..=7, "new/Topics/0/Configs:", "durability and flush.ms are ours"),
     known("create-topics/doubtful", 7..=7, "collide/", COLLISION),
@@ -65,6 +64,8 @@ pub const KNOWN_DIFFERENCES: &[KnownDifference] = &[
     known("create-topics/doubtful", 7..=7, "no number/", NAN),
     known("create-topics/doubtful", 7..=7, "outcome create-topics.doubtful.v7.c/", NAN),
     known("create-topics/doubtful", 7..=7, "settings of create-topics.doubtful.v7.c/", NAN),
+    known("describe-configs/all-keys", 4..=4, "GROUP_CONFIG share.delivery.time.header:", OURS),
+    known("describe-configs/all-keys", 4..=4, "GROUP_CONFIG share.retry.backoff.", OURS),
     known("describe-configs/all-keys", 4..=4, "BROKER addr", OURS),
     known("describe-configs/all-keys", 4..=4, "BROKER advertised.rules", OURS),
     known("describe-configs/all-keys", 4..=4, "BROKER allow.everyone", OF_AUTHORIZERS),
