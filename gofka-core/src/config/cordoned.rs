@@ -5,8 +5,6 @@
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 
-const ALL: &str = "*";
-
 /// A value of the setting.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct CordonedDirs(BTreeSet<PathBuf>);
@@ -14,6 +12,8 @@ pub struct CordonedDirs(BTreeSet<PathBuf>);
 impl CordonedDirs {
     /// The setting's name.
     pub const SETTING: &str = "cordoned.log.dirs";
+    /// Its value for all of them, which is the only one that tells the controller anything.
+    pub const ALL: &str = "*";
 
     /// Reads paths that are separated by commas, or `*` for all.
     #[must_use]
@@ -21,8 +21,10 @@ impl CordonedDirs {
         Self(text.split(',').map(str::trim).filter(|it| !it.is_empty()).map(Into::into).collect())
     }
 
-    fn is_all(&self) -> bool {
-        self.0.contains(Path::new(ALL))
+    /// Whether it is [`Self::ALL`].
+    #[must_use]
+    pub fn is_all(&self) -> bool {
+        self.0.contains(Path::new(Self::ALL))
     }
 
     /// Whether the directory that `log.dirs` names so is among them.
@@ -31,18 +33,12 @@ impl CordonedDirs {
         self.is_all() || self.0.contains(dir)
     }
 
-    /// Whether none is left of a broker's `count` directories.
-    #[must_use]
-    pub fn covers(&self, count: usize) -> bool {
-        self.is_all() || self.0.len() >= count.max(1)
-    }
-
     /// A sentence where it is not a value for a broker with these directories.
     #[must_use]
     pub fn misfit(&self, dirs: &[PathBuf]) -> Option<String> {
         let setting = Self::SETTING;
         if self.is_all() {
-            return (self.0.len() > 1).then(|| format!("{setting}: {ALL} stands alone"));
+            return (self.0.len() > 1).then(|| format!("{setting}: * stands alone"));
         }
         let unknown = self.0.iter().find(|dir| !dirs.contains(dir))?;
         Some(format!("{setting}: {} is none of log.dirs, {dirs:?}", unknown.display()))
@@ -65,7 +61,11 @@ mod tests {
             ("/c", false, false, false),
         ] {
             let it = CordonedDirs::parse(text);
-            let found = (it.contains(&dirs[0]), it.covers(2), it.misfit(&dirs).is_none());
+            let found = (
+                it.contains(&dirs[0]),
+                dirs.iter().all(|dir| it.contains(dir)),
+                it.misfit(&dirs).is_none(),
+            );
             assert_eq!(found, (has_first, covers, fits), "{text}");
         }
     }

@@ -43,7 +43,7 @@ pub(super) fn choose(
 /// Whether all of its directories are. What it was started with is not known here.
 fn is_cordoned(image: &MetadataImage, broker: &BrokerImage) -> bool {
     let own = image.configs_of(&ConfigResource::broker(broker.id)).get(CordonedDirs::SETTING);
-    own.is_some_and(|dirs| CordonedDirs::parse(dirs).covers(broker.log_dirs.len()))
+    own.is_some_and(|dirs| CordonedDirs::parse(dirs).is_all())
 }
 
 /// `brokers` in an order in which their racks alternate.

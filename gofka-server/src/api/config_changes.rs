@@ -70,9 +70,9 @@ async fn change_each(
             Ok(alteration) if alteration.resource().kind == ResourceKind::BrokerLogger => {
                 alter_loggers(context, &alteration, validate_only)
             }
-            Ok(alteration) => {
+            Ok(mut alteration) => {
                 let checked = check(context, alteration.resource())
-                    .and_then(|()| check_cordoned(context, &alteration));
+                    .and_then(|()| check_cordoned(context, &mut alteration));
                 if checked.is_ok() {
                     for_controller.push((answers.len(), alteration));
                 }
@@ -116,22 +116,29 @@ fn check_addressee(context: &RequestContext, resource: &ConfigResource) -> Resul
     Err(invalid(format!("Unexpected broker id, expected {node}, but received {id}")))
 }
 
-/// The controller does not know the paths of this broker's directories.
-fn check_cordoned(context: &RequestContext, alteration: &ConfigAlteration) -> Result<(), ApiError> {
-    let is_it = |name: &String| name == CordonedDirs::SETTING;
-    let value = match alteration {
+/// The controller does not know the paths of this broker's directories: a list of all becomes `*`.
+fn check_cordoned(
+    context: &RequestContext,
+    alteration: &mut ConfigAlteration,
+) -> Result<(), ApiError> {
+    let is_own = *alteration.resource() == ConfigResource::broker(context.broker.node);
+    let is_it = |name: &String| is_own && name == CordonedDirs::SETTING;
+    let found = match alteration {
         ConfigAlteration::Incremental { changes, .. } => {
-            let adds = |op: &AlterOp| matches!(op, AlterOp::Set | AlterOp::Append);
-            changes.iter().find(|(name, op, _)| is_it(name) && adds(op)).map(|change| &change.2)
+            let change = changes.iter_mut().find(|(name, ..)| is_it(name));
+            change.map(|(_, op, value)| (*op, value))
         }
         ConfigAlteration::Replace { configs, .. } => {
-            configs.iter().find(|(name, _)| is_it(name)).map(|(_, value)| value)
+            configs.iter_mut().find(|(name, _)| is_it(name)).map(|(_, value)| (AlterOp::Set, value))
         }
     };
-    let is_own = *alteration.resource() == ConfigResource::broker(context.broker.node);
-    let Some(Some(value)) = value.filter(|_| is_own) else { return Ok(()) };
-    let misfit = CordonedDirs::parse(value).misfit(&context.broker.config.log_dirs);
-    misfit.map_or(Ok(()), |why| Err(invalid(why)))
+    let Some((op @ (AlterOp::Set | AlterOp::Append), Some(value))) = found else { return Ok(()) };
+    let (cordoned, dirs) = (CordonedDirs::parse(value), &context.broker.config.log_dirs);
+    cordoned.misfit(dirs).map_or(Ok(()), |why| Err(invalid(why)))?;
+    if op == AlterOp::Set && dirs.iter().all(|dir| cordoned.contains(dir)) {
+        CordonedDirs::ALL.clone_into(value);
+    }
+    Ok(())
 }
 
 fn node_id(name: &str) -> Result<i32, ApiError> {
