@@ -17,12 +17,17 @@ impl TimestampMs {
     /// "No timestamp" as Kafka writes it.
     pub const NONE: Self = Self(-1);
 
-    /// Reads a time of RFC 3339, or its date alone. Without a zone it is UTC.
+    /// Reads a time of RFC 3339, also without its seconds, or its date alone. Without a zone it is
+    /// UTC.
     #[must_use]
     pub fn parse(text: &str) -> Option<Self> {
         let (time, ahead_ms) = without_zone(text).unwrap_or((text, 0));
-        let time =
-            if time.len() == "2026-01-31".len() { &format!("{time}T00:00:00") } else { time };
+        // Java leaves out seconds that are 0.
+        let time = match time.trim_end_matches('Z') {
+            date if date.len() == "2026-01-31".len() => &format!("{date}T00:00:00"),
+            minute if minute.len() == "2026-01-31T12:00".len() => &format!("{minute}:00"),
+            _ => time,
+        };
         let since = humantime::parse_rfc3339_weak(time).ok()?.duration_since(UNIX_EPOCH).ok()?;
         Some(Self((i64::try_from(since.as_millis()).ok()? - ahead_ms).max(0)))
     }

@@ -94,7 +94,15 @@ impl DueTimes {
         let payload = batch.uncompressed(Self::BYTES_MAX)?;
         self.bytes += payload.len();
         let mut walk = RecordWalk::new(&payload, batch.header.record_count);
+        let mut before = -1;
         while let Some(record) = walk.next_record()? {
+            // Nobody has looked into a compressed batch yet.
+            if record.offset_delta <= before || record.offset_delta > batch.header.last_offset_delta
+            {
+                self.unreadable.get_or_insert(batch.header.base_offset);
+                break;
+            }
+            before = record.offset_delta;
             let is_named = |name: &[u8]| name.eq_ignore_ascii_case(self.header.as_bytes());
             let last = record.headers().filter(|(name, _)| is_named(name)).last();
             let Some((_, Some(value @ [_, ..]))) = last else { continue };
@@ -146,7 +154,11 @@ mod tests {
         for value in written {
             assert_eq!(time_of(value), Some(TimestampMs(due)), "{}", value.escape_ascii());
         }
-        assert_eq!(time_of(b"2027-01-01"), Some(TimestampMs(due - 500)));
+        for value in
+            ["2027-01-01", "2027-01-01T00:00", "2027-01-01T00:00Z", "2026-12-31T23:00-01:00"]
+        {
+            assert_eq!(time_of(value.as_bytes()), Some(TimestampMs(due - 500)), "{value}");
+        }
         let wrong: [&[u8]; 7] =
             [b"soon", b"inf", b"NaN", b"10m", b"01/01/2027", b"1798761600500000", &[0xff; 8]];
         for value in wrong {
@@ -166,6 +178,16 @@ mod tests {
         delays.backoff_max = Duration::ZERO;
         assert_eq!(after(&delays, 3), Some(100));
         assert_eq!(after(&Delays::NONE, 3), None);
+    }
+
+    #[test]
+    fn a_record_that_claims_an_offset_outside_of_its_batch_delays_nothing() {
+        let mut batch = BatchBuilder::new(Offset(10), Compression::Lz4, TimestampType::CreateTime);
+        batch.push_at(5, &NewRecord { headers: &[(b"due", Some(b"9"))], ..NewRecord::default() });
+        let mut batch = batch.build_batch();
+        batch.header.last_offset_delta = 0;
+        let mut times = DueTimes::new("due".into(), TimestampMs(0));
+        assert_eq!((times.of(&batch.view()), times.unreadable), (vec![], Some(Offset(10))));
     }
 
     #[test]

@@ -89,6 +89,10 @@ pub struct SharePartition {
 struct Ledger {
     /// What the next write tells.
     unwritten: Vec<StateBatch>,
+    /// Those of them that no member would say again if the write failed, and the same of the write
+    /// that is under way.
+    own: Vec<StateBatch>,
+    own_under_way: Vec<StateBatch>,
     given_up: i64,
     /// Those that the log has lost while they waited, and of which nobody was told yet.
     removed: i64,
@@ -195,7 +199,7 @@ impl SharePartition {
         batches: &[LogBatch],
     ) -> Vec<Acquired> {
         let until = now.after(self.settings.lock_duration);
-        let lock = Lock { member: wanted.member.clone(), until };
+        let lock = Lock { member: wanted.member.clone(), until, have_waited: false };
         let window = self.counted_window();
         let mut taking = Taking { lock, ranges: Vec::new(), left: wanted.records, window };
         for batch @ LogBatch { offsets, is_hidden, .. } in batches {
@@ -251,7 +255,8 @@ impl SharePartition {
             }
             end = few.map_or(end, |few| end.min(first.plus(few)));
             for run in self.runs.cut(first..end) {
-                (run.stage, run.count) = (Stage::Acquired(taking.lock.clone()), count);
+                let lock = Lock { have_waited: run.stage == Stage::Due, ..taking.lock.clone() };
+                (run.stage, run.count) = (Stage::Acquired(lock), count);
                 run.undo = None;
             }
             taking.add(Acquired { offsets: first..end, count }, wanted);
@@ -280,16 +285,14 @@ impl SharePartition {
         }
         self.runs.extend_to(offsets.end);
         for run in self.runs.cut(offsets) {
-            let stage = match run.stage {
-                Stage::Available => Stage::Archived,
-                Stage::Waiting(_) | Stage::Due => {
-                    self.ledger.removed += run.len();
-                    given_up(Cause::Removed, &self.settings)
+            match run.stage {
+                Stage::Available => {
+                    run.undo = None;
+                    self.ledger.enter(run, Stage::Archived);
                 }
-                _ => continue,
-            };
-            run.undo = None;
-            self.ledger.enter(run, stage);
+                Stage::Waiting(_) | Stage::Due => self.ledger.lose(run, &self.settings),
+                _ => {}
+            }
         }
         self.runs.advance();
     }
@@ -329,6 +332,11 @@ impl SharePartition {
                     Verdict::Accept => Stage::Acknowledged,
                     Verdict::Release => given_back(run.count, settings, Some(now.wall)),
                     Verdict::Reject => given_up(Cause::Rejected, settings),
+                    // Compaction has taken them out of a batch that is still there.
+                    Verdict::Gap if lock.have_waited => {
+                        self.ledger.lose(run, settings);
+                        continue;
+                    }
                     Verdict::Gap => Stage::Archived,
                 };
                 run.undo = Some((self.next_write, lock.clone()));
@@ -468,13 +476,20 @@ impl SharePartition {
             given_up: self.ledger.given_up,
             batches: combine(&[], &mem::take(&mut self.ledger.unwritten), start),
         };
+        self.ledger.own_under_way = combine(&[], &mem::take(&mut self.ledger.own), Offset::ZERO);
         let number = self.next_write;
         self.next_write.0 += 1;
         Some((number, state))
     }
 
-    /// A write has succeeded, or it is not known to have.
+    /// A write has succeeded, or it is not known to have. Then its acknowledgements are taken back,
+    /// and the rest of it goes into the next one.
     pub fn written(&mut self, number: WriteNumber, has_succeeded: bool) {
+        let own = mem::take(&mut self.ledger.own_under_way);
+        if !has_succeeded {
+            self.ledger.unwritten.extend(&own);
+            self.ledger.own.extend(own);
+        }
         for run in self.runs.all_mut() {
             let undo = run.undo.take_if(|(write, _)| *write == number);
             if let Some((_, lock)) = undo.filter(|_| !has_succeeded) {
@@ -494,7 +509,15 @@ impl Ledger {
         // The next leader could not tell the cause. It finds for itself that they are missing.
         if run.stage != Stage::Archiving(Cause::Removed) {
             self.unwritten.push(run.batch());
+            self.own.extend(run.undo.is_none().then(|| run.batch()));
         }
+    }
+
+    /// The log has lost records that have waited.
+    fn lose(&mut self, run: &mut Run, settings: &ShareSettings) {
+        self.removed += run.len();
+        run.undo = None;
+        self.enter(run, given_up(Cause::Removed, settings));
     }
 }
 

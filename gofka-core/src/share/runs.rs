@@ -16,6 +16,8 @@ use crate::time::{MonotonicMs, TimestampMs};
 pub(super) struct Lock {
     pub(super) member: MemberId,
     pub(super) until: MonotonicMs,
+    /// They have waited, so they were records once.
+    pub(super) have_waited: bool,
 }
 
 /// Where records are on their way.

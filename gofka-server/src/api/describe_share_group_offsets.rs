@@ -11,6 +11,8 @@
 //!
 //! Version notes: 1 brings the lag: records that are neither accepted nor given up (KIP-1226).
 
+use std::collections::BTreeSet;
+
 use gofka_core::authorizer::{Operation, ResourceType};
 use gofka_core::error::{ApiError, ErrorCode};
 use gofka_core::group::{ShareCommand, ShareReply};
@@ -105,15 +107,15 @@ async fn describe(
     Ok(topics)
 }
 
-/// Of the partitions that are led here, and that the client may see. Those of a group whose state
-/// is not to be had are left out.
+/// Of the partitions that are led here, and that the client may see, once each. Those of a group
+/// whose state is not to be had are left out.
 async fn counts(
     context: &RequestContext,
     groups: &[RequestGroup],
     budget: &mut AnswerBudget,
 ) -> Vec<ShareCounts> {
     let (shares, image) = (&context.broker.shares, context.broker.controller.image());
-    let (locked, mut all) = (shares.locked(), Vec::new());
+    let (locked, mut seen, mut all) = (shares.locked(), BTreeSet::new(), Vec::new());
     for RequestGroup { group_id: id, topics } in groups {
         if share_wire::check_group(context, Operation::Describe, id).is_err() {
             continue;
@@ -126,7 +128,8 @@ async fn counts(
                 return all;
             }
             let asked = partitions.iter().map(|index| partition_id(topic.id.0, *index));
-            let Ok(found) = shares.progress(&group, asked).await else { return all };
+            let asked: Vec<_> = asked.filter(|it| seen.insert((group.clone(), *it))).collect();
+            let Ok(found) = shares.progress(&group, asked.into_iter()).await else { return all };
             for (partition, Progress { waiting, archiving, given_up, .. }) in found {
                 let locked = locked.get(&ShareKey { group: group.clone(), partition });
                 all.push(ShareCounts {

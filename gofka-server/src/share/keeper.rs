@@ -20,6 +20,8 @@ use crate::partition::blocking;
 
 /// Before a load is tried again.
 const LOAD_PAUSE: Duration = Duration::from_millis(50);
+/// After a write that has failed.
+const WRITE_PAUSE: Duration = Duration::from_millis(500);
 /// Due times are of the wall clock, which may be set meanwhile.
 const SLEEP_MAX: Duration = Duration::from_secs(10);
 
@@ -201,16 +203,23 @@ impl Keeper<'_> {
         let Some((number, change)) = taken else { return false };
         let start = change.start;
         let outcome = self.ask(Operation::Write(change)).await.map(drop);
-        let mut state = self.share.state.lock();
-        state.written(number, outcome.map_err(for_clients));
-        match outcome {
-            Ok(()) => self.kept.1 = start,
-            Err(ErrorCode::CoordinatorNotAvailable | ErrorCode::UnknownServerError) => {
-                let share_partition = &self.share.key;
-                tracing::warn!(%share_partition, "acknowledgements could not be written");
+        let is_passing = |error| {
+            matches!(error, ErrorCode::CoordinatorNotAvailable | ErrorCode::UnknownServerError)
+        };
+        {
+            let mut state = self.share.state.lock();
+            state.written(number, outcome.map_err(for_clients));
+            if outcome.is_err_and(|error| !is_passing(error)) {
+                // Fenced, reset or deleted: the next load tells which.
+                state.unload();
             }
-            // Fenced, reset or deleted: the next load tells which.
-            Err(_) => state.unload(),
+        }
+        if outcome.is_ok() {
+            self.kept.1 = start;
+        } else if outcome.is_err_and(is_passing) {
+            let share_partition = &self.share.key;
+            tracing::warn!(%share_partition, "acknowledgements could not be written");
+            tokio::time::sleep(WRITE_PAUSE).await;
         }
         true
     }

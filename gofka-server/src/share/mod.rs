@@ -36,6 +36,8 @@ use crate::replication::Links;
 const SESSION_PARTITIONS_MAX: usize = 1_000_000;
 /// Batches of dead letters that are under way at a time.
 const LETTER_WRITERS_MAX: usize = 16;
+/// Whole states that one request has in memory; each may take more than a megabyte.
+const STATES_AT_ONCE: usize = 8;
 /// The level of the feature from which on there are dead letters.
 const DEAD_LETTERS_SINCE: i16 = 2;
 
@@ -174,13 +176,15 @@ impl Shares {
     ) -> Result<Vec<(TopicIdPartition, Progress)>, ErrorCode> {
         let read = |id| Some((id, Operation::Read(self.led(id).ok()?.leader_epoch())));
         let reads: Vec<_> = partitions.filter_map(read).collect();
-        let replies = self.coordinator().ask_all(group, reads.clone()).await;
         let (now, mut all) = (self.inner.options.clock.now().wall, Vec::new());
-        for ((id, _), reply) in reads.into_iter().zip(replies) {
-            match reply.map_err(|error| error.code) {
-                Ok(state) => all.extend(state.progress(now).map(|progress| (id, progress))),
-                Err(error @ ErrorCode::CoordinatorNotAvailable) => return Err(error),
-                Err(_) => {}
+        for reads in reads.chunks(STATES_AT_ONCE) {
+            let replies = self.coordinator().ask_all(group, reads.to_vec()).await;
+            for ((id, _), reply) in reads.iter().zip(replies) {
+                match reply.map_err(|error| error.code) {
+                    Ok(state) => all.extend(state.progress(now).map(|progress| (*id, progress))),
+                    Err(error @ ErrorCode::CoordinatorNotAvailable) => return Err(error),
+                    Err(_) => {}
+                }
             }
         }
         Ok(all)

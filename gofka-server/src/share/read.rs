@@ -140,7 +140,8 @@ impl LedShare {
             self.offset_bytes.store(bytes.len().div_ceil(offsets.sum::<usize>().max(1)), Relaxed);
             let header =
                 self.state.lock().machine.as_ref().map(|it| it.settings.delays.header.clone());
-            if let Some(header) = header.flatten() {
+            let Some(header) = header else { continue };
+            if let Some(header) = header {
                 batches = self.with_waits(header, bytes.clone(), batches).await;
             }
             // Who has lost the lead meanwhile may have read what is cut off by now.

@@ -1,6 +1,6 @@
 //! Which records wait, for how long, and what goes on meanwhile.
 
-use super::Verdict::{Accept, Reject, Release};
+use super::Verdict::{Accept, Gap, Reject, Release};
 use super::partition::World;
 use super::*;
 
@@ -132,4 +132,30 @@ fn twenty_thousand_wait_before_they_hold_up_others_and_their_state_fits_into_a_r
     assert_eq!(world.say("a", &[(0, 0, Accept)]), Ok(()));
     world.write(true);
     assert_eq!(world.fetch("a", 10), [(59_998, 59_998, 1)]);
+}
+
+#[test]
+fn a_record_that_compaction_takes_out_of_its_batch_is_told_of_when_it_is_due() {
+    let mut world = world();
+    world.log.truncate(1);
+    world.log[0].waits = vec![(Offset(4), TimestampMs(5))];
+    world.fetch("a", 10);
+    world.log[0].waits.clear();
+    world.wait_until(5);
+    assert_eq!(world.fetch("a", 10), [(4, 4, 1)]);
+    assert_eq!(world.say("a", &[(0, 9, Gap)]), Ok(()));
+    assert_eq!((world.partition.take_removed(), world.write(true).given_up), (1, 1));
+}
+
+#[test]
+fn a_due_time_whose_write_fails_is_written_again() {
+    let mut world = world();
+    world.fetch("a", 10);
+    assert_eq!(world.say("a", &[(0, 4, Accept)]), Ok(()));
+    world.wait_until(100);
+    world.write(false);
+    for succeeds in [false, true] {
+        assert_eq!(world.write(succeeds).batches, [waiting(5, 9, 1, 110)]);
+    }
+    assert!(!world.partition.has_unwritten());
 }

@@ -1,8 +1,8 @@
 //! Fetch answers decode at every version.
 
 use super::*;
-use bytes::Bytes;
 use crate::api::leader_hint::LeaderHint;
+use bytes::Bytes;
 use gofka_core::ids::{LeaderEpoch, Offset, PartitionIndex, ProducerId, TopicId, TopicName};
 use gofka_storage::AbortedTransaction;
 use kafka_protocol::messages::FetchResponse;
