@@ -14,6 +14,7 @@ mod consumer;
 mod durable;
 mod expiry;
 mod ids;
+mod instances;
 mod moves;
 mod offsets;
 pub mod pattern;

@@ -1,7 +1,12 @@
 //! What a shard of groups has deadlines for.
 
-use super::ids::{GroupId, MemberId};
+use std::time::Duration;
+
+use super::classic::millis;
+use super::ids::{Generation, GroupId, MemberId};
+use super::record::MemberState;
 use crate::coordinator;
+use crate::time::MonotonicMs;
 
 /// The deadlines of a shard.
 pub(super) type Timers = coordinator::Timers<Timer>;
@@ -25,5 +30,58 @@ impl Timer {
         let (Self::Join(id) | Self::Sync(id) | Self::Session(id, _) | Self::Rebalance(id, _)) =
             self;
         id
+    }
+}
+
+/// The timers of one member of a consumer or streams group.
+pub(super) struct MemberTimers<'a> {
+    pub(super) timers: &'a mut Timers,
+    pub(super) group: &'a GroupId,
+    pub(super) member: &'a MemberId,
+    pub(super) now: MonotonicMs,
+}
+
+impl MemberTimers<'_> {
+    fn session(&self) -> Timer {
+        Timer::Session(self.group.clone(), self.member.clone())
+    }
+
+    fn deadline(&self) -> Timer {
+        Timer::Rebalance(self.group.clone(), self.member.clone())
+    }
+
+    /// It was heard.
+    pub(super) fn start_session(&mut self, length: Duration) {
+        self.timers.schedule(self.session(), self.now, length);
+    }
+
+    /// It was told to do something, for which it has its rebalance timeout from the first time on.
+    pub(super) fn start_deadline(&mut self, timeout_ms: i32) {
+        let timer = self.deadline();
+        if !self.timers.is_set(&timer) {
+            self.timers.schedule(timer, self.now, millis(timeout_ms));
+        }
+    }
+
+    pub(super) fn end_deadline(&mut self) {
+        self.timers.cancel(&self.deadline());
+    }
+
+    /// Its deadline begins anew, if it is there and has something to give up.
+    pub(super) fn resume_deadline(
+        &mut self,
+        (state, epoch): (MemberState, Generation),
+        timeout_ms: i32,
+    ) {
+        self.end_deadline();
+        if state == MemberState::Unrevoked && epoch != Generation::AWAY {
+            self.start_deadline(timeout_ms);
+        }
+    }
+
+    /// It is gone.
+    pub(super) fn end(&mut self) {
+        self.timers.cancel(&self.session());
+        self.end_deadline();
     }
 }

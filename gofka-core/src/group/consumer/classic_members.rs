@@ -107,8 +107,8 @@ impl<'a> Decider<'a> {
         let member = &self.group.members[id];
         let moved = self.reconcile((id, member), Some(&joined.owned), joined.resubscribed);
         self.start_session(id, &member.subscription);
-        self.end_deadline(id);
-        self.start_deadline(id, &member.subscription);
+        self.timers(id).end_deadline();
+        self.timers(id).start_deadline(member.subscription.rebalance_timeout_ms);
         let reply = JoinReply {
             error: ErrorCode::None,
             generation: moved.map_or(member.current.epoch, |moved| moved.epoch),
@@ -141,10 +141,10 @@ impl<'a> Decider<'a> {
         let current = &member.current;
         if current.epoch < self.group.target_epoch.epoch && current.state != MemberState::Unrevoked
         {
-            self.start_deadline(id, &member.subscription);
+            self.timers(id).start_deadline(member.subscription.rebalance_timeout_ms);
             return Err(ErrorCode::RebalanceInProgress);
         }
-        self.end_deadline(id);
+        self.timers(id).end_deadline();
         let assigned = current.assigned.keys().copied();
         Ok(SyncReply {
             error: ErrorCode::None,
@@ -177,7 +177,7 @@ impl<'a> Decider<'a> {
             MemberState::Unreleased => group.target(id).iter().all(is_free),
         };
         if has_to_join {
-            self.start_deadline(id, &member.subscription);
+            self.timers(id).start_deadline(member.subscription.rebalance_timeout_ms);
         }
         let error = if has_to_join { ErrorCode::RebalanceInProgress } else { ErrorCode::None };
         self.answer_at_once(to, Reply::Heartbeat(error));

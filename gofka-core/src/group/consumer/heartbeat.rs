@@ -171,7 +171,7 @@ impl<'a> Decider<'a> {
             let (epoch, revoking) = (Generation::AWAY, [].into());
             let current = CurrentAssignment { epoch, previous_epoch, state, assigned, revoking };
             self.record(ConsumerRecord::Current(claim.member.clone(), Some(current)));
-            self.end_deadline(&claim.member);
+            self.timers(&claim.member).end_deadline();
         } else {
             self.remove_member(&claim.member, RebalanceReason::MemberLeft, String::new());
         }
@@ -188,10 +188,10 @@ impl<'a> Decider<'a> {
         let current = moved.as_ref().unwrap_or(&member.current);
         self.start_session(id, &member.subscription);
         if current.state != MemberState::Unrevoked || current.revoking != member.current.revoking {
-            self.end_deadline(id);
+            self.timers(id).end_deadline();
         }
         if current.state == MemberState::Unrevoked {
-            self.start_deadline(id, &member.subscription);
+            self.timers(id).start_deadline(member.subscription.rebalance_timeout_ms);
         }
         let is_news = *is_full
             || moved

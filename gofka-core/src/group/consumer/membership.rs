@@ -16,7 +16,7 @@ use crate::group::record::{
     ConsumerRecord, CurrentAssignment, MemberState, Subscription, TargetEpoch,
 };
 use crate::group::reply::{Event, RebalanceReason};
-use crate::group::timer::Timer;
+use crate::group::timer::{MemberTimers, Timer};
 
 /// A member as its request has it.
 pub(super) struct Update<'a> {
@@ -131,8 +131,7 @@ impl Decider<'_> {
         self.record(ConsumerRecord::Current(id.clone(), None));
         self.record(ConsumerRecord::Target(id.clone(), None));
         self.record(ConsumerRecord::Member(id.clone(), None));
-        self.timers.cancel(&Timer::Session(self.id.clone(), id.clone()));
-        self.end_deadline(id);
+        self.timers(id).end();
     }
 
     /// Forgets expressions that nobody has any more. An empty group has nothing to assign, and
@@ -156,22 +155,11 @@ impl Decider<'_> {
             Some(classic) => millis(classic.session_timeout_ms),
             None => self.duration("group.consumer.session.timeout.ms"),
         };
-        let timer = Timer::Session(self.id.clone(), id.clone());
-        self.timers.schedule(timer, self.now.monotonic, length);
+        self.timers(id).start_session(length);
     }
 
-    /// The member was told to do something, for which it has its rebalance timeout from the first
-    /// time on.
-    pub(super) fn start_deadline(&mut self, id: &MemberId, subscription: &Subscription) {
-        let timer = Timer::Rebalance(self.id.clone(), id.clone());
-        if !self.timers.is_set(&timer) {
-            let length = millis(subscription.rebalance_timeout_ms);
-            self.timers.schedule(timer, self.now.monotonic, length);
-        }
-    }
-
-    pub(super) fn end_deadline(&mut self, id: &MemberId) {
-        self.timers.cancel(&Timer::Rebalance(self.id.clone(), id.clone()));
+    pub(super) fn timers<'a>(&'a mut self, member: &'a MemberId) -> MemberTimers<'a> {
+        MemberTimers { timers: self.timers, group: self.id, member, now: self.now.monotonic }
     }
 
     /// Sessions and deadlines begin anew, in a group that was loaded or could not be heard.
@@ -179,11 +167,11 @@ impl Decider<'_> {
         let group = self.group;
         for (id, member) in &group.members {
             self.start_session(id, &member.subscription);
-            self.end_deadline(id);
-            let owes = member.current.state == MemberState::Unrevoked;
-            if owes && !member.is_classic() && member.current.epoch != Generation::AWAY {
-                self.start_deadline(id, &member.subscription);
-            }
+            let CurrentAssignment { state, epoch, .. } = member.current;
+            // A classic one is told what it owes when it is heard.
+            let state = if member.is_classic() { MemberState::Stable } else { state };
+            let timeout_ms = member.subscription.rebalance_timeout_ms;
+            self.timers(id).resume_deadline((state, epoch), timeout_ms);
         }
         self.tidy();
     }

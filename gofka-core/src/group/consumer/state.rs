@@ -9,6 +9,7 @@ use crate::error::ErrorCode;
 use crate::group::assignor::Assignor;
 use crate::group::command::Commit;
 use crate::group::ids::{Assignment, Generation, InstanceId, MemberId, TopicIdPartition};
+use crate::group::instances::Instances;
 use crate::group::record::{
     ConsumerRecord, CurrentAssignment, GroupEpoch, MemberState, ResolvedPattern, Subscription,
     TargetEpoch,
@@ -31,7 +32,7 @@ pub struct ConsumerGroup {
     pub(super) members: BTreeMap<MemberId, Member>,
     pub(super) targets: BTreeMap<MemberId, Assignment>,
     pub(super) patterns: BTreeMap<Arc<str>, ResolvedPattern>,
-    instances: BTreeMap<InstanceId, MemberId>,
+    instances: Instances,
     /// Who has each partition, or has not said yet that it has given it up.
     owners: BTreeMap<TopicIdPartition, MemberId>,
 }
@@ -75,7 +76,7 @@ impl ConsumerGroup {
         members: BTreeMap::new(),
         targets: BTreeMap::new(),
         patterns: BTreeMap::new(),
-        instances: BTreeMap::new(),
+        instances: Instances::NONE,
         owners: BTreeMap::new(),
     };
 
@@ -96,18 +97,13 @@ impl ConsumerGroup {
     }
 
     fn replay_member(&mut self, id: &MemberId, subscription: Option<Arc<Subscription>>) {
-        let instance = self.members.get(id).and_then(|it| it.subscription.instance.as_ref());
-        if let Some(instance) = instance.filter(|it| self.instances.get(*it) == Some(id)) {
-            self.instances.remove(instance);
-        }
+        let before = self.members.get(id).and_then(|it| it.subscription.instance.as_ref());
+        self.instances.change(id, before, subscription.as_ref().and_then(|it| it.instance.as_ref()));
         let Some(subscription) = subscription else {
             self.replay_current(id, None);
             self.members.remove(id);
             return;
         };
-        if let Some(instance) = &subscription.instance {
-            self.instances.insert(instance.clone(), id.clone());
-        }
         self.members.entry(id.clone()).or_default().subscription = subscription;
     }
 
@@ -171,7 +167,7 @@ impl ConsumerGroup {
 
     /// The member that is this instance now.
     pub(super) fn instance(&self, instance: &InstanceId) -> Option<Named<'_>> {
-        self.members.get_key_value(self.instances.get(instance)?)
+        self.members.get_key_value(self.instances.member(instance)?)
     }
 
     /// The member that a request comes from; an instance belongs to its latest member.
@@ -221,7 +217,7 @@ impl ConsumerGroup {
             return Ok(());
         }
         // One that was replaced has to hear so: else it joins, and takes its instance back.
-        let instance = claim.instance.as_ref().filter(|it| self.instances.contains_key(*it));
+        let instance = claim.instance.as_ref().filter(|it| self.instances.member(it).is_some());
         let member = self.member(&claim.member, instance)?;
         if !commit.knows_member_epochs && !member.is_classic() {
             return Err(ErrorCode::UnsupportedVersion);

@@ -7,6 +7,7 @@ use std::sync::Arc;
 
 use bytes::Bytes;
 
+use super::open_value;
 use crate::coordinator::{Reader, RecordError, Writer};
 use crate::group::command::Protocol;
 use crate::group::ids::{Assignment, Generation, GroupId, InstanceId, MemberId, TopicIdPartition};
@@ -208,14 +209,7 @@ impl ConsumerRecord {
         key: &mut Reader<'_>,
         value: Option<&[u8]>,
     ) -> Result<Self, RecordError> {
-        let mut value = value.map(Reader::new);
-        if let Some(value) = &mut value {
-            let version = value.i16()?;
-            if version != VERSION {
-                return Err(RecordError::UnknownVersion { record_type, version });
-            }
-            value.set_flexible(true);
-        }
+        let mut value = open_value(record_type, VERSION, value)?;
         let value = value.as_mut();
         Ok(match record_type {
             TYPE_EPOCH => {

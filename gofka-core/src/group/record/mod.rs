@@ -142,6 +142,21 @@ impl LogRecord for GroupRecord {
     }
 }
 
+/// A reader at the first field of a flexible value, of which only the `known` version is read.
+pub(super) fn open_value(
+    record_type: i16,
+    known: i16,
+    value: Option<&[u8]>,
+) -> Result<Option<Reader<'_>>, RecordError> {
+    let Some(mut value) = value.map(Reader::new) else { return Ok(None) };
+    let version = value.i16()?;
+    if version != known {
+        return Err(RecordError::UnknownVersion { record_type, version });
+    }
+    value.set_flexible(true);
+    Ok(Some(value))
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;

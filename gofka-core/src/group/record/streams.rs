@@ -8,7 +8,7 @@ use std::sync::Arc;
 use bytes::Bytes;
 
 use super::consumer::{end, read_epoch, tagged, write_epoch};
-use super::{MemberState, TargetEpoch};
+use super::{MemberState, TargetEpoch, open_value};
 use crate::coordinator::{Reader, RecordError, Writer, exactly};
 use crate::group::ids::{Generation, GroupId, InstanceId, MemberId};
 use crate::group::streams::{
@@ -157,14 +157,7 @@ impl StreamsRecord {
         key: &mut Reader<'_>,
         value: Option<&[u8]>,
     ) -> Result<Self, RecordError> {
-        let mut value = value.map(Reader::new);
-        if let Some(value) = &mut value {
-            let version = value.i16()?;
-            if version != VERSION {
-                return Err(RecordError::UnknownVersion { record_type, version });
-            }
-            value.set_flexible(true);
-        }
+        let mut value = open_value(record_type, VERSION, value)?;
         let value = value.as_mut();
         Ok(match record_type {
             TYPE_EPOCH => Self::Epoch(value.map(StreamsEpoch::read).transpose()?),

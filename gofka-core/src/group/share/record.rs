@@ -9,7 +9,7 @@ use bytes::Bytes;
 use super::state::{Current, StateTopics, Topics};
 use crate::coordinator::{Reader, RecordError, Writer, exactly};
 use crate::group::ids::{Assignment, Generation, GroupId, MemberId, TopicIdPartition};
-use crate::group::record::{GroupEpoch, Subscription, TargetEpoch};
+use crate::group::record::{GroupEpoch, Subscription, TargetEpoch, open_value};
 use crate::ids::{PartitionIndex, TopicName};
 use crate::time::TimestampMs;
 
@@ -119,14 +119,7 @@ impl ShareGroupRecord {
         key: &mut Reader<'_>,
         value: Option<&[u8]>,
     ) -> Result<Self, RecordError> {
-        let mut value = value.map(Reader::new);
-        if let Some(value) = &mut value {
-            let version = value.i16()?;
-            if version != VERSION {
-                return Err(RecordError::UnknownVersion { record_type, version });
-            }
-            value.set_flexible(true);
-        }
+        let mut value = open_value(record_type, VERSION, value)?;
         let value = value.as_mut();
         Ok(match record_type {
             TYPE_EPOCH => Self::Epoch(value.map(read_epoch).transpose()?),

@@ -43,10 +43,10 @@ impl Decider<'_> {
         }
         self.start_session(id);
         if current.state != MemberState::Unrevoked || current.revoking != member.current.revoking {
-            self.end_deadline(id);
+            self.timers(id).end_deadline();
         }
         if current.state == MemberState::Unrevoked {
-            self.start_deadline(id, &member.profile);
+            self.timers(id).start_deadline(member.profile.rebalance_timeout_ms);
         }
         let is_news =
             moved.is_some() && !current.assigned.keys().eq(member.current.assigned.keys());

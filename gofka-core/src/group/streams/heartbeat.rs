@@ -254,7 +254,7 @@ impl<'a> Decider<'a> {
             let (epoch, revoking) = (Generation::AWAY, [].into());
             let current = CurrentTasks { epoch, previous_epoch, state, assigned, revoking };
             self.record(StreamsRecord::Current(id.clone(), Some(current)));
-            self.end_deadline(id);
+            self.timers(id).end_deadline();
         } else {
             self.remove_member(id, RebalanceReason::MemberLeft);
         }

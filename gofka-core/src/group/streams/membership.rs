@@ -4,13 +4,12 @@
 
 use super::state::Named;
 use super::{Decider, FollowUp, Live};
-use crate::group::classic::millis;
 use crate::group::ids::{Generation, MemberId};
 use crate::group::record::{
-    CurrentTasks, MemberState, StreamsEpoch, StreamsProfile, StreamsRecord, TargetEpoch,
+    CurrentTasks, StreamsEpoch, StreamsProfile, StreamsRecord, TargetEpoch,
 };
 use crate::group::reply::{Event, RebalanceReason};
-use crate::group::timer::Timer;
+use crate::group::timer::{MemberTimers, Timer};
 
 impl Decider<'_> {
     /// The group needs new targets, for what `of` says. However often a step says so, its epoch
@@ -64,8 +63,7 @@ impl Decider<'_> {
         self.record(StreamsRecord::Target(id.clone(), None));
         self.record(StreamsRecord::Member(id.clone(), None));
         self.live.offsets.remove(id);
-        self.timers.cancel(&Timer::Session(self.id.clone(), id.clone()));
-        self.end_deadline(id);
+        self.timers(id).end();
     }
 
     /// An empty group has nothing to assign and nobody to shut down, and remembers since when.
@@ -80,21 +78,11 @@ impl Decider<'_> {
     /// The member was heard.
     pub(super) fn start_session(&mut self, id: &MemberId) {
         let length = self.duration("group.streams.session.timeout.ms");
-        let timer = Timer::Session(self.id.clone(), id.clone());
-        self.timers.schedule(timer, self.now.monotonic, length);
+        self.timers(id).start_session(length);
     }
 
-    /// The member was told to give up tasks, for which it has its rebalance timeout from the first
-    /// time on.
-    pub(super) fn start_deadline(&mut self, id: &MemberId, profile: &StreamsProfile) {
-        let timer = Timer::Rebalance(self.id.clone(), id.clone());
-        if !self.timers.is_set(&timer) {
-            self.timers.schedule(timer, self.now.monotonic, millis(profile.rebalance_timeout_ms));
-        }
-    }
-
-    pub(super) fn end_deadline(&mut self, id: &MemberId) {
-        self.timers.cancel(&Timer::Rebalance(self.id.clone(), id.clone()));
+    pub(super) fn timers<'a>(&'a mut self, member: &'a MemberId) -> MemberTimers<'a> {
+        MemberTimers { timers: self.timers, group: self.id, member, now: self.now.monotonic }
     }
 
     /// Sessions and deadlines begin anew, in a group that was loaded or could not be heard.
@@ -102,11 +90,8 @@ impl Decider<'_> {
         let group = self.group;
         for (id, member) in &group.members {
             self.start_session(id);
-            self.end_deadline(id);
             let CurrentTasks { state, epoch, .. } = member.current;
-            if state == MemberState::Unrevoked && epoch != Generation::AWAY {
-                self.start_deadline(id, &member.profile);
-            }
+            self.timers(id).resume_deadline((state, epoch), member.profile.rebalance_timeout_ms);
         }
         self.tidy();
     }

@@ -10,6 +10,7 @@ use super::topology::{Pairs, Topology};
 use crate::error::{ApiError, ErrorCode};
 use crate::group::command::{Commit, MemberOf};
 use crate::group::ids::{Generation, InstanceId, MemberId};
+use crate::group::instances::Instances;
 use crate::group::record::{
     CurrentTasks, MemberState, StreamsEpoch, StreamsProfile, StreamsRecord, TargetEpoch,
 };
@@ -29,7 +30,7 @@ pub struct StreamsGroup {
     pub(super) target_epoch: TargetEpoch,
     pub(super) members: BTreeMap<MemberId, Member>,
     pub(super) targets: BTreeMap<MemberId, Tasks>,
-    instances: BTreeMap<InstanceId, MemberId>,
+    instances: Instances,
     /// Each topic that is read, and by which subtopology.
     readers: BTreeMap<TopicName, Arc<str>>,
     /// Who has each task, or has not said yet that it has given it up.
@@ -71,7 +72,7 @@ impl StreamsGroup {
         target_epoch: TargetEpoch { epoch: FIRST_EPOCH, at: TimestampMs(0) },
         members: BTreeMap::new(),
         targets: BTreeMap::new(),
-        instances: BTreeMap::new(),
+        instances: Instances::NONE,
         readers: BTreeMap::new(),
         holders: BTreeMap::new(),
     };
@@ -94,18 +95,13 @@ impl StreamsGroup {
     }
 
     fn replay_member(&mut self, id: &MemberId, profile: Option<Arc<StreamsProfile>>) {
-        let instance = self.members.get(id).and_then(|it| it.profile.instance.as_ref());
-        if let Some(instance) = instance.filter(|it| self.instances.get(*it) == Some(id)) {
-            self.instances.remove(instance);
-        }
+        let before = self.members.get(id).and_then(|it| it.profile.instance.as_ref());
+        self.instances.change(id, before, profile.as_ref().and_then(|it| it.instance.as_ref()));
         let Some(profile) = profile else {
             self.replay_current(id, None);
             self.members.remove(id);
             return;
         };
-        if let Some(instance) = &profile.instance {
-            self.instances.insert(instance.clone(), id.clone());
-        }
         self.members.entry(id.clone()).or_default().profile = profile;
     }
 
@@ -182,7 +178,7 @@ impl StreamsGroup {
 
     /// The member that is this instance now.
     pub(super) fn instance(&self, instance: &InstanceId) -> Option<Named<'_>> {
-        self.members.get_key_value(self.instances.get(instance)?)
+        self.members.get_key_value(self.instances.member(instance)?)
     }
 
     /// The member that a heartbeat comes from; an instance belongs to its latest member.
