@@ -10,7 +10,7 @@
 //!
 //! Version notes: 1 says which protocol each member speaks (KIP-1099).
 
-use std::collections::{BTreeSet, HashSet};
+use std::collections::BTreeSet;
 
 use gofka_core::authorizer::{Operation, ResourceType};
 use gofka_core::error::{ApiError, ErrorCode};
@@ -24,9 +24,9 @@ use kafka_protocol::messages::{
     ConsumerGroupDescribeRequest, ConsumerGroupDescribeResponse, GroupId,
 };
 
-use super::budget::{AnswerBudget, TOO_MUCH};
+use super::budget::AnswerBudget;
 use super::group_protocols::CONSUMER;
-use super::group_wire::{by_topic, group_id, text, unavailable, wire_topic};
+use super::group_wire::{by_topic, submit_describes, text, unavailable, wire_topic};
 use super::{Api, Outcome, RequestContext, States, operations};
 use crate::coordinator::PendingGroupReply;
 
@@ -37,17 +37,8 @@ pub const API: Api = Api::new::<ConsumerGroupDescribeRequest>(0, 1).sees(States:
 pub async fn handle(context: &RequestContext, request: ConsumerGroupDescribeRequest) -> Outcome {
     let view = context.broker.groups.view();
     let not_served = CONSUMER.not_served(context, &view);
-    let mut pending = Vec::with_capacity(request.group_ids.len());
-    let mut seen = HashSet::new();
-    let mut budget = AnswerBudget::default();
-    for id in request.group_ids.into_iter().filter(|id| seen.insert(id.clone())) {
-        budget.turn().await;
-        let submitted = match &not_served {
-            Some(refusal) => Err(refusal.clone()),
-            None => submit_within(&mut budget, context, &id),
-        };
-        pending.push((submitted, id));
-    }
+    let command = Command::DescribeConsumerGroup;
+    let pending = submit_describes(context, request.group_ids, not_served, command, all_fit).await;
     let context = context.clone();
     Outcome::later(async move {
         let mut groups = Vec::with_capacity(pending.len());
@@ -74,30 +65,9 @@ pub async fn handle(context: &RequestContext, request: ConsumerGroupDescribeRequ
     })
 }
 
-/// Asks for a group if the client may see it, and the answer has room for it.
-fn submit_within(
-    budget: &mut AnswerBudget,
-    context: &RequestContext,
-    id: &GroupId,
-) -> Result<PendingGroupReply, ApiError> {
-    context.check(Operation::Describe, ResourceType::Group, id)?;
-    if id.is_empty() {
-        return Err(ErrorCode::InvalidGroupId.into());
-    }
-    let too_much = || Err(ApiError::new(ErrorCode::InvalidRequest, TOO_MUCH));
-    if budget.is_spent() {
-        return too_much();
-    }
-    let command = Command::DescribeConsumerGroup(group_id(id));
-    let mut pending = context.broker.groups.submit(id, context.now, command);
-    match pending.decided() {
-        Some(GroupReply::DescribeConsumerGroup(Some(group)))
-            if !group.members.iter().all(|member| fits(budget, member)) =>
-        {
-            too_much()
-        }
-        _ => Ok(pending),
-    }
+fn all_fit(budget: &mut AnswerBudget, reply: &GroupReply) -> bool {
+    let GroupReply::DescribeConsumerGroup(Some(group)) = reply else { return true };
+    group.members.iter().all(|member| fits(budget, member))
 }
 
 fn fits(budget: &mut AnswerBudget, member: &DescribedConsumer) -> bool {

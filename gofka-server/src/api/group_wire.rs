@@ -4,18 +4,20 @@
 //! Called by the handlers of groups and offsets beside it. Texts and bytes are copied out of the
 //! request, which would otherwise keep its whole frame alive.
 
+use std::collections::HashSet;
 use std::sync::Arc;
 
 use gofka_core::authorizer::{Operation, ResourceType};
-use gofka_core::error::ErrorCode;
+use gofka_core::error::{ApiError, ErrorCode};
 use gofka_core::group::command::{ByTopic, OffsetToCommit};
-use gofka_core::group::{Assignment, GroupId, InstanceId, MemberId, Reply};
+use gofka_core::group::{Assignment, Command, GroupId, InstanceId, MemberId, Reply};
 use gofka_core::ids::{LeaderEpoch, Offset, PartitionIndex, TopicId, TopicName};
 use gofka_raft::MetadataImage;
 use kafka_protocol::messages;
 use kafka_protocol::protocol::StrBytes;
 
 use super::RequestContext;
+use super::budget::{AnswerBudget, TOO_MUCH};
 use crate::coordinator::PendingGroupReply;
 
 /// A text of an answer.
@@ -74,6 +76,37 @@ pub(super) fn unavailable(reply: &Reply) -> ErrorCode {
             ErrorCode::UnknownServerError
         }
     }
+}
+
+/// Asks for the description of each group once, as far as the client may see it, and as `fits`
+/// finds room for it in the answer. With `not_served`, that is what becomes of all.
+pub(super) async fn submit_describes(
+    context: &RequestContext,
+    ids: Vec<messages::GroupId>,
+    not_served: Option<ApiError>,
+    command: fn(GroupId) -> Command,
+    fits: impl Fn(&mut AnswerBudget, &Reply) -> bool,
+) -> Vec<(Result<PendingGroupReply, ApiError>, messages::GroupId)> {
+    let submit = |budget: &mut AnswerBudget, id: &messages::GroupId| {
+        not_served.clone().map_or(Ok(()), Err)?;
+        context.check(Operation::Describe, ResourceType::Group, id)?;
+        if id.is_empty() {
+            return Err(ErrorCode::InvalidGroupId.into());
+        }
+        let too_much = || Err(ApiError::new(ErrorCode::InvalidRequest, TOO_MUCH));
+        if budget.is_spent() {
+            return too_much();
+        }
+        let mut pending = context.broker.groups.submit(id, context.now, command(group_id(id)));
+        if pending.decided().is_none_or(|it| fits(budget, it)) { Ok(pending) } else { too_much() }
+    };
+    let (mut pending, mut seen) = (Vec::with_capacity(ids.len()), HashSet::new());
+    let mut budget = AnswerBudget::default();
+    for id in ids.into_iter().filter(|id| seen.insert(id.clone())) {
+        budget.turn().await;
+        pending.push((submit(&mut budget, &id), id));
+    }
+    pending
 }
 
 /// An offset that a request commits for a partition of this topic.

@@ -9,8 +9,6 @@
 //! Version notes: 1 the assignor's name (KIP-1357), and that no drawing of the topology is kept
 //! (KIP-1331).
 
-use std::collections::HashSet;
-
 use gofka_core::authorizer::{Operation, ResourceType};
 use gofka_core::error::{ApiError, ErrorCode};
 use gofka_core::group::streams::{
@@ -18,11 +16,10 @@ use gofka_core::group::streams::{
 };
 use gofka_core::group::{Command, InstanceId, Reply as GroupReply};
 use gofka_core::ids::TopicName;
-use kafka_protocol::messages::GroupId;
 
-use super::budget::{AnswerBudget, TOO_MUCH};
+use super::budget::AnswerBudget;
 use super::group_protocols::STREAMS;
-use super::group_wire::{group_id, text, unavailable, wire_topic};
+use super::group_wire::{submit_describes, text, unavailable, wire_topic};
 use super::messages::streams_group_describe::{
     Assignment, DescribedGroup, Member, StreamsGroupDescribeRequest, StreamsGroupDescribeResponse,
     Subtopology, Topology,
@@ -42,17 +39,8 @@ const NOT_STORED: i8 = 1;
 /// Reads in stage one, as much as the answer has room for.
 pub async fn handle(context: &RequestContext, request: StreamsGroupDescribeRequest) -> Outcome {
     let not_served = STREAMS.not_served(context, &context.broker.groups.view());
-    let mut pending = Vec::with_capacity(request.group_ids.len());
-    let mut seen = HashSet::new();
-    let mut budget = AnswerBudget::default();
-    for id in request.group_ids.into_iter().filter(|id| seen.insert(id.clone())) {
-        budget.turn().await;
-        let submitted = match &not_served {
-            Some(refusal) => Err(refusal.clone()),
-            None => submit_within(&mut budget, context, &id),
-        };
-        pending.push((submitted, id));
-    }
+    let command = Command::DescribeStreamsGroup;
+    let pending = submit_describes(context, request.group_ids, not_served, command, fits).await;
     let context = context.clone();
     let topology_description_status =
         if request.include_topology_description { NOT_STORED } else { 0 };
@@ -83,31 +71,10 @@ pub async fn handle(context: &RequestContext, request: StreamsGroupDescribeReque
     })
 }
 
-/// Asks for a group if the client may see it, and the answer has room for it.
-fn submit_within(
-    budget: &mut AnswerBudget,
-    context: &RequestContext,
-    id: &GroupId,
-) -> Result<PendingGroupReply, ApiError> {
-    context.check(Operation::Describe, ResourceType::Group, id)?;
-    if id.is_empty() {
-        return Err(ErrorCode::InvalidGroupId.into());
-    }
-    let too_much = || Err(ApiError::new(ErrorCode::InvalidRequest, TOO_MUCH));
-    if budget.is_spent() {
-        return too_much();
-    }
-    let command = Command::DescribeStreamsGroup(group_id(id));
-    let mut pending = context.broker.groups.submit(id, context.now, command);
-    match pending.decided() {
-        Some(GroupReply::DescribeStreamsGroup(Some(group))) if !fits(budget, group) => too_much(),
-        _ => Ok(pending),
-    }
-}
-
-fn fits(budget: &mut AnswerBudget, group: &DescribedStreamsGroup) -> bool {
+fn fits(budget: &mut AnswerBudget, reply: &GroupReply) -> bool {
     /// A task in the reply, until the answer is made of it.
     const TASK_BYTES: usize = 24;
+    let GroupReply::DescribeStreamsGroup(Some(group)) = reply else { return true };
     let size =
         |pairs: &Pairs| pairs.iter().map(|(key, it)| 64 + key.len() + it.len()).sum::<usize>();
     let subtopologies = || group.topology.subtopologies.iter();
