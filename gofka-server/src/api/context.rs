@@ -151,12 +151,6 @@ impl RequestContext {
         self.with_throttle_time(Reply::encode(self.api_key, self.api_version, response))
     }
 
-    /// As [`RequestContext::reply`], for a message of ours that can be large: it is not copied.
-    pub fn reply_large<R: Body>(&self, response: &R) -> Reply {
-        let (key, version) = (self.api_key, self.api_version);
-        self.with_throttle_time(Reply::encoded(key, version, response.encoded(version)))
-    }
-
     /// As [`RequestContext::reply`], for an answer with records: they are not copied.
     pub fn reply_with_records<R: Body>(&self, response: &R) -> Reply {
         self.with_throttle_time(Reply::parts(response.parts(self.api_version)))

@@ -56,9 +56,7 @@ pub async fn handle(
             }
             response.groups.push(group);
         }
-        context
-            .reply_large(&response)
-            .with_errors(response.groups.iter().map(|it| it.error_code.into()))
+        context.reply(&response).with_errors(response.groups.iter().map(|it| it.error_code.into()))
     })
 }
 

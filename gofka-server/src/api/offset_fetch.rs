@@ -194,7 +194,7 @@ fn answer_groups(
             codes.push(error);
             response.groups.push(ResponseGroup { group_id, topics, error_code: error.code() });
         }
-        context.reply_large(&response).with_errors(codes)
+        context.reply(&response).with_errors(codes)
     })
 }
 
@@ -214,7 +214,7 @@ fn answer_one(
         let topics = answered(naming, topics, &mut codes);
         let response =
             OffsetFetchResponse { topics, error_code: error.code(), ..Default::default() };
-        context.reply_large(&response).with_errors(codes)
+        context.reply(&response).with_errors(codes)
     })
 }
 

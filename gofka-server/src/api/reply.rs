@@ -53,8 +53,8 @@ pub(super) fn part_of(records: &Records) -> Part {
     }
 }
 
-/// Most answers fit into this, which the codec would reach by growing five times.
-const ENCODED_BYTES: usize = 256;
+/// Most answers to producers fit into this, which the codec would reach by growing five times.
+const PRODUCED_BYTES: usize = 256;
 
 /// One encoded answer, without size and header.
 pub struct Reply {
@@ -68,15 +68,11 @@ impl Reply {
     /// Encodes `response`. A failure to encode is a defect of the handler: it is logged, and the
     /// connection is closed, since the client could not tell what happened.
     pub fn encode<R: Encodable + HeaderVersion>(key: ApiKey, version: i16, response: &R) -> Self {
-        let mut buffer = BytesMut::with_capacity(ENCODED_BYTES);
-        let outcome = response.encode(&mut buffer, version);
-        Self::encoded(key, version, outcome.map(|()| buffer.freeze()))
-    }
-
-    /// As [`Reply::encode`], for what has been encoded already.
-    pub(super) fn encoded(key: ApiKey, version: i16, body: anyhow::Result<Bytes>) -> Self {
-        match body {
-            Ok(body) => Self::parts([body]),
+        // Without room, it takes over the buffer that a message of ours was written to.
+        let room = if key == ApiKey::Produce { PRODUCED_BYTES } else { 0 };
+        let mut buffer = BytesMut::with_capacity(room);
+        match response.encode(&mut buffer, version) {
+            Ok(()) => Self::parts([buffer.freeze()]),
             Err(error) => {
                 tracing::error!(api = ?key, version, %error, "an answer could not be encoded");
                 Self::close()
@@ -176,5 +172,21 @@ impl fmt::Debug for Reply {
             .field("bytes", &self.len())
             .field("close", &self.close)
             .finish_non_exhaustive()
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::api::messages::streams_group_describe::StreamsGroupDescribeResponse;
+
+    #[test]
+    fn a_message_of_ours_is_sent_from_the_buffer_that_it_was_written_to() {
+        let response = StreamsGroupDescribeResponse::default();
+        let (mut parts, _) = Reply::encode(ApiKey::StreamsGroupDescribe, 0, &response).into_parts();
+        let Some(Part::Bytes(body)) = parts.pop() else { panic!("it has a body") };
+        // A copy would have little more room than these few bytes need.
+        let body = body.try_into_mut().expect("nobody else has it");
+        assert!(body.len() < 8 && body.capacity() > 64, "{}", body.capacity());
     }
 }

@@ -67,7 +67,7 @@ pub async fn handle(context: &RequestContext, request: StreamsGroupDescribeReque
             });
         }
         let response = StreamsGroupDescribeResponse { throttle_time_ms: 0, groups };
-        context.reply_large(&response).with_errors(errors)
+        context.reply(&response).with_errors(errors)
     })
 }
 

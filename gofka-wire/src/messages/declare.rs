@@ -105,7 +105,8 @@ macro_rules! body {
 
             impl Encodable for $name {
                 fn encode<B: ByteBufMut>(&self, out: &mut B, version: i16) -> anyhow::Result<()> {
-                    out.put_slice(&self.encoded(version)?);
+                    // A buffer without room takes these bytes over, and copies nothing.
+                    out.put(self.encoded(version)?);
                     Ok(())
                 }
 
