@@ -262,3 +262,44 @@ fn refusal(context: &RequestContext, error: &ApiError) -> Reply {
     };
     context.reply(&response).with_error(error.code)
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::api::messages::streams_group_heartbeat::{
+        Endpoint, Subtopology, TaskOffset, Topology,
+    };
+
+    /// A heartbeat for each place that has such a name.
+    fn naming(name: &str) -> [StreamsGroupHeartbeatRequest; 5] {
+        let (subtopology_id, none) = (text(name), Some(Vec::new()));
+        let mut all = [0, 1, 1, 1, 1].map(|member_epoch| StreamsGroupHeartbeatRequest {
+            group_id: text("g").into(),
+            member_id: text("a"),
+            member_epoch,
+            rebalance_timeout_ms: 1,
+            active_tasks: none.clone(),
+            standby_tasks: none.clone(),
+            warmup_tasks: none.clone(),
+            ..Default::default()
+        });
+        let defined = Subtopology { subtopology_id: text(name), ..Default::default() };
+        let reported = vec![TaskOffset { subtopology_id: text(name), partition: 0, offset: 0 }];
+        all[0].topology = Some(Topology { epoch: 0, subtopologies: vec![defined] });
+        all[1].warmup_tasks = Some(vec![TaskIds { subtopology_id, partitions: vec![0] }]);
+        all[2].task_offsets = Some(reported.clone());
+        all[3].task_end_offsets = Some(reported);
+        all[4].user_endpoint = Some(Endpoint { host: text(name), port: 1 });
+        all
+    }
+
+    #[test]
+    fn ids_of_subtopologies_and_hosts_have_255_bytes_at_most() {
+        for request in naming(&"x".repeat(255)) {
+            assert_eq!(check_fields(&request), Ok(()));
+        }
+        for request in naming(&"é".repeat(128)) {
+            assert!(check_fields(&request).is_err_and(|why| why.contains("255 bytes")));
+        }
+    }
+}

@@ -319,6 +319,41 @@ fn what_no_record_or_answer_has_room_for_is_refused_and_leaves_nothing() {
 }
 
 #[test]
+fn an_older_topology_is_let_in_only_with_all_topics_of_the_groups() {
+    let mut app = App::new("in|||log", "in=2 log=2 other=2");
+    app.topology = Arc::new(Topology { epoch: 1, ..topology("in|||log") });
+    app.beat(&mut thread("a"));
+    let before = app.world.log.len();
+    for runs in ["in", "other|||log"] {
+        app.topology = Arc::new(topology(runs));
+        assert_eq!(app.try_beat(&mut thread("b")), Err(ErrorCode::InvalidRequest), "{runs}");
+    }
+    assert_eq!(app.world.log.len(), before);
+    app.topology = Arc::new(topology("in other|||log"));
+    assert_eq!(statuses(&app.beat(&mut thread("b"))), [Status::StaleTopology]);
+}
+
+#[test]
+fn a_log_that_ends_in_the_midst_of_a_removal_leaves_no_task_without_a_member() {
+    for written in 1..=4 {
+        let (mut app, mut one, mut two) = (App::new("in", "in=2"), thread("a"), thread("b"));
+        app.settle(&mut [&mut one, &mut two]);
+        let before = app.world.log.len();
+        app.leave(&two, -1);
+        let types: Vec<u8> = app.world.log[before..].iter().map(|(key, _)| key[1]).collect();
+        assert_eq!(types, [17, 22, 21, 19], "the epoch, its tasks, its target, the member");
+        app.world.log.truncate(before + written);
+        app.world.restart();
+        for _ in 0..2 {
+            app.beat(&mut one);
+            app.world.pass(SESSION_MS / 2);
+        }
+        app.settle(&mut [&mut one]);
+        assert_eq!(shown(&one.owned), "a0 a1", "{written}");
+    }
+}
+
+#[test]
 fn all_hear_of_a_shutdown_until_the_group_is_empty() {
     let (mut app, mut one, mut two) = (App::new("in", "in=2"), thread("a"), thread("b"));
     app.settle(&mut [&mut one, &mut two]);
