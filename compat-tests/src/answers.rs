@@ -17,6 +17,12 @@ use crate::compare::differences;
 use crate::known_differences::{KnownDifference, is_wording};
 use crate::{setup, wire};
 
+/// With it, Kafka keeps the descriptions of topologies, as Gofka does by itself.
+pub const KEEPS_DESCRIPTIONS: (&str, &str) = (
+    "group.streams.topology.description.plugin.class",
+    "org.apache.kafka.server.streams.InMemoryTopologyDescriptionPlugin",
+);
+
 /// What one case came to at one version.
 #[derive(Debug, Deserialize)]
 pub struct Line {

@@ -5,7 +5,7 @@
 
 use std::thread;
 
-use compat_tests::answers::{self, ask, complaints, part, unasked};
+use compat_tests::answers::{self, KEEPS_DESCRIPTIONS, ask, complaints, part, unasked};
 use compat_tests::broker::{Broker, Kind};
 use compat_tests::known_differences::KNOWN_DIFFERENCES;
 use compat_tests::secured::STANDARD_AUTHORIZER;
@@ -13,10 +13,11 @@ use compat_tests::setup::Tool;
 
 /// Old timestamps make the records the same in every run; nothing may expire by them.
 /// What a member is told may not depend on how soon it asks.
-const SETTINGS: [(&str, &str); 7] = [
+const SETTINGS: [(&str, &str); 8] = [
     ("log.retention.ms", "-1"),
     ("group.streams.assignment.interval.ms", "0"),
     ("group.streams.initial.rebalance.delay.ms", "0"),
+    KEEPS_DESCRIPTIONS,
     ("offsets.topic.num.partitions", "4"),
     ("group.consumer.assignment.interval.ms", "0"),
     ("group.share.assignment.interval.ms", "0"),

@@ -9,14 +9,14 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::process::Command;
 use std::thread;
 
-use compat_tests::answers::{self, Complaint, complaints, part, unasked};
+use compat_tests::answers::{self, Complaint, KEEPS_DESCRIPTIONS, complaints, part, unasked};
 use compat_tests::broker::{Broker, Kind, NodeAddress};
 use compat_tests::known_differences::KNOWN_RIGHTS;
 use compat_tests::ports;
 use compat_tests::process::passes;
 use compat_tests::setup::{self, Tool};
 
-const SETTINGS: [(&str, &str); 11] = [
+const SETTINGS: [(&str, &str); 12] = [
     ("authorizer.class.name", "org.apache.kafka.metadata.authorizer.StandardAuthorizer"),
     // Who has not logged in is ANONYMOUS: what prepares the cases, and Kafka's own broker to its
     // controller.
@@ -30,6 +30,7 @@ const SETTINGS: [(&str, &str); 11] = [
     ("log.retention.ms", "-1"),
     ("group.streams.assignment.interval.ms", "0"),
     ("group.streams.initial.rebalance.delay.ms", "0"),
+    KEEPS_DESCRIPTIONS,
     ("group.consumer.assignment.interval.ms", "0"),
     ("offsets.topic.num.partitions", "4"),
     ("transaction.state.log.num.partitions", "4"),

@@ -9,7 +9,7 @@ use bytes::Bytes;
 use super::cluster::ClusterView;
 use super::ids::{Assignment, Generation, GroupId, InstanceId, MemberId};
 use super::share::ShareCommand;
-use super::streams::StreamsHeartbeat;
+use super::streams::{StreamsHeartbeat, TopologyDescription};
 use crate::ids::{
     LeaderEpoch, Offset, PartitionIndex, ProducerIdAndEpoch, TopicId, TopicName, Uuid,
 };
@@ -41,6 +41,8 @@ pub enum Command {
     StreamsHeartbeat(Box<StreamsHeartbeat>),
     /// StreamsGroupDescribe, of one group.
     DescribeStreamsGroup(GroupId),
+    /// StreamsGroupTopologyDescriptionUpdate.
+    StoreDescription(TopologyDescription),
     /// OffsetCommit, and TxnOffsetCommit.
     Commit(Commit),
     /// OffsetFetch, of one group.
@@ -67,7 +69,13 @@ pub enum Command {
 impl Command {
     /// Whether it asks for nothing but a change that is kept, in vain while nothing is committed.
     pub fn only_writes(&self) -> bool {
-        matches!(self, Self::Commit(_) | Self::DeleteOffsets { .. } | Self::DeleteGroup(_))
+        matches!(
+            self,
+            Self::Commit(_)
+                | Self::DeleteOffsets { .. }
+                | Self::DeleteGroup(_)
+                | Self::StoreDescription(_)
+        )
     }
 }
 

@@ -41,6 +41,8 @@ pub enum Reply {
     StreamsHeartbeat(Result<StreamsHeartbeatReply, ApiError>),
     /// To the description of a streams group; `None` where there is no such group.
     DescribeStreamsGroup(Option<DescribedStreamsGroup>),
+    /// To the description of a topology.
+    StoreDescription(Result<(), ApiError>),
     /// To a commit: the outcome of each partition.
     Commit(Result<ByTopic<ErrorCode>, ErrorCode>),
     /// To a fetch of offsets.

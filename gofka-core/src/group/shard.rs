@@ -144,6 +144,7 @@ impl StateMachine for Shard {
                 self.streams_heartbeat(now, heartbeat, to, &mut step);
             }
             Command::DescribeStreamsGroup(id) => self.describe_streams_group(&id, to, &mut step),
+            Command::StoreDescription(sent) => self.store_description(now, sent, to, &mut step),
             Command::Commit(commit) => self.commit(now, commit, to, &mut step),
             Command::Fetch(fetch) => self.fetch(&fetch, to, &mut step),
             Command::DeleteOffsets { group, topics } => {

@@ -6,8 +6,8 @@
 //!
 //! Rights: Describe on each group, and on all topics of its topology; others are refused alone.
 //!
-//! Version notes: 1 the assignor's name (KIP-1357), and that no drawing of the topology is kept
-//! (KIP-1331).
+//! Version notes: 1 the assignor's name (KIP-1357), and the description of the topology that a
+//! member has sent (KIP-1331).
 
 use gofka_core::authorizer::{Operation, ResourceType};
 use gofka_core::error::{ApiError, ErrorCode};
@@ -24,8 +24,9 @@ use super::messages::streams_group_describe::{
     Assignment, DescribedGroup, Member, StreamsGroupDescribeRequest, StreamsGroupDescribeResponse,
     Subtopology, Topology,
 };
+use super::messages::streams_group_topology_description_update::TopologyDescription;
 use super::streams_wire::{
-    wire_endpoint, wire_internal_topics, wire_offsets, wire_pairs, wire_tasks,
+    wire_description, wire_endpoint, wire_internal_topics, wire_offsets, wire_pairs, wire_tasks,
 };
 use super::{Api, Outcome, RequestContext, States, operations};
 use crate::coordinator::PendingGroupReply;
@@ -33,17 +34,28 @@ use crate::coordinator::PendingGroupReply;
 /// The row of the table.
 pub const API: Api = Api::new::<StreamsGroupDescribeRequest>(0, 1).sees(States::GENERATIONS);
 
-/// Said of a drawing of the topology, to whoever asks for it.
+/// What is said of the description of a topology.
+const NOT_REQUESTED: i8 = 0;
 const NOT_STORED: i8 = 1;
+const UNREADABLE: i8 = 2;
+const AVAILABLE: i8 = 3;
+
+/// So few bytes of a stored description can become as much as a structure when it is decoded.
+const STRUCTURE_BYTES_MIN: usize = 6;
 
 /// Reads in stage one, as much as the answer has room for.
 pub async fn handle(context: &RequestContext, request: StreamsGroupDescribeRequest) -> Outcome {
     let not_served = STREAMS.not_served(context, &context.broker.groups.view());
-    let command = Command::DescribeStreamsGroup;
+    let (command, with_description) =
+        (Command::DescribeStreamsGroup, request.include_topology_description);
+    let fits = |budget: &mut AnswerBudget, reply: &GroupReply| {
+        let GroupReply::DescribeStreamsGroup(Some(group)) = reply else { return true };
+        let stored = group.description.as_ref().filter(|_| with_description);
+        fits(budget, group)
+            && stored.is_none_or(|it| budget.take(it.len() / STRUCTURE_BYTES_MIN, it.len()))
+    };
     let pending = submit_describes(context, request.group_ids, not_served, command, fits).await;
     let context = context.clone();
-    let topology_description_status =
-        if request.include_topology_description { NOT_STORED } else { 0 };
     Outcome::later(async move {
         let mut groups = Vec::with_capacity(pending.len());
         let mut errors = Vec::new();
@@ -51,7 +63,10 @@ pub async fn handle(context: &RequestContext, request: StreamsGroupDescribeReque
             groups.push(match described(&context, pending, &group_id).await {
                 Ok(described) => {
                     let asked = request.include_authorized_operations;
+                    let (topology_description_status, topology_description) =
+                        description(&described, with_description);
                     DescribedGroup {
+                        topology_description,
                         authorized_operations: operations::of_group(&context, &group_id, asked),
                         topology_description_status,
                         group_id,
@@ -71,10 +86,9 @@ pub async fn handle(context: &RequestContext, request: StreamsGroupDescribeReque
     })
 }
 
-fn fits(budget: &mut AnswerBudget, reply: &GroupReply) -> bool {
+fn fits(budget: &mut AnswerBudget, group: &DescribedStreamsGroup) -> bool {
     /// A task in the reply, until the answer is made of it.
     const TASK_BYTES: usize = 24;
-    let GroupReply::DescribeStreamsGroup(Some(group)) = reply else { return true };
     let size =
         |pairs: &Pairs| pairs.iter().map(|(key, it)| 64 + key.len() + it.len()).sum::<usize>();
     let subtopologies = || group.topology.subtopologies.iter();
@@ -122,6 +136,16 @@ async fn described(
     }
     let text = "The group uses topics that the client may not describe.";
     Err(ApiError::new(ErrorCode::TopicAuthorizationFailed, text))
+}
+
+fn description(group: &DescribedStreamsGroup, is_asked: bool) -> (i8, Option<TopologyDescription>) {
+    match &group.description {
+        _ if !is_asked => (NOT_REQUESTED, None),
+        None => (NOT_STORED, None),
+        Some(stored) => {
+            wire_description(stored).map_or((UNREADABLE, None), |it| (AVAILABLE, Some(it)))
+        }
+    }
 }
 
 fn group(group: &DescribedStreamsGroup) -> DescribedGroup {

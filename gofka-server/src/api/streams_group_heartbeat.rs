@@ -8,7 +8,8 @@
 //! Rights: Read on the group, and Describe on all topics of the topology. Internal topics are made
 //! only for a member with Create on the cluster or on all of them, and within its quota.
 //!
-//! Version notes: 1 the lag that a copy may have, and the status for missing tags.
+//! Version notes: 1 the lag that a copy may have, the status for missing tags, and the question for
+//! a description of the topology (KIP-1331).
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -32,6 +33,7 @@ use super::messages::streams_group_heartbeat::{
     EndpointToPartitions, Status, StreamsGroupHeartbeatRequest, StreamsGroupHeartbeatResponse,
     TaskIds, TopicPartition,
 };
+use super::streams_wire::sentence;
 use super::{Api, Outcome, Reply, RequestContext, change_lines, mutations, streams_wire};
 use crate::cluster::topics;
 use crate::coordinator::PendingGroupReply;
@@ -40,6 +42,7 @@ use crate::coordinator::PendingGroupReply;
 pub const API: Api = Api::new::<StreamsGroupHeartbeatRequest>(0, 1);
 
 const TAGS_STATUS_SINCE: i16 = 1;
+const DESCRIPTIONS_SINCE: i16 = 1;
 
 /// How long an answer waits for internal topics,
 const CREATION_LIMIT: Duration = Duration::from_secs(2);
@@ -108,6 +111,7 @@ fn submit(
         offsets: request.task_offsets.as_deref().map(streams_wire::offsets),
         end_offsets: request.task_end_offsets.as_deref().map(streams_wire::offsets),
         shuts_down: request.shutdown_application,
+        can_describe: context.api_version >= DESCRIPTIONS_SINCE,
         endpoints_epoch: request.endpoint_information_epoch,
         client_id: context.client_id.clone().unwrap_or_default(),
         client_host: client_host(context),
@@ -230,6 +234,7 @@ fn response(
         active_tasks,
         standby_tasks,
         warmup_tasks,
+        topology_description_required: reply.wants_description,
         endpoint_information_epoch: reply.endpoints_epoch,
         partitions_by_user_endpoint: endpoints,
         ..StreamsGroupHeartbeatResponse::default()
@@ -246,12 +251,6 @@ fn endpoint(of: &EndpointPartitions) -> EndpointToPartitions {
         active_partitions: of.active.iter().map(topic).collect(),
         standby_partitions: of.standby.iter().map(topic).collect(),
     }
-}
-
-/// A sentence that may quote the client, cut to what a message has room for.
-fn sentence(whole: &str) -> StrBytes {
-    const CHARACTERS_MAX: usize = 2000;
-    StrBytes::from_string(whole.chars().take(CHARACTERS_MAX).collect())
 }
 
 fn refusal(context: &RequestContext, error: &ApiError) -> Reply {

@@ -1,20 +1,29 @@
-//! Topologies and tasks between their messages and the coordinator's types.
+//! Topologies, their descriptions and tasks between their messages and the coordinator's types.
 //!
 //! Called by the handlers of streams groups.
 
 use std::sync::Arc;
 
+use bytes::Bytes;
 use gofka_core::group::streams::{
     self, Copartitioned, InternalTopic, Pairs, Role, Subtopology, TaskId, TaskOffsets, Tasks,
     by_subtopology,
 };
 use gofka_core::ids::TopicName;
 use kafka_protocol::messages;
+use kafka_protocol::protocol::{Decodable, StrBytes};
 
 use super::group_wire::{shared, text, wire_topic};
+use super::messages::Body;
 use super::messages::streams_group_heartbeat::{
     Endpoint, KeyValue, TaskIds, TaskOffset, TopicInfo, Topology,
 };
+use super::messages::streams_group_topology_description_update::{
+    DescriptionUpdateRequest, TopologyDescription,
+};
+
+/// A description is stored as a request of this version, whose other fields are blank.
+const STORED_VERSION: i16 = 0;
 
 /// Of subtopologies with one id, the last.
 pub(super) fn topology(topology: &Topology) -> streams::Topology {
@@ -102,4 +111,23 @@ pub(super) fn wire_offsets(offsets: &TaskOffsets) -> Vec<TaskOffset> {
 
 pub(super) fn wire_endpoint((host, port): &(Arc<str>, u16)) -> Endpoint {
     Endpoint { host: text(host), port: *port }
+}
+
+/// A description as the coordinator keeps it; `None` where a text is longer than any may be.
+pub(super) fn description(topology_description: TopologyDescription) -> Option<Bytes> {
+    let stored = DescriptionUpdateRequest { topology_description, ..Default::default() };
+    // The buffer may have twice the room.
+    stored.encoded(STORED_VERSION).ok().map(|it| Bytes::copy_from_slice(&it))
+}
+
+/// `None` where that is no description.
+pub(super) fn wire_description(stored: &Bytes) -> Option<TopologyDescription> {
+    let read = DescriptionUpdateRequest::decode(&mut stored.clone(), STORED_VERSION);
+    read.ok().map(|it| it.topology_description)
+}
+
+/// A sentence that may quote the client, cut to what a message has room for.
+pub(super) fn sentence(whole: &str) -> StrBytes {
+    const CHARACTERS_MAX: usize = 2000;
+    StrBytes::from_string(whole.chars().take(CHARACTERS_MAX).collect())
 }

@@ -18,7 +18,7 @@ var streamsGroupCases = []testCase{
 	{kmsg.StreamsGroupHeartbeat, "streams-groups/standby", streamsStandby, nil},
 	{kmsg.StreamsGroupHeartbeat, "streams-groups/types", streamsTypes, atTop()},
 	{kmsg.StreamsGroupDescribe, "streams-groups/describe", streamsDescribe, nil},
-	{kmsg.StreamsGroupTopologyDescriptionUpdate, "streams-groups/drawing", streamsDrawing, nil},
+	{kmsg.StreamsGroupTopologyDescriptionUpdate, "streams-groups/description", streamsDescription, nil},
 	{kmsg.OffsetCommit, "streams-groups/commit", streamsCommit, since(8)},
 }
 
@@ -26,13 +26,16 @@ var streamsRights = []testCase{
 	{kmsg.StreamsGroupHeartbeat, "rights/streams-heartbeat", mayStream, nil},
 	{kmsg.StreamsGroupHeartbeat, "rights/streams-topics", mayHaveTopicsMade, atTop()},
 	{kmsg.StreamsGroupDescribe, "rights/streams-describe", mayDescribeStreams, nil},
-	{kmsg.StreamsGroupTopologyDescriptionUpdate, "rights/streams-drawing", streamsDrawing, nil},
+	{kmsg.StreamsGroupTopologyDescriptionUpdate, "rights/streams-description", maySendDescriptions, nil},
 }
 
 type (
 	streamsRequest = kmsg.StreamsGroupHeartbeatRequest
 	subtopology    = kmsg.StreamsGroupHeartbeatRequestTopologySubtopology
 	copartitioned  = kmsg.StreamsGroupHeartbeatRequestTopologySubtopologyCopartitionGroup
+
+	descriptionRequest = kmsg.StreamsGroupTopologyDescriptionUpdateRequest
+	node               = kmsg.TopologyDescriptionNode
 )
 
 // thread is a member of a streams group, and a process of its own.
@@ -301,11 +304,65 @@ func streamsDescribe(r *run) {
 	r.ask("gone", describeStreams(r.name))
 }
 
-func streamsDrawing(r *run) {
+func sendDescription(group, member string, nodes ...node) *descriptionRequest {
+	req := kmsg.NewPtrStreamsGroupTopologyDescriptionUpdateRequest()
+	req.Group, req.MemberID, req.TopologyEpoch = group, member, 1
+	req.TopologyDescription.Subtopologies = []kmsg.TopologyDescriptionSubtopology{{SubtopologyID: "0", Nodes: nodes}}
+	return req
+}
+
+func streamsDescription(r *run) {
+	part := reading("0", r.knownTopic("", 1))
+	a := newThread(r.name, "a", part)
+	show := func(label string) {
+		req := describeStreams(r.name)
+		req.IncludeTopologyDescription = true
+		r.also(label, req)
+	}
+	// It has what nodes of all types have, and twice.
+	of := func(kind int8) node {
+		twice := []string{"y", "x", "y"}
+		return node{
+			Name: fmt.Sprint(kind), NodeType: kind, SourceTopics: twice, SinkTopic: pointer("z"), Stores: twice, Successors: twice,
+		}
+	}
+	r.ask("no such group", sendDescription(r.name, "a"))
+	r.ask("a classic group", sendDescription(r.stable(".classic").group, "a"))
+	a.follow(r.also("a is asked", a.full()))
+	r.also("a is not asked again", a.full())
+	for label, spoil := range map[string]func(*descriptionRequest){
+		"no group id":    func(req *descriptionRequest) { req.Group = " " },
+		"no member id":   func(req *descriptionRequest) { req.MemberID = "" },
+		"no such member": func(req *descriptionRequest) { req.MemberID = "b" },
+		"another epoch":  func(req *descriptionRequest) { req.TopologyEpoch = 2 },
+		"no such type":   func(req *descriptionRequest) { req.TopologyDescription.Subtopologies[0].Nodes[0] = of(4) },
+		"a store without a source": func(req *descriptionRequest) {
+			req.TopologyDescription.GlobalStores = []kmsg.TopologyDescriptionGlobalStore{{Source: of(3), Processor: of(2)}}
+		},
+	} {
+		req := sendDescription(r.name, "a", of(1))
+		spoil(req)
+		r.ask(label, req)
+	}
+	show("none is kept")
+	req := sendDescription(r.name, "a", of(1), of(2), of(3), node{Name: "anywhere", NodeType: 3})
+	req.TopologyDescription.GlobalStores = []kmsg.TopologyDescriptionGlobalStore{{Source: of(1), Processor: of(2)}}
+	r.ask("a sends it", req)
+	show("it is kept")
+	r.also("it is not asked for", describeStreams(r.name))
+	r.ask("a sends another", sendDescription(r.name, "a", of(2)))
+	r.use(a.in(-1).bare())
+	show("an empty group has the last")
+	remove := kmsg.NewPtrDeleteGroupsRequest()
+	remove.Groups = []string{r.name}
+	r.use(remove)
+	r.also("a new group asks", newThread(r.name, "a", part).full())
+	show("a new group has none")
+}
+
+func maySendDescriptions(r *run) {
 	for _, group := range named {
-		req := kmsg.NewPtrStreamsGroupTopologyDescriptionUpdateRequest()
-		req.Group, req.MemberID = group, "a"
-		r.ask("group "+group, req)
+		r.ask("group "+group, sendDescription(group, "a"))
 	}
 }
 

@@ -98,7 +98,11 @@ impl ConsumerGroup {
 
     fn replay_member(&mut self, id: &MemberId, subscription: Option<Arc<Subscription>>) {
         let before = self.members.get(id).and_then(|it| it.subscription.instance.as_ref());
-        self.instances.change(id, before, subscription.as_ref().and_then(|it| it.instance.as_ref()));
+        self.instances.change(
+            id,
+            before,
+            subscription.as_ref().and_then(|it| it.instance.as_ref()),
+        );
         let Some(subscription) = subscription else {
             self.replay_current(id, None);
             self.members.remove(id);

@@ -17,7 +17,9 @@ pub use consumer::{
 };
 pub use group_metadata::{GroupMetadata, MemberMetadata};
 pub use offset_commit::CommittedOffset;
-pub use streams::{CurrentTasks, HeldTasks, StreamsEpoch, StreamsProfile, StreamsRecord};
+pub use streams::{
+    CurrentTasks, HeldTasks, StoredTopology, StreamsEpoch, StreamsProfile, StreamsRecord,
+};
 
 use super::ids::GroupId;
 use super::share::{SHARE_TYPES, ShareGroupRecord};

@@ -29,13 +29,16 @@ pub(super) const TYPES: [i16; 6] =
 
 const VERSION: i16 = 0;
 
+/// A tagged field of ours in a topology's value. Kafka passes over it.
+const TAG_DESCRIPTION: u32 = 7_001;
+
 /// One part of a streams group; `None` removes it.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum StreamsRecord {
     /// The group's epoch. Its removal is that of the group.
     Epoch(Option<StreamsEpoch>),
     /// What its members run.
-    Topology(Option<Arc<Topology>>),
+    Topology(Option<StoredTopology>),
     /// What a member says of itself. Its removal is that of the member.
     Member(MemberId, Option<Arc<StreamsProfile>>),
     /// The epoch that the members' targets were made for.
@@ -57,6 +60,15 @@ pub struct StreamsEpoch {
     pub validated: Option<i32>,
     /// The settings that the assignor goes by.
     pub settings: Pairs,
+}
+
+/// What the members of a group run.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct StoredTopology {
+    /// Its topics, which tasks are made of.
+    pub topology: Arc<Topology>,
+    /// Its processors (KIP-1331), in a form that only handlers read.
+    pub description: Option<Bytes>,
 }
 
 /// What a member says of itself.
@@ -178,7 +190,7 @@ impl StreamsRecord {
             TYPE_CURRENT => {
                 Self::Current(key.string()?.into(), value.map(CurrentTasks::read).transpose()?)
             }
-            _ => Self::Topology(value.map(read_topology).transpose()?.map(Arc::new)),
+            _ => Self::Topology(value.map(read_topology).transpose()?),
         })
     }
 }
@@ -322,7 +334,8 @@ fn read_tasks(value: &mut Reader<'_>, since: Generation) -> Result<HeldTasks, Re
     Ok(held)
 }
 
-fn write_topology(value: &mut Writer, topology: &Topology) {
+fn write_topology(value: &mut Writer, stored: &StoredTopology) {
+    let StoredTopology { topology, description } = stored;
     value.i32(topology.epoch);
     value.compact_length(topology.subtopologies.len());
     for (id, subtopology) in &topology.subtopologies {
@@ -345,10 +358,13 @@ fn write_topology(value: &mut Writer, topology: &Topology) {
         }
         end(value, None);
     }
-    end(value, None);
+    value.unsigned_varint(u32::from(description.is_some()));
+    if let Some(description) = description {
+        value.tagged(TAG_DESCRIPTION, description);
+    }
 }
 
-fn read_topology(value: &mut Reader<'_>) -> Result<Topology, RecordError> {
+fn read_topology(value: &mut Reader<'_>) -> Result<StoredTopology, RecordError> {
     let names = |value: &mut Reader<'_>| value.list(|it| it.string().map(TopicName::new));
     let epoch = value.i32()?;
     let subtopologies = value.list(|value| {
@@ -367,7 +383,14 @@ fn read_topology(value: &mut Reader<'_>) -> Result<Topology, RecordError> {
         };
         ended(value, (id, subtopology))
     })?;
-    Ok(Topology { epoch, subtopologies })
+    let mut description = None;
+    value.tagged_fields(|tag, bytes| {
+        if tag == TAG_DESCRIPTION {
+            description = Some(Bytes::copy_from_slice(bytes));
+        }
+        Ok(())
+    })?;
+    Ok(StoredTopology { topology: Arc::new(Topology { epoch, subtopologies }), description })
 }
 
 fn write_names(value: &mut Writer, topics: &[TopicName]) {

@@ -16,6 +16,7 @@ use crate::coordinator::ReplyTo;
 use crate::group::consumer::sooner;
 use crate::group::ids::{Generation, MemberId};
 use crate::group::record::{CurrentTasks, HeldTasks, MemberState, StreamsProfile, StreamsRecord};
+use crate::group::reply::Reply;
 use crate::ids::TopicName;
 
 /// A heartbeat whose member is in the group.
@@ -25,13 +26,14 @@ pub(super) struct Admitted {
     pub(super) member: MemberId,
     pub(super) owned: Option<Tasks>,
     pub(super) endpoints_epoch: i32,
+    pub(super) can_describe: bool,
     /// It is told its tasks in any case.
     pub(super) is_full: bool,
 }
 
 impl Decider<'_> {
     pub(super) fn answer_admitted(&mut self, admitted: &Admitted) {
-        let Admitted { to, member: id, owned, endpoints_epoch, is_full } = admitted;
+        let Admitted { to, member: id, owned, endpoints_epoch, can_describe, is_full } = admitted;
         let (group, member) = (self.group, &self.group.members[id]);
         let topology = group.topology.clone().unwrap_or_default();
         let layout = self.layout(&topology);
@@ -63,12 +65,13 @@ impl Decider<'_> {
             recovery_lag: self.setting("group.streams.acceptable.recovery.lag").trim().parse().ok(),
             statuses: self.statuses(&member.profile, &topology, &layout),
             tasks: is_told.then(|| current.assigned.keys().cloned().collect()),
+            wants_description: *can_describe && self.asks_for_description(&member.profile),
             endpoints_epoch: self.live.endpoints_epoch,
             endpoints: (*endpoints_epoch != self.live.endpoints_epoch)
                 .then(|| self.endpoints((id, current), &topology, &layout)),
             missing: layout.missing.clone(),
         };
-        self.answer(*to, reply);
+        self.answer(*to, Reply::StreamsHeartbeat(Ok(reply)));
     }
 
     /// As far as the member can go, by what it says that it has.

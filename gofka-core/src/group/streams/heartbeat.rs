@@ -19,7 +19,9 @@ use crate::error::{ApiError, ErrorCode};
 use crate::group::any_group::AnyGroup;
 use crate::group::command::MemberOf;
 use crate::group::ids::{Generation, InstanceId, MemberId};
-use crate::group::record::{CurrentTasks, StreamsEpoch, StreamsProfile, StreamsRecord};
+use crate::group::record::{
+    CurrentTasks, StoredTopology, StreamsEpoch, StreamsProfile, StreamsRecord,
+};
 use crate::group::reply::{RebalanceReason, Reply};
 use crate::group::shard::{Shard, TEXT_BYTES_MAX};
 use crate::group::{Answer, Step};
@@ -83,6 +85,10 @@ fn has_long_text(heartbeat: &StreamsHeartbeat) -> bool {
     texts.iter().any(|text| text.len() > TEXT_BYTES_MAX)
 }
 
+fn undescribed(topology: &Arc<Topology>) -> StreamsRecord {
+    StreamsRecord::Topology(Some(StoredTopology { topology: topology.clone(), description: None }))
+}
+
 fn covers(topology: &Topology, other: &Topology) -> bool {
     let topics: BTreeSet<_> = topology.topics().collect();
     other.topics().all(|topic| topics.contains(topic))
@@ -114,7 +120,7 @@ impl<'a> Decider<'a> {
             None => {}
         }
         if self.group.topology.is_none() {
-            self.record(StreamsRecord::Topology(Some(topology.clone())));
+            self.record(undescribed(&topology));
         }
         if self.group.is_empty() {
             let delay = self.duration("group.streams.initial.rebalance.delay.ms");
@@ -129,12 +135,13 @@ impl<'a> Decider<'a> {
         let before = before.filter(|_| !was_another);
         self.update_epoch((&id, before, &profile), &topology, &layout);
         self.note_reports(&mut heartbeat, &layout);
-        let StreamsHeartbeat { member, owned, endpoints_epoch, .. } = heartbeat;
+        let StreamsHeartbeat { member, owned, endpoints_epoch, can_describe, .. } = heartbeat;
         // One that is behind has missed an answer.
         let is_full = member.generation == Generation::JOIN
             || former.is_some_and(|(_, it)| it.current.epoch != member.generation);
         self.then(FollowUp::Assign);
-        self.then(FollowUp::Answer(Admitted { to, member: id, owned, endpoints_epoch, is_full }));
+        let admitted = Admitted { to, member: id, owned, endpoints_epoch, can_describe, is_full };
+        self.then(FollowUp::Answer(admitted));
         Ok(())
     }
 
@@ -174,7 +181,7 @@ impl<'a> Decider<'a> {
             }
             (Some(known), _) => Ok(known.clone()),
             (None, Some(brought)) => {
-                self.check_size(&StreamsRecord::Topology(Some(brought.clone())), "The topology")?;
+                self.check_size(&undescribed(brought), "The topology")?;
                 Ok(brought.clone())
             }
             (None, None) => invalid("A join needs Topology"),
@@ -182,8 +189,7 @@ impl<'a> Decider<'a> {
     }
 
     fn check_size(&self, record: &StreamsRecord, what: &str) -> Result<(), ApiError> {
-        let (key, value) = record.encode(self.id);
-        if key.len() + value.map_or(0, |value| value.len()) <= self.settings.record_bytes_max {
+        if self.fits(record) {
             return Ok(());
         }
         invalid(format!("{what} is larger than max.message.bytes of __consumer_offsets"))
@@ -258,7 +264,8 @@ impl<'a> Decider<'a> {
         } else {
             self.remove_member(id, RebalanceReason::MemberLeft);
         }
-        self.answer(to, StreamsHeartbeatReply { epoch: claim.generation, ..Default::default() });
+        let reply = StreamsHeartbeatReply { epoch: claim.generation, ..Default::default() };
+        self.answer(to, Reply::StreamsHeartbeat(Ok(reply)));
         Ok(())
     }
 }

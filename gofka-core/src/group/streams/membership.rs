@@ -71,7 +71,8 @@ impl Decider<'_> {
         if self.group.is_empty() && self.group.needs_assignment() {
             let since = TargetEpoch { epoch: self.group.epoch(), at: self.now.wall };
             self.record(StreamsRecord::TargetEpoch(Some(since)));
-            *self.live = Live { endpoints_epoch: self.live.endpoints_epoch, ..Live::default() };
+            let Live { endpoints_epoch, asked, .. } = *self.live;
+            *self.live = Live { endpoints_epoch, asked, ..Live::default() };
         }
     }
 

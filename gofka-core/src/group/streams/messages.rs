@@ -4,6 +4,8 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
+use bytes::Bytes;
+
 use super::tasks::{TaskId, Tasks};
 use super::topology::{InternalTopic, Pairs, Topology};
 use crate::group::cluster::ClusterView;
@@ -40,6 +42,8 @@ pub struct StreamsHeartbeat {
     pub end_offsets: Option<TaskOffsets>,
     /// It wants all members to end.
     pub shuts_down: bool,
+    /// Its request is of a version in which it can be asked for a description.
+    pub can_describe: bool,
     /// Which list of endpoints it has.
     pub endpoints_epoch: i32,
     /// Its client's id.
@@ -48,6 +52,17 @@ pub struct StreamsHeartbeat {
     pub client_host: Arc<str>,
     /// The cluster as the handler saw it.
     pub cluster: Arc<dyn ClusterView>,
+}
+
+/// StreamsGroupTopologyDescriptionUpdate.
+#[derive(Clone, Debug)]
+pub struct TopologyDescription {
+    /// Who it is from; the epoch is not looked at.
+    pub member: MemberOf,
+    /// The epoch of the topology that it is about.
+    pub topology_epoch: i32,
+    /// What is kept.
+    pub description: Bytes,
 }
 
 /// What a member is told beside its tasks, with Kafka's codes.
@@ -85,6 +100,8 @@ pub struct StreamsHeartbeatReply {
     pub statuses: Vec<(Status, String)>,
     /// What it may run, where that is news.
     pub tasks: Option<Tasks>,
+    /// It is to send a description of the topology.
+    pub wants_description: bool,
     /// Which list of endpoints is the latest.
     pub endpoints_epoch: i32,
     /// That list, where it has another.
@@ -115,6 +132,8 @@ pub struct DescribedStreamsGroup {
     pub target_epoch: Generation,
     /// What it runs; once it can, with the partitions of its internal topics.
     pub topology: Arc<Topology>,
+    /// The description of that, if a member has sent one.
+    pub description: Option<Bytes>,
     /// Its members.
     pub members: Vec<DescribedStreamsMember>,
 }

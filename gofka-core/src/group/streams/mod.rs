@@ -10,6 +10,7 @@
 
 mod answer;
 mod assignor;
+mod description;
 mod heartbeat;
 mod layout;
 mod membership;
@@ -25,7 +26,7 @@ use std::time::Duration;
 
 pub use messages::{
     DescribedStreamsGroup, DescribedStreamsMember, EndpointPartitions, Status, StreamsHeartbeat,
-    StreamsHeartbeatReply, TaskOffsets,
+    StreamsHeartbeatReply, TaskOffsets, TopologyDescription,
 };
 pub use state::StreamsGroup;
 pub use tasks::{Role, TaskId, Tasks, by_subtopology};
@@ -68,6 +69,8 @@ struct Live {
     shut_down_by: Option<MemberId>,
     /// Rises, with a record each time, when the partitions of an endpoint change.
     endpoints_epoch: i32,
+    /// When a member was last asked for a description, and for how long none is asked again.
+    asked: Option<(MonotonicMs, Duration)>,
     /// What members have said of the state on their disks, and of how far that could be.
     offsets: BTreeMap<MemberId, [TaskOffsets; 2]>,
 }
@@ -224,6 +227,7 @@ impl Shard {
             epoch: group.epoch(),
             target_epoch: group.target_epoch.epoch,
             topology,
+            description: group.description.clone(),
             members: members.collect(),
         }
     }
@@ -239,10 +243,16 @@ impl Decider<'_> {
     }
 
     /// Answers once all that is decided of the group holds for good.
-    fn answer(&mut self, to: ReplyTo, reply: StreamsHeartbeatReply) {
+    fn answer(&mut self, to: ReplyTo, reply: Reply) {
         let has_written = !self.step.records.is_empty();
         let wait = if has_written { Wait::Records } else { Wait::through(self.stored_at) };
-        self.step.answers.push(Answer { to, reply: Reply::StreamsHeartbeat(Ok(reply)), wait });
+        self.step.answers.push(Answer { to, reply, wait });
+    }
+
+    /// Whether the log takes such a record.
+    fn fits(&self, record: &StreamsRecord) -> bool {
+        let (key, value) = record.encode(self.id);
+        key.len() + value.map_or(0, |value| value.len()) <= self.settings.record_bytes_max
     }
 
     /// One of the group's settings, by the name that the broker has for it.

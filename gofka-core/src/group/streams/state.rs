@@ -5,6 +5,8 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
+use bytes::Bytes;
+
 use super::tasks::{Role, TaskId, Tasks};
 use super::topology::{Pairs, Topology};
 use crate::error::{ApiError, ErrorCode};
@@ -27,6 +29,7 @@ static NOTHING: Tasks = Tasks::new();
 pub struct StreamsGroup {
     pub(super) epoch: StreamsEpoch,
     pub(super) topology: Option<Arc<Topology>>,
+    pub(super) description: Option<Bytes>,
     pub(super) target_epoch: TargetEpoch,
     pub(super) members: BTreeMap<MemberId, Member>,
     pub(super) targets: BTreeMap<MemberId, Tasks>,
@@ -69,6 +72,7 @@ impl StreamsGroup {
             settings: Pairs::new(),
         },
         topology: None,
+        description: None,
         target_epoch: TargetEpoch { epoch: FIRST_EPOCH, at: TimestampMs(0) },
         members: BTreeMap::new(),
         targets: BTreeMap::new(),
@@ -82,10 +86,12 @@ impl StreamsGroup {
             StreamsRecord::Epoch(Some(epoch)) => self.epoch = epoch,
             StreamsRecord::TargetEpoch(Some(epoch)) => self.target_epoch = epoch,
             StreamsRecord::Epoch(None) | StreamsRecord::TargetEpoch(None) => {}
-            StreamsRecord::Topology(topology) => {
+            StreamsRecord::Topology(stored) => {
+                let (topology, description) =
+                    stored.map(|it| (it.topology, it.description)).unzip();
                 let readers = topology.iter().flat_map(|it| it.readers());
                 self.readers = readers.map(|(topic, id)| (topic.clone(), id.clone())).collect();
-                self.topology = topology;
+                (self.topology, self.description) = (topology, description.flatten());
             }
             StreamsRecord::Member(id, profile) => self.replay_member(&id, profile),
             StreamsRecord::Current(id, current) => self.replay_current(&id, current),

@@ -1,5 +1,7 @@
 //! Tests of streams groups, with threads that do what the protocol asks of them.
 
+mod descriptions;
+
 use std::collections::BTreeSet;
 
 use proptest::prelude::*;
@@ -122,6 +124,7 @@ impl App {
             offsets: None,
             end_offsets: None,
             shuts_down: false,
+            can_describe: true,
             endpoints_epoch: thread.endpoints_epoch,
             client_id: "c".into(),
             client_host: "/127.0.0.1".into(),
