@@ -69,6 +69,13 @@ pub(super) const STREAMS_GROUPS: &[ConfigKey] = &[
         "The largest value of `streams.num.standby.replicas`.",
     ),
     ConfigKey::new(
+        "group.streams.max.warmup.replicas",
+        Kind::Int(0, i32::MAX),
+        Some("20"),
+        "The largest value of `streams.num.warmup.replicas`.",
+    )
+    .hidden(),
+    ConfigKey::new(
         "group.streams.min.assignment.interval.ms",
         Kind::Int(0, i32::MAX),
         Some("0"),
@@ -103,6 +110,13 @@ pub(super) const STREAMS_GROUPS: &[ConfigKey] = &[
         Some("0"),
         "Standby copies of each task of a streams group.",
     ),
+    ConfigKey::new(
+        "group.streams.num.warmup.replicas",
+        Kind::Int(0, i32::MAX),
+        Some("2"),
+        "Copies that catch up before a task moves to them.",
+    )
+    .hidden(),
     ConfigKey::new(
         "group.streams.rack.aware.assignment.tags",
         Kind::List,

@@ -325,6 +325,8 @@ pub enum RebalanceReason {
     TopicsChanged,
     /// The settings that the assignor goes by have changed.
     SettingsChanged,
+    /// The copy of a task has caught up where the task is to go.
+    TaskWarmedUp,
     /// A member left of its own.
     MemberLeft,
     /// A member was silent too long.
@@ -354,6 +356,7 @@ impl RebalanceReason {
             Self::MemberUpdated => "member_updated",
             Self::TopicsChanged => "topics_changed",
             Self::SettingsChanged => "settings_changed",
+            Self::TaskWarmedUp => "task_warmed_up",
             Self::MemberLeft => "member_left",
             Self::SessionExpired => "session_expired",
             Self::JoinExpired => "join_expired",

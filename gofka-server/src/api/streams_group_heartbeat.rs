@@ -42,7 +42,7 @@ use crate::coordinator::PendingGroupReply;
 pub const API: Api = Api::new::<StreamsGroupHeartbeatRequest>(0, 1);
 
 const TAGS_STATUS_SINCE: i16 = 1;
-const DESCRIPTIONS_SINCE: i16 = 1;
+const LAG_AND_DESCRIPTIONS_SINCE: i16 = 1;
 
 /// How long an answer waits for internal topics,
 const CREATION_LIMIT: Duration = Duration::from_secs(2);
@@ -111,7 +111,7 @@ fn submit(
         offsets: request.task_offsets.as_deref().map(streams_wire::offsets),
         end_offsets: request.task_end_offsets.as_deref().map(streams_wire::offsets),
         shuts_down: request.shutdown_application,
-        can_describe: context.api_version >= DESCRIPTIONS_SINCE,
+        is_recent: context.api_version >= LAG_AND_DESCRIPTIONS_SINCE,
         endpoints_epoch: request.endpoint_information_epoch,
         client_id: context.client_id.clone().unwrap_or_default(),
         client_host: client_host(context),

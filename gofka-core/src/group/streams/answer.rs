@@ -26,14 +26,14 @@ pub(super) struct Admitted {
     pub(super) member: MemberId,
     pub(super) owned: Option<Tasks>,
     pub(super) endpoints_epoch: i32,
-    pub(super) can_describe: bool,
+    pub(super) is_recent: bool,
     /// It is told its tasks in any case.
     pub(super) is_full: bool,
 }
 
 impl Decider<'_> {
     pub(super) fn answer_admitted(&mut self, admitted: &Admitted) {
-        let Admitted { to, member: id, owned, endpoints_epoch, can_describe, is_full } = admitted;
+        let Admitted { to, member: id, owned, endpoints_epoch, is_recent, is_full } = admitted;
         let (group, member) = (self.group, &self.group.members[id]);
         let topology = group.topology.clone().unwrap_or_default();
         let layout = self.layout(&topology);
@@ -61,11 +61,11 @@ impl Decider<'_> {
         let reply = StreamsHeartbeatReply {
             epoch: current.epoch,
             interval: self.interval(current, &layout),
-            offsets_interval: self.duration("group.streams.task.offset.interval.ms"),
-            recovery_lag: self.setting("group.streams.acceptable.recovery.lag").trim().parse().ok(),
+            offsets_interval: self.offsets_interval((id, member)),
+            recovery_lag: Some(self.recovery_lag()),
             statuses: self.statuses(&member.profile, &topology, &layout),
             tasks: is_told.then(|| current.assigned.keys().cloned().collect()),
-            wants_description: *can_describe && self.asks_for_description(&member.profile),
+            wants_description: *is_recent && self.asks_for_description(&member.profile),
             endpoints_epoch: self.live.endpoints_epoch,
             endpoints: (*endpoints_epoch != self.live.endpoints_epoch)
                 .then(|| self.endpoints((id, current), &topology, &layout)),

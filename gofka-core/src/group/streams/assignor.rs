@@ -1,7 +1,8 @@
 //! The sticky assignor: all members get about as many tasks, and tasks stay where their state is.
 //!
 //! Active tasks with state are spread first, then those without, then the standby ones, of which
-//! no process gets two of one task. The same input gives the same targets.
+//! no process gets two of one task. A task that warms up somewhere goes on to move there.
+//! The same input gives the same targets.
 
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
@@ -21,6 +22,7 @@ pub(super) struct Candidate<'a> {
 /// What speaks for giving a task to a member, the best first.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 enum Claim {
+    WarmsUp,
     Had(Role),
     OnDisk(Reverse<i64>),
 }
@@ -83,7 +85,8 @@ impl<'a> Board<'a> {
             board.processes.resize_with(numbers.len(), Process::default);
             board.processes[process].members.insert((0, at));
             board.process_of.push(process);
-            let had = member.before.iter().map(|(role, task)| (task, Claim::Had(*role)));
+            let claim = |role| if role == Role::Warmup { Claim::WarmsUp } else { Claim::Had(role) };
+            let had = member.before.iter().map(|(role, task)| (task, claim(*role)));
             let on_disk = member.offsets.into_iter().flatten();
             for (task, claim) in
                 had.chain(on_disk.map(|(it, sum)| (it, Claim::OnDisk(Reverse(*sum)))))
@@ -101,9 +104,12 @@ impl<'a> Board<'a> {
         let above = self.targets.iter().filter(|it| it.len() > share).count();
         // So many more members may get one task above their share.
         let mut extra = extra.saturating_sub(above);
-        // Who has too many keeps some of each subtopology.
+        // Who has too many keeps some of each subtopology, and rather those that it has already.
         let mut interleaved: Vec<&TaskId> = tasks.iter().collect();
-        interleaved.sort_by_key(|task| task.partition);
+        let first_claim = |task| self.claims.get(task).and_then(BTreeSet::first).map(|it| it.0);
+        interleaved.sort_by_cached_key(|task| {
+            (first_claim(*task) == Some(Claim::WarmsUp), task.partition)
+        });
         for keeps in [true, false] {
             for task in &interleaved {
                 for (claim, member) in self.claims.get(task).cloned().unwrap_or_default() {
@@ -111,6 +117,7 @@ impl<'a> Board<'a> {
                     let member = match claim {
                         _ if !self.lacks(task, process, wanted) => continue,
                         Claim::Had(had) if keeps && had == role => member,
+                        Claim::WarmsUp if keeps && role == Role::Active => member,
                         _ if keeps => continue,
                         Claim::Had(_) if self.targets[member].len() < share => member,
                         // The threads of a process share their disk.

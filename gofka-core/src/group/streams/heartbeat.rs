@@ -11,7 +11,7 @@ use super::layout::Layout;
 use super::membership::who;
 use super::messages::{StreamsHeartbeat, StreamsHeartbeatReply};
 use super::state::{Member, Named};
-use super::tasks::{Role, TaskId, Tasks};
+use super::tasks::{Role, TaskId, Tasks, role_of};
 use super::topology::Topology;
 use super::{Decider, FollowUp};
 use crate::coordinator::{ReplyTo, Wait};
@@ -133,14 +133,14 @@ impl<'a> Decider<'a> {
         let was_another =
             former.is_some_and(|it| *it.0 != id) && self.group.members.contains_key(&id);
         let before = before.filter(|_| !was_another);
-        self.update_epoch((&id, before, &profile), &topology, &layout);
         self.note_reports(&mut heartbeat, &layout);
-        let StreamsHeartbeat { member, owned, endpoints_epoch, can_describe, .. } = heartbeat;
+        self.update_epoch((&id, before, &profile), &topology, &layout);
+        let StreamsHeartbeat { member, owned, endpoints_epoch, is_recent, .. } = heartbeat;
         // One that is behind has missed an answer.
         let is_full = member.generation == Generation::JOIN
             || former.is_some_and(|(_, it)| it.current.epoch != member.generation);
         self.then(FollowUp::Assign);
-        let admitted = Admitted { to, member: id, owned, endpoints_epoch, can_describe, is_full };
+        let admitted = Admitted { to, member: id, owned, endpoints_epoch, is_recent, is_full };
         self.then(FollowUp::Answer(admitted));
         Ok(())
     }
@@ -216,7 +216,12 @@ impl<'a> Decider<'a> {
         let (reason, detail) = match before {
             None => (RebalanceReason::MemberJoined, who(id, profile)),
             Some(it) if differs(it) => (RebalanceReason::MemberUpdated, who(id, profile)),
-            _ if epoch == *known => return,
+            _ if epoch == *known => {
+                let task = self.warmed_up(id).filter(|_| !self.group.needs_assignment());
+                let Some(TaskId { subtopology, partition }) = task else { return };
+                let detail = format!("{subtopology}_{partition} on {}", who(id, profile));
+                (RebalanceReason::TaskWarmedUp, detail)
+            }
             _ if epoch.settings != known.settings => {
                 (RebalanceReason::SettingsChanged, String::new())
             }
@@ -234,11 +239,13 @@ impl<'a> Decider<'a> {
         if heartbeat.shuts_down {
             self.shut_down(id);
         }
-        let reports = [heartbeat.offsets.take(), heartbeat.end_offsets.take()];
-        for (at, offsets) in reports.into_iter().enumerate() {
-            let Some(mut offsets) = offsets else { continue };
-            offsets.retain(|task, _| layout.has(task));
-            self.live.offsets.entry(id.clone()).or_default()[at] = offsets;
+        let report = self.live.reports.entry(id.clone()).or_default();
+        report.tells_ends |= heartbeat.is_recent && heartbeat.end_offsets.is_some();
+        let sent = [heartbeat.offsets.take(), heartbeat.end_offsets.take()];
+        for (kept, offsets) in report.offsets.iter_mut().zip(sent) {
+            let Some(offsets) = offsets else { continue };
+            *kept = offsets;
+            kept.retain(|task, _| layout.has(task));
         }
     }
 
@@ -271,12 +278,11 @@ impl<'a> Decider<'a> {
 }
 
 /// A member may be one epoch behind if it has nothing that it should not: the answer was lost.
-/// That answer may have made one of its standby tasks an active one.
+/// That answer may have given one of its copies another role.
 fn check_epoch(member: &Member, epoch: Generation, owned: Option<&Tasks>) -> Result<(), ApiError> {
     let current = &member.current;
-    let is_its_own = |held @ (_, task): &(Role, TaskId)| {
-        current.assigned.contains_key(held)
-            || current.assigned.contains_key(&(Role::Active, task.clone()))
+    let is_its_own = |(role, task): &(Role, TaskId)| {
+        role_of(&current.assigned, task).is_some_and(|now| now == *role || *role != Role::Active)
     };
     let is_behind = epoch < current.epoch && epoch == current.previous_epoch;
     if epoch == current.epoch || (is_behind && owned.is_some_and(|it| it.iter().all(is_its_own))) {

@@ -62,7 +62,7 @@ impl Decider<'_> {
         self.record(StreamsRecord::Current(id.clone(), None));
         self.record(StreamsRecord::Target(id.clone(), None));
         self.record(StreamsRecord::Member(id.clone(), None));
-        self.live.offsets.remove(id);
+        self.live.reports.remove(id);
         self.timers(id).end();
     }
 

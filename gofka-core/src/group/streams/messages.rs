@@ -42,8 +42,8 @@ pub struct StreamsHeartbeat {
     pub end_offsets: Option<TaskOffsets>,
     /// It wants all members to end.
     pub shuts_down: bool,
-    /// Its request is of a version in which it can be asked for a description.
-    pub can_describe: bool,
+    /// It can be asked for a description, and knows which lag is acceptable: from version 1 on.
+    pub is_recent: bool,
     /// Which list of endpoints it has.
     pub endpoints_epoch: i32,
     /// Its client's id.

@@ -3,7 +3,8 @@
 //!
 //! As a consumer group, one is all in its records (`state`) and is decided in steps: the member is
 //! admitted (`heartbeat`), the group gets new targets if it needs any (`target`), and the member
-//! moves towards its own (`answer`). A log may end after any of them.
+//! moves towards its own (`answer`). A log may end after any of them. A task with state gets a new
+//! target only where that has caught up (`warmup`).
 //!
 //! **Invariants:** a task is active on one member at most, and given to one member of a process at
 //! most. No target has a task while a topic of the topology is missing or does not fit (`layout`).
@@ -19,6 +20,7 @@ mod state;
 mod target;
 mod tasks;
 mod topology;
+mod warmup;
 
 use std::collections::{BTreeMap, VecDeque};
 use std::sync::Arc;
@@ -71,8 +73,8 @@ struct Live {
     endpoints_epoch: i32,
     /// When a member was last asked for a description, and for how long none is asked again.
     asked: Option<(MonotonicMs, Duration)>,
-    /// What members have said of the state on their disks, and of how far that could be.
-    offsets: BTreeMap<MemberId, [TaskOffsets; 2]>,
+    /// What members have said of the state on their disks.
+    reports: BTreeMap<MemberId, warmup::Report>,
 }
 
 /// The next step of a decision.
@@ -218,7 +220,9 @@ impl Shard {
             member: id.clone(),
             epoch: member.current.epoch,
             profile: member.profile.clone(),
-            offsets: live.and_then(|it| it.offsets.get(id)).cloned().unwrap_or_default(),
+            offsets: live
+                .and_then(|it| Some(it.reports.get(id)?.offsets.clone()))
+                .unwrap_or_default(),
             tasks: member.current.assigned.keys().cloned().collect(),
             target: group.target(id).clone(),
         });

@@ -20,11 +20,18 @@ const STANDBYS: &str = "num.standby.replicas";
 pub(super) const TAGS: &str = "rack.aware.assignment.tags";
 
 impl Decider<'_> {
+    /// How many copies of a `kind` the group's settings want, as far as the broker's allow.
+    pub(super) fn replicas(&self, kind: &str) -> usize {
+        let number = |which| {
+            let text = self.setting(&format!("group.streams.{which}.{kind}.replicas"));
+            text.trim().parse().unwrap_or(0_usize)
+        };
+        number("num").min(number("max"))
+    }
+
     /// The group's settings of which a change needs new targets, as Kafka records them.
     pub(super) fn assignor_settings(&self) -> Pairs {
-        let number = |name| self.setting(name).trim().parse().unwrap_or(0_usize);
-        let standbys = number("group.streams.num.standby.replicas")
-            .min(number("group.streams.max.standby.replicas"));
+        let standbys = self.replicas("standby");
         let mut settings = Pairs::from([(STANDBYS.to_owned(), standbys.to_string())]);
         let tags = self.setting("group.streams.rack.aware.assignment.tags");
         if !tags.trim().is_empty() {
@@ -53,14 +60,15 @@ impl Decider<'_> {
         let candidates = group.members.iter().map(|(id, member)| Candidate {
             process: &member.profile.process,
             before: group.target(id),
-            offsets: self.live.offsets.get(id).map(|[offsets, _]| offsets),
+            offsets: self.live.reports.get(id).map(|it| &it.offsets[0]),
         });
         let standbys = group.epoch.settings.get(STANDBYS).and_then(|it| it.parse().ok());
-        let targets = assignor::assign(
+        let mut targets = assignor::assign(
             &candidates.collect::<Vec<_>>(),
             (&stateful, &stateless),
             standbys.unwrap_or(0),
         );
+        self.defer_moves(&mut targets, &stateful);
         let (mut moved, mut items) = (0, targets.len());
         for (id, target) in group.members.keys().zip(targets) {
             items += target.len();

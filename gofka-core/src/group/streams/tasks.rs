@@ -1,6 +1,6 @@
 //! What a streams group gives out: tasks, each in one of three roles.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 /// The work on one partition of all that a subtopology reads.
@@ -19,7 +19,7 @@ pub enum Role {
     Active,
     /// It keeps a copy of its state.
     Standby,
-    /// It builds a copy of its state to take it over. The sticky assignor gives out none.
+    /// It builds a copy of its state to take it over.
     Warmup,
 }
 
@@ -30,6 +30,11 @@ impl Role {
 
 /// The tasks of one member.
 pub type Tasks = BTreeSet<(Role, TaskId)>;
+
+/// The role that a task has among those of a member.
+pub(super) fn role_of<T>(held: &BTreeMap<(Role, TaskId), T>, task: &TaskId) -> Option<Role> {
+    Role::ALL.into_iter().find(|role| held.contains_key(&(*role, task.clone())))
+}
 
 /// The tasks of one role, as messages and records list them.
 #[must_use]

@@ -22,7 +22,7 @@ impl App {
 #[test]
 fn one_member_is_asked_and_ever_more_rarely() {
     let (mut app, mut one) = (App::new("in", "in=1"), thread("a"));
-    let older = StreamsHeartbeat { can_describe: false, ..app.heartbeat_of(&thread("b")) };
+    let older = StreamsHeartbeat { is_recent: false, ..app.heartbeat_of(&thread("b")) };
     assert!(!app.send(older).unwrap().wants_description);
     let mut asked_at = Vec::new();
     for second in (0..=12_000).step_by(30) {

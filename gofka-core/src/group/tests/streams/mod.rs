@@ -1,6 +1,7 @@
 //! Tests of streams groups, with threads that do what the protocol asks of them.
 
 mod descriptions;
+mod warmup;
 
 use std::collections::BTreeSet;
 
@@ -9,12 +10,14 @@ use proptest::prelude::*;
 use super::*;
 use crate::group::streams::{
     Copartitioned, DescribedStreamsGroup, InternalTopic, Pairs, Role, Status, StreamsHeartbeat,
-    StreamsHeartbeatReply, Subtopology, Tasks, Topology,
+    StreamsHeartbeatReply, Subtopology, TaskOffsets, Tasks, Topology,
 };
 use crate::group::{FixedCluster, TopicShape};
 
 const SESSION_MS: u64 = 45_000;
 const REBALANCE_MS: u64 = 20_000;
+/// Of each changelog.
+const END: i64 = 1_000_000;
 
 /// A shard, its cluster, and what its members run.
 struct App {
@@ -31,6 +34,10 @@ struct Thread {
     epoch: i32,
     owned: Tasks,
     endpoints_epoch: i32,
+    /// How far its copies are, of [`END`]; without it, it reports nothing.
+    copied: Option<i64>,
+    /// The same of its active tasks, while they do not run.
+    restored: Option<i64>,
 }
 
 fn thread(id: &'static str) -> Thread {
@@ -72,9 +79,9 @@ fn topology(text: &str) -> Topology {
     Topology { epoch: 0, subtopologies: subtopologies.collect() }
 }
 
-/// Active tasks as `a0`, standby ones as `s0`.
+/// Active tasks as `a0`, standby ones as `s0`, those that warm up as `w0`.
 fn shown(tasks: &Tasks) -> String {
-    let letter = |role| if role == Role::Active { 'a' } else { 's' };
+    let letter = |role| ['a', 's', 'w'][role as usize];
     let tasks = tasks.iter().map(|(role, task)| format!("{}{}", letter(*role), task.partition));
     tasks.collect::<Vec<_>>().join(" ")
 }
@@ -112,6 +119,11 @@ impl App {
 
     fn heartbeat_of(&self, thread: &Thread) -> StreamsHeartbeat {
         let (joins, instance) = (thread.epoch == 0, thread.instance.map(InstanceId::new));
+        let offsets: Option<TaskOffsets> = thread.copied.map(|copied| {
+            let of = |role| if role == Role::Active { thread.restored } else { Some(copied) };
+            thread.owned.iter().filter_map(|it| Some((it.1.clone(), of(it.0)?))).collect()
+        });
+        let ends = |all: &TaskOffsets| all.keys().map(|task| (task.clone(), END)).collect();
         StreamsHeartbeat {
             member: MemberOf { instance, ..member_of(&MemberId::new(thread.id), thread.epoch) },
             rack: None,
@@ -121,10 +133,10 @@ impl App {
             process: Some(thread.id[..1].into()),
             endpoint: Some((thread.id[..1].into(), 40_000)),
             tags: Some(Pairs::from([("zone".into(), "z".into())])),
-            offsets: None,
-            end_offsets: None,
+            end_offsets: offsets.as_ref().map(ends),
+            offsets,
             shuts_down: false,
-            can_describe: true,
+            is_recent: true,
             endpoints_epoch: thread.endpoints_epoch,
             client_id: "c".into(),
             client_host: "/127.0.0.1".into(),
@@ -420,14 +432,19 @@ fn offsets_outlast_a_change_of_protocol_and_expire_with_the_empty_group() {
     assert_eq!(replayed(&app.world.log).groups().count(), 0);
 }
 
-/// Each step is a thread, and whether it leaves, misses an answer, or sees the coordinator restart.
-fn play(steps: &[(usize, u8)]) {
+/// Each step is a thread, and whether it leaves, misses an answer, catches up, or sees the
+/// coordinator restart. In the end all have caught up.
+fn play(steps: &[(usize, u8)], standbys: usize, copied: Option<i64>) {
+    let thread = |id| Thread { copied, ..thread(id) };
     let mut app = App::new("in||r; |r||log", "in=5 r=5 log=5");
-    app.set("num.standby.replicas", "1");
+    app.set("num.standby.replicas", &standbys.to_string());
     let mut threads = ["a1", "a2", "b1", "b2", "c1"].map(thread);
-    let rest = (0..5).cycle().take(40).map(|at| (at, u8::MAX));
+    let rest = (0..5).cycle().take(100).map(|at| (at, u8::MAX));
     for (at, action) in steps.iter().copied().chain(rest) {
         let one = &mut threads[at];
+        if action > 9 {
+            one.copied = copied.map(|_| END);
+        }
         match action {
             0 => app.world.restart(),
             1 => {
@@ -449,7 +466,9 @@ fn play(steps: &[(usize, u8)]) {
     assert_eq!(group.state, "Stable");
     let targets = group.members.iter().map(|member| &member.target);
     assert!(targets.eq(threads.iter().map(|it| &it.owned)), "{threads:?}");
-    assert_eq!(threads.iter().map(|it| it.owned.len()).sum::<usize>(), 15);
+    assert_eq!(threads.iter().map(|it| it.owned.len()).sum::<usize>(), 10 + 5 * standbys);
+    let active = |it: &Thread| it.owned.iter().filter(|it| it.0 == Role::Active).count();
+    assert!(threads.iter().all(|it| active(it) == 2), "{threads:?}");
     assert_eq!(*app.world.shard.durable(), replayed(&app.world.log));
 }
 
@@ -457,7 +476,9 @@ proptest! {
     #[test]
     fn no_task_runs_twice_nor_is_open_twice_in_a_process_and_the_group_comes_to_rest(
         steps in proptest::collection::vec((0..5_usize, 0..12_u8), 0..120),
+        standbys in 0..3_usize,
+        copied in proptest::option::weighted(0.8, Just(0)),
     ) {
-        play(&steps);
+        play(&steps, standbys, copied);
     }
 }

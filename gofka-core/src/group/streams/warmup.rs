@@ -1,0 +1,159 @@
+//! Tasks with state move only to a process that has caught up with them.
+//!
+//! Called with what the assignor has made. A task whose move has to wait stays where its state is,
+//! and some of them get a warm-up copy where they are to go. Once a member reports that such a copy
+//! has caught up, the group needs new targets.
+//!
+//! Kafka Streams reports how far a task is, and could be, while it reads the task's changelogs: of
+//! copies, and of active tasks until they run. `i64::MAX` stands for an end that it does not know.
+
+use std::cmp::Reverse;
+use std::collections::BTreeMap;
+use std::time::Duration;
+
+use super::Decider;
+use super::messages::TaskOffsets;
+use super::state::Named;
+use super::tasks::{Role, TaskId, Tasks, role_of};
+use crate::group::ids::MemberId;
+
+/// How often members report their offsets while these decide where tasks go.
+const HURRIED: Duration = Duration::from_secs(1);
+
+/// What a member has said of the state on its disk.
+#[derive(Debug, Default)]
+pub(super) struct Report {
+    /// How far it is, and how far it could be.
+    pub(super) offsets: [TaskOffsets; 2],
+    /// Its client says when it has caught up. One that does so tells ends, if only an empty list,
+    /// in its first heartbeat to a coordinator.
+    pub(super) tells_ends: bool,
+}
+
+/// A move that has to wait. Members are known by their places in the group.
+#[derive(PartialEq, Eq, PartialOrd, Ord)]
+struct Deferred {
+    /// The copy that its destination has: who has begun comes first.
+    copy: Reverse<Option<Role>>,
+    task: TaskId,
+    from: usize,
+    to: usize,
+}
+
+impl Decider<'_> {
+    /// Changes the members' `targets`. `stateful` is sorted.
+    pub(super) fn defer_moves(&self, targets: &mut [Tasks], stateful: &[TaskId]) {
+        let slots = self.replicas("warmup");
+        if slots == 0 {
+            return;
+        }
+        let members: Vec<Named<'_>> = self.group.members.iter().collect();
+        let process = |at: usize| &members[at].1.profile.process;
+        let (lag, mut deferred) = (self.recovery_lag(), Vec::new());
+        let before = places(members.iter().map(|(id, _)| self.group.target(id)));
+        let mut standbys = BTreeMap::new();
+        for (task, after) in places(targets.iter()) {
+            let Some(before) = before.get(task) else { continue };
+            let Some(&(_, to)) = after.iter().find(|it| it.0 == Role::Active) else { continue };
+            // The threads of a process share their disk.
+            let beside = before.iter().find(|it| process(it.1) == process(to));
+            let (copy, own) = (beside.map(|it| it.0), members[beside.map_or(to, |it| it.1)]);
+            if copy == Some(Role::Active)
+                || stateful.binary_search(task).is_err()
+                || self.is_ready(own, task, lag)
+            {
+                continue;
+            }
+            let holders =
+                before.iter().filter_map(|it| Some((self.progress(members[it.1], task)?, it.1)));
+            let Some((furthest, from)) = holders.max() else { continue };
+            let has = self.progress(own, task).or(self.offset(own.0, task)).unwrap_or(0);
+            if furthest.saturating_sub(has) > lag {
+                let standby = after.iter().find(|it| process(it.1) == process(from));
+                standbys.extend(standby.map(|it| (task.clone(), it.1)));
+                deferred.push(Deferred { copy: Reverse(copy), task: task.clone(), from, to });
+            }
+        }
+        deferred.sort();
+        for (turn, Deferred { copy, task, from, to }) in deferred.into_iter().enumerate() {
+            // The copy that was to stay behind is built at the destination.
+            let standby = standbys.get(&task);
+            if let Some(at) = standby {
+                targets[*at].remove(&(Role::Standby, task.clone()));
+            }
+            targets[to].remove(&(Role::Active, task.clone()));
+            if turn < slots {
+                targets[to].insert((Role::Warmup, task.clone()));
+            } else if standby.is_some() || copy.0.is_some() {
+                targets[to].insert((Role::Standby, task.clone()));
+            }
+            targets[from].insert((Role::Active, task));
+        }
+    }
+
+    /// A task that has waited for this member, and need not wait any longer.
+    pub(super) fn warmed_up(&self, id: &MemberId) -> Option<&TaskId> {
+        let member = self.group.members.get_key_value(id)?;
+        // They are the last ones.
+        let mut warming = self.group.target(id).iter().rev().take_while(|it| it.0 == Role::Warmup);
+        let is_over =
+            |task| self.replicas("warmup") == 0 || self.is_ready(member, task, self.recovery_lag());
+        warming.find(|it| is_over(&it.1)).map(|it| &it.1)
+    }
+
+    /// How often a member is to tell its offsets. Unless it is hurried after a change, and until
+    /// its tasks run, a task that runs by now would be taken for one that has hardly begun.
+    pub(super) fn offsets_interval(&self, (id, member): Named<'_>) -> Duration {
+        let usual = self.duration("group.streams.task.offset.interval.ms");
+        let Some(report) = self.live.reports.get(id).filter(|it| it.tells_ends) else {
+            return usual;
+        };
+        let has_changed =
+            self.live.changed_at.is_some_and(|at| self.now.monotonic.since(at) < usual);
+        let is_active = |task| role_of(&member.current.assigned, task) == Some(Role::Active);
+        if has_changed || report.offsets[1].keys().any(is_active) {
+            usual.min(HURRIED)
+        } else {
+            usual
+        }
+    }
+
+    /// How many records a copy may be behind and count as caught up.
+    pub(super) fn recovery_lag(&self) -> i64 {
+        self.setting("group.streams.acceptable.recovery.lag").trim().parse().unwrap_or(0)
+    }
+
+    fn offset(&self, id: &MemberId, task: &TaskId) -> Option<i64> {
+        self.live.reports.get(id)?.offsets[0].get(task).copied()
+    }
+
+    /// How far the state of a task is that the member has; at its end where the task runs.
+    fn progress(&self, (id, member): Named<'_>, task: &TaskId) -> Option<i64> {
+        let runs = role_of(&member.current.assigned, task)? == Role::Active;
+        Some(self.offset(id, task).unwrap_or(if runs { i64::MAX } else { 0 }))
+    }
+
+    /// Whether there is nothing to wait for. A new coordinator waits for the member's first report.
+    fn is_ready(&self, (id, member): Named<'_>, task: &TaskId, lag: i64) -> bool {
+        let Some(Report { offsets: [offsets, ends], tells_ends }) = self.live.reports.get(id)
+        else {
+            return false;
+        };
+        let known = offsets.get(task).zip(ends.get(task)).filter(|(_, end)| **end != i64::MAX);
+        let has_caught_up = known.is_some_and(|(offset, end)| end.saturating_sub(*offset) <= lag);
+        !tells_ends || (has_caught_up && role_of(&member.current.assigned, task).is_some())
+    }
+}
+
+/// For each task, its roles and the places of the targets that have it so.
+fn places<'a>(
+    targets: impl Iterator<Item = &'a Tasks>,
+) -> BTreeMap<&'a TaskId, Vec<(Role, usize)>> {
+    let mut places = BTreeMap::<_, Vec<_>>::new();
+    for (at, target) in targets.enumerate() {
+        for (role, task) in target {
+            places.entry(task).or_default().push((*role, at));
+        }
+    }
+    places
+}
