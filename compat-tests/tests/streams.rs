@@ -1,4 +1,5 @@
-//! Kafka Streams in a streams group (KIP-1071), while one of its instances dies, and the broker.
+//! Kafka Streams in a streams group (KIP-1071), while one of its instances dies, the broker, and
+//! the coordinator among three nodes.
 //!
 //! `clients/streams/Counter.java` is the application.
 
@@ -10,6 +11,7 @@ use std::process::Stdio;
 use std::time::Duration;
 
 use compat_tests::broker::{Broker, Kind, gofka_command, kafka_command};
+use compat_tests::cluster::{Cluster, Environment, NODES};
 use compat_tests::paths;
 use compat_tests::process::{Process, eventually, passes};
 use compat_tests::setup::Tool;
@@ -17,6 +19,7 @@ use compat_tests::setup::Tool;
 const LIMIT: Duration = Duration::from_secs(120);
 const WORDS: [&str; 8] = ["a", "b", "c", "d", "e", "f", "g", "h"];
 const LINES: usize = 200;
+const OFFSETS: &str = "__consumer_offsets";
 
 const SETTINGS: [(&str, &str); 7] = [
     ("offsets.topic.num.partitions", "1"),
@@ -28,10 +31,10 @@ const SETTINGS: [(&str, &str); 7] = [
     ("group.streams.num.standby.replicas", "1"),
 ];
 
-fn instance(broker: &Broker, state: &Path) -> Process {
+fn instance(bootstrap: &str, state: &Path) -> Process {
     let source = paths::root().join("compat-tests/clients/streams/Counter.java");
     let mut command = kafka_command(source.to_str().expect("text"));
-    command.arg(broker.bootstrap()).arg(state).stdin(Stdio::null()).stderr(Stdio::null());
+    command.arg(bootstrap).arg(state).stdin(Stdio::null()).stderr(Stdio::null());
     Process::spawn(&mut command, None).expect("java runs")
 }
 
@@ -86,7 +89,8 @@ fn words_are_counted_once_though_an_instance_and_the_broker_are_killed() {
     let mut broker = Broker::start(Kind::Gofka, &SETTINGS);
     gofka(&broker, "topic create lines -p 4", "");
     gofka(&broker, "topic create counts", "");
-    let [mut first, _second] = ["1", "2"].map(|name| instance(&broker, &dir.path().join(name)));
+    let [mut first, _second] =
+        ["1", "2"].map(|name| instance(&broker.bootstrap(), &dir.path().join(name)));
     write_lines(&broker);
     wait_for_counts(&broker, 1);
     wait_for_description(&broker, "--members", |members| members.matches("STANDBY").count() == 4);
@@ -111,4 +115,37 @@ fn words_are_counted_once_though_an_instance_and_the_broker_are_killed() {
         assert!(records.contains(part), "{part}: {records}");
     }
     assert!(!records.contains("Error at offset"), "{records}");
+}
+
+#[test]
+fn a_new_instance_warms_up_and_words_are_counted_once_though_the_coordinator_is_killed() {
+    Tool::Kafka.ensure();
+    let dir = tempfile::tempdir().expect("a folder");
+    let without_standbys = &SETTINGS[..SETTINGS.len() - 1];
+    let mut cluster = Cluster::start(Kind::Gofka, without_standbys, Environment::Loopback);
+    gofka(&cluster.nodes[0], "topic create lines -p 4", "");
+    gofka(&cluster.nodes[0], "topic create counts", "");
+    let _first = instance(&cluster.bootstrap(), &dir.path().join("1"));
+    write_lines(&cluster.nodes[0]);
+    wait_for_counts(&cluster.nodes[0], 1);
+
+    let coordinator = cluster.leader(OFFSETS).expect("somebody coordinates");
+    let _second = instance(&cluster.bootstrap(), &dir.path().join("2"));
+    let has_warmed_up = || cluster.nodes[coordinator].output().contains("task_warmed_up");
+    assert!(eventually(LIMIT, has_warmed_up), "{}", cluster.output());
+
+    write_lines(&cluster.nodes[0]);
+    cluster.nodes[coordinator].kill();
+    cluster.wait_until_missed(coordinator);
+    let other = &cluster.nodes[(coordinator + 1) % NODES];
+    write_lines(other);
+    wait_for_counts(other, 3);
+    // Each of four threads has one task of each subtopology, and nothing else.
+    wait_for_description(other, "--members", |members| {
+        let is_even = |line: &&str| line.matches(":[").count() == 2 && !line.contains("WARMUP");
+        members.lines().filter(is_even).count() == 4 && !members.contains(',')
+    });
+    wait_for_description(other, "--topology", |topology| {
+        topology.contains("(stores: [KSTREAM-AGGREGATE-") && topology.contains("(topic: counts)")
+    });
 }
