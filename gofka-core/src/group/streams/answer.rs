@@ -10,7 +10,7 @@ use super::layout::Layout;
 use super::messages::{EndpointPartitions, Status, StreamsHeartbeatReply};
 use super::state::Named;
 use super::target::TAGS;
-use super::tasks::{Role, TaskId, Tasks, by_subtopology};
+use super::tasks::{Role, TaskId, Tasks, by_subtopology, role_of};
 use super::topology::{Subtopology, Topology};
 use crate::coordinator::ReplyTo;
 use crate::group::consumer::sooner;
@@ -77,10 +77,7 @@ impl Decider<'_> {
     /// As far as the member can go, by what it says that it has.
     fn next(&self, (id, member): Named<'_>, owned: Option<&Tasks>) -> CurrentTasks {
         let current = &member.current;
-        // Who does not say what it has, has what it had.
-        let has_any =
-            |held: &HeldTasks| held.keys().any(|it| owned.is_none_or(|all| all.contains(it)));
-        if has_any(&current.revoking) {
+        if has_any(owned, &current.revoking, &current.assigned) {
             return current.clone();
         }
         let target = self.group.target(id);
@@ -99,7 +96,7 @@ impl Decider<'_> {
             }
         }
         let CurrentTasks { epoch, previous_epoch, .. } = *current;
-        if has_any(&revoking) {
+        if has_any(owned, &revoking, &assigned) {
             let state = MemberState::Unrevoked;
             return CurrentTasks { epoch, previous_epoch, state, assigned, revoking };
         }
@@ -188,6 +185,14 @@ impl Decider<'_> {
         };
         self.group.members.iter().filter_map(of_member).collect()
     }
+}
+
+/// Whether a member still has something of what it is to give up. Who does not say what it has, has
+/// what it had; who has missed an answer may have a task in the role before.
+fn has_any(owned: Option<&Tasks>, revoking: &HeldTasks, assigned: &HeldTasks) -> bool {
+    let Some(owned) = owned else { return !revoking.is_empty() };
+    let is_leaving = |task| role_of(revoking, task).is_some() && role_of(assigned, task).is_none();
+    owned.iter().any(|held| revoking.contains_key(held) || is_leaving(&held.1))
 }
 
 /// The partitions that the tasks of one role read.

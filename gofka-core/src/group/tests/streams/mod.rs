@@ -257,6 +257,22 @@ fn a_task_moves_once_its_owner_has_given_it_up_and_its_standby_keeps_it_until_th
 }
 
 #[test]
+fn a_standby_that_never_heard_of_its_promotion_is_closed_before_its_process_gets_the_task_again() {
+    let mut app = App::new("in|||log", "in=2 log=2");
+    app.set("num.standby.replicas", "1");
+    let [mut one, mut two, mut beside] = ["a1", "b", "a2"].map(thread);
+    app.settle(&mut [&mut one, &mut two]);
+    app.leave(&two, -1);
+    app.beat(&mut one.clone());
+    app.beat(&mut beside);
+    app.beat(&mut one);
+    app.beat(&mut beside);
+    assert_eq!((shown(&one.owned), shown(&beside.owned)), ("a0".into(), String::new()));
+    app.settle(&mut [&mut one, &mut beside]);
+    assert_eq!(shown(&beside.owned), "a1");
+}
+
+#[test]
 fn a_new_group_waits_for_more_members_and_a_changed_one_for_its_interval() {
     let (mut app, mut one, mut two) = (App::new("in", "in=2"), thread("a"), thread("b"));
     app.set("initial.rebalance.delay.ms", "3000");
