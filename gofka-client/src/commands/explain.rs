@@ -115,6 +115,7 @@ fn what_helps(kind: Kind, reason: &str) -> Option<&'static str> {
         }
         "topics_changed" => "a topic was made or deleted, or has more partitions",
         "settings_changed" => "the group is to have other standby tasks or tags",
+        "task_warmed_up" => "a member has caught up with the state of a task, and takes it over",
         "coordinator_moved" => {
             "another broker looks after the group, or the same one was started again; members go on"
         }

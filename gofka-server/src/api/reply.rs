@@ -5,7 +5,7 @@
 use std::fmt;
 use std::pin::Pin;
 
-use bytes::{BufMut, Bytes, BytesMut};
+use bytes::{BufMut, BytesMut};
 use gofka_core::error::ErrorCode;
 use gofka_storage::Records;
 use gofka_wire::{FileRange, Part};
