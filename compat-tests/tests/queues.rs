@@ -30,6 +30,16 @@ const BUSY: [(&str, &str); 5] = [
     ("share.coordinator.cold.partition.snapshot.interval.ms", "500"),
 ];
 
+/// A record that nobody has dealt with; one that came again after its member heard that its
+/// acknowledgement holds, or before it was due; one that was rejected and has no dead letter.
+const FAULTS: [&str; 4] = ["lost", "resurrected", "early", "without_letter"];
+
+fn load(bootstrap: &str) -> Command {
+    let mut command = client(bootstrap);
+    command.arg("--load");
+    command
+}
+
 fn client(bootstrap: &str) -> Command {
     Tool::Java.ensure();
     let mut command = Command::new("java");
@@ -46,13 +56,9 @@ struct Load {
 }
 
 impl Load {
-    fn start(bootstrap: &str) -> Self {
-        Self::of(client(bootstrap).arg("--load"))
-    }
-
-    fn of(command: &mut Command) -> Self {
+    fn start(mut command: Command) -> Self {
         command.stdin(Stdio::piped()).stdout(Stdio::piped());
-        let mut process = Process::spawn(command, None).expect("the client runs");
+        let mut process = Process::spawn(&mut command, None).expect("the client runs");
         let lines = BufReader::new(process.child().stdout.take().expect("it is piped")).lines();
         let mut load = Self { process, lines };
         load.moves_on();
@@ -70,13 +76,8 @@ impl Load {
         assert_eq!(self.line(), "moved on");
     }
 
-    /// Each record was dealt with, and none came again after its member heard that this holds.
-    /// None came before it was due, and each that was rejected has its dead letter.
-    fn finish(self) {
-        self.finish_without(&["lost", "resurrected", "early", "without_letter"]);
-    }
-
-    fn finish_without(mut self, faults: &[&str]) {
+    /// The clients have seen none of these faults.
+    fn finish(mut self, faults: &[&str]) {
         drop(self.process.child().stdin.take());
         let seen: Value = serde_json::from_str(&self.line()).expect("it is JSON");
         for fault in faults {
@@ -109,20 +110,28 @@ fn the_share_consumer_and_the_tools_see_what_they_see_on_kafka() {
 
 #[test]
 fn every_record_is_accounted_for_when_one_node_stops_and_dies() {
+    one_node_stops_and_dies(load, &FAULTS);
+}
+
+#[test]
+fn every_record_is_accounted_for_when_each_of_three_nodes_dies() {
+    each_of_three_nodes_dies(load, &FAULTS);
+}
+
+fn one_node_stops_and_dies(clients: fn(&str) -> Command, faults: &[&str]) {
     let mut broker = Broker::start(Kind::Gofka, &BUSY);
-    let mut load = Load::start(&broker.bootstrap());
+    let mut load = Load::start(clients(&broker.bootstrap()));
     for end in [Broker::stop, Broker::kill] {
         end(&mut broker);
         broker.resume();
         load.moves_on();
     }
-    load.finish();
+    load.finish(faults);
 }
 
-#[test]
-fn every_record_is_accounted_for_when_each_of_three_nodes_dies() {
+fn each_of_three_nodes_dies(clients: fn(&str) -> Command, faults: &[&str]) {
     let mut cluster = Cluster::start(Kind::Gofka, &BUSY, Environment::Loopback);
-    let mut load = Load::start(&cluster.bootstrap());
+    let mut load = Load::start(clients(&cluster.bootstrap()));
     for node in 0..NODES {
         cluster.nodes[node].kill();
         load.moves_on();
@@ -130,5 +139,5 @@ fn every_record_is_accounted_for_when_each_of_three_nodes_dies() {
         cluster.wait_until_whole();
     }
     load.moves_on();
-    load.finish();
+    load.finish(faults);
 }

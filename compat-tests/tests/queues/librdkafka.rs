@@ -6,14 +6,13 @@ use std::process::Command;
 use std::thread;
 
 use compat_tests::broker::{Broker, Kind};
-use compat_tests::cluster::{Cluster, Environment, NODES};
 use compat_tests::compare::{contradictions, differences};
 use compat_tests::paths;
 use compat_tests::process::passes;
 use compat_tests::setup::{self, Tool};
 use serde_json::{Value, json};
 
-use super::{BUSY, Load, SMALL};
+use super::{SMALL, each_of_three_nodes_dies, one_node_stops_and_dies};
 
 /// Apache Kafka's members hear of their partitions soon, and locks may be short.
 const QUICK: [(&str, &str); 4] = [
@@ -61,26 +60,10 @@ fn it_sees_what_it_sees_on_kafka() {
 
 #[test]
 fn every_record_is_accounted_for_when_one_node_stops_and_dies() {
-    let mut broker = Broker::start(Kind::Gofka, &BUSY);
-    let mut load = Load::of(&mut client("load", &broker.bootstrap()));
-    for end in [Broker::stop, Broker::kill] {
-        end(&mut broker);
-        broker.resume();
-        load.moves_on();
-    }
-    load.finish_without(&FAULTS);
+    one_node_stops_and_dies(|bootstrap| client("load", bootstrap), &FAULTS);
 }
 
 #[test]
 fn every_record_is_accounted_for_when_each_of_three_nodes_dies() {
-    let mut cluster = Cluster::start(Kind::Gofka, &BUSY, Environment::Loopback);
-    let mut load = Load::of(&mut client("load", &cluster.bootstrap()));
-    for node in 0..NODES {
-        cluster.nodes[node].kill();
-        load.moves_on();
-        cluster.start_again();
-        cluster.wait_until_whole();
-    }
-    load.moves_on();
-    load.finish_without(&FAULTS);
+    each_of_three_nodes_dies(|bootstrap| client("load", bootstrap), &FAULTS);
 }
