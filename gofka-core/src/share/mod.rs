@@ -13,6 +13,7 @@ mod coordinator;
 mod dead_letter;
 mod delay;
 mod key;
+mod ledger;
 mod partition;
 mod record;
 mod runs;

@@ -15,11 +15,12 @@ use std::mem;
 use std::ops::Range;
 use std::time::Duration;
 
+use super::ledger::{Ledger, given_back, given_up};
 use super::runs::{Lock, Run, Runs, Stage};
 use super::state::combine;
 use super::{
-    Acknowledgement, Cause, DeadLetter, DeliveryState, ShareSettings, ShareState, StateBatch,
-    StateEpoch, Verdict,
+    Acknowledgement, Cause, DeadLetter, DeliveryState, ShareSettings, ShareState, StateEpoch,
+    Verdict,
 };
 use crate::error::{ApiError, ErrorCode};
 use crate::group::MemberId;
@@ -84,20 +85,6 @@ pub struct SharePartition {
     next_write: WriteNumber,
 }
 
-/// What has become of records.
-#[derive(Debug, Default)]
-struct Ledger {
-    /// What the next write tells.
-    unwritten: Vec<StateBatch>,
-    /// Those of them that no member would say again if the write failed, and the same of the write
-    /// that is under way.
-    own: Vec<StateBatch>,
-    own_under_way: Vec<StateBatch>,
-    given_up: i64,
-    /// Those that the log has lost while they waited, and of which nobody was told yet.
-    removed: i64,
-}
-
 /// Up to where new offsets are taken in.
 #[derive(Clone, Copy)]
 struct Window {
@@ -145,7 +132,7 @@ impl SharePartition {
             state_epoch: state.state_epoch,
             leader_epoch: state.leader_epoch,
             runs,
-            ledger: Ledger { given_up: state.given_up, ..Ledger::default() },
+            ledger: Ledger::new(state.given_up),
             next_write: WriteNumber(1),
         }
     }
@@ -255,7 +242,8 @@ impl SharePartition {
             }
             end = few.map_or(end, |few| end.min(first.plus(few)));
             for run in self.runs.cut(first..end) {
-                let lock = Lock { have_waited: run.stage == Stage::Due, ..taking.lock.clone() };
+                let have_waited = run.stage == Stage::Due && run.count == 0;
+                let lock = Lock { have_waited, ..taking.lock.clone() };
                 (run.stage, run.count) = (Stage::Acquired(lock), count);
                 run.undo = None;
             }
@@ -456,7 +444,7 @@ impl SharePartition {
     /// Whether [`Self::take_write`] has anything.
     #[must_use]
     pub fn has_unwritten(&self) -> bool {
-        !self.ledger.unwritten.is_empty()
+        self.ledger.has_unwritten()
     }
 
     /// What the coordinator has to be told. [`Self::written`] comes before the next call.
@@ -474,9 +462,8 @@ impl SharePartition {
             start,
             complete: complete.map(Run::len).sum::<i64>().try_into().unwrap_or(i32::MAX),
             given_up: self.ledger.given_up,
-            batches: combine(&[], &mem::take(&mut self.ledger.unwritten), start),
+            batches: self.ledger.begin_write(start),
         };
-        self.ledger.own_under_way = combine(&[], &mem::take(&mut self.ledger.own), Offset::ZERO);
         let number = self.next_write;
         self.next_write.0 += 1;
         Some((number, state))
@@ -485,39 +472,14 @@ impl SharePartition {
     /// A write has succeeded, or it is not known to have. Then its acknowledgements are taken back,
     /// and the rest of it goes into the next one.
     pub fn written(&mut self, number: WriteNumber, has_succeeded: bool) {
-        let own = mem::take(&mut self.ledger.own_under_way);
-        if !has_succeeded {
-            self.ledger.unwritten.extend(&own);
-            self.ledger.own.extend(own);
-        }
+        self.ledger.end_write(has_succeeded);
         for run in self.runs.all_mut() {
             let undo = run.undo.take_if(|(write, _)| *write == number);
             if let Some((_, lock)) = undo.filter(|_| !has_succeeded) {
-                self.ledger.given_up -= if run.stage == Stage::GivenUp { run.len() } else { 0 };
-                run.stage = Stage::Acquired(lock);
+                self.ledger.undo(run, lock);
             }
         }
         self.runs.tidy();
-    }
-}
-
-impl Ledger {
-    /// Moves `run` on to a stage that the coordinator has to know of.
-    fn enter(&mut self, run: &mut Run, stage: Stage) {
-        self.given_up += if stage == Stage::GivenUp { run.len() } else { 0 };
-        run.stage = stage;
-        // The next leader could not tell the cause. It finds for itself that they are missing.
-        if run.stage != Stage::Archiving(Cause::Removed) {
-            self.unwritten.push(run.batch());
-            self.own.extend(run.undo.is_none().then(|| run.batch()));
-        }
-    }
-
-    /// The log has lost records that have waited.
-    fn lose(&mut self, run: &mut Run, settings: &ShareSettings) {
-        self.removed += run.len();
-        run.undo = None;
-        self.enter(run, given_up(Cause::Removed, settings));
     }
 }
 
@@ -537,18 +499,4 @@ impl Taking {
             _ => self.ranges.push(new),
         }
     }
-}
-
-/// What becomes of records that come back after `count` deliveries. They wait only where a member
-/// has failed at them, not where it has left.
-fn given_back(count: i16, settings: &ShareSettings, failed_at: Option<TimestampMs>) -> Stage {
-    if count >= settings.delivery_limit {
-        return given_up(Cause::DeliveryLimit, settings);
-    }
-    let due = failed_at.and_then(|now| settings.delays.retry_at(count, now));
-    due.map_or(Stage::Available, Stage::Waiting)
-}
-
-fn given_up(cause: Cause, settings: &ShareSettings) -> Stage {
-    if settings.dead_letters.is_some() { Stage::Archiving(cause) } else { Stage::GivenUp }
 }

@@ -16,7 +16,7 @@ use crate::time::{MonotonicMs, TimestampMs};
 pub(super) struct Lock {
     pub(super) member: MemberId,
     pub(super) until: MonotonicMs,
-    /// They have waited, so they were records once.
+    /// Their headers had them wait, so they were records once. A retry may be of a gap.
     pub(super) have_waited: bool,
 }
 

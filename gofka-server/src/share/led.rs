@@ -123,10 +123,10 @@ impl LedShare {
         let refusal = state.ended.unwrap_or(ErrorCode::InvalidRecordState);
         let now = self.clock.now();
         let taken = state.change(|machine| machine.acknowledge(now, member, all));
+        self.work.notify_one();
         let Some(write) = taken.ok_or(refusal)?? else { return Ok(Receipt::default()) };
         let (sender, receiver) = oneshot::channel();
         state.receipts.push((write, sender));
-        self.work.notify_one();
         Ok(Receipt(Some(receiver)))
     }
 
