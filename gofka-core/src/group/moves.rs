@@ -11,7 +11,7 @@ use super::reply::Move;
 use crate::ids::TopicPartition;
 
 /// Of the partitions that move with one assignment, so many are told by name.
-const MOVES_TOLD: usize = 64;
+pub(super) const MOVES_TOLD: usize = 64;
 
 /// A member for people: the ids that clients make say nothing.
 pub(super) fn who(id: &MemberId, subscription: &Subscription) -> String {

@@ -3,14 +3,18 @@
 //! Called before each answer to a member. The assignor runs under the shard's lock, so that a group
 //! gets new targets the more rarely the larger it is.
 
+use std::collections::BTreeMap;
 use std::time::Duration;
 
 use super::assignor::{self, Candidate};
-use super::tasks::{Role, TaskId};
-use super::topology::Pairs;
+use super::tasks::{Role, TaskId, Tasks};
+use super::topology::{Pairs, Topology};
 use super::{ASSIGNOR, Decider};
+use crate::group::ids::MemberId;
+use crate::group::moves::MOVES_TOLD;
 use crate::group::record::{StreamsRecord, TargetEpoch};
-use crate::group::reply::Event;
+use crate::group::reply::{Event, Move};
+use crate::ids::{PartitionIndex, TopicPartition};
 
 /// So many tasks and members make a millisecond of pause after an assignment.
 const ITEMS_PER_PAUSE_MS: usize = 50;
@@ -69,6 +73,7 @@ impl Decider<'_> {
             standbys.unwrap_or(0),
         );
         self.defer_moves(&mut targets, &stateful);
+        let moves = self.moves(topology, &targets);
         let (mut moved, mut items) = (0, targets.len());
         for (id, target) in group.members.keys().zip(targets) {
             items += target.len();
@@ -82,7 +87,36 @@ impl Decider<'_> {
         let least = Duration::from_millis((items / ITEMS_PER_PAUSE_MS) as u64);
         let pause = self.duration("group.streams.assignment.interval.ms").max(least);
         (self.live.pause, self.live.changed_at) = (Some((now, pause)), Some(now));
-        let (group, moves) = (self.id.clone(), Vec::new());
+        let group = self.id.clone();
         self.step.events.push(Event::Assigned { group, epoch, assignor: ASSIGNOR, moved, moves });
+    }
+
+    /// The first partitions that get another reader with their active tasks, for people.
+    fn moves(&self, topology: &Topology, targets: &[Tasks]) -> Vec<Move> {
+        let mut changes: BTreeMap<&TaskId, [Option<&MemberId>; 2]> = BTreeMap::new();
+        for (id, now) in self.group.members.keys().zip(targets) {
+            let before = self.group.target(id);
+            for (side, (these, others)) in [(before, now), (now, before)].into_iter().enumerate() {
+                for (_, task) in these.difference(others).filter(|it| it.0 == Role::Active) {
+                    changes.entry(task).or_default()[side] = Some(id);
+                }
+            }
+        }
+        let all = changes.into_iter().take(MOVES_TOLD).flat_map(|(task, [from, to])| {
+            let topics = topology.subtopologies.get(&task.subtopology).into_iter().flat_map(|it| {
+                it.sources.iter().chain(it.repartition_sources.iter().map(|topic| &topic.name))
+            });
+            let has_it = move |topic: &&_| {
+                self.cluster
+                    .topic(topic)
+                    .is_some_and(|it| (task.partition as usize) < it.partitions)
+            };
+            topics.filter(has_it).map(move |topic| {
+                let (topic, partition) = (topic.clone(), PartitionIndex(task.partition));
+                let partition = TopicPartition { topic, partition };
+                Move { partition, from: from.cloned(), to: to.cloned() }
+            })
+        });
+        all.take(MOVES_TOLD).collect()
     }
 }

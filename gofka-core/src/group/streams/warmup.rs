@@ -68,7 +68,7 @@ impl Decider<'_> {
                 before.iter().filter_map(|it| Some((self.progress(members[it.1], task)?, it.1)));
             let Some((furthest, from)) = holders.max() else { continue };
             let has = self.progress(own, task).or(self.offset(own.0, task)).unwrap_or(0);
-            if furthest.saturating_sub(has) > lag {
+            if furthest.saturating_sub(has) > lag && process(from) != process(to) {
                 let standby = after.iter().find(|it| process(it.1) == process(from));
                 standbys.extend(standby.map(|it| (task.clone(), it.1)));
                 deferred.push(Deferred { copy: Reverse(copy), task: task.clone(), from, to });
