@@ -57,6 +57,7 @@ fn life(shell: &Shell) {
     a_streams_group_at_work(shell);
     let all = shell.output("group lag", "");
     assert!(all.contains("counter\tlines\t0\t") && all.contains("workers\tjobs\t0\t"), "{all}");
+    assert!(all.lines().all(|line| line.split('\t').count() == 7), "{all}");
     drop(counter);
     a_share_group_at_rest(shell, worker);
     a_streams_group_at_rest(shell);
@@ -196,6 +197,8 @@ fn a_streams_group_at_work(shell: &Shell) {
     is_refused_while_it_has_members(shell, "counter");
     if is_gofka(shell) {
         assert!(shell.output("group explain counter", "").contains("\tmember joined\t"));
+        let moved = rows(shell, "group explain counter --partitions", |_| true);
+        assert!(moved[0]["partition"].is_string() && moved[0]["to"].is_string(), "{moved:?}");
         let groups = console(shell, "groups");
         assert_eq!(of(&groups[1], &["group", "type", "lag"]), json!(["workers", "share", 4]));
         let shown = console(shell, "group?name=counter");

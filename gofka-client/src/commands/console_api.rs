@@ -92,7 +92,7 @@ pub(crate) fn group(settings: &ClientSettings, name: &str) -> Result<Value, Stri
     let (kind, described) = members::described(&mut nodes, name)?;
     let rebalances = explain::rebalances(&described).unwrap_or_default();
     let members = group::members(vec![group::Shown { group: name, kind, described, counts: None }]);
-    let asked = Question { are_named: true, in_seconds: false };
+    let asked = Question { are_named: true, in_seconds: false, with_counts: true };
     let lag = lag::lag(&mut nodes, &[name.to_owned()], asked)?;
     Ok(json!({
         "members": members.to_json(),

@@ -119,7 +119,9 @@ impl Line {
                 return explain::moves(&mut nodes, &group, self.output);
             }
             Action::Lag { mut groups, seconds } => {
-                let asked = Question { are_named: !groups.is_empty(), in_seconds: seconds };
+                let are_named = !groups.is_empty();
+                let with_counts = are_named || self.output.is_table();
+                let asked = Question { are_named, in_seconds: seconds, with_counts };
                 if groups.is_empty() {
                     groups = names(&mut nodes)?.into_keys().collect();
                 }
@@ -174,7 +176,11 @@ fn describe(nodes: &mut Nodes, groups: &[String], output: Output) -> Result<(), 
     if queues.is_empty() {
         return Ok(());
     }
-    let mut records = lag::lag(nodes, &queues, Question { are_named: true, in_seconds: false })?;
+    let mut records = lag::lag(
+        nodes,
+        &queues,
+        Question { are_named: true, in_seconds: false, with_counts: true },
+    )?;
     records.leave_out(&["committed", "end", "client"]);
     if records.is_empty() {
         return Ok(());

@@ -15,6 +15,7 @@ use super::nodes::{Nodes, name_of};
 use super::offset_spec::OffsetSpec;
 use super::offsets::{self, Offsets};
 use super::output::List;
+use super::progress::say;
 use super::shares::{self, COUNTS};
 use super::{progress, unread};
 use crate::clock;
@@ -45,6 +46,11 @@ impl Position {
         Ok(Self { offsets: committed(nodes, group)?, told: None })
     }
 
+    /// Of a share group whose state has no coordinator. Other groups do not depend on that.
+    fn unknown_share() -> Self {
+        Self { offsets: Offsets::new(), told: Some(Offsets::new()) }
+    }
+
     /// How many records are left in each partition of which that is known.
     fn behind(&self, nodes: &mut Nodes, ends: &Ends) -> Result<Offsets, String> {
         self.told.clone().map_or_else(|| behind(nodes, &self.offsets, ends), Ok)
@@ -58,6 +64,8 @@ pub(super) struct Question {
     pub(super) are_named: bool,
     /// The age of the oldest record that is left, too.
     pub(super) in_seconds: bool,
+    /// Share groups bring more columns. A script that asks for all groups does not expect that.
+    pub(super) with_counts: bool,
 }
 
 /// A group with its position, and the clients that read each partition.
@@ -81,7 +89,7 @@ pub(super) fn lag(nodes: &mut Nodes, groups: &[String], asked: Question) -> Resu
         let behind = position.behind(nodes, &ends)?;
         let ages = if asked.in_seconds { ages(nodes, position, &behind)? } else { Offsets::new() };
         let mut counts = BTreeMap::new();
-        if position.told.is_some() {
+        if position.told.is_some() && asked.with_counts {
             counts = shares::counts(nodes, group, &topics_of(&topics, position.offsets.keys()))?;
         }
         let read: BTreeSet<&str> = position.offsets.keys().map(|(it, _)| it.as_str()).collect();
@@ -111,7 +119,7 @@ pub(super) fn lag(nodes: &mut Nodes, groups: &[String], asked: Question) -> Resu
     if !asked.in_seconds {
         list.leave_out(&SECONDS);
     }
-    if found.iter().all(|it| it.position.told.is_none()) {
+    if !asked.with_counts || found.iter().all(|it| it.position.told.is_none()) {
         list.leave_out(&COUNTS);
     }
     Ok(list)
@@ -119,7 +127,14 @@ pub(super) fn lag(nodes: &mut Nodes, groups: &[String], asked: Question) -> Resu
 
 fn reading<'a>(nodes: &mut Nodes, group: &'a str, asked: Question) -> Result<Reading<'a>, String> {
     let found = members::find(nodes, group)?;
-    let position = Position::of(nodes, group, found.kind == Some(Kind::Share))?;
+    let is_share = found.kind == Some(Kind::Share);
+    let position = match Position::of(nodes, group, is_share) {
+        Err(why) if is_share && !asked.are_named => {
+            say(&why);
+            Position::unknown_share()
+        }
+        position => position?,
+    };
     let members = match found.described {
         Ok(described) => described.members,
         // Else a name that is wrong looks like a group that is done.
@@ -150,7 +165,10 @@ pub(super) fn totals<'a>(
 ) -> Result<BTreeMap<String, i64>, String> {
     let mut positions = Vec::new();
     for (group, is_share) in groups {
-        positions.push((group, Position::of(nodes, group, is_share)?));
+        positions.push(match Position::of(nodes, group, is_share) {
+            Err(_) if is_share => (group, Position::unknown_share()),
+            position => (group, position?),
+        });
     }
     let partitions = positions.iter().flat_map(|(_, position)| position.offsets.keys());
     let topics = topics_of(&nodes.topics(None)?, partitions);
