@@ -81,9 +81,7 @@ impl Guarantees {
 
     /// The same of what is not in the topic that is written to all the time.
     fn other_may_be_lost(&self, at: Nanos) -> bool {
-        self.loss
-            .as_ref()
-            .is_some_and(|loss| (loss.others_since..=loss.clients_ended).contains(&at))
+        self.loss.as_ref().is_some_and(|loss| (loss.others_since..=loss.at).contains(&at))
     }
 
     /// Whether a partition may begin later than it did.
