@@ -2,6 +2,8 @@
 //! change, and what idle ones cost; how fast share groups are. The members are in
 //! `compat-tests/clients/go/bench/groups.go` and `queues.go`.
 
+use compat_tests::broker::Kind;
+
 use super::benchmark::Goal::{self, Most, RatioLeast, RatioMost, WorstMostAndRatio};
 use super::benchmark::Mode::PageCache;
 use super::benchmark::Repeat::{EveryRound, Once};
@@ -88,9 +90,7 @@ pub(super) const BENCHMARKS: &[Benchmark] = &[
         short: false,
         repeat: Once,
         mode: PageCache,
-        measure: |run| {
-            times(run, "given-back", &["--count", "1000", "--warm", "1000"], &["p50_ms", "p99_ms"])
-        },
+        measure: given_back,
         rows: &[
             row("p50_ms", "from a release to the next delivery: p50, ms", Goal::None),
             row("p99_ms", "the same: p99, ms", Most(5.0)),
@@ -155,6 +155,12 @@ fn queue(run: &mut Run<'_>) -> Result<(), String> {
     run.add("client", seen.number("client_cpu_seconds")? * 1e9 / records);
     broker.stop();
     Ok(())
+}
+
+fn given_back(run: &mut Run<'_>) -> Result<(), String> {
+    // Kafka would need many minutes for as many.
+    let count = if run.kind == Kind::Gofka { "1000" } else { "10" };
+    times(run, "given-back", &["--count", count, "--warm", count], &["p50_ms", "p99_ms"])
 }
 
 fn under_way(run: &mut Run<'_>) -> Result<(), String> {

@@ -124,6 +124,9 @@ func underWay(o options) map[string]float64 {
 	var assigned kmsg.ShareFetchRequestTopic
 	until("all is assigned", func() bool {
 		answer, err := heartbeat.RequestWith(context.Background(), c)
+		if kerr.IsRetriable(err) {
+			return false
+		}
 		must(err)
 		heartbeat.MemberEpoch = answer.MemberEpoch
 		if answer.Assignment != nil && len(answer.Assignment.TopicPartitions) > 0 {
