@@ -9,6 +9,7 @@ use std::time::Duration;
 use compat_tests::broker::{Broker, Kind};
 use compat_tests::hostile_client::{ask, undisturbed};
 use compat_tests::process::eventually;
+use compat_tests::raw::Client;
 use compat_tests::wire::{Body, Reader, api_versions, connect, frame, read_response};
 
 const LIMIT: Duration = Duration::from_secs(15);
@@ -215,6 +216,66 @@ fn millions_of_real_tagged_fields_are_refused() {
     let size = bytes.len() as u64;
     undisturbed(size + 64 * MIB, |broker| {
         send(broker.address(), &bytes, true);
+    });
+}
+
+/// A string or an array of single bytes in the compact form.
+fn compact(bytes: &[u8], out: &mut Vec<u8>) {
+    varint(bytes.len() as u32 + 1, out);
+    out.extend(bytes);
+}
+
+#[test]
+fn a_million_verdicts_are_answered_and_a_million_ranges_refused() {
+    // ShareAcknowledge of one partition, with so many ranges of so many verdicts.
+    let request = |ranges: u32, verdicts: usize| {
+        let mut body = Body(vec![0, 2, b'g', 2, b'm', 0, 0, 0, 1, 2]);
+        body.i64(1).i64(1).i8(2).i32(0);
+        varint(ranges + 1, &mut body.0);
+        for first in 0..i64::from(ranges) {
+            body.i64(first).i64(first + verdicts as i64 - 1);
+            compact(&[1, 2].repeat(verdicts)[..verdicts], &mut body.0);
+            body.i8(0);
+        }
+        body.0.extend([0; 3]);
+        frame(79, 1, 1, &body.0)
+    };
+    undisturbed(64 * MIB, |broker| {
+        let ends = [(1, 1_000_000), (24_000, 1), (26_000, 1), (1_000_000, 1)]
+            .map(|(ranges, verdicts)| send(broker.address(), &request(ranges, verdicts), false));
+        assert_eq!(ends, [End::Answered, End::Answered, End::Closed, End::Closed]);
+        for why in ["more elements than this API allows", "larger than"] {
+            assert!(eventually(LIMIT, || broker.output().contains(why)), "{}", broker.output());
+        }
+    });
+}
+
+#[test]
+fn five_thousand_members_of_one_group_disturb_nobody() {
+    // The error of a ConsumerGroupHeartbeat that joins `g`, for the topic `t`.
+    let join = |stream: &mut TcpStream, members: std::ops::Range<i32>| -> Vec<i16> {
+        for member in members.clone() {
+            let mut body = Body(vec![0, 2, b'g']);
+            compact(member.to_string().as_bytes(), &mut body.0);
+            body.i32(0).i16(0).i32(60_000).0.extend([2, 2, b't', 0, 0, 1, 0]);
+            stream.write_all(&frame(68, 1, member, &body.0)).expect("a request");
+        }
+        let error = |_| {
+            let mut answer = Reader::of(read_response(stream).expect("an answer").1);
+            (answer.i8(), answer.i32(), answer.i16()).2
+        };
+        members.map(error).collect()
+    };
+    undisturbed(128 * MIB, |broker| {
+        assert_eq!(Client::connect(broker.address()).create("t", 50, &[]), 0);
+        let mut stream = connect(broker.address(), LIMIT).expect("a connection");
+        let mut find = Body::default();
+        stream.write_all(&frame(10, 0, 0, &find.text("g").0)).expect("a request");
+        read_response(&mut stream).expect("an answer");
+        assert!(eventually(LIMIT, || join(&mut stream, 0..1) == [0]), "{}", broker.output());
+        for first in (0..5_000).step_by(100) {
+            assert_eq!(join(&mut stream, first..first + 100), [0; 100]);
+        }
     });
 }
 

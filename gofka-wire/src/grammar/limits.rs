@@ -14,6 +14,8 @@ pub struct Limits {
     pub frame_bytes_max: Option<usize>,
     /// Elements of all arrays together.
     pub elements_max: usize,
+    /// So many elements of a single byte count as one.
+    pub bytes_per_element: usize,
     /// Tagged fields that no schema knows; clients send them only to newer brokers than this.
     pub unknown_tags_max: usize,
     /// Bytes of the decoded message beside the frame, as estimated from the grammar.
@@ -24,6 +26,7 @@ pub struct Limits {
 pub(super) const RECORDS: Limits = Limits {
     frame_bytes_max: None,
     elements_max: 100_000,
+    bytes_per_element: 1,
     unknown_tags_max: 256,
     decoded_bytes_max: 16 * MIB,
 };
@@ -32,6 +35,7 @@ pub(super) const RECORDS: Limits = Limits {
 pub(super) const LARGE: Limits = Limits {
     frame_bytes_max: Some(32 * MIB),
     elements_max: 100_000,
+    bytes_per_element: 1,
     unknown_tags_max: 256,
     decoded_bytes_max: 16 * MIB,
 };
@@ -40,6 +44,7 @@ pub(super) const LARGE: Limits = Limits {
 pub(super) const GROUP: Limits = Limits {
     frame_bytes_max: Some(8 * MIB),
     elements_max: 256,
+    bytes_per_element: 1,
     unknown_tags_max: 256,
     decoded_bytes_max: 16 * MIB,
 };
@@ -48,14 +53,19 @@ pub(super) const GROUP: Limits = Limits {
 pub(super) const MEDIUM: Limits = Limits {
     frame_bytes_max: Some(8 * MIB),
     elements_max: 50_000,
+    bytes_per_element: 1,
     unknown_tags_max: 256,
     decoded_bytes_max: 16 * MIB,
 };
+
+/// Requests with acknowledgements of a share group: a byte for each of a million records.
+pub(super) const VERDICTS: Limits = Limits { bytes_per_element: 25, ..MEDIUM };
 
 /// Requests of a few fields.
 pub(super) const SMALL: Limits = Limits {
     frame_bytes_max: Some(128 * KIB),
     elements_max: 0,
+    bytes_per_element: 1,
     unknown_tags_max: 64,
     decoded_bytes_max: MIB,
 };

@@ -16,7 +16,7 @@
 //! and may end in `?` (may be null) or `?n` (from version n on), then `@a`, `@a-b` or `@-b`: the
 //! versions that have the field.
 
-use super::limits::{GROUP, LARGE, Limits, MEDIUM, RECORDS, SMALL};
+use super::limits::{GROUP, LARGE, Limits, MEDIUM, RECORDS, SMALL, VERDICTS};
 use crate::ApiKey as Key;
 
 /// No version of the API is flexible.
@@ -115,10 +115,10 @@ pub(super) static ROWS: &[Row] = &[
     row(
         Key::ShareFetch,
         0,
-        &MEDIUM,
+        &VERDICTS,
         "s? s? 4 4 4 4 4 4 1@2 1@2 []{ 16 []{ 4 []{ 8 8 []1 } } } []{ 16 []4 }",
     ),
-    row(Key::ShareAcknowledge, 0, &MEDIUM, "s? s? 4 1@2 []{ 16 []{ 4 []{ 8 8 []1 } } }"),
+    row(Key::ShareAcknowledge, 0, &VERDICTS, "s? s? 4 1@2 []{ 16 []{ 4 []{ 8 8 []1 } } }"),
     row(Key::AddRaftVoter, 0, &MEDIUM, "s? 4 4 16 []{ s s 2 } 1@1"),
     row(Key::RemoveRaftVoter, 0, &MEDIUM, "s? 4 16"),
     row(Key::InitializeShareGroupState, 0, &MEDIUM, "s []{ 16 []{ 4 4 8 } }"),

@@ -113,7 +113,10 @@ impl Walker<'_> {
         if count > self.rest.len() {
             return Err(Refusal::Length);
         }
-        self.elements += count;
+        self.elements += match element {
+            Shape::Fixed(1) => count.div_ceil(self.limits.bytes_per_element),
+            _ => count,
+        };
         if self.elements > self.limits.elements_max {
             return Err(Refusal::Elements);
         }
