@@ -160,23 +160,28 @@ mod tests {
     }
 
     #[test]
-    fn consumer_groups_wait_for_all_brokers_and_then_keep_older_ones_out() {
-        let older = |id| {
-            let mut older = broker(id, 2);
-            older.features.remove(GROUP_FEATURE);
-            older
-        };
-        let mut cluster = Cluster::of_brokers(0);
-        cluster.run(|image, _| finalize_features(image, FEATURES));
-        cluster.register(&older(1)).unwrap();
-        cluster.register(&broker(2, 2)).unwrap();
-        assert_eq!(level_of(&cluster.image, GROUP_FEATURE), 0);
-        cluster.register(&broker(1, 2)).unwrap();
-        cluster.run(|image, _| finalize_features(image, FEATURES));
-        assert_eq!(level_of(&cluster.image, GROUP_FEATURE), 1);
-        assert_eq!(cluster.register(&older(3)).unwrap_err().code, ErrorCode::UnsupportedVersion);
-        assert!(is_made(&mut cluster, &[(GROUP_FEATURE, 0, true)]));
-        cluster.register(&older(3)).unwrap();
+    fn newer_groups_wait_for_all_brokers_and_then_keep_older_ones_out() {
+        for (name, level) in [(GROUP_FEATURE, 1), (SHARE_FEATURE, 2), (STREAMS_FEATURE, 1)] {
+            let older = |id| {
+                let mut older = broker(id, 2);
+                older.features.remove(name);
+                older
+            };
+            let mut cluster = Cluster::of_brokers(0);
+            cluster.run(|image, _| finalize_features(image, FEATURES));
+            cluster.register(&older(1)).unwrap();
+            cluster.register(&broker(2, 2)).unwrap();
+            assert_eq!(level_of(&cluster.image, name), 0);
+            cluster.register(&broker(1, 2)).unwrap();
+            cluster.run(|image, _| finalize_features(image, FEATURES));
+            assert_eq!(level_of(&cluster.image, name), level);
+            assert_eq!(
+                cluster.register(&older(3)).unwrap_err().code,
+                ErrorCode::UnsupportedVersion
+            );
+            assert!(is_made(&mut cluster, &[(name, 0, true)]));
+            cluster.register(&older(3)).unwrap();
+        }
     }
 
     #[test]

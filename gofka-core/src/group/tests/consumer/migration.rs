@@ -145,6 +145,33 @@ fn a_group_that_cannot_be_upgraded_stays_as_it_is() {
 }
 
 #[test]
+fn a_group_that_may_only_be_upgraded_stays_a_consumer_group_of_classic_members() {
+    let settings = GroupSettings { migration: MigrationPolicy::Upgrade, ..Default::default() };
+    let (mut group, mut new) = (Group::with(settings, 2), consumer("new"));
+    let mut old = group.classic(None, embedded_assignment(&[0, 1]));
+    group.beat(&mut new);
+    group.rejoin(&mut old);
+    group.rejoin(&mut old);
+    group.leave(&new, -1);
+    group.rejoin(&mut old);
+    assert_eq!((group.describe().state, old.owned), ("Stable", vec![0, 1]));
+}
+
+#[test]
+fn a_living_consumer_group_takes_a_classic_member_unless_migration_is_disabled() {
+    for (migration, error) in [
+        (MigrationPolicy::Disabled, ErrorCode::InconsistentGroupProtocol),
+        (MigrationPolicy::Downgrade, ErrorCode::None),
+        (MigrationPolicy::Upgrade, ErrorCode::None),
+    ] {
+        let mut group = Group::with(GroupSettings { migration, ..GroupSettings::default() }, 1);
+        group.beat(&mut consumer("new"));
+        let to = group.world.join(Classic::new("").join());
+        assert_eq!(group.world.joined(to).error, error, "{migration:?}");
+    }
+}
+
+#[test]
 fn an_empty_group_changes_its_type_under_any_policy_and_keeps_its_offsets() {
     let settings = GroupSettings { migration: MigrationPolicy::Disabled, ..Default::default() };
     let (mut group, mut new) = (Group::with(settings, 1), consumer("new"));

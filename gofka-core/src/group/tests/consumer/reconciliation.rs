@@ -154,6 +154,26 @@ fn limits_refuse_members_and_leave_partitions_to_others() {
 }
 
 #[test]
+fn five_thousand_members_get_a_partition_each_by_few_assignments() {
+    const MEMBERS: usize = 5_000;
+    let mut group = Group::new(MEMBERS);
+    let mut all: Vec<_> = (0..MEMBERS).map(|at| consumer(at.to_string().leak())).collect();
+    for _ in 0..4 {
+        for ten in all.chunks_mut(10) {
+            group.world.pass(1);
+            for member in ten {
+                group.beat(member);
+            }
+        }
+    }
+    assert_eq!(group.describe().state, "Stable");
+    assert!(all.iter().all(|member| member.owned.len() == 1));
+    assert_eq!(all.iter().flat_map(|it| &it.owned).collect::<BTreeSet<_>>().len(), MEMBERS);
+    let assignments = group.world.events.iter().filter(|it| matches!(it, Event::Assigned { .. }));
+    assert!(assignments.count() < 10);
+}
+
+#[test]
 fn members_go_on_after_a_restart_with_sessions_that_begin_anew() {
     let (mut group, mut one, mut two) = (Group::new(4), consumer("a"), consumer("b"));
     group.set("group.consumer.session.timeout.ms", "60000");
