@@ -8,6 +8,7 @@ use std::pin::Pin;
 use bytes::{BufMut, BytesMut};
 use gofka_core::error::ErrorCode;
 use gofka_storage::Records;
+use gofka_wire::messages::answer_buffer;
 use gofka_wire::{FileRange, Part};
 use kafka_protocol::protocol::{Encodable, HeaderVersion};
 
@@ -53,9 +54,6 @@ pub(super) fn part_of(records: &Records) -> Part {
     }
 }
 
-/// Most answers to producers fit into this, which the codec would reach by growing five times.
-const PRODUCED_BYTES: usize = 256;
-
 /// One encoded answer, without size and header.
 pub struct Reply {
     parts: Vec<Part>,
@@ -68,9 +66,7 @@ impl Reply {
     /// Encodes `response`. A failure to encode is a defect of the handler: it is logged, and the
     /// connection is closed, since the client could not tell what happened.
     pub fn encode<R: Encodable + HeaderVersion>(key: ApiKey, version: i16, response: &R) -> Self {
-        // Without room, it takes over the buffer that a message of ours was written to.
-        let room = if key == ApiKey::Produce { PRODUCED_BYTES } else { 0 };
-        let mut buffer = BytesMut::with_capacity(room);
+        let mut buffer = answer_buffer(key);
         match response.encode(&mut buffer, version) {
             Ok(()) => Self::parts([buffer.freeze()]),
             Err(error) => {

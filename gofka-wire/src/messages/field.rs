@@ -1,19 +1,16 @@
 //! How each type of field is written and read, in the classic and the compact form (KIP-482).
 //!
-//! Called by what `messages!` makes. A reader notes that it has failed and gives zeros from then
-//! on, so that no field has an error to pass up; it allocates for what is there, not for what a
-//! count claims.
+//! Called by what `messages!` makes.
 
 use anyhow::{bail, ensure};
-use bytes::{Buf, BufMut, Bytes, BytesMut};
+use bytes::{BufMut, Bytes, BytesMut};
 use kafka_protocol::messages::{BrokerId, GroupId, ProducerId, TopicName, TransactionalId};
 use kafka_protocol::protocol::{Message, StrBytes, VersionRange};
 use uuid::Uuid;
 
+pub(super) use super::reader::Reader;
+pub(super) use super::writer::Writer;
 use crate::Part;
-
-/// Most messages fit into this.
-const FIRST_BYTES: usize = 256;
 
 /// What stands before a value, and so how its null is written.
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -131,164 +128,6 @@ pub(super) fn decode(
     read(&mut input);
     ensure!(!input.failed, "it ends early, or has a null or a string that cannot be");
     Ok(all - input.rest.len())
-}
-
-/// A message that is being written.
-pub struct Writer {
-    /// Its version.
-    pub version: i16,
-    flexible: bool,
-    /// What is before `buffer`, up to the end of the last records.
-    parts: Vec<Part>,
-    buffer: BytesMut,
-    failed: bool,
-}
-
-impl Writer {
-    fn of(value: &dyn Written, version: i16, flexible: bool) -> Self {
-        let buffer = BytesMut::with_capacity(FIRST_BYTES);
-        let mut out = Self { version, flexible, parts: Vec::new(), buffer, failed: false };
-        value.write_to(&mut out);
-        out
-    }
-
-    fn into_parts(mut self) -> Vec<Part> {
-        self.parts.push(self.buffer.freeze().into());
-        self.parts
-    }
-
-    #[inline(never)]
-    fn bytes(&mut self, bytes: &[u8]) {
-        self.buffer.put_slice(bytes);
-    }
-
-    fn varint(&mut self, mut value: usize) {
-        while value >= 0x80 {
-            self.bytes(&[value as u8 | 0x80]);
-            value >>= 7;
-        }
-        self.bytes(&[value as u8]);
-    }
-
-    /// `None` is null.
-    fn length(&mut self, framing: Framing, length: Option<usize>) {
-        let signed = length.map_or(-1, |length| length as i32);
-        self.failed |= framing == Framing::Short && signed > i16::MAX.into();
-        match framing {
-            Framing::Structure => self.bytes(&[signed as u8]),
-            _ if self.flexible => self.varint(length.map_or(0, |length| length + 1)),
-            Framing::Short => self.bytes(&(signed as i16).to_be_bytes()),
-            _ => self.bytes(&signed.to_be_bytes()),
-        }
-    }
-
-    /// The end of a structure: those of its tagged fields that differ from their defaults.
-    pub fn tagged(&mut self, fields: &[(i32, &dyn Written)]) {
-        if !self.flexible {
-            return;
-        }
-        self.varint(fields.len());
-        for (tag, field) in fields {
-            let value = Self::of(*field, self.version, true);
-            self.failed |= value.failed || !value.parts.is_empty();
-            self.varint(*tag as usize);
-            self.varint(value.buffer.len());
-            self.bytes(&value.buffer);
-        }
-    }
-}
-
-/// A message that is being read.
-pub struct Reader {
-    /// Its version.
-    pub version: i16,
-    flexible: bool,
-    rest: Bytes,
-    failed: bool,
-}
-
-impl Reader {
-    fn fail(&mut self) {
-        self.failed = true;
-        self.rest.clear();
-    }
-
-    #[inline(never)]
-    fn array<const N: usize>(&mut self) -> [u8; N] {
-        let mut bytes = [0; N];
-        if self.rest.try_copy_to_slice(&mut bytes).is_err() {
-            self.fail();
-        }
-        bytes
-    }
-
-    fn varint(&mut self) -> u32 {
-        let mut value = 0;
-        for index in 0..5 {
-            let [byte] = self.array();
-            value |= u32::from(byte & 0x7f) << (7 * index);
-            if byte & 0x80 == 0 {
-                return value;
-            }
-        }
-        self.fail();
-        0
-    }
-
-    /// No length and no count is larger than the number of bytes that follow.
-    fn possible(&mut self, length: i64) -> usize {
-        let length = usize::try_from(length).ok().filter(|length| *length <= self.rest.len());
-        length.unwrap_or_else(|| {
-            self.fail();
-            0
-        })
-    }
-
-    fn length(&mut self, framing: Framing) -> usize {
-        let length = match framing {
-            _ if self.flexible => i64::from(self.varint()) - 1,
-            Framing::Short => i16::from_be_bytes(self.array()).into(),
-            _ => i32::from_be_bytes(self.array()).into(),
-        };
-        self.possible(length)
-    }
-
-    fn run(&mut self, framing: Framing) -> Bytes {
-        let length = self.length(framing);
-        self.rest.split_to(length)
-    }
-
-    /// Takes a null, if that is what comes; else leaves the value to be read.
-    fn is_null(&mut self, framing: Framing) -> bool {
-        let before = self.rest.clone();
-        let is_null = match framing {
-            Framing::Structure => return i8::from_be_bytes(self.array()) < 0,
-            _ if self.flexible => self.varint() == 0,
-            Framing::Short => i16::from_be_bytes(self.array()) == -1,
-            _ => i32::from_be_bytes(self.array()) == -1,
-        };
-        if !is_null && !self.failed {
-            self.rest = before;
-        }
-        is_null
-    }
-
-    /// The end of a structure: `read` gets each tag, and the bytes of its field.
-    pub fn tagged(&mut self, read: &mut dyn FnMut(i32, &mut Self)) {
-        if !self.flexible {
-            return;
-        }
-        let count = self.varint();
-        for _ in 0..self.possible(count.into()) {
-            let (tag, size) = (self.varint(), self.varint());
-            let size = self.possible(size.into());
-            let mut field = Self { rest: self.rest.split_to(size), ..*self };
-            read(tag as i32, &mut field);
-            if field.failed {
-                return self.fail();
-            }
-        }
-    }
 }
 
 macro_rules! numbers {

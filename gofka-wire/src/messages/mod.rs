@@ -24,25 +24,49 @@
 mod checks;
 mod declare;
 mod field;
+mod reader;
+mod writer;
 
-pub mod add_raft_voter;
-pub mod api_versions;
-pub mod delete_groups;
-pub mod describe_log_dirs;
-pub mod describe_share_group_offsets;
-pub mod list_offsets;
-pub mod offset_commit;
-pub mod offset_fetch;
-pub mod read_share_group_state_summary;
-pub mod share_acknowledge;
-pub mod share_fetch;
-pub mod streams_group_describe;
-pub mod streams_group_heartbeat;
-pub mod streams_group_topology_description_update;
-pub mod txn_offset_commit;
-pub mod unregister_controller;
-pub mod write_share_group_state;
-pub mod write_txn_markers;
-
+use bytes::BytesMut;
 use declare::messages;
 pub use field::{Body, Raw, Records};
+
+use crate::ApiKey;
+
+macro_rules! files {
+    ($($file:ident)*) => {
+        $(pub mod $file;)*
+
+        fn is_declared(key: ApiKey) -> bool {
+            matches!(key, $($file::KEY)|*)
+        }
+    };
+}
+
+files! {
+    add_raft_voter
+    api_versions
+    delete_groups
+    describe_log_dirs
+    describe_share_group_offsets
+    list_offsets
+    offset_commit
+    offset_fetch
+    read_share_group_state_summary
+    share_acknowledge
+    share_fetch
+    streams_group_describe
+    streams_group_heartbeat
+    streams_group_topology_description_update
+    txn_offset_commit
+    unregister_controller
+    write_share_group_state
+    write_txn_markers
+}
+
+/// A buffer to encode an answer of `key` into. The codec would grow an empty one five times for
+/// most; a message of ours gives it its own, uncopied, if it has no room.
+#[must_use]
+pub fn answer_buffer(key: ApiKey) -> BytesMut {
+    BytesMut::with_capacity(if is_declared(key) { 0 } else { writer::FIRST_BYTES })
+}
