@@ -10,6 +10,9 @@ use crate::ids::Offset;
 use crate::record::{BatchError, BatchView, RecordWalk};
 use crate::time::TimestampMs;
 
+/// What one batch may take when it is opened, for due times or for dead letters.
+pub const DECOMPRESSED_BYTES_MAX: usize = 64 << 20;
+
 /// A smaller number is of seconds: as ms it would be before 1973, and it reaches the year 5138.
 const MILLIS_FROM: f64 = 1e11;
 /// How far the clocks of two leaders may be apart without a wait being cut short.
@@ -67,9 +70,6 @@ pub struct DueTimes {
 }
 
 impl DueTimes {
-    /// What one batch may take when it is decompressed.
-    pub const BYTES_MAX: usize = 64 << 20;
-
     /// By the header of this name, in any letter case.
     #[must_use]
     pub fn new(header: Arc<str>, now: TimestampMs) -> Self {
@@ -80,7 +80,7 @@ impl DueTimes {
     pub fn of(&mut self, batch: &BatchView<'_>) -> Vec<(Offset, TimestampMs)> {
         let mut waits = Vec::new();
         if self.walk(batch, &mut waits).is_err() {
-            self.bytes += Self::BYTES_MAX;
+            self.bytes += DECOMPRESSED_BYTES_MAX;
             self.unreadable.get_or_insert(batch.header.base_offset);
         }
         waits
@@ -91,7 +91,7 @@ impl DueTimes {
         batch: &BatchView<'_>,
         waits: &mut Vec<(Offset, TimestampMs)>,
     ) -> Result<(), BatchError> {
-        let payload = batch.uncompressed(Self::BYTES_MAX)?;
+        let payload = batch.uncompressed(DECOMPRESSED_BYTES_MAX)?;
         self.bytes += payload.len();
         let mut walk = RecordWalk::new(&payload, batch.header.record_count);
         let mut before = -1;

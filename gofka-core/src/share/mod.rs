@@ -26,7 +26,7 @@ mod tests;
 pub use acknowledgement::{Acknowledgement, Verdict};
 pub use coordinator::{Command, CoordinatorSettings, Operation, Redundant, Reply, Shard};
 pub use dead_letter::{Cause, DeadLetter, DeadLetterBatch, DeadLetterTopic};
-pub use delay::{Delays, DueTimes};
+pub use delay::{DECOMPRESSED_BYTES_MAX, Delays, DueTimes};
 pub use key::ShareKey;
 pub use partition::{Acquired, LogBatch, SharePartition, Wanted, WriteNumber};
 pub use record::{ShareRecord, Snapshot, Update};

@@ -43,41 +43,55 @@ impl ShareSettings {
     /// the limits of the broker, which may have changed since.
     #[must_use]
     pub fn of(layers: &ConfigLayers<'_>) -> Self {
-        let value = |name: &str| {
-            let value = group_key(name).and_then(|key| layers.own_value(key));
-            value.unwrap_or_default().trim().to_owned()
-        };
+        let value = |name: &str| value(layers, name);
         let name = |name: &str| Some(value(name)).filter(|it| !it.is_empty()).map(Arc::from);
         let text = |name: &str| value(&format!("share.{name}")).to_ascii_lowercase();
-        let number = |name: &str| {
-            let limit = |end: &str| -> Option<i64> {
-                layers.broker_value(&format!("group.share.{end}.{name}"))?.parse().ok()
-            };
-            let value: i64 = text(name).parse().unwrap_or_default();
-            if !layers.own.contains_key(&format!("share.{name}")) {
-                return value;
-            }
-            value.min(limit("max").unwrap_or(value)).max(limit("min").unwrap_or_default())
-        };
-        let millis = |name: &str| Duration::from_millis(number(name).unsigned_abs());
         let copies =
             value("errors.deadletterqueue.copy.record.enable").eq_ignore_ascii_case("true");
         Self {
-            lock_duration: millis("record.lock.duration.ms"),
-            delivery_limit: number("delivery.count.limit").try_into().unwrap_or(i16::MAX),
-            window: number("partition.max.record.locks"),
+            lock_duration: Self::lock_duration(layers),
+            delivery_limit: number(layers, "delivery.count.limit").try_into().unwrap_or(i16::MAX),
+            window: number(layers, "partition.max.record.locks"),
             may_renew: text("renew.acknowledge.enable") != "false",
             reads_committed: text("isolation.level") == "read_committed",
             reset: OffsetReset::parse(&text("auto.offset.reset")).unwrap_or(OffsetReset::Latest),
             delays: Delays {
-                backoff: millis("retry.backoff.ms"),
-                backoff_max: millis("retry.backoff.max.ms"),
+                backoff: millis(layers, "retry.backoff.ms"),
+                backoff_max: millis(layers, "retry.backoff.max.ms"),
                 header: name("share.delivery.time.header"),
             },
             dead_letters: name("errors.deadletterqueue.topic.name")
                 .map(|name| DeadLetterTopic { name, copies }),
         }
     }
+
+    /// That setting alone.
+    #[must_use]
+    pub fn lock_duration(layers: &ConfigLayers<'_>) -> Duration {
+        millis(layers, "record.lock.duration.ms")
+    }
+}
+
+fn value(layers: &ConfigLayers<'_>, name: &str) -> String {
+    let value = group_key(name).and_then(|key| layers.own_value(key));
+    value.unwrap_or_default().trim().to_owned()
+}
+
+/// The setting `share.NAME`.
+fn number(layers: &ConfigLayers<'_>, name: &str) -> i64 {
+    let limit = |end: &str| -> Option<i64> {
+        layers.broker_value(&format!("group.share.{end}.{name}"))?.parse().ok()
+    };
+    let own = format!("share.{name}");
+    let value: i64 = value(layers, &own).parse().unwrap_or_default();
+    if !layers.own.contains_key(&own) {
+        return value;
+    }
+    value.min(limit("max").unwrap_or(value)).max(limit("min").unwrap_or_default())
+}
+
+fn millis(layers: &ConfigLayers<'_>, name: &str) -> Duration {
+    Duration::from_millis(number(layers, name).unsigned_abs())
 }
 
 impl OffsetReset {

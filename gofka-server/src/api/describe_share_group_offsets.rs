@@ -127,7 +127,7 @@ async fn counts(
             }
             let asked = partitions.iter().map(|index| partition_id(topic.id.0, *index));
             let asked: Vec<_> = asked.filter(|it| seen.insert((group.clone(), *it))).collect();
-            let Ok(found) = shares.progress(&group, asked.into_iter()).await else { return all };
+            let Ok(found) = shares.progress(&group, &asked).await else { return all };
             for (partition, Progress { waiting, archiving, given_up, .. }) in found {
                 let locked = locked.get(&ShareKey { group: group.clone(), partition });
                 all.push(ShareCounts {

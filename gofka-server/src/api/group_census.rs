@@ -13,11 +13,12 @@ use gofka_core::group::{Command, Reply};
 use gofka_core::ids::{LeaderEpoch, NodeId};
 use gofka_core::topic_name::CONSUMER_OFFSETS;
 use kafka_protocol::messages::{ListGroupsRequest, ListGroupsResponse};
-use kafka_protocol::protocol::{Decodable, Encodable};
+use kafka_protocol::protocol::Decodable;
 
 use super::ApiKey;
 use super::group_wire::{text, unavailable};
 use crate::broker::Broker;
+use crate::replication::call_body;
 
 /// The first version of ListGroups that knows types.
 const VERSION: i16 = 5;
@@ -64,9 +65,8 @@ pub(super) async fn all_here(
 }
 
 async fn any_at(broker: &Broker, node: NodeId, kind: &str) -> Result<Option<String>, ErrorCode> {
-    let mut body = Vec::new();
     let request = ListGroupsRequest::default().with_types_filter(vec![text(kind)]);
-    request.encode(&mut body, VERSION).expect("the version has every field");
+    let body = call_body(&request, VERSION);
     let answer = broker.links.call(node, (ApiKey::ListGroups as i16, VERSION), body, ANSWER_LIMIT);
     let answer = answer.await.ok();
     let answer = answer.and_then(|mut body| ListGroupsResponse::decode(&mut body, VERSION).ok());

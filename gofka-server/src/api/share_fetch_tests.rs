@@ -11,7 +11,9 @@ use gofka_core::record::{
     self, BatchBuilder, Compression, EndTransactionMarker, NewRecord, Record, TimestampType,
 };
 use gofka_core::share::{Command, Operation, StateEpoch};
-use gofka_raft::{AlterOp, ConfigAlteration, ConfigResource, NewTopic};
+use gofka_raft::{
+    AlterOp, ConfigAlteration, ConfigResource, FeatureUpdate, NewTopic, SHARE_FEATURE,
+};
 use kafka_protocol::protocol::{Decodable, StrBytes};
 
 use super::*;
@@ -109,7 +111,7 @@ impl World {
     async fn comes_to(&self, counts: [i64; 3]) {
         let reached = async {
             loop {
-                let asked = std::iter::once(self.key.partition);
+                let asked = &[self.key.partition];
                 let (_, it) = self.broker.shares.progress(&self.key.group, asked).await.unwrap()[0];
                 if [it.waiting, it.archiving, it.given_up] == counts {
                     return;
@@ -194,9 +196,12 @@ impl Member {
     }
 
     async fn say(&mut self, first_offset: i64, last_offset: i64, verdict: i8) -> ErrorCode {
+        self.say_each(first_offset, last_offset, vec![verdict]).await
+    }
+
+    async fn say_each(&mut self, first_offset: i64, last_offset: i64, types: Vec<i8>) -> ErrorCode {
         let mut request = ShareFetchRequest { max_wait_ms: 0, max_records: 0, ..self.next.clone() };
-        let said =
-            AcknowledgementBatch { first_offset, last_offset, acknowledge_types: vec![verdict] };
+        let said = AcknowledgementBatch { first_offset, last_offset, acknowledge_types: types };
         request.topics[0].partitions[0].acknowledgement_batches.push(said);
         self.send(request).await.await.acknowledge_error_code.into()
     }
@@ -248,6 +253,33 @@ async fn a_fetch_waits_for_the_bytes_that_it_wants() {
     assert_eq!(waiting.as_mut().now_or_never(), None);
     world.append(1).await;
     assert_eq!(ranges(&waiting.await), [(1, 2, 1)]);
+    world.stop().await;
+}
+
+#[tokio::test]
+async fn a_million_verdicts_on_what_is_not_held_change_nothing() {
+    let world = World::start("60000").await;
+    let mut member = world.member(1);
+    world.append(3).await;
+    member.fetch().await;
+    let mixed = [RELEASE, ACCEPT].repeat(500_000);
+    assert_eq!(member.say_each(0, 999_999, mixed).await, ErrorCode::InvalidRequest);
+    assert_eq!(member.say_each(0, 2, vec![ACCEPT, RELEASE, ACCEPT]).await, ErrorCode::None);
+    assert_eq!(member.fetch().await, [(1, 1, 2)]);
+    world.stop().await;
+}
+
+#[tokio::test]
+async fn there_are_no_dead_letters_below_their_level_of_the_feature() {
+    let world = World::start("60000").await;
+    world.set_group("errors.deadletterqueue.topic.name", "dlq.t").await;
+    let lowered = FeatureUpdate { name: SHARE_FEATURE.to_owned(), level: 1, is_downgrade: true };
+    world.broker.controller.update_features(vec![lowered]).await.unwrap();
+    let mut member = world.member(1);
+    world.append(1).await;
+    member.fetch().await;
+    assert_eq!(member.say(0, 0, REJECT).await, ErrorCode::None);
+    world.comes_to([0, 0, 1]).await;
     world.stop().await;
 }
 

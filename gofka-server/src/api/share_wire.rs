@@ -178,8 +178,8 @@ pub(super) async fn kept(receipts: Receipts) -> BTreeMap<TopicIdPartition, Optio
 
 /// How long the group's members may keep a record.
 pub(super) fn lock_timeout_ms(context: &RequestContext, session: &SessionKey) -> i32 {
-    let settings = context.broker.shares.settings(&session.group);
-    settings.lock_duration.as_millis().try_into().unwrap_or(i32::MAX)
+    let duration = context.broker.shares.lock_duration(&session.group);
+    duration.as_millis().try_into().unwrap_or(i32::MAX)
 }
 
 /// The leaders that an answer sends its client to.

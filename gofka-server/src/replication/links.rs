@@ -11,9 +11,17 @@ use gofka_core::error::ApiError;
 use gofka_core::ids::{NodeId, Offset};
 use gofka_core::leader_lease::QuorumContact;
 use gofka_raft::{IsrChange, PartitionState, PeerError};
+use kafka_protocol::protocol::Encodable;
 
 /// An answer to come.
 pub type Reply<'a, T, E> = Pin<Box<dyn Future<Output = Result<T, E>> + Send + 'a>>;
+
+/// The body of a call, whose `version` has all that is set in `request`.
+pub fn call_body(request: &impl Encodable, version: i16) -> Vec<u8> {
+    let mut body = Vec::new();
+    request.encode(&mut body, version).expect("the version has every field");
+    body
+}
 
 /// The way to other brokers and to the controller.
 pub trait Links: std::fmt::Debug + Send + Sync + 'static {

@@ -25,7 +25,7 @@ use std::sync::Arc;
 use tokio_util::sync::CancellationToken;
 use tokio_util::task::TaskTracker;
 
-pub use links::{Links, Reply};
+pub use links::{Links, Reply, call_body};
 pub use options::{ReplicationOptions, ReplicationSettings};
 pub use remote_lag::{Oldest, Reader, RemoteLag};
 

@@ -11,9 +11,10 @@ use kafka_protocol::messages::fetch_request::{
 };
 use kafka_protocol::messages::fetch_response::PartitionData;
 use kafka_protocol::messages::{FetchRequest, FetchResponse};
-use kafka_protocol::protocol::{Decodable, Encodable, StrBytes};
+use kafka_protocol::protocol::{Decodable, StrBytes};
 
 use super::ReplicationOptions;
+use super::call_body;
 use super::session::{Key, Request};
 use crate::api::ApiKey;
 use crate::api::messages::list_offsets::{
@@ -82,7 +83,7 @@ pub(super) fn encode(options: &ReplicationOptions, request: &Request, wait: Dura
         .with_session_epoch(request.session_epoch)
         .with_topics(topics)
         .with_forgotten_topics_data(forgotten.collect());
-    body(&request)
+    call_body(&request, VERSION)
 }
 
 /// The body of a request for one partition's committed records from `from` on, which any replica
@@ -105,13 +106,7 @@ pub(super) fn encode_copy(
         .with_session_epoch(NO_SESSION)
         .with_isolation_level(isolation)
         .with_topics(vec![topic]);
-    body(&request)
-}
-
-fn body(request: &FetchRequest) -> Vec<u8> {
-    let mut body = Vec::new();
-    request.encode(&mut body, VERSION).expect("the version can carry every field");
-    body
+    call_body(&request, VERSION)
 }
 
 /// The body of a ListOffsets for the offset of `partition` that stands for `timestamp`.
@@ -121,9 +116,7 @@ pub(super) fn encode_offset(partition: &TopicPartition, timestamp: i64) -> Vec<u
     let name = StrBytes::from_string(partition.topic.as_str().to_owned()).into();
     let topics = vec![ListOffsetsTopic { name, partitions: vec![asked] }];
     let request = ListOffsetsRequest { replica_id: (-1).into(), topics, ..Default::default() };
-    let mut body = Vec::new();
-    request.encode(&mut body, LIST_OFFSETS_VERSION).expect("the version can carry every field");
-    body
+    call_body(&request, LIST_OFFSETS_VERSION)
 }
 
 /// The offset of an answer to it; `None` where it tells none.

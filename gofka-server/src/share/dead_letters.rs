@@ -7,25 +7,25 @@ use std::convert::Infallible;
 use std::sync::Arc;
 use std::time::Duration;
 
-use bytes::{Bytes, BytesMut};
+use bytes::Bytes;
 use gofka_core::error::{ApiError, ErrorCode};
 use gofka_core::ids::{NodeId, Offset, TopicPartition};
 use gofka_core::record::RecordWalk;
-use gofka_core::share::{DeadLetter, DeadLetterBatch, DeadLetterTopic};
+use gofka_core::share::{DECOMPRESSED_BYTES_MAX, DeadLetter, DeadLetterBatch, DeadLetterTopic};
 use gofka_raft::NewTopic;
 use kafka_protocol::messages::produce_request::{PartitionProduceData, TopicProduceData};
 use kafka_protocol::messages::{ProduceRequest, ProduceResponse};
-use kafka_protocol::protocol::{Decodable, Encodable, Request, StrBytes};
+use kafka_protocol::protocol::{Decodable, Request, StrBytes};
 
 use super::read::stored;
 use super::{LedShare, Shares};
 use crate::partition::{AppendOptions, Isolation, Partition, ReadRequest, blocking};
+use crate::replication::call_body;
 
 /// Letters in one batch.
 const LETTERS_MAX: usize = 2_000;
-/// What is read for their records at a time, and what a batch of these may take when opened.
+/// What is read for their records at a time.
 const READ_BYTES: usize = 1 << 20;
-const DECOMPRESSED_MAX: usize = 64 << 20;
 /// For the replicas of the topic, and for the answer of their leader.
 const WRITE_LIMIT: Duration = Duration::from_secs(10);
 const ANSWER_LIMIT: Duration = Duration::from_secs(12);
@@ -186,7 +186,7 @@ fn copy(
         if letters.peek().is_none_or(|it| it.offset >= end) {
             continue;
         }
-        let payload = stored.uncompressed(DECOMPRESSED_MAX).unwrap_or_default();
+        let payload = stored.uncompressed(DECOMPRESSED_BYTES_MAX).unwrap_or_default();
         let mut walk = RecordWalk::new(&payload, stored.header.record_count);
         let mut record = walk.next_record();
         while let Some(letter) = letters.next_if(|it| it.offset < end) {
@@ -233,10 +233,9 @@ async fn produce_at(
         .with_acks(-1)
         .with_timeout_ms(WRITE_LIMIT.as_millis() as i32)
         .with_topic_data(vec![topic]);
-    let mut body = BytesMut::new();
-    request.encode(&mut body, PRODUCE_VERSION).expect("the version has every field");
-    let api = (ProduceRequest::KEY, PRODUCE_VERSION);
-    let answer = shares.inner.links.call(leader, api, body.into(), ANSWER_LIMIT).await;
+    let (api, body) =
+        ((ProduceRequest::KEY, PRODUCE_VERSION), call_body(&request, PRODUCE_VERSION));
+    let answer = shares.inner.links.call(leader, api, body, ANSWER_LIMIT).await;
     let mut answer =
         answer.map_err(|it| ApiError::new(ErrorCode::NetworkException, it.to_string()))?;
     let response = ProduceResponse::decode(&mut answer, PRODUCE_VERSION).unwrap_or_default();

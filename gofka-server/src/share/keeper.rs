@@ -203,20 +203,21 @@ impl Keeper<'_> {
         let Some((number, change)) = taken else { return false };
         let start = change.start;
         let outcome = self.ask(Operation::Write(change)).await.map(drop);
-        let is_passing = |error| {
-            matches!(error, ErrorCode::CoordinatorNotAvailable | ErrorCode::UnknownServerError)
-        };
+        let is_passing = matches!(
+            outcome,
+            Err(ErrorCode::CoordinatorNotAvailable | ErrorCode::UnknownServerError)
+        );
         {
             let mut state = self.share.state.lock();
             state.written(number, outcome.map_err(for_clients));
-            if outcome.is_err_and(|error| !is_passing(error)) {
+            match outcome {
+                Ok(()) => self.kept.1 = start,
+                Err(_) if is_passing => {}
                 // Fenced, reset or deleted: the next load tells which.
-                state.unload();
+                Err(_) => state.unload(),
             }
         }
-        if outcome.is_ok() {
-            self.kept.1 = start;
-        } else if outcome.is_err_and(is_passing) {
+        if is_passing {
             let share_partition = &self.share.key;
             tracing::warn!(%share_partition, "acknowledgements could not be written");
             tokio::time::sleep(WRITE_PAUSE).await;

@@ -11,7 +11,9 @@ mod read;
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
+use std::time::Duration;
 
+use gofka_core::config::ConfigLayers;
 use gofka_core::error::{ApiError, ErrorCode};
 use gofka_core::group::{GroupId, TopicIdPartition};
 use gofka_core::ids::{LeaderEpoch, PartitionIndex, TopicId};
@@ -19,7 +21,7 @@ use gofka_core::share::{
     Acknowledgement, Fetching, Operation, Progress, SESSION_OPENS, SessionKey, ShareKey,
     ShareSessions, ShareSettings,
 };
-use gofka_raft::{ConfigResource, SHARE_FEATURE};
+use gofka_raft::{ConfigResource, MetadataImage, SHARE_FEATURE};
 use parking_lot::{MappedMutexGuard, Mutex, MutexGuard};
 use tokio::sync::Semaphore;
 use tokio_util::sync::CancellationToken;
@@ -149,15 +151,23 @@ impl Shares {
 
     /// The settings of a group as they are now.
     pub fn settings(&self, group: &GroupId) -> ShareSettings {
-        let options = &self.inner.options;
-        let image = options.controller.image();
-        let mut layers = image.broker_layers(options.node, &options.fixed);
-        layers.own = image.configs_of(&ConfigResource::group(group.as_str()));
-        let mut settings = ShareSettings::of(&layers);
+        let image = self.inner.options.controller.image();
+        let mut settings = ShareSettings::of(&self.layers(&image, group));
         if image.features.get(SHARE_FEATURE).is_none_or(|level| *level < DEAD_LETTERS_SINCE) {
             settings.dead_letters = None;
         }
         settings
+    }
+
+    /// How long the members of a group may keep a record: each answer tells it.
+    pub fn lock_duration(&self, group: &GroupId) -> Duration {
+        ShareSettings::lock_duration(&self.layers(&self.inner.options.controller.image(), group))
+    }
+
+    fn layers<'a>(&'a self, image: &'a MetadataImage, group: &GroupId) -> ConfigLayers<'a> {
+        let options = &self.inner.options;
+        let own = image.configs_of(&ConfigResource::group(group.as_str()));
+        ConfigLayers { own, ..image.broker_layers(options.node, &options.fixed) }
     }
 
     /// How many records members have of each share partition that is loaded here.
@@ -172,10 +182,10 @@ impl Shares {
     pub async fn progress(
         &self,
         group: &GroupId,
-        partitions: impl Iterator<Item = TopicIdPartition>,
+        partitions: &[TopicIdPartition],
     ) -> Result<Vec<(TopicIdPartition, Progress)>, ErrorCode> {
         let read = |id| Some((id, Operation::Read(self.led(id).ok()?.leader_epoch())));
-        let reads: Vec<_> = partitions.filter_map(read).collect();
+        let reads: Vec<_> = partitions.iter().copied().filter_map(read).collect();
         let (now, mut all) = (self.inner.options.clock.now().wall, Vec::new());
         for reads in reads.chunks(STATES_AT_ONCE) {
             let replies = self.coordinator().ask_all(group, reads.to_vec()).await;

@@ -3,15 +3,13 @@
 //! Called before each answer to a member. The assignor runs under the shard's lock, so that a group
 //! gets new targets the more rarely the larger it is.
 
-use std::collections::BTreeMap;
 use std::time::Duration;
 
 use super::assignor::{self, Candidate};
 use super::tasks::{Role, TaskId, Tasks};
 use super::topology::{Pairs, Topology};
 use super::{ASSIGNOR, Decider};
-use crate::group::ids::MemberId;
-use crate::group::moves::MOVES_TOLD;
+use crate::group::moves::{MOVES_TOLD, changes};
 use crate::group::record::{StreamsRecord, TargetEpoch};
 use crate::group::reply::{Event, Move};
 use crate::ids::{PartitionIndex, TopicPartition};
@@ -93,16 +91,11 @@ impl Decider<'_> {
 
     /// The first partitions that get another reader with their active tasks, for people.
     fn moves(&self, topology: &Topology, targets: &[Tasks]) -> Vec<Move> {
-        let mut changes: BTreeMap<&TaskId, [Option<&MemberId>; 2]> = BTreeMap::new();
-        for (id, now) in self.group.members.keys().zip(targets) {
-            let before = self.group.target(id);
-            for (side, (these, others)) in [(before, now), (now, before)].into_iter().enumerate() {
-                for (_, task) in these.difference(others).filter(|it| it.0 == Role::Active) {
-                    changes.entry(task).or_default()[side] = Some(id);
-                }
-            }
-        }
-        let all = changes.into_iter().take(MOVES_TOLD).flat_map(|(task, [from, to])| {
+        let members = self.group.members.keys().zip(targets);
+        let changes = changes(members.map(|(id, now)| (id, self.group.target(id), now)));
+        let active = changes.into_iter().filter(|((role, _), _)| *role == Role::Active);
+        let all = active.take(MOVES_TOLD).flat_map(|((_, task), sides)| {
+            let [from, to] = sides.map(|members| members.last().copied());
             let topics = topology.subtopologies.get(&task.subtopology).into_iter().flat_map(|it| {
                 it.sources.iter().chain(it.repartition_sources.iter().map(|topic| &topic.name))
             });

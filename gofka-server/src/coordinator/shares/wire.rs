@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use bytes::{Bytes, BytesMut};
+use bytes::Bytes;
 use gofka_core::error::{ApiError, ErrorCode};
 use gofka_core::ids::{LeaderEpoch, NodeId, Offset, TopicPartition};
 use gofka_core::share::{
@@ -25,6 +25,7 @@ use crate::api::messages::write_share_group_state::{
     self, WriteShareGroupStateRequest, WriteShareGroupStateResponse,
 };
 use crate::api::wire::by_topic;
+use crate::replication::call_body;
 
 const ENDS_VERSION: i16 = 7;
 /// The timestamp that asks for the end.
@@ -159,7 +160,5 @@ fn only<T: Default>(list: &mut Vec<T>) -> &mut T {
 }
 
 fn encoded<R: Request>(request: &R, version: i16) -> Call {
-    let mut bytes = BytesMut::new();
-    request.encode(&mut bytes, version).expect("the version has every field");
-    ((R::KEY, version), bytes.into())
+    ((R::KEY, version), call_body(request, version))
 }

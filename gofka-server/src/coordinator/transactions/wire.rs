@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use bytes::{Bytes, BytesMut};
+use bytes::Bytes;
 use gofka_core::error::ErrorCode;
 use gofka_core::ids::{TopicName, TopicPartition};
 use gofka_core::record::EndTransactionMarker;
@@ -11,7 +11,7 @@ use kafka_protocol::messages::add_partitions_to_txn_request::{
     AddPartitionsToTxnTopic, AddPartitionsToTxnTransaction,
 };
 use kafka_protocol::messages::{AddPartitionsToTxnRequest, AddPartitionsToTxnResponse};
-use kafka_protocol::protocol::{Decodable, Encodable};
+use kafka_protocol::protocol::Decodable;
 
 use crate::api::ApiKey;
 use crate::api::messages::write_txn_markers::{
@@ -19,6 +19,7 @@ use crate::api::messages::write_txn_markers::{
 };
 use crate::api::wire::{by_topic, wire_transactional_id};
 use crate::partition::Ended;
+use crate::replication::call_body;
 
 const ADD_VERSION: i16 = 5;
 const MARKERS_VERSION: i16 = 1;
@@ -42,7 +43,10 @@ pub(super) fn encode_add(add: &Add) -> Vec<u8> {
         .with_producer_epoch(add.producer.epoch.0)
         .with_verify_only(add.only_asks)
         .with_topics(topics.collect());
-    body(&AddPartitionsToTxnRequest::default().with_transactions(vec![transaction]), ADD_VERSION)
+    call_body(
+        &AddPartitionsToTxnRequest::default().with_transactions(vec![transaction]),
+        ADD_VERSION,
+    )
 }
 
 /// What the coordinator has answered; `None` where that cannot be read.
@@ -75,7 +79,7 @@ pub(super) fn encode_marker(ended: &Ended, partitions: &[TopicPartition]) -> Vec
         number: ended.number,
         ..Marker::default()
     };
-    body(&WriteTxnMarkersRequest { markers: vec![marker] }, MARKERS_VERSION)
+    call_body(&WriteTxnMarkersRequest { markers: vec![marker] }, MARKERS_VERSION)
 }
 
 /// What became of the one marker; `None` where the answer cannot be read.
@@ -91,10 +95,4 @@ pub(super) fn decode_marked(mut answer: Bytes) -> Option<Outcomes> {
         }
     }
     Some(outcomes)
-}
-
-fn body(request: &impl Encodable, version: i16) -> Vec<u8> {
-    let mut bytes = BytesMut::new();
-    request.encode(&mut bytes, version).expect("the version has every field");
-    bytes.into()
 }
