@@ -165,6 +165,10 @@ func (p *pauses) during(members []*reader, change func()) (stayed, moved float64
 	return stayed, moved
 }
 
+// retryAtOnce keeps a pause of franz-go's own out of the figures. When its partitions change it closes
+// the connection of its fetch; where the next fetch still goes there, it waits for 250 ms by default.
+var retryAtOnce = kgo.RetryBackoffFn(func(int) time.Duration { return 5 * time.Millisecond })
+
 // quietGroup is ten members on 33 partitions, each of which gets a record every 5 ms. The options
 // are the first member's.
 func quietGroup(o options, first ...kgo.Opt) ([]*reader, *pauses) {
@@ -175,9 +179,9 @@ func quietGroup(o options, first ...kgo.Opt) ([]*reader, *pauses) {
 		}
 	}()
 	p := &pauses{last: map[int32]time.Time{}, by: map[int32]*reader{}}
-	members := []*reader{join(o, "quiet", p.note, first...)}
+	members := []*reader{join(o, "quiet", p.note, append(first, retryAtOnce)...)}
 	for len(members) < 10 {
-		members = append(members, join(o, "quiet", p.note))
+		members = append(members, join(o, "quiet", p.note, retryAtOnce))
 	}
 	until("each has its share", func() bool { return haveShares(members, 33) })
 	time.Sleep(quietAfter)
