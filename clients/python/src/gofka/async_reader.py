@@ -3,17 +3,14 @@
 from __future__ import annotations
 
 import asyncio
-import functools
 import time
-from abc import ABC, abstractmethod
-from collections.abc import AsyncIterator, Sequence
+from collections.abc import AsyncIterator
 from concurrent.futures import ThreadPoolExecutor
-from typing import Any, Callable, ClassVar, Generic, TypeVar
+from typing import Any, Callable, Generic, TypeVar
 
-from .connection import Connection, Settings
 from .errors import GofkaError
 from .member import Closed, Member
-from .retry import RetryPolicy
+from .subscription import Subscription
 
 T = TypeVar("T")
 R = TypeVar("R")
@@ -23,26 +20,8 @@ Self = TypeVar("Self", bound="AsyncReader[Any, Any]")
 _STEP = 0.2  # Seconds that another task's commit may have to wait.
 
 
-class AsyncReader(ABC, Generic[R, M]):
+class AsyncReader(Subscription[M], Generic[R, M]):
     """Gives the records `R` of a member `M`, without ever blocking the event loop."""
-
-    _NAME: ClassVar[str]
-
-    def __init__(
-        self,
-        bootstrap: str | None = None,
-        group: str = "",
-        topics: Sequence[str] = (),
-        settings: Settings | None = None,
-        *,
-        retry: RetryPolicy = RetryPolicy(),  # noqa: B008 (it is frozen)
-    ) -> None:
-        self._connect = functools.partial(Connection, bootstrap, settings, retry)
-        self._group = group
-        self._topics = topics
-        self._membership: M | None = None
-        self._entered = False
-        self._unwanted = False
 
     async def open(self: Self) -> Self:
         """What `async with` does at its begin: finds the brokers, and joins the group."""
@@ -128,6 +107,3 @@ class AsyncReader(ABC, Generic[R, M]):
             name = self._NAME
             raise GofkaError(f"open the {name.lower()} first: `async with {name}(...) as c`")
         return self._membership
-
-    @abstractmethod
-    def _join(self, connection: Connection, group: str, topics: Sequence[str]) -> M: ...

@@ -46,5 +46,4 @@ class Consumer(Reader[Message, Membership, AsyncConsumer]):
         return Membership(connection, group, topics)
 
     def _for_asyncio(self) -> AsyncConsumer:
-        bootstrap, group, topics, settings, retry = self._arguments
-        return AsyncConsumer(bootstrap, group, topics, settings, retry=retry)
+        return self._again_as(AsyncConsumer)

@@ -3,15 +3,14 @@
 from __future__ import annotations
 
 import time
-from abc import ABC, abstractmethod
-from collections.abc import Iterator, Sequence
-from typing import Any, ClassVar, Generic, TypeVar
+from abc import abstractmethod
+from collections.abc import Iterator
+from typing import Any, Generic, TypeVar
 
 from .async_reader import AsyncReader
-from .connection import Connection, Settings
 from .errors import GofkaError
 from .member import Closed, Member
-from .retry import RetryPolicy
+from .subscription import Subscription
 
 R = TypeVar("R")
 M = TypeVar("M", bound=Member[Any])
@@ -21,25 +20,10 @@ Self = TypeVar("Self", bound="Reader[Any, Any, Any]")
 _STEP = 0.2  # Seconds between two chances for Ctrl-C.
 
 
-class Reader(ABC, Generic[R, M, A]):
+class Reader(Subscription[M], Generic[R, M, A]):
     """Gives the records `R` of a member `M`; `async with` gives an `A`."""
 
-    _NAME: ClassVar[str]
-
-    def __init__(
-        self,
-        bootstrap: str | None = None,
-        group: str = "",
-        topics: Sequence[str] = (),
-        settings: Settings | None = None,
-        *,
-        retry: RetryPolicy = RetryPolicy(),  # noqa: B008 (it is frozen)
-    ) -> None:
-        self._arguments = (bootstrap, group, topics, settings, retry)
-        self._membership: M | None = None
-        self._entered = False
-        self._unwanted = False
-        self._asynchronous: A | None = None
+    _asynchronous: A | None = None
 
     def open(self: Self) -> Self:
         """What `with` does at its begin: finds the brokers, and joins the group."""
@@ -48,8 +32,7 @@ class Reader(ABC, Generic[R, M, A]):
                 return self
             self._membership.leave()
         self._unwanted = False
-        bootstrap, group, topics, settings, retry = self._arguments
-        self._membership = self._join(Connection(bootstrap, settings, retry), group, topics)
+        self._membership = self._join(self._connect(), self._group, self._topics)
         self._membership.ended = self._unwanted  # It may have been closed meanwhile.
         return self
 
@@ -111,9 +94,6 @@ class Reader(ABC, Generic[R, M, A]):
         if self._asynchronous is not None:
             raise GofkaError(f"write `async with {self._NAME}(...) as c`, and use that `c`")
         raise GofkaError(f"open the {self._NAME.lower()} first: `with {self._NAME}(...) as c`")
-
-    @abstractmethod
-    def _join(self, connection: Connection, group: str, topics: Sequence[str]) -> M: ...
 
     @abstractmethod
     def _for_asyncio(self) -> A: ...

@@ -87,5 +87,4 @@ class Worker(Reader[Job, ShareMembership, AsyncWorker]):
         return ShareMembership(connection, group, topics)
 
     def _for_asyncio(self) -> AsyncWorker:
-        bootstrap, group, topics, settings, retry = self._arguments
-        return AsyncWorker(bootstrap, group, topics, settings, retry=retry)
+        return self._again_as(AsyncWorker)
