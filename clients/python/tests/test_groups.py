@@ -3,6 +3,8 @@
 from __future__ import annotations
 
 import asyncio
+import subprocess
+import sys
 
 import pytest
 from broker import LIMIT, eventually
@@ -57,3 +59,35 @@ def test_the_settings_of_a_group(bootstrap: str, topic: str) -> None:
         for name in (RESET, "no.such.setting"):
             with pytest.raises(MetadataError, match=name):
                 admin.set_group_settings(topic, {name: "soon"})
+
+
+FORGOTTEN = """
+import gc, sys
+from gofka import AdminClient, Consumer
+
+_, bootstrap, topic, name, value = sys.argv
+with AdminClient(bootstrap) as admin:
+    admin.create_topic(topic)
+    groups = [f"{topic}-collected", f"{topic}-to-the-end"]
+    consumers = [Consumer(bootstrap, group, [topic], {name: value}).open() for group in groups]
+    for group in groups:
+        while group not in admin.groups() or not any(
+            member.assignment for member in admin.describe_group(group).members
+        ):
+            pass
+    del consumers[0]
+    gc.collect()
+"""
+
+
+@pytest.mark.parametrize(
+    "setting", ["group.protocol=consumer", "partition.assignment.strategy=cooperative-sticky"]
+)
+def test_a_consumer_that_is_never_read_nor_closed_leaves(
+    bootstrap: str, topic: str, setting: str
+) -> None:
+    command = [sys.executable, "-c", FORGOTTEN, bootstrap, topic, *setting.split("=")]
+    subprocess.run(command, check=True, timeout=LIMIT)
+    with AdminClient(bootstrap) as admin:
+        for group in (f"{topic}-collected", f"{topic}-to-the-end"):
+            assert admin.describe_group(group).members == []

@@ -5,6 +5,7 @@ Used by `Consumer` on the caller's thread, by `AsyncConsumer` on a thread of its
 
 from __future__ import annotations
 
+import os
 import threading
 import time
 from collections import deque
@@ -57,6 +58,8 @@ _RESETS = {
 class Membership(Member[Message]):
     """A member, from `Membership(...)` to `leave`."""
 
+    _closed_by: Optional[int] = None  # The process in which `__del__` has to close the client.
+
     def __init__(self, connection: Connection, group: str, topics: Sequence[str]) -> None:
         super().__init__()
         topics = names(topics)
@@ -73,6 +76,9 @@ class Membership(Member[Message]):
             self._client = confluent_kafka.Consumer(config)
         except (KafkaException, TypeError, ValueError) as cause:
             raise invalid(cause) from None
+        strategy = str(config.get("partition.assignment.strategy"))
+        if str(config.get("group.protocol")).lower() == "consumer" or "cooperative" in strategy:
+            self._closed_by = os.getpid()
         # A broker answers one request after the other, and a fetch may wait so long for records.
         self._fetch_limit = float(config.get("fetch.wait.max.ms", 500)) / 1000
         self._retry = connection.retry
@@ -93,8 +99,14 @@ class Membership(Member[Message]):
             find_topics(connection, self._client, topics, self._keep_early)
             self._subscribe(topics)
         except BaseException:
-            self._client.close()
+            self.leave()
             raise
+
+    def __del__(self) -> None:
+        """Kafka's client would end without being closed. Where partitions come one by one (KIP-848,
+        `cooperative-sticky`), it then waits for ever that somebody takes those it was given."""
+        if self._closed_by == os.getpid() and not self._leaving:
+            self._client.close()
 
     def take(self) -> Optional[Message]:
         """The next record. The one before it counts as processed.
