@@ -13,7 +13,7 @@ use compat_tests::broker::{Kind, NodeAddress, alone};
 use compat_tests::faults::namespace;
 use compat_tests::paths;
 use compat_tests::process::{Process, log_file};
-use compat_tests::secured::Secured;
+use compat_tests::secured::{Credential, Secured};
 use compat_tests::setup::{self, Tool};
 
 const LIMIT: Duration = Duration::from_secs(180);
@@ -73,7 +73,9 @@ fn meet_kafka() {
     let python = setup::package_pythons().pop().expect("there is one");
     let program = setup::package_source().join("tests/secured.py");
     let mut command = Command::new(&python);
-    passes(command.arg("-B").arg(program).arg(&kafka.login).arg(kafka.path("ca.pem")));
+    let certified = kafka.user(Credential::Certificate);
+    command.arg("-B").arg(program).arg(&kafka.login).arg(kafka.path("ca.pem"));
+    passes(command.arg(&kafka.certificate).arg(certified.file("librdkafka.conf")));
 
     let mut command = Command::new(&python);
     command.current_dir(setup::package_source()).env("GOFKA_BOOTSTRAP", "localhost:9092");

@@ -29,6 +29,7 @@ from gofka import (
     read_settings,
 )
 from gofka.connection import Connection
+from gofka.coordinator import Coordinator
 
 # With all that the two kinds of file write in different ways.
 PASSWORD = 'open "sesame"; a=b #tê 😀'
@@ -106,6 +107,31 @@ def test_a_worker_logs_in_and_hears_of_refusals(alice: Path, topic: str) -> None
     settings = {**read_settings(alice), "sasl.password": "close sesame"}
     stranger = Worker(group=topic, topics=[topic], settings=settings)
     assert "the login is refused" in refusal(ConnectionError, stranger.open)
+
+
+@pytest.mark.parametrize("name", ["librdkafka.conf", "java.properties"])
+def test_a_queue_is_looked_at(alice: Path, topic: str, name: str) -> None:
+    with Worker(group=topic, topics=[topic], settings=alice) as w, Producer(settings=alice) as p:
+        while w.poll(0.05) is None:
+            p.send(topic, b"tea").result()
+        with AdminClient(settings=alice / name) as admin:
+            assert admin.describe_group(topic).members[0].assignment == [(topic, 0)]
+            assert admin.lag(topic)[topic, 0] > 0
+
+
+def test_a_coordinator_is_checked_as_other_brokers_are(alice: Path, tmp_path: Path) -> None:
+    settings = read_settings(alice)
+
+    def ask(changes: dict[str, object]) -> object:
+        changed = {**settings, **changes}
+        return Coordinator(settings["bootstrap.servers"], changed, lambda: None).types()
+
+    start(tmp_path).kill()
+    other: dict[str, object] = {"ssl.ca.location": tmp_path / "alice" / "ca.pem"}
+    assert "certificate is not trusted" in refusal(MetadataError, lambda: ask(other))
+    assert ask({**other, "enable.ssl.certificate.verification": False}) == ask({})
+    with pytest.raises(MetadataError):
+        ask({"sasl.password": "close sesame"})
 
 
 def test_pools_and_standby_clusters(alice: Path, topic: str) -> None:

@@ -11,7 +11,7 @@ from typing import Any, Callable
 
 import confluent_kafka
 import pytest
-from broker import LIMIT, Broker, eventually, free_port
+from broker import LIMIT, Broker, free_port
 from gofka import (
     AdminClient,
     AsyncWorker,
@@ -285,18 +285,3 @@ def test_a_client_without_queues_is_named(
     monkeypatch.delattr(confluent_kafka, "ShareConsumer", raising=False)
     with pytest.raises(GofkaError, match="need confluent-kafka 2.15 or newer, and this is 2"):
         Worker(bootstrap, topic, [topic]).open()
-
-
-def test_a_queue_is_listed_and_deleted(bootstrap: str, topic: str) -> None:
-    fill(bootstrap, topic, 1)
-    with AdminClient(bootstrap) as admin:
-        with Worker(bootstrap, topic, [topic]) as w:
-            take(w)
-            assert admin.group_types()[topic] == "share or streams" and topic not in admin.groups()
-            for ask in (admin.describe_group, admin.lag):
-                with pytest.raises(GofkaError, match="share group.*librdkafka cannot"):
-                    ask(topic)
-            with pytest.raises(GofkaError, match="stop the group's members first"):
-                admin.delete_group(topic)
-        admin.delete_group(topic)
-        eventually(lambda: topic not in admin.group_types(), "the group is gone")

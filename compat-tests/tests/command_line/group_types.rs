@@ -1,6 +1,7 @@
 //! `gofka group` with share groups and streams groups, on Gofka and on Apache Kafka.
 //!
-//! The members are `clients/queue/worker.py` and `clients/streams/Counter.java`.
+//! The members are `clients/queue/worker.py` and `clients/streams/Counter.java`. What
+//! gofka-python tells of their groups is looked at here, too.
 
 use std::process::{Command, Stdio};
 use std::thread;
@@ -91,6 +92,16 @@ fn console(shell: &Shell, question: &str) -> Value {
     serde_json::from_str(page.rsplit("\r\n\r\n").next().unwrap_or_default()).expect(&page)
 }
 
+/// What the sources of gofka-python tell of a group.
+fn python(shell: &Shell, group: &str) -> Value {
+    let package = setup::package_source();
+    let mut command = Command::new(setup::python());
+    command.env("PYTHONPATH", package.join("src")).arg("-B").arg(package.join("tests/told.py"));
+    let done = command.args([&shell.broker.bootstrap(), group]).output().expect("python runs");
+    assert!(done.status.success(), "{}", String::from_utf8_lossy(&done.stderr));
+    serde_json::from_slice(&done.stdout).expect("json")
+}
+
 fn is_refused_while_it_has_members(shell: &Shell, group: &str) {
     for line in [format!("group delete {group}"), format!("group reset {group} --to beginning")] {
         let refused = shell.complaint(&line);
@@ -128,6 +139,10 @@ fn a_share_group_at_work(shell: &Shell) -> Process {
     let shown = of(member, &["state", "client", "host", "partitions"]);
     assert_eq!(shown, json!(["Stable", "worker", "127.0.0.1", ["jobs-0"]]));
     assert_eq!(of(member, &counts), expected);
+    let told = python(shell, "workers");
+    assert_eq!(of(&told, &["type", "state", "lag"]), json!(["share", "stable", {"jobs-0": 4}]));
+    let columns = ["member", "client", "partitions"];
+    assert_eq!(of(&told["members"][0], &columns), of(member, &columns));
     is_refused_while_it_has_members(shell, "workers");
     if is_gofka(shell) {
         let tables = shell.output("group describe workers --output table", "");
@@ -194,6 +209,16 @@ fn a_streams_group_at_work(shell: &Shell) {
         lines == json!(["lines", 2]) && rows.iter().take(2).any(is_read) && has_readers
     });
     assert!(shell.output("group list", "").contains("\tstreams\n"));
+    // Tasks may still move to the thread that came second.
+    let mut told = Value::Null;
+    let agrees = eventually(LIMIT, || {
+        told = python(shell, "counter");
+        let columns = ["member", "client", "partitions", "active_tasks"];
+        let members = told["members"].as_array().expect("a list");
+        let has = |row: &Value| members.iter().any(|it| of(it, &columns) == of(row, &columns));
+        told["state"] == "stable" && rows(shell, "group describe counter", |_| true).iter().all(has)
+    });
+    assert!(agrees && told["type"] == "streams" && told["lag"]["lines-0"] == 0, "{told}");
     is_refused_while_it_has_members(shell, "counter");
     if is_gofka(shell) {
         assert!(shell.output("group explain counter", "").contains("\tmember joined\t"));
@@ -216,5 +241,8 @@ fn a_streams_group_at_rest(shell: &Shell) {
         "{moved}"
     );
     assert!(shell.output("group lag counter", "").contains("counter\tlines\t0\t0\t2\t2\t-\n"));
+    let told = python(shell, "counter");
+    assert_eq!(of(&told, &["type", "state", "members"]), json!(["streams", "empty", []]));
+    assert_eq!(told["lag"]["lines-0"], 2);
     shell.output("group delete counter", "");
 }

@@ -26,7 +26,7 @@ from .errors import (
     ProduceError,
 )
 from .failover import BrokerFailoverManager
-from .groups import Group, GroupMember
+from .groups import Group, GroupMember, Tasks
 from .message import Job, Message
 from .pool import ConnectionPool
 from .producer import Delivery, Producer
@@ -58,6 +58,7 @@ __all__ = [
     "ProduceError",
     "Producer",
     "RetryPolicy",
+    "Tasks",
     "Worker",
     "read_settings",
 ]

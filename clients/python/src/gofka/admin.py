@@ -5,7 +5,19 @@ from __future__ import annotations
 import asyncio
 import copy
 from concurrent.futures import wait
-from typing import Any, Callable, Dict, List, Mapping, Optional, TypeVar, Union
+from typing import (
+    TYPE_CHECKING,
+    Any,
+    Callable,
+    Dict,
+    List,
+    Mapping,
+    Optional,
+    Tuple,
+    TypeVar,
+    Union,
+    get_args,
+)
 
 from confluent_kafka import (
     ConsumerGroupTopicPartitions,
@@ -17,9 +29,22 @@ from confluent_kafka import admin
 
 from .connection import Connection, Place, Settings, invalid
 from .errors import GofkaError, MetadataError, explain, reason
-from .groups import Group, GroupType, described, listed, not_described, type_of, without_lag
+from .groups import (
+    Group,
+    GroupType,
+    described,
+    listed,
+    not_found,
+    share_group,
+    streams_group,
+    type_of,
+    without_extra,
+)
 from .member import check_group
 from .retry import RetryPolicy
+
+if TYPE_CHECKING:
+    from .coordinator import Coordinator
 
 # For one attempt; after it, the request is made again.
 _LIMIT_MS = 10_000
@@ -31,6 +56,9 @@ _kafka: Any = admin
 T = TypeVar("T")
 
 _Request = Callable[[admin.AdminClient], Dict[Any, Any]]
+
+# The types of groups that librdkafka cannot ask for.
+_OTHERS: Tuple[GroupType, ...] = ("share", "streams")
 
 
 class AdminClient:
@@ -84,28 +112,37 @@ class AdminClient:
         """The names of all topics, each with its number of partitions."""
         return self._connection.find_brokers(self._open_client())
 
-    def groups(self) -> List[str]:
-        """The names of all consumer groups, of both protocols. `group_types` has the others."""
-        (answer,) = self._ask("groups", lambda client: {"": client.list_consumer_groups()})
-        return sorted(group.group_id for group in answer.valid)
+    def groups(self, *types: GroupType) -> List[str]:
+        """The names of all consumer groups, of both protocols; or of the groups of `types`."""
+        if not types:
+            return sorted(self._consumer_groups())
+        if not set(types) <= set(get_args(GroupType)):
+            raise GofkaError(f"the types of groups are {get_args(GroupType)}, not {types}")
+        found = self._types(with_others=any(kind in _OTHERS for kind in types))
+        return [name for name, kind in found.items() if kind in types]
 
     def group_types(self) -> Dict[str, GroupType]:
-        """The names of the groups of all types, each with its type as far as librdkafka tells."""
-        types = self._list(None)
-        # Asked last: a consumer group that comes meanwhile is not taken for something else.
-        (answer,) = self._ask("groups", lambda client: {"": client.list_consumer_groups()})
-        types.update((group.group_id, type_of(group)) for group in answer.valid)
-        return dict(sorted(types.items()))
+        """The names of all groups, each with its type.
+
+        Where there are share groups or streams groups, this needs `gofka-python[groups]`.
+        """
+        return self._types(with_others=True)
 
     def describe_group(self, group: str) -> Group:
-        """The state and the members of a consumer group, of either protocol.
+        """The state and the members of a group of any type.
 
-        Raises a `MetadataError` for a share group and a streams group: librdkafka cannot ask.
+        For a share group and a streams group this needs `gofka-python[groups]`.
         """
         check_group(group)
-        found = self._describe(group)
+
+        def of_other_type(coordinator: Coordinator, kind: GroupType) -> Group:
+            answer = coordinator.describe(group, kind)
+            return share_group(answer) if kind == "share" else streams_group(answer, self.topics())
+
+        # A consumer group may have come meanwhile.
+        found = self._describe(group) or self._other(group, of_other_type) or self._describe(group)
         if found is None:
-            raise not_described(group, exists=group in self._list(group))
+            raise not_found(group)
         return found
 
     def group_settings(self, group: str) -> Dict[str, Optional[str]]:
@@ -140,15 +177,16 @@ class AdminClient:
     def lag(self, group: str) -> Dict[Place, int]:
         """How many records the group has not committed yet, of each partition of its topics.
 
-        Raises a `MetadataError` for a share group: librdkafka cannot ask for its lag.
+        For a share group: how many are neither acknowledged nor given up. That needs
+        `gofka-python[groups]`, and so does a streams group before its first commit.
         """
         wanted = ConsumerGroupTopicPartitions(group)
         what = f"group {group}"
         (answer,) = self._ask(what, lambda client: client.list_consumer_group_offsets([wanted]))
         begins = {(at.topic, at.partition): at.offset for at in answer.topic_partitions}
         begins = {place: offset for place, offset in begins.items() if offset >= 0}
-        if not begins and self._describe(group) is None and group in self._list(group):
-            raise without_lag(group)
+        if not begins and self._describe(group) is None:
+            return self._share_lag(group)
         sizes = self.topics() if begins else {}
         topics = sorted({topic for topic, _ in begins} & sizes.keys())
         read = [(topic, number) for topic in topics for number in range(sizes[topic])]
@@ -177,25 +215,80 @@ class AdminClient:
         assert self._asynchronous is not None
         await self._asynchronous.close()
 
+    def _consumer_groups(self) -> Dict[str, GroupType]:
+        (answer,) = self._ask("groups", lambda client: {"": client.list_consumer_groups()})
+        return {group.group_id: type_of(group) for group in answer.valid}
+
+    def _types(self, with_others: bool) -> Dict[str, GroupType]:
+        def attempt() -> Dict[str, GroupType]:
+            places = self._list(None)
+            types: Dict[str, GroupType] = {name: "classic" for name in places if not places[name]}
+            # Asked last: a consumer group that comes meanwhile is not taken for something else.
+            types.update(self._consumer_groups())
+            brokers = {at: name for name, at in places.items() if at and name not in types}
+            for address, group in brokers.items() if with_others else ():
+                told = self._coordinator(group, address).types()
+                types.update((name, it) for name in told for it in _OTHERS if told[name] == it)
+            return dict(sorted(types.items()))
+
+        return self._connection.retry.run(attempt)
+
+    def _share_lag(self, group: str) -> Dict[Place, int]:
+        """Empty where that is no share group."""
+
+        def ask(coordinator: Coordinator, kind: GroupType) -> List[Tuple[str, Any]]:
+            return coordinator.share_offsets(group) if kind == "share" else []
+
+        told = self._other(group, ask) or []
+        # A partition has no start before the group's first fetch from it.
+        begun = {(topic, it.partition_index): it for topic, it in told if it.start_offset >= 0}
+        lag = {place: it.lag for place, it in begun.items()}
+        # Apache Kafka 4.1 tells none, nor does a broker that has not heard from the leader.
+        untold = [place for place in lag if lag[place] < 0]
+        ends = self._offsets(f"group {group}", untold, _kafka.OffsetSpec.latest())
+        for place, end in ends.items():
+            lag[place] = max(end - begun[place].start_offset, 0)
+        return dict(sorted(lag.items()))
+
+    def _other(self, group: str, ask: Callable[[Coordinator, GroupType], T]) -> Optional[T]:
+        """What `ask` gives for a share group or a streams group; None where there is neither."""
+
+        def attempt() -> Optional[T]:
+            address = self._list(group).get(group)
+            if address is None:
+                return None
+            coordinator = self._coordinator(group, address)
+            told = coordinator.types().get(group)
+            if told is None:  # It has been deleted, or has another coordinator by now.
+                moved = KafkaError(KafkaError.NOT_COORDINATOR)
+                raise explain(MetadataError, f"group {group}", moved)
+            return next((ask(coordinator, kind) for kind in _OTHERS if kind == told), None)
+
+        return self._connection.retry.run(attempt)
+
+    def _coordinator(self, group: str, address: str) -> Coordinator:
+        try:
+            from .coordinator import Coordinator
+        except ImportError as cause:
+            raise without_extra(group) from cause
+        return Coordinator(address, self._connection.config({}), self._go_on)
+
     def _describe(self, group: str) -> Optional[Group]:
         what = f"group {group}"
         (answer,) = self._ask(what, lambda client: client.describe_consumer_groups([group]))
         return described(answer)
 
-    def _list(self, group: Optional[str]) -> Dict[str, GroupType]:
+    def _list(self, group: Optional[str]) -> Dict[str, Optional[str]]:
+        """One attempt."""
         client = self._open_client()
-
-        def attempt() -> Dict[str, GroupType]:
-            self._go_on()
-            try:
-                return self._connection.ask(lambda limit: listed(client, group, limit))
-            except KafkaException as cause:
-                error = explain(MetadataError, "groups", reason(cause))
-                # Some brokers have not answered in time.
-                error.retriable = error.retriable or error.code == KafkaError._PARTIAL
-                raise error from None
-
-        return self._connection.retry.run(attempt)
+        self._go_on()
+        try:
+            return self._connection.ask(lambda limit: listed(client, group, limit))
+        except KafkaException as cause:
+            error = explain(MetadataError, "groups", reason(cause))
+            # Some brokers have not answered in time.
+            error.retriable = error.retriable or error.code == KafkaError._PARTIAL
+            raise error from None
 
     def _offsets(self, what: str, wanted: List[Place], spec: Any) -> Dict[Place, int]:
         if not wanted:
@@ -264,8 +357,8 @@ class AsyncAdminClient:
     async def topics(self) -> Dict[str, int]:
         return await self._call(AdminClient.topics)
 
-    async def groups(self) -> List[str]:
-        return await self._call(AdminClient.groups)
+    async def groups(self, *types: GroupType) -> List[str]:
+        return await self._call(AdminClient.groups, *types)
 
     async def group_types(self) -> Dict[str, GroupType]:
         return await self._call(AdminClient.group_types)

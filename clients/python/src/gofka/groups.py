@@ -1,8 +1,9 @@
-"""What an `AdminClient` tells about groups, and what librdkafka cannot ask for."""
+"""What an `AdminClient` tells about groups, from the answers of librdkafka and of coordinators."""
 
 from __future__ import annotations
 
 import warnings
+from collections.abc import Mapping
 from typing import Any, Literal, NamedTuple
 
 from confluent_kafka import ConsumerGroupState, ConsumerGroupType, KafkaError
@@ -10,15 +11,29 @@ from confluent_kafka import ConsumerGroupState, ConsumerGroupType, KafkaError
 from .connection import Place, places
 from .errors import MetadataError
 
-GroupType = Literal["classic", "consumer", "share or streams"]
-"""`consumer` is the protocol of KIP-848. librdkafka does not tell the last two apart."""
+GroupType = Literal["classic", "consumer", "share", "streams"]
+"""`consumer` is the protocol of KIP-848."""
 
-GroupState = Literal["empty", "rebalancing", "stable"]
+GroupState = Literal["empty", "not ready", "rebalancing", "stable"]
+"""A streams group is `not ready` while its topics are missing or do not fit."""
 
 _STATES: dict[ConsumerGroupState, GroupState] = {
     ConsumerGroupState.EMPTY: "empty",
     ConsumerGroupState.STABLE: "stable",
 }
+_STATES_BY_NAME: dict[str, GroupState] = {
+    "Empty": "empty",
+    "NotReady": "not ready",
+    "Stable": "stable",
+}
+
+
+class Tasks(NamedTuple):
+    """Those of a member of a streams group, named as in the application's log: `0_1`."""
+
+    active: list[str]
+    standby: list[str]
+    warmup: list[str]
 
 
 class GroupMember(NamedTuple):
@@ -31,10 +46,12 @@ class GroupMember(NamedTuple):
     """Its `group.instance.id`."""
     assignment: list[Place]
     """The topics and partitions that it reads."""
+    tasks: Tasks | None = None
+    """In a streams group."""
 
 
 class Group(NamedTuple):
-    """A consumer group, as `AdminClient.describe_group` finds it."""
+    """A group of any type, as `AdminClient.describe_group` finds it."""
 
     name: str
     type: GroupType
@@ -65,29 +82,71 @@ def described(answer: Any) -> Group | None:
     return Group(answer.group_id, type_of(answer), state, members)
 
 
-def listed(client: Any, only: str | None, limit: float) -> dict[str, GroupType]:
-    """The groups of all types, or `only` one. Those of KIP-848 are not recognized here."""
+def share_group(answer: Any) -> Group:
+    """From the answer of its coordinator."""
+    members = []
+    for it in answer.members:
+        topics = it.assignment.topic_partitions
+        read = sorted((topic.topic_name, index) for topic in topics for index in topic.partitions)
+        members.append(GroupMember(it.member_id, it.client_id, it.client_host, None, read))
+    state = _STATES_BY_NAME.get(answer.group_state, "rebalancing")
+    return Group(answer.group_id, "share", state, members)
+
+
+def streams_group(answer: Any, sizes: Mapping[str, int]) -> Group:
+    """From the answer of its coordinator, and the numbers of partitions of all topics."""
+    parts = (answer.topology and answer.topology.subtopologies) or []
+    sources = {
+        it.subtopology_id: [*it.source_topics, *(own.name for own in it.repartition_source_topics)]
+        for it in parts
+    }
+    members = []
+    for it in answer.members:
+        has = it.assignment
+        # A task reads the partition of its number in each source that has so many.
+        read = sorted(
+            (topic, index)
+            for part, index in _each(has.active_tasks)
+            for topic in sources.get(part, [])
+            if topic not in sizes or index < sizes[topic]
+        )
+        tasks = Tasks(_named(has.active_tasks), _named(has.standby_tasks), _named(has.warmup_tasks))
+        members.append(
+            GroupMember(it.member_id, it.client_id, it.client_host, it.instance_id, read, tasks)
+        )
+    state = _STATES_BY_NAME.get(answer.group_state, "rebalancing")
+    return Group(answer.group_id, "streams", state, members)
+
+
+def _each(tasks: list[Any]) -> list[tuple[str, int]]:
+    return sorted((it.subtopology_id, index) for it in tasks for index in it.partitions)
+
+
+def _named(tasks: list[Any]) -> list[str]:
+    return [f"{part}_{index}" for part, index in _each(tasks)]
+
+
+def listed(client: Any, only: str | None, limit: float) -> dict[str, str | None]:
+    """The groups of all types, or `only` one: with the coordinator's address, unless classic."""
     # Its successor leaves out every group that is not one of consumers.
     warnings.filterwarnings("ignore", r"list_groups\(\)", DeprecationWarning, __name__)
     found = client.list_groups(only, timeout=limit)
     # It has them described as classic groups, and brokers call all others dead.
-    return {group.id: "share or streams" if group.state == "Dead" else "classic" for group in found}
+    return {group.id: _address(group.broker) if group.state == "Dead" else None for group in found}
 
 
-def not_described(group: str, exists: bool) -> MetadataError:
-    """For a name that is no consumer group's."""
-    if not exists:
-        text = f"group {group}: there is none of this name"
-        return MetadataError(text, KafkaError.GROUP_ID_NOT_FOUND, "GROUP_ID_NOT_FOUND")
+def _address(broker: Any) -> str:
+    host = f"[{broker.host}]" if ":" in broker.host else broker.host
+    return f"{host}:{broker.port}"
+
+
+def not_found(group: str) -> MetadataError:
+    text = f"group {group}: there is none of this name"
+    return MetadataError(text, KafkaError.GROUP_ID_NOT_FOUND, "GROUP_ID_NOT_FOUND")
+
+
+def without_extra(group: str) -> MetadataError:
     return MetadataError(
-        f"group {group} is a share group or a streams group, which librdkafka cannot describe: "
-        "use `gofka group describe`"
-    )
-
-
-def without_lag(group: str) -> MetadataError:
-    """For a group of another type that has no committed offsets."""
-    return MetadataError(
-        f"group {group} is a share group, whose lag librdkafka cannot ask for, or a streams group "
-        "that has committed nothing: use `gofka group lag`"
+        f"group {group} is a share group or a streams group, and these need kafka-python 3.0: "
+        "pip install 'gofka-python[groups]'"
     )
