@@ -52,6 +52,7 @@ fn a_day_at_the_shell() {
         records(&shell);
         groups(&shell);
         times::what_is_older_stays_out(&shell);
+        times::a_group_of_the_newer_protocol_is_hours_behind(&shell);
         groups_of_the_newer_protocol(&shell);
         settings(&shell);
         let unsure = shell.complaint("topic delete orders");

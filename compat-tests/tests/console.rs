@@ -48,7 +48,10 @@ fn a_browser_shows_everything_and_runs_nothing_that_records_say() {
     // What its clients made, and nothing by looking at it.
     let topics = ["large", "orders", "payments", "shipments", "strange"];
     assert_eq!(names(&shell, "topic list"), topics);
-    assert_eq!(names(&shell, "group list")[1..], ["billing", "mail", "packers", "search"]);
+    assert_eq!(
+        names(&shell, "group list")[1..],
+        ["billing", "mail", "packers", "search", "tracking"]
+    );
 
     let root = paths::root();
     let (shown, made_from) = (root.join("docs/pictures"), shown_by(&root, &pictures));

@@ -4,6 +4,7 @@
 use std::collections::BTreeSet;
 use std::io::{Read, Write};
 use std::net::SocketAddr;
+use std::ops::RangeInclusive;
 use std::process::{Command, Stdio};
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::thread;
@@ -13,6 +14,7 @@ use compat_tests::broker::{Broker, Kind, kafka_command};
 use compat_tests::driver::{Outcome, driver};
 use compat_tests::process::{Process, eventually, passes};
 use compat_tests::setup::{self, Tool};
+use compat_tests::shell::Shell;
 use compat_tests::wire;
 
 const LIMIT: Duration = Duration::from_secs(30);
@@ -111,6 +113,32 @@ fn every_promised_family_moves_and_series_go_with_their_topic_and_group() {
         assert!(is_gone, "series that should be gone: {left:?}");
     }
     assert!(page(broker.http_address()).contains("topic=\"metrics-commit\""), "the topic is there");
+}
+
+#[test]
+fn a_group_of_the_newer_protocol_has_its_lag_and_its_members() {
+    let shell = Shell::start(Kind::Gofka);
+    let shows = |family: &str, right: RangeInclusive<f64>| {
+        let (series, mut last) = (format!("gofka_{family}{{group=\"newer\""), String::new());
+        let is_shown = eventually(LIMIT, || {
+            last = page(shell.broker.http_address());
+            let line = last.lines().find(|line| line.starts_with(&series));
+            let value = line.and_then(|line| line.rsplit(' ').next()?.parse::<f64>().ok());
+            value.is_some_and(|value| right.contains(&value))
+        });
+        assert!(is_shown, "{family}:\n{last}");
+    };
+    shell.output("produce orders", "first\n");
+    shell.write_old_and_new("orders");
+    let consume = "consume orders -g newer -X group.protocol=consumer";
+    assert_eq!(shell.output(&format!("{consume} -n 1"), ""), "first\n");
+    assert_eq!(shell.output("group list", ""), "newer\tEmpty\tconsumer\n");
+    shows("consumer_lag", 2.0..=2.0);
+    shows("consumer_lag_seconds", 7_200.0..=10_800.0);
+    shows("consumer_group_members", 0.0..=0.0);
+    let _member = shell.spawn(consume);
+    shows("consumer_group_members", 1.0..=1.0);
+    shows("consumer_group_rebalances_total", 2.0..=f64::MAX);
 }
 
 /// A producer of librdkafka that writes until it is ended.

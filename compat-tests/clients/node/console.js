@@ -7,6 +7,7 @@
 
 const assert = require('assert/strict')
 const { execFileSync, spawn } = require('child_process')
+const { once } = require('events')
 const fs = require('fs')
 const path = require('path')
 const puppeteer = require('puppeteer-core')
@@ -151,6 +152,20 @@ async function seesAShareGroup(visitor) {
   await visitor.picture('queue')
 }
 
+// One member of KIP-848 leaves 40 records, and the next stays until this process ends.
+async function seesAGroupOfTheNewerProtocol(visitor) {
+  const consume = ['consume', 'shipments', '-b', bootstrap, '-g', 'tracking',
+    '-X', 'group.protocol=consumer', '-X', 'client.id=tracker']
+  execFileSync(process.env.GOFKA, [...consume, '-n', '200'])
+  await visitor.click('Groups')
+  await visitor.sees('tracking\tEmpty\tconsumer\t40')
+  const reader = spawn(process.env.GOFKA, consume, { stdio: ['ignore', 'pipe', 'inherit'] })
+  process.on('exit', () => reader.kill('SIGKILL'))
+  await once(reader.stdout, 'data')
+  await visitor.click('tracking')
+  await visitor.sees('Stable, lag', 'tracker\t127.0.0.1\tshipments-0', 'member left')
+}
+
 async function findsByKeyboard(visitor) {
   const { page } = visitor
   await visitor.click('Topics')
@@ -205,6 +220,7 @@ async function main() {
   await openShop()
   await looksAround(visitor)
   await seesAShareGroup(visitor)
+  await seesAGroupOfTheNewerProtocol(visitor)
   await findsByKeyboard(visitor)
   await letStrangersIn()
   await meetsStrangers(visitor)
