@@ -1,6 +1,7 @@
 //! A group on three nodes goes from the classic protocol to the newer one (KIP-848) and back,
 //! twice, while it reads. Members of Java and of librdkafka are replaced one after the other, as in
 //! a rolling restart; one of them and the coordinator are killed on the way. No record is left out.
+//! Nor by groups that stay what they are while members and nodes are killed.
 
 use std::collections::BTreeSet;
 use std::io::{BufRead, BufReader, Write};
@@ -10,22 +11,27 @@ use std::sync::{Arc, Mutex};
 use std::thread;
 use std::time::Duration;
 
-use compat_tests::broker::{Kind, gofka_command, kafka_command};
+use compat_tests::broker::{Broker, Kind, gofka_command, kafka_command};
 use compat_tests::cluster::{Cluster, Environment};
 use compat_tests::partition_files::dump;
-use compat_tests::process::{Process, eventually};
+use compat_tests::process::{Process, eventually, passes};
 use compat_tests::setup::Tool;
 use compat_tests::shell;
 
 const LIMIT: Duration = Duration::from_secs(90);
 const PARTITIONS: usize = 6;
 const OFFSETS: &str = "__consumer_offsets";
-const SETTINGS: [(&str, &str); 5] = [
+const SETTINGS: [(&str, &str); 10] = [
     ("offsets.topic.num.partitions", "1"),
     ("group.consumer.min.session.timeout.ms", "10000"),
     ("group.consumer.session.timeout.ms", "10000"),
     ("group.consumer.min.heartbeat.interval.ms", "500"),
     ("group.consumer.heartbeat.interval.ms", "500"),
+    ("share.coordinator.state.topic.num.partitions", "1"),
+    ("group.share.min.session.timeout.ms", "10000"),
+    ("group.share.session.timeout.ms", "10000"),
+    ("group.share.min.heartbeat.interval.ms", "500"),
+    ("group.share.heartbeat.interval.ms", "500"),
 ];
 
 #[derive(Clone, Copy)]
@@ -34,6 +40,8 @@ enum Client {
     Java,
     /// As a classic member, it gives up all of them.
     Librdkafka,
+    /// Java's share consumer.
+    Share,
 }
 
 /// The group `movers`, and the numbers that its members have read.
@@ -45,6 +53,14 @@ struct Group {
 }
 
 impl Group {
+    /// Makes its topic.
+    fn new(bootstrap: String) -> Self {
+        Tool::Kafka.ensure();
+        let made = shell::run(&format!("topic create numbers -p {PARTITIONS} -b {bootstrap}"), "");
+        assert!(made.status.success(), "{made:?}");
+        Self { bootstrap, read: Arc::default(), written: Arc::default() }
+    }
+
     fn command(&self, client: Client, protocol: &str) -> Command {
         let (bootstrap, is_classic) = (&self.bootstrap, protocol == "classic");
         let (mut command, line, of_classic) = match client {
@@ -63,6 +79,11 @@ impl Group {
                 gofka_command(),
                 format!("consume numbers -b {bootstrap} -g movers -X group.protocol={protocol}"),
                 "-X heartbeat.interval.ms=500 -X partition.assignment.strategy=range",
+            ),
+            Client::Share => (
+                kafka_command("org.apache.kafka.tools.consumer.ConsoleShareConsumer"),
+                format!("--bootstrap-server {bootstrap} --topic numbers --group movers"),
+                "",
             ),
         };
         command.args(line.split(' ')).args(of_classic.split(' ').filter(|_| is_classic));
@@ -137,12 +158,8 @@ fn write(bootstrap: &str, written: Arc<AtomicUsize>, stop: Arc<AtomicBool>) -> P
 
 #[test]
 fn a_group_changes_its_protocol_twice_and_leaves_out_no_record() {
-    Tool::Kafka.ensure();
     let mut cluster = Cluster::start(Kind::Gofka, &SETTINGS, Environment::Loopback);
-    let bootstrap = cluster.bootstrap();
-    let made = shell::run(&format!("topic create numbers -p {PARTITIONS} -b {bootstrap}"), "");
-    assert!(made.status.success(), "{made:?}");
-    let group = Group { bootstrap, read: Arc::default(), written: Arc::default() };
+    let group = Group::new(cluster.bootstrap());
     let stop = Arc::new(AtomicBool::new(false));
     let mut producer = write(&group.bootstrap, group.written.clone(), stop.clone());
     let mut java = group.member(Client::Java, "classic");
@@ -179,4 +196,49 @@ fn a_group_changes_its_protocol_twice_and_leaves_out_no_record() {
     for field in fields {
         assert!(text.contains(&format!("\"{field}\":")), "no {field} in\n{text}");
     }
+}
+
+#[test]
+fn a_consumer_group_leaves_out_no_record_when_a_member_and_its_one_node_are_killed() {
+    let mut broker = Broker::start(Kind::Gofka, &SETTINGS);
+    let group = Group::new(broker.bootstrap());
+    let _producer = write(&group.bootstrap, group.written.clone(), Arc::default());
+    let _java = group.member(Client::Java, "consumer");
+    let mut other = group.member(Client::Librdkafka, "consumer");
+    group.comes_to_be("consumer");
+    other.kill();
+    broker.kill();
+    broker.resume();
+    let _other = group.member(Client::Librdkafka, "consumer");
+    group.comes_to_be("consumer");
+
+    // The words of the group's line.
+    let tool = |class: &str, words: &str| {
+        let mut command = kafka_command(&format!("org.apache.kafka.tools.{class}"));
+        command.args(["--bootstrap-server", &group.bootstrap]).args(words.split(' '));
+        let printed = passes(&mut command);
+        let line = printed.lines().find(|it| it.starts_with("movers")).unwrap_or(&printed);
+        line.split_whitespace().collect::<Vec<_>>().join(" ")
+    };
+    assert_eq!(tool("GroupsCommand", "--list"), "movers Consumer consumer");
+    let state = tool("consumer.group.ConsumerGroupCommand", "--describe --group movers --state");
+    assert!(state.ends_with("uniform Stable 2"), "{state}");
+}
+
+#[test]
+fn a_share_group_leaves_out_no_record_when_a_member_and_its_coordinator_are_killed() {
+    let mut cluster = Cluster::start(Kind::Gofka, &SETTINGS, Environment::Loopback);
+    let group = Group::new(cluster.bootstrap());
+    let line = "config set --group movers share.auto.offset.reset=earliest";
+    let set = shell::run(&format!("{line} -b {}", group.bootstrap), "");
+    assert!(set.status.success(), "{set:?}");
+    let _producer = write(&group.bootstrap, group.written.clone(), Arc::default());
+    let [mut first, _second] = [(); 2].map(|()| group.member(Client::Share, "share"));
+    group.comes_to_be("share");
+    first.kill();
+    let coordinator = cluster.leader(OFFSETS).expect("somebody coordinates");
+    cluster.nodes[coordinator].kill();
+    let _third = group.member(Client::Share, "share");
+    cluster.wait_until_missed(coordinator);
+    group.comes_to_be("share");
 }
