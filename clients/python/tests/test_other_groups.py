@@ -93,7 +93,7 @@ def test_without_the_extra_it_is_named(bootstrap: str, topic: str) -> None:
         assert take(w).value == next(c).value
         command = [sys.executable, "-c", WITHOUT_EXTRA, bootstrap, topic, readers]
         said = subprocess.check_output(command, text=True, timeout=LIMIT)
-    assert said.count("pip install 'gofka-python[groups]'\n") == 3, said
+    assert said.count("pip install 'kafka-python>=3.0.12,<3.1'\n") == 3, said
 
 
 def test_tasks_read_those_partitions_of_their_sources_that_exist() -> None:

@@ -148,5 +148,5 @@ def not_found(group: str) -> MetadataError:
 def without_extra(group: str) -> MetadataError:
     return MetadataError(
         f"group {group} is a share group or a streams group, and these need kafka-python 3.0: "
-        "pip install 'gofka-python[groups]'"
+        "pip install 'kafka-python>=3.0.12,<3.1'"
     )
