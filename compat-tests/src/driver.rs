@@ -15,7 +15,7 @@ use serde_json::Value;
 
 use crate::paths;
 use crate::process::{Process, eventually};
-use crate::setup::Tool::{Go, Java, Kcat, Node, Python};
+use crate::setup::Tool::{Go, Java, Kcat, Node, Python, Rust};
 use crate::setup::{self, Release, Tool};
 use crate::user::User;
 
@@ -45,6 +45,7 @@ pub const DRIVERS: &[Driver] = &[
     Driver { client: "sarama", tool: Go, command: go_driver },
     Driver { client: "kafka-go", tool: Go, command: go_driver },
     Driver { client: "kafkajs", tool: Node, command: node_driver },
+    Driver { client: "krafka", tool: Rust, command: || Command::new(setup::rust_driver()) },
 ];
 
 fn python_driver() -> Command {

@@ -64,3 +64,8 @@ fn kafka_clients_sees_what_it_sees_on_kafka() {
 fn franz_go_sees_what_it_sees_on_kafka() {
     check("franz-go");
 }
+
+#[test]
+fn krafka_sees_what_it_sees_on_kafka() {
+    check("krafka");
+}

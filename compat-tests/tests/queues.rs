@@ -3,6 +3,8 @@
 //!
 //! `clients/java/src/gofka/compat/Queues.java` and `QueueLoad.java` are the clients.
 
+#[path = "queues/krafka.rs"]
+mod krafka;
 #[path = "queues/librdkafka.rs"]
 mod librdkafka;
 

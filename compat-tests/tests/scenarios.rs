@@ -102,6 +102,11 @@ fn kafkajs_sees_what_it_sees_on_kafka() {
 }
 
 #[test]
+fn krafka_sees_what_it_sees_on_kafka() {
+    check("krafka");
+}
+
+#[test]
 fn java_tools_see_what_they_see_on_kafka() {
     check("java-tools");
 }

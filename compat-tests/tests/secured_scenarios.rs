@@ -96,6 +96,11 @@ fn kafkajs_logs_in_with_scram() {
 }
 
 #[test]
+fn krafka_logs_in_with_scram() {
+    check_with_scram(&["krafka"]);
+}
+
+#[test]
 fn java_librdkafka_and_franz_go_log_in_with_plain() {
     check_with(Credential::Plain);
 }

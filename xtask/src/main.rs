@@ -131,7 +131,7 @@ fn main() -> ExitCode {
 }
 
 fn fix() -> Result<(), String> {
-    step::cargo("format", &["fmt", "--all"], &[])?;
+    step::cargo("format", &["fmt", "--all", "--", test::RUST_DRIVER], &[])?;
     // The tests that compare a generated document with the tree rewrite it when told to.
     step::cargo(
         "generated documents",

@@ -14,6 +14,8 @@ use crate::{compat, root, step, tidy};
 
 /// All but its own allocator, which takes two minutes to build. What measures the broker has it.
 const FEATURES: [&str; 3] = ["--no-default-features", "--features", "gofka-server/commands"];
+/// It is no member of the workspace, and is formatted with it.
+pub(crate) const RUST_DRIVER: &str = "compat-tests/clients/rust/src/main.rs";
 const TOOLS_LIMIT: Duration = Duration::from_secs(30 * 60);
 
 #[derive(Args, Default)]
@@ -25,7 +27,7 @@ pub(crate) struct Options {
 
 /// Runs every step and stops at the first that fails.
 pub(crate) fn run(options: &Options) -> Result<(), String> {
-    step::cargo("format", &["fmt", "--all", "--check"], &[])?;
+    step::cargo("format", &["fmt", "--all", "--check", "--", RUST_DRIVER], &[])?;
     tidy::run(&root())?;
     // Downloads and other projects' builds go on beside our own.
     let tools = if options.no_compat { None } else { Some(Tools::start()?) };
@@ -79,6 +81,7 @@ pub(crate) fn kafka() -> Result<(), String> {
     let tests = [
         ("scenarios", "2"),
         ("consumer_groups", "2"),
+        ("queues", "2"),
         ("restarts", "1"),
         ("settings", "1"),
         ("security_tools", "1"),

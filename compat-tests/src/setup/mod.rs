@@ -16,6 +16,7 @@ mod prometheus;
 mod python;
 mod python_package;
 mod released;
+mod rust;
 mod suites;
 
 use std::fs::{self, File};
@@ -38,6 +39,7 @@ pub use prometheus::program as prometheus;
 pub use python::interpreter as python;
 pub use python_package::{interpreters as package_pythons, source as package_source};
 pub use released::{LAST_RELEASE, last_release};
+pub use rust::driver as rust_driver;
 pub use suites::{franz_source, franz_suite, node_suite, rust_suite, rust_suite_source};
 
 use crate::paths;
@@ -74,6 +76,8 @@ pub enum Tool {
     Go,
     /// Node's packages.
     Node,
+    /// The Rust driver.
+    Rust,
     /// What makes hosts with a network of their own.
     Network,
     /// curl and openssl.
@@ -100,8 +104,8 @@ pub enum Tool {
 
 impl Tool {
     /// What the scenarios need.
-    pub const DRIVERS: [Self; 6] =
-        [Self::Kafka, Self::Python, Self::Kcat, Self::Java, Self::Go, Self::Node];
+    pub const DRIVERS: [Self; 7] =
+        [Self::Kafka, Self::Python, Self::Kcat, Self::Java, Self::Go, Self::Node, Self::Rust];
 
     /// What single tests need.
     pub const OTHERS: [Self; 7] = [
@@ -118,6 +122,7 @@ impl Tool {
     pub fn install(self) -> Result<(), SetupError> {
         // What takes minutes to compile does not wait for each other.
         let _lock = lock(match self {
+            Self::Rust => ".lock-rust",
             Self::SuitesRust => ".lock-suites-rust",
             Self::SuiteNode => ".lock-suite-node",
             _ => ".lock",
@@ -131,6 +136,7 @@ impl Tool {
             Self::Java => java::install(),
             Self::Go => go::install(),
             Self::Node => node::install(),
+            Self::Rust => rust::install(),
             Self::Network => network(),
             Self::Https => https(),
             Self::Debootstrap => system("debootstrap", "--version", "debootstrap"),
@@ -196,6 +202,13 @@ fn run(command: &mut Command) -> Result<(), SetupError> {
     let mut text = String::from_utf8_lossy(&output.stdout).into_owned();
     text += &String::from_utf8_lossy(&output.stderr);
     Err(SetupError::Failed { command: format!("{command:?}"), output: text })
+}
+
+/// This toolchain's cargo, with `target` for what it builds.
+fn cargo(target: &Path) -> Command {
+    let mut command = Command::new(std::env::var_os("CARGO").unwrap_or_else(|| "cargo".into()));
+    command.env("CARGO_TARGET_DIR", target);
+    command
 }
 
 /// Has npm install what the manifest in `folder` names; `action` is `ci` or `install`.

@@ -95,9 +95,7 @@ rskafka = "=0.6.0"
 
 /// This toolchain's cargo, with a target directory of its own.
 fn cargo() -> Command {
-    let mut command = Command::new(std::env::var_os("CARGO").unwrap_or_else(|| "cargo".into()));
-    command.env("CARGO_TARGET_DIR", home("suites-rust").join("target"));
-    command
+    super::cargo(&home("suites-rust").join("target"))
 }
 
 /// Where cargo has unpacked the sources of a crate.

@@ -15,7 +15,7 @@ use serde_json::{Value, json};
 use super::{SMALL, each_of_three_nodes_dies, one_node_stops_and_dies};
 
 /// Apache Kafka's members hear of their partitions soon, and locks may be short.
-const QUICK: [(&str, &str); 4] = [
+pub(super) const QUICK: [(&str, &str); 4] = [
     ("group.share.min.heartbeat.interval.ms", "200"),
     ("group.share.heartbeat.interval.ms", "200"),
     ("group.share.min.record.lock.duration.ms", "1000"),
