@@ -7,6 +7,7 @@ use std::ops::Range;
 use std::rc::Rc;
 
 use bytes::Bytes;
+use gofka_core::group::streams::Tasks;
 use gofka_core::ids::{LeaderEpoch, NodeId, Offset, ProducerEpoch, ProducerId};
 use gofka_core::record::{Batch, records};
 use gofka_core::time::{MonotonicMs, TimestampMs};
@@ -208,6 +209,9 @@ pub(crate) enum Fact {
     Changed { call: u64, outcome: Outcome },
     /// A member of a group was given partitions.
     Owns { client: u32, generation: i32, partitions: Vec<PartitionId> },
+    /// A thread of Kafka Streams has these tasks open by now, and believes in this member epoch:
+    /// 0 once it knows that it is no member.
+    Holds { client: u32, process: u32, epoch: i32, tasks: Tasks },
     /// A member looks up what its group has committed.
     LooksUp { client: u32 },
     /// A member begins to read where its group has got to.
@@ -318,6 +322,12 @@ impl Fact {
             Self::Changed { call, outcome } => write!(f, "request {call}: {outcome:?}"),
             Self::Owns { client, generation, partitions } => {
                 write!(f, "client {client} owns {partitions:?} in generation {generation}")
+            }
+            Self::Holds { client, process, epoch, tasks } => {
+                write!(f, "client {client} of process {process} holds in epoch {epoch}:")?;
+                tasks.iter().try_for_each(|(role, task)| {
+                    write!(f, " {role:?} {}_{}", task.subtopology, task.partition)
+                })
             }
             Self::LooksUp { client } => write!(f, "client {client} looks up where to begin"),
             Self::Resumes { client, partition, offset } => {

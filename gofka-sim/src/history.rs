@@ -73,6 +73,11 @@ impl History {
         known.map_or(LeaderEpoch::NONE, |known| known.leader_epoch)
     }
 
+    /// How many partitions a topic has in the newest metadata; none where there is no such topic.
+    pub(crate) fn partitions(&self, topic: &str) -> usize {
+        self.metadata.1.topic(topic).map_or(0, |topic| topic.partitions.len())
+    }
+
     /// Every batch of a partition that a leader has committed.
     pub(crate) fn committed(&self, partition: PartitionId) -> &[Written] {
         self.committed.get(&partition).map_or(&[], Vec::as_slice)

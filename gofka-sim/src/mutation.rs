@@ -40,11 +40,13 @@ pub enum Mutation {
     AcknowledgedBeforeWritten,
     /// A record is given up as soon as its dead letter is sent.
     DeadLettersAreNotAwaited,
+    /// A coordinator takes it that a member of a streams group has given up what it is to.
+    RevocationsAreNotAwaited,
 }
 
 impl Mutation {
     /// All of them.
-    pub const ALL: [Self; 18] = [
+    pub const ALL: [Self; 19] = [
         Self::EarlyHighWatermark,
         Self::AcknowledgedWhenAppended,
         Self::OldEpochIsWritten,
@@ -63,6 +65,7 @@ impl Mutation {
         Self::LocksEndEarly,
         Self::AcknowledgedBeforeWritten,
         Self::DeadLettersAreNotAwaited,
+        Self::RevocationsAreNotAwaited,
     ];
 
     /// The names of the invariants that are there to find it.
@@ -94,6 +97,7 @@ impl Mutation {
             Self::LocksEndEarly => &["one lock on each record"],
             Self::AcknowledgedBeforeWritten => &["what a queue is done with stays so"],
             Self::DeadLettersAreNotAwaited => &["a queue loses nothing"],
+            Self::RevocationsAreNotAwaited => &["one holder of each task"],
             Self::ToldBeforeItIsKnown => &["you read what you wrote"],
             Self::UnknownEndIsTold | Self::IsolatedLeadersAnswer => {
                 &["the ends are found where they are read"]

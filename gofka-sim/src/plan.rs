@@ -17,6 +17,12 @@ pub(crate) const COPIES_TOPIC: &str = "copies";
 /// The share group, and where it tells of what it gives up.
 pub(crate) const QUEUE: &str = "queue";
 pub(crate) const DEAD_LETTERS_TOPIC: &str = "dlq.queue";
+/// What the application of the streams group reads, and the topics that the broker makes for it.
+pub(crate) const SOURCE_TOPIC: &str = "topic-0";
+pub(crate) const CHANGELOG_TOPIC: &str = "app-changelog";
+pub(crate) const REPARTITION_TOPIC: &str = "app-repartition";
+/// Its subtopologies, each with the topic that it reads. The first one has state.
+pub(crate) const SUBTOPOLOGIES: [(&str, &str); 2] = [("0", SOURCE_TOPIC), ("1", REPARTITION_TOPIC)];
 
 #[derive(Clone, Debug)]
 pub(crate) struct Plan {
@@ -40,7 +46,22 @@ pub(crate) struct Plan {
     /// How long a sync takes at most.
     pub(crate) sync: Duration,
     pub(crate) protocol: GroupProtocol,
+    /// Where the group of [`SOURCE_TOPIC`] is a streams group.
+    pub(crate) streams: Option<StreamsPlan>,
     pub(crate) mutation: Option<Mutation>,
+}
+
+/// A Kafka Streams application, and the settings of its group.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct StreamsPlan {
+    /// When its first process begins: its topics are made before the faults, or under them.
+    pub(crate) begins: Duration,
+    /// Its threads have instance ids.
+    pub(crate) is_static: bool,
+    pub(crate) standbys: usize,
+    pub(crate) warmups: usize,
+    /// Before the group's first assignment, and between two.
+    pub(crate) pause_ms: u64,
 }
 
 /// What the members of groups speak.
@@ -136,6 +157,7 @@ impl Plan {
             sync: Duration::from_millis(if random.below(3) == 0 { 100 } else { 4 }),
             protocol: [GroupProtocol::Classic, GroupProtocol::Consumer, GroupProtocol::Either]
                 [random.below(3) as usize],
+            streams: None,
             mutation,
         };
         if random.below(3) == 0 {
@@ -147,7 +169,24 @@ impl Plan {
                 });
             }
         }
+        if seed % 4 == 3 {
+            plan.add_streams(&mut random);
+        }
         plan
+    }
+
+    fn add_streams(&mut self, random: &mut Random) {
+        self.streams = Some(StreamsPlan {
+            begins: Duration::from_secs(random.below(5)),
+            is_static: random.below(3) == 0,
+            standbys: [0, 0, 1, 2][random.below(4) as usize],
+            warmups: [0, 1, 1, 2][random.below(4) as usize],
+            pause_ms: random.below(2) * 300,
+        });
+        // A single task would never move to a thread that joins.
+        for topic in self.topics.iter_mut().filter(|topic| topic.name == SOURCE_TOPIC) {
+            topic.partitions += 1;
+        }
     }
 
     /// Whether a share group reads the first plain topic.

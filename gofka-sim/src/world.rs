@@ -7,7 +7,7 @@ use gofka_core::ids::NodeId;
 
 use crate::checker::{Checker, Failure};
 use crate::clients::{
-    Admin, Client, Consumer, Copier, Member, Names, Producer, ShortLived, View, Worker,
+    Admin, Client, Consumer, Copier, Member, Names, Producer, ShortLived, Thread, View, Worker,
 };
 use crate::converge;
 use crate::fact::{End, Fact};
@@ -16,7 +16,7 @@ use crate::messages::{Address, Message};
 use crate::nemesis::{Fault, Nemesis};
 use crate::network::Network;
 use crate::node::{Cx, Effect, Numbers, Timer};
-use crate::plan::Plan;
+use crate::plan::{Plan, SOURCE_TOPIC};
 use crate::random::Random;
 use crate::time::{Clock, Moment};
 
@@ -108,15 +108,22 @@ impl World {
         for topic in self.plan.topics.iter().filter(|topic| topic.is_plain()) {
             let mut number = self.clients.len() as u32..;
             let mut next = || number.next().unwrap_or_default();
-            let clients: [Box<dyn Client>; 6] = [
+            let clients: [Box<dyn Client>; 4] = [
                 Box::new(Producer::new(next(), &topic.name, view())),
                 Box::new(Producer::new(next(), &topic.name, view())),
                 Box::new(Consumer::new(next(), &topic.name, view())),
                 Box::new(Consumer::that_only_looks(next(), &topic.name, view())),
-                Box::new(Member::new(next(), &topic.name, view())),
-                Box::new(Member::new(next(), &topic.name, view())),
             ];
             self.clients.extend(clients);
+            if let Some(plan) = self.plan.streams.filter(|_| topic.name == SOURCE_TOPIC) {
+                for process in Thread::PROCESSES {
+                    self.clients.push(Box::new(Thread::new(next(), process, plan, view())));
+                }
+            } else {
+                for _ in 0..2 {
+                    self.clients.push(Box::new(Member::new(next(), &topic.name, view())));
+                }
+            }
         }
         if let Some(topic) = self.plan.topics.iter().find(|topic| topic.is_plain()) {
             for _ in 0..2 {

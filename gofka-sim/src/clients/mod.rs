@@ -20,7 +20,7 @@ use gofka_raft::MetadataImage;
 pub(crate) use admin::Admin;
 pub(crate) use consumer::Consumer;
 pub(crate) use copier::Copier;
-pub(crate) use member::{Member, cluster_view};
+pub(crate) use member::{Member, Thread, cluster_view};
 pub(crate) use names::Names;
 pub(crate) use producer::Producer;
 pub(crate) use short_lived::ShortLived;

@@ -69,7 +69,7 @@ impl Worker {
             topics: Some([self.topic.clone()].into()),
             client_id: self.id.as_str().into(),
             client_host: "/".into(),
-            cluster: cluster_view(self.view.image()),
+            cluster: cluster_view(self.view.image(), cx.plan),
         };
         let heartbeat = ShareCommand::Heartbeat(Box::new(heartbeat));
         let (command, call) = (group::Command::Share(GroupId::new(QUEUE), heartbeat), cx.call());

@@ -12,6 +12,7 @@ mod copied_exactly_once;
 mod disks_keep_what_is_synced;
 mod done_stays_done;
 mod eligible_leaders;
+mod every_task_runs;
 mod everyone_reads_the_same;
 mod fenced_producers;
 mod found_at_the_ends;
@@ -24,6 +25,7 @@ mod no_value_twice;
 mod nobody_reads_ahead;
 mod nothing_passed_over;
 mod offsets_rise_in_time;
+mod one_holder;
 mod one_leader;
 mod one_lock;
 mod one_owner;
@@ -31,6 +33,7 @@ mod order_of_sending;
 mod producer_ids;
 mod read_your_writes;
 mod replicas_agree;
+mod topics_before_tasks;
 
 use crate::fact::Fact;
 use crate::history::History;
@@ -63,6 +66,7 @@ pub(crate) fn all() -> Vec<Box<dyn Invariant>> {
         Box::new(disks_keep_what_is_synced::DisksKeepWhatIsSynced),
         Box::new(done_stays_done::DoneStaysDone::default()),
         Box::new(eligible_leaders::EligibleLeaders::default()),
+        Box::new(every_task_runs::EveryTaskRuns::default()),
         Box::new(everyone_reads_the_same::EveryoneReadsTheSame),
         Box::new(fenced_producers::FencedProducers::default()),
         Box::new(found_at_the_ends::FoundAtTheEnds::default()),
@@ -75,6 +79,7 @@ pub(crate) fn all() -> Vec<Box<dyn Invariant>> {
         Box::new(nobody_reads_ahead::NobodyReadsAhead::default()),
         Box::new(nothing_passed_over::NothingPassedOver::default()),
         Box::new(offsets_rise_in_time::OffsetsRiseInTime::default()),
+        Box::new(one_holder::OneHolder::default()),
         Box::new(one_leader::OneLeader::default()),
         Box::new(one_lock::OneLock::default()),
         Box::new(one_owner::OneOwner::default()),
@@ -82,6 +87,7 @@ pub(crate) fn all() -> Vec<Box<dyn Invariant>> {
         Box::new(producer_ids::ProducerIds::default()),
         Box::new(read_your_writes::ReadYourWrites::default()),
         Box::new(replicas_agree::ReplicasAgree::default()),
+        Box::new(topics_before_tasks::TopicsBeforeTasks),
     ]
 }
 

@@ -32,6 +32,8 @@ pub(super) enum Why {
     /// The broker's registration, or its sign of life.
     Live,
     Alter(PartitionId, IsrChange),
+    /// A streams group lacks a topic. Its next heartbeat shows whether that is made.
+    InternalTopic,
     /// A client wants to know.
     For(Address, Call),
 }
@@ -135,7 +137,7 @@ impl Node {
                     self.broker.registered(cx, epoch, &self.image, &self.around);
                 }
             }
-            (Why::Live, _) => {}
+            (Why::Live | Why::InternalTopic, _) => {}
             (Why::For(client, call), answer) => {
                 let reply = answer.map_or(Reply::Elsewhere, |answer| {
                     Reply::Decided(Box::new(answer), self.image.offset)

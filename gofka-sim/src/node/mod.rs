@@ -13,6 +13,7 @@ mod following;
 mod leading;
 mod replica;
 mod shares;
+mod streams;
 mod transactions;
 
 use std::collections::BTreeMap;
@@ -157,9 +158,10 @@ impl Node {
             Message::Ask(call, ask) => self.asked_for(cx, from, call, ask),
             Message::Answer(call, reply) => self.answered(call, reply),
             Message::Look => cx.send(from, Message::Metadata(Rc::clone(&self.image))),
-            Message::Group(call, partition, command) => {
+            Message::Group(call, partition, mut command) => {
+                streams::mutate(cx, &mut command);
                 let replicas = &mut self.broker.replicas;
-                let cluster = group::Command::Cluster(cluster_view(&self.image));
+                let cluster = group::Command::Cluster(cluster_view(&self.image, cx.plan));
                 self.groups.command_now(cx, replicas, partition, cluster);
                 self.groups.submit(cx, replicas, (from, call), partition, (*command, None));
             }
@@ -280,6 +282,7 @@ impl Node {
         self.transactions.follow(cx, &self.image, replicas, &mut self.coordinated);
         self.share_state.follow(cx, replicas);
         self.shares.follow(cx, &self.image, replicas, &mut self.groups);
+        self.make_internal_topics(cx);
         for (partition, change) in std::mem::take(&mut cx.changes) {
             let ask = self.alteration(partition, &change);
             self.ask(cx, Why::Alter(partition, change), ask);

@@ -11,12 +11,13 @@ use gofka_core::group::{
 };
 use gofka_raft::MetadataImage;
 
-use super::{Member, Phase, Protocol, REBALANCE_MS, SESSION_MS, WORD_EVERY};
+use super::{Member, Phase, Protocol, REBALANCE_MS, SESSION_MS, WORD_EVERY, streams};
 use crate::messages::PartitionId;
 use crate::node::Cx;
+use crate::plan::Plan;
 
 /// `image` as a coordinator of groups sees it, with the times of these members.
-pub(crate) fn cluster_view(image: &MetadataImage) -> Arc<dyn ClusterView> {
+pub(crate) fn cluster_view(image: &MetadataImage, plan: &Plan) -> Arc<dyn ClusterView> {
     let topics = image.topics.values().map(|topic| {
         (topic.name.clone(), TopicShape { id: topic.id, partitions: topic.partitions.len() })
     });
@@ -24,10 +25,11 @@ pub(crate) fn cluster_view(image: &MetadataImage) -> Arc<dyn ClusterView> {
         ("group.consumer.session.timeout.ms".to_owned(), SESSION_MS.to_string()),
         ("group.consumer.heartbeat.interval.ms".to_owned(), WORD_EVERY.as_millis().to_string()),
     ];
+    let of_streams = plan.streams.into_iter().flat_map(streams::settings);
     Arc::new(FixedCluster {
         version: image.offset,
         topics: topics.collect(),
-        settings: StaticConfig(settings.into()),
+        settings: StaticConfig(settings.into_iter().chain(of_streams).collect()),
         ..FixedCluster::default()
     })
 }
@@ -37,10 +39,10 @@ impl Member {
         if self.id.is_empty() {
             self.id = MemberId::new(&cx.numbers.id().to_string());
         }
-        self.heartbeat(Generation::JOIN)
+        self.heartbeat(cx, Generation::JOIN)
     }
 
-    pub(super) fn heartbeat(&self, generation: Generation) -> Command {
+    pub(super) fn heartbeat(&self, cx: &Cx<'_>, generation: Generation) -> Command {
         let read = self.reading.positions().into_iter();
         let owned = read.map(|(PartitionId { topic, index }, _)| TopicIdPartition { topic, index });
         Command::ConsumerHeartbeat(Box::new(ConsumerHeartbeat {
@@ -54,18 +56,22 @@ impl Member {
             owned: Some(owned.collect()),
             client_id: self.number.to_string().into(),
             client_host: "/".into(),
-            cluster: cluster_view(self.view.image()),
+            cluster: cluster_view(self.view.image(), cx.plan),
         }))
     }
 
-    /// Stops reading what is its own no more, and goes on with the rest.
     pub(super) fn follow(&mut self, cx: &mut Cx<'_>, told: ConsumerHeartbeatReply) {
         self.generation = told.epoch;
         self.word_at = cx.now.monotonic.after(told.interval);
         self.protocol = Protocol::Consumer { is_quiet: told.interval == WORD_EVERY };
         let all = told.assignment.expect("who says all is told all").into_iter();
-        let mut partitions: Vec<PartitionId> =
+        let partitions: Vec<PartitionId> =
             all.map(|TopicIdPartition { topic, index }| PartitionId { topic, index }).collect();
+        self.read_only(cx, partitions);
+    }
+
+    /// Stops reading what is its own no more, and goes on with the rest.
+    pub(super) fn read_only(&mut self, cx: &mut Cx<'_>, mut partitions: Vec<PartitionId>) {
         self.own(cx, &partitions);
         self.reading.keep(&partitions);
         let read = self.reading.positions();

@@ -1,28 +1,32 @@
 //! A member of a group: it joins, takes its part of the partitions, reads them from where the group
 //! has got to, and commits how far it is. Now and then it leaves and comes back, in some worlds
-//! with the other protocol. `classic` and `consumer` are how it gets its partitions in each.
+//! with the other protocol. `classic` and `consumer` are how it gets its partitions in each;
+//! `streams` is a thread of Kafka Streams, which has such a member for its reading and committing.
 
 mod classic;
 mod consumer;
+mod stores;
+mod streams;
 
 use std::collections::BTreeMap;
 use std::time::Duration;
 
 use bytes::Bytes;
 use gofka_core::error::ErrorCode;
-use gofka_core::group::command::{Commit, Fetch, MemberOf, OffsetToCommit};
+use gofka_core::group::command::{ByTopic, Commit, Fetch, MemberOf, OffsetToCommit};
 use gofka_core::group::reply::FetchedOffset;
-use gofka_core::group::{Command, Generation, GroupId, MemberId, Reply};
-use gofka_core::ids::{LeaderEpoch, Offset, PartitionIndex, TopicName};
+use gofka_core::group::{Command, Generation, GroupId, InstanceId, MemberId, Reply};
+use gofka_core::ids::{LeaderEpoch, Offset, TopicName};
 use gofka_core::time::MonotonicMs;
 use gofka_core::topic_name::CONSUMER_OFFSETS;
 
 pub(crate) use consumer::cluster_view;
+pub(crate) use streams::Thread;
 
 use super::reading::Reading;
 use super::{ANSWER_LIMIT, Client, View, pause};
 use crate::fact::Fact;
-use crate::messages::{Call, Message, PartitionId};
+use crate::messages::{Address, Call, Message, PartitionId};
 use crate::node::Cx;
 use crate::plan::GroupProtocol;
 
@@ -41,6 +45,7 @@ pub(crate) struct Member {
     /// Until it starts over.
     protocol: Protocol,
     id: MemberId,
+    instance: Option<InstanceId>,
     generation: Generation,
     /// One request to the coordinator at a time: none overtakes another.
     asked: Option<(Call, MonotonicMs)>,
@@ -60,6 +65,7 @@ enum Protocol {
     Consumer {
         is_quiet: bool,
     },
+    Streams,
 }
 
 /// What comes next.
@@ -82,6 +88,7 @@ impl Member {
             phase: Phase::Join,
             protocol: Protocol::Classic,
             id: MemberId::new(""),
+            instance: None,
             generation: Generation::NONE,
             asked: None,
             may_repeat: false,
@@ -103,7 +110,30 @@ impl Member {
 
     fn myself(&self) -> MemberOf {
         let (group, member, generation) = (self.group(), self.id.clone(), self.generation);
-        MemberOf { group, member, instance: None, generation }
+        MemberOf { group, member, instance: self.instance.clone(), generation }
+    }
+
+    /// It may be given partitions of the topic that it has named before it has heard of that.
+    fn name_of(&self, partition: PartitionId) -> &TopicName {
+        self.view.image().topic_by_id(partition.topic).map_or(&self.topic, |topic| &topic.name)
+    }
+
+    /// Partitions as requests list them.
+    fn by_topic<T>(&self, all: impl Iterator<Item = (PartitionId, T)>) -> ByTopic<T> {
+        let mut topics: BTreeMap<TopicName, Vec<_>> = BTreeMap::new();
+        for (partition, item) in all {
+            topics
+                .entry(self.name_of(partition).clone())
+                .or_default()
+                .push((partition.index, item));
+        }
+        topics.into_iter().collect()
+    }
+
+    fn look_up(&self, cx: &mut Cx<'_>, partitions: &[PartitionId]) -> Command {
+        cx.tell(Fact::LooksUp { client: self.number });
+        let topics = Some(self.by_topic(partitions.iter().map(|partition| (*partition, ()))));
+        Command::Fetch(Fetch { group: self.group(), member: None, topics, require_stable: false })
     }
 
     fn next_command(&mut self, cx: &mut Cx<'_>) -> Option<Command> {
@@ -119,21 +149,14 @@ impl Member {
                 if self.is_classic() { self.join(cx) } else { self.join_by_heartbeat(cx) }
             }
             Phase::Sync(assignments) => self.sync(assignments.clone()),
-            Phase::Begin(partitions) => {
-                cx.tell(Fact::LooksUp { client: self.number });
-                let indexes = partitions.iter().map(|partition| (partition.index, ())).collect();
-                let topics = Some(vec![(self.topic.clone(), indexes)]);
-                Command::Fetch(Fetch {
-                    group: self.group(),
-                    member: None,
-                    topics,
-                    require_stable: false,
-                })
-            }
+            Phase::Begin(partitions) => self.look_up(cx, partitions),
             Phase::Work if cx.now.monotonic < self.word_at => return None,
             Phase::Work if !self.is_finishing && cx.random.permille(cx.plan.protocol.leaves()) => {
-                let leave =
-                    if self.is_classic() { self.leave() } else { self.heartbeat(Generation::NONE) };
+                let leave = if self.is_classic() {
+                    self.leave()
+                } else {
+                    self.heartbeat(cx, Generation::NONE)
+                };
                 self.start_over();
                 leave
             }
@@ -146,7 +169,7 @@ impl Member {
                 } else if self.is_classic() {
                     Command::Heartbeat(self.myself())
                 } else {
-                    self.heartbeat(self.generation)
+                    self.heartbeat(cx, self.generation)
                 }
             }
         })
@@ -154,6 +177,15 @@ impl Member {
 
     fn commit(&mut self, cx: &mut Cx<'_>) -> Commit {
         self.committed = self.reading.positions();
+        self.commit_in(cx, self.generation, self.committed.clone())
+    }
+
+    fn commit_in(
+        &self,
+        cx: &mut Cx<'_>,
+        generation: Generation,
+        offsets: Vec<(PartitionId, Offset)>,
+    ) -> Commit {
         let offset = |(partition, offset): &(PartitionId, Offset)| {
             let commit = OffsetToCommit {
                 offset: *offset,
@@ -162,17 +194,16 @@ impl Member {
                 committed_at: None,
                 topic_id: partition.topic,
             };
-            (partition.index, commit)
+            (*partition, commit)
         };
-        let offsets = self.committed.iter().map(offset).collect();
-        let (client, generation) = (self.number, self.generation.0);
-        cx.tell(Fact::Commits { client, generation, offsets: self.committed.clone() });
+        let topics = self.by_topic(offsets.iter().map(offset));
+        cx.tell(Fact::Commits { client: self.number, generation: generation.0, offsets });
         Commit {
-            member: self.myself(),
+            member: MemberOf { generation, ..self.myself() },
             transaction: None,
             knows_member_epochs: true,
             retention_ms: None,
-            topics: vec![(self.topic.clone(), offsets)],
+            topics,
         }
     }
 
@@ -216,7 +247,7 @@ impl Member {
             Reply::ConsumerHeartbeat(Ok(told)) => self.follow(cx, told),
             Reply::ConsumerHeartbeat(Err(error)) => self.fail(error.code),
             Reply::Sync(synced) => self.fail(synced.error),
-            Reply::Fetch(offsets) => self.begin(cx, offsets),
+            Reply::Fetch(offsets) => self.begin(cx, &offsets),
             Reply::Commit(outcome) => {
                 let outcomes = outcome.map(|topics| {
                     topics.into_iter().flat_map(|(_, partitions)| partitions).collect::<Vec<_>>()
@@ -238,24 +269,22 @@ impl Member {
     /// Where a group changes its protocol while it is empty, its generations begin anew, and say
     /// nothing about who came first: there it is the offsets that show a second owner.
     fn own(&self, cx: &mut Cx<'_>, partitions: &[PartitionId]) {
-        if cx.plan.protocol != GroupProtocol::Either {
+        if cx.plan.protocol != GroupProtocol::Either || self.protocol == Protocol::Streams {
             let (client, generation) = (self.number, self.generation.0);
             cx.tell(Fact::Owns { client, generation, partitions: partitions.to_vec() });
         }
     }
 
-    fn begin(
-        &mut self,
-        cx: &mut Cx<'_>,
-        offsets: Vec<(TopicName, Vec<(PartitionIndex, FetchedOffset)>)>,
-    ) {
+    fn begin(&mut self, cx: &mut Cx<'_>, offsets: &ByTopic<FetchedOffset>) {
         let Phase::Begin(partitions) = std::mem::replace(&mut self.phase, Phase::Work) else {
             return;
         };
-        let known: BTreeMap<PartitionIndex, FetchedOffset> =
-            offsets.into_iter().flat_map(|(_, partitions)| partitions).collect();
+        let known: BTreeMap<_, _> = offsets
+            .iter()
+            .flat_map(|(topic, each)| each.iter().map(move |(index, it)| ((topic, *index), it)))
+            .collect();
         for partition in partitions {
-            let offset = match known.get(&partition.index) {
+            let offset = match known.get(&(self.name_of(partition), partition.index)) {
                 Some(FetchedOffset::Committed(committed)) => committed.offset,
                 _ => Offset::ZERO,
             };
@@ -263,47 +292,72 @@ impl Member {
             self.reading.begin(partition, offset);
         }
     }
-}
 
-impl Client for Member {
-    fn wake(&mut self, cx: &mut Cx<'_>) {
-        self.view.look(cx);
-        if self.asked.is_some_and(|(_, limit)| limit <= cx.now.monotonic) {
-            // What was asked may still be done: in another generation it would be refused.
-            self.asked = None;
+    /// Gives up a request that has had its time; whether there was one.
+    fn times_out(&mut self, cx: &Cx<'_>) -> bool {
+        let is_late = self.asked.take_if(|(_, limit)| *limit <= cx.now.monotonic).is_some();
+        if is_late {
             self.view.doubt();
-            if !self.may_repeat {
-                self.start_over();
-            }
         }
-        self.reading.read(cx, &mut self.view);
-        let partitions = self.view.partitions(CONSUMER_OFFSETS);
-        let coordinator = partitions.get(self.topic.as_str().len() % partitions.len().max(1));
-        if self.asked.is_none()
-            && let Some(partition) = coordinator
-            && let Some((node, _)) = self.view.leader(*partition)
-            && let Some(command) = self.next_command(cx)
-        {
-            self.may_repeat = matches!(command, Command::ConsumerHeartbeat(_));
-            let limit = if matches!(command, Command::Join(_)) { JOIN_LIMIT } else { ANSWER_LIMIT };
-            let call = cx.call();
-            self.asked = Some((call, cx.now.monotonic.after(limit)));
-            cx.send(node, Message::Group(call, *partition, Box::new(command)));
-        }
-        pause(cx, 100);
+        is_late
     }
 
-    fn receive(&mut self, cx: &mut Cx<'_>, message: Message) {
+    /// Where its next request goes, once it may send one.
+    fn coordinator(&mut self) -> Option<(Address, PartitionId)> {
+        let partitions = self.view.partitions(CONSUMER_OFFSETS);
+        let partition = partitions.get(self.topic.as_str().len() % partitions.len().max(1));
+        let partition = *partition.filter(|_| self.asked.is_none())?;
+        Some((self.view.leader(partition)?.0, partition))
+    }
+
+    fn ask(
+        &mut self,
+        cx: &mut Cx<'_>,
+        (node, partition): (Address, PartitionId),
+        command: Command,
+    ) {
+        self.may_repeat = matches!(command, Command::ConsumerHeartbeat(_));
+        let limit = if matches!(command, Command::Join(_)) { JOIN_LIMIT } else { ANSWER_LIMIT };
+        let call = cx.call();
+        self.asked = Some((call, cx.now.monotonic.after(limit)));
+        cx.send(node, Message::Group(call, partition, Box::new(command)));
+    }
+
+    /// Takes in metadata and records; gives the reply that it has waited for, if that is one.
+    fn hear(&mut self, cx: &mut Cx<'_>, message: Message) -> Option<Reply> {
         match message {
             Message::Metadata(image) => self.view.learn(image),
             Message::Records(call, found) => {
                 self.reading.records(cx, &mut self.view, self.number, call, found);
             }
-            Message::GroupReply(call, reply) if self.asked.is_some_and(|(it, _)| it == call) => {
-                self.asked = None;
-                self.replied(cx, reply);
+            Message::GroupReply(call, reply) => {
+                return self.asked.take_if(|(it, _)| *it == call).map(|_| reply);
             }
             _ => {}
+        }
+        None
+    }
+}
+
+impl Client for Member {
+    fn wake(&mut self, cx: &mut Cx<'_>) {
+        self.view.look(cx);
+        // What was asked may still be done: in another generation it would be refused.
+        if self.times_out(cx) && !self.may_repeat {
+            self.start_over();
+        }
+        self.reading.read(cx, &mut self.view);
+        if let Some(coordinator) = self.coordinator()
+            && let Some(command) = self.next_command(cx)
+        {
+            self.ask(cx, coordinator, command);
+        }
+        pause(cx, 100);
+    }
+
+    fn receive(&mut self, cx: &mut Cx<'_>, message: Message) {
+        if let Some(reply) = self.hear(cx, message) {
+            self.replied(cx, reply);
         }
     }
 

@@ -1,0 +1,68 @@
+//! A task of a streams group is active on one member, and open once in a process, in whatever role.
+//!
+//! A thread that was removed from its group has its tasks until it hears of that. So of two that
+//! have a task at one time, one is in an earlier epoch, and never reaches that of the other without
+//! joining anew. That it commits nothing is for `one_owner` to see.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use gofka_core::group::streams::{Role, TaskId, Tasks};
+
+use super::{Held, Invariant, holds};
+use crate::fact::Fact;
+use crate::history::History;
+
+#[derive(Default)]
+pub(super) struct OneHolder {
+    holders: BTreeMap<u32, Holder>,
+}
+
+#[derive(Default)]
+struct Holder {
+    process: u32,
+    epoch: i32,
+    tasks: Tasks,
+    /// In which epochs others were given what it still had: who, and what.
+    ousted: BTreeMap<i32, (u32, TaskId)>,
+}
+
+impl Holder {
+    /// A task that it must not have beside `other`.
+    fn clash(&self, other: &Self) -> Option<TaskId> {
+        let clashes = |(role, task): &&(Role, TaskId)| {
+            other.tasks.iter().filter(|(_, its)| its == task).any(|(its, _)| {
+                self.process == other.process || (*role, *its) == (Role::Active, Role::Active)
+            })
+        };
+        self.tasks.iter().find(clashes).map(|(_, task)| task.clone())
+    }
+}
+
+impl Invariant for OneHolder {
+    fn name(&self) -> &'static str {
+        "one holder of each task"
+    }
+
+    fn hear(&mut self, fact: &Fact, _history: &History) -> Held {
+        let Fact::Holds { client, process, epoch, tasks } = fact else { return Ok(()) };
+        let distinct: BTreeSet<&TaskId> = tasks.iter().map(|(_, task)| task).collect();
+        holds(distinct.len() == tasks.len(), || format!("{client} has a task in two roles"))?;
+        let before = self.holders.remove(client).filter(|_| *epoch > 0).unwrap_or_default();
+        let mut this = Holder { process: *process, epoch: *epoch, tasks: tasks.clone(), ..before };
+        for (number, other) in &mut self.holders {
+            let Some(task) = this.clash(other) else { continue };
+            if other.epoch < this.epoch {
+                other.ousted.insert(this.epoch, (*client, task));
+            } else {
+                this.ousted.insert(other.epoch, (*number, task));
+            }
+        }
+        if let Some((since, (other, task))) = this.ousted.range(..=epoch).next() {
+            return Err(format!(
+                "{client} is a member in epoch {epoch}, and had {task:?} with {other} of {since}"
+            ));
+        }
+        self.holders.insert(*client, this);
+        Ok(())
+    }
+}

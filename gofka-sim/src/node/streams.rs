@@ -1,0 +1,47 @@
+//! What a node does around the heartbeats of a streams group, as the broker's handler does: it has
+//! the internal topics made that an answer misses. The answer does not wait for them here.
+
+use gofka_core::group::streams::{InternalTopic, Tasks};
+use gofka_core::group::{Command, Reply};
+use gofka_raft::NewTopic;
+
+use super::Node;
+use super::asking::Why;
+use super::cx::{Cx, Effect};
+use crate::Mutation;
+use crate::messages::{Ask, Message};
+
+impl Node {
+    /// For the answers that are about to leave.
+    pub(super) fn make_internal_topics(&mut self, cx: &mut Cx<'_>) {
+        let wanted: Vec<NewTopic> = cx.effects.iter().flat_map(missed).map(new_topic).collect();
+        for topic in wanted {
+            self.ask(cx, Why::InternalTopic, Ask::CreateTopic(topic));
+        }
+    }
+}
+
+/// Puts the world's deliberate fault into a heartbeat, if it is about those.
+pub(super) fn mutate(cx: &Cx<'_>, command: &mut Command) {
+    if let Command::StreamsHeartbeat(heartbeat) = command
+        && cx.has(Mutation::RevocationsAreNotAwaited)
+    {
+        heartbeat.owned = Some(Tasks::new());
+    }
+}
+
+fn missed(effect: &Effect) -> &[InternalTopic] {
+    match effect {
+        Effect::Send(_, Message::GroupReply(_, Reply::StreamsHeartbeat(Ok(told)))) => &told.missing,
+        _ => &[],
+    }
+}
+
+fn new_topic(topic: &InternalTopic) -> NewTopic {
+    NewTopic {
+        name: topic.name.to_string(),
+        partitions: Some(topic.partitions),
+        replication_factor: Some(topic.replication_factor),
+        ..NewTopic::default()
+    }
+}
