@@ -12,6 +12,9 @@ use crate::world::World;
 
 /// How long that may take.
 pub(crate) const LIMIT: Duration = Duration::from_secs(10);
+/// And how long after the share group was last done with a record. Those on their last delivery
+/// come one by one, each after a write: faults can leave more of them than fit into [`LIMIT`].
+pub(crate) const QUEUE_LIMIT: Duration = Duration::from_secs(2);
 
 /// The first thing that is not as it should be.
 pub(crate) fn missing(world: &World) -> Option<String> {

@@ -23,6 +23,8 @@ pub(crate) struct History {
     pub(crate) acknowledged: BTreeMap<Value, (PartitionId, Offset)>,
     /// The newest metadata that any node has, and how many entries of its log make it.
     pub(crate) metadata: (usize, Rc<MetadataImage>),
+    /// When the share group was last done with a record.
+    pub(crate) queue_moved_at: Moment,
     /// Nodes whose machine has lost its power, and that do not have everything again; with the
     /// registration that was in force then.
     lost_by: BTreeMap<NodeId, i64>,
@@ -136,6 +138,7 @@ impl History {
             Fact::Acknowledged { partition, value, offset, .. } => {
                 self.acknowledged.insert(value, (partition, offset));
             }
+            Fact::DoneWith { offsets, .. } if !offsets.is_empty() => self.queue_moved_at = self.now,
             Fact::Applied { index, metadata, .. } if index > self.metadata.0 => {
                 self.metadata = (index, metadata.image);
                 self.find_recovered();

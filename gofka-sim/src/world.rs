@@ -359,7 +359,8 @@ impl World {
         };
         self.at_rest = 0;
         let healed = Duration::from_secs(4) + self.plan.fault_phase;
-        if self.now >= Moment::default().after(healed + converge::LIMIT) {
+        let queue_limit = self.checker.history.queue_moved_at.after(converge::QUEUE_LIMIT);
+        if self.now >= Moment::default().after(healed + converge::LIMIT).max(queue_limit) {
             return Err(self
                 .checker
                 .fail(self.now, format!("it does not come to rest: {missing}")));
