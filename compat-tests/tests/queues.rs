@@ -8,15 +8,18 @@ mod krafka;
 #[path = "queues/librdkafka.rs"]
 mod librdkafka;
 
+use std::fs;
 use std::io::{BufRead, BufReader, Lines, Write};
 use std::process::{ChildStdout, Command, Stdio};
 use std::thread;
 
-use compat_tests::broker::{Broker, Kind};
+use compat_tests::broker::{Broker, Kind, kafka_command};
 use compat_tests::cluster::{Cluster, Environment, NODES};
 use compat_tests::compare::differences;
+use compat_tests::partition_files::{self, dump, output};
 use compat_tests::process::{Process, passes};
 use compat_tests::setup::{self, Release, Tool};
+use compat_tests::shell;
 use serde_json::{Value, json};
 
 /// With one partition each, the tools know where the records are.
@@ -108,6 +111,35 @@ fn the_share_consumer_and_the_tools_see_what_they_see_on_kafka() {
     for letters in ["letters-false", "letters-true"] {
         assert_eq!(gofka[letters].as_array().map(Vec::len), Some(2), "{gofka:#}");
     }
+}
+
+#[test]
+fn kafka_reads_the_state_of_a_record_that_waits() {
+    /// 2100-01-01
+    const DUE: i64 = 4_102_444_800_000;
+    const STATE: &str = "__share_group_state-0";
+    Tool::Kafka.ensure();
+    let mut broker = Broker::start(Kind::Gofka, &SMALL);
+    let settings = "share.auto.offset.reset=earliest share.delivery.time.header=due";
+    for (line, input) in [
+        (format!("config set --group later {settings}"), ""),
+        (format!("produce jobs -H due={DUE}"), "waits\n"),
+        ("produce jobs".to_owned(), "goes\n"),
+    ] {
+        let done = shell::run(&format!("{line} -b {}", broker.bootstrap()), input);
+        assert!(done.status.success(), "{done:?}");
+    }
+    let mut member = kafka_command("org.apache.kafka.tools.consumer.ConsoleShareConsumer");
+    member.args(["--bootstrap-server", &broker.bootstrap()]);
+    member.args(["--group", "later", "--topic", "jobs", "--max-messages", "1"]);
+    assert_eq!(output(&mut member), "goes\n");
+    broker.stop();
+    let has_due =
+        |path| fs::read(path).is_ok_and(|it| it.windows(8).any(|it| it == DUE.to_be_bytes()));
+    assert!(partition_files::of(&broker, STATE).into_iter().any(has_due));
+    let text = dump(&broker, &[STATE], &["--share-group-state-decoder"]);
+    let waiting = r#"{"firstOffset":0,"lastOffset":0,"deliveryState":0,"deliveryCount":0}"#;
+    assert!(text.contains(waiting) && !text.contains("Error at offset"), "{text}");
 }
 
 #[test]

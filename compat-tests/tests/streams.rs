@@ -64,13 +64,31 @@ fn wait_for_counts(broker: &Broker, rounds: usize) {
     assert!(eventually(LIMIT, || counts() == right), "{:?}\n{}", counts(), broker.output());
 }
 
+/// What Kafka's tool for streams groups prints.
+fn tool(broker: &Broker, line: &str) -> String {
+    let mut command = kafka_command("org.apache.kafka.tools.streams.StreamsGroupCommand");
+    passes(command.args(["--bootstrap-server", &broker.bootstrap()]).args(line.split(' ')))
+}
+
 fn wait_for_description(broker: &Broker, what: &str, is_right: fn(&str) -> bool) {
-    let described = || {
-        let mut command = kafka_command("org.apache.kafka.tools.streams.StreamsGroupCommand");
-        command.args(["--bootstrap-server", &broker.bootstrap(), "--group", "counter"]);
-        passes(command.args(["--describe", what]))
-    };
+    let described = || tool(broker, &format!("--group counter --describe {what}"));
     assert!(eventually(LIMIT, || is_right(&described())), "{}", described());
+}
+
+/// Kafka's tool has a group without members begin again, and deletes it with its internal topics.
+fn reset_and_delete(broker: &Broker) {
+    let is_empty = || gofka(broker, "group list", "").contains("Empty");
+    assert!(eventually(LIMIT, is_empty), "{}", gofka(broker, "group list", ""));
+    assert_eq!(tool(broker, "--list").lines().next(), Some("counter"));
+    tool(broker, "--group counter --reset-offsets --input-topic lines --to-earliest --execute");
+    let lag = gofka(broker, "group lag counter", "");
+    assert_eq!(lag.lines().filter(|it| it.contains("\tlines\t")).count(), 4, "{lag}");
+    let has_begun = |it: &str| it.contains("\tlines\t") && it.split('\t').nth(3) != Some("0");
+    assert!(!lag.lines().any(has_begun), "{lag}");
+    tool(broker, "--group counter --delete --delete-all-internal-topics");
+    assert_eq!(gofka(broker, "group list", ""), "");
+    let topics = gofka(broker, "topic list", "");
+    assert!(topics.contains("lines") && !topics.contains("counter-"), "{topics}");
 }
 
 /// The group's records as Kafka reads them.
@@ -89,7 +107,7 @@ fn words_are_counted_once_though_an_instance_and_the_broker_are_killed() {
     let mut broker = Broker::start(Kind::Gofka, &SETTINGS);
     gofka(&broker, "topic create lines -p 4", "");
     gofka(&broker, "topic create counts", "");
-    let [mut first, _second] =
+    let [mut first, mut second] =
         ["1", "2"].map(|name| instance(&broker.bootstrap(), &dir.path().join(name)));
     write_lines(&broker);
     wait_for_counts(&broker, 1);
@@ -109,6 +127,8 @@ fn words_are_counted_once_though_an_instance_and_the_broker_are_killed() {
     wait_for_description(&broker, "--state", |state| {
         state.lines().any(|line| line.split_whitespace().rev().take(2).eq(["2", "Stable"]))
     });
+    second.kill();
+    reset_and_delete(&broker);
     broker.stop();
     let records = dumped(&broker);
     for part in ["validatedTopologyEpoch", "userEndpoint", "assignmentEpochs", "-repartition"] {
