@@ -44,6 +44,8 @@ impl Generation {
 
     /// The epoch of a member that joins a consumer group.
     pub const JOIN: Self = Self(0);
+    /// The epoch of a new group: above that of members who join.
+    pub const FIRST: Self = Self(1);
     /// The epoch of a static member that has left, and is expected back.
     pub const AWAY: Self = Self(-2);
 

@@ -19,9 +19,6 @@ use crate::group::settings::GroupSettings;
 use crate::ids::TopicName;
 use crate::time::TimestampMs;
 
-/// The epoch of a new group: above that of members who join.
-const FIRST_EPOCH: Generation = Generation(1);
-
 static NOTHING: Assignment = Assignment::new();
 
 /// A consumer group.
@@ -71,8 +68,8 @@ impl Default for ConsumerGroup {
 impl ConsumerGroup {
     /// A group before its first record.
     pub(super) const NEW: Self = Self {
-        epoch: GroupEpoch { epoch: FIRST_EPOCH, topics_hash: 0 },
-        target_epoch: TargetEpoch { epoch: FIRST_EPOCH, at: TimestampMs(0) },
+        epoch: GroupEpoch { epoch: Generation::FIRST, topics_hash: 0 },
+        target_epoch: TargetEpoch { epoch: Generation::FIRST, at: TimestampMs(0) },
         members: BTreeMap::new(),
         targets: BTreeMap::new(),
         patterns: BTreeMap::new(),

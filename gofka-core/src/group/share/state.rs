@@ -16,7 +16,7 @@ use crate::ids::{Offset, PartitionIndex, TopicId, TopicName};
 const TOPIC_BYTES: usize = 24;
 
 /// A share group.
-#[derive(Clone, Debug, Default, PartialEq, Eq)]
+#[derive(Clone, Debug, PartialEq, Eq)]
 pub struct ShareGroup {
     pub(super) epoch: Generation,
     /// Of the partitions that could be assigned when the epoch began.
@@ -51,6 +51,18 @@ pub struct StateTopics {
     pub(super) initializing: Topics,
     pub(super) initialized: Topics,
     pub(super) deleting: BTreeMap<TopicId, TopicName>,
+}
+
+impl Default for ShareGroup {
+    fn default() -> Self {
+        Self {
+            epoch: Generation::FIRST,
+            topics_hash: 0,
+            target_epoch: Generation::FIRST,
+            members: BTreeMap::new(),
+            topics: StateTopics::default(),
+        }
+    }
 }
 
 impl ShareGroup {

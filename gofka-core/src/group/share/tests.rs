@@ -152,27 +152,27 @@ impl World {
 #[test]
 fn partitions_are_assigned_once_their_state_is_set_up() {
     let mut world = World::new();
-    assert_eq!(world.beat("a", 0), Ok((2, Some(vec![]))));
-    assert_eq!(world.asked[1], (partition(1), Operation::Initialize(StateEpoch(2), Offset::NONE)));
+    assert_eq!(world.beat("a", 0), Ok((3, Some(vec![]))));
+    assert_eq!(world.asked[1], (partition(1), Operation::Initialize(StateEpoch(3), Offset::NONE)));
     world.answer(&[1]);
-    assert_eq!((world.beat("a", 2), world.asked_for()), (Ok((2, None)), vec![]));
+    assert_eq!((world.beat("a", 3), world.asked_for()), (Ok((3, None)), vec![]));
     world.pass(Duration::from_secs(1));
-    assert_eq!((world.beat("a", 2), world.asked_for()), (Ok((3, None)), vec![0, 1]));
+    assert_eq!((world.beat("a", 3), world.asked_for()), (Ok((4, None)), vec![0, 1]));
     world.restart();
-    assert_eq!(world.beat("a", 3), Ok((4, None)));
-    assert_eq!(world.asked[1], (partition(1), Operation::Initialize(StateEpoch(4), Offset::NONE)));
+    assert_eq!(world.beat("a", 4), Ok((5, None)));
+    assert_eq!(world.asked[1], (partition(1), Operation::Initialize(StateEpoch(5), Offset::NONE)));
     world.answer(&[]);
-    assert_eq!(world.beat("a", 4), Ok((5, Some(vec![0, 1]))));
+    assert_eq!(world.beat("a", 5), Ok((6, Some(vec![0, 1]))));
 }
 
 #[test]
 fn a_partition_that_is_added_is_read_from_its_first_record() {
     let mut world = World::left();
     world.grow_to(3);
-    assert_eq!(world.beat("a", 0), Ok((6, Some(vec![0, 1]))));
-    assert_eq!(world.asked, [(partition(2), Operation::Initialize(StateEpoch(6), Offset::ZERO))]);
+    assert_eq!(world.beat("a", 0), Ok((7, Some(vec![0, 1]))));
+    assert_eq!(world.asked, [(partition(2), Operation::Initialize(StateEpoch(7), Offset::ZERO))]);
     world.answer(&[]);
-    assert_eq!(world.beat("a", 6), Ok((7, Some(vec![0, 1, 2]))));
+    assert_eq!(world.beat("a", 7), Ok((8, Some(vec![0, 1, 2]))));
 }
 
 #[test]
@@ -181,9 +181,9 @@ fn a_member_whose_answer_was_lost_hears_it_again_and_older_epochs_are_fenced() {
     world.beat("a", 0).unwrap();
     world.answer(&[]);
     for _ in 0..2 {
-        assert_eq!(world.beat("a", 2), Ok((3, Some(vec![0, 1]))));
+        assert_eq!(world.beat("a", 3), Ok((4, Some(vec![0, 1]))));
     }
-    for epoch in [1, 4] {
+    for epoch in [2, 5] {
         assert_eq!(world.beat("a", epoch), Err(ErrorCode::FencedMemberEpoch));
     }
 }
@@ -216,10 +216,10 @@ fn nobody_joins_while_a_group_is_reset() {
     let mut world = World::left();
     let reset = ShareCommand::Reset(vec![(TopicName::new("t"), partition(1), Offset(9))]);
     assert_eq!(world.ask(reset), None);
-    assert_eq!(world.asked, [(partition(1), Operation::Initialize(StateEpoch(5), Offset(9)))]);
+    assert_eq!(world.asked, [(partition(1), Operation::Initialize(StateEpoch(6), Offset(9)))]);
     assert_eq!(world.beat("a", 0), Err(ErrorCode::CoordinatorLoadInProgress));
     assert_eq!(world.answer(&[]), Some(Reply::Share(Ok(ShareReply::Reset(Failures::new())))));
-    assert_eq!((world.beat("a", 0), world.asked_for()), (Ok((6, Some(vec![0, 1]))), vec![]));
+    assert_eq!((world.beat("a", 0), world.asked_for()), (Ok((7, Some(vec![0, 1]))), vec![]));
 }
 
 #[test]

@@ -19,9 +19,6 @@ use crate::group::record::{
 use crate::ids::TopicName;
 use crate::time::TimestampMs;
 
-/// The epoch of a new group: above that of members who join.
-const FIRST_EPOCH: Generation = Generation(1);
-
 static NOTHING: Tasks = Tasks::new();
 
 /// A streams group.
@@ -66,14 +63,14 @@ impl StreamsGroup {
     /// A group before its first record.
     pub(super) const NEW: Self = Self {
         epoch: StreamsEpoch {
-            epoch: FIRST_EPOCH,
+            epoch: Generation::FIRST,
             topics_hash: 0,
             validated: None,
             settings: Pairs::new(),
         },
         topology: None,
         description: None,
-        target_epoch: TargetEpoch { epoch: FIRST_EPOCH, at: TimestampMs(0) },
+        target_epoch: TargetEpoch { epoch: Generation::FIRST, at: TimestampMs(0) },
         members: BTreeMap::new(),
         targets: BTreeMap::new(),
         instances: Instances::NONE,
