@@ -47,6 +47,7 @@ const FIRST_USER: &str = "without an authorizer, a client that is nobody changes
 const SAME_WRITE: &str = "the start moves with the write that lets it; Kafka's, with the next one";
 const SAME_MEMBER: &str = "a static member that was fenced, or lost an answer, may join again";
 const NAN: &str = "what is no number is within no bounds";
+const IN_USE: &str = "not while there is such a group";
 
 /// Every intended difference.
 pub const KNOWN_DIFFERENCES: &[KnownDifference] = &[
@@ -120,7 +121,9 @@ pub const KNOWN_DIFFERENCES: &[KnownDifference] = &[
     known("share-offsets/describe", 0..=0, "some/Groups/0/Topics/0/Partitions/0/Start", SAME_WRITE),
     known("share-offsets/describe", 1..=1, "some/Groups/0/Topics/0/Partitions/1/Start", SAME_WRITE),
     known("update-features/checked", 1..=2, "eligible leaders off/", "they are always kept"),
-    known("update-features/checked", 1..=2, "groups off/", "not while there is such a group"),
+    known("update-features/checked", 1..=2, "consumer groups off/", IN_USE),
+    known("update-features/checked", 1..=2, "share groups off/", IN_USE),
+    known("update-features/checked", 1..=2, "streams groups off/", IN_USE),
 ];
 
 /// Whether only the text of an error message differs. Gofka may explain an error where Kafka gives

@@ -25,11 +25,21 @@ const SETTINGS: [(&str, &str); 8] = [
 ];
 
 /// With these the brokers are started again, for the cases that are about them.
-const RESTRICTED: [(&str, &str); 4] = [
+const RESTRICTED: [(&str, &str); 14] = [
     ("delete.topic.enable", "false"),
     ("auto.create.topics.enable", "false"),
     ("authorizer.class.name", STANDARD_AUTHORIZER),
     ("super.users", "User:ANONYMOUS"),
+    ("group.share.max.share.sessions", "2"),
+    ("group.consumer.max.size", "2"),
+    ("group.consumer.min.heartbeat.interval.ms", "100"),
+    ("group.consumer.min.session.timeout.ms", "1000"),
+    ("group.share.max.size", "2"),
+    ("group.share.min.heartbeat.interval.ms", "100"),
+    ("group.share.min.session.timeout.ms", "1000"),
+    ("group.streams.max.size", "2"),
+    ("group.streams.min.heartbeat.interval.ms", "100"),
+    ("group.streams.min.session.timeout.ms", "1000"),
 ];
 
 /// The answers of both brokers, Kafka's first.

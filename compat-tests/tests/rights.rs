@@ -16,7 +16,7 @@ use compat_tests::ports;
 use compat_tests::process::passes;
 use compat_tests::setup::{self, Tool};
 
-const SETTINGS: [(&str, &str); 12] = [
+const SETTINGS: [(&str, &str); 13] = [
     ("authorizer.class.name", "org.apache.kafka.metadata.authorizer.StandardAuthorizer"),
     // Who has not logged in is ANONYMOUS: what prepares the cases, and Kafka's own broker to its
     // controller.
@@ -32,6 +32,8 @@ const SETTINGS: [(&str, &str); 12] = [
     ("group.streams.initial.rebalance.delay.ms", "0"),
     KEEPS_DESCRIPTIONS,
     ("group.consumer.assignment.interval.ms", "0"),
+    // The least that Kafka takes.
+    ("group.consumer.regex.refresh.interval.ms", "10000"),
     ("offsets.topic.num.partitions", "4"),
     ("transaction.state.log.num.partitions", "4"),
     ("share.coordinator.state.topic.num.partitions", "4"),

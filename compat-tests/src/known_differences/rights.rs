@@ -6,9 +6,23 @@ use super::{KnownDifference, known};
 const FOLLOWERS: &str = "followers fetch on the internal listener only";
 const ALTER: &str = "rights/share-alter-offsets";
 const NO_ID: &str = "who is refused a topic does not hear that it is there";
+const REMATCH: &str = "rights/consumer-group-rematch";
+const AT_ONCE: &str = "changed rights count at once; Kafka matches again at intervals";
 
 /// Every intended difference. Steps end with who asked.
 pub const KNOWN_RIGHTS: &[KnownDifference] = &[
+    known(
+        REMATCH,
+        1..=1,
+        "granted, at the next heartbeat by group-read: Kafka 1, Gofka 2",
+        AT_ONCE,
+    ),
+    known(
+        REMATCH,
+        1..=1,
+        "withdrawn, at the next heartbeat by group-read: Kafka 2, Gofka 1",
+        AT_ONCE,
+    ),
     known("rights/fetch-replica", 18..=18, "as a replica by cluster-action/", FOLLOWERS),
     known("rights/fetch-replica", 18..=18, "as a replica by cluster-all/", FOLLOWERS),
     known("rights/fetch-replica", 18..=18, "as a replica by cluster-no-alter/", FOLLOWERS),

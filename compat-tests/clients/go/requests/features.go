@@ -3,12 +3,62 @@
 package main
 
 import (
+	"fmt"
+
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
 var featureCases = []testCase{
 	{kmsg.UpdateFeatures, "update-features/checked", checkFeatures, nil},
 	{kmsg.UnregisterController, "unregister-controller/refused", unregisterControllers, nil},
+}
+
+// featureOffCases are asked while the features of all types of groups are at level 0.
+var featureOffCases = []testCase{
+	whileOff("consumer-heartbeat", newConsumer("off", "a", "t").full),
+	whileOff("consumer-describe", func() kmsg.Request { return describeConsumers("off", "other") }),
+	whileOff("share-heartbeat", func() kmsg.Request { return shareBeat("off", "a", 0, "t") }),
+	whileOff("share-describe", func() kmsg.Request { return shareGroups("off", "other") }),
+	whileOff("share-fetch", func() kmsg.Request { return offSharer.at(0).fetch(10, forNothing) }),
+	whileOff("share-acknowledge", func() kmsg.Request { return offSharer.at(1).acknowledge() }),
+	whileOff("share-offsets", func() kmsg.Request { return shareOffsets("off", "t") }),
+	whileOff("share-reset", func() kmsg.Request { return shareReset("off", 0, 0, "t") }),
+	whileOff("share-forget", func() kmsg.Request { return shareForget("off", "t") }),
+	whileOff("streams-heartbeat", newThread("off", "a", reading("0", "t")).full),
+	whileOff("streams-describe", func() kmsg.Request { return describeStreams("off", "other") }),
+	whileOff("streams-description", func() kmsg.Request { return sendDescription("off", "a") }),
+	{kmsg.JoinGroup, "features-off/classic", classicWhileOff, atTop()},
+}
+
+var offSharer = sharer{share: share{"off", [16]byte{1}, 0}, id: "a"}
+
+func whileOff[R kmsg.Request](name string, request func() R) testCase {
+	ask := func(r *run) { r.ask("refused", request()) }
+	return testCase{kmsg.Key(request().Key()), "features-off/" + name, ask, nil}
+}
+
+func classicWhileOff(r *run) {
+	r.describe(r.stable("").group)
+}
+
+// withoutGroupFeatures lowers them to 0 for a while.
+func (w *world) withoutGroupFeatures(meanwhile func()) {
+	r := newRun(w, testCase{name: "features-off"}, 0)
+	defer r.close()
+	update := func(to func(groupType) kmsg.UpdateFeaturesRequestFeatureUpdate) {
+		told := r.use(featuresRequest(false, each(groupTypes, to)...)).(*kmsg.UpdateFeaturesResponse)
+		if told.ErrorCode != 0 {
+			panic(fmt.Sprint("the levels stay: ", r.seen.plain(told)))
+		}
+		r.settle()
+	}
+	update(func(t groupType) kmsg.UpdateFeaturesRequestFeatureUpdate {
+		return level(t.feature, 0, downgrade)
+	})
+	meanwhile()
+	update(func(t groupType) kmsg.UpdateFeaturesRequestFeatureUpdate {
+		return level(t.feature, t.level, upgrade)
+	})
 }
 
 const (
@@ -55,8 +105,11 @@ func checkFeatures(r *run) {
 	for _, to := range []int16{0, 7, 29} {
 		r.ask("metadata down", featuresRequest(true, level("metadata.version", to, unsafeDowngrade)))
 	}
-	r.use(newConsumer(r.name, "member", r.knownTopic("", 1)).full())
-	r.ask("groups off", featuresRequest(true, level("group.version", 0, downgrade)))
+	topic := r.knownTopic("", 1)
+	for _, t := range groupTypes {
+		r.use(t.beat(t.group(r), "member", 0, topic))
+		r.ask(t.name+" groups off", featuresRequest(true, level(t.feature, 0, downgrade)))
+	}
 	r.ask("the quorum's off", featuresRequest(true, level("kraft.version", 0, downgrade)))
 	r.ask("eligible leaders off", featuresRequest(true, level("eligible.leader.replicas.version", 0, downgrade)))
 }

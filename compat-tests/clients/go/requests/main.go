@@ -125,6 +125,18 @@ func main() {
 		askByUsers(w, *open, *only, *workers)
 		return
 	}
+	chosen := func(cases []testCase) []testCase {
+		return filter(cases, func(c testCase) bool { return strings.Contains(c.name, *only) })
+	}
+	// First of all: Gofka lowers no level while there are groups that need it.
+	if off := chosen(featureOffCases); !*restricted && len(off) > 0 {
+		w.withoutGroupFeatures(func() { w.askAll(off, *workers, *slow) })
+	}
+	w.askAll(chosen(allCases(*restricted)), *workers, *slow)
+}
+
+// askAll prints what cases come to, and names those that take more than slow milliseconds.
+func (w *world) askAll(cases []testCase, workers int, slow int64) {
 	type job struct {
 		c       testCase
 		version int16
@@ -133,11 +145,11 @@ func main() {
 	var group sync.WaitGroup
 	var lock sync.Mutex
 	encoder := json.NewEncoder(os.Stdout)
-	for range *workers {
+	for range workers {
 		group.Go(func() {
 			for j := range jobs {
 				out := one(newRun(w, j.c, j.version), j.c)
-				if out.Millis > *slow {
+				if out.Millis > slow {
 					fmt.Fprintln(os.Stderr, out.Case, out.Version, out.Millis, "ms")
 				}
 				lock.Lock()
@@ -146,10 +158,7 @@ func main() {
 			}
 		})
 	}
-	for _, c := range allCases(*restricted) {
-		if !strings.Contains(c.name, *only) {
-			continue
-		}
+	for _, c := range cases {
 		for _, version := range c.versions(w.table) {
 			jobs <- job{c, version}
 		}
@@ -160,7 +169,7 @@ func main() {
 
 func allCases(restricted bool) []testCase {
 	if restricted {
-		return restrictedCases
+		return slices.Concat(restrictedCases, groupLimitCases)
 	}
 	return slices.Concat(
 		produceCases, compressedCases, fetchCases, offsetCases, groupCases, consumerGroupCases, commitCases, protocolCases, adminCases,

@@ -3,6 +3,7 @@
 package main
 
 import (
+	"reflect"
 	"strings"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -17,6 +18,7 @@ var groupRights = []testCase{
 	{kmsg.SyncGroup, "rights/member", mayBeMember, atTop()},
 	{kmsg.ConsumerGroupHeartbeat, "rights/consumer-group-heartbeat", mayBeConsumer, nil},
 	{kmsg.ConsumerGroupHeartbeat, "rights/consumer-group-pattern", mayMatch, since(1)},
+	{kmsg.ConsumerGroupHeartbeat, "rights/consumer-group-rematch", matchAgain, since(1)},
 	{kmsg.ConsumerGroupDescribe, "rights/consumer-group-describe", mayDescribeConsumers, nil},
 	{kmsg.OffsetCommit, "rights/offset-commit", mayCommit, nil},
 	{kmsg.OffsetFetch, "rights/offset-fetch", mayFetchOffsets, nil},
@@ -103,6 +105,41 @@ func mayMatch(r *run) {
 	})
 	told.MemberEpoch = 0
 	r.note("matched", r.seen.plain(told))
+}
+
+// matchAgain gives a member the right to a topic that its expression matches, and takes it away.
+// Kafka needs 10 s for each, so that one user asks, an early one, while the others go on.
+func matchAgain(r *run) {
+	if r.user != "group-read" {
+		return
+	}
+	topic := r.foreign()
+	r.make(newTopic(topic, 1, 1))
+	r.settle()
+	c := newConsumer(r.name, "a")
+	beat := func() int {
+		req := c.full()
+		req.SubscribedTopicRegex = pointer("public|" + topic)
+		req.SetVersion(r.version)
+		c.follow(r.connection().ask(req))
+		return len(c.owned)
+	}
+	until := func(label string, topics int) {
+		eventually(label, func() bool { return beat() == topics })
+		// It says what it has given up.
+		beat()
+		r.note(label, r.seen.value("", reflect.ValueOf(c.owned)))
+	}
+	change := func(label string, req kmsg.Request, topics int) {
+		r.use(req)
+		r.settle()
+		r.note(label+", at the next heartbeat", beat())
+		until(label, topics)
+	}
+	until("without the right", 1)
+	granted := user{r.user, may(toDescribe, topic, onTopics)}
+	change("granted", &kmsg.CreateACLsRequest{Creations: granted.acls()}, 2)
+	change("withdrawn", forgetACLs(topic), 1)
 }
 
 func mayDescribeConsumers(r *run) {
