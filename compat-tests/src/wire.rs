@@ -1,6 +1,7 @@
 //! Raw Kafka frames over a plain socket: readiness probes and hostile input, where a client
 //! library would be in the way.
 
+use std::collections::BTreeMap;
 use std::io::{self, Read, Write};
 use std::net::{SocketAddr, TcpStream};
 use std::time::Duration;
@@ -149,6 +150,27 @@ impl Reader {
 
     pub fn i64(&mut self) -> i64 {
         i64::from_be_bytes(self.take())
+    }
+
+    /// A number without a sign, of seven bits a byte.
+    pub fn varint(&mut self) -> i32 {
+        let byte = self.i8();
+        if byte >= 0 { i32::from(byte) } else { i32::from(byte & 0x7f) | self.varint() << 7 }
+    }
+
+    pub fn compact_text(&mut self) -> String {
+        let len = self.varint() - 1;
+        String::from_utf8(self.some(len)).expect("utf-8")
+    }
+
+    /// Tagged fields, by their tags.
+    pub fn tagged(&mut self) -> BTreeMap<i32, Self> {
+        let count = self.varint();
+        let field = |_| {
+            let (tag, len) = (self.varint(), self.varint());
+            (tag, Self::of(self.some(len)))
+        };
+        (0..count).map(field).collect()
     }
 
     pub fn numbers(&mut self) -> Vec<i32> {

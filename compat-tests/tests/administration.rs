@@ -1,15 +1,17 @@
 //! A cluster in the hands of Apache Kafka's own tools: partitions move to a new node and back,
 //! leaders are chosen, features are set, voters come and go, a node is forgotten. Readers are
-//! served in their rack.
+//! served in their rack, and members of groups get the partitions there.
 
+use std::collections::BTreeMap;
 use std::time::Duration;
 
 use compat_tests::broker::{Broker, Kind, NodeAddress, gofka_command, kafka_command};
 use compat_tests::cluster::admin_client::{AdminClient, View};
 use compat_tests::cluster::{Cluster, Environment, NODES};
-use compat_tests::process::{eventually, kcat_command, passes};
+use compat_tests::process::{Process, eventually, kcat_command, passes};
 use compat_tests::setup::Tool;
 use compat_tests::wire;
+use serde_json::{Value, json};
 
 const LIMIT: Duration = Duration::from_secs(60);
 const RACKS: [&str; NODES] = ["a", "b", "c"];
@@ -88,6 +90,7 @@ fn a_cluster_is_run_with_kafkas_tools() {
     cluster.form();
     let shell = Shell { bootstrap: cluster.nodes[0].bootstrap() };
     readers_are_served_in_their_rack(&cluster, &shell);
+    members_get_the_partitions_in_their_rack(&cluster, &shell);
     features_are_set(&shell);
     voters_come_and_go(&shell);
     let guest = partitions_move_to_a_new_node(&cluster, &shell);
@@ -115,6 +118,41 @@ fn readers_are_served_in_their_rack(cluster: &Cluster, shell: &Shell) {
     let read = passes(kcat.args(["-X", &format!("client.rack={rack}")]));
     assert_eq!(read, std::fs::read_to_string("/etc/services").expect("text"));
     assert!(given(follower) > 0 && given(leader) == 0, "{} {}", given(follower), given(leader));
+}
+
+/// KIP-848: each partition has one replica, and each rack a member of librdkafka's, named after it.
+fn members_get_the_partitions_in_their_rack(cluster: &Cluster, shell: &Shell) {
+    const PARTITIONS: usize = 4 * NODES;
+    shell.gofka(&format!("topic create racked --partitions {PARTITIONS} --replication-factor 1"));
+    let mut partitions = view(&cluster.nodes[0], "racked").expect("an answer").partitions;
+    assert_eq!(partitions.len(), PARTITIONS);
+    partitions.sort_by_key(|it| it.index);
+    let in_rack = |(node, rack): (i32, &str)| {
+        let there = partitions.iter().filter(|it| it.in_sync == [node]);
+        (json!(rack).to_string(), there.map(|it| format!("racked-{}", it.index)).collect())
+    };
+    let due: BTreeMap<String, Value> = (0..).zip(RACKS).map(in_rack).collect();
+    for assignor in ["uniform", "range"] {
+        let _members = RACKS.map(|rack| {
+            let line = format!(
+                "consume racked -g {assignor} -X group.protocol=consumer -X client.id={rack} \
+                 -X client.rack={rack} -X group.remote.assignor={assignor} -b {}",
+                shell.bootstrap
+            );
+            Process::spawn(gofka_command().args(line.split(' ')), None).expect("it starts")
+        });
+        let mut found = BTreeMap::new();
+        let are_near = eventually(LIMIT, || {
+            // It fails until the first member has joined.
+            let mut describe = gofka_command();
+            describe.args(["group", "describe", assignor, "--output=json", "-b", &shell.bootstrap]);
+            let rows = describe.output().expect("it starts").stdout;
+            let rows = serde_json::Deserializer::from_slice(&rows).into_iter::<Value>().flatten();
+            found = rows.map(|it| (it["client"].to_string(), it["partitions"].clone())).collect();
+            found == due
+        });
+        assert!(are_near, "{assignor}: {found:?}, not {due:?}");
+    }
 }
 
 /// KIP-853.

@@ -1,7 +1,8 @@
 //! A small admin client that asks one node about its cluster: the leaders and in-sync replicas of
-//! partitions, their latest offsets, and the metadata quorum. Its time-out is short, since the
-//! tests stop and cut off nodes.
+//! partitions, their latest offsets, features, and the metadata quorum. Its time-out is short,
+//! since the tests stop and cut off nodes.
 
+use std::collections::BTreeMap;
 use std::io::{self, Write};
 use std::net::{SocketAddr, TcpStream};
 use std::time::Duration;
@@ -124,6 +125,28 @@ impl AdminClient {
             }
         }
         Ok(ends)
+    }
+
+    /// Sends an ApiVersions request (18) in version 3. Returns the finalized features.
+    pub fn features(&mut self) -> io::Result<BTreeMap<String, i16>> {
+        const FINALIZED: i32 = 2;
+        // No tagged fields before and after the name and the version of the client.
+        let mut answer = self.ask(18, 3, &Body(b"\0\x04raw\x021\0".to_vec()))?;
+        assert_eq!(answer.i16(), 0, "ApiVersions is refused");
+        for _ in 1..answer.varint() {
+            let _key_and_versions = [answer.i16(), answer.i16(), answer.i16()];
+            answer.tagged();
+        }
+        answer.i32();
+        let mut levels = BTreeMap::new();
+        if let Some(mut finalized) = answer.tagged().remove(&FINALIZED) {
+            for _ in 1..finalized.varint() {
+                levels.insert(finalized.compact_text(), finalized.i16());
+                finalized.i16();
+                finalized.tagged();
+            }
+        }
+        Ok(levels)
     }
 
     /// Sends a DescribeQuorum request (55) in version 0. Returns `None` if the quorum has no

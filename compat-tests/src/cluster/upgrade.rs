@@ -6,18 +6,20 @@ use std::ops::Range;
 use std::path::Path;
 use std::time::Duration;
 
+use super::admin_client::AdminClient;
 use super::gap::gaps;
 use super::run::{ENOUGH, OTHERS, compare};
 use super::test_bed::{PARTITIONS, TOPIC, TestBed, WORKLOAD};
 use super::watch::Watch;
 use super::{Cluster, Environment, NODES};
-use crate::broker::Kind;
+use crate::broker::{Broker, Kind};
 use crate::faults::checks::Guarantees;
 use crate::faults::history::{Ack, History};
 use crate::faults::load::{Load, Workload};
 use crate::faults::report::Report;
 use crate::faults::test_bed::traces;
 use crate::fixture;
+use crate::process::eventually;
 
 /// How many nodes may be upgraded.
 pub const SIZES: [usize; 2] = [1, NODES];
@@ -27,6 +29,10 @@ const GAP_MAX: Duration = Duration::from_secs(1);
 const FIRST: &str = "franz-go";
 /// Whose offsets are there before.
 const GROUP: &str = "earlier";
+/// The features of the types of groups, and their levels once all nodes are upgraded.
+const OF_GROUPS: [&str; 3] = ["group.version", "share.version", "streams.version"];
+const FINALIZED: [i16; 3] = [1, 2, 1];
+const FEATURES_LIMIT: Duration = Duration::from_secs(60);
 
 /// Two releases of Gofka.
 #[derive(Clone, Copy, Debug)]
@@ -120,6 +126,7 @@ fn roll(test_bed: &mut TestBed, later: &Path, nodes: usize) -> Result<History, S
     let mut others = OTHERS.map(|other| test_bed.other(other));
     let watch = Watch::start(&test_bed.cluster, TOPIC, &test_bed.trace("watch"));
     all_go_on(&mut first, &mut others)?;
+    let earlier = levels(&test_bed.cluster.nodes[0]).ok_or("node 0 does not tell its features")?;
     for node in 0..nodes {
         test_bed.fault_begins();
         let broker = &mut test_bed.cluster.nodes[node];
@@ -135,6 +142,9 @@ fn roll(test_bed: &mut TestBed, later: &Path, nodes: usize) -> Result<History, S
             test_bed.in_sync()?;
         }
         all_go_on(&mut first, &mut others)?;
+        let due = if node + 1 < nodes { earlier } else { FINALIZED };
+        all_have_levels(&test_bed.cluster.nodes[..nodes], due)
+            .map_err(|error| format!("after node {node}: {error}"))?;
     }
     for load in others.into_iter().chain([first]) {
         test_bed.add(load.finish()?);
@@ -143,6 +153,22 @@ fn roll(test_bed: &mut TestBed, later: &Path, nodes: usize) -> Result<History, S
     let mut history = test_bed.history();
     test_bed.read_into(&mut history)?;
     Ok(history)
+}
+
+/// The levels of [`OF_GROUPS`], if the node answers.
+fn levels(node: &Broker) -> Option<[i16; 3]> {
+    let all = AdminClient::connect(node.address()).and_then(|mut client| client.features()).ok()?;
+    Some(OF_GROUPS.map(|name| all.get(name).copied().unwrap_or(0)))
+}
+
+/// Nothing lowers a level here: one that was raised too early stays wrong however long it waits.
+fn all_have_levels(nodes: &[Broker], due: [i16; 3]) -> Result<(), String> {
+    let mut found = Vec::new();
+    let are_due = eventually(FEATURES_LIMIT, || {
+        found = nodes.iter().map(levels).collect();
+        found.iter().all(|levels| *levels == Some(due))
+    });
+    if are_due { Ok(()) } else { Err(format!("{OF_GROUPS:?} are at {found:?}, not at {due:?}")) }
 }
 
 fn all_go_on(first: &mut Load, others: &mut [Load]) -> Result<(), String> {
