@@ -1,5 +1,9 @@
 //! Apache Kafka's tool moves a partition to another log directory of its node while a client writes
-//! to it, and the node is killed on the way; a directory that is cordoned gets none.
+//! to it, and the node is killed on the way; a directory that is cordoned gets none. The same on
+//! three nodes is in `between_disks/three_nodes.rs`.
+
+#[path = "between_disks/three_nodes.rs"]
+mod three_nodes;
 
 use std::io::Write;
 use std::process::{Command, Stdio};
