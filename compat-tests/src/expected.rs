@@ -64,6 +64,14 @@ fn tools(scenario: &str) -> Option<Value> {
             "quotas_of_ips": ["Quota configs for ip '10.0.0.1' are [connection_creation_rate=7.0]"],
         }),
         "verifiable-tools" => json!({"half": {"records": 60}, "rest": {"records": 30}}),
+        "share-tools" => json!({
+            "console_last": [
+                "Offset:9 Delivery:1 key-9 value-9",
+                "Processed a total of 1 messages",
+            ],
+            "verifiable_pattern": {"types": {"ACCEPT": 4, "RELEASE": 8, "REJECT": 4}},
+            "verifiable_auto": {"acknowledged": 12},
+        }),
         _ => return None,
     };
     Some(json!({"tools": printed}))

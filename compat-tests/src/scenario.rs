@@ -37,7 +37,7 @@ pub const SCENARIOS: [&str; 30] = [
 ];
 
 /// Scenarios of Apache Kafka's command-line tools that no other client has anything like.
-pub const TOOLS: [&str; 11] = [
+pub const TOOLS: [&str; 12] = [
     "cluster-tools",
     "offset-tools",
     "reset-offsets",
@@ -49,6 +49,7 @@ pub const TOOLS: [&str; 11] = [
     "quorum-tools",
     "transaction-tools",
     "security-tools",
+    "share-tools",
 ];
 
 /// The scenarios that `client` runs against one broker from start to end, in this order.

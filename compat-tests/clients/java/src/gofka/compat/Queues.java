@@ -174,7 +174,7 @@ public final class Queues {
         out.put(when + "_groups", new Tool(c).run("GroupsCommand", "", "--list", "--share"));
     }
 
-    private static List<String> tool(Cluster c, String... args) throws Exception {
+    static List<String> tool(Cluster c, String... args) throws Exception {
         var lines = new Tool(c).run(TOOL, "", with(new String[] {"--group", c.topic}, args));
         // Members' ids, the wording of errors, and the start, which Kafka tells one write late.
         return lines.stream().map(line -> line.replaceAll("(?<= )[\\w-]{22}(?= /)", "ID")

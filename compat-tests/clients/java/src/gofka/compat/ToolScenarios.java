@@ -44,6 +44,7 @@ final class ToolScenarios {
         ALL.put("group-tools", ToolGroups::run);
         ALL.put("performance-tools", ToolLoads::performance);
         ALL.put("verifiable-tools", ToolLoads::verifiable);
+        ALL.put("share-tools", ToolShares::run);
         ALL.put("transactions", ToolTransactions::copy);
         ALL.put("transaction-tools", ToolTransactions::look);
         ALL.put("move-tools", ToolQuorum::moves);
