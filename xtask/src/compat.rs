@@ -14,7 +14,7 @@ use crate::{parallel, root, step, test};
 pub(crate) const PACKAGES: [&str; 4] = ["-p", "compat-tests", "-p", "xtask"];
 
 /// What commands of their own run.
-const APART: [&str; 2] = ["logins", "suites"];
+const APART: [&str; 3] = ["logins", "streams_smoke", "suites"];
 
 /// Programs at a time. Of more, some would be late on a small machine.
 const AT_ONCE: usize = 2;

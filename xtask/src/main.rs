@@ -39,6 +39,8 @@ enum Command {
     Kafka,
     /// Run the test suites of other projects' clients
     Suites,
+    /// Run the smoke test of Kafka Streams in a streams group, through kills
+    Streams,
     /// Build with Kerberos, and have clients log in by MIT's KDC and by Keycloak
     Logins,
     /// Run every scenario of every client against three nodes, one of which is killed
@@ -94,6 +96,7 @@ fn main() -> ExitCode {
         Command::Ci => test::run(&test::Options::default()),
         Command::Kafka => test::kafka(),
         Command::Suites => test::suites(),
+        Command::Streams => test::streams(),
         Command::Logins => test::logins(),
         Command::ThreeNodes => test::three_nodes(),
         Command::Secured => test::secured(),

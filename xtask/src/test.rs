@@ -98,6 +98,12 @@ pub(crate) fn suites() -> Result<(), String> {
     compat_alone("suites", &["test", "-p", "compat-tests", "--test", "suites"], &[])
 }
 
+/// Runs the smoke test of Kafka Streams, on one node and then on three.
+pub(crate) fn streams() -> Result<(), String> {
+    let test = ["test", "-p", "compat-tests", "--test", "streams_smoke"];
+    compat_alone("streams", &[&test[..], &["--", "--test-threads=1", "--nocapture"]].concat(), &[])
+}
+
 /// Checks and builds the broker with the feature `gssapi`, and has clients log in by real servers.
 pub(crate) fn logins() -> Result<(), String> {
     Tool::Kerberos.install().map_err(|error| error.to_string())?;

@@ -48,6 +48,16 @@ pub(super) fn install() -> Result<(), SetupError> {
     Ok(())
 }
 
+/// The jars of Kafka Streams' smoke test. Among the others, they would change what tools log.
+pub fn streams_smoke_test() -> PathBuf {
+    paths::tools().join("streams-smoke-test")
+}
+
+pub(super) fn install_streams_smoke_test() -> Result<(), SetupError> {
+    let (manifest, jars) = (paths::clients().join("streams/pom.xml"), streams_smoke_test());
+    once(&jars, std::slice::from_ref(&manifest), || fetch(&manifest, &jars))
+}
+
 /// Has Maven put what `manifest` names into `dir`.
 pub(super) fn fetch(manifest: &Path, dir: &Path) -> Result<(), SetupError> {
     system("java", "-version", "default-jdk-headless")?;

@@ -31,7 +31,7 @@ pub use go::{
     requests as go_requests, secured as go_secured,
 };
 pub use java::class_path as java_class_path;
-pub use kafka::Release;
+pub use kafka::{Release, streams_smoke_test};
 pub use linters::{eslint_modules, program as linter};
 pub use logins::{go_kerberos, kdc, keycloak};
 pub use node::modules as node_modules;
@@ -94,6 +94,8 @@ pub enum Tool {
     Kerberos,
     /// A real server that makes tokens.
     Keycloak,
+    /// The smoke test of Kafka Streams.
+    StreamsSmokeTest,
     /// franz-go's tests, compiled.
     SuiteFranz,
     /// The tests of rust-rdkafka and rskafka, compiled.
@@ -145,6 +147,7 @@ impl Tool {
             Self::Linters => linters::install(),
             Self::Kerberos => logins::install_kerberos(),
             Self::Keycloak => logins::install_keycloak(),
+            Self::StreamsSmokeTest => kafka::install_streams_smoke_test(),
             Self::SuiteFranz => suites::install_franz(),
             Self::SuitesRust => suites::install_rust(),
             Self::SuiteNode => suites::install_node(),
