@@ -16,7 +16,7 @@ use gofka_core::config::{Durability, TopicConfig};
 use gofka_core::ids::{LeaderEpoch, Offset, TopicId, TopicPartition};
 use gofka_core::time::{MonotonicMs, TimestampMs};
 use parking_lot::Mutex;
-use std::collections::HashMap;
+use std::collections::{BTreeSet, HashMap};
 use std::path::Path;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
@@ -135,8 +135,9 @@ impl LogDirs {
         now: TimestampMs,
     ) -> Result<Vec<(TopicPartition, Arc<Log>)>, StorageError> {
         let mut pending: HashMap<TopicPartition, Pending> = HashMap::new();
+        let mut taken = BTreeSet::new();
         for dir in self.online() {
-            let found = self.find_logs(dir, &claim, now);
+            let found = self.find_logs(dir, &claim, &mut taken, now);
             for log in found.unwrap_or_else(|error| {
                 dir.health.fail(&error);
                 Vec::new()
@@ -200,6 +201,7 @@ impl LogDirs {
         &self,
         dir: &Dir,
         claim: &impl Fn(&TopicPartition, TopicId) -> Claim,
+        taken: &mut BTreeSet<TopicPartition>,
         now: TimestampMs,
     ) -> Result<Vec<Pending>, StorageError> {
         let notes = read_notes(dir)?;
@@ -216,7 +218,7 @@ impl LogDirs {
                 _ => continue,
             };
             let was_copy = is_unused_copy(&folder);
-            if !self.is_the_log(dir, &partition, &folder)? {
+            if !self.is_the_log(dir, &partition, &folder, taken)? {
                 continue;
             }
             let topic_id = read_topic_id(&folder)?;

@@ -160,11 +160,12 @@ fn whichever_call_fails_the_next_start_has_the_log_once_with_all_that_was_synced
         for fails_at in 0.. {
             let disks = Disks::new(config());
             let faults = Arc::new(Countdown { fails_at, ends, ..Countdown::default() });
-            let mut synced = Offset(20);
+            let (mut synced, mut was_asked) = (Offset(20), false);
             let dirs = disks.open_on(&Disk::with_faults(faults.clone())).ok();
             if let Some((dirs, log)) = dirs.and_then(|it| it.get(&partition()).map(|log| (it, log)))
             {
-                let mut moves = disks.request(&dirs, 1).is_ok();
+                was_asked = disks.request(&dirs, 1).is_ok();
+                let mut moves = was_asked;
                 while moves {
                     moves = dirs.move_on(2000, NOW).is_some();
                     append_next(&log);
@@ -177,6 +178,9 @@ fn whichever_call_fails_the_next_start_has_the_log_once_with_all_that_was_synced
             let log = dirs.get(&partition()).unwrap_or_else(|| panic!("{faults:?}"));
             assert!(log.log_end_offset() >= synced, "{faults:?}");
             assert!(offsets(&log).into_iter().eq(0..log.log_end_offset().0), "{faults:?}");
+            if ends && was_asked {
+                assert_eq!(dirs.number_of(&log), 1, "no kill ends a move: {faults:?}");
+            }
             if faults.calls.load(Ordering::Relaxed) <= fails_at {
                 assert_eq!(disks.folders(&dirs), [0, 1]);
                 break;

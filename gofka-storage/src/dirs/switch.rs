@@ -10,9 +10,9 @@
 //! 4. the mark is removed, and appends go on
 //!
 //! **Invariant:** nothing was ever appended to a folder that has the mark. So a start that finds
-//! one under a log's name deletes it where another directory has the log, and else takes it; of two
-//! with a mark, the one whose move began later. Where the third step may or may not be on the disk,
-//! the old directory goes offline and both stay.
+//! one under a log's name begins its move again where another directory has the log, and else takes
+//! it; of two with a mark, the one whose move began later. Where the third step may or may not be
+//! on the disk, the old directory goes offline and both stay.
 
 use super::checkpoints::{first_dirty, is_open, log_starts, write, write_recovery_points};
 use super::future_logs::Move;
@@ -27,6 +27,7 @@ use crate::recovery::{self, RecoveryInput};
 use crate::segment::Growth;
 use gofka_core::ids::TopicPartition;
 use gofka_core::time::{MonotonicMs, TimestampMs};
+use std::collections::BTreeSet;
 use std::fs::File;
 use std::path::Path;
 use std::sync::Arc;
@@ -100,12 +101,14 @@ impl LogDirs {
     }
 
     /// Whether a start may take `folder` for the log of `partition`, see above. Not while a
-    /// directory is offline, which may have the log.
+    /// directory is offline, which may have the log. `taken` gathers the partitions whose copies
+    /// this start has made their logs.
     pub(super) fn is_the_log(
         &self,
         dir: &Dir,
         partition: &TopicPartition,
         folder: &Path,
+        taken: &mut BTreeSet<TopicPartition>,
     ) -> Result<bool, StorageError> {
         if !is_unused_copy(folder) {
             return Ok(true);
@@ -114,9 +117,15 @@ impl LogDirs {
         let mut namesakes = others().map(|other| other.health.path().join(partition.to_string()));
         let began = |it: &Path| it.join(names::UNUSED_COPY).metadata().ok()?.modified().ok();
         let is_later = |other: &Path| began(other).is_none_or(|at| Some(at) >= began(folder));
-        if namesakes.any(|other| other.is_dir() && may_be_same(folder, &other) && is_later(&other))
+        if let Some(log) =
+            namesakes.find(|other| other.is_dir() && may_be_same(folder, other) && is_later(other))
         {
-            self.rename_to_delete(&dir.health, partition, folder, MonotonicMs::default())?;
+            let is_outdated = is_unused_copy(&log) || taken.contains(partition);
+            // Under the name that it had while it grew, `resume_moves` finds it.
+            let future = dir.health.path().join(names::renamed_folder(partition, "future"));
+            if is_outdated || dir.health.disk().rename(folder, &future).is_err() {
+                self.rename_to_delete(&dir.health, partition, folder, MonotonicMs::default())?;
+            }
             return Ok(false);
         }
         for other in others() {
@@ -128,6 +137,7 @@ impl LogDirs {
         if self.is_any_offline() {
             return Ok(false);
         }
+        taken.insert(partition.clone());
         remove_mark(dir, &dir.health.disk().open_dir(folder)?, folder).map(|()| true)
     }
 }
