@@ -57,10 +57,12 @@ struct SmokeTest {
 fn program(dir: &TempDir, bootstrap: &str, name: &str, role: &str) -> Process {
     let output = dir.path().join(name);
     let (settings, state) = (output.with_extension("properties"), output.with_extension("state"));
+    // A commit that comes after the time-out of its transaction ends the instance, with Apache
+    // Kafka, too, and the usual 10 s are soon over on a busy machine.
     let text = format!(
         "bootstrap.servers={bootstrap}\ngroup.protocol=streams\nstate.dir={}\n\
          processing.guarantee=exactly_once_v2\nnum.stream.threads=2\ncommit.interval.ms=1000\n\
-         replication.factor={}\n",
+         transaction.timeout.ms=30000\nreplication.factor={}\n",
         state.display(),
         bootstrap.split(',').count()
     );
