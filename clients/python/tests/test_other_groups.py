@@ -77,7 +77,8 @@ with AdminClient(bootstrap) as admin:
     assert readers in admin.groups() and readers in admin.groups("consumer")
     assert admin.describe_group(readers).type == "consumer"
     assert admin.lag(readers) == admin.lag("nobody") == {}
-    for ask in (admin.describe_group, admin.lag, lambda _: admin.group_types()):
+    assert admin.lag(queue) == {}
+    for ask in (admin.describe_group, lambda _: admin.group_types()):
         try:
             ask(queue)
         except MetadataError as error:
@@ -92,7 +93,7 @@ def test_without_the_extra_it_is_named(bootstrap: str, topic: str) -> None:
     with Worker(bootstrap, topic, [topic]) as w, consumer as c:
         assert take(w).value == next(c).value
         command = [sys.executable, "-c", WITHOUT_EXTRA, bootstrap, topic, readers]
-        said = subprocess.check_output(command, text=True, timeout=LIMIT)
+        said = subprocess.check_output(command, stderr=subprocess.STDOUT, text=True, timeout=LIMIT)
     assert said.count("pip install 'kafka-python>=3.0.12,<3.1'\n") == 3, said
 
 
@@ -146,3 +147,10 @@ def test_settings_that_kafka_python_cannot_obey(settings: dict[str, str], words:
     with pytest.raises(MetadataError, match=words) as told:
         translated(settings)
     assert "sesame" not in str(told.value)
+
+
+@pytest.mark.parametrize(("mechanism", "sent"), [("PLAIN", "a=b,"), ("SCRAM-SHA-256", "a=3Db=2C")])
+def test_a_name_is_sent_as_its_mechanism_wants_it(mechanism: str, sent: str) -> None:
+    login = {"sasl.mechanism": mechanism, "sasl.username": "a=b,", "sasl.password": "sesame"}
+    config = translated({"security.protocol": "sasl_plaintext", **login})
+    assert config["sasl_plain_username"] == sent

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import asyncio
 import copy
+import logging
 from concurrent.futures import wait
 from typing import (
     TYPE_CHECKING,
@@ -28,7 +29,7 @@ from confluent_kafka import (
 from confluent_kafka import admin
 
 from .connection import Connection, Place, Settings, invalid
-from .errors import GofkaError, MetadataError, explain, reason
+from .errors import GofkaError, MetadataError, UnaskableError, explain, reason
 from .groups import (
     Group,
     GroupType,
@@ -178,7 +179,7 @@ class AdminClient:
         """How many records the group has not committed yet, of each partition of its topics.
 
         For a share group: how many are neither acknowledged nor given up. That needs
-        `gofka-python[groups]`, and so does a streams group before its first commit.
+        `gofka-python[groups]`: without it, the answer is empty and a warning is logged.
         """
         wanted = ConsumerGroupTopicPartitions(group)
         what = f"group {group}"
@@ -239,7 +240,12 @@ class AdminClient:
         def ask(coordinator: Coordinator, kind: GroupType) -> List[Tuple[str, Any]]:
             return coordinator.share_offsets(group) if kind == "share" else []
 
-        told = self._other(group, ask) or []
+        try:
+            told = self._other(group, ask) or []
+        except UnaskableError as why:
+            # It may be a streams group that has committed nothing.
+            logging.getLogger("gofka").warning("no lag is known: %s", why)
+            return {}
         # A partition has no start before the group's first fetch from it.
         begun = {(topic, it.partition_index): it for topic, it in told if it.start_offset >= 0}
         lag = {place: it.lag for place, it in begun.items()}

@@ -10,7 +10,7 @@ import ssl
 from collections.abc import Mapping
 from typing import Any
 
-from .errors import MetadataError
+from .errors import UnaskableError
 
 _MECHANISMS = ("PLAIN", "SCRAM-SHA-256", "SCRAM-SHA-512")
 # Python reads certificates and keys from files of PEM alone.
@@ -31,13 +31,16 @@ def translated(settings: Mapping[str, Any]) -> dict[str, Any]:
         if mechanism not in _MECHANISMS:
             raise _unusable(f"`sasl.mechanism` {mechanism}", "PLAIN or SCRAM")
         config["sasl_mechanism"] = mechanism
-        config["sasl_plain_username"] = str(settings["sasl.username"])
+        name = str(settings["sasl.username"])
+        # SCRAM wants these signs escaped (RFC 5802, 5.1), which kafka-python does not do.
+        escaped = name.replace("=", "=3D").replace(",", "=2C")
+        config["sasl_plain_username"] = name if mechanism == "PLAIN" else escaped
         config["sasl_plain_password"] = str(settings["sasl.password"])
     if protocol.endswith("SSL"):
         try:
             config["ssl_context"] = _tls(settings)
         except OSError as cause:
-            raise MetadataError(f"Python cannot use the `ssl.` settings: {cause}") from None
+            raise UnaskableError(f"Python cannot use the `ssl.` settings: {cause}") from None
     return config
 
 
@@ -73,8 +76,8 @@ def _tls(settings: Mapping[str, Any]) -> ssl.SSLContext:
     return context
 
 
-def _unusable(setting: str, instead: str) -> MetadataError:
-    return MetadataError(
+def _unusable(setting: str, instead: str) -> UnaskableError:
+    return UnaskableError(
         f"share groups and streams groups are asked for by kafka-python, and not with {setting}: "
         f"use {instead}"
     )

@@ -41,6 +41,10 @@ class MetadataError(GofkaError):
     """A topic or a cluster cannot be looked up or changed."""
 
 
+class UnaskableError(MetadataError):
+    """Share groups and streams groups cannot be asked for, as the client is installed or set up."""
+
+
 class ProduceError(GofkaError):
     """A record was not acknowledged."""
 

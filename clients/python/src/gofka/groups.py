@@ -9,7 +9,7 @@ from typing import Any, Literal, NamedTuple
 from confluent_kafka import ConsumerGroupState, ConsumerGroupType, KafkaError
 
 from .connection import Place, places
-from .errors import MetadataError
+from .errors import MetadataError, UnaskableError
 
 GroupType = Literal["classic", "consumer", "share", "streams"]
 """`consumer` is the protocol of KIP-848."""
@@ -145,8 +145,8 @@ def not_found(group: str) -> MetadataError:
     return MetadataError(text, KafkaError.GROUP_ID_NOT_FOUND, "GROUP_ID_NOT_FOUND")
 
 
-def without_extra(group: str) -> MetadataError:
-    return MetadataError(
+def without_extra(group: str) -> UnaskableError:
+    return UnaskableError(
         f"group {group} is a share group or a streams group, and these need kafka-python 3.0: "
         "pip install 'kafka-python>=3.0.12,<3.1'"
     )
