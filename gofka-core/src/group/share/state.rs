@@ -72,7 +72,7 @@ impl ShareGroup {
                 (self.epoch, self.topics_hash) = (epoch, topics_hash);
             }
             ShareGroupRecord::TargetEpoch(target) => {
-                self.target_epoch = target.map(|it| it.epoch).unwrap_or_default();
+                self.target_epoch = target.map_or(Generation::FIRST, |it| it.epoch);
             }
             ShareGroupRecord::Topics(topics) => self.topics = topics.unwrap_or_default(),
             ShareGroupRecord::Member(id, Some(subscription)) => {
