@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import asyncio
 import copy
-import logging
 from concurrent.futures import wait
 from typing import (
     TYPE_CHECKING,
@@ -28,7 +27,7 @@ from confluent_kafka import (
 )
 from confluent_kafka import admin
 
-from .connection import Connection, Place, Settings, invalid
+from .connection import Connection, Place, Settings, invalid, log
 from .errors import GofkaError, MetadataError, UnaskableError, explain, reason
 from .groups import (
     Group,
@@ -244,7 +243,7 @@ class AdminClient:
             told = self._other(group, ask) or []
         except UnaskableError as why:
             # It may be a streams group that has committed nothing.
-            logging.getLogger("gofka").warning("no lag is known: %s", why)
+            log.warning("no lag is known: %s", why)
             return {}
         # A partition has no start before the group's first fetch from it.
         begun = {(topic, it.partition_index): it for topic, it in told if it.start_offset >= 0}
