@@ -11,10 +11,6 @@ use super::{
 use crate::error::ErrorCode;
 use crate::time::MonotonicMs;
 
-/// After a search for a session to evict has found none, no other is made for so long: each client
-/// without a session would have all looked through, with each of its fetches.
-const SEARCH_PAUSE: Duration = Duration::from_secs(1);
-
 /// How much the sessions may hold.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct SessionLimits {
@@ -40,14 +36,12 @@ pub struct FetchSessions {
     sessions: HashMap<i32, Session>,
     partitions: usize,
     evictions: u64,
-    /// When the last search was in vain, and for how many partitions.
-    refused: Option<(MonotonicMs, usize)>,
 }
 
 impl FetchSessions {
     /// No sessions yet.
     pub fn new(limits: SessionLimits) -> Self {
-        Self { limits, sessions: HashMap::new(), partitions: 0, evictions: 0, refused: None }
+        Self { limits, sessions: HashMap::new(), partitions: 0, evictions: 0 }
     }
 
     /// How many sessions there are.
@@ -199,16 +193,12 @@ impl FetchSessions {
 
     /// Removes a session that was silent for long, or an old one that is smaller than `weight`.
     fn evict_for(&mut self, now: MonotonicMs, weight: usize) -> bool {
-        if self.refused.is_some_and(|(at, most)| weight <= most && now.since(at) < SEARCH_PAUSE) {
-            return false;
-        }
         let after = self.limits.evict_after;
         let victim = self.stalest(now).or_else(|| {
             let old = self.sessions.iter().filter(|(_, s)| now.since(s.created) > after);
             let lightest = old.min_by_key(|(id, session)| (session.weight, **id));
             lightest.filter(|(_, session)| session.weight < weight).map(|(id, _)| *id)
         });
-        self.refused = victim.is_none().then_some((now, weight));
         victim.inspect(|id| self.evict(*id)).is_some()
     }
 

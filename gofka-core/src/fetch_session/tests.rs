@@ -225,15 +225,6 @@ fn slots_are_bounded_and_go_to_the_larger_once_the_smaller_is_old() {
 }
 
 #[test]
-fn a_search_for_room_that_was_in_vain_is_not_repeated_within_a_second() {
-    let mut all = sessions(1);
-    assert_eq!(open(&mut all, MonotonicMs(0), 1, &[0]), 1);
-    for (now, id) in [(120_000, NO_SESSION), (120_999, NO_SESSION), (121_000, 2)] {
-        assert_eq!(open(&mut all, MonotonicMs(now), 2, &[0]), id, "{now}");
-    }
-}
-
-#[test]
 fn a_hundred_thousand_sessions_stay_within_the_slots() {
     let mut all = sessions(100);
     for n in 0..100_000u64 {
