@@ -116,6 +116,22 @@ impl Body {
         self.0.extend(value);
         self
     }
+
+    /// A number without a sign, of seven bits a byte.
+    pub fn varint(&mut self, mut value: u32) -> &mut Self {
+        while value >= 0x80 {
+            self.0.push(value as u8 | 0x80);
+            value >>= 7;
+        }
+        self.0.push(value as u8);
+        self
+    }
+
+    /// A string or an array of single bytes in the compact form.
+    pub fn compact(&mut self, value: &[u8]) -> &mut Self {
+        self.varint(value.len() as u32 + 1).0.extend(value);
+        self
+    }
 }
 
 /// An answer being read. What is missing panics: the broker is wrong.

@@ -205,47 +205,49 @@ fn counts_that_lie_are_refused_before_memory_is_taken() {
 
 #[test]
 fn millions_of_real_tagged_fields_are_refused() {
-    let mut body = vec![0x01, 0x01];
-    varint(20_000_000, &mut body);
+    let mut body = Body(vec![0x01, 0x01]);
+    body.varint(20_000_000);
     for tag in 0..20_000_000 {
-        varint(tag, &mut body);
-        body.push(0);
+        body.varint(tag).i8(0);
     }
-    body.truncate(100_000_000);
-    let bytes = frame(18, 3, 1, &body);
+    body.0.truncate(100_000_000);
+    let bytes = frame(18, 3, 1, &body.0);
     let size = bytes.len() as u64;
     undisturbed(size + 64 * MIB, |broker| {
         send(broker.address(), &bytes, true);
     });
 }
 
-/// A string or an array of single bytes in the compact form.
-fn compact(bytes: &[u8], out: &mut Vec<u8>) {
-    varint(bytes.len() as u32 + 1, out);
-    out.extend(bytes);
-}
-
 #[test]
-fn a_million_verdicts_are_answered_and_a_million_ranges_refused() {
-    // ShareAcknowledge of one partition, with so many ranges of so many verdicts.
-    let request = |ranges: u32, verdicts: usize| {
-        let mut body = Body(vec![0, 2, b'g', 2, b'm', 0, 0, 0, 1, 2]);
-        body.i64(1).i64(1).i8(2).i32(0);
-        varint(ranges + 1, &mut body.0);
-        for first in 0..i64::from(ranges) {
-            body.i64(first).i64(first + verdicts as i64 - 1);
-            compact(&[1, 2].repeat(verdicts)[..verdicts], &mut body.0);
-            body.i8(0);
+fn a_million_verdicts_are_taken_and_a_million_ranges_get_an_error() {
+    const SHARE_FETCH: i16 = 78;
+    const INVALID_REQUEST: i16 = 42;
+    const SHARE_SESSION_NOT_FOUND: i16 = 122;
+    // Acknowledges so many ranges of so many verdicts in one partition.
+    let request = |key: i16, ranges: u32, verdicts: usize| {
+        let mut body = Body(vec![0]);
+        body.compact(b"g").compact(b"m").i32(1);
+        if key == SHARE_FETCH {
+            body.i32(0).i32(0).i32(1000).i32(1).i32(1);
         }
-        body.0.extend([0; 3]);
-        frame(79, 1, 1, &body.0)
+        body.i8(2).i64(1).i64(1).i8(2).i32(0).varint(ranges + 1);
+        let kinds = [1, 2].repeat(verdicts);
+        for first in 0..i64::from(ranges) {
+            body.i64(first).i64(first + verdicts as i64 - 1).compact(&kinds[..verdicts]).i8(0);
+        }
+        body.i16(0).0.extend(if key == SHARE_FETCH { &[1, 0][..] } else { &[0] });
+        frame(key, 1, 1, &body.0)
     };
     undisturbed(64 * MIB, |broker| {
-        let ends = [(1, 1_000_000), (24_000, 1), (26_000, 1), (1_000_000, 1)]
-            .map(|(ranges, verdicts)| send(broker.address(), &request(ranges, verdicts), false));
-        assert_eq!(ends, [End::Answered, End::Answered, End::Closed, End::Closed]);
-        for why in ["more elements than this API allows", "larger than"] {
-            assert!(eventually(LIMIT, || broker.output().contains(why)), "{}", broker.output());
+        let mut stream = connect(broker.address(), LIMIT).expect("a connection");
+        for key in [SHARE_FETCH, SHARE_FETCH + 1] {
+            let mut error = |(ranges, verdicts)| {
+                stream.write_all(&request(key, ranges, verdicts)).expect("a request");
+                let mut answer = Reader::of(read_response(&mut stream).expect("an answer").1);
+                (answer.i8(), answer.i32(), answer.i16()).2
+            };
+            assert_eq!([(26_000, 1), (1_000_000, 1)].map(&mut error), [INVALID_REQUEST; 2]);
+            assert_eq!([(1, 1_000_000), (24_000, 1)].map(error), [SHARE_SESSION_NOT_FOUND; 2]);
         }
     });
 }
@@ -256,7 +258,7 @@ fn five_thousand_members_of_one_group_disturb_nobody() {
     let join = |stream: &mut TcpStream, members: std::ops::Range<i32>| -> Vec<i16> {
         for member in members.clone() {
             let mut body = Body(vec![0, 2, b'g']);
-            compact(member.to_string().as_bytes(), &mut body.0);
+            body.compact(member.to_string().as_bytes());
             body.i32(0).i16(0).i32(60_000).0.extend([2, 2, b't', 0, 0, 1, 0]);
             stream.write_all(&frame(68, 1, member, &body.0)).expect("a request");
         }
@@ -304,12 +306,4 @@ fn a_thousand_connections_that_are_reset_leave_nothing_behind() {
         let settled = compat_tests::process::eventually(LIMIT, || files() <= before + 16);
         assert!(settled, "{} files open, {before} before", files());
     });
-}
-
-fn varint(mut value: u32, out: &mut Vec<u8>) {
-    while value >= 0x80 {
-        out.push(value as u8 | 0x80);
-        value >>= 7;
-    }
-    out.push(value as u8);
 }

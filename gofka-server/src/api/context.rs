@@ -1,6 +1,6 @@
 //! What a handler knows about the request beside its body.
 //!
-//! Made by `net::connection`, one per request; cheap to clone into stage two.
+//! Made by `net::reader`, one per request; cheap to clone into stage two.
 
 use std::fmt;
 use std::net::SocketAddr;

@@ -2,7 +2,7 @@
 //!
 //! ApiVersions, the dispatch of requests, the protocol support document and the tests come from
 //! this table; there is no second list. Adding an API is a file here with `API` and `handle`, and
-//! one line in `apis!`. Called by `net::connection`, on the connection's own task.
+//! one line in `apis!`. Called by `net::reader`, on the connection's own task.
 //!
 //! A handler works in two stages. `handle` itself is stage one: it fixes the request's order, so
 //! the connection does not start the next request before it returns, and it awaits bounded work
@@ -17,6 +17,8 @@ use std::fmt;
 use std::sync::LazyLock;
 
 use bytes::Bytes;
+use gofka_core::error::{ApiError, ErrorCode};
+use gofka_wire::grammar::Refusal;
 use kafka_protocol::protocol::{Decodable, HeaderVersion, Message, Request};
 
 mod acl_wire;
@@ -66,6 +68,7 @@ pub struct Api {
     advertised_from: i16,
     changes: States,
     sees: States,
+    refusal: Option<fn(&RequestContext, ApiError) -> Reply>,
     request_header_version: fn(i16) -> i16,
     response_header_version: fn(i16) -> i16,
 }
@@ -86,6 +89,7 @@ impl Api {
             advertised_from: lowest,
             changes: States::NONE,
             sees: States::NONE,
+            refusal: None,
             request_header_version: <R as HeaderVersion>::header_version,
             response_header_version: <R::Response as HeaderVersion>::header_version,
         }
@@ -108,6 +112,21 @@ impl Api {
     pub const fn sees(mut self, states: States) -> Self {
         self.sees = states;
         self
+    }
+
+    /// Tells a client by `refusal` that its request is beyond the grammar's limits. The connection
+    /// ends for those of other APIs.
+    pub const fn refuses_with(mut self, refusal: fn(&RequestContext, ApiError) -> Reply) -> Self {
+        self.refusal = Some(refusal);
+        self
+    }
+
+    /// The answer to a request that the grammar has refused, if there is one.
+    pub fn refuse(&self, context: &RequestContext, why: Refusal) -> Option<Reply> {
+        let refusal =
+            self.refusal.filter(|_| matches!(why, Refusal::Elements | Refusal::Memory))?;
+        let why = format!("The request is too large: {why}.");
+        Some(refusal(context, ApiError::new(ErrorCode::InvalidRequest, why)))
     }
 
     /// What changes until a request is answered.

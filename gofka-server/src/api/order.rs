@@ -1,7 +1,7 @@
 //! What the requests of one connection wait for: what one changes, the next one sees.
 //!
 //! Each row of the table says which states its API changes until it is answered, and which it has
-//! to see as earlier requests leave them. `net::connection` starts a request once none of the
+//! to see as earlier requests leave them. `net::reader` starts a request once none of the
 //! earlier ones that are in work changes what it sees (ADR 3). What is done when stage one ends
 //! needs no row: the next request begins after it.
 

@@ -17,19 +17,21 @@ use super::messages::share_acknowledge::{
 };
 use super::share_wire::{self, Leaders};
 use super::wire::error_parts;
-use super::{Api, Outcome, RequestContext};
+use super::{Api, Outcome, Reply, RequestContext};
 
 /// The row of the table.
-pub const API: Api = Api::new::<ShareAcknowledgeRequest>(1, 2);
+pub const API: Api = Api::new::<ShareAcknowledgeRequest>(1, 2).refuses_with(refusal);
 
 /// Applies the acknowledgements, and answers when they hold.
 pub async fn handle(context: &RequestContext, request: ShareAcknowledgeRequest) -> Outcome {
-    begin(context, &request).unwrap_or_else(|error| {
-        let code = error.code;
-        let (error_code, error_message) = error_parts(error);
-        let response = ShareAcknowledgeResponse { error_code, error_message, ..Default::default() };
-        Outcome::Now(context.reply(&response).with_error(code))
-    })
+    begin(context, &request).unwrap_or_else(|error| Outcome::Now(refusal(context, error)))
+}
+
+fn refusal(context: &RequestContext, error: ApiError) -> Reply {
+    let code = error.code;
+    let (error_code, error_message) = error_parts(error);
+    let response = ShareAcknowledgeResponse { error_code, error_message, ..Default::default() };
+    context.reply(&response).with_error(code)
 }
 
 fn begin(context: &RequestContext, request: &ShareAcknowledgeRequest) -> Result<Outcome, ApiError> {

@@ -32,7 +32,7 @@ use crate::partition::{Delayed, DelayedGuard};
 use crate::share::{Delivery, LedShare, Room};
 
 /// The row of the table.
-pub const API: Api = Api::new::<ShareFetchRequest>(1, 2);
+pub const API: Api = Api::new::<ShareFetchRequest>(1, 2).refuses_with(refusal);
 
 /// Records in one answer, but for the rest of its last batch: a verdict on each has to fit into
 /// what the grammar allows a request.
@@ -66,16 +66,21 @@ pub async fn handle(context: &RequestContext, request: ShareFetchRequest) -> Out
         Ok((fetch, receipts)) => return Outcome::later(fetch.answer(receipts)),
         Err(error) => error,
     };
-    let (code, context) = (error.code, context.clone());
-    let (error_code, error_message) = error_parts(error);
+    let context = context.clone();
     Outcome::later(async move {
-        if code == ErrorCode::ShareSessionLimitReached {
+        if error.code == ErrorCode::ShareSessionLimitReached {
             // Clients ask again at once.
             context.broker.stopping.run_until_cancelled(tokio::time::sleep(wait)).await;
         }
-        let response = ShareFetchResponse { error_code, error_message, ..Default::default() };
-        context.reply(&response).with_error(code)
+        refusal(&context, error)
     })
+}
+
+fn refusal(context: &RequestContext, error: ApiError) -> Reply {
+    let code = error.code;
+    let (error_code, error_message) = error_parts(error);
+    let response = ShareFetchResponse { error_code, error_message, ..Default::default() };
+    context.reply(&response).with_error(code)
 }
 
 fn max_wait(request: &ShareFetchRequest) -> Duration {

@@ -1,6 +1,6 @@
 //! What quotas make of a request: how long its client has to pause, and where the answer says so.
 //!
-//! While clients have quotas, `net::connection` gives each of their requests a [`Cost`] and runs
+//! While clients have quotas, `net::reader` gives each of their requests a [`Cost`] and runs
 //! its handler by [`counted`]. The cost is settled when the answer is encoded: as in Kafka, the
 //! answer leaves at once, and nothing more is read from the connection until the pause is over
 //! ([`Mute`]). Nearly all answers begin with `throttle_time_ms`. It is written over the encoded

@@ -3,6 +3,7 @@
 //! Called by a connection's reader. What a frame's length claims is never allocated: the buffer
 //! grows with what has come. A whole frame is one buffer, which becomes the request's `Bytes`.
 
+use std::future::poll_fn;
 use std::io;
 
 use bytes::{Buf, Bytes, BytesMut};
@@ -206,7 +207,7 @@ impl<'a, T: Transport> Frames<'a, T> {
                         let now = self.shared.clock.monotonic();
                         self.activity.frame_waits(now, self.received.len());
                     }
-                    self.stream.socket().readable().await?;
+                    poll_fn(|cx| self.stream.socket().poll_read_ready(cx)).await?;
                 }
                 Err(error) if error.kind() == io::ErrorKind::Interrupted => {}
                 Err(error) => return Err(error),

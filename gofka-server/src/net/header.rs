@@ -1,6 +1,6 @@
 //! Request headers in, reply headers out.
 //!
-//! Called by `connection.rs`. The codec's own header parser panics on short frames, and knows
+//! Called by `reader.rs`. The codec's own header parser panics on short frames, and knows
 //! nothing of what a header's tags may cost.
 
 use bytes::{BufMut, BytesMut};

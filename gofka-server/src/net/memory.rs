@@ -97,9 +97,13 @@ impl MemoryPermit {
     /// Waits until at least `bytes` are held in all.
     pub async fn hold(&mut self, bytes: usize) {
         let missing = self.missing_kib(bytes);
-        if missing == 0 {
-            return;
+        if missing > 0 {
+            // Each connection would have room for this wait, and hardly any needs it.
+            Box::pin(self.wait_for(missing)).await;
         }
+    }
+
+    async fn wait_for(&mut self, missing: usize) {
         let missing_permits = u32::try_from(missing).unwrap_or(u32::MAX);
         let _waiting = Waiting::new(&self.budget.waiting);
         tokio::select! {

@@ -33,6 +33,7 @@ mod plain_access;
 mod problem;
 mod queue;
 mod quota;
+mod reader;
 pub(crate) mod renewal;
 mod revocation;
 mod session;

@@ -1,6 +1,6 @@
 //! Why a connection ends by our doing, and the line about it.
 //!
-//! Made by `connection.rs` and `login.rs`.
+//! Made by `connection.rs`, `reader.rs` and `login.rs`.
 
 use std::fmt;
 

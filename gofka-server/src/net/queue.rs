@@ -213,6 +213,10 @@ impl Queue {
             Answer::Ready(reply) => inner.admit(reply),
             waiting => waiting,
         };
+        if inner.slots.capacity() == 0 {
+            // Most have one request at a time, and it may wait for long.
+            inner.slots = VecDeque::with_capacity(1);
+        }
         inner.slots.push_back((ticket, answer));
     }
 
@@ -268,7 +272,7 @@ impl Queue {
                 }
                 if inner.slots.is_empty() {
                     inner.changed = States::NONE;
-                    inner.slots.shrink_to(4);
+                    inner.slots = VecDeque::new();
                 }
                 Poll::Ready(Some((ticket, reply)))
             }

@@ -356,3 +356,14 @@ fn a_port_that_is_taken_is_said_by_name() {
         );
     });
 }
+
+#[tokio::test]
+async fn an_idle_connection_is_small() {
+    let server = server(NetOptions::default(), find).await;
+    let stream = TcpStream::connect(server.address).await.unwrap();
+    let listener = Arc::new(listener("", Protection::default()).info);
+    let info = api::ConnectionInfo::new(1, server.address, server.address, listener);
+    let shared = ConnectionContext::new(server.broker.clone(), NetOptions::default());
+    let served = connection::run(stream, Arc::new(shared), Arc::new(info));
+    assert!(size_of_val(&served) <= 1600, "{} bytes", size_of_val(&served));
+}

@@ -131,7 +131,7 @@ async fn write(
             }
             Err(error) if error.kind() == io::ErrorKind::WouldBlock => {
                 activity.unread(shared.clock.monotonic());
-                stream.socket().writable().await?;
+                poll_fn(|cx| stream.socket().poll_write_ready(cx)).await?;
             }
             Err(error) if error.kind() == io::ErrorKind::Interrupted => {}
             Err(error) => return Err(error),

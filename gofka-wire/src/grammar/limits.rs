@@ -58,8 +58,10 @@ pub(super) const MEDIUM: Limits = Limits {
     decoded_bytes_max: 16 * MIB,
 };
 
-/// Requests with acknowledgements of a share group: a byte for each of a million records.
-pub(super) const VERDICTS: Limits = Limits { bytes_per_element: 25, ..MEDIUM };
+/// Requests with acknowledgements of a share group: a byte for each of a million records. The
+/// frame takes a range for each, so that such a request can be told what is wrong.
+pub(super) const VERDICTS: Limits =
+    Limits { frame_bytes_max: LARGE.frame_bytes_max, bytes_per_element: 25, ..MEDIUM };
 
 /// Requests of a few fields.
 pub(super) const SMALL: Limits = Limits {

@@ -3,7 +3,7 @@
 //! The codec allocates by what lengths on the wire claim: four bytes can make it ask for more
 //! memory than there is, and the process aborts. So each body is first walked along its grammar
 //! (`table.rs`: one line per API), which proves every count and length against the bytes that
-//! are there, and holds the message to its API's limits. Called by `net::connection`.
+//! are there, and holds the message to its API's limits. Called by `net::reader`.
 
 mod limits;
 mod program;

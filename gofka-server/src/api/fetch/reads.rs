@@ -97,7 +97,8 @@ impl Fetch {
     pub(super) async fn read(self: &Arc<Self>) -> Reads {
         match self.read_at_once() {
             Some(reads) => reads,
-            None => self.read_from_disk().await,
+            // Each fetch that waits would have room for this.
+            None => Box::pin(self.read_from_disk()).await,
         }
     }
 
@@ -114,9 +115,10 @@ impl Fetch {
             return reads;
         }
         let Reads { mut all, permit: held, is_short } = reads;
-        let in_memory = all.iter().enumerate().filter(|(at, read)| {
-            !read.is_in_file() || cold.binary_search(at).is_ok()
-        });
+        let in_memory = all
+            .iter()
+            .enumerate()
+            .filter(|(at, read)| !read.is_in_file() || cold.binary_search(at).is_ok());
         let bytes = in_memory.map(|(_, read)| read.records.len()).sum();
         let has_some = held.is_some();
         let mut permit = held.unwrap_or_else(|| self.memory.permit());

@@ -1,0 +1,230 @@
+//! The requests of a connection, one after the other: a frame, its check, the handler's stage one.
+//!
+//! Polled by `connection.rs`. What comes of a request goes into the queue that the writer empties.
+//! A client that is beyond its quota is not read until its pause is over (`api/throttle.rs`).
+
+use std::future::poll_fn;
+use std::sync::Arc;
+use std::time::Duration;
+
+use bytes::Bytes;
+use tokio_util::sync::CancellationToken;
+
+use super::activity::Activity;
+use super::connection_context::ConnectionContext;
+use super::frames::{Frame, Frames, SMALL_BYTES};
+use super::grammar::{self, Refusal};
+use super::header;
+use super::problem::Problem;
+use super::queue::{Answer, Queue, Ticket};
+use super::session::Session;
+use super::transport::Transport;
+use crate::api::{
+    Api, ConnectionInfo, Cost, Outcome, RequestContext, States, api_versions, counted,
+};
+use crate::clock::Stopwatch;
+use crate::plain_clients::PlainConnection;
+
+/// After a request that took this long in its stage one, other connections get the thread.
+const YIELD_AFTER: Duration = Duration::from_millis(5);
+
+/// How the reader ends.
+pub(super) enum ReaderEnd {
+    /// The client ended its side, or a handler closes the connection.
+    Quiet,
+    Problem(Problem),
+}
+
+/// What lasts from one request to the next.
+pub(super) struct Reader<'a, 's> {
+    shared: &'a Arc<ConnectionContext>,
+    info: &'a Arc<ConnectionInfo>,
+    queue: &'a Queue,
+    activity: &'a Activity,
+    session: Option<Box<Session<'s>>>,
+    /// Clients do not change theirs.
+    client_id: Option<Arc<str>>,
+    plain: Option<PlainConnection<'a>>,
+}
+
+impl<'a, 's> Reader<'a, 's> {
+    pub(super) fn new(
+        shared: &'a Arc<ConnectionContext>,
+        info: &'a Arc<ConnectionInfo>,
+        queue: &'a Queue,
+        activity: &'a Activity,
+        session: Option<Box<Session<'s>>>,
+    ) -> Self {
+        Self { shared, info, queue, activity, session, client_id: None, plain: None }
+    }
+
+    /// Takes requests until there are no more, or `ending` is cancelled.
+    pub(super) async fn run(
+        &mut self,
+        stream: &impl Transport,
+        ending: &CancellationToken,
+    ) -> ReaderEnd {
+        let is_plain = self.info.principal.get().is_none() && stream.tls_version().is_none();
+        self.plain = (is_plain && !self.info.is_same_machine())
+            .then(|| self.shared.broker.plain_clients.connection(self.info.peer.ip()));
+        let mut frames = Frames::new(stream, self.shared, self.activity);
+        loop {
+            let changing = poll_fn(|_| self.queue.poll_room()).await;
+            if ending.is_cancelled() {
+                return ReaderEnd::Quiet;
+            }
+            let taking = match frames.next().await {
+                // An idle connection has no room for a request.
+                Ok(Some(frame)) => Box::pin(self.take(frame, changing)),
+                Ok(None) => return ReaderEnd::Quiet,
+                Err(error) => return ReaderEnd::Problem(Problem::Frame(error)),
+            };
+            if let Some(end) = taking.await {
+                return end;
+            }
+        }
+    }
+
+    /// Gives a request its turn: after those in work, if they are `changing` what it sees.
+    async fn take(&mut self, frame: Frame, changing: States) -> Option<ReaderEnd> {
+        let Self { shared, info, queue, activity, .. } = *self;
+        let are_quotas_set = || shared.broker.client_quotas.are_set();
+        let has_quotas = are_quotas_set();
+        if has_quotas && frame.bytes <= SMALL_BYTES {
+            // An answer may have asked for a pause meanwhile. Larger requests hold memory that
+            // others wait for: the pause comes after them.
+            info.mute.over(shared.clock, are_quotas_set).await;
+        }
+        let started = shared.clock.stopwatch();
+        if let Some(session) = &mut self.session
+            && session.concerns(frame.prelude.key, started)
+        {
+            if let Err(problem) = Box::pin(session.take(frame, started, queue)).await {
+                return Some(ReaderEnd::Problem(problem));
+            }
+            tokio::task::consume_budget().await;
+            return None;
+        }
+        let (key, sees) = (frame.prelude.key, frame.entry.api.seen());
+        if sees.meets(changing) {
+            poll_fn(|_| queue.poll_settled(sees)).await;
+        }
+        if sees.meets(States::RECORDS) && info.unanswered.is_some() {
+            info.unanswered.settle().await;
+        }
+        activity.stage_one(true);
+        let end = self.handle(frame, started, has_quotas).await;
+        activity.stage_one(false);
+        let done = shared.clock.stopwatch();
+        let now = shared.clock.monotonic_at(done);
+        activity.touch(now);
+        if let Some(plain) = &mut self.plain {
+            plain.note(self.client_id.as_deref(), key, now);
+        }
+        if end.is_some() {
+            return end;
+        }
+        if has_quotas {
+            info.mute.over(shared.clock, are_quotas_set).await;
+        }
+        // A client that never pauses must not keep the thread from the others, nor one whose
+        // requests take long: batches that must be opened, long lists.
+        if done.since(started) >= YIELD_AFTER {
+            tokio::task::yield_now().await;
+        } else {
+            tokio::task::consume_budget().await;
+        }
+        None
+    }
+
+    /// Stage one.
+    async fn handle(
+        &mut self,
+        frame: Frame,
+        started: Stopwatch,
+        has_quotas: bool,
+    ) -> Option<ReaderEnd> {
+        let Frame { prelude, entry, rest, bytes, mut permit } = frame;
+        let (api, version) = (entry.api, prelude.version);
+        self.shared.metrics.requests.received(prelude.key, version);
+        let body = match self.header(&rest, api, version) {
+            Ok(body) => body,
+            Err(refusal) => return Some(ReaderEnd::Problem(Problem::Header(refusal))),
+        };
+        let mut header_version = api.response_header_version(version);
+        let cost = has_quotas.then(|| Arc::new(Cost::new(bytes)));
+        let checked = api.serves(version).then(|| grammar::check(prelude.key, version, &body));
+        let outcome = if let Some(Err(refusal)) = checked {
+            let Some(reply) = api.refuse(&self.context(api, version, cost), refusal) else {
+                let api = format!("{:?}", api.api_key());
+                return Some(ReaderEnd::Problem(Problem::Body { api, version, refusal }));
+            };
+            Outcome::Now(reply)
+        } else if let Some(Ok(decoded_bytes)) = checked {
+            if !permit.try_hold(bytes + decoded_bytes) && bytes > SMALL_BYTES {
+                permit.hold(bytes + decoded_bytes).await;
+            }
+            let context = self.context(api, version, cost);
+            let handled = (entry.handler)(&context, body);
+            let handled = match &context.cost {
+                None => handled.await,
+                Some(cost) => Box::pin(counted(&context, cost, handled)).await,
+            };
+            match handled {
+                Ok(outcome) => outcome,
+                Err(error) => {
+                    let api = format!("{:?}", api.api_key());
+                    let problem = Problem::Undecodable { api, version, error };
+                    return Some(ReaderEnd::Problem(problem));
+                }
+            }
+        } else {
+            header_version = api.response_header_version(0);
+            Outcome::Now(api_versions::unsupported_version())
+        };
+        permit.release_to(bytes);
+        let answer = match outcome {
+            Outcome::Now(reply) => Answer::Ready(reply),
+            Outcome::Later(future) => Answer::Waiting(future),
+            Outcome::Silent => {
+                self.shared.metrics.requests.finished(prelude.key, started.elapsed());
+                return None;
+            }
+            Outcome::Close => return Some(ReaderEnd::Quiet),
+        };
+        let ticket = Ticket {
+            key: prelude.key,
+            correlation_id: prelude.correlation_id,
+            header_version,
+            request_bytes: bytes,
+            changes: api.changed(),
+            started,
+            _permit: permit,
+        };
+        self.queue.push(ticket, answer);
+        None
+    }
+
+    /// Reads the rest of the header, and gives the body.
+    fn header(&mut self, rest: &Bytes, api: &Api, version: i16) -> Result<Bytes, Refusal> {
+        let header = header::parse_rest(rest, api.request_header_version(version))?;
+        if self.client_id.as_deref().map(str::as_bytes) != header.client_id {
+            self.client_id = header.client_id.map(|id| String::from_utf8_lossy(id).into());
+        }
+        Ok(rest.slice(header.size..))
+    }
+
+    /// What the handler gets beside the body.
+    fn context(&self, api: &Api, version: i16, cost: Option<Arc<Cost>>) -> RequestContext {
+        RequestContext {
+            broker: self.shared.broker.clone(),
+            connection: self.info.clone(),
+            api_key: api.api_key(),
+            api_version: version,
+            client_id: self.client_id.clone(),
+            now: self.shared.clock.now(),
+            reply_memory: self.shared.reply_memory.clone(),
+            cost,
+        }
+    }
+}
