@@ -67,10 +67,21 @@ pub(super) const BENCHMARKS: &[Benchmark] = &[
         short: false,
         repeat: Once,
         mode: PageCache,
-        measure: idle,
+        measure: |run| idle(run, "idle"),
         rows: &[
             row("cpu", "1,000 idle groups, 2,000 members: broker CPU, % of a core", Most(2.0)),
             row("memory", "the same: more resident memory, with their connections, MB", Most(20.0)),
+        ],
+    },
+    Benchmark {
+        name: "heartbeats",
+        short: false,
+        repeat: Once,
+        mode: PageCache,
+        measure: |run| idle(run, "heartbeats"),
+        rows: &[
+            row("cpu", "as many that do not fetch: broker CPU, % of a core", Most(2.0)),
+            row("memory", "the same: more resident memory, with a connection each, MB", Most(20.0)),
         ],
     },
     Benchmark {
@@ -123,13 +134,13 @@ fn times(
     Ok(())
 }
 
-fn idle(run: &mut Run<'_>) -> Result<(), String> {
+fn idle(run: &mut Run<'_>, command: &str) -> Result<(), String> {
     let mut broker = run.prepare(&[]);
     broker.resume();
     let (pid, seconds) = (pid(&broker)?, run.options.seconds);
     let empty = process::resident_bytes(pid)?;
     let words = ["--count", "1000", "--seconds", &seconds.to_string()];
-    let mut members = Load::spawn_go("idle", &broker.bootstrap(), &words)?;
+    let mut members = Load::spawn_go(command, &broker.bootstrap(), &words)?;
     members.line()?;
     run.add("memory", (process::resident_bytes(pid)? - empty) / 1e6);
     let before = process::cpu_seconds(pid)?;

@@ -5,6 +5,7 @@
 //	bench come-and-go          a member comes to a quiet group of ten, and leaves it again
 //	bench killed               one of ten is not heard any more
 //	bench idle --count N       N groups of two with nothing to read, for --seconds
+//	bench heartbeats --count N the same, but members only report, each by one connection
 
 package main
 
@@ -18,7 +19,9 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
 // quietAfter is how long after a change both brokers have members report at their usual interval.
@@ -220,6 +223,11 @@ func idle(o options) map[string]float64 {
 		member := func() *reader { return join(o, fmt.Sprint("idle-", n), func(*reader, *kgo.Record) {}) }
 		groups = append(groups, []*reader{member(), member()})
 	}
+	return rest(o, groups)
+}
+
+// rest waits until the groups are quiet, and leaves them so for --seconds.
+func rest(o options, groups [][]*reader) map[string]float64 {
 	for _, members := range groups {
 		until("each has its share", func() bool { return haveShares(members, 2) })
 	}
@@ -227,4 +235,53 @@ func idle(o options) map[string]float64 {
 	ready()
 	time.Sleep(time.Duration(o.seconds) * time.Second)
 	return map[string]float64{}
+}
+
+// report has a member join, take what it is given and say so, as often as it is asked to.
+func report(o options, group, id string, owned *atomic.Int32) {
+	broker := client(o).SeedBrokers()[0]
+	request := kmsg.NewPtrConsumerGroupHeartbeatRequest()
+	request.Group, request.MemberID, request.RebalanceTimeoutMillis = group, id, 60_000
+	request.SubscribedTopicNames = []string{o.topic}
+	request.Topics = []kmsg.ConsumerGroupHeartbeatRequestTopic{}
+	for {
+		response, err := request.RequestWith(context.Background(), broker)
+		must(err)
+		if err = kerr.ErrorForCode(response.ErrorCode); kerr.IsRetriable(err) {
+			time.Sleep(100 * time.Millisecond)
+			continue
+		}
+		must(err)
+		request.MemberEpoch, request.RebalanceTimeoutMillis = response.MemberEpoch, -1
+		request.SubscribedTopicNames, request.Topics = nil, nil
+		if response.Assignment == nil {
+			time.Sleep(time.Duration(response.HeartbeatIntervalMillis) * time.Millisecond)
+			continue
+		}
+		request.Topics = []kmsg.ConsumerGroupHeartbeatRequestTopic{}
+		partitions := 0
+		for _, topic := range response.Assignment.Topics {
+			taken := kmsg.ConsumerGroupHeartbeatRequestTopic{TopicID: topic.TopicID, Partitions: topic.Partitions}
+			request.Topics = append(request.Topics, taken)
+			partitions += len(topic.Partitions)
+		}
+		owned.Store(int32(partitions))
+	}
+}
+
+func heartbeats(o options) map[string]float64 {
+	filled(o, 2)
+	// The first question for a coordinator makes the topic of offsets.
+	finder := kadm.NewClient(client(o))
+	until("a coordinator", func() bool { return finder.FindGroupCoordinators(context.Background(), "idle").Ok() })
+	groups := make([][]*reader, o.count)
+	for n := range groups {
+		groups[n] = []*reader{{}, {}}
+		for m, member := range groups[n] {
+			go report(o, fmt.Sprint("idle-", n), fmt.Sprintf("member-%015d", 2*n+m), &member.owned)
+		}
+		// Members of different programs do not report at the same moment.
+		time.Sleep(5 * time.Second / time.Duration(o.count))
+	}
+	return rest(o, groups)
 }

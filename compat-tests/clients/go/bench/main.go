@@ -104,7 +104,7 @@ func main() {
 		"logins": logins, "quotas": quotas, "share": share, "acls": acls, "busy": busy,
 		"stall": stall, "renegotiate": renegotiate, "garbage": garbage, "hellos": hellos,
 		"unanswered": unanswered, "sink": sink,
-		"cold": cold, "come-and-go": comeAndGo, "killed": killed, "idle": idle,
+		"cold": cold, "come-and-go": comeAndGo, "killed": killed, "idle": idle, "heartbeats": heartbeats,
 		"workers": workers, "queue": queue, "given-back": givenBack, "under-way": underWay,
 	}
 	command, known := commands[os.Args[1]]
