@@ -13,7 +13,7 @@ use std::{env, fs};
 use rustix::process::Signal;
 use tempfile::TempDir;
 
-use crate::process::{Process, eventually, log_file};
+use crate::process::{Process, eventually, log_file, passes};
 use crate::setup::Release;
 use crate::{paths, wire};
 
@@ -368,6 +368,12 @@ pub fn kafka_command(class: &str) -> Command {
 /// The same with the jars of another release.
 pub fn kafka_command_of(release: Release, class: &str) -> Command {
     java_command(SMALL_JVM, release, class)
+}
+
+/// What a tool of Kafka's prints for `line`. Its `class` lies in `org.apache.kafka.tools`.
+pub fn kafka_tool(class: &str, bootstrap: &str, line: &str) -> String {
+    let mut command = kafka_command(&format!("org.apache.kafka.tools.{class}"));
+    passes(command.args(["--bootstrap-server", bootstrap]).args(line.split(' ')))
 }
 
 fn java_command(flags: &[&str], release: Release, class: &str) -> Command {

@@ -11,6 +11,7 @@ use std::thread;
 use std::time::{Duration, Instant};
 
 use crate::broker::{Broker, Kind};
+use crate::process::StopOnDrop;
 use crate::wire::{api_versions, connect, read_response};
 
 const LIMIT: Duration = Duration::from_secs(15);
@@ -27,16 +28,6 @@ pub fn status(pid: u32, field: &str) -> u64 {
     let line = text.lines().find(|line| line.starts_with(field)).expect("the field");
     let number = line.split_whitespace().nth(1).and_then(|n| n.parse::<u64>().ok());
     number.expect("a number") * 1024
-}
-
-/// Tells the well-behaved client to stop when the hostile client has ended, also where the hostile
-/// client panics: the well-behaved client would go on for ever otherwise.
-struct StopOnDrop<'a>(&'a AtomicBool);
-
-impl Drop for StopOnDrop<'_> {
-    fn drop(&mut self) {
-        self.0.store(true, Ordering::Relaxed);
-    }
 }
 
 /// Runs `attack` while a well-behaved client sends requests. The broker must stay alive, answer

@@ -5,6 +5,7 @@ use std::fs::File;
 use std::os::unix::process::CommandExt;
 use std::path::Path;
 use std::process::{Child, Command, ExitStatus, Stdio};
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::thread;
 use std::time::{Duration, Instant};
 
@@ -140,6 +141,15 @@ pub fn passes(command: &mut Command) -> String {
 /// Opens `path` for a child's output, keeping what earlier runs wrote.
 pub fn log_file(path: &Path) -> std::io::Result<File> {
     File::options().create(true).append(true).open(path)
+}
+
+/// Tells another thread to stop, also where this one panics: it would go on for ever otherwise.
+pub struct StopOnDrop<'a>(pub &'a AtomicBool);
+
+impl Drop for StopOnDrop<'_> {
+    fn drop(&mut self) {
+        self.0.store(true, Ordering::Relaxed);
+    }
 }
 
 #[cfg(test)]

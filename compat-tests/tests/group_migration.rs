@@ -11,10 +11,10 @@ use std::sync::{Arc, Mutex};
 use std::thread;
 use std::time::Duration;
 
-use compat_tests::broker::{Broker, Kind, gofka_command, kafka_command};
+use compat_tests::broker::{Broker, Kind, gofka_command, kafka_command, kafka_tool};
 use compat_tests::cluster::{Cluster, Environment};
 use compat_tests::partition_files::dump;
-use compat_tests::process::{Process, eventually, passes};
+use compat_tests::process::{Process, eventually};
 use compat_tests::setup::Tool;
 use compat_tests::shell;
 
@@ -214,9 +214,7 @@ fn a_consumer_group_leaves_out_no_record_when_a_member_and_its_one_node_are_kill
 
     // The words of the group's line.
     let tool = |class: &str, words: &str| {
-        let mut command = kafka_command(&format!("org.apache.kafka.tools.{class}"));
-        command.args(["--bootstrap-server", &group.bootstrap]).args(words.split(' '));
-        let printed = passes(&mut command);
+        let printed = kafka_tool(class, &group.bootstrap, words);
         let line = printed.lines().find(|it| it.starts_with("movers")).unwrap_or(&printed);
         line.split_whitespace().collect::<Vec<_>>().join(" ")
     };

@@ -10,7 +10,7 @@ use std::path::Path;
 use std::process::Stdio;
 use std::time::Duration;
 
-use compat_tests::broker::{Broker, Kind, gofka_command, kafka_command};
+use compat_tests::broker::{Broker, Kind, gofka_command, kafka_command, kafka_tool};
 use compat_tests::cluster::{Cluster, Environment, NODES};
 use compat_tests::paths;
 use compat_tests::process::{Process, eventually, passes};
@@ -66,8 +66,7 @@ fn wait_for_counts(broker: &Broker, rounds: usize) {
 
 /// What Kafka's tool for streams groups prints.
 fn tool(broker: &Broker, line: &str) -> String {
-    let mut command = kafka_command("org.apache.kafka.tools.streams.StreamsGroupCommand");
-    passes(command.args(["--bootstrap-server", &broker.bootstrap()]).args(line.split(' ')))
+    kafka_tool("streams.StreamsGroupCommand", &broker.bootstrap(), line)
 }
 
 fn wait_for_description(broker: &Broker, what: &str, is_right: fn(&str) -> bool) {

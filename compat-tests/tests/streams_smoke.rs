@@ -9,7 +9,7 @@ use std::path::PathBuf;
 use std::process::{Command, Stdio};
 use std::time::Duration;
 
-use compat_tests::broker::{Broker, gofka_command, kafka_command};
+use compat_tests::broker::{Broker, gofka_command, kafka_tool};
 use compat_tests::cluster::{Cluster, Environment, NODES};
 use compat_tests::judge::live;
 use compat_tests::process::{Process, eventually, kcat_command, log_file, passes};
@@ -165,8 +165,7 @@ impl SmokeTest {
             assert!(verdict.lines().any(|it| it == word), "{word}, {ended:?}\n{}", self.output());
         }
         self.assert_no_instance_has_failed();
-        let mut list = kafka_command("org.apache.kafka.tools.GroupsCommand");
-        let groups = passes(list.args(["--bootstrap-server", &self.bootstrap, "--list"]));
+        let groups = kafka_tool("GroupsCommand", &self.bootstrap, "--list");
         let is_ours = |line: &str| line.split_whitespace().take(2).eq([GROUP, "Streams"]);
         assert!(groups.lines().any(is_ours), "{groups}");
         println!("{}", &verdict[verdict.find("Result Verification").unwrap_or(0)..]);

@@ -11,12 +11,12 @@ use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering::Relaxed};
 use std::thread;
 use std::time::Duration;
 
-use compat_tests::broker::{Kind, gofka_command, kafka_command};
+use compat_tests::broker::{Kind, gofka_command, kafka_tool};
 use compat_tests::cluster::admin_client::AdminClient;
 use compat_tests::cluster::{Cluster, Environment, NODES, logs};
 use compat_tests::faults::disk::Plug;
 use compat_tests::faults::namespace;
-use compat_tests::process::{Process, eventually, kcat_command, passes};
+use compat_tests::process::{Process, StopOnDrop, eventually, kcat_command, passes};
 use compat_tests::setup::Tool;
 use serde_json::{Value, json};
 
@@ -72,7 +72,7 @@ fn replicas_move(mut cluster: Cluster, fail: fn(&mut Cluster, usize)) {
     let (written, is_enough) = (AtomicUsize::new(AT_FIRST), AtomicBool::new(false));
     let goals = thread::scope(|scope| {
         scope.spawn(|| write(&bootstrap, &written, &is_enough));
-        let _ends_the_writer = SetAtLast(&is_enough);
+        let _ends_the_writer = StopOnDrop(&is_enough);
         move_through_faults(&mut cluster, fail, &written)
     });
 
@@ -138,15 +138,6 @@ fn move_through_faults(
     goals
 }
 
-/// Sets its flag also where a test fails.
-struct SetAtLast<'a>(&'a AtomicBool);
-
-impl Drop for SetAtLast<'_> {
-    fn drop(&mut self) {
-        self.0.store(true, Relaxed);
-    }
-}
-
 /// Writes the numbers below `written` at once, then more and more; all are acknowledged.
 fn write(bootstrap: &str, written: &AtomicUsize, is_enough: &AtomicBool) {
     let mut kcat = kcat_command();
@@ -206,11 +197,6 @@ fn plan(cluster: &Cluster) -> [[Place; NODES]; 3] {
     goals
 }
 
-fn tool(cluster: &Cluster, class: &str, line: &str) -> String {
-    let mut command = kafka_command(&format!("org.apache.kafka.tools.{class}"));
-    passes(command.args(["--bootstrap-server", &cluster.bootstrap()]).args(line.split(' ')))
-}
-
 /// Sets the pace of a node's moves, and waits until it knows: Kafka's tool would not.
 fn throttle(cluster: &Cluster, node: usize, bytes: u32) {
     let name = "replica.alter.log.dirs.io.max.bytes.per.second";
@@ -225,12 +211,13 @@ fn throttle(cluster: &Cluster, node: usize, bytes: u32) {
 
 fn reassign(cluster: &Cluster, flags: &str) -> String {
     let line = format!("--reassignment-json-file {} {flags}", plan_file(cluster).display());
-    tool(cluster, "reassign.ReassignPartitionsCommand", &line)
+    kafka_tool("reassign.ReassignPartitionsCommand", &cluster.bootstrap(), &line)
 }
 
 /// What all nodes answer to DescribeLogDirs.
 fn places(cluster: &Cluster) -> BTreeSet<Place> {
-    let printed = tool(cluster, "LogDirsCommand", &format!("--describe --topic-list {TOPIC}"));
+    let line = format!("--describe --topic-list {TOPIC}");
+    let printed = kafka_tool("LogDirsCommand", &cluster.bootstrap(), &line);
     let line = printed.lines().find(|line| line.starts_with('{')).expect(&printed);
     let described: Value = serde_json::from_str(line).expect("it is JSON");
     let list = |value: &Value| value.as_array().expect("a list").clone();
