@@ -40,6 +40,7 @@ mod roll;
 mod scan;
 mod segment;
 mod space;
+mod tail;
 #[cfg(test)]
 mod testing;
 #[cfg(test)]

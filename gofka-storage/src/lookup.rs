@@ -362,7 +362,7 @@ impl Segment {
 }
 
 /// How many of `bytes` are whole batches that end below `up_to`, and the offset after them.
-fn whole_batches(bytes: &[u8], first: Offset, up_to: Offset) -> (usize, Offset) {
+pub(crate) fn whole_batches(bytes: &[u8], first: Offset, up_to: Offset) -> (usize, Offset) {
     let (mut end, mut next) = (0, first);
     while let Ok(header) = BatchHeader::parse(&bytes[end..]) {
         let fits = end + header.size() <= bytes.len();

@@ -130,6 +130,10 @@ impl Log {
         up_to: Offset,
         at_least_one_batch: bool,
     ) -> Result<LogRead, StorageError> {
+        let tail = self.segment_at(from).and_then(|it| it.read_tail(max_bytes, from..up_to));
+        if let Some(tail) = tail {
+            return Ok(tail);
+        }
         let Some((segment, place)) = self.find(from)? else { return Ok(LogRead::default()) };
         let wanted = from.max(segment.base)..up_to;
         segment.read(&place, max_bytes, wanted, at_least_one_batch)
