@@ -9,11 +9,12 @@ use crate::api::Part;
 use crate::net::{Transport, send_parts};
 
 /// The largest frame: a fetch of several batches of the largest size, or a part of a snapshot.
-pub(super) const FRAME_BYTES_MAX: usize = 256 << 20;
+const FRAME_BYTES_MAX: usize = 256 << 20;
 /// More than anything that a caller says before it is known: strangers get no memory.
 pub(super) const HELLO_BYTES_MAX: usize = 64;
 /// A frame's buffer grows as its bytes arrive, not by what its length claims.
 const FIRST_BYTES: usize = 64 << 10;
+const SIZE_BYTES: usize = 4;
 /// Key, version, correlation id, and the length of no client id.
 const HEADER_BYTES: usize = 10;
 
@@ -76,7 +77,16 @@ pub(super) async fn read_request(
     stream: &impl Transport,
     bytes_max: usize,
 ) -> io::Result<Option<Request>> {
-    let Some(frame) = read_frame(stream, bytes_max).await? else { return Ok(None) };
+    let frame = read_frame(stream, BytesMut::with_capacity(SIZE_BYTES), bytes_max).await?;
+    frame.as_ref().map(parse_request).transpose()
+}
+
+/// The same of a member, which sends nothing more before it has the answer.
+pub(super) async fn read_lone_request(stream: &impl Transport) -> io::Result<Option<Request>> {
+    read_lone_frame(stream).await?.as_ref().map(parse_request).transpose()
+}
+
+fn parse_request(frame: &Bytes) -> io::Result<Request> {
     let Some((header, _)) = frame.split_first_chunk::<HEADER_BYTES>() else {
         return Err(io::Error::new(io::ErrorKind::InvalidData, "a frame without a header"));
     };
@@ -84,56 +94,132 @@ pub(super) async fn read_request(
     if client != [0xff, 0xff] {
         return Err(io::Error::new(io::ErrorKind::InvalidData, "it is no member of a cluster"));
     }
-    Ok(Some(Request {
+    Ok(Request {
         key: i16::from_be_bytes([k0, k1]),
         version: i16::from_be_bytes([v0, v1]),
         correlation_id: i32::from_be_bytes([c0, c1, c2, c3]),
         body: frame.slice(HEADER_BYTES..),
-    }))
+    })
 }
 
 /// The body of the answer to `correlation_id`.
 pub(super) async fn read_reply(stream: &impl Transport, correlation_id: i32) -> io::Result<Bytes> {
-    let frame = read_frame(stream, FRAME_BYTES_MAX).await?.ok_or(io::ErrorKind::UnexpectedEof)?;
+    let frame = read_lone_frame(stream).await?.ok_or(io::ErrorKind::UnexpectedEof)?;
     match frame.split_first_chunk::<4>() {
         Some((id, _)) if i32::from_be_bytes(*id) == correlation_id => Ok(frame.slice(4..)),
         _ => Err(io::Error::new(io::ErrorKind::InvalidData, "the answer to something else")),
     }
 }
 
-async fn read_frame(stream: &impl Transport, bytes_max: usize) -> io::Result<Option<Bytes>> {
-    let mut size = BytesMut::with_capacity(4);
-    match fill(stream, &mut size, 4).await {
-        Err(error) if error.kind() == io::ErrorKind::UnexpectedEof && size.is_empty() => {
+/// A frame that no other follows. A small one takes one system call, with its size.
+async fn read_lone_frame(stream: &impl Transport) -> io::Result<Option<Bytes>> {
+    // A member that never pauses must not keep the thread.
+    tokio::task::consume_budget().await;
+    let mut received = BytesMut::new();
+    receive(stream, &mut received, None).await?;
+    read_frame(stream, received, FRAME_BYTES_MAX).await
+}
+
+/// The frame that begins with `received`.
+async fn read_frame(
+    stream: &impl Transport,
+    mut received: BytesMut,
+    bytes_max: usize,
+) -> io::Result<Option<Bytes>> {
+    match fill(stream, &mut received, SIZE_BYTES).await {
+        Err(error) if error.kind() == io::ErrorKind::UnexpectedEof && received.is_empty() => {
             return Ok(None);
         }
         filled => filled?,
     }
-    let size = usize::try_from(size.get_i32()).unwrap_or(usize::MAX);
+    let size = usize::try_from(received.get_i32()).unwrap_or(usize::MAX);
     if size > bytes_max {
         return Err(io::Error::new(io::ErrorKind::InvalidData, "a frame that is too large"));
     }
-    let mut frame = BytesMut::with_capacity(size.min(FIRST_BYTES));
-    fill(stream, &mut frame, size).await?;
-    Ok(Some(frame.freeze()))
+    if received.len() > size {
+        return Err(io::Error::new(io::ErrorKind::InvalidData, "a frame that is out of turn"));
+    }
+    received.reserve(size.min(FIRST_BYTES).saturating_sub(received.len()));
+    fill(stream, &mut received, size).await?;
+    Ok(Some(received.freeze()))
 }
 
 /// Receives until there are `end` bytes; the room for them doubles as they come.
 async fn fill(stream: &impl Transport, received: &mut BytesMut, end: usize) -> io::Result<()> {
-    // A member that never pauses must not keep the thread.
-    tokio::task::consume_budget().await;
     while received.len() < end {
         if received.capacity() == received.len() {
-            received.reserve(received.len().min(end - received.len()));
+            received.reserve(received.len().clamp(1, end - received.len()));
         }
-        match stream.try_receive(received, Some(end.min(received.capacity()))) {
-            Ok(0) => return Err(io::ErrorKind::UnexpectedEof.into()),
-            Err(error) if error.kind() == io::ErrorKind::WouldBlock => {
-                stream.socket().readable().await?;
-            }
-            Err(error) if error.kind() != io::ErrorKind::Interrupted => return Err(error),
-            Ok(_) | Err(_) => {}
+        let end = end.min(received.capacity());
+        if receive(stream, received, Some(end)).await? == 0 {
+            return Err(io::ErrorKind::UnexpectedEof.into());
         }
     }
     Ok(())
+}
+
+/// As [`Transport::try_receive`], once there is something.
+async fn receive(
+    stream: &impl Transport,
+    received: &mut BytesMut,
+    end: Option<usize>,
+) -> io::Result<usize> {
+    loop {
+        match stream.try_receive(received, end) {
+            Err(error) if error.kind() == io::ErrorKind::WouldBlock => {
+                stream.socket().readable().await?;
+            }
+            Err(error) if error.kind() == io::ErrorKind::Interrupted => {}
+            received => return received,
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use tokio::io::AsyncWriteExt;
+    use tokio::net::{TcpListener, TcpStream};
+
+    use super::*;
+
+    /// What is read of `pieces`, which come one after the other.
+    async fn read(pieces: &[&[u8]]) -> io::Result<Option<Bytes>> {
+        let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
+        let mut caller = TcpStream::connect(listener.local_addr().unwrap()).await.unwrap();
+        caller.set_nodelay(true).unwrap();
+        let (called, _) = listener.accept().await.unwrap();
+        let sending = async move {
+            for piece in pieces {
+                caller.write_all(piece).await.unwrap();
+                tokio::task::yield_now().await;
+                tokio::task::yield_now().await;
+            }
+        };
+        let ((), read) = tokio::join!(sending, read_lone_request(&called));
+        Ok(read?.map(|request| request.body))
+    }
+
+    #[tokio::test]
+    async fn a_frame_is_whole_wherever_it_is_cut() {
+        for size in [0, 100, 16 << 10, 300_000] {
+            let body: Vec<u8> = (0..size).map(|at: u32| (at / 3) as u8).collect();
+            let frame = request(1, 0, 7, &body);
+            for cut in [0, 1, 3, 4, 5, frame.len() - 1] {
+                let (first, second) = frame.split_at(cut);
+                assert_eq!(read(&[first, second]).await.unwrap().unwrap(), body, "{size} at {cut}");
+            }
+        }
+    }
+
+    #[tokio::test]
+    async fn an_end_inside_a_frame_and_a_frame_out_of_turn_are_errors() {
+        let frame = request(1, 0, 7, b"body");
+        assert_eq!(read(&[]).await.unwrap(), None);
+        for cut in [2, 4, frame.len() - 1] {
+            let error = read(&[&frame[..cut]]).await.unwrap_err();
+            assert_eq!(error.kind(), io::ErrorKind::UnexpectedEof);
+        }
+        let error = read(&[&frame.repeat(2)]).await.unwrap_err();
+        assert_eq!(error.kind(), io::ErrorKind::InvalidData);
+    }
 }

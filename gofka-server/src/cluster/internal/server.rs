@@ -220,7 +220,7 @@ async fn serve(stream: TcpStream, shared: &Shared) -> io::Result<()> {
         }
         Caller::Nobody => return Ok(()),
     };
-    while let Some(request) = frame::read_request(&link, frame::FRAME_BYTES_MAX).await? {
+    while let Some(request) = frame::read_lone_request(&link).await? {
         // The metadata has its say, too: this node may have lost its credentials.
         let is_too_plain =
             matches!(link, Link::Plain(_)) && shared.served.rpc_server.requires_tls();
