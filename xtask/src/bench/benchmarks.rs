@@ -1,10 +1,12 @@
 //! The list of benchmarks: how each benchmark is measured, in which mode, and which goals Gofka has
 //! to reach. The table of results has the same order.
 
-use super::benchmark::Goal::{self, Least, Most, RatioLeast, RatioMost};
+use super::benchmark::Goal::{self, Least, Most, RatioLeast, RatioMost, WorstMost};
 use super::benchmark::Mode::{Fsync, PageCache};
 use super::benchmark::Repeat::{EveryRound, Once};
 use super::benchmark::{Benchmark, row};
+use super::fixed_rate::Java;
+use super::open_messaging::{most, tail};
 use super::steady::Batches;
 use super::{disk, lifecycle, steady};
 
@@ -31,6 +33,7 @@ pub(super) const BENCHMARKS: &[Benchmark] = &[
         measure: |run| steady::batches(run, Batches { size: 1000, codec: "none", consume: true }),
         rows: &[
             row("produce", "produce 1 kB records: broker CPU-s/GB", RatioMost(0.25)),
+            row("produce-times", "produce 1 kB records: broker CPU : the floor", Most(1.3)),
             row("produce-client", "produce 1 kB records: client CPU-s/GB", Goal::None),
             row("produce-rate", "produce 1 kB records: MB/s at the client", Goal::None),
             row("consume", "consume 1 kB records, warm: broker CPU-s/GB", RatioMost(0.5)),
@@ -87,9 +90,8 @@ pub(super) const BENCHMARKS: &[Benchmark] = &[
         rows: &[
             row("p50", "one 1 kB record at a time: p50, ms", RatioMost(0.5)),
             row("p99", "one 1 kB record at a time: p99, ms", RatioMost(0.5)),
-            row("cpu", "one 1 kB record at a time: broker CPU, us each", Goal::None),
+            row("cpu", "one 1 kB record at a time: broker CPU, us each", Most(18.0)),
             row("bare", "the same from a bare socket: p50, us", Goal::None),
-            row("echo", "an echo of as many bytes, without a broker: p50, us", Goal::None),
         ],
     },
     Benchmark {
@@ -104,7 +106,23 @@ pub(super) const BENCHMARKS: &[Benchmark] = &[
             row("records", "the same: records in a request", Goal::None),
             row("client", "20 MB/s without linger: client CPU-s/GB", Goal::None),
             row("p50", "20 MB/s without linger: p50, ms", Goal::None),
-            row("p99", "20 MB/s without linger: p99, ms", RatioMost(0.5)),
+            row("p99", "20 MB/s without linger: p99, ms", RatioMost(0.4)),
+            row("late_p99", "the same: until the producer had it, p99, ms", Goal::None),
+        ],
+    },
+    Benchmark {
+        name: "readers",
+        short: false,
+        repeat: EveryRound,
+        mode: PageCache,
+        measure: |run| steady::java(run, Java { groups: 10, ..Java::producer(10_000, 1, 5) }),
+        rows: &[
+            row(
+                "cpu-read",
+                "10 groups read the same tail: broker CPU-s/GB sent, with the producer's",
+                RatioMost(0.25),
+            ),
+            row("read_p99", "the same: until a consumer had it, p99, ms", Goal::None),
         ],
     },
     Benchmark {
@@ -114,9 +132,11 @@ pub(super) const BENCHMARKS: &[Benchmark] = &[
         mode: Fsync,
         measure: steady::many,
         rows: &[
-            row("rate", "16 producers, 6 partitions, 100 B: 1000 records/s", RatioLeast(5.0)),
+            row("rate", "16 producers, 6 partitions, 100 B: 1000 records/s", RatioLeast(6.0)),
             row("cpu", "16 producers: broker CPU-s for a million records", Goal::None),
             row("client", "16 producers: client CPU-s for a million records", Goal::None),
+            row("busy", "16 producers: % of the machine that the clients take", Goal::None),
+            row("clients-most", "16 producers: 1000 records/s at which they take all", Goal::None),
             row("share", "16 producers: rate, as a share of its own in page-cache", Least(0.6)),
         ],
     },
@@ -157,14 +177,31 @@ pub(super) const BENCHMARKS: &[Benchmark] = &[
     Benchmark {
         name: "cold",
         short: false,
-        repeat: Once,
+        repeat: EveryRound,
         mode: PageCache,
         measure: disk::catch_up,
         rows: &[
             row("rate", "catch-up from disk beside 20 MB/s produced: MB/s", RatioLeast(1.0)),
             row("cpu", "catch-up: broker CPU-s/GB read, with the producer's", Goal::None),
+            row("alone", "catch-up: the producer's p99 before it, ms", Goal::None),
             row("p99", "catch-up: the producer's p99, ms", Goal::None),
-            row("slower", "catch-up: the producer's p99 beside it : alone", Most(2.0)),
+            row("slower", "catch-up: the producer's p99 beside it : alone", WorstMost(1.5)),
+        ],
+    },
+    Benchmark {
+        name: "first-read",
+        short: false,
+        repeat: EveryRound,
+        mode: PageCache,
+        measure: disk::first_read,
+        rows: &[
+            row(
+                "cpu",
+                "first read of a log that is half on disk only: broker CPU-s/GB",
+                RatioMost(0.33),
+            ),
+            row("rate", "the same: MB/s at the client", Goal::None),
+            row("disk", "the same: % that came from the disk", Goal::None),
         ],
     },
     Benchmark {
@@ -182,6 +219,14 @@ pub(super) const BENCHMARKS: &[Benchmark] = &[
             row("seconds", "the same: s until it is done", Goal::None),
         ],
     },
+    tail!("tail-1x100b", steady::java, 1, 100),
+    tail!("tail-1x1kb", steady::java, 1, 1024),
+    tail!("tail-16x100b", steady::java, 16, 100),
+    tail!("tail-16x1kb", steady::java, 16, 1024),
+    most!("most-1x100b", steady::java, 1, 100),
+    most!("most-1x1kb", steady::java, 1, 1024),
+    most!("most-16x100b", steady::java, 16, 100),
+    most!("most-16x1kb", steady::java, 16, 1024),
 ];
 
 #[cfg(test)]

@@ -1,7 +1,8 @@
-//! Benchmarks that the disk takes part in: a consumer far behind, and compaction.
+//! Benchmarks that the disk takes part in: consumers far behind, and compaction.
 
 use compat_tests::broker::Broker;
 
+use super::fixed_rate::{from_ready, judge_rate};
 use super::load::Load;
 use super::process;
 use super::run::{Run, pid};
@@ -19,24 +20,50 @@ pub(super) fn catch_up(run: &mut Run<'_>) -> Result<(), String> {
     Load::spawn("produce", &broker.bootstrap(), &cold)?.seen()?;
     process::write_dirty_pages();
     let seconds = run.options.seconds.to_string();
-    let words = ["--warm", "20000", "--seconds", &seconds];
+    let warm = (run.warm_seconds() * 20_000).to_string();
+    let words = ["--warm", &warm, "--seconds", &seconds];
     let mut alone = Load::spawn_go("paced", &broker.bootstrap(), &words)?;
     alone.line()?;
-    let alone = alone.seen()?.number("p99_ms")?;
+    let alone = alone.seen()?;
 
     process::write_dirty_pages();
-    process::drop_caches()?;
+    process::forget_log(&broker.data_dir().join("cold-0"), 1.0)?;
     let mut paced = Load::spawn_go("paced", &broker.bootstrap(), &["--warm", "20000"])?;
     paced.line()?;
     let before = process::cpu_seconds(pid)?;
     let seen = Load::spawn("consume", &broker.bootstrap(), &cold)?.seen()?;
     let used = process::cpu_seconds(pid)? - before;
-    let beside = paced.end()?.number("p99_ms")?;
+    let beside = paced.end()?;
+    judge_rate(run, &alone)?;
+    judge_rate(run, &beside)?;
+    let (alone, beside) = (alone.number("p99_ms")?, beside.number("p99_ms")?);
     let megabytes = run.options.cold_megabytes as f64;
     run.add("rate", megabytes / seen.number("seconds")?);
     run.add("cpu", used * 1e3 / megabytes);
+    run.add("alone", alone);
     run.add("p99", beside);
     run.add("slower", beside / alone);
+    broker.stop();
+    Ok(())
+}
+
+/// The Java client is the first to read a log whose older half the kernel has forgotten.
+pub(super) fn first_read(run: &mut Run<'_>) -> Result<(), String> {
+    let mut broker = run.warm(&[("num.partitions", "1")])?;
+    let pid = pid(&broker)?;
+    let count = (run.options.first_read_megabytes * 1000).to_string();
+    let words = ["--topic", "first", "--count", &count];
+    Load::spawn("produce", &broker.bootstrap(), &words)?.seen()?;
+    process::write_dirty_pages();
+    process::forget_log(&broker.data_dir().join("first-0"), 0.5)?;
+    let before = process::disk_read_bytes(pid)?;
+    let warm = run.warm_records().to_string();
+    let words = [&words[..], &["--warm", &warm]].concat();
+    let (seen, used) = from_ready(Load::spawn_java("read", &broker.bootstrap(), &words)?, &[pid])?;
+    let bytes = seen.number("bytes")?;
+    run.add("cpu", used * 1e9 / bytes);
+    run.add("rate", bytes / 1e6 / seen.number("seconds")?);
+    run.add("disk", (process::disk_read_bytes(pid)? - before) * 100.0 / bytes);
     broker.stop();
     Ok(())
 }

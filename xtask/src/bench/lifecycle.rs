@@ -16,7 +16,7 @@ pub(super) fn start_and_idle(run: &mut Run<'_>) -> Result<(), String> {
 
     let pid = pid(&broker)?;
     process::settle();
-    run.add("cpu", process::over_a_while(&[pid])? * 100.0);
+    run.add("cpu", process::over_a_while(&[pid], run.options.idle_seconds)? * 100.0);
     let resident = process::resident_bytes(pid)?;
     run.add("memory", resident / 1e6);
 

@@ -1,15 +1,19 @@
-//! A client program under the clock: `compat-tests/clients/bench/load.py` or
-//! `compat-tests/clients/go/bench`.
+//! A client program under the clock: `bench/load.py`, `go/bench` or Java's `Bench`, in
+//! `compat-tests/clients`.
 
 use std::io::{BufRead, BufReader};
 use std::process::{ChildStdout, Command, Stdio};
 use std::time::Duration;
 
 use compat_tests::process::Process;
+use compat_tests::setup::Release;
 use compat_tests::{paths, setup};
 
 /// How long a load has to end by itself.
 const END_LIMIT: Duration = Duration::from_secs(10);
+/// A producer fills so large a young generation in about a minute, and finds its pages touched:
+/// the client's own pauses are few.
+const JVM: [&str; 5] = ["-Xms1g", "-Xmx1g", "-Xmn768m", "-XX:+UseSerialGC", "-XX:+AlwaysPreTouch"];
 
 /// A running load; its process ends with it.
 pub(super) struct Load {
@@ -27,6 +31,13 @@ impl Load {
     /// A load in Go.
     pub(super) fn spawn_go(name: &str, bootstrap: &str, more: &[&str]) -> Result<Self, String> {
         Self::run(&mut Command::new(setup::go_bench()), name, bootstrap, more)
+    }
+
+    /// A load of the Java client.
+    pub(super) fn spawn_java(name: &str, bootstrap: &str, more: &[&str]) -> Result<Self, String> {
+        let mut java = Command::new("java");
+        java.args(JVM).arg("-cp").arg(setup::java_class_path(Release::Newest));
+        Self::run(java.arg("gofka.compat.Bench"), name, bootstrap, more)
     }
 
     fn run(

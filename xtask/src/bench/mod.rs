@@ -13,10 +13,12 @@ mod benchmark;
 mod benchmarks;
 mod cluster;
 mod disk;
+mod fixed_rate;
 mod groups;
 mod lifecycle;
 mod load;
 pub(crate) mod micro;
+mod open_messaging;
 mod options;
 mod process;
 mod report;
@@ -40,13 +42,13 @@ use tempfile::TempDir;
 use benchmark::{Benchmark, Repeat};
 use benchmarks::BENCHMARKS;
 use report::Report;
-use run::Run;
+use run::{Outcome, Run};
 
 use crate::document::{self, Place};
 use crate::test;
 
-/// For all that is measured of a cluster.
-const CLUSTER_LIMIT: Duration = Duration::from_secs(2 * 3600);
+/// For one round of all that is measured of a cluster.
+const CLUSTER_LIMIT: Duration = Duration::from_secs(4 * 3600);
 
 /// What is measured unless benchmarks are named.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -73,26 +75,26 @@ pub(crate) fn run(options: &Options, selection: Selection) -> Result<(), String>
         return Err("the documents have what `cargo xtask compare --write` measures".to_owned());
     }
     let benchmarks = selected(options, selection)?;
+    let rounds = options.rounds.unwrap_or(if options.quick { 1 } else { selection.rounds() });
     if !namespace::is_private() {
         prepare()?;
         if selection == Selection::Cluster {
-            return in_a_network();
+            return in_a_network(CLUSTER_LIMIT * rounds.max(1));
         }
     }
     process::allow_many_files()?;
     // These touch what they need right before they write, or write little.
-    if !matches!(selection, Selection::Security | Selection::Groups) {
+    if !options.quick && !matches!(selection, Selection::Security | Selection::Groups) {
         process::touch_free_memory()?;
     }
     let mut report = Report::new(&benchmarks);
     // Removed at the end.
     let mut kept = Vec::new();
     // Not counted: who runs first would still find pages that nobody has touched.
-    if let Some(first) = benchmarks.iter().find(|benchmark| benchmark.repeat == Repeat::EveryRound)
-    {
+    let first = benchmarks.iter().find(|benchmark| benchmark.repeat == Repeat::EveryRound);
+    if let Some(first) = first.filter(|_| !options.quick) {
         measure(first, Kind::Gofka, options, &mut kept)?;
     }
-    let rounds = options.rounds.unwrap_or(selection.rounds());
     let mut failed = Vec::new();
     for benchmark in &benchmarks {
         // What others have shown in an hour is not lost to one that fails.
@@ -119,17 +121,17 @@ fn prepare() -> Result<(), String> {
     if std::env::var_os("GOFKA_BIN").is_none() {
         test::release_build()?;
     }
-    for tool in [Tool::Kafka, Tool::Python, Tool::Go] {
+    for tool in [Tool::Kafka, Tool::Python, Tool::Go, Tool::Java] {
         tool.ensure();
     }
     Ok(())
 }
 
 /// Runs this command again where it has a network of its own, in which nodes can be cut off.
-fn in_a_network() -> Result<(), String> {
+fn in_a_network(limit: Duration) -> Result<(), String> {
     Tool::Network.ensure();
     let arguments: Vec<OsString> = std::env::args_os().skip(1).collect();
-    let status = namespace::rerun_with_network(&arguments, CLUSTER_LIMIT);
+    let status = namespace::rerun_with_network(&arguments, limit);
     let status = status.map_err(|error| error.to_string())?;
     if status.success() { Ok(()) } else { Err("the cluster: see above".to_owned()) }
 }
@@ -195,10 +197,11 @@ fn every_round(
     report: &mut Report,
     kept: &mut Vec<TempDir>,
 ) -> Result<(), String> {
-    let order: &[Kind] = if options.alone {
-        &[Kind::Gofka, Kind::Gofka]
-    } else {
-        &[Kind::Gofka, Kind::Kafka, Kind::Kafka, Kind::Gofka]
+    let order: &[Kind] = match (options.quick, options.alone) {
+        (false, false) => &[Kind::Gofka, Kind::Kafka, Kind::Kafka, Kind::Gofka],
+        (false, true) => &[Kind::Gofka, Kind::Gofka],
+        (true, false) => &[Kind::Gofka, Kind::Kafka],
+        (true, true) => &[Kind::Gofka],
     };
     let times = if benchmark.repeat == Repeat::Once { 1 } else { rounds };
     for _ in 0..times {
@@ -216,16 +219,16 @@ fn measure(
     kind: Kind,
     options: &Options,
     kept: &mut Vec<TempDir>,
-) -> Result<Vec<(&'static str, f64)>, String> {
+) -> Result<Outcome, String> {
     let mut run = Run::new(kind, benchmark, options);
     // A broker that does not start panics, and has said why.
     let done = catch_unwind(AssertUnwindSafe(|| (benchmark.measure)(&mut run)));
     let done = done.unwrap_or_else(|_| Err("it was given up".to_owned()));
     process::write_dirty_pages();
     done.map_err(|cause| format!("{kind:?} {}: {cause}", benchmark.name))?;
-    let (seen, mut left) = run.end();
+    let (outcome, mut left) = run.end();
     kept.append(&mut left);
-    Ok(seen)
+    Ok(outcome)
 }
 
 /// The command that measures the same again.
@@ -234,6 +237,8 @@ fn command(options: &Options, selection: Selection, rounds: u32) -> String {
     if !options.only.is_empty() {
         words.push(format!("--only {}", options.only.join(",")));
     }
+    let flags = [("--alone", options.alone), ("--quick", options.quick)];
+    words.extend(flags.iter().filter(|(_, is_set)| *is_set).map(|(flag, _)| (*flag).to_owned()));
     let numbers = [
         ("rounds", u64::from(rounds)),
         ("megabytes", options.megabytes),
@@ -241,18 +246,25 @@ fn command(options: &Options, selection: Selection, rounds: u32) -> String {
         ("kills", u64::from(options.kills)),
         ("connections", options.connections),
         ("seconds", options.seconds),
+        ("warm-seconds", options.warm_seconds),
+        ("idle-seconds", options.idle_seconds),
+        ("tail-rate", options.tail_rate),
         ("partitions", options.partitions),
+        ("cluster-partitions", options.cluster_partitions),
         ("killed-megabytes", options.killed_megabytes),
         ("cold-megabytes", options.cold_megabytes),
+        ("first-read-megabytes", options.first_read_megabytes),
         ("compact-megabytes", options.compact_megabytes),
     ];
     let is_used = |name: &str| match selection {
         Selection::Short => {
-            ["rounds", "megabytes", "warm-megabytes", "connections"].contains(&name)
+            ["rounds", "megabytes", "warm-megabytes", "connections", "idle-seconds"].contains(&name)
         }
-        Selection::Whole => name != "kills",
+        Selection::Whole => !["kills", "cluster-partitions"].contains(&name),
         Selection::Cluster => {
-            ["rounds", "megabytes", "warm-megabytes", "seconds", "kills"].contains(&name)
+            name.ends_with("seconds")
+                || ["rounds", "megabytes", "warm-megabytes", "kills"].contains(&name)
+                || ["tail-rate", "cluster-partitions"].contains(&name)
         }
         Selection::Security => {
             ["rounds", "megabytes", "warm-megabytes", "connections", "seconds"].contains(&name)

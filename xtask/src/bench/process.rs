@@ -2,16 +2,20 @@
 
 use std::fs::{self, File};
 use std::io::Write;
-use std::path::Path;
+use std::num::NonZeroU64;
+use std::path::{Path, PathBuf};
 use std::process::Command;
 use std::thread;
 use std::time::Duration;
+
+use rustix::fs::Advice;
+use rustix::process::{Resource, getrlimit, setrlimit};
+use rustix::time::ClockId;
 
 /// Kernel ticks a second: fixed at 100 in what `/proc` shows on Linux.
 const TICKS_PER_SECOND: f64 = 100.0;
 const SETTLE: Duration = Duration::from_secs(5);
 const POLL_INTERVAL: Duration = Duration::from_millis(100);
-const IDLE_WINDOW: Duration = Duration::from_secs(20);
 
 /// User and system time of `pid` since it started.
 pub(super) fn cpu_seconds(pid: u32) -> Result<f64, String> {
@@ -35,25 +39,30 @@ pub(super) fn keep_on_core(pid: u32, core: &str) -> Result<(), String> {
 
 /// Resident memory of `pid`.
 pub(super) fn resident_bytes(pid: u32) -> Result<f64, String> {
-    field_kilobytes(&format!("/proc/{pid}/status"), "VmRSS:").map(|kb| kb * 1024.0)
+    field(&format!("/proc/{pid}/status"), "VmRSS:").map(|kb| kb * 1024.0)
 }
 
 /// What is resident of `pid` and no part of a file.
 pub(super) fn anonymous_bytes(pid: u32) -> Result<f64, String> {
-    field_kilobytes(&format!("/proc/{pid}/status"), "RssAnon:").map(|kb| kb * 1024.0)
+    field(&format!("/proc/{pid}/status"), "RssAnon:").map(|kb| kb * 1024.0)
 }
 
 /// The most that was ever resident of `pid`.
 pub(super) fn most_resident_bytes(pid: u32) -> Result<f64, String> {
-    field_kilobytes(&format!("/proc/{pid}/status"), "VmHWM:").map(|kb| kb * 1024.0)
+    field(&format!("/proc/{pid}/status"), "VmHWM:").map(|kb| kb * 1024.0)
+}
+
+/// What `pid` has had read from the disk.
+pub(super) fn disk_read_bytes(pid: u32) -> Result<f64, String> {
+    field(&format!("/proc/{pid}/io"), "read_bytes:")
 }
 
 /// The share of one core that these processes use together over a while in which nothing is asked
 /// of them.
-pub(super) fn over_a_while(pids: &[u32]) -> Result<f64, String> {
+pub(super) fn over_a_while(pids: &[u32], seconds: u64) -> Result<f64, String> {
     let before = sum(pids, cpu_seconds)?;
-    pause(IDLE_WINDOW);
-    Ok((sum(pids, cpu_seconds)? - before) / IDLE_WINDOW.as_secs_f64())
+    pause(Duration::from_secs(seconds));
+    Ok((sum(pids, cpu_seconds)? - before) / seconds as f64)
 }
 
 /// What `of` gives for these processes together.
@@ -73,7 +82,16 @@ pub(super) fn wait_between_polls() {
 
 /// The clock that the loads print, so that both ends of a duration agree.
 pub(super) fn monotonic_seconds() -> f64 {
-    let now = rustix::time::clock_gettime(rustix::time::ClockId::Monotonic);
+    seconds_of(ClockId::Monotonic)
+}
+
+/// User and system time of this thread.
+pub(super) fn thread_cpu_seconds() -> f64 {
+    seconds_of(ClockId::ThreadCPUTime)
+}
+
+fn seconds_of(clock: ClockId) -> f64 {
+    let now = rustix::time::clock_gettime(clock);
     now.tv_sec as f64 + now.tv_nsec as f64 / 1e9
 }
 
@@ -88,7 +106,7 @@ pub(super) fn touch_memory(bytes: f64) -> Result<(), String> {
     let dir = std::env::temp_dir();
     let disk = rustix::fs::statvfs(&dir).map_err(|cause| format!("{}: {cause}", dir.display()))?;
     let room = disk.f_bavail as f64 * disk.f_frsize as f64 * 0.5;
-    let free = (field_kilobytes("/proc/meminfo", "MemFree:")? * 1024.0 * 0.9).min(room).min(bytes);
+    let free = (field("/proc/meminfo", "MemFree:")? * 1024.0 * 0.9).min(room).min(bytes);
     let path = dir.join(format!("touch-{}", std::process::id()));
     let block = vec![1_u8; 16 << 20];
     let written = File::create(&path).and_then(|mut file| {
@@ -98,42 +116,74 @@ pub(super) fn touch_memory(bytes: f64) -> Result<(), String> {
     written.map_err(|cause| format!("{}: {cause}", path.display()))
 }
 
+/// The same right before so many bytes are written: a virtual machine gives free memory back
+/// within seconds. Half as much again is for the client.
+pub(super) fn touch_memory_for(bytes: f64) -> Result<(), String> {
+    touch_memory(bytes * 1.5)
+}
+
 /// Has the kernel write what earlier work left to it, so that later work does not pay for it.
 pub(super) fn write_dirty_pages() {
     rustix::fs::sync();
 }
 
-/// Has the kernel forget the contents of files.
-pub(super) fn drop_caches() -> Result<(), String> {
-    let path = "/proc/sys/vm/drop_caches";
-    fs::write(path, "1").map_err(|cause| format!("{path}: {cause}; it needs root"))
+/// Has the kernel forget the older `share` of a partition's log, none of whose pages is dirty.
+pub(super) fn forget_log(dir: &Path, share: f64) -> Result<(), String> {
+    let mut left = (bytes_of(dir, "log")? * share) as u64;
+    for path in files_of(dir, "log")? {
+        let Some(length) = NonZeroU64::new(left) else { break };
+        let forget = |file: File| {
+            rustix::fs::fadvise(&file, 0, Some(length), Advice::DontNeed)?;
+            Ok(file.metadata()?.len())
+        };
+        let size = File::open(&path).and_then(forget);
+        left = left.saturating_sub(size.map_err(|cause| format!("{}: {cause}", path.display()))?);
+    }
+    Ok(())
 }
 
 /// As many open files as the machine permits, for the brokers and clients that are started.
 pub(super) fn allow_many_files() -> Result<(), String> {
-    use rustix::process::{Resource, getrlimit, setrlimit};
     let mut limit = getrlimit(Resource::Nofile);
     limit.current = limit.maximum;
     setrlimit(Resource::Nofile, limit).map_err(|cause| format!("open files: {cause}"))
 }
 
+/// How many files a process may have open.
+pub(super) fn open_files_max() -> u64 {
+    getrlimit(Resource::Nofile).maximum.unwrap_or(u64::MAX)
+}
+
+/// How many mappings a process may have.
+pub(super) fn mappings_max() -> Result<u64, String> {
+    let path = "/proc/sys/vm/max_map_count";
+    read(path)?.trim().parse().map_err(|cause| format!("{path}: {cause}"))
+}
+
 /// Bytes of the files of a folder with this extension.
 pub(super) fn bytes_of(dir: &Path, extension: &str) -> Result<f64, String> {
+    // A file may go between being listed and being looked at.
+    let size = |path: &PathBuf| fs::metadata(path).map_or(0, |data| data.len());
+    Ok(files_of(dir, extension)?.iter().map(size).sum::<u64>() as f64)
+}
+
+/// The files of a folder with this extension, in the order of their names.
+fn files_of(dir: &Path, extension: &str) -> Result<Vec<PathBuf>, String> {
     let failed = |cause: std::io::Error| format!("{}: {cause}", dir.display());
-    let mut bytes = 0;
+    let mut paths = Vec::new();
     for entry in fs::read_dir(dir).map_err(failed)? {
         let path = entry.map_err(failed)?.path();
         if path.extension().is_some_and(|found| found == extension) {
-            // A file may go between being listed and being looked at.
-            bytes += fs::metadata(&path).map_or(0, |data| data.len());
+            paths.push(path);
         }
     }
-    Ok(bytes as f64)
+    paths.sort();
+    Ok(paths)
 }
 
 /// Memory of the machine.
 pub(crate) fn total_memory_bytes() -> Result<f64, String> {
-    field_kilobytes("/proc/meminfo", "MemTotal:").map(|kb| kb * 1024.0)
+    field("/proc/meminfo", "MemTotal:").map(|kb| kb * 1024.0)
 }
 
 #[expect(clippy::disallowed_methods, reason = "a measurement over time has to let time pass")]
@@ -141,7 +191,8 @@ fn pause(duration: Duration) {
     thread::sleep(duration);
 }
 
-fn field_kilobytes(path: &str, name: &str) -> Result<f64, String> {
+/// The number on the line that begins with `name`.
+fn field(path: &str, name: &str) -> Result<f64, String> {
     let text = read(path)?;
     let line = text.lines().find(|line| line.starts_with(name));
     let value = line.and_then(|line| line.split_whitespace().nth(1));

@@ -1,15 +1,21 @@
 //! The table that a benchmark prints: median, smallest and largest of each measurement, the
-//! ratio between the two brokers and the ratio between equal runs, what was to be reached and
-//! whether it was.
+//! ratio between the two brokers and the ratio between equal runs, the floor, what was to be
+//! reached and whether it was. Below it: which runs have not kept their rate, or were left out.
 
 use compat_tests::broker::Kind;
 
 use super::benchmark::{Benchmark, Goal, Row};
+use super::run::Outcome;
 
 /// Every value seen.
+#[derive(Default)]
 pub(super) struct Report {
     benchmarks: Vec<&'static Benchmark>,
     values: Vec<(Kind, Id, f64)>,
+    floors: Vec<(Id, f64)>,
+    /// For each run that fell behind, by the name of its benchmark, the share of the rate it kept.
+    behind: Vec<(Kind, &'static str, f64)>,
+    left_out: Vec<String>,
 }
 
 /// A row: the name of its benchmark, its key.
@@ -17,59 +23,98 @@ type Id = (&'static str, &'static str);
 
 impl Report {
     pub(super) fn new(benchmarks: &[&'static Benchmark]) -> Self {
-        Self { benchmarks: benchmarks.to_vec(), values: Vec::new() }
+        Self { benchmarks: benchmarks.to_vec(), ..Self::default() }
     }
 
     /// What one run of `benchmark` has seen.
-    pub(super) fn add(
-        &mut self,
-        kind: Kind,
-        benchmark: &'static Benchmark,
-        seen: Vec<(&'static str, f64)>,
-    ) {
-        for (key, value) in seen {
-            assert!(
-                benchmark.rows.iter().any(|row| row.key == key),
-                "{}: no row {key}",
-                benchmark.name
-            );
-            self.values.push((kind, (benchmark.name, key), value));
-        }
+    pub(super) fn add(&mut self, kind: Kind, benchmark: &'static Benchmark, outcome: Outcome) {
+        let name = benchmark.name;
+        let id = |key| {
+            assert!(benchmark.rows.iter().any(|row| row.key == key), "{name}: no row {key}");
+            (name, key)
+        };
+        self.values.extend(outcome.values.into_iter().map(|(key, value)| (kind, id(key), value)));
+        self.floors.extend(outcome.floors.into_iter().map(|(key, value)| (id(key), value)));
+        self.behind.extend(outcome.behind.map(|kept| (kind, name, kept)));
+        let note =
+            outcome.left_out.map(|why| format!("- `{name}`, {kind:?} is left out: {why}.\n"));
+        self.left_out.extend(note.filter(|note| !self.left_out.contains(note)));
     }
 
-    /// The table in Markdown.
+    /// The table in Markdown. It has a column for floors if there are any.
     pub(super) fn table(&self) -> String {
-        let mut text = "| | mode | Gofka | Apache Kafka 4.4.0 | Gofka : Kafka | Gofka : Gofka | \
-                        to reach | reached |\n|---|---|---|---|---|---|---|---|\n"
-            .to_owned();
+        let (floor, rule) = if self.floors.is_empty() { ("", "") } else { ("floor | ", "---|") };
+        let mut text = format!(
+            "| | mode | Gofka | Apache Kafka 4.4.0 | Gofka : Kafka | Gofka : Gofka | {floor}\
+             to reach | reached |\n|---|---|---|---|---|---|---|---|{rule}\n"
+        );
         for benchmark in &self.benchmarks {
             for row in benchmark.rows {
                 text += &self.line(benchmark, row);
             }
         }
-        text
+        let notes = self.notes();
+        if notes.is_empty() { text } else { format!("{text}\n{notes}") }
     }
 
     fn line(&self, benchmark: &Benchmark, row: &Row) -> String {
         let id = (benchmark.name, row.key);
         let (gofka, kafka) = (self.of(Kind::Gofka, id), self.of(Kind::Kafka, id));
         let ratio = ratio(median(&gofka), median(&kafka));
+        let is_behind = |kind| !self.kept(kind, benchmark.name).is_empty();
+        let marked = |kind, values: &[f64]| match cell(values, 2) {
+            cell if is_behind(kind) => format!("{cell} behind"),
+            cell => cell,
+        };
         let reached = match row.goal.reached(&gofka, &kafka) {
-            Some(true) => "yes",
-            Some(false) => "**no**",
+            // A broker that is behind gets larger requests, which cost less.
+            Some(true) if !is_behind(Kind::Gofka) => "yes",
+            Some(_) => "**no**",
             None => "",
         };
-        let cells = [
-            row.name,
-            benchmark.mode.name(),
-            &cell(&gofka),
-            &cell(&kafka),
-            &ratio.map_or_else(|| "-".to_owned(), |ratio| format!("{ratio:.2}")),
-            &if row.goal.is_about_the_worst() { "-".to_owned() } else { self.noise(id) },
-            &row.goal.text(),
-            reached,
+        let mut cells = vec![
+            row.name.to_owned(),
+            benchmark.mode.name().to_owned(),
+            marked(Kind::Gofka, &gofka),
+            marked(Kind::Kafka, &kafka),
+            ratio.map_or_else(|| "-".to_owned(), |ratio| format!("{ratio:.2}")),
+            if row.goal.is_about_the_worst() { "-".to_owned() } else { self.noise(id) },
         ];
+        cells.extend((!self.floors.is_empty()).then(|| self.floor(id)));
+        cells.extend([row.goal.text(), reached.to_owned()]);
         format!("| {} |\n", cells.join(" | "))
+    }
+
+    fn floor(&self, id: Id) -> String {
+        let floors = sorted(self.floors.iter().filter(|(i, _)| *i == id).map(|(_, value)| *value));
+        match floors.first() {
+            None => String::new(),
+            // A round trip takes hundredths of a millisecond.
+            Some(least) => cell(&floors, if *least < 0.1 { 3 } else { 2 }),
+        }
+    }
+
+    /// The shares of their rate that the runs which fell behind have kept, smallest first.
+    fn kept(&self, kind: Kind, name: &str) -> Vec<f64> {
+        let mine = self.behind.iter().filter(|(k, n, _)| *k == kind && *n == name);
+        sorted(mine.map(|(_, _, kept)| *kept))
+    }
+
+    fn notes(&self) -> String {
+        let mut notes = Vec::new();
+        for Benchmark { name, .. } in &self.benchmarks {
+            for kind in [Kind::Gofka, Kind::Kafka] {
+                let kept = self.kept(kind, name);
+                notes.extend(kept.first().map(|least| {
+                    let (runs, percent) = (kept.len(), least * 100.0);
+                    format!(
+                        "- `{name}`, {kind:?} fell behind in {runs} of its runs: the slowest had \
+                         {percent:.0} % of the rate.\n"
+                    )
+                }));
+            }
+        }
+        notes.concat() + &self.left_out.concat()
     }
 
     /// How far the first and the last run of a round, both Gofka's, were apart at most: a ratio
@@ -88,10 +133,14 @@ impl Report {
     /// The values of one row, smallest first.
     fn of(&self, kind: Kind, id: Id) -> Vec<f64> {
         let mine = self.values.iter().filter(|(k, i, _)| *k == kind && *i == id);
-        let mut values: Vec<f64> = mine.map(|(_, _, value)| *value).collect();
-        values.sort_by(f64::total_cmp);
-        values
+        sorted(mine.map(|(_, _, value)| *value))
     }
+}
+
+fn sorted(values: impl Iterator<Item = f64>) -> Vec<f64> {
+    let mut values: Vec<f64> = values.collect();
+    values.sort_by(f64::total_cmp);
+    values
 }
 
 impl Goal {
@@ -141,7 +190,7 @@ fn ratio(ours: Option<f64>, theirs: Option<f64>) -> Option<f64> {
     ours.map(|ours| ours / theirs)
 }
 
-pub(super) fn median(sorted: &[f64]) -> Option<f64> {
+fn median(sorted: &[f64]) -> Option<f64> {
     let middle = sorted.len() / 2;
     let upper = sorted.get(middle)?;
     if sorted.len() % 2 == 1 {
@@ -151,9 +200,11 @@ pub(super) fn median(sorted: &[f64]) -> Option<f64> {
     }
 }
 
-fn cell(sorted: &[f64]) -> String {
+fn cell(sorted: &[f64], decimals: usize) -> String {
     match (median(sorted), sorted.first(), sorted.last()) {
-        (Some(median), Some(least), Some(most)) => format!("{median:.2} ({least:.2}-{most:.2})"),
+        (Some(median), Some(least), Some(most)) => {
+            format!("{median:.decimals$} ({least:.decimals$}-{most:.decimals$})")
+        }
         _ => "-".to_owned(),
     }
 }
@@ -161,6 +212,55 @@ fn cell(sorted: &[f64]) -> String {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::bench::benchmark::{Mode, Repeat, row};
+
+    const PACED: Benchmark = Benchmark {
+        name: "paced",
+        short: false,
+        repeat: Repeat::Once,
+        mode: Mode::PageCache,
+        measure: |_| Ok(()),
+        rows: &[row("p99", "p99", Goal::Most(2.0))],
+    };
+
+    /// The lines of the table after a run of each broker.
+    fn lines(gofka: Outcome, kafka: Outcome) -> Vec<String> {
+        let mut report = Report::new(&[&PACED]);
+        report.add(Kind::Gofka, &PACED, gofka);
+        report.add(Kind::Kafka, &PACED, kafka);
+        report.table().lines().map(str::to_owned).collect()
+    }
+
+    fn p99(value: f64) -> Outcome {
+        Outcome { values: vec![("p99", value)], ..Outcome::default() }
+    }
+
+    #[test]
+    fn a_floor_has_a_column_where_there_is_one() {
+        let with = lines(Outcome { floors: vec![("p99", 0.025)], ..p99(1.0) }, p99(4.0));
+        assert!(with[0].ends_with("| floor | to reach | reached |"), "{with:?}");
+        assert!(with[2].ends_with("| 0.25 | - | 0.025 (0.025-0.025) | <= 2 | yes |"), "{with:?}");
+        let without = lines(p99(1.0), p99(4.0));
+        for (table, columns) in [(with, 9), (without, 8)] {
+            assert!(table.iter().all(|line| line.matches('|').count() == columns + 1), "{table:?}");
+        }
+    }
+
+    #[test]
+    fn a_run_that_fell_behind_is_marked_and_reaches_nothing() {
+        let behind = |value| Outcome { behind: Some(0.7), ..p99(value) };
+        let table = lines(behind(1.0), p99(4.0));
+        assert!(table[2].contains("1.00) behind | 4.00 (4.00-4.00) |"), "{table:?}");
+        assert!(table[2].ends_with("| **no** |"), "{table:?}");
+        assert!(table[4].contains("Gofka fell behind in 1 of its runs: the slowest had 70 %"));
+        assert!(lines(p99(1.0), behind(4.0))[2].ends_with("| yes |"));
+    }
+
+    #[test]
+    fn a_broker_that_is_left_out_is_named_with_the_reason() {
+        let table = lines(p99(1.0), Outcome { left_out: Some("why".into()), ..Outcome::default() });
+        assert_eq!(table[4], "- `paced`, Kafka is left out: why.");
+    }
 
     #[test]
     fn the_noise_is_the_worst_pair_of_equal_runs() {

@@ -8,49 +8,82 @@ use std::time::Instant;
 
 use compat_tests::raw::Client;
 
-use super::report::median;
+use super::process::thread_cpu_seconds;
+use super::run::Run;
 
 /// A produce of one record of 1 kB, and its answer, on the wire.
 const REQUEST_BYTES: usize = 1112;
 const ANSWER_BYTES: usize = 56;
 const VALUE: [u8; 1000] = [b'v'; 1000];
 
-/// The median time in microseconds in which `topic` acknowledges a record.
-pub(super) fn of_broker(address: SocketAddr, topic: &str, count: u64) -> Result<f64, String> {
+/// Times in microseconds, the shortest first; one at least.
+pub(super) struct Times(Vec<f64>);
+
+impl Times {
+    /// The time that this share of them has not exceeded.
+    pub(super) fn at(&self, share: f64) -> f64 {
+        self.0[(share * (self.0.len() - 1) as f64) as usize]
+    }
+}
+
+/// What a round trip takes without a broker.
+pub(super) struct Echo {
+    pub(super) times: Times,
+    /// Of the thread that answers, for each.
+    pub(super) cpu_micros: f64,
+}
+
+impl Echo {
+    /// Puts it beside those percentiles, in ms, that the benchmark has rows for.
+    pub(super) fn add_as_floor(&self, run: &mut Run<'_>) {
+        for (key, share) in [("p50", 0.5), ("p99", 0.99), ("p999", 0.999)] {
+            if run.keys().any(|has| has == key) {
+                run.add_floor(key, self.times.at(share) / 1e3);
+            }
+        }
+    }
+}
+
+/// The times in which `topic` acknowledges a record.
+pub(super) fn of_broker(address: SocketAddr, topic: &str, count: u64) -> Result<Times, String> {
     let mut client = Client::connect(address);
-    median_of(count, || match client.send(topic, 0, &[&VALUE]) {
+    times_of(count, || match client.send(topic, 0, &[&VALUE]) {
         (0, _) => Ok(()),
         (code, _) => Err(format!("a record was refused with error {code}")),
     })
 }
 
 /// The same from a thread that answers as many bytes with as many, and does nothing else.
-pub(super) fn of_echo(count: u64) -> Result<f64, String> {
+pub(super) fn of_echo(count: u64) -> Result<Echo, String> {
     let failed = |cause: io::Error| format!("an echo over loopback: {cause}");
     let listener = TcpListener::bind((Ipv4Addr::LOCALHOST, 0)).map_err(failed)?;
     let address = listener.local_addr().map_err(failed)?;
-    // Ends with the client.
-    thread::spawn(move || echo(&listener));
+    let answering = thread::spawn(move || echo(&listener, count));
     let mut stream = TcpStream::connect(address).map_err(failed)?;
     stream.set_nodelay(true).map_err(failed)?;
     let mut answer = [0; ANSWER_BYTES];
-    median_of(count, || {
+    let times = times_of(count, || {
         stream.write_all(&[0; REQUEST_BYTES]).map_err(failed)?;
         stream.read_exact(&mut answer).map_err(failed)
-    })
+    })?;
+    let cpu_seconds = answering.join().map_err(|_| "the echo has panicked")?.map_err(failed)?;
+    Ok(Echo { times, cpu_micros: cpu_seconds * 1e6 / count as f64 })
 }
 
-fn echo(listener: &TcpListener) -> io::Result<()> {
+/// Answers so many times; the CPU time that this took.
+fn echo(listener: &TcpListener, count: u64) -> io::Result<f64> {
     let (mut stream, _) = listener.accept()?;
     stream.set_nodelay(true)?;
     let mut request = [0; REQUEST_BYTES];
-    loop {
+    let before = thread_cpu_seconds();
+    for _ in 0..count {
         stream.read_exact(&mut request)?;
         stream.write_all(&[0; ANSWER_BYTES])?;
     }
+    Ok(thread_cpu_seconds() - before)
 }
 
-fn median_of(count: u64, mut once: impl FnMut() -> Result<(), String>) -> Result<f64, String> {
+fn times_of(count: u64, mut once: impl FnMut() -> Result<(), String>) -> Result<Times, String> {
     let mut took = Vec::new();
     for _ in 0..count {
         let begin = Instant::now();
@@ -58,5 +91,5 @@ fn median_of(count: u64, mut once: impl FnMut() -> Result<(), String>) -> Result
         took.push(begin.elapsed().as_secs_f64() * 1e6);
     }
     took.sort_by(f64::total_cmp);
-    median(&took).ok_or_else(|| "nothing was asked".to_owned())
+    if took.is_empty() { Err("nothing was asked".to_owned()) } else { Ok(Times(took)) }
 }

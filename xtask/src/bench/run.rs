@@ -14,19 +14,60 @@ pub(super) struct Run<'a> {
     pub(super) kind: Kind,
     pub(super) options: &'a Options,
     benchmark: &'a Benchmark,
-    seen: Vec<(&'static str, f64)>,
+    outcome: Outcome,
     kept: Vec<TempDir>,
+}
+
+/// What came of a run.
+#[derive(Default)]
+pub(super) struct Outcome {
+    /// By the keys of rows.
+    pub(super) values: Vec<(&'static str, f64)>,
+    /// What the machine takes for the same without a broker, by the keys of rows.
+    pub(super) floors: Vec<(&'static str, f64)>,
+    /// The share of its rate that a load has reached, if that was not all.
+    pub(super) behind: Option<f64>,
+    /// Why nothing was measured.
+    pub(super) left_out: Option<String>,
 }
 
 impl<'a> Run<'a> {
     pub(super) fn new(kind: Kind, benchmark: &'a Benchmark, options: &'a Options) -> Self {
-        Self { kind, options, benchmark, seen: Vec::new(), kept: Vec::new() }
+        Self { kind, options, benchmark, outcome: Outcome::default(), kept: Vec::new() }
     }
 
     /// A value of the row `key` of this benchmark.
     pub(super) fn add(&mut self, key: &'static str, value: f64) {
         eprintln!("{:?} {} {key} {value:.2}", self.kind, self.benchmark.name);
-        self.seen.push((key, value));
+        self.outcome.values.push((key, value));
+    }
+
+    /// The keys of this benchmark's rows.
+    pub(super) fn keys(&self) -> impl Iterator<Item = &'static str> + use<> {
+        self.benchmark.rows.iter().map(|row| row.key)
+    }
+
+    /// Floors are taken beside Gofka, which is held against them.
+    pub(super) fn takes_floors(&self) -> bool {
+        self.kind == Kind::Gofka
+    }
+
+    /// What the row `key` would have without a broker.
+    pub(super) fn add_floor(&mut self, key: &'static str, value: f64) {
+        eprintln!("floor {} {key} {value:.3}", self.benchmark.name);
+        self.outcome.floors.push((key, value));
+    }
+
+    /// Only this share of a load's rate was acknowledged.
+    pub(super) fn fell_behind(&mut self, kept: f64) {
+        eprintln!("{:?} {} kept {:.0} % of its rate", self.kind, self.benchmark.name, kept * 100.0);
+        self.outcome.behind = Some(self.outcome.behind.map_or(kept, |other| other.min(kept)));
+    }
+
+    /// This broker cannot be measured here.
+    pub(super) fn left_out(&mut self, why: String) {
+        eprintln!("{:?} {} is left out: {why}", self.kind, self.benchmark.name);
+        self.outcome.left_out = Some(why);
     }
 
     /// Stops the broker for good and leaves its directory, with very many files, until all is
@@ -37,8 +78,8 @@ impl<'a> Run<'a> {
     }
 
     /// What was seen, and the directories that are still to be removed.
-    pub(super) fn end(self) -> (Vec<(&'static str, f64)>, Vec<TempDir>) {
-        (self.seen, self.kept)
+    pub(super) fn end(self) -> (Outcome, Vec<TempDir>) {
+        (self.outcome, self.kept)
     }
 
     /// A broker that does not run yet, in the mode of the benchmark.
@@ -75,6 +116,14 @@ impl<'a> Run<'a> {
         match self.kind {
             Kind::Kafka => self.options.warm_megabytes * 1000,
             Kind::Gofka => self.options.warm_megabytes * 100,
+        }
+    }
+
+    /// Seconds of a load at a fixed rate before it is measured: its requests are of another kind.
+    pub(super) fn warm_seconds(&self) -> u64 {
+        match self.kind {
+            Kind::Kafka => self.options.warm_seconds * 3,
+            Kind::Gofka => self.options.warm_seconds,
         }
     }
 

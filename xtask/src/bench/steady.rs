@@ -1,13 +1,20 @@
 //! Benchmarks in which clients keep a broker busy: batches, one record at a time, a fixed rate,
 //! many producers.
 
+use std::thread;
+
+use compat_tests::broker::Broker;
+
 use super::benchmark::Mode;
-use super::load::{Load, Seen};
+use super::fixed_rate::{self, Java, Target, from_ready};
+use super::load::Load;
 use super::run::{Run, pid};
 use super::{process, round_trip};
 
 const ONE_PARTITION: &[(&str, &str)] = &[("num.partitions", "1")];
 const SIX_PARTITIONS: &[(&str, &str)] = &[("num.partitions", "6")];
+/// Those of `load.py`.
+const BATCH_BYTES: u64 = 128 << 10;
 
 #[derive(Clone, Copy)]
 pub(super) struct Batches {
@@ -25,7 +32,7 @@ pub(super) fn batches(run: &mut Run<'_>, what: Batches) -> Result<(), String> {
     let megabytes = run.options.megabytes as f64;
     let count = (run.options.megabytes * 1_000_000 / what.size).to_string();
     let size = what.size.to_string();
-    let mut once = |load: &str, core: &str, keys: [&'static str; 3]| {
+    let once = |run: &mut Run<'_>, load: &str, core: &str, keys: [&'static str; 3]| {
         let arguments = ["--count", &count, "--size", &size, "--codec", what.codec, "--core", core];
         let before = process::cpu_seconds(pid)?;
         let seen = Load::spawn(load, &broker.bootstrap(), &arguments)?.seen()?;
@@ -37,25 +44,33 @@ pub(super) fn batches(run: &mut Run<'_>, what: Batches) -> Result<(), String> {
         {
             run.add(key, value);
         }
-        Ok::<(), String>(())
+        Ok::<f64, String>(used * 1e3 / megabytes)
     };
-    once("produce", "any", ["produce", "produce-client", "produce-rate"])?;
+    process::touch_memory_for(megabytes * 1e6)?;
+    let produce = once(run, "produce", "any", ["produce", "produce-client", "produce-rate"])?;
     if what.consume {
-        once("consume", "any", ["consume", "consume-client", "consume-rate"])?;
+        once(run, "consume", "any", ["consume", "consume-client", "consume-rate"])?;
         process::keep_on_core(pid, "0")?;
-        once("consume", "1", ["apart", "apart-client", "apart-rate"])?;
+        once(run, "consume", "1", ["apart", "apart-client", "apart-rate"])?;
         run.add("memory", process::most_resident_bytes(pid)? / 1e6);
     }
     broker.stop();
+    if run.takes_floors() && run.keys().any(|key| key == "produce-times") {
+        let floor = floor_of_a_produce(run.options.megabytes * 1_000_000)?;
+        run.add_floor("produce", floor);
+        run.add("produce-times", produce / floor);
+    }
     Ok(())
 }
 
-/// What a load that says when it is warm has seen, and what it cost the broker.
-pub(super) fn from_ready(mut load: Load, pid: u32) -> Result<(Seen, f64), String> {
-    load.line()?;
-    let before = process::cpu_seconds(pid)?;
-    let seen = load.seen()?;
-    Ok((seen, process::cpu_seconds(pid)? - before))
+/// The CPU-s/GB of a thread that receives batches, computes their checksum, appends them to a file,
+/// and does nothing else.
+fn floor_of_a_produce(bytes: u64) -> Result<f64, String> {
+    process::write_dirty_pages();
+    process::touch_memory_for(bytes as f64)?;
+    let (count, size) = (bytes.div_ceil(BATCH_BYTES).to_string(), BATCH_BYTES.to_string());
+    let seen = Load::spawn_go("floor", "", &["--count", &count, "--size", &size])?.seen()?;
+    Ok(seen.number("cpu_seconds")? * 1e9 / seen.number("bytes")?)
 }
 
 pub(super) fn one_at_a_time(run: &mut Run<'_>) -> Result<(), String> {
@@ -64,30 +79,35 @@ pub(super) fn one_at_a_time(run: &mut Run<'_>) -> Result<(), String> {
     // 1 ms each is what Kafka takes.
     let count = run.options.seconds * 1000;
     let words = ["--count", &count.to_string(), "--warm", &count.to_string()];
-    let (seen, used) = from_ready(Load::spawn_go("latency", &broker.bootstrap(), &words)?, pid)?;
+    let (seen, used) = from_ready(Load::spawn_go("latency", &broker.bootstrap(), &words)?, &[pid])?;
     run.add("p50", seen.number("p50_ms")?);
     run.add("p99", seen.number("p99_ms")?);
     run.add("cpu", used * 1e6 / count as f64);
-    run.add("bare", round_trip::of_broker(broker.address(), "bench", count)?);
-    run.add("echo", round_trip::of_echo(count)?);
+    run.add("bare", round_trip::of_broker(broker.address(), "bench", count)?.at(0.5));
+    if run.takes_floors() {
+        let echo = round_trip::of_echo(count)?;
+        echo.add_as_floor(run);
+        run.add_floor("cpu", echo.cpu_micros);
+        run.add_floor("bare", echo.times.at(0.5));
+    }
     broker.stop();
     Ok(())
 }
 
+fn target(broker: &Broker) -> Result<Target, String> {
+    Ok(Target { bootstrap: broker.bootstrap(), pids: vec![pid(broker)?] })
+}
+
 pub(super) fn paced(run: &mut Run<'_>) -> Result<(), String> {
     let mut broker = run.warm(ONE_PARTITION)?;
-    let pid = pid(&broker)?;
-    let seconds = run.options.seconds.to_string();
-    let words = ["--warm", "100000", "--seconds", &seconds];
-    let (seen, used) = from_ready(Load::spawn_go("paced", &broker.bootstrap(), &words)?, pid)?;
-    let (count, batches) = (seen.number("count")?, seen.number("batches")?);
-    let gigabytes = count / 1e6;
-    run.add("cpu", used / gigabytes);
-    run.add("request", used * 1e6 / batches);
-    run.add("records", count / batches);
-    run.add("client", seen.number("client_cpu_seconds")? / gigabytes);
-    run.add("p50", seen.number("p50_ms")?);
-    run.add("p99", seen.number("p99_ms")?);
+    fixed_rate::go(run, &target(&broker)?, ("paced", &[]), 20_000, 0)?;
+    broker.stop();
+    Ok(())
+}
+
+pub(super) fn java(run: &mut Run<'_>, work: Java) -> Result<(), String> {
+    let mut broker = run.warm(ONE_PARTITION)?;
+    fixed_rate::java(run, &target(&broker)?, work)?;
     broker.stop();
     Ok(())
 }
@@ -97,6 +117,9 @@ pub(super) fn many(run: &mut Run<'_>) -> Result<(), String> {
     run.add("rate", rate / 1e3);
     run.add("cpu", cpu * 1e6);
     run.add("client", client * 1e6);
+    let cores = thread::available_parallelism().map_or(1, usize::from) as f64;
+    run.add("busy", client * rate * 100.0 / cores);
+    run.add("clients-most", cores / client / 1e3);
     // What Gofka owes to itself is not asked of Kafka, but it is good to know of both.
     process::write_dirty_pages();
     let (unsynced, ..) = many_in(run, Mode::PageCache)?;
@@ -112,7 +135,7 @@ fn many_in(run: &Run<'_>, mode: Mode) -> Result<(f64, f64, f64), String> {
     let warm = run.warm_records().to_string();
     let seconds = run.options.seconds.to_string();
     let words = ["--producers", "16", "--size", "100", "--warm", &warm, "--seconds", &seconds];
-    let (seen, used) = from_ready(Load::spawn_go("many", &broker.bootstrap(), &words)?, pid)?;
+    let (seen, used) = from_ready(Load::spawn_go("many", &broker.bootstrap(), &words)?, &[pid])?;
     broker.stop();
     let count = seen.number("count")?;
     let client = seen.number("client_cpu_seconds")?;

@@ -12,7 +12,6 @@ import (
 	"math/rand/v2"
 	"net"
 	"net/netip"
-	"os"
 	"runtime"
 	"sync/atomic"
 	"syscall"
@@ -162,7 +161,7 @@ func untilClosed(goroutines int, count *atomic.Int64, step func()) map[string]fl
 			}
 		}()
 	}
-	_, _ = io.Copy(io.Discard, os.Stdin)
+	awaitEndOfInput()
 	seconds := time.Since(begin).Seconds()
 	return map[string]float64{"count": float64(count.Load()), "seconds": seconds}
 }

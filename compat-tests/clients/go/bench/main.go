@@ -7,8 +7,9 @@
 //	                             --seconds have passed or the standard input is closed
 //	bench many --producers N     N producers as fast as they can for --seconds
 //
-// security.go and handshakes.go have the commands of `cargo xtask compare --security`, and
-// groups.go and queues.go those of `--groups`.
+// wide.go has the commands for very many partitions, and floor.go one without a broker. security.go
+// and handshakes.go have those of `cargo xtask compare --security`, and groups.go and queues.go
+// those of `--groups`.
 package main
 
 import (
@@ -29,8 +30,8 @@ import (
 type options struct {
 	bootstrap, topic                 string
 	count, warm, size, rate, seconds int
-	producers                        int
-	countFailures                    bool
+	producers, partitions, killed    int
+	countFailures, singly            bool
 	ca, user, password               string
 	cores                            float64
 }
@@ -47,6 +48,9 @@ func parse(words []string) options {
 	set.IntVar(&o.seconds, "seconds", 0, "how long; 0: until the standard input is closed")
 	set.IntVar(&o.producers, "producers", 16, "how many write at once")
 	set.BoolVar(&o.countFailures, "count-failures", false, "go on when a paced write fails")
+	set.BoolVar(&o.singly, "singly", false, "each paced record is a batch, to the next partition")
+	set.IntVar(&o.partitions, "partitions", 1, "of all topics together")
+	set.IntVar(&o.killed, "killed", 0, "the node that is about to be killed")
 	set.StringVar(&o.ca, "ca", "", "the broker's certificate: speak TLS, and log in")
 	set.StringVar(&o.user, "user", "", "who logs in")
 	set.StringVar(&o.password, "password", "", "the user's")
@@ -100,7 +104,8 @@ func main() {
 		must(fmt.Errorf("which command?"))
 	}
 	commands := map[string]func(options) map[string]float64{
-		"latency": latency, "paced": paced, "many": many,
+		"latency": latency, "paced": paced, "many": many, "floor": floor,
+		"wide-topics": wideTopics, "wide": wide, "led-again": ledAgain,
 		"logins": logins, "quotas": quotas, "share": share, "acls": acls, "busy": busy,
 		"stall": stall, "renegotiate": renegotiate, "garbage": garbage, "hellos": hellos,
 		"unanswered": unanswered, "sink": sink,
@@ -126,9 +131,11 @@ func ready() {
 }
 
 // cpuSeconds is what this process has used so far.
-func cpuSeconds() float64 {
+func cpuSeconds() float64 { return cpuSecondsOf(syscall.RUSAGE_SELF) }
+
+func cpuSecondsOf(who int) float64 {
 	var used syscall.Rusage
-	must(syscall.Getrusage(syscall.RUSAGE_SELF, &used))
+	must(syscall.Getrusage(who, &used))
 	seconds := func(t syscall.Timeval) float64 { return float64(t.Sec) + float64(t.Usec)/1e6 }
 	return seconds(used.Utime) + seconds(used.Stime)
 }
@@ -155,6 +162,7 @@ func percentiles(seen []time.Duration) map[string]float64 {
 		return float64(seen[int(share*float64(len(seen)-1))].Nanoseconds()) / 1e6
 	}
 	return map[string]float64{
-		"count": float64(len(seen)), "p50_ms": at(0.5), "p99_ms": at(0.99), "max_ms": at(1),
+		"count": float64(len(seen)), "p50_ms": at(0.5), "p99_ms": at(0.99),
+		"p999_ms": at(0.999), "max_ms": at(1),
 	}
 }

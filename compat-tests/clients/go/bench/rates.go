@@ -2,8 +2,6 @@ package main
 
 import (
 	"context"
-	"io"
-	"os"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -11,68 +9,22 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 )
 
-// paced sends each record when it is due. Its time counts from then, also where the producer
-// itself was held up: a broker that stands still for a second has made a second's records late.
+// paced has franz-go send each record when it is due.
 func paced(o options) map[string]float64 {
-	var written batches
-	c := client(o, kgo.MaxBufferedRecords(10_000_000), kgo.WithHooks(&written))
+	var written produceRequests
+	settings := []kgo.Opt{kgo.MaxBufferedRecords(10_000_000), kgo.WithHooks(&written)}
+	if o.singly {
+		// A batch has no room for a second record.
+		settings = append(settings, kgo.ProducerBatchMaxBytes(int32(o.size*3/2)),
+			kgo.RecordPartitioner(kgo.RoundRobinPartitioner()))
+	}
+	c := client(o, settings...)
 	defer c.Close()
-	var lock sync.Mutex
-	var seen []time.Duration
-	var failed int
-	run := func(stop func(int) bool, keep bool) {
-		begin, value := time.Now(), payload(o.size)
-		for i := 0; !stop(i); i++ {
-			due := begin.Add(time.Duration(i) * time.Second / time.Duration(o.rate))
-			if wait := time.Until(due); wait > 0 {
-				time.Sleep(wait)
-			}
-			c.Produce(context.Background(), &kgo.Record{Value: value},
-				func(_ *kgo.Record, err error) {
-					took := time.Since(due)
-					lock.Lock()
-					defer lock.Unlock()
-					if err != nil && o.countFailures {
-						failed++
-						return
-					}
-					must(err)
-					if keep {
-						seen = append(seen, took)
-					}
-				})
-		}
-		must(c.Flush(context.Background()))
-	}
-	run(func(i int) bool { return i == o.warm }, false)
-	ready()
-	before := written.Load()
-	result := func() map[string]float64 {
-		values := percentiles(seen)
-		values["batches"] = float64(written.Load() - before)
-		values["failed"] = float64(failed)
-		return values
-	}
-	if o.seconds > 0 {
-		run(func(i int) bool { return i == o.rate*o.seconds }, true)
-		return result()
-	}
-	var closed atomic.Bool
-	go func() {
-		_, _ = io.Copy(io.Discard, os.Stdin)
-		closed.Store(true)
-	}()
-	run(func(int) bool { return closed.Load() }, true)
-	return result()
-}
-
-// batches counts those that were sent: of one partition, each in a request of its own.
-type batches struct{ atomic.Int64 }
-
-func (b *batches) OnProduceBatchWritten(
-	kgo.BrokerMetadata, string, int32, kgo.ProduceBatchMetrics,
-) {
-	b.Add(1)
+	value := payload(o.size)
+	return onSchedule(o, &written, func(done func(error)) {
+		c.Produce(context.Background(), &kgo.Record{Value: value},
+			func(_ *kgo.Record, err error) { done(err) })
+	})
 }
 
 // many has producers of their own connections, with batches up to 16 KiB and five requests in

@@ -4,10 +4,11 @@
 //! Both kinds keep a copy of each topic on every node, and acknowledge a record once all in-sync
 //! replicas, two at least, have it in memory: Gofka does so by itself, Kafka is told to.
 //! `steady.rs` measures a cluster without faults, `failover.rs` a cluster that loses or gains
-//! nodes.
+//! nodes, and `wide.rs` one with very many partitions.
 
 mod failover;
 mod steady;
+mod wide;
 
 use compat_tests::broker::{Kind, SHIPPED_JVM};
 use compat_tests::cluster::{Cluster, Environment};
@@ -16,6 +17,8 @@ use super::benchmark::Goal::{self, Most, RatioMost, WorstMost, WorstMostAndRatio
 use super::benchmark::Mode::PageCache;
 use super::benchmark::Repeat::{EveryRound, Once};
 use super::benchmark::{Benchmark, row};
+use super::fixed_rate::Java;
+use super::open_messaging::{most, tail};
 use super::run::Run;
 
 /// Of each topic.
@@ -33,7 +36,7 @@ pub(super) const BENCHMARKS: &[Benchmark] = &[
         measure: steady::idle,
         rows: &[
             row("memory", "three idle nodes: resident memory, MB", Most(60.0)),
-            row("cpu", "three idle nodes: % of one core", Most(1.0)),
+            row("cpu", "three idle nodes: % of one core", Most(0.3)),
         ],
     },
     Benchmark {
@@ -56,7 +59,75 @@ pub(super) const BENCHMARKS: &[Benchmark] = &[
         measure: steady::paced,
         rows: &[
             row("p50", "5 MB/s without linger, 3 copies: p50, ms", Goal::None),
-            row("p99", "5 MB/s without linger, 3 copies: p99, ms", RatioMost(0.5)),
+            row("p99", "5 MB/s without linger, 3 copies: p99, ms", Most(2.0)),
+            row("late_p99", "the same: until the producer had it, p99, ms", Goal::None),
+            row("cpu", "the same: CPU-s/GB of all nodes", RatioMost(0.25)),
+            row("records", "the same: records in a request", Goal::None),
+        ],
+    },
+    Benchmark {
+        name: "singly",
+        short: false,
+        repeat: EveryRound,
+        mode: PageCache,
+        measure: steady::singly,
+        rows: &[
+            row(
+                "record",
+                "3,000 records/s, each sent alone, 3 copies: CPU of all nodes, us each",
+                RatioMost(0.25),
+            ),
+            row("records", "the same: records in a request", Goal::None),
+            row("p50", "the same: p50, ms", Goal::None),
+            row("p99", "the same: p99, ms", Most(2.0)),
+            row("late_p99", "the same: until the producer had it, p99, ms", Goal::None),
+        ],
+    },
+    Benchmark {
+        name: "java-5",
+        short: false,
+        repeat: EveryRound,
+        mode: PageCache,
+        measure: |run| steady::java(run, Java::producer(5000, PARTITIONS as u64, 0)),
+        rows: &[
+            row(
+                "cpu",
+                "Java, 5 MB/s without linger, 3 copies: CPU-s/GB of all nodes",
+                RatioMost(0.15),
+            ),
+            row("records", "the same: records in a request", Goal::None),
+            row("p50", "the same: p50, ms", Goal::None),
+            row("p99", "the same: p99, ms", Most(1.0)),
+            row("late_p99", "the same: until the producer had it, p99, ms", Goal::None),
+        ],
+    },
+    Benchmark {
+        name: "java-10",
+        short: false,
+        repeat: EveryRound,
+        mode: PageCache,
+        measure: |run| steady::java(run, Java::producer(10_000, PARTITIONS as u64, 1)),
+        rows: &[
+            row("p50", "Java, 10 MB/s, linger 1 ms, 3 copies: p50, ms", Goal::None),
+            row("p99", "the same: p99, ms", Most(2.0)),
+            row("p999", "the same: p99.9, ms", Goal::None),
+            row("tail", "the same: p99.9 : p99", Most(3.0)),
+            row("late_p99", "the same: until the producer had it, p99, ms", Goal::None),
+            row("cpu", "the same: CPU-s/GB of all nodes", Goal::None),
+        ],
+    },
+    Benchmark {
+        name: "java-30",
+        short: false,
+        repeat: EveryRound,
+        mode: PageCache,
+        measure: |run| steady::java(run, Java::producer(30_000, PARTITIONS as u64, 1)),
+        rows: &[
+            row("p50", "Java, 30 MB/s, linger 1 ms, 3 copies: p50, ms", Goal::None),
+            row("p99", "the same: p99, ms", Most(8.0)),
+            row("p999", "the same: p99.9, ms", Goal::None),
+            row("tail", "the same: p99.9 : p99", Most(3.0)),
+            row("late_p99", "the same: until the producer had it, p99, ms", Goal::None),
             row("cpu", "the same: CPU-s/GB of all nodes", Goal::None),
         ],
     },
@@ -133,6 +204,54 @@ pub(super) const BENCHMARKS: &[Benchmark] = &[
             row("failed", "the same: writes that failed or were lost", Most(0.0)),
         ],
     },
+    Benchmark {
+        name: "wide",
+        short: false,
+        repeat: Once,
+        mode: PageCache,
+        measure: wide::written,
+        rows: &[
+            row(
+                "record",
+                "very many partitions, 3,000 written a second: CPU of all nodes, us each",
+                RatioMost(0.2),
+            ),
+            row("records", "the same: records in a request", Goal::None),
+            row("p50", "the same: p50, ms", Goal::None),
+            row("p99", "the same: p99, ms", Most(10.0)),
+            row("late_p99", "the same: until the producer had it, p99, ms", Goal::None),
+            row("memory", "the same: most resident memory of a node, MB", Goal::None),
+            row(
+                "led",
+                "the same, kill -9 of the controller: until all are led again, s",
+                Most(2.0),
+            ),
+            row(
+                "written",
+                "the same: until each that it led has acknowledged a record, s",
+                Goal::None,
+            ),
+        ],
+    },
+    Benchmark {
+        name: "wide-idle",
+        short: false,
+        repeat: Once,
+        mode: PageCache,
+        measure: wide::idle,
+        rows: &[
+            row("cpu", "very many partitions, idle: % of one core", Most(1.0)),
+            row("memory", "the same: resident memory, MB", Goal::None),
+        ],
+    },
+    tail!("tail-1x100b", steady::java, 1, 100),
+    tail!("tail-1x1kb", steady::java, 1, 1024, Most(1.5), Most(100.0)),
+    tail!("tail-16x100b", steady::java, 16, 100),
+    tail!("tail-16x1kb", steady::java, 16, 1024, Most(1.5), Most(100.0)),
+    most!("most-1x100b", steady::java, 1, 100),
+    most!("most-1x1kb", steady::java, 1, 1024),
+    most!("most-16x100b", steady::java, 16, 100),
+    most!("most-16x1kb", steady::java, 16, 1024),
 ];
 
 /// Nodes that do not run yet, with the flags of Kafka's own start script for its JVMs.

@@ -5,17 +5,20 @@ use compat_tests::broker::Broker;
 use compat_tests::cluster::{Cluster, Environment};
 
 use super::start;
+use crate::bench::fixed_rate::{self, Java, Target};
 use crate::bench::load::{Load, Seen};
 use crate::bench::process::{self, cpu_seconds, resident_bytes, sum};
 use crate::bench::run::Run;
 
 /// The topic that the clients write to.
 const TOPIC: &str = "bench";
-/// Records of 1 kB a second.
-const RATE: u64 = 5000;
 
 fn pids(cluster: &Cluster) -> Vec<u32> {
     cluster.nodes.iter().filter_map(Broker::pid).collect()
+}
+
+pub(super) fn target(cluster: &Cluster) -> Target {
+    Target { bootstrap: cluster.bootstrap(), pids: pids(cluster) }
 }
 
 /// Writes records of 1 kB as fast as librdkafka can.
@@ -30,9 +33,14 @@ pub(super) fn idle(run: &mut Run<'_>) -> Result<(), String> {
     if !cluster.is_in_sync(TOPIC) {
         return Err("the replicas do not come in sync".to_owned());
     }
+    at_rest(run, &cluster)
+}
+
+/// Measures nodes of which nothing is asked.
+pub(super) fn at_rest(run: &mut Run<'_>, cluster: &Cluster) -> Result<(), String> {
     process::settle();
-    let pids = pids(&cluster);
-    run.add("cpu", process::over_a_while(&pids)? * 100.0);
+    let pids = pids(cluster);
+    run.add("cpu", process::over_a_while(&pids, run.options.idle_seconds)? * 100.0);
     run.add("memory", sum(&pids, resident_bytes)? / 1e6);
     Ok(())
 }
@@ -50,6 +58,7 @@ pub(super) fn copies(run: &mut Run<'_>) -> Result<(), String> {
     let cluster = warm(run)?;
     let pids = pids(&cluster);
     let megabytes = run.options.megabytes as f64;
+    process::touch_memory_for(megabytes * 1e6 * pids.len() as f64)?;
     let before = sum(&pids, cpu_seconds)?;
     let seen = produce(&cluster, run.options.megabytes * 1000)?;
     run.add("cpu", (sum(&pids, cpu_seconds)? - before) * 1e3 / megabytes);
@@ -60,17 +69,16 @@ pub(super) fn copies(run: &mut Run<'_>) -> Result<(), String> {
 
 pub(super) fn paced(run: &mut Run<'_>) -> Result<(), String> {
     let cluster = warm(run)?;
-    let pids = pids(&cluster);
-    let (rate, warm) = (RATE.to_string(), (RATE * 5).to_string());
-    let seconds = run.options.seconds.to_string();
-    let words = ["--rate", &rate, "--warm", &warm, "--seconds", &seconds];
-    let mut load = Load::spawn_go("paced", &cluster.bootstrap(), &words)?;
-    load.line()?;
-    let before = sum(&pids, cpu_seconds)?;
-    let seen = load.seen()?;
-    let used = sum(&pids, cpu_seconds)? - before;
-    run.add("cpu", used * 1e6 / seen.number("count")?);
-    run.add("p50", seen.number("p50_ms")?);
-    run.add("p99", seen.number("p99_ms")?);
-    Ok(())
+    fixed_rate::go(run, &target(&cluster), ("paced", &[]), 5000, 0)
+}
+
+/// Each record is a batch, however late the answers are.
+pub(super) fn singly(run: &mut Run<'_>) -> Result<(), String> {
+    let cluster = warm(run)?;
+    fixed_rate::go(run, &target(&cluster), ("paced", &["--singly"]), 3000, 0)
+}
+
+pub(super) fn java(run: &mut Run<'_>, work: Java) -> Result<(), String> {
+    let cluster = warm(run)?;
+    fixed_rate::java(run, &target(&cluster), work)
 }

@@ -4,10 +4,10 @@
 use compat_tests::broker::Kind;
 use compat_tests::secured::{Secured, USERS};
 
+use crate::bench::fixed_rate::from_ready;
 use crate::bench::load::{Load, Seen};
 use crate::bench::process;
 use crate::bench::run::{Run, pid};
-use crate::bench::steady::from_ready;
 
 /// Leaves one cipher, which is one of TLS 1.3.
 const ONE_CIPHER: &str = "TLS_AES_256_GCM_SHA384";
@@ -57,9 +57,7 @@ impl Encrypted {
     fn cost(&self, load: &str, topic: &str, count: u64) -> Result<(f64, f64), String> {
         let words = ["--topic", topic, "--count", &count.to_string()];
         if load == "produce" && topic != "warm" {
-            // A virtual machine gives free memory back within seconds. Half as much again is for
-            // the client.
-            process::touch_memory(count as f64 * 1500.0)?;
+            process::touch_memory_for(count as f64 * 1000.0)?;
         }
         let before = process::cpu_seconds(self.pid)?;
         let mut load = match topic {
@@ -77,7 +75,7 @@ impl Encrypted {
     fn warm(run: &Run<'_>, ciphers: &str) -> Result<Self, String> {
         let node = Self::start(run, ciphers)?;
         let warm = (run.warm_records() / 40).to_string();
-        from_ready(node.go("latency", &["--warm", "0", "--count", &warm])?, node.pid)?;
+        from_ready(node.go("latency", &["--warm", "0", "--count", &warm])?, &[node.pid])?;
         Ok(node)
     }
 
@@ -133,7 +131,7 @@ pub(super) fn logins(run: &mut Run<'_>) -> Result<(), String> {
     // 10,000 for Kafka, unless the command says otherwise.
     let warm = (run.warm_records() / 200).to_string();
     let words = ["--warm", &warm, "--count", &run.options.connections.to_string()];
-    let (seen, used) = from_ready(node.go("logins", &words)?, node.pid)?;
+    let (seen, used) = from_ready(node.go("logins", &words)?, &[node.pid])?;
     let thousands = seen.number("count")? / 1e3;
     run.add("cpu", used / thousands);
     run.add("client", seen.number("client_cpu_seconds")? / thousands);
@@ -201,7 +199,7 @@ pub(super) fn share(run: &mut Run<'_>) -> Result<(), String> {
     let node = Encrypted::start(run, ONE_CIPHER)?;
     let warm_seconds = if run.kind == Kind::Kafka { "30" } else { "1" };
     let words = ["--rate", "5", "--warm", warm_seconds, "--seconds", "33"];
-    let (seen, used) = from_ready(node.go("share", &words)?, node.pid)?;
+    let (seen, used) = from_ready(node.go("share", &words)?, &[node.pid])?;
     run.add("cpu", 100.0 * used / seen.number("seconds")?);
     Ok(())
 }
