@@ -18,7 +18,7 @@ impl Segment {
     /// Whole batches from the one that holds the start of `wanted` on, as `Segment::read` gives
     /// them, where they are at the end of the active segment and known to be good.
     pub(crate) fn read_tail(&self, max_bytes: usize, wanted: Range<Offset>) -> Option<LogRead> {
-        if !self.offsets.is_growing() {
+        if max_bytes == 0 || !self.offsets.is_growing() {
             return None;
         }
         let entry = self.offsets.floor(self.relative(wanted.start)).ok()?;

@@ -3,7 +3,7 @@
 use std::collections::HashMap;
 use std::time::Duration;
 
-use super::session::Session;
+use super::session::{Session, TargetState};
 use super::{
     FINAL_EPOCH, FetchAnswer, FetchKind, FetchPlan, FetchTarget, INITIAL_EPOCH, NO_SESSION,
     PartitionKey, PartitionNews, SessionRequest, next_epoch,
@@ -154,6 +154,26 @@ impl FetchSessions {
                 };
                 let included = plan.targets.iter().zip(news).map(tell).collect();
                 FetchAnswer { session_id: id, included }
+            }
+        }
+    }
+
+    /// Whether there is a session `id`.
+    pub fn contains(&self, id: i32) -> bool {
+        self.sessions.contains_key(&id)
+    }
+
+    /// Takes a partition out of the plans of session `id`, if several answers in a row had nothing
+    /// to tell of it. It has to be put back when it has news, and before a request names it.
+    pub fn take_quiet(&mut self, id: i32, key: &PartitionKey) -> Option<TargetState> {
+        self.sessions.get_mut(&id)?.take_quiet(key)
+    }
+
+    /// Has what was taken out of session `id` be in its plans again.
+    pub fn put_back(&mut self, id: i32, states: Vec<TargetState>) {
+        if let Some(session) = self.sessions.get_mut(&id) {
+            for state in states {
+                session.put_back(state);
             }
         }
     }

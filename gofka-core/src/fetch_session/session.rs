@@ -27,11 +27,21 @@ pub struct PartitionKey {
 /// A partition in a session.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct TargetState {
-    key: PartitionKey,
-    target: FetchTarget,
-    high_watermark: Offset,
-    log_start_offset: Offset,
+    /// Which one.
+    pub key: PartitionKey,
+    /// What is wanted from it.
+    pub target: FetchTarget,
+    /// As it was told last.
+    pub high_watermark: Offset,
+    /// As it was told last.
+    pub log_start_offset: Offset,
+    /// Answers in a row that had nothing to tell of it.
+    silences: u8,
+    turn: u64,
 }
+
+/// After so many answers without it, a partition is quiet.
+const QUIET_AFTER: u8 = 4;
 
 /// One client's session.
 #[derive(Debug)]
@@ -46,6 +56,8 @@ pub(super) struct Session {
     by_turn: BTreeMap<u64, TargetState>,
     turns: HashMap<PartitionKey, u64>,
     next_turn: u64,
+    /// Partitions that were taken out, and will be put back.
+    away: usize,
 }
 
 impl Session {
@@ -59,17 +71,18 @@ impl Session {
             by_turn: BTreeMap::new(),
             turns: HashMap::new(),
             next_turn: 0,
+            away: 0,
         }
     }
 
     pub(super) fn len(&self) -> usize {
-        self.turns.len()
+        self.turns.len() + self.away
     }
 
     /// Adds the partition, or changes what is wanted from it.
     pub(super) fn want(&mut self, key: PartitionKey, target: FetchTarget) {
         if let Some(state) = self.turns.get(&key).and_then(|turn| self.by_turn.get_mut(turn)) {
-            state.target = target;
+            (state.target, state.silences) = (target, 0);
             return;
         }
         let state = TargetState {
@@ -77,6 +90,8 @@ impl Session {
             target,
             high_watermark: Offset::NONE,
             log_start_offset: Offset::NONE,
+            silences: 0,
+            turn: 0,
         };
         self.append(state);
     }
@@ -109,6 +124,7 @@ impl Session {
             state.log_start_offset = news.log_start_offset;
             tell = true;
         }
+        state.silences = if tell { 0 } else { state.silences.saturating_add(1) };
         if news.is_error {
             // The end of the error is news.
             state.high_watermark = Offset::NONE;
@@ -123,9 +139,27 @@ impl Session {
         tell
     }
 
+    pub(super) fn take_quiet(&mut self, key: &PartitionKey) -> Option<TargetState> {
+        let turn = self.turns.get(key).filter(|turn| self.by_turn[turn].silences >= QUIET_AFTER)?;
+        let state = self.by_turn.remove(turn);
+        self.turns.remove(key);
+        self.away += 1;
+        state
+    }
+
+    /// It has the turn that it had, before those that were served since.
+    pub(super) fn put_back(&mut self, state: TargetState) {
+        self.away -= 1;
+        self.insert(TargetState { silences: 0, ..state });
+    }
+
     fn append(&mut self, state: TargetState) {
-        self.turns.insert(state.key.clone(), self.next_turn);
-        self.by_turn.insert(self.next_turn, state);
+        self.insert(TargetState { turn: self.next_turn, ..state });
         self.next_turn += 1;
+    }
+
+    fn insert(&mut self, state: TargetState) {
+        self.turns.insert(state.key.clone(), state.turn);
+        self.by_turn.insert(state.turn, state);
     }
 }

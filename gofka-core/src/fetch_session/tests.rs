@@ -257,3 +257,28 @@ fn epochs_wrap_to_one() {
     assert_eq!(next_epoch(i32::MAX), 1);
     assert_eq!(next_epoch(FINAL_EPOCH), FINAL_EPOCH);
 }
+
+#[test]
+fn a_quiet_partition_can_be_taken_out_of_the_plans_and_put_back() {
+    let now = MonotonicMs(0);
+    let mut all = sessions(10);
+    let id = open(&mut all, now, 77, &[0, 1]);
+    for epoch in 1..=4 {
+        assert_eq!(all.take_quiet(id, &key(0)), None, "after {epoch} answers");
+        let plan = all.begin(now, request(id, epoch, &[1])).unwrap();
+        all.finish(now, &plan, &[QUIET; 2], || 0);
+    }
+    assert_eq!(all.take_quiet(id, &key(1)), None, "each request has named it");
+    let quiet = all.take_quiet(id, &key(0)).unwrap();
+    let without = SessionRequest { forgotten: vec![key(1)], ..request(id, 5, &[]) };
+    let plan = all.begin(now, without).unwrap();
+    assert_eq!((plan.kind, order(&plan)), (FetchKind::Incremental { id }, vec![]));
+    assert_eq!(all.partition_count(), 1);
+
+    all.begin(now, request(id, 6, &[2])).unwrap();
+    all.put_back(id, vec![quiet]);
+    let plan = all.begin(now, request(id, 7, &[])).unwrap();
+    assert_eq!(order(&plan), [0, 2], "it has kept its turn");
+    let told = all.finish(now, &plan, &[QUIET; 2], || 0).included;
+    assert_eq!((told, all.partition_count()), (vec![false, true], 2));
+}

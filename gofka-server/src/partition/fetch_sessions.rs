@@ -1,29 +1,100 @@
 //! The broker's incremental fetch sessions: the state machine behind a lock, with random ids.
 
+use std::collections::HashMap;
+use std::sync::Arc;
+use std::time::Duration;
+
 use gofka_core::error::ErrorCode;
 use gofka_core::fetch_session::{
-    FetchAnswer, FetchPlan, FetchSessions, PartitionNews, SessionLimits, SessionRequest,
+    FetchAnswer, FetchKind, FetchPlan, FetchSessions, FetchTarget, PartitionKey, PartitionNews,
+    SessionLimits, SessionRequest, TargetState,
 };
 use gofka_core::time::MonotonicMs;
 use parking_lot::Mutex;
 use uuid::Uuid;
 
+use super::parked::{FollowerRequest, ParkedPartitions};
+use super::replica::Partition;
+
+/// A follower's session, as one of its fetches has it.
+#[derive(Clone, Debug)]
+pub struct FollowerSession {
+    id: i32,
+    /// What is not in the plan.
+    pub parked: Arc<ParkedPartitions>,
+    /// The fetch.
+    pub request: FollowerRequest,
+    /// How long it may wait, which is less than it has asked for where a sweep is due before.
+    pub wait_allowed: Duration,
+}
+
 /// All sessions.
 #[derive(Debug)]
 pub struct FetchSessionTable {
     sessions: Mutex<FetchSessions>,
+    /// By session, for followers. Locked first.
+    parked: Mutex<HashMap<i32, Arc<ParkedPartitions>>>,
 }
 
 impl FetchSessionTable {
     /// No sessions yet, and never more than `slots`.
     pub fn new(slots: usize) -> Self {
         let limits = SessionLimits { slots, ..SessionLimits::default() };
-        Self { sessions: Mutex::new(FetchSessions::new(limits)) }
+        Self { sessions: Mutex::new(FetchSessions::new(limits)), parked: Mutex::default() }
     }
 
     /// Takes a request in.
     pub fn begin(&self, now: MonotonicMs, request: SessionRequest) -> Result<FetchPlan, ErrorCode> {
         self.sessions.lock().begin(now, request)
+    }
+
+    /// The same for a follower. The plan lacks what is parked.
+    pub fn begin_following(
+        &self,
+        session: SessionRequest,
+        request: FollowerRequest,
+    ) -> Result<(FetchPlan, Option<FollowerSession>), ErrorCode> {
+        let known = self.parked.lock().get(&session.id).cloned();
+        if let Some(parked) = &known {
+            let named = session.targets.iter().map(|(key, _)| key).chain(&session.forgotten);
+            self.put_back(session.id, parked.take(named));
+        }
+        let mut plan = self.begin(request.now, session)?;
+        let FetchKind::Incremental { id } = plan.kind else {
+            self.parked.lock().retain(|id, _| self.sessions.lock().contains(*id));
+            return Ok((plan, None));
+        };
+        let parked = known.unwrap_or_else(|| self.parked.lock().entry(id).or_default().clone());
+        let (changed, wait_allowed) = parked.sweep(&request);
+        plan.targets.extend(self.put_back(id, changed));
+        Ok((plan, Some(FollowerSession { id, parked, request, wait_allowed })))
+    }
+
+    /// What has to be added to the plan of a fetch, since it is parked no more.
+    pub fn unpark(&self, session: &FollowerSession) -> Vec<(PartitionKey, FetchTarget)> {
+        self.put_back(session.id, session.parked.take(std::iter::empty()))
+    }
+
+    /// Parks those of `silent` that have been so for several answers.
+    pub fn park<'a>(
+        &self,
+        session: &FollowerSession,
+        silent: impl Iterator<Item = (&'a PartitionKey, &'a Arc<Partition>)>,
+    ) {
+        for (key, partition) in silent {
+            let quiet = self.sessions.lock().take_quiet(session.id, key);
+            if let Some(state) = quiet {
+                session.parked.park(state, partition);
+            }
+        }
+    }
+
+    fn put_back(&self, id: i32, states: Vec<TargetState>) -> Vec<(PartitionKey, FetchTarget)> {
+        let targets = states.iter().map(|state| (state.key.clone(), state.target)).collect();
+        if !states.is_empty() {
+            self.sessions.lock().put_back(id, states);
+        }
+        targets
     }
 
     /// Decides what goes into the answer.

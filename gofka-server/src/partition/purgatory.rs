@@ -8,6 +8,7 @@
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicI64, AtomicUsize, Ordering};
+use std::task::Waker;
 
 use gofka_core::ids::Offset;
 use parking_lot::Mutex;
@@ -22,22 +23,38 @@ pub struct Delayed {
     bytes_missing: AtomicI64,
     done: AtomicBool,
     wake: Notify,
+    /// Of who waits in another way.
+    waker: Option<Waker>,
 }
 
 impl Delayed {
     /// Waits for `bytes` more to become readable, on all its partitions together.
     pub fn new(bytes: usize) -> Arc<Self> {
+        Self::with(bytes, None)
+    }
+
+    /// One that wakes `waker` when it is complete.
+    pub(super) fn waking(waker: Waker) -> Arc<Self> {
+        Self::with(0, Some(waker))
+    }
+
+    fn with(bytes: usize, waker: Option<Waker>) -> Arc<Self> {
         Arc::new(Self {
             bytes_missing: AtomicI64::new(i64::try_from(bytes).unwrap_or(i64::MAX)),
             done: AtomicBool::new(false),
             wake: Notify::new(),
+            waker,
         })
     }
 
     /// Ends the wait. The first call counts.
     pub fn complete(&self) {
-        self.done.store(true, Ordering::Release);
-        self.wake.notify_one();
+        let was_done = self.done.swap(true, Ordering::AcqRel);
+        match &self.waker {
+            Some(_) if was_done => {}
+            Some(waker) => waker.wake_by_ref(),
+            None => self.wake.notify_one(),
+        }
     }
 
     /// Returns once the operation is complete; at once where it is already.

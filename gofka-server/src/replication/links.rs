@@ -18,7 +18,8 @@ pub type Reply<'a, T, E> = Pin<Box<dyn Future<Output = Result<T, E>> + Send + 'a
 
 /// The body of a call, whose `version` has all that is set in `request`.
 pub fn call_body(request: &impl Encodable, version: i16) -> Vec<u8> {
-    let mut body = Vec::new();
+    // The codec would grow an empty one several times for each fetch.
+    let mut body = Vec::with_capacity(256);
     request.encode(&mut body, version).expect("the version has every field");
     body
 }

@@ -39,16 +39,9 @@ pub(super) fn note(
     targets: &[(PartitionKey, FetchTarget)],
     sources: &mut [Source],
 ) {
+    refuse_unknown(sources);
     for ((_, target), source) in targets.iter().zip(sources) {
-        let partition = match source {
-            Source::Here(partition) => partition,
-            Source::Refused(code) => {
-                // Mostly, the topic is so new that it is not here yet: the follower tries again.
-                *source = Source::Unfollowed(*code);
-                continue;
-            }
-            _ => continue,
-        };
+        let Source::Here(partition) = source else { continue };
         let epoch = partition.leader_epoch();
         // What does not fit is told by the read.
         if !is_a_beginning(partition, target) {
@@ -59,6 +52,16 @@ pub(super) fn note(
         let fetch = FollowerFetch { replica, broker_epoch, offset, log_start };
         if let Err(code) = partition.fetched(now, epoch, fetch) {
             *source = Source::Unfollowed(code);
+        }
+    }
+}
+
+/// Has a follower hear at once of what is not here. Mostly, the topic is so new that it is not here
+/// yet: the follower tries again.
+pub(super) fn refuse_unknown(sources: &mut [Source]) {
+    for source in sources {
+        if let Source::Refused(code) = source {
+            *source = Source::Unfollowed(*code);
         }
     }
 }

@@ -19,6 +19,7 @@
 
 mod follower;
 mod nearby;
+mod parking;
 mod plan;
 mod read;
 mod reads;
@@ -29,7 +30,9 @@ use std::time::Duration;
 
 use gofka_core::authorizer::{Operation, ResourceType};
 use gofka_core::error::ErrorCode;
-use gofka_core::fetch_session::{FetchKind, FetchPlan, NO_SESSION, PartitionNews};
+use gofka_core::fetch_session::{
+    FetchKind, FetchPlan, FetchTarget, NO_SESSION, PartitionKey, PartitionNews,
+};
 use gofka_core::ids::NodeId;
 use kafka_protocol::messages::FetchRequest;
 
@@ -42,7 +45,9 @@ use super::leader_hint::{self, LeaderHint};
 use super::{Api, ListenerKind, Outcome, Reply, RequestContext, States};
 use crate::clock::timer_now;
 use crate::net::MemoryBudget;
-use crate::partition::{Delayed, DelayedGuard, FetchSessionTable, Isolation};
+use crate::partition::{
+    Delayed, DelayedGuard, FetchSessionTable, FollowerRequest, FollowerSession, Isolation,
+};
 
 /// The row of the table.
 pub const API: Api =
@@ -57,45 +62,54 @@ const COMMIT_NEWS_WAIT: Duration = Duration::from_millis(5);
 /// Reads, and waits if that was too little.
 #[allow(clippy::unused_async, reason = "every handler has this signature")]
 pub async fn handle(context: &RequestContext, request: FetchRequest) -> Outcome {
-    let most = context.fetch_bytes_max(context.broker.partitions.settings().fetch_max_bytes);
+    let partitions = &context.broker.partitions;
+    let most = context.fetch_bytes_max(partitions.settings().fetch_max_bytes);
     let mut limits = Limits::of(&request, most);
     let follower = plan::follower(&request, context.api_version);
     let nearby = Nearby::of(context, &request.rack_id).filter(|_| follower.is_none());
     let session = plan::session_request(request, context.api_version);
-    let begun = sessions(context).begin(context.now.monotonic, session);
-    let plan = match begun {
-        Ok(plan) => plan,
+    let member = follower.filter(|(id, _)| context.may_speak_for(*id));
+    let now = context.now.monotonic;
+    let begun = match member {
+        Some(follower) => {
+            let (max_wait, is_awaited) = (limits.max_wait, partitions.may_be_replaced());
+            let request = FollowerRequest { follower, now, max_wait, is_awaited };
+            sessions(context).begin_following(session, request)
+        }
+        None => sessions(context).begin(now, session).map(|plan| (plan, None)),
+    };
+    let (plan, session) = match begun {
+        Ok(begun) => begun,
         Err(code) => {
             let reply = Reply::parts(encode_error(context.api_version, code));
             return Outcome::Now(reply.with_error(code));
         }
     };
     let mut held_back = Vec::new();
-    let sources = match follower {
-        Some((id, _)) if !context.may_speak_for(id) => {
+    let sources = match (follower, member) {
+        (_, Some(member)) => {
+            limits = limits.for_follower();
+            limits.max_wait = session.as_ref().map_or(limits.max_wait, |it| it.wait_allowed);
+            let mut sources = sources_of(context, &plan.targets);
+            follower::note(now, member, &plan.targets, &mut sources);
+            held_back = follower::held_back(partitions, member.0, &sources);
+            sources
+        }
+        (Some((id, _)), None) => {
             let problem =
                 format_args!("fetches as replica {id}, which that node does at raft.addr only");
-            context.broker.hints.warn(context.now.monotonic, context.peer(), problem);
+            context.broker.hints.warn(now, context.peer(), problem);
             vec![Source::Refused(ErrorCode::TopicAuthorizationFailed); plan.targets.len()]
         }
-        _ => {
-            let may_read = |topic: &str| context.may(Operation::Read, ResourceType::Topic, topic);
-            let map = context.broker.partitions.snapshot();
-            let mut sources = resolve(&map, &plan.targets, may_read);
-            if let Some(follower) = follower {
-                limits = limits.for_follower();
-                follower::note(context.now.monotonic, follower, &plan.targets, &mut sources);
-                let partitions = &context.broker.partitions;
-                held_back = follower::held_back(partitions, follower.0, &sources);
-            } else {
-                limits = limits.for_consumer(context.api_version);
-            }
-            sources
+        (None, None) => {
+            limits = limits.for_consumer(context.api_version);
+            sources_of(context, &plan.targets)
         }
     };
     let memory = context.reply_memory.clone();
     let follower = follower.map(|(id, _)| id);
-    let fetch = Fetch { plan, sources, held_back, limits, follower, nearby, memory };
+    let session = session.map(Box::new);
+    let fetch = Fetch { plan, sources, held_back, limits, follower, session, nearby, memory };
     let reads = fetch.read_at_once();
     let reads = match reads {
         Some(reads) if fetch.is_the_answer(&reads) => {
@@ -103,20 +117,31 @@ pub async fn handle(context: &RequestContext, request: FetchRequest) -> Outcome 
         }
         other => other,
     };
-    let (context, fetch) = (context.clone(), Arc::new(fetch));
-    Outcome::later(async move {
-        let mut reads = match reads {
-            Some(reads) => reads,
-            None => fetch.read().await,
-        };
-        if !fetch.is_the_answer(&reads) {
-            reads = tokio::select! {
-                reads = fetch.wait(reads) => reads,
-                () = context.broker.stopping.cancelled() => fetch.read().await,
-            };
+    Outcome::later(stage_two(context.clone(), Arc::new(fetch), reads))
+}
+
+/// Goes on after `reads`, or in their place where they would have had to wait for the disk.
+async fn stage_two(context: RequestContext, mut fetch: Arc<Fetch>, reads: Option<Reads>) -> Reply {
+    let mut reads = match reads {
+        Some(reads) => reads,
+        None => fetch.read().await,
+    };
+    while !fetch.is_the_answer(&reads) {
+        tokio::select! {
+            reads = fetch.wait(reads) => return fetch.reply(&context, reads),
+            () = fetch.parked_one_rings() => fetch = Arc::new(fetch.with_unparked(&context)),
+            () = context.broker.stopping.cancelled() => {
+                return fetch.reply(&context, fetch.read().await);
+            }
         }
-        fetch.reply(&context, reads)
-    })
+        reads = fetch.read().await;
+    }
+    fetch.reply(&context, reads)
+}
+
+fn sources_of(context: &RequestContext, targets: &[(PartitionKey, FetchTarget)]) -> Vec<Source> {
+    let may_read = |topic: &str| context.may(Operation::Read, ResourceType::Topic, topic);
+    resolve(&context.broker.partitions.snapshot(), targets, may_read)
 }
 
 /// One fetch, from its plan to its answer.
@@ -128,6 +153,8 @@ struct Fetch {
     limits: Limits,
     /// Who fetches, if it is no client.
     follower: Option<NodeId>,
+    /// A follower's, once it has one.
+    session: Option<Box<FollowerSession>>,
     /// Where the client would rather read.
     nearby: Option<Nearby>,
     memory: MemoryBudget,
@@ -138,7 +165,8 @@ impl Fetch {
     /// the client must know at once, or no partition from which more could come.
     fn is_enough(&self, reads: &Reads) -> bool {
         let bytes = reads.bytes();
-        let readable = self.sources.iter().any(|source| matches!(source, Source::Here(_)));
+        let readable = self.sources.iter().any(|source| matches!(source, Source::Here(_)))
+            || self.session.as_ref().is_some_and(|session| !session.parked.is_empty());
         bytes >= self.limits.min_bytes
             || (reads.is_short && bytes > 0)
             || !readable
@@ -149,7 +177,7 @@ impl Fetch {
         self.limits.max_wait.is_zero() || self.is_enough(reads)
     }
 
-    /// Stage two: reads again whenever there may be enough, until there is or time is up.
+    /// Reads again whenever there may be enough, until there is or time is up.
     async fn wait(self: &Arc<Self>, mut reads: Reads) -> Reads {
         let deadline = tokio::time::sleep(self.limits.max_wait);
         tokio::pin!(deadline);
@@ -202,6 +230,7 @@ impl Fetch {
         let news: Vec<PartitionNews> = reads.iter().map(Read::news).collect();
         let now = broker.clock.now().monotonic;
         let answer = sessions(context).finish(now, &self.plan, &news);
+        self.park_silent(context, &answer.included);
         let leaders = self.add_leader_hints(context, &mut reads);
         let endpoints = leader_hint::endpoints(context, &leaders);
         self.count(context, &reads);

@@ -40,7 +40,8 @@ fn fetch(
     };
     let memory = MemoryBudget::new(256 << 20);
     let follower = follower.map(|(id, _)| id);
-    Arc::new(Fetch { plan, sources, held_back, limits, follower, nearby: None, memory })
+    let (session, nearby) = (None, None);
+    Arc::new(Fetch { plan, sources, held_back, limits, follower, session, nearby, memory })
 }
 
 fn at(offset: i64, known: i64) -> FetchPartition {

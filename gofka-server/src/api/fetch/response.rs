@@ -23,6 +23,9 @@ const TOPIC_ID_SINCE: i16 = 13;
 /// Below this, copying records into the part before them is cheaper than a part of their own.
 const COPIED_BYTES_MAX: usize = 512;
 
+/// Room for what an answer says of a few partitions.
+const FIRST_BYTES: usize = 256;
+
 const DIVERGING_EPOCH_TAG: u32 = 0;
 const CURRENT_LEADER_TAG: u32 = 1;
 const NODE_ENDPOINTS_TAG: u32 = 0;
@@ -73,7 +76,7 @@ struct Writer {
 impl Writer {
     fn new(version: i16) -> Self {
         let flexible = version >= FLEXIBLE_SINCE;
-        Self { version, flexible, parts: Vec::new(), buffer: BytesMut::new() }
+        Self { version, flexible, parts: Vec::new(), buffer: BytesMut::with_capacity(FIRST_BYTES) }
     }
 
     fn head(&mut self, code: ErrorCode, session_id: i32) {

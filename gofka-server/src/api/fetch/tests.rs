@@ -39,7 +39,8 @@ pub(super) fn fetch_at(fixture: &Fixture, version: i16, request: FetchRequest) -
     let sources = resolve(&fixture.partitions.snapshot(), &plan.targets, |_| true);
     let memory = MemoryBudget::new(256 << 20);
     let held_back = Vec::new();
-    Arc::new(Fetch { plan, sources, held_back, limits, follower: None, nearby: None, memory })
+    let (follower, session, nearby) = (None, None, None);
+    Arc::new(Fetch { plan, sources, held_back, limits, follower, session, nearby, memory })
 }
 
 pub(super) fn at_once(fetch: &Fetch) -> Reads {

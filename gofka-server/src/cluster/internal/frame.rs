@@ -81,7 +81,8 @@ pub(super) async fn read_request(
     frame.as_ref().map(parse_request).transpose()
 }
 
-/// The same of a member, which sends nothing more before it has the answer.
+/// The same of a member, which sends nothing more before it has the answer. Only its proof of the
+/// secret is followed by a request at once.
 pub(super) async fn read_lone_request(stream: &impl Transport) -> io::Result<Option<Request>> {
     read_lone_frame(stream).await?.as_ref().map(parse_request).transpose()
 }

@@ -1,0 +1,170 @@
+//! A follower's session with one partition, at its leader.
+
+use gofka_core::fetch_session::{FetchTarget, PartitionNews, SessionRequest, TopicKey};
+use gofka_core::ids::{LeaderEpoch, Offset, PartitionIndex, TopicName};
+
+use super::*;
+use crate::partition::testing::{Fixture, NOW, batch};
+use crate::partition::testing_pair::{BOTH, OTHER, fetch, pair};
+use crate::partition::{AppendOptions, FetchSessionTable, FollowerSession};
+
+const WAIT: Duration = Duration::from_millis(500);
+
+struct Followed {
+    leader: Fixture,
+    table: FetchSessionTable,
+    id: i32,
+    epoch: i32,
+}
+
+fn key() -> PartitionKey {
+    PartitionKey { topic: TopicKey::Name(TopicName::new("t")), partition: PartitionIndex(0) }
+}
+
+fn request(now: u64) -> FollowerRequest {
+    let follower = (OTHER, BrokerEpoch(200));
+    FollowerRequest { follower, now: MonotonicMs(now), max_wait: WAIT, is_awaited: false }
+}
+
+impl Followed {
+    /// Two records are committed, and the partition was parked at time 0.
+    async fn parked() -> Self {
+        let (leader, follower) = pair("page-cache", &BOTH).await;
+        leader.partition(0).append(batch(2), AppendOptions::client(NOW, true)).unwrap();
+        fetch(&leader, &follower).await;
+        fetch(&leader, &follower).await;
+        let mut it = Self { leader, table: FetchSessionTable::new(10), id: 0, epoch: 0 };
+        let first = SessionRequest { targets: vec![(key(), it.target())], ..Default::default() };
+        let mut planned = vec![it.fetch_with(first, request(0)).0];
+        planned.extend((0..5).map(|_| it.fetch(0).0));
+        assert_eq!(planned, [1, 1, 1, 1, 1, 0]);
+        it
+    }
+
+    fn target(&self) -> FetchTarget {
+        FetchTarget {
+            offset: Offset(2),
+            max_bytes: 1000,
+            current_leader_epoch: self.leader.partition(0).leader_epoch(),
+            last_fetched_epoch: LeaderEpoch::NONE,
+            log_start: Offset(0),
+            known_high_watermark: Some(Offset(2)),
+        }
+    }
+
+    fn fetch(&mut self, now: u64) -> (usize, FollowerSession) {
+        let (planned, session) = self.fetch_with(SessionRequest::default(), request(now));
+        (planned, session.expect("the session goes on"))
+    }
+
+    /// How many partitions are in the plan of a fetch, which is answered without news.
+    fn fetch_with(
+        &mut self,
+        says: SessionRequest,
+        request: FollowerRequest,
+    ) -> (usize, Option<FollowerSession>) {
+        let says = SessionRequest { id: self.id, epoch: self.epoch, ..says };
+        let (plan, session) = self.table.begin_following(says, request).unwrap();
+        let news = PartitionNews {
+            high_watermark: Offset(2),
+            log_start_offset: Offset(0),
+            has_records: false,
+            always: false,
+            is_error: false,
+        };
+        let answer = self.table.finish(request.now, &plan, &vec![news; plan.targets.len()]);
+        (self.id, self.epoch) = (answer.session_id, self.epoch + 1);
+        if let Some(session) = &session {
+            let partition = self.leader.partition(0);
+            self.table.park(session, plan.targets.iter().map(|(key, _)| (key, &partition)));
+        }
+        (plan.targets.len(), session)
+    }
+
+    fn is_followed_since(&self, time: u64) -> bool {
+        let partition = self.leader.partition(0);
+        partition.ask_leader(|leader| leader.is_followed(MonotonicMs(time))).unwrap()
+    }
+
+    fn append(&self) {
+        self.leader.partition(0).append(batch(1), AppendOptions::client(NOW, true)).unwrap();
+    }
+}
+
+#[tokio::test]
+async fn an_append_brings_a_partition_into_the_fetch_that_waits() {
+    let mut it = Followed::parked().await;
+    let (_, session) = it.fetch(1);
+    let mut rung = std::pin::pin!(session.parked.rung());
+    assert!(futures_util::poll!(&mut rung).is_pending());
+    it.append();
+    assert!(futures_util::poll!(&mut rung).is_ready());
+    assert_eq!(it.table.unpark(&session), [(key(), it.target())]);
+    assert_eq!(it.fetch(2).0, 1, "it stays in the session");
+}
+
+#[tokio::test]
+async fn an_append_between_two_fetches_brings_it_into_the_second() {
+    let mut it = Followed::parked().await;
+    it.append();
+    assert_eq!(it.fetch(1).0, 1);
+}
+
+#[tokio::test]
+async fn one_that_has_moved_on_while_it_was_being_parked_rings_at_once() {
+    let mut it = Followed::parked().await;
+    it.append();
+    // The answers here tell nothing of that, so that it is parked again and again.
+    let planned: Vec<usize> = (1..10).map(|now| it.fetch(now).0).collect();
+    assert_eq!(planned, [1; 9]);
+}
+
+#[tokio::test]
+async fn the_leader_hears_of_the_follower_once_in_each_wait() {
+    let mut it = Followed::parked().await;
+    assert_eq!(it.fetch(200).1.wait_allowed, Duration::from_millis(300));
+    assert!(!it.is_followed_since(1));
+    let (planned, session) = it.fetch(500);
+    assert_eq!((planned, session.wait_allowed), (0, WAIT));
+    assert!(it.is_followed_since(500) && !it.is_followed_since(501));
+
+    it.fetch_with(SessionRequest::default(), FollowerRequest { is_awaited: true, ..request(510) });
+    assert!(it.is_followed_since(510), "without a lease, each fetch counts");
+}
+
+#[tokio::test]
+async fn a_busy_follower_that_would_wait_long_is_heard_of_as_often() {
+    let mut it = Followed::parked().await;
+    let patient = FollowerRequest { max_wait: Duration::from_secs(10), ..request(500) };
+    it.fetch_with(SessionRequest::default(), patient);
+    assert!(it.is_followed_since(500));
+}
+
+#[tokio::test]
+async fn a_sweep_finds_what_does_not_ring_and_has_it_told_at_once() {
+    let mut it = Followed::parked().await;
+    it.leader.partition(0).log().set_log_start_offset(Offset(1)).unwrap();
+    let (planned, session) = it.fetch(500);
+    assert_eq!((planned, session.wait_allowed), (1, Duration::ZERO));
+}
+
+#[tokio::test]
+async fn another_epoch_ends_the_parking() {
+    let mut it = Followed::parked().await;
+    it.leader.change(0, |partition| partition.leader_epoch.0 += 1).await;
+    assert_eq!(it.fetch(1).0, 1);
+}
+
+#[tokio::test]
+async fn a_partition_that_is_named_or_forgotten_is_parked_no_more() {
+    let mut it = Followed::parked().await;
+    let named = SessionRequest { targets: vec![(key(), it.target())], ..Default::default() };
+    let (planned, session) = it.fetch_with(named, request(1));
+    assert!(planned == 1 && session.unwrap().parked.is_empty());
+
+    let mut it = Followed::parked().await;
+    let forgotten = SessionRequest { forgotten: vec![key()], ..Default::default() };
+    let (planned, session) = it.fetch_with(forgotten, request(500));
+    assert!(planned == 0 && session.is_none());
+    assert!(!it.is_followed_since(1), "who has let go of it does not follow it");
+}
