@@ -22,12 +22,15 @@ pub(super) fn catch_up(run: &mut Run<'_>) -> Result<(), String> {
     let seconds = run.options.seconds.to_string();
     let warm = (run.warm_seconds() * 20_000).to_string();
     let words = ["--warm", &warm, "--seconds", &seconds];
+    let written = ((run.warm_seconds() + run.options.seconds) * 20_000_000) as f64;
+    process::touch_memory_for(written)?;
     let mut alone = Load::spawn_go("paced", &broker.bootstrap(), &words)?;
     alone.line()?;
     let alone = alone.seen()?;
 
     process::write_dirty_pages();
     process::forget_log(&broker.data_dir().join("cold-0"), 1.0)?;
+    process::touch_memory_for(written)?;
     let mut paced = Load::spawn_go("paced", &broker.bootstrap(), &["--warm", "20000"])?;
     paced.line()?;
     let before = process::cpu_seconds(pid)?;
