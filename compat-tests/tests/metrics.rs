@@ -38,6 +38,7 @@ const FAMILIES: &[&str] = &[
     "gofka_offset_commits_total",
     "gofka_requests_received_total",
     "gofka_request_duration_seconds_count",
+    "gofka_request_stage_seconds_count",
     "gofka_request_errors_total",
     "gofka_bytes_received_total",
     "gofka_bytes_sent_total",

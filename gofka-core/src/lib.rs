@@ -33,5 +33,6 @@ pub mod tagged_fields;
 pub mod telemetry;
 pub mod time;
 pub mod topic_name;
+pub mod trace;
 pub mod txn;
 pub mod user_messages;

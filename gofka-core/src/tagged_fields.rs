@@ -40,6 +40,12 @@ pub const DUE: i32 = 7_007;
 /// up, as 8 bytes.
 pub const GIVEN_UP: i32 = 7_008;
 
+/// In DescribeCluster: the node's slowest requests, as an array of [`crate::trace::SlowRequest`].
+pub const SLOW_REQUESTS: i32 = 7_009;
+
+/// In DescribeCluster: the node's last hour, as an array of [`crate::trace::Sample`].
+pub const HISTORY: i32 = 7_010;
+
 /// How many records of one partition fare how in a share group.
 #[derive(Debug, PartialEq, Eq, serde::Serialize, serde::Deserialize)]
 pub struct ShareCounts {

@@ -14,6 +14,7 @@ mod limits;
 mod options;
 mod registration;
 mod run;
+mod sampler;
 mod start;
 mod state_metrics;
 mod stop_signal;
@@ -43,6 +44,7 @@ use crate::plain_clients::PlainClients;
 use crate::replication::{Links, Replication};
 use crate::share::Shares;
 use crate::telemetry::Telemetry;
+use crate::trace::Trace;
 
 pub use run::run;
 
@@ -87,6 +89,8 @@ pub struct Broker {
     pub client_quotas: ClientQuotas,
     /// What clients push of their own metrics.
     pub telemetry: Telemetry,
+    /// Its slowest requests, and its last hour.
+    pub trace: Trace,
     /// Lines about what clients ask for and cannot have.
     pub hints: LogLimiter,
     /// Lines and counters about who gets in, and who may do what.

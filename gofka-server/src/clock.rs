@@ -27,8 +27,12 @@ impl Clock {
 
     /// The monotonic clock when `stopwatch` was started.
     pub fn monotonic_at(&self, stopwatch: Stopwatch) -> MonotonicMs {
-        let since = stopwatch.0.saturating_duration_since(self.started);
-        MonotonicMs(u64::try_from(since.as_millis()).unwrap_or(u64::MAX))
+        MonotonicMs(0).after(self.uptime_at(stopwatch))
+    }
+
+    /// The same, finer than milliseconds.
+    pub fn uptime_at(&self, stopwatch: Stopwatch) -> Duration {
+        stopwatch.0.saturating_duration_since(self.started)
     }
 
     /// Measures from this moment on, finer than milliseconds.
@@ -63,6 +67,12 @@ impl Stopwatch {
     /// The time from when `earlier` was started until this one was.
     pub fn since(&self, earlier: Self) -> Duration {
         self.0.saturating_duration_since(earlier.0)
+    }
+
+    /// One that was started `time` before this one.
+    #[must_use]
+    pub fn earlier_by(self, time: Duration) -> Self {
+        Self(self.0.checked_sub(time).unwrap_or(self.0))
     }
 
     /// When it was started, on the runtime's timer, for whoever sleeps until a point in time.

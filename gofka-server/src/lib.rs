@@ -22,3 +22,4 @@ pub mod plain_clients;
 pub mod replication;
 pub mod share;
 pub mod telemetry;
+pub mod trace;

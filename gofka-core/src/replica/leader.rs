@@ -220,6 +220,18 @@ impl Leader {
         holders.map(|fetch| (fetch.replica, fetch.offset))
     }
 
+    /// Up to where, before `end`, all followers that a commit waits for keep the records safely.
+    pub fn kept_by_followers(&self, end: Offset) -> Offset {
+        let mut lowest = end;
+        for follower in &self.followers {
+            let is_joining = || follower.may_join() && self.is_caught_up(follower);
+            if self.isr.counts(follower.replica.id) || is_joining() {
+                lowest = lowest.min(follower.safe());
+            }
+        }
+        lowest
+    }
+
     /// How many records each follower lacks.
     pub fn lags(&self) -> impl Iterator<Item = (NodeId, u64)> {
         let end = self.end.0;
@@ -308,13 +320,7 @@ impl Leader {
         if self.is_under_min_isr() {
             return Step::default();
         }
-        let mut lowest = self.safe;
-        for follower in &self.followers {
-            let is_joining = || follower.may_join() && self.is_caught_up(follower);
-            if self.isr.counts(follower.replica.id) || is_joining() {
-                lowest = lowest.min(follower.safe());
-            }
-        }
+        let lowest = self.kept_by_followers(self.safe);
         if lowest <= self.high_watermark {
             return Step::default();
         }

@@ -2,19 +2,24 @@
 //!
 //! Behaviour: brokers are named by the address that the client reaches (`addresses.rs`).
 //! Only the endpoint type "brokers" (1) is answered here; controllers have their own listener.
+//! Who asks with `tagged_fields::SLOW_REQUESTS` or `HISTORY` hears these of this node.
 //!
-//! Rights: none, but to hear what the client may do with the cluster, Describe on it.
+//! Rights: none, but Describe on the cluster to hear what the client may do with it, and for those
+//! two, which name clients and groups.
 //!
 //! Version notes: 1 endpoint type (KIP-919); 2 fenced brokers on request (KIP-1073).
 
+use gofka_core::authorizer::Operation;
 use gofka_core::error::{ApiError, ErrorCode};
+use gofka_core::tagged_fields::{HISTORY, SLOW_REQUESTS};
 use kafka_protocol::messages::describe_cluster_response::DescribeClusterBroker;
 use kafka_protocol::messages::{DescribeClusterRequest, DescribeClusterResponse};
 use kafka_protocol::protocol::StrBytes;
 
 use super::addresses::Ways;
 use super::wire::{broker_id, error_parts};
-use super::{Api, Outcome, RequestContext, States, operations};
+use super::{Api, Outcome, RequestContext, States, operations, permission};
+use crate::partition::blocking;
 
 /// The row of the table.
 pub const API: Api = Api::new::<DescribeClusterRequest>(0, 2).sees(States::ROLES);
@@ -24,7 +29,14 @@ const BROKERS: i8 = 1;
 /// Answers from the image.
 pub async fn handle(context: &RequestContext, request: DescribeClusterRequest) -> Outcome {
     if context.api_version >= 1 && request.endpoint_type != BROKERS {
-        return refuse(context, request.endpoint_type);
+        return refuse(context, wrong_endpoint(request.endpoint_type));
+    }
+    let [wants_slow, wants_history] =
+        [SLOW_REQUESTS, HISTORY].map(|tag| request.unknown_tagged_fields.contains_key(&tag));
+    if (wants_slow || wants_history)
+        && let Err(error) = permission::on_cluster(context, Operation::Describe)
+    {
+        return refuse(context, error);
     }
     let image = context.broker.controller.image();
     let ways = Ways::of(context, &image).for_people();
@@ -41,22 +53,44 @@ pub async fn handle(context: &RequestContext, request: DescribeClusterRequest) -
         Some(found)
     });
     let asked = request.include_cluster_authorized_operations;
-    let response = DescribeClusterResponse::default()
+    let mut response = DescribeClusterResponse::default()
         .with_cluster_id(StrBytes::from_string(image.cluster_id.to_string()))
         .with_controller_id(broker_id(Some(context.broker.node)))
         .with_brokers(brokers.collect())
         .with_cluster_authorized_operations(operations::of_cluster(context, asked));
-    context.now(&response)
+    if !wants_slow && !wants_history {
+        return context.now(&response);
+    }
+    let context = context.clone();
+    // An hour is a millisecond or more of JSON.
+    Outcome::later(blocking(move || {
+        let (broker, fields) = (&context.broker, &mut response.unknown_tagged_fields);
+        if wants_slow {
+            fields.insert(SLOW_REQUESTS, json(&broker.trace.slowest.list(broker.clock.now())));
+        }
+        if wants_history {
+            let samples = broker.trace.history.list(broker.clock.now(), &broker.metrics.totals());
+            fields.insert(HISTORY, json(&samples));
+        }
+        context.reply(&response)
+    }))
 }
 
-fn refuse(context: &RequestContext, endpoint_type: i8) -> Outcome {
-    let error = if endpoint_type == 2 {
+fn json(list: &impl serde::Serialize) -> bytes::Bytes {
+    serde_json::to_vec(list).expect("plain texts and numbers").into()
+}
+
+fn wrong_endpoint(endpoint_type: i8) -> ApiError {
+    if endpoint_type == 2 {
         let text = "The request was sent to an endpoint of wrong type: this is a broker.";
         ApiError::new(ErrorCode::MismatchedEndpointType, text)
     } else {
         let text = format!("Unsupported endpoint type {endpoint_type}");
         ApiError::new(ErrorCode::UnsupportedEndpointType, text)
-    };
+    }
+}
+
+fn refuse(context: &RequestContext, error: ApiError) -> Outcome {
     let code = error.code;
     let (number, message) = error_parts(error);
     let response = DescribeClusterResponse::default()

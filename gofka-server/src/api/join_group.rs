@@ -22,6 +22,7 @@ use kafka_protocol::protocol::StrBytes;
 
 use super::group_wire::{client_host, group_id, instance_id, member_id, shared, text, unavailable};
 use super::{Api, Outcome, RequestContext, States};
+use crate::trace::Waits;
 
 /// The row of the table.
 pub const API: Api = Api::new::<JoinGroupRequest>(0, 9).changes(States::GENERATIONS);
@@ -42,7 +43,7 @@ pub async fn handle(context: &RequestContext, request: JoinGroupRequest) -> Outc
             other => refused(context.api_version, unavailable(&other), request.member_id),
         };
         let error = ErrorCode::ALL.iter().find(|e| e.code() == response.error_code);
-        context.reply(&response).with_errors(error.copied())
+        context.reply(&response).with_errors(error.copied()).after(Waits::INTENDED)
     })
 }
 

@@ -7,6 +7,7 @@ use std::pin::Pin;
 
 use bytes::{BufMut, BytesMut};
 use gofka_core::error::ErrorCode;
+use gofka_core::trace::Stage;
 use gofka_storage::Records;
 use gofka_wire::messages::answer_buffer;
 use gofka_wire::{FileRange, Part};
@@ -14,6 +15,7 @@ use kafka_protocol::protocol::{Encodable, HeaderVersion};
 
 use crate::api::ApiKey;
 use crate::net::MemoryPermit;
+use crate::trace::Waits;
 
 /// A boxed future that may be polled on any thread.
 pub type BoxFuture<'a, T> = Pin<Box<dyn Future<Output = T> + Send + 'a>>;
@@ -60,6 +62,7 @@ pub struct Reply {
     errors: Vec<ErrorCode>,
     permit: Option<MemoryPermit>,
     close: bool,
+    waits: Waits,
 }
 
 impl Reply {
@@ -79,12 +82,13 @@ impl Reply {
     /// An answer whose body is these parts one after the other, written without being copied.
     pub fn parts(parts: impl IntoIterator<Item = impl Into<Part>>) -> Self {
         let parts = parts.into_iter().map(Into::into).collect();
-        Self { parts, errors: Vec::new(), permit: None, close: false }
+        let waits = Waits::all(Stage::Remote);
+        Self { parts, errors: Vec::new(), permit: None, close: false, waits }
     }
 
     /// No answer: the connection is closed in its stead.
     pub fn close() -> Self {
-        Self { parts: Vec::new(), errors: Vec::new(), permit: None, close: true }
+        Self { close: true, ..Self::parts(Vec::<Part>::new()) }
     }
 
     /// Counts `code` in `gofka_request_errors_total`, once per answer and code.
@@ -100,6 +104,18 @@ impl Reply {
     #[must_use]
     pub fn with_errors(self, codes: impl IntoIterator<Item = ErrorCode>) -> Self {
         codes.into_iter().fold(self, Self::with_error)
+    }
+
+    /// Tells the trace what stage two has waited for; else all of it is [`Stage::Remote`].
+    #[must_use]
+    pub fn after(mut self, waits: Waits) -> Self {
+        self.waits = waits;
+        self
+    }
+
+    /// What stage two has waited for.
+    pub fn waits(&self) -> Waits {
+        self.waits
     }
 
     /// The error codes that the answer carries.

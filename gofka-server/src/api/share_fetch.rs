@@ -18,6 +18,7 @@ use gofka_core::group::TopicIdPartition;
 use gofka_core::share::{
     Fetching, Opening, SESSION_CLOSES, SESSION_OPENS, SessionKey, ShareKey, Wanted,
 };
+use gofka_core::trace::Stage;
 
 use super::messages::Records;
 use super::messages::share_fetch::{
@@ -30,6 +31,7 @@ use super::{Api, Outcome, Reply, RequestContext};
 use crate::clock::timer_now;
 use crate::partition::{Delayed, DelayedGuard};
 use crate::share::{Delivery, LedShare, Room};
+use crate::trace::Waits;
 
 /// The row of the table.
 pub const API: Api = Api::new::<ShareFetchRequest>(1, 2).refuses_with(refusal);
@@ -72,7 +74,7 @@ pub async fn handle(context: &RequestContext, request: ShareFetchRequest) -> Out
             // Clients ask again at once.
             context.broker.stopping.run_until_cancelled(tokio::time::sleep(wait)).await;
         }
-        refusal(&context, error)
+        refusal(&context, error).after(Waits::INTENDED)
     })
 }
 
@@ -170,18 +172,20 @@ impl ShareFetch {
         let bytes_max = usize::try_from(self.request.max_bytes).unwrap_or(0).min(limit);
         let permit = self.context.reply_memory.permit();
         let mut room = Room { bytes_max, bytes: 0, permit, is_unfinished: false };
+        let mut waited = Duration::ZERO;
         if !self.request.is_renew_ack && !self.shares.is_empty() {
-            self.poll(&mut room).await;
+            self.poll(&mut room, &mut waited).await;
         }
         room.permit.release_to(room.bytes);
         self.context.count_delivered(room.bytes);
         let acknowledged = share_wire::kept(receipts).await;
-        let reply = self.reply(acknowledged);
+        let reply = self.reply(acknowledged).after(Waits::long_poll(waited, Stage::Remote));
         if room.bytes > 0 { reply.with_permit(room.permit) } else { reply }
     }
 
-    /// Looks for records until there are some, or something else to tell, or the time is up.
-    async fn poll(&mut self, room: &mut Room) {
+    /// Looks for records until there are some, or something else to tell, or the time is up. Adds
+    /// to `waited` how long there were none.
+    async fn poll(&mut self, room: &mut Room, waited: &mut Duration) {
         let broker = self.context.broker.clone();
         // A client that has to go elsewhere does not wait here.
         let is_sent_on = |found: &_| matches!(found, &Err(ErrorCode::NotLeaderOrFollower));
@@ -207,8 +211,10 @@ impl ShareFetch {
                 continue;
             }
             if let Some(waiting) = &waiting {
+                let since = timer_now();
                 let woken = tokio::time::timeout_at(deadline, waiting.0.completed());
                 broker.stopping.run_until_cancelled(woken).await;
+                *waited += timer_now() - since;
             }
             // First on the lists, then another look: nothing is missed that comes in between.
             let next = waiting.insert(DelayedGuard(Delayed::new(0)));

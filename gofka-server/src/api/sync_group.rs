@@ -13,10 +13,12 @@ use gofka_core::error::ErrorCode;
 use gofka_core::group::command::{MemberOf, Sync};
 use gofka_core::group::reply::SyncReply;
 use gofka_core::group::{Command, Generation, Reply as GroupReply};
+use gofka_core::trace::Stage;
 use kafka_protocol::messages::{SyncGroupRequest, SyncGroupResponse};
 
 use super::group_wire::{group_id, instance_id, member_id, shared, text, unavailable};
 use super::{Api, Outcome, RequestContext, States};
+use crate::trace::Waits;
 
 /// The row of the table.
 pub const API: Api = Api::new::<SyncGroupRequest>(0, 5).changes(States::GENERATIONS);
@@ -31,6 +33,9 @@ pub async fn handle(context: &RequestContext, request: SyncGroupRequest) -> Outc
     }
     let group = group_id(&request.group_id);
     let pending = context.broker.groups.submit(group.as_str(), context.now, command(&request));
+    // The leader waits for the broker, the others wait for the leader.
+    let is_leader = !request.assignments.is_empty();
+    let waits = if is_leader { Waits::all(Stage::Remote) } else { Waits::INTENDED };
     let context = context.clone();
     Outcome::later(async move {
         let (error, response) = match pending.reply().await {
@@ -44,7 +49,7 @@ pub async fn handle(context: &RequestContext, request: SyncGroupRequest) -> Outc
                 (error, SyncGroupResponse::default().with_error_code(error.code()))
             }
         };
-        context.reply(&response).with_error(error)
+        context.reply(&response).with_error(error).after(waits)
     })
 }
 

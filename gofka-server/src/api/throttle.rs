@@ -32,20 +32,22 @@ impl Mute {
     }
 
     /// Waits until the connection may be read again: the pause is over, or clients have no quotas
-    /// any more.
-    pub async fn over(&self, clock: Clock, are_set: impl Fn() -> bool) {
+    /// any more. True where it has waited.
+    pub async fn over(&self, clock: Clock, are_set: impl Fn() -> bool) -> bool {
+        let mut has_waited = false;
         loop {
             let left = MonotonicMs(self.0.load(Relaxed)).since(clock.monotonic());
             if left.is_zero() {
-                return;
+                return has_waited;
             }
             if !are_set() {
                 // Later quotas ask for pauses of their own.
                 self.0.store(0, Relaxed);
-                return;
+                return has_waited;
             }
             // Each connection would have room for this timer, and hardly any needs it.
             Box::pin(tokio::time::sleep(left.min(LOOK_INTERVAL))).await;
+            has_waited = true;
         }
     }
 }

@@ -41,6 +41,7 @@ use crate::plain_clients::PlainClients;
 use crate::replication::{Links, Replication, ReplicationOptions};
 use crate::share::Shares;
 use crate::telemetry::Telemetry;
+use crate::trace::Trace;
 
 /// A node that is the only member of its cluster starts within less.
 const ALONE_START_TIMEOUT: Duration = Duration::from_secs(3);
@@ -281,7 +282,7 @@ impl Broker {
         let Metadata { node, dirs, raft_lock, controller, calls, trust } = metadata;
         let epoch = registration::register(&config, &controller, &dirs, endpoints).await?;
         let image = controller.image();
-        let partitions = PartitionsOptions {
+        let options = PartitionsOptions {
             node,
             dirs,
             fixed: config.fixed.clone(),
@@ -290,8 +291,7 @@ impl Broker {
             metrics: metrics.clone(),
             removed: controller.removed_topics(),
         };
-        let partitions =
-            Partitions::start(partitions, image.clone()).await.map_err(RunError::new)?;
+        let partitions = Partitions::start(options, image.clone()).await.map_err(RunError::new)?;
         partitions.follow(controller.subscribe());
         let links: Arc<dyn Links> =
             Arc::new(ClusterLinks { controller: controller.clone(), calls, epoch });
@@ -338,6 +338,7 @@ impl Broker {
             fetch_sessions: FetchSessionTable::new(slots),
             follower_sessions: FetchSessionTable::new(slots),
             producer_ids,
+            trace: Trace::default(),
             hints: LogLimiter::default(),
             trust,
             tls_address: OnceLock::new(),

@@ -12,6 +12,7 @@ use tokio_util::sync::{CancellationToken, DropGuard};
 
 use super::assemble::{Common, InternalPort, Metadata};
 use super::dynamic_settings::{DynamicSettings, KnownLimits};
+use super::sampler::Sampler;
 use super::{Broker, RunError, endpoints, health, options, state_metrics};
 use crate::clock::Clock;
 use crate::cluster::internal::{InternalServer, Served};
@@ -35,8 +36,16 @@ pub(super) struct Running {
 }
 
 enum Serving {
-    Broker { broker: Arc<Broker>, listeners: Listeners, settings: DynamicSettings },
-    Controller { controller: Controller, metadata: Box<Metadata> },
+    Broker {
+        broker: Arc<Broker>,
+        listeners: Listeners,
+        settings: DynamicSettings,
+        sampler: Sampler,
+    },
+    Controller {
+        controller: Controller,
+        metadata: Box<Metadata>,
+    },
 }
 
 impl Running {
@@ -99,6 +108,7 @@ impl Running {
         net_options.pages = side_servers.http.as_ref().map(|http| http.address.clone());
         let listeners = bound.start(broker.clone(), net_options).map_err(RunError::new)?;
         let settings = DynamicSettings::follow(broker.clone(), listeners.control(), known);
+        let sampler = Sampler::start(broker.clone());
         broker.metrics.broker_up.set(1);
         let _ = started.set(broker.clone());
         guard.serve(broker.controller.clone());
@@ -114,7 +124,7 @@ impl Running {
         tracing::debug!(node = %broker.node, %cluster, "serving");
         Ok(Self {
             side_servers,
-            serving: Serving::Broker { broker, listeners, settings },
+            serving: Serving::Broker { broker, listeners, settings, sampler },
             ready_line,
         })
     }
@@ -178,13 +188,13 @@ impl Running {
     pub(super) async fn stop(self) -> Result<(), RunError> {
         tracing::info!("stopping");
         let closed = match self.serving {
-            Serving::Broker { broker, listeners, settings } => {
+            Serving::Broker { broker, listeners, settings, sampler } => {
                 broker.metrics.broker_up.set(0);
                 settings.stop().await;
                 // While others take over, clients are still served.
                 broker.lifecycle.leave().await;
                 broker.stopping.cancel();
-                tokio::join!(listeners.stop(DRAIN_MAX), broker.stop_coordinating());
+                tokio::join!(listeners.stop(DRAIN_MAX), broker.stop_coordinating(), sampler.join());
                 broker.close().await
             }
             Serving::Controller { controller, metadata } => {

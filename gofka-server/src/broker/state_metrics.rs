@@ -1,6 +1,7 @@
 //! The metrics that mirror state: of logs, groups, copies, transactions and the metadata quorum.
 //!
-//! `start.rs` hands these functions to `metrics/`, which calls them at each scrape.
+//! `start.rs` hands these functions to `metrics/`, which calls them at each scrape. `sampler.rs`
+//! asks for the lag of groups.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -10,10 +11,12 @@ use gofka_core::ids::{Offset, TopicPartition};
 use gofka_core::security::TLS_LISTENER;
 use gofka_core::share::ShareKey;
 use gofka_core::time::TimestampMs;
+use gofka_core::trace::GroupLag;
 use gofka_raft::{Controller, RaftState, RaftStatus};
 use gofka_storage::DirDescription;
 
 use super::Broker;
+use crate::clock::timer_now;
 use crate::coordinator::GroupMetrics;
 use crate::metrics::{
     GROUPS_SHOWN_MAX, Lag, LogDirSpace, PARTITIONS_SHOWN_MAX, PartitionSize, RaftMetrics, RaftRole,
@@ -47,16 +50,9 @@ pub(super) fn of_broker(broker: &Broker, listeners: &[ListenerSpec]) -> StateMet
     keep_most_used(&mut shown, GROUPS_SHOWN_MAX);
     keep_first_offsets(&mut shown, PARTITIONS_SHOWN_MAX);
     let now = broker.clock.now().wall;
-    let mut places = BTreeMap::new();
-    let mut group_members = Vec::with_capacity(shown.len());
-    for summary in shown {
-        let group: Arc<str> = summary.group.as_str().into();
-        for (topic, partition, next) in summary.offsets {
-            let reader = (group.clone(), TopicPartition { topic, partition });
-            places.insert(reader, Place { next, passed: 0 });
-        }
-        group_members.push((group, summary.members as u64));
-    }
+    let members = shown.iter().map(|it| (it.group.as_str().into(), it.members as u64));
+    let group_members = members.collect();
+    let mut places = places(shown);
     let shares = shares(broker, &mut places);
     StateMetrics {
         raft: Some(raft(&broker.controller.status())),
@@ -82,6 +78,53 @@ struct Place {
     next: Offset,
     /// Offsets after that which a share group is done with, or which wait.
     passed: i64,
+}
+
+fn places(groups: Vec<GroupMetrics>) -> BTreeMap<Reader, Place> {
+    let mut places = BTreeMap::new();
+    for summary in groups {
+        let group: Arc<str> = summary.group.as_str().into();
+        for (topic, partition, next) in summary.offsets {
+            let reader = (group.clone(), TopicPartition { topic, partition });
+            places.insert(reader, Place { next, passed: 0 });
+        }
+    }
+    places
+}
+
+/// The lag of the groups that a scrape shows, in offsets, and how many offsets all groups have
+/// here. No log is read, and other brokers are asked only where `may_ask`.
+pub(super) fn lags_by_group(broker: &Broker, may_ask: bool) -> (Vec<GroupLag>, usize) {
+    let mut groups = broker.groups.state_metrics();
+    let offsets: usize = groups.iter().map(|group| group.offsets.len()).sum();
+    keep_most_used(&mut groups, GROUPS_SHOWN_MAX);
+    let cut = keep_first_offsets(&mut groups, PARTITIONS_SHOWN_MAX);
+    let cut = cut.map(|at| groups[at].group.clone());
+    let mut places = places(groups);
+    let offsets = offsets + shares(broker, &mut places).waiting.len();
+    let remote_lag = &broker.replication.remote_lag;
+    let (mut lags, mut remote) = (Vec::<GroupLag>::new(), Vec::new());
+    for (reader, Place { next, passed }) in places {
+        if lags.last().is_none_or(|last| last.group != reader.0) {
+            let is_partial = cut.as_ref().is_some_and(|cut| cut.as_str() == &*reader.0);
+            lags.push(GroupLag { group: reader.0.clone(), lag: 0, is_partial });
+        }
+        let sum = lags.last_mut().expect("there is one by now");
+        let between = if let Ok(found) = broker.partitions.get(&reader.1) {
+            Some((next, found.high_watermark()))
+        } else {
+            let told = remote_lag.told_lately(&reader, timer_now());
+            remote.push((reader, next));
+            told.map(|told| (told.committed, told.high_watermark))
+        };
+        sum.is_partial |= between.is_none();
+        let behind = between.map_or(0, |(from, end)| end.0.saturating_sub(from.0));
+        sum.lag = sum.lag.saturating_add(behind.saturating_sub(passed).max(0));
+    }
+    if may_ask {
+        remote_lag.look(remote);
+    }
+    (lags, offsets)
 }
 
 /// The records of share groups; where these groups are is added to `places`.
@@ -151,13 +194,16 @@ fn keep_most_used(groups: &mut Vec<GroupMetrics>, most: usize) {
     }
 }
 
-/// Keeps at most `most` offsets of all groups together: the lag of each offset is a series.
-fn keep_first_offsets(groups: &mut [GroupMetrics], most: usize) {
-    let mut left = most;
-    for group in groups {
+/// Keeps at most `most` offsets of all groups together: the lag of each offset is a series. Tells
+/// which group is the first to lose some; those after it lose all.
+fn keep_first_offsets(groups: &mut [GroupMetrics], most: usize) -> Option<usize> {
+    let (mut left, mut cut) = (most, None);
+    for (at, group) in groups.iter_mut().enumerate() {
+        cut = cut.or((group.offsets.len() > left).then_some(at));
         group.offsets.truncate(left);
         left -= group.offsets.len();
     }
+    cut
 }
 
 /// The lag of a group that has read up to `committed`. `oldest` tells when the first record was
@@ -285,7 +331,8 @@ mod tests {
                 let offset = |index| ("orders".into(), PartitionIndex(index), Offset(0));
                 group.offsets = (0..3).map(offset).collect();
             }
-            keep_first_offsets(&mut groups, most);
+            let cut = keep_first_offsets(&mut groups, most);
+            assert_eq!(cut, expected.iter().position(|kept| *kept < 3), "{most}");
             assert_eq!(groups.map(|group| group.offsets.len()), expected, "{most}");
         }
     }

@@ -38,19 +38,29 @@ impl AtomicHistogram {
         self.counts[self.bounds.len() + 1].fetch_add(value.saturating_mul(count), Relaxed);
     }
 
-    /// Counts one observation.
+    /// Counts one observation. Most are of the first bucket, and many are nothing.
+    #[inline]
     pub(super) fn observe(&self, value: u64) {
-        self.observe_many(value, 1);
+        if self.bounds.first().is_some_and(|first| value > *first) {
+            return self.observe_many(value, 1);
+        }
+        self.counts[0].fetch_add(1, Relaxed);
+        if value > 0 {
+            self.counts[self.bounds.len() + 1].fetch_add(value, Relaxed);
+        }
+    }
+
+    /// The observations of each bucket alone; the last are above all bounds.
+    pub(super) fn buckets(&self) -> impl Iterator<Item = u64> {
+        self.counts[..=self.bounds.len()].iter().map(|bucket| bucket.load(Relaxed))
     }
 }
 
 impl EncodeMetric for AtomicHistogram {
     fn encode(&self, mut encoder: MetricEncoder) -> fmt::Result {
         let bounds = self.bounds.iter().map(|bound| *bound as f64 / self.per_unit);
-        let buckets: Vec<(f64, u64)> = bounds
-            .chain(std::iter::once(f64::INFINITY))
-            .zip(self.counts.iter().map(|bucket| bucket.load(Relaxed)))
-            .collect();
+        let buckets: Vec<(f64, u64)> =
+            bounds.chain(std::iter::once(f64::INFINITY)).zip(self.buckets()).collect();
         let count = buckets.iter().map(|(_, count)| count).sum();
         let sum = self.counts[self.bounds.len() + 1].load(Relaxed) as f64 / self.per_unit;
         encoder.encode_histogram::<NoLabelSet>(sum, count, &buckets, None)

@@ -126,6 +126,13 @@ pub(super) struct ApiLabels {
     pub api_key: Arc<str>,
 }
 
+/// `{api_key,stage}`
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, EncodeLabelSet)]
+pub(super) struct ApiStageLabels {
+    pub api_key: Arc<str>,
+    pub stage: &'static str,
+}
+
 /// `{api_key,api_version}`
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, EncodeLabelSet)]
 pub(super) struct ApiVersionLabels {

@@ -12,6 +12,7 @@ mod pushed;
 mod requests;
 mod series;
 mod state;
+mod totals;
 
 use std::fmt::Write;
 use std::sync::Arc;
@@ -36,6 +37,7 @@ pub use state::{
     Lag, LogDirSpace, PartitionSize, RaftMetrics, RaftRole, ReplicationMetrics, ShareMetrics,
     ShareRecords, StateMetrics, TransactionMetrics,
 };
+pub use totals::Totals;
 
 /// Groups that one partition's consumption is split by; what others fetch counts as no group's.
 const GROUPS_PER_PARTITION_MAX: usize = 256;
@@ -90,6 +92,8 @@ pub struct Metrics {
     flush_duration: AtomicHistogram,
     topic_bytes_in: Series<TopicLabels, Counter>,
     topic_bytes_out: Series<TopicLabels, Counter>,
+    /// What both had counted for topics that are deleted.
+    bytes_of_deleted: parking_lot::Mutex<[u64; 2]>,
     produced: Series<PartitionLabels, Counter>,
     consumed: Series<ConsumedLabels, Counter>,
     rebalances: Series<RebalanceLabels, Counter>,
@@ -159,6 +163,7 @@ impl Metrics {
             flush_duration,
             topic_bytes_in,
             topic_bytes_out,
+            bytes_of_deleted: parking_lot::Mutex::default(),
             produced,
             consumed,
             rebalances,
@@ -205,8 +210,11 @@ impl Metrics {
 
     /// Drops the series of a deleted topic.
     pub fn remove_topic(&self, topic: &TopicName) {
-        self.topic_bytes_in.retain(|labels| labels.topic.0 != *topic);
-        self.topic_bytes_out.retain(|labels| labels.topic.0 != *topic);
+        let labels = TopicLabels { topic: TopicLabel(topic.clone()) };
+        let families = [&self.topic_bytes_in, &self.topic_bytes_out];
+        for (deleted, family) in self.bytes_of_deleted.lock().iter_mut().zip(families) {
+            *deleted += family.remove(&labels).map_or(0, |bytes| bytes.get());
+        }
         self.produced.retain(|labels| labels.topic.0 != *topic);
         self.consumed.retain(|labels| labels.topic.0 != *topic);
     }
@@ -215,6 +223,16 @@ impl Metrics {
     pub fn remove_group(&self, group: &str) {
         self.rebalances.retain(|labels| *labels.group != *group);
         self.consumed.retain(|labels| *labels.group != *group);
+    }
+
+    /// What all topics and APIs have counted since the start.
+    pub fn totals(&self) -> Totals {
+        let deleted = self.bytes_of_deleted.lock();
+        Totals {
+            bytes_in: deleted[0] + self.topic_bytes_in.sum(Counter::get),
+            bytes_out: deleted[1] + self.topic_bytes_out.sum(Counter::get),
+            stages: self.requests.stages_of_all(),
+        }
     }
 
     /// The families as OpenMetrics text.

@@ -1,4 +1,4 @@
-//! Requests by API: received by version, durations, errors. Pauses of clients, by quota.
+//! Requests by API: received by version, durations, stages, errors. Pauses of clients, by quota.
 //!
 //! Called by `net/` for every request. The series of an API and version are resolved at their
 //! first request and reached by index afterwards, without a lock or an allocation.
@@ -7,13 +7,16 @@ use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
 use gofka_core::error::ErrorCode;
+use gofka_core::trace::Stage;
 use prometheus_client::metrics::counter::Counter;
 use prometheus_client::registry::Registry;
 
 use super::histogram::AtomicHistogram;
-use super::labels::{ApiErrorLabels, ApiLabels, ApiVersionLabels, QuotaLabels};
+use super::labels::{ApiErrorLabels, ApiLabels, ApiStageLabels, ApiVersionLabels, QuotaLabels};
 use super::series::Series;
+use super::totals::Buckets;
 use crate::api::ApiKey;
+use crate::trace::StageTimes;
 
 /// Above every API key of Kafka 4.4.
 const KEYS: usize = 128;
@@ -32,6 +35,7 @@ pub struct RequestMetrics {
     apis: Box<[OnceLock<ApiMetrics>]>,
     received: Series<ApiVersionLabels, Counter>,
     duration: Series<ApiLabels, AtomicHistogram>,
+    stages: Series<ApiStageLabels, AtomicHistogram>,
     /// By code, as Kafka's `ErrorsPerSec` counts them: also those that are a step of the protocol,
     /// such as MEMBER_ID_REQUIRED.
     errors: Series<ApiErrorLabels, Counter>,
@@ -42,6 +46,7 @@ pub struct RequestMetrics {
 struct ApiMetrics {
     name: Arc<str>,
     duration: Arc<AtomicHistogram>,
+    stages: [OnceLock<AtomicHistogram>; Stage::ALL.len()],
     received: [OnceLock<Arc<Counter>>; VERSIONS],
 }
 
@@ -60,6 +65,12 @@ impl RequestMetrics {
             "Time from a request's last byte to its reply being ready to send",
             duration.clone(),
         );
+        let stages = Series::new(|| AtomicHistogram::new(DURATION_BOUNDS_US, 1e6));
+        registry.register(
+            "request_stage_seconds",
+            "Time of requests in each stage that they came to, without waits that they asked for",
+            stages.clone(),
+        );
         registry.register(
             "request_errors",
             "Requests answered with an error at any level, by API and error",
@@ -72,7 +83,7 @@ impl RequestMetrics {
             throttle_time.clone(),
         );
         let apis = (0..KEYS).map(|_| OnceLock::new()).collect();
-        Self { apis, received, duration, errors, throttle_time }
+        Self { apis, received, duration, stages, errors, throttle_time }
     }
 
     /// Counts a request as it came in, known or not.
@@ -99,6 +110,30 @@ impl RequestMetrics {
         }
     }
 
+    /// Counts where the time of a request went.
+    pub fn spent(&self, api_key: i16, times: &StageTimes) {
+        let Some(api) = self.api(api_key) else { return };
+        times.iter().for_each(|(stage, micros)| {
+            let histogram = api.stages[stage as usize].get_or_init(|| {
+                let labels = ApiStageLabels { api_key: api.name.clone(), stage: stage.name() };
+                AtomicHistogram::clone(&self.stages.with(labels))
+            });
+            histogram.observe(micros.into());
+        });
+    }
+
+    /// The buckets of each stage, of all APIs together.
+    pub(super) fn stages_of_all(&self) -> [Buckets; Stage::ALL.len()] {
+        let mut all = [Buckets::default(); Stage::ALL.len()];
+        for api in self.apis.iter().filter_map(OnceLock::get) {
+            for (sums, stage) in all.iter_mut().zip(&api.stages) {
+                let counts = stage.get().into_iter().flat_map(AtomicHistogram::buckets);
+                sums.iter_mut().zip(counts).for_each(|(sum, count)| *sum += count);
+            }
+        }
+        all
+    }
+
     /// Counts an error that a reply carries.
     pub fn failed(&self, api_key: i16, error: ErrorCode) {
         let api_key = self.api(api_key).map_or_else(|| "unknown".into(), |api| api.name.clone());
@@ -119,6 +154,7 @@ impl RequestMetrics {
         let name: Arc<str> = format!("{:?}", ApiKey::of(api_key)?).into();
         Some(slot.get_or_init(|| ApiMetrics {
             duration: self.duration.with(ApiLabels { api_key: name.clone() }),
+            stages: std::array::from_fn(|_| OnceLock::new()),
             received: std::array::from_fn(|_| OnceLock::new()),
             name,
         }))

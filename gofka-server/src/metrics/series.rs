@@ -51,6 +51,16 @@ impl<L: Ord, M> Series<L, M> {
         self.with(if is_too_many { other() } else { labels })
     }
 
+    /// What `value` says of all series, together.
+    pub(super) fn sum(&self, value: impl Fn(&M) -> u64) -> u64 {
+        self.series.read().values().map(|metric| value(metric)).sum()
+    }
+
+    /// Drops the series with these labels, and gives it.
+    pub(super) fn remove(&self, labels: &L) -> Option<Arc<M>> {
+        self.series.write().remove(labels)
+    }
+
     /// Drops the series that `keep` refuses. Handles given out before count into nothing.
     pub(super) fn retain(&self, mut keep: impl FnMut(&L) -> bool) {
         self.series.write().retain(|labels, _| keep(labels));

@@ -20,6 +20,9 @@ fn moved() -> Metrics {
     metrics.transaction_ended("timed_out");
     metrics.requests.received(0, 9);
     metrics.requests.finished(0, Duration::from_micros(70));
+    let mut times = crate::trace::StageTimes::default();
+    times.spend(gofka_core::trace::Stage::Sync, Duration::from_micros(40));
+    metrics.requests.spent(0, &times);
     metrics.requests.failed(0, ErrorCode::NotLeaderOrFollower);
     metrics.requests.throttled("producer_byte_rate", Duration::from_millis(250));
     metrics.access.accepted("PLAIN");
@@ -110,6 +113,8 @@ const PROMISED: &[&str] = &[
     "gofka_offset_commits_total 1",
     "gofka_requests_received_total{api_key=\"Produce\",api_version=\"9\"} 1",
     "gofka_request_duration_seconds_count{api_key=\"Produce\"} 1",
+    "gofka_request_stage_seconds_count{api_key=\"Produce\",stage=\"sync\"} 1",
+    "gofka_request_stage_seconds_sum{api_key=\"Produce\",stage=\"sync\"} 0.00004",
     "gofka_request_errors_total{api_key=\"Produce\",error_code=\"NOT_LEADER_OR_FOLLOWER\"} 1",
     "gofka_throttle_time_seconds_count{quota=\"producer_byte_rate\"} 1",
     "gofka_throttle_time_seconds_sum{quota=\"producer_byte_rate\"} 0.25",

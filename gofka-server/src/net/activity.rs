@@ -2,7 +2,7 @@
 //!
 //! Written by a connection's reader and writer, read by its watchdog; all on one task.
 
-use std::sync::atomic::{AtomicBool, AtomicU64, Ordering::Relaxed};
+use std::sync::atomic::{AtomicBool, AtomicU32, AtomicU64, Ordering::Relaxed};
 use std::time::Duration;
 
 use gofka_core::time::MonotonicMs;
@@ -33,6 +33,8 @@ pub(super) struct Activity {
     /// Since when answers that are ready wait behind one that is not.
     parked_since_ms: AtomicU64,
     draining_since_ms: AtomicU64,
+    /// When the last bytes came in. It wraps around after 71 minutes, and so takes no room.
+    received_us: AtomicU32,
     /// A request is between its last byte and the end of its stage one.
     in_stage_one: AtomicBool,
 }
@@ -62,6 +64,18 @@ fn point(now: MonotonicMs) -> u64 {
 impl Activity {
     pub(super) fn touch(&self, now: MonotonicMs) {
         self.last_ms.store(point(now), Relaxed);
+    }
+
+    /// Bytes have come in at this `uptime`, or count as if they had.
+    pub(super) fn received(&self, uptime: Duration) {
+        self.touch(MonotonicMs(0).after(uptime));
+        self.received_us.store(uptime.as_micros() as u32, Relaxed);
+    }
+
+    /// How long ago that is. A whole frame has waited so long: no more is read while there is one.
+    pub(super) fn since_received(&self, uptime: Duration) -> Duration {
+        let micros = (uptime.as_micros() as u32).wrapping_sub(self.received_us.load(Relaxed));
+        Duration::from_micros(micros.into())
     }
 
     /// Part of a frame is here, `bytes` of it, and more is awaited.
@@ -188,6 +202,15 @@ mod tests {
         assert_eq!(deadline_if(short), Some((MonotonicMs(6_000), Overdue::SlowReader)));
         activity.parks(false, MonotonicMs(6_000));
         assert_eq!(deadline_if(short), None);
+    }
+
+    #[test]
+    fn a_frame_has_waited_since_the_last_bytes_however_old_the_broker_is() {
+        let (activity, wait) = (Activity::default(), Duration::from_micros(70));
+        for uptime in [0, u64::from(u32::MAX) - 5, 1 << 50].map(Duration::from_micros) {
+            activity.received(uptime);
+            assert_eq!(activity.since_received(uptime + wait), wait);
+        }
     }
 
     #[test]

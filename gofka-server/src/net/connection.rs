@@ -142,7 +142,7 @@ async fn serve(
     activity.touch(shared.clock.monotonic());
     let mut reader = Reader::new(shared, info, &queue, &activity, session);
     let mut reader = pin!(reader.run(stream, ending));
-    let mut writer = pin!(writer::run(stream, &queue, shared, &activity));
+    let mut writer = pin!(writer::run(stream, &queue, shared, info, &activity));
     let mut watchdog = pin!(watchdog::run(shared, &queue, &activity));
     let mut stopping = pin!(ending.cancelled());
     let mut reading = true;

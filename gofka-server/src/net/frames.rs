@@ -198,7 +198,8 @@ impl<'a, T: Transport> Frames<'a, T> {
             match self.stream.try_receive(&mut self.received, end) {
                 Ok(0) => return Ok(false),
                 Ok(count) => {
-                    self.activity.touch(self.shared.clock.monotonic());
+                    let clock = self.shared.clock;
+                    self.activity.received(clock.uptime_at(clock.stopwatch()));
                     self.shared.metrics.bytes_received.inc_by(count as u64);
                     return Ok(true);
                 }

@@ -38,6 +38,7 @@ pub(crate) mod renewal;
 mod revocation;
 mod session;
 mod stores;
+mod timing;
 mod tls;
 mod tls_config;
 mod transport;

@@ -4,6 +4,7 @@
 //! the reader first, so that no wake-up passes between them.
 
 use std::collections::VecDeque;
+use std::sync::Arc;
 use std::task::{Context, Poll};
 
 use parking_lot::Mutex;
@@ -11,6 +12,7 @@ use parking_lot::Mutex;
 use super::memory::{MemoryBudget, MemoryPermit};
 use crate::api::{BoxFuture, Reply, States};
 use crate::clock::Stopwatch;
+use crate::trace::Marks;
 
 /// Requests of one connection that may be in work at once.
 const REQUESTS_MAX: usize = 128;
@@ -27,12 +29,16 @@ const SMALL_BYTES: usize = 128 << 10;
 #[derive(Debug)]
 pub(super) struct Ticket {
     pub(super) key: i16,
+    pub(super) version: i16,
+    pub(super) client_id: Option<Arc<str>>,
     pub(super) correlation_id: i32,
     pub(super) header_version: i16,
     pub(super) request_bytes: usize,
     /// What may change until the answer is there.
     pub(super) changes: States,
-    pub(super) started: Stopwatch,
+    /// When its last byte was read.
+    pub(super) arrived: Stopwatch,
+    pub(super) marks: Marks,
     /// The request's memory: a future may still hold the frame.
     pub(super) _permit: MemoryPermit,
 }
@@ -151,7 +157,18 @@ impl Inner {
         if let Answer::Waiting(future) = &mut self.slots[index].1
             && let Poll::Ready(reply) = future.as_mut().poll(cx)
         {
+            let long_poll = reply.waits().intended();
             self.slots[index].1 = self.admit(reply);
+            // Else it is taken at once, and the writer reads the clock.
+            if index > 0 || self.unfunded > 0 {
+                let ticket = &mut self.slots[index].0;
+                ticket.marks.ready(ticket.arrived.elapsed());
+            }
+            if !long_poll.is_zero() {
+                for (behind, _) in self.slots.range_mut(index + 1..) {
+                    behind.marks.behind_long_poll(behind.arrived.elapsed(), long_poll);
+                }
+            }
         }
         if index == 0
             && let Answer::Unfunded(future) = &mut self.slots[index].1
@@ -204,13 +221,16 @@ impl Queue {
     }
 
     /// Adds a request. The next [`Queue::poll_next`] sees it.
-    pub(super) fn push(&self, ticket: Ticket, answer: Answer) {
+    pub(super) fn push(&self, mut ticket: Ticket, answer: Answer) {
         let mut inner = self.0.lock();
         let inner = &mut *inner;
         inner.request_bytes += ticket.request_bytes;
         inner.changed = inner.changed.and(ticket.changes);
         let answer = match answer {
-            Answer::Ready(reply) => inner.admit(reply),
+            Answer::Ready(reply) => {
+                ticket.marks.ready_at_once();
+                inner.admit(reply)
+            }
             waiting => waiting,
         };
         if inner.slots.capacity() == 0 {

@@ -8,22 +8,26 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use bytes::Bytes;
+use gofka_core::time::MonotonicMs;
 use tokio_util::sync::CancellationToken;
 
 use super::activity::Activity;
 use super::connection_context::ConnectionContext;
 use super::frames::{Frame, Frames, SMALL_BYTES};
 use super::grammar::{self, Refusal};
-use super::header;
+use super::header::{self, Prelude};
+use super::memory::MemoryPermit;
 use super::problem::Problem;
 use super::queue::{Answer, Queue, Ticket};
 use super::session::Session;
+use super::timing;
 use super::transport::Transport;
 use crate::api::{
     Api, ConnectionInfo, Cost, Outcome, RequestContext, States, api_versions, counted,
 };
 use crate::clock::Stopwatch;
 use crate::plain_clients::PlainConnection;
+use crate::trace::{Done, Marks};
 
 /// After a request that took this long in its stage one, other connections get the thread.
 const YIELD_AFTER: Duration = Duration::from_millis(5);
@@ -33,6 +37,16 @@ pub(super) enum ReaderEnd {
     /// The client ended its side, or a handler closes the connection.
     Quiet,
     Problem(Problem),
+}
+
+/// A request after its stage one.
+struct Handled {
+    prelude: Prelude,
+    header_version: i16,
+    bytes: usize,
+    changes: States,
+    permit: MemoryPermit,
+    outcome: Outcome,
 }
 
 /// What lasts from one request to the next.
@@ -88,14 +102,13 @@ impl<'a, 's> Reader<'a, 's> {
     /// Gives a request its turn: after those in work, if they are `changing` what it sees.
     async fn take(&mut self, frame: Frame, changing: States) -> Option<ReaderEnd> {
         let Self { shared, info, queue, activity, .. } = *self;
-        let are_quotas_set = || shared.broker.client_quotas.are_set();
-        let has_quotas = are_quotas_set();
+        let has_quotas = shared.broker.client_quotas.are_set();
         if has_quotas && frame.bytes <= SMALL_BYTES {
             // An answer may have asked for a pause meanwhile. Larger requests hold memory that
             // others wait for: the pause comes after them.
-            info.mute.over(shared.clock, are_quotas_set).await;
+            pause(shared, info, activity).await;
         }
-        let started = shared.clock.stopwatch();
+        let mut started = shared.clock.stopwatch();
         if let Some(session) = &mut self.session
             && session.concerns(frame.prelude.key, started)
         {
@@ -105,15 +118,18 @@ impl<'a, 's> Reader<'a, 's> {
             tokio::task::consume_budget().await;
             return None;
         }
+        let arrived = started.earlier_by(activity.since_received(shared.clock.uptime_at(started)));
         let (key, sees) = (frame.prelude.key, frame.entry.api.seen());
         if sees.meets(changing) {
             poll_fn(|_| queue.poll_settled(sees)).await;
+            started = shared.clock.stopwatch();
         }
         if sees.meets(States::RECORDS) && info.unanswered.is_some() {
             info.unanswered.settle().await;
+            started = shared.clock.stopwatch();
         }
         activity.stage_one(true);
-        let end = self.handle(frame, started, has_quotas).await;
+        let handled = self.handle(frame, has_quotas).await;
         activity.stage_one(false);
         let done = shared.clock.stopwatch();
         let now = shared.clock.monotonic_at(done);
@@ -121,11 +137,12 @@ impl<'a, 's> Reader<'a, 's> {
         if let Some(plain) = &mut self.plain {
             plain.note(self.client_id.as_deref(), key, now);
         }
-        if end.is_some() {
-            return end;
+        let marks = Marks::new(started.since(arrived), done.since(arrived));
+        if let Err(end) = handled.and_then(|it| self.pass_on(it, arrived, marks, now)) {
+            return Some(end);
         }
         if has_quotas {
-            info.mute.over(shared.clock, are_quotas_set).await;
+            pause(shared, info, activity).await;
         }
         // A client that never pauses must not keep the thread from the others, nor one whose
         // requests take long: batches that must be opened, long lists.
@@ -138,18 +155,13 @@ impl<'a, 's> Reader<'a, 's> {
     }
 
     /// Stage one.
-    async fn handle(
-        &mut self,
-        frame: Frame,
-        started: Stopwatch,
-        has_quotas: bool,
-    ) -> Option<ReaderEnd> {
+    async fn handle(&mut self, frame: Frame, has_quotas: bool) -> Result<Handled, ReaderEnd> {
         let Frame { prelude, entry, rest, bytes, mut permit } = frame;
         let (api, version) = (entry.api, prelude.version);
         self.shared.metrics.requests.received(prelude.key, version);
         let body = match self.header(&rest, api, version) {
             Ok(body) => body,
-            Err(refusal) => return Some(ReaderEnd::Problem(Problem::Header(refusal))),
+            Err(refusal) => return Err(ReaderEnd::Problem(Problem::Header(refusal))),
         };
         let mut header_version = api.response_header_version(version);
         let cost = has_quotas.then(|| Arc::new(Cost::new(bytes)));
@@ -157,7 +169,7 @@ impl<'a, 's> Reader<'a, 's> {
         let outcome = if let Some(Err(refusal)) = checked {
             let Some(reply) = api.refuse(&self.context(api, version, cost), refusal) else {
                 let api = format!("{:?}", api.api_key());
-                return Some(ReaderEnd::Problem(Problem::Body { api, version, refusal }));
+                return Err(ReaderEnd::Problem(Problem::Body { api, version, refusal }));
             };
             Outcome::Now(reply)
         } else if let Some(Ok(decoded_bytes)) = checked {
@@ -175,7 +187,7 @@ impl<'a, 's> Reader<'a, 's> {
                 Err(error) => {
                     let api = format!("{:?}", api.api_key());
                     let problem = Problem::Undecodable { api, version, error };
-                    return Some(ReaderEnd::Problem(problem));
+                    return Err(ReaderEnd::Problem(problem));
                 }
             }
         } else {
@@ -183,26 +195,48 @@ impl<'a, 's> Reader<'a, 's> {
             Outcome::Now(api_versions::unsupported_version())
         };
         permit.release_to(bytes);
+        Ok(Handled { prelude, header_version, bytes, changes: api.changed(), permit, outcome })
+    }
+
+    /// Puts the answer into the queue. A request without one is done `now`.
+    fn pass_on(
+        &self,
+        handled: Handled,
+        arrived: Stopwatch,
+        marks: Marks,
+        now: MonotonicMs,
+    ) -> Result<(), ReaderEnd> {
+        let Handled { prelude, header_version, bytes, changes, permit, outcome } = handled;
+        let Prelude { key, version, correlation_id } = prelude;
+        let (client_id, request_bytes) = (self.client_id.clone(), bytes);
         let answer = match outcome {
             Outcome::Now(reply) => Answer::Ready(reply),
             Outcome::Later(future) => Answer::Waiting(future),
             Outcome::Silent => {
-                self.shared.metrics.requests.finished(prelude.key, started.elapsed());
-                return None;
+                let (times, response_bytes, error) = (marks.unanswered(), 0, None);
+                let took = Duration::from_micros(times.total_us().into());
+                self.shared.metrics.requests.finished(key, took);
+                let done =
+                    Done { key, version, client_id, request_bytes, response_bytes, error, times };
+                timing::note(self.shared, self.info, now, &done);
+                return Ok(());
             }
-            Outcome::Close => return Some(ReaderEnd::Quiet),
+            Outcome::Close => return Err(ReaderEnd::Quiet),
         };
         let ticket = Ticket {
-            key: prelude.key,
-            correlation_id: prelude.correlation_id,
+            key,
+            version,
+            client_id,
+            correlation_id,
             header_version,
-            request_bytes: bytes,
-            changes: api.changed(),
-            started,
+            request_bytes,
+            changes,
+            arrived,
+            marks,
             _permit: permit,
         };
         self.queue.push(ticket, answer);
-        None
+        Ok(())
     }
 
     /// Reads the rest of the header, and gives the body.
@@ -226,5 +260,13 @@ impl<'a, 's> Reader<'a, 's> {
             reply_memory: self.shared.reply_memory.clone(),
             cost,
         }
+    }
+}
+
+/// Waits as long as a quota asks for. To the trace, what was read before has come only now.
+async fn pause(shared: &ConnectionContext, info: &ConnectionInfo, activity: &Activity) {
+    let clock = shared.clock;
+    if info.mute.over(clock, || shared.broker.client_quotas.are_set()).await {
+        activity.received(clock.uptime_at(clock.stopwatch()));
     }
 }

@@ -20,6 +20,7 @@ use super::queue::{Answer, Queue, Ticket};
 use super::revocation::Watch;
 use crate::api::{ApiKey, ConnectionInfo, Reply, States, sasl_handshake};
 use crate::clock::Stopwatch;
+use crate::trace::Marks;
 
 /// From the beginning of one renewal to that of the next, as in Kafka.
 const RENEWAL_GAP: Duration = Duration::from_secs(1);
@@ -104,7 +105,10 @@ impl<'a> Session<'a> {
             header_version: api.response_header_version(prelude.version),
             request_bytes: bytes,
             changes: States::NONE,
-            started,
+            version: prelude.version,
+            client_id: None,
+            arrived: started,
+            marks: Marks::new(Duration::ZERO, started.elapsed()),
             _permit: permit,
         };
         queue.push(ticket, Answer::Ready(reply));

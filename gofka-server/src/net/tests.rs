@@ -357,6 +357,27 @@ fn a_port_that_is_taken_is_said_by_name() {
     });
 }
 
+#[test]
+fn each_request_is_counted_in_its_stages_also_without_an_answer() {
+    with_server(NetOptions::default(), |address, broker| async move {
+        let mut stream = TcpStream::connect(address).await.unwrap();
+        let requests = ["now", "silent", "yield", "large", "close"].map(|id| heartbeat(1, id));
+        stream.write_all(&requests.concat()).await.unwrap();
+        stream.read_to_end(&mut Vec::new()).await.unwrap();
+        let page = broker.metrics.prometheus_text();
+        for (stage, count) in [("request_queue", 4), ("local", 4), ("response_send", 3)] {
+            let labels = format!("api_key=\"Heartbeat\",stage=\"{stage}\"");
+            let line = format!("gofka_request_stage_seconds_count{{{labels}}} {count}\n");
+            assert!(page.contains(&line), "{line}{page}");
+        }
+        let slowest = broker.trace.slowest.list(broker.clock.now());
+        let large = slowest.iter().find(|it| it.client_id.as_deref() == Some("large"));
+        let large = large.expect("no socket takes so much in a millisecond");
+        assert_eq!(large.response_bytes, 64 << 20);
+        assert_eq!(large.peer, stream.local_addr().unwrap().to_string());
+    });
+}
+
 #[tokio::test]
 async fn an_idle_connection_is_small() {
     let server = server(NetOptions::default(), find).await;

@@ -5,7 +5,7 @@
 use std::collections::VecDeque;
 use std::future::poll_fn;
 use std::io;
-use std::task::Poll;
+use std::task::{Context, Poll, ready};
 
 use bytes::BytesMut;
 
@@ -14,8 +14,9 @@ use super::connection_context::ConnectionContext;
 use super::header;
 use super::memory::MemoryPermit;
 use super::queue::{Queue, Ticket};
+use super::timing::Sending;
 use super::transport::{Transport, advance};
-use crate::api::{Part, Reply};
+use crate::api::{ConnectionInfo, Part, Reply};
 
 /// Ready replies are gathered up to this before they are written.
 const GATHER_BYTES: usize = 256 << 10;
@@ -76,30 +77,24 @@ pub(super) async fn run(
     stream: &impl Transport,
     queue: &Queue,
     shared: &ConnectionContext,
+    info: &ConnectionInfo,
     activity: &Activity,
 ) -> io::Result<()> {
     loop {
-        let mut output = Output::default();
-        let ended = poll_fn(|cx| {
-            while output.bytes < GATHER_BYTES {
-                match queue.poll_next(cx) {
-                    Poll::Ready(Some((ticket, reply))) => {
-                        count(shared, &ticket, &reply);
-                        if reply.closes() {
-                            return Poll::Ready(true);
-                        }
-                        output.push(&ticket, reply);
-                    }
-                    Poll::Ready(None) => return Poll::Ready(true),
-                    Poll::Pending if output.bytes == 0 => return Poll::Pending,
-                    Poll::Pending => break,
-                }
+        let (unsent, ended) = {
+            let (mut batch, ended) = poll_fn(|cx| gather(cx, queue, shared, info)).await;
+            // An idle connection has no room for answers that wait for the client.
+            (
+                if batch.send(stream, shared, activity)? { None } else { Some(Box::new(batch)) },
+                ended,
+            )
+        };
+        if let Some(mut batch) = unsent {
+            poll_fn(|cx| stream.socket().poll_write_ready(cx)).await?;
+            while !batch.send(stream, shared, activity)? {
+                poll_fn(|cx| stream.socket().poll_write_ready(cx)).await?;
             }
-            Poll::Ready(false)
-        })
-        .await;
-        output.seal_tail();
-        write(stream, &mut output, shared, activity).await?;
+        }
         queue.sent();
         if ended {
             return Ok(());
@@ -107,37 +102,73 @@ pub(super) async fn run(
     }
 }
 
-fn count(shared: &ConnectionContext, ticket: &Ticket, reply: &Reply) {
-    shared.metrics.requests.finished(ticket.key, ticket.started.elapsed());
-    for error in reply.errors() {
-        shared.metrics.requests.failed(ticket.key, *error);
-    }
+/// Replies that leave together.
+struct Batch<'a> {
+    output: Output,
+    sending: Sending<'a>,
 }
 
-/// Sends all of `output`. That is counted, and the watchdog hears of it.
-async fn write(
-    stream: &impl Transport,
-    output: &mut Output,
-    shared: &ConnectionContext,
-    activity: &Activity,
-) -> io::Result<()> {
-    while output.bytes > 0 || stream.holds_unsent() {
-        match stream.try_send(&output.parts) {
-            Ok(count) => {
-                output.advance(count);
-                shared.metrics.bytes_sent.inc_by(count as u64);
-                activity.touch(shared.clock.monotonic());
-                activity.all_read();
-            }
-            Err(error) if error.kind() == io::ErrorKind::WouldBlock => {
-                activity.unread(shared.clock.monotonic());
-                poll_fn(|cx| stream.socket().poll_write_ready(cx)).await?;
-            }
-            Err(error) if error.kind() == io::ErrorKind::Interrupted => {}
-            Err(error) => return Err(error),
+/// The replies that are ready, and whether none follows them.
+fn gather<'a>(
+    cx: &mut Context<'_>,
+    queue: &Queue,
+    shared: &'a ConnectionContext,
+    info: &'a ConnectionInfo,
+) -> Poll<(Batch<'a>, bool)> {
+    let mut next = ready!(queue.poll_next(cx));
+    let (mut output, mut sending) = (Output::default(), Sending::new(shared, info));
+    let ended = loop {
+        let Some((mut ticket, reply)) = next else { break true };
+        sending.add(&mut ticket, &reply);
+        if reply.closes() {
+            break true;
         }
+        output.push(&ticket, reply);
+        drop(ticket);
+        if output.bytes >= GATHER_BYTES {
+            break false;
+        }
+        let Poll::Ready(more) = queue.poll_next(cx) else { break false };
+        next = more;
+    };
+    output.seal_tail();
+    Poll::Ready((Batch { output, sending }, ended))
+}
+
+impl Batch<'_> {
+    /// Sends what the socket takes; true when that was all. That is counted, and the watchdog hears
+    /// of it.
+    fn send(
+        &mut self,
+        stream: &impl Transport,
+        shared: &ConnectionContext,
+        activity: &Activity,
+    ) -> io::Result<bool> {
+        let mut end = None;
+        while self.output.bytes > 0 || stream.holds_unsent() {
+            match stream.try_send(&self.output.parts) {
+                Ok(count) => {
+                    self.output.advance(count);
+                    shared.metrics.bytes_sent.inc_by(count as u64);
+                    let moment = shared.clock.stopwatch();
+                    let now = shared.clock.monotonic_at(moment);
+                    end = Some((moment, now));
+                    activity.touch(now);
+                    activity.all_read();
+                }
+                Err(error) if error.kind() == io::ErrorKind::WouldBlock => {
+                    activity.unread(shared.clock.monotonic());
+                    return Ok(false);
+                }
+                Err(error) if error.kind() == io::ErrorKind::Interrupted => {}
+                Err(error) => return Err(error),
+            }
+        }
+        if let Some((moment, now)) = end {
+            self.sending.sent(moment, now);
+        }
+        Ok(true)
     }
-    Ok(())
 }
 
 #[cfg(test)]
@@ -146,8 +177,10 @@ mod tests {
     use super::*;
     use crate::api::{FileRange, States};
     use crate::clock::Clock;
+    use crate::trace::Marks;
     use bytes::Bytes;
     use std::sync::Arc;
+    use std::time::Duration;
     use tokio::io::AsyncReadExt;
     use tokio::net::{TcpListener, TcpStream};
 
@@ -158,7 +191,10 @@ mod tests {
             header_version: 0,
             request_bytes: 0,
             changes: States::NONE,
-            started: Clock::start().stopwatch(),
+            version: 0,
+            client_id: None,
+            arrived: Clock::start().stopwatch(),
+            marks: Marks::new(Duration::ZERO, Duration::ZERO),
             _permit: MemoryBudget::new(1).permit(),
         }
     }

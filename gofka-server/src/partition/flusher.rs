@@ -226,6 +226,34 @@ impl Flusher {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::partition::AppendOptions;
+    use crate::partition::testing::{NOW, batch};
+    use crate::partition::testing_pair::{BOTH, fetch, pair};
+
+    #[tokio::test]
+    async fn records_have_waited_for_the_sync_or_for_followers_whichever_came_last() {
+        let (leader, follower) = pair("fsync", &BOTH).await;
+        let here = leader.partition(0);
+        // It counts as queued, and no thread syncs it.
+        assert!(here.flush_state().note_append());
+        let append = || here.append(batch(1), AppendOptions::client(NOW, true)).unwrap();
+        let sync = || here.note_sync(here.log().sync());
+        let copy = async || {
+            fetch(&leader, &follower).await;
+            fetch(&leader, &follower).await;
+        };
+        let first = append().commit_offset();
+        copy().await;
+        assert!(here.has_waited_for_sync(first), "it still does");
+        sync();
+        assert_eq!((here.high_watermark(), here.has_waited_for_sync(first)), (first, true));
+        let second = append().commit_offset();
+        sync();
+        assert!(!here.has_waited_for_sync(second), "it waits for the follower");
+        copy().await;
+        sync();
+        assert_eq!((here.high_watermark(), here.has_waited_for_sync(second)), (second, false));
+    }
 
     #[test]
     fn appends_during_a_sync_are_covered_by_another() {

@@ -6,7 +6,7 @@
 //! requests wait for in `wait_conditions`.
 
 use std::sync::Arc;
-use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::atomic::{AtomicBool, AtomicI64, Ordering};
 use std::time::Duration;
 
 use arc_swap::ArcSwap;
@@ -61,6 +61,8 @@ pub struct Partition {
     pub(super) leadership: Leadership,
     flush_state: FlushState,
     queued_for_background_flush: AtomicBool,
+    /// Where the last records end that all followers had before this broker had synced them.
+    synced_last: AtomicI64,
     pub(super) metrics: PartitionMetrics,
 }
 
@@ -85,6 +87,7 @@ impl Partition {
             leadership,
             flush_state: FlushState::default(),
             queued_for_background_flush: AtomicBool::new(false),
+            synced_last: AtomicI64::new(Offset::NONE.0),
             metrics,
         });
         if partition.log.synced_offset() < partition.log.log_end_offset() {
@@ -181,6 +184,7 @@ impl Partition {
     pub(super) fn note_sync(self: &Arc<Self>, synced: Result<Offset, StorageError>) {
         match synced {
             Ok(safe) => {
+                self.note_followers_ahead(safe);
                 self.raise_high_watermark();
                 self.leadership.waiters().synced(safe);
             }
@@ -192,6 +196,29 @@ impl Partition {
                 }
             }
         }
+    }
+
+    /// Notes which of the records before `synced` have lacked nothing but this sync.
+    fn note_followers_ahead(&self, synced: Offset) {
+        let held_back = self.ask_leader(|leader| {
+            let kept = leader.kept_by_followers(synced);
+            (kept > leader.high_watermark() && !leader.is_under_min_isr()).then_some(kept)
+        });
+        if let Some(Some(end)) = held_back {
+            self.synced_last.store(end.0, Ordering::Relaxed);
+        }
+    }
+
+    /// Whether the records before `up_to`, for which a wait has just ended, have waited for this
+    /// broker's disk, and not for other replicas. Both work at once: it is the one that came last.
+    pub fn has_waited_for_sync(&self, up_to: Offset) -> bool {
+        if !self.is_replicated() {
+            return true;
+        }
+        if self.high_watermark() >= up_to {
+            return up_to.0 <= self.synced_last.load(Ordering::Relaxed);
+        }
+        self.log.synced_offset() < up_to && !self.counts_unsynced(&self.config.load())
     }
 
     /// Logs a failure and gives the protocol's code for it.

@@ -2,7 +2,7 @@
 //!
 //! A look at the metrics says which groups and partitions it shows, and gets what the leaders have
 //! told since the last look. One task asks the leaders in between. While nobody looks at the
-//! metrics, no leader is asked.
+//! metrics or at the console's charts, no leader is asked.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -14,13 +14,17 @@ use gofka_core::record::skip_unseen;
 use gofka_core::time::TimestampMs;
 use parking_lot::Mutex;
 use tokio::sync::Notify;
+use tokio::time::Instant;
 
 use super::{ReplicationOptions, wire};
+use crate::clock::timer_now;
 
 /// For a leader to answer. A leader that does not answer is not asked again in the same round.
 const ANSWER_LIMIT: Duration = Duration::from_secs(2);
 /// Between two rounds of questions, however often the metrics are looked at.
 const ROUND_PAUSE: Duration = Duration::from_secs(1);
+/// Answers say how things are for so long after a round: scrapes are seldom further apart.
+const FRESH_FOR: Duration = Duration::from_secs(90);
 /// Batches that no consumer gets are asked for one after the other.
 const BATCHES_MAX: usize = 10;
 
@@ -54,6 +58,8 @@ pub struct Told {
 pub struct RemoteLag {
     questions: Mutex<BTreeMap<Reader, (Offset, Option<Told>)>>,
     looked: Notify,
+    /// When the last round of questions ended.
+    asked: Mutex<Option<Instant>>,
 }
 
 impl RemoteLag {
@@ -72,6 +78,13 @@ impl RemoteLag {
             self.looked.notify_one();
         }
         known
+    }
+
+    /// What a leader has told after a look that is not long ago. Nobody is asked for it.
+    pub fn told_lately(&self, reader: &Reader, now: Instant) -> Option<Told> {
+        let asked = *self.asked.lock();
+        asked.filter(|asked| now <= *asked + FRESH_FOR)?;
+        self.questions.lock().get(reader)?.1
     }
 
     fn answer(&self, reader: &Reader, told: Told) {
@@ -101,6 +114,7 @@ pub(super) async fn run(options: Arc<ReplicationOptions>, lag: Arc<RemoteLag>) {
                 }
             }
         }
+        *lag.asked.lock() = Some(timer_now());
         tokio::time::sleep(ROUND_PAUSE).await;
     }
 }
@@ -198,6 +212,11 @@ mod tests {
         lag.answer(&reader("b"), told);
         let both = || vec![(reader("a"), Offset(5)), (reader("b"), Offset(0))];
         assert_eq!(lag.look(both()), [(reader("a"), told)]);
+        let now = timer_now();
+        *lag.asked.lock() = Some(now);
+        assert_eq!(lag.told_lately(&reader("a"), now + FRESH_FOR), Some(told));
+        assert_eq!(lag.told_lately(&reader("a"), now + FRESH_FOR * 2), None);
+        assert_eq!(lag.told_lately(&reader("b"), now), None);
         assert_eq!(lag.look(Vec::new()), []);
         assert_eq!(lag.look(both()), []);
     }

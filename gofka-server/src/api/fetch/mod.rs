@@ -34,6 +34,7 @@ use gofka_core::fetch_session::{
     FetchKind, FetchPlan, FetchTarget, NO_SESSION, PartitionKey, PartitionNews,
 };
 use gofka_core::ids::NodeId;
+use gofka_core::trace::Stage;
 use kafka_protocol::messages::FetchRequest;
 
 use self::nearby::Nearby;
@@ -48,6 +49,7 @@ use crate::net::MemoryBudget;
 use crate::partition::{
     Delayed, DelayedGuard, FetchSessionTable, FollowerRequest, FollowerSession, Isolation,
 };
+use crate::trace::Waits;
 
 /// The row of the table.
 pub const API: Api =
@@ -131,7 +133,7 @@ async fn stage_two(context: RequestContext, mut fetch: Arc<Fetch>, reads: Option
             reads = fetch.wait(reads) => return fetch.reply(&context, reads),
             () = fetch.parked_one_rings() => fetch = Arc::new(fetch.with_unparked(&context)),
             () = context.broker.stopping.cancelled() => {
-                return fetch.reply(&context, fetch.read().await);
+                return fetch.reply(&context, fetch.read().await).after(Waits::INTENDED);
             }
         }
         reads = fetch.read().await;
@@ -179,7 +181,8 @@ impl Fetch {
 
     /// Reads again whenever there may be enough, until there is or time is up.
     async fn wait(self: &Arc<Self>, mut reads: Reads) -> Reads {
-        let deadline = tokio::time::sleep(self.limits.max_wait);
+        let (mut since, mut waited) = (timer_now(), Duration::ZERO);
+        let deadline = tokio::time::sleep_until(since + self.limits.max_wait);
         tokio::pin!(deadline);
         let mut has_news = false;
         loop {
@@ -198,10 +201,12 @@ impl Fetch {
                     () = operation.0.completed() => false,
                     () = &mut deadline => true,
                 };
+            waited += timer_now() - since;
             reads = self.read().await;
             if expired || self.is_enough(&reads) {
-                return reads;
+                return Reads { waits: Waits::long_poll(waited, Stage::Local), ..reads };
             }
+            since = timer_now();
         }
     }
 
@@ -220,9 +225,9 @@ impl Fetch {
 
     fn reply(&self, context: &RequestContext, reads: Reads) -> Reply {
         if !context.may_fetch(reads.bytes()) {
-            return self.nothing(context);
+            return self.nothing(context).after(reads.waits);
         }
-        let Reads { all: mut reads, permit, .. } = reads;
+        let Reads { all: mut reads, permit, waits, .. } = reads;
         let (broker, version) = (&context.broker, context.api_version);
         for read in &mut reads {
             read.error = context.known(read.error);
@@ -239,7 +244,7 @@ impl Fetch {
         let included: Included<'_> =
             partitions.zip(answer.included).filter(|(_, is)| *is).map(|(part, _)| part).collect();
         let parts = encode(version, answer.session_id, &included, &endpoints);
-        let reply = context.with_throttle_time(Reply::parts(parts)).with_errors(codes);
+        let reply = context.with_throttle_time(Reply::parts(parts)).with_errors(codes).after(waits);
         match permit {
             Some(permit) => reply.with_permit(permit),
             None => reply,

@@ -8,6 +8,7 @@
 use std::sync::Arc;
 use std::time::Duration;
 
+use gofka_core::trace::Stage;
 use gofka_storage::LOADED_BYTES_MAX;
 use tokio::time::timeout;
 
@@ -16,6 +17,7 @@ use super::plan::Limits;
 use super::read::{Outcome as Read, read_all};
 use crate::net::MemoryPermit;
 use crate::partition::blocking;
+use crate::trace::Waits;
 
 /// How long a fetch waits for the memory that its records need.
 const MEMORY_WAIT_MAX: Duration = Duration::from_secs(5);
@@ -29,6 +31,8 @@ pub(super) struct Reads {
     pub(super) permit: Option<MemoryPermit>,
     /// Less was read than was asked for, for want of memory.
     pub(super) is_short: bool,
+    /// How long the fetch has waited for records before.
+    pub(super) waits: Waits,
 }
 
 /// How much is read, and the memory for what of it is loaded at once.
@@ -48,7 +52,7 @@ impl Funds {
             permit.release_to(bytes);
             held.then_some(permit)
         });
-        Reads { all, permit, is_short: self.is_short }
+        Reads { all, permit, is_short: self.is_short, waits: Waits::all(Stage::Local) }
     }
 }
 
@@ -114,7 +118,7 @@ impl Fetch {
         if cold.is_empty() {
             return reads;
         }
-        let Reads { mut all, permit: held, is_short } = reads;
+        let Reads { mut all, permit: held, is_short, waits } = reads;
         let in_memory = all
             .iter()
             .enumerate()
@@ -127,7 +131,7 @@ impl Fetch {
             for at in cold {
                 all[at].leave_out();
             }
-            return Reads { all, permit: has_some.then_some(permit), is_short };
+            return Reads { all, permit: has_some.then_some(permit), is_short, waits };
         }
         let fetch = self.clone();
         let all = blocking(move || {
@@ -137,6 +141,6 @@ impl Fetch {
             all
         })
         .await;
-        Reads { all, permit: Some(permit), is_short }
+        Reads { all, permit: Some(permit), is_short, waits }
     }
 }

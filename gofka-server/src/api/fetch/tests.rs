@@ -192,6 +192,7 @@ async fn a_wait_ends_with_too_little_when_its_time_is_up() {
     assert!(!fetch.is_enough(&reads));
     let reads = fetch.wait(reads).await;
     assert_eq!(count_records(&reads.all[0]), 1);
+    assert!(reads.waits.intended() >= Duration::from_millis(30), "it was asked for");
 }
 
 #[tokio::test]

@@ -29,6 +29,7 @@ use gofka_core::ids::{LeaderEpoch, Offset, PartitionIndex, TopicId};
 use gofka_core::record::BatchRejection;
 use gofka_core::time::TimestampMs;
 use gofka_core::topic_name::is_internal;
+use gofka_core::trace::Stage;
 use kafka_protocol::messages::produce_request::{PartitionProduceData, TopicProduceData};
 use kafka_protocol::messages::produce_response::{
     BatchIndexAndErrorMessage, LeaderIdAndEpoch, PartitionProduceResponse, TopicProduceResponse,
@@ -41,6 +42,7 @@ use transaction::InTransaction;
 use super::leader_hint::{self, LeaderHint};
 use super::{Api, Outcome, Reply, RequestContext, States};
 use crate::partition::{AppendOptions, Appended, Partition, PartitionMap, TopicEntry};
+use crate::trace::Waits;
 
 /// The row of the table.
 pub const API: Api = Api::new::<ProduceRequest>(3, 13)
@@ -100,8 +102,8 @@ pub async fn handle(context: &RequestContext, request: ProduceRequest) -> Outcom
     }
     let context = context.clone();
     Outcome::later(async move {
-        let response = wait(response, waiting, time_limit).await;
-        reply(&context, response)
+        let (response, stage) = wait(response, waiting, time_limit).await;
+        reply(&context, response).after(Waits::all(stage))
     })
 }
 
@@ -395,15 +397,24 @@ fn add_leaders(context: &RequestContext, map: &PartitionMap, response: &mut Prod
     response.node_endpoints = leader_hint::produce_endpoints(context, &leaders);
 }
 
-/// Stage two: waits for each append, all within `time_limit`.
+/// Stage two: waits for each append, all within `time_limit`. Tells what the last one that was
+/// waited for has lacked.
 async fn wait(
     mut response: ProduceResponse,
     waiting: Vec<Waiting>,
     time_limit: Duration,
-) -> ProduceResponse {
+) -> (ProduceResponse, Stage) {
     let mut outcomes: Vec<Option<ErrorCode>> = vec![None; waiting.len()];
+    let mut last = 0;
     let all = async {
-        for (waiting, outcome) in waiting.iter().zip(&mut outcomes) {
+        for (at, (waiting, outcome)) in waiting.iter().zip(&mut outcomes).enumerate() {
+            if at > 0 {
+                if waiting.is_over() {
+                    *outcome = Some(ErrorCode::None);
+                    continue;
+                }
+                last = at;
+            }
             let Waiting { partition, up_to, epoch, .. } = waiting;
             *outcome = Some(match partition.committed_or_isolated(*up_to, *epoch).await {
                 Ok(()) => ErrorCode::None,
@@ -429,7 +440,8 @@ async fn wait(
             answer.log_start_offset = PartitionProduceResponse::default().log_start_offset;
         }
     }
-    response
+    let is_sync = waiting.get(last).is_some_and(|it| it.partition.has_waited_for_sync(it.up_to));
+    (response, if is_sync { Stage::Sync } else { Stage::Replicas })
 }
 
 fn reply(context: &RequestContext, response: ProduceResponse) -> Reply {

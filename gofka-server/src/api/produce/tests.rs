@@ -191,7 +191,9 @@ async fn stage_two_tells_each_partition_apart() {
     waiting[2].partition.close(ErrorCode::KafkaStorageError);
     waiting.swap(0, 2);
     let limit = Duration::from_millis(20);
-    let response = through_codec(9, wait(response, waiting, limit).await);
+    let (response, stage) = wait(response, waiting, limit).await;
+    assert_eq!(stage, Stage::Sync, "there is no other replica");
+    let response = through_codec(9, response);
     let codes: Vec<_> =
         response.responses[0].partition_responses.iter().map(|p| p.error_code).collect();
     let expected = [ErrorCode::RequestTimedOut, ErrorCode::None, ErrorCode::KafkaStorageError];

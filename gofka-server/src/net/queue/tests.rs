@@ -3,9 +3,12 @@
 use super::*;
 use crate::api::{FileRange, Part};
 use crate::clock::Clock;
+use crate::trace::Waits;
 use bytes::Bytes;
 use futures_util::task::noop_waker;
+use gofka_core::trace::Stage;
 use std::sync::Arc;
+use std::time::Duration;
 use tokio::sync::oneshot;
 
 fn ticket(correlation_id: i32, request_bytes: usize) -> Ticket {
@@ -15,7 +18,10 @@ fn ticket(correlation_id: i32, request_bytes: usize) -> Ticket {
         header_version: 0,
         request_bytes,
         changes: States::NONE,
-        started: Clock::start().stopwatch(),
+        version: 0,
+        client_id: None,
+        arrived: Clock::start().stopwatch(),
+        marks: Marks::new(Duration::ZERO, Duration::ZERO),
         _permit: MemoryBudget::new(1024).permit(),
     }
 }
@@ -54,6 +60,26 @@ fn replies_leave_in_request_order() {
     assert!(next(&queue).is_pending());
     queue.end();
     assert_eq!(next(&queue), Poll::Ready(None));
+}
+
+#[test]
+fn an_answer_is_slow_behind_a_slow_one_but_not_behind_a_long_poll() {
+    let minute = Duration::from_secs(60);
+    for (waits, is_slow) in [(Waits::all(Stage::Sync), true), (Waits::INTENDED, false)] {
+        let queue = new_queue();
+        let first = async move { reply(1).after(waits) };
+        queue.push(ticket(1, 1), Answer::Waiting(Box::pin(first)));
+        let mut second = ticket(2, 1);
+        second.arrived = second.arrived.earlier_by(minute);
+        let waited = second.arrived.elapsed();
+        queue.push(second, Answer::Ready(reply(1)));
+        assert_eq!(next(&queue), Poll::Ready(Some(1)));
+        let taken = queue.poll_next(&mut Context::from_waker(&noop_waker()));
+        let Poll::Ready(Some((second, reply))) = taken else { panic!("it is ready") };
+        let times = second.marks.answered(waited, reply.waits());
+        let queued = if is_slow { waited.as_micros() as u32 } else { 0 };
+        assert_eq!(times.iter().last(), Some((Stage::ResponseQueue, queued)));
+    }
 }
 
 #[test]

@@ -1,0 +1,55 @@
+//! Looks at the counters and the lag of groups every ten seconds, for the history of `trace/`.
+//!
+//! One task, started and joined by `start.rs`. It asks no other node unless somebody looks at the
+//! history, and reads no log.
+
+use std::sync::Arc;
+
+use tokio::task::JoinHandle;
+
+use super::{Broker, state_metrics};
+use crate::partition::blocking;
+use crate::trace::History;
+
+/// For every so many offsets that groups have here, their lag is found one sample less often.
+const OFFSETS_PER_SAMPLE: usize = 1_000;
+/// But every five minutes at least.
+const SKIPPED_MAX: usize = 29;
+
+/// The task that samples.
+pub(super) struct Sampler(JoinHandle<()>);
+
+impl Sampler {
+    /// Samples until `broker` stops.
+    pub(super) fn start(broker: Arc<Broker>) -> Self {
+        Self(tokio::spawn(run(broker)))
+    }
+
+    /// Waits for its end, once the broker is stopping.
+    pub(super) async fn join(self) {
+        if self.0.await.is_err() {
+            tracing::error!("the task that samples the history panicked");
+        }
+    }
+}
+
+async fn run(broker: Arc<Broker>) {
+    let mut to_skip = 0;
+    loop {
+        let now = broker.clock.now();
+        broker.trace.history.sample(now, broker.metrics.totals());
+        let due = tokio::time::sleep(History::until_due(now.wall));
+        if broker.stopping.run_until_cancelled(due).await.is_none() {
+            return;
+        }
+        if to_skip > 0 {
+            to_skip -= 1;
+            continue;
+        }
+        let seen = broker.clone();
+        let find = move || state_metrics::lags_by_group(&seen, seen.trace.history.was_watched());
+        let (lags, offsets) = blocking(find).await;
+        broker.trace.history.set_lags(lags);
+        to_skip = (offsets / OFFSETS_PER_SAMPLE).min(SKIPPED_MAX);
+    }
+}

@@ -1,0 +1,99 @@
+//! The end of a request's way: its times go to the metrics, and it is offered to the trace.
+//!
+//! Called by the writer, and by the reader for what gets no answer. Answers that are sent together
+//! are done together, when the socket has taken the last byte or the connection ends.
+
+use std::cell::Cell;
+
+use gofka_core::time::MonotonicMs;
+use gofka_core::trace::Stage;
+
+use super::connection_context::ConnectionContext;
+use super::queue::Ticket;
+use crate::api::{ConnectionInfo, Reply};
+use crate::clock::Stopwatch;
+use crate::trace::Done;
+
+/// Answers, each with when it was taken from the queue: no more than that holds.
+type Taken = Vec<(Stopwatch, Done)>;
+
+thread_local! {
+    /// The room of the last [`Sending`] on this thread, so that the next one allocates nothing.
+    static SPARE: Cell<Taken> = const { Cell::new(Vec::new()) };
+}
+
+/// Counts a request of `connection` that is done `now`.
+pub(super) fn note(
+    shared: &ConnectionContext,
+    connection: &ConnectionInfo,
+    now: MonotonicMs,
+    done: &Done,
+) {
+    shared.metrics.requests.spent(done.key, &done.times);
+    shared.broker.trace.slowest.offer(now, done, connection);
+}
+
+/// Answers on their way into the socket. They are counted when this is dropped.
+pub(super) struct Sending<'a> {
+    shared: &'a ConnectionContext,
+    connection: &'a ConnectionInfo,
+    taken: Taken,
+    /// When all were sent, if they were.
+    end: Option<(Stopwatch, MonotonicMs)>,
+}
+
+impl<'a> Sending<'a> {
+    pub(super) fn new(shared: &'a ConnectionContext, connection: &'a ConnectionInfo) -> Self {
+        Self { shared, connection, taken: Vec::new(), end: None }
+    }
+
+    /// Adds the answer that has just left the queue, and counts what is known of it by now.
+    pub(super) fn add(&mut self, ticket: &mut Ticket, reply: &Reply) {
+        let requests = &self.shared.metrics.requests;
+        let now = self.shared.clock.stopwatch();
+        let took = now.since(ticket.arrived);
+        requests.finished(ticket.key, took);
+        for error in reply.errors() {
+            requests.failed(ticket.key, *error);
+        }
+        if self.taken.is_empty() {
+            self.taken = SPARE.take();
+        }
+        let done = Done {
+            key: ticket.key,
+            version: ticket.version,
+            client_id: ticket.client_id.take(),
+            request_bytes: ticket.request_bytes,
+            response_bytes: reply.len(),
+            error: reply.errors().first().copied(),
+            times: ticket.marks.answered(took, reply.waits()),
+        };
+        self.taken.push((now, done));
+    }
+
+    /// The socket has taken the last byte at this moment, which the caller has on both scales.
+    pub(super) fn sent(&mut self, moment: Stopwatch, now: MonotonicMs) {
+        self.end = Some((moment, now));
+    }
+
+    fn count(&mut self) {
+        let clock = self.shared.clock;
+        let (end, now) = self.end.unwrap_or_else(|| (clock.stopwatch(), clock.monotonic()));
+        for (taken, done) in &mut self.taken {
+            done.times.spend(Stage::ResponseSend, end.since(*taken));
+            note(self.shared, self.connection, now, done);
+        }
+        self.taken.clear();
+        // A thread that ends has no use for it.
+        let _ = SPARE.try_with(|spare| spare.set(std::mem::take(&mut self.taken)));
+    }
+}
+
+impl Drop for Sending<'_> {
+    #[inline]
+    fn drop(&mut self) {
+        if !self.taken.is_empty() {
+            self.count();
+        }
+    }
+}
