@@ -11,6 +11,8 @@ mod group_types;
 mod open_transactions;
 #[path = "command_line/secured.rs"]
 mod secured;
+#[path = "command_line/slow_requests.rs"]
+mod slow_requests;
 #[path = "command_line/templates.rs"]
 mod templates;
 #[path = "command_line/times.rs"]
@@ -159,6 +161,9 @@ fn settings(shell: &Shell) {
     assert_eq!(version.as_deref(), expected, "Kafka does not tell: {json}");
     let health = shell.run("doctor", "");
     assert!(health.out.contains("address\tok"), "{health:?}");
+    let slow = shell.run("doctor --slow", "");
+    let keeps_none = !slow.status.success() && slow.complaint.contains("it is Apache Kafka, or");
+    assert_eq!(keeps_none, shell.broker.kind() == Kind::Kafka, "{slow:?}");
     let list = "config list --topic orders";
     assert_eq!(shell.output(list, ""), "retention.ms\t86400000\ttopic\n");
     shell.output("config set --topic orders retention.ms=5000 cleanup.policy=compact", "");

@@ -135,6 +135,7 @@ fn the_console_has_the_rights_of_its_user(node: &Node, site: &Site<'_>) {
     let records = |topic| format!("/console/api/records?topic={topic}");
     site.expect(("https", &records("orders")), &[AFAR, &alice], 200, "one coffee");
     site.expect(("https", &records("payments")), &[AFAR, &alice], 502, "AUTHORIZATION_FAILED");
+    site.expect(("https", "/console/api/activity"), &[AFAR, &alice], 502, "describe the cluster");
     let by_address = format!("alice --deny read --topic orders --host {ELSEWHERE}");
     node.shell.output(&format!("acl add {by_address}"), "");
     site.expect(topics, &[AFAR, &alice], 403, "name addresses");

@@ -25,7 +25,7 @@ pub enum Stage {
     Sync,
     /// Its records wait for other replicas.
     Replicas,
-    /// It waits for anything else: a coordinator's records, the controller, another node.
+    /// It waits for anything else: a coordinator's records, an election, another node.
     Remote,
     /// Its answer waits for those before it, or for memory.
     ResponseQueue,

@@ -9,6 +9,7 @@ const assert = require('assert/strict')
 const { execFileSync, spawn } = require('child_process')
 const { once } = require('events')
 const fs = require('fs')
+const net = require('net')
 const path = require('path')
 const puppeteer = require('puppeteer-core')
 const { Cluster, until } = require('./cluster')
@@ -63,6 +64,21 @@ async function letStrangersIn() {
   ])
   await produce('large', 1, [{ value: LARGE }])
   await member(CODE, CODE, 'strange', [1])
+}
+
+// A client that asks for more than its socket holds, and reads none of it.
+async function deafReader(clientId, topic) {
+  const int = (bytes, value) => Buffer.from(value.toString(16).padStart(2 * bytes, '0'), 'hex')
+  const text = (value) => Buffer.concat([int(2, value.length), Buffer.from(value)])
+  // Fetch 4, of a consumer: partition 0 from its beginning, without waiting.
+  const fetch = Buffer.concat([int(2, 1), int(2, 4), int(4, 0), text(clientId), int(4, 0xffffffff),
+    int(8, 0), int(4, 1 << 21), int(1, 0), int(4, 1), text(topic), int(4, 1), int(12, 0),
+    int(4, 1 << 21)])
+  const [host, port] = bootstrap.split(':')
+  const socket = net.connect(port, host)
+  socket.write(Buffer.concat(Array(64).fill([int(4, fetch.length), fetch]).flat()))
+  await once(socket, 'readable')
+  return socket
 }
 
 // Somebody at the browser.
@@ -196,6 +212,22 @@ async function meetsStrangers(visitor) {
   assert.equal(await page.evaluate(() => typeof hacked), 'undefined')
 }
 
+async function seesWhatWasSlow(visitor) {
+  const { page } = visitor
+  await visitor.click('Activity')
+  await visitor.sees('Bytes of records', 'B/s', 'p99 by stage', 'local', 'mail 120, max 120',
+    `${CODE} 3, max 3`)
+  const isDeaf = (row) => ['Fetch v4', 'response send', CODE].every((part) => row.includes(part))
+  await until('its fetch is listed', async () => (await visitor.text()).split('\n').some(isDeaf))
+  const isDrawn = (figure) =>
+    [...figure.querySelectorAll('path')].some((line) => line.getTotalLength() > 0)
+  for (const figure of (await page.$$('figure')).slice(0, 3)) {
+    await until('a line is drawn', () => figure.evaluate(isDrawn))
+  }
+  assert.equal(await page.evaluate(() => typeof hacked), 'undefined')
+  await visitor.picture('activity')
+}
+
 async function hearsWhatFails(visitor) {
   await visitor.page.goto(`${http}/console/#/topics/nothing`)
   await visitor.sees('nothing', 'Try again')
@@ -219,11 +251,15 @@ async function main() {
   await seesHowToBegin(visitor)
   await openShop()
   await looksAround(visitor)
+  // Early: the lag of their group is sampled meanwhile.
+  await letStrangersIn()
   await seesAShareGroup(visitor)
   await seesAGroupOfTheNewerProtocol(visitor)
   await findsByKeyboard(visitor)
-  await letStrangersIn()
+  const deaf = await deafReader(CODE, 'large')
   await meetsStrangers(visitor)
+  deaf.destroy()
+  await seesWhatWasSlow(visitor)
   assert.deepEqual(visitor.complaints, [])
   // A browser complains of every answer that is an error.
   await hearsWhatFails(visitor)

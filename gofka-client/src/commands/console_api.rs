@@ -6,7 +6,7 @@
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::time::Duration;
 
-use gofka_core::tagged_fields::CONSOLE;
+use gofka_core::tagged_fields::{CONSOLE, HISTORY};
 use rdkafka::ClientContext;
 use rdkafka::config::RDKafkaLogLevel;
 use rdkafka::consumer::{BaseConsumer, Consumer as _, ConsumerContext};
@@ -15,11 +15,12 @@ use rdkafka::message::{BorrowedMessage, Headers as _, Message as _};
 use serde_json::{Value, json};
 
 use super::access::Access;
+use super::charts::Charts;
 use super::lag::{self, Question};
 use super::nodes::{Nodes, name_of};
 use super::offset_spec::OffsetSpec;
 use super::offsets::{self, Offsets};
-use super::{cluster, config, explain, group, members, reader, records, topic};
+use super::{cluster, config, explain, group, members, reader, records, slow, topic, trace};
 use crate::clock;
 
 /// The most records of one answer.
@@ -34,6 +35,8 @@ const READ_TIMEOUT: Duration = Duration::from_secs(10);
 const POLL_TIMEOUT: Duration = Duration::from_millis(100);
 /// The most groups whose lag is told in the list of groups: each needs requests of its own.
 const LAGS_MAX: usize = 200;
+/// The most slow requests that are shown.
+const SLOW_MAX: usize = 50;
 
 /// How the console reaches the brokers, and as whom: settings as `--command-config` has them. They
 /// have no `Debug`, as they may hold a password.
@@ -98,6 +101,25 @@ pub(crate) fn group(settings: &ClientSettings, name: &str) -> Result<Value, Stri
         "members": members.to_json(),
         "lag": lag.to_json(),
         "rebalances": rebalances,
+    }))
+}
+
+/// The last hour and the slowest requests, of one node or of all.
+pub(crate) fn activity(settings: &ClientSettings, node: Option<i32>) -> Result<Value, String> {
+    let mut nodes = connect(settings)?;
+    let ids = nodes.ids()?;
+    let history =
+        trace::ask(&mut nodes, &node.map_or_else(|| ids.clone(), |id| vec![id]), HISTORY)?;
+    // A node that does not answer is waited for once.
+    let (answering, samples): (Vec<i32>, Vec<_>) = history.all.into_iter().unzip();
+    let mut slowest = trace::slowest(&mut nodes, &answering)?;
+    slowest.all.truncate(SLOW_MAX);
+    let problems = [history.problems, slowest.problems].concat();
+    Ok(json!({
+        "nodes": ids,
+        "problems": problems,
+        "charts": Charts::of(&samples, clock::now().0),
+        "slow": slow::list(&slowest.all).to_json(),
     }))
 }
 

@@ -2,6 +2,7 @@
 //!
 //! Each check says what is well or what to do. Only Kafka's protocol is spoken; what a node alone
 //! knows (its clock, its open files) is asked of Gofka with `tagged_fields::NODE_FACTS`.
+//! `--slow` is in `slow.rs`.
 
 use std::collections::BTreeMap;
 
@@ -19,7 +20,7 @@ use kafka_protocol::protocol::StrBytes;
 use super::client::{Client, dial};
 use super::nodes::{Nodes, name_of};
 use super::output::{List, Output};
-use super::{Reach, Stop, cluster, progress, security};
+use super::{Reach, Stop, cluster, progress, security, slow};
 use crate::clock;
 
 /// Records are kept and found by their times: nodes should agree on them.
@@ -36,6 +37,15 @@ const OPEN_FILES_MIN: u64 = 10_000;
 /// Example: gofka doctor -b broker1:9092
 #[derive(Parser, Debug)]
 pub(super) struct Line {
+    /// List the slowest requests of the last ten minutes instead, and where their time went
+    ///
+    /// All nodes are asked. It takes Gofka, and the right to describe the cluster. What a fetch or
+    /// a member of a group waits because it has asked to does not count.
+    #[arg(long)]
+    slow: bool,
+    /// How many of them
+    #[arg(short = 'n', long, value_name = "N", default_value_t = 20, requires = "slow")]
+    count: usize,
     #[command(flatten)]
     reach: Reach,
     #[command(flatten)]
@@ -44,6 +54,9 @@ pub(super) struct Line {
 
 impl Line {
     pub(super) fn run(self) -> Result<(), Stop> {
+        if self.slow {
+            return slow::run(&self.reach, self.output, self.count);
+        }
         let mut findings = Findings { list: List::new(&["check", "result", "detail"]), wrong: 0 };
         let mut nodes = Nodes::connect(&self.reach.as_a_client()?)?;
         let ids = nodes.ids()?;

@@ -2,14 +2,15 @@
 //!
 //! Called by the server's `cli/` when the first argument names a command. A command speaks Kafka's
 //! protocol only, so that it works with Apache Kafka too, unless it is about Gofka's own
-//! certificates (`security.rs`). It writes what was asked for to stdout and everything else to
-//! stderr. The web console shows the same lists (`console_api.rs`).
+//! certificates (`security.rs`) or trace (`trace.rs`). It writes what was asked for to stdout and
+//! everything else to stderr. The web console shows the same lists (`console_api.rs`).
 
 mod access;
 mod acl;
 mod acls;
 mod blocker;
 mod cert;
+mod charts;
 mod client;
 mod client_settings;
 mod cluster;
@@ -46,9 +47,11 @@ mod records;
 mod scram_users;
 mod security;
 mod shares;
+mod slow;
 mod stop;
 mod streams;
 mod topic;
+mod trace;
 mod transaction;
 mod unread;
 mod user;

@@ -2,7 +2,7 @@
 
 use std::fmt::Write as _;
 use std::io::{self, IsTerminal as _, Write as _};
-use std::time::{Duration, UNIX_EPOCH};
+use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
 use clap::{Args, ValueEnum};
 use comfy_table::{CellAlignment, presets};
@@ -31,9 +31,18 @@ pub(super) enum Format {
 
 /// A time in ms since 1970 as people read it; nothing where there is none.
 pub(super) fn time(ms: i64) -> Value {
+    time_as(ms, humantime::format_rfc3339_seconds)
+}
+
+/// The same with its milliseconds.
+pub(super) fn time_with_ms(ms: i64) -> Value {
+    time_as(ms, humantime::format_rfc3339_millis)
+}
+
+fn time_as(ms: i64, format: fn(SystemTime) -> humantime::Rfc3339Timestamp) -> Value {
     let Ok(since) = u64::try_from(ms).map(Duration::from_millis) else { return Value::Null };
     let mut text = String::new();
-    match write!(text, "{}", humantime::format_rfc3339_seconds(UNIX_EPOCH + since)) {
+    match write!(text, "{}", format(UNIX_EPOCH + since)) {
         Ok(()) => text.into(),
         // Clients choose times, also such that are on no calendar.
         Err(_) => ms.into(),

@@ -3,6 +3,7 @@
 // A view is a function of a page, which is an address taken apart. It names what it asks of the
 // API, and draws the answer. Links and forms lead to addresses; nothing else has state.
 
+import { activity } from './activity.js'
 import { address, h, patch, warning } from './dom.js'
 import { messages } from './messages.js'
 import { Region } from './region.js'
@@ -32,6 +33,7 @@ function decoded(part) {
 }
 
 function viewOf({ path: [section, name, part] }) {
+  if (section === 'activity') return activity
   if (section === 'cluster') return name ? node : cluster
   if (section === 'groups') return name ? group : groups
   return name ? { partitions, settings }[part] ?? messages : topics

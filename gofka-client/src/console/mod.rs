@@ -37,7 +37,9 @@ const POLICY: &str = "default-src 'none'; script-src 'self'; style-src 'self'; \
 const FILES: &[(&str, &str, &str)] = &[
     ("/console/", "text/html; charset=utf-8", include_str!("index.html")),
     ("/console/style.css", "text/css", include_str!("style.css")),
+    ("/console/activity.js", SCRIPT, include_str!("activity.js")),
     ("/console/app.js", SCRIPT, include_str!("app.js")),
+    ("/console/chart.js", SCRIPT, include_str!("chart.js")),
     ("/console/dom.js", SCRIPT, include_str!("dom.js")),
     ("/console/messages.js", SCRIPT, include_str!("messages.js")),
     ("/console/region.js", SCRIPT, include_str!("region.js")),
@@ -62,6 +64,7 @@ pub fn router() -> Router {
         .route("/console/api/topic", get(topic))
         .route("/console/api/group", get(group))
         .route("/console/api/records", get(records))
+        .route("/console/api/activity", get(activity))
         .layer(middleware::from_fn(guard))
         .with_state(Queue::new(QUEUE_TIMEOUT))
 }
@@ -136,6 +139,15 @@ struct Id {
 
 async fn node(visit: Visit, Query(Id { id }): Query<Id>) -> Response {
     visit.answer(move |settings| console_api::node(settings, id)).await
+}
+
+#[derive(Deserialize)]
+struct OfNode {
+    node: Option<i32>,
+}
+
+async fn activity(visit: Visit, Query(OfNode { node }): Query<OfNode>) -> Response {
+    visit.answer(move |settings| console_api::activity(settings, node)).await
 }
 
 #[derive(Deserialize)]

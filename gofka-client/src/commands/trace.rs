@@ -1,0 +1,80 @@
+//! Asks the nodes of a cluster for their slowest requests and their last hour, which only Gofka
+//! tells.
+//!
+//! Used by `gofka doctor --slow` and the web console.
+
+use std::cmp::Reverse;
+
+use bytes::Bytes;
+use gofka_core::error::ErrorCode;
+use gofka_core::tagged_fields::SLOW_REQUESTS;
+use gofka_core::trace::SlowRequest;
+use kafka_protocol::messages::DescribeClusterRequest;
+use serde::de::DeserializeOwned;
+
+use super::client::Client;
+use super::errors::check;
+use super::nodes::Nodes;
+
+/// What nodes have told.
+pub(super) struct Told<T> {
+    /// Each with the node that it is of.
+    pub(super) all: Vec<(i32, T)>,
+    /// Why others have not, a line each.
+    pub(super) problems: Vec<String>,
+}
+
+/// The list that each of the nodes `ids` has under `tag`. An error where none of them tells it.
+pub(super) fn ask<T: DeserializeOwned>(
+    nodes: &mut Nodes,
+    ids: &[i32],
+    tag: i32,
+) -> Result<Told<Vec<T>>, String> {
+    let (mut all, mut problems) = (Vec::new(), Vec::new());
+    for &id in ids {
+        match nodes.node(id).and_then(|client| ask_node(client, id, tag)) {
+            Ok(list) => all.push((id, list)),
+            Err(why) => problems.push(why),
+        }
+    }
+    if all.is_empty() && !problems.is_empty() {
+        return Err(problems.swap_remove(0));
+    }
+    Ok(Told { all, problems })
+}
+
+/// The slowest requests of these nodes, the slowest first.
+pub(super) fn slowest(nodes: &mut Nodes, ids: &[i32]) -> Result<Told<SlowRequest>, String> {
+    let Told { all, problems } = ask::<SlowRequest>(nodes, ids, SLOW_REQUESTS)?;
+    let of_node = |(id, list): (i32, Vec<_>)| list.into_iter().map(move |request| (id, request));
+    let mut all: Vec<(i32, SlowRequest)> = all.into_iter().flat_map(of_node).collect();
+    all.sort_by_key(|(_, request)| Reverse(request.total_us));
+    Ok(Told { all, problems })
+}
+
+fn ask_node<T: DeserializeOwned>(client: &mut Client, id: i32, tag: i32) -> Result<Vec<T>, String> {
+    let node = format!("node {id} at {}", client.address());
+    let keeps_none =
+        || format!("{node} keeps no trace of its requests: it is Apache Kafka, or an older Gofka");
+    if !client.serves::<DescribeClusterRequest>(0) {
+        return Err(keeps_none());
+    }
+    let request = DescribeClusterRequest::default().with_unknown_tagged_field(tag, Bytes::new());
+    let answer = client.ask(0, &request)?;
+    if answer.error_code == ErrorCode::ClusterAuthorizationFailed.code() {
+        return Err(format!(
+            "{node} tells of its requests only those who may describe the cluster, as gofka acl \
+             add NAME --allow describe --cluster lets a user (CLUSTER_AUTHORIZATION_FAILED)"
+        ));
+    }
+    check(&node, answer.error_code, answer.error_message.as_ref())?;
+    let json = answer.unknown_tagged_fields.get(&tag).ok_or_else(keeps_none)?;
+    // Gofka names itself as the controller.
+    if answer.controller_id.0 != id {
+        return Err(format!(
+            "{node} is not reached: node {} answers there",
+            answer.controller_id.0
+        ));
+    }
+    serde_json::from_slice(json).map_err(|_| format!("the answer of {node} cannot be read"))
+}
