@@ -62,8 +62,8 @@ pub async fn handle(context: &RequestContext, request: DescribeClusterRequest) -
         return context.now(&response);
     }
     let context = context.clone();
-    // An hour is a millisecond or more of JSON.
-    Outcome::later(blocking(move || {
+    // An hour is a millisecond or more of JSON. A connection has one made at a time.
+    let reply = blocking(move || {
         let (broker, fields) = (&context.broker, &mut response.unknown_tagged_fields);
         if wants_slow {
             fields.insert(SLOW_REQUESTS, json(&broker.trace.slowest.list(broker.clock.now())));
@@ -73,7 +73,8 @@ pub async fn handle(context: &RequestContext, request: DescribeClusterRequest) -
             fields.insert(HISTORY, json(&samples));
         }
         context.reply(&response)
-    }))
+    });
+    Outcome::Now(reply.await)
 }
 
 fn json(list: &impl serde::Serialize) -> bytes::Bytes {

@@ -15,6 +15,8 @@ use crate::trace::History;
 const OFFSETS_PER_SAMPLE: usize = 1_000;
 /// But every five minutes at least.
 const SKIPPED_MAX: usize = 29;
+/// And every minute while somebody looks: what other nodes have told does not hold much longer.
+const WATCHED_SKIPPED_MAX: usize = 5;
 
 /// The task that samples.
 pub(super) struct Sampler(JoinHandle<()>);
@@ -46,10 +48,11 @@ async fn run(broker: Arc<Broker>) {
             to_skip -= 1;
             continue;
         }
-        let seen = broker.clone();
-        let find = move || state_metrics::lags_by_group(&seen, seen.trace.history.was_watched());
+        let (seen, is_watched) = (broker.clone(), broker.trace.history.was_watched());
+        let find = move || state_metrics::lags_by_group(&seen, is_watched);
         let (lags, offsets) = blocking(find).await;
         broker.trace.history.set_lags(lags);
-        to_skip = (offsets / OFFSETS_PER_SAMPLE).min(SKIPPED_MAX);
+        let most = if is_watched { WATCHED_SKIPPED_MAX } else { SKIPPED_MAX };
+        to_skip = (offsets / OFFSETS_PER_SAMPLE).min(most);
     }
 }
