@@ -13,15 +13,25 @@ use gofka_core::time::MonotonicMs;
 use parking_lot::Mutex;
 use uuid::Uuid;
 
+use super::kept_timer::KeptTimer;
 use super::parked::{FollowerRequest, ParkedPartitions};
 use super::replica::Partition;
+
+/// What lasts from one fetch of a follower to its next.
+#[derive(Debug, Default)]
+pub struct Kept {
+    /// What is not in the plans.
+    pub parked: ParkedPartitions,
+    /// For how long news of a commit waits for records.
+    pub news_timer: KeptTimer,
+}
 
 /// A follower's session, as one of its fetches has it.
 #[derive(Clone, Debug)]
 pub struct FollowerSession {
     id: i32,
-    /// What is not in the plan.
-    pub parked: Arc<ParkedPartitions>,
+    /// What its fetches share.
+    pub kept: Arc<Kept>,
     /// The fetch.
     pub request: FollowerRequest,
     /// How long it may wait, which is less than it has asked for where a sweep is due before.
@@ -33,14 +43,14 @@ pub struct FollowerSession {
 pub struct FetchSessionTable {
     sessions: Mutex<FetchSessions>,
     /// By session, for followers. Locked first.
-    parked: Mutex<HashMap<i32, Arc<ParkedPartitions>>>,
+    kept: Mutex<HashMap<i32, Arc<Kept>>>,
 }
 
 impl FetchSessionTable {
     /// No sessions yet, and never more than `slots`.
     pub fn new(slots: usize) -> Self {
         let limits = SessionLimits { slots, ..SessionLimits::default() };
-        Self { sessions: Mutex::new(FetchSessions::new(limits)), parked: Mutex::default() }
+        Self { sessions: Mutex::new(FetchSessions::new(limits)), kept: Mutex::default() }
     }
 
     /// Takes a request in.
@@ -54,25 +64,25 @@ impl FetchSessionTable {
         session: SessionRequest,
         request: FollowerRequest,
     ) -> Result<(FetchPlan, Option<FollowerSession>), ErrorCode> {
-        let known = self.parked.lock().get(&session.id).cloned();
-        if let Some(parked) = &known {
+        let known = self.kept.lock().get(&session.id).cloned();
+        if let Some(kept) = &known {
             let named = session.targets.iter().map(|(key, _)| key).chain(&session.forgotten);
-            self.put_back(session.id, parked.take(named));
+            self.put_back(session.id, kept.parked.take(named));
         }
         let mut plan = self.begin(request.now, session)?;
         let FetchKind::Incremental { id } = plan.kind else {
-            self.parked.lock().retain(|id, _| self.sessions.lock().contains(*id));
+            self.kept.lock().retain(|id, _| self.sessions.lock().contains(*id));
             return Ok((plan, None));
         };
-        let parked = known.unwrap_or_else(|| self.parked.lock().entry(id).or_default().clone());
-        let (changed, wait_allowed) = parked.sweep(&request);
+        let kept = known.unwrap_or_else(|| self.kept.lock().entry(id).or_default().clone());
+        let (changed, wait_allowed) = kept.parked.sweep(&request);
         plan.targets.extend(self.put_back(id, changed));
-        Ok((plan, Some(FollowerSession { id, parked, request, wait_allowed })))
+        Ok((plan, Some(FollowerSession { id, kept, request, wait_allowed })))
     }
 
     /// What has to be added to the plan of a fetch, since it is parked no more.
     pub fn unpark(&self, session: &FollowerSession) -> Vec<(PartitionKey, FetchTarget)> {
-        self.put_back(session.id, session.parked.take(std::iter::empty()))
+        self.put_back(session.id, session.kept.parked.take(std::iter::empty()))
     }
 
     /// Parks those of `silent` that have been so for several answers.
@@ -84,7 +94,7 @@ impl FetchSessionTable {
         for (key, partition) in silent {
             let quiet = self.sessions.lock().take_quiet(session.id, key);
             if let Some(state) = quiet {
-                session.parked.park(state, partition);
+                session.kept.parked.park(state, partition);
             }
         }
     }

@@ -14,6 +14,7 @@ mod follower;
 mod housekeeping;
 mod imported_logs;
 mod isr_changes;
+mod kept_timer;
 mod leadership;
 mod lease;
 mod map;

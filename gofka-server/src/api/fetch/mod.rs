@@ -36,6 +36,7 @@ use gofka_core::fetch_session::{
 use gofka_core::ids::NodeId;
 use gofka_core::trace::Stage;
 use kafka_protocol::messages::FetchRequest;
+use tokio::time::Instant;
 
 use self::nearby::Nearby;
 use self::plan::{Limits, Source, resolve};
@@ -168,7 +169,7 @@ impl Fetch {
     fn is_enough(&self, reads: &Reads) -> bool {
         let bytes = reads.bytes();
         let readable = self.sources.iter().any(|source| matches!(source, Source::Here(_)))
-            || self.session.as_ref().is_some_and(|session| !session.parked.is_empty());
+            || self.session.as_ref().is_some_and(|session| !session.kept.parked.is_empty());
         bytes >= self.limits.min_bytes
             || (reads.is_short && bytes > 0)
             || !readable
@@ -184,12 +185,10 @@ impl Fetch {
         let (mut since, mut waited) = (timer_now(), Duration::ZERO);
         let deadline = tokio::time::sleep_until(since + self.limits.max_wait);
         tokio::pin!(deadline);
-        let mut has_news = false;
+        let mut news_due = None;
         loop {
-            if !has_news && reads.all.iter().any(|read| read.is_committed_further) {
-                has_news = true;
-                let soon = deadline.deadline().min(timer_now() + COMMIT_NEWS_WAIT);
-                deadline.as_mut().reset(soon);
+            if news_due.is_none() && reads.all.iter().any(|read| read.is_committed_further) {
+                news_due = Some(since + COMMIT_NEWS_WAIT);
             }
             let bytes = reads.bytes();
             let operation = DelayedGuard(Delayed::new(self.limits.min_bytes.saturating_sub(bytes)));
@@ -200,6 +199,7 @@ impl Fetch {
                 && tokio::select! {
                     () = operation.0.completed() => false,
                     () = &mut deadline => true,
+                    () = self.until_news(news_due) => true,
                 };
             waited += timer_now() - since;
             reads = self.read().await;
@@ -207,6 +207,14 @@ impl Fetch {
                 return Reads { waits: Waits::long_poll(waited, Stage::Local), ..reads };
             }
             since = timer_now();
+        }
+    }
+
+    async fn until_news(&self, due: Option<Instant>) {
+        match (due, &self.session) {
+            (Some(due), Some(session)) => session.kept.news_timer.until(due).await,
+            (Some(due), None) => Box::pin(tokio::time::sleep_until(due)).await,
+            (None, _) => std::future::pending().await,
         }
     }
 

@@ -10,7 +10,7 @@ impl Fetch {
     pub(super) async fn parked_one_rings(&self) {
         match &self.session {
             // Each consumer's fetch would have room for this.
-            Some(session) => Box::pin(session.parked.rung()).await,
+            Some(session) => Box::pin(session.kept.parked.rung()).await,
             None => std::future::pending().await,
         }
     }

@@ -95,7 +95,7 @@ impl Followed {
 async fn an_append_brings_a_partition_into_the_fetch_that_waits() {
     let mut it = Followed::parked().await;
     let (_, session) = it.fetch(1);
-    let mut rung = std::pin::pin!(session.parked.rung());
+    let mut rung = std::pin::pin!(session.kept.parked.rung());
     assert!(futures_util::poll!(&mut rung).is_pending());
     it.append();
     assert!(futures_util::poll!(&mut rung).is_ready());
@@ -160,7 +160,7 @@ async fn a_partition_that_is_named_or_forgotten_is_parked_no_more() {
     let mut it = Followed::parked().await;
     let named = SessionRequest { targets: vec![(key(), it.target())], ..Default::default() };
     let (planned, session) = it.fetch_with(named, request(1));
-    assert!(planned == 1 && session.unwrap().parked.is_empty());
+    assert!(planned == 1 && session.unwrap().kept.parked.is_empty());
 
     let mut it = Followed::parked().await;
     let forgotten = SessionRequest { forgotten: vec![key()], ..Default::default() };

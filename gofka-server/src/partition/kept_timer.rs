@@ -1,0 +1,48 @@
+//! A timer for short waits that follow each other, and mostly end early.
+//!
+//! One for each follower's fetch session. A new timer that is due before all others wakes the
+//! runtime's thread that sleeps; one that is only moved to a later time wakes nobody.
+
+use std::future::poll_fn;
+use std::pin::Pin;
+
+use parking_lot::Mutex;
+use tokio::time::{Instant, Sleep, sleep_until};
+
+/// It stays set when its wait is given up.
+#[derive(Debug, Default)]
+pub struct KeptTimer(Mutex<Option<Pin<Box<Sleep>>>>);
+
+impl KeptTimer {
+    /// Waits until `at`. For one task at a time.
+    pub async fn until(&self, at: Instant) {
+        poll_fn(|cx| {
+            let mut kept = self.0.lock();
+            let sleep = kept.get_or_insert_with(|| Box::pin(sleep_until(at)));
+            if sleep.deadline() != at {
+                sleep.as_mut().reset(at);
+            }
+            sleep.as_mut().poll(cx)
+        })
+        .await;
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::time::Duration;
+
+    use super::*;
+    use crate::clock::timer_now;
+
+    #[tokio::test]
+    async fn each_wait_ends_at_its_own_time() {
+        let (timer, begin) = (KeptTimer::default(), timer_now());
+        let at = |millis| begin + Duration::from_millis(millis);
+        for (given_up, wanted) in [(5, 20), (3_600_000, 30), (35, 50)] {
+            let _ = futures_util::poll!(Box::pin(timer.until(at(given_up))));
+            let waited = tokio::time::timeout(Duration::from_secs(60), timer.until(at(wanted)));
+            assert!(waited.await.is_ok() && timer_now() >= at(wanted), "{wanted}");
+        }
+    }
+}
