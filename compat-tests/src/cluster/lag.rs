@@ -50,21 +50,26 @@ pub(super) fn served_steadily(
 /// Leaves a leader alone with what it acknowledges, and takes its power. The others are back before
 /// it is, and may not lead what only it has.
 pub(super) fn lose_the_last(test_bed: &mut TestBed, node: usize) -> Result<(), String> {
-    let others = [(node + 1) % NODES, (node + 2) % NODES];
-    for other in others {
+    for other in [(node + 1) % NODES, (node + 2) % NODES] {
         test_bed.network().slow(other);
     }
-    let mut since = None;
+    // A controller behind a slow cable may fence the quick node: then a slow one is left alone.
+    let mut since = [None; NODES];
+    let mut last = node;
     until(&test_bed.cluster, node, "no leader is alone", |partitions| {
-        let is_alone = partitions.iter().any(|it| it.in_sync == [node as i32]);
-        since = since.filter(|_| is_alone).or_else(|| is_alone.then(Instant::now));
-        since.is_some_and(|since| since.elapsed() > WHILE)
+        (0..NODES).any(|one| {
+            let id = one as i32;
+            let is_alone = partitions.iter().any(|it| it.leader == id && it.in_sync == [id]);
+            since[one] = is_alone.then(|| since[one].unwrap_or_else(Instant::now));
+            last = one;
+            since[one].is_some_and(|since| since.elapsed() > WHILE)
+        })
     })?;
-    test_bed.lose_power(&[node])?;
+    test_bed.lose_power(&[last])?;
     test_bed.network().heal();
-    test_bed.cluster.wait_until_missed(node);
+    test_bed.cluster.wait_until_missed(last);
     // What others had as well goes on; the rest waits, whoever is there.
-    until(&test_bed.cluster, others[0], "nothing waits for who has it", |partitions| {
+    until(&test_bed.cluster, (last + 1) % NODES, "nothing waits for who has it", |partitions| {
         partitions.iter().any(|it| it.leader < 0)
     })?;
     test_bed.start_again();
