@@ -1,6 +1,7 @@
 """aiokafka: asyncio. Its calls run on an event loop in a thread of their own."""
 
 import asyncio
+import concurrent.futures
 import threading
 from contextlib import contextmanager
 
@@ -62,8 +63,11 @@ class Loop:
         threading.Thread(target=self.loop.run_forever, daemon=True).start()
 
     def __call__(self, coroutine, limit=LIMIT):
+        future = asyncio.run_coroutine_threadsafe(coroutine, self.loop)
+        if concurrent.futures.wait([future], limit).not_done:
+            raise TimeoutError(f"{coroutine.__qualname__} takes more than {limit} s")
         with refusals():
-            return asyncio.run_coroutine_threadsafe(coroutine, self.loop).result(limit)
+            return future.result()
 
     def call(self, function, *arguments, **options):
         """For functions that must run on the loop without being coroutines."""
@@ -288,12 +292,13 @@ class Aiokafka(Client):
 
         async def assign():
             consumer.assign(list(places))
+            # Each call goes over all partitions, and waits for the fetch that is under way.
+            if earliest := [place for place, at in places.items() if at == "earliest"]:
+                await consumer.seek_to_beginning(*earliest)
             for place, at in places.items():
-                if at == "earliest":
-                    await consumer.seek_to_beginning(place)
-                elif at == "latest":
+                if at == "latest":
                     await consumer.seek_to_end(place)
-                else:
+                elif at != "earliest":
                     consumer.seek(place, at)
 
         self.run(assign())
