@@ -114,7 +114,13 @@ impl Log {
 
     pub(crate) fn publish_synced(&self, unsynced: &Unsynced) {
         unsynced.files.iter().for_each(|slot| slot.unpin());
-        self.published.synced.fetch_max(unsynced.end.0, Ordering::AcqRel);
+        self.raise_synced(unsynced.end);
+    }
+
+    fn raise_synced(&self, to: Offset) {
+        if self.published.synced.fetch_max(to.0, Ordering::AcqRel) < to.0 {
+            self.health.note_synced_more();
+        }
     }
 
     /// Has the next sync take all of it again; its files stay pinned.
@@ -135,7 +141,7 @@ impl Log {
         writer.dirty.drain(..).for_each(|slot| slot.unpin());
         writer.active_is_dirty = false;
         writer.new_entries = false;
-        self.published.synced.fetch_max(self.log_end_offset().0, Ordering::AcqRel);
+        self.raise_synced(self.log_end_offset());
     }
 
     /// Writes the leader epochs where they have changed, and with `sync` waits until they are on

@@ -9,7 +9,7 @@ use crate::names;
 use crate::removed::RemovedFiles;
 use crate::space::Space;
 use std::path::{Path, PathBuf};
-use std::sync::atomic::{AtomicU64, Ordering};
+use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::sync::{Arc, OnceLock};
 
 /// One log directory's path, its disk, and whether it is offline.
@@ -24,6 +24,8 @@ pub(crate) struct DirHealth {
     offline: OnceLock<Arc<str>>,
     folders_made: AtomicU64,
     folders_synced: AtomicU64,
+    /// A log is synced further than its recovery point may say.
+    synced_more: AtomicBool,
 }
 
 impl DirHealth {
@@ -38,6 +40,7 @@ impl DirHealth {
             // Folders found at start may be new: nobody knows when the last process ended.
             folders_made: AtomicU64::new(1),
             folders_synced: AtomicU64::new(0),
+            synced_more: AtomicBool::new(false),
         })
     }
 
@@ -57,6 +60,16 @@ impl DirHealth {
     /// The files of removed segments that are still there.
     pub(crate) fn removed(&self) -> &RemovedFiles {
         &self.removed
+    }
+
+    /// Notes that the synced offset of one of its logs has risen.
+    pub(crate) fn note_synced_more(&self) {
+        self.synced_more.store(true, Ordering::Release);
+    }
+
+    /// Whether one has since the last call.
+    pub(crate) fn take_synced_more(&self) -> bool {
+        self.synced_more.swap(false, Ordering::AcqRel)
     }
 
     /// Opens its file system, so that errors are heard of from here on.

@@ -59,6 +59,7 @@ impl Log {
         self.epochs.write().truncate_from_end(Offset::ZERO);
         self.take_over(&mut writer, opened);
         self.published.synced.store(offset.0, Ordering::Release);
+        self.health.note_synced_more();
         self.published.first_dirty.store(offset.0, Ordering::Release);
         drop(writer);
         self.store_epochs(true)

@@ -11,7 +11,6 @@ use crate::names;
 use gofka_core::ids::{Offset, TopicPartition};
 use gofka_core::time::TimestampMs;
 use std::sync::Arc;
-use std::sync::atomic::Ordering;
 
 pub(super) type Offsets = Vec<(TopicPartition, Offset)>;
 
@@ -35,12 +34,11 @@ impl LogDirs {
     pub fn checkpoint_recovery_points(&self, number: usize) -> Result<(), StorageError> {
         let _places = self.places.read_recursive();
         if_online(&self.dirs[number], |dir| {
-            let sum = self.sum_of_synced_offsets(dir);
-            if dir.checkpointed_sum.swap(sum, Ordering::Relaxed) == sum {
+            if !dir.health.take_synced_more() {
                 return Ok(());
             }
             let written = write_recovery_points(dir, &self.logs_in(dir), is_open);
-            written.inspect_err(|_| dir.checkpointed_sum.store(0, Ordering::Relaxed))
+            written.inspect_err(|_| dir.health.note_synced_more())
         })
     }
 
@@ -90,13 +88,6 @@ impl LogDirs {
             stored.map_err(|error| dir.health.judge_write(error))?;
         }
         work()
-    }
-
-    /// Changes when a synced offset rises.
-    fn sum_of_synced_offsets(&self, dir: &Dir) -> i64 {
-        let logs = self.logs.read();
-        let inside = logs.values().filter(|log| Arc::ptr_eq(&log.health, &dir.health));
-        inside.fold(0, |sum: i64, log| sum.wrapping_add(log.synced_offset().0))
     }
 
     /// Writes the log start offsets of a directory, so that what DeleteRecords removed stays

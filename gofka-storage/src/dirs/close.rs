@@ -32,10 +32,18 @@ impl LogDirs {
     /// Closes the logs of one directory: writes what they have in memory, and syncs. With many
     /// files to sync, the whole file system at once.
     fn close_all(&self, dir: &Dir, logs: &[Arc<Log>]) -> Result<(), StorageError> {
-        self.for_each(logs, Log::seal)?;
-        let files: usize = logs.iter().map(|log| log.unsynced_files()).sum();
-        let Some(file_system) = dir.health.file_system().filter(|_| files > SYNCED_ONE_BY_ONE)
-        else {
+        let (files, whole) = (AtomicUsize::new(0), dir.health.file_system());
+        let are_many = || files.load(Ordering::Relaxed) > SYNCED_ONE_BY_ONE;
+        self.for_each(logs, |log| {
+            log.seal()?;
+            files.fetch_add(log.unsynced_files(), Ordering::Relaxed);
+            if whole.is_some() && are_many() {
+                // Left open, they would be synced one by one to make room for the next.
+                log.close_files();
+            }
+            Ok(())
+        })?;
+        let Some(file_system) = whole.filter(|_| are_many()) else {
             return self.for_each(logs, Log::finish_close);
         };
         self.for_each(logs, |log| {

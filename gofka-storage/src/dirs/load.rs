@@ -153,6 +153,9 @@ impl LogDirs {
         let pending: Vec<Pending> = pending.into_values().collect();
         let opened = self.open_all(&pending)?;
         self.logs.write().extend(opened.iter().cloned());
+        for (_, log) in opened.iter().filter(|(_, log)| log.synced_offset() > Offset::ZERO) {
+            log.health.note_synced_more();
+        }
         let lowered = self.lower_recovery_points();
         let moved = unless_full(self.note_moved());
         for done in [lowered, moved, self.sync_found()] {

@@ -36,7 +36,7 @@ pub use meta::new_id;
 pub use numbers::DirNumbers;
 use parking_lot::{Mutex, RwLock};
 pub use preflight::any_log;
-use std::collections::HashMap;
+use std::collections::{BTreeMap, HashMap};
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::sync::atomic::AtomicI64;
@@ -87,7 +87,7 @@ pub struct LogDirs {
     /// This process's registration, once it has one.
     epoch: AtomicI64,
     threads: usize,
-    logs: RwLock<HashMap<TopicPartition, Arc<Log>>>,
+    logs: RwLock<BTreeMap<TopicPartition, Arc<Log>>>,
     high_watermarks: RwLock<HashMap<TopicPartition, Offset>>,
     deleted: Mutex<Vec<DeletedFolder>>,
     moves: Moves,
@@ -113,8 +113,6 @@ struct Dir {
     /// Held by who writes the recovery points or lowers one, and taken before `written` is: what
     /// has to be on the disk before them may be on its way there by somebody else's hand.
     recovery_points: Mutex<()>,
-    /// Of the synced offsets, when the recovery points were last written.
-    checkpointed_sum: AtomicI64,
 }
 
 impl LogDirs {
@@ -171,7 +169,7 @@ impl LogDirs {
         Ok(log)
     }
 
-    fn emptiest(&self, logs: &HashMap<TopicPartition, Arc<Log>>) -> Result<&Dir, StorageError> {
+    fn emptiest(&self, logs: &BTreeMap<TopicPartition, Arc<Log>>) -> Result<&Dir, StorageError> {
         if self.online().nth(1).is_none() {
             let only = self.online().next();
             return only.ok_or_else(|| self.dirs[0].health.check().unwrap_err());
@@ -261,12 +259,11 @@ impl LogDirs {
         }
     }
 
+    /// In the order of their names.
     fn logs_in(&self, dir: &Dir) -> Vec<Arc<Log>> {
         let logs = self.logs.read();
         let inside = logs.values().filter(|log| Arc::ptr_eq(&log.health, &dir.health));
-        let mut inside: Vec<Arc<Log>> = inside.cloned().collect();
-        inside.sort_by(|a, b| a.partition.cmp(&b.partition));
-        inside
+        inside.cloned().collect()
     }
 }
 

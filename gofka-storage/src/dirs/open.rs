@@ -72,7 +72,6 @@ impl LogDirs {
                 _lock: lock,
                 written: Mutex::default(),
                 recovery_points: Mutex::default(),
-                checkpointed_sum: AtomicI64::new(0),
             });
         }
         if opened.iter().all(|dir| dir.health.offline().is_some()) {
@@ -86,7 +85,7 @@ impl LogDirs {
             cluster_id,
             epoch: AtomicI64::new(UNREGISTERED),
             threads: options.recovery_threads.max(1),
-            logs: RwLock::new(HashMap::new()),
+            logs: RwLock::default(),
             high_watermarks: RwLock::new(HashMap::new()),
             deleted: Mutex::default(),
             moves: super::Moves::default(),

@@ -74,6 +74,7 @@ impl LogDirs {
         *segments = opened.segments;
         log.dir.move_to(one.to, self.dirs.len(), one.copy.folder.clone());
         log.health.move_to(one.to, self.dirs.len(), Arc::clone(&target.health));
+        target.health.note_synced_more();
         drop(segments);
         take_files(&mut writer, opened.writer);
         // There is no way back: a directory that fails from here on goes offline.

@@ -1,9 +1,11 @@
 //! Whose directories they are, several of them, deleting, and restarts.
 
 use super::*;
+use crate::disk::{Faults, Operation};
 use crate::error::OpenError;
 use crate::testing::*;
 use gofka_core::time::MonotonicMs;
+use std::sync::atomic::{AtomicUsize, Ordering};
 
 pub(super) fn create(dirs: &LogDirs, topic: &str, index: i32) -> Arc<Log> {
     let partition = TopicPartition::new(topic, index);
@@ -417,6 +419,34 @@ fn an_error_that_a_checkpoint_hears_of_takes_the_directory_offline() {
     assert_eq!(texts(&read_all(&log, Offset(0), 100)), [(0, "x".to_owned())]);
     assert_eq!(log.synced_offset(), Offset(1));
     assert!(!mark.exists());
+}
+
+/// Counts the files that are synced.
+#[derive(Debug, Default)]
+struct Syncs(AtomicUsize);
+
+impl Faults for Syncs {
+    fn check(&self, operation: Operation, _: &Path, len: usize) -> std::io::Result<usize> {
+        self.0.fetch_add(usize::from(operation == Operation::Sync), Ordering::Relaxed);
+        Ok(len)
+    }
+}
+
+#[test]
+fn a_stop_with_more_logs_than_open_files_syncs_few_of_them_one_by_one() {
+    let root = tempfile::tempdir().unwrap();
+    let (mut dirs, syncs) = (open_dirs(root.path()), Arc::new(Syncs::default()));
+    let health = DirHealth::new(root.path().to_owned(), Disk::with_faults(syncs.clone()), 0);
+    health.open_any_file_system();
+    dirs.dirs[0].health = health;
+    let logs: Vec<_> = (0..400).map(|index| create(&dirs, "a", index)).collect();
+    for log in &logs {
+        append(log, &batch("x", 1));
+    }
+    syncs.0.store(0, Ordering::Relaxed);
+    dirs.close(|_| None).unwrap();
+    let synced = syncs.0.load(Ordering::Relaxed);
+    assert!(synced < logs.len(), "{synced} syncs");
 }
 
 #[test]

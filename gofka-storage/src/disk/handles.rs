@@ -11,7 +11,7 @@ use std::collections::VecDeque;
 use std::fs::File;
 use std::io;
 use std::path::{Path, PathBuf};
-use std::sync::atomic::{AtomicBool, AtomicU32, Ordering};
+use std::sync::atomic::{AtomicBool, AtomicU32, AtomicUsize, Ordering};
 use std::sync::{Arc, OnceLock, Weak};
 
 /// One file, open or not.
@@ -141,17 +141,22 @@ impl FileSlot {
 
 /// Closed at once where the process has no file left to open.
 const CLOSED_AT_ONCE: usize = 8;
+/// Slots that are looked at for each file that is opened, on average. Where nearly all are pinned,
+/// each search would pass all of them.
+const STEPS_PER_OPENING: usize = 32;
 
 /// The open slots of a disk, oldest first.
 #[derive(Debug)]
 pub(super) struct Handles {
     limit: usize,
     open: Mutex<VecDeque<Weak<FileSlot>>>,
+    /// What earlier searches have left of their steps. Changed while `open` is held.
+    steps: AtomicUsize,
 }
 
 impl Handles {
     pub(super) fn new(limit: usize) -> Self {
-        Self { limit: limit.max(2), open: Mutex::default() }
+        Self { limit: limit.max(2), open: Mutex::default(), steps: AtomicUsize::new(0) }
     }
 
     /// Notes that `slot` was opened, and closes another where there are too many. Where all are
@@ -162,25 +167,28 @@ impl Handles {
         let oldest = (open.len() >= self.limit).then(|| open.pop_front()).flatten();
         open.push_back(Arc::downgrade(slot));
         drop(open);
-        if let Some(oldest) = oldest.and_then(|oldest| oldest.upgrade()) {
+        if let Some(oldest) = oldest.and_then(|oldest| oldest.upgrade())
+            && !oldest.close_unpinned()
+        {
             oldest.evict_dirty();
         }
     }
 
     fn close_idle(&self, open: &mut VecDeque<Weak<FileSlot>>) {
         // Twice around at most: once to take the mark of use, once to close.
-        for _ in 0..2 * open.len() {
-            if open.len() < self.limit {
-                break;
-            }
+        let mut steps =
+            (self.steps.load(Ordering::Relaxed) + STEPS_PER_OPENING).min(2 * self.limit);
+        while steps > 0 && open.len() >= self.limit {
+            steps -= 1;
             let Some(oldest) = open.pop_front() else { break };
             if let Some(slot) = oldest.upgrade()
                 && slot.open.try_lock().is_none_or(|file| file.is_some())
                 && !slot.evict()
             {
-                open.push_back(Arc::downgrade(&slot));
+                open.push_back(oldest);
             }
         }
+        self.steps.store(steps, Ordering::Relaxed);
     }
 
     /// Closes a few files that nothing holds open, used or not, for one that cannot be opened
@@ -224,6 +232,26 @@ mod tests {
         let open = slots.iter().filter(|slot| slot.open.lock().is_some()).count();
         assert!(open <= 4, "{open} files are open");
         assert!(disk.handles.count() <= 4);
+    }
+
+    #[test]
+    fn where_all_files_are_pinned_an_opening_looks_at_few_of_them() {
+        let dir = tempfile::tempdir().unwrap();
+        let disk = Disk::new(200);
+        let open = |i: usize| {
+            let slot = FileSlot::new(&disk, dir.path().join(i.to_string()));
+            slot.file_or_create().unwrap();
+            slot.pin();
+            slot
+        };
+        let slots: Vec<_> = (0..201).map(open).collect();
+        // A look takes the mark of use.
+        for slot in &slots {
+            slot.used.store(true, Ordering::Relaxed);
+        }
+        let _next = open(201);
+        let looked_at = slots.iter().filter(|slot| !slot.used.load(Ordering::Relaxed)).count();
+        assert_eq!((looked_at, disk.handles.count()), (STEPS_PER_OPENING, 200));
     }
 
     #[test]
