@@ -42,6 +42,8 @@ pub struct TargetState {
 
 /// After so many answers without it, a partition is quiet.
 const QUIET_AFTER: u8 = 4;
+/// After one, where more than so many are in the plans: few of them will be the next to have news.
+const FEW: usize = 8;
 
 /// One client's session.
 #[derive(Debug)]
@@ -140,7 +142,8 @@ impl Session {
     }
 
     pub(super) fn take_quiet(&mut self, key: &PartitionKey) -> Option<TargetState> {
-        let turn = self.turns.get(key).filter(|turn| self.by_turn[turn].silences >= QUIET_AFTER)?;
+        let least = if self.turns.len() > FEW { 1 } else { QUIET_AFTER };
+        let turn = self.turns.get(key).filter(|turn| self.by_turn[turn].silences >= least)?;
         let state = self.by_turn.remove(turn);
         self.turns.remove(key);
         self.away += 1;

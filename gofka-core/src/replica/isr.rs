@@ -54,6 +54,11 @@ impl Isr {
         self.asked.is_none() && !self.is_resting
     }
 
+    /// Whether nothing is under way, or unknown, and nothing waits for time to pass.
+    pub(super) fn is_settled(&self) -> bool {
+        self.can_ask() && self.maximal.len() == self.members.len()
+    }
+
     /// Notes that `change` is asked for.
     pub(super) fn ask(&mut self, change: IsrChange) -> IsrChange {
         for (member, _) in &change.isr {

@@ -9,7 +9,7 @@ use std::time::Duration;
 
 use super::isr::{Isr, IsrChange};
 use super::progress::{FollowerFetch, Progress};
-use super::{Members, Replica};
+use super::{Members, Replica, SessionTime};
 use crate::error::ErrorCode;
 use crate::ids::{BrokerEpoch, LeaderEpoch, NodeId, Offset};
 use crate::time::MonotonicMs;
@@ -117,7 +117,10 @@ impl Leader {
     pub fn own_progress(&mut self, safe: Offset, end: Offset) -> Step {
         // Two threads may tell of their appends in another order than they were made in.
         self.safe = self.safe.max(safe);
-        self.end = self.end.max(end);
+        if end > self.end {
+            self.end = end;
+            self.followers.iter_mut().for_each(Progress::unpark);
+        }
         self.raised()
     }
 
@@ -137,8 +140,38 @@ impl Leader {
         Ok(step)
     }
 
-    /// Time has passed: followers that lag, or are silent, leave the ISR. To be called at least 30
-    /// times in `replica.lag.time.max.ms`, or each second.
+    /// Lets each fetch of `session` count as one of `replica` from `offset`, until the log grows,
+    /// the metadata says something else of the follower, or it is unparked. False unless it is a
+    /// member that has everything, and is not parked: the fetches of others can lead to something.
+    pub fn park(&mut self, replica: NodeId, offset: Offset, session: &SessionTime) -> bool {
+        let is_at_end = |other: &&mut Progress| {
+            other.replica.id == replica && other.safe() == offset && offset == self.end
+        };
+        let follower = self.followers.iter_mut().find(is_at_end);
+        let member = follower.filter(|other| other.replica.in_isr && other.may_join());
+        let member = member.filter(|member| member.session().is_none());
+        member.map(|member| member.park(session)).is_some()
+    }
+
+    /// Further fetches of `session` do not count.
+    pub fn unpark(&mut self, session: &SessionTime) {
+        let parked = self.followers.iter_mut().filter(|other| other.session() == Some(session));
+        parked.for_each(Progress::unpark);
+    }
+
+    /// How many followers are parked.
+    pub fn parked(&self) -> usize {
+        self.followers.iter().filter(|other| other.session().is_some()).count()
+    }
+
+    /// Whether [`Leader::tick`] can change anything. Only another event makes that true again.
+    pub fn wants_time(&self) -> bool {
+        let has_all = |other: &Progress| other.safe() == self.end && other.replica.in_isr;
+        !(self.followers.iter().all(has_all) && self.isr.is_settled())
+    }
+
+    /// Time has passed: followers that lag, or are silent, leave the ISR. While it wants time, to
+    /// be called at least 30 times in `replica.lag.time.max.ms`, or each second.
     pub fn tick(&mut self, now: MonotonicMs) -> Step {
         self.now = now;
         self.isr.rested();

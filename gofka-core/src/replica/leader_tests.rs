@@ -7,6 +7,7 @@ use crate::time::MonotonicMs;
 use std::time::Duration;
 
 mod lagging;
+mod parked;
 
 const EPOCH: LeaderEpoch = LeaderEpoch(5);
 const LAG_MAX: u64 = 30_000;

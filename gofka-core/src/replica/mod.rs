@@ -25,6 +25,7 @@ mod partition_runner;
 mod partition_runner_tests;
 mod progress;
 mod replica_log;
+mod session_time;
 mod status;
 
 pub use durability::counts_unsynced;
@@ -35,6 +36,7 @@ pub use leader::{Leader, LeaderRules, Step, Term};
 pub use partition_runner::{Appointment, Committed, PartitionOwner, PartitionRunner};
 pub use progress::FollowerFetch;
 pub use replica_log::{FollowerLog, ReplicaLog};
+pub use session_time::SessionTime;
 pub use status::PartitionStatus;
 
 use crate::ids::{BrokerEpoch, NodeId, PartitionEpoch};

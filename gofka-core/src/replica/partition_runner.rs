@@ -21,12 +21,12 @@ use std::sync::atomic::{AtomicBool, AtomicI64, AtomicU64, Ordering};
 
 use parking_lot::{Mutex, MutexGuard};
 
-use super::Members;
 use super::isr::IsrChange;
 use super::leader::{Leader, LeaderRules, Step, Term};
 use super::progress::FollowerFetch;
 use super::replica_log::ReplicaLog;
 use super::status::{AtomicStatus, PartitionStatus};
+use super::{Members, SessionTime};
 use crate::error::ErrorCode;
 use crate::ids::{LeaderEpoch, NodeId, Offset};
 use crate::record::Batch;
@@ -59,6 +59,12 @@ pub trait PartitionOwner {
 
     /// The metadata has told this leader of `now` in-sync replicas, where there were `before`.
     fn in_sync_changed(&mut self, before: usize, now: usize);
+
+    /// An event has ended the parking of a follower: its next fetch has to be noted.
+    fn unparked(&mut self);
+
+    /// Has [`PartitionRunner::tick`] called once more, within the time that [`Leader::tick`] names.
+    fn wants_time(&mut self);
 
     /// Wakes the requests that wait for a higher high watermark.
     fn committed(&mut self, committed: &Committed);
@@ -222,8 +228,15 @@ impl PartitionRunner {
         event: impl FnOnce(&mut Leader, &mut O) -> Step,
     ) {
         let Some(leader) = &mut *locked else { return };
+        let parked = leader.parked();
         let step = event(leader, owner);
+        if leader.parked() < parked {
+            owner.unparked();
+        }
         self.status.set_under_min_isr(leader.is_under_min_isr());
+        if leader.wants_time() {
+            owner.wants_time();
+        }
         if let Some(high_watermark) = step.high_watermark {
             self.commit(owner, high_watermark);
         }
@@ -364,6 +377,28 @@ impl PartitionRunner {
             step.unwrap_or_default()
         });
         noted
+    }
+
+    /// Parks a follower whose fetch from `offset` was noted in `epoch`; see [`Leader::park`].
+    pub fn park(
+        &self,
+        epoch: LeaderEpoch,
+        (replica, offset): (NodeId, Offset),
+        session: &SessionTime,
+    ) -> bool {
+        let park = |leader: &mut Leader| {
+            leader.term().epoch == epoch && leader.park(replica, offset, session)
+        };
+        self.status().leads() && self.lock().as_mut().is_some_and(park)
+    }
+
+    /// See [`Leader::unpark`].
+    pub fn unpark(&self, session: &SessionTime) {
+        if self.status().leads()
+            && let Some(leader) = &mut *self.lock()
+        {
+            leader.unpark(session);
+        }
     }
 
     /// Notes what the lease of this broker asks of followers; `None` while the lease holds. After

@@ -114,6 +114,10 @@ impl PartitionOwner for Owner<'_> {
 
     fn in_sync_changed(&mut self, _before: usize, _now: usize) {}
 
+    fn unparked(&mut self) {}
+
+    fn wants_time(&mut self) {}
+
     fn committed(&mut self, committed: &Committed) {
         assert_eq!(self.0.runner.high_watermark(), committed.up_to);
     }

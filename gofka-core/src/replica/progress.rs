@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use super::Replica;
+use super::{Replica, SessionTime};
 use crate::error::ErrorCode;
 use crate::ids::{BrokerEpoch, NodeId, Offset};
 use crate::time::MonotonicMs;
@@ -42,6 +42,8 @@ pub(super) struct Progress {
     caught_up_at: Option<MonotonicMs>,
     /// How often it was looked at since, while it lacked something.
     late_looks: u32,
+    /// The session that it is parked in: it has everything, and each fetch of that says so again.
+    session: Option<SessionTime>,
 }
 
 impl Progress {
@@ -56,15 +58,38 @@ impl Progress {
             end_at_fetch: Offset::NONE,
             caught_up_at: replica.in_isr.then_some(now),
             late_looks: 0,
+            session: None,
         }
     }
 
     /// The same, as newer metadata has it. Whoever was taken out of the ISR, perhaps because it has
     /// no room for more, is not about to join again for what it once had.
     pub(super) fn with(&self, replica: Replica) -> Self {
+        let mut next = Self { replica, ..self.clone() };
+        if replica != self.replica {
+            next.unpark();
+        }
         let was_taken_out = self.replica.in_isr && !replica.in_isr;
-        let caught_up_at = self.caught_up_at.filter(|_| !was_taken_out);
-        Self { replica, caught_up_at, ..self.clone() }
+        next.caught_up_at = next.caught_up_at.filter(|_| !was_taken_out);
+        next
+    }
+
+    /// Lets each fetch of `session` count as its last one again. It has to have everything.
+    pub(super) fn park(&mut self, session: &SessionTime) {
+        self.session = Some(session.clone());
+    }
+
+    /// The fetches of its session have counted so far, and later ones do not.
+    pub(super) fn unpark(&mut self) {
+        if self.session.is_some() {
+            self.fetched_at = self.fetched_at();
+            (self.caught_up_at, self.session) = (Some(self.fetched_at), None);
+        }
+    }
+
+    /// The session that it is parked in.
+    pub(super) fn session(&self) -> Option<&SessionTime> {
+        self.session.as_ref()
     }
 
     /// Takes in a fetch that comes while the leader's log ends at `end`.
@@ -77,6 +102,7 @@ impl Progress {
         if fetch.broker_epoch < self.replica.broker_epoch {
             return Err(ErrorCode::NotLeaderOrFollower);
         }
+        self.unpark();
         if fetch.offset >= end {
             self.caught_up_at = Some(now);
             self.late_looks = 0;
@@ -117,7 +143,7 @@ impl Progress {
 
     /// When it has fetched last, or could have first.
     pub(super) fn fetched_at(&self) -> MonotonicMs {
-        self.fetched_at
+        self.session.as_ref().map_or(self.fetched_at, |it| it.last().max(self.fetched_at))
     }
 
     /// The end of what it keeps safely, or -1.

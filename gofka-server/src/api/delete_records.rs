@@ -159,7 +159,8 @@ fn delete_one(
     }
     let log = partition.log();
     if offset > log.log_start_offset() {
-        log.set_log_start_offset(offset)
+        partition
+            .trimming(|log| log.set_log_start_offset(offset))
             .map_err(|error| partition.storage_failure(&error, "deletion of records"))?;
     }
     Ok(log.log_start_offset())

@@ -9,12 +9,13 @@ use gofka_core::fetch_session::{
     FetchAnswer, FetchKind, FetchPlan, FetchSessions, FetchTarget, PartitionKey, PartitionNews,
     SessionLimits, SessionRequest, TargetState,
 };
+use gofka_core::ids::NodeId;
 use gofka_core::time::MonotonicMs;
 use parking_lot::Mutex;
 use uuid::Uuid;
 
 use super::kept_timer::KeptTimer;
-use super::parked::{FollowerRequest, ParkedPartitions};
+use super::parked::ParkedPartitions;
 use super::replica::Partition;
 
 /// What lasts from one fetch of a follower to its next.
@@ -32,10 +33,10 @@ pub struct FollowerSession {
     id: i32,
     /// What its fetches share.
     pub kept: Arc<Kept>,
-    /// The fetch.
-    pub request: FollowerRequest,
-    /// How long it may wait, which is less than it has asked for where a sweep is due before.
-    pub wait_allowed: Duration,
+    /// Whose it is.
+    pub follower: NodeId,
+    /// Until when the fetch may wait for records.
+    pub deadline: MonotonicMs,
 }
 
 /// All sessions.
@@ -61,23 +62,24 @@ impl FetchSessionTable {
     /// The same for a follower. The plan lacks what is parked.
     pub fn begin_following(
         &self,
+        now: MonotonicMs,
         session: SessionRequest,
-        request: FollowerRequest,
+        follower: NodeId,
+        max_wait: Duration,
     ) -> Result<(FetchPlan, Option<FollowerSession>), ErrorCode> {
         let known = self.kept.lock().get(&session.id).cloned();
         if let Some(kept) = &known {
             let named = session.targets.iter().map(|(key, _)| key).chain(&session.forgotten);
             self.put_back(session.id, kept.parked.take(named));
         }
-        let mut plan = self.begin(request.now, session)?;
+        let plan = self.begin(now, session)?;
         let FetchKind::Incremental { id } = plan.kind else {
             self.kept.lock().retain(|id, _| self.sessions.lock().contains(*id));
             return Ok((plan, None));
         };
         let kept = known.unwrap_or_else(|| self.kept.lock().entry(id).or_default().clone());
-        let (changed, wait_allowed) = kept.parked.sweep(&request);
-        plan.targets.extend(self.put_back(id, changed));
-        Ok((plan, Some(FollowerSession { id, kept, request, wait_allowed })))
+        kept.parked.fetched(now);
+        Ok((plan, Some(FollowerSession { id, kept, follower, deadline: now.after(max_wait) })))
     }
 
     /// What has to be added to the plan of a fetch, since it is parked no more.
@@ -94,7 +96,7 @@ impl FetchSessionTable {
         for (key, partition) in silent {
             let quiet = self.sessions.lock().take_quiet(session.id, key);
             if let Some(state) = quiet {
-                session.kept.parked.park(state, partition);
+                session.kept.parked.park(session.follower, state, partition);
             }
         }
     }

@@ -135,16 +135,16 @@ fn every(partitions: &Partitions, interval: fn(&Partitions) -> Duration, work: W
     });
 }
 
-fn apply_retention(partitions: &Partitions) {
+pub(super) fn apply_retention(partitions: &Partitions) {
     let now = partitions.now().wall;
     for partition in partitions.snapshot().here() {
         if stopping(partitions) {
             return;
         }
-        let log = partition.log();
         // What a full disk keeps from the one, the other may make room for.
-        let rolled = log.roll_if_old(now).map(drop);
-        let removed = log.apply_retention(now, partition.high_watermark()).map(drop);
+        let rolled = partition.log().roll_if_old(now).map(drop);
+        let up_to = partition.high_watermark();
+        let removed = partition.trimming(|log| log.apply_retention(now, up_to)).map(drop);
         for done in [rolled, removed] {
             match done {
                 // The log tells what it removes, or was deleted since it was looked up.
@@ -192,7 +192,7 @@ fn look_at_space(partitions: &Partitions) {
 
 fn look_at_lag(partitions: &Partitions) {
     let now = partitions.now().monotonic;
-    partitions.snapshot().here().for_each(|partition| partition.tell_time(now));
+    partitions.unsettled().take().for_each(|partition| partition.tell_time(now));
 }
 
 fn let_trust_age(partitions: &Partitions) {
@@ -203,7 +203,7 @@ fn purge(partitions: &Partitions) {
     partitions.dirs().purge_deleted(partitions.now().monotonic, || stopping(partitions));
 }
 
-fn compact(partitions: &Partitions) {
+pub(super) fn compact(partitions: &Partitions) {
     let map = partitions.snapshot();
     for partition in map.here().filter(|p| p.config().cleanup_policy.compact) {
         if stopping(partitions) {
@@ -228,7 +228,7 @@ fn compact_one(partitions: &Partitions, partition: &Partition) {
         map_bytes: map_bytes.unwrap_or(usize::MAX),
         pace: &|bytes, wanted| partitions.cleaner_throttle().pass(bytes, per_second(), now, wanted),
     };
-    match partitions.dirs().compact(partition.log(), &run) {
+    match partition.trimming(|log| partitions.dirs().compact(log, &run)) {
         // Deleted since it was looked up.
         Ok(None) | Err(StorageError::Closed) => {}
         Ok(Some(outcome)) => tracing::info!(

@@ -6,7 +6,7 @@
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
-use std::sync::atomic::{AtomicU64, Ordering};
+use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 
 use gofka_core::config::TopicConfig;
 use gofka_core::error::ErrorCode;
@@ -35,6 +35,8 @@ pub(super) struct Leadership {
     /// Bytes of these that waiting consumers were told of.
     announced_bytes: AtomicU64,
     waiters: Waiters,
+    /// It is on the list of those that are told the time.
+    is_unsettled: AtomicBool,
 }
 
 impl Leadership {
@@ -45,6 +47,7 @@ impl Leadership {
             appended_bytes: AtomicU64::new(0),
             announced_bytes: AtomicU64::new(0),
             waiters: Waiters::default(),
+            is_unsettled: AtomicBool::new(false),
         }
     }
 
@@ -97,6 +100,17 @@ impl PartitionOwner for Owner<'_> {
 
     fn in_sync_changed(&mut self, before: usize, now: usize) {
         self.0.metrics.isr_changed(before, now);
+    }
+
+    fn unparked(&mut self) {
+        self.0.leadership.waiters.appended();
+    }
+
+    fn wants_time(&mut self) {
+        let is_listed = &self.0.leadership.is_unsettled;
+        if !is_listed.load(Ordering::Acquire) && !is_listed.swap(true, Ordering::AcqRel) {
+            self.0.shared.unsettled.add(self.0);
+        }
     }
 
     fn committed(&mut self, committed: &Committed) {
@@ -170,8 +184,10 @@ impl Partition {
         self.leadership.runner.change_rules(&mut Owner(self), || self.config.store(config));
     }
 
-    /// Notes that time has passed: followers that lag leave the ISR.
+    /// Notes that time has passed, for one that was taken from the list of those that want it:
+    /// followers that lag leave the ISR.
     pub(super) fn tell_time(self: &Arc<Self>, now: MonotonicMs) {
+        self.leadership.is_unsettled.store(false, Ordering::Release);
         self.leadership.runner.tick(&mut Owner(self), now);
     }
 

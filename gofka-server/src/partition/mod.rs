@@ -32,6 +32,7 @@ mod settings;
 mod sync_policy;
 mod throttle;
 mod unavailable_replicas;
+mod unsettled;
 mod unsynced;
 mod wait_conditions;
 
@@ -42,7 +43,6 @@ pub use follower::Followed;
 pub use gofka_core::replica::Following;
 pub use isr_changes::{IsrChanges, Wanted};
 pub use map::{PartitionMap, TopicEntry};
-pub use parked::FollowerRequest;
 pub(crate) use partitions::blocking;
 pub use partitions::{Partitions, PartitionsOptions};
 pub use producer_ids::ProducerIds;

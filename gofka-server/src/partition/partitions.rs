@@ -32,6 +32,7 @@ use super::replica::{Partition, PartitionShared};
 use super::replica_reports::UnavailableReplicas;
 use super::settings::PartitionSettings;
 use super::throttle::Throttle;
+use super::unsettled::Unsettled;
 use super::unsynced::Unsynced;
 use crate::clock::Clock;
 use crate::metrics::Metrics;
@@ -68,6 +69,7 @@ pub(super) struct Inner {
     flushers: Arc<[Flusher]>,
     dir_numbers: DirNumbers,
     unsynced: Arc<Unsynced<Partition>>,
+    unsettled: Arc<Unsettled<Partition>>,
     isr_changes: Arc<IsrChanges<Partition>>,
     corrupt_records: CorruptRecords,
     pub(super) unavailable_replicas: UnavailableReplicas,
@@ -113,6 +115,7 @@ impl Partitions {
             options,
             flushers,
             unsynced,
+            unsettled: Arc::new(Unsettled::new()),
             isr_changes: Arc::new(IsrChanges::new()),
             corrupt_records: CorruptRecords::default(),
             unavailable_replicas: UnavailableReplicas::default(),
@@ -284,6 +287,10 @@ impl Partitions {
         &self.inner.isr_changes
     }
 
+    pub(super) fn unsettled(&self) -> &Unsettled<Partition> {
+        &self.inner.unsettled
+    }
+
     pub(super) fn copied(&self) -> &Copied {
         &self.inner.copied
     }
@@ -365,6 +372,7 @@ impl Inner {
             dirs: self.dir_numbers.clone(),
             flushers: self.flushers.clone(),
             unsynced: self.unsynced.clone(),
+            unsettled: self.unsettled.clone(),
             isr_changes: self.isr_changes.clone(),
             corrupt_records: self.corrupt_records.clone(),
             unavailable_replicas: self.unavailable_replicas.clone(),

@@ -5,7 +5,7 @@
 use bytes::Bytes;
 use gofka_core::error::ErrorCode;
 use gofka_core::ids::Offset;
-use gofka_storage::{AbortedTransaction, ReadError, Records, StorageError};
+use gofka_storage::{AbortedTransaction, Log, ReadError, Records, StorageError};
 
 use super::replica::Partition;
 
@@ -134,7 +134,17 @@ impl Partition {
         self.is_replicated() && self.shared.corrupt_records.is_being_repaired(self.name())
     }
 
-    /// Tells who waits for records to look again.
+    /// Does `work`, which may let go of the oldest records, and has followers hear if it did.
+    pub fn trimming<T>(&self, work: impl FnOnce(&Log) -> T) -> T {
+        let start = self.log.log_start_offset();
+        let done = work(&self.log);
+        if self.log.log_start_offset() > start {
+            self.look_again();
+        }
+        done
+    }
+
+    /// Tells who waits for records to look again, also followers that have it parked.
     pub fn look_again(&self) {
         self.leadership.waiters().release_all();
     }

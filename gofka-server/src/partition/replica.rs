@@ -24,6 +24,7 @@ use super::isr_changes::IsrChanges;
 use super::leadership::Leadership;
 use super::lease::BrokerLease;
 use super::replica_reports::UnavailableReplicas;
+use super::unsettled::Unsettled;
 use super::unsynced::Unsynced;
 
 /// The wait after a sync that could not begin, for want of open files.
@@ -40,6 +41,8 @@ pub(super) struct PartitionShared {
     pub(super) flushers: Arc<[Flusher]>,
     /// Partitions that are to be synced later, of all directories.
     pub(super) unsynced: Arc<Unsynced<Partition>>,
+    /// Partitions whose leaders want to be told the time.
+    pub(super) unsettled: Arc<Unsettled<Partition>>,
     /// Changes of in-sync replicas to ask the controller for.
     pub(super) isr_changes: Arc<IsrChanges<Partition>>,
     /// Records that have changed on the disk, to be repaired from other replicas.
@@ -184,7 +187,9 @@ impl Partition {
     pub(super) fn note_sync(self: &Arc<Self>, synced: Result<Offset, StorageError>) {
         match synced {
             Ok(safe) => {
-                self.note_followers_ahead(safe);
+                if self.high_watermark() < safe {
+                    self.note_followers_ahead(safe);
+                }
                 self.raise_high_watermark();
                 self.leadership.waiters().synced(safe);
             }

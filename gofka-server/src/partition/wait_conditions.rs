@@ -66,6 +66,10 @@ impl Partition {
     /// Waits until every live replica has removed the records below `up_to`, or until this broker
     /// does not lead any more.
     pub async fn removed(&self, up_to: Offset) -> Result<(), ErrorCode> {
+        if self.low_watermark() < up_to {
+            // A compaction that has removed them tells followers only when it ends.
+            self.look_again();
+        }
         while self.low_watermark() < up_to {
             self.check_leader(LeaderEpoch::NONE)?;
             let operation = DelayedGuard(Delayed::new(0));

@@ -4,6 +4,7 @@
 //! The rest of this file, `leading` and `following` stand for what the broker does around the
 //! runner, with sockets and threads: who waits, when the log is synced, and when to fetch.
 
+use std::cell::Cell;
 use std::rc::Rc;
 use std::sync::Arc;
 use std::time::Duration;
@@ -45,6 +46,7 @@ pub(crate) struct Replica {
     pub(super) waiting: Waiting,
     pub(super) fetching: Fetching,
     sync_is_due: bool,
+    wants_time: Cell<bool>,
 }
 
 impl Replica {
@@ -69,6 +71,7 @@ impl Replica {
             waiting: Waiting::default(),
             fetching: Fetching::default(),
             sync_is_due: false,
+            wants_time: Cell::new(false),
         }
     }
 
@@ -145,7 +148,9 @@ impl Replica {
 
     pub(crate) fn tick(&mut self, cx: &mut Cx<'_>) {
         let now = cx.now.monotonic;
-        self.runner.tick(&mut Owner { cx, replica: self }, now);
+        if self.wants_time.take() {
+            self.runner.tick(&mut Owner { cx, replica: self }, now);
+        }
         self.release(cx);
         self.tick_following(cx);
         self.compact_sometimes(cx);
@@ -229,6 +234,14 @@ impl PartitionOwner for Owner<'_, '_> {
 
     fn in_sync_changed(&mut self, _before: usize, _now: usize) {
         // Nobody counts that here.
+    }
+
+    fn unparked(&mut self) {
+        // Each fetch is noted here.
+    }
+
+    fn wants_time(&mut self) {
+        self.replica.wants_time.set(true);
     }
 
     fn committed(&mut self, committed: &Committed) {

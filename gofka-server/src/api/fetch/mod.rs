@@ -47,9 +47,7 @@ use super::leader_hint::{self, LeaderHint};
 use super::{Api, ListenerKind, Outcome, Reply, RequestContext, States};
 use crate::clock::timer_now;
 use crate::net::MemoryBudget;
-use crate::partition::{
-    Delayed, DelayedGuard, FetchSessionTable, FollowerRequest, FollowerSession, Isolation,
-};
+use crate::partition::{Delayed, DelayedGuard, FetchSessionTable, FollowerSession, Isolation};
 use crate::trace::Waits;
 
 /// The row of the table.
@@ -74,11 +72,7 @@ pub async fn handle(context: &RequestContext, request: FetchRequest) -> Outcome 
     let member = follower.filter(|(id, _)| context.may_speak_for(*id));
     let now = context.now.monotonic;
     let begun = match member {
-        Some(follower) => {
-            let (max_wait, is_awaited) = (limits.max_wait, partitions.may_be_replaced());
-            let request = FollowerRequest { follower, now, max_wait, is_awaited };
-            sessions(context).begin_following(session, request)
-        }
+        Some((id, _)) => sessions(context).begin_following(now, session, id, limits.max_wait),
         None => sessions(context).begin(now, session).map(|plan| (plan, None)),
     };
     let (plan, session) = match begun {
@@ -92,7 +86,6 @@ pub async fn handle(context: &RequestContext, request: FetchRequest) -> Outcome 
     let sources = match (follower, member) {
         (_, Some(member)) => {
             limits = limits.for_follower();
-            limits.max_wait = session.as_ref().map_or(limits.max_wait, |it| it.wait_allowed);
             let mut sources = sources_of(context, &plan.targets);
             follower::note(now, member, &plan.targets, &mut sources);
             held_back = follower::held_back(partitions, member.0, &sources);

@@ -18,21 +18,20 @@ impl Fetch {
     /// The same fetch with those that have rung, for the rest of its time.
     pub(super) fn with_unparked(&self, context: &RequestContext) -> Self {
         let session = self.session.as_ref().expect("only a session has a bell");
-        let (request, targets) = (session.request, sessions(context).unpark(session));
+        let targets = sessions(context).unpark(session);
         let mut more = sources_of(context, &targets);
         // Their leaders do not hear of this fetch: the follower may have given it up.
         follower::refuse_unknown(&mut more);
         let (mut plan, mut sources) = (self.plan.clone(), self.sources.clone());
         plan.targets.extend(targets);
         sources.extend(more);
-        let waited = context.broker.clock.monotonic().since(request.now);
-        let held_back =
-            follower::held_back(&context.broker.partitions, request.follower.0, &sources);
+        let max_wait = session.deadline.since(context.broker.clock.monotonic());
+        let held_back = follower::held_back(&context.broker.partitions, session.follower, &sources);
         Self {
             plan,
             sources,
             held_back,
-            limits: Limits { max_wait: session.wait_allowed.saturating_sub(waited), ..self.limits },
+            limits: Limits { max_wait, ..self.limits },
             follower: self.follower,
             session: self.session.clone(),
             nearby: None,
@@ -45,9 +44,11 @@ impl Fetch {
         let Some(session) = &self.session else { return };
         let all = self.plan.targets.iter().zip(&self.sources).zip(included);
         let silent = all.filter_map(|(((key, target), source), is_included)| match source {
-            // One with more was only left out for want of room, or by a throttle.
+            // Where more is there, or about to be committed, it would ring at once.
             Source::Here(partition)
-                if !is_included && partition.log().log_end_offset() == target.offset =>
+                if !is_included
+                    && partition.high_watermark() == target.offset
+                    && partition.log().log_end_offset() == target.offset =>
             {
                 Some((key, partition))
             }

@@ -103,7 +103,7 @@ async fn prune(shard: Arc<ShardRuntime<Shard>>, before: Offset, decided: Offset)
         return;
     }
     blocking(move || {
-        if let Err(error) = partition.log().set_log_start_offset(before) {
+        if let Err(error) = partition.trimming(|log| log.set_log_start_offset(before)) {
             partition.storage_failure(&error, "pruning of share state");
         }
     })

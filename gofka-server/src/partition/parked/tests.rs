@@ -1,12 +1,15 @@
 //! A follower's session with one partition, at its leader.
 
+use std::time::Duration;
+
 use gofka_core::fetch_session::{FetchTarget, PartitionNews, SessionRequest, TopicKey};
 use gofka_core::ids::{LeaderEpoch, Offset, PartitionIndex, TopicName};
+use gofka_core::replica::FollowerFetch;
 
 use super::*;
-use crate::partition::testing::{Fixture, NOW, batch};
+use crate::partition::testing::{Fixture, NODE, NOW, batch};
 use crate::partition::testing_pair::{BOTH, OTHER, fetch, pair};
-use crate::partition::{AppendOptions, FetchSessionTable, FollowerSession};
+use crate::partition::{AppendOptions, FetchSessionTable, FollowerSession, housekeeping};
 
 const WAIT: Duration = Duration::from_millis(500);
 
@@ -21,11 +24,6 @@ fn key() -> PartitionKey {
     PartitionKey { topic: TopicKey::Name(TopicName::new("t")), partition: PartitionIndex(0) }
 }
 
-fn request(now: u64) -> FollowerRequest {
-    let follower = (OTHER, BrokerEpoch(200));
-    FollowerRequest { follower, now: MonotonicMs(now), max_wait: WAIT, is_awaited: false }
-}
-
 impl Followed {
     /// Two records are committed, and the partition was parked at time 0.
     async fn parked() -> Self {
@@ -35,7 +33,7 @@ impl Followed {
         fetch(&leader, &follower).await;
         let mut it = Self { leader, table: FetchSessionTable::new(10), id: 0, epoch: 0 };
         let first = SessionRequest { targets: vec![(key(), it.target())], ..Default::default() };
-        let mut planned = vec![it.fetch_with(first, request(0)).0];
+        let mut planned = vec![it.fetch_with(first, 0).0];
         planned.extend((0..5).map(|_| it.fetch(0).0));
         assert_eq!(planned, [1, 1, 1, 1, 1, 0]);
         it
@@ -53,18 +51,15 @@ impl Followed {
     }
 
     fn fetch(&mut self, now: u64) -> (usize, FollowerSession) {
-        let (planned, session) = self.fetch_with(SessionRequest::default(), request(now));
+        let (planned, session) = self.fetch_with(SessionRequest::default(), now);
         (planned, session.expect("the session goes on"))
     }
 
     /// How many partitions are in the plan of a fetch, which is answered without news.
-    fn fetch_with(
-        &mut self,
-        says: SessionRequest,
-        request: FollowerRequest,
-    ) -> (usize, Option<FollowerSession>) {
+    fn fetch_with(&mut self, says: SessionRequest, now: u64) -> (usize, Option<FollowerSession>) {
         let says = SessionRequest { id: self.id, epoch: self.epoch, ..says };
-        let (plan, session) = self.table.begin_following(says, request).unwrap();
+        let now = MonotonicMs(now);
+        let (plan, session) = self.table.begin_following(now, says, OTHER, WAIT).unwrap();
         let news = PartitionNews {
             high_watermark: Offset(2),
             log_start_offset: Offset(0),
@@ -72,7 +67,7 @@ impl Followed {
             always: false,
             is_error: false,
         };
-        let answer = self.table.finish(request.now, &plan, &vec![news; plan.targets.len()]);
+        let answer = self.table.finish(now, &plan, &vec![news; plan.targets.len()]);
         (self.id, self.epoch) = (answer.session_id, self.epoch + 1);
         if let Some(session) = &session {
             let partition = self.leader.partition(0);
@@ -120,32 +115,60 @@ async fn one_that_has_moved_on_while_it_was_being_parked_rings_at_once() {
 }
 
 #[tokio::test]
-async fn the_leader_hears_of_the_follower_once_in_each_wait() {
+async fn the_leader_hears_of_each_fetch_of_the_session() {
     let mut it = Followed::parked().await;
-    assert_eq!(it.fetch(200).1.wait_allowed, Duration::from_millis(300));
-    assert!(!it.is_followed_since(1));
-    let (planned, session) = it.fetch(500);
-    assert_eq!((planned, session.wait_allowed), (0, WAIT));
-    assert!(it.is_followed_since(500) && !it.is_followed_since(501));
-
-    it.fetch_with(SessionRequest::default(), FollowerRequest { is_awaited: true, ..request(510) });
-    assert!(it.is_followed_since(510), "without a lease, each fetch counts");
+    for now in [200, 210, 60_000] {
+        assert_eq!(it.fetch(now).0, 0);
+        assert!(it.is_followed_since(now) && !it.is_followed_since(now + 1));
+    }
 }
 
 #[tokio::test]
-async fn a_busy_follower_that_would_wait_long_is_heard_of_as_often() {
+async fn a_fetch_that_was_given_up_leaves_what_has_rung_to_the_next() {
     let mut it = Followed::parked().await;
-    let patient = FollowerRequest { max_wait: Duration::from_secs(10), ..request(500) };
-    it.fetch_with(SessionRequest::default(), patient);
-    assert!(it.is_followed_since(500));
+    let (_, given_up) = it.fetch(1);
+    it.append();
+    it.table.unpark(&given_up);
+    assert!(it.is_followed_since(1) && !it.is_followed_since(2));
+    assert_eq!(it.fetch(2).0, 1);
 }
 
 #[tokio::test]
-async fn a_sweep_finds_what_does_not_ring_and_has_it_told_at_once() {
+async fn deleted_records_end_the_parking() {
     let mut it = Followed::parked().await;
-    it.leader.partition(0).log().set_log_start_offset(Offset(1)).unwrap();
-    let (planned, session) = it.fetch(500);
-    assert_eq!((planned, session.wait_allowed), (1, Duration::ZERO));
+    it.leader.partition(0).trimming(|log| log.set_log_start_offset(Offset(1))).unwrap();
+    assert_eq!(it.fetch(1).0, 1);
+}
+
+#[tokio::test]
+async fn retention_ends_the_parking_also_where_the_cleaner_does_it() {
+    for work in [housekeeping::apply_retention, housekeeping::compact] {
+        let mut it = Followed::parked().await;
+        it.leader.partition(0).log().roll().unwrap();
+        it.leader.configure("t", "cleanup.policy", "compact,delete").await;
+        it.leader.configure("t", "retention.bytes", "0").await;
+        assert_eq!(it.fetch(1).0, 0);
+        work(&it.leader.partitions);
+        assert_eq!(it.fetch(2).0, 1);
+    }
+}
+
+#[tokio::test]
+async fn a_late_fetch_outside_of_the_session_ends_the_parking() {
+    let mut it = Followed::parked().await;
+    let (partition, log_start) = (it.leader.partition(0), Offset(0));
+    let late =
+        FollowerFetch { replica: OTHER, broker_epoch: 200.into(), offset: Offset(2), log_start };
+    partition.fetched(MonotonicMs(0), partition.leader_epoch(), late).unwrap();
+    assert_eq!(it.fetch(1).0, 1);
+}
+
+#[tokio::test]
+async fn a_follower_outside_of_the_in_sync_replicas_is_not_parked() {
+    let mut it = Followed::parked().await;
+    it.leader.change(0, |partition| partition.isr = vec![NODE]).await;
+    let planned: Vec<usize> = (1..10).map(|now| it.fetch(now).0).collect();
+    assert_eq!(planned, [1; 9]);
 }
 
 #[tokio::test]
@@ -159,12 +182,12 @@ async fn another_epoch_ends_the_parking() {
 async fn a_partition_that_is_named_or_forgotten_is_parked_no_more() {
     let mut it = Followed::parked().await;
     let named = SessionRequest { targets: vec![(key(), it.target())], ..Default::default() };
-    let (planned, session) = it.fetch_with(named, request(1));
+    let (planned, session) = it.fetch_with(named, 1);
     assert!(planned == 1 && session.unwrap().kept.parked.is_empty());
 
     let mut it = Followed::parked().await;
     let forgotten = SessionRequest { forgotten: vec![key()], ..Default::default() };
-    let (planned, session) = it.fetch_with(forgotten, request(500));
+    let (planned, session) = it.fetch_with(forgotten, 500);
     assert!(planned == 0 && session.is_none());
     assert!(!it.is_followed_since(1), "who has let go of it does not follow it");
 }
