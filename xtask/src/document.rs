@@ -12,8 +12,8 @@ const END: &str = "<!-- end of the result -->\n";
 /// Where the documents have a result.
 #[derive(Clone, Copy, Debug)]
 pub(crate) enum Place {
+    /// One node and three.
     Compare,
-    Cluster,
     Security,
     Groups,
     Micro,
@@ -24,9 +24,10 @@ pub(crate) enum Place {
 impl Place {
     fn document(self) -> &'static str {
         match self {
-            Self::Compare | Self::Cluster | Self::Security | Self::Groups | Self::Micro => {
-                "docs/performance.md"
-            }
+            Self::Compare => "docs/performance.md",
+            Self::Security => "docs/performance/security.md",
+            Self::Groups => "docs/performance/groups.md",
+            Self::Micro => "docs/performance/micro-benchmarks.md",
             Self::Faults => "docs/durability.md",
         }
     }
@@ -34,7 +35,6 @@ impl Place {
     fn begin(self) -> &'static str {
         match self {
             Self::Compare => "<!-- result of `cargo xtask compare --write` -->\n",
-            Self::Cluster => "<!-- result of `cargo xtask compare --cluster --write` -->\n",
             Self::Security => "<!-- result of `cargo xtask compare --security --write` -->\n",
             Self::Groups => "<!-- result of `cargo xtask compare --groups --write` -->\n",
             Self::Micro => "<!-- result of `cargo xtask micro --write` -->\n",
@@ -60,48 +60,47 @@ pub(crate) fn keep(command: &str, text: &str) -> Result<(), String> {
 
 /// Puts `text` between the two marks of the place.
 pub(crate) fn write(place: Place, text: &str) -> Result<(), String> {
+    change(place, |_| text.to_owned())
+}
+
+/// Replaces what stands there by what `change` makes of it.
+pub(crate) fn change(place: Place, change: impl FnOnce(&str) -> String) -> Result<(), String> {
     let name = place.document();
     let path = root().join(name);
     let failed = |cause: std::io::Error| format!("{}: {cause}", path.display());
     let document = fs::read_to_string(&path).map_err(failed)?;
     let document =
-        replaced(&document, place.begin(), text).ok_or_else(|| format!("{name}: no marks"))?;
+        replaced(&document, place.begin(), change).ok_or_else(|| format!("{name}: no marks"))?;
     fs::write(&path, document).map_err(failed)
 }
 
-fn replaced(document: &str, begin: &str, text: &str) -> Option<String> {
+fn replaced(document: &str, begin: &str, change: impl FnOnce(&str) -> String) -> Option<String> {
     let (before, rest) = document.split_once(begin)?;
-    let (_, after) = rest.split_once(END)?;
-    Some(format!("{before}{begin}{}\n{END}{after}", text.trim_end()))
+    let (old, after) = rest.split_once(END)?;
+    Some(format!("{before}{begin}{}\n{END}{after}", change(old).trim_end()))
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
 
-    const PLACES: [Place; 6] = [
-        Place::Compare,
-        Place::Cluster,
-        Place::Security,
-        Place::Groups,
-        Place::Micro,
-        Place::Faults,
-    ];
+    const PLACES: [Place; 5] =
+        [Place::Compare, Place::Security, Place::Groups, Place::Micro, Place::Faults];
 
     #[test]
     fn what_stands_between_the_marks_is_replaced() {
         let begin = Place::Compare.begin();
         let document = format!("a\n{begin}old\n{END}b\n");
-        let expected = format!("a\n{begin}new\n{END}b\n");
-        assert_eq!(replaced(&document, begin, "new\n"), Some(expected));
-        assert_eq!(replaced("a", begin, "new"), None);
+        let expected = format!("a\n{begin}OLD\n{END}b\n");
+        assert_eq!(replaced(&document, begin, str::to_uppercase), Some(expected));
+        assert_eq!(replaced("a", begin, str::to_uppercase), None);
     }
 
     #[test]
     fn the_documents_have_the_marks() {
         for place in PLACES {
             let document = fs::read_to_string(root().join(place.document())).unwrap();
-            assert!(replaced(&document, place.begin(), "").is_some(), "{place:?}");
+            assert!(replaced(&document, place.begin(), str::to_owned).is_some(), "{place:?}");
         }
     }
 }

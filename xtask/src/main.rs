@@ -1,6 +1,6 @@
 //! `cargo xtask`: the project's habits as commands. Checks read; only `fix` writes.
 //!
-//! Run by developers and by `.ci/run`. One thread; each step is a child process.
+//! Run by developers and by `.ci/run`. Each step is a child process.
 
 mod bench;
 mod compat;
@@ -15,6 +15,7 @@ mod step;
 mod sync_cost;
 mod test;
 mod tidy;
+mod unit;
 mod upgrade;
 
 use std::path::{Path, PathBuf};
@@ -69,6 +70,8 @@ enum Command {
     },
     /// Measure the parts of a request in this process: time, and instructions (needs valgrind)
     Micro(bench::micro::Options),
+    /// Hold the instructions of these parts to those that are recorded, as each test run does
+    Guard(bench::guard::Options),
     /// Take the power from brokers, kill them, fill their disks, judge what is left (as root)
     Faults(faults::Options),
     /// Have clusters go from an earlier release to today's program under load
@@ -116,6 +119,9 @@ fn main() -> ExitCode {
             bench::run(&options, bench::Selection::Cluster)
         }
         Command::Micro(options) => bench::micro::run(&options),
+        Command::Guard(options) => {
+            unit::build().and_then(|built| bench::guard::run(&options, &built))
+        }
         Command::Faults(options) => faults::run(&options),
         Command::Upgrade(options) => upgrade::run(&options),
         Command::Sim(options) => sim::run(&options),

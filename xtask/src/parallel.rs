@@ -1,4 +1,6 @@
-//! Runs commands in parallel, and keeps the output of each in one piece. Called by `compat.rs`.
+//! Runs commands in parallel, and keeps the output of each in one piece.
+//!
+//! Called by `unit.rs` and `compat.rs`.
 
 use std::fs::File;
 use std::io::{self, Read as _, Seek as _};

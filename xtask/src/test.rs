@@ -10,10 +10,12 @@ use clap::Args;
 use compat_tests::process::Process;
 use compat_tests::setup::Tool;
 
-use crate::{compat, root, step, tidy};
+use crate::bench::guard;
+use crate::{compat, root, step, tidy, unit};
 
 /// All but its own allocator, which takes two minutes to build. What measures the broker has it.
-const FEATURES: [&str; 3] = ["--no-default-features", "--features", "gofka-server/commands"];
+pub(crate) const FEATURES: [&str; 3] =
+    ["--no-default-features", "--features", "gofka-server/commands"];
 /// It is no member of the workspace, and is formatted with it.
 pub(crate) const RUST_DRIVER: &str = "compat-tests/clients/rust/src/main.rs";
 const TOOLS_LIMIT: Duration = Duration::from_secs(30 * 60);
@@ -38,11 +40,12 @@ pub(crate) fn run(options: &Options) -> Result<(), String> {
     let alone = ["clippy", "--workspace", "--lib", "--bins", "--examples", "--no-default-features"];
     let alone = [&alone[..], &["--", "-D", "warnings"]].concat();
     step::cargo("clippy without commands", &alone, &[])?;
-    let own = ["test", "--workspace", "--exclude", "compat-tests"];
-    let own = [&own[..], &FEATURES].concat();
-    // The same cases each time: `cargo test` alone looks for new ones.
-    let seed = std::env::var("PROPTEST_RNG_SEED").unwrap_or_else(|_| "1".to_owned());
-    step::cargo("unit and property tests", &own, &[("PROPTEST_RNG_SEED", &seed)])?;
+    println!("== build of the unit and property tests");
+    let built = unit::build()?;
+    std::thread::scope(|scope| {
+        let counted = scope.spawn(|| guard::run(&guard::Options::default(), &built));
+        unit::run(&built).and(counted.join().expect("counting does not panic"))
+    })?;
     let Some(tools) = tools else { return Ok(()) };
     // The debug build is there already, and finds more: overflows, and what must not be.
     let build = ["build", "--workspace", "--exclude", "compat-tests", "--bins", "--examples"];

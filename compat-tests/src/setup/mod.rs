@@ -82,6 +82,8 @@ pub enum Tool {
     Network,
     /// curl and openssl.
     Https,
+    /// What counts instructions.
+    Valgrind,
     /// What makes the files of a new Debian.
     Debootstrap,
     /// Prometheus and promtool.
@@ -110,7 +112,8 @@ impl Tool {
         [Self::Kafka, Self::Python, Self::Kcat, Self::Java, Self::Go, Self::Node, Self::Rust];
 
     /// What single tests need.
-    pub const OTHERS: [Self; 7] = [
+    pub const OTHERS: [Self; 8] = [
+        Self::Valgrind,
         Self::Network,
         Self::Https,
         Self::Prometheus,
@@ -141,6 +144,7 @@ impl Tool {
             Self::Rust => rust::install(),
             Self::Network => network(),
             Self::Https => https(),
+            Self::Valgrind => system("valgrind", "--version", "valgrind"),
             Self::Debootstrap => system("debootstrap", "--version", "debootstrap"),
             Self::Prometheus => prometheus::install(),
             Self::Chromium => chromium::install(),

@@ -4,7 +4,8 @@
 //! and writes the result; it calls this program in three ways, each on one thread:
 //! - `--operations` names them, with the bytes of each;
 //! - `--bench` measures their time, with divan;
-//! - `--count NAME TIMES` does one so many times inside [`run_counted`], which callgrind looks at.
+//! - `--count PART TIMES` does each with that in its name so many times inside [`run_counted`],
+//!   which callgrind looks at, and names them in that order.
 //!
 //! Without any of these, as `cargo test` calls it, every operation is done once.
 
@@ -70,7 +71,7 @@ fn main() {
     let words: Vec<&str> = arguments.iter().map(String::as_str).collect();
     match words.as_slice() {
         ["--operations"] => operations().for_each(|of| println!("{}\t{}", of.bytes, of.name)),
-        ["--count", name, times] => count(name, times.parse().expect("a number of times")),
+        ["--count", part, times] => count(part, times.parse().expect("a number of times")),
         words if words.contains(&"--bench") => divan::main(),
         words => each_once(words.iter().find(|word| !word.starts_with('-'))),
     }
@@ -84,14 +85,16 @@ fn time(bencher: Bencher<'_, '_>, operation: &Operation) {
         .bench_local_values(|()| work.borrow_mut().run());
 }
 
-fn count(name: &str, times: usize) {
-    let operation = operations().find(|of| of.name == name).expect("an operation of this name");
-    let mut work = (operation.prepare)();
-    for _ in 0..WARM_UP {
-        work.make_room();
-        work.run();
+fn count(part: &str, times: usize) {
+    for operation in operations().filter(|of| of.name.contains(part)) {
+        let mut work = (operation.prepare)();
+        for _ in 0..WARM_UP {
+            work.make_room();
+            work.run();
+        }
+        run_counted(&mut *work, times);
+        println!("{operation}");
     }
-    run_counted(&mut *work, times);
 }
 
 /// What callgrind counts: only what is done between entering and leaving this function, by the

@@ -18,8 +18,8 @@ pub(super) struct Benchmark {
 /// How often a benchmark is repeated.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Repeat {
-    /// One round of A B B A, for a benchmark that takes minutes.
-    Once,
+    /// Two rounds, for a benchmark that takes minutes.
+    Twice,
     /// Every round that the command asks for.
     EveryRound,
 }

@@ -3,7 +3,7 @@
 
 use super::benchmark::Goal::{self, Least, Most, RatioLeast, RatioMost, WorstMost};
 use super::benchmark::Mode::{Fsync, PageCache};
-use super::benchmark::Repeat::{EveryRound, Once};
+use super::benchmark::Repeat::{EveryRound, Twice};
 use super::benchmark::{Benchmark, row};
 use super::fixed_rate::Java;
 use super::open_messaging::{most, tail};
@@ -14,7 +14,7 @@ pub(super) const BENCHMARKS: &[Benchmark] = &[
     Benchmark {
         name: "start",
         short: true,
-        repeat: Once,
+        repeat: Twice,
         mode: PageCache,
         measure: lifecycle::start_and_idle,
         rows: &[
@@ -143,7 +143,7 @@ pub(super) const BENCHMARKS: &[Benchmark] = &[
     Benchmark {
         name: "partitions",
         short: false,
-        repeat: Once,
+        repeat: Twice,
         mode: PageCache,
         measure: lifecycle::partitions,
         rows: &[
@@ -165,7 +165,7 @@ pub(super) const BENCHMARKS: &[Benchmark] = &[
     Benchmark {
         name: "killed",
         short: false,
-        repeat: Once,
+        repeat: Twice,
         mode: PageCache,
         measure: lifecycle::killed,
         rows: &[
@@ -207,7 +207,7 @@ pub(super) const BENCHMARKS: &[Benchmark] = &[
     Benchmark {
         name: "compaction",
         short: false,
-        repeat: Once,
+        repeat: Twice,
         mode: PageCache,
         measure: disk::compaction,
         rows: &[

@@ -6,7 +6,7 @@ use compat_tests::broker::Kind;
 
 use super::benchmark::Goal::{self, Most, RatioLeast, RatioMost, WorstMostAndRatio};
 use super::benchmark::Mode::PageCache;
-use super::benchmark::Repeat::{EveryRound, Once};
+use super::benchmark::Repeat::{EveryRound, Twice};
 use super::benchmark::{Benchmark, row};
 use super::load::Load;
 use super::process;
@@ -31,7 +31,7 @@ pub(super) const BENCHMARKS: &[Benchmark] = &[
     Benchmark {
         name: "come-and-go",
         short: false,
-        repeat: Once,
+        repeat: Twice,
         mode: PageCache,
         measure: |run| {
             let keys = [
@@ -54,7 +54,7 @@ pub(super) const BENCHMARKS: &[Benchmark] = &[
     Benchmark {
         name: "killed",
         short: false,
-        repeat: Once,
+        repeat: Twice,
         mode: PageCache,
         measure: |run| times(run, "killed", &[], &["stayed_ms", "moved_ms"]),
         rows: &[
@@ -65,7 +65,7 @@ pub(super) const BENCHMARKS: &[Benchmark] = &[
     Benchmark {
         name: "idle",
         short: false,
-        repeat: Once,
+        repeat: Twice,
         mode: PageCache,
         measure: |run| idle(run, "idle"),
         rows: &[
@@ -76,7 +76,7 @@ pub(super) const BENCHMARKS: &[Benchmark] = &[
     Benchmark {
         name: "heartbeats",
         short: false,
-        repeat: Once,
+        repeat: Twice,
         mode: PageCache,
         measure: |run| idle(run, "heartbeats"),
         rows: &[
@@ -99,7 +99,7 @@ pub(super) const BENCHMARKS: &[Benchmark] = &[
     Benchmark {
         name: "given-back",
         short: false,
-        repeat: Once,
+        repeat: Twice,
         mode: PageCache,
         measure: given_back,
         rows: &[
@@ -110,7 +110,7 @@ pub(super) const BENCHMARKS: &[Benchmark] = &[
     Benchmark {
         name: "under-way",
         short: false,
-        repeat: Once,
+        repeat: Twice,
         mode: PageCache,
         measure: under_way,
         rows: &[row("memory", "a million records locked: more resident memory, MB", Goal::None)],

@@ -2,13 +2,15 @@
 //!
 //! The operations are those of `gofka-server/benches/micro`. Their time is measured by that
 //! program itself, with divan, whose table is read here. Their instructions are counted by
-//! valgrind's callgrind, which runs the program once for each: it collects only inside the one
-//! function that repeats the operation, so that neither what is prepared nor other threads count.
+//! valgrind's callgrind, which collects only inside the one function that repeats an operation, so
+//! that neither what is prepared nor other threads count.
 
-use std::path::Path;
+use std::collections::BTreeMap;
 use std::process::Command;
 
 use clap::Args;
+use compat_tests::setup::Tool;
+use serde_json::Value;
 
 use crate::document::{self, Place};
 use crate::step::{self, output};
@@ -18,7 +20,8 @@ use crate::step::{self, output};
 const TIMES: u64 = 1000;
 
 /// The function that `gofka-server/benches/micro/main.rs` repeats an operation in.
-const COUNTED: &str = "--toggle-collect=*run_counted*";
+const COUNTED: [&str; 2] =
+    ["--toggle-collect=micro::run_counted", "--dump-after=micro::run_counted"];
 
 /// Has libc fill and copy large buffers with vectors. callgrind takes each byte that a `rep stosb`
 /// or `rep movsb` writes for an instruction: a MiB of zeros would be a million.
@@ -37,7 +40,7 @@ pub(crate) struct Options {
     /// Operations whose names contain this
     #[arg(long, default_value = "")]
     only: String,
-    /// Put the result into docs/performance.md, too
+    /// Put the result into docs/performance/micro-benchmarks.md, too
     #[arg(long)]
     write: bool,
 }
@@ -70,12 +73,13 @@ pub(crate) fn run(options: &Options) -> Result<(), String> {
     }
     eprintln!("== times");
     let times = output(Command::new(&program).args(["--bench", &options.only]))?;
+    eprintln!("== instructions");
+    let counts = instructions(&program, &options.only, TIMES)?;
     let mut table = HEAD.to_owned();
     for operation in &operations {
-        eprintln!("== instructions: {}", operation.name);
         let time = time(&times, &operation.name)
             .ok_or_else(|| format!("no time for {} in\n{times}", operation.name))?;
-        table += &line(operation, time, instructions(&program, operation)?);
+        table += &line(operation, time, counts[&operation.name]);
     }
     let only = match options.only.as_str() {
         "" => String::new(),
@@ -88,24 +92,32 @@ pub(crate) fn run(options: &Options) -> Result<(), String> {
 }
 
 pub(super) fn find_valgrind() -> Result<(), String> {
-    let valgrind = output(Command::new("valgrind").arg("--version"));
-    valgrind.map(drop).map_err(|cause| format!("{cause}\ninstall it: apt-get install valgrind"))
+    Tool::Valgrind.install().map_err(|error| error.to_string())
 }
 
 /// Builds the program as a release is built, and tells where it is.
 fn build() -> Result<String, String> {
     let features = ["--no-default-features", "--features", "jemalloc"];
     let arguments = ["bench", "-p", "gofka-server", "--bench", "micro", "--no-run"];
-    let programs = step::programs(&[&arguments[..], &features].concat())?;
-    let micro = programs.iter().rfind(|program| program["target"]["name"] == "micro");
-    let path = micro.and_then(|program| program["executable"].as_str());
-    path.map(str::to_owned).ok_or_else(|| "cargo has not named the benchmark".to_owned())
+    let built = step::programs(&[&arguments[..], &features].concat())?;
+    program(&built).map(str::to_owned)
 }
 
-/// `BYTES`, a tabulator, `NAME`.
+/// Where the benchmark is, of all that cargo has `built`.
+pub(super) fn program(built: &[Value]) -> Result<&str, String> {
+    let micro = built.iter().rfind(|program| program["target"]["name"] == "micro");
+    let path = micro.and_then(|program| program["executable"].as_str());
+    path.ok_or_else(|| "cargo has not named the benchmark".to_owned())
+}
+
 fn operation(line: &str) -> Option<Operation> {
-    let (bytes, name) = line.split_once('\t')?;
-    Some(Operation { name: name.to_owned(), bytes: bytes.parse().ok()? })
+    numbered(line).map(|(name, bytes)| Operation { name, bytes })
+}
+
+/// A number, a tabulator, a name.
+pub(super) fn numbered(line: &str) -> Option<(String, u64)> {
+    let (number, name) = line.split_once('\t')?;
+    Some((name.to_owned(), number.parse().ok()?))
 }
 
 /// What divan's table says of `name`: the fastest and the slowest sample, the median.
@@ -133,20 +145,26 @@ fn nanoseconds(cell: &str) -> Option<f64> {
     Some(number * unit)
 }
 
-/// Instructions each time.
-fn instructions(program: &str, operation: &Operation) -> Result<u64, String> {
-    let counts = Path::new(program).with_file_name("micro.callgrind");
+/// Instructions each time, of the operations that have `only` in their names.
+pub(super) fn instructions(
+    program: &str,
+    only: &str,
+    times: u64,
+) -> Result<BTreeMap<String, u64>, String> {
+    find_valgrind()?;
+    let dir = tempfile::tempdir().map_err(|cause| format!("no temporary folder: {cause}"))?;
     let mut command = Command::new("valgrind");
-    command.env(LIBC.0, LIBC.1).args(["--tool=callgrind", "--quiet", COUNTED]);
-    command.arg(format!("--callgrind-out-file={}", counts.display()));
-    command.args([program, "--count", &operation.name, &TIMES.to_string()]);
-    output(&mut command)?;
-    let text = std::fs::read_to_string(&counts)
-        .map_err(|cause| format!("{}: {cause}", counts.display()))?;
-    match total(&text) {
-        Some(total) if total > 0 => Ok(total / TIMES),
-        _ => Err(format!("{}: nothing was counted in `run_counted`", operation.name)),
-    }
+    command.env(LIBC.0, LIBC.1).args(["--tool=callgrind", "--quiet"]).args(COUNTED);
+    command.arg(format!("--callgrind-out-file={}/counts", dir.path().display()));
+    let names = output(command.args([program, "--count", only, &times.to_string()]))?;
+    let count = |(name, dump): (&str, u32)| {
+        let text = std::fs::read_to_string(dir.path().join(format!("counts.{dump}")));
+        match text.ok().and_then(|text| total(&text)) {
+            Some(total) if total > 0 => Ok((name.to_owned(), total / times)),
+            _ => Err(format!("{name}: nothing was counted in `run_counted`")),
+        }
+    };
+    names.lines().zip(1..).map(count).collect()
 }
 
 /// The sum in a file of callgrind's.

@@ -2,7 +2,7 @@
 //! Apache Kafka doing the same work.
 //!
 //! What is compared is the broker's own CPU time and memory, from `/proc`; wall-clock rates on a
-//! small machine are the client's. One broker is alive at a time, in the order A B B A; between
+//! small machine are the client's. One broker is alive at a time, in rounds of A B and B A; between
 //! two, its directory is gone and all dirty pages are written. Kafka runs as it is shipped, in a
 //! JVM with the flags of its start script. `docs/performance.md` says how to read the result.
 //! `benchmarks.rs` is the list of what is measured, `benchmark.rs` says what an entry has, and the
@@ -15,8 +15,10 @@ mod cluster;
 mod disk;
 mod fixed_rate;
 mod groups;
+pub(crate) mod guard;
 mod lifecycle;
 mod load;
+mod merge;
 pub(crate) mod micro;
 mod open_messaging;
 mod options;
@@ -87,7 +89,8 @@ pub(crate) fn run(options: &Options, selection: Selection) -> Result<(), String>
     if !options.quick && !matches!(selection, Selection::Security | Selection::Groups) {
         process::touch_free_memory()?;
     }
-    let mut report = Report::new(&benchmarks);
+    let mut report = Report::new(selection.flag(), options.changed());
+    let heading = document::describe(&format!("cargo xtask {}", selection.command()));
     // Removed at the end.
     let mut kept = Vec::new();
     // Not counted: who runs first would still find pages that nobody has touched.
@@ -98,22 +101,22 @@ pub(crate) fn run(options: &Options, selection: Selection) -> Result<(), String>
     let mut failed = Vec::new();
     for benchmark in &benchmarks {
         // What others have shown in an hour is not lost to one that fails.
-        if let Err(cause) = every_round(benchmark, rounds, options, &mut report, &mut kept) {
-            eprintln!("{cause}");
-            failed.push(cause);
+        match (every_round(benchmark, rounds, options, &mut report, &mut kept), place) {
+            (Err(cause), _) => {
+                eprintln!("{cause}");
+                failed.push(cause);
+            }
+            (Ok(()), Some(place)) if options.write => {
+                let new = format!("{heading}\n\n{}", report.table_of(&[benchmark]));
+                document::change(place, |old| merge::merged(old, &new, &selection.order()))?;
+            }
+            (Ok(()), _) => {}
         }
     }
-    let heading = document::describe(&command(options, selection, rounds));
-    let text = format!("{heading}\n\n{}", report.table());
+    let text = format!("{heading}\n\n{}", report.table_of(&benchmarks));
     println!("{text}");
     document::keep(selection.name(), &text)?;
-    if !failed.is_empty() {
-        return Err(failed.join("; "));
-    }
-    match place {
-        Some(place) if options.write => document::write(place, &text),
-        _ => Ok(()),
-    }
+    if failed.is_empty() { Ok(()) } else { Err(failed.join("; ")) }
 }
 
 fn prepare() -> Result<(), String> {
@@ -148,10 +151,32 @@ impl Selection {
 
     fn rounds(self) -> u32 {
         match self {
-            Self::Short | Self::Security | Self::Groups => 3,
-            Self::Whole => 5,
-            Self::Cluster => 1,
+            Self::Short | Self::Security | Self::Groups => 6,
+            Self::Whole | Self::Cluster => 5,
         }
+    }
+
+    /// The command above the table.
+    fn command(self) -> &'static str {
+        if self == Self::Cluster { Self::Whole.name() } else { self.name() }
+    }
+
+    /// What each benchmark in that table needs beside it.
+    fn flag(self) -> &'static str {
+        if self == Self::Cluster { "--cluster " } else { "" }
+    }
+
+    /// All benchmarks of that table.
+    fn order(self) -> Vec<merge::Key<'static>> {
+        let parts: &[Self] = match self {
+            Self::Whole | Self::Cluster => &[Self::Whole, Self::Cluster],
+            _ => &[self],
+        };
+        let keys = |part: &Self| {
+            let is_cluster = *part == Self::Cluster;
+            part.benchmarks().iter().map(move |benchmark| (is_cluster, benchmark.name))
+        };
+        parts.iter().flat_map(keys).collect()
     }
 
     fn name(self) -> &'static str {
@@ -168,8 +193,7 @@ impl Selection {
     fn place(self) -> Option<Place> {
         match self {
             Self::Short => None,
-            Self::Whole => Some(Place::Compare),
-            Self::Cluster => Some(Place::Cluster),
+            Self::Whole | Self::Cluster => Some(Place::Compare),
             Self::Security => Some(Place::Security),
             Self::Groups => Some(Place::Groups),
         }
@@ -189,7 +213,7 @@ fn selected(options: &Options, selection: Selection) -> Result<Vec<&'static Benc
     Ok(benchmarks.iter().filter(wanted).collect())
 }
 
-/// One benchmark in the order A B B A, as many times as it is repeated.
+/// One benchmark, as many times as it is repeated. The brokers take turns to be first.
 fn every_round(
     benchmark: &'static Benchmark,
     rounds: u32,
@@ -197,17 +221,13 @@ fn every_round(
     report: &mut Report,
     kept: &mut Vec<TempDir>,
 ) -> Result<(), String> {
-    let order: &[Kind] = match (options.quick, options.alone) {
-        (false, false) => &[Kind::Gofka, Kind::Kafka, Kind::Kafka, Kind::Gofka],
-        (false, true) => &[Kind::Gofka, Kind::Gofka],
-        (true, false) => &[Kind::Gofka, Kind::Kafka],
-        (true, true) => &[Kind::Gofka],
-    };
-    let times = if benchmark.repeat == Repeat::Once { 1 } else { rounds };
+    let mut order = if options.alone { vec![Kind::Gofka] } else { vec![Kind::Gofka, Kind::Kafka] };
+    let times = if benchmark.repeat == Repeat::Twice { rounds.min(2) } else { rounds };
     for _ in 0..times {
-        for kind in order {
+        for kind in &order {
             report.add(*kind, benchmark, measure(benchmark, *kind, options, kept)?);
         }
+        order.reverse();
     }
     Ok(())
 }
@@ -221,57 +241,14 @@ fn measure(
     kept: &mut Vec<TempDir>,
 ) -> Result<Outcome, String> {
     let mut run = Run::new(kind, benchmark, options);
+    let before = process::Times::now()?;
     // A broker that does not start panics, and has said why.
     let done = catch_unwind(AssertUnwindSafe(|| (benchmark.measure)(&mut run)));
     let done = done.unwrap_or_else(|_| Err("it was given up".to_owned()));
     process::write_dirty_pages();
     done.map_err(|cause| format!("{kind:?} {}: {cause}", benchmark.name))?;
-    let (outcome, mut left) = run.end();
+    let (mut outcome, mut left) = run.end();
+    outcome.stolen = Some(process::Times::now()?.stolen_since(&before));
     kept.append(&mut left);
     Ok(outcome)
-}
-
-/// The command that measures the same again.
-fn command(options: &Options, selection: Selection, rounds: u32) -> String {
-    let mut words = vec![format!("cargo xtask {}", selection.name())];
-    if !options.only.is_empty() {
-        words.push(format!("--only {}", options.only.join(",")));
-    }
-    let flags = [("--alone", options.alone), ("--quick", options.quick)];
-    words.extend(flags.iter().filter(|(_, is_set)| *is_set).map(|(flag, _)| (*flag).to_owned()));
-    let numbers = [
-        ("rounds", u64::from(rounds)),
-        ("megabytes", options.megabytes),
-        ("warm-megabytes", options.warm_megabytes),
-        ("kills", u64::from(options.kills)),
-        ("connections", options.connections),
-        ("seconds", options.seconds),
-        ("warm-seconds", options.warm_seconds),
-        ("idle-seconds", options.idle_seconds),
-        ("tail-rate", options.tail_rate),
-        ("partitions", options.partitions),
-        ("cluster-partitions", options.cluster_partitions),
-        ("killed-megabytes", options.killed_megabytes),
-        ("cold-megabytes", options.cold_megabytes),
-        ("first-read-megabytes", options.first_read_megabytes),
-        ("compact-megabytes", options.compact_megabytes),
-    ];
-    let is_used = |name: &str| match selection {
-        Selection::Short => {
-            ["rounds", "megabytes", "warm-megabytes", "connections", "idle-seconds"].contains(&name)
-        }
-        Selection::Whole => !["kills", "cluster-partitions"].contains(&name),
-        Selection::Cluster => {
-            name.ends_with("seconds")
-                || ["rounds", "megabytes", "warm-megabytes", "kills"].contains(&name)
-                || ["tail-rate", "cluster-partitions"].contains(&name)
-        }
-        Selection::Security => {
-            ["rounds", "megabytes", "warm-megabytes", "connections", "seconds"].contains(&name)
-        }
-        Selection::Groups => ["rounds", "seconds"].contains(&name),
-    };
-    let used = numbers.iter().filter(|(name, _)| is_used(name));
-    words.extend(used.map(|(name, value)| format!("--{name} {value}")));
-    words.join(" ")
 }

@@ -1,15 +1,14 @@
 //! The options of `cargo xtask bench` and `cargo xtask compare`: which benchmarks run, and how much
 //! each of them does.
 
-use clap::{Args, value_parser};
+use clap::{Args, Command, value_parser};
 
 #[derive(Args)]
 pub(crate) struct Options {
     /// Benchmarks to run, by name (`--only list` prints the names)
     #[arg(long, value_delimiter = ',')]
     pub(super) only: Vec<String>,
-    /// Rounds of A B B A, for benchmarks that take less than a minute [default: 3, or 5 for
-    /// compare, or 1 for a cluster]
+    /// Rounds, each with a run of each broker [default: 5 for one node and a cluster, else 6]
     #[arg(long)]
     pub(super) rounds: Option<u32>,
     /// Megabytes that each round produces and consumes
@@ -58,10 +57,43 @@ pub(crate) struct Options {
     /// Leave Apache Kafka out
     #[arg(long)]
     pub(super) alone: bool,
-    /// To try a change: one round of A B, without the run before it and without touching all memory
+    /// To try a change: one round, without the run before it and without touching all memory
     #[arg(long, conflicts_with = "write")]
     pub(super) quick: bool,
-    /// Put the result into docs/performance.md, too; `bench` measures less than that has
+    /// Put the rows of each benchmark into the documents, too; not for `bench`
     #[arg(long)]
     pub(super) write: bool,
+}
+
+impl Options {
+    /// The arguments that say how much is done, where that is not the default.
+    pub(super) fn changed(&self) -> String {
+        let numbers = [
+            ("megabytes", self.megabytes),
+            ("warm-megabytes", self.warm_megabytes),
+            ("kills", u64::from(self.kills)),
+            ("connections", self.connections),
+            ("seconds", self.seconds),
+            ("warm-seconds", self.warm_seconds),
+            ("idle-seconds", self.idle_seconds),
+            ("tail-rate", self.tail_rate),
+            ("partitions", self.partitions),
+            ("cluster-partitions", self.cluster_partitions),
+            ("killed-megabytes", self.killed_megabytes),
+            ("cold-megabytes", self.cold_megabytes),
+            ("first-read-megabytes", self.first_read_megabytes),
+            ("compact-megabytes", self.compact_megabytes),
+        ];
+        let command = Self::augment_args(Command::new("compare"));
+        let is_default = |name: &str, value: u64| {
+            let argument = command.get_arguments().find(|it| it.get_long() == Some(name));
+            argument.is_some_and(|it| it.get_default_values() == [value.to_string().as_str()])
+        };
+        let changed = numbers.into_iter().filter(|(name, value)| !is_default(name, *value));
+        let numbers =
+            self.rounds.map(|rounds| ("rounds", rounds.into())).into_iter().chain(changed);
+        let flags = [(" --alone", self.alone), (" --quick", self.quick)];
+        let flags = flags.into_iter().filter(|(_, is_set)| *is_set).map(|(flag, _)| flag.into());
+        numbers.map(|(name, value)| format!(" --{name} {value}")).chain(flags).collect()
+    }
 }

@@ -70,6 +70,28 @@ pub(super) fn sum(pids: &[u32], of: fn(u32) -> Result<f64, String>) -> Result<f6
     pids.iter().map(|pid| of(*pid)).sum()
 }
 
+/// What all cores have done since the machine started, in ticks.
+pub(super) struct Times {
+    all: f64,
+    stolen: f64,
+}
+
+impl Times {
+    pub(super) fn now() -> Result<Self, String> {
+        let stat = read("/proc/stat")?;
+        // User, nice, system, idle, iowait, irq, softirq, steal.
+        let fields = stat.split_whitespace().skip(1).take(8);
+        let ticks: Vec<f64> = fields.filter_map(|field| field.parse().ok()).collect();
+        let stolen = *ticks.get(7).ok_or("/proc/stat: no steal time")?;
+        Ok(Self { all: ticks.iter().sum(), stolen })
+    }
+
+    /// The share of the time that the host has taken.
+    pub(super) fn stolen_since(&self, before: &Self) -> f64 {
+        (self.stolen - before.stolen) / (self.all - before.all).max(1.0)
+    }
+}
+
 /// Lets the work of starting end.
 pub(super) fn settle() {
     pause(SETTLE);

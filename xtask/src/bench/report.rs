@@ -1,6 +1,7 @@
 //! The table that a benchmark prints: median, smallest and largest of each measurement, the
 //! ratio between the two brokers and the ratio between equal runs, the floor, what was to be
-//! reached and whether it was. Below it: which runs have not kept their rate, or were left out.
+//! reached and whether it was. Then how much time the host of the machine has taken, and which
+//! runs have not kept their rate, or were left out.
 
 use compat_tests::broker::Kind;
 
@@ -10,20 +11,29 @@ use super::run::Outcome;
 /// Every value seen.
 #[derive(Default)]
 pub(super) struct Report {
-    benchmarks: Vec<&'static Benchmark>,
+    /// What stands before and after the name of a benchmark in the arguments that measure it.
+    arguments: (&'static str, String),
     values: Vec<(Kind, Id, f64)>,
     floors: Vec<(Id, f64)>,
     /// For each run that fell behind, by the name of its benchmark, the share of the rate it kept.
     behind: Vec<(Kind, &'static str, f64)>,
-    left_out: Vec<String>,
+    left_out: Vec<(Kind, &'static str, String)>,
 }
 
 /// A row: the name of its benchmark, its key.
 type Id = (&'static str, &'static str);
 
+const HEAD: &str = "\
+| arguments | | mode | Gofka | Apache Kafka 4.4.0 | Gofka : Kafka | Gofka : Gofka | floor \
+| to reach | reached |
+|---|---|---|---|---|---|---|---|---|---|
+";
+/// The key of a row that each benchmark has.
+const STOLEN: &str = "stolen";
+
 impl Report {
-    pub(super) fn new(benchmarks: &[&'static Benchmark]) -> Self {
-        Self { benchmarks: benchmarks.to_vec(), ..Self::default() }
+    pub(super) fn new(before: &'static str, after: String) -> Self {
+        Self { arguments: (before, after), ..Self::default() }
     }
 
     /// What one run of `benchmark` has seen.
@@ -36,25 +46,22 @@ impl Report {
         self.values.extend(outcome.values.into_iter().map(|(key, value)| (kind, id(key), value)));
         self.floors.extend(outcome.floors.into_iter().map(|(key, value)| (id(key), value)));
         self.behind.extend(outcome.behind.map(|kept| (kind, name, kept)));
-        let note =
-            outcome.left_out.map(|why| format!("- `{name}`, {kind:?} is left out: {why}.\n"));
-        self.left_out.extend(note.filter(|note| !self.left_out.contains(note)));
+        self.left_out.extend(outcome.left_out.map(|why| (kind, name, why)));
+        self.values.extend(outcome.stolen.map(|share| (kind, (name, STOLEN), share * 100.0)));
     }
 
-    /// The table in Markdown. It has a column for floors if there are any.
-    pub(super) fn table(&self) -> String {
-        let (floor, rule) = if self.floors.is_empty() { ("", "") } else { ("floor | ", "---|") };
-        let mut text = format!(
-            "| | mode | Gofka | Apache Kafka 4.4.0 | Gofka : Kafka | Gofka : Gofka | {floor}\
-             to reach | reached |\n|---|---|---|---|---|---|---|---|{rule}\n"
-        );
-        for benchmark in &self.benchmarks {
-            for row in benchmark.rows {
-                text += &self.line(benchmark, row);
+    /// The table in Markdown.
+    pub(super) fn table_of(&self, benchmarks: &[&Benchmark]) -> String {
+        let (before, after) = &self.arguments;
+        let mut text = HEAD.to_owned();
+        for benchmark in benchmarks {
+            let mut first = Some(format!("| `{before}--only {}{after}` ", benchmark.name));
+            let rows = benchmark.rows.iter().map(|row| self.line(benchmark, row));
+            for line in rows.chain(self.remarks(benchmark.name)) {
+                text.extend([first.take().unwrap_or_else(|| "| ".to_owned()), line]);
             }
         }
-        let notes = self.notes();
-        if notes.is_empty() { text } else { format!("{text}\n{notes}") }
+        text
     }
 
     fn line(&self, benchmark: &Benchmark, row: &Row) -> String {
@@ -72,16 +79,17 @@ impl Report {
             Some(_) => "**no**",
             None => "",
         };
-        let mut cells = vec![
+        let cells = [
             row.name.to_owned(),
             benchmark.mode.name().to_owned(),
             marked(Kind::Gofka, &gofka),
             marked(Kind::Kafka, &kafka),
             ratio.map_or_else(|| "-".to_owned(), |ratio| format!("{ratio:.2}")),
             if row.goal.is_about_the_worst() { "-".to_owned() } else { self.noise(id) },
+            self.floor(id),
+            row.goal.text(),
+            reached.to_owned(),
         ];
-        cells.extend((!self.floors.is_empty()).then(|| self.floor(id)));
-        cells.extend([row.goal.text(), reached.to_owned()]);
         format!("| {} |\n", cells.join(" | "))
     }
 
@@ -100,25 +108,38 @@ impl Report {
         sorted(mine.map(|(_, _, kept)| *kept))
     }
 
-    fn notes(&self) -> String {
-        let mut notes = Vec::new();
-        for Benchmark { name, .. } in &self.benchmarks {
-            for kind in [Kind::Gofka, Kind::Kafka] {
-                let kept = self.kept(kind, name);
-                notes.extend(kept.first().map(|least| {
-                    let (runs, percent) = (kept.len(), least * 100.0);
-                    format!(
-                        "- `{name}`, {kind:?} fell behind in {runs} of its runs: the slowest had \
-                         {percent:.0} % of the rate.\n"
-                    )
-                }));
-            }
-        }
-        notes.concat() + &self.left_out.concat()
+    /// Rows about the runs themselves, where there is something to say of either broker.
+    fn remarks(&self, name: &'static str) -> impl Iterator<Item = String> {
+        let row = |what: &str, of: &dyn Fn(Kind) -> Option<String>| {
+            let [gofka, kafka] = [Kind::Gofka, Kind::Kafka].map(of);
+            (gofka.is_some() || kafka.is_some()).then(|| {
+                let (gofka, kafka) = (gofka.unwrap_or_default(), kafka.unwrap_or_default());
+                format!("| *{what}* | | {gofka} | {kafka} | | | | | |\n")
+            })
+        };
+        let stolen = |kind| {
+            let shares = self.of(kind, (name, STOLEN));
+            (!shares.is_empty()).then(|| cell(&shares, 1))
+        };
+        let behind = |kind| {
+            let kept = self.kept(kind, name);
+            let least = kept.first()? * 100.0;
+            Some(format!("{}, the slowest at {least:.0} % of the rate", kept.len()))
+        };
+        let left_out = |kind| {
+            let found = self.left_out.iter().find(|(k, n, _)| *k == kind && *n == name);
+            found.map(|(_, _, why)| why.clone())
+        };
+        let rows = [
+            row("steal time, %", &stolen),
+            row("runs that fell behind", &behind),
+            row("left out", &left_out),
+        ];
+        rows.into_iter().flatten()
     }
 
-    /// How far the first and the last run of a round, both Gofka's, were apart at most: a ratio
-    /// nearer to 1 than this is no difference.
+    /// How far Gofka's runs of two rounds in a row were apart at most: a ratio nearer to 1 than
+    /// this is no difference.
     fn noise(&self, id: Id) -> String {
         let mine = self.values.iter().filter(|(k, i, _)| *k == Kind::Gofka && *i == id);
         let values: Vec<f64> = mine.map(|(_, _, value)| *value).collect();
@@ -217,7 +238,7 @@ mod tests {
     const PACED: Benchmark = Benchmark {
         name: "paced",
         short: false,
-        repeat: Repeat::Once,
+        repeat: Repeat::Twice,
         mode: Mode::PageCache,
         measure: |_| Ok(()),
         rows: &[row("p99", "p99", Goal::Most(2.0))],
@@ -225,10 +246,10 @@ mod tests {
 
     /// The lines of the table after a run of each broker.
     fn lines(gofka: Outcome, kafka: Outcome) -> Vec<String> {
-        let mut report = Report::new(&[&PACED]);
+        let mut report = Report::new("--cluster ", " --seconds 5".to_owned());
         report.add(Kind::Gofka, &PACED, gofka);
         report.add(Kind::Kafka, &PACED, kafka);
-        report.table().lines().map(str::to_owned).collect()
+        report.table_of(&[&PACED]).lines().map(str::to_owned).collect()
     }
 
     fn p99(value: f64) -> Outcome {
@@ -236,14 +257,16 @@ mod tests {
     }
 
     #[test]
-    fn a_floor_has_a_column_where_there_is_one() {
-        let with = lines(Outcome { floors: vec![("p99", 0.025)], ..p99(1.0) }, p99(4.0));
-        assert!(with[0].ends_with("| floor | to reach | reached |"), "{with:?}");
-        assert!(with[2].ends_with("| 0.25 | - | 0.025 (0.025-0.025) | <= 2 | yes |"), "{with:?}");
-        let without = lines(p99(1.0), p99(4.0));
-        for (table, columns) in [(with, 9), (without, 8)] {
-            assert!(table.iter().all(|line| line.matches('|').count() == columns + 1), "{table:?}");
-        }
+    fn a_benchmark_has_its_arguments_its_floor_and_the_steal_time() {
+        let gofka = Outcome { floors: vec![("p99", 0.025)], stolen: Some(0.03), ..p99(1.0) };
+        let table = lines(gofka, p99(4.0));
+        assert!(
+            table[2].starts_with("| `--cluster --only paced --seconds 5` | p99 |"),
+            "{table:?}"
+        );
+        assert!(table[2].ends_with("| 0.25 | - | 0.025 (0.025-0.025) | <= 2 | yes |"), "{table:?}");
+        assert!(table[3].starts_with("| | *steal time, %* | | 3.0 (3.0-3.0) |  |"), "{table:?}");
+        assert!(table.iter().all(|line| line.matches('|').count() == 11), "{table:?}");
     }
 
     #[test]
@@ -252,19 +275,19 @@ mod tests {
         let table = lines(behind(1.0), p99(4.0));
         assert!(table[2].contains("1.00) behind | 4.00 (4.00-4.00) |"), "{table:?}");
         assert!(table[2].ends_with("| **no** |"), "{table:?}");
-        assert!(table[4].contains("Gofka fell behind in 1 of its runs: the slowest had 70 %"));
+        assert!(table[3].contains("fell behind* | | 1, the slowest at 70 % of the rate |  |"));
         assert!(lines(p99(1.0), behind(4.0))[2].ends_with("| yes |"));
     }
 
     #[test]
     fn a_broker_that_is_left_out_is_named_with_the_reason() {
         let table = lines(p99(1.0), Outcome { left_out: Some("why".into()), ..Outcome::default() });
-        assert_eq!(table[4], "- `paced`, Kafka is left out: why.");
+        assert!(table[3].starts_with("| | *left out* | |  | why |"), "{table:?}");
     }
 
     #[test]
     fn the_noise_is_the_worst_pair_of_equal_runs() {
-        let mut report = Report::new(&[]);
+        let mut report = Report::default();
         for value in [1.0, 1.1, 2.0, 1.0, 1.0, 0.0] {
             report.values.push((Kind::Gofka, ("start", "cpu"), value));
             report.values.push((Kind::Kafka, ("start", "cpu"), 7.0));

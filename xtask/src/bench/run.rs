@@ -29,6 +29,8 @@ pub(super) struct Outcome {
     pub(super) behind: Option<f64>,
     /// Why nothing was measured.
     pub(super) left_out: Option<String>,
+    /// The share of the time in which the host of a virtual machine has kept its cores waiting.
+    pub(super) stolen: Option<f64>,
 }
 
 impl<'a> Run<'a> {

@@ -18,8 +18,8 @@ const ROWS: &[(&str, &str)] = &[
 pub(super) fn check(files: &[SourceFile]) -> Vec<String> {
     let mut complaints = Vec::new();
     for (shown, measured) in ROWS {
-        let (copy, source) = (row(files, SHOWN, shown), row(files, MEASURED, measured));
-        let (Some([_, shown_gofka, shown_kafka, ..]), Some([name, _, gofka, kafka, ..])) =
+        let (copy, source) = (row(files, SHOWN, 0, shown), row(files, MEASURED, 1, measured));
+        let (Some([_, shown_gofka, shown_kafka, ..]), Some([_, name, _, gofka, kafka, ..])) =
             (copy.as_deref(), source.as_deref())
         else {
             complaints.push(format!("{SHOWN}: `{shown}` or {MEASURED}: `{measured}` is missing"));
@@ -34,12 +34,17 @@ pub(super) fn check(files: &[SourceFile]) -> Vec<String> {
     complaints
 }
 
-/// The cells of the first row that begins so.
-fn row<'a>(files: &'a [SourceFile], path: &str, begin: &str) -> Option<Vec<&'a str>> {
+/// The cells of the first row whose `column` begins so.
+fn row<'a>(
+    files: &'a [SourceFile],
+    path: &str,
+    column: usize,
+    begin: &str,
+) -> Option<Vec<&'a str>> {
     let file = files.iter().find(|file| file.path == path)?;
-    let mut rows = file.text.lines().filter_map(|line| line.strip_prefix("| "));
-    let row = rows.find(|row| row.starts_with(begin))?;
-    Some(row.trim_end_matches(" |").split(" | ").collect())
+    let rows = file.text.lines().filter_map(|line| line.strip_prefix('|'));
+    let mut rows = rows.map(|row| row.split('|').map(str::trim).collect::<Vec<_>>());
+    rows.find(|cells| cells.get(column).is_some_and(|cell| cell.starts_with(begin)))
 }
 
 /// Whether `cell`, as `2.5 s`, is the median or an end of `result`, rounded.

@@ -15,7 +15,7 @@ use compat_tests::cluster::{Cluster, Environment};
 
 use super::benchmark::Goal::{self, Most, RatioMost, WorstMost, WorstMostAndRatio};
 use super::benchmark::Mode::PageCache;
-use super::benchmark::Repeat::{EveryRound, Once};
+use super::benchmark::Repeat::{EveryRound, Twice};
 use super::benchmark::{Benchmark, row};
 use super::fixed_rate::Java;
 use super::open_messaging::{most, tail};
@@ -31,7 +31,7 @@ pub(super) const BENCHMARKS: &[Benchmark] = &[
     Benchmark {
         name: "idle",
         short: false,
-        repeat: Once,
+        repeat: EveryRound,
         mode: PageCache,
         measure: steady::idle,
         rows: &[
@@ -134,7 +134,7 @@ pub(super) const BENCHMARKS: &[Benchmark] = &[
     Benchmark {
         name: "killed",
         short: false,
-        repeat: Once,
+        repeat: Twice,
         mode: PageCache,
         measure: failover::leader_killed,
         rows: &[
@@ -149,7 +149,7 @@ pub(super) const BENCHMARKS: &[Benchmark] = &[
     Benchmark {
         name: "cut",
         short: false,
-        repeat: Once,
+        repeat: Twice,
         mode: PageCache,
         measure: failover::leader_isolated,
         rows: &[
@@ -164,7 +164,7 @@ pub(super) const BENCHMARKS: &[Benchmark] = &[
     Benchmark {
         name: "pulled",
         short: false,
-        repeat: Once,
+        repeat: Twice,
         mode: PageCache,
         measure: failover::leader_unplugged,
         rows: &[row(
@@ -176,7 +176,7 @@ pub(super) const BENCHMARKS: &[Benchmark] = &[
     Benchmark {
         name: "restarts",
         short: false,
-        repeat: Once,
+        repeat: Twice,
         mode: PageCache,
         measure: failover::rolling_restart,
         rows: &[
@@ -187,7 +187,7 @@ pub(super) const BENCHMARKS: &[Benchmark] = &[
     Benchmark {
         name: "controller",
         short: false,
-        repeat: Once,
+        repeat: Twice,
         mode: PageCache,
         measure: failover::controller_killed,
         rows: &[row("gap", "kill -9 of the controller, until a topic is made, s", WorstMost(1.5))],
@@ -195,7 +195,7 @@ pub(super) const BENCHMARKS: &[Benchmark] = &[
     Benchmark {
         name: "growth",
         short: false,
-        repeat: Once,
+        repeat: Twice,
         mode: PageCache,
         measure: failover::growth,
         rows: &[
@@ -207,7 +207,7 @@ pub(super) const BENCHMARKS: &[Benchmark] = &[
     Benchmark {
         name: "wide",
         short: false,
-        repeat: Once,
+        repeat: EveryRound,
         mode: PageCache,
         measure: wide::written,
         rows: &[
@@ -236,7 +236,7 @@ pub(super) const BENCHMARKS: &[Benchmark] = &[
     Benchmark {
         name: "wide-idle",
         short: false,
-        repeat: Once,
+        repeat: EveryRound,
         mode: PageCache,
         measure: wide::idle,
         rows: &[

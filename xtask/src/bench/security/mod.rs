@@ -9,7 +9,7 @@ mod footprint;
 
 use super::benchmark::Goal::{self, Between, Most, RatioMost};
 use super::benchmark::Mode::PageCache;
-use super::benchmark::Repeat::{EveryRound, Once};
+use super::benchmark::Repeat::{EveryRound, Twice};
 use super::benchmark::{Benchmark, row};
 
 /// A p99 counts as unchanged up to this ratio.
@@ -36,7 +36,7 @@ pub(super) const BENCHMARKS: &[Benchmark] = &[
     Benchmark {
         name: "logins",
         short: false,
-        repeat: Once,
+        repeat: Twice,
         mode: PageCache,
         measure: encrypted::logins,
         rows: &[
@@ -47,7 +47,7 @@ pub(super) const BENCHMARKS: &[Benchmark] = &[
     Benchmark {
         name: "handshakes",
         short: false,
-        repeat: Once,
+        repeat: Twice,
         mode: PageCache,
         measure: encrypted::bad_handshakes,
         rows: &[
@@ -73,7 +73,7 @@ pub(super) const BENCHMARKS: &[Benchmark] = &[
     Benchmark {
         name: "unanswered",
         short: false,
-        repeat: Once,
+        repeat: Twice,
         mode: PageCache,
         measure: encrypted::unanswered_handshakes,
         rows: &[
@@ -87,7 +87,7 @@ pub(super) const BENCHMARKS: &[Benchmark] = &[
     Benchmark {
         name: "quotas",
         short: false,
-        repeat: Once,
+        repeat: Twice,
         mode: PageCache,
         measure: encrypted::quotas,
         rows: &[
@@ -98,7 +98,7 @@ pub(super) const BENCHMARKS: &[Benchmark] = &[
     Benchmark {
         name: "share",
         short: false,
-        repeat: Once,
+        repeat: Twice,
         mode: PageCache,
         measure: encrypted::share,
         rows: &[row("cpu", "`request_percentage` of 5: broker CPU, % of a core", Goal::None)],
@@ -106,7 +106,7 @@ pub(super) const BENCHMARKS: &[Benchmark] = &[
     Benchmark {
         name: "rights",
         short: false,
-        repeat: Once,
+        repeat: Twice,
         mode: PageCache,
         measure: footprint::rights,
         rows: &[
@@ -118,7 +118,7 @@ pub(super) const BENCHMARKS: &[Benchmark] = &[
     Benchmark {
         name: "memory",
         short: false,
-        repeat: Once,
+        repeat: Twice,
         mode: PageCache,
         measure: footprint::memory,
         rows: &[
