@@ -27,6 +27,31 @@ const SETTINGS: [(&str, &str); 1] = [("num.partitions", "6")];
 const SETTINGS_OF_KAFKA: [(&str, &str); 2] =
     [("default.replication.factor", "3"), ("min.insync.replicas", "2")];
 
+/// The Java client at so many MB/s with a linger of 1 ms, and the p99 to reach.
+macro_rules! lingering {
+    ($name:literal, $rate:literal, $p99:literal) => {
+        Benchmark {
+            name: $name,
+            short: false,
+            repeat: EveryRound,
+            mode: PageCache,
+            measure: |run| steady::java(run, Java::producer($rate * 1000, PARTITIONS as u64, 1)),
+            rows: &[
+                row(
+                    "p50",
+                    concat!("Java, ", $rate, " MB/s, linger 1 ms, 3 copies: p50, ms"),
+                    Goal::None,
+                ),
+                row("p99", "the same: p99, ms", Most($p99)),
+                row("p999", "the same: p99.9, ms", Goal::None),
+                row("tail", "the same: p99.9 : p99", Most(3.0)),
+                row("late_p99", "the same: until the producer had it, p99, ms", Goal::None),
+                row("cpu", "the same: CPU-s/GB of all nodes", Goal::None),
+            ],
+        }
+    };
+}
+
 pub(super) const BENCHMARKS: &[Benchmark] = &[
     Benchmark {
         name: "idle",
@@ -101,36 +126,8 @@ pub(super) const BENCHMARKS: &[Benchmark] = &[
             row("late_p99", "the same: until the producer had it, p99, ms", Goal::None),
         ],
     },
-    Benchmark {
-        name: "java-10",
-        short: false,
-        repeat: EveryRound,
-        mode: PageCache,
-        measure: |run| steady::java(run, Java::producer(10_000, PARTITIONS as u64, 1)),
-        rows: &[
-            row("p50", "Java, 10 MB/s, linger 1 ms, 3 copies: p50, ms", Goal::None),
-            row("p99", "the same: p99, ms", Most(2.0)),
-            row("p999", "the same: p99.9, ms", Goal::None),
-            row("tail", "the same: p99.9 : p99", Most(3.0)),
-            row("late_p99", "the same: until the producer had it, p99, ms", Goal::None),
-            row("cpu", "the same: CPU-s/GB of all nodes", Goal::None),
-        ],
-    },
-    Benchmark {
-        name: "java-30",
-        short: false,
-        repeat: EveryRound,
-        mode: PageCache,
-        measure: |run| steady::java(run, Java::producer(30_000, PARTITIONS as u64, 1)),
-        rows: &[
-            row("p50", "Java, 30 MB/s, linger 1 ms, 3 copies: p50, ms", Goal::None),
-            row("p99", "the same: p99, ms", Most(8.0)),
-            row("p999", "the same: p99.9, ms", Goal::None),
-            row("tail", "the same: p99.9 : p99", Most(3.0)),
-            row("late_p99", "the same: until the producer had it, p99, ms", Goal::None),
-            row("cpu", "the same: CPU-s/GB of all nodes", Goal::None),
-        ],
-    },
+    lingering!("java-10", 10, 2.0),
+    lingering!("java-30", 30, 8.0),
     Benchmark {
         name: "killed",
         short: false,

@@ -68,6 +68,10 @@ fn with_partitions(
     let mut cluster = start(run, Environment::Loopback);
     let words = ["--partitions", &partitions.to_string()];
     Load::spawn_go("wide-topics", &cluster.bootstrap(), &words)?.seen()?;
+    // Each log's first record is followed by a file of leader epochs.
+    for _ in 0..4 {
+        process::settle();
+    }
     process::write_dirty_pages();
     measure(run, &mut cluster)?;
     for node in cluster.nodes {
