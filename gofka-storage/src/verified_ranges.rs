@@ -152,11 +152,20 @@ impl VerifiedRanges {
         Ok(bytes)
     }
 
-    /// Asks the kernel to read ahead what a reader of `bytes` wants next, but for verified bytes:
-    /// these are in the page cache already, as far as the process can tell.
+    /// Asks the kernel to read ahead what a reader of `bytes` wants next: twice as much, for a read
+    /// looks at the header after its end. Verified bytes are left out unless the last of them has
+    /// left the page cache.
     pub(crate) fn read_ahead(&self, file: &File, bytes: &Range<u64>) {
-        let len = (bytes.end - bytes.start).min(READ_AHEAD_MAX);
-        for part in self.unverified_in(bytes.end..bytes.end + len) {
+        let len = (2 * (bytes.end - bytes.start)).min(READ_AHEAD_MAX);
+        let ahead = bytes.end..(bytes.end + len).min(self.end.load(Ordering::Acquire));
+        if ahead.is_empty() {
+            return;
+        }
+        let last = ahead.end - 1..ahead.end;
+        if self.covers(&last) && !(self.is_in_page_cache(file, last.start) && self.covers(&last)) {
+            self.mark_unverified(ahead.clone());
+        }
+        for part in self.unverified_in(ahead) {
             self.mark_unverified(part.clone());
             disk::read_ahead(file, part);
         }
@@ -220,6 +229,7 @@ impl Ranges {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use std::io::Write;
 
     const PAGE: u64 = PAGE_MAX;
 
@@ -285,12 +295,13 @@ mod tests {
     #[test]
     fn a_reader_verifies_little_beside_a_page_that_was_missing() {
         let file = tempfile::tempfile().unwrap();
+        (&file).write_all(&vec![1; 160 * PAGE as usize]).unwrap();
         let ranges = VerifiedRanges::new(0);
-        ranges.ends_at(1000 * PAGE);
+        ranges.ends_at(160 * PAGE);
         for missing in [40 * PAGE, 41 * PAGE - 1] {
             ranges.mark_unverified(missing..missing + 1);
             let (len, mut loaded) = (7 * PAGE + 1234, 0);
-            for at in 0..100 {
+            for at in 0..20 {
                 let bytes = at * len..(at + 1) * len;
                 if !ranges.covers(&bytes) {
                     loaded += 1;
@@ -298,8 +309,22 @@ mod tests {
                     ranges.mark_verified(bytes);
                 }
             }
-            assert!((1..=2).contains(&loaded), "{loaded} reads of 100 were compared");
+            assert!((1..=2).contains(&loaded), "{loaded} reads of 20 were compared");
         }
+    }
+
+    #[test]
+    fn what_was_written_and_has_left_the_page_cache_is_read_ahead() {
+        // Of a file that cannot be read, no page is found there.
+        let dir = tempfile::tempdir().unwrap();
+        let file = File::create(dir.path().join("log")).unwrap();
+        let ranges = VerifiedRanges::new(0);
+        ranges.ends_at(10 * PAGE);
+        let all = 0..10 * PAGE;
+        ranges.read_ahead(&file, &(0..2 * PAGE));
+        assert_eq!(ranges.unverified_in(all.clone()).first(), Some(&(2 * PAGE..6 * PAGE)));
+        ranges.read_ahead(&file, &(2 * PAGE..5 * PAGE));
+        assert_eq!(ranges.unverified_in(all).first(), Some(&(2 * PAGE..10 * PAGE)));
     }
 
     #[test]
