@@ -282,3 +282,18 @@ fn a_quiet_partition_can_be_taken_out_of_the_plans_and_put_back() {
     let told = all.finish(now, &plan, &[QUIET; 2], || 0).included;
     assert_eq!((told, all.partition_count()), (vec![false, true], 2));
 }
+
+#[test]
+fn among_many_partitions_one_silent_answer_makes_one_quiet() {
+    let now = MonotonicMs(0);
+    for (count, answers) in [(8, 4), (9, 1)] {
+        let mut all = sessions(10);
+        let id = open(&mut all, now, 77, &(0..count).collect::<Vec<_>>());
+        for epoch in 1..=answers {
+            assert!(all.take_quiet(id, &key(0)).is_none(), "{count} partitions, answer {epoch}");
+            let plan = all.begin(now, request(id, epoch, &[])).unwrap();
+            all.finish(now, &plan, &vec![QUIET; plan.targets.len()], || 0);
+        }
+        assert!(all.take_quiet(id, &key(0)).is_some(), "{count} partitions");
+    }
+}

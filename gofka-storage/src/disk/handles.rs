@@ -11,7 +11,7 @@ use std::collections::VecDeque;
 use std::fs::File;
 use std::io;
 use std::path::{Path, PathBuf};
-use std::sync::atomic::{AtomicBool, AtomicU32, AtomicUsize, Ordering};
+use std::sync::atomic::{AtomicBool, AtomicU32, Ordering};
 use std::sync::{Arc, OnceLock, Weak};
 
 /// One file, open or not.
@@ -149,14 +149,19 @@ const STEPS_PER_OPENING: usize = 32;
 #[derive(Debug)]
 pub(super) struct Handles {
     limit: usize,
-    open: Mutex<VecDeque<Weak<FileSlot>>>,
-    /// What earlier searches have left of their steps. Changed while `open` is held.
-    steps: AtomicUsize,
+    open: Mutex<OpenSlots>,
+}
+
+#[derive(Debug, Default)]
+struct OpenSlots {
+    slots: VecDeque<Weak<FileSlot>>,
+    /// What earlier searches have left of their steps.
+    steps: usize,
 }
 
 impl Handles {
     pub(super) fn new(limit: usize) -> Self {
-        Self { limit: limit.max(2), open: Mutex::default(), steps: AtomicUsize::new(0) }
+        Self { limit: limit.max(2), open: Mutex::default() }
     }
 
     /// Notes that `slot` was opened, and closes another where there are too many. Where all are
@@ -164,8 +169,8 @@ impl Handles {
     fn opened(&self, slot: &Arc<FileSlot>) {
         let mut open = self.open.lock();
         self.close_idle(&mut open);
-        let oldest = (open.len() >= self.limit).then(|| open.pop_front()).flatten();
-        open.push_back(Arc::downgrade(slot));
+        let oldest = (open.slots.len() >= self.limit).then(|| open.slots.pop_front()).flatten();
+        open.slots.push_back(Arc::downgrade(slot));
         drop(open);
         if let Some(oldest) = oldest.and_then(|oldest| oldest.upgrade())
             && !oldest.close_unpinned()
@@ -174,12 +179,11 @@ impl Handles {
         }
     }
 
-    fn close_idle(&self, open: &mut VecDeque<Weak<FileSlot>>) {
+    fn close_idle(&self, OpenSlots { slots: open, steps }: &mut OpenSlots) {
         // Twice around at most: once to take the mark of use, once to close.
-        let mut steps =
-            (self.steps.load(Ordering::Relaxed) + STEPS_PER_OPENING).min(2 * self.limit);
-        while steps > 0 && open.len() >= self.limit {
-            steps -= 1;
+        *steps = (*steps + STEPS_PER_OPENING).min(2 * self.limit);
+        while *steps > 0 && open.len() >= self.limit {
+            *steps -= 1;
             let Some(oldest) = open.pop_front() else { break };
             if let Some(slot) = oldest.upgrade()
                 && slot.open.try_lock().is_none_or(|file| file.is_some())
@@ -188,13 +192,12 @@ impl Handles {
                 open.push_back(oldest);
             }
         }
-        self.steps.store(steps, Ordering::Relaxed);
     }
 
     /// Closes a few files that nothing holds open, used or not, for one that cannot be opened
     /// otherwise; whether there were any.
     pub(super) fn make_room(&self) -> bool {
-        let mut open = self.open.lock();
+        let open = &mut self.open.lock().slots;
         let mut closed = 0;
         for _ in 0..open.len() {
             let Some(slot) = open.pop_front() else { break };
@@ -212,7 +215,7 @@ impl Handles {
 
     #[cfg(test)]
     fn count(&self) -> usize {
-        self.open.lock().len()
+        self.open.lock().slots.len()
     }
 }
 
