@@ -52,6 +52,8 @@ pub enum Kind {
 #[derive(Debug)]
 pub struct Broker {
     kind: Kind,
+    /// Dropped before the directory, in which it would make new files meanwhile.
+    process: Option<Process>,
     dir: TempDir,
     node_address: NodeAddress,
     /// All nodes of its cluster, itself included.
@@ -64,7 +66,6 @@ pub struct Broker {
     jvm: &'static [&'static str],
     /// Its disk was emptied after it had been a member.
     is_wiped: bool,
-    process: Option<Process>,
 }
 
 impl Broker {
