@@ -22,6 +22,9 @@ pub(super) enum Repeat {
     Twice,
     /// Every round that the command asks for.
     EveryRound,
+    /// Every round, on the nodes that the one before it has used if that is of the same series:
+    /// Kafka takes longer to start and to warm up than such a benchmark does.
+    InSeries(&'static str),
 }
 
 /// The durability of an acknowledged record.
@@ -56,6 +59,12 @@ pub(super) enum Goal {
     WorstMost(f64),
     /// The largest value of Gofka, and the ratio between the largest values of Gofka and of Kafka.
     WorstMostAndRatio(f64, f64),
+}
+
+impl Benchmark {
+    pub(super) fn leaves_nodes_to(&self, next: &Self) -> bool {
+        matches!(self.repeat, Repeat::InSeries(_)) && self.repeat == next.repeat
+    }
 }
 
 impl Mode {

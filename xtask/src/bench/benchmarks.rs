@@ -3,7 +3,7 @@
 
 use super::benchmark::Goal::{self, Least, Most, RatioLeast, RatioMost, WorstMost};
 use super::benchmark::Mode::{Fsync, PageCache};
-use super::benchmark::Repeat::{EveryRound, Twice};
+use super::benchmark::Repeat::{EveryRound, InSeries, Twice};
 use super::benchmark::{Benchmark, row};
 use super::fixed_rate::Java;
 use super::open_messaging::{most, tail};

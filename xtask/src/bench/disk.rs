@@ -59,6 +59,7 @@ pub(super) fn first_read(run: &mut Run<'_>) -> Result<(), String> {
     Load::spawn("produce", &broker.bootstrap(), &words)?.seen()?;
     process::write_dirty_pages();
     process::forget_log(&broker.data_dir().join("first-0"), 0.5)?;
+    process::touch_memory_for(run.options.first_read_megabytes as f64 * 0.5e6)?;
     let before = process::disk_read_bytes(pid)?;
     let warm = run.warm_records().to_string();
     let words = [&words[..], &["--warm", &warm]].concat();

@@ -4,7 +4,7 @@
 use super::load::{Load, Seen};
 use super::process::{self, cpu_seconds, most_resident_bytes, sum};
 use super::round_trip;
-use super::run::Run;
+use super::run::{Run, Target};
 
 /// A load that has taken longer than its schedule, so that less than this share of its rate was
 /// acknowledged, has fallen behind.
@@ -12,12 +12,6 @@ const KEPT_LEAST: f64 = 0.98;
 /// More would be written to the disk, and be given back before the load comes to it.
 const TOUCHED_BYTES_MAX: u64 = 2_000_000_000;
 const ECHOES: u64 = 10_000;
-
-/// Nodes that run.
-pub(super) struct Target {
-    pub(super) bootstrap: String,
-    pub(super) pids: Vec<u32>,
-}
 
 /// What the Java client is to do.
 #[derive(Clone, Copy)]
@@ -81,11 +75,18 @@ pub(super) fn java(run: &mut Run<'_>, target: &Target, work: Java) -> Result<(),
         ("--groups", work.groups),
     ];
     let numbers = numbers.map(|(name, number)| (name, number.to_string()));
-    let mut words = vec!["--topic", "java"];
+    let mut words = vec!["--topic", run.name()];
     words.extend(numbers.iter().flat_map(|(name, number)| [*name, number]));
     words.extend(work.commits_each_poll.then_some("--commit-each-poll"));
     touch_for(target, (warm + count) * work.size)?;
-    measure(run, target, Load::spawn_java("write", &target.bootstrap, &words)?)
+    measure(run, target, Load::spawn_java("write", &target.bootstrap, &words)?)?;
+    // The next of a series finds as much free memory.
+    process::write_dirty_pages();
+    for partition in 0..work.partitions {
+        let log = format!("{}-{partition}", run.name());
+        target.data_dirs.iter().try_for_each(|dir| process::forget_log(&dir.join(&log), 1.0))?;
+    }
+    Ok(())
 }
 
 /// Measures a load in Go with so many records of 1 kB a second, after `warm_least` at least.

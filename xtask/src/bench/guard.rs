@@ -38,15 +38,16 @@ pub(crate) struct Options {
 /// Counts with the benchmark among the test programs that were `built`.
 pub(crate) fn run(options: &Options, built: &[Value]) -> Result<(), String> {
     let begin = Instant::now();
+    micro::find_valgrind()?;
+    let (build, path) = (this_build()?, root().join(RECORDED));
+    if options.write && !build.contains("CARGO_INCREMENTAL=0") {
+        return Err("counts are recorded with its flags: bash .ci/run guard --write".into());
+    }
     let program = micro::program(built)?;
     let count = || micro::instructions(program, "", TIMES);
     // A machine that takes pages out of its cache meanwhile has reads go another way.
     let mut counts = count().or_else(|_| count())?;
-    let (build, path) = (this_build()?, root().join(RECORDED));
     if options.write {
-        if !build.contains("CARGO_INCREMENTAL=0") {
-            return Err("counts are recorded with its flags: bash .ci/run guard --write".into());
-        }
         return write(&path, &build, &counts);
     }
     let mut recorded = read(&path)?;

@@ -151,7 +151,6 @@ pub(super) fn instructions(
     only: &str,
     times: u64,
 ) -> Result<BTreeMap<String, u64>, String> {
-    find_valgrind()?;
     let dir = tempfile::tempdir().map_err(|cause| format!("no temporary folder: {cause}"))?;
     let mut command = Command::new("valgrind");
     command.env(LIBC.0, LIBC.1).args(["--tool=callgrind", "--quiet"]).args(COUNTED);

@@ -94,20 +94,20 @@ pub(crate) fn run(options: &Options, selection: Selection) -> Result<(), String>
     // Removed at the end.
     let mut kept = Vec::new();
     // Not counted: who runs first would still find pages that nobody has touched.
-    let first = benchmarks.iter().find(|benchmark| benchmark.repeat == Repeat::EveryRound);
+    let first = benchmarks.iter().find(|benchmark| benchmark.repeat != Repeat::Twice);
     if let Some(first) = first.filter(|_| !options.quick) {
-        measure(first, Kind::Gofka, options, &mut kept)?;
+        measure(&[first], Kind::Gofka, options, &mut kept)?;
     }
     let mut failed = Vec::new();
-    for benchmark in &benchmarks {
+    for series in benchmarks.chunk_by(|one, next| one.leaves_nodes_to(next)) {
         // What others have shown in an hour is not lost to one that fails.
-        match (every_round(benchmark, rounds, options, &mut report, &mut kept), place) {
+        match (every_round(series, rounds, options, &mut report, &mut kept), place) {
             (Err(cause), _) => {
                 eprintln!("{cause}");
                 failed.push(cause);
             }
             (Ok(()), Some(place)) if options.write => {
-                let new = format!("{heading}\n\n{}", report.table_of(&[benchmark]));
+                let new = format!("{heading}\n\n{}", report.table_of(series));
                 document::change(place, |old| merge::merged(old, &new, &selection.order()))?;
             }
             (Ok(()), _) => {}
@@ -213,42 +213,48 @@ fn selected(options: &Options, selection: Selection) -> Result<Vec<&'static Benc
     Ok(benchmarks.iter().filter(wanted).collect())
 }
 
-/// One benchmark, as many times as it is repeated. The brokers take turns to be first.
+/// A benchmark or a series, as many times as it is repeated. The brokers take turns to be first.
 fn every_round(
-    benchmark: &'static Benchmark,
+    series: &[&'static Benchmark],
     rounds: u32,
     options: &Options,
     report: &mut Report,
     kept: &mut Vec<TempDir>,
 ) -> Result<(), String> {
     let mut order = if options.alone { vec![Kind::Gofka] } else { vec![Kind::Gofka, Kind::Kafka] };
-    let times = if benchmark.repeat == Repeat::Twice { rounds.min(2) } else { rounds };
+    let times = if series[0].repeat == Repeat::Twice { rounds.min(2) } else { rounds };
     for _ in 0..times {
         for kind in &order {
-            report.add(*kind, benchmark, measure(benchmark, *kind, options, kept)?);
+            for (benchmark, outcome) in series.iter().zip(measure(series, *kind, options, kept)?) {
+                report.add(*kind, benchmark, outcome);
+            }
         }
         order.reverse();
     }
     Ok(())
 }
 
-/// One run of one broker. Nothing of it is alive or dirty afterwards, nor on disk but for what is
-/// kept.
+/// A run of each on one broker. Nothing of it is alive afterwards, nor on disk but what is kept.
 fn measure(
-    benchmark: &Benchmark,
+    series: &[&Benchmark],
     kind: Kind,
     options: &Options,
     kept: &mut Vec<TempDir>,
-) -> Result<Outcome, String> {
-    let mut run = Run::new(kind, benchmark, options);
-    let before = process::Times::now()?;
-    // A broker that does not start panics, and has said why.
-    let done = catch_unwind(AssertUnwindSafe(|| (benchmark.measure)(&mut run)));
-    let done = done.unwrap_or_else(|_| Err("it was given up".to_owned()));
-    process::write_dirty_pages();
-    done.map_err(|cause| format!("{kind:?} {}: {cause}", benchmark.name))?;
-    let (mut outcome, mut left) = run.end();
-    outcome.stolen = Some(process::Times::now()?.stolen_since(&before));
-    kept.append(&mut left);
-    Ok(outcome)
+) -> Result<Vec<Outcome>, String> {
+    let mut nodes = None;
+    let once = |benchmark: &&Benchmark| {
+        process::write_dirty_pages();
+        let mut run = Run::new(kind, benchmark, options, &mut nodes);
+        let before = process::Times::now()?;
+        // A broker that does not start panics, and has said why.
+        let done = catch_unwind(AssertUnwindSafe(|| (benchmark.measure)(&mut run)));
+        let done = done.unwrap_or_else(|_| Err("it was given up".to_owned()));
+        done.map_err(|cause| format!("{kind:?} {}: {cause}", benchmark.name))?;
+        let (mut outcome, mut left) = run.end();
+        let stolen = process::Times::now()?.stolen_since(&before);
+        outcome.stolen = outcome.left_out.is_none().then_some(stolen);
+        kept.append(&mut left);
+        Ok(outcome)
+    };
+    series.iter().map(once).collect()
 }

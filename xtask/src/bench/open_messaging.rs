@@ -31,7 +31,7 @@ macro_rules! tail {
         Benchmark {
             name: $name,
             short: false,
-            repeat: EveryRound,
+            repeat: InSeries("tail"),
             mode: PageCache,
             measure: |run| $on(run, crate::bench::open_messaging::at_its_rate($partitions, $size)),
             rows: &[
@@ -59,7 +59,7 @@ macro_rules! most {
         Benchmark {
             name: $name,
             short: false,
-            repeat: EveryRound,
+            repeat: InSeries("most"),
             mode: PageCache,
             measure: |run| $on(run, crate::bench::open_messaging::at_most($partitions, $size)),
             rows: &[

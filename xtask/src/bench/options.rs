@@ -21,7 +21,7 @@ pub(crate) struct Options {
     #[arg(long, default_value_t = 20, value_parser = value_parser!(u64).range(1..))]
     pub(super) seconds: u64,
     /// Seconds that a load at a fixed rate runs before it is measured; on Apache Kafka three times
-    /// as long
+    /// as long, unless its nodes have run one before
     #[arg(long, default_value_t = 10)]
     pub(super) warm_seconds: u64,
     /// Seconds in which nothing is asked of idle nodes

@@ -1,5 +1,8 @@
 //! One run of one benchmark: its broker, what it was told to do, and the values that it has seen.
 
+use std::any::Any;
+use std::path::PathBuf;
+
 use compat_tests::broker::{Broker, Kind, SHIPPED_JVM};
 use tempfile::TempDir;
 
@@ -16,6 +19,23 @@ pub(super) struct Run<'a> {
     benchmark: &'a Benchmark,
     outcome: Outcome,
     kept: Vec<TempDir>,
+    /// Those of its series.
+    nodes: &'a mut Option<Nodes>,
+    is_first: bool,
+}
+
+/// Nodes that run.
+#[derive(Clone)]
+pub(super) struct Target {
+    pub(super) bootstrap: String,
+    pub(super) pids: Vec<u32>,
+    pub(super) data_dirs: Vec<PathBuf>,
+}
+
+/// Nodes that run until this is dropped.
+pub(super) struct Nodes {
+    target: Target,
+    _owner: Box<dyn Any>,
 }
 
 /// What came of a run.
@@ -34,8 +54,31 @@ pub(super) struct Outcome {
 }
 
 impl<'a> Run<'a> {
-    pub(super) fn new(kind: Kind, benchmark: &'a Benchmark, options: &'a Options) -> Self {
-        Self { kind, options, benchmark, outcome: Outcome::default(), kept: Vec::new() }
+    pub(super) fn new(
+        kind: Kind,
+        benchmark: &'a Benchmark,
+        options: &'a Options,
+        nodes: &'a mut Option<Nodes>,
+    ) -> Self {
+        let (outcome, is_first) = (Outcome::default(), nodes.is_none());
+        Self { kind, options, benchmark, outcome, kept: Vec::new(), nodes, is_first }
+    }
+
+    pub(super) fn name(&self) -> &'static str {
+        self.benchmark.name
+    }
+
+    /// The nodes of this benchmark's series, which the first one has to `start`.
+    pub(super) fn nodes<T: Any>(
+        &mut self,
+        start: impl FnOnce(&Self) -> Result<(Target, T), String>,
+    ) -> Result<Target, String> {
+        if let Some(nodes) = &self.nodes {
+            return Ok(nodes.target.clone());
+        }
+        let (target, owner) = start(self)?;
+        *self.nodes = Some(Nodes { target: target.clone(), _owner: Box::new(owner) });
+        Ok(target)
     }
 
     /// A value of the row `key` of this benchmark.
@@ -124,8 +167,8 @@ impl<'a> Run<'a> {
     /// Seconds of a load at a fixed rate before it is measured: its requests are of another kind.
     pub(super) fn warm_seconds(&self) -> u64 {
         match self.kind {
-            Kind::Kafka => self.options.warm_seconds * 3,
-            Kind::Gofka => self.options.warm_seconds,
+            Kind::Kafka if self.is_first => self.options.warm_seconds * 3,
+            Kind::Kafka | Kind::Gofka => self.options.warm_seconds,
         }
     }
 

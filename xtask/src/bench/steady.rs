@@ -6,9 +6,9 @@ use std::thread;
 use compat_tests::broker::Broker;
 
 use super::benchmark::Mode;
-use super::fixed_rate::{self, Java, Target, from_ready};
+use super::fixed_rate::{self, Java, from_ready};
 use super::load::Load;
-use super::run::{Run, pid};
+use super::run::{Run, Target, pid};
 use super::{process, round_trip};
 
 const ONE_PARTITION: &[(&str, &str)] = &[("num.partitions", "1")];
@@ -95,7 +95,8 @@ pub(super) fn one_at_a_time(run: &mut Run<'_>) -> Result<(), String> {
 }
 
 fn target(broker: &Broker) -> Result<Target, String> {
-    Ok(Target { bootstrap: broker.bootstrap(), pids: vec![pid(broker)?] })
+    let data_dirs = vec![broker.data_dir()];
+    Ok(Target { bootstrap: broker.bootstrap(), pids: vec![pid(broker)?], data_dirs })
 }
 
 pub(super) fn paced(run: &mut Run<'_>) -> Result<(), String> {
@@ -106,10 +107,11 @@ pub(super) fn paced(run: &mut Run<'_>) -> Result<(), String> {
 }
 
 pub(super) fn java(run: &mut Run<'_>, work: Java) -> Result<(), String> {
-    let mut broker = run.warm(ONE_PARTITION)?;
-    fixed_rate::java(run, &target(&broker)?, work)?;
-    broker.stop();
-    Ok(())
+    let target = run.nodes(|run| {
+        let broker = run.warm(ONE_PARTITION)?;
+        Ok((target(&broker)?, broker))
+    })?;
+    fixed_rate::java(run, &target, work)
 }
 
 pub(super) fn many(run: &mut Run<'_>) -> Result<(), String> {

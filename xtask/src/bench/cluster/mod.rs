@@ -15,7 +15,7 @@ use compat_tests::cluster::{Cluster, Environment};
 
 use super::benchmark::Goal::{self, Most, RatioMost, WorstMost, WorstMostAndRatio};
 use super::benchmark::Mode::PageCache;
-use super::benchmark::Repeat::{EveryRound, Twice};
+use super::benchmark::Repeat::{EveryRound, InSeries, Twice};
 use super::benchmark::{Benchmark, row};
 use super::fixed_rate::Java;
 use super::open_messaging::{most, tail};

@@ -5,10 +5,10 @@ use compat_tests::broker::Broker;
 use compat_tests::cluster::{Cluster, Environment};
 
 use super::start;
-use crate::bench::fixed_rate::{self, Java, Target};
+use crate::bench::fixed_rate::{self, Java};
 use crate::bench::load::{Load, Seen};
 use crate::bench::process::{self, cpu_seconds, resident_bytes, sum};
-use crate::bench::run::Run;
+use crate::bench::run::{Run, Target};
 
 /// The topic that the clients write to.
 const TOPIC: &str = "bench";
@@ -18,7 +18,8 @@ fn pids(cluster: &Cluster) -> Vec<u32> {
 }
 
 pub(super) fn target(cluster: &Cluster) -> Target {
-    Target { bootstrap: cluster.bootstrap(), pids: pids(cluster) }
+    let data_dirs = cluster.nodes.iter().map(Broker::data_dir).collect();
+    Target { bootstrap: cluster.bootstrap(), pids: pids(cluster), data_dirs }
 }
 
 /// Writes records of 1 kB as fast as librdkafka can.
@@ -79,6 +80,6 @@ pub(super) fn singly(run: &mut Run<'_>) -> Result<(), String> {
 }
 
 pub(super) fn java(run: &mut Run<'_>, work: Java) -> Result<(), String> {
-    let cluster = warm(run)?;
-    fixed_rate::java(run, &target(&cluster), work)
+    let target = run.nodes(|run| warm(run).map(|cluster| (target(&cluster), cluster)))?;
+    fixed_rate::java(run, &target, work)
 }

@@ -167,7 +167,7 @@ final class BenchWriter {
     private void read(int group) {
         boolean commits = args.has("commit-each-poll");
         KafkaConsumer<byte[], byte[]> consumer = cluster.consumer(
-                "group.id", "readers-" + group, "enable.auto.commit", !commits,
+                "group.id", cluster.topic + "-" + group, "enable.auto.commit", !commits,
                 "max.partition.fetch.bytes", 10 << 20);
         consumer.subscribe(List.of(cluster.topic));
         while (true) {
