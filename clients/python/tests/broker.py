@@ -14,6 +14,8 @@ from typing import Callable, List, Optional, Tuple
 LIMIT = 30.0
 # Ends by Ctrl-C also where the tests, in the background of a script, ignore it.
 PYTHON = ["env", "--default-signal=INT", sys.executable]
+# Each is given once: one that was given may not be bound yet.
+_PORTS = random.sample(range(23_000, 30_000), 7_000)
 
 
 def eventually(done: Callable[[], bool], what: str, limit: float = LIMIT) -> None:
@@ -27,7 +29,7 @@ def eventually(done: Callable[[], bool], what: str, limit: float = LIMIT) -> Non
 def free_port() -> int:
     """Below the range of outgoing connections, so that a restart finds it free."""
     while True:
-        port = random.randrange(23_000, 30_000)
+        port = _PORTS.pop()
         with socket.socket() as probe:
             try:
                 probe.bind(("127.0.0.1", port))
