@@ -67,14 +67,9 @@ impl LogRange {
     /// Whether it may be sent as it is, without waiting for the disk.
     pub fn is_warm(&self) -> bool {
         let Range { start, end } = self.bytes();
-        let verified = &self.segment.verified;
-        // The kernel drops pages in stretches: where three are there, most of the others are. Asked
-        // again afterwards, for what has been read from the disk meanwhile is in memory as well.
-        verified.covers(&self.bytes())
-            && [start, start + self.len as u64 / 2, end - 1]
-                .into_iter()
-                .all(|position| verified.is_in_page_cache(&self.file, position))
-            && verified.covers(&self.bytes())
+        // The kernel drops pages in stretches: where three are there, most of the others are.
+        let samples = [start, start + self.len as u64 / 2, end - 1];
+        self.segment.verified.is_warm(&self.file, &self.bytes(), &samples)
     }
 
     /// Reads it, and compares the checksums. What comes before a batch that has changed is given;

@@ -109,6 +109,14 @@ impl VerifiedRanges {
         is
     }
 
+    /// Whether `bytes` are verified, and the pages at `samples` of them are in the page cache.
+    pub(crate) fn is_warm(&self, file: &File, bytes: &Range<u64>, samples: &[u64]) -> bool {
+        // Asked again afterwards, for what has been read from the disk meanwhile is in memory too.
+        self.covers(bytes)
+            && samples.iter().all(|position| self.is_in_page_cache(file, *position))
+            && self.covers(bytes)
+    }
+
     /// Runs `read`, which takes `bytes` only if they are in the page cache. That starts a read from
     /// the disk where they are not, and a quick disk has answered before the call returns: then
     /// they are marked as unverified. Readers at the end of the log are spared the two system
@@ -162,7 +170,7 @@ impl VerifiedRanges {
             return;
         }
         let last = ahead.end - 1..ahead.end;
-        if self.covers(&last) && !(self.is_in_page_cache(file, last.start) && self.covers(&last)) {
+        if self.covers(&last) && !self.is_warm(file, &last, &[last.start]) {
             self.mark_unverified(ahead.clone());
         }
         for part in self.unverified_in(ahead) {
