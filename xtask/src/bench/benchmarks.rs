@@ -200,6 +200,7 @@ pub(super) const BENCHMARKS: &[Benchmark] = &[
                 "first read of a log that is half on disk only: broker CPU-s/GB",
                 RatioMost(0.33),
             ),
+            row("client", "the same: client CPU-s/GB", Goal::None),
             row("rate", "the same: MB/s at the client", Goal::None),
             row("disk", "the same: % that came from the disk", Goal::None),
         ],

@@ -66,6 +66,7 @@ pub(super) fn first_read(run: &mut Run<'_>) -> Result<(), String> {
     let (seen, used) = from_ready(Load::spawn_java("read", &broker.bootstrap(), &words)?, &[pid])?;
     let bytes = seen.number("bytes")?;
     run.add("cpu", used * 1e9 / bytes);
+    run.add("client", seen.number("client_cpu_seconds")? * 1e9 / bytes);
     run.add("rate", bytes / 1e6 / seen.number("seconds")?);
     run.add("disk", (process::disk_read_bytes(pid)? - before) * 100.0 / bytes);
     broker.stop();

@@ -79,14 +79,7 @@ pub(super) fn java(run: &mut Run<'_>, target: &Target, work: Java) -> Result<(),
     words.extend(numbers.iter().flat_map(|(name, number)| [*name, number]));
     words.extend(work.commits_each_poll.then_some("--commit-each-poll"));
     touch_for(target, (warm + count) * work.size)?;
-    measure(run, target, Load::spawn_java("write", &target.bootstrap, &words)?)?;
-    // The next of a series finds as much free memory.
-    process::write_dirty_pages();
-    for partition in 0..work.partitions {
-        let log = format!("{}-{partition}", run.name());
-        target.data_dirs.iter().try_for_each(|dir| process::forget_log(&dir.join(&log), 1.0))?;
-    }
-    Ok(())
+    measure(run, target, Load::spawn_java("write", &target.bootstrap, &words)?)
 }
 
 /// Measures a load in Go with so many records of 1 kB a second, after `warm_least` at least.

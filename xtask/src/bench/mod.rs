@@ -44,7 +44,7 @@ use tempfile::TempDir;
 use benchmark::{Benchmark, Repeat};
 use benchmarks::BENCHMARKS;
 use report::Report;
-use run::{Outcome, Run};
+use run::{Nodes, Outcome, Run};
 
 use crate::document::{self, Place};
 use crate::test;
@@ -241,9 +241,13 @@ fn measure(
     options: &Options,
     kept: &mut Vec<TempDir>,
 ) -> Result<Vec<Outcome>, String> {
-    let mut nodes = None;
-    let once = |benchmark: &&Benchmark| {
+    let mut nodes: Option<Nodes> = None;
+    let once = |(at, benchmark): (usize, &&Benchmark)| {
         process::write_dirty_pages();
+        if let Some(nodes) = &nodes {
+            // Each of a series finds as much free memory.
+            nodes.forget(series[at - 1].name)?;
+        }
         let mut run = Run::new(kind, benchmark, options, &mut nodes);
         let before = process::Times::now()?;
         // A broker that does not start panics, and has said why.
@@ -256,5 +260,5 @@ fn measure(
         kept.append(&mut left);
         Ok(outcome)
     };
-    series.iter().map(once).collect()
+    series.iter().enumerate().map(once).collect()
 }

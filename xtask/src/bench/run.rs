@@ -38,6 +38,16 @@ pub(super) struct Nodes {
     _owner: Box<dyn Any>,
 }
 
+impl Nodes {
+    /// Has the kernel forget every copy of a topic, none of whose pages is dirty.
+    pub(super) fn forget(&self, topic: &str) -> Result<(), String> {
+        self.target.data_dirs.iter().try_for_each(|dir| {
+            let logs = (0..u32::MAX).map(|partition| dir.join(format!("{topic}-{partition}")));
+            logs.take_while(|log| log.exists()).try_for_each(|log| process::forget_log(&log, 1.0))
+        })
+    }
+}
+
 /// What came of a run.
 #[derive(Default)]
 pub(super) struct Outcome {
