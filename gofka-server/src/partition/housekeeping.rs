@@ -204,8 +204,7 @@ fn purge(partitions: &Partitions) {
 }
 
 pub(super) fn compact(partitions: &Partitions) {
-    let map = partitions.snapshot();
-    for partition in map.here().filter(|p| p.config().cleanup_policy.compact) {
+    for partition in partitions.snapshot().compacted() {
         if stopping(partitions) {
             return;
         }

@@ -81,6 +81,12 @@ impl PartitionMap {
         self.by_name.values().flat_map(|topic| topic.here())
     }
 
+    /// Those of them that are compacted. Of any other topic only the first is looked at.
+    pub(super) fn compacted(&self) -> impl Iterator<Item = &Arc<Partition>> {
+        let is_compacted = |partition: &&Arc<Partition>| partition.config().cleanup_policy.compact;
+        self.by_name.values().flat_map(move |topic| topic.here().take_while(is_compacted))
+    }
+
     /// Whether a log could not be made.
     pub(super) fn has_failed(&self) -> bool {
         self.by_id.values().any(|topic| topic.has_failed())

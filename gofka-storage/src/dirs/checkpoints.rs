@@ -190,14 +190,7 @@ pub(super) fn checkpoint_dir(
 ) -> Result<(), StorageError> {
     write_recovery_points(dir, logs, which)?;
     write(dir, names::LOG_STARTS, || log_starts(logs, which))?;
-    write(dir, names::HIGH_WATERMARKS, || {
-        let mut known = known(logs, high_watermark);
-        known.retain(|(partition, _)| {
-            let at = logs.binary_search_by(|log| log.partition().cmp(partition));
-            at.is_ok_and(|at| which(&logs[at]))
-        });
-        known
-    })?;
+    write(dir, names::HIGH_WATERMARKS, || known(logs, high_watermark, which))?;
     write(dir, names::CLEANER_OFFSETS, || first_dirty(logs, which))
 }
 
@@ -247,8 +240,13 @@ fn store_epochs(dir: &Dir, logs: &[Arc<Log>]) -> Result<(), StorageError> {
 pub(super) fn known(
     logs: &[Arc<Log>],
     high_watermark: &impl Fn(&TopicPartition) -> Option<Offset>,
+    which: fn(&Log) -> bool,
 ) -> Offsets {
-    let known = |log: &Arc<Log>| Some((log.partition().clone(), high_watermark(log.partition())?));
+    let known = |log: &Arc<Log>| {
+        // In this order: the name may be that of a new log by now.
+        let offset = high_watermark(log.partition())?;
+        which(log).then(|| (log.partition().clone(), offset))
+    };
     logs.iter().filter_map(known).collect()
 }
 

@@ -20,7 +20,7 @@ impl LogDirs {
         self.each_online(|dir| {
             let logs = self.logs_in(dir);
             // Looked up while the logs still answer.
-            let high_watermarks = known(&logs, &high_watermark);
+            let high_watermarks = known(&logs, &high_watermark, |_| true);
             self.close_all(dir, &logs)?;
             checkpoint_dir(dir, &logs, &|tp| find(&high_watermarks, tp), |_| true)?;
             let marker = broker_epoch::marker(self.epoch.load(Ordering::Acquire));
