@@ -247,3 +247,15 @@ async fn what_may_lie_in_a_directory_that_cannot_be_opened_is_not_begun_anew() {
         assert_eq!(found(index), expected);
     }
 }
+
+#[tokio::test]
+async fn the_cleaner_gets_each_partition_of_a_compacted_topic_and_no_other() {
+    let mut fixture = Fixture::with_topic(3).await;
+    fixture.create("other", 2, 2).await;
+    for (policy, expected) in [("compact", &["t-0", "t-1", "t-2"][..]), ("delete", &[])] {
+        fixture.configure("t", "cleanup.policy", policy).await;
+        let map = fixture.partitions.snapshot();
+        let names: Vec<_> = map.compacted().map(|partition| partition.name().to_string()).collect();
+        assert_eq!(names, expected, "{policy}");
+    }
+}

@@ -215,6 +215,21 @@ fn logs_spread_over_the_directories_and_come_back() {
 }
 
 #[test]
+fn a_log_that_is_deleted_during_a_checkpoint_has_no_high_watermark_in_it() {
+    let root = tempfile::tempdir().unwrap();
+    let dirs = open_dirs(root.path());
+    let (deleted, kept) = (create(&dirs, "a", 0), create(&dirs, "a", 1));
+    let high_watermark = |_: &TopicPartition| {
+        // As its deletion begins.
+        deleted.refuse();
+        Some(Offset(1))
+    };
+    dirs.checkpoint(0, high_watermark).unwrap();
+    let written = crate::checkpoint::read_offsets(&root.path().join(names::HIGH_WATERMARKS));
+    assert_eq!(Vec::from_iter(written.unwrap().unwrap()), [(kept.partition().clone(), Offset(1))]);
+}
+
+#[test]
 fn a_deleted_log_stays_deleted_and_its_name_is_free() {
     let root = tempfile::tempdir().unwrap();
     let dirs = open_dirs(root.path());
