@@ -85,9 +85,9 @@ func joinFullConsumerGroup(r *run) {
 
 func fillShareSessions(r *run) {
 	r.alone()
-	a := r.queue(nil)
+	a := r.queue([]int{1})
 	b, c := a.other("b"), a.other("c")
-	r.ask("the first", a.fetch(10, forNothing))
+	r.ask("the first", a.fetch(10, forRecords))
 	r.ask("the second", b.fetch(10, forNothing))
 	r.ask("one too many", c.at(0).fetch(10, forNothing))
 	r.ask("it has no session", c.at(1).fetch(10, forNothing))
@@ -95,7 +95,7 @@ func fillShareSessions(r *run) {
 	r.ask("of another group", stranger.fetch(10, forNothing))
 	r.ask("the first goes on", a.fetch(10, forNothing))
 	r.ask("the second begins anew", b.at(0).fetch(10, forNothing))
-	r.ask("the first closes", a.at(-1).fetch(10, forNothing))
+	r.ask("the first closes", a.at(-1).fetch(10, forNothing, says(0, 0, accept)))
 	r.ask("there is room", c.fetch(10, forNothing))
 	for _, m := range []*sharer{b, c} {
 		r.ask(m.id+" closes", m.at(-1).fetch(10, forNothing))

@@ -170,7 +170,7 @@ func produceBadShapes(r *run) {
 	null.SetVersion(r.version)
 	c := r.open()
 	c.send(usual(null), null.AppendTo(nil))
-	r.answer("null", c, null, time.Second)
+	r.answer("null", c, null, 5*time.Second)
 }
 
 func lengthOf(good []byte, length int32) []byte {

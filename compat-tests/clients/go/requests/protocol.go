@@ -1,8 +1,6 @@
 package main
 
 import (
-	"time"
-
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
@@ -110,7 +108,7 @@ func apiVersionsAbove(r *run) {
 func (r *run) closes(label string, h header, body []byte) {
 	c := r.open()
 	c.send(h, body)
-	_, _, err := c.receive(2 * time.Second)
+	_, _, err := c.receive(answerLimit)
 	if err == nil {
 		r.note(label, "an answer")
 		return

@@ -34,7 +34,8 @@ const (
 	renew
 )
 
-// How long a fetch waits that is to get records, and one that is to get none.
+// How long a fetch waits that is to get records, and one that is to get none. The first fetch of a
+// share partition has to be for records: Apache Kafka leaves a partition out while it is loading.
 const (
 	forRecords = 10_000
 	forNothing = 50
@@ -229,7 +230,8 @@ func shareStart(r *run) {
 }
 
 func shareCommitted(r *run) {
-	a, w := r.queue(nil, set("share.isolation.level", "read_committed")), r.writer("")
+	a, w := r.queue([]int{1}, set("share.isolation.level", "read_committed")), r.writer("")
+	r.ask("of no transaction", a.other("b").fetch(10, forRecords))
 	end := func(commits bool) {
 		resp := r.use(endRequest(*w, commits)).(*kmsg.EndTxnResponse)
 		w.producer, w.epoch = resp.ProducerID, resp.ProducerEpoch
