@@ -166,6 +166,23 @@ impl Node {
         self.silence_since(Contacts::quorum_heard_at).0 < QUORUM_TIMEOUT
     }
 
+    /// Waits until no such controller is heard, or raft is gone.
+    pub(crate) async fn misses_quorum(&self) {
+        let mut metrics = self.raft.server_metrics();
+        loop {
+            let process_ended = self.peers.contacts.next_end();
+            let silence = self.silence_since(Contacts::quorum_heard_at).0;
+            if silence >= QUORUM_TIMEOUT {
+                return;
+            }
+            tokio::select! {
+                () = tokio::time::sleep(QUORUM_TIMEOUT.saturating_sub(silence)) => {}
+                () = process_ended => {}
+                changed = metrics.changed() => if changed.is_err() { return },
+            }
+        }
+    }
+
     /// How long ago such a controller has heard this node, as far as is known here, and whether the
     /// controller is on this node, see [`gofka_core::leader_lease::QuorumContact`].
     pub(crate) fn silence_towards_quorum(&self) -> (Duration, bool) {

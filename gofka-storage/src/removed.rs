@@ -26,6 +26,10 @@ struct RemovedFile {
 }
 
 impl RemovedFiles {
+    pub(crate) fn is_empty(&self) -> bool {
+        self.0.lock().is_empty()
+    }
+
     /// Removes the files whose time has come.
     pub(crate) fn remove_due(&self, disk: &Disk, now: MonotonicMs) {
         let is_due = |file: &mut RemovedFile| *file.due.get_or_insert(now.after(file.delay)) <= now;

@@ -110,7 +110,7 @@ impl Announcer {
     /// are other members: all of them send their requests here.
     pub(crate) async fn announce_leader(self: Arc<Self>) {
         let node = &self.node;
-        let mut metrics = node.raft.metrics();
+        let mut metrics = node.raft.server_metrics();
         let leads = |leader: Option<u64>| leader == Some(raft_id(node.id));
         while metrics.wait_for(|metrics| leads(metrics.current_leader)).await.is_ok() {
             let members = node.members().len();
@@ -144,7 +144,7 @@ impl Announcer {
             tokio::time::sleep(SEARCH_PAUSE).await;
             if node.hears_quorum() {
                 self.cannot_be_replaced.store(false, Ordering::Relaxed);
-                continue;
+                node.misses_quorum().await;
             }
             let voters = node.voters();
             let mut left = 0;

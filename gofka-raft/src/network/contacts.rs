@@ -24,6 +24,8 @@ pub(crate) struct Contacts {
     quorum_answered: AtomicU64,
     /// Told when the process of one of them has ended.
     pub(crate) process_ended: Notify,
+    /// The same for any number of others, who hear of it only while they wait.
+    ends: Notify,
 }
 
 impl Contacts {
@@ -68,7 +70,13 @@ impl Contacts {
         if !matches!(members.get(&member), Some(Contact::Gone(_))) {
             members.insert(member, Contact::Gone(now));
             self.process_ended.notify_one();
+            self.ends.notify_waiters();
         }
+    }
+
+    /// Done when a process has ended after this call.
+    pub(crate) fn next_end(&self) -> impl Future<Output = ()> {
+        self.ends.notified()
     }
 
     /// The last that is known of `member`.

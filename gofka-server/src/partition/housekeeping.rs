@@ -3,11 +3,13 @@
 //!
 //! One task each, and for checkpoints one for each log directory, so that a slow one keeps no other
 //! waiting; owned by `Partitions`, which cancels and joins them when it stops. The work blocks, so
-//! it runs on a thread for that; a run that is late is not made up for.
+//! it runs on a thread for that; a run that is late is not made up for. Intervals of whole seconds
+//! begin at the same instants, so that an idle broker wakes once for all of them.
 
 use std::time::Duration;
 
 use gofka_storage::{CompactionRun, StorageError};
+use tokio::time::Instant;
 
 use super::partitions::{Partitions, blocking};
 use super::read::Isolation;
@@ -35,29 +37,27 @@ const INTERVAL_MAX: Duration = Duration::from_secs(365 * 24 * 3600);
 
 /// Starts every task.
 pub(super) fn spawn(partitions: &Partitions) {
+    let start = timer_now();
+    let every = |interval: Interval, work| repeat(partitions, start, interval, work);
     flush_when_due(partitions);
-    every(partitions, |_| SPACE_INTERVAL, Work::Inline(look_at_space));
-    every(
-        partitions,
-        |p| p.settings().replica_lag_max.min(LAG_INTERVAL_MAX) / 2,
-        Work::Inline(look_at_lag),
-    );
-    every(partitions, |p| p.settings().retention_interval, Work::Blocking(apply_retention));
+    every(|_| SPACE_INTERVAL, Work::Inline(look_at_space));
+    every(|p| p.settings().replica_lag_max.min(LAG_INTERVAL_MAX) / 2, Work::Inline(look_at_lag));
+    every(|p| p.settings().retention_interval, Work::Blocking(apply_retention));
     for dir in 0..partitions.dirs().count() {
         let interval = |p: &Partitions| p.settings().checkpoint_interval;
-        every(partitions, interval, Work::InDirectory(checkpoint, dir));
+        every(interval, Work::InDirectory(checkpoint, dir));
         // What a start has found and synced is not looked at again by the next one.
         let first = partitions.clone();
         partitions.tasks().0.spawn(blocking(move || checkpoint_recovery_points(&first, dir)));
         let work = Work::InDirectory(checkpoint_recovery_points, dir);
-        every(partitions, |_| RECOVERY_POINT_INTERVAL, work);
+        every(|_| RECOVERY_POINT_INTERVAL, work);
     }
-    every(partitions, |p| p.settings().producer_check_interval, Work::Blocking(expire_producers));
-    every(partitions, |_| PURGE_INTERVAL, Work::Blocking(purge));
-    every(partitions, |_| TRUST_INTERVAL, Work::Blocking(let_trust_age));
-    make_failed(partitions);
+    every(|p| p.settings().producer_check_interval, Work::Blocking(expire_producers));
+    every(|_| PURGE_INTERVAL, Work::BlockingIf(|p| p.dirs().has_deleted(), purge));
+    every(|_| TRUST_INTERVAL, Work::Blocking(let_trust_age));
+    every(|_| RETRY_INTERVAL, Work::MakeFailed);
     if partitions.settings().cleaner_enabled {
-        every(partitions, |p| p.millis_now("log.cleaner.backoff.ms"), Work::Blocking(compact));
+        every(|p| p.millis_now("log.cleaner.backoff.ms"), Work::Blocking(compact));
     }
 }
 
@@ -80,19 +80,14 @@ fn flush_when_due(partitions: &Partitions) {
 }
 
 /// Tries again where a log could not be made: the disk may have room by now.
-fn make_failed(partitions: &Partitions) {
-    let (tasks, stop) = partitions.tasks();
-    let (partitions, stop) = (partitions.clone(), stop.clone());
-    tasks.spawn(async move {
-        // Only the wait is given up.
-        while stop.run_until_cancelled(tokio::time::sleep(RETRY_INTERVAL)).await.is_some() {
-            if partitions.snapshot().has_failed() {
-                let image = partitions.applied().borrow().clone();
-                partitions.apply(image).await;
-            }
-        }
-    });
+async fn make_failed(partitions: &Partitions) {
+    if partitions.snapshot().has_failed() {
+        let image = partitions.applied().borrow().clone();
+        partitions.apply(image).await;
+    }
 }
+
+type Interval = fn(&Partitions) -> Duration;
 
 #[derive(Clone, Copy)]
 enum Work {
@@ -100,18 +95,22 @@ enum Work {
     Inline(fn(&Partitions)),
     /// Waits for the disk.
     Blocking(fn(&Partitions)),
+    /// The same, if the first function finds anything to do.
+    BlockingIf(fn(&Partitions) -> bool, fn(&Partitions)),
+    /// Follows the metadata once more.
+    MakeFailed,
     /// Waits for the disk of one log directory, and for no other.
     InDirectory(fn(&Partitions, usize), usize),
 }
 
-/// Does `work` again and again, `interval` after it was done last. An interval that changes holds
-/// from that moment on.
-fn every(partitions: &Partitions, interval: fn(&Partitions) -> Duration, work: Work) {
+/// Does `work` again and again, `interval` after it was done last; whole seconds count from the
+/// second since `start` in which it was. An interval that changes holds from that moment on.
+fn repeat(partitions: &Partitions, start: Instant, interval: Interval, work: Work) {
     let (tasks, stop) = partitions.tasks();
     let (partitions, stop) = (partitions.clone(), stop.clone());
     let mut images = partitions.applied();
     tasks.spawn(async move {
-        let mut last = timer_now();
+        let mut last = start;
         loop {
             let wait = interval(&partitions).clamp(INTERVAL_MIN, INTERVAL_MAX);
             tokio::select! {
@@ -121,7 +120,9 @@ fn every(partitions: &Partitions, interval: fn(&Partitions) -> Duration, work: W
             }
             match work {
                 Work::Inline(work) => work(&partitions),
-                Work::Blocking(work) => {
+                Work::MakeFailed => make_failed(&partitions).await,
+                Work::BlockingIf(is_needed, _) if !is_needed(&partitions) => {}
+                Work::Blocking(work) | Work::BlockingIf(_, work) => {
                     let partitions = partitions.clone();
                     blocking(move || work(&partitions)).await;
                 }
@@ -131,6 +132,9 @@ fn every(partitions: &Partitions, interval: fn(&Partitions) -> Duration, work: W
                 }
             }
             last = timer_now();
+            if wait.subsec_nanos() == 0 {
+                last = start + Duration::from_secs((last - start).as_secs());
+            }
         }
     });
 }

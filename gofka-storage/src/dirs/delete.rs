@@ -70,6 +70,12 @@ impl LogDirs {
         self.deleted.lock().push(DeletedFolder { path, health, due });
     }
 
+    /// Whether anything waits for [`purge_deleted`](Self::purge_deleted). Does not block.
+    pub fn has_deleted(&self) -> bool {
+        let has_files = self.online().any(|dir| !dir.health.removed().is_empty());
+        has_files || !self.deleted.lock().is_empty()
+    }
+
     /// Removes the folders of deleted logs whose time has come, until `stop` says so, and the files
     /// of removed segments; all of these where space is short. Slow; for a background thread.
     pub fn purge_deleted(&self, now: MonotonicMs, stop: impl Fn() -> bool) {
