@@ -100,6 +100,11 @@ fn a_record_that_waits_for_a_replica_is_named_and_a_long_poll_is_not() {
     let metrics: String = cluster.nodes.iter().map(|node| page(node, "/metrics")).collect();
     let stages = "gofka_request_stage_seconds_sum{api_key=";
     assert!(sum(&metrics, &format!("{stages}\"Produce\",stage=\"replicas\"")) >= 0.5, "{metrics}");
+    let [quick, all] = ["0.25", "+Inf"].map(|bound| {
+        let labels = format!("le=\"{bound}\",api_key=\"Produce\",stage=\"replicas\"");
+        sum(&metrics, &format!("gofka_request_stage_seconds_bucket{{{labels}"))
+    });
+    assert!(quick < all, "{metrics}");
     let whole = sum(&metrics, "gofka_request_duration_seconds_sum{api_key=\"Fetch\"");
     let staged = ["request_queue", "local", "remote", "response_queue"]
         .map(|stage| sum(&metrics, &format!("{stages}\"Fetch\",stage=\"{stage}\"")));
