@@ -90,7 +90,7 @@ pub(super) const TOPIC: &[ConfigKey] = &[
         "flush.ms",
         Kind::Long(0, i64::MAX),
         Some("1000"),
-        "Syncs the log when a record has waited this long, whatever the durability mode. Kafka \
+        "Syncs the log before a record has waited longer, whatever the durability mode. Kafka \
          leaves this to the operating system.",
     )
     .unit(Unit::Milliseconds)

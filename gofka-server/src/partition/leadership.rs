@@ -21,7 +21,7 @@ use gofka_raft::{BrokerImage, PartitionImage};
 use gofka_storage::Log;
 
 use super::purgatory::Waiters;
-use super::replica::Partition;
+use super::replica::{Partition, SYNC_STEP_BYTES};
 
 /// All brokers in the metadata.
 pub(super) type Brokers = BTreeMap<NodeId, Arc<BrokerImage>>;
@@ -157,10 +157,13 @@ impl Partition {
 
     /// Notes that `bytes` bytes were appended. Followers can fetch them at once, and consumers when
     /// they are committed.
-    pub(super) fn note_append(&self, bytes: u64) {
-        self.leadership.appended_bytes.fetch_add(bytes, Ordering::AcqRel);
+    pub(super) fn note_append(self: &Arc<Self>, bytes: u64) {
+        let before = self.leadership.appended_bytes.fetch_add(bytes, Ordering::AcqRel);
         if self.is_replicated() {
             self.leadership.waiters.appended();
+        }
+        if before % SYNC_STEP_BYTES + bytes >= SYNC_STEP_BYTES {
+            self.flush_early();
         }
     }
 

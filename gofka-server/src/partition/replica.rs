@@ -6,11 +6,11 @@
 //! requests wait for in `wait_conditions`.
 
 use std::sync::Arc;
-use std::sync::atomic::{AtomicBool, AtomicI64, Ordering};
+use std::sync::atomic::{AtomicBool, AtomicI64, AtomicU64, Ordering};
 use std::time::Duration;
 
 use arc_swap::ArcSwap;
-use gofka_core::config::TopicConfig;
+use gofka_core::config::{Durability, TopicConfig};
 use gofka_core::error::ErrorCode;
 use gofka_core::ids::{LeaderEpoch, NodeId, Offset, TopicId, TopicPartition};
 use gofka_core::replica::counts_unsynced;
@@ -29,6 +29,8 @@ use super::unsynced::Unsynced;
 
 /// The wait after a sync that could not begin, for want of open files.
 const RETRY: Duration = Duration::from_secs(1);
+/// A log is synced before its time whenever it has grown by so much (ADR 19).
+pub(super) const SYNC_STEP_BYTES: u64 = 2 << 20;
 
 /// What all partitions share.
 #[derive(Clone, Debug)]
@@ -64,6 +66,8 @@ pub struct Partition {
     pub(super) leadership: Leadership,
     flush_state: FlushState,
     queued_for_background_flush: AtomicBool,
+    /// The turn in which it was last synced before its time.
+    flushed_early: AtomicU64,
     /// Where the last records end that all followers had before this broker had synced them.
     synced_last: AtomicI64,
     pub(super) metrics: PartitionMetrics,
@@ -90,6 +94,7 @@ impl Partition {
             leadership,
             flush_state: FlushState::default(),
             queued_for_background_flush: AtomicBool::new(false),
+            flushed_early: AtomicU64::new(u64::MAX),
             synced_last: AtomicI64::new(Offset::NONE.0),
             metrics,
         });
@@ -137,11 +142,22 @@ impl Partition {
         self.raise_high_watermark();
     }
 
-    /// Has the partition synced in the background once `flush.ms` is over.
+    /// Has the partition synced in the background within `flush.ms`.
     pub(super) fn flush_later(self: &Arc<Self>, config: &TopicConfig) {
         let Some(wait) = self.shared.unsynced.wait(config.flush_ms) else { return };
         if !self.queued_for_background_flush.swap(true, Ordering::AcqRel) {
             self.shared.unsynced.add(self, wait);
+        }
+    }
+
+    /// Has a log that grows quickly synced now, once in a turn at most.
+    pub(super) fn flush_early(self: &Arc<Self>) {
+        let (unsynced, config) = (&self.shared.unsynced, self.config.load());
+        if config.durability != Durability::Fsync
+            && let Some(turn) = unsynced.wait(config.flush_ms).and_then(|wait| unsynced.turn(wait))
+            && self.flushed_early.swap(turn, Ordering::Relaxed) != turn
+        {
+            self.flusher().request(self);
         }
     }
 

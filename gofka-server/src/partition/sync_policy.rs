@@ -7,7 +7,7 @@ use std::time::Duration;
 use gofka_core::time::MonotonicMs;
 
 /// With fewer logs waiting, syncing them one by one on a few threads is as fast.
-const LOGS_MIN: usize = 64;
+pub(super) const LOGS_MIN: usize = 64;
 /// What a log costs at most when it is synced beside others. A round that takes longer than that
 /// for each of its logs has waited for what others have written to the file system.
 const LOG_COST: Duration = Duration::from_millis(1);

@@ -26,6 +26,12 @@ fn safe(partition: &Partition) -> i64 {
     partition.log().synced_offset().0
 }
 
+/// Once the flusher has done what it was asked for. It starts again with the next request.
+fn is_all_synced(partition: &Partition) -> bool {
+    partition.flusher().stop();
+    safe(partition) == partition.log().log_end_offset().0
+}
+
 async fn until(reached: impl Fn() -> bool) {
     let waiting = async {
         let mut look = tokio::time::interval(Duration::from_millis(5));
@@ -125,6 +131,36 @@ async fn each_topic_is_synced_after_its_own_time() {
     until(|| safe(&never) == 2).await;
     append(&never, 1);
     until(|| safe(&never) == 3).await;
+}
+
+#[tokio::test]
+async fn a_log_that_grows_quickly_is_synced_early_unless_it_may_wait_long() {
+    for (flush_ms, is_synced) in [("1000", true), ("60000", false), (NEVER, false)] {
+        let mut fixture = Fixture::with_topic(1).await;
+        fixture.configure("t", "flush.ms", flush_ms).await;
+        let partition = fixture.partition(0);
+        // Without an `await`, the task that syncs by time does not run.
+        for _ in 0..replica::SYNC_STEP_BYTES.div_ceil(batch(1000).len() as u64) {
+            assert_eq!(safe(&partition), 0);
+            append(&partition, 1000);
+        }
+        assert_eq!(is_all_synced(&partition), is_synced, "{flush_ms}");
+    }
+}
+
+#[tokio::test]
+async fn a_log_is_synced_early_once_in_a_turn() {
+    let fixture = Fixture::with_topic(50).await;
+    let turn = || fixture.partitions.unsynced().turn(Duration::from_secs(1));
+    let mut within_a_turn = (0..50).map(|index| fixture.partition(index)).filter(|partition| {
+        let first = turn();
+        partition.flush_early();
+        assert!(is_all_synced(partition));
+        append(partition, 1);
+        partition.flush_early();
+        turn() == first
+    });
+    assert!(!is_all_synced(&within_a_turn.next().unwrap()));
 }
 
 #[tokio::test]
