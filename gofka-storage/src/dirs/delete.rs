@@ -12,6 +12,7 @@ use gofka_core::ids::TopicPartition;
 use gofka_core::time::MonotonicMs;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
+use std::sync::atomic::Ordering;
 use std::time::Duration;
 
 /// The wait after a folder that could not be removed.
@@ -34,6 +35,8 @@ impl LogDirs {
         let _alone = log.maintenance.lock();
         let _no_sync = log.syncing.lock();
         let _no_append = log.writer.lock();
+        // Up to here it may have moved.
+        self.dir_of(&log).log_count.fetch_sub(1, Ordering::Relaxed);
         // A reader that is late must not find a new log's file under an old one's name.
         log.segments.read().iter().for_each(|segment| segment.retire());
         let health = &log.health;

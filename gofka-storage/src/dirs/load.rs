@@ -152,6 +152,9 @@ impl LogDirs {
         }
         let pending: Vec<Pending> = pending.into_values().collect();
         let opened = self.open_all(&pending)?;
+        for (_, log) in &opened {
+            self.dir_of(log).log_count.fetch_add(1, Ordering::Relaxed);
+        }
         self.logs.write().extend(opened.iter().cloned());
         for (_, log) in opened.iter().filter(|(_, log)| log.synced_offset() > Offset::ZERO) {
             log.health.note_synced_more();

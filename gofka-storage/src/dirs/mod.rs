@@ -39,7 +39,7 @@ pub use preflight::any_log;
 use std::collections::{BTreeMap, HashMap};
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
-use std::sync::atomic::AtomicI64;
+use std::sync::atomic::{AtomicI64, AtomicUsize, Ordering};
 
 /// Whose directories they are to be.
 #[derive(Clone, Debug)]
@@ -102,6 +102,8 @@ pub struct LogDirs {
 struct Dir {
     health: Arc<DirHealth>,
     id: Uuid,
+    /// How many logs lie in it.
+    log_count: AtomicUsize,
     /// There was nothing in it.
     is_new: bool,
     /// All that the process before this one wrote is there, synced or not: nothing can be lost.
@@ -148,7 +150,7 @@ impl LogDirs {
         let preferred = self.moves.preferred.lock().remove(partition).map(|at| &self.dirs[at]);
         let preferred =
             preferred.filter(|dir| dir.health.offline().is_none() && !self.is_cordoned(dir));
-        let dir = preferred.map_or_else(|| self.emptiest(&self.logs.read()), Ok)?;
+        let dir = preferred.map_or_else(|| self.emptiest(), Ok)?;
         self.forget(dir, partition)?;
         let mut logs = self.logs.write();
         if let Some(log) = logs.get(partition) {
@@ -165,17 +167,13 @@ impl LogDirs {
         };
         let log = make_log(place).map_err(|error| health.judge_write(error))?;
         let log = Arc::new(log);
+        dir.log_count.fetch_add(1, Ordering::Relaxed);
         logs.insert(partition.clone(), Arc::clone(&log));
         Ok(log)
     }
 
-    fn emptiest(&self, logs: &BTreeMap<TopicPartition, Arc<Log>>) -> Result<&Dir, StorageError> {
-        if self.online().nth(1).is_none() {
-            let only = self.online().next();
-            return only.ok_or_else(|| self.dirs[0].health.check().unwrap_err());
-        }
-        let count =
-            |dir: &Dir| logs.values().filter(|log| Arc::ptr_eq(&log.health, &dir.health)).count();
+    fn emptiest(&self) -> Result<&Dir, StorageError> {
+        let count = |dir: &Dir| dir.log_count.load(Ordering::Relaxed);
         let emptiest = self.online().min_by_key(|dir| (self.is_cordoned(dir), count(dir)));
         emptiest.ok_or_else(|| self.dirs[0].health.check().unwrap_err())
     }

@@ -129,6 +129,21 @@ fn finish(dirs: &LogDirs) {
 }
 
 #[test]
+fn a_new_log_goes_where_the_fewest_are_after_a_start_a_move_and_deletions() {
+    let disks = Disks::new(config());
+    let dirs = disks.open();
+    let place = |index| dirs.number_of(&super::tests::create(&dirs, "new", index));
+    assert_eq!(place(0), 1);
+    disks.request(&dirs, 1).unwrap();
+    finish(&dirs);
+    assert_eq!([1, 2, 3, 4].map(place), [0, 0, 0, 1]);
+    for gone in [partition(), TopicPartition::new("new", 0)] {
+        dirs.delete(&gone, MonotonicMs::default()).unwrap();
+    }
+    assert_eq!([5, 6, 7].map(place), [1, 1, 0]);
+}
+
+#[test]
 fn a_log_moves_there_and_back_while_it_is_written_synced_and_read() {
     let disks = Disks::new(config());
     let dirs = disks.open();

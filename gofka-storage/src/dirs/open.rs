@@ -15,7 +15,7 @@ use std::collections::HashMap;
 use std::io::ErrorKind;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
-use std::sync::atomic::AtomicI64;
+use std::sync::atomic::{AtomicI64, AtomicUsize};
 
 impl LogDirs {
     /// Locks and checks the directories, making those that are missing. A directory that cannot
@@ -72,6 +72,7 @@ impl LogDirs {
                 _lock: lock,
                 written: Mutex::default(),
                 recovery_points: Mutex::default(),
+                log_count: AtomicUsize::default(),
             });
         }
         if opened.iter().all(|dir| dir.health.offline().is_some()) {

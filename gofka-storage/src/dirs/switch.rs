@@ -31,6 +31,7 @@ use std::collections::BTreeSet;
 use std::fs::File;
 use std::path::Path;
 use std::sync::Arc;
+use std::sync::atomic::Ordering;
 use std::time::Duration;
 
 /// How long a switch waits for those who write checkpoints, before it leaves it to the next step.
@@ -72,6 +73,8 @@ impl LogDirs {
         segments.iter().for_each(|segment| segment.retire());
         note_ends(&opened.segments, opened.end);
         *segments = opened.segments;
+        self.dir_of(&log).log_count.fetch_sub(1, Ordering::Relaxed);
+        target.log_count.fetch_add(1, Ordering::Relaxed);
         log.dir.move_to(one.to, self.dirs.len(), one.copy.folder.clone());
         log.health.move_to(one.to, self.dirs.len(), Arc::clone(&target.health));
         target.health.note_synced_more();
