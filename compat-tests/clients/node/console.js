@@ -219,11 +219,9 @@ async function seesWhatWasSlow(visitor) {
     `${CODE} 3, max 3`)
   const isDeaf = (row) => ['Fetch v4', 'response send', CODE].every((part) => row.includes(part))
   await until('its fetch is listed', async () => (await visitor.text()).split('\n').some(isDeaf))
-  const isDrawn = (figure) =>
-    [...figure.querySelectorAll('path')].some((line) => line.getTotalLength() > 0)
-  for (const figure of (await page.$$('figure')).slice(0, 3)) {
-    await until('a line is drawn', () => figure.evaluate(isDrawn))
-  }
+  const withLines = (figures) => figures.filter((figure) =>
+    [...figure.querySelectorAll('path')].some((line) => line.getTotalLength() > 0)).length
+  await until('each chart has a line', async () => (await page.$$eval('figure', withLines)) === 4)
   assert.equal(await page.evaluate(() => typeof hacked), 'undefined')
   await visitor.picture('activity')
 }
