@@ -243,17 +243,18 @@ fn measure(
 ) -> Result<Vec<Outcome>, String> {
     let mut nodes: Option<Nodes> = None;
     let once = |(at, benchmark): (usize, &&Benchmark)| {
+        let named = |cause| format!("{kind:?} {}: {cause}", benchmark.name);
         process::write_dirty_pages();
         if let Some(nodes) = &nodes {
             // Each of a series finds as much free memory.
-            nodes.forget(series[at - 1].name)?;
+            nodes.forget(series[at - 1].name).map_err(named)?;
         }
         let mut run = Run::new(kind, benchmark, options, &mut nodes);
         let before = process::Times::now()?;
         // A broker that does not start panics, and has said why.
         let done = catch_unwind(AssertUnwindSafe(|| (benchmark.measure)(&mut run)));
         let done = done.unwrap_or_else(|_| Err("it was given up".to_owned()));
-        done.map_err(|cause| format!("{kind:?} {}: {cause}", benchmark.name))?;
+        done.map_err(named)?;
         let (mut outcome, mut left) = run.end();
         let stolen = process::Times::now()?.stolen_since(&before);
         outcome.stolen = outcome.left_out.is_none().then_some(stolen);

@@ -75,8 +75,10 @@ impl Report {
         };
         let reached = match row.goal.reached(&gofka, &kafka) {
             // A broker that is behind gets larger requests, which cost less.
-            Some(true) if !is_behind(Kind::Gofka) => "yes",
-            Some(_) => "**no**",
+            Some(is_reached) if !is_reached || is_behind(Kind::Gofka) => "**no**",
+            // It has not done the same work, often for want of a longer warm-up.
+            Some(_) if row.goal.is_a_ratio() && is_behind(Kind::Kafka) => "in doubt",
+            Some(_) => "yes",
             None => "",
         };
         let cells = [
@@ -180,6 +182,10 @@ impl Goal {
         }
     }
 
+    fn is_a_ratio(self) -> bool {
+        matches!(self, Self::RatioMost(_) | Self::RatioLeast(_) | Self::WorstMostAndRatio(..))
+    }
+
     /// Where one run gives many values, pairs of them are not runs.
     fn is_about_the_worst(self) -> bool {
         matches!(self, Self::WorstMost(_) | Self::WorstMostAndRatio(..))
@@ -277,6 +283,20 @@ mod tests {
         assert!(table[2].ends_with("| **no** |"), "{table:?}");
         assert!(table[3].contains("fell behind* | | 1, the slowest at 70 % of the rate |  |"));
         assert!(lines(p99(1.0), behind(4.0))[2].ends_with("| yes |"));
+    }
+
+    #[test]
+    fn a_ratio_to_a_kafka_that_fell_behind_proves_nothing() {
+        const RATIO: Benchmark =
+            Benchmark { rows: &[row("p99", "p99", Goal::RatioMost(0.5))], ..PACED };
+        let cases = [(1.0, None, "yes"), (1.0, Some(0.7), "in doubt"), (3.0, Some(0.7), "**no**")];
+        for (ours, behind, verdict) in cases {
+            let mut report = Report::default();
+            report.add(Kind::Gofka, &RATIO, p99(ours));
+            report.add(Kind::Kafka, &RATIO, Outcome { behind, ..p99(4.0) });
+            let line = report.line(&RATIO, &RATIO.rows[0]);
+            assert!(line.ends_with(&format!("| {verdict} |\n")), "{line}");
+        }
     }
 
     #[test]
