@@ -24,7 +24,7 @@ const START_LIMIT: Duration = Duration::from_secs(180);
 const STOP_LIMIT: Duration = Duration::from_secs(120);
 
 /// Enough for tests, and started soon.
-const SMALL_JVM: &[&str] = &["-Xmx512m", "-XX:+UseSerialGC", "-XX:TieredStopAtLevel=1"];
+const SMALL_JVM: &[&str] = &crate::jvm::quick("-Xmx512m");
 /// What Kafka's own start script gives its JVM.
 pub const SHIPPED_JVM: &[&str] = &[
     "-Xmx1G",

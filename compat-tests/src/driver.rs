@@ -13,6 +13,7 @@ use std::time::Duration;
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
+use crate::jvm;
 use crate::paths;
 use crate::process::{Process, eventually};
 use crate::setup::Tool::{Go, Java, Kcat, Node, Python, Rust};
@@ -61,7 +62,8 @@ pub(crate) fn java_driver() -> Command {
 fn java_with(release: Release) -> Command {
     let mut command = Command::new("java");
     command
-        .args(["-Xmx256m", "-XX:+UseSerialGC", "-XX:TieredStopAtLevel=1", "-cp"])
+        .args(jvm::quick("-Xmx256m"))
+        .arg("-cp")
         .arg(setup::java_class_path(release))
         .arg("gofka.compat.Main");
     command

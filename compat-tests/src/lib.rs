@@ -18,6 +18,7 @@ pub mod first_user;
 pub mod fixture;
 pub mod hostile_client;
 pub mod judge;
+pub mod jvm;
 pub mod kafka_baseline;
 pub mod known_differences;
 pub mod lan;

@@ -8,6 +8,7 @@ use std::process::Command;
 use tempfile::TempDir;
 
 use crate::broker::{Broker, Kind, NodeAddress, kafka_command};
+use crate::jvm;
 use crate::ports;
 use crate::user::User;
 
@@ -185,7 +186,8 @@ fn by_password(mechanism: &str, module: &str, (user, password): (&str, &str)) ->
 fn make_stores(dir: &Path) {
     let keytool = |words: &str| {
         let words = format!("{words} -storepass {STORE_PASSWORD} -storetype PKCS12 -alias kafka");
-        done(Command::new("keytool").current_dir(dir).args(words.split(' ')));
+        let flags = jvm::quick("-Xmx64m").map(|flag| format!("-J{flag}"));
+        done(Command::new("keytool").current_dir(dir).args(flags).args(words.split(' ')));
     };
     let names = "-dname CN=127.0.0.1 -ext san=ip:127.0.0.1";
     keytool(&format!("-genkeypair -keystore key.p12 -keyalg EC {names}"));

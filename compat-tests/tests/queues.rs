@@ -16,6 +16,7 @@ use std::thread;
 use compat_tests::broker::{Broker, Kind, kafka_command};
 use compat_tests::cluster::{Cluster, Environment, NODES};
 use compat_tests::compare::differences;
+use compat_tests::jvm;
 use compat_tests::partition_files::{self, dump, output};
 use compat_tests::process::{Process, passes};
 use compat_tests::setup::{self, Release, Tool};
@@ -48,7 +49,7 @@ fn load(bootstrap: &str) -> Command {
 fn client(bootstrap: &str) -> Command {
     Tool::Java.ensure();
     let mut command = Command::new("java");
-    command.args(["-Xmx256m", "-XX:TieredStopAtLevel=1", "-cp"]);
+    command.args(jvm::quick("-Xmx256m")).arg("-cp");
     command.arg(setup::java_class_path(Release::Newest));
     command.args(["gofka.compat.Queues", "--bootstrap", bootstrap]);
     command

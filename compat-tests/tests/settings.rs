@@ -5,6 +5,7 @@ use std::path::Path;
 use std::process::{Command, Stdio};
 use std::{env, fs};
 
+use compat_tests::jvm;
 use compat_tests::setup::{self, Release, Tool};
 
 /// `cargo xtask kafka` writes the file anew.
@@ -12,7 +13,8 @@ use compat_tests::setup::{self, Release, Tool};
 fn the_baseline_has_the_settings_of_kafka() {
     Tool::Java.ensure();
     let output = Command::new("java")
-        .args(["-Xmx256m", "-XX:+UseSerialGC", "-XX:TieredStopAtLevel=1", "-cp"])
+        .args(jvm::quick("-Xmx256m"))
+        .arg("-cp")
         .arg(setup::java_class_path(Release::Newest))
         .args(["gofka.compat.Main", "--settings"])
         .stderr(Stdio::null())

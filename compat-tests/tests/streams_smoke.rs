@@ -12,6 +12,7 @@ use std::time::Duration;
 use compat_tests::broker::{Broker, gofka_command, kafka_tool};
 use compat_tests::cluster::{Cluster, Environment, NODES};
 use compat_tests::judge::live;
+use compat_tests::jvm;
 use compat_tests::process::{Process, eventually, kcat_command, log_file, passes};
 use compat_tests::setup::{self, Tool};
 use rustix::process::Signal;
@@ -68,7 +69,7 @@ fn program(dir: &TempDir, bootstrap: &str, name: &str, role: &str) -> Process {
     );
     fs::write(&settings, text).expect("the folder takes files");
     let mut command = Command::new("java");
-    command.args(["-Xmx384m", "-XX:+UseSerialGC", "-XX:TieredStopAtLevel=1"]);
+    command.args(jvm::quick("-Xmx384m"));
     command.arg("-Dorg.slf4j.simpleLogger.defaultLogLevel=warn");
     command.arg(format!("-Djava.io.tmpdir={}", dir.path().display()));
     command.arg("-cp").arg(setup::streams_smoke_test().join("*"));

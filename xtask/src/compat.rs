@@ -49,7 +49,7 @@ const ALONE: [&str; 12] = [
     "fixtures",
     "python_package",
     "tour",
-    // Three nodes of Kafka, and of Gofka, take all of a small machine.
+    // Three nodes and every client at once take all of a small machine.
     "cluster",
 ];
 

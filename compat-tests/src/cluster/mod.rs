@@ -42,7 +42,7 @@ pub const NODES: usize = 3;
 const WHOLE_LIMIT: Duration = Duration::from_secs(120);
 const DISK_BYTES: u64 = 2 << 30;
 /// Small, since there are three, and started soon.
-const NODE_JVM: &[&str] = &["-Xmx300m", "-XX:+UseSerialGC", "-XX:TieredStopAtLevel=1"];
+const NODE_JVM: &[&str] = &crate::jvm::quick("-Xmx300m");
 
 /// Where the nodes run, and what each of them has of its own.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
