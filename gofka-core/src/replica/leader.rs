@@ -257,7 +257,7 @@ impl Leader {
     pub fn kept_by_followers(&self, end: Offset) -> Offset {
         let mut lowest = end;
         for follower in &self.followers {
-            let is_joining = || follower.may_join() && self.is_caught_up(follower);
+            let is_joining = || follower.may_join() && self.would_stay(follower);
             if self.isr.counts(follower.replica.id) || is_joining() {
                 lowest = lowest.min(follower.safe());
             }
@@ -297,6 +297,10 @@ impl Leader {
         self.rules.min_insync_replicas.max(2)
     }
 
+    fn needs_more(&self) -> bool {
+        self.isr.members().len() < self.enough()
+    }
+
     /// The member for which producers have waited longest, where there are more than it takes.
     fn expendable(&self, isr: &[NodeId]) -> Option<NodeId> {
         if isr.len() <= self.enough() {
@@ -311,18 +315,23 @@ impl Leader {
         follower.is_caught_up(self.now, self.end, self.rules.lag_max)
     }
 
+    /// Whether a follower outside of the ISR keeps up as well as it would have to as a member.
+    fn would_stay(&self, follower: &Progress) -> bool {
+        let is_late = follower.safe() < self.end && follower.is_late(self.now, self.rules.lag_max);
+        self.is_caught_up(follower) && (self.needs_more() || !is_late)
+    }
+
     /// Whether a follower outside of the ISR has everything committed, and everything from before
     /// this epoch: some of that may have been committed without this leader having heard of it.
     /// One that the others can do without has to keep up, too, or it would leave at once.
     fn can_join(&self, id: NodeId) -> bool {
         let follower = self.followers.iter().find(|other| other.replica.id == id);
-        let is_needed = self.isr.members().len() < self.enough();
         self.isr.can_ask()
             && !self.isr.members().contains(&id)
             && follower.is_some_and(|other| {
                 other.may_join()
                     && other.safe() >= self.high_watermark.max(self.term.start)
-                    && (is_needed || self.is_caught_up(other))
+                    && (self.needs_more() || self.would_stay(other))
             })
     }
 

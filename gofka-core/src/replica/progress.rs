@@ -137,8 +137,12 @@ impl Progress {
     /// Whether producers have waited for it for a while. It may leave early then, if there are
     /// enough others.
     pub(super) fn holds_up(&self, now: MonotonicMs, lag_max: Duration) -> bool {
-        let is_late = |at| now.since(at) > lag_max / EARLY_PART;
-        self.late_looks >= LOOKS_MIN && self.caught_up_at.is_none_or(is_late)
+        self.late_looks >= LOOKS_MIN && self.is_late(now, lag_max)
+    }
+
+    /// Whether it had everything longer ago than producers wait for one that is not needed.
+    pub(super) fn is_late(&self, now: MonotonicMs, lag_max: Duration) -> bool {
+        self.caught_up_at.is_none_or(|at| now.since(at) > lag_max / EARLY_PART)
     }
 
     /// When it has fetched last, or could have first.

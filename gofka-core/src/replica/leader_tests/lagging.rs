@@ -97,3 +97,39 @@ fn who_has_left_early_comes_back_when_it_keeps_up() {
     alone.own(1_000);
     assert_eq!(alone.join(3, 600), None, "the leader alone has committed more");
 }
+
+#[test]
+fn who_is_about_to_join_is_waited_for_no_longer_than_a_member() {
+    for (isr, patience) in [(&[1, 2][..], 4), (&[1], 31)] {
+        let mut case = Case::new(isr);
+        case.fetch(3, 0);
+        case.own(100);
+        if isr.contains(&2) {
+            case.fetch(2, 100);
+        }
+        // It has what there was at its last fetch, and gets little from then on.
+        case.fetch(3, 10);
+        case.own(200);
+        if isr.contains(&2) {
+            case.fetch(2, 200);
+        }
+        let waited = (1..60).find(|second| {
+            case.fetch(3, 10 + second);
+            assert_eq!(case.tick(1000), None);
+            case.leader.high_watermark() == Offset(200)
+        });
+        assert_eq!(waited, Some(patience), "{isr:?}");
+    }
+}
+
+#[test]
+fn who_takes_seconds_for_a_fetch_stays_out_where_there_are_enough() {
+    let mut case = Case::new(&[1, 2]);
+    case.fetch(2, 10);
+    case.fetch(3, 0);
+    case.tick(5000);
+    case.own(20);
+    assert_eq!(case.join(3, 10), None);
+    assert_eq!(case.fetch(2, 20), Some(20));
+    assert!(case.join(3, 20).is_some());
+}
