@@ -2,7 +2,7 @@
 //! their work, and groups that go on where they committed, on two nodes and on all.
 
 use compat_tests::broker::Kind;
-use compat_tests::cluster::{CLUSTERED, Cluster, Environment};
+use compat_tests::cluster::{Cluster, Environment};
 use compat_tests::judge::live;
 use compat_tests::phases::{ByClient, RunningClients, all_complaints, ensure_tools};
 use compat_tests::scenario::{IDEMPOTENT, RESUME};
@@ -28,7 +28,7 @@ fn see(kind: Kind) -> ByClient {
 fn clients_do_not_notice_that_a_node_is_killed() {
     Tool::Kafka.ensure();
     ensure_tools();
-    let kinds = live().into_iter().filter(|kind| CLUSTERED.contains(kind));
+    let kinds = live().into_iter();
     // One after the other: each takes all of a small machine.
     let seen: Vec<(Kind, ByClient)> = kinds.map(|kind| (kind, see(kind))).collect();
     let found = all_complaints(&seen);

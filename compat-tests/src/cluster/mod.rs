@@ -33,9 +33,6 @@ use crate::process::eventually;
 use admin_client::{AdminClient, Quorum, View};
 use network::Network;
 
-/// Which kinds of broker form a cluster.
-pub const CLUSTERED: [Kind; 2] = [Kind::Kafka, Kind::Gofka];
-
 /// How many nodes there are.
 pub const NODES: usize = 3;
 /// Until all nodes know of each other, or all replicas are in sync again.
@@ -236,15 +233,15 @@ impl Cluster {
         assert!(missed, "node {away} is not missed:\n{}", self.output());
     }
 
-    /// Waits until every replica of `topic` is in sync; whether that was in time.
+    /// Waits until every replica of `topic` is in sync; whether that was in time. Each node has to
+    /// say so: one that was cut off still tells what it knew before.
     pub fn is_in_sync(&self, topic: &str) -> bool {
-        eventually(WHOLE_LIMIT, || {
-            self.view(topic).is_some_and(|view| {
-                let mut partitions = view.partitions.iter();
-                !view.partitions.is_empty()
-                    && partitions.all(|partition| partition.in_sync.len() == NODES)
-            })
-        })
+        let says_so = |node: &Broker| {
+            let view = AdminClient::connect(node.address()).and_then(|mut it| it.view(&[topic]));
+            let partitions = view.map(|view| view.partitions).unwrap_or_default();
+            !partitions.is_empty() && partitions.iter().all(|it| it.in_sync.len() == NODES)
+        };
+        eventually(WHOLE_LIMIT, || self.nodes.iter().all(says_so))
     }
 
     /// What the nodes have printed last, and why they have panicked.

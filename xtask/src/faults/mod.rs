@@ -10,9 +10,8 @@ use std::ffi::OsString;
 use std::time::Duration;
 
 use clap::{Args, ValueEnum};
-use compat_tests::broker::Kind;
+use compat_tests::cluster;
 use compat_tests::cluster::fault::Fault as ClusterFault;
-use compat_tests::cluster::{self, CLUSTERED};
 use compat_tests::faults::power::{Disks, Durability, Run};
 use compat_tests::faults::topic::Topic;
 use compat_tests::faults::{full, kill, namespace, power};
@@ -192,10 +191,7 @@ fn full_disks(options: &Options, seed: u64, results: &mut Results) -> usize {
 
 fn clusters(options: &Options, seed: u64, results: &mut Results) -> usize {
     let mut wrong = 0;
-    let kept = |durability: &Durability| match durability {
-        Durability::AsShipped => !options.no_kafka,
-        _ => CLUSTERED.contains(&Kind::Gofka),
-    };
+    let kept = |durability: &Durability| !options.no_kafka || *durability != Durability::AsShipped;
     let all = [Durability::Auto, Durability::Fsync, Durability::AsShipped];
     for durability in all.into_iter().filter(kept) {
         let each = ClusterFault::ALL.chunks(1);
