@@ -30,6 +30,7 @@ use crate::options::{ControllerOptions, RaftState, RaftStatus};
 use crate::propose::Proposer;
 use crate::raft::node_of;
 use crate::requests::{FinalizeFeatures, NameNode};
+use crate::resignation;
 use crate::rpc_server::Services;
 use crate::snapshots;
 use crate::start::{self, Started};
@@ -279,6 +280,7 @@ impl Inner {
         let announcer = || self.announcer.clone();
         self.tasks.spawn(stop().run_until_cancelled_owned(self.election.clone().run()));
         self.tasks.spawn(stop().run_until_cancelled_owned(leader_tasks.run()));
+        self.tasks.spawn(stop().run_until_cancelled_owned(resignation::run(self.node.clone())));
         self.tasks.spawn(stop().run_until_cancelled_owned(announcer().announce_leader()));
         self.tasks.spawn(stop().run_until_cancelled_owned(announcer().search_members()));
         self.tasks.spawn(stop().run_until_cancelled_owned(snapshots));

@@ -5,6 +5,7 @@
 //! where there is no other member.
 
 use std::sync::Arc;
+use std::sync::atomic::Ordering;
 use std::time::Duration;
 
 use gofka_core::ids::{NodeId, Offset};
@@ -59,6 +60,10 @@ impl LeaderTasks {
             let wait = match term {
                 Some(term) => {
                     let current = match leases.filter(|(of, _)| *of == term) {
+                        // Brokers that are sent nothing cannot answer.
+                        Some(_) if node.peers.is_resigning.load(Ordering::Relaxed) => {
+                            BrokerLeases::new(node.now(), None)
+                        }
                         Some((_, leases)) => leases.checked(node.now()),
                         None => BrokerLeases::new(self.begin_term().await, predecessor),
                     };

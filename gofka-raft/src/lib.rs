@@ -20,6 +20,7 @@ mod raft;
 pub mod record;
 mod request_types;
 mod requests;
+mod resignation;
 mod rpc_server;
 mod snapshots;
 mod start;

@@ -31,6 +31,7 @@ use crate::node::Node;
 use crate::propose::{Proposer, REQUEST_TIMEOUT};
 use crate::raft::{Types, node_of};
 use crate::requests::{ControllerRequest, Request, with_request};
+use crate::resignation;
 
 /// Answers other members; cheap to clone.
 #[derive(Clone)]
@@ -176,7 +177,7 @@ impl RpcServer {
         let is_member = || self.member_with(key).is_some();
         match api {
             PeerApi::Join | PeerApi::Greet | PeerApi::Time => true,
-            PeerApi::Request | PeerApi::Quorum => is_member(),
+            PeerApi::Request | PeerApi::Quorum | PeerApi::CanLead => is_member(),
             PeerApi::Append | PeerApi::Snapshot | PeerApi::Vote | PeerApi::PreVote => {
                 let may_be_behind = || !node.hears_quorum() || !node.knows_itself();
                 is_member() || may_be_behind() || self.followed.lock().as_ref() == Some(key)
@@ -231,6 +232,10 @@ impl Services {
             },
             PeerApi::Quorum => match self.open::<QuorumRequest>(body) {
                 Ok((_, request)) => answer(&Ok(self.quorum.answer(request).await)),
+                Err(refusal) => answer::<()>(&Err(refusal)),
+            },
+            PeerApi::CanLead => match self.open::<()>(body) {
+                Ok((leader, ())) => answer(&Ok(resignation::can_lead(node, leader).await)),
                 Err(refusal) => answer::<()>(&Err(refusal)),
             },
             PeerApi::Greet => answer(&Ok(node.greeting())),

@@ -105,6 +105,7 @@ pub(crate) async fn start(options: &ControllerOptions) -> Result<Started, StartE
         log.bootstrap(first_entry(id, options)).map_err(io)?;
     }
     let peers = Caller {
+        is_resigning: Arc::default(),
         node: options.node_id,
         peers: options.peers.clone(),
         contacts: Arc::default(),

@@ -81,6 +81,7 @@ impl Fault {
         Self::OneWayCut,
         Self::Slow(Role::Leader),
         Self::Slow(Role::Follower),
+        Self::Slow(Role::Controller),
         Self::Restarts,
         Self::Full(Role::Leader),
         Self::Full(Role::Follower),

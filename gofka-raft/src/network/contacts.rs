@@ -26,6 +26,8 @@ pub(crate) struct Contacts {
     pub(crate) process_ended: Notify,
     /// The same for any number of others, who hear of it only while they wait.
     ends: Notify,
+    /// Told when an answer was late, and no majority has answered a newer message.
+    pub(crate) majority_late: Notify,
 }
 
 impl Contacts {

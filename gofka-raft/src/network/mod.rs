@@ -10,12 +10,13 @@ pub(crate) mod peers;
 
 use std::fmt;
 use std::io;
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
 use gofka_core::ids::{NodeId, Uuid};
 use gofka_core::leader_lease::Contact;
-use gofka_core::leader_lease::times::MAJORITY_TIMEOUT;
+use gofka_core::leader_lease::times::{HEARTBEAT, MAJORITY_TIMEOUT};
 use gofka_core::time::Now;
 use openraft::error::{
     InstallSnapshotError, NetworkError, RPCError, RaftError, RemoteError, Unreachable,
@@ -38,6 +39,8 @@ type RpcError<E = openraft::error::Infallible> = RPCError<u64, Member, RaftError
 
 /// Before raft tries again to reach a member that cannot be reached.
 const RETRY_PAUSE: Duration = Duration::from_millis(100);
+/// An answer that takes longer holds the next heartbeat back.
+pub(crate) const SLOW_ROUND_TRIP: Duration = HEARTBEAT;
 
 /// Stands behind the entries of a leader that does not hear a majority: another member may lead by
 /// now. Releases that do not know it do not read so far.
@@ -103,6 +106,8 @@ pub(crate) struct Caller {
     pub(crate) clock: Arc<dyn Fn() -> Now + Send + Sync>,
     /// What raft tells of itself, once it runs.
     pub(crate) metrics: Arc<OnceLock<watch::Receiver<Metrics>>>,
+    /// While this is set, raft reaches nobody: see `resignation.rs`.
+    pub(crate) is_resigning: Arc<AtomicBool>,
 }
 
 impl fmt::Debug for Caller {
@@ -194,6 +199,10 @@ impl Network {
         A: DeserializeOwned,
         E: std::error::Error + 'static,
     {
+        if self.caller.is_resigning.load(Ordering::Relaxed) {
+            let resigns = io::Error::other("this member resigns");
+            return Err(RPCError::Unreachable(Unreachable::new(&resigns)));
+        }
         let called = self.caller.call(self.target, &self.member, api, message, ANSWER_LIMIT).await;
         match called {
             Ok(Ok(answer)) => Ok(answer),
@@ -237,6 +246,10 @@ impl RaftNetwork<Types> for Network {
         };
         if !matches!(answer, AppendEntriesResponse::HigherVote(_)) {
             self.caller.contacts.followed(self.target, sent);
+        }
+        let is_late = (self.caller.clock)().monotonic.since(sent) > SLOW_ROUND_TRIP;
+        if is_late && self.caller.silence_of_majority() > SLOW_ROUND_TRIP {
+            self.caller.contacts.majority_late.notify_one();
         }
         Ok(answer)
     }

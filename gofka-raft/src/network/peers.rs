@@ -35,10 +35,12 @@ pub enum PeerApi {
     Quorum = 20_007,
     /// What time it is there.
     Time = 20_008,
+    /// Whether a voter reaches a majority quickly without the sender, which would resign then.
+    CanLead = 20_009,
 }
 
 impl PeerApi {
-    const ALL: [Self; 9] = [
+    const ALL: [Self; 10] = [
         Self::Append,
         Self::Vote,
         Self::Snapshot,
@@ -48,6 +50,7 @@ impl PeerApi {
         Self::Greet,
         Self::Quorum,
         Self::Time,
+        Self::CanLead,
     ];
 
     /// The API of this key, if it is one of these.

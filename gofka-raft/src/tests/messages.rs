@@ -388,6 +388,7 @@ fn keys_of_the_internal_listener() {
         Greet {} = 20_006,
         Quorum {} = 20_007,
         Time {} = 20_008,
+        CanLead {} = 20_009,
     });
 }
 

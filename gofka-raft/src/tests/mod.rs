@@ -6,3 +6,4 @@ pub(crate) mod golden;
 mod messages;
 pub(crate) mod net;
 mod quorum;
+mod slow_network;

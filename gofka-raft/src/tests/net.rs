@@ -18,11 +18,16 @@ use crate::{
     NotAdmitted, PeerApi, PeerConnection, PeerError, PeerReply, Peers, RpcServer,
 };
 
+/// Too short for a voter to miss its leader.
+const SLOW: Duration = Duration::from_millis(400);
+
 /// A network that leads from an address to a member, unless one of its ends is cut off.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Net {
     pub(crate) servers: Arc<Mutex<HashMap<String, RpcServer>>>,
     pub(crate) cut: Arc<Mutex<HashSet<String>>>,
+    /// Each call from or to one of these takes [`SLOW`] longer.
+    pub(crate) slow: Arc<Mutex<HashSet<String>>>,
     /// What each answer takes that has to be on a disk first.
     pub(crate) disk: Arc<Mutex<Duration>>,
     /// The settings of all members.
@@ -70,7 +75,11 @@ impl Peers for Port {
             };
             let syncs = matches!(api, PeerApi::Append | PeerApi::Vote);
             let disk = if syncs { *self.net.disk.lock() } else { Duration::ZERO };
+            let is_slow = |one: &str| self.net.slow.lock().contains(one);
             let answer = async {
+                if is_slow(address) || is_slow(&self.own) {
+                    tokio::time::sleep(SLOW).await;
+                }
                 let idle = self.idle.lock().remove(address);
                 let mut connection = idle.unwrap_or(PeerConnection::new(ENDS));
                 let answer = server.answer(api, body.into(), &mut connection).await;

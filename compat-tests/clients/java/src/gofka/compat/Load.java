@@ -64,6 +64,8 @@ final class Load {
         int sequence = 0;
         try (var producer = cluster.producer(
                 "acks", "all", "enable.idempotence", "true", "linger.ms", "2",
+                // With more, it may repeat a batch that no broker remembers: docs/durability.md.
+                "max.in.flight.requests.per.connection", "1",
                 "delivery.timeout.ms", "600000", "request.timeout.ms", "2000",
                 "max.block.ms", "600000", "socket.connection.setup.timeout.ms", "1000",
                 "reconnect.backoff.max.ms", "500")) {

@@ -1,0 +1,116 @@
+//! When the leading controller resigns: its own network is slow, and that of other voters is not.
+//!
+//! Its heartbeats still arrive, so no voter stands for election. But each decision takes seconds,
+//! and it fences brokers that are well. openraft cannot hand leadership over, so the leader sends
+//! nothing until another one is elected: for raft and the leases, that is a leader that is cut off.
+//! One task, owned by the controller; it sleeps while a majority answers in time.
+
+use std::sync::Arc;
+use std::sync::atomic::Ordering;
+use std::time::Duration;
+
+use futures_util::stream::FuturesUnordered;
+use futures_util::{StreamExt, future};
+use gofka_core::ids::NodeId;
+use openraft::ServerState;
+
+use crate::network::SLOW_ROUND_TRIP;
+use crate::network::peers::PeerApi;
+use crate::node::Node;
+
+/// The longest round trip of a voter that would lead better.
+const QUICK_ROUND_TRIP: Duration = Duration::from_millis(SLOW_ROUND_TRIP.as_millis() as u64 / 2);
+/// A network that is slow for less costs less than an election.
+const SLOW_FOR: Duration = Duration::from_secs(2);
+/// For a voter to say whether it can lead, over a slow network and a new connection.
+const QUESTION_TIMEOUT: Duration = Duration::from_secs(5);
+/// For the other voters to elect a leader.
+const SUCCESSION_TIMEOUT: Duration = Duration::from_secs(4);
+/// A voter that has taken no entries for so long cannot vote: its disk is full or hangs.
+const VOTER_SILENCE: Duration = Duration::from_secs(10);
+/// Before the same member resigns again: it may be the role that makes a member slow.
+const RESIGNATION_PAUSE: Duration = Duration::from_secs(30);
+/// After a check that has found no reason.
+const CHECK_PAUSE: Duration = Duration::from_secs(1);
+/// Between a late answer and the check: raft's next message takes its connection first.
+const CHECK_DELAY: Duration = Duration::from_millis(100);
+
+/// Resigns whenever this member leads, and another one would lead better.
+pub(crate) async fn run(node: Arc<Node>) {
+    loop {
+        node.peers.contacts.majority_late.notified().await;
+        tokio::time::sleep(CHECK_DELAY).await;
+        let Some(term) = node.leading_term().await else { continue };
+        if should_resign(&node).await && node.leading_term().await == Some(term) {
+            tracing::warn!("the network of this controller is too slow: another one shall lead");
+            resign(&node).await;
+            tokio::time::sleep(RESIGNATION_PAUSE).await;
+        }
+        tokio::time::sleep(CHECK_PAUSE).await;
+    }
+}
+
+/// Sends nothing until another member leads. Where none is heard of in time, this one goes on.
+pub(crate) async fn resign(node: &Node) {
+    let mut metrics = node.raft.server_metrics();
+    node.peers.is_resigning.store(true, Ordering::Relaxed);
+    let succeeded = metrics.wait_for(|metrics| metrics.state != ServerState::Leader);
+    drop(tokio::time::timeout(SUCCESSION_TIMEOUT, succeeded).await);
+    node.peers.is_resigning.store(false, Ordering::Relaxed);
+}
+
+/// Whether this member is slow at each try within [`SLOW_FOR`], and another voter is quick between
+/// two of these.
+pub(crate) async fn should_resign(node: &Node) -> bool {
+    let begun = node.now();
+    let is_slow = async || round_trip(node, None).await > SLOW_ROUND_TRIP;
+    if !others_can_elect(node) || !is_slow().await || !has_successor(node).await {
+        return false;
+    }
+    while is_slow().await {
+        if node.now().since(begun) >= SLOW_FOR {
+            return true;
+        }
+        tokio::time::sleep(CHECK_DELAY).await;
+    }
+    false
+}
+
+fn others_can_elect(node: &Node) -> bool {
+    let voters = node.voters();
+    let can_vote = |id: &&NodeId| **id != node.id && node.peers.silence_of(**id) < VOTER_SILENCE;
+    voters.iter().filter(can_vote).count() > voters.len() / 2
+}
+
+/// Whether another voter [`can_lead`]. One of a release that does not know the question hangs up.
+async fn has_successor(node: &Node) -> bool {
+    let others = node.voters().into_iter().filter(|id| *id != node.id);
+    let asked = others.map(|id| async move {
+        let Some(member) = node.member(id) else { return false };
+        let asked = node.peers.call(id, &member, PeerApi::CanLead, &(), QUESTION_TIMEOUT);
+        matches!(asked.await, Ok(Ok(true)))
+    });
+    asked.collect::<FuturesUnordered<_>>().any(future::ready).await
+}
+
+/// Whether this member can stand for election, and reaches a majority quickly without `leader`.
+pub(crate) async fn can_lead(node: &Node, leader: NodeId) -> bool {
+    let is_quick = async || round_trip(node, Some(leader)).await <= QUICK_ROUND_TRIP;
+    let can_stand = node.has_vote() && !node.log.disk_space().is_waited_for();
+    // The first time, connections are opened.
+    can_stand && (is_quick().await || is_quick().await)
+}
+
+/// Until a majority of the voters, this member included, has greeted back; for ever where none
+/// does. Unlike raft's messages, greetings wait for no disk.
+async fn round_trip(node: &Node, without: Option<NodeId>) -> Duration {
+    let (voters, begun) = (node.voters(), node.now());
+    let greeted = voters.iter().filter(|id| Some(**id) != without).map(|id| async move {
+        let is_alive = *id == node.id || node.is_alive(*id, &node.member(*id)?).await;
+        is_alive.then(|| node.now().since(begun))
+    });
+    // A call that is not waited for closes its connection, which raft uses as well.
+    let mut times: Vec<Duration> = future::join_all(greeted).await.into_iter().flatten().collect();
+    times.sort_unstable();
+    times.get(voters.len() / 2).copied().unwrap_or(Duration::MAX)
+}

@@ -1,0 +1,58 @@
+//! Members whose messages arrive, but late.
+
+use std::time::Duration;
+
+use gofka_core::ids::NodeId;
+
+use crate::MemberRole;
+use crate::resignation::{resign, should_resign};
+use crate::tests::net::{Net, Node};
+use crate::tests::quorum::{eventually, leader};
+
+/// Three voters, of which the first leads.
+async fn leader_first(net: &Net) -> Vec<Node> {
+    let mut nodes = net.of_three(MemberRole::Combined).await;
+    let leads = leader(&nodes).unwrap();
+    nodes.swap(0, leads);
+    nodes
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_slow_leader_resigns_and_follows_the_next() {
+    let net = Net::default();
+    let nodes = leader_first(&net).await;
+    net.slow.lock().insert(nodes[0].address.clone());
+    eventually(|| leader(&nodes).is_some_and(|leads| leads != 0)).await;
+    nodes[0].controller.allocate_producer_ids(NodeId(1)).await.unwrap();
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_leader_stays_where_no_other_would_be_quicker() {
+    let net = Net::default();
+    let mut nodes = leader_first(&net).await;
+    let leads = nodes[0].controller.inner.node.clone();
+    for slow in [&nodes[1..2], &nodes[1..], &nodes[..2]] {
+        *net.slow.lock() = slow.iter().map(|node| node.address.clone()).collect();
+        assert!(!should_resign(&leads).await, "{:?} are slow", net.slow);
+    }
+    net.slow.lock().clear();
+    *net.disk.lock() = Duration::from_millis(400);
+    assert!(!should_resign(&leads).await, "disks are slow");
+    net.take_down(&mut nodes, 2).await;
+    net.slow.lock().insert(nodes[0].address.clone());
+    assert!(!should_resign(&leads).await, "there is no majority without it");
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_leader_that_nobody_succeeds_goes_on() {
+    let net = Net::default();
+    let mut nodes = leader_first(&net).await;
+    net.take_down(&mut nodes, 2).await;
+    let leads = &nodes[0].controller;
+    let term = leads.status().term;
+    let missed = nodes[1].controller.inner.node.misses_quorum();
+    let missed = tokio::time::timeout(Duration::from_secs(20), missed);
+    tokio::join!(resign(&leads.inner.node), missed).1.expect("the leader is silent");
+    leads.allocate_producer_ids(NodeId(1)).await.unwrap();
+    assert_eq!(leads.status().term, term);
+}
