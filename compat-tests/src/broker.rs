@@ -378,7 +378,7 @@ pub fn kafka_tool(class: &str, bootstrap: &str, line: &str) -> String {
 }
 
 fn java_command(flags: &[&str], release: Release, class: &str) -> Command {
-    let mut command = Command::new("java");
-    command.args(flags).arg("-cp").arg(release.jars().join("*")).arg(class);
+    let mut command = crate::jvm::command(flags, release);
+    command.arg("-cp").arg(release.jars().join("*")).arg(class);
     command
 }

@@ -60,13 +60,7 @@ pub(crate) fn java_driver() -> Command {
 }
 
 fn java_with(release: Release) -> Command {
-    let mut command = Command::new("java");
-    command
-        .args(jvm::quick("-Xmx256m"))
-        .arg("-cp")
-        .arg(setup::java_class_path(release))
-        .arg("gofka.compat.Main");
-    command
+    jvm::driver(release, "Main")
 }
 
 fn go_driver() -> Command {

@@ -19,7 +19,7 @@ use compat_tests::compare::differences;
 use compat_tests::jvm;
 use compat_tests::partition_files::{self, dump, output};
 use compat_tests::process::{Process, passes};
-use compat_tests::setup::{self, Release, Tool};
+use compat_tests::setup::{Release, Tool};
 use compat_tests::shell;
 use serde_json::{Value, json};
 
@@ -48,10 +48,8 @@ fn load(bootstrap: &str) -> Command {
 
 fn client(bootstrap: &str) -> Command {
     Tool::Java.ensure();
-    let mut command = Command::new("java");
-    command.args(jvm::quick("-Xmx256m")).arg("-cp");
-    command.arg(setup::java_class_path(Release::Newest));
-    command.args(["gofka.compat.Queues", "--bootstrap", bootstrap]);
+    let mut command = jvm::driver(Release::Newest, "Queues");
+    command.args(["--bootstrap", bootstrap]);
     command
 }
 

@@ -2,21 +2,18 @@
 //! tests of the server compare its own with that.
 
 use std::path::Path;
-use std::process::{Command, Stdio};
+use std::process::Stdio;
 use std::{env, fs};
 
 use compat_tests::jvm;
-use compat_tests::setup::{self, Release, Tool};
+use compat_tests::setup::{Release, Tool};
 
 /// `cargo xtask kafka` writes the file anew.
 #[test]
 fn the_baseline_has_the_settings_of_kafka() {
     Tool::Java.ensure();
-    let output = Command::new("java")
-        .args(jvm::quick("-Xmx256m"))
-        .arg("-cp")
-        .arg(setup::java_class_path(Release::Newest))
-        .args(["gofka.compat.Main", "--settings"])
+    let output = jvm::driver(Release::Newest, "Main")
+        .arg("--settings")
         .stderr(Stdio::null())
         .output()
         .expect("java is installed");

@@ -11,7 +11,7 @@ use crate::paths;
 /// The class path of the driver and all that it uses, with the client of `release`.
 pub fn class_path(release: Release) -> String {
     let jars = release.jars().join("*");
-    format!("{}:{}", classes().display(), jars.display())
+    format!("{}:{}", jars.display(), classes().display())
 }
 
 fn classes() -> PathBuf {

@@ -5,7 +5,7 @@ use std::path::{Path, PathBuf};
 use std::process::Command;
 
 use super::{SetupError, once, run, system};
-use crate::paths;
+use crate::{jvm, paths};
 
 /// A release of Apache Kafka; `clients/apache-kafka` has a manifest for each.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -45,7 +45,26 @@ pub(super) fn install() -> Result<(), SetupError> {
         let (manifest, jars) = (release.manifest(), release.jars());
         once(&jars, std::slice::from_ref(&manifest), || fetch(&manifest, &jars))?;
     }
-    Ok(())
+    archive_classes()
+}
+
+/// The classes that most JVMs with the newest jars load, parsed already (class data sharing).
+pub fn class_archive() -> PathBuf {
+    paths::tools().join("class-archive/kafka.jsa")
+}
+
+fn archive_classes() -> Result<(), SetupError> {
+    let (archive, program) =
+        (class_archive(), paths::clients().join("apache-kafka/TrainingRun.java"));
+    let dir = archive.parent().expect("it has a folder of its own");
+    once(dir, &[Release::Newest.manifest(), program.clone()], || {
+        let data = tempfile::tempdir()?;
+        run(Command::new("java")
+            .args(jvm::quick("-Xmx512m"))
+            .arg(format!("-XX:ArchiveClassesAtExit={}", archive.display()))
+            .arg("-cp")
+            .args([&Release::Newest.jars().join("*"), &program, data.path()]))
+    })
 }
 
 /// The jars of Kafka Streams' smoke test. Among the others, they would change what tools log.

@@ -31,7 +31,7 @@ pub use go::{
     requests as go_requests, secured as go_secured,
 };
 pub use java::class_path as java_class_path;
-pub use kafka::{Release, streams_smoke_test};
+pub use kafka::{Release, class_archive, streams_smoke_test};
 pub use linters::{eslint_modules, program as linter};
 pub use logins::{go_kerberos, kdc, keycloak};
 pub use node::modules as node_modules;

@@ -14,10 +14,8 @@ final class ChildMember {
     private final Process process;
 
     ChildMember(Cluster c, String group) throws IOException {
-        process = new ProcessBuilder(List.of(
-                ProcessHandle.current().info().command().orElse("java"), "-Xmx128m",
-                "-XX:TieredStopAtLevel=1", "-cp", System.getProperty("java.class.path"),
-                Main.class.getName(), "--member", "--bootstrap", c.bootstrap,
+        process = Jvm.running(Main.class.getName(), List.of(
+                "--member", "--bootstrap", c.bootstrap,
                 "--topic", c.topic, "--group", group))
                 .redirectError(ProcessBuilder.Redirect.INHERIT).start();
         Thread reader = new Thread(this::follow, "child-output");

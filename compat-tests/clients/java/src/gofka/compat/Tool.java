@@ -98,12 +98,8 @@ final class Tool {
      * contains {@code enough}, if one is given, ends it.
      */
     List<String> apart(String name, String enough, String... args) throws Exception {
-        List<String> command = new ArrayList<>(List.of(
-                ProcessHandle.current().info().command().orElse("java"), "-Xmx128m",
-                "-XX:TieredStopAtLevel=1", "-cp", System.getProperty("java.class.path"),
-                TOOLS + name));
-        command.addAll(Login.arguments(name, cluster.bootstrap, args));
-        Process process = new ProcessBuilder(command).redirectErrorStream(true).start();
+        Process process = Jvm.running(TOOLS + name, Login.arguments(name, cluster.bootstrap, args))
+                .redirectErrorStream(true).start();
         List<String> lines = new ArrayList<>();
         boolean stopped = false;
         try (BufferedReader reader = process.inputReader()) {

@@ -3,7 +3,6 @@ package gofka.compat;
 import java.io.BufferedReader;
 import java.io.IOException;
 import java.io.InputStreamReader;
-import java.util.ArrayList;
 import java.util.List;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
@@ -21,15 +20,12 @@ final class ToolProcess {
     private final Process process;
 
     ToolProcess(Cluster c, String group) throws IOException {
-        List<String> command = new ArrayList<>(List.of(
-                ProcessHandle.current().info().command().orElse("java"), "-Xmx128m",
-                "-XX:TieredStopAtLevel=1", "-cp", System.getProperty("java.class.path"),
-                "org.apache.kafka.tools.VerifiableConsumer"));
-        command.addAll(Login.arguments("VerifiableConsumer", c.bootstrap,
+        List<String> arguments = Login.arguments("VerifiableConsumer", c.bootstrap,
                 "--bootstrap-server", c.bootstrap,
                 "--topic", c.topic, "--group-id", group, "--session-timeout", "6000",
-                "--reset-policy", "earliest"));
-        process = new ProcessBuilder(command).redirectError(ProcessBuilder.Redirect.DISCARD).start();
+                "--reset-policy", "earliest");
+        process = Jvm.running("org.apache.kafka.tools.VerifiableConsumer", arguments)
+                .redirectError(ProcessBuilder.Redirect.DISCARD).start();
         Thread reader = new Thread(this::follow, "tool-output");
         reader.setDaemon(true);
         reader.start();
