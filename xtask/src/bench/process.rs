@@ -209,7 +209,7 @@ pub(crate) fn total_memory_bytes() -> Result<f64, String> {
 }
 
 #[expect(clippy::disallowed_methods, reason = "a measurement over time has to let time pass")]
-fn pause(duration: Duration) {
+pub(super) fn pause(duration: Duration) {
     thread::sleep(duration);
 }
 

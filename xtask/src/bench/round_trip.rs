@@ -12,8 +12,8 @@ use super::process::thread_cpu_seconds;
 use super::run::Run;
 
 /// A produce of one record of 1 kB, and its answer, on the wire.
-const REQUEST_BYTES: usize = 1112;
-const ANSWER_BYTES: usize = 56;
+pub(super) const REQUEST_BYTES: usize = 1112;
+pub(super) const ANSWER_BYTES: usize = 56;
 const VALUE: [u8; 1000] = [b'v'; 1000];
 
 /// Times in microseconds, the shortest first; one at least.

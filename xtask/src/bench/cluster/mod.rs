@@ -7,6 +7,7 @@
 //! nodes, and `wide.rs` one with very many partitions.
 
 mod failover;
+mod floor;
 mod steady;
 mod wide;
 

@@ -4,7 +4,7 @@
 use compat_tests::broker::Broker;
 use compat_tests::cluster::{Cluster, Environment};
 
-use super::start;
+use super::{floor, start};
 use crate::bench::fixed_rate::{self, Java};
 use crate::bench::load::{Load, Seen};
 use crate::bench::process::{self, cpu_seconds, resident_bytes, sum};
@@ -75,8 +75,14 @@ pub(super) fn paced(run: &mut Run<'_>) -> Result<(), String> {
 
 /// Each record is a batch, however late the answers are.
 pub(super) fn singly(run: &mut Run<'_>) -> Result<(), String> {
-    let cluster = warm(run)?;
-    fixed_rate::go(run, &target(&cluster), ("paced", &["--singly"]), 3000, 0)
+    let (cluster, rate) = (warm(run)?, 3000);
+    fixed_rate::go(run, &target(&cluster), ("paced", &["--singly"]), rate, 0)?;
+    if run.takes_floors() {
+        process::touch_memory_for((3 * rate * run.options.seconds * 1000) as f64)?;
+        let floor = floor::of_three_copies(rate, rate * run.options.seconds);
+        run.add_floor("record", floor.map_err(|cause| format!("the floor: {cause}"))?);
+    }
+    Ok(())
 }
 
 pub(super) fn java(run: &mut Run<'_>, work: Java) -> Result<(), String> {
