@@ -257,7 +257,7 @@ impl Leader {
     pub fn kept_by_followers(&self, end: Offset) -> Offset {
         let mut lowest = end;
         for follower in &self.followers {
-            let is_joining = || follower.may_join() && self.would_stay(follower);
+            let is_joining = || follower.may_join() && self.keeps_up(follower);
             if self.isr.counts(follower.replica.id) || is_joining() {
                 lowest = lowest.min(follower.safe());
             }
@@ -315,10 +315,11 @@ impl Leader {
         follower.is_caught_up(self.now, self.end, self.rules.lag_max)
     }
 
-    /// Whether a follower outside of the ISR keeps up as well as it would have to as a member.
-    fn would_stay(&self, follower: &Progress) -> bool {
-        let is_late = follower.safe() < self.end && follower.is_late(self.now, self.rules.lag_max);
-        self.is_caught_up(follower) && (self.needs_more() || !is_late)
+    /// Whether a follower outside of the ISR keeps up. Beside enough members, that takes more.
+    fn keeps_up(&self, follower: &Progress) -> bool {
+        let is_close =
+            follower.safe() == self.end || follower.follows_closely(self.now, self.rules.lag_max);
+        self.is_caught_up(follower) && (self.needs_more() || is_close)
     }
 
     /// Whether a follower outside of the ISR has everything committed, and everything from before
@@ -331,7 +332,7 @@ impl Leader {
             && follower.is_some_and(|other| {
                 other.may_join()
                     && other.safe() >= self.high_watermark.max(self.term.start)
-                    && (self.needs_more() || self.would_stay(other))
+                    && (self.needs_more() || self.keeps_up(other))
             })
     }
 

@@ -40,6 +40,8 @@ pub(super) struct Progress {
     end_at_fetch: Offset,
     /// The last time at which it had everything that there was.
     caught_up_at: Option<MonotonicMs>,
+    /// When the fetch came that has shown that.
+    shown_at: MonotonicMs,
     /// How often it was looked at since, while it lacked something.
     late_looks: u32,
     /// The session that it is parked in: it has everything, and each fetch of that says so again.
@@ -57,6 +59,7 @@ impl Progress {
             looks: 0,
             end_at_fetch: Offset::NONE,
             caught_up_at: replica.in_isr.then_some(now),
+            shown_at: now,
             late_looks: 0,
             session: None,
         }
@@ -83,6 +86,7 @@ impl Progress {
     pub(super) fn unpark(&mut self) {
         if self.session.is_some() {
             self.fetched_at = self.fetched_at();
+            self.shown_at = self.fetched_at;
             (self.caught_up_at, self.session) = (Some(self.fetched_at), None);
         }
     }
@@ -105,12 +109,12 @@ impl Progress {
         self.unpark();
         if fetch.offset >= end {
             self.caught_up_at = Some(now);
-            self.late_looks = 0;
+            (self.shown_at, self.late_looks) = (now, 0);
         } else if self.fetch.is_some() && fetch.offset >= self.end_at_fetch {
             // It never has everything while records come all the time, but what there was when it
             // fetched last.
             self.caught_up_at = self.caught_up_at.max(Some(self.fetched_at));
-            self.late_looks = 0;
+            (self.shown_at, self.late_looks) = (now, 0);
         }
         self.fetch = Some(fetch);
         self.fetched_at = now;
@@ -137,12 +141,15 @@ impl Progress {
     /// Whether producers have waited for it for a while. It may leave early then, if there are
     /// enough others.
     pub(super) fn holds_up(&self, now: MonotonicMs, lag_max: Duration) -> bool {
-        self.late_looks >= LOOKS_MIN && self.is_late(now, lag_max)
+        let is_late = |at| now.since(at) > lag_max / EARLY_PART;
+        self.late_looks >= LOOKS_MIN && self.caught_up_at.is_none_or(is_late)
     }
 
-    /// Whether it had everything longer ago than producers wait for one that is not needed.
-    pub(super) fn is_late(&self, now: MonotonicMs, lag_max: Duration) -> bool {
-        self.caught_up_at.is_none_or(|at| now.since(at) > lag_max / EARLY_PART)
+    /// Whether a recent fetch has shown a small lag: both within the time that producers wait for
+    /// one that is not needed. Its next fetch can have everything that is committed until then.
+    pub(super) fn follows_closely(&self, now: MonotonicMs, lag_max: Duration) -> bool {
+        let longer = |at: MonotonicMs| self.shown_at.since(at).max(now.since(self.shown_at));
+        self.caught_up_at.is_some_and(|at| longer(at) <= lag_max / EARLY_PART)
     }
 
     /// When it has fetched last, or could have first.

@@ -133,3 +133,21 @@ fn who_takes_seconds_for_a_fetch_stays_out_where_there_are_enough() {
     assert_eq!(case.fetch(2, 20), Some(20));
     assert!(case.join(3, 20).is_some());
 }
+
+#[test]
+fn who_fetches_seldom_but_in_time_joins_under_steady_writes() {
+    let mut case = Case::new(&[1, 2]);
+    case.fetch(3, 0);
+    let mut end = 10;
+    let joins = [(); 2].map(|()| {
+        let fetched = end;
+        for _ in 0..3 {
+            end += 10;
+            case.own(end);
+            case.fetch(2, end);
+            assert_eq!(case.tick(1000), None);
+        }
+        case.join(3, fetched).is_some()
+    });
+    assert_eq!(joins, [false, true]);
+}
