@@ -1,4 +1,3 @@
-import java.net.ServerSocket;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import kafka.server.KafkaConfig;
@@ -13,7 +12,7 @@ import org.apache.kafka.tools.TopicCommand;
 
 /**
  * Loads the classes of a broker, its clients and some tools, for the JVM to archive them. Its
- * argument is an empty directory.
+ * arguments are an empty directory and two free addresses.
  */
 public final class TrainingRun {
     public static void main(String[] args) throws Exception {
@@ -22,20 +21,15 @@ public final class TrainingRun {
             error.printStackTrace();
             System.exit(1);
         });
-        String topic = "--topic a --bootstrap-server " + startBroker(Path.of(args[0]));
+        startBroker(Path.of(args[0]), args[1], args[2]);
+        String topic = "--topic a --bootstrap-server " + args[1];
         ProducerPerformance.main(words(topic + " --num-records 9 --record-size 9 --throughput -1"));
         ConsumerPerformance.main(words(topic + " --num-records 9"));
         // This tool ends the JVM.
         TopicCommand.main(words(topic + " --describe"));
     }
 
-    private static String startBroker(Path dir) throws Exception {
-        String broker;
-        String controller;
-        try (ServerSocket one = new ServerSocket(0); ServerSocket other = new ServerSocket(0)) {
-            broker = "127.0.0.1:" + one.getLocalPort();
-            controller = "127.0.0.1:" + other.getLocalPort();
-        }
+    private static void startBroker(Path dir, String broker, String controller) throws Exception {
         String file = Files.writeString(dir.resolve("server.properties"), """
                 process.roles=broker,controller
                 node.id=0
@@ -50,7 +44,6 @@ public final class TrainingRun {
         String id = Uuid.randomUuid().toString();
         StorageTool.execute(new String[] {"format", "-t", id, "-c", file}, System.out);
         new KafkaRaftServer(KafkaConfig.fromProps(Utils.loadProps(file)), Time.SYSTEM).startup();
-        return broker;
     }
 
     private static String[] words(String line) {

@@ -119,7 +119,8 @@ fn inject_faults(test_bed: &mut TestBed, run: &Run) -> Result<(History, Option<L
     let mut seed = Seed::new(run.seed);
     let mut load = test_bed.load(0);
     all_is_well(test_bed, &mut load)?;
-    let mut others = OTHERS.map(|other| test_bed.other(other));
+    let slows = |fault: &Fault| matches!(fault, Fault::Slow(_) | Fault::LastInSyncLosesPower);
+    let mut others = OTHERS.map(|other| test_bed.other(other, run.faults.iter().any(slows)));
     for (load, (client, _)) in others.iter_mut().zip(OTHERS) {
         if !load.goes_on(ENOUGH) {
             return Err(format!("nothing is acknowledged to {client:?}"));

@@ -172,9 +172,13 @@ impl TestBed {
     }
 
     /// Starts a client that is not franz-go, whose producer has this number.
-    pub(super) fn other(&self, (client, number): (Client, usize)) -> Load {
+    pub(super) fn other(&self, (client, number): (Client, usize), slows_nodes: bool) -> Load {
         let workload = Workload { rate: OTHERS_RATE, ..self.workload };
         let mut command = other_clients(client, &self.cluster.bootstrap(), number, &workload);
+        if slows_nodes && client == Client::Java {
+            // With more, it may repeat a batch that no broker remembers: docs/durability.md.
+            command.args(["--in-flight", "1"]);
+        }
         Load::start(&mut command, &self.trace(&format!("load-{number}")))
     }
 

@@ -123,7 +123,7 @@ fn roll(test_bed: &mut TestBed, later: &Path, nodes: usize) -> Result<History, S
     if !first.goes_on_in_each(PARTITIONS, ENOUGH) {
         return Err("nothing is acknowledged".to_owned());
     }
-    let mut others = OTHERS.map(|other| test_bed.other(other));
+    let mut others = OTHERS.map(|other| test_bed.other(other, false));
     let watch = Watch::start(&test_bed.cluster, TOPIC, &test_bed.trace("watch"));
     all_go_on(&mut first, &mut others)?;
     let earlier = levels(&test_bed.cluster.nodes[0]).ok_or("node 0 does not tell its features")?;

@@ -5,7 +5,7 @@ use std::path::{Path, PathBuf};
 use std::process::Command;
 
 use super::{SetupError, once, run, system};
-use crate::{jvm, paths};
+use crate::{jvm, paths, ports};
 
 /// A release of Apache Kafka; `clients/apache-kafka` has a manifest for each.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -58,12 +58,15 @@ fn archive_classes() -> Result<(), SetupError> {
         (class_archive(), paths::clients().join("apache-kafka/TrainingRun.java"));
     let dir = archive.parent().expect("it has a folder of its own");
     once(dir, &[Release::Newest.manifest(), program.clone()], || {
+        system("javac", "-version", "default-jdk-headless")?;
         let data = tempfile::tempdir()?;
-        run(Command::new("java")
+        run(Command::new("timeout")
+            .args(["--signal=KILL", "5m", "java"])
             .args(jvm::quick("-Xmx512m"))
             .arg(format!("-XX:ArchiveClassesAtExit={}", archive.display()))
             .arg("-cp")
-            .args([&Release::Newest.jars().join("*"), &program, data.path()]))
+            .args([&Release::Newest.jars().join("*"), &program, data.path()])
+            .args([ports::free(), ports::free()].map(|port| format!("127.0.0.1:{port}"))))
     })
 }
 

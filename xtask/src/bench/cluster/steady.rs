@@ -77,6 +77,7 @@ pub(super) fn paced(run: &mut Run<'_>) -> Result<(), String> {
 pub(super) fn singly(run: &mut Run<'_>) -> Result<(), String> {
     let (cluster, rate) = (warm(run)?, 3000);
     fixed_rate::go(run, &target(&cluster), ("paced", &["--singly"]), rate, 0)?;
+    drop(cluster);
     if run.takes_floors() {
         process::touch_memory_for((3 * rate * run.options.seconds * 1000) as f64)?;
         let floor = floor::of_three_copies(rate, rate * run.options.seconds);

@@ -22,6 +22,7 @@ final class Load {
     private final Journal journal;
     private final Cluster cluster;
     private final int number;
+    private final String inFlight;
     /** Of each partition, the offset after the last record that was acknowledged. */
     private final Map<Integer, Long> ends = new ConcurrentHashMap<>();
     private volatile boolean over;
@@ -33,6 +34,7 @@ final class Load {
         journal = new Journal(a.get("out"));
         cluster = new Cluster(a.get("bootstrap"), "load");
         number = Integer.parseInt(a.get("first"));
+        inFlight = a.has("in-flight") ? a.get("in-flight") : "5";
     }
 
     static void run(Args a) throws Exception {
@@ -64,8 +66,7 @@ final class Load {
         int sequence = 0;
         try (var producer = cluster.producer(
                 "acks", "all", "enable.idempotence", "true", "linger.ms", "2",
-                // With more, it may repeat a batch that no broker remembers: docs/durability.md.
-                "max.in.flight.requests.per.connection", "1",
+                "max.in.flight.requests.per.connection", inFlight,
                 "delivery.timeout.ms", "600000", "request.timeout.ms", "2000",
                 "max.block.ms", "600000", "socket.connection.setup.timeout.ms", "1000",
                 "reconnect.backoff.max.ms", "500")) {
