@@ -148,7 +148,7 @@ final class ToolLoads {
                 "--acks", "-1", "--repeating-keys", "3", "--value-prefix", "7",
                 "--message-create-time", "1000"));
         Map<String, Object> out = fields();
-        out.put("sent", sent.stream().map(line -> line.replaceAll(
+        out.put("sent", sent.stream().map(line -> inFixedOrder(line).replaceAll(
                 "\"avg_throughput\":[\\d.E]+", "\"avg_throughput\":RATE")).sorted().toList());
         String[] from = {"--topic", c.topic, "--group-id", c.topic + "-group"};
         out.put("half", events(tool.run("VerifiableConsumer", "", with(from,
@@ -159,6 +159,14 @@ final class ToolLoads {
                 "0", "--reset-policy", "latest")));
         out.put("describe", groups(c, "--describe", "--group", c.topic + "-group"));
         return fields("tools", out);
+    }
+
+    /** The producer finds these by reflection on methods, whose order a JVM does not promise. */
+    private static String inFixedOrder(String line) {
+        for (String name : List.of("offset", "topic", "partition")) {
+            line = line.replaceFirst("(,\"" + name + "\":[^,}]+)(.*)}$", "$2$1}");
+        }
+        return line;
     }
 
     /** The kinds of events in their order, how much was read, and each record if it is told. */
