@@ -242,6 +242,8 @@ final class WiderScenarios {
         try (var consumer = c.consumer("group.id", group)) {
             consumer.subscribe(List.of(c.topic));
             assigned(consumer, 1);
+            // Else committed() may take the answer to an OffsetFetch that the last poll has left.
+            consumer.position(tp);
             consumer.commitSync(Map.of(tp, new OffsetAndMetadata(0, "note")));
             var g = c.admin().describeConsumerGroups(List.of(group)).all().get().get(group);
             var member = g.members().iterator().next();
