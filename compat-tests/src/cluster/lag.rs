@@ -3,9 +3,9 @@
 
 use std::time::{Duration, Instant};
 
-use super::admin_client::{AdminClient, Partition};
+use super::admin_client::Partition;
 use super::test_bed::{PARTITIONS, TOPIC, TestBed, WORKLOAD};
-use super::{Cluster, NODES};
+use super::{Cluster, NODES, partitions_at};
 use crate::faults::history::now;
 use crate::faults::load::Load;
 use crate::process::eventually;
@@ -92,9 +92,7 @@ fn until(
 ) -> Result<(), String> {
     let mut last = Vec::new();
     let holds = eventually(LIMIT, || {
-        let view = AdminClient::connect(cluster.nodes[node].address())
-            .and_then(|mut client| client.view(&[TOPIC]));
-        last = view.map(|view| view.partitions).unwrap_or_default();
+        last = partitions_at(&cluster.nodes[node], TOPIC);
         !last.is_empty() && wanted(&last)
     });
     if holds { Ok(()) } else { Err(format!("{otherwise}: {last:?}")) }

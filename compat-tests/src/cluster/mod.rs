@@ -30,7 +30,7 @@ use std::time::Duration;
 use crate::broker::{Broker, Kind, NodeAddress};
 use crate::faults::disk::Disk;
 use crate::process::eventually;
-use admin_client::{AdminClient, Quorum, View};
+use admin_client::{AdminClient, Partition, Quorum, View};
 use network::Network;
 
 /// How many nodes there are.
@@ -237,8 +237,7 @@ impl Cluster {
     /// say so: one that was cut off still tells what it knew before.
     pub fn is_in_sync(&self, topic: &str) -> bool {
         let says_so = |node: &Broker| {
-            let view = AdminClient::connect(node.address()).and_then(|mut it| it.view(&[topic]));
-            let partitions = view.map(|view| view.partitions).unwrap_or_default();
+            let partitions = partitions_at(node, topic);
             !partitions.is_empty() && partitions.iter().all(|it| it.in_sync.len() == NODES)
         };
         eventually(WHOLE_LIMIT, || self.nodes.iter().all(says_so))
@@ -274,4 +273,10 @@ fn node_address(id: usize, environment: Environment) -> NodeAddress {
     let [port, side_port, raft_port] = [9092, 8080, 19093];
     let (host, namespace) = (Network::address(id), Some(Network::namespace(id)));
     NodeAddress { id, host, port, side_port, raft_port, namespace }
+}
+
+/// The partitions of `topic` as one node knows them; none where it does not answer.
+fn partitions_at(node: &Broker, topic: &str) -> Vec<Partition> {
+    let view = AdminClient::connect(node.address()).and_then(|mut client| client.view(&[topic]));
+    view.map(|view| view.partitions).unwrap_or_default()
 }

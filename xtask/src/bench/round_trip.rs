@@ -56,11 +56,8 @@ pub(super) fn of_broker(address: SocketAddr, topic: &str, count: u64) -> Result<
 /// The same from a thread that answers as many bytes with as many, and does nothing else.
 pub(super) fn of_echo(count: u64) -> Result<Echo, String> {
     let failed = |cause: io::Error| format!("an echo over loopback: {cause}");
-    let listener = TcpListener::bind((Ipv4Addr::LOCALHOST, 0)).map_err(failed)?;
-    let address = listener.local_addr().map_err(failed)?;
-    let answering = thread::spawn(move || echo(&listener, count));
-    let mut stream = TcpStream::connect(address).map_err(failed)?;
-    stream.set_nodelay(true).map_err(failed)?;
+    let (mut stream, accepted) = connection().map_err(failed)?;
+    let answering = thread::spawn(move || echo(accepted, count));
     let mut answer = [0; ANSWER_BYTES];
     let times = times_of(count, || {
         stream.write_all(&[0; REQUEST_BYTES]).map_err(failed)?;
@@ -70,10 +67,18 @@ pub(super) fn of_echo(count: u64) -> Result<Echo, String> {
     Ok(Echo { times, cpu_micros: cpu_seconds * 1e6 / count as f64 })
 }
 
+/// Both ends of a connection over loopback.
+pub(super) fn connection() -> io::Result<(TcpStream, TcpStream)> {
+    let listener = TcpListener::bind((Ipv4Addr::LOCALHOST, 0))?;
+    let caller = TcpStream::connect(listener.local_addr()?)?;
+    let (accepted, _) = listener.accept()?;
+    caller.set_nodelay(true)?;
+    accepted.set_nodelay(true)?;
+    Ok((caller, accepted))
+}
+
 /// Answers so many times; the CPU time that this took.
-fn echo(listener: &TcpListener, count: u64) -> io::Result<f64> {
-    let (mut stream, _) = listener.accept()?;
-    stream.set_nodelay(true)?;
+fn echo(mut stream: TcpStream, count: u64) -> io::Result<f64> {
     let mut request = [0; REQUEST_BYTES];
     let before = thread_cpu_seconds();
     for _ in 0..count {

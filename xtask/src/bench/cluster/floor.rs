@@ -3,12 +3,12 @@
 
 use std::fs::File;
 use std::io::{self, Read, Write};
-use std::net::{Ipv4Addr, TcpListener, TcpStream};
+use std::net::TcpStream;
 use std::thread;
 use std::time::{Duration, Instant};
 
 use crate::bench::process::{pause, thread_cpu_seconds};
-use crate::bench::round_trip::{ANSWER_BYTES, REQUEST_BYTES};
+use crate::bench::round_trip::{ANSWER_BYTES, REQUEST_BYTES, connection};
 
 /// The CPU time of the three threads for each of `count` records, in us, at `rate` a second.
 pub(super) fn of_three_copies(rate: u64, count: u64) -> io::Result<f64> {
@@ -53,16 +53,6 @@ fn replica(
         source.write_all(&answer)?;
     }
     Ok(thread_cpu_seconds() - before)
-}
-
-/// Both ends.
-fn connection() -> io::Result<(TcpStream, TcpStream)> {
-    let listener = TcpListener::bind((Ipv4Addr::LOCALHOST, 0))?;
-    let caller = TcpStream::connect(listener.local_addr()?)?;
-    let (accepted, _) = listener.accept()?;
-    caller.set_nodelay(true)?;
-    accepted.set_nodelay(true)?;
-    Ok((caller, accepted))
 }
 
 #[cfg(test)]
