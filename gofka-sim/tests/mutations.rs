@@ -6,7 +6,7 @@ use std::thread;
 
 use gofka_sim::{Failure, Mutation, Options, run};
 
-/// Within so many worlds. The rarest fault shows in one of eighty.
+/// Within so many worlds. The rarest fault can take two hundred.
 const SEEDS: u64 = 500;
 
 #[test]
@@ -30,11 +30,22 @@ fn every_deliberate_fault_is_found_by_its_invariants() {
     assert!(missed.is_empty(), "not found in {SEEDS} worlds by these invariants: {missed:?}");
 }
 
+/// Where the search begins: at a world that is known to show a rare fault. After a change of the
+/// simulator it may not, which costs time only; `--nocapture` prints the one that does.
+fn first_seed(mutation: Mutation) -> u64 {
+    match mutation {
+        Mutation::IsolatedLeadersAnswer => 198,
+        Mutation::NobodyAsksForTransactions => 26,
+        _ => 0,
+    }
+}
+
 /// The first world in which one of its invariants does not hold. In others it may be seen by a
 /// panic, or because they do not come to rest: that does not count.
 fn find(mutation: Mutation) -> Option<Failure> {
     let options = Options { mutation: Some(mutation), ..Options::default() };
     let is_its = |name| mutation.found_by().contains(&name);
-    let mut failures = (0..SEEDS).filter_map(|seed| run(seed, options).err());
+    let seeds = (0..SEEDS).map(|n| (first_seed(mutation) + n) % SEEDS);
+    let mut failures = seeds.filter_map(|seed| run(seed, options).err());
     failures.find(|failure| failure.invariant.is_some_and(is_its))
 }
