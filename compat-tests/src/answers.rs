@@ -2,7 +2,7 @@
 //! compared.
 //!
 //! `REQUESTS=produce/` runs the cases with that in their names, and `REQUESTS_DUMP=FOLDER` leaves
-//! both brokers' answers there.
+//! both brokers' answers there. Kafka's are stored ones, unless `COMPAT_BROKERS=both`.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
@@ -15,7 +15,7 @@ use serde_json::Value;
 use crate::broker::{Broker, Kind};
 use crate::compare::differences;
 use crate::known_differences::{KnownDifference, is_wording};
-use crate::{setup, wire};
+use crate::{kafka_baseline, setup, wire};
 
 /// With it, Kafka keeps the descriptions of topologies, as Gofka does by itself.
 pub const KEEPS_DESCRIPTIONS: (&str, &str) = (
@@ -58,10 +58,10 @@ pub fn part() -> String {
     env::var("REQUESTS").unwrap_or_default()
 }
 
-/// Runs every case against `broker`, for the versions that `table` announces.
-pub fn ask(broker: &Broker, table: &Broker, more: &[&str]) -> String {
+/// Runs every case against `broker`, for the versions that the one at `table` announces.
+pub fn ask(broker: &Broker, table: &str, more: &[&str]) -> String {
     let output = Command::new(setup::go_requests())
-        .args(["--bootstrap", &broker.bootstrap(), "--table", &table.bootstrap()])
+        .args(["--bootstrap", &broker.bootstrap(), "--table", table])
         .args(["--cases", &part()])
         .args(more)
         .output()
@@ -85,16 +85,32 @@ pub fn read(kind: Kind, text: &str) -> Lines {
     lines
 }
 
+/// Apache Kafka's lines: those of this run if it was asked, and the stored ones otherwise. Only a
+/// run of all cases in which none has failed replaces these.
+pub fn of_kafka(name: &str, said_now: Option<&str>) -> Lines {
+    let Some(text) = said_now else {
+        let mut lines = read(Kind::Kafka, &kafka_baseline::read_answers(name));
+        lines.retain(|(case, _), _| case.contains(&part()));
+        return lines;
+    };
+    let lines = read(Kind::Kafka, text);
+    let is_whole = part().is_empty() && lines.values().all(|line| line.error.is_empty());
+    if is_whole && kafka_baseline::is_updated() {
+        kafka_baseline::write_answers(name, text);
+    }
+    lines
+}
+
 /// Every difference that is not known, and every known difference that no longer shows.
 pub fn complaints(kafka: &Lines, gofka: &Lines, known: &[KnownDifference]) -> Vec<Complaint> {
-    let mut found = Vec::new();
+    let mut found = unpaired(kafka, gofka);
     let mut used = BTreeSet::new();
     for ((case, version), line) in kafka {
         let mut complain = |what| {
             let about = format!("{case} (API {})", line.api);
             found.push(Complaint { about, version: *version, what });
         };
-        let other = &gofka[&(case.clone(), *version)];
+        let Some(other) = gofka.get(&(case.clone(), *version)) else { continue };
         for (kind, line) in [("Kafka", line), ("Gofka", other)] {
             if !line.error.is_empty() {
                 complain(format!("on {kind}: {}", line.error));
@@ -125,6 +141,18 @@ pub fn complaints(kafka: &Lines, gofka: &Lines, known: &[KnownDifference]) -> Ve
     found
 }
 
+/// The cases that only one of the brokers was asked.
+fn unpaired(kafka: &Lines, gofka: &Lines) -> Vec<Complaint> {
+    let mut found = Vec::new();
+    for (kind, lines, others) in [("Kafka", kafka, gofka), ("Gofka", gofka, kafka)] {
+        for (case, version) in lines.keys().filter(|key| !others.contains_key(key)) {
+            let what = format!("only {kind} was asked: `cargo xtask kafka` renews the baseline");
+            found.push(Complaint { about: case.clone(), version: *version, what });
+        }
+    }
+    found
+}
+
 /// Announced APIs and versions that no case asks, of those that matter: `matters` is told an API's
 /// key.
 pub fn unasked(gofka: &Broker, lines: &Lines, matters: impl Fn(i16) -> bool) -> Vec<String> {
@@ -140,4 +168,28 @@ pub fn unasked(gofka: &Broker, lines: &Lines, matters: impl Fn(i16) -> bool) -> 
         }
     }
     found
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::json;
+
+    use super::*;
+
+    fn lines(version: i16, steps: Value) -> Lines {
+        let line = Line { case: "a".to_owned(), api: 0, version, steps, error: String::new() };
+        Lines::from([(("a".to_owned(), version), line)])
+    }
+
+    #[test]
+    fn a_baseline_of_other_versions_or_steps_does_not_pass() {
+        let stored = lines(1, json!({"first": 0}));
+        let found = |gofka| complaints(&stored, &gofka, &[]);
+        assert!(found(lines(1, json!({"first": 0}))).is_empty());
+        assert_eq!(found(lines(1, json!({"first": 0, "new": 0}))).len(), 1);
+        assert_eq!(found(lines(1, json!({}))).len(), 1);
+        let unpaired = found(lines(2, json!({"first": 0})));
+        assert!(unpaired[0].to_string().starts_with("a v1: only Kafka was asked"));
+        assert!(unpaired[1].to_string().starts_with("a v2: only Gofka was asked"));
+    }
 }

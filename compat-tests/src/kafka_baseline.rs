@@ -4,28 +4,47 @@
 //! `cargo xtask kafka` runs the scenarios on Apache Kafka again and rewrites the files.
 
 use std::path::{Path, PathBuf};
+use std::process::Command;
 use std::{env, fs};
 
-use crate::driver::Outcome;
-use crate::judge::Outcomes;
+use serde_json::Value;
 
-fn path(client: &str) -> PathBuf {
+use crate::broker::Kind;
+use crate::driver::Outcome;
+use crate::judge::{Outcomes, live};
+use crate::process::passes;
+
+fn path(name: &str, extension: &str) -> PathBuf {
     let folder = Path::new(env!("CARGO_MANIFEST_DIR")).join("kafka_baseline");
-    folder.join(format!("{client}.json"))
+    folder.join(format!("{name}.{extension}"))
+}
+
+/// Whether this run stores what it sees on Apache Kafka.
+pub(crate) fn is_updated() -> bool {
+    env::var_os("UPDATE").is_some()
 }
 
 /// The outcomes of `client` on Apache Kafka: those of this run if the client was run there, and
 /// the stored ones otherwise.
 pub fn or_baseline(client: &str, seen_now: Option<Outcomes>) -> Outcomes {
     let Some(seen) = seen_now else { return read(client) };
-    if env::var_os("UPDATE").is_some() {
+    if is_updated() {
         write(client, &seen);
     }
     seen
 }
 
+/// The same for a test that has one outcome, which `observe` gives.
+pub fn observed(name: &str, observe: impl FnOnce(Kind) -> Value) -> Value {
+    let run = || Outcomes::from([(name.to_owned(), Outcome::Observed(observe(Kind::Kafka)))]);
+    match or_baseline(name, live().contains(&Kind::Kafka).then(run)).remove(name) {
+        Some(Outcome::Observed(seen)) => seen,
+        _ => panic!("{name} has no baseline: `cargo xtask kafka` writes it"),
+    }
+}
+
 fn read(client: &str) -> Outcomes {
-    let text = fs::read_to_string(path(client)).unwrap_or_else(|_| "{}".to_owned());
+    let text = fs::read_to_string(path(client, "json")).unwrap_or_else(|_| "{}".to_owned());
     serde_json::from_str(&text).unwrap_or_else(|error| panic!("{client}: {error}"))
 }
 
@@ -36,5 +55,19 @@ fn write(client: &str, seen: &Outcomes) {
     let good = seen.clone().into_iter().filter(|(_, seen)| !matches!(seen, Outcome::Error(_)));
     all.extend(good);
     let text = serde_json::to_string_pretty(&all).expect("outcomes are JSON");
-    fs::write(path(client), text + "\n").expect("the source tree can be written");
+    fs::write(path(client, "json"), text + "\n").expect("the source tree can be written");
+}
+
+/// Answers to raw requests, a line for each case. They are megabytes, and stored compressed.
+pub(crate) fn read_answers(name: &str) -> String {
+    passes(Command::new("gzip").arg("-dc").arg(path(name, "jsonl.gz")))
+}
+
+/// Replaces what [`read_answers`] gives.
+pub(crate) fn write_answers(name: &str, text: &str) {
+    let mut lines: Vec<&str> = text.lines().collect();
+    lines.sort_unstable();
+    let plain = path(name, "jsonl");
+    fs::write(&plain, lines.join("\n") + "\n").expect("the source tree can be written");
+    passes(Command::new("gzip").args(["--best", "--force", "--no-name"]).arg(plain));
 }

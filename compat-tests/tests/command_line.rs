@@ -1,5 +1,7 @@
 //! `gofka COMMAND`: daily work from a shell, on Gofka and on Apache Kafka with the same output, and
 //! what mistakes, closed pipes and Ctrl-C come to. `every_command` tries each of them.
+//!
+//! Users, transactions and the newer types of groups meet Apache Kafka in `cargo xtask kafka`.
 
 #[path = "command_line/errors.rs"]
 mod errors;
@@ -28,7 +30,7 @@ use std::thread;
 use std::time::Duration;
 
 use compat_tests::broker::{Kind, gofka_command};
-use compat_tests::judge::brokers;
+use compat_tests::judge::{brokers, live};
 use compat_tests::process::{Process, eventually, kcat_command, passes};
 use compat_tests::raw::Client;
 use compat_tests::setup::Tool;
@@ -194,7 +196,7 @@ fn open_transaction(shell: &Shell) -> Process {
 fn a_transaction_is_aborted_only_if_nobody_else_would_end_it() {
     Tool::Kafka.ensure();
     Tool::Kcat.ensure();
-    for kind in brokers() {
+    for kind in live() {
         let shell = Shell::start(kind);
         shell.output("topic create orders", "");
         let producer = open_transaction(&shell);

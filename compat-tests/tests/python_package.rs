@@ -16,7 +16,7 @@ use compat_tests::process::{Process, log_file};
 use compat_tests::secured::{Credential, Secured};
 use compat_tests::setup::{self, Tool};
 
-const LIMIT: Duration = Duration::from_secs(180);
+const LIMIT: Duration = Duration::from_secs(600);
 
 /// The package by itself, what uses it with the types of the wheel, and the tests.
 const CHECKS: [&str; 3] =

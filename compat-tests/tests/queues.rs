@@ -11,12 +11,12 @@ mod librdkafka;
 use std::fs;
 use std::io::{BufRead, BufReader, Lines, Write};
 use std::process::{ChildStdout, Command, Stdio};
-use std::thread;
 
 use compat_tests::broker::{Broker, Kind, kafka_command};
 use compat_tests::cluster::{Cluster, Environment, NODES};
 use compat_tests::compare::differences;
 use compat_tests::jvm;
+use compat_tests::kafka_baseline::observed;
 use compat_tests::partition_files::{self, dump, output};
 use compat_tests::process::{Process, passes};
 use compat_tests::setup::{Release, Tool};
@@ -99,11 +99,7 @@ fn the_share_consumer_and_the_tools_see_what_they_see_on_kafka() {
         let printed = passes(&mut client(&broker.bootstrap()));
         serde_json::from_str(printed.lines().next().unwrap_or_default()).expect("it is JSON")
     };
-    let (kafka, gofka) = thread::scope(|scope| {
-        let kafka = scope.spawn(|| life(Kind::Kafka));
-        let gofka = life(Kind::Gofka);
-        (kafka.join().expect("it ends"), gofka)
-    });
+    let (kafka, gofka) = (observed("kafka-clients.queues", life), life(Kind::Gofka));
     let found = differences(("Kafka", &kafka), ("Gofka", &gofka));
     assert!(found.is_empty(), "{}\n{gofka:#}", found.join("\n"));
     assert_eq!(gofka["delivered"].as_array().map(Vec::len), Some(9), "{gofka:#}");

@@ -3,10 +3,9 @@
 //!
 //! `clients/go/requests` sends and decodes, and `answers.rs` says how to run some of its cases.
 
-use std::thread;
-
 use compat_tests::answers::{self, KEEPS_DESCRIPTIONS, ask, complaints, part, unasked};
 use compat_tests::broker::{Broker, Kind};
+use compat_tests::judge::live;
 use compat_tests::known_differences::KNOWN_DIFFERENCES;
 use compat_tests::secured::STANDARD_AUTHORIZER;
 use compat_tests::setup::Tool;
@@ -42,42 +41,29 @@ const RESTRICTED: [(&str, &str); 14] = [
     ("group.streams.min.session.timeout.ms", "1000"),
 ];
 
-/// The answers of both brokers, Kafka's first.
-fn ask_both(kafka: &Broker, gofka: &Broker, more: &[&str]) -> [String; 2] {
-    thread::scope(|scope| {
-        let kafka = scope.spawn(|| ask(kafka, gofka, more));
-        let gofka = ask(gofka, gofka, more);
-        [kafka.join().expect("it ends"), gofka]
-    })
-}
-
-fn restart_restricted(broker: &mut Broker) {
+/// What it answers as it is, and then with the settings of [`RESTRICTED`].
+fn answers_of(broker: &mut Broker, table: &str) -> String {
+    let said = ask(broker, table, &[]);
     broker.stop();
     for (name, value) in RESTRICTED {
         broker.set(name, value);
     }
     broker.resume();
+    said + &ask(broker, table, &["--restricted"])
 }
 
 #[test]
 fn raw_requests_are_answered_as_kafka_answers() {
     Tool::Kafka.ensure();
     Tool::Go.ensure();
-    let (mut kafka, mut gofka) = thread::scope(|scope| {
-        let kafka = scope.spawn(|| Broker::start(Kind::Kafka, &SETTINGS));
-        let gofka = Broker::start(Kind::Gofka, &SETTINGS);
-        (kafka.join().expect("Kafka starts"), gofka)
+    let mut gofka = Broker::start(Kind::Gofka, &SETTINGS);
+    let table = gofka.bootstrap();
+    let kafka_said = live().contains(&Kind::Kafka).then(|| {
+        let mut kafka = Broker::start(Kind::Kafka, &SETTINGS);
+        answers_of(&mut kafka, &table)
     });
-    let mut said = ask_both(&kafka, &gofka, &[]);
-    thread::scope(|scope| {
-        scope.spawn(|| restart_restricted(&mut kafka));
-        restart_restricted(&mut gofka);
-    });
-    for (first, then) in said.iter_mut().zip(ask_both(&kafka, &gofka, &["--restricted"])) {
-        first.push_str(&then);
-    }
-    let kafka_lines = answers::read(Kind::Kafka, &said[0]);
-    let gofka_lines = answers::read(Kind::Gofka, &said[1]);
+    let kafka_lines = answers::of_kafka("requests", kafka_said.as_deref());
+    let gofka_lines = answers::read(Kind::Gofka, &answers_of(&mut gofka, &table));
     let found = complaints(&kafka_lines, &gofka_lines, KNOWN_DIFFERENCES);
     let mut found: Vec<String> = found.iter().map(ToString::to_string).collect();
     if part().is_empty() {

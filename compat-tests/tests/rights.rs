@@ -7,10 +7,10 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::process::Command;
-use std::thread;
 
 use compat_tests::answers::{self, Complaint, KEEPS_DESCRIPTIONS, complaints, part, unasked};
 use compat_tests::broker::{Broker, Kind, NodeAddress};
+use compat_tests::judge::live;
 use compat_tests::known_differences::KNOWN_RIGHTS;
 use compat_tests::ports;
 use compat_tests::process::passes;
@@ -66,11 +66,13 @@ impl Guarded {
         Self { broker, logins }
     }
 
-    /// Starts it again: now users may do what no ACL is about.
-    fn open(&mut self) {
+    /// What users are told as it is, and then where they may do what no ACL is about.
+    fn answers(&mut self, table: &str) -> String {
+        let said = answers::ask(&self.broker, table, &["--rights", &self.logins]);
         self.broker.stop();
         self.broker.set("allow.everyone.if.no.acl.found", "true");
         self.broker.resume();
+        said + &answers::ask(&self.broker, table, &["--rights", &self.logins, "--open"])
     }
 }
 
@@ -80,19 +82,6 @@ fn users() -> String {
     let users: Vec<String> = names.lines().map(|name| format!("user_{name}=\"{name}\"")).collect();
     let module = "org.apache.kafka.common.security.plain.PlainLoginModule";
     format!("{module} required {};", users.join(" "))
-}
-
-/// What the users of both brokers are told, Kafka's first.
-fn ask_both(kafka: &Guarded, gofka: &Guarded, more: &[&str]) -> [String; 2] {
-    let ask = |asked: &Guarded| {
-        let more = [&["--rights", asked.logins.as_str()][..], more].concat();
-        answers::ask(&asked.broker, &gofka.broker, &more)
-    };
-    thread::scope(|scope| {
-        let kafka = scope.spawn(|| ask(kafka));
-        let gofka = ask(gofka);
-        [kafka.join().expect("it ends"), gofka]
-    })
 }
 
 /// A difference without the user in whose step it is, and the user. Other complaints are about all.
@@ -125,21 +114,12 @@ fn users_may_do_what_they_may_do_in_kafka() {
     Tool::Kafka.ensure();
     Tool::Go.ensure();
     let users = users();
-    let (mut kafka, mut gofka) = thread::scope(|scope| {
-        let kafka = scope.spawn(|| Guarded::start(Kind::Kafka, &users));
-        let gofka = Guarded::start(Kind::Gofka, &users);
-        (kafka.join().expect("Kafka starts"), gofka)
-    });
-    let mut said = ask_both(&kafka, &gofka, &[]);
-    thread::scope(|scope| {
-        scope.spawn(|| kafka.open());
-        gofka.open();
-    });
-    for (first, then) in said.iter_mut().zip(ask_both(&kafka, &gofka, &["--open"])) {
-        first.push_str(&then);
-    }
-    let kafka_lines = answers::read(Kind::Kafka, &said[0]);
-    let gofka_lines = answers::read(Kind::Gofka, &said[1]);
+    let mut gofka = Guarded::start(Kind::Gofka, &users);
+    let table = gofka.broker.bootstrap();
+    let kafka_said =
+        live().contains(&Kind::Kafka).then(|| Guarded::start(Kind::Kafka, &users).answers(&table));
+    let kafka_lines = answers::of_kafka("rights", kafka_said.as_deref());
+    let gofka_lines = answers::read(Kind::Gofka, &gofka.answers(&table));
     let mut found = gathered(&complaints(&kafka_lines, &gofka_lines, KNOWN_RIGHTS));
     if part().is_empty() {
         found.extend(unasked(&gofka.broker, &gofka_lines, |key| !NEED_NONE.contains(&key)));

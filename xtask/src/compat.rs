@@ -20,7 +20,8 @@ const APART: [&str; 3] = ["logins", "streams_smoke", "suites"];
 const AT_ONCE: usize = 2;
 
 /// The longest, which begin first: short ones fill the time beside the last of them.
-const LONG: [&str; 10] = [
+const LONG: [&str; 11] = [
+    "python_package",
     "scenarios",
     "requests",
     "rights",
@@ -33,8 +34,11 @@ const LONG: [&str; 10] = [
     "moving",
 ];
 
+/// They wait most of their time, and want prompt answers: they run beside each other only.
+const LIGHT: [&str; 4] = ["python_package", "addresses", "fixtures", "tour"];
+
 /// What runs alone, after the others.
-const ALONE: [&str; 12] = [
+const ALONE: [&str; 8] = [
     // They judge how long something takes.
     "cluster_faults",
     "growth",
@@ -44,17 +48,13 @@ const ALONE: [&str; 12] = [
     "file_systems",
     "full_disk",
     "one_disk_fails",
-    // They make networks.
-    "addresses",
-    "fixtures",
-    "python_package",
-    "tour",
     // Three nodes and every client at once take all of a small machine.
     "cluster",
 ];
 
-/// Builds and runs all of them but for those of [`APART`].
-pub(crate) fn run() -> Result<(), String> {
+/// Builds and runs all of them but for those of [`APART`]. The last ones leave half of the machine
+/// idle, and `background` runs beside them.
+pub(crate) fn run(background: impl FnOnce() -> Result<(), String> + Send) -> Result<(), String> {
     println!("== build of the tests with clients");
     let build = ["test", "--no-run", "--lib", "--test", "*"];
     let built = step::programs(&[&build[..], &PACKAGES].concat())?;
@@ -62,8 +62,15 @@ pub(crate) fn run() -> Result<(), String> {
     programs.sort_by_cached_key(|(name, _)| (place(name), name.clone()));
     let (alone, others): (Vec<_>, Vec<_>) =
         programs.into_iter().partition(|(name, _)| ALONE.contains(&name.as_str()));
+    let (light, others): (Vec<_>, Vec<_>) =
+        others.into_iter().partition(|(name, _)| LIGHT.contains(&name.as_str()));
     parallel::run(others, AT_ONCE)?;
-    parallel::run(alone, 1)
+    std::thread::scope(|scope| {
+        let background = scope.spawn(background);
+        parallel::run(light, AT_ONCE)?;
+        parallel::run(alone, 1)?;
+        background.join().expect("it does not panic")
+    })
 }
 
 /// The long ones come in their order, and before all others.
@@ -98,7 +105,7 @@ mod tests {
 
     #[test]
     fn the_programs_of_the_lists_are_there() {
-        for name in LONG.iter().chain(&ALONE).chain(&APART) {
+        for name in LONG.iter().chain(&LIGHT).chain(&ALONE).chain(&APART) {
             let source = root().join(format!("compat-tests/tests/{name}.rs"));
             assert!(source.exists(), "{name} has another name, or is gone");
         }

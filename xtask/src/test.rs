@@ -41,17 +41,18 @@ pub(crate) fn run(options: &Options) -> Result<(), String> {
     let alone = [&alone[..], &["--", "-D", "warnings"]].concat();
     step::cargo("clippy without commands", &alone, &[])?;
     println!("== build of the unit and property tests");
-    let built = unit::build()?;
+    let (simulation, built): (Vec<_>, Vec<_>) =
+        unit::build()?.into_iter().partition(unit::is_simulation);
     std::thread::scope(|scope| {
         let counted = scope.spawn(|| guard::run(&guard::Options::default(), &built));
         unit::run(&built).and(counted.join().expect("counting does not panic"))
     })?;
-    let Some(tools) = tools else { return Ok(()) };
+    let Some(tools) = tools else { return unit::run_niced(&simulation) };
     // The debug build is there already, and finds more: overflows, and what must not be.
     let build = ["build", "--workspace", "--exclude", "compat-tests", "--bins", "--examples"];
     step::cargo("binaries", &[&build[..], &FEATURES].concat(), &[])?;
     tools.finish()?;
-    compat::run()
+    compat::run(|| unit::run_niced(&simulation))
 }
 
 /// The installation of other people's tools, at work beside other steps. Dropping it ends it.
@@ -85,6 +86,9 @@ pub(crate) fn kafka() -> Result<(), String> {
         ("scenarios", "2"),
         ("consumer_groups", "2"),
         ("queues", "2"),
+        ("command_line", "2"),
+        ("requests", "1"),
+        ("rights", "1"),
         ("restarts", "1"),
         ("settings", "1"),
         ("security_tools", "1"),

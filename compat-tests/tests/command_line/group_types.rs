@@ -8,7 +8,7 @@ use std::thread;
 use std::time::Duration;
 
 use compat_tests::broker::{Broker, Kind, kafka_command};
-use compat_tests::judge::brokers;
+use compat_tests::judge::live;
 use compat_tests::process::{Process, eventually};
 use compat_tests::setup::{self, Tool};
 use compat_tests::shell::Shell;
@@ -39,7 +39,7 @@ fn share_groups_and_streams_groups_are_looked_at_moved_and_deleted() {
     Tool::Kafka.ensure();
     Tool::Python.ensure();
     thread::scope(|scope| {
-        for kind in brokers() {
+        for kind in live() {
             scope.spawn(move || life(&Shell { broker: Broker::start(kind, &SETTINGS) }));
         }
     });

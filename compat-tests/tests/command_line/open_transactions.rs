@@ -31,7 +31,7 @@ fn open_at(shell: &Shell, offset: i64) -> Process {
 fn an_end_behind_an_open_transaction_is_reached_or_the_reader_fails() {
     Tool::Kafka.ensure();
     Tool::Kcat.ensure();
-    for kind in brokers() {
+    for kind in live() {
         let shell = Shell::start(kind);
         shell.output("topic create orders", "");
         shell.output("produce orders", "1\n2\n");
@@ -99,7 +99,7 @@ fn one_that_hangs(shell: &Shell) {
 fn a_group_that_has_read_all_is_not_behind_a_marker() {
     Tool::Kafka.ensure();
     Tool::Kcat.ensure();
-    for kind in brokers() {
+    for kind in live() {
         let shell = Shell::start(kind);
         shell.output("topic create orders", "");
         let file = tempfile::NamedTempFile::new().expect("a file");

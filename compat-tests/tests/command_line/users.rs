@@ -2,7 +2,7 @@
 //! Gofka with the same output.
 
 use compat_tests::broker::{NodeAddress, kafka_command};
-use compat_tests::judge::brokers;
+use compat_tests::judge::live;
 use compat_tests::process::{eventually, passes};
 use compat_tests::secured::{STANDARD_AUTHORIZER, Secured};
 use compat_tests::setup::Tool;
@@ -28,7 +28,7 @@ User:bob\tAllow\tDescribe\tTopic\torders.\tPrefixed\t*
 #[test]
 fn a_day_with_users() {
     Tool::Kafka.ensure();
-    for kind in brokers() {
+    for kind in live() {
         let mut kafka = Secured::start_with(kind, NodeAddress::on_loopback(0), &SETTINGS);
         a_user_with_files(&kafka);
         a_user_with_printed_settings(&kafka);

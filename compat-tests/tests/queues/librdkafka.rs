@@ -3,10 +3,10 @@
 //! `clients/python/queues.py` is the client.
 
 use std::process::Command;
-use std::thread;
 
 use compat_tests::broker::{Broker, Kind};
 use compat_tests::compare::{contradictions, differences};
+use compat_tests::kafka_baseline::observed;
 use compat_tests::paths;
 use compat_tests::process::passes;
 use compat_tests::setup::{self, Tool};
@@ -40,11 +40,7 @@ fn it_sees_what_it_sees_on_kafka() {
         let printed = passes(&mut client("life", &broker.bootstrap()));
         serde_json::from_str(printed.lines().next().unwrap_or_default()).expect("it is JSON")
     };
-    let (kafka, gofka) = thread::scope(|scope| {
-        let kafka = scope.spawn(|| life(Kind::Kafka));
-        let gofka = life(Kind::Gofka);
-        (kafka.join().expect("it ends"), gofka)
-    });
+    let (kafka, gofka) = (observed("confluent-kafka.queues", life), life(Kind::Gofka));
     let expected = json!({
         "outcomes": {"later": ["6#1 ACCEPT"], "busy": "NON_EMPTY_GROUP", "empty": "NONE"},
         "closing": ["0#2 ACCEPT", "2#2 ACCEPT"],
