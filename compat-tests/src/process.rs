@@ -2,6 +2,7 @@
 //! process ends the group when the test process is gone, however that came about.
 
 use std::fs::File;
+use std::io::Write;
 use std::os::unix::process::CommandExt;
 use std::path::Path;
 use std::process::{Child, Command, ExitStatus, Stdio};
@@ -11,9 +12,11 @@ use std::time::{Duration, Instant};
 
 use rustix::process::{Pid, Signal, kill_process, kill_process_group};
 
-/// Waits for its standard input to close, which the kernel does when the test process ends, then
-/// kills the group `$1` and removes the directory `$2`, if given. (dash's `kill` knows no `--`.)
-const GUARD: &str = r#"read -r _; kill -9 "-$1" 2>/dev/null; [ -z "$2" ] || rm -rf -- "$2""#;
+/// Reads the id of a group and waits for its standard input to close, which the kernel does when
+/// the test process ends. Then it kills the group and removes the directory `$1`, if given.
+/// (dash's `kill` knows no `--`.)
+const GUARD: &str =
+    r#"read -r id || exit; read -r _; kill -9 "-$id"; [ -z "$1" ] || rm -rf -- "$1""#;
 
 const POLL: Duration = Duration::from_millis(5);
 
@@ -27,23 +30,21 @@ pub struct Process {
 impl Process {
     /// Starts `command`; `owned_dir` is removed by the guard if the test process dies first.
     pub fn spawn(command: &mut Command, owned_dir: Option<&Path>) -> std::io::Result<Self> {
-        let mut child = command.process_group(0).spawn()?;
-        let guard = Command::new("sh")
-            .args(["-c", GUARD, "guard", &child.id().to_string()])
+        // The guard starts first: on a busy machine that takes long.
+        let mut guard = Command::new("sh")
+            .args(["-c", GUARD, "guard"])
             .arg(owned_dir.unwrap_or(Path::new("")))
             .stdin(Stdio::piped())
             .stdout(Stdio::null())
             .stderr(Stdio::null())
             .process_group(0)
-            .spawn();
-        match guard {
-            Ok(guard) => Ok(Self { child, guard }),
-            Err(error) => {
-                child.kill().ok();
-                child.wait().ok();
-                Err(error)
-            }
-        }
+            .spawn()?;
+        // Waiting closes its input.
+        let child = command.process_group(0).spawn().inspect_err(|_| drop(guard.wait()))?;
+        let mut process = Self { child, guard };
+        let id = format!("{}\n", process.id());
+        process.guard.stdin.as_mut().expect("it is piped").write_all(id.as_bytes())?;
+        Ok(process)
     }
 
     pub fn id(&self) -> u32 {
@@ -98,10 +99,11 @@ impl Process {
 
 impl Drop for Process {
     fn drop(&mut self) {
-        // The guard goes first, while the child's id cannot have been given to another process.
+        kill_process_group(Pid::from_child(&self.child), Signal::KILL).ok();
+        // The guard goes before the child is reaped, and its id can be given to another process.
         self.guard.kill().ok();
         self.guard.wait().ok();
-        self.kill();
+        self.child.wait().ok();
     }
 }
 
