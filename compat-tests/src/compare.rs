@@ -1,5 +1,8 @@
 //! Compares two observations and names every place where they differ.
 
+use std::fs;
+use std::path::PathBuf;
+
 use serde_json::Value;
 
 /// The differences, one line each, with the path to the place; empty when equal.
@@ -51,6 +54,12 @@ fn narrow(path: &str, expected: &Value, observed: &Value, found: &mut Vec<String
             narrow(&format!("{path}/{key}"), expected, observed, found);
         }
     }
+}
+
+/// A line that changes with these files, to store beside what is made from them.
+pub fn checksum(files: &[PathBuf]) -> String {
+    let all = files.iter().flat_map(|path| fs::read(path).expect("a file"));
+    format!("{:08x}\n", crc32c::crc32c(&all.filter(|byte| *byte != b'\r').collect::<Vec<u8>>()))
 }
 
 #[cfg(test)]

@@ -23,7 +23,7 @@ pub fn brokers() -> Vec<Kind> {
 }
 
 /// Where scenarios are run whose outcomes on Apache Kafka are kept. `COMPAT_BROKERS=both` runs them
-/// there as well, and `kafka` only there.
+/// there as well, and `kafka` leaves out Gofka where a test can do without.
 pub fn live() -> Vec<Kind> {
     if env::var_os("COMPAT_BROKERS").is_some() { brokers() } else { vec![Kind::Gofka] }
 }

@@ -10,8 +10,10 @@ use std::{env, fs};
 use serde_json::Value;
 
 use crate::broker::Kind;
+use crate::compare::checksum;
 use crate::driver::Outcome;
 use crate::judge::{Outcomes, live};
+use crate::paths;
 use crate::process::passes;
 
 fn path(name: &str, extension: &str) -> PathBuf {
@@ -60,14 +62,49 @@ fn write(client: &str, seen: &Outcomes) {
 
 /// Answers to raw requests, a line for each case. They are megabytes, and stored compressed.
 pub(crate) fn read_answers(name: &str) -> String {
+    let stored = fs::read_to_string(path(name, "made-from")).unwrap_or_default();
+    let renew = format!("COMPAT_BROKERS=both UPDATE=1 cargo test -p compat-tests --test {name}");
+    assert_eq!(stored, made_from(name), "Kafka's answers are to other requests: {renew}");
     passes(Command::new("gzip").arg("-dc").arg(path(name, "jsonl.gz")))
 }
 
 /// Replaces what [`read_answers`] gives.
 pub(crate) fn write_answers(name: &str, text: &str) {
-    let mut lines: Vec<&str> = text.lines().collect();
+    let stable = |line| {
+        let mut line = serde_json::from_str(line).expect("it is JSON");
+        mask_messages(&mut line);
+        line.to_string()
+    };
+    let mut lines: Vec<String> = text.lines().map(stable).collect();
     lines.sort_unstable();
     let plain = path(name, "jsonl");
     fs::write(&plain, lines.join("\n") + "\n").expect("the source tree can be written");
     passes(Command::new("gzip").args(["--best", "--force", "--no-name"]).arg(plain));
+    fs::write(path(name, "made-from"), made_from(name)).expect("the source tree can be written");
+}
+
+/// A checksum of what the answers depend on: requests, the test's settings and Kafka's version.
+fn made_from(name: &str) -> String {
+    let clients = paths::clients();
+    let requests = fs::read_dir(clients.join("go/requests")).expect("a folder");
+    let mut files: Vec<_> = requests.map(|entry| entry.expect("an entry").path()).collect();
+    files.retain(|path| path.extension().is_some_and(|extension| extension == "go"));
+    files.sort();
+    files.push(clients.join(format!("../tests/{name}.rs")));
+    files.push(clients.join("apache-kafka/pom.xml"));
+    checksum(&files)
+}
+
+/// Takes the ports and times out of error messages, whose wording is not compared.
+fn mask_messages(value: &mut Value) {
+    if let Some(Value::String(message)) = value.get_mut("ErrorMessage") {
+        let varies = |c: char| c.is_ascii_digit() || c == '@';
+        let words = message.split(' ').map(|word| if word.contains(varies) { "#" } else { word });
+        *message = words.collect::<Vec<_>>().join(" ");
+    }
+    match value {
+        Value::Object(fields) => fields.values_mut().for_each(mask_messages),
+        Value::Array(items) => items.iter_mut().for_each(mask_messages),
+        _ => {}
+    }
 }

@@ -80,8 +80,7 @@ fn shown_by(root: &Path, pictures: &Path) -> String {
     files.sort();
     files.push(paths::clients().join("node/console.js"));
     files.extend(PICTURES.map(|name| pictures.join(format!("{name}.txt"))));
-    let all = files.iter().flat_map(|path| fs::read(path).expect("a file"));
-    format!("{:08x}\n", crc32c::crc32c(&all.collect::<Vec<u8>>()))
+    compat_tests::compare::checksum(&files)
 }
 
 /// The status line and body that somebody gets who calls the server `host`.

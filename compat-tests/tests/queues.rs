@@ -1,4 +1,4 @@
-//! Share groups with Java's share consumer and Apache Kafka's tools: the life of one, beside Apache
+//! Share groups with Java's share consumer and Apache Kafka's tools: the life of one, as on Apache
 //! Kafka, and what becomes of records while the nodes of a broker and of a cluster stop and die.
 //!
 //! `clients/java/src/gofka/compat/Queues.java` and `QueueLoad.java` are the clients.

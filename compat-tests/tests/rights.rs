@@ -1,6 +1,6 @@
 //! Who may do what: some fifty users, most with a single right, send raw requests of every
-//! announced API to an Apache Kafka and to a Gofka with the same settings. They must be told the
-//! same, but for what `known_differences/rights.rs` names.
+//! announced API. They must be told what Apache Kafka has told them with the same settings,
+//! but for what `known_differences/rights.rs` names.
 //!
 //! `clients/go/requests` has the users, their ACLs and the requests in its files `rights*.go`, and
 //! `answers.rs` says how to run some of its cases.

@@ -19,7 +19,7 @@ const APART: [&str; 3] = ["logins", "streams_smoke", "suites"];
 /// Programs at a time. Of more, some would be late on a small machine.
 const AT_ONCE: usize = 2;
 
-/// The longest, which begin first: short ones fill the time beside the last of them.
+/// The longest, which begin first in their phase: short ones fill the time beside the last.
 const LONG: [&str; 11] = [
     "python_package",
     "scenarios",
@@ -34,10 +34,10 @@ const LONG: [&str; 11] = [
     "moving",
 ];
 
-/// They wait most of their time, and want prompt answers: they run beside each other only.
+/// They wait most of their time, and want prompt answers: they run after the busy ones.
 const LIGHT: [&str; 4] = ["python_package", "addresses", "fixtures", "tour"];
 
-/// What runs alone, after the others.
+/// What runs one at a time, after the others.
 const ALONE: [&str; 8] = [
     // They judge how long something takes.
     "cluster_faults",
@@ -54,7 +54,9 @@ const ALONE: [&str; 8] = [
 
 /// Builds and runs all of them but for those of [`APART`]. The last ones leave half of the machine
 /// idle, and `background` runs beside them.
-pub(crate) fn run(background: impl FnOnce() -> Result<(), String> + Send) -> Result<(), String> {
+pub(crate) fn run(
+    background: impl FnOnce() -> Result<(), String> + Send + 'static,
+) -> Result<(), String> {
     println!("== build of the tests with clients");
     let build = ["test", "--no-run", "--lib", "--test", "*"];
     let built = step::programs(&[&build[..], &PACKAGES].concat())?;
@@ -65,12 +67,11 @@ pub(crate) fn run(background: impl FnOnce() -> Result<(), String> + Send) -> Res
     let (light, others): (Vec<_>, Vec<_>) =
         others.into_iter().partition(|(name, _)| LIGHT.contains(&name.as_str()));
     parallel::run(others, AT_ONCE)?;
-    std::thread::scope(|scope| {
-        let background = scope.spawn(background);
-        parallel::run(light, AT_ONCE)?;
-        parallel::run(alone, 1)?;
-        background.join().expect("it does not panic")
-    })
+    // A failure here does not wait for it: its programs end with this process.
+    let background = std::thread::spawn(background);
+    parallel::run(light, AT_ONCE)?;
+    parallel::run(alone, 1)?;
+    background.join().expect("it does not panic")
 }
 
 /// The long ones come in their order, and before all others.

@@ -36,7 +36,7 @@ enum Command {
     Test(test::Options),
     /// What continuous integration runs: the same as `test`
     Ci,
-    /// Run every scenario of every client on Apache Kafka, and keep what they see there
+    /// Run scenarios, raw requests and commands on Apache Kafka, and keep what they see there
     Kafka,
     /// Run the test suites of other projects' clients
     Suites,

@@ -27,7 +27,7 @@ pub(crate) struct Options {
     pub(crate) no_compat: bool,
 }
 
-/// Runs every step and stops at the first that fails.
+/// Runs every step and stops at the first that fails. The simulator's tests are judged last.
 pub(crate) fn run(options: &Options) -> Result<(), String> {
     step::cargo("format", &["fmt", "--all", "--check", "--", RUST_DRIVER], &[])?;
     tidy::run(&root())?;
@@ -49,10 +49,9 @@ pub(crate) fn run(options: &Options) -> Result<(), String> {
     })?;
     let Some(tools) = tools else { return unit::run_niced(&simulation) };
     // The debug build is there already, and finds more: overflows, and what must not be.
-    let build = ["build", "--workspace", "--exclude", "compat-tests", "--bins", "--examples"];
-    step::cargo("binaries", &[&build[..], &FEATURES].concat(), &[])?;
+    debug_build()?;
     tools.finish()?;
-    compat::run(|| unit::run_niced(&simulation))
+    compat::run(move || unit::run_niced(&simulation))
 }
 
 /// The installation of other people's tools, at work beside other steps. Dropping it ends it.
@@ -80,18 +79,21 @@ impl Tools {
 
 /// Has each client see on Apache Kafka what it is to see here.
 pub(crate) fn kafka() -> Result<(), String> {
-    let environment = [("COMPAT_BROKERS", "kafka"), ("UPDATE", "1")];
+    // Kafka is asked at the versions that Gofka announces.
+    debug_build()?;
+    let binary = target().join("debug/gofka").display().to_string();
+    let environment = [("COMPAT_BROKERS", "kafka"), ("UPDATE", "1"), ("GOFKA_BIN", &binary)];
     // All clients go through restarts together, and each test of them writes about all.
     let tests = [
         ("scenarios", "2"),
         ("consumer_groups", "2"),
         ("queues", "2"),
-        ("command_line", "2"),
         ("requests", "1"),
         ("rights", "1"),
         ("restarts", "1"),
         ("settings", "1"),
         ("security_tools", "1"),
+        ("command_line", "2"),
     ];
     for (test, threads) in tests {
         let arguments = ["test", "-p", "compat-tests", "--test", test, "--", "--test-threads"];
@@ -144,6 +146,11 @@ fn compat_alone(
     release_build()?;
     let binary = release_binary().display().to_string();
     step::cargo(name, arguments, &[environment, &[("GOFKA_BIN", &binary)]].concat())
+}
+
+fn debug_build() -> Result<(), String> {
+    let build = ["build", "--workspace", "--exclude", "compat-tests", "--bins", "--examples"];
+    step::cargo("binaries", &[&build[..], &FEATURES].concat(), &[])
 }
 
 pub(crate) fn release_build() -> Result<(), String> {

@@ -1,5 +1,6 @@
 //! The unit and property tests of all crates but `compat-tests`, as `cargo test` would run them,
-//! but two programs at a time: each waits for disks and timers most of its time.
+//! but two programs at a time: each waits for disks and timers most of its time. The simulator's
+//! do not, and run apart.
 //!
 //! Called by `cargo xtask test`; the guard of instruction counts takes its program from here.
 

@@ -141,6 +141,8 @@ func metadataAutoCreate(r *run) {
 
 func describeTopicPartitions(r *run) {
 	one, two, three := r.topic(".one", 1), r.topic(".two", 3), r.topic(".three", 2)
+	// Where a page ends with "two", its cursor names this one and not that of another case.
+	r.topic(".very-last", 1)
 	r.settle()
 	type cursor struct {
 		topic     string
