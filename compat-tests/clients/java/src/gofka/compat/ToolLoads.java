@@ -16,6 +16,13 @@ import org.apache.kafka.clients.consumer.ConsumerRecord;
 
 /** The tools that make load and check what comes of it. Their rates and times become words. */
 final class ToolLoads {
+    /**
+     * Has a consumer print metrics that count all that it has read. It counts an answer when a poll
+     * reads past its end, so the last poll must not be full.
+     */
+    static final String[] CONSUMER_METRICS =
+            {"--print-metrics", "--command-property", "max.poll.records=20000"};
+
     private static final String PRODUCER = "ProducerPerformance";
     private static final String CONSUMER = "ConsumerPerformance";
     private static final String LATENCY = "EndToEndLatency";
@@ -106,8 +113,8 @@ final class ToolLoads {
                 "--show-detailed-stats", "--reporting-interval", "1"));
         out.put("detailed", detailed.get(0));
         out.put("detailed_rows", detailed.stream().anyMatch(row -> row.startsWith("10 columns")));
-        var metrics = new Tool(c).run(CONSUMER, "", with(topic, "--num-records", "1750",
-                "--group", c.topic + "-f", "--print-metrics"));
+        var metrics = new Tool(c).run(CONSUMER, "", with(CONSUMER_METRICS, "--topic", c.topic,
+                "--num-records", "1750", "--group", c.topic + "-f"));
         out.put("consumed_metrics", metrics.stream().filter(line -> line.startsWith(
                 "consumer-fetch-manager-metrics:records-consumed-total")).toList());
         out.put("read_again", consumed(c, "-a", with(topic, "--num-records", "1",
@@ -118,7 +125,7 @@ final class ToolLoads {
     private static List<String> latencies(Cluster c, String topic, String... args)
             throws Exception {
         return new Tool(c).run(LATENCY, "", with(new String[] {"--topic", topic}, args)).stream()
-                .map(line -> line.replaceAll("\\d+\\.\\d{2,}", "TIME")
+                .map(line -> line.replaceAll("\\d+\\.(\\d{2,}|\\d$)", "TIME")
                         .replaceAll("th = \\d+", "th = TIME")).toList();
     }
 

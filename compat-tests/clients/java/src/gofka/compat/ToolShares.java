@@ -121,7 +121,7 @@ final class ToolShares {
     private static void performance(Cluster c, Map<String, Object> out) throws Exception {
         create(c, 2);
         c.produce(2, LOAD);
-        out.put("performance", measured(c, "--print-metrics").stream().filter(
+        out.put("performance", measured(c, ToolLoads.CONSUMER_METRICS).stream().filter(
                 line -> !line.contains(":{") || line.contains(":records-consumed-total:")).toList());
         c.produce(2, LOAD, "compression.type", "lz4");
         out.put("performance_threads", measured(c, "--threads", "3", "--show-consumer-stats",
