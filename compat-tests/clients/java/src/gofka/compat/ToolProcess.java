@@ -17,6 +17,7 @@ final class ToolProcess {
 
     final Set<String> seen = ConcurrentHashMap.newKeySet();
     volatile int assigned;
+    /** Is ended by its handle: its own methods close the output before all of it is read. */
     private final Process process;
 
     ToolProcess(Cluster c, String group) throws IOException {
@@ -58,11 +59,11 @@ final class ToolProcess {
 
     /** SIGTERM: the tool closes its consumer, which leaves the group. */
     void leave() throws InterruptedException {
-        process.destroy();
+        process.toHandle().destroy();
         process.waitFor();
     }
 
     void kill() {
-        process.destroyForcibly();
+        process.toHandle().destroyForcibly();
     }
 }
