@@ -9,7 +9,7 @@ import static gofka.compat.ToolScenarios.with;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
-import java.util.TreeSet;
+import java.util.TreeMap;
 import java.util.stream.Stream;
 
 /** A group described and listed in every form, while it is in use and when it is left. */
@@ -22,9 +22,11 @@ final class ToolGroups {
         create(c, 4);
         c.produce(4, 40);
         String group = c.topic + "-group";
-        Member plain = new Member(c, group, "client.id", "plain", "group.instance.id", "first");
+        // Their sessions have to outlast them until they are described.
+        Member plain = new Member(c, group, "client.id", "plain", "group.instance.id", "first",
+                "session.timeout.ms", 60_000);
         Member fixed = new Member(c, group, "client.id", "fixed", "group.instance.id", "second",
-                "auto.commit.interval.ms", 100);
+                "session.timeout.ms", 60_000, "auto.commit.interval.ms", 100);
         Cluster.until("both own two partitions, and all is read", () -> plain.assigned.size() == 2
                 && fixed.assigned.size() == 2 && plain.seen.size() + fixed.seen.size() >= 40);
         Member alone = new Member(c, group + "-2", "client.id", "alone");
@@ -59,13 +61,14 @@ final class ToolGroups {
     /** The group's own records, read as records and written out by Kafka's formatters. */
     private static void stored(Cluster c, String group, Map<String, Object> out)
             throws Exception {
-        List<String> offsets = new ArrayList<>();
-        Cluster.until("each partition's offset is read", () -> {
-            offsets.clear();
-            offsets.addAll(new TreeSet<>(formatted(c, group, "Offsets")));
-            return offsets.size() >= 4;
+        // The last of each key: a member may have committed before it had read all.
+        Map<String, String> offsets = new TreeMap<>();
+        Cluster.until("each partition's last offset is read", () -> {
+            formatted(c, group, "Offsets").forEach(it -> offsets.put(it.split("\"value\"")[0], it));
+            return offsets.values().stream()
+                    .filter(it -> it.contains("\"offset\":10,")).count() == 4;
         });
-        out.put("stored_offsets", offsets);
+        out.put("stored_offsets", offsets.values());
         List<String> states = new ArrayList<>();
         Cluster.until("the state without members is read", () -> {
             states.addAll(formatted(c, group, "GroupMetadata"));

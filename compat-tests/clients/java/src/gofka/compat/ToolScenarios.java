@@ -89,7 +89,9 @@ final class ToolScenarios {
     }
 
     static List<String> produce(Cluster c, String input, String... args) throws Exception {
-        List<String> all = new ArrayList<>(List.of("--topic", c.topic));
+        // By default it sends a batch again after 1.5 s, and three times at most.
+        List<String> all =
+                new ArrayList<>(List.of("--topic", c.topic, "--request-timeout-ms", "30000"));
         all.addAll(List.of(args));
         return new Tool(c).run(PRODUCER, input, all.toArray(String[]::new));
     }
@@ -177,7 +179,8 @@ final class ToolScenarios {
 
     private static Map<String, Object> logAppendTime(Cluster c) throws Exception {
         create(c, 1, "message.timestamp.type=LogAppendTime");
-        produce(c, "one\ntwo\n", "--compression-codec", "gzip");
+        // It lingers until it is closed: one batch, and so one time.
+        produce(c, "one\ntwo\n", "--compression-codec", "gzip", "--timeout", "30000");
         return printed("read", consume(c, "--from-beginning", "--max-messages", "2",
                 "--formatter-property", "print.timestamp=true"),
                 "max_timestamp", new Tool(c).run(OFFSETS, "", "--topic", c.topic, "--time", "-3"));

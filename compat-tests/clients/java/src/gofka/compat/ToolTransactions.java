@@ -7,6 +7,7 @@ import static gofka.compat.ToolScenarios.with;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
+import java.util.concurrent.atomic.AtomicInteger;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 import org.apache.kafka.clients.consumer.ConsumerRecord;
@@ -105,7 +106,23 @@ final class ToolTransactions {
         out.put("terminate_unknown",
                 run(c, "forceTerminateTransaction", "--transactionalId", id + "-none"));
         out.put("ends", new Tool(c).run(ToolScenarios.OFFSETS, "", "--topic", c.topic));
-        out.put("committed", c.read(2, 0, "isolation.level", "read_committed").size());
+        out.put("committed", committedRecords(c));
         return fields("tools", out);
+    }
+
+    /** Reads both partitions to their ends: a silence would not show that there are none. */
+    private static int committedRecords(Cluster c) throws Exception {
+        AtomicInteger count = new AtomicInteger();
+        try (var all = c.consumer();
+                var committed = c.consumer("isolation.level", "read_committed")) {
+            var ends = all.endOffsets(c.partitions(2));
+            committed.assign(ends.keySet());
+            committed.seekToBeginning(ends.keySet());
+            Cluster.until("the ends are reached", () -> {
+                count.addAndGet(committed.poll(Cluster.POLL).count());
+                return ends.keySet().stream().allMatch(p -> committed.position(p) >= ends.get(p));
+            });
+        }
+        return count.get();
     }
 }
