@@ -15,6 +15,7 @@ use crate::driver::Outcome;
 use crate::judge::{Outcomes, live};
 use crate::paths;
 use crate::process::passes;
+use crate::setup::Release;
 
 fn path(name: &str, extension: &str) -> PathBuf {
     let folder = Path::new(env!("CARGO_MANIFEST_DIR")).join("kafka_baseline");
@@ -64,7 +65,7 @@ fn write(client: &str, seen: &Outcomes) {
 pub(crate) fn read_answers(name: &str) -> String {
     let stored = fs::read_to_string(path(name, "made-from")).unwrap_or_default();
     let renew = format!("COMPAT_BROKERS=both UPDATE=1 cargo test -p compat-tests --test {name}");
-    assert_eq!(stored, made_from(name), "Kafka's answers are to other requests: {renew}");
+    assert_eq!(stored.trim(), made_from(name).trim(), "Kafka's answers are stale: {renew}");
     passes(Command::new("gzip").arg("-dc").arg(path(name, "jsonl.gz")))
 }
 
@@ -86,12 +87,9 @@ pub(crate) fn write_answers(name: &str, text: &str) {
 /// A checksum of what the answers depend on: requests, the test's settings and Kafka's version.
 fn made_from(name: &str) -> String {
     let clients = paths::clients();
-    let requests = fs::read_dir(clients.join("go/requests")).expect("a folder");
-    let mut files: Vec<_> = requests.map(|entry| entry.expect("an entry").path()).collect();
-    files.retain(|path| path.extension().is_some_and(|extension| extension == "go"));
-    files.sort();
+    let mut files = paths::files(&clients.join("go/requests"), "go").expect("a folder");
     files.push(clients.join(format!("../tests/{name}.rs")));
-    files.push(clients.join("apache-kafka/pom.xml"));
+    files.push(Release::Newest.manifest());
     checksum(&files)
 }
 

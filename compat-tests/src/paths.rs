@@ -3,8 +3,8 @@
 //! Everything that is installed goes below the target directory, so that the source tree stays
 //! as it was checked out.
 
-use std::env;
 use std::path::{Path, PathBuf};
+use std::{env, fs, io};
 
 /// The project.
 pub fn root() -> PathBuf {
@@ -40,4 +40,17 @@ pub fn gofka() -> PathBuf {
     let [release, debug] = ["release", "debug"].map(|profile| target().join(profile).join("gofka"));
     let built = |path: &PathBuf| path.metadata().and_then(|metadata| metadata.modified()).ok();
     if built(&release) > built(&debug) { release } else { debug }
+}
+
+/// The files of a folder with this extension, in the order of their names.
+pub(crate) fn files(dir: &Path, extension: &str) -> io::Result<Vec<PathBuf>> {
+    let mut found = Vec::new();
+    for entry in fs::read_dir(dir)? {
+        let path = entry?.path();
+        if path.extension().is_some_and(|e| e == extension) {
+            found.push(path);
+        }
+    }
+    found.sort();
+    Ok(found)
 }

@@ -86,7 +86,7 @@ fn program(message: &Value) -> Option<(String, Command)> {
     let path = message["executable"].as_str().filter(|_| is_test)?;
     let mut command = Command::new(path);
     command.args(arguments(name)).current_dir(root().join("compat-tests"));
-    command.env("GOFKA_BIN", test::target().join("debug/gofka"));
+    command.env("GOFKA_BIN", test::debug_binary());
     Some((name.to_owned(), command))
 }
 

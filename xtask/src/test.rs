@@ -81,7 +81,7 @@ impl Tools {
 pub(crate) fn kafka() -> Result<(), String> {
     // Kafka is asked at the versions that Gofka announces.
     debug_build()?;
-    let binary = target().join("debug/gofka").display().to_string();
+    let binary = debug_binary().display().to_string();
     let environment = [("COMPAT_BROKERS", "kafka"), ("UPDATE", "1"), ("GOFKA_BIN", &binary)];
     // All clients go through restarts together, and each test of them writes about all.
     let tests = [
@@ -96,8 +96,8 @@ pub(crate) fn kafka() -> Result<(), String> {
         ("command_line", "2"),
     ];
     for (test, threads) in tests {
-        let arguments = ["test", "-p", "compat-tests", "--test", test, "--", "--test-threads"];
-        step::cargo(test, &[&arguments[..], &[threads]].concat(), &environment)?;
+        let arguments = ["--test", test, "--", "--test-threads", threads];
+        step::cargo(test, &[&["test"][..], &compat::PACKAGES, &arguments].concat(), &environment)?;
     }
     Ok(())
 }
@@ -121,7 +121,7 @@ pub(crate) fn logins() -> Result<(), String> {
     step::cargo("clippy with Kerberos", &clippy, &[])?;
     let build = ["build", "--workspace", "--exclude", "compat-tests", "--bin", "gofka"];
     step::cargo("binary with Kerberos", &[&build[..], &features].concat(), &[])?;
-    let binary = target().join("debug/gofka").display().to_string();
+    let binary = debug_binary().display().to_string();
     let test = [&["test", "--test", "logins"], &compat::PACKAGES[..]].concat();
     step::cargo("logins", &test, &[("GOFKA_BIN", &binary)])
 }
@@ -156,6 +156,11 @@ fn debug_build() -> Result<(), String> {
 pub(crate) fn release_build() -> Result<(), String> {
     let build = ["build", "--release", "-p", "gofka-server", "--bin", "gofka"];
     step::cargo("release build", &build, &[])
+}
+
+/// Where the debug build leaves the broker.
+pub(crate) fn debug_binary() -> PathBuf {
+    target().join("debug/gofka")
 }
 
 /// Where the release build leaves the broker.

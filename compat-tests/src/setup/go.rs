@@ -5,7 +5,7 @@
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
-use super::{SetupError, java, once, run, system};
+use super::{SetupError, once, run, system};
 use crate::paths;
 
 /// The compiled driver.
@@ -45,11 +45,11 @@ pub fn oauth() -> PathBuf {
 
 pub(super) fn install() -> Result<(), SetupError> {
     let source = paths::clients().join("go");
-    let mut inputs = java::files(&source, "go")?;
+    let mut inputs = paths::files(&source, "go")?;
     for package in ["requests", "faults", "bench", "dashboards", "secured", "oauth"] {
-        inputs.extend(java::files(&source.join(package), "go")?);
+        inputs.extend(paths::files(&source.join(package), "go")?);
     }
-    inputs.extend(java::files(&source.join("login"), "go")?);
+    inputs.extend(paths::files(&source.join("login"), "go")?);
     inputs.extend([source.join("go.mod"), source.join("go.sum")]);
     once(&paths::tools().join("go"), &inputs, || {
         let programs = [

@@ -30,7 +30,7 @@ impl Release {
         })
     }
 
-    fn manifest(self) -> PathBuf {
+    pub(crate) fn manifest(self) -> PathBuf {
         let file = match self {
             Self::Newest => "pom.xml",
             Self::V4_3 => "4.3/pom.xml",

@@ -5,7 +5,7 @@ use std::fs;
 use std::path::PathBuf;
 use std::process::Command;
 
-use super::{SetupError, apt_install, go, java, kafka, kcat, once, run, unpack};
+use super::{SetupError, apt_install, go, kafka, kcat, once, run, unpack};
 use crate::paths;
 
 /// To build the broker with, for the KDC to run with, `kinit`, and what kcat logs in with.
@@ -55,7 +55,7 @@ pub(super) fn install_keycloak() -> Result<(), SetupError> {
         (paths::clients().join("keycloak/pom.xml"), paths::tools().join("keycloak"));
     once(&dir, std::slice::from_ref(&manifest), || {
         kafka::fetch(&manifest, &dir)?;
-        for archive in java::files(&dir, "zip")? {
+        for archive in paths::files(&dir, "zip")? {
             run(Command::new("jar").current_dir(&dir).arg("xf").arg(&archive))?;
             fs::remove_file(archive)?;
         }

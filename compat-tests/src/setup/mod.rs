@@ -272,7 +272,7 @@ fn unpack(dir: &Path, packages: &[&'static str]) -> Result<(), SetupError> {
             run(Command::new("apt-get").current_dir(dir).args(["download", "-qq", package]))
                 .map_err(|_| SetupError::Missing { program: package, package })?;
         }
-        for package in java::files(dir, "deb")? {
+        for package in paths::files(dir, "deb")? {
             run(Command::new("dpkg-deb").arg("-x").arg(&package).arg(dir))?;
             fs::remove_file(package)?;
         }

@@ -5,7 +5,7 @@ use std::path::{Path, PathBuf};
 use std::process::Command;
 use std::{env, fs};
 
-use super::{SetupError, java, once, run, starts};
+use super::{SetupError, once, run, starts};
 use crate::paths;
 
 /// Python 3.9, as `requires-python` says in the package's manifest.
@@ -52,9 +52,9 @@ fn build(minor: u32) -> Result<PathBuf, SetupError> {
     run(hatchling.arg(&built))?;
     let mut pip = Command::new(interpreter(&builder));
     pip.args(["-m", "pip", "wheel", "-q", "--disable-pip-version-check", "--no-deps"]);
-    pip.args(["--no-build-isolation", "-w"]).arg(&built).args(java::files(&built, "gz")?);
+    pip.args(["--no-build-isolation", "-w"]).arg(&built).args(paths::files(&built, "gz")?);
     run(&mut pip)?;
-    Ok(java::files(&built, "whl")?.remove(0))
+    Ok(paths::files(&built, "whl")?.remove(0))
 }
 
 /// Makes an environment of Python 3.`minor` with one package and what that needs.

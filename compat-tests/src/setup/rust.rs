@@ -3,7 +3,7 @@
 use std::fs;
 use std::path::PathBuf;
 
-use super::{SetupError, cargo, java, once, run};
+use super::{SetupError, cargo, once, run};
 use crate::paths;
 
 /// The compiled driver.
@@ -13,7 +13,7 @@ pub fn driver() -> PathBuf {
 
 pub(super) fn install() -> Result<(), SetupError> {
     let source = paths::clients().join("rust");
-    let mut inputs = java::files(&source.join("src"), "rs")?;
+    let mut inputs = paths::files(&source.join("src"), "rs")?;
     inputs.extend([source.join("Cargo.toml"), source.join("Cargo.lock")]);
     once(&paths::tools().join("rust"), &inputs, || {
         // It outlasts a change of the driver, with krafka in it.
