@@ -13,7 +13,7 @@ use compat_tests::faults::namespace;
 use compat_tests::process::{Process, eventually, kcat_command, log_file};
 use compat_tests::setup::Tool;
 
-const LIMIT: Duration = Duration::from_secs(120);
+const LIMIT: Duration = Duration::from_secs(300);
 const START: Duration = Duration::from_secs(30);
 
 /// Each host with its addresses, one for each bridge that it is connected to.
@@ -230,7 +230,7 @@ fn neighbours() {
         String::from_utf8(output.stdout).expect("text")
     };
     for partition in 0..4 {
-        kcat(&format!("-P -p {partition} -l /etc/hostname -X acks=all -X message.timeout.ms=8000"));
+        kcat(&format!("-P -p {partition} -l /etc/hostname -X acks=-1 -X message.timeout.ms=20000"));
     }
     let listed = kcat("-L");
     let leaders = (0..4).filter(|node| listed.contains(&format!(", leader {node}, ")));

@@ -35,10 +35,10 @@ const LONG: [&str; 11] = [
 ];
 
 /// They wait most of their time, and want prompt answers: they run after the busy ones.
-const LIGHT: [&str; 4] = ["python_package", "addresses", "fixtures", "tour"];
+const LIGHT: [&str; 3] = ["python_package", "addresses", "fixtures"];
 
 /// What runs one at a time, after the others.
-const ALONE: [&str; 8] = [
+const ALONE: [&str; 9] = [
     // They judge how long something takes.
     "cluster_faults",
     "growth",
@@ -50,6 +50,8 @@ const ALONE: [&str; 8] = [
     "one_disk_fails",
     // Three nodes and every client at once take all of a small machine.
     "cluster",
+    // So do the commands of all documents.
+    "tour",
 ];
 
 /// Builds and runs all of them but for those of [`APART`]. The last ones leave half of the machine

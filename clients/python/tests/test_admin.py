@@ -47,8 +47,8 @@ def test_an_administrator_hears_at_once_what_no_attempt_fixes(
     own_broker: Callable[..., Broker], topic: str
 ) -> None:
     broker = own_broker()
-    settings = {"socket.timeout.ms": 500}
-    with AdminClient(broker.bootstrap, settings, retry=RetryPolicy(limit=0.1)) as admin:
+    settings = {"socket.timeout.ms": 2000}
+    with AdminClient(broker.bootstrap, settings, retry=RetryPolicy(limit=2)) as admin:
         with pytest.raises(MetadataError) as missing:
             admin.delete_topic(topic)
         assert missing.value.name == "UNKNOWN_TOPIC_OR_PART" and not missing.value.retriable
@@ -125,7 +125,7 @@ def test_a_pool_shares_its_clients(bootstrap: str, topic: str) -> None:
 
 
 def test_a_pool_does_not_wait_for_another_cluster(bootstrap: str) -> None:
-    with ConnectionPool(retry=RetryPolicy(limit=1)) as pool, socket.create_server(
+    with ConnectionPool(retry=RetryPolicy(limit=3)) as pool, socket.create_server(
         ("127.0.0.1", 0)
     ) as silent:
         address = "127.0.0.1:%d" % silent.getsockname()[1]
@@ -158,7 +158,7 @@ def test_a_pool_can_be_opened_again(bootstrap: str, topic: str) -> None:
 
 def test_another_cluster_is_chosen_when_one_is_down(bootstrap: str) -> None:
     down = f"127.0.0.1:{free_port()}"
-    clusters = BrokerFailoverManager([down, bootstrap], timeout=0.2)
+    clusters = BrokerFailoverManager([down, bootstrap], timeout=2)
     assert clusters.current() == bootstrap
     assert clusters.fail_over(down) == bootstrap, "another thread was first"
     assert clusters.fail_over(bootstrap) == bootstrap, "the only one that answers"

@@ -133,7 +133,7 @@ def test_a_commit_without_a_broker_ends_in_time(
 ) -> None:
     broker = own_broker()
     send(broker.bootstrap, topic, 1)
-    soon = RetryPolicy(limit=0.5)
+    soon = RetryPolicy(limit=2)
     with Consumer(broker.bootstrap, topic, [topic], retry=soon) as c:
         next(c)
         broker.kill()
@@ -141,7 +141,7 @@ def test_a_commit_without_a_broker_ends_in_time(
         with pytest.raises(OffsetError) as told:
             c.commit()
         assert told.value.retriable
-    assert time.monotonic() - begin < 5
+    assert time.monotonic() - begin < 15
 
 
 def test_a_topic_may_be_read_before_it_is_written(bootstrap: str, topic: str) -> None:

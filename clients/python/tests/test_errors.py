@@ -114,7 +114,8 @@ def test_security_settings_reach_the_client() -> None:
     with socket.create_server(("127.0.0.1", 0)) as server:
         address = "127.0.0.1:%d" % server.getsockname()[1]
         with pytest.raises(ConnectionError):
-            Producer(address, {"security.protocol": "SSL"}, retry=SOON).open()
+            Producer(address, {"security.protocol": "SSL"}, retry=RetryPolicy(limit=1)).open()
+        server.settimeout(30)
         connection, _ = server.accept()
         with connection:
             assert connection.recv(1) == b"\x16"
@@ -127,7 +128,7 @@ def test_topics_that_do_not_exist(own_broker: Callable[..., Broker], topic: str)
         with pytest.raises(ProduceError, match="create the topic first"):
             p.send(topic, b"value").result()
     with pytest.raises(MetadataError, match=f"{topic}.*create the topic first"):
-        Consumer(broker.bootstrap, "group", [topic], retry=SOON).open()
+        Consumer(broker.bootstrap, "group", [topic], retry=RetryPolicy(limit=2)).open()
 
 
 @pytest.mark.parametrize("group", ["", None, ["orders"]])

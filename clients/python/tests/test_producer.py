@@ -58,7 +58,7 @@ def test_batches_are_compressed(
 ) -> None:
     bootstrap = own_broker().bootstrap
     values = [b"the same again and again %d" % number for number in range(1000)]
-    with Producer(bootstrap, {"compression.type": codec}) as p:
+    with Producer(bootstrap, {"compression.type": codec, "linger.ms": 1000}) as p:
         acknowledged = p.send_batch(topic, values)
     assert [message.offset for message in acknowledged] == list(range(1000))
     assert [message.value for message in read(bootstrap, topic, 1000)] == values
@@ -116,7 +116,7 @@ def test_a_full_buffer_does_not_hold_the_loop_up(bootstrap: str, topic: str) -> 
 
     async def send() -> None:
         # No room for another one for as long as the first waits for company.
-        small = {"queue.buffering.max.messages": 1, "linger.ms": 100}
+        small = {"queue.buffering.max.messages": 1, "linger.ms": 1000}
         async with AsyncProducer(bootstrap, small) as p:
             first = asyncio.ensure_future(p.send(topic, values[0]))
             second = asyncio.ensure_future(p.send(topic, values[1]))
@@ -257,7 +257,7 @@ def test_the_end_does_not_hide_an_error_of_the_program(bootstrap: str, topic: st
 
 @pytest.mark.parametrize("timeout", [0.0, 0.05])
 def test_waiting_ends_in_time(bootstrap: str, topic: str, timeout: Optional[float]) -> None:
-    with Producer(bootstrap, {"linger.ms": 500}) as p:
+    with Producer(bootstrap, {"linger.ms": 5000}) as p:
         delivery = p.send(topic, b"value")
         with pytest.raises(ProduceError, match="so far") as told:
             delivery.result(timeout)

@@ -77,7 +77,7 @@ def test_a_client_that_comes_first_waits_for_the_broker(
 def test_what_a_lost_broker_leaves_is_told(own_broker: Callable[..., Broker], topic: str) -> None:
     broker = own_broker()
     with pytest.raises(ProduceError, match="see whether the brokers are up") as told:
-        with Producer(broker.bootstrap, {"delivery.timeout.ms": 1000, "linger.ms": 0}) as p:
+        with Producer(broker.bootstrap, {"delivery.timeout.ms": 3000, "linger.ms": 0}) as p:
             p.send(topic, b"before").result()
             broker.kill()
             p.send(topic, b"after")

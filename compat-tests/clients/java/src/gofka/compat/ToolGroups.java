@@ -26,7 +26,7 @@ final class ToolGroups {
         Member plain = new Member(c, group, "client.id", "plain", "group.instance.id", "first",
                 "session.timeout.ms", 60_000);
         Member fixed = new Member(c, group, "client.id", "fixed", "group.instance.id", "second",
-                "session.timeout.ms", 60_000, "auto.commit.interval.ms", 100);
+                "session.timeout.ms", 60_000);
         Cluster.until("both own two partitions, and all is read", () -> plain.assigned.size() == 2
                 && fixed.assigned.size() == 2 && plain.seen.size() + fixed.seen.size() >= 40);
         Member alone = new Member(c, group + "-2", "client.id", "alone");
