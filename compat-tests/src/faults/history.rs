@@ -130,8 +130,8 @@ pub struct Skip {
 pub struct History {
     pub sent: HashMap<Id, Sent>,
     pub acks: Vec<Ack>,
-    /// Records whose producer was told that they failed. They may be there, once, or not.
-    pub failed: usize,
+    /// How many records failed with each error. They may be there, once, or not.
+    pub failed: BTreeMap<String, usize>,
     /// Read while others wrote, with the time.
     pub live: Vec<(Seen, Nanos)>,
     /// Where one of these readers went on behind what it had not read yet.

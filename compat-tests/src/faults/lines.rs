@@ -20,7 +20,11 @@ impl History {
                 let (timestamp, at) = (words.get()?, words.get()?);
                 self.acks.push(Ack { id, partition, offset, timestamp, at });
             }
-            "F" => self.failed += 1,
+            "F" => {
+                // After the producer, its number and the partition.
+                let error: Vec<&str> = words.0.skip(3).collect();
+                *self.failed.entry(error.join(" ")).or_default() += 1;
+            }
             "L" => self.read(words.seen()?, words.get()?),
             "o" => {
                 let (partition, what) = (words.get()?, words.get()?);

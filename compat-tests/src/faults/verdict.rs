@@ -21,8 +21,7 @@ pub fn complaints(
     read_everything(bootstrap, &lines)?;
     history.add_reading(&lines);
     let mut found = checks::complaints(&history, &Guarantees::default());
-    if history.failed > 0 {
-        found.push(format!("{} writes failed", history.failed));
-    }
+    let failed = history.failed.iter();
+    found.extend(failed.map(|(error, count)| format!("{count} writes failed: {error}")));
     Ok(found)
 }
