@@ -1,6 +1,6 @@
 //! When a connection last did what, and when it has therefore waited long enough.
 //!
-//! Written by a connection's reader and writer, read by its watchdog; all on one task.
+//! Written by a connection's reader and writer, read by its watchdog and at its end; on one task.
 
 use std::sync::atomic::{AtomicBool, AtomicU32, AtomicU64, Ordering::Relaxed};
 use std::time::Duration;
@@ -19,6 +19,8 @@ const UNREAD_WHEN_SHORT: Duration = Duration::from_secs(10);
 const UNREAD_WHEN_AWAITED: Duration = Duration::from_secs(1);
 /// How long answers may still leave after the client has ended its side, or was refused.
 const DRAIN: Duration = Duration::from_secs(5);
+/// A client that leaves a connection unused for longer has opened it in reserve.
+const NEW: Duration = Duration::from_secs(30);
 
 /// Zero means "not now" in the points of time below.
 #[derive(Debug, Default)]
@@ -37,6 +39,8 @@ pub(super) struct Activity {
     received_us: AtomicU32,
     /// A request is between its last byte and the end of its stage one.
     in_stage_one: AtomicBool,
+    /// A request other than ApiVersions has had its stage one.
+    in_use: AtomicBool,
 }
 
 /// Why a connection is closed for taking too long.
@@ -95,6 +99,15 @@ impl Activity {
 
     pub(super) fn is_in_stage_one(&self) -> bool {
         self.in_stage_one.load(Relaxed)
+    }
+
+    pub(super) fn used(&self) {
+        self.in_use.store(true, Relaxed);
+    }
+
+    /// Whether its first request, other than ApiVersions, may be on its way.
+    pub(super) fn is_new(&self, now: MonotonicMs) -> bool {
+        !self.in_use.load(Relaxed) && now < MonotonicMs(self.last_ms.load(Relaxed)).after(NEW)
     }
 
     /// The client has bytes to take, and took some just now.
@@ -219,5 +232,15 @@ mod tests {
         activity.drains(MonotonicMs(1_000));
         activity.drains(MonotonicMs(4_000));
         assert_eq!(deadline(&activity), Some((6_000, Overdue::Drained)));
+    }
+
+    #[test]
+    fn a_connection_is_new_until_it_is_used_or_has_waited_long() {
+        let (activity, opened) = (Activity::default(), MonotonicMs(5));
+        activity.touch(opened);
+        assert!(activity.is_new(opened.after(NEW / 2)));
+        assert!(!activity.is_new(opened.after(NEW)));
+        activity.used();
+        assert!(!activity.is_new(opened));
     }
 }

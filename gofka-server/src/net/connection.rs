@@ -25,10 +25,10 @@ use super::queue::Queue;
 use super::reader::{Reader, ReaderEnd};
 use super::revocation::Watch;
 use super::session::Session;
-use super::tls::{HandshakeError, TlsStream};
+use super::tls::{Handshake, HandshakeError};
 use super::tls_config::TlsConfig;
 use super::transport::Transport;
-use super::{watchdog, writer};
+use super::{reset, watchdog, writer};
 use crate::api::ConnectionInfo;
 use crate::metrics::CERTIFICATE_LOGIN;
 
@@ -50,16 +50,19 @@ pub(super) async fn run_with_tls(
 ) {
     let accepting = async {
         shared.handshake_pace.turn(info.peer.ip(), shared.clock.monotonic()).await?;
-        TlsStream::accept(socket, &config, &shared.handshake_threads).await
+        Handshake::accept(&socket, &config, &shared.handshake_threads).await
     };
     let accepting = tokio::time::timeout(HANDSHAKE_LIMIT, accepting);
     let agreed = tokio::select! {
         biased;
-        () = place.lost.cancelled() => return,
+        () = place.lost.cancelled() => {
+            reset::if_due(&socket, &shared, &info);
+            return;
+        }
         agreed = accepting => agreed,
     };
     let stream = match agreed.unwrap_or(Err(HandshakeError::TooLate)) {
-        Ok(stream) => stream,
+        Ok(handshake) => handshake.into_stream(socket),
         Err(problem) => {
             shared.handshake_pace.failed(info.peer.ip(), shared.clock.monotonic());
             return Problem::Tls(problem).tell(&shared, &info);
@@ -86,7 +89,10 @@ pub(super) async fn run_after_login(
 ) {
     let logged_in = tokio::select! {
         biased;
-        () = place.lost.cancelled() => return,
+        () = place.lost.cancelled() => {
+            reset::if_due(stream.socket(), &shared, &info);
+            return;
+        }
         logged_in = login::run(&stream, rules.clone(), &shared, &info) => logged_in,
     };
     drop(place);
@@ -123,7 +129,9 @@ fn end(
     if let Some(Problem::Frame(FrameError::WrongProtocol(protocol))) = problem {
         protocol.answer(stream, shared.options.pages.as_deref());
     }
-    stream.end();
+    if !matches!(problem, Some(Problem::Reset)) {
+        stream.end();
+    }
     if let Some(problem) = problem {
         problem.tell(shared, info);
     }
@@ -160,9 +168,12 @@ async fn serve(
                     reading = false;
                     queue.end();
                     activity.frame_rests();
-                    activity.drains(shared.clock.monotonic());
+                    let now = shared.clock.monotonic();
+                    activity.drains(now);
                     if let ReaderEnd::Problem(found) = end {
                         problem = Some(found);
+                    } else if activity.is_new(now) && reset::if_due(stream.socket(), shared, info) {
+                        problem = Some(Problem::Reset);
                     }
                     if ending.is_cancelled() && !shared.stopping.is_cancelled() {
                         // A fetch that waits would get records that were written later.

@@ -35,6 +35,7 @@ mod queue;
 mod quota;
 mod reader;
 pub(crate) mod renewal;
+mod reset;
 mod revocation;
 mod session;
 mod stores;

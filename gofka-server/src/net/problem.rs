@@ -39,6 +39,8 @@ pub(super) enum Problem {
         error: UndecodableBody,
     },
     Overdue(Overdue),
+    /// The broker stops, and has not served it yet (`reset.rs`).
+    Reset,
 }
 
 impl fmt::Display for Problem {
@@ -61,7 +63,7 @@ impl fmt::Display for Problem {
             Self::Overdue(Overdue::SlowReader) => {
                 write!(f, "connection closed: the client does not read its answers")
             }
-            Self::Told | Self::Overdue(Overdue::Idle | Overdue::Drained) => {
+            Self::Told | Self::Reset | Self::Overdue(Overdue::Idle | Overdue::Drained) => {
                 write!(f, "connection closed")
             }
         }
@@ -92,6 +94,7 @@ impl Problem {
             Self::Tls(error) => error.is_everyday(),
             Self::Frame(FrameError::Io(_) | FrameError::EndInside)
             | Self::Told
+            | Self::Reset
             | Self::Overdue(Overdue::Idle | Overdue::Drained) => true,
             _ => false,
         };

@@ -9,6 +9,7 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use gofka_core::time::MonotonicMs;
+use kafka_protocol::messages::ApiKey;
 use tokio_util::sync::CancellationToken;
 
 use super::activity::Activity;
@@ -131,6 +132,9 @@ impl<'a, 's> Reader<'a, 's> {
         activity.stage_one(true);
         let handled = self.handle(frame, has_quotas).await;
         activity.stage_one(false);
+        if key != ApiKey::ApiVersions as i16 {
+            activity.used();
+        }
         let done = shared.clock.stopwatch();
         let now = shared.clock.monotonic_at(done);
         activity.touch(now);

@@ -124,29 +124,30 @@ struct Session {
     low_watermark: LowWatermark,
 }
 
-impl TlsStream {
+/// What both sides have agreed on. Until then the socket is the caller's, who may give up.
+pub(super) struct Handshake {
+    session: Box<Session>,
+    client_name: Option<String>,
+}
+
+impl Handshake {
     /// Agrees with who has connected.
     pub(super) async fn accept(
-        socket: TcpStream,
+        socket: &TcpStream,
         config: &TlsConfig,
         threads: &HandshakeThreads,
     ) -> Result<Self, HandshakeError> {
         let tls = ServerConnection::new(config.server()).map_err(HandshakeError::Tls)?;
-        let stream = Self::agree_on(socket, tls.into(), Some(threads)).await?;
+        let Self { mut session, .. } = Self::agree(socket, tls.into(), Some(threads)).await?;
         let rules = &config.keys().settings.principal_mapping;
-        let named = stream.peer_certificate().map(|shown| name_of(&shown, rules)).transpose();
-        let client_name = named.inspect_err(|_| stream.end())?;
-        Ok(Self { client_name, ..stream })
+        let named = session.peer_certificate().map(|shown| name_of(shown, rules)).transpose();
+        let client_name = named.inspect_err(|_| session.end(socket))?;
+        Ok(Self { session, client_name })
     }
 
-    /// Agrees with the other side, as the client or the server that `tls` is.
-    pub(crate) async fn agree(socket: TcpStream, tls: Connection) -> io::Result<Self> {
-        Self::agree_on(socket, tls, None).await
-    }
-
-    /// The same, computed on `threads` where there are any.
-    async fn agree_on(
-        socket: TcpStream,
+    /// Agrees with the other side, and computes on `threads` where there are any.
+    async fn agree(
+        socket: &TcpStream,
         tls: Connection,
         threads: Option<&HandshakeThreads>,
     ) -> io::Result<Self> {
@@ -156,7 +157,7 @@ impl TlsStream {
             low_watermark: LowWatermark::default(),
         });
         loop {
-            match session.flush(&socket) {
+            match session.flush(socket) {
                 Err(error) if error.kind() == io::ErrorKind::WouldBlock => {
                     socket.writable().await?;
                     continue;
@@ -164,7 +165,7 @@ impl TlsStream {
                 flushed => flushed?,
             }
             if !session.tls.is_handshaking() {
-                return Ok(Self { socket, session: Mutex::new(*session), client_name: None });
+                return Ok(Self { session, client_name: None });
             }
             match socket.try_receive(&mut session.incoming, None) {
                 Err(error) if error.kind() == io::ErrorKind::WouldBlock => {
@@ -182,10 +183,22 @@ impl TlsStream {
             session = done.1;
             if let Err(error) = done.0 {
                 // The client hears why, if it still listens.
-                let _ = session.flush(&socket);
+                let _ = session.flush(socket);
                 return Err(error);
             }
         }
+    }
+
+    /// The connection over the `socket` that it was made on.
+    pub(super) fn into_stream(self, socket: TcpStream) -> TlsStream {
+        TlsStream { socket, session: Mutex::new(*self.session), client_name: self.client_name }
+    }
+}
+
+impl TlsStream {
+    /// Agrees with the other side, as the client or the server that `tls` is.
+    pub(crate) async fn agree(socket: TcpStream, tls: Connection) -> io::Result<Self> {
+        Ok(Handshake::agree(&socket, tls, None).await?.into_stream(socket))
     }
 
     /// What the client is called by the certificate that it has shown, if it did.
@@ -195,7 +208,7 @@ impl TlsStream {
 
     /// The certificate that the other side has shown, if it did.
     pub(crate) fn peer_certificate(&self) -> Option<CertificateDer<'static>> {
-        self.session.lock().tls.peer_certificates()?.first().cloned()
+        self.session.lock().peer_certificate().cloned()
     }
 
     /// Bytes that both ends of this connection have, and those of no other one (RFC 9266).
@@ -251,14 +264,21 @@ impl Transport for TlsStream {
     }
 
     fn end(&self) {
-        let mut session = self.session.lock();
-        session.tls.send_close_notify();
-        // A client that is gone does not listen.
-        let _ = session.flush(&self.socket);
+        self.session.lock().end(&self.socket);
     }
 }
 
 impl Session {
+    fn peer_certificate(&self) -> Option<&CertificateDer<'static>> {
+        self.tls.peer_certificates()?.first()
+    }
+
+    fn end(&mut self, socket: &TcpStream) {
+        self.tls.send_close_notify();
+        // A client that is gone does not listen.
+        let _ = self.flush(socket);
+    }
+
     /// Opens the parts of the handshake that have come, and makes the answers.
     fn shake_hands(&mut self) -> io::Result<()> {
         let come = std::mem::take(&mut self.incoming);

@@ -8,6 +8,8 @@
 //	faults metadata --bootstrap B,B,B         changes topics at all nodes until SIGTERM
 //	faults linear --out F                     judges what that wrote
 //	faults rights --bootstrap B --topic T,T   says what one node lets a user do
+//	faults connecting --bootstrap B           pauses producers at each step of connecting
+//	faults idle-admin --bootstrap B           pauses an admin before its first request
 package main
 
 import (
@@ -123,7 +125,7 @@ func hasty(o options) []kgo.Opt {
 
 func main() {
 	if len(os.Args) < 2 {
-		must(fmt.Errorf("load, read, cut, metadata, linear or rights"))
+		must(fmt.Errorf("load, read, cut, metadata, linear, rights, connecting or idle-admin"))
 	}
 	o := parse(os.Args[2:])
 	switch os.Args[1] {
@@ -139,6 +141,10 @@ func main() {
 		linear(o)
 	case "rights":
 		rights(o)
+	case "connecting":
+		connecting(o)
+	case "idle-admin":
+		idleAdmin(o)
 	default:
 		must(fmt.Errorf("no command %q", os.Args[1]))
 	}

@@ -13,7 +13,7 @@ use super::*;
 use crate::cluster::trust::certificates::to_pem;
 use crate::config::{ClientAuth, StorePlace, TlsSettings};
 use crate::net::handshake_threads::HandshakeThreads;
-use crate::net::tls::HandshakeError;
+use crate::net::tls::{Handshake, HandshakeError};
 
 /// A certificate, and the key that it is shown with.
 type Shown = (rcgen::Certificate, KeyPair);
@@ -69,7 +69,7 @@ impl Authority {
         let kept = socket2::SockRef::from(&dialled).try_clone().unwrap();
         let client = TlsStream::agree(dialled, self.client(client).into());
         let threads = HandshakeThreads::new();
-        let (verdict, _) = tokio::join!(TlsStream::accept(accepted, &listener, &threads), client);
+        let (verdict, _) = tokio::join!(Handshake::accept(&accepted, &listener, &threads), client);
         drop(kept);
         verdict.map(drop)
     }
