@@ -29,6 +29,8 @@ func newFranz(bootstrap string) (client, error) {
 func (f *franz) open(opts ...kgo.Opt) (*kgo.Client, error) {
 	// Metadata is looked at again soon: topics are new.
 	base := []kgo.Opt{kgo.SeedBrokers(addresses(f.bootstrap)...), kgo.MetadataMinAge(50 * time.Millisecond)}
+	// A broker that is killed closes new connections.
+	base = append(base, kgo.AlwaysRetryEOF())
 	return kgo.NewClient(login.Franz(inProtocol(append(base, opts...)...)...)...)
 }
 

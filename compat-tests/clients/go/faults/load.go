@@ -97,6 +97,8 @@ func produce(ctx context.Context, j *journal, o options, producer int, known *en
 		kgo.ProducerLinger(2*time.Millisecond),
 		kgo.ProducerBatchMaxBytes(64<<10),
 		kgo.MaxBufferedRecords(2000*o.replicas),
+		// A broker that is killed, or is of an earlier release, closes new connections.
+		kgo.AlwaysRetryEOF(),
 	)...)
 	defer client.Close()
 	random := rand.New(rand.NewPCG(uint64(producer), 0))
