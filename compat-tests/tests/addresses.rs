@@ -232,9 +232,12 @@ fn neighbours() {
     for partition in 0..4 {
         kcat(&format!("-P -p {partition} -l /etc/hostname -X acks=-1 -X message.timeout.ms=20000"));
     }
-    let listed = kcat("-L");
-    let leaders = (0..4).filter(|node| listed.contains(&format!(", leader {node}, ")));
-    let in_sync = listed.lines().filter_map(|line| Some(line.split_once("isrs: ")?.1));
-    let whole = in_sync.filter(|copies| copies.split(',').count() == 4);
-    assert_eq!((leaders.count(), whole.count()), (4, 4), "{listed}");
+    let is_whole = || {
+        let listed = kcat("-L");
+        let leaders = (0..4).filter(|node| listed.contains(&format!(", leader {node}, ")));
+        let in_sync = listed.lines().filter_map(|line| Some(line.split_once("isrs: ")?.1));
+        let whole = in_sync.filter(|copies| copies.split(',').count() == 4);
+        (leaders.count(), whole.count()) == (4, 4)
+    };
+    assert!(eventually(START, is_whole), "{}", kcat("-L"));
 }
