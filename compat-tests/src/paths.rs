@@ -43,7 +43,7 @@ pub fn gofka() -> PathBuf {
 }
 
 /// The files of a folder with this extension, in the order of their names.
-pub(crate) fn files(dir: &Path, extension: &str) -> io::Result<Vec<PathBuf>> {
+pub fn files(dir: &Path, extension: &str) -> io::Result<Vec<PathBuf>> {
     let mut found = Vec::new();
     for entry in fs::read_dir(dir)? {
         let path = entry?.path();

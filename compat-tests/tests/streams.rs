@@ -4,7 +4,6 @@
 //! `clients/streams/Counter.java` is the application.
 
 use std::collections::BTreeMap;
-use std::fs;
 use std::io::Write;
 use std::path::Path;
 use std::process::Stdio;
@@ -92,9 +91,8 @@ fn reset_and_delete(broker: &Broker) {
 
 /// The group's records as Kafka reads them.
 fn dumped(broker: &Broker) -> String {
-    let folder = fs::read_dir(broker.data_dir().join("__consumer_offsets-0")).expect("its folder");
-    let mut files = folder.map(|entry| entry.expect("a file").path());
-    let log = files.find(|path| path.extension().is_some_and(|it| it == "log")).expect("a segment");
+    let logs = paths::files(&broker.data_dir().join("__consumer_offsets-0"), "log");
+    let log = logs.expect("its folder").into_iter().next().expect("a segment");
     let mut command = kafka_command("org.apache.kafka.tools.DumpLogSegments");
     passes(command.args(["--offsets-decoder", "--files"]).arg(log))
 }
