@@ -65,7 +65,7 @@ fn write(client: &str, seen: &Outcomes) {
 pub(crate) fn read_answers(name: &str) -> String {
     let stored = fs::read_to_string(path(name, "made-from")).unwrap_or_default();
     let renew = format!("COMPAT_BROKERS=both UPDATE=1 cargo test -p compat-tests --test {name}");
-    assert_eq!(stored.trim(), made_from(name).trim(), "Kafka's answers are stale: {renew}");
+    assert_eq!(stored, made_from(name), "Kafka's answers are stale: {renew}");
     passes(Command::new("gzip").arg("-dc").arg(path(name, "jsonl.gz")))
 }
 

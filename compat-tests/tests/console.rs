@@ -63,7 +63,7 @@ fn a_browser_shows_everything_and_runs_nothing_that_records_say() {
         fs::write(shown.join("made-from"), &made_from).expect("a file");
     }
     let known = fs::read_to_string(shown.join("made-from")).expect("what they were made from");
-    assert_eq!(known.trim(), made_from.trim(), "the pictures are stale; UPDATE=1 makes new ones");
+    assert_eq!(known, made_from, "the pictures are stale; UPDATE=1 makes new ones");
 }
 
 /// The first column of what a command lists.
