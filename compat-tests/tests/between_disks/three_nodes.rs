@@ -140,12 +140,13 @@ fn move_through_faults(
 
 /// Writes the numbers below `written` at once, then more and more; all are acknowledged.
 fn write(bootstrap: &str, written: &AtomicUsize, is_enough: &AtomicBool) {
-    let mut kcat = kcat_command();
-    kcat.args(["-P", "-E", "-K:", "-b", bootstrap, "-t", TOPIC]);
-    kcat.args(["-X", "acks=all", "-X", "enable.idempotence=true"]);
-    let mut producer = Process::spawn(kcat.stdin(Stdio::piped()), None).expect("kcat starts");
+    // Debian 12's kcat has a librdkafka before 2.3, which can give up when a leader is killed.
+    let mut command = gofka_command();
+    command.args(["produce", TOPIC, "-K", ":", "-b", bootstrap]);
+    command.args(["-X", "acks=all", "-X", "enable.idempotence=true"]);
+    let mut producer = Process::spawn(command.stdin(Stdio::piped()), None).expect("it starts");
     let mut input = producer.child().stdin.take().expect("it is piped");
-    let mut record = |it: usize| writeln!(input, "{it}:{it:0100}").expect("kcat reads");
+    let mut record = |it: usize| writeln!(input, "{it}:{it:0100}").expect("it reads");
     (0..written.load(Relaxed)).for_each(&mut record);
     eventually(WHOLE_LIMIT, || {
         record(written.fetch_add(1, Relaxed));
