@@ -82,17 +82,20 @@ class MemberProcess:
 
 
 def wait_for_shares(members, partitions, what):
-    """Waits until the members share all partitions and each has some; the sorted counts."""
+    """Waits until the members share all partitions evenly; how many each has."""
+    counts = []
 
     def shared():
-        owned = [p for member in members for p in member.assignment]
-        return sorted(owned) == list(range(partitions)) and all(m.assignment for m in members)
+        each = [list(member.assignment) for member in members]
+        counts[:] = map(len, each)
+        owned = [p for assignment in each for p in assignment]
+        return sorted(owned) == list(range(partitions)) and len(set(counts)) == 1
 
     for member in members:
         if member.process.poll() is not None:
             raise RuntimeError(f"a member ended with {member.process.returncode}")
     eventually(shared, f"{what}: {[m.assignment for m in members]}")
-    return sorted(len(member.assignment) for member in members)
+    return counts
 
 
 def settle(seconds):
