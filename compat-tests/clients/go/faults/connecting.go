@@ -18,8 +18,12 @@ import (
 	"gofka/compat/login"
 )
 
-// For the pause too, in which a broker stops and starts.
-const connectingLimit = 6 * time.Minute
+const (
+	// For the pause too, in which a broker stops and starts.
+	connectingLimit = 6 * time.Minute
+	// After a longer pause a producer tries again anyway: for the broker, a connection is new for 30 s.
+	attemptLimit = 20 * time.Second
+)
 
 // endInTime ends a program that hangs.
 func endInTime() {
@@ -98,10 +102,13 @@ func produceOne(o options, beforeWrite func()) error {
 		}
 		config.ServerName, _, _ = net.SplitHostPort(address)
 		secured := tls.Client(plain, config)
+		ctx, cancel := context.WithTimeout(ctx, attemptLimit)
+		defer cancel()
 		return secured, secured.HandshakeContext(ctx)
 	}
 	client, err := kgo.NewClient(append(login.Franz(), kgo.DialTLSConfig(nil), kgo.Dialer(dial),
 		kgo.SeedBrokers(o.bootstrap), kgo.MetadataMinAge(50*time.Millisecond),
+		kgo.RequestTimeoutOverhead(attemptLimit),
 		// Their requests would be counted, at any time.
 		kgo.DisableClientMetrics())...)
 	must(err)
