@@ -34,6 +34,7 @@ pub mod scenario;
 pub mod secured;
 pub mod setup;
 pub mod shell;
+pub mod skip;
 pub mod suites;
 pub mod user;
 pub mod wire;

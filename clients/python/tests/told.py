@@ -1,6 +1,6 @@
 """What an `AdminClient` tells of a group, as JSON: `told.py HOST:PORT GROUP`.
 
-For `compat-tests/tests/command_line/group_types.rs`, which has members of Kafka Streams.
+For `compat-tests/tests/operations/command_line/group_types.rs`, which has members of Kafka Streams.
 """
 
 from __future__ import annotations

@@ -1,15 +1,16 @@
 //! Mounts, and a network, that nobody else sees and that end with the process that made them: it
 //! runs itself again in namespaces of its own.
 
-use std::env;
 use std::ffi::OsString;
 use std::path::Path;
 use std::process::{Command, ExitStatus};
 use std::time::Duration;
+use std::{env, thread};
 
 use super::disk::DiskError;
-use crate::process::Process;
+use crate::process::{Process, passes};
 use crate::setup::Tool;
+use crate::skip;
 
 /// Set where the process runs in its own mount namespace.
 const INSIDE: &str = "COMPAT_MOUNTS_ARE_PRIVATE";
@@ -17,12 +18,6 @@ const INSIDE: &str = "COMPAT_MOUNTS_ARE_PRIVATE";
 /// Whether this process has mounts of its own.
 pub fn is_private() -> bool {
     env::var_os(INSIDE).is_some()
-}
-
-/// Runs this program again with `arguments`, where its mounts are its own.
-pub fn rerun(arguments: &[OsString], limit: Duration) -> Result<ExitStatus, DiskError> {
-    requirements()?;
-    run(Command::new("unshare").args(["--mount", "--propagation", "private"]), arguments, limit)
 }
 
 /// Runs this program again with `arguments`, where it has a network of its own besides, with
@@ -34,29 +29,38 @@ pub fn rerun_with_network(
     let mut inside = Command::new("unshare");
     inside.args(["--net", "--mount", "--propagation", "private"]);
     inside.args(["sh", "-c", "ip link set lo up && exec \"$@\"", "sh"]);
-    run(&mut inside, arguments, limit)
+    inside.arg(env::current_exe().expect("a binary")).args(arguments).env(INSIDE, "1");
+    let failed = |what: &str| DiskError::Failed { command: "unshare".into(), output: what.into() };
+    let mut inside = Process::spawn(&mut inside, None).map_err(|e| failed(&e.to_string()))?;
+    inside.wait(limit).ok_or_else(|| failed("it does not end"))
 }
 
-/// Runs one test of this program again like that, which takes these tools. It fails here as there.
-pub fn test_again(name: &str, tools: &[Tool], limit: Duration) {
-    for tool in tools {
+/// Installs `tools` and runs the calling test again in such namespaces. The test fails here if it
+/// fails there, and is skipped for every user but root.
+pub fn test_again(tools: &[Tool], limit: Duration) {
+    skip::unless_root();
+    for tool in tools.iter().chain(&[Tool::Network]) {
         tool.ensure();
     }
-    let status = rerun_with_network(&[name.into(), "--nocapture".into()], limit);
+    // The test harness names each thread after its test.
+    let name = thread::current().name().expect("the thread of a test").to_owned();
+    // A name that matches no test would pass.
+    let mut list = Command::new(env::current_exe().expect("a binary"));
+    let listed = passes(list.args([&name, "--exact", "--list"]));
+    assert!(listed.starts_with(&format!("{name}: test")), "{name} is not a test: {listed}");
+    let status = rerun_with_network(&[name.into(), "--exact".into(), "--nocapture".into()], limit);
     let status = status.unwrap_or_else(|error| panic!("{error}"));
     assert!(status.success(), "{status}");
 }
 
-/// Runs this program behind the words of `inside`.
-fn run(
-    inside: &mut Command,
-    arguments: &[OsString],
-    limit: Duration,
-) -> Result<ExitStatus, DiskError> {
-    inside.arg(env::current_exe().expect("a binary")).args(arguments).env(INSIDE, "1");
-    let failed = |what: &str| DiskError::Failed { command: "unshare".into(), output: what.into() };
-    let mut inside = Process::spawn(inside, None).map_err(|e| failed(&e.to_string()))?;
-    inside.wait(limit).ok_or_else(|| failed("it does not end"))
+/// The same for a test that mounts disk images, which is also skipped without loop devices.
+pub fn test_again_with_disks(tools: &[Tool], limit: Duration) {
+    skip::unless_root();
+    match requirements() {
+        Ok(()) => test_again(tools, limit),
+        Err(error @ DiskError::NoLoopDevice(_)) => skip::because(&error.to_string()),
+        Err(error) => panic!("{error}"),
+    }
 }
 
 /// What a disk that loses its power takes: root, loop devices and ext4.

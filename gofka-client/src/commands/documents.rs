@@ -1,5 +1,5 @@
 //! Commands in the sentences of the documents are understood. Those in blocks are run
-//! (`compat-tests/tests/tour.rs`).
+//! (`compat-tests/tests/operations/tour.rs`).
 
 use std::fs;
 use std::path::Path;

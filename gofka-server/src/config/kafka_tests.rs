@@ -2,7 +2,7 @@
 //! values at its borders are taken where nothing else is set.
 //!
 //! `compat-tests/kafka_baseline/settings.jsonl` has Kafka's side, and
-//! `compat-tests/tests/settings.rs` keeps that true.
+//! `compat-tests/tests/protocol/settings.rs` keeps that true.
 
 use std::collections::{BTreeMap, BTreeSet};
 

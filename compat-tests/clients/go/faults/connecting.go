@@ -1,4 +1,4 @@
-// Clients whose connections are new when their broker stops. compat-tests/tests/stops.rs judges.
+// Clients whose connections are new when their broker stops. compat-tests/tests/clients/stops.rs judges.
 package main
 
 import (

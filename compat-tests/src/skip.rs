@@ -1,0 +1,19 @@
+//! Ends a test that this machine cannot run.
+//!
+//! A skipped test panics, so no test runner reports it as passed. `cargo xtask test` recognizes the
+//! message and reports the test as skipped, or as failed when `CI=true`.
+
+/// The start of the panic message of a skipped test. Tests of other crates write it themselves.
+pub const PREFIX: &str = "SKIPPED: ";
+
+/// Ends the test. `reason` says what the machine lacks.
+pub fn because(reason: &str) -> ! {
+    panic!("{PREFIX}{reason}");
+}
+
+/// Skips the test for every user but root.
+pub fn unless_root() {
+    if !rustix::process::geteuid().is_root() {
+        because("this test needs root");
+    }
+}

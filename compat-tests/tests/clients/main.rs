@@ -1,0 +1,15 @@
+//! Tests in which each client family does its ordinary work: scenarios, groups, queues, Kafka
+//! Streams, the examples and the Python package.
+
+mod consumer_groups;
+mod end_to_end;
+mod examples;
+mod group_migration;
+mod python_package;
+mod queues;
+mod restarts;
+mod scenarios;
+mod stops;
+mod streams;
+mod streams_smoke;
+mod suites;

@@ -1,0 +1,85 @@
+//! `clients/python`: its wheel, installed for the oldest and the newest Python, passes mypy and
+//! its own tests against the binary, and works with Apache Kafka, also where that wants TLS and a
+//! password. The programs of its README run as they stand there, on both. Port 9092 is free in
+//! networks of their own, which takes root.
+
+use std::fs;
+use std::path::Path;
+use std::process::Command;
+use std::thread;
+use std::time::Duration;
+
+use compat_tests::broker::{Kind, NodeAddress, alone};
+use compat_tests::faults::namespace;
+use compat_tests::paths;
+use compat_tests::process::{Process, log_file};
+use compat_tests::secured::{Credential, Secured};
+use compat_tests::setup::{self, Tool};
+use compat_tests::skip;
+
+const LIMIT: Duration = Duration::from_secs(600);
+
+/// The package by itself, what uses it with the types of the wheel, and the tests.
+const CHECKS: [&str; 3] =
+    ["mypy src", "mypy tests ../../examples/python", "pytest -q -p no:cacheprovider"];
+
+fn check(python: &Path) {
+    for arguments in CHECKS {
+        let mut command = Command::new(python);
+        command.arg("-m").args(arguments.split(' '));
+        command.env("GOFKA_BIN", paths::gofka()).env_remove("GOFKA_BOOTSTRAP");
+        // The source tree stays as it is.
+        command.env("PYTHONDONTWRITEBYTECODE", "1");
+        command.env("MYPY_CACHE_DIR", python.with_file_name("mypy-cache"));
+        // The programs of the README want port 9092.
+        passes(alone(&command).current_dir(setup::package_source()));
+    }
+}
+
+/// Runs a command that must succeed, and in time.
+fn passes(command: &mut Command) {
+    let dir = tempfile::tempdir().expect("a temporary folder");
+    let output = dir.path().join("output");
+    let log = log_file(&output).expect("an output file");
+    command.stdout(log.try_clone().expect("a second handle")).stderr(log);
+    let mut process = Process::spawn(command, None).expect("it is installed");
+    let passed = process.wait(LIMIT).is_some_and(|status| status.success());
+    let said = fs::read_to_string(output).expect("text");
+    assert!(passed, "{command:?}:\n{said}");
+}
+
+#[test]
+fn the_wheel_works_with_the_oldest_and_the_newest_python() {
+    skip::unless_root();
+    Tool::Network.ensure();
+    Tool::PythonPackage.ensure();
+    thread::scope(|scope| {
+        for python in setup::package_pythons() {
+            scope.spawn(move || check(&python));
+        }
+    });
+}
+
+#[test]
+fn it_works_with_apache_kafka_and_its_security() {
+    if namespace::is_private() {
+        return meet_kafka();
+    }
+    namespace::test_again(&[Tool::Kafka, Tool::PythonPackage], LIMIT);
+}
+
+fn meet_kafka() {
+    let node = NodeAddress { port: 9092, ..NodeAddress::on_loopback(0) };
+    let kafka = Secured::start(Kind::Kafka, node);
+    let python = setup::package_pythons().pop().expect("there is one");
+    let program = setup::package_source().join("tests/secured.py");
+    let mut command = Command::new(&python);
+    let certified = kafka.user(Credential::Certificate);
+    command.arg("-B").arg(program).arg(&kafka.login).arg(kafka.path("ca.pem"));
+    passes(command.arg(&kafka.certificate).arg(certified.file("librdkafka.conf")));
+
+    let mut command = Command::new(&python);
+    command.current_dir(setup::package_source()).env("GOFKA_BOOTSTRAP", "localhost:9092");
+    command.args(["-B", "-m", "pytest", "-q", "-p", "no:cacheprovider"]);
+    passes(command.arg("tests/test_programs.py::test_the_readme"));
+}

@@ -1,0 +1,11 @@
+//! Tests of several nodes: replication, failover, growth, administration and upgrades.
+
+mod addresses;
+mod administration;
+mod failover;
+mod faults;
+mod growth;
+mod quiet_partitions;
+mod replicas;
+mod secret;
+mod upgrade;

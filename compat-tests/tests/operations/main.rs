@@ -1,0 +1,14 @@
+//! Tests of what an operator uses: the process, commands, console, metrics, packages and
+//! documents.
+
+mod command_line;
+mod console;
+mod dashboards;
+mod linters;
+mod log_lines;
+mod metrics;
+mod moving;
+mod packages;
+mod process;
+mod startup;
+mod tour;

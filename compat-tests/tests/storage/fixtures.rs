@@ -1,0 +1,58 @@
+//! Data directories that earlier releases have left, after a stop and after a kill, of one node and
+//! of three: today's binary opens each, and a client reads from it what it read then. Then it is
+//! written to, and closed.
+
+use std::time::Duration;
+
+use compat_tests::faults::namespace;
+use compat_tests::fixture::{
+    ENDINGS, broker_on, cluster_on, expected, go_on, is_cluster, names, read,
+};
+use compat_tests::setup::Tool;
+
+/// For the nodes of all sets, which run in another process.
+const LIMIT: Duration = Duration::from_secs(300);
+
+/// The names of sets of three nodes, or of those of one.
+fn sets(of_three: bool) -> Vec<String> {
+    let names: Vec<String> =
+        names().into_iter().filter(|name| is_cluster(name) == of_three).collect();
+    assert!(!names.is_empty());
+    names
+}
+
+#[test]
+fn old_directories_are_read_as_they_were_written() {
+    for name in sets(false) {
+        for ending in ENDINGS {
+            let mut broker = broker_on(&name, ending);
+            broker.resume();
+            assert_eq!(read(&broker.bootstrap()), expected(&name), "{name}-{ending}");
+            broker.stop();
+            broker.resume();
+            let seen = read(&broker.bootstrap());
+            assert_eq!(seen, expected(&name), "{name}-{ending}, closed by this release");
+            broker.kill();
+            broker.resume();
+            assert_eq!(read(&broker.bootstrap()), expected(&name), "{name}-{ending}, killed");
+            go_on(&broker.bootstrap());
+        }
+    }
+}
+
+#[test]
+fn old_clusters_are_read_as_they_were_written() {
+    if !namespace::is_private() {
+        return namespace::test_again(&[Tool::Python], LIMIT);
+    }
+    for name in sets(true) {
+        let mut cluster = cluster_on(&name);
+        cluster.start_again();
+        assert_eq!(read(&cluster.bootstrap()), expected(&name), "{name}\n{}", cluster.output());
+        go_on(&cluster.bootstrap());
+        // What was written has come to the others.
+        cluster.nodes[0].kill();
+        cluster.wait_until_missed(0);
+        go_on(&cluster.bootstrap());
+    }
+}

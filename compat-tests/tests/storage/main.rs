@@ -1,0 +1,15 @@
+//! Tests of the data on disk: file formats, retention, crashes, damaged files and failing disks.
+
+mod between_disks;
+mod crashes;
+mod directories;
+mod file_systems;
+mod files;
+mod fixtures;
+mod flipped_bits;
+mod full_disk;
+mod life_of_a_log;
+mod many_partitions;
+mod one_disk_fails;
+mod power_loss;
+mod there_and_back;
