@@ -36,6 +36,7 @@ for place in $(findmnt --noheadings --list --output TARGET); do
     [ "$place" = /var/lib ] || mount -o remount,bind,ro "$place" 2> /dev/null || true
 done
 shift 2
+echo "the container is running"
 exec "$@""#;
 
 /// A container as a manifest describes it.
@@ -58,7 +59,7 @@ pub(super) struct Containers {
 }
 
 impl Containers {
-    /// Starts all of them at once. `hosts` has further names, as lines of `/etc/hosts`.
+    /// Starts all of them. `hosts` has further names, as lines of `/etc/hosts`.
     pub(super) fn start(described: Vec<Container>, hosts: &str) -> Self {
         let dir = tempfile::tempdir().expect("a temporary folder");
         let network = Network::of(described.len());
@@ -79,9 +80,16 @@ impl Containers {
             command.args(["unshare", "--mount", "--uts", "--pid", "--mount-proc", "--kill-child"]);
             command.args(["sh", "-c", ENTRY, "sh", &container.name]).arg(paths::gofka());
             container.as_its_user(&mut command).arg("gofka").args(&container.arguments);
-            let log = log_file(&dir.path().join(&container.name)).expect("an output file");
+            let output = dir.path().join(&container.name);
+            let log = log_file(&output).expect("an output file");
             command.stdout(log.try_clone().expect("a second handle")).stderr(log);
-            (container, Process::spawn(&mut command, None).expect("nsenter starts"))
+            let process = Process::spawn(&mut command, None).expect("nsenter starts");
+            // Recent kernels let `exec` enter a PID namespace before `unshare` has forked into it.
+            // The command would become process 1, and the namespace would end with it.
+            let printed = || fs::read_to_string(&output).expect("an output file");
+            let is_running = || printed().contains("the container is running");
+            assert!(eventually(LIMIT, is_running), "{}", printed());
+            (container, process)
         };
         let running = described.into_iter().enumerate().map(start).collect();
         Self { running, _network: network, dir }
