@@ -21,7 +21,7 @@ use crate::setup::{self, Release, Tool};
 use crate::user::User;
 
 /// A scenario ends within a minute by itself; this is for the start and the slack.
-const SCENARIO_LIMIT: Duration = Duration::from_secs(75);
+const SCENARIO_LIMIT: Duration = Duration::from_secs(120);
 
 /// A client and how to start its driver.
 #[derive(Clone, Copy, Debug)]

@@ -15,7 +15,7 @@ use crate::paths;
 use crate::process::{Process, eventually};
 use crate::setup::Tool;
 
-const LIMIT: Duration = Duration::from_secs(30);
+const LIMIT: Duration = Duration::from_secs(60);
 
 /// Makes machine `$1`. `$2` is the process of the first one, whose bridge connects them.
 const MACHINE: &str = r#"set -e

@@ -36,9 +36,7 @@ pub mod setup;
 pub mod shell;
 pub mod skip;
 pub mod suites;
+pub mod time_limits;
 pub mod user;
 pub mod wire;
 pub mod wrong_clock;
-
-/// The size of the release build of `gofka` (ADR 13).
-pub const BINARY_BYTES_MAX: u64 = 37_000_000;

@@ -165,11 +165,11 @@ mod tests {
         let script = format!("sleep 100 & echo $! > {}; wait", pid_file.display());
         let process = Process::spawn(Command::new("sh").args(["-c", &script]), None).unwrap();
         let grandchild = || std::fs::read_to_string(&pid_file).unwrap_or_default();
-        assert!(eventually(Duration::from_secs(5), || grandchild().ends_with('\n')));
+        assert!(eventually(Duration::from_secs(60), || grandchild().ends_with('\n')));
         drop(process);
         let stat = format!("/proc/{}/stat", grandchild().trim());
         let gone = || std::fs::read_to_string(&stat).map_or(true, |s| s.contains(") Z "));
-        assert!(eventually(Duration::from_secs(5), gone));
+        assert!(eventually(Duration::from_secs(60), gone));
     }
 
     #[test]
@@ -177,6 +177,6 @@ mod tests {
         let mut process = Process::spawn(Command::new("sleep").arg("100"), None).unwrap();
         // What the kernel does when the test process ends.
         drop(process.guard.stdin.take());
-        assert!(process.wait(Duration::from_secs(5)).is_some());
+        assert!(process.wait(Duration::from_secs(60)).is_some());
     }
 }

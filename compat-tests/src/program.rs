@@ -10,7 +10,7 @@ use crate::paths;
 use crate::process::{Process, eventually};
 
 /// For something to be printed.
-const LIMIT: Duration = Duration::from_secs(20);
+const LIMIT: Duration = Duration::from_secs(60);
 
 /// A process, and where it prints. Dropping it kills it.
 #[derive(Debug)]

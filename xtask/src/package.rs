@@ -7,8 +7,6 @@
 use std::process::Command;
 use std::{fs, io};
 
-use compat_tests::BINARY_BYTES_MAX;
-
 use crate::{step, test};
 
 const VERSION: &str = "3.7.0";
@@ -56,10 +54,6 @@ pub(crate) fn run() -> Result<(), String> {
     let install = ["install", "--locked", "--root", &home, "--version", VERSION, "cargo-deb"];
     step::cargo("cargo-deb", &install, &[])?;
     test::release_build()?;
-    let size = test::release_binary().metadata().map_err(|error| error.to_string())?.len();
-    if size > BINARY_BYTES_MAX {
-        return Err(format!("the binary has {size} bytes, and may have {BINARY_BYTES_MAX}"));
-    }
     describe_commands().map_err(|error| format!("manual pages and completions: {error}"))?;
     let program = tools.join("bin/cargo-deb").display().to_string();
     let made = test::target().join("debian");

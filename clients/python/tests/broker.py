@@ -7,11 +7,14 @@ import random
 import socket
 import subprocess
 import sys
+import threading
 import time
+from concurrent.futures import Future
 from pathlib import Path
 from typing import Callable, List, Optional, Tuple
 
-LIMIT = 30.0
+# Only catches a hang.
+LIMIT = 60.0
 # Ends by Ctrl-C also where the tests, in the background of a script, ignore it.
 PYTHON = ["env", "--default-signal=INT", sys.executable]
 # Each is given once: one that was given may not be bound yet.
@@ -24,6 +27,22 @@ def eventually(done: Callable[[], bool], what: str, limit: float = LIMIT) -> Non
     while not done():
         assert time.monotonic() < end, f"not within {limit} s: {what}"
         time.sleep(0.01)
+
+
+def ends(work: Callable[[], None]) -> None:
+    """Runs `work`, and fails where it hangs."""
+    outcome: Future[None] = Future()
+
+    def run() -> None:
+        try:
+            work()
+        except BaseException as error:
+            outcome.set_exception(error)
+        else:
+            outcome.set_result(None)
+
+    threading.Thread(target=run, daemon=True).start()
+    outcome.result(LIMIT)
 
 
 def free_port() -> int:

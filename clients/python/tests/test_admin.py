@@ -5,7 +5,6 @@ from __future__ import annotations
 import asyncio
 import socket
 import threading
-import time
 from typing import Callable
 
 import pytest
@@ -23,7 +22,7 @@ from gofka import (
     RetryPolicy,
 )
 
-from broker import Broker, free_port
+from broker import Broker, ends, free_port
 
 
 def test_topics_come_and_go(bootstrap: str, topic: str) -> None:
@@ -92,7 +91,8 @@ def test_a_cancelled_call_holds_nothing_up(own_broker: Callable[..., Broker], to
     broker = own_broker()
 
     async def administer() -> None:
-        async with AsyncAdminClient(broker.bootstrap) as admin:
+        # A client that waited for the cancelled call would retry it for an hour.
+        async with AsyncAdminClient(broker.bootstrap, retry=RetryPolicy(limit=3600)) as admin:
             cancelled = asyncio.ensure_future(admin.topics())
             await asyncio.sleep(0)
             cancelled.cancel()
@@ -101,9 +101,7 @@ def test_a_cancelled_call_holds_nothing_up(own_broker: Callable[..., Broker], to
             with pytest.raises(asyncio.TimeoutError):
                 await asyncio.wait_for(admin.create_topic(topic), 0.1)
 
-    begin = time.monotonic()
-    asyncio.run(administer())
-    assert time.monotonic() - begin < 5
+    ends(lambda: asyncio.run(administer()))
 
 
 def test_a_pool_shares_its_clients(bootstrap: str, topic: str) -> None:

@@ -24,7 +24,7 @@ from gofka import (
     RetryPolicy,
 )
 
-from broker import LIMIT, PYTHON, Broker, eventually
+from broker import LIMIT, PYTHON, Broker, ends, eventually
 
 
 def send(bootstrap: str, topic: str, count: int) -> None:
@@ -134,14 +134,18 @@ def test_a_commit_without_a_broker_ends_in_time(
     broker = own_broker()
     send(broker.bootstrap, topic, 1)
     soon = RetryPolicy(limit=2)
-    with Consumer(broker.bootstrap, topic, [topic], retry=soon) as c:
-        next(c)
-        broker.kill()
-        begin = time.monotonic()
-        with pytest.raises(OffsetError) as told:
-            c.commit()
-        assert told.value.retriable
-    assert time.monotonic() - begin < 15
+    # librdkafka waits for a coordinator until the session ends, so only `soon` can end the commit.
+    patient = {"session.timeout.ms": 1_800_000, "max.poll.interval.ms": 1_800_000}
+
+    def commit_and_close() -> None:
+        with Consumer(broker.bootstrap, topic, [topic], patient, retry=soon) as c:
+            next(c)
+            broker.kill()
+            with pytest.raises(OffsetError) as told:
+                c.commit()
+            assert told.value.retriable
+
+    ends(commit_and_close)
 
 
 def test_a_topic_may_be_read_before_it_is_written(bootstrap: str, topic: str) -> None:

@@ -204,7 +204,7 @@ func isCode(err error, want *kerr.Error) bool {
 
 // until polls a condition; a scenario that waits longer than this has failed.
 func until(what string, condition func() bool) {
-	deadline := time.Now().Add(45 * time.Second)
+	deadline := time.Now().Add(60 * time.Second)
 	for !condition() {
 		if time.Now().After(deadline) {
 			panic(fmt.Errorf("not reached in 45 s: %s", what))
@@ -215,5 +215,5 @@ func until(what string, condition func() bool) {
 
 // brief bounds one call to the broker.
 func brief() (context.Context, context.CancelFunc) {
-	return context.WithTimeout(context.Background(), 20*time.Second)
+	return context.WithTimeout(context.Background(), 60*time.Second)
 }

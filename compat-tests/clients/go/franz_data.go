@@ -45,7 +45,7 @@ func (p franzProducer) send(r record, done func(error)) {
 }
 
 func (p franzProducer) close() error {
-	ctx, cancel := context.WithTimeout(context.Background(), 50*time.Second)
+	ctx, cancel := context.WithTimeout(context.Background(), 60*time.Second)
 	defer cancel()
 	err := p.cl.Flush(ctx)
 	p.cl.Close()

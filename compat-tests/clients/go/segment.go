@@ -263,7 +263,7 @@ func (p *segmentProducer) send(r record, done func(error)) {
 }
 
 func (p *segmentProducer) close() error {
-	ctx, cancel := context.WithTimeout(context.Background(), 30*time.Second)
+	ctx, cancel := context.WithTimeout(context.Background(), 60*time.Second)
 	defer cancel()
 	defer p.w.Close()
 	err := p.w.WriteMessages(ctx, p.kept...)

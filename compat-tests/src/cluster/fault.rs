@@ -1,7 +1,7 @@
 //! The table of what happens to a cluster: each fault comes, is there until clients are served
 //! again or for its time, and is repaired.
 
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use super::test_bed::{PARTITIONS, TOPIC, TestBed};
 use super::{Environment, NODES, lag};
@@ -216,9 +216,7 @@ impl Fault {
             Self::SecondDiskHangs(_) => {
                 let hanging = test_bed.cluster.second_disks[node].hang();
                 let hanging = hanging.map_err(|error| error.to_string())?;
-                let begun = Instant::now();
-                let served =
-                    served(load).and_then(|()| lag::served_steadily(test_bed, load, begun));
+                let served = served(load).and_then(|()| lag::served_steadily(test_bed, load));
                 drop(hanging);
                 served?;
                 test_bed.fault_ends();

@@ -22,29 +22,26 @@ pub(super) fn fall_behind(
     load: &mut Load,
     node: usize,
 ) -> Result<(), String> {
-    let begun = Instant::now();
     test_bed.network().slow(node);
     let is_missed = |it: &Partition| it.leader >= 0 && !it.in_sync.contains(&(node as i32));
     until(&test_bed.cluster, (node + 1) % NODES, "a slow node is waited for", |partitions| {
         partitions.iter().all(is_missed)
     })?;
-    served_steadily(test_bed, load, begun)?;
+    served_steadily(test_bed, load)?;
     test_bed.heal();
     Ok(())
 }
 
-/// Has clients served for a while, as fast as ever, beside a node that has been slow since `begun`.
-pub(super) fn served_steadily(
-    test_bed: &mut TestBed,
-    load: &mut Load,
-    begun: Instant,
-) -> Result<(), String> {
-    // What was sent meanwhile comes first.
-    served_for(load, begun.elapsed())?;
+/// Lets clients work for a while beside a slow node, and notes that period for the checks.
+pub(super) fn served_steadily(test_bed: &mut TestBed, load: &mut Load) -> Result<(), String> {
+    let records = WHILE.as_secs() as usize * WORKLOAD.rate * WORKLOAD.producers / PARTITIONS;
+    // The records that queued up during the fault come first.
+    let has_caught_up = load.catches_up(PARTITIONS);
     let from = now();
-    served_for(load, WHILE)?;
+    let served =
+        has_caught_up && load.goes_on_in_each(PARTITIONS, records) && load.catches_up(PARTITIONS);
     test_bed.steady.push((from, now()));
-    Ok(())
+    if served { Ok(()) } else { Err("nothing is acknowledged beside a slow node".to_owned()) }
 }
 
 /// Leaves a leader alone with what it acknowledges, and takes its power. The others are back before
@@ -74,13 +71,6 @@ pub(super) fn lose_the_last(test_bed: &mut TestBed, node: usize) -> Result<(), S
     })?;
     test_bed.start_again();
     Ok(())
-}
-
-/// Waits until as much is acknowledged in each partition as is sent in that time.
-fn served_for(load: &mut Load, time: Duration) -> Result<(), String> {
-    let sent = time.as_secs_f64() * (WORKLOAD.rate * WORKLOAD.producers) as f64;
-    let served = load.goes_on_in_each(PARTITIONS, sent as usize / PARTITIONS);
-    if served { Ok(()) } else { Err("nothing is acknowledged beside a slow node".to_owned()) }
 }
 
 /// Waits until that is true of the partitions, as one node knows them.

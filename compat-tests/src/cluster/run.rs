@@ -10,8 +10,10 @@ use super::test_bed::{PARTITIONS, TOPIC, TestBed};
 use super::users::Users;
 use super::watch::Watch;
 use super::{Cluster, Environment, NODE_JVM, NODES, logs, metadata, metadata_log};
+use crate::broker::Broker;
+use crate::faults::background_sync;
 use crate::faults::checks::{Guarantees, Loss};
-use crate::faults::history::{History, now};
+use crate::faults::history::{History, Nanos, now};
 use crate::faults::load::{Client, Load, Workload};
 use crate::faults::power::{Durability, WINDOW, loss};
 use crate::faults::report::Report;
@@ -128,8 +130,10 @@ fn inject_faults(test_bed: &mut TestBed, run: &Run) -> Result<(History, Option<L
     }
     let watch = Watch::start(&test_bed.cluster, TOPIC, &test_bed.trace("watch"));
     if run.ends_with_power() {
+        let synced = run.durability.waits_for_sync().then(|| wait_for_sync(&test_bed.cluster));
+        let synced = synced.transpose()?;
         eventually(seed.between(AFTER.0, AFTER.1), || false);
-        return all_lose_power(test_bed, run, others.into_iter().chain([load]).collect());
+        return all_lose_power(test_bed, run, others.into_iter().chain([load]).collect(), synced);
     }
     let changes = run.changes_topics().then(|| test_bed.changes());
     for _ in 0..run.times {
@@ -159,12 +163,19 @@ fn all_is_well(test_bed: &TestBed, load: &mut Load) -> Result<(), String> {
     if goes_on { test_bed.in_sync() } else { Err("nothing is acknowledged".to_owned()) }
 }
 
+fn wait_for_sync(cluster: &Cluster) -> Result<Nanos, String> {
+    let brokers: Vec<_> = cluster.nodes.iter().map(Broker::address).collect();
+    let log_dirs: Vec<_> = cluster.nodes.iter().map(Broker::data_dir).collect();
+    background_sync::wait(&brokers, &log_dirs, None)
+}
+
 /// All nodes lose their power at once, and the clients end. What is there is read before anybody
 /// writes again, and once more after that.
 fn all_lose_power(
     test_bed: &mut TestBed,
     run: &Run,
     loads: Vec<Load>,
+    synced: Option<Nanos>,
 ) -> Result<(History, Option<Loss>), String> {
     test_bed.injected.push(Fault::AllLosePower.name());
     test_bed.remove_a_user();
@@ -179,7 +190,7 @@ fn all_lose_power(
     test_bed.check_users()?;
     let mut first = History::default();
     test_bed.read_into(&mut first)?;
-    let loss = loss(run.durability.broker(), (WINDOW, WINDOW), times, first.last());
+    let loss = loss(run.durability.broker(), (WINDOW, WINDOW), times, synced, first.last());
     let mut load = test_bed.load(LATER);
     all_is_well(test_bed, &mut load)?;
     test_bed.add(load.finish()?);

@@ -1,6 +1,6 @@
 //! An upgrade under load: nodes with an earlier release are filled, and one after the other goes on
 //! with a later program, while clients of three kinds write and read. Driven by `cargo xtask
-//! upgrade`, and by `tests/upgrade.rs`.
+//! upgrade`, and by `tests/cluster/mixed_releases.rs`.
 
 use std::ops::Range;
 use std::path::Path;
@@ -18,8 +18,8 @@ use crate::faults::history::{Ack, History};
 use crate::faults::load::{Load, Workload};
 use crate::faults::report::Report;
 use crate::faults::test_bed::traces;
-use crate::fixture;
 use crate::process::eventually;
+use crate::{fixture, time_limits};
 
 /// How many nodes may be upgraded.
 pub const SIZES: [usize; 2] = [1, NODES];
@@ -73,12 +73,14 @@ pub fn run(programs: Programs, nodes: usize) -> Result<Report, String> {
     let told = waits.iter().map(|(client, gap)| format!("{client} waited {gap:.0?}"));
     report.fault = told.collect::<Vec<_>>().join(", ");
     report.gaps = waits.into_iter().map(|(_, gap)| gap).collect();
+    if time_limits::apply() && is_slow(&report, nodes) {
+        report.complaints.push(format!("a client waited longer than {GAP_MAX:?}"));
+    }
     Ok(report)
 }
 
-/// Whether a client waited for too long in an upgrade of so many nodes. The tests do not ask: they
-/// run on machines that have other things to do.
-pub fn is_slow(report: &Report, nodes: usize) -> bool {
+/// Whether a client waited for too long in an upgrade of so many nodes.
+fn is_slow(report: &Report, nodes: usize) -> bool {
     let counted = if nodes > 1 { report.gaps.len() } else { 1 };
     report.gaps.iter().take(counted).any(|gap| *gap > GAP_MAX)
 }

@@ -2,7 +2,7 @@
 //! everything afterwards. All are `clients/go/faults`, with franz-go; clusters are written and read
 //! by other clients as well.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::fs::File;
 use std::io::Read;
 use std::path::{Path, PathBuf};
@@ -115,6 +115,10 @@ pub struct Load {
     file: File,
     /// Of each partition.
     acknowledged: BTreeMap<i32, usize>,
+    /// The sequence number of the newest record that each producer has sent.
+    newest_sent: BTreeMap<i64, i64>,
+    /// The same of acknowledged records, by partition and producer.
+    newest_acknowledged: BTreeMap<(i32, i64), i64>,
     /// What of the last line was there when it was looked at.
     rest: Vec<u8>,
 }
@@ -128,8 +132,15 @@ impl Load {
         command.stderr(File::create(lines.with_extension("said")).expect("a new file"));
         let file = File::open(lines).expect("a readable file");
         let process = Process::spawn(command, None).expect("the program is installed");
-        let acknowledged = BTreeMap::new();
-        Self { process, lines: lines.to_owned(), file, acknowledged, rest: Vec::new() }
+        Self {
+            process,
+            lines: lines.to_owned(),
+            file,
+            acknowledged: BTreeMap::new(),
+            newest_sent: BTreeMap::new(),
+            newest_acknowledged: BTreeMap::new(),
+            rest: Vec::new(),
+        }
     }
 
     /// How many records have been acknowledged.
@@ -143,10 +154,17 @@ impl Load {
         self.file.read_to_end(&mut self.rest).expect("a readable file");
         let whole = self.rest.iter().rposition(|byte| *byte == b'\n').map_or(0, |at| at + 1);
         let lines = self.rest[..whole].split(|byte| *byte == b'\n');
-        for line in lines.filter_map(|line| str::from_utf8(line).ok()?.strip_prefix("A ")) {
-            // After the producer and its number.
-            let partition = line.split(' ').nth(2).and_then(|word| word.parse().ok());
-            *self.acknowledged.entry(partition.expect("a partition")).or_default() += 1;
+        for line in lines.filter_map(|line| str::from_utf8(line).ok()) {
+            let Some((kind @ ("S" | "A"), words)) = line.split_once(' ') else { continue };
+            let mut numbers = words.split(' ').map(|word| word.parse::<i64>().expect("a number"));
+            let [producer, sequence, partition] = [(); 3].map(|()| numbers.next().expect(line));
+            let newest = if kind == "S" {
+                self.newest_sent.entry(producer).or_default()
+            } else {
+                *self.acknowledged.entry(partition as i32).or_default() += 1;
+                self.newest_acknowledged.entry((partition as i32, producer)).or_default()
+            };
+            *newest = sequence.max(*newest);
         }
         self.rest.drain(..whole);
     }
@@ -168,6 +186,20 @@ impl Load {
             self.look();
             let mut partitions = 0..partitions as i32;
             partitions.all(|number| of(&self.acknowledged, number) >= of(&before, number) + more)
+        })
+    }
+
+    /// Waits until each of so many partitions has acknowledged a record that is sent after now.
+    pub fn catches_up(&mut self, partitions: usize) -> bool {
+        self.look();
+        let before = self.newest_sent.clone();
+        eventually(LIMIT, || {
+            self.look();
+            let later = self.newest_acknowledged.iter().filter(|((_, producer), sequence)| {
+                before.get(producer).is_none_or(|sent| *sequence > sent)
+            });
+            let served: BTreeSet<i32> = later.map(|((partition, _), _)| *partition).collect();
+            served.len() >= partitions
         })
     }
 

@@ -1,12 +1,13 @@
 //! Faults of a real kernel, and what must hold after them: power that is lost, processes that are
 //! killed, disks that fill up, while clients write. Driven by `cargo xtask faults`, and a bounded
-//! part by `tests/power_loss.rs`.
+//! part by `tests/storage/power_loss.rs`.
 //!
 //! The way of a run: `load` starts clients (`clients/go/faults`) that write down what they know,
 //! `power`, `kill` or `full` makes the
 //! faults, `history` reads the lines, `checks` judges them. The same
 //! run on Apache Kafka shows what the judge can find.
 
+pub(crate) mod background_sync;
 pub mod checks;
 pub mod disk;
 pub mod full;

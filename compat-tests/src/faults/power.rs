@@ -15,11 +15,12 @@ use super::report::Report;
 use super::test_bed::TestBed;
 use super::topic::Topic;
 use crate::broker::Kind;
+use crate::time_limits;
 
 const DISK_BYTES: u64 = 2 << 30;
 /// The default of `log.flush.interval.ms`: how much `page-cache` may lose, by the documentation.
 pub(crate) const WINDOW: Duration = Duration::from_secs(1);
-/// How long the sync itself, and an answer on its way, may take on a busy machine.
+/// How long a benchmark allows for the sync itself, and for a response on its way.
 const SLACK: Duration = Duration::from_secs(4);
 /// What is written to all the time.
 const TOPIC: &str = "load";
@@ -56,6 +57,12 @@ impl Durability {
 
     fn may_lose(self) -> bool {
         matches!(self, Self::PageCache | Self::AsShipped)
+    }
+
+    /// Whether a run waits for the broker's background sync before it cuts the power. A benchmark
+    /// does not wait: it requires the sync within the documented time.
+    pub(crate) fn waits_for_sync(self) -> bool {
+        self.broker() == Kind::Gofka && self != Self::Fsync && !time_limits::apply()
     }
 
     pub(crate) fn settings(self) -> &'static [(&'static str, &'static str)] {
@@ -187,11 +194,13 @@ fn one_of_two(test_bed: &mut TestBed, run: &Run) -> Result<Outcome, String> {
 }
 
 /// What a broker may have lost that does not wait for the disk, by how long the records of the
-/// topic, and of others, may be in memory only, and what was read first after that.
+/// topic, and of others, may be in memory only, and what was read first after that. `synced` is the
+/// time up to which the run has seen the background sync cover all acknowledged records.
 pub(crate) fn loss(
     kind: Kind,
     (window, others): (Duration, Duration),
     (cut, clients_ended): (Cut, Nanos),
+    synced: Option<Nanos>,
     reading: &Reading,
 ) -> Loss {
     let ends = reading.bounds.iter().map(|(partition, (_, end))| (*partition, *end));
@@ -200,7 +209,9 @@ pub(crate) fn loss(
         Kind::Kafka => i64::MIN,
         // What is synced before it is acknowledged needs no time for it.
         Kind::Gofka if window.is_zero() => cut.before,
-        Kind::Gofka => cut.before - (window + SLACK).as_nanos() as i64,
+        // The run has told the broker not to sync these logs.
+        Kind::Gofka if window > WINDOW => i64::MIN,
+        Kind::Gofka => synced.unwrap_or(cut.before - (window + SLACK).as_nanos() as i64),
     };
     Loss {
         acknowledged_since: since(window),
@@ -216,6 +227,11 @@ pub(crate) fn loss(
 fn read_at_once(test_bed: &mut TestBed, run: &Run) -> Result<Outcome, String> {
     let admin = !run.durability.may_lose() || run.seed.is_multiple_of(2);
     let mut load = test_bed.load(Workload { admin, ..run.topic.workload() });
+    let windows @ (own, others) = run.topic.windows(WINDOW);
+    let mut synced = None;
+    if run.durability.may_lose() && run.durability.waits_for_sync() && !own.is_zero() {
+        synced = Some(test_bed.wait_for_sync(&mut load, (others > WINDOW).then_some(TOPIC))?);
+    }
     let (cut, moment) = test_bed.cut(&mut load, run.after)?;
     let mut history = History::default();
     test_bed.add_load(&mut history, &load.kill());
@@ -223,7 +239,7 @@ fn read_at_once(test_bed: &mut TestBed, run: &Run) -> Result<Outcome, String> {
     test_bed.power_returns()?;
     test_bed.start_again();
     test_bed.read_into(&mut history)?;
-    let loss = loss(run.durability.broker(), run.topic.windows(WINDOW), times, history.last());
+    let loss = loss(run.durability.broker(), windows, times, synced, history.last());
     let guarantees = run.topic.guarantees(run.durability.may_lose().then_some(loss));
     let mut load = test_bed.load(Workload { first: LATER, ..run.topic.workload() });
     if !load.goes_on(ENOUGH) {

@@ -6,6 +6,7 @@ use std::path::{Path, PathBuf};
 use std::time::{Duration, Instant};
 use std::{fs, io};
 
+use super::background_sync;
 use super::checks::Outage;
 use super::disk::{Cut, Disk, Plug};
 use super::history::{History, Nanos, now};
@@ -87,6 +88,18 @@ impl TestBed {
         let moment = self.seed.between(least, most);
         eventually(moment, || false);
         Ok(moment)
+    }
+
+    /// Waits until the broker has acknowledged records, and then until it has synced them. Returns
+    /// the time up to which acknowledged records are on the disk: of all topics, or of `only` one.
+    pub(super) fn wait_for_sync(
+        &mut self,
+        load: &mut Load,
+        only: Option<&str>,
+    ) -> Result<Nanos, String> {
+        self.random_moment(load, (Duration::ZERO, START))?;
+        let log_dirs: Vec<PathBuf> = self.disks.iter().map(|disk| disk.path().to_owned()).collect();
+        background_sync::wait(&[self.broker.address()], &log_dirs, only)
     }
 
     /// Cuts the power at a random moment, and kills the broker.

@@ -17,7 +17,7 @@ use compat_tests::setup::{self, Tool};
 use compat_tests::shell::Shell;
 use compat_tests::wire;
 
-const LIMIT: Duration = Duration::from_secs(30);
+const LIMIT: Duration = Duration::from_secs(60);
 
 /// Every family that dashboards may rely on. A lone node has no raft peers, and
 /// no copies elsewhere.

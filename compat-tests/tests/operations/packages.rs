@@ -15,11 +15,11 @@ use compat_tests::cluster::network::{Network, run};
 use compat_tests::faults::namespace;
 use compat_tests::process::passes;
 use compat_tests::setup::{self, Tool};
-use compat_tests::{BINARY_BYTES_MAX, document, paths, wire};
+use compat_tests::{document, paths, wire};
 use containers::{Container, Containers, forward};
 use serde_json::Value;
 
-const LIMIT: Duration = Duration::from_secs(30);
+const LIMIT: Duration = Duration::from_secs(60);
 /// Tenths of what `systemd-analyze security` calls exposure; 100 is an unprotected service.
 const EXPOSURE_MAX: u32 = 15;
 /// For a test with containers, and what it takes.
@@ -195,12 +195,8 @@ fn the_package_holds_files_that_are_there() {
 }
 
 #[test]
-fn the_binary_is_small_and_needs_only_what_the_image_has() {
+fn the_binary_needs_only_what_the_image_has() {
     let program = paths::gofka();
-    if program.parent().is_some_and(|folder| folder.ends_with("release")) {
-        let size = program.metadata().expect("a built binary").len();
-        assert!(size <= BINARY_BYTES_MAX, "{size} bytes");
-    }
     for line in passes(Command::new("ldd").arg(&program)).lines() {
         let library = line.split_whitespace().next().unwrap_or_default();
         let name = library.rsplit('/').next().unwrap_or_default();

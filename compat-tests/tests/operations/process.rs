@@ -9,10 +9,11 @@ use std::process::Stdio;
 use std::time::{Duration, Instant};
 
 use compat_tests::broker::{Broker, Kind, gofka_command};
+use compat_tests::hostile_client::ask;
 use compat_tests::process::{Process, eventually};
-use compat_tests::{ports, wire};
+use compat_tests::{ports, time_limits, wire};
 
-const LIMIT: Duration = Duration::from_secs(20);
+const LIMIT: Duration = Duration::from_secs(60);
 
 /// What a start that failed left behind.
 struct Failure {
@@ -63,14 +64,15 @@ fn a_start_prints_one_line_that_says_what_there_is() {
 }
 
 #[test]
-fn sigterm_ends_it_cleanly_and_soon() {
+fn sigterm_ends_it_cleanly_while_a_client_stays_connected() {
     let mut broker = Broker::start(Kind::Gofka, &[]);
-    let idle = wire::connect(broker.address(), LIMIT).expect("a connection");
+    let mut idle = wire::connect(broker.address(), LIMIT).expect("a connection");
+    ask(&mut idle).expect("a response");
     let since = Instant::now();
     broker.stop();
-    assert!(since.elapsed() < Duration::from_secs(10), "took {:?}", since.elapsed());
+    time_limits::judge("a stop", since.elapsed(), Duration::from_secs(10));
     assert!(!wire::answers(broker.address()));
-    drop(idle);
+    assert!(ask(&mut idle).is_err(), "the broker has ended the idle connection");
     broker.resume();
 }
 

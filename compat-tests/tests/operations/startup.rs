@@ -14,7 +14,7 @@ use compat_tests::program::{Program, binary, start};
 use compat_tests::{ports, wire, wrong_clock};
 use tempfile::TempDir;
 
-const LIMIT: Duration = Duration::from_secs(20);
+const LIMIT: Duration = Duration::from_secs(60);
 
 /// The one line of a start that fails.
 fn refusal(command: Command, dir: &Path) -> String {

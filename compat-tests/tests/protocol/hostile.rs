@@ -12,7 +12,7 @@ use compat_tests::process::eventually;
 use compat_tests::raw::Client;
 use compat_tests::wire::{Body, Reader, api_versions, connect, frame, read_response};
 
-const LIMIT: Duration = Duration::from_secs(15);
+const LIMIT: Duration = Duration::from_secs(60);
 const MIB: u64 = 1 << 20;
 
 /// What became of a request.

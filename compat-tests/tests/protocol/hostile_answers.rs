@@ -12,7 +12,7 @@ use compat_tests::hostile_client::undisturbed;
 use compat_tests::process::eventually;
 use compat_tests::wire::{connect, frame, read_response};
 
-const LIMIT: Duration = Duration::from_secs(30);
+const LIMIT: Duration = Duration::from_secs(60);
 const MIB: u64 = 1 << 20;
 /// That never read.
 const CLIENTS: u64 = 60;

@@ -16,7 +16,7 @@ use compat_tests::wire;
 use rustix::fs::{FallocateFlags, fallocate};
 use rustix::io::Errno;
 
-const LIMIT: Duration = Duration::from_secs(30);
+const LIMIT: Duration = Duration::from_secs(60);
 const TEST_LIMIT: Duration = Duration::from_secs(300);
 const DISK: u64 = 128 << 20;
 

@@ -16,11 +16,11 @@ use compat_tests::setup::Tool;
 use compat_tests::shell::diagnosis;
 use compat_tests::wire;
 
-const LIMIT: Duration = Duration::from_secs(30);
+const LIMIT: Duration = Duration::from_secs(60);
 /// For the whole test, which is another process.
 const TEST_LIMIT: Duration = Duration::from_secs(600);
 /// Long enough for any broker that takes records.
-const ACCEPTED: Duration = Duration::from_secs(30);
+const ACCEPTED: Duration = Duration::from_secs(60);
 /// Long enough to be told no by a broker that is known to take none.
 const REFUSED: Duration = Duration::from_secs(2);
 const DISK: u64 = 64 << 20;

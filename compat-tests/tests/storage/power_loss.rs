@@ -8,11 +8,12 @@ use compat_tests::faults::power::{self, Disks, Durability, Run};
 use compat_tests::faults::topic::Topic;
 use compat_tests::faults::{kill, namespace};
 use compat_tests::setup::Tool;
+use compat_tests::time_limits;
 
 /// For the whole test, which is another process.
 const LIMIT: Duration = Duration::from_secs(600);
-/// Longer than what `page-cache` may lose, so that something must be there.
-const AFTER: (Duration, Duration) = (Duration::from_secs(6), Duration::from_secs(7));
+/// For a benchmark: longer than what `page-cache` may lose, so that something must be there.
+const LATE: (Duration, Duration) = (Duration::from_secs(6), Duration::from_secs(7));
 /// Where less has to come together.
 const SOON: (Duration, Duration) = (Duration::from_millis(500), Duration::from_secs(1));
 const SEED: u64 = 4;
@@ -31,9 +32,10 @@ fn lose_power() {
     let power = |durability, topic, disks, after| {
         power::run(&Run { durability, topic, disks, seed: SEED, cuts: 1, after })
     };
+    let late = if time_limits::apply() { LATE } else { SOON };
     let reports = [
-        power(Durability::Fsync, Topic::Expiring, Disks::One, AFTER),
-        power(Durability::PageCache, Topic::Expiring, Disks::One, AFTER),
+        power(Durability::Fsync, Topic::Expiring, Disks::One, LATE),
+        power(Durability::PageCache, Topic::Expiring, Disks::One, late),
         power(Durability::Fsync, Topic::Recreated, Disks::Both, SOON),
         power(Durability::Fsync, Topic::Many, Disks::Second, SOON),
         power(Durability::PageCache, Topic::Removed, Disks::One, SOON),

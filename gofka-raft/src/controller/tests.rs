@@ -1,7 +1,7 @@
 //! The controller as the server uses it: started, asked, stopped, started again.
 
 use std::sync::Arc;
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use gofka_core::authorizer::{Acl, Operation, PatternType, Permission, ResourceType};
 use gofka_core::config::StaticConfig;
@@ -188,17 +188,18 @@ async fn a_word_keeps_its_number() {
     assert!(crate::node_number(dir.path(), "b2").is_err());
 }
 
+/// The controller's clock stands still here, so a start that waited for an election timeout would
+/// never end. The benchmark `start` measures how long a start takes.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-#[expect(clippy::disallowed_methods, reason = "it measures, and decides nothing")]
 async fn a_start_takes_no_election_timeout() {
     let dir = tempfile::tempdir().unwrap();
-    for round in ["first", "second"] {
-        let begin = Instant::now();
-        let controller = Controller::start(options(dir.path())).await.unwrap();
+    for starts in 1..=2 {
+        let started = Controller::start(options(dir.path()));
+        let started = tokio::time::timeout(Duration::from_secs(60), started).await;
+        let controller = started.expect("the start waits for no timeout").unwrap();
         controller.register_broker(registration()).await.unwrap();
-        let took = begin.elapsed();
-        println!("{round} start: {took:?}");
-        assert!(took.as_millis() < 1000, "{round} start took {took:?}");
+        let term = controller.inner.node.raft.metrics().borrow().current_term;
+        assert!(term <= 1 + starts, "start {starts} needed several elections: term {term}");
         controller.shutdown().await;
     }
 }

@@ -41,5 +41,5 @@ async fn where_nobody_can_take_over_clients_wait_for_it_once() {
             nodes[0].controller.notice_dead_brokers().await;
         }
     };
-    tokio::time::timeout(Duration::from_secs(10), later).await.expect("each of them waits");
+    tokio::time::timeout(Duration::from_secs(60), later).await.expect("each of them waits");
 }

@@ -55,7 +55,7 @@ async fn a_snapshot_waits_for_room() {
     fill(&late, true);
     write(leads).await;
     eventually(|| waits(&late)).await;
-    let stopped = tokio::time::timeout(Duration::from_secs(10), late.controller.shutdown());
+    let stopped = tokio::time::timeout(Duration::from_secs(60), late.controller.shutdown());
     stopped.await.expect("it can be stopped while it waits");
 }
 

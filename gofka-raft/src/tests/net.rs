@@ -209,7 +209,7 @@ pub(crate) async fn until_all_vote(nodes: &[Node]) {
         let quorum = nodes[0].controller.quorum().await;
         quorum.map_or(0, |quorum| quorum.members.iter().filter(|it| it.votes).count())
     };
-    let deadline = Instant::now() + Duration::from_secs(20);
+    let deadline = Instant::now() + Duration::from_secs(60);
     while votes().await < nodes.len() {
         assert!(Instant::now() < deadline, "not all of them vote");
         tokio::time::sleep(Duration::from_millis(10)).await;

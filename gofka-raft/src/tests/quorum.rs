@@ -22,7 +22,7 @@ use crate::{
 
 #[expect(clippy::disallowed_methods, reason = "a deadline for waiting")]
 pub(crate) async fn eventually(mut holds: impl FnMut() -> bool) {
-    let deadline = Instant::now() + Duration::from_secs(20);
+    let deadline = Instant::now() + Duration::from_secs(60);
     while !holds() {
         assert!(Instant::now() < deadline, "it never came true");
         tokio::time::sleep(Duration::from_millis(10)).await;

@@ -51,7 +51,7 @@ async fn a_leader_that_nobody_succeeds_goes_on() {
     let leads = &nodes[0].controller;
     let term = leads.status().term;
     let missed = nodes[1].controller.inner.node.misses_quorum();
-    let missed = tokio::time::timeout(Duration::from_secs(20), missed);
+    let missed = tokio::time::timeout(Duration::from_secs(60), missed);
     tokio::join!(resign(&leads.inner.node), missed).1.expect("the leader is silent");
     leads.allocate_producer_ids(NodeId(1)).await.unwrap();
     assert_eq!(leads.status().term, term);

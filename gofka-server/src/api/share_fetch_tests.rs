@@ -30,7 +30,7 @@ use crate::partition::{AppendOptions, Ended, Isolation, Partition, ReadRequest};
 const ACCEPT: i8 = 1;
 const RELEASE: i8 = 2;
 const REJECT: i8 = 3;
-const TEST_TIMEOUT: Duration = Duration::from_secs(20);
+const TEST_TIMEOUT: Duration = Duration::from_secs(60);
 
 /// A broker with one share partition, which starts at 0.
 struct World {

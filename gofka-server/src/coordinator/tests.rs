@@ -13,7 +13,7 @@ use super::*;
 use crate::broker::Broker;
 
 const GROUP: &str = "g";
-const TEST_TIMEOUT: Duration = Duration::from_secs(20);
+const TEST_TIMEOUT: Duration = Duration::from_secs(60);
 
 async fn start(dir: &Path) -> Arc<Broker> {
     let broker = Broker::for_tests(dir).await;

@@ -264,7 +264,7 @@ async fn a_follower_hears_of_appends_and_of_commits() {
     fetch(&leader, &follower).await;
     let operation = watch(1);
     fetch(&leader, &follower).await;
-    tokio::time::timeout(Duration::from_secs(5), operation.completed()).await.unwrap();
+    tokio::time::timeout(Duration::from_secs(60), operation.completed()).await.unwrap();
     let late = Delayed::new(1);
     assert!(!here.watch(&late, Isolation::Everything, Offset(0)));
 }

@@ -26,7 +26,7 @@ from .base import (
     error_name,
 )
 
-LIMIT = 30
+LIMIT = 60
 SOURCES = {
     1: "DYNAMIC_TOPIC_CONFIG",
     2: "DYNAMIC_BROKER_CONFIG",

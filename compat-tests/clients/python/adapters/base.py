@@ -146,7 +146,7 @@ class Client:
         """A topic can be described before its partitions are served; asking for an offset tells.
         Records that come too early are refused, and sent again they are late. Of hundreds of
         partitions only the last is asked."""
-        deadline = time.monotonic() + 30
+        deadline = time.monotonic() + 60
         for partition in range(partitions) if partitions < 100 else [partitions - 1]:
             while not self.serves(topic, partition):
                 if time.monotonic() > deadline:
@@ -235,7 +235,7 @@ class Client:
         """Joins, reads `count` records of partition 0, commits behind them and leaves."""
         member = self.member(group=group, topic=topic)
         found = []
-        deadline = time.monotonic() + 40
+        deadline = time.monotonic() + 60
         while len(found) < count and time.monotonic() < deadline:
             found += member.poll(0.5)
         member.commit({0: start + count})

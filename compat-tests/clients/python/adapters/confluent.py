@@ -26,7 +26,7 @@ from confluent_kafka.admin import (
 from . import login
 from .base import Client, Member, Reader, Record, Refused, Transactional, error_name
 
-LIMIT = 30
+LIMIT = 60
 SPECIAL = {"earliest": -2, "latest": -1}
 # What a reader may be asked for, by librdkafka's names.
 OPTIONS = {

@@ -23,7 +23,7 @@ from .base import (
     error_name,
 )
 
-LIMIT = 30
+LIMIT = 60
 
 
 @contextmanager

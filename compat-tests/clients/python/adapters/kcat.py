@@ -19,7 +19,7 @@ from . import login
 from .base import Client, Member, Reader, Record, Refused, Unsupported
 from .confluent import Confluent
 
-LIMIT = 40
+LIMIT = 60
 KEY_END, RECORD_END = b"\x1f", b"\x1e"
 PLACES = {"earliest": "-2", "latest": "-1"}
 # What a reader may be asked for, by librdkafka's names.

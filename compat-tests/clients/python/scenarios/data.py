@@ -131,7 +131,7 @@ def empty_poll(context):
     before = at_end.poll(1.0)
     client.produce(full, [Record(b"later")])
     after = []
-    deadline = time.monotonic() + 20
+    deadline = time.monotonic() + 60
     while not after and time.monotonic() < deadline:
         after = at_end.poll(1.0)
     at_end.close()

@@ -5,7 +5,7 @@ import time
 
 from adapters.base import Refused, Unsupported
 
-LIMIT = 40
+LIMIT = 60
 
 
 class Context:

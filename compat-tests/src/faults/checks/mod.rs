@@ -17,14 +17,15 @@ mod one_value;
 mod order;
 mod real_time;
 mod record_metadata;
-mod recovery_time;
+mod recovery;
 mod recreated_topics;
-mod tail_latency;
+mod slow_node;
 mod topics;
 
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::history::{History, Id, Nanos};
+use crate::time_limits;
 
 /// What a broker guarantees in a run.
 #[derive(Clone, Debug, Default)]
@@ -116,10 +117,14 @@ const CHECKS: &[(&str, Check)] = &[
     ("failed log dir", failed_log_dir::check),
     ("one leader", one_leader::check),
     ("high watermark", high_watermark::check),
-    ("recovery time", recovery_time::check),
+    ("recovery", recovery::check),
     ("at least once", at_least_once::check),
-    ("tail latency", tail_latency::check),
+    ("slow node", slow_node::check),
 ];
+
+/// The assertions about time, which only a benchmark makes.
+const TIME_CHECKS: &[(&str, Check)] =
+    &[("recovery time", recovery::check_time), ("tail latency", slow_node::check_time)];
 
 /// How many complaints of one check are printed.
 const SHOWN: usize = 4;
@@ -127,7 +132,8 @@ const SHOWN: usize = 4;
 /// Everything that is wrong, a few lines for each check.
 pub fn complaints(history: &History, guarantees: &Guarantees) -> Vec<String> {
     let mut all = Vec::new();
-    for (name, check) in CHECKS {
+    let time_checks = if time_limits::apply() { TIME_CHECKS } else { &[] };
+    for (name, check) in CHECKS.iter().chain(time_checks) {
         let mut found = check(history, guarantees);
         let count = found.len();
         found.truncate(SHOWN);

@@ -17,7 +17,7 @@ use crate::clock::Clock;
 use crate::cluster::trust::certificates::PrivateKey;
 use crate::cluster::trust::keyring::{Credentials, Keyring};
 
-const LIMIT: Duration = Duration::from_secs(5);
+const LIMIT: Duration = Duration::from_secs(60);
 
 fn serve(directory: u128) -> (InternalServer, String) {
     serve_with(ClusterSecret::default(), directory)

@@ -15,7 +15,7 @@ use crate::broker::Broker;
 use crate::partition::{AppendOptions, Partition};
 
 const ID: &str = "pays";
-const TEST_TIMEOUT: Duration = Duration::from_secs(20);
+const TEST_TIMEOUT: Duration = Duration::from_secs(60);
 
 async fn start(dir: &Path) -> Arc<Broker> {
     let broker = Broker::for_tests(dir).await;

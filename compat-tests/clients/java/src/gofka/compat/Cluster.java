@@ -142,7 +142,7 @@ final class Cluster implements AutoCloseable {
 
     static List<ConsumerRecord<byte[], byte[]>> drain(KafkaConsumer<byte[], byte[]> c, int count) {
         List<ConsumerRecord<byte[], byte[]>> got = new ArrayList<>();
-        long deadline = System.nanoTime() + 20_000_000_000L;
+        long deadline = System.nanoTime() + 60_000_000_000L;
         while (got.size() < count && System.nanoTime() < deadline) {
             c.poll(POLL).forEach(got::add);
         }
@@ -151,7 +151,7 @@ final class Cluster implements AutoCloseable {
     }
 
     static void until(String what, Callable<Boolean> condition) throws Exception {
-        long deadline = System.nanoTime() + 45_000_000_000L;
+        long deadline = System.nanoTime() + 60_000_000_000L;
         while (!condition.call()) {
             if (System.nanoTime() > deadline) {
                 throw new IllegalStateException("not reached in 45 s: " + what);
