@@ -2,9 +2,12 @@
 //! for ever after: `NAME-clean.tar.gz`, `NAME-killed.tar.gz`, and `NAME.json` with what a client
 //! reads from either. Sets whose names end in `-cluster` are of three nodes that were stopped:
 //! `NAME-0.tar.gz` to `NAME-2.tar.gz`. Their nodes have to be where they were, on the hosts of a
-//! `cluster`.
+//! `cluster`. Sets whose names end in `-secured` are described in [`secured`].
 //!
-//! `cargo run -p compat-tests --bin fixture NAME` makes a set with the binary of the day.
+//! `cargo run -p compat-tests --bin fixture NAME` makes a set with the binary that `GOFKA_BIN`
+//! names.
+
+pub mod secured;
 
 use std::fs;
 use std::path::{Path, PathBuf};
@@ -40,6 +43,11 @@ pub fn folder() -> PathBuf {
 /// Whether a set is of three nodes.
 pub fn is_cluster(name: &str) -> bool {
     name.ends_with(OF_THREE)
+}
+
+/// Whether a set has users and the newer group types.
+pub fn is_secured(name: &str) -> bool {
+    name.ends_with("-secured")
 }
 
 /// The names of the sets.

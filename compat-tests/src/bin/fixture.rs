@@ -11,6 +11,9 @@ const LIMIT: Duration = Duration::from_secs(300);
 
 fn main() {
     let name = std::env::args().nth(1).expect("the name of the set, such as a release's");
+    if fixture::is_secured(&name) {
+        return fixture::secured::make(&name);
+    }
     if !fixture::is_cluster(&name) {
         return fixture::make(&name);
     }

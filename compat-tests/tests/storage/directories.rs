@@ -7,6 +7,7 @@ use std::io::Write;
 use std::os::unix::fs::{PermissionsExt, symlink};
 use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
+use std::time::Duration;
 
 use compat_tests::broker::{Broker, Kind, gofka_command};
 use compat_tests::faults::disk::Disk;

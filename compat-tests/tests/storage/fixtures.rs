@@ -6,24 +6,25 @@ use std::time::Duration;
 
 use compat_tests::faults::namespace;
 use compat_tests::fixture::{
-    ENDINGS, broker_on, cluster_on, expected, go_on, is_cluster, names, read,
+    ENDINGS, broker_on, cluster_on, expected, go_on, is_cluster, is_secured, names, read, secured,
 };
 use compat_tests::setup::Tool;
+use compat_tests::shell::Shell;
+use serde_json::Value;
 
 /// For the nodes of all sets, which run in another process.
 const LIMIT: Duration = Duration::from_secs(300);
 
-/// The names of sets of three nodes, or of those of one.
-fn sets(of_three: bool) -> Vec<String> {
-    let names: Vec<String> =
-        names().into_iter().filter(|name| is_cluster(name) == of_three).collect();
+/// The names of the sets of one kind.
+fn sets(is_wanted: fn(&str) -> bool) -> Vec<String> {
+    let names: Vec<String> = names().into_iter().filter(|name| is_wanted(name)).collect();
     assert!(!names.is_empty());
     names
 }
 
 #[test]
 fn old_directories_are_read_as_they_were_written() {
-    for name in sets(false) {
+    for name in sets(|name| !is_cluster(name) && !is_secured(name)) {
         for ending in ENDINGS {
             let mut broker = broker_on(&name, ending);
             broker.resume();
@@ -41,11 +42,30 @@ fn old_directories_are_read_as_they_were_written() {
 }
 
 #[test]
+fn old_users_permissions_and_groups_are_read_as_they_were_written() {
+    for name in sets(is_secured) {
+        let expected: Value = serde_json::from_str(&expected(&name)).expect("JSON");
+        let ca = expected["ca"].as_str().expect("a certificate");
+        for ending in ENDINGS {
+            let mut broker = broker_on(&name, ending);
+            let tls_address = secured::with_tls_port(&mut broker);
+            broker.resume();
+            let shell = Shell { broker };
+            assert_eq!(secured::read(&shell), expected["read"], "{name}-{ending}");
+            let allowed = secured::consume_as_alice(&tls_address, ca, "orders");
+            assert_eq!(allowed.out, "0\n1\n2\n3\n4\n5\n", "{name}-{ending}: {allowed:?}");
+            let denied = secured::consume_as_alice(&tls_address, ca, "jobs");
+            assert!(!denied.status.success() && denied.out.is_empty(), "{denied:?}");
+        }
+    }
+}
+
+#[test]
 fn old_clusters_are_read_as_they_were_written() {
     if !namespace::is_private() {
         return namespace::test_again(&[Tool::Python], LIMIT);
     }
-    for name in sets(true) {
+    for name in sets(is_cluster) {
         let mut cluster = cluster_on(&name);
         cluster.start_again();
         assert_eq!(read(&cluster.bootstrap()), expected(&name), "{name}\n{}", cluster.output());

@@ -11,7 +11,7 @@ use std::time::Duration;
 
 use compat_tests::broker::{Broker, Kind, kafka_command};
 use compat_tests::faults::namespace;
-use compat_tests::process::{Process, eventually, kcat_command};
+use compat_tests::process::{eventually, kcat_command};
 use compat_tests::setup::Tool;
 use compat_tests::shell::diagnosis;
 use compat_tests::wire;
