@@ -171,6 +171,12 @@ impl Broker {
         self.dir.path().join("data")
     }
 
+    /// How many private keys of the cluster's CAs are on this node's disk.
+    pub fn ca_keys(&self) -> usize {
+        let files = fs::read_dir(self.data_dir().join("tls")).into_iter().flatten().flatten();
+        files.filter(|file| file.file_name().to_string_lossy().starts_with("authority-")).count()
+    }
+
     /// The process id, while it runs.
     pub fn pid(&self) -> Option<u32> {
         self.process.as_ref().map(Process::id)

@@ -64,7 +64,7 @@ fn write(client: &str, seen: &Outcomes) {
 /// Answers to raw requests, a line for each case. They are megabytes, and stored compressed.
 pub(crate) fn read_answers(name: &str) -> String {
     let stored = fs::read_to_string(path(name, "made-from")).unwrap_or_default();
-    let renew = format!("COMPAT_BROKERS=both UPDATE=1 cargo test -p compat-tests --test {name}");
+    let renew = format!("COMPAT_BROKERS=both UPDATE=1 cargo xtask test {name}::");
     assert_eq!(stored, made_from(name), "Kafka's answers are stale: {renew}");
     passes(Command::new("gzip").arg("-dc").arg(path(name, "jsonl.gz")))
 }
@@ -88,7 +88,7 @@ pub(crate) fn write_answers(name: &str, text: &str) {
 fn made_from(name: &str) -> String {
     let clients = paths::clients();
     let mut files = paths::files(&clients.join("go/requests"), "go").expect("a folder");
-    files.push(clients.join(format!("../tests/{name}.rs")));
+    files.push(clients.join(format!("../tests/protocol/{name}.rs")));
     files.push(Release::Newest.manifest());
     checksum(&files)
 }

@@ -2,8 +2,8 @@
 //!
 //! Gofka words its error messages in its own way everywhere. Each other difference has an entry in
 //! this list, and each entry must match a difference in every version that it names: an entry that
-//! matches nothing fails the test, so that no entry outlives its reason. `tests/requests.rs` reads
-//! the list, and `tests/rights.rs` that of `rights`.
+//! matches nothing fails the test, so that no entry outlives its reason. In `tests/protocol`,
+//! `requests.rs` reads the list, and `rights.rs` that of `rights`.
 
 mod rights;
 

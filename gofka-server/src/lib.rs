@@ -2,7 +2,6 @@
 //!
 //! `gofka` is a thin caller of this library; `broker.rs` is the one file that names all parts.
 
-#[cfg(feature = "jemalloc")]
 mod allocator;
 pub mod api;
 pub mod audit;

@@ -47,7 +47,7 @@ impl Place {
 pub(crate) fn describe(command: &str) -> String {
     let cores = std::thread::available_parallelism().map_or(0, usize::from);
     let memory = super::bench::total_memory_bytes().unwrap_or_default() / f64::from(1 << 30);
-    format!("{cores} cores, {memory:.0} GiB: `{command}`")
+    format!("{cores} cores, {memory:.0} GiB, `release` profile: `{command}`")
 }
 
 /// Keeps what a run of `command` has shown, as `target/results/COMMAND.md`, until its next run.

@@ -3,25 +3,26 @@
 //! Run by developers and by `.ci/run`. Each step is a child process.
 
 mod bench;
-mod compat;
+mod builds;
+mod check;
 mod document;
 mod faults;
 mod fuzz;
 mod newcomer;
 mod package;
-mod parallel;
 mod sim;
 mod step;
 mod sync_cost;
 mod test;
 mod tidy;
-mod unit;
 mod upgrade;
 
 use std::path::{Path, PathBuf};
 use std::process::ExitCode;
 
 use clap::{Parser, Subcommand};
+
+use crate::test::own_commands;
 
 #[derive(Parser)]
 #[command(name = "cargo xtask", about = "The habits of the project, as commands")]
@@ -32,7 +33,9 @@ struct Arguments {
 
 #[derive(Subcommand)]
 enum Command {
-    /// Install what the tests need, then run every check and every test
+    /// Check formatting, lints, the shape of the tree and the generated pages
+    Check,
+    /// Install what the tests need, then run the checks and the tests
     Test(test::Options),
     /// What continuous integration runs: the same as `test`
     Ci,
@@ -48,6 +51,8 @@ enum Command {
     ThreeNodes,
     /// Run every scenario of every client over TLS, after a login
     Secured,
+    /// Benchmark: hold stops, recovery, syncs and upgrades to their time limits (as root)
+    TimeLimits,
     /// Check the shape of the tree: layers, sizes, headers, marks, links
     Tidy,
     /// Format the code and rewrite the generated documents
@@ -68,6 +73,8 @@ enum Command {
         #[command(flatten)]
         options: bench::Options,
     },
+    /// Compare the CPU time of two or more builds of the broker
+    Pair(bench::pair::Options),
     /// Measure the parts of a request in this process: time, and instructions (needs valgrind)
     Micro(bench::micro::Options),
     /// Hold the instructions of these parts to those that are recorded, as each test run does
@@ -95,16 +102,18 @@ fn root() -> PathBuf {
 
 fn main() -> ExitCode {
     let done = match Arguments::parse().command {
-        Command::Test(options) => test::run(&options),
-        Command::Ci => test::run(&test::Options::default()),
-        Command::Kafka => test::kafka(),
-        Command::Suites => test::suites(),
-        Command::Streams => test::streams(),
-        Command::Logins => test::logins(),
-        Command::ThreeNodes => test::three_nodes(),
-        Command::Secured => test::secured(),
+        Command::Check => check::run(),
+        Command::Test(options) => return test::run(&options),
+        Command::Ci => return test::run(&test::Options::default()),
+        Command::Kafka => own_commands::kafka(),
+        Command::Suites => return own_commands::SUITES.command(),
+        Command::Streams => return own_commands::STREAMS.command(),
+        Command::Logins => return own_commands::logins_command(),
+        Command::ThreeNodes => own_commands::three_nodes(),
+        Command::Secured => return own_commands::SECURED.command(),
+        Command::TimeLimits => return own_commands::TIME_LIMITS.command(),
         Command::Tidy => tidy::run(&root()),
-        Command::Fix => fix(),
+        Command::Fix => check::fix(),
         Command::Bench(options) => bench::run(&options, bench::Selection::Short),
         Command::Compare { groups: true, options, .. } => {
             bench::run(&options, bench::Selection::Groups)
@@ -118,10 +127,9 @@ fn main() -> ExitCode {
         Command::Compare { cluster: true, options, .. } => {
             bench::run(&options, bench::Selection::Cluster)
         }
+        Command::Pair(options) => bench::pair::run(&options),
         Command::Micro(options) => bench::micro::run(&options),
-        Command::Guard(options) => {
-            unit::build().and_then(|built| bench::guard::run(&options, &built))
-        }
+        Command::Guard(options) => bench::guard::run(&options),
         Command::Faults(options) => faults::run(&options),
         Command::Upgrade(options) => upgrade::run(&options),
         Command::Sim(options) => sim::run(&options),
@@ -137,16 +145,6 @@ fn main() -> ExitCode {
             ExitCode::FAILURE
         }
     }
-}
-
-fn fix() -> Result<(), String> {
-    step::cargo("format", &["fmt", "--all", "--", test::RUST_DRIVER], &[])?;
-    // The tests that compare a generated document with the tree rewrite it when told to.
-    step::cargo(
-        "generated documents",
-        &["test", "-p", "gofka-server", "--no-default-features", "generated"],
-        &[("UPDATE", "1")],
-    )
 }
 
 #[cfg(test)]

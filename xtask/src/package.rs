@@ -1,4 +1,4 @@
-//! `cargo xtask package`: a Debian package of the release build, in `target/debian`.
+//! `cargo xtask package`: a Debian package of the `dist` build, in `target/debian`.
 //!
 //! cargo-deb makes it from `package.metadata.deb` in `gofka-server/Cargo.toml`. The first use
 //! compiles cargo-deb, below the target directory. Then it is tried: installed, used and removed,
@@ -7,7 +7,7 @@
 use std::process::Command;
 use std::{fs, io};
 
-use crate::{step, test};
+use crate::{builds, step};
 
 const VERSION: &str = "3.7.0";
 /// `$1` is the package. What it writes is in memory; the ports are those of a network of its own.
@@ -49,17 +49,22 @@ test -e var/lib/gofka/greetings-0
 "#;
 
 pub(crate) fn run() -> Result<(), String> {
-    let tools = test::target().join("tools");
+    let tools = builds::target().join("tools");
     let home = tools.display().to_string();
     let install = ["install", "--locked", "--root", &home, "--version", VERSION, "cargo-deb"];
     step::cargo("cargo-deb", &install, &[])?;
-    test::release_build()?;
+    step::cargo("dist build", &["build", "--profile", "dist", "--bin", "gofka"], &[])?;
     describe_commands().map_err(|error| format!("manual pages and completions: {error}"))?;
     let program = tools.join("bin/cargo-deb").display().to_string();
-    let made = test::target().join("debian");
+    let made = builds::target().join("debian");
     // Packages of earlier versions.
     let _none = fs::remove_dir_all(&made);
-    step::run("package", &program, &["--no-build", "--package", "gofka-server"], &[])?;
+    step::run(
+        "package",
+        &program,
+        &["--no-build", "--profile", "dist", "--package", "gofka-server"],
+        &[],
+    )?;
     let package = fs::read_dir(&made).ok().and_then(|mut entries| entries.next()?.ok());
     let package = package.ok_or("cargo-deb leaves no package")?.path().display().to_string();
     if !rustix::process::geteuid().is_root() {
@@ -72,7 +77,7 @@ pub(crate) fn run() -> Result<(), String> {
 
 /// Has the program write its manual pages and what completes its commands, beside itself.
 fn describe_commands() -> io::Result<()> {
-    let program = test::release_binary();
+    let program = builds::target().join("dist/gofka");
     let folder = program.parent().expect("it lies in a folder");
     let said = Command::new(&program).arg("man").arg(folder.join("man")).status()?;
     let completions = Command::new(&program).args(["completions", "bash"]).output()?;

@@ -1,9 +1,8 @@
 //! Child processes with a name and a duration. Called by every command.
 
+use std::ffi::OsStr;
 use std::process::{Command, Stdio};
 use std::time::Instant;
-
-use serde_json::Value;
 
 use crate::root;
 
@@ -34,8 +33,8 @@ pub(crate) fn cargo(
 ) -> Result<(), String> {
     // A `+toolchain` is understood by the rustup proxy only, not by the cargo that started us.
     let named = arguments.first().is_some_and(|first| first.starts_with('+'));
-    let own = std::env::var("CARGO").ok().filter(|_| !named);
-    run(name, own.as_deref().unwrap_or("cargo"), arguments, environment)
+    let program = if named { "cargo".to_owned() } else { cargo_program() };
+    run(name, &program, arguments, environment)
 }
 
 /// What `command` prints in the root of the workspace; what it complains of is seen.
@@ -48,11 +47,24 @@ pub(crate) fn output(command: &mut Command) -> Result<String, String> {
     Ok(String::from_utf8_lossy(&output.stdout).into_owned())
 }
 
-/// Has cargo build something, and gives its message about each program that came of it.
-pub(crate) fn programs(arguments: &[&str]) -> Result<Vec<Value>, String> {
-    let mut cargo = Command::new(std::env::var("CARGO").unwrap_or_else(|_| "cargo".to_owned()));
-    cargo.args(arguments).arg("--message-format=json-render-diagnostics");
-    let messages = output(&mut cargo)?;
-    let messages = messages.lines().filter_map(|line| serde_json::from_str::<Value>(line).ok());
-    Ok(messages.filter(|message| message["executable"].is_string()).collect())
+/// The cargo that has started this program.
+pub(crate) fn cargo_program() -> String {
+    std::env::var("CARGO").unwrap_or_else(|_| "cargo".to_owned())
+}
+
+/// A command in the root of the workspace. One in the background gets only the processor time that
+/// others leave.
+pub(crate) fn command(program: impl AsRef<OsStr>, is_background: bool) -> Command {
+    let mut command = Command::new("nice");
+    command.args(["-n", if is_background { "19" } else { "0" }]).arg(program).current_dir(root());
+    command
+}
+
+/// Runs `command` quietly. If it fails, the error has all that it has printed.
+pub(crate) fn quietly(command: &mut Command) -> Result<(), String> {
+    let output = command.output().map_err(|cause| format!("cannot start {command:?}: {cause}"))?;
+    if output.status.success() {
+        return Ok(());
+    }
+    Err(String::from_utf8_lossy(&[output.stdout, output.stderr].concat()).into_owned())
 }

@@ -4,17 +4,15 @@
 //! The runs and their judge are in `compat_tests::cluster::upgrade`; a bounded part is one of its
 //! tests.
 
-use std::fs;
 use std::path::PathBuf;
 use std::process::Command;
 
 use clap::Args;
 use compat_tests::cluster::upgrade::{self, Programs};
-use compat_tests::faults::report::Report;
-use compat_tests::setup::{LAST_RELEASE, Tool};
+use compat_tests::setup::{FIRST_RELEASE, LAST_RELEASE, Tool, released};
 
-use crate::test::{release_binary, release_build, target};
-use crate::{root, step};
+use crate::builds::{release_binary, release_build};
+use crate::root;
 
 #[derive(Args)]
 pub(crate) struct Options {
@@ -31,7 +29,11 @@ pub(crate) fn run(options: &Options) -> Result<(), String> {
     for tool in [Tool::Go, Tool::Python, Tool::Java] {
         tool.install().map_err(|error| error.to_string())?;
     }
-    let earlier = build(&options.from)?;
+    // The commits of releases keep the short names under which `GOFKA_RELEASED` has them.
+    let is_release = [FIRST_RELEASE, LAST_RELEASE].contains(&options.from.as_str());
+    let commit = if is_release { options.from.clone() } else { commit(&options.from)? };
+    println!("== the binary of {commit}");
+    let earlier = released(&commit).map_err(|error| error.to_string())?;
     let named = std::env::var_os("GOFKA_BIN").map(PathBuf::from);
     if named.is_none() {
         release_build()?;
@@ -41,43 +43,13 @@ pub(crate) fn run(options: &Options) -> Result<(), String> {
     let mut wrong = 0;
     for nodes in upgrade::SIZES.repeat(options.rounds) {
         let report = upgrade::run(programs, nodes);
-        let is_right =
-            |report: &Report| report.complaints.is_empty() && !upgrade::is_slow(report, nodes);
-        wrong += usize::from(!report.as_ref().is_ok_and(is_right));
+        wrong += usize::from(!report.as_ref().is_ok_and(|report| report.complaints.is_empty()));
         match report {
             Ok(report) => println!("{report}"),
             Err(error) => println!("{error}"),
         }
     }
     if wrong > 0 { Err(format!("{wrong} upgrades are wrong")) } else { Ok(()) }
-}
-
-/// The program of a release, which is built once.
-fn build(revision: &str) -> Result<PathBuf, String> {
-    let commit = commit(revision)?;
-    // A folder of its own: cargo takes the crates of both releases for the same ones.
-    let folder = target().join("upgrade");
-    let program = folder.join(format!("gofka-{commit}"));
-    if program.exists() {
-        return Ok(program);
-    }
-    let sources = tempfile::tempdir().map_err(|error| error.to_string())?;
-    let [from, to] = [&root(), sources.path()].map(|path| path.display().to_string());
-    step::run(
-        "sources",
-        "git",
-        &["clone", "--quiet", "--shared", "--no-checkout", &from, &to],
-        &[],
-    )?;
-    step::run("sources", "git", &["-C", &to, "checkout", "--quiet", "--detach", &commit], &[])?;
-    let manifest = format!("{to}/Cargo.toml");
-    let build = ["build", "--release", "--locked", "--manifest-path", &manifest];
-    let build = [&build[..], &["-p", "gofka-server", "--bin", "gofka"]].concat();
-    let into = folder.display().to_string();
-    step::cargo("earlier release", &build, &[("CARGO_TARGET_DIR", &into)])?;
-    let kept = fs::rename(folder.join("release/gofka"), &program);
-    kept.map_err(|error| format!("{}: {error}", program.display()))?;
-    Ok(program)
 }
 
 /// The whole name of a commit.

@@ -1,5 +1,5 @@
 //! Three nodes of either kind that are one cluster, started, stopped, killed, halted and cut off.
-//! Driven by `cargo xtask faults cluster`, and a bounded part by `tests/cluster_faults.rs`.
+//! Driven by `cargo xtask faults cluster`, and a bounded part by `tests/cluster/faults.rs`.
 //!
 //! Each node is a `broker`; `network` gives each a host of its own; `admin_client` and `watch` say
 //! what the nodes know of each other; `fault` is the table of faults, which a `run` injects into a

@@ -6,5 +6,5 @@ use super::{SetupError, system};
 pub const PROGRAM: &str = "/usr/bin/chromium";
 
 pub(super) fn install() -> Result<(), SetupError> {
-    system(PROGRAM, "--version", "chromium")
+    system(PROGRAM)
 }

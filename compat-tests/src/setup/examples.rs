@@ -13,10 +13,10 @@ pub fn folder(language: &str) -> PathBuf {
 }
 
 pub(super) fn install() -> Result<(), SetupError> {
-    system("java", "-version", "default-jdk-headless")?;
-    system("mvn", "-version", "maven")?;
-    system("node", "--version", "nodejs")?;
-    system("npm", "--version", "npm")?;
+    system("java")?;
+    system("mvn")?;
+    system("node")?;
+    system("npm")?;
     for language in ["java", "node"] {
         let folder = folder(language);
         let mut files = Vec::new();

@@ -67,7 +67,7 @@ pub(super) fn install() -> Result<(), SetupError> {
 
 /// Compiles a package of `clients/go`.
 pub(super) fn build(program: &Path, package: &str) -> Result<(), SetupError> {
-    system("go", "version", "golang-go")?;
+    system("go")?;
     // Grafana's types are many, and compile in half the time so.
     let build = ["build", "-gcflags=github.com/grafana/...=-N -l", "-o"];
     let source = paths::clients().join("go");

@@ -21,7 +21,7 @@ pub(super) fn install() -> Result<(), SetupError> {
     kafka::install()?;
     let sources = paths::files(&paths::clients().join("java/src/gofka/compat"), "java")?;
     once(&classes(), &sources, || {
-        system("javac", "-version", "default-jdk-headless")?;
+        system("javac")?;
         run(Command::new("javac")
             .args(["-nowarn", "--release", "17", "-d"])
             .arg(classes())

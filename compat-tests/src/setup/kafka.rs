@@ -58,7 +58,7 @@ fn archive_classes() -> Result<(), SetupError> {
         (class_archive(), paths::clients().join("apache-kafka/TrainingRun.java"));
     let dir = archive.parent().expect("it has a folder of its own");
     once(dir, &[Release::Newest.manifest(), program.clone()], || {
-        system("javac", "-version", "default-jdk-headless")?;
+        system("javac")?;
         let data = tempfile::tempdir()?;
         run(Command::new("timeout")
             .args(["--signal=KILL", "5m", "java"])
@@ -82,8 +82,8 @@ pub(super) fn install_streams_smoke_test() -> Result<(), SetupError> {
 
 /// Has Maven put what `manifest` names into `dir`.
 pub(super) fn fetch(manifest: &Path, dir: &Path) -> Result<(), SetupError> {
-    system("java", "-version", "default-jdk-headless")?;
-    system("mvn", "-version", "maven")?;
+    system("java")?;
+    system("mvn")?;
     run(Command::new("mvn")
         .args(["-q", "-B", "-f"])
         .arg(manifest)

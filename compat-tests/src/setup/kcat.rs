@@ -4,6 +4,6 @@
 use super::{SetupError, python, system};
 
 pub(super) fn install() -> Result<(), SetupError> {
-    system("kcat", "-V", "kcat")?;
+    system("kcat")?;
     python::install()
 }

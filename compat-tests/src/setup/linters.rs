@@ -1,4 +1,4 @@
-//! What judges files that no compiler of ours reads: systemd's own tool, strace, and linters from
+//! What judges files that no compiler of ours reads: systemd's own tool, and linters from
 //! PyPI and npm at the versions of `linters.txt` and `linters.json`.
 
 use std::path::{Path, PathBuf};
@@ -27,8 +27,7 @@ fn eslint_home() -> PathBuf {
 }
 
 pub(super) fn install() -> Result<(), SetupError> {
-    system("systemd-analyze", "--version", "systemd")?;
-    system("strace", "-V", "strace")?;
+    system("systemd-analyze")?;
     // The clients' pip serves here, too: one more would take as long as the linters.
     python::install()?;
     let versions = |name: &str| Path::new(env!("CARGO_MANIFEST_DIR")).join(name);

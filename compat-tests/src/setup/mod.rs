@@ -11,6 +11,7 @@ mod kafka;
 mod kcat;
 mod linters;
 mod logins;
+mod nextest;
 mod node;
 mod prometheus;
 mod python;
@@ -18,11 +19,12 @@ mod python_package;
 mod released;
 mod rust;
 mod suites;
+mod system;
 
 use std::fs::{self, File};
-use std::io;
 use std::path::{Path, PathBuf};
 use std::process::Command;
+use std::{io, thread};
 
 pub use chromium::PROGRAM as CHROMIUM;
 pub use examples::folder as example;
@@ -34,23 +36,31 @@ pub use java::class_path as java_class_path;
 pub use kafka::{Release, class_archive, streams_smoke_test};
 pub use linters::{eslint_modules, program as linter};
 pub use logins::{go_kerberos, kdc, keycloak};
+pub use nextest::program as nextest;
 pub use node::modules as node_modules;
 pub use prometheus::program as prometheus;
 pub use python::interpreter as python;
-pub use python_package::{interpreters as package_pythons, source as package_source};
-pub use released::{LAST_RELEASE, last_release};
+pub use python_package::{
+    newest_interpreter as newest_python, oldest_interpreter as oldest_python,
+    source as package_source,
+};
+pub use released::{FIRST_RELEASE, LAST_RELEASE, released};
 pub use rust::driver as rust_driver;
 pub use suites::{franz_source, franz_suite, node_suite, rust_suite, rust_suite_source};
+pub use system::ensure_system_packages;
 
+use self::system::{apt_install, succeeds, system};
 use crate::paths;
 
 /// Why a tool cannot be used.
 #[derive(Debug, thiserror::Error)]
 pub enum SetupError {
-    #[error("`{program}` is missing and could not be installed: apt-get install {package}")]
-    Missing { program: &'static str, package: &'static str },
+    #[error("system packages are missing; install them as root: apt-get install {0}")]
+    Missing(String),
     #[error("Python {0} is missing: `pyenv install {0}` or `uv python install {0}` brings it")]
     NoPython(String),
+    #[error("GOFKA_RELEASED is set, but neither {0} nor {0}.xz exists: add one, or unset it")]
+    NoRelease(PathBuf),
     #[error("{command} failed:\n{output}")]
     Failed { command: String, output: String },
     #[error(transparent)]
@@ -60,6 +70,8 @@ pub enum SetupError {
 /// What a driver needs before it runs.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Tool {
+    /// The test runner.
+    Nextest,
     /// Apache Kafka's jars, of each release that is used.
     Kafka,
     /// Python's environment with the three clients.
@@ -90,6 +102,8 @@ pub enum Tool {
     Prometheus,
     /// A browser.
     Chromium,
+    /// What traces system calls.
+    Strace,
     /// What judges units, containers and manifests, Python and JavaScript.
     Linters,
     /// MIT's KDC, clients for it, and what a broker with the feature `gssapi` is built with.
@@ -111,28 +125,23 @@ impl Tool {
     pub const DRIVERS: [Self; 7] =
         [Self::Kafka, Self::Python, Self::Kcat, Self::Java, Self::Go, Self::Node, Self::Rust];
 
-    /// What single tests need.
-    pub const OTHERS: [Self; 8] = [
-        Self::Valgrind,
-        Self::Network,
-        Self::Https,
-        Self::Prometheus,
-        Self::Chromium,
-        Self::Linters,
-        Self::PythonPackage,
-        Self::Examples,
-    ];
+    /// What the other tests of the test tier need below the target directory.
+    pub const OTHERS: [Self; 4] =
+        [Self::Prometheus, Self::Linters, Self::PythonPackage, Self::Examples];
 
     /// Installs the tool unless it is there already.
     pub fn install(self) -> Result<(), SetupError> {
         // What takes minutes to compile does not wait for each other.
         let _lock = lock(match self {
+            Self::Nextest => ".lock-nextest",
+            Self::Go => ".lock-go",
             Self::Rust => ".lock-rust",
             Self::SuitesRust => ".lock-suites-rust",
             Self::SuiteNode => ".lock-suite-node",
             _ => ".lock",
         })?;
         match self {
+            Self::Nextest => nextest::install(),
             Self::Kafka => kafka::install(),
             Self::Python => python::install(),
             Self::PythonPackage => python_package::install(),
@@ -144,8 +153,9 @@ impl Tool {
             Self::Rust => rust::install(),
             Self::Network => network(),
             Self::Https => https(),
-            Self::Valgrind => system("valgrind", "--version", "valgrind"),
-            Self::Debootstrap => system("debootstrap", "--version", "debootstrap"),
+            Self::Strace => system("strace"),
+            Self::Valgrind => system("valgrind"),
+            Self::Debootstrap => system("debootstrap"),
             Self::Prometheus => prometheus::install(),
             Self::Chromium => chromium::install(),
             Self::Linters => linters::install(),
@@ -156,6 +166,15 @@ impl Tool {
             Self::SuitesRust => suites::install_rust(),
             Self::SuiteNode => suites::install_node(),
         }
+    }
+
+    /// Installs these tools side by side, as far as their locks allow, and returns each result.
+    pub fn install_all(tools: &[Self]) -> Vec<(Self, Result<(), SetupError>)> {
+        thread::scope(|scope| {
+            let start = |tool: Self| (tool, scope.spawn(move || tool.install()));
+            let running: Vec<_> = tools.iter().copied().map(start).collect();
+            running.into_iter().map(|(tool, it)| (tool, it.join().expect("no panic"))).collect()
+        })
     }
 
     /// As [`Tool::install`], for tests: a failure ends the test with its one line.
@@ -220,47 +239,20 @@ fn cargo(target: &Path) -> Command {
 
 /// Has npm install what the manifest in `folder` names; `action` is `ci` or `install`.
 fn npm(folder: &Path, action: &str) -> Result<(), SetupError> {
-    system("node", "--version", "nodejs")?;
-    system("npm", "--version", "npm")?;
+    system("node")?;
+    system("npm")?;
     let arguments = [action, "--no-audit", "--no-fund", "--loglevel=error"];
     run(Command::new("npm").current_dir(folder).args(arguments))
 }
 
 fn network() -> Result<(), SetupError> {
-    system("ip", "-V", "iproute2")?;
-    system("nft", "--version", "nftables")
+    system("ip")?;
+    system("nft")
 }
 
 fn https() -> Result<(), SetupError> {
-    system("curl", "--version", "curl")?;
-    system("openssl", "version", "openssl")
-}
-
-/// Whether `program` starts with `argument`.
-fn starts(program: &str, argument: &str) -> bool {
-    Command::new(program).arg(argument).output().is_ok_and(|output| output.status.success())
-}
-
-/// Sees to it that `program` is there: as root by apt-get, else by naming the package.
-fn system(program: &'static str, argument: &str, package: &'static str) -> Result<(), SetupError> {
-    let is_there = || starts(program, argument);
-    if is_there() || (apt_install(package) && is_there()) {
-        return Ok(());
-    }
-    Err(SetupError::Missing { program, package })
-}
-
-/// Whether `package` could be installed, which takes root.
-fn apt_install(package: &str) -> bool {
-    if !rustix::process::getuid().is_root() {
-        return false;
-    }
-    let apt = |arguments: &[&str]| {
-        run(Command::new("apt-get").env("DEBIAN_FRONTEND", "noninteractive").args(arguments))
-    };
-    // Without a fresh index an install fails on a new machine; offline, an old one may do.
-    let _stale = apt(&["update", "-qq"]);
-    apt(&["install", "-y", "-qq", package]).is_ok()
+    system("curl")?;
+    system("openssl")
 }
 
 /// Puts the files of Debian's `packages` into `dir`, so that none of their services begins to run.
@@ -270,7 +262,7 @@ fn unpack(dir: &Path, packages: &[&'static str]) -> Result<(), SetupError> {
         let _stale = run(Command::new("apt-get").args(["update", "-qq"]));
         for package in packages {
             run(Command::new("apt-get").current_dir(dir).args(["download", "-qq", package]))
-                .map_err(|_| SetupError::Missing { program: package, package })?;
+                .map_err(|_| SetupError::Missing((*package).to_owned()))?;
         }
         for package in paths::files(dir, "deb")? {
             run(Command::new("dpkg-deb").arg("-x").arg(&package).arg(dir))?;

@@ -3,7 +3,7 @@
 
 use std::path::PathBuf;
 
-use super::{SetupError, starts, unpack};
+use super::{SetupError, succeeds, unpack};
 use crate::paths;
 
 const PACKAGE: &str = "prometheus";
@@ -19,7 +19,7 @@ fn home() -> PathBuf {
 }
 
 pub(super) fn install() -> Result<(), SetupError> {
-    if ["prometheus", "promtool"].iter().all(|name| starts(name, "--version")) {
+    if ["prometheus", "promtool"].iter().all(|name| succeeds(&[name, "--version"])) {
         return Ok(());
     }
     unpack(&home(), &[PACKAGE])

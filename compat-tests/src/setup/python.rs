@@ -15,7 +15,7 @@ pub(super) fn install() -> Result<(), SetupError> {
     let requirements = paths::clients().join("python/requirements.txt");
     let environment = paths::tools().join("venv");
     once(&environment, std::slice::from_ref(&requirements), || {
-        system("python3", "--version", "python3-venv")?;
+        system("python3")?;
         run(Command::new("python3").args(["-m", "venv"]).arg(&environment))?;
         run(Command::new(interpreter())
             .args(["-m", "pip", "install", "-q", "--disable-pip-version-check", "-r"])

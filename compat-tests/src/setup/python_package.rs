@@ -5,7 +5,7 @@ use std::path::{Path, PathBuf};
 use std::process::Command;
 use std::{env, fs};
 
-use super::{SetupError, once, run, starts};
+use super::{SetupError, once, run, succeeds};
 use crate::paths;
 
 /// Python 3.9, as `requires-python` says in the package's manifest.
@@ -18,16 +18,20 @@ pub fn source() -> PathBuf {
     paths::root().join("clients/python")
 }
 
-/// The interpreters that have the package, the oldest first.
-pub fn interpreters() -> Vec<PathBuf> {
-    let minors = [Some(OLDEST), newest()].into_iter().flatten();
-    minors.map(|minor| interpreter(&environment(&minor.to_string()))).collect()
+/// The interpreter of Python 3.9 that has the package, if this machine has that Python.
+pub fn oldest_interpreter() -> Option<PathBuf> {
+    python(OLDEST).map(|_| interpreter(&environment(&OLDEST.to_string())))
+}
+
+/// The newest interpreter that has the package.
+pub fn newest_interpreter() -> PathBuf {
+    interpreter(&environment(&newest().unwrap_or(OLDEST).to_string()))
 }
 
 pub(super) fn install() -> Result<(), SetupError> {
     let newest = newest().unwrap_or(OLDEST);
     let wheel = build(newest)?;
-    for minor in [OLDEST, newest] {
+    for minor in python(OLDEST).map(|_| OLDEST).into_iter().chain([newest]) {
         let environment = environment(&minor.to_string());
         // Whenever the package has changed, its environments are made anew.
         once(&environment, std::slice::from_ref(&wheel), || {
@@ -44,16 +48,16 @@ fn build(minor: u32) -> Result<PathBuf, SetupError> {
         create(&builder, minor, "hatchling==1.33.0")
     })?;
     let built = environment("dist");
-    if built.exists() {
-        fs::remove_dir_all(&built)?;
-    }
-    let mut hatchling = Command::new(interpreter(&builder));
-    hatchling.current_dir(source()).args(["-m", "hatchling", "build", "-t", "sdist", "-d"]);
-    run(hatchling.arg(&built))?;
-    let mut pip = Command::new(interpreter(&builder));
-    pip.args(["-m", "pip", "wheel", "-q", "--disable-pip-version-check", "--no-deps"]);
-    pip.args(["--no-build-isolation", "-w"]).arg(&built).args(paths::files(&built, "gz")?);
-    run(&mut pip)?;
+    let mut sources = paths::files(&source().join("src/gofka"), "py")?;
+    sources.extend(["pyproject.toml", "README.md"].map(|name| source().join(name)));
+    once(&built, &sources, || {
+        let mut hatchling = Command::new(interpreter(&builder));
+        hatchling.current_dir(source()).args(["-m", "hatchling", "build", "-t", "sdist", "-d"]);
+        run(hatchling.arg(&built))?;
+        let mut pip = Command::new(interpreter(&builder));
+        pip.args(["-m", "pip", "wheel", "-q", "--disable-pip-version-check", "--no-deps"]);
+        run(pip.args(["--no-build-isolation", "-w"]).arg(&built).args(paths::files(&built, "gz")?))
+    })?;
     Ok(paths::files(&built, "whl")?.remove(0))
 }
 
@@ -81,7 +85,7 @@ fn newest() -> Option<u32> {
 /// Python 3.`minor`, from the path or from pyenv, which has most of its own elsewhere.
 fn python(minor: u32) -> Option<PathBuf> {
     let name = format!("python3.{minor}");
-    if starts(&name, "--version") {
+    if succeeds(&[&name, "--version"]) {
         return Some(PathBuf::from(name));
     }
     let pyenv = env::var_os("PYENV_ROOT").map(PathBuf::from);

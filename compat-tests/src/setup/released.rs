@@ -1,33 +1,61 @@
-//! Programs of earlier releases, from which nodes are upgraded. They may be kept beside the
-//! project, as `shared/released/COMMIT/gofka.xz`; `cargo xtask upgrade` builds them instead.
+//! The binaries of earlier releases, for clusters that mix releases.
+//!
+//! A binary is built once from the project's git history, unless `GOFKA_RELEASED` names a directory
+//! that has it as `COMMIT/gofka` or `COMMIT/gofka.xz`.
 
-use std::fs;
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 use std::process::Command;
+use std::{env, fs};
 
-use super::{SetupError, lock, run, system};
+use super::{SetupError, cargo, lock, run, system};
 use crate::paths;
 
-/// The last release, by its commit. Nodes of two neighbouring ones work together.
-pub const LAST_RELEASE: &str = "9071e25";
+/// The commit of release 0.1.0.
+pub const FIRST_RELEASE: &str = "9071e25";
+/// The commit of the newest release, 0.2.0.
+pub const LAST_RELEASE: &str = "7b81ed69";
 
-/// Writes what is in the archive `$1` to `$2`, whole or not at all.
+/// Writes the content of the archive `$1` to `$2`, completely or not at all.
 const UNPACK: &str = r#"xz --decompress --stdout "$1" > "$2.part" && chmod +x "$2.part" &&
     mv "$2.part" "$2""#;
 
-/// The program of the last release; `None` where nobody keeps it.
-pub fn last_release() -> Result<Option<PathBuf>, SetupError> {
-    let beside = paths::root().join("../shared/released");
-    let archive = beside.join(LAST_RELEASE).join("gofka.xz");
+/// The `gofka` binary of a commit, which is given by its hash.
+pub fn released(commit: &str) -> Result<PathBuf, SetupError> {
+    let kept = env::var_os("GOFKA_RELEASED").map(|dir| paths::root().join(dir).join(commit));
+    if let Some(binary) = kept.iter().map(|dir| dir.join("gofka")).find(|it| it.exists()) {
+        return Ok(binary);
+    }
+    let _lock = lock(".lock-released")?;
+    let dir = paths::tools().join("released");
+    let binary = dir.join(commit);
+    if !binary.exists() {
+        fs::create_dir_all(&dir)?;
+        match kept {
+            Some(kept) => unpack(&kept.join("gofka.xz"), &binary)?,
+            None => build(commit, &dir.join("target"), &binary)?,
+        }
+    }
+    Ok(binary)
+}
+
+fn unpack(archive: &Path, binary: &Path) -> Result<(), SetupError> {
     if !archive.exists() {
-        return Ok(None);
+        return Err(SetupError::NoRelease(archive.with_extension("")));
     }
-    let program = paths::tools().join("released").join(LAST_RELEASE);
-    let _lock = lock(".lock")?;
-    if !program.exists() {
-        system("xz", "--version", "xz-utils")?;
-        fs::create_dir_all(program.with_file_name(""))?;
-        run(Command::new("sh").args(["-c", UNPACK, "unpack"]).args([&archive, &program]))?;
-    }
-    Ok(Some(program))
+    system("xz")?;
+    run(Command::new("sh").args(["-c", UNPACK, "unpack"]).args([archive, binary]))
+}
+
+/// All releases share `target`, so that they compile their common dependencies once.
+fn build(commit: &str, target: &Path, binary: &Path) -> Result<(), SetupError> {
+    let sources = tempfile::tempdir()?;
+    let mut clone = Command::new("git");
+    clone.args(["clone", "--quiet", "--shared", "--no-checkout"]);
+    run(clone.arg(paths::root()).arg(sources.path()))?;
+    let mut checkout = Command::new("git");
+    run(checkout.current_dir(&sources).args(["checkout", "--quiet", "--detach", commit]))?;
+    let mut build = cargo(target);
+    build.args(["build", "--release", "--locked", "-p", "gofka-server", "--bin", "gofka"]);
+    run(build.current_dir(&sources))?;
+    Ok(fs::rename(target.join("release/gofka"), binary)?)
 }

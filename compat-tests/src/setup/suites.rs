@@ -35,7 +35,7 @@ pub fn franz_source() -> PathBuf {
 pub(super) fn install_franz() -> Result<(), SetupError> {
     let driver = paths::clients().join("go");
     once(&home("suite-franz"), &[driver.join("go.mod"), driver.join("go.sum")], || {
-        system("go", "version", "golang-go")?;
+        system("go")?;
         let list = ["list", "-m", "-f", "{{.Dir}}", FRANZ];
         run(Command::new("go").current_dir(&driver).args(["mod", "download", FRANZ]))?;
         let source = text(Command::new("go").current_dir(&driver).args(list))?;
@@ -180,10 +180,10 @@ pub(super) fn install_node() -> Result<(), SetupError> {
     let home = home("suite-node");
     let inputs = [manifest("node/package.json"), manifest("node/package-lock.json")];
     once(&home, &inputs, || {
-        system("node", "--version", "nodejs")?;
-        system("npm", "--version", "npm")?;
-        system("make", "--version", "make")?;
-        system("g++", "--version", "g++")?;
+        system("node")?;
+        system("npm")?;
+        system("make")?;
+        system("g++")?;
         for input in &inputs {
             fs::copy(input, home.join(input.file_name().expect("a file")))?;
         }

@@ -6,7 +6,6 @@
 use std::fs;
 use std::path::Path;
 use std::process::Command;
-use std::thread;
 use std::time::Duration;
 
 use compat_tests::broker::{Kind, NodeAddress, alone};
@@ -24,6 +23,9 @@ const CHECKS: [&str; 3] =
     ["mypy src", "mypy tests ../../examples/python", "pytest -q -p no:cacheprovider"];
 
 fn check(python: &Path) {
+    skip::unless_root();
+    Tool::Network.ensure();
+    Tool::PythonPackage.ensure();
     for arguments in CHECKS {
         let mut command = Command::new(python);
         command.arg("-m").args(arguments.split(' '));
@@ -49,15 +51,16 @@ fn passes(command: &mut Command) {
 }
 
 #[test]
-fn the_wheel_works_with_the_oldest_and_the_newest_python() {
-    skip::unless_root();
-    Tool::Network.ensure();
-    Tool::PythonPackage.ensure();
-    thread::scope(|scope| {
-        for python in setup::package_pythons() {
-            scope.spawn(move || check(&python));
-        }
-    });
+fn the_wheel_works_with_the_oldest_python() {
+    let Some(python) = setup::oldest_python() else {
+        skip::because("Python 3.9 is missing: `pyenv install 3.9` or `uv python install 3.9`");
+    };
+    check(&python);
+}
+
+#[test]
+fn the_wheel_works_with_the_newest_python() {
+    check(&setup::newest_python());
 }
 
 #[test]
@@ -71,7 +74,7 @@ fn it_works_with_apache_kafka_and_its_security() {
 fn meet_kafka() {
     let node = NodeAddress { port: 9092, ..NodeAddress::on_loopback(0) };
     let kafka = Secured::start(Kind::Kafka, node);
-    let python = setup::package_pythons().pop().expect("there is one");
+    let python = setup::newest_python();
     let program = setup::package_source().join("tests/secured.py");
     let mut command = Command::new(&python);
     let certified = kafka.user(Credential::Certificate);

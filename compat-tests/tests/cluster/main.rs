@@ -5,7 +5,7 @@ mod administration;
 mod failover;
 mod faults;
 mod growth;
+mod mixed_releases;
 mod quiet_partitions;
 mod replicas;
 mod secret;
-mod upgrade;

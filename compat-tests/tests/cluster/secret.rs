@@ -1,23 +1,18 @@
-//! Nodes that know each other by `cluster.secret`: it changes under load, and nodes of the last
-//! release are among those that have the old one.
+//! Nodes that know each other by `cluster.secret`: it changes under load.
 
-use std::time::Duration;
-
-use compat_tests::broker::{Broker, Kind, NodeAddress, gofka_command};
+use compat_tests::broker::{Broker, Kind, NodeAddress};
 use compat_tests::cluster::{Cluster, Environment, NODES, run};
 use compat_tests::faults::load::{Load, Workload};
 use compat_tests::faults::verdict;
-use compat_tests::process::{eventually, passes};
-use compat_tests::setup::{LAST_RELEASE, Tool, last_release};
+use compat_tests::setup::Tool;
 
 const WORKLOAD: Workload = Workload { admin: false, ..run::WORKLOAD };
 /// Records in each partition between two changes.
 const ENOUGH: usize = 30;
-const LIMIT: Duration = Duration::from_secs(60);
 
-const OLD: (&str, &str) = ("cluster.secret", "heron");
-const NEW: (&str, &str) = ("cluster.secret", "egret");
-const PREVIOUS: (&str, &str) = ("cluster.secret.previous", "heron");
+pub(super) const OLD: (&str, &str) = ("cluster.secret", "heron");
+pub(super) const NEW: (&str, &str) = ("cluster.secret", "egret");
+pub(super) const PREVIOUS: (&str, &str) = ("cluster.secret.previous", "heron");
 const NO_PREVIOUS: (&str, &str) = ("cluster.secret.previous", "");
 
 /// One more node, which tries to join.
@@ -53,32 +48,4 @@ fn the_secret_changes_under_load() {
     let refused = guest(&cluster, &[OLD]).start_in_vain();
     assert!(refused.contains("another cluster.secret"), "{refused}");
     guest(&cluster, &[NEW]).resume();
-}
-
-#[test]
-fn a_node_that_was_given_the_next_secret_works_with_the_last_release() {
-    let earlier = last_release().unwrap_or_else(|error| panic!("{error}"));
-    let Some(earlier) = earlier else {
-        println!("no releases are mixed: the program of {LAST_RELEASE} is not there");
-        return;
-    };
-    let mut cluster = Cluster::prepare(Kind::Gofka, &[OLD], Environment::Loopback, &[]);
-    cluster.nodes[0].run_program(&earlier);
-    for node in &mut cluster.nodes[1..] {
-        node.set(NEW.0, NEW.1);
-        node.set(PREVIOUS.0, PREVIOUS.1);
-    }
-    cluster.form();
-    let status = |node: usize| {
-        let mut gofka = gofka_command();
-        let node = cluster.nodes[node].bootstrap();
-        let told = passes(gofka.args(["cluster", "status", "--output", "tsv", "-b", &node]));
-        let version = |line: &str| line.rsplit('\t').next().map(str::to_owned);
-        told.lines().filter_map(version).collect::<Vec<_>>()
-    };
-    let own = passes(gofka_command().arg("--version"));
-    let own = own.trim().trim_start_matches("gofka ");
-    let is_told = || status(1) == ["older", own, own];
-    assert!(eventually(LIMIT, is_told), "{:?}\n{}", status(1), cluster.output());
-    assert_eq!(status(0), ["-"; NODES], "an older node does not tell");
 }

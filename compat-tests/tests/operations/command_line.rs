@@ -148,10 +148,9 @@ fn settings(shell: &Shell) {
     let json = shell.output("cluster status --output json", "");
     let status: Value = serde_json::from_str(&json).expect("one object");
     assert_eq!(status["nodes"][0]["address"], shell.broker.bootstrap(), "{json}");
-    let version = status["nodes"][0]["version"].as_str().map(|version| format!("gofka {version}"));
     let own = passes(gofka_command().arg("--version"));
-    let expected = (shell.broker.kind() == Kind::Gofka).then_some(own.trim());
-    assert_eq!(version.as_deref(), expected, "Kafka does not tell: {json}");
+    let expected = own.split_whitespace().nth(1).filter(|_| shell.broker.kind() == Kind::Gofka);
+    assert_eq!(status["nodes"][0]["version"].as_str(), expected, "Kafka does not tell: {json}");
     let health = shell.run("doctor", "");
     assert!(health.out.contains("address\tok"), "{health:?}");
     let slow = shell.run("doctor --slow", "");

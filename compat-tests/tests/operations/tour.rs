@@ -57,7 +57,7 @@ fn programs(dir: &Path) -> String {
     if prometheus.is_absolute() {
         symlink(prometheus, dir.join("prometheus")).expect("a link");
     }
-    let python = setup::package_pythons().pop().expect("there is one");
+    let python = setup::newest_python();
     let [gofka, python] =
         [paths::gofka(), python].map(|it| it.with_file_name("").display().to_string());
     format!("{gofka}:{python}:{}:{}", dir.display(), env::var("PATH").unwrap_or_default())

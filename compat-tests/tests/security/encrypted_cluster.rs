@@ -11,7 +11,7 @@ use compat_tests::faults::verdict;
 use compat_tests::ports;
 use compat_tests::process::{eventually, passes};
 use compat_tests::secured::STANDARD_AUTHORIZER;
-use compat_tests::setup::{LAST_RELEASE, Tool, last_release};
+use compat_tests::setup::Tool;
 use compat_tests::shell::{self, Done};
 use compat_tests::user::User;
 
@@ -45,12 +45,6 @@ fn guest(known: &Broker, id: usize, settings: &[(&str, &str)]) -> Broker {
     Broker::in_cluster(Kind::Gofka, &[&SETTINGS, settings].concat(), &members, id)
 }
 
-/// How many keys of authorities lie on a node's disk.
-fn authority_keys(node: &Broker) -> usize {
-    let files = fs::read_dir(node.data_dir().join("tls")).into_iter().flatten().flatten();
-    files.filter(|file| file.file_name().to_string_lossy().starts_with("authority-")).count()
-}
-
 #[test]
 fn certificates_come_and_change_under_load() {
     Tool::Go.ensure();
@@ -77,7 +71,7 @@ fn certificates_come_and_change_under_load() {
     });
     let is_alone = || gofka(&cluster.nodes[2], "cert show --pem").matches("BEGIN").count() == 1;
     assert!(eventually(LIMIT, is_alone), "{}", cluster.output());
-    let all_have_one = || cluster.nodes.iter().all(|node| authority_keys(node) == 1);
+    let all_have_one = || cluster.nodes.iter().all(|node| node.ca_keys() == 1);
     assert!(eventually(LIMIT, all_have_one), "{}", cluster.output());
     // It logs in at each node.
     gofka(&cluster.nodes[2], "user add bob");
@@ -113,7 +107,7 @@ fn a_token_lets_one_node_in_until_it_is_unregistered() {
         let refused = guest(&first, 2, &[settings]).start_in_vain();
         assert!(refused.contains(expected) && !refused.contains(&token[..46]), "{refused}");
     }
-    assert_eq!([&first, &second].map(authority_keys), [1, 0], "of two nodes, one votes");
+    assert_eq!([&first, &second].map(Broker::ca_keys), [1, 0], "of two nodes, one votes");
     drop(file);
     second.stop();
     second.resume();
@@ -137,8 +131,7 @@ fn the_secret_lets_nodes_in_and_voters_have_the_authoritys_key() {
     cluster.nodes[0].resume();
     gofka(&cluster.nodes[0], "user add alice");
     cluster.grow();
-    let all_have_it =
-        |cluster: &Cluster| cluster.nodes.iter().all(|node| authority_keys(node) == 1);
+    let all_have_it = |cluster: &Cluster| cluster.nodes.iter().all(|node| node.ca_keys() == 1);
     assert!(eventually(LIMIT, || all_have_it(&cluster)), "{}", cluster.output());
     // The node that has made the authority loses its disk.
     cluster.nodes[0].kill();
@@ -172,11 +165,11 @@ fn a_former_voter_deletes_it(cluster: &Cluster) {
         panic!("{members}")
     };
     let node = &cluster.nodes[id.parse::<usize>().expect("a number")];
-    assert!(eventually(LIMIT, || authority_keys(node) == 1), "{}", cluster.output());
+    assert!(eventually(LIMIT, || node.ca_keys() == 1), "{}", cluster.output());
     quorum(&format!(
         "remove-controller --controller-id {id} --controller-directory-id {directory}"
     ));
-    assert!(eventually(LIMIT, || authority_keys(node) == 0), "{}", cluster.output());
+    assert!(eventually(LIMIT, || node.ca_keys() == 0), "{}", cluster.output());
 }
 
 #[test]
@@ -253,7 +246,7 @@ fn there_are_no_users_while_anybody_can_join() {
             let refused = ask(&node, line).complaint;
             assert!(refused.contains("raft.addr can join (node 0)"), "{line}: {refused}");
         }
-        assert_eq!(authority_keys(&node), 0);
+        assert_eq!(node.ca_keys(), 0);
         gofka(&node, "cert renew");
         gofka(&node, "user add alice");
     }
@@ -288,36 +281,4 @@ fn a_node_that_loses_its_disk_half_way_comes_back_by_a_token() {
         cluster.grow();
     });
     gofka(&cluster.nodes[2], "user add alice");
-}
-
-#[test]
-fn there_are_no_users_beside_the_last_release() {
-    let earlier = last_release().unwrap_or_else(|error| panic!("{error}"));
-    let Some(earlier) = earlier else {
-        println!("no releases are mixed: the program of {LAST_RELEASE} is not there");
-        return;
-    };
-    let mut cluster = Cluster::prepare(Kind::Gofka, &[], Environment::Loopback, &[]);
-    cluster.nodes.iter_mut().for_each(|node| node.run_program(&earlier));
-    cluster.form();
-    for node in 0..2 {
-        cluster.nodes[node].stop();
-        cluster.nodes[node].run_program(&compat_tests::paths::gofka());
-        cluster.start_again();
-    }
-    let refused = ask(&cluster.nodes[0], "cert renew").complaint;
-    assert!(refused.contains("with a release that knows them"), "{refused}");
-    assert_eq!(authority_keys(&cluster.nodes[0]), 0);
-    cluster.nodes[2].stop();
-    cluster.nodes[2].run_program(&compat_tests::paths::gofka());
-    cluster.start_again();
-    gofka(&cluster.nodes[0], "cert renew");
-    let mut old = Broker::in_cluster(
-        Kind::Gofka,
-        &[],
-        &[cluster.nodes[0].node_address().clone(), NodeAddress::on_loopback(NODES)],
-        1,
-    );
-    old.run_program(&earlier);
-    assert!(old.start_in_vain().contains("refuses this node"), "{}", old.output());
 }

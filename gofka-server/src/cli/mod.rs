@@ -100,7 +100,7 @@ const BROKER_ONLY: &[(&str, &str)] = &[
 /// ./gofka-data. Stronger than a config file is the environment (GOFKA_NUM_PARTITIONS for
 /// num.partitions), and stronger than that are flags.
 #[derive(clap::Parser, Debug)]
-#[command(version)]
+#[command(version = env!("VERSION_WITH_COMMIT"))]
 struct CombinedCommand {
     #[command(flatten)]
     common: CommonFlags,
@@ -110,7 +110,7 @@ struct CombinedCommand {
 
 /// A controller of a Gofka cluster, without a broker.
 #[derive(clap::Parser, Debug)]
-#[command(version)]
+#[command(version = env!("VERSION_WITH_COMMIT"))]
 struct ControllerCommand {
     #[command(flatten)]
     common: CommonFlags,

@@ -2,23 +2,22 @@
 //! takes more than 3 % more instructions than are recorded for it.
 //!
 //! What is counted is the build of the tests, for a release takes too long to build. Counts hold
-//! for one compiler, libc and set of flags: those in the repository are of continuous integration.
-//! Any other build is held to what it took at its first run since they were last recorded.
+//! for one compiler, libc and set of flags. With any other, the guard is skipped.
 
 use std::collections::BTreeMap;
 use std::fmt::Write as _;
 use std::fs;
-use std::hash::{BuildHasher, BuildHasherDefault, DefaultHasher};
 use std::path::Path;
 use std::process::Command;
-use std::time::Instant;
 
 use clap::Args;
+use compat_tests::skip;
 use serde_json::Value;
 
 use super::micro;
+use crate::builds::Part;
 use crate::step::output;
-use crate::{root, test};
+use crate::{builds, root};
 
 const RECORDED: &str = "gofka-server/benches/micro/instructions.tsv";
 const PERCENT_MAX: f64 = 3.0;
@@ -28,55 +27,59 @@ const TIMES: u64 = 100;
 /// Instructions each time, by operation.
 type Counts = BTreeMap<String, u64>;
 
-#[derive(Args, Default)]
+#[derive(Args)]
 pub(crate) struct Options {
-    /// Record the counts instead: `bash .ci/run guard --write` has the flags that they hold for
+    /// Record the counts instead
     #[arg(long)]
     write: bool,
 }
 
-/// Counts with the benchmark among the test programs that were `built`.
-pub(crate) fn run(options: &Options, built: &[Value]) -> Result<(), String> {
-    let begin = Instant::now();
-    micro::find_valgrind()?;
-    let (build, path) = (this_build()?, root().join(RECORDED));
-    if options.write && !build.contains("CARGO_INCREMENTAL=0") {
-        return Err("counts are recorded with its flags: bash .ci/run guard --write".into());
-    }
-    let program = micro::program(built)?;
-    let count = || micro::instructions(program, "", TIMES);
-    // A machine that takes pages out of its cache meanwhile has reads go another way.
-    let mut counts = count().or_else(|_| count())?;
+pub(crate) fn run(options: &Options) -> Result<(), String> {
+    let built = Part::Programs.build(false)?.programs;
     if options.write {
-        return write(&path, &build, &counts);
+        return write(&root().join(RECORDED), &this_build()?, &count(&built)?);
     }
-    let mut recorded = read(&path)?;
-    if recorded.lines().next() != Some(&build) {
-        let name = BuildHasherDefault::<DefaultHasher>::default().hash_one((&recorded, &build));
-        let own = test::target().join(format!("instructions-{name:x}.tsv"));
-        if !own.exists() {
-            write(&own, &build, &counts)?;
-        }
-        println!("{RECORDED} is of another build: held to the first run, {}", own.display());
-        recorded = read(&own)?;
+    check(&built)
+}
+
+/// Compares the recorded counts with those of the benchmark among the programs that were `built`.
+pub(crate) fn check(built: &[Value]) -> Result<(), String> {
+    let (build, recorded) = (this_build()?, read(&root().join(RECORDED))?);
+    if let Some(reason) = reason_to_skip(&recorded, &build) {
+        // Each operation still has to work.
+        output(&mut Command::new(micro::program(built)?))?;
+        return Err(format!("{}{reason}", skip::PREFIX));
     }
-    let recorded = parse(&recorded);
+    let (recorded, mut counts) = (parse(&recorded), count(built)?);
     if !complaints(&recorded, &counts).is_empty() {
-        for (name, again) in count()? {
+        for (name, again) in count(built)? {
             counts.entry(name).and_modify(|least| *least = again.min(*least));
         }
     }
     let found = complaints(&recorded, &counts);
-    println!("== instructions of {} operations: {} s", counts.len(), begin.elapsed().as_secs());
     if found.is_empty() {
         return Ok(());
     }
-    Err(format!("{}\nif that is meant to be: bash .ci/run guard --write", found.join("\n")))
+    Err(format!("{}\nIf that is intended, run `cargo xtask guard --write`.", found.join("\n")))
+}
+
+fn count(built: &[Value]) -> Result<Counts, String> {
+    let count = || micro::instructions(micro::program(built)?, "", TIMES);
+    // A machine that takes pages out of its cache meanwhile has reads go another way.
+    count().or_else(|_| count())
+}
+
+/// Counts of different builds cannot be compared.
+fn reason_to_skip(recorded: &str, build: &str) -> Option<String> {
+    let theirs = recorded.lines().next().unwrap_or_default();
+    let [theirs, ours] = [theirs, build].map(|line| line.trim_start_matches("# "));
+    (theirs != ours).then(|| format!("the counts were recorded with {theirs}, and this is {ours}"))
 }
 
 /// All that counts depend on beside the source, in one line.
 fn this_build() -> Result<String, String> {
-    let folder = test::target().display().to_string();
+    micro::find_valgrind()?;
+    let folder = builds::target().display().to_string();
     let asked: [(&str, &[&str]); 4] = [
         ("rustc", &["--version"]),
         ("getconf", &["GNU_LIBC_VERSION"]),
@@ -134,6 +137,13 @@ mod tests {
         let counts = parse("1029\tappend\n1031\tread\n500\tdecode\n");
         let named = "\"read\" takes 3.1 % more instructions: 1031, not 1000";
         assert_eq!(complaints(&recorded, &counts), [named]);
+    }
+
+    #[test]
+    fn counts_of_another_build_are_not_compared() {
+        assert_eq!(reason_to_skip("# rustc 1\r\n5\tread\r\n", "# rustc 1"), None);
+        let reason = "the counts were recorded with rustc 1, and this is rustc 2";
+        assert_eq!(reason_to_skip("# rustc 1\n5\tread\n", "# rustc 2").as_deref(), Some(reason));
     }
 
     #[test]

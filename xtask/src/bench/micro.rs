@@ -12,6 +12,7 @@ use clap::Args;
 use compat_tests::setup::Tool;
 use serde_json::Value;
 
+use crate::builds;
 use crate::document::{self, Place};
 use crate::step::{self, output};
 
@@ -97,10 +98,11 @@ pub(super) fn find_valgrind() -> Result<(), String> {
 
 /// Builds the program as a release is built, and tells where it is.
 fn build() -> Result<String, String> {
-    let features = ["--no-default-features", "--features", "jemalloc"];
+    let features = ["--no-default-features", "--features", "mimalloc"];
     let arguments = ["bench", "-p", "gofka-server", "--bench", "micro", "--no-run"];
-    let built = step::programs(&[&arguments[..], &features].concat())?;
-    program(&built).map(str::to_owned)
+    let built =
+        builds::compile(Command::new(step::cargo_program()).args(arguments).args(features))?;
+    program(&built.programs).map(str::to_owned)
 }
 
 /// Where the benchmark is, of all that cargo has `built`.

@@ -22,6 +22,7 @@ mod merge;
 pub(crate) mod micro;
 mod open_messaging;
 mod options;
+pub(crate) mod pair;
 mod process;
 mod report;
 mod round_trip;
@@ -46,8 +47,8 @@ use benchmarks::BENCHMARKS;
 use report::Report;
 use run::{Nodes, Outcome, Run};
 
+use crate::builds;
 use crate::document::{self, Place};
-use crate::test;
 
 /// For one round of all that is measured of a cluster.
 const CLUSTER_LIMIT: Duration = Duration::from_secs(4 * 3600);
@@ -122,7 +123,7 @@ pub(crate) fn run(options: &Options, selection: Selection) -> Result<(), String>
 fn prepare() -> Result<(), String> {
     // `GOFKA_BIN` names one that is there.
     if std::env::var_os("GOFKA_BIN").is_none() {
-        test::release_build()?;
+        builds::release_build()?;
     }
     for tool in [Tool::Kafka, Tool::Python, Tool::Go, Tool::Java] {
         tool.ensure();

@@ -17,7 +17,7 @@ use compat_tests::faults::topic::Topic;
 use compat_tests::faults::{full, kill, namespace, power};
 use compat_tests::setup::Tool;
 
-use crate::{document, test};
+use crate::{builds, document};
 use results::Results;
 
 /// For everything together.
@@ -96,7 +96,7 @@ pub(crate) fn run(options: &Options) -> Result<(), String> {
         namespace::requirements().map_err(|error| error.to_string())?;
         // `GOFKA_BIN` names one that is there.
         if std::env::var_os("GOFKA_BIN").is_none() {
-            test::release_build()?;
+            builds::release_build()?;
         }
         for tool in [Tool::Go, Tool::Kafka, Tool::Python, Tool::Java, Tool::Network] {
             tool.install().map_err(|error| error.to_string())?;

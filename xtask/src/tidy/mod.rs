@@ -39,8 +39,7 @@ impl SourceFile {
 
 /// Runs every check and prints every complaint.
 pub(crate) fn run(root: &Path) -> Result<(), String> {
-    println!("== tidy");
-    let files = tracked_files(root)?;
+    let files = tracked_files(root, ".")?;
     let mut complaints = Vec::new();
     complaints.extend(layers::check(&files));
     complaints.extend(sizes::check(&files));
@@ -56,10 +55,10 @@ pub(crate) fn run(root: &Path) -> Result<(), String> {
     Err(format!("tidy: {} complaints", complaints.len()))
 }
 
-/// The tracked and the new, not ignored, text files.
-fn tracked_files(root: &Path) -> Result<Vec<SourceFile>, String> {
+/// The tracked and the new, not ignored, text files at or below `path`.
+pub(crate) fn tracked_files(root: &Path, path: &str) -> Result<Vec<SourceFile>, String> {
     let listed = Command::new("git")
-        .args(["ls-files", "--cached", "--others", "--exclude-standard"])
+        .args(["ls-files", "--cached", "--others", "--exclude-standard", path])
         .current_dir(root)
         .output()
         .map_err(|cause| format!("tidy: git ls-files: {cause}"))?;
@@ -72,7 +71,7 @@ fn tracked_files(root: &Path) -> Result<Vec<SourceFile>, String> {
         }
     }
     if files.is_empty() {
-        return Err("tidy: git lists no files".to_owned());
+        return Err(format!("git lists no files at {path}"));
     }
     Ok(files)
 }

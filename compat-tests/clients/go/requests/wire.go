@@ -12,7 +12,7 @@ import (
 )
 
 // How long an answer may take before it counts as missing.
-const answerLimit = 60 * time.Second
+const answerLimit = 15 * time.Second
 
 // The only answer whose header never has tagged fields.
 const apiVersionsKey = 18

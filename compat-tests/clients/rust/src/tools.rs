@@ -12,7 +12,7 @@ use sha2::{Digest, Sha256};
 use tokio::runtime::Runtime;
 
 /// How long anything may take.
-pub const LIMIT: Duration = Duration::from_secs(60);
+pub const LIMIT: Duration = Duration::from_mins(1);
 /// How long one poll waits.
 pub const POLL: Duration = Duration::from_millis(100);
 

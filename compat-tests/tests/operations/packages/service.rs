@@ -92,6 +92,7 @@ fn value<'a>(unit: &'a str, name: &str) -> &'a str {
 fn the_service_works_within_its_limits_and_says_when_it_serves_and_when_it_stops() {
     skip::unless_root();
     Tool::Linters.ensure();
+    Tool::Strace.ensure();
     let unit = read("config/systemd/gofka.service");
     let dir = tempfile::tempdir().expect("a temporary folder");
     let place = dir.path();

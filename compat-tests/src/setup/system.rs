@@ -1,0 +1,94 @@
+//! The programs that the tests take from the system, and the Debian packages that provide them.
+//!
+//! Root installs what is missing with `apt-get`. Other users get the command that does so.
+
+use std::collections::BTreeSet;
+use std::process::Command;
+
+use super::{CHROMIUM, SetupError, run};
+
+/// Which test runs need a program.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+enum NeededBy {
+    Everyone,
+    /// Only tests that need root use it.
+    Root,
+    /// Only a command outside the test tier uses it.
+    Other,
+}
+use NeededBy::{Everyone, Other, Root};
+
+/// A command that succeeds if the program is there, its package, and who needs it.
+const PROGRAMS: &[(&[&str], &str, NeededBy)] = &[
+    (&["g++", "--version"], "g++", Everyone),
+    (&["make", "--version"], "make", Everyone),
+    (&["pkg-config", "--version"], "pkg-config", Everyone),
+    (&["pkg-config", "--exists", "openssl"], "libssl-dev", Everyone),
+    (&["git", "--version"], "git", Everyone),
+    (&["curl", "--version"], "curl", Everyone),
+    (&["openssl", "version"], "openssl", Everyone),
+    (&["kcat", "-V"], "kcat", Everyone),
+    (&["python3", "-c", "import ensurepip"], "python3-venv", Everyone),
+    (&["go", "version"], "golang-go", Everyone),
+    (&["java", "-version"], "default-jdk-headless", Everyone),
+    (&["javac", "-version"], "default-jdk-headless", Everyone),
+    (&["mvn", "-version"], "maven", Everyone),
+    (&["node", "--version"], "nodejs", Everyone),
+    (&["npm", "--version"], "npm", Everyone),
+    (&[CHROMIUM, "--version"], "chromium", Everyone),
+    (&["valgrind", "--version"], "valgrind", Everyone),
+    (&["fincore", "--version"], "util-linux-extra", Everyone),
+    (&["systemd-analyze", "--version"], "systemd", Everyone),
+    (&["strace", "-V"], "strace", Root),
+    (&["ip", "-V"], "iproute2", Root),
+    (&["nft", "--version"], "nftables", Root),
+    (&["mkfs.ext4", "-V"], "e2fsprogs", Root),
+    (&["xz", "--version"], "xz-utils", Other),
+    (&["debootstrap", "--version"], "debootstrap", Other),
+];
+
+/// Makes sure that all programs are there that this user's run of the test tier needs.
+pub fn ensure_system_packages() -> Result<(), SetupError> {
+    ensure(|_, needed_by| needed_by == Everyone || (needed_by == Root && is_root()))
+}
+
+/// Makes sure that one program of the table is there.
+pub(super) fn system(program: &str) -> Result<(), SetupError> {
+    assert!(PROGRAMS.iter().any(|(probe, ..)| probe[0] == program), "{program} has no package");
+    ensure(|name, _| name == program)
+}
+
+fn ensure(is_needed: impl Fn(&str, NeededBy) -> bool) -> Result<(), SetupError> {
+    let missing = || -> Vec<&str> {
+        let needed = PROGRAMS.iter().filter(|(probe, _, by)| is_needed(probe[0], *by));
+        let missing = needed.filter(|(probe, ..)| !succeeds(probe));
+        missing.map(|(_, package, _)| *package).collect::<BTreeSet<_>>().into_iter().collect()
+    };
+    let mut packages = missing();
+    if !packages.is_empty() && apt_install(&packages) {
+        packages = missing();
+    }
+    if packages.is_empty() { Ok(()) } else { Err(SetupError::Missing(packages.join(" "))) }
+}
+
+/// Whether a program, given with its arguments, runs and succeeds.
+pub(super) fn succeeds(words: &[&str]) -> bool {
+    Command::new(words[0]).args(&words[1..]).output().is_ok_and(|output| output.status.success())
+}
+
+fn is_root() -> bool {
+    rustix::process::geteuid().is_root()
+}
+
+/// Whether `packages` could be installed, which only root can do.
+pub(super) fn apt_install(packages: &[&str]) -> bool {
+    if !is_root() {
+        return false;
+    }
+    let apt = |arguments: &[&str]| {
+        run(Command::new("apt-get").env("DEBIAN_FRONTEND", "noninteractive").args(arguments))
+    };
+    // On a new machine, an installation needs a fresh index. Offline, an old one may do.
+    let _stale = apt(&["update", "-qq"]);
+    apt(&[&["install", "-y", "-qq", "--no-install-recommends"], packages].concat()).is_ok()
+}

@@ -1,0 +1,95 @@
+//! Clusters in which nodes of an earlier release run beside nodes of this one.
+//!
+//! These tests are in the full tier, because they build the earlier releases first.
+
+use std::path::PathBuf;
+
+use compat_tests::broker::{Broker, Kind, NodeAddress, gofka_command};
+use compat_tests::cluster::upgrade::{self, Programs};
+use compat_tests::cluster::{Cluster, Environment, NODES};
+use compat_tests::process::{eventually, passes};
+use compat_tests::setup::{FIRST_RELEASE, LAST_RELEASE, Tool, released};
+use compat_tests::time_limits::HANG;
+use compat_tests::user::as_owner;
+use compat_tests::{paths, shell};
+
+use super::secret::{NEW, OLD, PREVIOUS};
+
+fn binary(commit: &str) -> PathBuf {
+    released(commit).unwrap_or_else(|error| panic!("{error}"))
+}
+
+/// Upgrades one node, and then three, while clients of three languages write and read.
+fn upgrade_under_load(commit: &str) {
+    for tool in [Tool::Go, Tool::Python, Tool::Java] {
+        tool.ensure();
+    }
+    let programs = Programs { earlier: &binary(commit), later: &paths::gofka() };
+    for nodes in upgrade::SIZES {
+        let report = upgrade::run(programs, nodes).unwrap_or_else(|error| panic!("{error}"));
+        println!("{report}");
+        assert!(report.complaints.is_empty(), "{report}");
+    }
+}
+
+#[test]
+fn the_first_release_is_upgraded_under_load() {
+    upgrade_under_load(FIRST_RELEASE);
+}
+
+#[test]
+fn the_last_release_is_upgraded_under_load() {
+    upgrade_under_load(LAST_RELEASE);
+}
+
+#[test]
+fn a_node_that_was_given_the_next_secret_works_with_the_first_release() {
+    let earlier = binary(FIRST_RELEASE);
+    let mut cluster = Cluster::prepare(Kind::Gofka, &[OLD], Environment::Loopback, &[]);
+    cluster.nodes[0].run_program(&earlier);
+    for node in &mut cluster.nodes[1..] {
+        node.set(NEW.0, NEW.1);
+        node.set(PREVIOUS.0, PREVIOUS.1);
+    }
+    cluster.form();
+    let status = |node: usize| {
+        let mut gofka = gofka_command();
+        let node = cluster.nodes[node].bootstrap();
+        let told = passes(gofka.args(["cluster", "status", "--output", "tsv", "-b", &node]));
+        let version = |line: &str| line.rsplit('\t').next().map(str::to_owned);
+        told.lines().filter_map(version).collect::<Vec<_>>()
+    };
+    let own = env!("CARGO_PKG_VERSION");
+    let is_told = || status(1) == ["older", own, own];
+    assert!(eventually(HANG, is_told), "{:?}\n{}", status(1), cluster.output());
+    assert_eq!(status(0), ["-"; NODES], "an older node does not tell");
+}
+
+#[test]
+fn there_are_no_users_beside_the_first_release() {
+    let earlier = binary(FIRST_RELEASE);
+    let mut cluster = Cluster::prepare(Kind::Gofka, &[], Environment::Loopback, &[]);
+    cluster.nodes.iter_mut().for_each(|node| node.run_program(&earlier));
+    cluster.form();
+    for node in 0..2 {
+        cluster.nodes[node].stop();
+        cluster.nodes[node].run_program(&paths::gofka());
+        cluster.start_again();
+    }
+    let renew = format!("cert renew -b {}", cluster.nodes[0].bootstrap());
+    let refused = shell::run(&renew, "").complaint;
+    assert!(refused.contains("with a release that knows them"), "{refused}");
+    assert_eq!(cluster.nodes[0].ca_keys(), 0);
+    cluster.nodes[2].stop();
+    cluster.nodes[2].run_program(&paths::gofka());
+    cluster.start_again();
+    as_owner(&cluster.nodes[0], "cert renew");
+    let mut old = Broker::in_cluster(
+        Kind::Gofka,
+        &[],
+        &[cluster.nodes[0].node_address().clone(), NodeAddress::on_loopback(NODES)],
+        1,
+    );
+    old.run_program(&earlier);
+    assert!(old.start_in_vain().contains("refuses this node"), "{}", old.output());
+}

@@ -1,0 +1,64 @@
+//! `cargo xtask check`: the quick checks after a change. `cargo xtask fix` repairs what it can.
+
+use std::fs;
+use std::hash::{DefaultHasher, Hash as _, Hasher as _};
+
+use crate::builds::{self, OWN_OPENSSL, Part, TEST_BUILD};
+use crate::{root, step, tidy};
+
+/// The driver is not a member of the workspace, but is formatted with it.
+const RUST_DRIVER: &str = "compat-tests/clients/rust/src/main.rs";
+
+/// The generated pages, and the sources that they are made from.
+const PAGES_AND_SOURCES: [&str; 6] = [
+    "config/gofka.toml",
+    "gofka-core/src/config",
+    "gofka-server/src/config/reference.rs",
+    "docs/protocol-support.md",
+    "gofka-server/src/api/mod.rs",
+    "gofka-server/src/api/support.rs",
+];
+
+/// Runs every check, even after one has failed.
+pub(crate) fn run() -> Result<(), String> {
+    let clippy = ["clippy", "--workspace", OWN_OPENSSL, "--all-targets", "--", "-D", "warnings"];
+    let results =
+        [format(), tidy::run(&root()), step::cargo("clippy", &clippy, &TEST_BUILD), pages()];
+    let failures: Vec<String> = results.into_iter().filter_map(Result::err).collect();
+    if failures.is_empty() { Ok(()) } else { Err(failures.join("\n")) }
+}
+
+pub(crate) fn format() -> Result<(), String> {
+    let mut cargo = step::command(step::cargo_program(), false);
+    let checked = step::quietly(cargo.args(["fmt", "--all", "--check", "--", RUST_DRIVER]));
+    checked.map_err(|changes| format!("{changes}the code is not formatted: run `cargo xtask fix`"))
+}
+
+pub(crate) fn fix() -> Result<(), String> {
+    step::cargo("format", &["fmt", "--all", "--", RUST_DRIVER], &[])?;
+    // The tests that compare a generated page with its sources rewrite the page when told to.
+    test_pages(&[("UPDATE", "1")])
+}
+
+/// Tests the generated pages, unless they and their sources are as they were when they last passed.
+/// These tests need a build of the broker's unit tests, which most changes can do without.
+fn pages() -> Result<(), String> {
+    let mut hasher = DefaultHasher::new();
+    for source in PAGES_AND_SOURCES {
+        let files = tidy::tracked_files(&root(), source)?;
+        for file in files {
+            file.text.hash(&mut hasher);
+        }
+    }
+    let (stamp, hash) = (builds::target().join("pages-checked"), hasher.finish().to_string());
+    if fs::read_to_string(&stamp).is_ok_and(|checked| checked == hash) {
+        return Ok(());
+    }
+    test_pages(&[])?;
+    fs::write(&stamp, hash).map_err(|cause| format!("cannot write {}: {cause}", stamp.display()))
+}
+
+fn test_pages(environment: &[(&str, &str)]) -> Result<(), String> {
+    let arguments = [&["test", "--quiet"], Part::UnitTests.tests(), &["generated_"]].concat();
+    step::cargo("generated pages", &arguments, &[&TEST_BUILD, environment].concat())
+}

@@ -1,0 +1,125 @@
+//! Counts the tests and steps of a run, prints its progress, and prints the summary at its end.
+
+use std::sync::Mutex;
+use std::time::{Duration, Instant};
+
+use compat_tests::skip;
+
+/// A test that passes gets a line of its own if it took so long, or if its number is a multiple of
+/// `PROGRESS_EVERY`.
+const PROGRESS_FROM: Duration = Duration::from_secs(1);
+const PROGRESS_EVERY: usize = 100;
+
+/// The results of a run so far. Threads share it.
+pub(super) struct Tally {
+    begin: Instant,
+    /// Continuous integration has to run every test.
+    skips_fail: bool,
+    results: Mutex<Results>,
+}
+
+#[derive(Default)]
+struct Results {
+    passed: usize,
+    failed: Vec<String>,
+    skipped: Vec<String>,
+}
+
+impl Tally {
+    pub(super) fn new(skips_fail: bool) -> Self {
+        Self { begin: Instant::now(), skips_fail, results: Mutex::default() }
+    }
+
+    /// Prints a line of progress.
+    pub(super) fn say(&self, text: &str) {
+        let seconds = self.begin.elapsed().as_secs();
+        println!("[{:2}:{:02}] {text}", seconds / 60, seconds % 60);
+    }
+
+    /// Runs a step, which counts like a test. Returns its value unless it failed.
+    pub(super) fn step<T>(
+        &self,
+        name: &str,
+        step: impl FnOnce() -> Result<T, String>,
+    ) -> Option<T> {
+        let begin = Instant::now();
+        let result = step();
+        self.add(name, begin.elapsed(), result.as_ref().err().map(String::as_str));
+        result.ok()
+    }
+
+    /// Counts a test. `failure` is the output of one that did not pass.
+    pub(super) fn add(&self, name: &str, took: Duration, failure: Option<&str>) {
+        let mut results = self.results.lock().expect("no panic");
+        let seconds = took.as_secs_f32();
+        match failure.map(|output| (output, reason_to_skip(output))) {
+            None => {
+                results.passed += 1;
+                if took >= PROGRESS_FROM || results.passed.is_multiple_of(PROGRESS_EVERY) {
+                    self.say(&format!("ok {:4} {seconds:5.1} s  {name}", results.passed));
+                }
+            }
+            Some((_, Some(reason))) if self.skips_fail => {
+                self.say(&format!("FAILED  {name}: {reason}, and CI=true allows no skipped test"));
+                results.failed.push(name.to_owned());
+            }
+            Some((_, Some(reason))) => {
+                self.say(&format!("skipped {name}"));
+                results.skipped.push(format!("{name}: {reason}"));
+            }
+            Some((output, None)) => {
+                self.say(&format!("FAILED  {seconds:5.1} s  {name}\n{}\n", output.trim_end()));
+                results.failed.push(name.to_owned());
+            }
+        }
+    }
+
+    /// Whether anything has failed, and the lines that end the run.
+    pub(super) fn summary(self) -> (bool, String) {
+        let Results { passed, failed, skipped } = self.results.into_inner().expect("no panic");
+        let mut lines: Vec<String> = skipped.iter().map(|it| format!("skipped: {it}")).collect();
+        lines.extend(failed.iter().map(|name| format!("failed: {name}")));
+        lines.push(format!("{passed} passed, {} failed, {} skipped", failed.len(), skipped.len()));
+        (!failed.is_empty(), lines.join("\n"))
+    }
+}
+
+/// Why a test was skipped, if it was. Only the first panic counts: a test that has failed in one
+/// thread is not excused by a skip in another.
+fn reason_to_skip(output: &str) -> Option<&str> {
+    let mut lines = output.lines().skip_while(|line| !line.contains(" panicked at "));
+    lines.nth(1).unwrap_or(output).strip_prefix(skip::PREFIX)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    const SKIP: &str = "thread 'b' (7) panicked at skip.rs:1:1:\nSKIPPED: no root\nbacktrace";
+    const FAILURE: &str = "thread 'c' (8) panicked at c.rs:1:1:\nassertion failed";
+
+    fn summary(skips_fail: bool, failures: &[(&str, &str)]) -> (bool, String) {
+        let tally = Tally::new(skips_fail);
+        for (name, output) in failures {
+            tally.add(name, Duration::ZERO, Some(output));
+        }
+        tally.step("a", || Ok(()));
+        tally.summary()
+    }
+
+    #[test]
+    fn a_skipped_test_is_named_and_fails_only_in_continuous_integration() {
+        let named = "skipped: b: no root\n1 passed, 0 failed, 1 skipped";
+        assert_eq!(summary(false, &[("b", SKIP)]), (false, named.to_owned()));
+        assert_eq!(summary(false, &[("b", "SKIPPED: no root")]), (false, named.to_owned()));
+        let failed = "failed: b\n1 passed, 1 failed, 0 skipped";
+        assert_eq!(summary(true, &[("b", SKIP)]), (true, failed.to_owned()));
+    }
+
+    #[test]
+    fn a_failure_hides_no_later_result_and_no_later_skip_excuses_it() {
+        let both = format!("{FAILURE}\n{SKIP}");
+        let failed = "failed: c\nfailed: d\n1 passed, 2 failed, 0 skipped";
+        assert_eq!(summary(false, &[("c", FAILURE), ("d", &both)]), (true, failed.to_owned()));
+    }
+}
