@@ -34,6 +34,8 @@ from .retry import RetryPolicy
 from .settings_file import read_settings
 from .worker import AsyncWorker, Worker
 
+__version__ = "0.3.0"
+
 __all__ = [
     "AdminClient",
     "AsyncAdminClient",
