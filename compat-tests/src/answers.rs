@@ -73,6 +73,7 @@ pub fn ask(broker: &Broker, table: &str, more: &[&str]) -> String {
 
 /// What [`ask`] has brought.
 pub fn read(kind: Kind, text: &str) -> Lines {
+    assert!(!text.is_empty(), "{kind:?}: REQUESTS={} matches no case", part());
     if let Ok(folder) = env::var("REQUESTS_DUMP") {
         let path = Path::new(&folder).join(format!("{kind:?}.jsonl"));
         fs::write(path, text.as_bytes()).expect("the folder takes files");

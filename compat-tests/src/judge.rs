@@ -31,7 +31,12 @@ pub fn live() -> Vec<Kind> {
 /// The scenarios of `all` that a run is for: those named in `COMPAT_SCENARIOS`, or all.
 pub fn chosen<'a>(all: &[&'a str]) -> Vec<&'a str> {
     let Ok(names) = env::var("COMPAT_SCENARIOS") else { return all.to_vec() };
-    all.iter().copied().filter(|name| names.split(',').any(|n| n == *name)).collect()
+    let is_named = |name: &&str| names.split(',').any(|named| named == *name || named == "all");
+    let chosen: Vec<&str> = all.iter().copied().filter(is_named).collect();
+    if chosen.is_empty() {
+        crate::skip::because(&format!("COMPAT_SCENARIOS={names} names none of {all:?}"));
+    }
+    chosen
 }
 
 /// Everything that is wrong with what `client` saw.

@@ -9,7 +9,7 @@ use std::process::Command;
 
 use clap::Args;
 use compat_tests::cluster::upgrade::{self, Programs};
-use compat_tests::setup::{FIRST_RELEASE, LAST_RELEASE, Tool, released};
+use compat_tests::setup::{LAST_RELEASE, Tool, released};
 
 use crate::builds::{release_binary, release_build};
 use crate::root;
@@ -29,9 +29,7 @@ pub(crate) fn run(options: &Options) -> Result<(), String> {
     for tool in [Tool::Go, Tool::Python, Tool::Java] {
         tool.install().map_err(|error| error.to_string())?;
     }
-    // The commits of releases keep the short names under which `GOFKA_RELEASED` has them.
-    let is_release = [FIRST_RELEASE, LAST_RELEASE].contains(&options.from.as_str());
-    let commit = if is_release { options.from.clone() } else { commit(&options.from)? };
+    let commit = commit(&options.from)?;
     println!("== the binary of {commit}");
     let earlier = released(&commit).map_err(|error| error.to_string())?;
     let named = std::env::var_os("GOFKA_BIN").map(PathBuf::from);

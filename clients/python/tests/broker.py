@@ -15,6 +15,8 @@ from typing import Callable, List, Optional, Tuple
 
 # Only catches a hang.
 LIMIT = 60.0
+# A time limit of the package that a test lets run out, and that a working call has to fit into.
+RUNS_OUT = 10.0
 # Ends by Ctrl-C also where the tests, in the background of a script, ignore it.
 PYTHON = ["env", "--default-signal=INT", sys.executable]
 # Each is given once: one that was given may not be bound yet.

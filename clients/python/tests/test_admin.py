@@ -22,7 +22,7 @@ from gofka import (
     RetryPolicy,
 )
 
-from broker import Broker, ends, free_port
+from broker import RUNS_OUT, Broker, ends, free_port
 
 
 def test_topics_come_and_go(bootstrap: str, topic: str) -> None:
@@ -46,11 +46,12 @@ def test_an_administrator_hears_at_once_what_no_attempt_fixes(
     own_broker: Callable[..., Broker], topic: str
 ) -> None:
     broker = own_broker()
-    settings = {"socket.timeout.ms": 2000}
-    with AdminClient(broker.bootstrap, settings, retry=RetryPolicy(limit=2)) as admin:
+    with AdminClient(broker.bootstrap, retry=RetryPolicy(limit=3600)) as patient:
         with pytest.raises(MetadataError) as missing:
-            admin.delete_topic(topic)
+            ends(lambda: patient.delete_topic(topic))
         assert missing.value.name == "UNKNOWN_TOPIC_OR_PART" and not missing.value.retriable
+    settings = {"socket.timeout.ms": 2000}
+    with AdminClient(broker.bootstrap, settings, retry=RetryPolicy(limit=RUNS_OUT)) as admin:
         broker.kill()
         with pytest.raises(MetadataError, match=topic) as silent:
             admin.create_topic(topic)
@@ -156,12 +157,12 @@ def test_a_pool_can_be_opened_again(bootstrap: str, topic: str) -> None:
 
 def test_another_cluster_is_chosen_when_one_is_down(bootstrap: str) -> None:
     down = f"127.0.0.1:{free_port()}"
-    clusters = BrokerFailoverManager([down, bootstrap], timeout=2)
+    clusters = BrokerFailoverManager([down, bootstrap], timeout=RUNS_OUT / 2)
     assert clusters.current() == bootstrap
     assert clusters.fail_over(down) == bootstrap, "another thread was first"
     assert clusters.fail_over(bootstrap) == bootstrap, "the only one that answers"
     with pytest.raises(ConnectionError, match="no cluster answers: .*refused"):
-        BrokerFailoverManager([down], timeout=0.2).current()
+        BrokerFailoverManager([down], timeout=RUNS_OUT / 2).current()
     assert BrokerFailoverManager(bootstrap).current() == bootstrap
     with pytest.raises(GofkaError, match="x:1 is none of the clusters"):
         clusters.fail_over("x:1")

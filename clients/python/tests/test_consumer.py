@@ -24,7 +24,7 @@ from gofka import (
     RetryPolicy,
 )
 
-from broker import LIMIT, PYTHON, Broker, ends, eventually
+from broker import LIMIT, PYTHON, RUNS_OUT, Broker, ends, eventually
 
 
 def send(bootstrap: str, topic: str, count: int) -> None:
@@ -117,10 +117,11 @@ def test_a_commit_that_comes_too_late_is_told(
 ) -> None:
     broker = own_broker("--group.min.session.timeout.ms=100")
     send(broker.bootstrap, topic, 10)
-    short = {"max.poll.interval.ms": 3000, "session.timeout.ms": 3000, "heartbeat.interval.ms": 100}
-    with Consumer(broker.bootstrap, topic, [topic], short) as c:
+    short = dict.fromkeys(["max.poll.interval.ms", "session.timeout.ms"], int(RUNS_OUT * 1000))
+    with Consumer(broker.bootstrap, topic, [topic], {**short, "heartbeat.interval.ms": 100}) as c:
         assert next(c).value == b"0"
-        time.sleep(4.5)
+        with AdminClient(broker.bootstrap) as admin:
+            eventually(lambda: not admin.describe_group(topic).members, "the member leaves")
         with pytest.raises(OffsetError, match="raise `max.poll.interval.ms`") as told:
             c.commit()
         assert told.value.name == "_MAX_POLL_EXCEEDED" and not told.value.retriable
@@ -133,7 +134,7 @@ def test_a_commit_without_a_broker_ends_in_time(
 ) -> None:
     broker = own_broker()
     send(broker.bootstrap, topic, 1)
-    soon = RetryPolicy(limit=2)
+    soon = RetryPolicy(limit=RUNS_OUT)
     # librdkafka waits for a coordinator until the session ends, so only `soon` can end the commit.
     patient = {"session.timeout.ms": 1_800_000, "max.poll.interval.ms": 1_800_000}
 

@@ -28,7 +28,7 @@ from gofka import (
 
 from gofka.errors import explain
 
-from broker import Broker, eventually, free_port
+from broker import RUNS_OUT, Broker, eventually, free_port
 from far_away import FarAway
 
 SOON = RetryPolicy(limit=0.3)
@@ -113,8 +113,9 @@ def test_security_settings_reach_the_client() -> None:
     """With TLS, the first byte on the wire is that of a handshake."""
     with socket.create_server(("127.0.0.1", 0)) as server:
         address = "127.0.0.1:%d" % server.getsockname()[1]
+        retry = RetryPolicy(limit=RUNS_OUT)
         with pytest.raises(ConnectionError):
-            Producer(address, {"security.protocol": "SSL"}, retry=RetryPolicy(limit=1)).open()
+            Producer(address, {"security.protocol": "SSL"}, retry=retry).open()
         server.settimeout(30)
         connection, _ = server.accept()
         with connection:
@@ -128,7 +129,7 @@ def test_topics_that_do_not_exist(own_broker: Callable[..., Broker], topic: str)
         with pytest.raises(ProduceError, match="create the topic first"):
             p.send(topic, b"value").result()
     with pytest.raises(MetadataError, match=f"{topic}.*create the topic first"):
-        Consumer(broker.bootstrap, "group", [topic], retry=RetryPolicy(limit=2)).open()
+        Consumer(broker.bootstrap, "group", [topic], retry=RetryPolicy(limit=RUNS_OUT)).open()
 
 
 @pytest.mark.parametrize("group", ["", None, ["orders"]])

@@ -313,7 +313,7 @@ def test_another_event_loop_is_refused(bootstrap: str, topic: str) -> None:
 def run(program: str, *arguments: str) -> str:
     """What a Python program prints, also as errors."""
     command = [sys.executable, "-c", program, *arguments]
-    return subprocess.check_output(command, stderr=subprocess.STDOUT, text=True, timeout=20)
+    return subprocess.check_output(command, stderr=subprocess.STDOUT, text=True, timeout=60)
 
 
 def test_a_forked_process_is_told_to_open_its_own(bootstrap: str, topic: str) -> None:

@@ -10,7 +10,7 @@ import pytest
 
 from gofka import ConnectionError, Consumer, ProduceError, Producer, RetryPolicy
 
-from broker import Broker
+from broker import RUNS_OUT, Broker
 
 TOTAL = 100
 KILLED_AT = (30, 60)
@@ -76,12 +76,13 @@ def test_a_client_that_comes_first_waits_for_the_broker(
 
 def test_what_a_lost_broker_leaves_is_told(own_broker: Callable[..., Broker], topic: str) -> None:
     broker = own_broker()
+    settings = {"delivery.timeout.ms": int(RUNS_OUT * 1000), "linger.ms": 0}
     with pytest.raises(ProduceError, match="see whether the brokers are up") as told:
-        with Producer(broker.bootstrap, {"delivery.timeout.ms": 3000, "linger.ms": 0}) as p:
+        with Producer(broker.bootstrap, settings) as p:
             p.send(topic, b"before").result()
             broker.kill()
             p.send(topic, b"after")
     assert told.value.retriable
     with pytest.raises(ConnectionError, match=f"{broker.bootstrap}.*refused"):
-        Producer(broker.bootstrap, retry=RetryPolicy(limit=0.5)).open()
+        Producer(broker.bootstrap, retry=RetryPolicy(limit=RUNS_OUT / 2)).open()
     broker.start()

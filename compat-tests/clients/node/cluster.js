@@ -38,7 +38,7 @@ const sleep = (ms) => new Promise((done) => setTimeout(done, ms))
 
 async function until(what, condition) {
   for (const deadline = Date.now() + 60000; !(await condition()); await sleep(20)) {
-    if (Date.now() > deadline) throw new Error(`not reached in 45 s: ${what}`)
+    if (Date.now() > deadline) throw new Error(`not reached in 60 s: ${what}`)
   }
 }
 

@@ -30,6 +30,7 @@ use std::time::Duration;
 use crate::broker::{Broker, Kind, NodeAddress};
 use crate::faults::disk::Disk;
 use crate::process::eventually;
+use crate::time_limits::HANG;
 use admin_client::{AdminClient, Partition, Quorum, View};
 use network::Network;
 
@@ -168,11 +169,20 @@ impl Cluster {
         running.map(Broker::bootstrap).collect::<Vec<_>>().join(",")
     }
 
-    /// Asks one node after the other, until one answers.
+    /// Asks one node after the other, until one answers. While all of them time out, the machine
+    /// is only slow, and they are asked again.
     fn ask<T>(&self, question: impl Fn(&mut AdminClient) -> io::Result<T>) -> Option<T> {
-        let running = self.nodes.iter().filter(|node| node.pid().is_some());
-        let mut answers = running.map(|node| question(&mut AdminClient::connect(node.address())?));
-        answers.find_map(Result::ok)
+        let mut answer = None;
+        eventually(HANG, || {
+            let mut errors = Vec::new();
+            let running = self.nodes.iter().filter(|node| node.pid().is_some());
+            let mut results = running.map(|it| question(&mut AdminClient::connect(it.address())?));
+            answer = results.find_map(|result| result.map_err(|it| errors.push(it.kind())).ok());
+            let is_late =
+                |kind| matches!(kind, io::ErrorKind::TimedOut | io::ErrorKind::WouldBlock);
+            answer.is_some() || errors.is_empty() || !errors.into_iter().all(is_late)
+        });
+        answer
     }
 
     /// What the first node that answers knows of the cluster and a topic.

@@ -65,6 +65,9 @@ pub fn run(programs: Programs, nodes: usize) -> Result<Report, String> {
     let mut report = Report::of(Kind::Gofka, &title, &history, &guarantees);
     let changed = before.lines().zip(after.lines()).filter(|(before, after)| before != after);
     report.complaints.extend(changed.map(|(was, is)| format!("it was {was}, and is {is}")));
+    if before.is_empty() || before.lines().count() != after.lines().count() {
+        report.complaints.push(format!("before the upgrade: {before}\nafter it: {after}"));
+    }
     if nodes > 1 {
         report.complaints.extend(compare(&mut test_bed.cluster, &history)?);
         report.complaints.extend(no_topic_was_made(&test_bed, &history));

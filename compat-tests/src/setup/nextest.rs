@@ -41,7 +41,10 @@ pub(super) fn install() -> Result<(), SetupError> {
         if let Some(conda) = conda {
             let mut create = Command::new(conda);
             create.args(["create", "--yes", "--quiet", "--override-channels", "-c", "conda-forge"]);
-            return run(create.arg("--prefix").arg(&prefix).arg(format!("{PROGRAM}={VERSION}")));
+            match run(create.arg("--prefix").arg(&prefix).arg(format!("{PROGRAM}={VERSION}"))) {
+                Ok(()) => return Ok(()),
+                Err(error) => eprintln!("{error}"),
+            }
         }
         eprintln!("Compiling {PROGRAM} {VERSION}. With micromamba in PATH, it is downloaded.");
         let build = tempfile::tempdir_in(home())?;

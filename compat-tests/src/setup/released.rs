@@ -21,7 +21,10 @@ const UNPACK: &str = r#"xz --decompress --stdout "$1" > "$2.part" && chmod +x "$
 
 /// The `gofka` binary of a commit, which is given by its hash.
 pub fn released(commit: &str) -> Result<PathBuf, SetupError> {
-    let kept = env::var_os("GOFKA_RELEASED").map(|dir| paths::root().join(dir).join(commit));
+    let release = [FIRST_RELEASE, LAST_RELEASE].into_iter().find(|it| commit.starts_with(it));
+    let commit = release.unwrap_or(commit);
+    let kept = env::var_os("GOFKA_RELEASED").filter(|_| release.is_some());
+    let kept = kept.map(|dir| paths::root().join(dir).join(commit));
     if let Some(binary) = kept.iter().map(|dir| dir.join("gofka")).find(|it| it.exists()) {
         return Ok(binary);
     }

@@ -10,13 +10,16 @@ use super::{CHROMIUM, SetupError, run};
 /// Which test runs need a program.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum NeededBy {
+    /// The build, and the tests without other projects' clients.
     Everyone,
+    /// The tests with other projects' clients.
+    Clients,
     /// Only tests that need root use it.
     Root,
     /// Only a command outside the test tier uses it.
     Other,
 }
-use NeededBy::{Everyone, Other, Root};
+use NeededBy::{Clients, Everyone, Other, Root};
 
 /// A command that succeeds if the program is there, its package, and who needs it.
 const PROGRAMS: &[(&[&str], &str, NeededBy)] = &[
@@ -25,20 +28,20 @@ const PROGRAMS: &[(&[&str], &str, NeededBy)] = &[
     (&["pkg-config", "--version"], "pkg-config", Everyone),
     (&["pkg-config", "--exists", "openssl"], "libssl-dev", Everyone),
     (&["git", "--version"], "git", Everyone),
-    (&["curl", "--version"], "curl", Everyone),
-    (&["openssl", "version"], "openssl", Everyone),
-    (&["kcat", "-V"], "kcat", Everyone),
-    (&["python3", "-c", "import ensurepip"], "python3-venv", Everyone),
-    (&["go", "version"], "golang-go", Everyone),
-    (&["java", "-version"], "default-jdk-headless", Everyone),
-    (&["javac", "-version"], "default-jdk-headless", Everyone),
-    (&["mvn", "-version"], "maven", Everyone),
-    (&["node", "--version"], "nodejs", Everyone),
-    (&["npm", "--version"], "npm", Everyone),
-    (&[CHROMIUM, "--version"], "chromium", Everyone),
+    (&["curl", "--version"], "curl", Clients),
+    (&["openssl", "version"], "openssl", Clients),
+    (&["kcat", "-V"], "kcat", Clients),
+    (&["python3", "-c", "import ensurepip"], "python3-venv", Clients),
+    (&["go", "version"], "golang-go", Clients),
+    (&["java", "-version"], "default-jdk-headless", Clients),
+    (&["javac", "-version"], "default-jdk-headless", Clients),
+    (&["mvn", "-version"], "maven", Clients),
+    (&["node", "--version"], "nodejs", Clients),
+    (&["npm", "--version"], "npm", Clients),
+    (&[CHROMIUM, "--version"], "chromium", Clients),
     (&["valgrind", "--version"], "valgrind", Everyone),
-    (&["fincore", "--version"], "util-linux-extra", Everyone),
-    (&["systemd-analyze", "--version"], "systemd", Everyone),
+    (&["fincore", "--version"], "util-linux-extra", Clients),
+    (&["systemd-analyze", "--version"], "systemd", Clients),
     (&["strace", "-V"], "strace", Root),
     (&["ip", "-V"], "iproute2", Root),
     (&["nft", "--version"], "nftables", Root),
@@ -48,8 +51,13 @@ const PROGRAMS: &[(&[&str], &str, NeededBy)] = &[
 ];
 
 /// Makes sure that all programs are there that this user's run of the test tier needs.
-pub fn ensure_system_packages() -> Result<(), SetupError> {
-    ensure(|_, needed_by| needed_by == Everyone || (needed_by == Root && is_root()))
+pub fn ensure_system_packages(with_clients: bool) -> Result<(), SetupError> {
+    ensure(|_, needed_by| match needed_by {
+        Everyone => true,
+        Clients => with_clients,
+        Root => with_clients && is_root(),
+        Other => false,
+    })
 }
 
 /// Makes sure that one program of the table is there.

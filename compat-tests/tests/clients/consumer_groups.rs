@@ -27,7 +27,7 @@ const SETTINGS: [(&str, &str); 4] = [
     ("group.consumer.heartbeat.interval.ms", "500"),
 ];
 
-/// The shared broker of a kind; its guard ends it with the test process.
+/// The broker of a kind that the tests of this process share; its guard ends it with the process.
 fn broker(kind: Kind) -> &'static Broker {
     static BROKERS: [OnceLock<Broker>; 2] = [const { OnceLock::new() }; 2];
     BROKERS[usize::from(kind == Kind::Kafka)].get_or_init(|| Broker::start(kind, &SETTINGS))

@@ -1,5 +1,5 @@
 //! Every client runs every scenario on Gofka, and must see what it saw on Apache Kafka.
-//! One broker serves the whole file; each client's topics have its own prefix.
+//! One broker serves all tests of a process; each client's topics have its own prefix.
 
 use std::sync::OnceLock;
 use std::thread;
@@ -20,7 +20,7 @@ const EAGER_CLEANER: [(&str, &str); 3] = [
 /// What Kafka's compaction tester writes to each of its two topics.
 const COMPACTED_RECORDS: usize = 200_000;
 
-/// The shared broker of a kind; its guard ends it with the test process.
+/// The broker of a kind that the tests of this process share; its guard ends it with the process.
 fn broker(kind: Kind) -> &'static Broker {
     static KAFKA: OnceLock<Broker> = OnceLock::new();
     static GOFKA: OnceLock<Broker> = OnceLock::new();

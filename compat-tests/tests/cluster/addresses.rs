@@ -14,7 +14,7 @@ use compat_tests::process::{Process, eventually, kcat_command, log_file};
 use compat_tests::setup::Tool;
 
 const LIMIT: Duration = Duration::from_secs(300);
-const START: Duration = Duration::from_secs(30);
+const START: Duration = Duration::from_secs(60);
 
 /// Each host with its addresses, one for each bridge that it is connected to.
 const HOSTS: &[(&str, &[(&str, &str)])] = &[

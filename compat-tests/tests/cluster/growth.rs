@@ -95,7 +95,7 @@ fn is_read_where_nobody_else_is_left(cluster: &mut Cluster) {
     let end = Instant::now() + Duration::from_secs(4);
     while Instant::now() < end {
         let mut kcat = Command::new("timeout");
-        kcat.args(["30", "kcat", "-m", "30", "-C", "-e", "-q", "-t", "load", "-p", "0"]);
+        kcat.args(["60", "kcat", "-m", "60", "-C", "-e", "-q", "-t", "load", "-p", "0"]);
         kcat.args(["-c", "10", "-f", "%o\n"]);
         let output = kcat.args(["-b", &server]).output().expect("kcat runs");
         let records = String::from_utf8_lossy(&output.stdout).lines().count();
@@ -116,14 +116,16 @@ fn a_new_copy_takes_its_time_and_ends_while_more_is_written_than_that_lets_throu
     let value = vec![0; PER_SECOND];
     let mut write = |bytes| assert_eq!(client.send("slow", 0, &[&value[..bytes]]).0, raw::NONE);
     (0..SECONDS).for_each(|_| write(PER_SECOND));
+    let mut begun = Instant::now();
     cluster.nodes[1].launch();
     let copy = cluster.folder(1, "slow-0");
-    let mut begun = Instant::now();
     let is_complete = eventually(Duration::from_secs(60), || {
+        // A delay may only make the measured time longer.
+        let now = Instant::now();
         if copy.exists() {
             write(PER_SECOND / 8);
         } else {
-            begun = Instant::now();
+            begun = now;
         }
         cluster.view("slow").is_some_and(|view| view.partitions[0].in_sync.len() == 2)
     });

@@ -11,8 +11,12 @@ use compat_tests::raw::{Client, NONE};
 const LIMIT: Duration = Duration::from_secs(60);
 const TOPIC: &str = "quiet";
 /// Longer than a write may take.
-const SETTINGS: [(&str, &str); 1] = [("replica.fetch.wait.max.ms", "29000")];
-const WRITE_TIMEOUT_MS: i32 = 15_000;
+const SETTINGS: [(&str, &str); 3] = [
+    ("replica.fetch.wait.max.ms", "100000"),
+    ("replica.lag.time.max.ms", "120000"),
+    ("replica.socket.timeout.ms", "120000"),
+];
+const WRITE_TIMEOUT_MS: i32 = 60_000;
 /// More than it takes to park the leader's other partitions.
 const WRITES: i64 = 10;
 

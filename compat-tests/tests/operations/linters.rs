@@ -40,6 +40,7 @@ fn go_vet_accepts_new_go() {
     let is_new = |file: &Path| !UNVETTED.lines().any(|old| Path::new(old) == file);
     let new = files.lines().map(Path::new).filter(|file| is_new(file));
     let packages: BTreeSet<&Path> = new.filter_map(Path::parent).collect();
+    assert!(!packages.is_empty(), "git lists no new Go files");
     for package in packages {
         let mut vet = Command::new("go");
         vet.current_dir(paths::root().join(package)).args(["vet", "."]);
@@ -48,6 +49,7 @@ fn go_vet_accepts_new_go() {
             continue;
         }
         let said = String::from_utf8_lossy(&output.stderr).into_owned();
+        assert!(said.contains(".go:"), "go vet failed without a finding: {output:?}");
         // `./FILE:LINE:COLUMN: WHAT`, below headings.
         let is_about_new = |line: &&str| {
             let file = line.trim_start_matches("./").split(':').next().unwrap_or_default();

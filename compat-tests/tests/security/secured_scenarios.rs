@@ -26,11 +26,8 @@ fn run(client: &str, user: &User, prefix: &str, few: &[&str]) -> Vec<String> {
     driver(client).tool.ensure();
     let mut all = of_client(client);
     all.retain(|scenario| *scenario != WITHOUT_USERS);
-    let scenarios = match env::var("COMPAT_SCENARIOS").as_deref() {
-        Ok("all") => all,
-        Ok(_) => chosen(&all),
-        Err(_) => few.to_vec(),
-    };
+    let is_chosen = env::var_os("COMPAT_SCENARIOS").is_some();
+    let scenarios = if is_chosen { chosen(&all) } else { few.to_vec() };
     let seen = driver(client).run_as(user, prefix, &scenarios);
     complaints(client, Some(&or_baseline(client, None)), Some(&seen))
 }
@@ -40,7 +37,7 @@ fn check(clients: &[&str], run: impl Fn(&str) -> Vec<String>) {
     assert!(found.is_empty(), "\n{}\n", found.join("\n"));
 }
 
-/// As the first user of a node with nothing set, which all clients share.
+/// As the first user of a node with nothing set, which the clients of this process share.
 fn check_with_scram(clients: &[&str]) {
     static NODE: OnceLock<(Broker, User)> = OnceLock::new();
     let (_, user) = NODE.get_or_init(|| {

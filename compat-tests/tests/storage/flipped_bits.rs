@@ -19,6 +19,7 @@ use compat_tests::cluster::{Cluster, Environment};
 use compat_tests::process::{eventually, kcat_command};
 use compat_tests::raw::{CORRUPT_MESSAGE, Client, NONE, NOT_LEADER_OR_FOLLOWER};
 use compat_tests::setup::{self, Tool};
+use compat_tests::skip;
 use rustix::fs::{Advice, fadvise};
 
 const LIMIT: Duration = Duration::from_secs(60);
@@ -95,6 +96,7 @@ fn all_batches(client: &mut Client, partition: i32) -> Vec<Batch> {
 
 /// Flips a bit as a disk does: what the kernel has in memory of the file is forgotten.
 fn flip(path: &PathBuf, position: usize) {
+    skip::unless_on_disk(path);
     let file = File::options().read(true).write(true).open(path).expect("the segment");
     let mut byte = [0];
     file.read_exact_at(&mut byte, position as u64).expect("a byte");

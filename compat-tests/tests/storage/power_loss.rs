@@ -40,6 +40,7 @@ fn lose_power() {
         power(Durability::Fsync, Topic::Many, Disks::Second, SOON),
         power(Durability::PageCache, Topic::Removed, Disks::One, SOON),
         power(Durability::PageCache, Topic::Flushed, Disks::One, SOON),
+        power(Durability::PageCache, Topic::FlushedSoon, Disks::One, late),
         kill::run(&kills),
     ];
     for report in reports {

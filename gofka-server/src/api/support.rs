@@ -1,6 +1,6 @@
 //! `docs/protocol-support.md`, made from the table and kept true by a test.
 //!
-//! `UPDATE=1 cargo test -p gofka-server generated` (or `cargo xtask fix`) rewrites it.
+//! `cargo xtask fix` rewrites it.
 
 use std::fmt::Write;
 use std::path::PathBuf;

@@ -252,8 +252,10 @@ fn what_has_changed_on_the_disk_since_it_was_written_is_not_given() {
     log.sync().unwrap();
     let (path, size) = change_bit(&log, 2);
     for max_bytes in [0, 1 << 20] {
+        // The kernel keeps a page that is in use at that moment.
+        let is_evicted = (0..100).any(|_| evict(&path));
         // `cargo xtask test` reports a test that ends with this word as skipped.
-        assert!(evict(&path), "SKIPPED: the file system of TMPDIR keeps all pages in memory");
+        assert!(is_evicted, "SKIPPED: the file system of TMPDIR keeps all pages in memory");
         let read = |from| log.read(Offset(from), max_bytes, Offset(80), true);
         let first = read(0).unwrap().records;
         if let crate::Records::InFile(range) = &first {

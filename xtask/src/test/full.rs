@@ -6,20 +6,40 @@ use super::own_commands::{self, MIXED_RELEASES, SECURED, SHIPPED_OPENSSL, STREAM
 use super::tally::Tally;
 use crate::{package, step};
 
-pub(super) fn run(tally: &Tally) {
-    // Fuzz targets and micro-benchmarks build the broker without its commands.
-    tally.step("clippy without default features", || {
-        let targets = ["clippy", "--package", "gofka-server", "--no-default-features"];
-        step::cargo("clippy", &[&targets[..], &["--", "-D", "warnings"]].concat(), &[])
-    });
-    for selection in [SHIPPED_OPENSSL, MIXED_RELEASES, SECURED, STREAMS, SUITES] {
-        tally.step(selection.name, || selection.run(tally));
+type Step = (&'static str, fn(&Tally) -> Result<(), String>);
+
+const STEPS: [Step; 11] = [
+    ("clippy without default features", |_| clippy_without_default_features()),
+    (SHIPPED_OPENSSL.name, |tally| SHIPPED_OPENSSL.run(tally)),
+    (MIXED_RELEASES.name, |tally| MIXED_RELEASES.run(tally)),
+    (SECURED.name, |tally| SECURED.run(tally)),
+    (STREAMS.name, |tally| STREAMS.run(tally)),
+    (SUITES.name, |tally| SUITES.run(tally)),
+    ("all scenarios on three nodes", |_| own_commands::three_nodes()),
+    ("Kerberos and Keycloak", own_commands::logins),
+    ("more simulator seeds", |_| xtask(&["sim", "--seeds", "200..2200"])),
+    // Any user can build the package, but only root can try it.
+    ("the dist build and its package", |_| package::run().and_then(|()| as_root())),
+    ("all faults", |_| as_root().and_then(|()| xtask(&["faults"]))),
+];
+
+/// Runs the steps that have one of `names` in their name, or all steps if there are no names.
+pub(super) fn run(names: &[String], tally: &Tally) {
+    let is_named = |(step, _): &&Step| names.is_empty() || names.iter().any(|it| step.contains(it));
+    let steps: Vec<&Step> = STEPS.iter().filter(is_named).collect();
+    if steps.is_empty() {
+        let all = STEPS.map(|(name, _)| name).join("; ");
+        tally.step("the named steps", || Err::<(), _>(format!("no step matches; they are: {all}")));
     }
-    tally.step("all scenarios on three nodes", own_commands::three_nodes);
-    tally.step("Kerberos and Keycloak", || own_commands::logins(tally));
-    tally.step("more simulator seeds", || xtask(&["sim", "--seeds", "200..2200"]));
-    tally.step("the dist build and its Debian package", || as_root().and_then(|()| package::run()));
-    tally.step("all faults", || as_root().and_then(|()| xtask(&["faults"])));
+    for (name, step) in steps {
+        tally.step(name, || step(tally));
+    }
+}
+
+/// Fuzz targets and micro-benchmarks build the broker without its commands.
+fn clippy_without_default_features() -> Result<(), String> {
+    let targets = ["clippy", "--package", "gofka-server", "--no-default-features"];
+    step::cargo("clippy", &[&targets[..], &["--", "-D", "warnings"]].concat(), &[])
 }
 
 fn as_root() -> Result<(), String> {

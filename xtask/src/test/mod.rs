@@ -23,7 +23,8 @@ use crate::{check, root, step, tidy};
 
 #[derive(Args, Default)]
 pub(crate) struct Options {
-    /// Run only the tests that have one of these texts in their name
+    /// Run only the tests that have one of these texts in their name; with --full, only such
+    /// steps of the full tier
     #[arg(value_name = "NAME")]
     names: Vec<String>,
     /// Also run the full tier: all faults, outside suites, Kerberos, earlier releases, the package
@@ -35,18 +36,20 @@ pub(crate) struct Options {
 }
 
 pub(crate) fn run(options: &Options) -> ExitCode {
-    if let Err(error) = setup::ensure_system_packages() {
+    // A test that is run by name installs what it needs.
+    let with_clients = !options.no_compat && options.names.is_empty();
+    if let Err(error) = setup::ensure_system_packages(with_clients) {
         eprintln!("xtask: {error}");
         return ExitCode::FAILURE;
     }
     summarized(|tally| {
         if options.names.is_empty() {
             test_tier(options, tally);
-            if options.full {
-                full::run(tally);
-            }
-        } else {
+        } else if !options.full {
             tally.step("the named tests", || named_tests(options, tally));
+        }
+        if options.full {
+            full::run(&options.names, tally);
         }
     })
 }
@@ -116,10 +119,8 @@ fn build_unit_tests(tally: &Tally) -> Option<Programs> {
     Some(programs)
 }
 
-/// Runs the tests with these names, from either tier if `--full` is given.
 fn named_tests(options: &Options, tally: &Tally) -> Result<(), String> {
-    let mut arguments: Vec<&str> = options.names.iter().map(String::as_str).collect();
-    arguments.extend(options.full.then_some("--ignore-default-filter"));
+    let arguments: Vec<&str> = options.names.iter().map(String::as_str).collect();
     let mut count = 0;
     for part in [Part::Programs, Part::UnitTests] {
         part.build(false)?;

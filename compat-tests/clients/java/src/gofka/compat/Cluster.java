@@ -154,7 +154,7 @@ final class Cluster implements AutoCloseable {
         long deadline = System.nanoTime() + 60_000_000_000L;
         while (!condition.call()) {
             if (System.nanoTime() > deadline) {
-                throw new IllegalStateException("not reached in 45 s: " + what);
+                throw new IllegalStateException("not reached in 60 s: " + what);
             }
             Thread.sleep(20);
         }
