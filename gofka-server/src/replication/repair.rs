@@ -23,36 +23,37 @@ pub(super) async fn run(options: Arc<ReplicationOptions>) {
     loop {
         let (name, offset) = corrupt_records.next().await;
         let Ok(partition) = options.partitions.get(&name) else {
-            corrupt_records.repaired(&name);
+            corrupt_records.dismiss(&name);
             continue;
         };
+        let give_up = |problem: &str| {
+            tracing::error!(partition = %name, problem, "records stay unreadable");
+            corrupt_records.give_up(&name);
+        };
         match repair(&options, &partition, offset).await {
-            Ok(()) => corrupt_records.repaired(&name),
-            Err(problem) => {
-                tracing::error!(partition = %name, problem, "records stay unreadable");
-                corrupt_records.give_up(&name);
-            }
+            Ok(true) => corrupt_records.repaired(&name),
+            Ok(false) if corrupt_records.was_just_repaired(&name) => corrupt_records.dismiss(&name),
+            Ok(false) => give_up("nothing is wrong with the batches"),
+            Err(problem) => give_up(&problem),
         }
         partition.look_again();
     }
 }
 
-/// Repairs all corrupt records in the segment that holds `offset`.
+/// Repairs all corrupt records in the segment that holds `offset`. Returns whether it had any.
 async fn repair(
     options: &ReplicationOptions,
     partition: &Arc<Partition>,
     offset: Offset,
-) -> Result<(), String> {
+) -> Result<bool, String> {
     let mut next = find(partition, offset).await?;
-    if next.is_none() {
-        return Err("nothing is wrong with the batches".into());
-    }
+    let had_any = next.is_some();
     while let Some(corrupt) = next {
         let filled = fill(options, partition, &corrupt).await;
         filled.map_err(|problem| format!("{corrupt}: {problem}"))?;
         next = find(partition, offset).await?;
     }
-    Ok(())
+    Ok(had_any)
 }
 
 /// Finds the first corrupt records in the segment that holds `offset`.
