@@ -98,5 +98,5 @@ pub(super) fn apt_install(packages: &[&str]) -> bool {
     };
     // On a new machine, an installation needs a fresh index. Offline, an old one may do.
     let _stale = apt(&["update", "-qq"]);
-    apt(&[&["install", "-y", "-qq", "--no-install-recommends"], packages].concat()).is_ok()
+    apt(&[&["install", "-y", "-qq"], packages].concat()).is_ok()
 }
