@@ -151,8 +151,7 @@ impl Controller {
     /// What this node knows of the controllers, for the lease by which its broker leads.
     pub fn quorum_contact(&self) -> QuorumContact {
         let (silence, is_leader) = self.inner.node.silence_towards_quorum();
-        let cannot_be_replaced = self.inner.announcer.cannot_be_replaced();
-        QuorumContact { silence, is_leader, cannot_be_replaced }
+        QuorumContact { silence, is_leader }
     }
 
     /// Whether the disk of the metadata log is so full that nothing is decided that needs more of

@@ -113,7 +113,7 @@ impl Member {
     /// What the broker's lease rests on.
     pub(crate) fn quorum_contact(&self, now: MonotonicMs) -> QuorumContact {
         let (silence, is_leader) = (self.silence_of_quorum(now), self.leading_term().is_some());
-        QuorumContact { silence, is_leader, cannot_be_replaced: false }
+        QuorumContact { silence, is_leader }
     }
 
     fn silence_of_quorum(&self, now: MonotonicMs) -> Duration {

@@ -9,6 +9,9 @@
 //! controller. The controller's next message shows that the answer has arrived, and so that the
 //! controller counts from a later moment. How long a message was under way, or lay in a buffer
 //! while a process stood still, makes no difference.
+//!
+//! Only such an answer renews a lease. A refused connection does not prove that the controllers
+//! are down, because a firewall can refuse it too.
 
 mod broker_leases;
 #[cfg(test)]
@@ -34,8 +37,6 @@ pub struct QuorumContact {
     pub silence: Duration,
     /// Whether the leading controller is on this node.
     pub is_leader: bool,
-    /// Whether so many controllers have ended that the others cannot choose another leader.
-    pub cannot_be_replaced: bool,
 }
 
 /// The lease of one broker, for all partitions that it leads.
@@ -82,13 +83,9 @@ impl LeaderLease {
     pub fn check(&mut self, now: MonotonicMs, quorum: QuorumContact) -> LeaseState {
         self.note_standstill(now);
         self.renew(now, quorum);
-        let is_cut_off = quorum.silence >= QUORUM_TIMEOUT;
-        if is_cut_off && quorum.cannot_be_replaced {
-            self.ends_at = now.after(LEADER_LEASE);
-        }
         match self.doubted_at {
             None => LeaseState::Renewed,
-            Some(_) if is_cut_off => LeaseState::CutOff,
+            Some(_) if quorum.silence >= QUORUM_TIMEOUT => LeaseState::CutOff,
             Some(_) => LeaseState::Doubtful,
         }
     }

@@ -24,7 +24,7 @@ fn at(ms: u64) -> MonotonicMs {
 
 fn silent_for(ms: u64) -> QuorumContact {
     let silence = Duration::from_millis(ms);
-    QuorumContact { silence, is_leader: false, cannot_be_replaced: false }
+    QuorumContact { silence, is_leader: false }
 }
 
 /// The first moment after `from` at which `is_so`.
@@ -120,16 +120,12 @@ fn an_answer_that_comes_after_another_standstill_ends_no_doubt() {
 }
 
 #[test]
-fn a_broker_that_cannot_be_replaced_leads_without_controllers() {
+fn nothing_renews_a_lease_while_no_controller_is_heard() {
     let mut lease = LeaderLease::new(at(0));
     for now in (1_500..20_000).step_by(250) {
-        let quorum = QuorumContact { cannot_be_replaced: true, ..silent_for(now) };
-        assert_eq!(lease.check(at(now), quorum), LeaseState::CutOff);
-        assert!(lease.holds(at(now)));
+        assert_eq!(lease.check(at(now), silent_for(now)), LeaseState::CutOff);
+        assert!(!lease.holds(at(now)));
     }
-    // The controllers are back: they may choose another leader from now on.
-    assert_eq!(lease.check(at(20_000), silent_for(0)), LeaseState::Doubtful);
-    assert!(lease.holds(at(20_000)) && !lease.holds(at(21_001)));
 }
 
 #[test]

@@ -5,7 +5,6 @@
 //! `members.rs`.
 
 use std::sync::Arc;
-use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
 use futures_util::future::join_all;
@@ -13,7 +12,7 @@ use gofka_core::ids::{NodeId, Uuid};
 
 use super::reachable_address::is_hidden_at;
 use crate::network::messages::{Admission, Greeting, JoinRequest, NodeWish, NotAdmitted};
-use crate::network::peers::{PeerApi, PeerError};
+use crate::network::peers::PeerApi;
 use crate::network::{Caller, Refusal};
 use crate::node::Node;
 use crate::raft::{Member, raft_id};
@@ -34,17 +33,11 @@ const SEARCH_PAUSE: Duration = Duration::from_millis(300);
 /// Tells where this node is.
 pub(crate) struct Announcer {
     node: Arc<Node>,
-    cannot_be_replaced: AtomicBool,
 }
 
 impl Announcer {
     pub(crate) fn new(node: Arc<Node>) -> Self {
-        Self { node, cannot_be_replaced: AtomicBool::new(false) }
-    }
-
-    /// Whether, while no leader is heard, so many voters have ended that the others can elect none.
-    pub(crate) fn cannot_be_replaced(&self) -> bool {
-        self.cannot_be_replaced.load(Ordering::Relaxed)
+        Self { node }
     }
 
     /// Tells the other members where this node is now, if it has moved since they last knew. Waits
@@ -136,25 +129,19 @@ impl Announcer {
     }
 
     /// Greets the other members while no leader is heard. A node that has lost its disk hears by
-    /// that that it has a cluster, and does not found another one. Notes whether the voters that
-    /// are left can elect a leader.
+    /// that that it has a cluster, and does not found another one.
     pub(crate) async fn search_members(self: Arc<Self>) {
         let node = &self.node;
         loop {
             tokio::time::sleep(SEARCH_PAUSE).await;
             if node.hears_quorum() {
-                self.cannot_be_replaced.store(false, Ordering::Relaxed);
                 node.misses_quorum().await;
             }
-            let voters = node.voters();
-            let mut left = 0;
             for (id, other) in node.members().into_iter().filter(|(id, _)| *id != node.id) {
                 let greeted =
                     node.peers.call::<_, Greeting>(id, &other, PeerApi::Greet, &(), GREET_TIMEOUT);
-                let has_ended = matches!(greeted.await, Err(PeerError::Gone));
-                left += usize::from(voters.contains(&id) && !has_ended);
+                let _reached = greeted.await;
             }
-            self.cannot_be_replaced.store(left <= voters.len() / 2, Ordering::Relaxed);
         }
     }
 
