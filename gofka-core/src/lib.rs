@@ -9,6 +9,7 @@ pub mod authorizer;
 pub mod certificate;
 pub mod certificate_name;
 pub mod config;
+pub mod containment;
 pub mod coordinator;
 pub mod der;
 pub mod error;

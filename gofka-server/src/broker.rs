@@ -12,6 +12,7 @@ mod health;
 mod join;
 mod limits;
 mod options;
+mod panics;
 mod registration;
 mod run;
 mod sampler;

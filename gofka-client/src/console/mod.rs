@@ -15,6 +15,7 @@ use axum::middleware::{self, Next};
 use axum::response::{IntoResponse, Redirect, Response};
 use axum::routing::get;
 use axum::{Json, Router};
+use gofka_core::containment::contain;
 use serde::Deserialize;
 use serde_json::{Value, json};
 use tokio::sync::Semaphore;
@@ -110,7 +111,7 @@ impl Visit {
         };
         let answer = tokio::task::spawn_blocking(move || {
             let _permit = permit;
-            question(&self.settings)
+            contain(|| question(&self.settings))
         });
         match answer.await.expect("no question panics") {
             Ok(value) => Json(value).into_response(),

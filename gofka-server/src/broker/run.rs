@@ -8,7 +8,7 @@ use std::time::Duration;
 
 use super::start::Running;
 use super::stop_signal::StopSignal;
-use super::{RunError, systemd};
+use super::{RunError, panics, systemd};
 use crate::config::ServerConfig;
 use crate::logging::Logging;
 
@@ -17,6 +17,7 @@ const LEFTOVERS_MAX: Duration = Duration::from_millis(500);
 
 /// Runs a broker until it is told to stop.
 pub fn run(config: ServerConfig, logging: &Logging) -> Result<(), RunError> {
+    panics::exit_on_panic();
     let runtime = tokio::runtime::Builder::new_multi_thread()
         .enable_all()
         .thread_name("gofka")

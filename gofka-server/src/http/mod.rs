@@ -19,10 +19,12 @@ use std::pin::pin;
 use std::sync::Arc;
 
 use axum::Router;
-use axum::extract::{ConnectInfo, State};
+use axum::extract::{ConnectInfo, Request, State};
 use axum::http::{HeaderMap, StatusCode, header};
+use axum::middleware::{self, Next};
 use axum::response::{IntoResponse, Response};
 use axum::routing::get;
+use gofka_core::containment::contain_future;
 use gofka_core::user_messages;
 
 use crate::audit::SUM_UP_EVERY;
@@ -189,7 +191,11 @@ fn router(pages: &Pages) -> Router {
     #[cfg(feature = "commands")]
     let router =
         router.merge(pages.console.as_ref().map(|it| it.router(pages)).unwrap_or_default());
-    router.fallback(async || (StatusCode::NOT_FOUND, "there is no such page; / lists them\n"))
+    router
+        .fallback(async || (StatusCode::NOT_FOUND, "there is no such page; / lists them\n"))
+        .layer(middleware::from_fn(|request: Request, next: Next| {
+            contain_future(next.run(request))
+        }))
 }
 
 /// A plain text for programs, the console for browsers.

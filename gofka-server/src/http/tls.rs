@@ -9,6 +9,7 @@ use std::sync::Arc;
 
 use axum::extract::connect_info::Connected;
 use axum::serve::{IncomingStream, Listener};
+use gofka_core::containment::contain_future;
 use tokio::io::{AsyncBufReadExt, BufReader};
 use tokio::task::JoinSet;
 use tokio_rustls::TlsAcceptor;
@@ -74,7 +75,7 @@ impl Listener for WithTls {
                 },
                 (connection, address) = self.listener.accept() => {
                     let (tls, pace) = (self.tls.clone(), self.pace.clone());
-                    self.opening.spawn(open(connection, address, tls, pace, self.clock));
+                    self.opening.spawn(contain_future(open(connection, address, tls, pace, self.clock)));
                 }
             }
         }

@@ -9,6 +9,7 @@ use std::num::NonZero;
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::sync::Arc;
 
+use gofka_core::containment::contain;
 use parking_lot::Mutex;
 use tokio::sync::oneshot;
 
@@ -71,7 +72,7 @@ fn work(state: &Mutex<State>) {
         };
         drop(state);
         // The panic has been logged, and ends its own connection alone.
-        let _ = catch_unwind(AssertUnwindSafe(step));
+        let _ = catch_unwind(AssertUnwindSafe(|| contain(step)));
     }
 }
 

@@ -8,6 +8,7 @@ use std::net::SocketAddr;
 use std::sync::Arc;
 use std::time::Duration;
 
+use gofka_core::containment::contain_future;
 use gofka_core::principal::Principal;
 use gofka_core::quota::QuotaKey;
 use gofka_core::security::{PlainAccess, TLS_LISTENER};
@@ -289,7 +290,7 @@ fn spawn<F: Future<Output = ()> + Send + 'static>(
         let _counted = counted;
         tokio::select! {
             biased;
-            () = serve() => {}
+            () = contain_future(serve()) => {}
             () = end.cancelled() => {}
         }
     });

@@ -10,6 +10,7 @@ use std::time::Duration;
 
 use arc_swap::ArcSwap;
 use gofka_core::config::StaticConfig;
+use gofka_core::containment;
 use gofka_core::error::ErrorCode;
 use gofka_core::ids::{NodeId, Offset, PartitionIndex, ProducerId, TopicId, TopicPartition};
 use gofka_core::leader_lease::LeaderLease;
@@ -423,6 +424,8 @@ impl Inner {
 
 /// Runs `work`, which blocks, on a thread for such work.
 pub(crate) async fn blocking<T: Send + 'static>(work: impl FnOnce() -> T + Send + 'static) -> T {
+    let is_contained = containment::is_contained();
+    let work = move || if is_contained { containment::contain(work) } else { work() };
     match tokio::task::spawn_blocking(work).await {
         Ok(result) => result,
         Err(error) => std::panic::resume_unwind(error.into_panic()),

@@ -5,6 +5,7 @@ use std::net::TcpListener as StdListener;
 use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
+use gofka_core::containment::contain_future;
 use gofka_core::principal::Principal;
 use gofka_raft::image::trust::{Encryption, Fingerprint};
 use gofka_raft::{Controller, Ends, PeerApi, PeerConnection, RpcServer};
@@ -137,7 +138,7 @@ async fn accept(listener: TcpListener, shared: Arc<Shared>) {
         shared.tasks.spawn(async move {
             let served = tokio::select! {
                 () = one.stop.cancelled() => return,
-                served = serve(stream, &one) => served,
+                served = contain_future(serve(stream, &one)) => served,
             };
             one.served.rpc_server.hung_up();
             if let Err(error) = served

@@ -6,6 +6,7 @@ use std::collections::HashMap;
 use std::sync::Arc;
 
 use gofka_core::config::{ConfigLayers, StaticConfig};
+use gofka_core::containment::contain;
 use gofka_core::group::pattern::{Pattern, PatternError};
 use gofka_core::group::{ClusterView, GroupId, TopicIdPartition, TopicShape};
 use gofka_core::ids::{NodeId, Offset, TopicId, TopicName};
@@ -89,7 +90,7 @@ impl View {
         }
         let (image, names, pattern) = (self.image.clone(), self.names.clone(), pattern.clone());
         let matching = tokio::task::spawn_blocking(move || {
-            let matches = match_all(&pattern, &image);
+            let matches = contain(|| match_all(&pattern, &image));
             names.matched.lock().insert(pattern, matches.clone());
             drop(turn);
             matches

@@ -9,6 +9,7 @@ mod library;
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
+use gofka_core::containment::contain;
 use gofka_core::sasl::{Negotiation, Refusal, Step, TicketRules};
 use parking_lot::Mutex;
 use tokio::sync::Semaphore;
@@ -64,7 +65,7 @@ impl Acceptor {
         let taken = tokio::task::spawn_blocking(move || {
             // Held here, as the call goes on where the client leaves.
             let _thread = thread;
-            let step = negotiation.take(&said);
+            let step = contain(|| negotiation.take(&said));
             (negotiation, step)
         });
         let (negotiation, step) = taken.await.map_err(|_| Refusal::out_of_turn())?;
