@@ -47,6 +47,7 @@ mod testing;
 mod tests;
 mod timestamps;
 mod truncate;
+mod truncated_records;
 mod verified_ranges;
 
 pub use compaction::{CompactionOutcome, CompactionRun, StillWanted};

@@ -64,6 +64,10 @@ impl FollowerLog for LogInDirs<'_> {
         Ok(())
     }
 
+    fn keep_from(&self, from: Offset) -> Result<(), AppendError> {
+        Ok(self.log.keep_from(from)?)
+    }
+
     fn truncate(&self, to: Offset) -> Result<(), AppendError> {
         Ok(self.dirs.truncate(self.log, to, self.now)?)
     }

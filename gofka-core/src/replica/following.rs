@@ -81,13 +81,13 @@ impl PartitionRunner {
         match act {
             Act::Append => self.take_records(owner, log, asked.epoch, answer, records)?,
             Act::Truncate { to, loses_committed } => {
-                owner.cuts(to, loses_committed);
+                self.prepare_truncation(owner, log, to, loses_committed)?;
                 let done = log.truncate(to);
                 self.uncommit(owner.log());
                 done.map_err(Unfit::Log)?;
             }
             Act::StartOver { at, loses_committed } => {
-                owner.cuts(at, loses_committed);
+                self.prepare_truncation(owner, log, at, loses_committed)?;
                 let done = log.start_over(at);
                 self.uncommit(owner.log());
                 done.map_err(Unfit::Log)?;
@@ -95,6 +95,30 @@ impl PartitionRunner {
             Act::Wait => {}
         }
         Ok(Some(act))
+    }
+
+    /// Treats all records that are in `log` now as possibly acknowledged, whatever the high
+    /// watermark says. A leader may have been elected without them, and after a crash the high
+    /// watermark is only as recent as its checkpoint.
+    pub fn protect_records(&self, log: &impl ReplicaLog) {
+        self.protected_end.store(log.log_end_offset().0, Ordering::Relaxed);
+    }
+
+    /// Keeps the records from `to` on if they may have been acknowledged. The log is not truncated
+    /// while that fails.
+    fn prepare_truncation<L: FollowerLog>(
+        &self,
+        owner: &mut impl PartitionOwner,
+        log: &L,
+        to: Offset,
+        loses_committed: bool,
+    ) -> Result<(), Unfit<L::Error>> {
+        if loses_committed || to.0 < self.protected_end.load(Ordering::Relaxed) {
+            log.keep_from(to).map_err(Unfit::Log)?;
+        }
+        self.protected_end.fetch_min(to.0, Ordering::Relaxed);
+        owner.cuts(to);
+        Ok(())
     }
 
     fn own_log(&self, log: &impl ReplicaLog) -> OwnLog {

@@ -72,9 +72,8 @@ pub trait PartitionOwner {
     /// A follower has appended `batches`, which its leader has sent.
     fn appended(&mut self, batches: &[Batch]);
 
-    /// A follower is about to cut its log back to `to`, for its leader has other records. If it
-    /// `loses_committed` ones, a leader without them was elected, and a person must know.
-    fn cuts(&mut self, to: Offset, loses_committed: bool);
+    /// A follower is about to cut its log back to `to`, for its leader has other records.
+    fn cuts(&mut self, to: Offset);
 
     /// Asks the controller for `change`; its answer goes to [`PartitionRunner::isr_altered`]. Not
     /// under the lock.
@@ -88,6 +87,8 @@ pub struct Appointment {
     pub leader: Option<NodeId>,
     /// Since when.
     pub epoch: LeaderEpoch,
+    /// The epoch of the last election that may have lost acknowledged records.
+    pub unclean_epoch: Option<LeaderEpoch>,
     /// Who has it.
     pub members: Members,
 }
@@ -122,6 +123,8 @@ pub struct PartitionRunner {
     high_watermark: AtomicI64,
     /// The high watermark that the leader of this follower has told last; -1 before.
     pub(super) leaders_high_watermark: AtomicI64,
+    /// Records below this offset may have been acknowledged, see [`Self::protect_records`].
+    pub(super) protected_end: AtomicI64,
 }
 
 impl PartitionRunner {
@@ -140,6 +143,7 @@ impl PartitionRunner {
             leader: Mutex::new(None),
             high_watermark: AtomicI64::new(high_watermark.0),
             leaders_high_watermark: AtomicI64::new(-1),
+            protected_end: AtomicI64::new(0),
         }
     }
 
@@ -166,7 +170,7 @@ impl PartitionRunner {
     }
 
     /// The leader, if there is one, and its epoch.
-    fn leader_and_epoch(&self) -> (Option<NodeId>, LeaderEpoch) {
+    pub(super) fn leader_and_epoch(&self) -> (Option<NodeId>, LeaderEpoch) {
         let both = self.leader_and_epoch.load(Ordering::Acquire);
         let (leader, epoch) = ((both >> 32) as i32, both as i32);
         ((leader >= 0).then_some(NodeId(leader)), LeaderEpoch(epoch))
@@ -295,6 +299,10 @@ impl PartitionRunner {
         if is_new_epoch {
             // The log refuses appends of earlier epochs before any request can see the new one.
             owner.enter_epoch(epoch);
+            let missed = |unclean| before.1 < unclean && owner.log().latest_epoch() < unclean;
+            if told.unclean_epoch.is_some_and(missed) {
+                self.protect_records(owner.log());
+            }
         }
         if is_alone || leader != Some(self.node) {
             *locked = None;

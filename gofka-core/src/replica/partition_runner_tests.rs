@@ -19,6 +19,8 @@ const NOW: MonotonicMs = MonotonicMs(0);
 struct MemoryLog {
     epochs: RefCell<Vec<LeaderEpoch>>,
     synced: Cell<i64>,
+    /// The offsets from which records were kept before a truncation.
+    kept: RefCell<Vec<i64>>,
 }
 
 impl ReplicaLog for MemoryLog {
@@ -66,6 +68,12 @@ impl FollowerLog for MemoryLog {
         Ok(())
     }
 
+    fn keep_from(&self, from: Offset) -> Result<(), Infallible> {
+        assert!(from < self.log_end_offset(), "records are kept before they are truncated");
+        self.kept.borrow_mut().push(from.0);
+        Ok(())
+    }
+
     fn truncate(&self, to: Offset) -> Result<(), Infallible> {
         self.epochs.borrow_mut().truncate(to.0 as usize);
         Ok(())
@@ -85,6 +93,7 @@ struct Case {
     log: MemoryLog,
     /// The epochs that the log has entered, each with the one that requests saw then.
     entered: RefCell<Vec<(i32, i32)>>,
+    unclean_epoch: Cell<Option<LeaderEpoch>>,
 }
 
 /// Only what is synced counts.
@@ -124,7 +133,7 @@ impl PartitionOwner for Owner<'_> {
 
     fn appended(&mut self, _batches: &[Batch]) {}
 
-    fn cuts(&mut self, to: Offset, _loses_committed: bool) {
+    fn cuts(&mut self, to: Offset) {
         assert!(to < self.0.log.log_end_offset(), "it is told before");
     }
 
@@ -135,7 +144,7 @@ impl Case {
     fn new() -> Self {
         let log = MemoryLog::default();
         let runner = PartitionRunner::new(NodeId(1), &log, Offset::ZERO);
-        Self { runner, log, entered: RefCell::default() }
+        Self { runner, log, entered: RefCell::default(), unclean_epoch: Cell::default() }
     }
 
     /// The metadata tells of a new epoch; all `replicas` are in sync.
@@ -153,7 +162,8 @@ impl Case {
             others_are_eligible: false,
         };
         let (leader, epoch) = (Some(NodeId(leader)), LeaderEpoch(epoch));
-        self.runner.set_leadership(&mut Owner(self), &Appointment { leader, epoch, members }, NOW);
+        let told = Appointment { leader, epoch, unclean_epoch: self.unclean_epoch.get(), members };
+        self.runner.set_leadership(&mut Owner(self), &told, NOW);
     }
 
     /// Writes records and syncs them. Nobody is told yet.
@@ -245,4 +255,29 @@ fn a_follower_commits_what_it_has_of_what_its_leader_has_committed() {
     assert_eq!(case.follow(&asked, &answer(None, 5), builder.build()), Some(Act::Append));
     assert_eq!(case.runner.high_watermark(), Offset(2));
     assert_eq!(case.runner.lacks(&case.log), Some(3));
+}
+
+#[test]
+fn truncated_records_are_kept_if_they_may_have_been_acknowledged() {
+    let kept = |committed: i64, unclean_epoch: Option<i32>| {
+        let mut case = Case::new();
+        case.write(3, 10);
+        case.runner = PartitionRunner::new(NodeId(1), &case.log, Offset(committed));
+        case.unclean_epoch.set(unclean_epoch.map(LeaderEpoch));
+        case.begin(5, 2, &[1, 2]);
+        let asked = case.runner.following(&case.log).unwrap();
+        let answer = Answer {
+            error: ErrorCode::None,
+            diverging: Some((LeaderEpoch(3), Offset(6))),
+            high_watermark: Offset(6),
+            log_start: Offset::ZERO,
+        };
+        case.runner.follow(&mut Owner(&case), &case.log, &asked, &answer, Bytes::new()).unwrap();
+        assert_eq!(case.log.log_end_offset(), Offset(6));
+        case.log.kept.take()
+    };
+    assert_eq!(kept(6, None), [0_i64; 0], "an ordinary failover");
+    assert_eq!(kept(6, Some(3)), [0_i64; 0], "the records were written after the unclean election");
+    assert_eq!(kept(7, None), [6], "a record below the high watermark");
+    assert_eq!(kept(0, Some(4)), [6], "a stale high watermark after an unclean election");
 }

@@ -42,6 +42,9 @@ pub trait FollowerLog {
     /// Appends batches that have their offsets and epochs.
     fn append(&self, batches: &[Batch]) -> Result<(), Self::Error>;
 
+    /// Copies the records from `from` on into a file beside the log, before they are removed.
+    fn keep_from(&self, from: Offset) -> Result<(), Self::Error>;
+
     /// Removes everything from `to` on.
     fn truncate(&self, to: Offset) -> Result<(), Self::Error>;
 

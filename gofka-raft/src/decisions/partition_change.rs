@@ -161,6 +161,7 @@ impl Revision<'_> {
             elr: changed(&now.elr, &next.elr),
             last_known_elr: changed(&now.last_known_elr, &next.last_known_elr),
             directories: moved.then(|| self.directories(&next.replicas)),
+            unclean_epoch: None,
             replicas,
         };
         (change != PartitionChange::default()).then_some(change)

@@ -154,6 +154,8 @@ pub struct PartitionImage {
     pub leader: Option<NodeId>,
     /// Raised at each election.
     pub leader_epoch: LeaderEpoch,
+    /// The epoch of the last election that may have lost acknowledged records.
+    pub unclean_epoch: Option<LeaderEpoch>,
     /// Raised at each change.
     pub partition_epoch: PartitionEpoch,
 }

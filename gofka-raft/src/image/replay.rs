@@ -159,6 +159,10 @@ impl MetadataImage {
             partition.leader = leader;
             partition.leader_epoch.0 += 1;
         }
+        if let Some(epoch) = change.unclean_epoch {
+            partition.leader_epoch = partition.leader_epoch.max(epoch);
+            partition.unclean_epoch = Some(partition.leader_epoch);
+        }
         partition.partition_epoch.0 += 1;
         Ok(())
     }

@@ -6,11 +6,21 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use gofka_core::ids::{BrokerEpoch, NodeId};
-use gofka_core::replica::{Members, Replica};
+use gofka_core::replica::{Appointment, Members, Replica};
 
 use super::{BrokerImage, PartitionImage};
 
 impl PartitionImage {
+    /// What each replica has to know of the partition; `brokers` are all of the metadata.
+    pub fn appointment(&self, brokers: &BTreeMap<NodeId, Arc<BrokerImage>>) -> Appointment {
+        Appointment {
+            leader: self.leader,
+            epoch: self.leader_epoch,
+            unclean_epoch: self.unclean_epoch,
+            members: self.members(brokers),
+        }
+    }
+
     /// The replicas as their leader has to know them; `brokers` are all of the metadata.
     pub fn members(&self, brokers: &BTreeMap<NodeId, Arc<BrokerImage>>) -> Members {
         let replica = |id: &NodeId| {

@@ -10,7 +10,7 @@ pub(crate) mod wire;
 use std::sync::Arc;
 
 use gofka_core::authorizer::Acl;
-use gofka_core::ids::{NodeId, PartitionIndex, ProducerId, TopicId, TopicName};
+use gofka_core::ids::{LeaderEpoch, NodeId, PartitionIndex, ProducerId, TopicId, TopicName};
 use gofka_core::quota::{QuotaEntity, QuotaKey};
 use gofka_core::sasl::{DelegationToken, ScramCredential, ScramMechanism};
 
@@ -164,8 +164,10 @@ pub struct PartitionChange {
     pub adding: Option<Vec<NodeId>>,
     /// Eligible leaders outside the ISR.
     pub elr: Option<Vec<NodeId>>,
-    /// The leader before there was none.
+    /// See [`PartitionImage::last_known_elr`].
     pub last_known_elr: Option<Vec<NodeId>>,
+    /// Marks the election of `leader` as unclean, and sets its leader epoch.
+    pub unclean_epoch: Option<LeaderEpoch>,
     /// Directory of each replica.
     pub directories: Option<Vec<gofka_core::ids::Uuid>>,
 }

@@ -79,16 +79,11 @@ impl Partition {
     }
 
     /// Logs that the end of the log is about to be removed.
-    pub(super) fn tell_cut(&self, to: Offset, loses_committed: bool) {
+    pub(super) fn tell_cut(&self, to: Offset) {
         let (partition, end) = (self.name(), self.log.log_end_offset());
         let high_watermark = self.high_watermark();
-        if loses_committed {
-            tracing::error!(%partition, %end, %to, %high_watermark,
-                "committed records are dropped: the leader does not have them");
-        } else {
-            tracing::info!(%partition, %end, %to, %high_watermark,
-                "the end of the log is dropped: the leader has other records");
-        }
+        tracing::info!(%partition, %end, %to, %high_watermark,
+            "the end of the log is dropped: the leader has other records");
     }
 
     fn tell_unfit(&self, error: Unfit<AppendError>) {

@@ -13,8 +13,8 @@ use gofka_core::error::ErrorCode;
 use gofka_core::ids::{LeaderEpoch, NodeId, Offset};
 use gofka_core::record::Batch;
 use gofka_core::replica::{
-    Appointment, Committed, FollowerFetch, IsrChange, Leader, LeaderRules, PartitionOwner,
-    PartitionRunner, PartitionStatus,
+    Committed, FollowerFetch, IsrChange, Leader, LeaderRules, PartitionOwner, PartitionRunner,
+    PartitionStatus,
 };
 use gofka_core::time::MonotonicMs;
 use gofka_raft::{BrokerImage, PartitionImage};
@@ -126,8 +126,8 @@ impl PartitionOwner for Owner<'_> {
         self.0.sync_in_time(&self.0.config.load());
     }
 
-    fn cuts(&mut self, to: Offset, loses_committed: bool) {
-        self.0.tell_cut(to, loses_committed);
+    fn cuts(&mut self, to: Offset) {
+        self.0.tell_cut(to);
     }
 
     fn isr_change(&mut self, change: IsrChange) {
@@ -175,8 +175,7 @@ impl Partition {
         brokers: &Brokers,
         now: MonotonicMs,
     ) {
-        let (leader, epoch, members) = (image.leader, image.leader_epoch, image.members(brokers));
-        let told = Appointment { leader, epoch, members };
+        let told = image.appointment(brokers);
         self.leadership.runner.set_leadership(&mut Owner(self), &told, now);
         self.tell_removed();
     }

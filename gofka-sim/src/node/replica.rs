@@ -14,8 +14,7 @@ use gofka_core::error::ErrorCode;
 use gofka_core::ids::{LeaderEpoch, NodeId, Offset, TopicPartition};
 use gofka_core::record::{Batch, split};
 use gofka_core::replica::{
-    Appointment, Committed, IsrChange, LeaderRules, PartitionOwner, PartitionRunner,
-    counts_unsynced,
+    Committed, IsrChange, LeaderRules, PartitionOwner, PartitionRunner, counts_unsynced,
 };
 use gofka_raft::{MetadataImage, PartitionImage};
 use gofka_storage::{Log, LogDirs};
@@ -89,7 +88,7 @@ impl Replica {
             self.fetching = Fetching::default();
         }
         self.image = partition.clone();
-        let told = Appointment { leader, epoch, members: partition.members(&image.brokers) };
+        let told = partition.appointment(&image.brokers);
         let now = cx.now.monotonic;
         self.runner.set_leadership(&mut Owner { cx, replica: self }, &told, now);
         self.release(cx);
@@ -258,7 +257,7 @@ impl PartitionOwner for Owner<'_, '_> {
         self.cx.tell(Fact::Appended { node, partition, leads: false, batches });
     }
 
-    fn cuts(&mut self, _to: Offset, _loses_committed: bool) {
+    fn cuts(&mut self, _to: Offset) {
         // It is told once it is done.
     }
 

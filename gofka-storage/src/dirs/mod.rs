@@ -128,6 +128,12 @@ impl LogDirs {
         self.logs.read().get(partition).cloned()
     }
 
+    /// How often this process has truncated records that may have been acknowledged.
+    pub fn kept_truncations(&self) -> u64 {
+        // All directories share one `Disk`.
+        self.dirs[0].health.disk().kept_truncations.load(Ordering::Relaxed)
+    }
+
     /// Whether there is a folder for `partition` in one of the directories with these `ids`. Not
     /// the copy that a move has left, which may be old: to be asked before `load` takes that.
     pub fn has_folder(&self, partition: &TopicPartition, ids: &[Uuid]) -> bool {

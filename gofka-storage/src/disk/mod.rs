@@ -27,6 +27,7 @@ use std::ops::Range;
 use std::os::unix::fs::FileExt;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
+use std::sync::atomic::AtomicU64;
 
 /// A kind of call, for [`Faults`].
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -53,17 +54,27 @@ pub(crate) trait Faults: Send + Sync + std::fmt::Debug {
 pub(crate) struct Disk {
     faults: Option<Arc<dyn Faults>>,
     handles: Handles,
+    /// How many files `truncated_records` has written.
+    pub(crate) kept_truncations: AtomicU64,
 }
 
 impl Disk {
     /// The real file system.
     pub(crate) fn new(max_open_files: usize) -> Arc<Self> {
-        Arc::new(Self { faults: None, handles: Handles::new(max_open_files) })
+        Arc::new(Self {
+            faults: None,
+            handles: Handles::new(max_open_files),
+            kept_truncations: AtomicU64::new(0),
+        })
     }
 
     /// The real file system, as far as `faults` lets calls through.
     pub(crate) fn with_faults(faults: Arc<dyn Faults>) -> Arc<Self> {
-        Arc::new(Self { faults: Some(faults), handles: Handles::new(64) })
+        Arc::new(Self {
+            faults: Some(faults),
+            handles: Handles::new(64),
+            kept_truncations: AtomicU64::new(0),
+        })
     }
 
     fn allow(&self, operation: Operation, path: &Path, len: usize) -> io::Result<usize> {

@@ -9,6 +9,7 @@ use crate::error::StorageError;
 use crate::scan::{BatchPosition, Batches, Found, Headers};
 use crate::segment::{Growth, Segment};
 use crate::timestamps::corrected_header;
+use crate::truncated_records::LogTail;
 use gofka_core::ids::Offset;
 use gofka_core::record::{Batch, BatchHeader, EndTransactionMarker};
 use std::sync::Arc;
@@ -229,6 +230,9 @@ impl Recovery {
         let (path, lost) = (segment.log.path(), segment.size() - size);
         let count = self.segments.len();
         let last = if goes_on { count } else { at + 1 };
+        if self.end < self.synced && (matches!(end, End::Bad(_)) || last < count) {
+            self.keep_tail(at, size);
+        }
         for later in self.segments.drain(last..).rev() {
             tracing::warn!(path = %later.log.path().display(), "removed: it is after a gap");
             later.remove()?;
@@ -258,6 +262,15 @@ impl Recovery {
         segment.allocated.store(0, Ordering::Relaxed);
         segment.publish(size);
         Ok(goes_on)
+    }
+
+    /// Keeps the bytes after `position` of the segment at `at`, and all later segments. A failure
+    /// does not stop the recovery: on a full disk the node could never start otherwise.
+    fn keep_tail(&self, at: usize, position: u64) {
+        let tail = LogTail { offset: self.end, segments: &self.segments[at..], position };
+        if let Err(error) = tail.keep(&self.disk, &self.dir) {
+            tracing::error!(%error, "the corrupt end of the log is truncated without a copy");
+        }
     }
 
     /// Writes the indexes of a segment that nothing is appended to. Without room for them they

@@ -9,6 +9,8 @@ use crate::record::wire::{Reader, Result, Writer, field, read_ids, write_ids, wr
 
 const NO_LEADER: i32 = -1;
 const LEADER_UNCHANGED: i32 = -2;
+/// Gofka's own tagged field in both records.
+const UNCLEAN_EPOCH: u32 = 7_000;
 
 pub(super) fn write_partition(
     out: &mut Writer,
@@ -33,6 +35,9 @@ pub(super) fn write_partition(
     if !partition.last_known_elr.is_empty() {
         tags.push((2, field(|out| write_ids(out, &partition.last_known_elr))));
     }
+    if let Some(epoch) = partition.unclean_epoch {
+        tags.push((UNCLEAN_EPOCH, field(|out| out.i32(epoch.0))));
+    }
     out.tags(&tags);
 }
 
@@ -56,6 +61,7 @@ pub(super) fn read_partition(input: &mut Reader<'_>, version: u32) -> Result<Met
         match tag {
             1 => partition.elr = read_ids(input)?,
             2 => partition.last_known_elr = read_ids(input)?,
+            UNCLEAN_EPOCH => partition.unclean_epoch = Some(LeaderEpoch(input.i32()?)),
             _ => {}
         }
         Ok(())
@@ -90,6 +96,9 @@ pub(super) fn change_fields(change: &PartitionChange) -> Vec<(u32, Vec<u8>)> {
     if let Some(directories) = &change.directories {
         fields.push((8, field(|out| write_uuids(out, directories))));
     }
+    if let Some(epoch) = change.unclean_epoch {
+        fields.push((UNCLEAN_EPOCH, field(|out| out.i32(epoch.0))));
+    }
     fields.sort_by_key(|(tag, _)| *tag);
     fields
 }
@@ -111,6 +120,7 @@ pub(super) fn read_partition_change(input: &mut Reader<'_>) -> Result<MetadataRe
             6 => change.elr = Some(read_ids(input)?),
             7 => change.last_known_elr = Some(read_ids(input)?),
             8 => change.directories = Some(input.array(Reader::uuid)?),
+            UNCLEAN_EPOCH => change.unclean_epoch = Some(LeaderEpoch(input.i32()?)),
             _ => {}
         }
         Ok(())

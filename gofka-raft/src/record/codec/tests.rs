@@ -30,6 +30,7 @@ fn partition() -> PartitionImage {
         isr: vec![NodeId(1)],
         elr: vec![NodeId(2)],
         last_known_elr: vec![NodeId(1)],
+        unclean_epoch: None,
         adding: vec![],
         removing: vec![NodeId(2)],
         directories: vec![id(b'd'), id(b'e')],
@@ -48,6 +49,7 @@ fn change() -> PartitionChange {
         adding: Some(vec![NodeId(5)]),
         elr: Some(vec![NodeId(6)]),
         last_known_elr: Some(vec![NodeId(7)]),
+        unclean_epoch: None,
         directories: Some(vec![id(b'd')]),
     }
 }
@@ -216,5 +218,20 @@ fn node_trust() -> trust::NodeTrust {
             trusts: [print("a")].into(),
             keeps: [].into(),
         },
+    }
+}
+
+#[test]
+fn the_epoch_of_an_unclean_election_is_a_tagged_field_of_both_partition_records() {
+    let (topic, index, unclean_epoch) = (TOPIC, INDEX, Some(LeaderEpoch(9)));
+    let partition = PartitionImage { unclean_epoch, ..partition() };
+    let change = PartitionChange { unclean_epoch, ..change() };
+    for record in [
+        MetadataRecord::Partition { topic, index, partition },
+        MetadataRecord::PartitionChange { topic, index, change },
+    ] {
+        let bytes = record.encode();
+        assert!(bytes.ends_with(b"\xd8\x36\x04\0\0\0\x09"), "{}", bytes.escape_ascii());
+        assert_eq!(MetadataRecord::decode(&bytes), Ok(record));
     }
 }
