@@ -46,6 +46,24 @@ pub const SLOW_REQUESTS: i32 = 7_009;
 /// In DescribeCluster: the node's last hour, as an array of [`crate::trace::Sample`].
 pub const HISTORY: i32 = 7_010;
 
+/// In DescribeCluster: the partitions without a leader, as an array of [`WaitingPartition`].
+pub const WAITING_PARTITIONS: i32 = 7_011;
+
+/// A partition without a leader.
+#[derive(Clone, Debug, PartialEq, Eq, serde::Serialize, serde::Deserialize)]
+pub struct WaitingPartition {
+    /// The topic.
+    pub topic: String,
+    /// The partition.
+    pub partition: i32,
+    /// The absent replicas that may have acknowledged records which the others lack.
+    pub waiting_for: Vec<i32>,
+    /// The replicas that an unclean election could choose.
+    pub available: Vec<i32>,
+    /// The highest log end offset of the available replicas, if any of them has reported one.
+    pub end_offset: Option<i64>,
+}
+
 /// How many records of one partition fare how in a share group.
 #[derive(Debug, PartialEq, Eq, serde::Serialize, serde::Deserialize)]
 pub struct ShareCounts {

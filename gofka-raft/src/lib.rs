@@ -31,7 +31,8 @@ mod tests;
 pub use controller::Controller;
 pub use decisions::{
     AGREED_SETTINGS, GROUP_FEATURE, METADATA_VERSION_MAX, NODE_NAME_CONFIG, OWN_FEATURES,
-    SECURITY_FEATURE, SHARE_FEATURE, STREAMS_FEATURE, began_to_sync, list_reassignments,
+    RECOVERY_FEATURE, SECURITY_FEATURE, SHARE_FEATURE, STREAMS_FEATURE, began_to_sync,
+    list_reassignments,
 };
 pub use image::{
     BrokerImage, ConfigResource, Endpoint, MetadataImage, PartitionImage, ResourceKind, TopicImage,
@@ -48,8 +49,8 @@ pub use raft::{Member, MemberRole};
 pub use request_types::{
     AlterOp, AlterPartitions, BrokerEpoch, BrokerHeartbeat, BrokerRegistration, ConfigAlteration,
     CreatedTopic, ElectionKind, FeatureRange, FeatureUpdate, HeartbeatAnswer, IsrChange, IsrMember,
-    NewPartitions, NewTopic, OngoingReassignment, PartitionState, ProducerIdBlock, QuotaAlteration,
-    Reassignment, TokenChange, TopicRef, TrustChange, UserChange,
+    LogComparison, NewPartitions, NewTopic, OngoingReassignment, PartitionState, ProducerIdBlock,
+    QuotaAlteration, Reassignment, ReplicaSummary, TokenChange, TopicRef, TrustChange, UserChange,
 };
 pub use rpc_server::RpcServer;
 pub use start::{Identity, identity, node_number};

@@ -17,9 +17,9 @@ use crate::decisions::{self, Decision, Environment};
 use crate::image::{Endpoint, MetadataImage};
 use crate::request_types::{
     AlterPartitions, BrokerEpoch, BrokerHeartbeat, BrokerRegistration, ConfigAlteration,
-    CreatedTopic, ElectionKind, FeatureUpdate, HeartbeatAnswer, NewPartitions, NewTopic,
-    PartitionState, ProducerIdBlock, QuotaAlteration, Reassignment, TokenChange, TopicRef,
-    TrustChange, UserChange,
+    CreatedTopic, ElectionKind, FeatureUpdate, HeartbeatAnswer, LogComparison, NewPartitions,
+    NewTopic, PartitionState, ProducerIdBlock, QuotaAlteration, Reassignment, TokenChange,
+    TopicRef, TrustChange, UserChange,
 };
 
 /// One kind of request.
@@ -273,5 +273,15 @@ requests! {
     /// Sets levels of features, all or none.
     UpdateFeatures { updates: Vec<FeatureUpdate> } -> Result<(), ApiError>,
         |request, image, _| decisions::update_features(image, &request.updates),
+        repeats true;
+    /// Turns on the comparison of logs and of metadata, if all brokers support it.
+    RaiseRecoveryFeature {} -> (),
+        |_, image, _| decisions::raise_recovery_feature(image),
+        repeats true;
+    /// Elects the replicas with the longest logs; whether each partition has got a leader.
+    ElectByLogs { comparisons: Vec<LogComparison>, is_forced: bool } -> Vec<bool>,
+        |request, image, environment| {
+            decisions::elect_by_logs(image, environment, &request.comparisons, request.is_forced)
+        },
         repeats true;
 }

@@ -33,6 +33,7 @@ use crate::audit::Audit;
 use crate::client_quotas::ClientQuotas;
 use crate::clock::Clock;
 use crate::cluster::lifecycle::Lifecycle;
+use crate::cluster::log_comparison::LogCollector;
 use crate::cluster::readiness::Readiness;
 use crate::cluster::trust::keeper::TrustKeeper;
 use crate::config::ServerConfig;
@@ -108,6 +109,12 @@ pub struct Broker {
 }
 
 impl Broker {
+    /// Compares the logs of partitions that have no leader.
+    pub fn log_collector(&self) -> LogCollector {
+        let (controller, partitions) = (self.controller.clone(), self.partitions.clone());
+        LogCollector { controller, partitions, links: self.links.clone() }
+    }
+
     /// Whether a client that does not log in may administer the cluster that has this metadata.
     pub fn is_unguarded(&self, image: &MetadataImage) -> bool {
         let has_users = image.has_users() || image.trust.policy.has_tls_listener;
@@ -133,6 +140,12 @@ mod tests;
 
 #[cfg(test)]
 impl Broker {
+    /// Compares the logs of partitions that have no leader.
+    pub fn log_collector(&self) -> LogCollector {
+        let (controller, partitions) = (self.controller.clone(), self.partitions.clone());
+        LogCollector { controller, partitions, links: self.links.clone() }
+    }
+
     /// A broker without sockets, with its data in `dir`.
     pub(crate) async fn for_tests(dir: &std::path::Path) -> Arc<Self> {
         let inputs = crate::config::Inputs {

@@ -20,8 +20,9 @@ use serde_json::{Value, json};
 use super::invite::Invite;
 use super::nodes::{Nodes, address};
 use super::output::{self, Format, List, Output};
+use super::recover::{self, Recover};
 use super::{Reach, Stop};
-use gofka_core::tagged_fields::VERSIONS;
+use gofka_core::tagged_fields::{VERSIONS, WaitingPartition};
 
 /// What it means that the controllers have no leader.
 const LOST: &str = "no controller leads: nothing can be changed, and nobody takes over what other \
@@ -50,14 +51,23 @@ enum Action {
     ///
     /// Example: gofka cluster invite --token-file node4.token
     Invite(Invite),
+    /// Stop waiting for a node that cannot come back, and accept the loss of its data
+    ///
+    /// After an outage, a partition has no leader until the replicas that were in sync are back.
+    /// This command lists the waiting partitions and the offsets that may be lost, asks, and elects
+    /// the available replica with the longest log.
+    ///
+    /// Example: gofka cluster recover --topic orders
+    Recover(Recover),
 }
 
 impl Line {
     pub(super) fn run(self) -> Result<(), Stop> {
-        let mut nodes = Nodes::connect(&self.reach.access()?)?;
+        let connect = || Ok::<_, Stop>(Nodes::connect(&self.reach.access()?)?);
         let status = match self.action {
-            Action::Status => Status::ask(&mut nodes)?,
-            Action::Invite(invite) => return invite.run(&mut nodes),
+            Action::Status => Status::ask(&mut connect()?)?,
+            Action::Invite(invite) => return invite.run(&mut connect()?),
+            Action::Recover(recover) => return recover.run(&self.reach, self.output),
         };
         let text = match self.output.format() {
             Format::Json => format!("{}\n", status.to_json()),
@@ -75,6 +85,7 @@ pub(super) struct Status {
     nodes: List,
     gone: Vec<i32>,
     partitions: Partitions,
+    waiting: Vec<WaitingPartition>,
     /// The settings that say what a record survives.
     new_topics: Vec<String>,
     warning: Option<String>,
@@ -142,7 +153,15 @@ impl Status {
             if quorum.is_lost { Some(LOST.to_owned()) } else { risk(ids.len(), &quorum.voters) };
         let there: Vec<i32> = metadata.brokers.iter().map(|broker| broker.node_id.0).collect();
         let new_topics = super::config::of_new_topics(nodes, &there)?;
-        Ok(Self { cluster, nodes: list, gone, partitions, new_topics, warning })
+        let is_led = partitions.leaderless.is_empty();
+        let waiting = if is_led { None } else { recover::waiting_partitions(nodes)? };
+        let waiting = waiting.unwrap_or_default();
+        Ok(Self { cluster, nodes: list, gone, partitions, waiting, new_topics, warning })
+    }
+
+    /// One sentence for each node that partitions without a leader wait for.
+    pub(super) fn waits(&self) -> Vec<String> {
+        recover::waits(&self.waiting)
     }
 
     /// What the loss of one node would mean, where it would mean much.
@@ -169,6 +188,7 @@ impl Status {
             "partitions": self.partitions.count,
             "leaderless": self.partitions.leaderless,
             "lacking": self.partitions.lacking,
+            "waiting": self.waiting,
             "new_topics": self.new_topics,
             "warning": self.warning,
         })
@@ -184,6 +204,9 @@ impl std::fmt::Display for Status {
         }
         let Partitions { count, leaderless, lacking, .. } = &self.partitions;
         f.write_str(&summary(*count, leaderless, lacking))?;
+        for wait in self.waits() {
+            writeln!(f, "{wait}")?;
+        }
         writeln!(f, "new topics: {}", self.new_topics.join(", "))
     }
 }

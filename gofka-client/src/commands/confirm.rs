@@ -19,13 +19,25 @@ pub(super) fn deletion(
         let why = "--yes deletes for good; without it somebody at a terminal is asked";
         return Err(Stop::Failed(why.to_owned()));
     }
-    let question = question()?;
+    if is_affirmed(&question()?)? {
+        Ok(())
+    } else {
+        Err(Stop::Failed("nothing was deleted".to_owned()))
+    }
+}
+
+/// The same before a step that may lose acknowledged data. The caller has said what may be lost.
+pub(super) fn data_loss(yes: bool, question: &str) -> Result<(), Stop> {
+    if yes || (io::stdin().is_terminal() && is_affirmed(question)?) {
+        return Ok(());
+    }
+    Err(Stop::Failed("nothing was changed; --yes accepts the possible loss".to_owned()))
+}
+
+fn is_affirmed(question: &str) -> io::Result<bool> {
     progress::end();
     write!(io::stderr(), "{question} [y/N] ")?;
     let mut answer = String::new();
     io::stdin().read_line(&mut answer)?;
-    if !matches!(answer.trim(), "y" | "Y" | "yes") {
-        return Err(Stop::Failed("nothing was deleted".to_owned()));
-    }
-    Ok(())
+    Ok(matches!(answer.trim(), "y" | "Y" | "yes"))
 }

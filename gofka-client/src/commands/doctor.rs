@@ -253,6 +253,9 @@ fn look_at_copies(nodes: &mut Nodes, findings: &mut Findings) -> Result<(), Stri
         None => findings.well("partitions", "all are led, with every copy in sync"),
         Some(unwell) => findings.wrong("partitions", unwell),
     }
+    for wait in status.waits() {
+        findings.wrong("recovery", wait);
+    }
     if let Some(warning) = status.warning() {
         findings.wrong("quorum", warning);
     }

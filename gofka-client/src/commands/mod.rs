@@ -44,6 +44,7 @@ mod quotas;
 mod reach;
 mod reader;
 mod records;
+mod recover;
 mod scram_users;
 mod security;
 mod shares;

@@ -18,6 +18,7 @@ mod isr;
 mod leader;
 #[cfg(test)]
 mod leader_tests;
+mod log_summary;
 #[cfg(test)]
 mod model_tests;
 mod partition_runner;
@@ -33,6 +34,7 @@ pub use follower::{Act, Answer, Position, compare_logs, diverging};
 pub use following::{Following, Unfit};
 pub use isr::IsrChange;
 pub use leader::{Leader, LeaderRules, Step, Term};
+pub use log_summary::{LogOrder, LogSummary};
 pub use partition_runner::{Appointment, Committed, PartitionOwner, PartitionRunner};
 pub use progress::FollowerFetch;
 pub use replica_log::{FollowerLog, ReplicaLog};

@@ -16,14 +16,14 @@ use crate::network::messages::{QuorumRequest, QuorumView, VoterChange};
 use crate::raft::{Member, MemberRole};
 use crate::request_types::{
     AlterPartitions, BrokerEpoch, BrokerHeartbeat, BrokerRegistration, ConfigAlteration,
-    CreatedTopic, ElectionKind, FeatureUpdate, HeartbeatAnswer, NewPartitions, NewTopic,
-    PartitionState, ProducerIdBlock, QuotaAlteration, Reassignment, TokenChange, TopicRef,
-    UserChange,
+    CreatedTopic, ElectionKind, FeatureUpdate, HeartbeatAnswer, LogComparison, NewPartitions,
+    NewTopic, PartitionState, ProducerIdBlock, QuotaAlteration, Reassignment, TokenChange,
+    TopicRef, UserChange,
 };
 use crate::requests::{
     AllocateProducerIds, AlterConfigs, AlterIsr, AlterQuotas, AlterReassignments, AlterToken,
     AlterUsers, ControllerRequest, CreateAcls, CreatePartitions, CreateTopics, DeleteAcls,
-    DeleteTopics, ElectLeaders, Heartbeat, LoseReplicas, RegisterBroker, SetEndpoints,
+    DeleteTopics, ElectByLogs, ElectLeaders, Heartbeat, LoseReplicas, RegisterBroker, SetEndpoints,
     SkipLeaderEpochs, SkipProducerIds, StepAside, UnregisterBroker, UpdateFeatures,
 };
 
@@ -187,6 +187,16 @@ impl Controller {
         partitions: Option<Vec<TopicPartition>>,
     ) -> Result<Vec<(TopicPartition, Result<(), ApiError>)>, ApiError> {
         self.request(ElectLeaders { kind, partitions }).await
+    }
+
+    /// Elects the replica with the longest log in each partition; whether each has got a leader.
+    /// With `is_forced`, no absent replica is waited for.
+    pub async fn elect_by_logs(
+        &self,
+        comparisons: Vec<LogComparison>,
+        is_forced: bool,
+    ) -> Result<Vec<bool>, ApiError> {
+        self.request(ElectByLogs { comparisons, is_forced }).await
     }
 
     /// Moves partitions to other brokers, one answer for each.

@@ -191,6 +191,7 @@ pub fn heartbeat(
                 draft.fence(environment, id);
             }
         }
+        (false, false) => draft.confirm_leader(environment, id),
         _ => {}
     }
     let is_fenced = draft.image.brokers.get(&id).is_none_or(|broker| broker.fenced);
@@ -331,7 +332,10 @@ impl Draft {
             &self.image,
             environment,
             |partition| partition.isr.contains(&id) && partition.isr.len() > 1,
-            |revision| revision.take_out(id),
+            |revision| {
+                revision.take_out(id);
+                revision.is_confirmed = true;
+            },
         );
         let moved = !records.is_empty();
         self.add_changes(environment, records);

@@ -30,6 +30,7 @@ mod quotas;
 mod reassignments;
 #[cfg(test)]
 mod reassignments_tests;
+mod recovery;
 mod replication;
 mod tokens;
 mod topic_name;
@@ -66,6 +67,7 @@ pub use producer_ids::allocate_producer_ids;
 pub(crate) use producer_ids::skip_producer_ids;
 pub(crate) use quotas::alter_quotas;
 pub use reassignments::{alter_reassignments, list_reassignments};
+pub use recovery::{elect_by_logs, raise_recovery_feature};
 pub(crate) use replication::raise_replication;
 pub(crate) use tokens::alter_token;
 pub use topics::{create_topics, delete_topics};
@@ -92,6 +94,10 @@ pub(crate) const FEATURES: &[(&str, i16)] = &[
 /// releases fail, and before a feature is set by hand, which they would undo. It is between
 /// members: clients are not told of it.
 pub const SECURITY_FEATURE: &str = "gofka.security.version";
+
+/// Finalized once all members of a cluster can compare logs before an election, and can check each
+/// other's metadata (ADR 21). It keeps earlier releases out. Clients are not told of it.
+pub const RECOVERY_FEATURE: &str = "gofka.recovery.version";
 
 /// ACLs or quotas that one request may change.
 const CHANGES_MAX: usize = 10_000;

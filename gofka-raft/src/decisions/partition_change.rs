@@ -4,7 +4,7 @@
 //! A caller says what a partition shall become. What follows from that is added here: the end of a
 //! reassignment, the eligible leaders outside the ISR (KIP-966), the leader, and its epoch.
 
-use gofka_core::ids::{NodeId, PartitionIndex, TopicId, Uuid};
+use gofka_core::ids::{LeaderEpoch, NodeId, PartitionIndex, TopicId, Uuid};
 
 use super::durability::synced_since;
 use super::{Draft, Environment, placement};
@@ -22,7 +22,18 @@ pub(super) enum Election {
     Unclean,
     /// Even a replica whose copy is still being made may lead.
     Forced,
+    /// The replica that a comparison of the logs has chosen.
+    Compared {
+        /// The replica.
+        leader: NodeId,
+        /// Another replica may have acknowledged records that this one lacks.
+        is_unclean: bool,
+    },
 }
+
+/// An election that an operator has forced skips so many leader epochs. If the metadata was rolled
+/// back, an absent replica may have records of epochs that the controller does not know it has used.
+const SKIPPED_EPOCHS: i32 = 1_000;
 
 /// What decides about the partitions of one topic.
 pub(super) struct Rules<'a> {
@@ -32,6 +43,8 @@ pub(super) struct Rules<'a> {
     /// What brokers that registered later than this have acknowledged is on disk, whatever happens
     /// to their machines.
     synced_since: Option<i64>,
+    /// A replica that has restarted leads only after a comparison of the logs (`recovery.rs`).
+    compares_logs: bool,
 }
 
 impl<'a> Rules<'a> {
@@ -42,6 +55,7 @@ impl<'a> Rules<'a> {
             min_insync: config.min_insync_replicas as usize,
             unclean: config.unclean_leader_election,
             synced_since: synced_since(&config, image.configs_of(&ConfigResource::topic(topic))),
+            compares_logs: image.compares_logs(),
         }
     }
 
@@ -51,14 +65,22 @@ impl<'a> Rules<'a> {
     }
 
     /// How many have to be in sync before anything is acknowledged.
-    fn min_insync_of(&self, partition: &PartitionImage) -> usize {
+    pub(super) fn min_insync_of(&self, partition: &PartitionImage) -> usize {
         self.min_insync.min(partition.copies())
     }
 
     /// A revision of `now` that changes nothing yet.
     pub(super) fn revise(&'a self, now: &'a PartitionImage) -> Revision<'a> {
         let election = if self.unclean { Election::Unclean } else { Election::Online };
-        Revision { rules: self, now, next: now.clone(), election, lost: None, is_bare: false }
+        Revision {
+            rules: self,
+            now,
+            next: now.clone(),
+            election,
+            lost: None,
+            is_bare: false,
+            is_confirmed: false,
+        }
     }
 }
 
@@ -74,6 +96,8 @@ pub(super) struct Revision<'a> {
     lost: Option<NodeId>,
     /// It has none of them any more, nor ever will.
     is_bare: bool,
+    /// A running member of the ISR asks for it, so the ISR is not left over from before an outage.
+    pub(super) is_confirmed: bool,
 }
 
 impl Revision<'_> {
@@ -120,6 +144,7 @@ impl Revision<'_> {
     pub(super) fn take_out_whole(&mut self, node: NodeId, epoch: i64) {
         let mut complete = self.now.isr.iter().chain(&self.now.elr);
         match self.rules.synced_since {
+            _ if self.rules.compares_logs => self.give_up(node),
             Some(since) if since >= epoch && complete.any(|other| *other != node) => {
                 self.give_up(node);
             }
@@ -131,7 +156,7 @@ impl Revision<'_> {
     /// registered with `epoch`.
     pub(super) fn take_out_unclean(&mut self, node: NodeId, epoch: i64) {
         match self.rules.synced_since {
-            Some(since) if since < epoch => self.take_out(node),
+            Some(since) if since < epoch && !self.rules.compares_logs => self.take_out(node),
             _ => self.give_up(node),
         }
     }
@@ -145,6 +170,9 @@ impl Revision<'_> {
     fn change(mut self) -> Option<PartitionChange> {
         self.finish_reassignment();
         self.find_eligible();
+        if self.rules.compares_logs {
+            self.find_last_known();
+        }
         self.elect();
         let (now, next) = (self.now, &self.next);
         let changed = |now: &Vec<NodeId>, next: &Vec<NodeId>| (now != next).then(|| next.clone());
@@ -161,7 +189,7 @@ impl Revision<'_> {
             elr: changed(&now.elr, &next.elr),
             last_known_elr: changed(&now.last_known_elr, &next.last_known_elr),
             directories: moved.then(|| self.directories(&next.replicas)),
-            unclean_epoch: None,
+            unclean_epoch: next.unclean_epoch.filter(|epoch| Some(*epoch) != now.unclean_epoch),
             replicas,
         };
         (change != PartitionChange::default()).then_some(change)
@@ -205,25 +233,54 @@ impl Revision<'_> {
         }
     }
 
+    /// Notes the replicas that leave the ISR or the ELR, because they may have records that a
+    /// restarted replica has lost. They are forgotten when a running leader has an in-sync follower.
+    fn find_last_known(&mut self) {
+        let (now, next) = (self.now, &mut self.next);
+        let was_eligible = |node: &NodeId| now.elr.contains(node) || now.isr.contains(node);
+        let mut known = now.last_known_elr.clone();
+        known.retain(|node| !was_eligible(node));
+        known.extend(now.elr.iter().chain(&now.isr));
+        known.retain(|node| {
+            next.replicas.contains(node) && !next.isr.contains(node) && !next.elr.contains(node)
+        });
+        // With `min.insync.replicas=1` only the last replica had all records. An empty directory
+        // may be a disk that is not mounted, so an operator has to give these records up.
+        let is_last_gone = self.is_bare
+            && known.last().copied() == self.lost
+            && next.replicas.len() > 1
+            && next.isr.is_empty()
+            && next.elr.is_empty()
+            && self.rules.min_insync_of(next) <= 1;
+        if is_last_gone || (self.is_confirmed && next.isr.len() > 1) {
+            known.clear();
+        }
+        next.last_known_elr = known;
+    }
+
     fn elect(&mut self) {
         let complete = self.complete_leader();
         let leader = complete.or_else(|| self.incomplete_leader());
         let next = &mut self.next;
         if let Some(leader) = leader {
             if complete.is_none() {
-                next.isr = vec![leader];
-                next.elr.clear();
+                self.note_election_of_incomplete(leader);
+                self.next.isr = vec![leader];
+                self.next.elr.clear();
             } else if next.isr.is_empty() {
                 next.isr = vec![leader];
                 let enough = self.rules.min_insync_of(next) <= 1;
                 next.elr.retain(|node| *node != leader && !enough);
             }
         }
-        next.last_known_elr = match (self.now.leader, leader) {
-            (_, Some(_)) => Vec::new(),
-            (Some(last), None) => vec![last],
-            (None, None) => self.now.last_known_elr.clone(),
-        };
+        let next = &mut self.next;
+        if !self.rules.compares_logs {
+            next.last_known_elr = match (self.now.leader, leader) {
+                (_, Some(_)) => Vec::new(),
+                (Some(last), None) => vec![last],
+                (None, None) => self.now.last_known_elr.clone(),
+            };
+        }
         if let Some(bare) = self.lost.filter(|_| self.is_bare && next.replicas.len() > 1) {
             next.last_known_elr.retain(|node| *node != bare);
             if leader.is_none() {
@@ -233,6 +290,25 @@ impl Revision<'_> {
             }
         }
         next.leader = leader;
+    }
+
+    /// After an unclean election the other replicas are not waited for again, and they keep what
+    /// they truncate.
+    fn note_election_of_incomplete(&mut self, leader: NodeId) {
+        if !self.rules.compares_logs {
+            return;
+        }
+        let next = &mut self.next;
+        let skipped = match self.election {
+            _ if next.replicas.len() == 1 => None,
+            Election::Compared { is_unclean: false, .. } => None,
+            Election::Compared { .. } | Election::Forced => Some(SKIPPED_EPOCHS),
+            Election::Online | Election::Preferred | Election::Unclean => Some(0),
+        };
+        next.last_known_elr.retain(|node| *node != leader && skipped.is_none());
+        if let Some(skipped) = skipped {
+            next.unclean_epoch = Some(LeaderEpoch(next.leader_epoch.0.saturating_add(1 + skipped)));
+        }
     }
 
     /// A replica that has everything that was acknowledged.
@@ -254,12 +330,16 @@ impl Revision<'_> {
         let next = &self.next;
         let may_lead = |node: &NodeId| self.rules.image.is_live(*node) && !self.has_lost(*node);
         let mut live = next.replicas.iter().copied().filter(may_lead);
-        let nobody_knows_more = next.isr.is_empty() && next.elr.is_empty();
+        let needs_comparison = self.rules.compares_logs && next.replicas.len() > 1;
+        let nobody_knows_more = next.isr.is_empty() && next.elr.is_empty() && !needs_comparison;
         let last = live.clone().find(|node| next.last_known_elr.contains(node));
-        let mut settled = live.clone().filter(|node| !next.adding.contains(node));
+        let recent = next.last_known_elr.iter().rev().copied();
+        let recent = recent.filter(|node| needs_comparison && may_lead(node));
+        let mut settled = recent.chain(live.clone().filter(|node| !next.adding.contains(node)));
         last.filter(|_| nobody_knows_more).or_else(|| match self.election {
             Election::Online | Election::Preferred => None,
             Election::Unclean => settled.next(),
+            Election::Compared { leader, .. } => Some(leader),
             Election::Forced => settled.next().or_else(|| live.next()),
         })
     }

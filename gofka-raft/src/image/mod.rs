@@ -2,6 +2,7 @@
 //!
 //! Made by `replay` alone. Parts that did not change are shared between one image and the next.
 
+mod recovery;
 mod replay;
 mod replicas;
 pub mod trust;
@@ -142,7 +143,9 @@ pub struct PartitionImage {
     /// Eligible leaders outside the ISR (KIP-966): they have everything that was acknowledged, and
     /// while there are any, nothing more is.
     pub elr: Vec<NodeId>,
-    /// The leader before there was none (KIP-966).
+    /// Former members of the ISR whose logs are compared if no replica is known to be complete
+    /// (KIP-966), in the order in which they left. Without [`crate::RECOVERY_FEATURE`] it is only
+    /// the last leader of a partition that has none.
     pub last_known_elr: Vec<NodeId>,
     /// Replicas on their way in.
     pub adding: Vec<NodeId>,

@@ -17,8 +17,8 @@ use crate::image::{ConfigResource, Endpoint};
 
 pub use brokers::{BrokerHeartbeat, HeartbeatAnswer};
 pub use partitions::{
-    AlterPartitions, ElectionKind, IsrChange, IsrMember, OngoingReassignment, PartitionState,
-    Reassignment,
+    AlterPartitions, ElectionKind, IsrChange, IsrMember, LogComparison, OngoingReassignment,
+    PartitionState, Reassignment, ReplicaSummary,
 };
 pub use tokens::TokenChange;
 pub use trust::TrustChange;

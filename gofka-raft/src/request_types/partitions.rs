@@ -3,6 +3,7 @@
 use gofka_core::ids::{
     LeaderEpoch, NodeId, PartitionEpoch, PartitionIndex, TopicId, TopicPartition,
 };
+use gofka_core::replica::LogSummary;
 use serde::{Deserialize, Serialize};
 
 use super::BrokerEpoch;
@@ -62,6 +63,30 @@ pub enum ElectionKind {
     Preferred,
     /// Anyone, where nobody leads: records may be lost.
     Unclean,
+}
+
+/// The logs of a partition that has no leader.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct LogComparison {
+    /// The topic.
+    pub topic: TopicId,
+    /// The partition.
+    pub index: PartitionIndex,
+    /// The leader epoch in which the replicas have summarized their logs.
+    pub leader_epoch: LeaderEpoch,
+    /// The replicas that have responded.
+    pub logs: Vec<ReplicaSummary>,
+}
+
+/// The log of one replica.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct ReplicaSummary {
+    /// The broker.
+    pub node: NodeId,
+    /// The broker's registration before it was asked.
+    pub broker_epoch: BrokerEpoch,
+    /// The end of its log.
+    pub summary: LogSummary,
 }
 
 /// Other replicas for a partition (KIP-455).

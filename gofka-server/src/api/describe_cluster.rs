@@ -2,16 +2,17 @@
 //!
 //! Behaviour: brokers are named by the address that the client reaches (`addresses.rs`).
 //! Only the endpoint type "brokers" (1) is answered here; controllers have their own listener.
-//! Who asks with `tagged_fields::SLOW_REQUESTS` or `HISTORY` hears these of this node.
+//! Who asks with `tagged_fields::SLOW_REQUESTS` or `HISTORY` hears these of this node, and with
+//! `WAITING_PARTITIONS` the partitions that have no leader.
 //!
 //! Rights: none, but Describe on the cluster to hear what the client may do with it, and for those
-//! two, which name clients and groups.
+//! three, which name clients, groups and topics.
 //!
 //! Version notes: 1 endpoint type (KIP-919); 2 fenced brokers on request (KIP-1073).
 
 use gofka_core::authorizer::Operation;
 use gofka_core::error::{ApiError, ErrorCode};
-use gofka_core::tagged_fields::{HISTORY, SLOW_REQUESTS};
+use gofka_core::tagged_fields::{HISTORY, SLOW_REQUESTS, WAITING_PARTITIONS};
 use kafka_protocol::messages::describe_cluster_response::DescribeClusterBroker;
 use kafka_protocol::messages::{DescribeClusterRequest, DescribeClusterResponse};
 use kafka_protocol::protocol::StrBytes;
@@ -58,6 +59,12 @@ pub async fn handle(context: &RequestContext, request: DescribeClusterRequest) -
         .with_controller_id(broker_id(Some(context.broker.node)))
         .with_brokers(brokers.collect())
         .with_cluster_authorized_operations(operations::of_cluster(context, asked));
+    if request.unknown_tagged_fields.contains_key(&WAITING_PARTITIONS)
+        && permission::on_cluster(context, Operation::Describe).is_ok()
+    {
+        let waiting = Box::pin(context.broker.log_collector().describe()).await;
+        response.unknown_tagged_fields.insert(WAITING_PARTITIONS, json(&waiting));
+    }
     if !wants_slow && !wants_history {
         return context.now(&response);
     }

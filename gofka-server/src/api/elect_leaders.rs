@@ -1,8 +1,8 @@
 //! ElectLeaders (43), versions 0-2: leaders by hand (KIP-183, KIP-460).
 //!
-//! Behaviour: type 0 gives partitions back to their first replica, type 1 elects one that may lack
-//! records where nobody leads. Without partitions all are meant: every topic is named, with those
-//! of its partitions that needed one.
+//! Behaviour: type 0 gives partitions back to their first replica, type 1 elects the available
+//! replica with the longest log where there is no leader. Without partitions all are meant: every
+//! topic is named, with those of its partitions that needed one.
 //!
 //! Rights: Alter on the cluster.
 //!
@@ -76,7 +76,23 @@ async fn elect(
             return Err(ApiError::new(ErrorCode::InvalidRequest, text));
         }
     };
-    context.broker.controller.elect_leaders(kind, partitions).await
+    let mut compared = match kind {
+        ElectionKind::Preferred => Vec::new(),
+        ElectionKind::Unclean => context.broker.log_collector().force(partitions.as_deref()).await?,
+    };
+    compared.sort_unstable();
+    let is_for_all = partitions.is_none();
+    let mut elected = context.broker.controller.elect_leaders(kind, partitions).await?;
+    // The controller finds that these partitions need no election any more.
+    for (partition, result) in &mut elected {
+        if compared.binary_search(partition).is_ok() {
+            *result = Ok(());
+        }
+    }
+    if is_for_all {
+        elected.extend(compared.into_iter().map(|partition| (partition, Ok(()))));
+    }
+    Ok(elected)
 }
 
 /// The results in the shape of the request.

@@ -241,6 +241,25 @@ fn unusable_raft_dir(dir: &Path, error: &std::io::Error) -> RunError {
     RunError::new(format!("metadata directory {dir} cannot be used: {why}"))
 }
 
+async fn open_partitions(
+    Common { config, clock, metrics, .. }: &Common,
+    controller: &Controller,
+    dirs: Arc<LogDirs>,
+    image: &Arc<MetadataImage>,
+) -> Result<Partitions, RunError> {
+    let node = controller.node();
+    let options = PartitionsOptions {
+        node,
+        dirs,
+        fixed: config.fixed.clone(),
+        settings: options::partitions(&image.broker_layers(node, &config.fixed)),
+        clock: *clock,
+        metrics: metrics.clone(),
+        removed: controller.removed_topics(),
+    };
+    Partitions::start(options, image.clone()).await.map_err(RunError::new)
+}
+
 fn coordinators(
     options: CoordinatorOptions,
     links: Arc<dyn Links>,
@@ -278,20 +297,11 @@ impl Broker {
         endpoints: Vec<Endpoint>,
         listen: impl FnOnce() -> Result<(), RunError>,
     ) -> Result<Arc<Self>, RunError> {
-        let Common { config, clock, metrics, logging } = common;
+        let Common { config, clock, metrics, logging } = common.clone();
         let Metadata { node, dirs, raft_lock, controller, calls, trust } = metadata;
         let epoch = registration::register(&config, &controller, &dirs, endpoints).await?;
         let image = controller.image();
-        let options = PartitionsOptions {
-            node,
-            dirs,
-            fixed: config.fixed.clone(),
-            settings: options::partitions(&image.broker_layers(node, &config.fixed)),
-            clock,
-            metrics: metrics.clone(),
-            removed: controller.removed_topics(),
-        };
-        let partitions = Partitions::start(options, image.clone()).await.map_err(RunError::new)?;
+        let partitions = open_partitions(&common, &controller, dirs, &image).await?;
         partitions.follow(controller.subscribe());
         let links: Arc<dyn Links> =
             Arc::new(ClusterLinks { controller: controller.clone(), calls, epoch });
@@ -317,7 +327,7 @@ impl Broker {
         let slots = partitions.settings().fetch_session_slots;
         partitions.outrun(&controller).await;
         let producer_ids = ProducerIds::new(controller.clone(), node);
-        Ok(Arc::new(Self {
+        let broker = Arc::new(Self {
             client_quotas: ClientQuotas::new(&config, &image.quotas),
             telemetry: Telemetry::new(config.integer("telemetry.max.bytes") as usize),
             audit: Audit::new(metrics.clone()),
@@ -345,7 +355,9 @@ impl Broker {
             plain_clients: PlainClients::default(),
             stopping: CancellationToken::new(),
             raft_lock,
-        }))
+        });
+        broker.lifecycle.collect_logs(broker.log_collector());
+        Ok(broker)
     }
 
     /// Stops the coordinators. To be called while answers to clients can still leave.

@@ -5,7 +5,7 @@ use gofka_core::ids::{NodeId, Offset, PartitionIndex, TopicId, TopicPartition, U
 use gofka_core::security::PlainAccess;
 use gofka_raft::{
     AGREED_SETTINGS, BrokerEpoch, BrokerRegistration, ConfigResource, Controller, Endpoint,
-    MetadataImage, began_to_sync,
+    FeatureRange, MetadataImage, RECOVERY_FEATURE, began_to_sync,
 };
 use gofka_storage::LogDirs;
 
@@ -47,13 +47,16 @@ fn of(
         let value = config.fixed.0.get(*name)?;
         Some(((*name).to_owned(), value.clone()))
     });
+    let fresh = Uuid::new_v4();
     BrokerRegistration {
         id: controller.node(),
-        incarnation: dirs.incarnation(Uuid::new_v4()),
+        // A restored directory may hold the id of an earlier process.
+        incarnation: if image.compares_logs() { fresh } else { dirs.incarnation(fresh) },
         endpoints,
         rack: Some(config.text("broker.rack")).filter(|rack| !rack.is_empty()),
         features: api_versions::SUPPORTED_FEATURES
             .iter()
+            .chain([&(RECOVERY_FEATURE, FeatureRange { min: 0, max: 1 })])
             .map(|(name, range)| ((*name).to_owned(), *range))
             .collect(),
         log_dirs: dirs.describe().iter().map(|dir| dir.id).collect(),

@@ -235,18 +235,23 @@ fn space(dir: &DirDescription) -> LogDirSpace {
 /// What the metadata tells about replicas.
 fn controllers_replication(controller: &Controller) -> ReplicationMetrics {
     let image = controller.image();
-    let partitions = image.topics.values().flat_map(|topic| &topic.partitions);
-    ReplicationMetrics {
+    let mut metrics = ReplicationMetrics {
         active_controller: u64::from(controller.status().state == RaftState::Leader),
-        offline_partitions: partitions.filter(|partition| partition.leader.is_none()).count()
-            as u64,
         ..ReplicationMetrics::default()
+    };
+    for (_, _, partition) in image.leaderless() {
+        metrics.offline_partitions += 1;
+        for node in image.awaited_replicas(partition) {
+            *metrics.waiting_partitions.entry(node.0).or_default() += 1;
+        }
     }
+    metrics
 }
 
 /// What the metadata tells about replicas, and what the broker knows about its own replicas.
 fn replication(broker: &Broker) -> ReplicationMetrics {
     let mut metrics = controllers_replication(&broker.controller);
+    metrics.kept_truncations = broker.partitions.dirs().kept_truncations();
     let image = broker.controller.image();
     for partition in image.topics.values().flat_map(|topic| &topic.partitions) {
         let is_short = partition.isr.len() < partition.copies();

@@ -18,6 +18,7 @@ use tokio::sync::watch;
 use tokio_util::sync::CancellationToken;
 use tokio_util::task::TaskTracker;
 
+use super::log_comparison::LogCollector;
 use super::slow_link;
 use crate::partition::Partitions;
 
@@ -63,6 +64,12 @@ impl Lifecycle {
             }
         });
         lifecycle
+    }
+
+    /// Starts to collect logs for elections. To be called once the controller knows of all leader
+    /// epochs in the logs of this broker.
+    pub fn collect_logs(&self, collector: LogCollector) {
+        self.tasks.spawn(self.stop.clone().run_until_cancelled_owned(collector.run()));
     }
 
     /// The number of the registration.
@@ -148,6 +155,18 @@ async fn keep_up<Answer: Future<Output = Result<HeartbeatAnswer, ApiError>>>(
     }
 }
 
+/// Confirms that this broker runs, if the controller waits for that to forget former members of an
+/// ISR. Returns false if the controller has not responded.
+async fn confirm(
+    controller: &Controller,
+    (node, epoch): (NodeId, BrokerEpoch),
+    image: &MetadataImage,
+) -> bool {
+    let mut partitions = image.topics.values().flat_map(|topic| &topic.partitions);
+    !partitions.any(|partition| partition.awaits_confirmation_by(node))
+        || controller.heartbeat(heartbeat(node, epoch, image, false)).await.is_ok()
+}
+
 async fn stay(controller: Controller, node: NodeId, epoch: BrokerEpoch, partitions: Partitions) {
     let mut images = partitions.applied();
     // A broker that still catches up after its start has not fallen behind.
@@ -193,6 +212,10 @@ async fn stay(controller: Controller, node: NodeId, epoch: BrokerEpoch, partitio
                 if has_kept_up && partitions.lease_lapsed_within(SLOW_LINK_WINDOW) {
                     let led = slow_link::to_hand_over(&image, node);
                     step_aside(led, "the network of this broker is too slow").await;
+                }
+                if own.is_live() && !confirm(&controller, (node, epoch), &image).await {
+                    tokio::time::sleep(RETRY_PAUSE).await;
+                    continue;
                 }
             }
             _ => {}

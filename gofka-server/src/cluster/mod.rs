@@ -6,6 +6,7 @@ pub mod configs;
 pub mod internal;
 pub mod lifecycle;
 pub mod links;
+pub mod log_comparison;
 pub mod readiness;
 mod slow_link;
 pub mod topics;

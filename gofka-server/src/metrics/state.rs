@@ -131,6 +131,10 @@ pub struct ReplicationMetrics {
     pub offline_replicas: u64,
     /// By follower: the most records that it lacks of a partition that is led here.
     pub follower_lag: BTreeMap<i32, u64>,
+    /// By absent replica: the partitions without a leader that wait for it.
+    pub waiting_partitions: BTreeMap<i32, u64>,
+    /// How often records that may have been acknowledged were truncated here.
+    pub kept_truncations: u64,
 }
 
 /// Transactions, at their coordinator and in partitions.
@@ -259,6 +263,7 @@ impl Collector for StateCollector {
         gauges(&mut encoder, "consumer_lag_seconds", help, ages)?;
         shares(&mut encoder, state.shares)?;
         transactions(&mut encoder, state.transactions)?;
+        recovery(&mut encoder, &copies)?;
         pushed::encode(&mut encoder, &state.pushed)?;
         let certificates = state.certificates.into_iter();
         let days = certificates.map(|(listener, days)| (Some(ListenerLabels { listener }), days));
@@ -270,6 +275,17 @@ impl Collector for StateCollector {
         let help = "Most records that a follower lacks of a partition led here";
         gauges(&mut encoder, "follower_lag", help, followers)
     }
+}
+
+fn recovery(encoder: &mut DescriptorEncoder, metrics: &ReplicationMetrics) -> fmt::Result {
+    let labels = |replica: &i32| Some(ReplicaLabels { replica: *replica });
+    let waiting = metrics.waiting_partitions.iter();
+    let waiting = waiting.map(|(replica, count)| (labels(replica), *count as i64));
+    let help = "Partitions without a leader that wait for an absent replica";
+    gauges(encoder, "waiting_partitions", help, waiting)?;
+    let help = "Truncations of records that may have been acknowledged; the records are kept";
+    let metric = encoder.encode_descriptor("kept_truncations", help, None, MetricType::Counter)?;
+    ConstCounter::new(metrics.kept_truncations).encode(metric)
 }
 
 fn disks(

@@ -9,8 +9,8 @@ use std::sync::Arc;
 use bytes::Bytes;
 use gofka_core::config::TopicConfig;
 use gofka_core::error::ErrorCode;
-use gofka_core::ids::Offset;
-use gofka_core::replica::{Act, Answer, Following, Unfit};
+use gofka_core::ids::{LeaderEpoch, Offset};
+use gofka_core::replica::{Act, Answer, Following, LogSummary, Unfit};
 use gofka_core::time::TimestampMs;
 use gofka_storage::{AppendError, LogDirs, LogInDirs};
 
@@ -37,6 +37,11 @@ impl Partition {
     /// watermark.
     pub fn lacks(&self) -> Option<u64> {
         self.leadership.runner().lacks(&*self.log)
+    }
+
+    /// The end of the log, if this broker knows that the partition has no leader in `epoch`.
+    pub fn summarize(&self, epoch: LeaderEpoch) -> Option<LogSummary> {
+        self.leadership.runner().summarize(&*self.log, epoch)
     }
 
     /// Applies the leader's answer to the fetch `asked`. An answer that comes too late changes

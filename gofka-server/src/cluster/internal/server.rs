@@ -17,7 +17,7 @@ use tokio_util::task::TaskTracker;
 
 use super::enrolment;
 use super::frame::{self, Request};
-use super::keys::{AUTHORITY_KEY, ENROL};
+use super::keys::{AUTHORITY_KEY, ENROL, LOG_SUMMARIES};
 use super::link::{Link, key_of_peer};
 use super::secret::ClusterSecret;
 use crate::api::{
@@ -25,6 +25,7 @@ use crate::api::{
 };
 use crate::broker::Broker;
 use crate::clock::Clock;
+use crate::cluster::log_comparison;
 use crate::cluster::trust::keyring::Keyring;
 use crate::net::{HandshakePace, LogLimiter, MemoryBudget, TlsStream, grammar, send_parts};
 
@@ -248,7 +249,13 @@ async fn serve(stream: TcpStream, shared: &Shared) -> io::Result<()> {
                     let Some(node) = shared.served.rpc_server.member_with(key) else { break };
                     info.principal.get_or_init(|| Principal::node(node));
                 }
-                follower(request, shared, &info).await?
+                if request.key == LOG_SUMMARIES {
+                    let partitions = shared.served.broker.get().map(|broker| &broker.partitions);
+                    let response = log_comparison::respond(partitions, &request.body);
+                    (vec![Part::Bytes(response.into())], None)
+                } else {
+                    follower(request, shared, &info).await?
+                }
             }
         };
         let bytes = parts.iter().map(Part::len).sum();

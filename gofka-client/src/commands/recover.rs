@@ -1,0 +1,134 @@
+//! `gofka cluster recover`: elects leaders without the replicas that partitions wait for.
+//!
+//! `gofka cluster status` and `gofka doctor` show the same partitions.
+
+use std::collections::BTreeMap;
+
+use bytes::Bytes;
+use clap::Args;
+use gofka_core::error::ErrorCode;
+use gofka_core::tagged_fields::{WAITING_PARTITIONS, WaitingPartition};
+use gofka_core::user_messages;
+use kafka_protocol::messages::elect_leaders_request::TopicPartitions;
+use kafka_protocol::messages::{DescribeClusterRequest, ElectLeadersRequest};
+use serde_json::Value;
+
+use super::errors::{all_done, check};
+use super::nodes::{CHANGE_MS, Nodes, topic};
+use super::output::{List, Output};
+use super::{Reach, Stop, confirm};
+
+const UNCLEAN_ELECTION: i8 = 1;
+
+#[derive(Args, Debug)]
+pub(super) struct Recover {
+    /// Recover only this topic; can be repeated
+    #[arg(long = "topic", value_name = "TOPIC")]
+    topics: Vec<String>,
+    /// Accept the loss without being asked
+    #[arg(short, long)]
+    yes: bool,
+}
+
+impl Recover {
+    pub(super) fn run(self, reach: &Reach, output: Output) -> Result<(), Stop> {
+        let mut nodes = Nodes::connect(&reach.access()?)?;
+        if !self.topics.is_empty() {
+            // Fails for a topic that does not exist.
+            nodes.topics(Some(&self.topics))?;
+        }
+        let mut waiting = waiting_partitions(&mut nodes)?.ok_or_else(|| {
+            "the broker does not list the waiting partitions: this command needs Gofka 0.3.0 or \
+             later, and the Describe permission on the cluster"
+                .to_owned()
+        })?;
+        waiting.retain(|one| self.topics.is_empty() || self.topics.contains(&one.topic));
+        if waiting.is_empty() {
+            user_messages::say("all partitions have a leader; there is nothing to recover");
+            return Ok(());
+        }
+        output.print(&possible_losses(&waiting))?;
+        waiting.retain(|one| !one.available.is_empty());
+        if waiting.is_empty() {
+            let why = "no replica of these partitions is available: start a node that has one";
+            return Err(Stop::Failed(why.to_owned()));
+        }
+        confirm::data_loss(self.yes, &format!("Elect leaders for {}?", partitions(waiting.len())))?;
+        elect(&mut nodes, &waiting)?;
+        user_messages::say(&format!("leaders are elected for {}", partitions(waiting.len())));
+        Ok(())
+    }
+}
+
+/// The partitions without a leader; `None` if the broker does not list them.
+pub(super) fn waiting_partitions(
+    nodes: &mut Nodes,
+) -> Result<Option<Vec<WaitingPartition>>, String> {
+    let client = nodes.any();
+    if !client.serves::<DescribeClusterRequest>(0) {
+        return Ok(None);
+    }
+    let mut request = DescribeClusterRequest::default();
+    request.unknown_tagged_fields.insert(WAITING_PARTITIONS, Bytes::new());
+    let response = client.ask(2, &request)?;
+    let json = response.unknown_tagged_fields.get(&WAITING_PARTITIONS);
+    Ok(json.and_then(|json| serde_json::from_slice(json).ok()))
+}
+
+/// One sentence for each node that partitions wait for.
+pub(super) fn waits(waiting: &[WaitingPartition]) -> Vec<String> {
+    let mut counts: BTreeMap<i32, usize> = BTreeMap::new();
+    for node in waiting.iter().flat_map(|partition| &partition.waiting_for) {
+        *counts.entry(*node).or_default() += 1;
+    }
+    let sentence = |(node, count)| {
+        format!(
+            "waiting for node {node}, which may have records of {} that no available replica has: \
+             start it, or run `gofka cluster recover` if it cannot come back",
+            partitions(count)
+        )
+    };
+    counts.into_iter().map(sentence).collect()
+}
+
+fn partitions(count: usize) -> String {
+    format!("{count} partition{}", if count == 1 { "" } else { "s" })
+}
+
+fn possible_losses(waiting: &[WaitingPartition]) -> List {
+    let mut list = List::new(&["topic", "partition", "waiting_for", "available", "may_be_lost"]);
+    for one in waiting {
+        let loss = match one.end_offset {
+            _ if one.available.is_empty() => "nothing: no replica can be elected".to_owned(),
+            Some(end) => format!("records from offset {end} on"),
+            None => "records that the elected replica lacks".to_owned(),
+        };
+        let (topic, partition) = (one.topic.as_str().into(), one.partition.into());
+        let ids = |nodes: &[i32]| Value::from(nodes.to_vec());
+        list.push([topic, partition, ids(&one.waiting_for), ids(&one.available), loss.into()]);
+    }
+    list
+}
+
+fn elect(nodes: &mut Nodes, waiting: &[WaitingPartition]) -> Result<(), String> {
+    let topics = waiting.chunk_by(|one, other| one.topic == other.topic).map(|same| {
+        let indexes = same.iter().map(|one| one.partition).collect();
+        TopicPartitions::default().with_topic(topic(&same[0].topic)).with_partitions(indexes)
+    });
+    let request = ElectLeadersRequest::default()
+        .with_election_type(UNCLEAN_ELECTION)
+        .with_topic_partitions(Some(topics.collect()))
+        .with_timeout_ms(CHANGE_MS);
+    let response = nodes.any().ask(2, &request)?;
+    check("the election", response.error_code, None)?;
+    let results = response.replica_election_results.iter().flat_map(|topic| {
+        // The replica that a partition has waited for may have come back meanwhile.
+        let needless = ErrorCode::ElectionNotNeeded.code();
+        let results = topic.partition_result.iter().filter(move |it| it.error_code != needless);
+        results.map(|result| {
+            let name = format!("{}-{}", topic.topic.as_str(), result.partition_id);
+            check(&name, result.error_code, result.error_message.as_ref())
+        })
+    });
+    all_done(results)
+}

@@ -1,0 +1,176 @@
+//! Collects the log summaries of partitions without a leader, so that the controller can elect the
+//! longest log (ADR 21).
+//!
+//! One task, owned by `lifecycle.rs`, does that for the partitions whose first usable replica is on
+//! this broker. ElectLeaders does it for an unclean election, and DescribeCluster to show what such
+//! an election may lose.
+
+use std::collections::{BTreeMap, HashSet};
+use std::sync::Arc;
+use std::time::Duration;
+
+use futures_util::future::join_all;
+use gofka_core::error::ApiError;
+use gofka_core::ids::{BrokerEpoch, LeaderEpoch, NodeId, PartitionIndex, TopicId, TopicPartition};
+use gofka_core::replica::LogSummary;
+use gofka_core::tagged_fields::WaitingPartition;
+use gofka_raft::{
+    Controller, LogComparison, MetadataImage, PartitionImage, ReplicaSummary, TopicImage,
+};
+
+use super::internal::LOG_SUMMARIES;
+use crate::partition::Partitions;
+use crate::replication::Links;
+
+const CALL_TIMEOUT: Duration = Duration::from_secs(2);
+/// A broker that has just been unfenced responds a moment later. The pause doubles up to its limit.
+const FIRST_PAUSE: Duration = Duration::from_millis(10);
+const PAUSE_MAX: Duration = Duration::from_secs(1);
+
+/// A partition, and the leader epoch in which it has no leader.
+type Query = (TopicId, PartitionIndex, LeaderEpoch);
+type Leaderless<'a> = (&'a TopicImage, PartitionIndex, &'a PartitionImage);
+
+/// Asks replicas for their logs, and the controller for elections.
+#[derive(Clone, Debug)]
+pub struct LogCollector {
+    /// The metadata quorum.
+    pub controller: Controller,
+    /// The replicas on this broker.
+    pub partitions: Partitions,
+    /// The connections to other brokers.
+    pub links: Arc<dyn Links>,
+}
+
+impl LogCollector {
+    /// Starts the election of each partition as soon as all replicas that it waits for are back.
+    pub(super) async fn run(self) {
+        let mut images = self.partitions.applied();
+        let mut pause = FIRST_PAUSE;
+        loop {
+            let image = images.borrow_and_update().clone();
+            let here = Some(self.partitions.node());
+            let is_due = |(_, _, partition): &Leaderless<'_>| image.collector_of(partition) == here;
+            let due: Vec<_> = image.leaderless().filter(is_due).collect();
+            if due.is_empty() {
+                pause = FIRST_PAUSE;
+                if images.changed().await.is_err() {
+                    return;
+                }
+                continue;
+            }
+            if let Err(error) = self.elect(&image, &due, false).await {
+                tracing::warn!(%error, "the controller has not elected leaders by their logs");
+            }
+            let _changed = tokio::time::timeout(pause, images.changed()).await;
+            pause = PAUSE_MAX.min(pause * 2);
+        }
+    }
+
+    /// Elects the longest available log in those of `named` that have no leader, or in all such
+    /// partitions. Returns the partitions that have got a leader.
+    pub async fn force(
+        &self,
+        named: Option<&[TopicPartition]>,
+    ) -> Result<Vec<TopicPartition>, ApiError> {
+        let image = self.controller.image();
+        let named = named.map(|named| named.iter().collect::<HashSet<_>>());
+        let is_named =
+            |one: &Leaderless<'_>| named.as_ref().is_none_or(|it| it.contains(&name(one)));
+        let wanted: Vec<_> = image.leaderless().filter(is_named).collect();
+        if wanted.is_empty() || !image.compares_logs() {
+            return Ok(Vec::new());
+        }
+        self.elect(&image, &wanted, true).await
+    }
+
+    /// All partitions without a leader, with what they wait for.
+    pub async fn describe(&self) -> Vec<WaitingPartition> {
+        let image = self.controller.image();
+        let all: Vec<_> = image.leaderless().collect();
+        let comparisons = self.collect(&image, &all).await;
+        let ids = |nodes: Vec<NodeId>| nodes.into_iter().map(|node| node.0).collect();
+        let describe =
+            |((topic, index, partition), logs): (Leaderless<'_>, LogComparison)| WaitingPartition {
+                topic: topic.name.to_string(),
+                partition: index.0,
+                waiting_for: ids(image.awaited_replicas(partition)),
+                available: ids(image.usable_replicas(partition).collect()),
+                end_offset: logs.logs.iter().map(|log| log.summary.end.0).max(),
+            };
+        all.into_iter().zip(comparisons).map(describe).collect()
+    }
+
+    async fn elect(
+        &self,
+        image: &MetadataImage,
+        partitions: &[Leaderless<'_>],
+        is_forced: bool,
+    ) -> Result<Vec<TopicPartition>, ApiError> {
+        let comparisons = self.collect(image, partitions).await;
+        let results = self.controller.elect_by_logs(comparisons, is_forced).await?;
+        let elected = partitions.iter().zip(results).filter(|(_, is_elected)| *is_elected);
+        let elected: Vec<_> = elected.map(|(partition, _)| name(partition)).collect();
+        if !elected.is_empty() {
+            let partitions = elected.len();
+            tracing::info!(partitions, is_forced, "the replicas with the longest logs are elected");
+        }
+        Ok(elected)
+    }
+
+    /// One comparison for each of `partitions`, with the logs of the replicas that respond.
+    async fn collect(
+        &self,
+        image: &MetadataImage,
+        partitions: &[Leaderless<'_>],
+    ) -> Vec<LogComparison> {
+        let mut comparisons = Vec::with_capacity(partitions.len());
+        let mut queries: BTreeMap<NodeId, (Vec<usize>, Vec<Query>)> = BTreeMap::new();
+        for (position, (topic, index, partition)) in partitions.iter().enumerate() {
+            let (topic, index, leader_epoch) = (topic.id, *index, partition.leader_epoch);
+            comparisons.push(LogComparison { topic, index, leader_epoch, logs: Vec::new() });
+            for node in image.usable_replicas(partition).filter(|_| image.compares_logs()) {
+                let (positions, queries) = queries.entry(node).or_default();
+                positions.push(position);
+                queries.push((topic, index, leader_epoch));
+            }
+        }
+        let calls = queries.iter().map(|(node, (_, queries))| self.ask(*node, queries));
+        for (summaries, (node, (positions, _))) in join_all(calls).await.into_iter().zip(&queries) {
+            let (node, broker_epoch) = (*node, BrokerEpoch(image.brokers[node].epoch));
+            for (position, summary) in positions.iter().zip(summaries) {
+                let log = summary.map(|summary| ReplicaSummary { node, broker_epoch, summary });
+                comparisons[*position].logs.extend(log);
+            }
+        }
+        comparisons
+    }
+
+    /// The summaries of one broker, in order. The list is empty if the broker does not respond.
+    async fn ask(&self, node: NodeId, queries: &[Query]) -> Vec<Option<LogSummary>> {
+        if node == self.partitions.node() {
+            return summarize(&self.partitions, queries);
+        }
+        let body = serde_json::to_vec(queries).expect("ids and numbers");
+        let response = self.links.call(node, (LOG_SUMMARIES, 0), body, CALL_TIMEOUT).await;
+        response.ok().and_then(|json| serde_json::from_slice(&json).ok()).unwrap_or_default()
+    }
+}
+
+/// Responds to another broker's [`LOG_SUMMARIES`] request. `partitions` is `None` during the start.
+pub(super) fn respond(partitions: Option<&Partitions>, request: &[u8]) -> Vec<u8> {
+    let queries: Vec<Query> = serde_json::from_slice(request).unwrap_or_default();
+    let summaries = partitions.map(|partitions| summarize(partitions, &queries));
+    serde_json::to_vec(&summaries.unwrap_or_default()).expect("numbers")
+}
+
+fn summarize(partitions: &Partitions, queries: &[Query]) -> Vec<Option<LogSummary>> {
+    let summary = |(topic, index, epoch): &Query| {
+        partitions.get_by_id(*topic, *index).ok()?.summarize(*epoch)
+    };
+    queries.iter().map(summary).collect()
+}
+
+fn name((topic, index, _): &Leaderless<'_>) -> TopicPartition {
+    TopicPartition { topic: topic.name.clone(), partition: *index }
+}
