@@ -356,8 +356,10 @@ def test_the_end_of_the_program_sends_what_is_left(bootstrap: str, topic: str, s
 
 
 def test_the_end_of_the_program_tells_what_it_could_not_send(bootstrap: str, topic: str) -> None:
+    """The topic does not exist, so the records wait however fast the broker is."""
     impatient = "import sys, gofka.outbox; gofka.outbox._LAST = 0"
-    told = run(f"{impatient}; {SEND}", bootstrap, topic)
+    send = SEND.replace("'linger.ms': 5000", "'allow.auto.create.topics': False")
+    told = run(f"{impatient}; {send}", bootstrap, topic)
     assert "100 records were not sent: close the producer" in told
 
 

@@ -14,7 +14,8 @@ use compat_tests::process::{Process, eventually};
 use compat_tests::setup::{self, Tool};
 use compat_tests::{paths, ports, wire};
 
-const LIMIT: Duration = Duration::from_secs(60);
+/// Catches a hang. A wait includes the time in which Java or Go compiles the example.
+const LIMIT: Duration = Duration::from_secs(300);
 const GREETINGS: [&str; 5] = ["hello (en)", "bonjour (fr)", "hola (es)", "hallo (de)", "ciao (it)"];
 
 /// An example on its way.
@@ -72,7 +73,7 @@ fn java(program: &str, dir: &Path) -> Command {
     let mut command = as_told(&format!("java/{program}.java"), &setup::example("java"));
     // What Kafka Streams keeps is found there.
     let options = format!("-XX:TieredStopAtLevel=1 -Djava.io.tmpdir={}", dir.display());
-    command.env("JDK_JAVA_OPTIONS", options).stderr(Stdio::null());
+    command.env("JDK_JAVA_OPTIONS", options);
     command
 }
 
