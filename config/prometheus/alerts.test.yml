@@ -66,6 +66,40 @@ tests:
               summary: 3 partitions of gofka can be neither written nor read.
               runbook: docs/operations/alerts.md#gofkapartitionsoffline
 
+  - name: a short wait during a restart, then partitions and a restored voter that keep waiting
+    interval: 1m
+    input_series:
+      - {series: 'gofka_waiting_partitions{job="gofka",instance="one",replica="0"}', values: "0 3 0x4 3x5"}
+      - {series: 'gofka_raft_waiting_for_voter{job="gofka",instance="two",replica="1"}', values: "0x6 1x5"}
+    alert_rule_test:
+      - {alertname: GofkaWaitingForNode, eval_time: 1m}
+      - alertname: GofkaWaitingForNode
+        eval_time: 9m
+        exp_alerts:
+          - exp_labels: {severity: critical, job: gofka, replica: "0"}
+            exp_annotations:
+              summary: gofka waits for node 0, which may have data that the others lack.
+              runbook: docs/operations/alerts.md#gofkawaitingfornode
+          - exp_labels: {severity: critical, job: gofka, replica: "1"}
+            exp_annotations:
+              summary: gofka waits for node 1, which may have data that the others lack.
+              runbook: docs/operations/alerts.md#gofkawaitingfornode
+
+  - name: a truncation before the first scrape, which is reported for a day
+    interval: 1m
+    input_series:
+      - {series: 'gofka_kept_truncations_total{job="gofka",instance="one"}', values: "0x1500"}
+      - {series: 'gofka_kept_truncations_total{job="gofka",instance="two"}', values: "2x1500"}
+    alert_rule_test:
+      - alertname: GofkaRecordsTruncated
+        eval_time: 1m
+        exp_alerts:
+          - exp_labels: {severity: warning, job: gofka, instance: two}
+            exp_annotations:
+              summary: two has truncated records that may have been acknowledged.
+              runbook: docs/operations/alerts.md#gofkarecordstruncated
+      - {alertname: GofkaRecordsTruncated, eval_time: 1d1m}
+
   - name: too few replicas while a node restarts, then for good
     interval: 1m
     input_series:

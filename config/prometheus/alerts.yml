@@ -36,6 +36,26 @@ groups:
           summary: "{{ $value }} partitions of {{ $labels.job }} can be neither written nor read."
           runbook: docs/operations/alerts.md#gofkapartitionsoffline
 
+      - alert: GofkaWaitingForNode
+        expr: >-
+          max by (job, replica) (gofka_waiting_partitions) > 0
+          or max by (job, replica) (gofka_raft_waiting_for_voter) > 0
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.job }} waits for node {{ $labels.replica }}, which may have data that the others lack."
+          runbook: docs/operations/alerts.md#gofkawaitingfornode
+
+      # A node often truncates before its first scrape, which increase() would miss.
+      - alert: GofkaRecordsTruncated
+        expr: >-
+          gofka_kept_truncations_total > 0
+          unless gofka_kept_truncations_total == gofka_kept_truncations_total offset 1d
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} has truncated records that may have been acknowledged."
+          runbook: docs/operations/alerts.md#gofkarecordstruncated
+
       - alert: GofkaPartitionsUnderMinIsr
         expr: sum by (job) (gofka_under_min_isr_partitions) > 0
         for: 2m

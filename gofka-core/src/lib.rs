@@ -26,6 +26,7 @@ pub mod quota;
 pub mod rate;
 pub mod record;
 pub mod replica;
+pub mod rollback_files;
 pub mod sasl;
 pub mod security;
 pub mod share;

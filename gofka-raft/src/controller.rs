@@ -22,7 +22,7 @@ use tokio_util::task::TaskTracker;
 use crate::election::Election;
 use crate::image::MetadataImage;
 use crate::leader_tasks::LeaderTasks;
-use crate::log::RemovedTopics;
+use crate::log::{RemovedTopics, finish_rebuild};
 use crate::membership::{Announcer, DeadBrokers, Members, Quorum, Voters};
 use crate::network::messages::NotAdmitted;
 use crate::node::Node;
@@ -31,6 +31,7 @@ use crate::propose::Proposer;
 use crate::raft::node_of;
 use crate::requests::{FinalizeFeatures, NameNode};
 use crate::resignation;
+use crate::rollback::{divergence, feature, rebuild, witness};
 use crate::rpc_server::Services;
 use crate::snapshots;
 use crate::start::{self, Started};
@@ -39,6 +40,11 @@ use crate::start_error::StartError;
 /// Raft lets a leader lead until there is another one. A leader that no majority has answered for
 /// so long can decide nothing.
 const QUORUM_SILENCE: Duration = Duration::from_secs(3);
+
+/// How often a member tries to compare its metadata with the leader's before it serves.
+const COMPARISONS_AT_START: usize = 3;
+/// For a member that stops to store what it has last seen of the other voters.
+const EVIDENCE_TIMEOUT: Duration = Duration::from_secs(2);
 
 /// Cheap to clone; every clone speaks to the same member.
 #[derive(Clone)]
@@ -56,6 +62,7 @@ pub(crate) struct Inner {
     election: Arc<Election>,
     announcer: Arc<Announcer>,
     removed: RemovedTopics,
+    has_rebuilt: bool,
     stop: CancellationToken,
     tasks: TaskTracker,
 }
@@ -69,27 +76,73 @@ impl std::fmt::Debug for Controller {
 impl Controller {
     /// Starts the member of the quorum on this node; done when its image is up to date.
     pub async fn start(options: ControllerOptions) -> Result<Self, StartError> {
-        let Started { node, removed, alone } = start::start(&options).await?;
-        let inner = Arc::new(Inner::new(node, removed, &options));
+        match Box::pin(Self::start_once(&options)).await {
+            // The next start drops the diverged log, and copies the leader's.
+            Err(StartError::Diverged(_)) => Box::pin(Self::start_once(&options)).await,
+            started => started,
+        }
+    }
+
+    async fn start_once(options: &ControllerOptions) -> Result<Self, StartError> {
+        let Started { node, removed, alone, diverged } = start::start(options).await?;
+        let inner = Arc::new(Inner::new(node, removed, options, diverged.is_some()));
         options.rpc_server.open(inner.services());
         if alone {
             start::lead(&inner.node.raft).await?;
         }
-        inner.run_tasks(&options);
+        inner.run_tasks(options);
         let controller = Self { inner: inner.clone() };
-        let caught_up = Box::pin(async {
-            if !alone {
-                inner.announcer.announce().await?;
-            }
-            controller.catch_up().await
-        });
-        inner.announcer.with_quorum(caught_up).await?;
-        if alone && let Some(name) = options.node_name {
+        let caught_up = Box::pin(controller.become_current(alone, diverged));
+        let caught_up = tokio::select! {
+            caught_up = inner.announcer.with_quorum(caught_up) => caught_up,
+            why = controller.failed() => Err(StartError::Raft(why)),
+        };
+        if let Some(why) = inner.node.log.divergence().reason() {
+            controller.shutdown().await;
+            return Err(StartError::Diverged(why));
+        }
+        caught_up?;
+        inner.node.guard.lock().caught_up();
+        inner.node.caught_up.notify_one();
+        if alone && let Some(name) = options.node_name.clone() {
             let named = NameNode { node: controller.node(), name };
             let named = inner.proposer.request(named).await;
             named.map_err(|error| StartError::Raft(error.to_string()))?;
         }
         Ok(controller)
+    }
+
+    /// Catches up with the leader, and restores the topics of the metadata that has `diverged`.
+    async fn become_current(
+        &self,
+        alone: bool,
+        diverged: Option<MetadataImage>,
+    ) -> Result<(), StartError> {
+        let Inner { node, announcer, proposer, removed, .. } = &*self.inner;
+        if !alone {
+            announcer.announce().await?;
+        }
+        self.catch_up().await?;
+        // If the metadata changes all the time, the background task goes on trying.
+        for _ in 0..COMPARISONS_AT_START {
+            if divergence::compare(node).await {
+                break;
+            }
+        }
+        let Some(diverged) = diverged else { return Ok(()) };
+        let restored = rebuild::restore(proposer, (&diverged, &node.image()), removed).await;
+        restored.map_err(|error| StartError::Raft(error.to_string()))
+    }
+
+    /// To be called when this node has opened its logs. Until then, each start rebuilds again.
+    pub fn finish_rebuild(&self) -> Result<(), StartError> {
+        if self.inner.has_rebuilt { finish_rebuild(self.inner.node.log.dir()) } else { Ok(()) }
+    }
+
+    /// Whether this member has replaced diverged metadata when it started. Its logs may then have
+    /// acknowledged records that the metadata does not know of.
+    pub fn has_rebuilt(&self) -> bool {
+        self.inner.has_rebuilt
     }
 
     /// Waits until the image here has all that was committed when this was called. To find out how
@@ -201,7 +254,14 @@ impl Controller {
     pub async fn failed(&self) -> String {
         // Raft's core has the other end, and tells these metrics only where they change.
         let mut lives = self.inner.node.raft.server_metrics();
-        while lives.changed().await.is_ok() {}
+        let divergence = self.inner.node.log.divergence();
+        tokio::select! {
+            () = async { while lives.changed().await.is_ok() {} } => {}
+            () = divergence.reported() => {}
+        }
+        if let Some(why) = divergence.reason() {
+            return why;
+        }
         match &self.inner.node.raft.metrics().borrow().running_state {
             Err(fatal) => fatal.to_string(),
             Ok(()) => "raft is gone".to_owned(),
@@ -213,6 +273,8 @@ impl Controller {
         self.inner.stop.cancel();
         self.inner.tasks.close();
         self.inner.tasks.wait().await;
+        let noted = witness::note_last_progress(&self.inner.node);
+        let _late = tokio::time::timeout(EVIDENCE_TIMEOUT, noted).await;
         let Node { raft, log, .. } = &*self.inner.node;
         log.disk_space().give_up();
         if let Err(error) = raft.shutdown().await {
@@ -227,7 +289,12 @@ impl Controller {
 }
 
 impl Inner {
-    fn new(node: Node, removed: RemovedTopics, options: &ControllerOptions) -> Self {
+    fn new(
+        node: Node,
+        removed: RemovedTopics,
+        options: &ControllerOptions,
+        has_rebuilt: bool,
+    ) -> Self {
         let node = Arc::new(node);
         let (fixed, new_id) = (options.fixed.clone(), options.new_id.clone());
         let proposer = Arc::new(Proposer::new(node.clone(), fixed, new_id));
@@ -242,6 +309,7 @@ impl Inner {
             election: Arc::new(Election::new(node.clone(), options.rpc_server.hang_ups())),
             announcer: Arc::new(Announcer::new(node.clone())),
             removed,
+            has_rebuilt,
             stop: CancellationToken::new(),
             tasks: TaskTracker::new(),
             node,
@@ -283,5 +351,10 @@ impl Inner {
         self.tasks.spawn(stop().run_until_cancelled_owned(announcer().announce_leader()));
         self.tasks.spawn(stop().run_until_cancelled_owned(announcer().search_members()));
         self.tasks.spawn(stop().run_until_cancelled_owned(snapshots));
+        let node = || self.node.clone();
+        let feature = feature::finalize(node(), self.proposer.clone());
+        self.tasks.spawn(stop().run_until_cancelled_owned(feature));
+        self.tasks.spawn(stop().run_until_cancelled_owned(witness::run(node())));
+        self.tasks.spawn(stop().run_until_cancelled_owned(divergence::run(node())));
     }
 }

@@ -18,11 +18,11 @@ use gofka_core::time::MonotonicMs;
 use openraft::ServerState;
 use tokio::sync::Notify;
 
-use crate::network::Refusal;
-use crate::network::messages::{Greeting, PreVote};
+use crate::network::messages::{Greeting, PreVote, PreVoteResponse};
 use crate::network::peers::PeerApi;
 use crate::node::Node;
 use crate::raft::node_of;
+use crate::rollback::witness;
 
 /// Raft's clock ticks after one and a half of these intervals, and sends heartbeats then.
 pub(crate) const RAFT_INTERVAL_MS: u64 = HEARTBEAT.as_millis() as u64 * 2 / 3;
@@ -61,6 +61,10 @@ impl Election {
     pub(crate) async fn run(self: Arc<Self>) -> Option<()> {
         let mut metrics = self.node.raft.server_metrics();
         let mut is_doubted = false;
+        if self.node.has_vote() {
+            // Learners have evidence too, and are not asked for their votes.
+            witness::ask_all(&self.node).await;
+        }
         loop {
             let leads = metrics.borrow_and_update().state == ServerState::Leader;
             if leads || !self.node.has_vote() {
@@ -173,7 +177,8 @@ impl Election {
     /// Whether a majority of the voters, this member included, would vote for this member.
     async fn would_win(&self) -> bool {
         let node = &self.node;
-        if node.log.disk_space().is_waited_for() {
+        // A log that is still being copied may end where this member was the only voter.
+        if node.log.disk_space().is_waited_for() || node.guard.lock().is_rebuilding() {
             return false;
         }
         let voters: Vec<_> = {
@@ -183,12 +188,14 @@ impl Election {
             let voters = membership.voter_ids();
             voters.filter_map(|id| Some((node_of(id), membership.get_node(&id)?.clone()))).collect()
         };
-        let question = PreVote { last: node.log.last_id() };
+        let question = PreVote { last: node.log.last_id(), testimony: node.testimony() };
         let others = voters.iter().filter(|(id, _)| *id != node.id);
         let asked = others.map(|(id, member)| async {
             let (api, limit) = (PeerApi::PreVote, PRE_VOTE_TIMEOUT);
-            let asked = node.peers.call::<_, bool>(*id, member, api, &question, limit);
-            matches!(asked.await, Ok(Ok::<bool, Refusal>(true)))
+            let asked = node.peers.call(*id, member, api, &question, limit).await;
+            let Ok(Ok(PreVoteResponse { is_granted, testimony })) = asked else { return false };
+            witness::hear(node, *id, &testimony);
+            is_granted && node.may_elect(*id, question.last)
         });
         // The lost leader would keep the other voters waiting.
         let mut answers: FuturesUnordered<_> = asked.collect();
@@ -203,14 +210,16 @@ impl Election {
     }
 
     /// Whether this member would vote for the sender of `asked`: it hears no leader, does not stand
-    /// itself, has no longer log, and can write a vote.
-    pub(crate) fn would_vote(&self, asked: &PreVote) -> bool {
+    /// itself, has no longer log, can write a vote, and was not restored from a copy.
+    pub(crate) fn would_vote(&self, from: NodeId, asked: &PreVote) -> PreVoteResponse {
         let node = &self.node;
+        witness::hear(node, from, &asked.testimony);
         let leads = node.raft.metrics().borrow().state == ServerState::Leader;
         let stands = self.stands.load(Ordering::Relaxed);
         let can_write = !node.log.disk_space().is_waited_for();
         let is_free = !leads && !stands && self.heard_leader().is_none();
-        can_write && is_free && asked.last >= node.log.last_id()
+        let is_fit = asked.last >= node.log.last_id() && node.may_elect(from, asked.last);
+        PreVoteResponse { is_granted: can_write && is_free && is_fit, testimony: node.testimony() }
     }
 
     /// The leader, if this member has heard it within [`VOTER_LEASE`]: the member votes for no

@@ -21,6 +21,7 @@ pub mod record;
 mod request_types;
 mod requests;
 mod resignation;
+pub mod rollback;
 mod rpc_server;
 mod snapshots;
 mod start;

@@ -12,14 +12,16 @@ use gofka_core::ids::{NodeId, Offset, Uuid};
 use gofka_core::leader_lease::times::QUORUM_TIMEOUT;
 use gofka_core::time::{MonotonicMs, Now};
 use openraft::{Membership, ServerState};
-use tokio::sync::watch;
+use parking_lot::Mutex;
+use tokio::sync::{Notify, watch};
 
 use crate::image::MetadataImage;
 use crate::log::LogStore;
 use crate::network::messages::{Admission, Greeting};
 use crate::network::peers::PeerApi;
 use crate::network::{Caller, Contacts, Refusal};
-use crate::raft::{Member, Raft, node_of, raft_id};
+use crate::raft::{LogId, Member, Raft, node_of, position, raft_id};
+use crate::rollback::{RollbackGuard, Testimony};
 
 /// For another node to greet back.
 const GREET_TIMEOUT: Duration = Duration::from_secs(2);
@@ -41,6 +43,15 @@ pub(crate) struct Node {
     pub(crate) log: LogStore,
     pub(crate) images: watch::Receiver<Arc<MetadataImage>>,
     pub(crate) peers: Caller,
+    pub(crate) guard: Mutex<RollbackGuard>,
+    /// The members in the diverged metadata that this member has dropped when it started.
+    pub(crate) former_members: BTreeMap<NodeId, Member>,
+    /// Held while the evidence of the guard is written.
+    pub(crate) evidence_file: Arc<tokio::sync::Mutex<()>>,
+    /// Told once, when this member has caught up after its start.
+    pub(crate) caught_up: Notify,
+    /// Told when another voter has begun a new generation.
+    pub(crate) new_generation: Notify,
 }
 
 /// Whether the node with this id and directory is among the voters of `members`.
@@ -207,7 +218,44 @@ impl Node {
     pub(crate) fn greeting(&self) -> Greeting {
         let cluster_id = self.image().cluster_id.to_string();
         let place = Admission { cluster_id, node: self.id };
-        Greeting::of(self.own.directory, self.process, Some(place), self.is_open)
+        let greeting = Greeting::of(self.own.directory, self.process, Some(place), self.is_open);
+        Greeting { testimony: self.testimony(), ..greeting }
+    }
+
+    /// How far this member is, and what it has seen of the voters.
+    pub(crate) fn testimony(&self) -> Testimony {
+        let committed = position(self.raft.metrics().borrow().last_applied);
+        let last = position(self.log.last_id());
+        Testimony::Known(self.guard.lock().report(committed, last))
+    }
+
+    pub(crate) fn other_voters(&self) -> BTreeSet<NodeId> {
+        self.voters().into_iter().filter(|id| *id != self.id).collect()
+    }
+
+    /// Whether this member may join `peer` in electing a candidate whose log ends at `candidate`.
+    pub(crate) fn may_elect(&self, peer: NodeId, candidate: Option<LogId>) -> bool {
+        let (ends, voters) =
+            ((position(self.log.last_id()), position(candidate)), self.other_voters());
+        self.check_not_diverged().is_ok() && self.guard.lock().may_elect(peer, ends, &voters)
+    }
+
+    /// The voters that this member waits for after a restore, see [`RollbackGuard::awaited`].
+    pub(crate) fn awaited_voters(&self) -> Option<Vec<NodeId>> {
+        let (own, voters) = (position(self.log.last_id()), self.other_voters());
+        let is_learner = !voters.is_empty() && !self.has_vote();
+        self.guard.lock().awaited(own, &voters).filter(|_| !is_learner)
+    }
+
+    /// Stops this member, because its committed metadata differs from the cluster's.
+    pub(crate) fn diverge(&self, why: &str) {
+        let members = self.raft.metrics().borrow().membership_config.clone();
+        self.log.divergence().report(why, &self.image(), &members);
+    }
+
+    pub(crate) fn check_not_diverged(&self) -> Result<(), Refusal> {
+        let refusal = |_| Err(Refusal::Raft("its metadata has diverged".to_owned()));
+        self.log.divergence().reason().map_or(Ok(()), refusal)
     }
 
     /// Whether `member` answers at its address, and not another node.

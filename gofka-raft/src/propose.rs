@@ -71,6 +71,10 @@ impl Proposer {
         Self { node, fixed, new_id, pending: Mutex::default() }
     }
 
+    pub(crate) fn node(&self) -> NodeId {
+        self.node.id
+    }
+
     /// Has the leading controller decide `request`. On return the image here has what the answer
     /// tells of.
     pub(crate) async fn request<R: ControllerRequest>(

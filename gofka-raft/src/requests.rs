@@ -17,9 +17,9 @@ use crate::decisions::{self, Decision, Environment};
 use crate::image::{Endpoint, MetadataImage};
 use crate::request_types::{
     AlterPartitions, BrokerEpoch, BrokerHeartbeat, BrokerRegistration, ConfigAlteration,
-    CreatedTopic, ElectionKind, FeatureUpdate, HeartbeatAnswer, LogComparison, NewPartitions,
-    NewTopic, PartitionState, ProducerIdBlock, QuotaAlteration, Reassignment, TokenChange,
-    TopicRef, TrustChange, UserChange,
+    CreatedTopic, ElectionKind, FeatureUpdate, HeartbeatAnswer, LogComparison, LostTopic,
+    NewPartitions, NewTopic, PartitionState, ProducerIdBlock, QuotaAlteration, Reassignment,
+    TokenChange, TopicRef, TrustChange, UserChange,
 };
 
 /// One kind of request.
@@ -282,6 +282,12 @@ requests! {
     ElectByLogs { comparisons: Vec<LogComparison>, is_forced: bool } -> Vec<bool>,
         |request, image, environment| {
             decisions::elect_by_logs(image, environment, &request.comparisons, request.is_forced)
+        },
+        repeats true;
+    /// Restores topics that were lost in a rollback of the metadata; whether each exists now.
+    RestoreTopics { topics: Vec<LostTopic> } -> Vec<bool>,
+        |request, image, environment| {
+            decisions::restore_topics(image, environment, &request.topics)
         },
         repeats true;
 }

@@ -5,9 +5,10 @@
 //! server's internal listener hands the messages in.
 
 use std::fmt;
-use std::sync::{Arc, OnceLock};
+use std::sync::Arc;
 use std::time::Duration;
 
+use arc_swap::ArcSwapOption;
 use bytes::Bytes;
 use gofka_core::ids::{NodeId, Uuid};
 use openraft::error::{InstallSnapshotError, RaftError};
@@ -32,6 +33,8 @@ use crate::propose::{Proposer, REQUEST_TIMEOUT};
 use crate::raft::{Types, node_of};
 use crate::requests::{ControllerRequest, Request, with_request};
 use crate::resignation;
+use crate::rollback::divergence::{self, DigestRequest};
+use crate::rollback::only_voter::{self, EntryDigest};
 
 /// Answers other members; cheap to clone.
 #[derive(Clone)]
@@ -44,7 +47,7 @@ pub struct RpcServer {
     /// See [`Greeting::is_open`].
     is_open: bool,
     /// The parts of the controller, once it runs.
-    services: Arc<OnceLock<Services>>,
+    services: Arc<ArcSwapOption<Services>>,
     hang_ups: Arc<Notify>,
     /// Told when another member looks here for a member that this node is not.
     sought: Arc<Notify>,
@@ -98,8 +101,16 @@ impl RpcServer {
 
     /// From here on there is a controller to answer.
     pub(crate) fn open(&self, services: Services) {
-        // The start of the one controller opens the server once.
-        let _ = self.services.set(services);
+        // A member that rebuilds its metadata starts raft a second time.
+        self.services.store(Some(Arc::new(services)));
+    }
+
+    /// The voters that this node waits for because its metadata was restored from a copy. Unlike a
+    /// controller, this can be asked while the node still starts.
+    pub fn awaited_voters(&self) -> Vec<NodeId> {
+        let services = self.services.load_full();
+        let node = services.as_ref().map(|it| &it.node).filter(|node| !node.hears_quorum());
+        node.and_then(|node| node.awaited_voters()).unwrap_or_default()
     }
 
     /// The id of the directory.
@@ -116,7 +127,7 @@ impl RpcServer {
     pub fn requires_tls(&self) -> bool {
         let requires =
             |it: &Services| it.node.images.borrow().trust.policy.encryption == Encryption::Required;
-        self.services.get().is_some_and(requires)
+        self.services.load().as_deref().is_some_and(requires)
     }
 
     /// To be called when a connection of another member has ended.
@@ -142,7 +153,8 @@ impl RpcServer {
 
     /// The member whose key this is now, as far as the metadata here goes.
     pub fn member_with(&self, key: &Fingerprint) -> Option<NodeId> {
-        let node = &self.services.get()?.node;
+        let services = self.services.load_full()?;
+        let node = &services.node;
         let directory = node.images.borrow().trust.nodes.get(key)?.subject.directory;
         node.directories().into_iter().find_map(|(id, its)| (its == directory).then_some(id))
     }
@@ -173,11 +185,16 @@ impl RpcServer {
     /// Who is no member may ask to become one, and nothing else. But a node that is behind cannot
     /// tell: its next leader may have joined since, and is the one to bring that news.
     fn may_ask(&self, key: &Fingerprint, api: PeerApi) -> bool {
-        let Some(Services { node, .. }) = self.services.get() else { return true };
+        let Some(services) = self.services.load_full() else { return true };
+        let node = &services.node;
         let is_member = || self.member_with(key).is_some();
         match api {
             PeerApi::Join | PeerApi::Greet | PeerApi::Time => true,
-            PeerApi::Request | PeerApi::Quorum | PeerApi::CanLead => is_member(),
+            PeerApi::Request
+            | PeerApi::Quorum
+            | PeerApi::CanLead
+            | PeerApi::Digest
+            | PeerApi::Metadata => is_member(),
             PeerApi::Append | PeerApi::Snapshot | PeerApi::Vote | PeerApi::PreVote => {
                 let may_be_behind = || !node.hears_quorum() || !node.knows_itself();
                 is_member() || may_be_behind() || self.followed.lock().as_ref() == Some(key)
@@ -192,7 +209,7 @@ impl RpcServer {
         body: Bytes,
         connection: &mut PeerConnection,
     ) -> Vec<u8> {
-        if let Some(services) = self.services.get() {
+        if let Some(services) = self.services.load_full() {
             return services.answer(api, &body, connection).await;
         }
         if is_for_another(self.directory, &body) {
@@ -220,7 +237,7 @@ impl Services {
             PeerApi::Snapshot => answer(&self.install_snapshot(body).await),
             PeerApi::PreVote => {
                 let asked = self.open::<PreVote>(body);
-                answer(&asked.map(|(_, asked)| self.election.would_vote(&asked)))
+                answer(&asked.map(|(from, asked)| self.election.would_vote(from, &asked)))
             }
             PeerApi::Request => match self.open::<Request>(body) {
                 Ok((_, request)) => with_request!(request, one => self.decided(&one).await),
@@ -238,7 +255,20 @@ impl Services {
                 Ok((leader, ())) => answer(&Ok(resignation::can_lead(node, leader).await)),
                 Err(refusal) => answer::<()>(&Err(refusal)),
             },
-            PeerApi::Greet => answer(&Ok(node.greeting())),
+            PeerApi::Digest => match self.open::<DigestRequest>(body) {
+                Ok((_, request)) => answer(&divergence::respond(node, request).await),
+                Err(refusal) => answer::<()>(&Err(refusal)),
+            },
+            PeerApi::Metadata => match self.open::<Vec<EntryDigest>>(body) {
+                Ok((from, tail)) => answer(&only_voter::respond(node, from, &tail).await),
+                Err(refusal) => answer::<()>(&Err(refusal)),
+            },
+            PeerApi::Greet => {
+                if matches!(self.open::<bool>(body), Ok((_, true))) {
+                    node.new_generation.notify_one();
+                }
+                answer(&Ok(node.greeting()))
+            }
             PeerApi::Time => answer(&Ok((node.clock)().wall)),
         }
     }
@@ -256,6 +286,8 @@ impl Services {
     ) -> Result<AppendEntriesResponse<u64>, Refusal> {
         let Node { raft, peers, .. } = &*self.node;
         let (from, entries, is_alone) = self.open_all::<AppendEntriesRequest<Types>>(body)?;
+        let ids = entries.prev_log_id.into_iter().chain(entries.entries.iter().map(|it| it.log_id));
+        divergence::check_leader(&self.node, &entries.vote, entries.leader_commit, ids)?;
         if entries.vote >= raft.metrics().borrow().vote {
             // The sender leads, however long the disk here takes.
             peers.contacts.heard(from, self.node.now());
@@ -280,6 +312,9 @@ impl Services {
         if self.election.heard_leader().is_some_and(|leader| leader != from) {
             return Err(Refusal::Raft("it hears the leader".to_owned()));
         }
+        if !self.node.may_elect(from, vote.last_log_id) {
+            return Err(Refusal::Raft("it has to catch up before it votes".to_owned()));
+        }
         // The candidate gets its time to win.
         peers.contacts.heard(from, self.node.now());
         let voted = raft.vote(vote).await.map_err(|error| Refusal::Raft(error.to_string()))?;
@@ -294,6 +329,7 @@ impl Services {
         body: &[u8],
     ) -> Result<Result<InstallSnapshotResponse<u64>, InstallSnapshotError>, Refusal> {
         let (_, part) = self.open::<InstallSnapshotRequest<Types>>(body)?;
+        divergence::check_leader(&self.node, &part.vote, part.meta.last_log_id, None)?;
         match self.node.raft.install_snapshot(part).await {
             Ok(installed) => Ok(Ok(installed)),
             Err(RaftError::APIError(error)) => Ok(Err(error)),

@@ -9,17 +9,22 @@ use std::time::Duration;
 
 use gofka_core::ids::{NodeId, Uuid};
 use openraft::{Config, EntryPayload, Membership, ServerState, SnapshotPolicy, StorageHelper};
+use parking_lot::Mutex;
+use tokio::sync::{Notify, watch};
 
 use crate::decisions::FIRST_NAMED_NODE;
 use crate::election::{RAFT_INTERVAL_MS, VOTE_LEASE_MS};
+use crate::image::MetadataImage;
 use crate::log::{
-    LogStore, QuorumState, QuorumStateFile, RemovedTopics, StateMachine, partition_dir,
+    LogStore, QuorumState, QuorumStateFile, RemovedTopics, StateMachine, adopt_snapshot,
+    begin_rebuild, partition_dir,
 };
 use crate::membership::check_not_copied;
 use crate::network::{Caller, Network};
 use crate::node::{Node, is_voter};
 use crate::options::ControllerOptions;
-use crate::raft::{Entry, Member, Raft, log_id, raft_id};
+use crate::raft::{Entry, Member, Raft, StoredMembership, log_id, node_of, raft_id};
+use crate::rollback::{RollbackGuard, only_voter, witness};
 use crate::start_error::StartError;
 
 /// A quorum of one settles in milliseconds; longer than this, something is wrong.
@@ -32,6 +37,17 @@ pub(crate) struct Started {
     pub(crate) removed: RemovedTopics,
     /// The member is the only voter, and needs no other member to lead.
     pub(crate) alone: bool,
+    /// The metadata that this member has dropped, because it differed from the cluster's.
+    pub(crate) diverged: Option<MetadataImage>,
+}
+
+/// The files of a member, before raft runs on them.
+struct Opened {
+    log: LogStore,
+    machine: StateMachine,
+    images: watch::Receiver<Arc<MetadataImage>>,
+    members: StoredMembership,
+    alone: bool,
 }
 
 /// What the disk says about who a node is.
@@ -85,25 +101,66 @@ pub fn node_number(dir: &Path, text: &str) -> Result<(NodeId, Option<String>), S
     Ok((number, Some(text.to_owned())))
 }
 
-pub(crate) async fn start(options: &ControllerOptions) -> Result<Started, StartError> {
-    let dir = partition_dir(&options.dir);
-    let io = |source| StartError::Io { path: dir.clone(), source };
-    fs::create_dir_all(&dir).map_err(io)?;
-    let quorum = quorum_state(options, &dir)?;
+/// Opens the log and the snapshot, and finds out whether this member is the only voter.
+async fn open(
+    options: &ControllerOptions,
+    dir: &Path,
+    quorum: QuorumState,
+) -> Result<Opened, StartError> {
     // A node that another member has let in votes for nobody before it has heard of a leader.
     let founds = quorum.voted_id == options.node_id;
-    let mut log = LogStore::open(&dir, quorum, Arc::clone(&options.clock))?;
+    let mut log = LogStore::open(dir, quorum, Arc::clone(&options.clock))?;
     let clock = Arc::clone(&options.clock);
-    let (mut machine, images) = StateMachine::open(&dir, &options.cluster_id, log.clone(), clock)?;
+    let (mut machine, images) = StateMachine::open(dir, &options.cluster_id, log.clone(), clock)?;
+    if log.is_empty() && founds {
+        let first = first_entry(raft_id(options.node_id), options);
+        log.bootstrap(first).map_err(|source| StartError::Io { path: dir.to_owned(), source })?;
+    }
+    let members = StorageHelper::new(&mut log, &mut machine).get_membership().await;
+    let members = members.map_err(|error| StartError::Raft(error.to_string()))?;
+    let members = members.effective();
+    let members = StoredMembership::new(*members.log_id(), members.membership().clone());
+    let own = (options.node_id, options.rpc_server.directory());
+    let alone = is_voter(members.membership(), own, founds) && members.voter_ids().count() == 1;
+    Ok(Opened { log, machine, images, members, alone })
+}
+
+/// The same, with the metadata of a learner if that is ahead of this member as the only voter.
+async fn open_newest(
+    options: &ControllerOptions,
+    dir: &Path,
+    mut quorum: QuorumState,
+    peers: &Caller,
+) -> Result<Opened, StartError> {
+    let opened = open(options, dir, quorum.clone()).await?;
+    let Opened { log, members, alone, .. } = &opened;
+    if !alone || members.nodes().count() < 2 {
+        return Ok(opened);
+    }
+    if let Some(known) = members.membership().get_node(&raft_id(options.node_id)) {
+        // A copy would lead at once the members that follow the original.
+        let own = (options.rpc_server.directory(), options.rpc_server.process());
+        check_not_copied(peers, own, known).await?;
+    }
+    let newer = only_voter::newer_metadata(peers, members, log).await?;
+    let Some(copy) = newer else { return Ok(opened) };
+    log.stop();
+    drop(opened);
+    adopt_snapshot(dir, &mut quorum, (copy.term, copy.snapshot))?;
+    open(options, dir, quorum).await
+}
+
+pub(crate) async fn start(options: &ControllerOptions) -> Result<Started, StartError> {
+    let dir = partition_dir(&options.dir);
+    fs::create_dir_all(&dir).map_err(|source| StartError::Io { path: dir.clone(), source })?;
     // What is kept of passwords is for nobody else. Some file systems know no rights.
     if let Err(error) = fs::set_permissions(&dir, Permissions::from_mode(0o700)) {
         tracing::warn!(dir = %dir.display(), %error, "others may be able to read the metadata");
     }
-    let removed = machine.removed();
-    let id = raft_id(options.node_id);
-    if log.is_empty() && founds {
-        log.bootstrap(first_entry(id, options)).map_err(io)?;
-    }
+    let mut quorum = quorum_state(options, &dir)?;
+    let (diverged, former) = begin_rebuild(&dir, &mut quorum)?.unzip();
+    let former_members = former.iter().flat_map(StoredMembership::nodes);
+    let former_members = former_members.map(|(id, it)| (node_of(*id), it.clone())).collect();
     let peers = Caller {
         is_resigning: Arc::default(),
         node: options.node_id,
@@ -112,21 +169,15 @@ pub(crate) async fn start(options: &ControllerOptions) -> Result<Started, StartE
         clock: options.clock.clone(),
         metrics: Arc::default(),
     };
-    let failed = |why: &dyn std::fmt::Display| StartError::Raft(why.to_string());
-    let members = StorageHelper::new(&mut log, &mut machine).get_membership().await;
-    let members = members.map_err(|error| failed(&error))?.effective().clone();
-    let directory = options.rpc_server.directory();
-    let votes = is_voter(members.membership(), (options.node_id, directory), founds);
-    let alone = votes && members.voter_ids().count() == 1;
-    if !alone {
+    let Opened { log, machine, images, members, alone } =
+        Box::pin(open_newest(options, &dir, quorum, &peers)).await?;
+    if !alone || members.nodes().count() > 1 {
         log.resign();
-    } else if members.nodes().count() > 1
-        && let Some(known) = members.membership().get_node(&id)
-    {
-        // A copy would lead at once the members that follow the original.
-        let own = (directory, options.rpc_server.process());
-        check_not_copied(&peers, own, known).await?;
     }
+    let (id, removed) = (raft_id(options.node_id), machine.removed());
+    let directory = options.rpc_server.directory();
+    let guard = RollbackGuard::new(directory, witness::load(&dir), diverged.is_some());
+    let failed = |why: &dyn std::fmt::Display| StartError::Raft(why.to_string());
     let network = Network::new(peers.clone());
     let raft = Raft::new(id, Arc::new(config()?), network, log.clone(), machine)
         .await
@@ -149,8 +200,13 @@ pub(crate) async fn start(options: &ControllerOptions) -> Result<Started, StartE
         log,
         images,
         peers,
+        guard: Mutex::new(guard),
+        former_members,
+        evidence_file: Arc::default(),
+        caught_up: Notify::new(),
+        new_generation: Notify::new(),
     };
-    Ok(Started { node, removed, alone })
+    Ok(Started { node, removed, alone, diverged })
 }
 
 fn config() -> Result<Config, StartError> {

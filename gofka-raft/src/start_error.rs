@@ -32,6 +32,9 @@ pub enum StartError {
     /// The files belong to another cluster or node.
     #[error("{0}")]
     Mismatch(String),
+    /// The committed metadata differs from the cluster's.
+    #[error("{0}")]
+    Diverged(String),
     /// The cluster does not take it back.
     #[error(transparent)]
     NotAdmitted(#[from] NotAdmitted),

@@ -140,12 +140,6 @@ mod tests;
 
 #[cfg(test)]
 impl Broker {
-    /// Compares the logs of partitions that have no leader.
-    pub fn log_collector(&self) -> LogCollector {
-        let (controller, partitions) = (self.controller.clone(), self.partitions.clone());
-        LogCollector { controller, partitions, links: self.links.clone() }
-    }
-
     /// A broker without sockets, with its data in `dir`.
     pub(crate) async fn for_tests(dir: &std::path::Path) -> Arc<Self> {
         let inputs = crate::config::Inputs {

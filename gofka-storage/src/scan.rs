@@ -171,6 +171,14 @@ pub(crate) struct Batches {
     range: Range<Offset>,
 }
 
+const ENDS_IN_HEADER: &str = "the file ends inside a header";
+const ENDS_IN_BATCH: &str = "the file ends inside a batch";
+
+/// Whether the problem in a [`Found::Bad`] is a write that was not finished.
+pub(crate) fn is_unfinished_write(problem: &str) -> bool {
+    [ENDS_IN_HEADER, ENDS_IN_BATCH].contains(&problem)
+}
+
 /// What stands at a position: a batch, or the reason why there is none.
 pub(crate) enum Found<'a> {
     Batch(u64, BatchView<'a>),
@@ -234,7 +242,7 @@ impl Batches {
             return Ok(Found::End);
         }
         if !self.fill(BATCH_HEADER_SIZE)? {
-            return self.judge("the file ends inside a header".into());
+            return self.judge(ENDS_IN_HEADER.into());
         }
         let header = match BatchHeader::parse(&self.buffer[self.unread.clone()]) {
             Ok(header) => header,
@@ -242,7 +250,7 @@ impl Batches {
         };
         let size = header.size();
         if self.position + size as u64 > self.end || !self.fill(size)? {
-            return Ok(Found::Bad("the file ends inside a batch".into()));
+            return Ok(Found::Bad(ENDS_IN_BATCH.into()));
         }
         let start = self.unread.start;
         let payload = &self.buffer[start + BATCH_HEADER_SIZE..start + size];

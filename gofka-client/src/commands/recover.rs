@@ -1,13 +1,17 @@
-//! `gofka cluster recover`: elects leaders without the replicas that partitions wait for.
+//! `gofka cluster recover`: ends the wait for nodes that cannot come back after an outage.
 //!
-//! `gofka cluster status` and `gofka doctor` show the same partitions.
+//! `gofka cluster status` and `gofka doctor` show the same waiting partitions.
 
 use std::collections::BTreeMap;
+use std::path::{Path, PathBuf};
+use std::{fs, io};
 
 use bytes::Bytes;
 use clap::Args;
 use gofka_core::error::ErrorCode;
+use gofka_core::rollback_files::{ACCEPTED, WAITING};
 use gofka_core::tagged_fields::{WAITING_PARTITIONS, WaitingPartition};
+use gofka_core::topic_name::CLUSTER_METADATA;
 use gofka_core::user_messages;
 use kafka_protocol::messages::elect_leaders_request::TopicPartitions;
 use kafka_protocol::messages::{DescribeClusterRequest, ElectLeadersRequest};
@@ -15,7 +19,7 @@ use serde_json::Value;
 
 use super::errors::{all_done, check};
 use super::nodes::{CHANGE_MS, Nodes, topic};
-use super::output::{List, Output};
+use super::output::{self, List, Output};
 use super::{Reach, Stop, confirm};
 
 const UNCLEAN_ELECTION: i8 = 1;
@@ -25,6 +29,12 @@ pub(super) struct Recover {
     /// Recover only this topic; can be repeated
     #[arg(long = "topic", value_name = "TOPIC")]
     topics: Vec<String>,
+    /// Let the restored voter with this metadata directory vote without the absent voters
+    ///
+    /// Such a node serves no clients, and its log names the directory. Run the command on the
+    /// node's machine.
+    #[arg(long, value_name = "DIR", conflicts_with = "topics")]
+    raft_dir: Option<PathBuf>,
     /// Accept the loss without being asked
     #[arg(short, long)]
     yes: bool,
@@ -32,6 +42,9 @@ pub(super) struct Recover {
 
 impl Recover {
     pub(super) fn run(self, reach: &Reach, output: Output) -> Result<(), Stop> {
+        if let Some(raft_dir) = &self.raft_dir {
+            return release_voter(raft_dir, self.yes);
+        }
         let mut nodes = Nodes::connect(&reach.access()?)?;
         if !self.topics.is_empty() {
             // Fails for a topic that does not exist.
@@ -58,6 +71,26 @@ impl Recover {
         user_messages::say(&format!("leaders are elected for {}", partitions(waiting.len())));
         Ok(())
     }
+}
+
+fn release_voter(raft_dir: &Path, yes: bool) -> Result<(), Stop> {
+    let dir = raft_dir.join(format!("{CLUSTER_METADATA}-0"));
+    let failed = |error| format!("{}: {}", dir.display(), user_messages::plain(&error));
+    let text = match fs::read_to_string(dir.join(WAITING)) {
+        Err(error) if error.kind() == io::ErrorKind::NotFound && dir.is_dir() => {
+            user_messages::say("this node does not wait for a voter; there is nothing to recover");
+            return Ok(());
+        }
+        text => text.map_err(failed)?,
+    };
+    output::write(&format!("{text}\n"))?;
+    confirm::data_loss(yes, "Let this node vote?")?;
+    fs::rename(dir.join(WAITING), dir.join(ACCEPTED)).map_err(failed)?;
+    user_messages::say(
+        "the node votes again. Once it serves, `gofka cluster status` shows the partitions that \
+         still wait",
+    );
+    Ok(())
 }
 
 /// The partitions without a leader; `None` if the broker does not list them.

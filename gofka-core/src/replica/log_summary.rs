@@ -54,7 +54,7 @@ impl LogSummary {
     }
 
     /// The offset up to which the logs agree: where the first of them leaves the last common epoch.
-    fn shared_end(&self, other: &Self) -> Offset {
+    pub fn shared_end(&self, other: &Self) -> Offset {
         let common = self.epoch_ends().find_map(|(epoch, end)| {
             let (_, theirs) = other.epoch_ends().find(|(theirs, _)| *theirs == epoch)?;
             Some(end.min(theirs))

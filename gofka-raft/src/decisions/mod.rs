@@ -18,6 +18,7 @@ mod isr;
 #[cfg(test)]
 mod isr_tests;
 mod leaders;
+mod lost_topics;
 #[cfg(test)]
 mod model_tests;
 mod partition_change;
@@ -62,6 +63,7 @@ pub use features::{
 pub(crate) use features::{finalize_features, update_features};
 pub use isr::alter_partitions;
 pub use leaders::{balance_leaders, elect_leaders};
+pub(crate) use lost_topics::restore_topics;
 pub(crate) use partitions::create_partitions;
 pub use producer_ids::allocate_producer_ids;
 pub(crate) use producer_ids::skip_producer_ids;

@@ -32,7 +32,8 @@ pub(super) enum Election {
 }
 
 /// An election that an operator has forced skips so many leader epochs. If the metadata was rolled
-/// back, an absent replica may have records of epochs that the controller does not know it has used.
+/// back, an absent replica may have records of epochs that the controller does not know it has
+/// used.
 const SKIPPED_EPOCHS: i32 = 1_000;
 
 /// What decides about the partitions of one topic.
@@ -234,7 +235,8 @@ impl Revision<'_> {
     }
 
     /// Notes the replicas that leave the ISR or the ELR, because they may have records that a
-    /// restarted replica has lost. They are forgotten when a running leader has an in-sync follower.
+    /// restarted replica has lost. They are forgotten when a running leader has an in-sync
+    /// follower.
     fn find_last_known(&mut self) {
         let (now, next) = (self.now, &mut self.next);
         let was_eligible = |node: &NodeId| now.elr.contains(node) || now.isr.contains(node);

@@ -1,11 +1,11 @@
 //! Elects a leader by comparing logs, when no replica is known to be complete (ADR 21, KIP-966).
 //!
-//! A replica is known to be complete only while the process runs that was in the ISR. A process that
-//! starts may run on a restored or damaged disk, and its own files cannot prove otherwise. One
+//! A replica is known to be complete only while the process runs that was in the ISR. A process
+//! that starts may run on a restored or damaged disk, and its own files cannot prove otherwise. One
 //! broker collects a summary of each log, and the controller elects the longest.
 
 use gofka_core::ids::NodeId;
-use gofka_core::replica::LogOrder;
+use gofka_core::replica::{LogOrder, LogSummary};
 
 use super::partition_change::{self, Election, Rules};
 use super::{Decision, Draft, Environment, RECOVERY_FEATURE};
@@ -13,13 +13,15 @@ use crate::image::{MetadataImage, PartitionImage};
 use crate::record::MetadataRecord;
 use crate::request_types::{LogComparison, ReplicaSummary};
 
-/// Finalizes [`RECOVERY_FEATURE`] if all brokers support it. The caller has checked the controllers.
+/// Finalizes [`RECOVERY_FEATURE`] if all brokers support it. The caller has checked the
+/// controllers.
 pub fn raise_recovery_feature(image: &MetadataImage) -> Decision<()> {
     super::finalize_features(image, &[(RECOVERY_FEATURE, 1)])
 }
 
-/// Elects the replica with the longest log in each partition. Without `is_forced`, a partition needs
-/// the summary of every replica that it waits for. Tells for each whether it has got a leader.
+/// Elects the replica with the longest log in each partition. Without `is_forced`, a partition
+/// needs the summary of every replica that it waits for. Tells for each whether it has got a
+/// leader.
 pub fn elect_by_logs(
     image: &MetadataImage,
     environment: Environment<'_>,
@@ -62,7 +64,7 @@ fn elect(
     let rules = Rules::of(image, environment, topic.name.as_str());
     // Each acknowledged record was on the replicas that left the ISR last.
     let eligible = &known[known.len().saturating_sub(rules.min_insync_of(partition))..];
-    let is_better = |one: &ReplicaSummary, other: &ReplicaSummary| is_better(one, other, eligible);
+    let is_better = |one, other| is_better((one, other), &logs, eligible);
     let all = logs.iter().copied();
     let best = all.reduce(|best, log| if is_better(log, best) { log } else { best })?;
     let may_lose = |log: &&ReplicaSummary| match log.summary.compare(&best.summary) {
@@ -80,17 +82,22 @@ fn elect(
 /// Of two diverged logs, the one with the newer epoch is not always right: a leader can commit
 /// records of an earlier epoch without writing any of its own. So records that are known to be
 /// committed come first, then the replica that was in the ISR last, and then the newer epoch.
-fn is_better(one: &ReplicaSummary, other: &ReplicaSummary, eligible: &[NodeId]) -> bool {
-    match one.summary.compare(&other.summary) {
-        LogOrder::Longer => true,
-        LogOrder::Same | LogOrder::Shorter => false,
-        LogOrder::Diverged(at) => {
-            let rank = |ReplicaSummary { node, summary, .. }: &ReplicaSummary| {
-                (summary.high_watermark > at, eligible.contains(node), summary.last_epoch())
-            };
-            rank(one) > rank(other)
-        }
-    }
+/// All `logs` that have the same branch count for it.
+fn is_better(
+    (one, other): (&ReplicaSummary, &ReplicaSummary),
+    logs: &[&ReplicaSummary],
+    eligible: &[NodeId],
+) -> bool {
+    let at = match one.summary.compare(&other.summary) {
+        LogOrder::Diverged(at) => at,
+        order => return order == LogOrder::Longer,
+    };
+    let rank = |own: &LogSummary| {
+        let branch = || logs.iter().filter(|log| log.summary.shared_end(own) > at);
+        let is_committed = branch().any(|log| log.summary.high_watermark > at);
+        (is_committed, branch().any(|log| eligible.contains(&log.node)), own.last_epoch())
+    };
+    rank(&one.summary) > rank(&other.summary)
 }
 
 impl Draft {

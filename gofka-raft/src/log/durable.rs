@@ -18,8 +18,8 @@ use crate::start_error::StartError;
 
 /// Kafka's name.
 const QUORUM_STATE: &str = "quorum-state";
-const COMMITTED: &str = "committed";
-const PURGED: &str = "purged";
+pub(super) const COMMITTED: &str = "committed";
+pub(super) const PURGED: &str = "purged";
 
 /// This node's identity and its vote.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]

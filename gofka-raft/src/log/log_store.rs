@@ -8,7 +8,7 @@ use std::fmt::Debug;
 use std::fs::File;
 use std::io;
 use std::ops::{Bound, RangeBounds};
-use std::path::Path;
+use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::sync::mpsc::{Receiver, SyncSender, sync_channel};
 use std::thread::JoinHandle;
@@ -22,6 +22,7 @@ use openraft::{OptionalSend, RaftLogReader, StorageIOError};
 use parking_lot::Mutex;
 
 use super::disk_space::DiskSpace;
+use super::divergence::Divergence;
 use super::durable::{CommitMark, Committed, QuorumState, QuorumStateFile};
 use super::log_file::LogFile;
 use super::{recover, reserve};
@@ -38,6 +39,8 @@ pub(crate) struct LogStore {
 }
 
 struct Shared {
+    dir: PathBuf,
+    divergence: Divergence,
     log: Mutex<LogFile>,
     quorum: Mutex<QuorumState>,
     quorum_file: QuorumStateFile,
@@ -89,6 +92,8 @@ impl LogStore {
             .spawn(move || sync_loop(&jobs, probe.as_ref()))
             .map_err(io)?;
         let shared = Shared {
+            dir: dir.to_owned(),
+            divergence: Divergence::new(dir),
             log: Mutex::new(log),
             quorum: Mutex::new(quorum),
             quorum_file: QuorumStateFile::new(dir),
@@ -127,6 +132,29 @@ impl LogStore {
     /// The offset after the entry `index`, where it is there or the last that is gone.
     pub(crate) fn end_of(&self, index: u64) -> Option<Offset> {
         self.shared.log.lock().end_of(index)
+    }
+
+    /// The term of the entry `index`, where it is there or the last that is gone.
+    pub(crate) fn term_of(&self, index: u64) -> Option<u64> {
+        let log = self.shared.log.lock();
+        let purged = log.purged.map(|purged| purged.id).filter(|id| id.index == index);
+        log.position(index).map(|position| position.term).or(purged.map(|id| id.leader_id.term))
+    }
+
+    /// Whether this member last voted for, or followed, another member.
+    pub(super) fn follows_another(&self) -> bool {
+        let quorum = self.shared.quorum.lock();
+        quorum.voted_id != quorum.node_id
+    }
+
+    /// The directory of the log.
+    pub(crate) fn dir(&self) -> &Path {
+        &self.shared.dir
+    }
+
+    /// Whether the committed entries differ from the cluster's.
+    pub(crate) fn divergence(&self) -> &Divergence {
+        &self.shared.divergence
     }
 
     /// Writes the first entry of a new quorum, durably, before raft runs.
@@ -309,6 +337,10 @@ impl RaftLogStorage<Types> for LogStore {
     }
 
     async fn truncate(&mut self, from: LogId) -> Result<(), StorageError> {
+        if self.read_committed().await?.is_some_and(|committed| from.index <= committed.index) {
+            let refused = io::Error::other(format!("entry {} is committed", from.index));
+            return Err(StorageIOError::write_logs(&refused).into());
+        }
         let truncated =
             self.shared.disk_space.wait_for(|| self.shared.log.lock().truncate(from.index)).await;
         truncated.map_err(|error| StorageIOError::write_logs(&error).into())

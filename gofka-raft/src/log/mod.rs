@@ -6,6 +6,7 @@
 //! Kafka counts records; the log keeps both, and an image's offset is Kafka's.
 
 mod disk_space;
+mod divergence;
 mod durable;
 mod entry;
 mod log_file;
@@ -21,6 +22,7 @@ use std::path::{Path, PathBuf};
 
 use gofka_core::topic_name::CLUSTER_METADATA;
 
+pub(crate) use divergence::{adopt_snapshot, begin_rebuild, finish_rebuild};
 pub use durable::replace as replace_file;
 pub(crate) use durable::{QuorumState, QuorumStateFile};
 pub(crate) use log_store::LogStore;

@@ -34,6 +34,8 @@ pub(crate) struct StateMachine {
     newest: Arc<Newest>,
     images: watch::Sender<Arc<MetadataImage>>,
     removed: RemovedTopics,
+    /// The entries from this index on have arrived since the start.
+    first_new_index: u64,
 }
 
 /// Topics whose removal this process has seen, live or in the log that it began with. A log of
@@ -91,6 +93,7 @@ impl StateMachine {
         let machine = Self {
             dir: dir.to_owned(),
             clock,
+            first_new_index: log.last_id().map_or(0, |last| last.index + 1),
             log,
             image,
             applied: stored.as_ref().and_then(|stored| stored.meta.last_log_id),
@@ -110,6 +113,15 @@ impl StateMachine {
         self.removed.clone()
     }
 
+    /// The leader has replayed each record that it sends, so one that does not fit here shows that
+    /// the metadata before it differs.
+    fn note_misfit(&self, entry: &Entry, why: &str) {
+        if entry.log_id.index >= self.first_new_index && self.log.follows_another() {
+            let image = self.images.borrow().clone();
+            self.log.divergence().report(why, &image, &self.membership);
+        }
+    }
+
     fn apply_one(&mut self, entry: &Entry) -> Result<Applied, String> {
         match &entry.payload {
             EntryPayload::Blank => {}
@@ -120,7 +132,10 @@ impl StateMachine {
                 for value in &command.records {
                     let record =
                         MetadataRecord::decode(value).map_err(|error| error.to_string())?;
-                    self.image.replay(&record).map_err(|error| error.to_string())?;
+                    if let Err(error) = self.image.replay(&record) {
+                        self.note_misfit(entry, &error.to_string());
+                        return Err(error.to_string());
+                    }
                     if let MetadataRecord::RemoveTopic { id } = record {
                         self.removed.note(id);
                     }

@@ -160,6 +160,9 @@ impl Announcer {
     pub(crate) async fn introduce(&self) -> Result<bool, NotAdmitted> {
         let node = &self.node;
         let mut members = node.members();
+        if members.is_empty() {
+            members.clone_from(&node.former_members);
+        }
         let known = members.remove(&node.id).unwrap_or_default();
         let request = JoinRequest {
             cluster_id: Some(node.image().cluster_id.to_string()),

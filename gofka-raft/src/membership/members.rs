@@ -23,6 +23,7 @@ use crate::node::Node;
 use crate::propose::Proposer;
 use crate::raft::{Member, raft_id};
 use crate::requests::NameNode;
+use crate::rollback::Testimony;
 
 /// Before a member that is to be forgotten is greeted again.
 const GREET_PAUSE: Duration = Duration::from_millis(300);
@@ -122,6 +123,11 @@ impl Members {
         if there.version.is_none() && image.features.contains_key(SECURITY_FEATURE) {
             let text = "the cluster has had users, ACLs, quotas or features set by hand, which \
                         its release does not know";
+            return Err(NotAdmitted::Unfit(text.to_owned()));
+        }
+        if there.testimony == Testimony::Unsupported && image.compares_logs() {
+            let text = "its release cannot compare logs before an election, as all nodes of this \
+                        cluster do: upgrade it to 0.3.0 or later";
             return Err(NotAdmitted::Unfit(text.to_owned()));
         }
         let is_known = self.node.members().values().any(|it| it.directory == there.directory)

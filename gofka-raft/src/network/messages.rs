@@ -10,6 +10,7 @@ use gofka_core::time::TimestampMs;
 use serde::{Deserialize, Deserializer, Serialize};
 
 use crate::raft::{LogId, Member};
+use crate::rollback::Testimony;
 
 /// What `node.id` asks for.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -82,6 +83,9 @@ pub struct Greeting {
     /// Whether other machines reach the node's internal listener, and need no secret there.
     #[serde(deserialize_with = "if_told")]
     pub is_open: bool,
+    /// What the node has seen of the voters.
+    #[serde(deserialize_with = "if_told")]
+    pub testimony: Testimony,
 }
 
 impl Greeting {
@@ -93,11 +97,11 @@ impl Greeting {
         is_open: bool,
     ) -> Self {
         let version = Some(env!("CARGO_PKG_VERSION").to_owned());
-        Self { directory, process, place, version, is_open }
+        Self { directory, process, place, version, is_open, testimony: Testimony::NotReady }
     }
 }
 
-/// Reads the end of a greeting, which those of earlier releases have not.
+/// Reads the end of a message, which those of earlier releases have not.
 #[expect(clippy::unnecessary_wraps, reason = "serde wants this signature")]
 fn if_told<'a, D: Deserializer<'a>, T: Deserialize<'a> + Default>(end: D) -> Result<T, D::Error> {
     Ok(T::deserialize(end).unwrap_or_default())
@@ -108,6 +112,16 @@ fn if_told<'a, D: Deserializer<'a>, T: Deserialize<'a> + Default>(end: D) -> Res
 pub(crate) struct PreVote {
     /// The last entry in the sender's log.
     pub(crate) last: Option<LogId>,
+    #[serde(deserialize_with = "if_told")]
+    pub(crate) testimony: Testimony,
+}
+
+/// The response to a [`PreVote`].
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub(crate) struct PreVoteResponse {
+    pub(crate) is_granted: bool,
+    #[serde(deserialize_with = "if_told")]
+    pub(crate) testimony: Testimony,
 }
 
 /// Why a member did not decide a request.

@@ -37,10 +37,14 @@ pub enum PeerApi {
     Time = 20_008,
     /// Whether a voter reaches a majority quickly without the sender, which would resign then.
     CanLead = 20_009,
+    /// Whether the sender's committed metadata is the same as the leader's.
+    Digest = 20_010,
+    /// A snapshot of all committed metadata, for a voter that was restored.
+    Metadata = 20_011,
 }
 
 impl PeerApi {
-    const ALL: [Self; 10] = [
+    const ALL: [Self; 12] = [
         Self::Append,
         Self::Vote,
         Self::Snapshot,
@@ -51,6 +55,8 @@ impl PeerApi {
         Self::Quorum,
         Self::Time,
         Self::CanLead,
+        Self::Digest,
+        Self::Metadata,
     ];
 
     /// The API of this key, if it is one of these.

@@ -10,6 +10,8 @@ use std::io::Cursor;
 use gofka_core::ids::{NodeId, Offset, Uuid};
 use serde::{Deserialize, Serialize};
 
+use crate::rollback::LogPosition;
+
 pub(crate) use runtime::ANSWER_LIMIT;
 
 openraft::declare_raft_types!(
@@ -87,6 +89,14 @@ pub(crate) const fn raft_id(node: NodeId) -> u64 {
 /// The node that has this number in openraft's types.
 pub(crate) const fn node_of(raft_id: u64) -> NodeId {
     NodeId(raft_id as i32)
+}
+
+/// The position after the entry `id`.
+pub(crate) fn position(id: Option<LogId>) -> LogPosition {
+    id.map_or_else(LogPosition::default, |id| LogPosition {
+        term: id.leader_id.term,
+        length: id.index + 1,
+    })
 }
 
 /// The log id at `index` in `term`.

@@ -8,7 +8,9 @@ mod trust;
 use std::collections::BTreeMap;
 
 pub use gofka_core::ids::BrokerEpoch;
-use gofka_core::ids::{NodeId, Offset, PartitionIndex, ProducerId, TopicId, TopicName, Uuid};
+use gofka_core::ids::{
+    LeaderEpoch, NodeId, Offset, PartitionIndex, ProducerId, TopicId, TopicName, Uuid,
+};
 use gofka_core::sasl::{ScramCredential, ScramMechanism};
 
 use serde::{Deserialize, Serialize};
@@ -49,6 +51,24 @@ pub struct CreatedTopic {
     pub partitions: i32,
     /// Copies of each.
     pub replication_factor: i16,
+}
+
+/// A topic that only the diverged metadata of one member has.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) struct LostTopic {
+    pub(crate) name: TopicName,
+    pub(crate) id: TopicId,
+    pub(crate) configs: BTreeMap<String, String>,
+    pub(crate) partitions: Vec<LostPartition>,
+}
+
+/// A partition of a [`LostTopic`].
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) struct LostPartition {
+    pub(crate) replicas: Vec<NodeId>,
+    /// The replicas whose logs have to be compared, those that were in sync last at the end.
+    pub(crate) in_sync: Vec<NodeId>,
+    pub(crate) leader_epoch: LeaderEpoch,
 }
 
 /// A topic named in either way.

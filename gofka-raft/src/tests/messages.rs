@@ -12,6 +12,7 @@ use gofka_core::ids::{
     LeaderEpoch, NodeId, Offset, PartitionEpoch, PartitionIndex, ProducerId, TopicId, TopicName,
     TopicPartition,
 };
+use gofka_core::replica::LogSummary;
 use gofka_core::sasl::{DelegationToken, ScramCredential, ScramMechanism};
 use gofka_core::time::TimestampMs;
 use openraft::error::{InstallSnapshotError, SnapshotMismatch};
@@ -23,10 +24,12 @@ use openraft::{EntryPayload, Membership, SnapshotSegmentId};
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 
-use crate::network::messages::{Decided, NotDecided, PreVote, QuorumRequest};
+use crate::network::messages::{Decided, NotDecided, QuorumRequest};
 use crate::network::{Envelope, Refusal};
 use crate::raft::{Command, Entry, SnapshotMeta, StoredMembership, Types, Vote, log_id};
+use crate::request_types::{LogComparison, LostPartition, LostTopic, ReplicaSummary};
 use crate::requests::{self, ControllerRequest, Request};
+use crate::rollback::Testimony;
 use crate::tests::golden::{assert_golden, each_variant, id};
 use crate::{
     Admission, AlterOp, AlterPartitions, BrokerEpoch, BrokerHeartbeat, BrokerRegistration,
@@ -42,7 +45,7 @@ const PARTITION: PartitionIndex = PartitionIndex(3);
 const NODE: NodeId = NodeId(1);
 const EPOCH: BrokerEpoch = BrokerEpoch(5);
 
-fn check<T: Serialize + DeserializeOwned + Debug>(message: &T, golden: &[u8]) {
+pub(super) fn check<T: Serialize + DeserializeOwned + Debug>(message: &T, golden: &[u8]) {
     assert_golden(message, &postcard::to_stdvec(message).unwrap(), golden);
     let read: T = postcard::from_bytes(golden).unwrap();
     assert_eq!(format!("{read:?}"), format!("{message:?}"));
@@ -148,6 +151,27 @@ requests! {
     }
         = b"\x1d\x01\x04name\x02\x01",
         Ok(()) => b"\x00\x00\x12";
+    RaiseRecoveryFeature {} = b"\x1e", () => b"\x00\x12";
+    ElectByLogs { comparisons: vec![comparison()], is_forced: true }
+        = b"\x1f\x01\x10tttttttttttttttt\x06\x08\x01\x02\n\x01\x02\x04\x06\x08\x01",
+        vec![true] => b"\x00\x01\x01\x12";
+    RestoreTopics { topics: vec![lost_topic()] }
+        = b" \x01\x04name\x10tttttttttttttttt\x01\x03key\x05value\x01\x01\x02\x01\x04\x06",
+        vec![true] => b"\x00\x01\x01\x12";
+}
+
+fn comparison() -> LogComparison {
+    let epochs = vec![(LeaderEpoch(1), Offset(2))];
+    let summary = LogSummary { epochs, end: Offset(3), high_watermark: Offset(4) };
+    let logs = vec![ReplicaSummary { node: NODE, broker_epoch: EPOCH, summary }];
+    LogComparison { topic: TOPIC, index: PARTITION, leader_epoch: LeaderEpoch(4), logs }
+}
+
+fn lost_topic() -> LostTopic {
+    let (replicas, in_sync) = (vec![NODE], vec![NodeId(2)]);
+    let partitions = vec![LostPartition { replicas, in_sync, leader_epoch: LeaderEpoch(3) }];
+    let configs = [(text("key"), text("value"))].into();
+    LostTopic { name: TopicName::new("name"), id: TOPIC, configs, partitions }
 }
 
 fn new_topic() -> NewTopic {
@@ -389,6 +413,8 @@ fn keys_of_the_internal_listener() {
         Quorum {} = 20_007,
         Time {} = 20_008,
         CanLead {} = 20_009,
+        Digest {} = 20_010,
+        Metadata {} = 20_011,
     });
 }
 
@@ -429,12 +455,16 @@ fn members_and_newcomers() {
         place: Some(place),
         version: Some(text("1.2")),
         is_open: true,
+        testimony: Testimony::NotReady,
     };
-    let bytes = b"\x10dddddddddddddddd\x10pppppppppppppppp\x01\x07cluster\x02\x01\x031.2\x01";
+    let bytes = b"\x10dddddddddddddddd\x10pppppppppppppppp\x01\x07cluster\x02\x01\x031.2\x01\x01";
     check(&greeting, bytes);
     // Commit 9071e25 ends before the version, and reads no further.
-    let earlier: Greeting = postcard::from_bytes(&bytes[..bytes.len() - 6]).unwrap();
-    assert_eq!(earlier, Greeting { version: None, is_open: false, ..greeting });
+    let earlier: Greeting = postcard::from_bytes(&bytes[..bytes.len() - 7]).unwrap();
+    assert_eq!(
+        earlier,
+        Greeting { version: None, is_open: false, testimony: Testimony::Unsupported, ..greeting }
+    );
     check(&TimestampMs(2), b"\x04");
 }
 
@@ -457,7 +487,6 @@ fn questions_about_the_quorum() {
     let view =
         QuorumView { leader: NODE, term: 2, high_watermark: Offset(3), members: vec![member] };
     check(&view, b"\x02\x02\x06\x01\x02\x10dddddddddddddddd\x06host:1\x01\x01\x04\x01\x03");
-    check(&PreVote { last: Some(log_id(1, 2)) }, b"\x01\x01\x02");
 }
 
 #[test]

@@ -6,4 +6,5 @@ pub(crate) mod golden;
 mod messages;
 pub(crate) mod net;
 mod quorum;
+mod rollback_messages;
 mod slow_network;

@@ -256,8 +256,11 @@ async fn open_partitions(
         clock: *clock,
         metrics: metrics.clone(),
         removed: controller.removed_topics(),
+        has_rebuilt_metadata: controller.has_rebuilt(),
     };
-    Partitions::start(options, image.clone()).await.map_err(RunError::new)
+    let partitions = Partitions::start(options, image.clone()).await.map_err(RunError::new)?;
+    controller.finish_rebuild().map_err(RunError::new)?;
+    Ok(partitions)
 }
 
 fn coordinators(

@@ -123,7 +123,8 @@ impl Cluster {
         let broker = self.nodes[at].as_ref().unwrap().broker();
         let waiting = async {
             let mut look = tokio::time::interval(Duration::from_millis(1));
-            while !health::of_broker(Some(broker)).ready {
+            let unused = gofka_raft::RpcServer::new(gofka_core::ids::Uuid::nil());
+            while !health::of_broker(Some(broker), &unused).ready {
                 look.tick().await;
             }
         };

@@ -2,16 +2,16 @@
 //!
 //! Read by `http/` for each request, also while the node still starts.
 
-use gofka_raft::{Controller, RaftState};
+use gofka_raft::{Controller, RaftState, RpcServer};
 
 use super::Broker;
 use crate::http::{Component, Health, Status};
 
 /// The health of a broker; `None` while it still starts.
-pub(super) fn of_broker(broker: Option<&Broker>) -> Health {
+pub(super) fn of_broker(broker: Option<&Broker>, rpc_server: &RpcServer) -> Health {
     let Some(broker) = broker else {
         let starting = |name| component(name, Status::Unhealthy, "starting");
-        let components = ["broker", "raft", "storage"].map(starting).into();
+        let components = vec![starting("broker"), starting_raft(rpc_server), starting("storage")];
         return Health { components, ready: false };
     };
     let (image, now) = (broker.controller.image(), broker.clock.now().monotonic);
@@ -31,10 +31,22 @@ pub(super) fn of_broker(broker: Option<&Broker>) -> Health {
 }
 
 /// The health of a controller without a broker; `None` while the controller still starts.
-pub(super) fn of_controller(controller: Option<&Controller>) -> Health {
-    let starting = || component("raft", Status::Unhealthy, "starting");
-    let raft = controller.map_or_else(starting, raft);
+pub(super) fn of_controller(controller: Option<&Controller>, rpc_server: &RpcServer) -> Health {
+    let raft = controller.map_or_else(|| starting_raft(rpc_server), raft);
     Health { ready: raft.status != Status::Unhealthy, components: vec![raft] }
+}
+
+/// The metadata quorum of a node that still starts.
+fn starting_raft(rpc_server: &RpcServer) -> Component {
+    let awaited: Vec<String> =
+        rpc_server.awaited_voters().iter().map(ToString::to_string).collect();
+    if awaited.is_empty() {
+        return component("raft", Status::Unhealthy, "starting");
+    }
+    let nodes = awaited.join(" and node ");
+    let detail =
+        format!("starting; the metadata was restored, so this node waits for node {nodes}");
+    component("raft", Status::Unhealthy, &detail)
 }
 
 /// The metadata quorum, as this member sees it.

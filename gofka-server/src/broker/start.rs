@@ -78,7 +78,8 @@ impl Running {
         let seen = started.clone();
         let addresses = bound.addresses();
         let (port, internal) = sockets.open_internal(&common, started.clone())?;
-        let health = move || health::of_broker(seen.get().map(AsRef::as_ref));
+        let rpc_server = port.served.rpc_server.clone();
+        let health = move || health::of_broker(seen.get().map(AsRef::as_ref), &rpc_server);
         let (pages, guard) = pages(&common, &port, &specs, health);
         #[cfg(feature = "commands")]
         let pages = super::console::add(pages, &config, &specs, &addresses, started.clone());
@@ -135,13 +136,15 @@ impl Running {
         let dir = std::slice::from_ref(&config.raft_dir);
         let started: Arc<OnceLock<Controller>> = Arc::default();
         let seen = started.clone();
-        let health = move || health::of_controller(seen.get());
         let (port, internal) = sockets.open_internal(&common, Arc::default())?;
+        let rpc_server = port.served.rpc_server.clone();
+        let health = move || health::of_controller(seen.get(), &rpc_server);
         let (pages, guard) = pages(&common, &port, &[], health);
         let http = sockets.open_pages(pages)?;
         let metadata = Box::new(Metadata::open(&common, dir, &port).await?);
         sockets.warn(&config, &port);
         let controller = metadata.controller.clone();
+        controller.finish_rebuild().map_err(RunError::new)?;
         let seen = controller.clone();
         common.metrics.observe_state(move || state_metrics::of_controller(&seen));
         let _ = started.set(controller.clone());
@@ -271,6 +274,8 @@ impl SideSockets {
         broker: Arc<OnceLock<Arc<Broker>>>,
     ) -> Result<(InternalPort, InternalServer), RunError> {
         let port = InternalPort::new(&common.config, self.internal_address.clone())?;
+        let rpc_server = port.served.rpc_server.clone();
+        common.metrics.observe_state(move || state_metrics::of_starting(&rpc_server));
         let served = Served { broker, ..port.served.clone() };
         let listener = self.internal.take().expect("it is opened once");
         let server =

@@ -12,7 +12,7 @@ use gofka_core::security::TLS_LISTENER;
 use gofka_core::share::ShareKey;
 use gofka_core::time::TimestampMs;
 use gofka_core::trace::GroupLag;
-use gofka_raft::{Controller, RaftState, RaftStatus};
+use gofka_raft::{Controller, RaftState, RaftStatus, RpcServer};
 use gofka_storage::DirDescription;
 
 use super::Broker;
@@ -237,6 +237,8 @@ fn controllers_replication(controller: &Controller) -> ReplicationMetrics {
     let image = controller.image();
     let mut metrics = ReplicationMetrics {
         active_controller: u64::from(controller.status().state == RaftState::Leader),
+        waiting_partitions: image.brokers.keys().map(|node| (node.0, 0)).collect(),
+        awaited_voters: controller.voters().into_iter().map(|node| (node.0, 0)).collect(),
         ..ReplicationMetrics::default()
     };
     for (_, _, partition) in image.leaderless() {
@@ -287,6 +289,13 @@ fn raft(status: &RaftStatus) -> RaftMetrics {
         applied_index: status.applied_index,
         peers: status.peers as u64 + 1,
     }
+}
+
+/// The state of a node that still starts.
+pub(super) fn of_starting(rpc_server: &RpcServer) -> StateMetrics {
+    let awaited_voters = rpc_server.awaited_voters().into_iter().map(|node| (node.0, 1)).collect();
+    let replication = ReplicationMetrics { awaited_voters, ..ReplicationMetrics::default() };
+    StateMetrics { replication, ..StateMetrics::default() }
 }
 
 /// The state of a controller without a broker.

@@ -75,7 +75,8 @@ impl Listener for WithTls {
                 },
                 (connection, address) = self.listener.accept() => {
                     let (tls, pace) = (self.tls.clone(), self.pace.clone());
-                    self.opening.spawn(contain_future(open(connection, address, tls, pace, self.clock)));
+                    let opening = open(connection, address, tls, pace, self.clock);
+                    self.opening.spawn(contain_future(opening));
                 }
             }
         }

@@ -131,8 +131,10 @@ pub struct ReplicationMetrics {
     pub offline_replicas: u64,
     /// By follower: the most records that it lacks of a partition that is led here.
     pub follower_lag: BTreeMap<i32, u64>,
-    /// By absent replica: the partitions without a leader that wait for it.
+    /// By broker: the partitions without a leader that wait for it.
     pub waiting_partitions: BTreeMap<i32, u64>,
+    /// By voter: 1 while this node waits for it, because this node's metadata was restored.
+    pub awaited_voters: BTreeMap<i32, u64>,
     /// How often records that may have been acknowledged were truncated here.
     pub kept_truncations: u64,
 }
@@ -278,11 +280,16 @@ impl Collector for StateCollector {
 }
 
 fn recovery(encoder: &mut DescriptorEncoder, metrics: &ReplicationMetrics) -> fmt::Result {
-    let labels = |replica: &i32| Some(ReplicaLabels { replica: *replica });
-    let waiting = metrics.waiting_partitions.iter();
-    let waiting = waiting.map(|(replica, count)| (labels(replica), *count as i64));
-    let help = "Partitions without a leader that wait for an absent replica";
-    gauges(encoder, "waiting_partitions", help, waiting)?;
+    let partitions = "Partitions without a leader that wait for an absent replica";
+    let voter = "1 for an absent voter that this restored node waits for before it votes";
+    for (name, help, by_node) in [
+        ("waiting_partitions", partitions, &metrics.waiting_partitions),
+        ("raft_waiting_for_voter", voter, &metrics.awaited_voters),
+    ] {
+        let series =
+            |(node, value): (&i32, &u64)| (Some(ReplicaLabels { replica: *node }), *value as i64);
+        gauges(encoder, name, help, by_node.iter().map(series))?;
+    }
     let help = "Truncations of records that may have been acknowledged; the records are kept";
     let metric = encoder.encode_descriptor("kept_truncations", help, None, MetricType::Counter)?;
     ConstCounter::new(metrics.kept_truncations).encode(metric)

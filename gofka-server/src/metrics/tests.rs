@@ -43,16 +43,7 @@ fn moved() -> Metrics {
             applied_index: 7,
             peers: 1,
         }),
-        replication: ReplicationMetrics {
-            active_controller: 1,
-            offline_partitions: 20,
-            replicas: 21,
-            leaders: 22,
-            under_replicated: 23,
-            under_min_isr: 24,
-            offline_replicas: 25,
-            follower_lag: [(2, 26)].into(),
-        },
+        replication: replication(),
         topics: vec![("orders".into(), 4)],
         log_segments: 8,
         log_size_bytes: 9,
@@ -76,6 +67,22 @@ fn moved() -> Metrics {
         pushed: PushedMetrics::default(),
     });
     metrics
+}
+
+fn replication() -> ReplicationMetrics {
+    ReplicationMetrics {
+        active_controller: 1,
+        offline_partitions: 20,
+        replicas: 21,
+        leaders: 22,
+        under_replicated: 23,
+        under_min_isr: 24,
+        offline_replicas: 25,
+        follower_lag: [(2, 26)].into(),
+        waiting_partitions: [(3, 51)].into(),
+        awaited_voters: [(4, 1)].into(),
+        kept_truncations: 52,
+    }
 }
 
 fn shares() -> ShareMetrics {
@@ -145,6 +152,9 @@ const PROMISED: &[&str] = &[
     "gofka_under_min_isr_partitions 24",
     "gofka_offline_replicas 25",
     "gofka_follower_lag{replica=\"2\"} 26",
+    "gofka_waiting_partitions{replica=\"3\"} 51",
+    "gofka_raft_waiting_for_voter{replica=\"4\"} 1",
+    "gofka_kept_truncations_total 52",
     "gofka_isr_shrinks_total 1",
     "gofka_isr_expands_total 2",
     "gofka_transactions{state=\"Ongoing\"} 30",

@@ -207,6 +207,10 @@ impl MetadataChange<'_> {
         let committed = options.dirs.checkpointed_high_watermark(&name);
         let committed = committed.unwrap_or(Offset::ZERO);
         let partition = Partition::new(log, config.clone(), committed, shared, metrics);
+        // Until all nodes compare logs, a replica that was restored from a copy can be elected.
+        if options.has_rebuilt_metadata || !self.new.compares_logs() {
+            partition.leadership.runner().protect_records(&*partition.log);
+        }
         self.set_leadership(&partition, &topic.partitions[index]);
         Ok(Slot::Here(partition))
     }

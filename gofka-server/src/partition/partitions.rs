@@ -55,6 +55,8 @@ pub struct PartitionsOptions {
     pub metrics: Arc<Metrics>,
     /// Topics whose logs a crash may have left behind.
     pub removed: RemovedTopics,
+    /// The metadata was rebuilt, and may not know of acknowledged records in the logs.
+    pub has_rebuilt_metadata: bool,
 }
 
 /// A cheap handle; clones share the partitions.
@@ -406,7 +408,7 @@ impl Inner {
                 }
             }
             // Others have it.
-            Some(_) if id != TopicId::NONE => Claim::Deleted,
+            Some(_) if id != TopicId::NONE && !self.options.has_rebuilt_metadata => Claim::Deleted,
             _ if self.options.removed.contains(id) => Claim::Deleted,
             _ => Claim::Unknown,
         }

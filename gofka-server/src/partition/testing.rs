@@ -190,6 +190,7 @@ async fn open(
         clock: Clock::start(),
         metrics: Arc::new(Metrics::new()),
         removed: gofka_raft::RemovedTopics::default(),
+        has_rebuilt_metadata: false,
     };
     Partitions::start(options, Arc::new(image.clone())).await.unwrap()
 }

@@ -6,7 +6,7 @@
 
 use super::{Recovery, read_marker};
 use crate::error::StorageError;
-use crate::scan::{BatchPosition, Batches, Found, Headers};
+use crate::scan::{BatchPosition, Batches, Found, Headers, is_unfinished_write};
 use crate::segment::{Growth, Segment};
 use crate::timestamps::corrected_header;
 use crate::truncated_records::LogTail;
@@ -230,7 +230,10 @@ impl Recovery {
         let (path, lost) = (segment.log.path(), segment.size() - size);
         let count = self.segments.len();
         let last = if goes_on { count } else { at + 1 };
-        if self.end < self.synced && (matches!(end, End::Bad(_)) || last < count) {
+        // A batch that was written completely may have been acknowledged before it was synced.
+        let is_corrupt = matches!(end, End::Bad(problem) if !is_unfinished_write(problem));
+        let is_synced = self.end < self.synced && (matches!(end, End::Bad(_)) || last < count);
+        if is_corrupt || is_synced {
             self.keep_tail(at, size);
         }
         for later in self.segments.drain(last..).rev() {

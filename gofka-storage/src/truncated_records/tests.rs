@@ -42,23 +42,32 @@ fn the_batches_of_several_segments_are_kept_and_outlast_a_restart() {
 }
 
 #[test]
-fn recovery_keeps_synced_bytes_that_it_truncates() {
-    let home = Home::new(config());
-    let (dirs, log) = home.open();
-    append(&log, &batch("first", 1));
-    let good = log.size_bytes() as usize;
-    append(&log, &batch("second", 1));
-    let size = log.size_bytes() as usize;
-    log.sync().unwrap();
-    dirs.checkpoint(0, no_watermark).unwrap();
-    drop((dirs, log));
-    let segment = home.log_dir().join("00000000000000000000.log");
-    let mut bytes = fs::read(&segment).unwrap();
-    bytes[size - 2] ^= 1;
-    fs::write(&segment, &bytes).unwrap();
+fn recovery_keeps_what_it_truncates_unless_it_is_an_unfinished_write() {
+    for (is_synced, is_unfinished) in [(true, false), (true, true), (false, false), (false, true)] {
+        let home = Home::new(config());
+        let (dirs, log) = home.open();
+        append(&log, &batch("first", 1));
+        let good = log.size_bytes() as usize;
+        append(&log, &batch("second", 1));
+        let size = log.size_bytes() as usize;
+        if is_synced {
+            log.sync().unwrap();
+            dirs.checkpoint(0, no_watermark).unwrap();
+        }
+        drop((dirs, log));
+        let segment = home.log_dir().join("00000000000000000000.log");
+        let mut bytes = fs::read(&segment).unwrap();
+        bytes[size - 2] ^= 1;
+        bytes.truncate(size - usize::from(is_unfinished));
+        fs::write(&segment, &bytes).unwrap();
 
-    let (dirs, log) = home.open();
-    assert_eq!((log.log_end_offset(), dirs.kept_truncations()), (Offset(1), 1));
-    let name = "00000000000000000001.1.truncated".to_owned();
-    assert_eq!(kept(&home), [(name, bytes[good..].to_vec())]);
+        let (dirs, log) = home.open();
+        let file = ("00000000000000000001.1.truncated".to_owned(), bytes[good..].to_vec());
+        let files = Vec::from_iter((is_synced || !is_unfinished).then_some(file));
+        assert_eq!(
+            (log.log_end_offset(), dirs.kept_truncations()),
+            (Offset(1), files.len() as u64)
+        );
+        assert_eq!(kept(&home), files);
+    }
 }

@@ -2,7 +2,6 @@
 
 use gofka_core::error::ErrorCode;
 use gofka_core::ids::{LeaderEpoch, Offset, PartitionIndex};
-use gofka_core::replica::LogSummary;
 
 use super::*;
 use crate::decisions::testing::{Cluster, nodes, registration};
@@ -158,6 +157,8 @@ fn of_diverged_logs_the_committed_one_wins_then_the_eligible_one_then_the_newer_
         ([(0, OLD, 5, 0), (1, NEW, 6, 0), (2, OLD, 9, 0)], 1, true),
         ([(0, OLD, 5, 0), (1, NEW, 6, 0), (2, OLD, 9, 6)], 2, false),
         ([(0, NEW, 6, 0), (1, OLD, 5, 0), (2, OLD, 5, 0)], 0, false),
+        ([(0, NEW, 9, 0), (1, NEW, 8, 0), (2, OLD, 7, 0)], 0, true),
+        ([(0, NEW, 9, 0), (1, OLD, 7, 0), (2, NEW, 8, 0)], 0, true),
     ] {
         let mut cluster = cluster(&[]);
         for id in 0..3 {

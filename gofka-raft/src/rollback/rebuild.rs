@@ -1,0 +1,63 @@
+//! The last step of a member that has replaced its diverged metadata with the leader's: it asks the
+//! leader to restore the topics that only the diverged metadata had, whose records are still here.
+//!
+//! Called by `Controller::start`, before the broker opens its logs.
+
+use gofka_core::error::ApiError;
+use gofka_core::ids::ProducerId;
+
+use crate::image::{ConfigResource, MetadataImage, PartitionImage, TopicImage};
+use crate::log::RemovedTopics;
+use crate::propose::Proposer;
+use crate::request_types::{LostPartition, LostTopic};
+use crate::requests::{RestoreTopics, SkipProducerIds};
+
+/// Restores the topics and partitions of `diverged` that `current` lacks and has not `removed`.
+pub(crate) async fn restore(
+    proposer: &Proposer,
+    (diverged, current): (&MetadataImage, &MetadataImage),
+    removed: &RemovedTopics,
+) -> Result<(), ApiError> {
+    if diverged.next_producer_id > current.next_producer_id {
+        let (broker, seen) = (proposer.node(), ProducerId(diverged.next_producer_id.0 - 1));
+        proposer.request(SkipProducerIds { broker, seen }).await?;
+    }
+    let is_lost = |topic: &&TopicImage| {
+        let known = current.topic_by_id(topic.id).map_or(0, |known| known.partitions.len());
+        known < topic.partitions.len() && !removed.contains(topic.id)
+    };
+    let lost = diverged.topics.values().map(AsRef::as_ref).filter(is_lost);
+    let topics: Vec<LostTopic> = lost.map(|topic| lost_topic(diverged, topic)).collect();
+    let restored = if current.compares_logs() && !topics.is_empty() {
+        proposer.request(RestoreTopics { topics: topics.clone() }).await?
+    } else {
+        vec![false; topics.len()]
+    };
+    for (LostTopic { name: topic, .. }, is_restored) in topics.iter().zip(restored) {
+        if is_restored {
+            tracing::warn!(%topic, "the cluster had lost this topic or some partitions: restored");
+        } else {
+            tracing::error!(%topic, "the cluster has lost this topic, and it cannot be restored. \
+                Its logs are kept in directories whose names end in -stray");
+        }
+    }
+    Ok(())
+}
+
+fn lost_topic(image: &MetadataImage, topic: &TopicImage) -> LostTopic {
+    let partition = |partition: &PartitionImage| LostPartition {
+        replicas: partition.replicas.clone(),
+        in_sync: [&partition.last_known_elr, &partition.elr, &partition.isr]
+            .into_iter()
+            .flatten()
+            .copied()
+            .collect(),
+        leader_epoch: partition.leader_epoch,
+    };
+    LostTopic {
+        name: topic.name.clone(),
+        id: topic.id,
+        configs: image.configs_of(&ConfigResource::topic(topic.name.as_str())).clone(),
+        partitions: topic.partitions.iter().map(partition).collect(),
+    }
+}
