@@ -6,7 +6,7 @@ mod node_address;
 
 use std::net::SocketAddr;
 use std::path::{Path, PathBuf};
-use std::process::Command;
+use std::process::{Command, ExitStatus};
 use std::time::Duration;
 use std::{env, fs};
 
@@ -252,6 +252,12 @@ impl Broker {
         let said = self.output().split_off(before);
         assert!(status.is_some_and(|status| !status.success()), "{status:?}: {said}");
         said
+    }
+
+    /// Waits until the process ends by itself.
+    pub fn wait_for_exit(&mut self) -> ExitStatus {
+        let status = self.process.take().expect("a running broker").wait(STOP_LIMIT);
+        status.unwrap_or_else(|| panic!("the broker does not exit:\n{}", self.output()))
     }
 
     /// SIGSTOP: it stands still, and its connections stay.

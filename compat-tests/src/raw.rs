@@ -46,12 +46,14 @@ pub struct Client {
     asked: i32,
     /// For how long a broker may see to a request.
     pub wait_ms: i32,
+    /// The `acks` of its Produce requests.
+    pub acks: i16,
 }
 
 impl Client {
     pub fn connect(address: SocketAddr) -> Self {
         let stream = wire::connect(address, LIMIT).expect("the broker listens");
-        Self { stream, asked: 0, wait_ms: WAIT_MS }
+        Self { stream, asked: 0, wait_ms: WAIT_MS, acks: -1 }
     }
 
     /// Sends a body and gives the answer's.
@@ -82,11 +84,11 @@ impl Client {
         answer.i16()
     }
 
-    /// Produce (0) version 7 with acks=all: a batch for each partition of one topic. Partition,
+    /// Produce (0) version 7: a batch for each partition of one topic. Partition,
     /// error code and base offset of each.
     pub fn produce(&mut self, topic: &str, batches: &[(i32, Vec<u8>)]) -> Vec<(i32, i16, i64)> {
         let mut body = Body::default();
-        body.i16(-1).i16(-1).i32(self.wait_ms).i32(1).text(topic).i32(batches.len() as i32);
+        body.i16(-1).i16(self.acks).i32(self.wait_ms).i32(1).text(topic).i32(batches.len() as i32);
         for (partition, batch) in batches {
             body.i32(*partition).bytes(batch);
         }

@@ -3,6 +3,7 @@
 
 use std::time::Duration;
 
+use super::damage::Damage;
 use super::test_bed::{PARTITIONS, TOPIC, TestBed};
 use super::{Environment, NODES, lag};
 use crate::broker::Kind;
@@ -11,6 +12,8 @@ use crate::process::eventually;
 
 /// For one answer about the cluster.
 const ANSWER: Duration = Duration::from_secs(60);
+/// The time in which two nodes could elect a leader without the third one.
+const HEAD_START: Duration = Duration::from_secs(3);
 /// How many records are acknowledged of each partition before clients count as served.
 const SERVED: usize = 20;
 
@@ -41,6 +44,11 @@ pub enum Fault {
     CutOff(Role),
     /// It and the other nodes do not hear each other, and clients hear all.
     Isolated(Role),
+    /// The same by a firewall that refuses their connections.
+    Rejected(Role),
+    /// All nodes are down, and the disk of one goes back in time. The only other node that has all
+    /// records starts last.
+    Outage(Damage, Role),
     /// A leader does not hear one follower, which hears it.
     OneWayCut,
     /// Its cable takes less than is written.
@@ -78,6 +86,13 @@ impl Fault {
         Self::CutOff(Role::Leader),
         Self::CutOff(Role::Controller),
         Self::Isolated(Role::Leader),
+        Self::Rejected(Role::Leader),
+        Self::Rejected(Role::Controller),
+        Self::Outage(Damage::RunningSnapshot, Role::Leader),
+        Self::Outage(Damage::RunningSnapshot, Role::Follower),
+        Self::Outage(Damage::StoppedCopy, Role::Controller),
+        Self::Outage(Damage::CorruptTail, Role::Leader),
+        Self::Outage(Damage::Emptied, Role::Leader),
         Self::OneWayCut,
         Self::Slow(Role::Leader),
         Self::Slow(Role::Follower),
@@ -125,6 +140,8 @@ impl Fault {
             Self::Halted(_, seconds) => format!("{role} halted {seconds} s"),
             Self::CutOff(_) => format!("{role} cut off"),
             Self::Isolated(_) => format!("{role} isolated"),
+            Self::Rejected(_) => format!("{role} rejected"),
+            Self::Outage(damage, _) => format!("outage with {role}'s {}", damage.name()),
             Self::OneWayCut => "one-way cut".to_owned(),
             Self::Slow(_) => format!("{role} slow"),
             Self::Restarts => "restarts".to_owned(),
@@ -146,6 +163,8 @@ impl Fault {
             | Self::Halted(role, _)
             | Self::CutOff(role)
             | Self::Isolated(role)
+            | Self::Rejected(role)
+            | Self::Outage(_, role)
             | Self::Slow(role)
             | Self::Full(role)
             | Self::DiskHangs(role)
@@ -163,9 +182,11 @@ impl Fault {
     /// Where it can be made.
     pub fn environment(self) -> Environment {
         match self {
-            Self::CutOff(_) | Self::Isolated(_) | Self::OneWayCut | Self::Slow(_) => {
-                Environment::Hosts
-            }
+            Self::CutOff(_)
+            | Self::Isolated(_)
+            | Self::Rejected(_)
+            | Self::OneWayCut
+            | Self::Slow(_) => Environment::Hosts,
             Self::Full(_) | Self::DiskHangs(_) | Self::LosesPower(_) | Self::AllLosePower => {
                 Environment::Disks
             }
@@ -178,7 +199,10 @@ impl Fault {
     /// Whether it can be made of Apache Kafka's nodes: here they have one disk each, and an empty
     /// one has to be formatted by hand.
     pub fn is_for_kafka(self) -> bool {
-        !matches!(self, Self::SecondDiskFails(_) | Self::SecondDiskHangs(_) | Self::Wiped(_))
+        !matches!(
+            self,
+            Self::SecondDiskFails(_) | Self::SecondDiskHangs(_) | Self::Wiped(_) | Self::Outage(..)
+        )
     }
 
     /// Injects the fault and repairs it, while `load` writes.
@@ -188,6 +212,7 @@ impl Fault {
             Self::TwoFailovers => return fail_over_twice(test_bed, node),
             Self::CutOff(_) => return cut_off(test_bed, load, node),
             Self::Restarts => return restart_each(test_bed),
+            Self::Outage(damage, _) => return outage(test_bed, load, damage, node),
             _ => test_bed.fault_begins(),
         }
         match self {
@@ -199,6 +224,11 @@ impl Fault {
             }
             Self::Isolated(_) => {
                 test_bed.network().isolate(node);
+                served(load)?;
+                test_bed.heal();
+            }
+            Self::Rejected(_) => {
+                test_bed.network().reject(node);
                 served(load)?;
                 test_bed.heal();
             }
@@ -307,6 +337,31 @@ fn cut_off(test_bed: &mut TestBed, load: &mut Load, node: usize) -> Result<(), S
         return Err("clients that were cut off are not served again".to_owned());
     }
     test_bed.add(beside.finish()?);
+    Ok(())
+}
+
+fn outage(
+    test_bed: &mut TestBed,
+    load: &mut Load,
+    damage: Damage,
+    node: usize,
+) -> Result<(), String> {
+    let (bystander, last) = ((node + 1) % NODES, (node + 2) % NODES);
+    damage.prepare(&mut test_bed.cluster.nodes[node]);
+    test_bed.cluster.wait_until_whole();
+    test_bed.in_sync()?;
+    test_bed.fault_begins();
+    let nodes = &mut test_bed.cluster.nodes;
+    nodes[bystander].stop();
+    served(load)?;
+    nodes[last].pause();
+    nodes[node].kill();
+    nodes[last].kill();
+    damage.apply(&mut nodes[node], TOPIC);
+    nodes[node].launch();
+    nodes[bystander].launch();
+    eventually(HEAD_START, || false);
+    test_bed.start_again();
     Ok(())
 }
 

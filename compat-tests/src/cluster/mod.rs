@@ -6,9 +6,11 @@
 //! `test_bed` with clients from `faults::load`, judged by `faults::checks`; `lag` has nodes fall
 //! behind; `logs` reads what the replicas have on disk, `metadata_log` what the controllers have;
 //! `metadata` has topics changed at all nodes and judges the answers; `upgrade` has nodes go from
-//! one release to another; `users` says whether users and their rights have survived.
+//! one release to another; `users` says whether users and their rights have survived; `outage`
+//! takes a cluster through one outage in which a disk suffers `damage`.
 
 pub mod admin_client;
+pub mod damage;
 pub mod fault;
 pub mod gap;
 mod lag;
@@ -16,6 +18,7 @@ pub mod logs;
 pub mod metadata;
 mod metadata_log;
 pub mod network;
+pub mod outage;
 pub mod run;
 mod test_bed;
 pub mod upgrade;

@@ -74,6 +74,22 @@ impl Network {
         }
     }
 
+    /// Has firewalls refuse the connections between a host and the others. Clients reach all.
+    pub fn reject(&self, host: usize) {
+        for other in (0..self.hosts).filter(|other| *other != host) {
+            for (at, from) in [(host, other), (other, host)] {
+                let nft = format!("ip netns exec {} nft add", name(at));
+                run(&format!("{nft} table ip firewall"));
+                run(&format!(
+                    "{nft} chain ip firewall input {{ type filter hook input priority 0 ; }}"
+                ));
+                // A reset has to pass the firewall at the other end.
+                let packets = format!("ip saddr {} tcp flags & rst == 0", address(from));
+                run(&format!("{nft} rule ip firewall input {packets} reject with tcp reset"));
+            }
+        }
+    }
+
     /// Lets a host's cable take little, in both directions.
     pub fn slow(&self, host: usize) {
         let (name, cable) = (name(host), cable(host));
@@ -85,7 +101,8 @@ impl Network {
     pub fn heal(&self) {
         run("nft flush chain bridge cuts forward");
         for host in 0..self.hosts {
-            // Refused where the cable is as it was.
+            // Refused where the firewall or the cable is as it was.
+            attempt(&format!("ip netns exec {} nft delete table ip firewall", name(host))).ok();
             attempt(&format!("tc qdisc del dev {} root", cable(host))).ok();
             attempt(&format!("tc -n {} qdisc del dev eth0 root", name(host))).ok();
         }

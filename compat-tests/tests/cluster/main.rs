@@ -8,4 +8,6 @@ mod growth;
 mod mixed_releases;
 mod quiet_partitions;
 mod replicas;
+mod rollback;
+mod rollback_matrix;
 mod secret;

@@ -214,23 +214,27 @@ fn one_replica_writes_alone(cluster: &mut Cluster, leader: usize, others: &[usiz
     assert_eq!(cluster.send(leader, TWO, b"never"), raw::NOT_ENOUGH_REPLICAS);
 }
 
-/// KIP-966: where a partition needs two replicas, those that were away are known to have all that
-/// was acknowledged, and may lead. Where one was enough, nobody else can.
+/// Replicas that have restarted do not lead before their logs are compared with the last leader's.
 fn its_records_wait_for_it(cluster: &mut Cluster, leader: usize, others: &[usize]) {
     cluster.kill(leader);
     cluster.start(others);
     let there = others[0];
-    cluster.until(there, TWO, |it| it.leader >= 0 && it.in_sync.len() == 2);
-    cluster.until_read(there, TWO, 2);
-    let alone = cluster.partition(there, ALONE).expect("it is known");
-    assert_eq!((alone.leader, &alone.in_sync[..]), (-1, &[][..]));
+    let is_back = || AdminClient::connect(cluster.address(there)).and_then(|mut it| it.view(&[]));
+    let ids: Vec<i32> = others.iter().map(|id| *id as i32).collect();
+    assert!(eventually(LIMIT, || is_back().is_ok_and(|view| view.brokers == ids)));
+    for topic in [ALONE, TWO] {
+        let waiting = cluster.partition(there, topic).expect("it is known");
+        assert_eq!((waiting.leader, &waiting.in_sync[..]), (-1, &[][..]));
+    }
     let refused = Client::connect(cluster.address(there)).send(ALONE, 0, &[b"never"]).0;
     assert_eq!(refused, raw::NOT_LEADER_OR_FOLLOWER);
     others_lead_without_them(cluster, there);
 
     cluster.start(&[leader]);
-    cluster.until(there, ALONE, all_in_sync);
-    cluster.until_read(there, ALONE, 2);
+    for topic in [ALONE, TWO] {
+        cluster.until(there, topic, all_in_sync);
+        cluster.until_read(there, topic, 2);
+    }
     for topic in [BY_HAND, BY_SETTING] {
         cluster.until(there, topic, all_in_sync);
         cluster.until_read(there, topic, 3);

@@ -33,6 +33,8 @@ pub(crate) const SECURED: Selection = Selection {
 };
 pub(super) const MIXED_RELEASES: Selection =
     Selection { name: "clusters of mixed releases", profile: "mixed-releases", environment: &[] };
+pub(super) const ROLLBACKS: Selection =
+    Selection { name: "rollbacks of every node", profile: "rollbacks", environment: &[] };
 /// The tests in which the commands use OpenSSL, or that look at the libraries of the binary.
 pub(super) const SHIPPED_OPENSSL: Selection =
     Selection { name: "the OpenSSL that is shipped", profile: "shipped-openssl", environment: &[] };
