@@ -156,6 +156,8 @@ pub(crate) enum End {
     Killed,
     /// With its machine, which has lost what was not synced.
     PowerLost,
+    /// It had ended, and now its disk has lost records.
+    Damaged,
 }
 
 /// Something that has happened.
@@ -167,6 +169,10 @@ pub(crate) enum Fact {
     Ended { node: NodeId, how: End },
     /// The nemesis has done something, or undone it.
     Fault(String),
+    /// A firewall begins to reject all packets between a node and the others; `None` when it ends.
+    Rejects(Option<NodeId>),
+    /// A broker has checked its lease, which holds.
+    HoldsLease { node: NodeId },
     /// A node was elected to lead the metadata quorum.
     Elected { node: NodeId, term: u64 },
     /// A node tells a client what its request came to; the metadata with that ends at `end`.
@@ -264,6 +270,8 @@ impl fmt::Display for Fact {
             Self::Began { node } => write!(f, "node {node} begins"),
             Self::Ended { node, how } => write!(f, "node {node} ends: {how:?}"),
             Self::Fault(what) => write!(f, "** {what}"),
+            Self::Rejects(node) => write!(f, "** a firewall rejects the packets of {node:?}"),
+            Self::HoldsLease { node } => write!(f, "node {node} holds its lease"),
             Self::Elected { node, term } => write!(f, "node {node} is elected in term {term}"),
             Self::Told { node, end } => write!(f, "node {node} tells of a change before {end}"),
             Self::Applied { node, index, term, metadata } => {

@@ -143,9 +143,10 @@ impl History {
                 self.metadata = (index, metadata.image);
                 self.find_recovered();
             }
-            Fact::Ended { node, how: End::PowerLost } => {
+            Fact::Ended { node, how: how @ (End::PowerLost | End::Damaged) } => {
                 let broker = self.metadata.1.brokers.get(&node);
                 self.lost_by.insert(node, broker.map_or(-1, |broker| broker.epoch));
+                self.logs.retain(|(of, _), _| *of != node || how != End::Damaged);
                 let its = self.logs.iter_mut().filter(|((of, _), _)| *of == node);
                 its.for_each(|(_, log)| log.is_in_doubt = true);
             }

@@ -22,6 +22,7 @@ mod mutation;
 mod nemesis;
 mod network;
 mod node;
+mod outage;
 mod plan;
 mod quorum;
 mod random;

@@ -1,5 +1,7 @@
 //! A machine: clocks and a disk, and the process that runs on it, or does not.
 
+mod damage;
+
 use std::collections::VecDeque;
 use std::fs;
 use std::path::PathBuf;
@@ -46,6 +48,8 @@ pub(crate) struct Machine {
     root: PathBuf,
     outages: u32,
     power: Arc<PowerLoss>,
+    /// The metadata in the copy of the disk, once one is taken.
+    copy: Option<Stored>,
 }
 
 impl Machine {
@@ -65,6 +69,7 @@ impl Machine {
             root,
             outages: 0,
             power: Arc::default(),
+            copy: None,
         }
     }
 

@@ -12,14 +12,15 @@ use gofka_core::ids::{
     TopicName, TopicPartition, TransactionalId,
 };
 use gofka_core::record::EndTransactionMarker;
-use gofka_core::replica::{Answer as FetchAnswer, Position};
+use gofka_core::replica::{Answer as FetchAnswer, LogSummary, Position};
 use gofka_core::share::{self, Acknowledgement, Acquired};
 use gofka_core::time::TimestampMs;
 use gofka_core::txn;
+use gofka_raft::rollback::Testimony;
 use gofka_raft::{
     AlterPartitions, BrokerHeartbeat, BrokerRegistration, ConfigAlteration, CreatedTopic,
-    HeartbeatAnswer, MetadataImage, NewTopic, PartitionState, ProducerIdBlock, Reassignment,
-    TopicRef,
+    HeartbeatAnswer, LogComparison, MetadataImage, NewTopic, PartitionState, ProducerIdBlock,
+    Reassignment, TopicRef,
 };
 use gofka_storage::AbortedTransaction;
 
@@ -65,6 +66,11 @@ pub(crate) type Call = u64;
 #[derive(Clone, Debug)]
 pub(crate) enum Message {
     Quorum(quorum::Message),
+    /// What a member has seen of the voters. To the only voter, also all that it has stored.
+    Testimony(Rc<(Testimony, Option<quorum::Stored>)>),
+    /// Asks a broker for its logs of partitions that have no leader in these epochs.
+    Summarize(Call, Vec<(PartitionId, LeaderEpoch)>),
+    Summaries(Call, Vec<(PartitionId, LogSummary)>),
     /// To any node; one that does not lead the quorum sends it on.
     Ask(Call, Ask),
     Answer(Call, Reply),
@@ -125,6 +131,7 @@ pub(crate) enum Ask {
     AlterConfig(ConfigAlteration),
     Reassign(Reassignment),
     ElectPreferred(TopicPartition),
+    ElectByLogs(Vec<LogComparison>),
 }
 
 /// What the leading controller answers.

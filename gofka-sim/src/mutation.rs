@@ -42,11 +42,23 @@ pub enum Mutation {
     DeadLettersAreNotAwaited,
     /// A coordinator takes it that a member of a streams group has given up what it is to.
     RevocationsAreNotAwaited,
+    /// A replica that was restored from a snapshot of the running node leads without a comparison.
+    SnapshotsAreTrusted,
+    /// The same after a restore from a copy of the stopped node.
+    StoppedCopiesAreTrusted,
+    /// The same after recovery has truncated a corrupt batch.
+    CorruptTailsAreTrusted,
+    /// A voter that was restored from a copy votes, whatever the others have seen of it.
+    RestoredVotersVote,
+    /// The only voter leads without asking whether a learner has newer metadata.
+    TheOnlyVoterIsTrusted,
+    /// A broker renews its lease when most voters refuse its connections.
+    RefusalsExtendTheLease,
 }
 
 impl Mutation {
     /// All of them.
-    pub const ALL: [Self; 19] = [
+    pub const ALL: [Self; 25] = [
         Self::EarlyHighWatermark,
         Self::AcknowledgedWhenAppended,
         Self::OldEpochIsWritten,
@@ -66,6 +78,12 @@ impl Mutation {
         Self::AcknowledgedBeforeWritten,
         Self::DeadLettersAreNotAwaited,
         Self::RevocationsAreNotAwaited,
+        Self::SnapshotsAreTrusted,
+        Self::StoppedCopiesAreTrusted,
+        Self::CorruptTailsAreTrusted,
+        Self::RestoredVotersVote,
+        Self::TheOnlyVoterIsTrusted,
+        Self::RefusalsExtendTheLease,
     ];
 
     /// The names of the invariants that are there to find it.
@@ -84,8 +102,14 @@ impl Mutation {
                 "what was acknowledged is kept",
                 "the ends are found where they are read",
             ],
-            Self::UnsyncedIsSafe => &["what was acknowledged is kept"],
-            Self::ForgottenVote => &["metadata is agreed upon"],
+            Self::UnsyncedIsSafe
+            | Self::SnapshotsAreTrusted
+            | Self::StoppedCopiesAreTrusted
+            | Self::CorruptTailsAreTrusted => &["what was acknowledged is kept"],
+            Self::ForgottenVote | Self::RestoredVotersVote | Self::TheOnlyVoterIsTrusted => {
+                &["metadata is agreed upon"]
+            }
+            Self::RefusalsExtendTheLease => &["a lease ends behind a firewall"],
             Self::CoordinatorsAnswerEarly => &["committed offsets do not go back"],
             Self::OldRegistration => {
                 &["nobody reads ahead of the high watermark", "what was acknowledged is kept"]

@@ -12,7 +12,7 @@ use gofka_core::ids::NodeId;
 use crate::history::History;
 use crate::machine::Machine;
 use crate::network::Link;
-use crate::plan::{FaultKind, Plan};
+use crate::plan::{FaultKind, Layout, Plan};
 use crate::random::Random;
 
 #[derive(Clone, Debug)]
@@ -26,6 +26,8 @@ pub(crate) enum Fault {
     /// A process is asked to end, and begins again.
     Restart(NodeId),
     Cut(Vec<Link>),
+    /// A firewall rejects all packets between a node and the others.
+    Reject(NodeId),
     /// A wall clock jumps.
     StepClock(NodeId, i64),
 }
@@ -38,6 +40,7 @@ impl fmt::Display for Fault {
             Self::Freeze(node) => write!(f, "node {node} stands still"),
             Self::Restart(node) => write!(f, "node {node} is asked to end"),
             Self::Cut(links) => write!(f, "nothing gets through on {links:?}"),
+            Self::Reject(node) => write!(f, "the connections of node {node} are refused"),
             Self::StepClock(node, by_ms) => write!(f, "node {node}'s clock jumps by {by_ms} ms"),
         }
     }
@@ -50,7 +53,7 @@ impl Fault {
             Self::Kill(_) | Self::LosePower(_) => random.between(50, 4_000),
             Self::Freeze(_) => random.between(100, 6_000),
             Self::Restart(_) => random.between(50, 2_000),
-            Self::Cut(_) => random.between(200, 5_000),
+            Self::Cut(_) | Self::Reject(_) => random.between(200, 5_000),
             Self::StepClock(..) => 0,
         }
     }
@@ -61,11 +64,16 @@ pub(crate) struct Nemesis {
     kinds: Vec<FaultKind>,
     /// What is not synced may be relied upon.
     in_memory: bool,
+    has_one_voter: bool,
 }
 
 impl Nemesis {
     pub(crate) fn new(plan: &Plan) -> Self {
-        Self { kinds: plan.faults.clone(), in_memory: plan.in_memory }
+        Self {
+            kinds: plan.faults.clone(),
+            in_memory: plan.in_memory,
+            has_one_voter: plan.layout == Layout::OneVoter,
+        }
     }
 
     pub(crate) fn choose(
@@ -91,6 +99,9 @@ impl Nemesis {
                 let others = nodes.iter().filter(|id| **id != node);
                 Fault::Cut(others.flat_map(|id| [(*id, node), (node, *id)]).collect())
             }
+            // The only voter needs nobody else for its lease.
+            FaultKind::Reject if self.has_one_voter && node == NodeId(0) => return None,
+            FaultKind::Reject => Fault::Reject(node),
             FaultKind::Clock => Fault::StepClock(node, random.below(7_200_000) as i64 - 3_600_000),
         };
         Some(fault)

@@ -25,12 +25,14 @@ pub(crate) struct NetworkConditions {
 pub(crate) struct Network {
     conditions: NetworkConditions,
     cut: BTreeSet<Link>,
+    /// A firewall rejects all packets between this node and the others.
+    pub(crate) rejected: Option<NodeId>,
     is_healed: bool,
 }
 
 impl Network {
     pub(crate) fn new(conditions: NetworkConditions) -> Self {
-        Self { conditions, cut: BTreeSet::new(), is_healed: false }
+        Self { conditions, cut: BTreeSet::new(), rejected: None, is_healed: false }
     }
 
     /// After how long a message arrives; once, never, or twice.
@@ -57,6 +59,11 @@ impl Network {
         (0..times).map(|_| self.delay(random)).collect()
     }
 
+    /// Whether the sender of a message gets a refused connection instead.
+    pub(crate) fn rejects(&self, from: NodeId, to: NodeId) -> bool {
+        from != to && self.rejected.is_some_and(|node| node == from || node == to)
+    }
+
     fn delay(&self, random: &mut Random) -> Duration {
         let (low, high) =
             if random.permille(self.conditions.slow) { (5_000, 400_000) } else { (100, 2_000) };
@@ -76,6 +83,7 @@ impl Network {
         *self = Self {
             conditions: NetworkConditions::default(),
             cut: BTreeSet::new(),
+            rejected: None,
             is_healed: true,
         };
     }

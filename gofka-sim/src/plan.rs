@@ -10,6 +10,7 @@ use gofka_core::topic_name::{CONSUMER_OFFSETS, SHARE_GROUP_STATE, TRANSACTION_ST
 
 use crate::Mutation;
 use crate::network::NetworkConditions;
+use crate::outage::{Damage, Outage};
 use crate::random::Random;
 
 /// Where the copies of a plain topic go.
@@ -30,6 +31,10 @@ pub(crate) struct Plan {
     /// Where the disks of the machines lie.
     pub(crate) dir: PathBuf,
     pub(crate) node_count: i32,
+    pub(crate) layout: Layout,
+    /// Whether all brokers support the comparison of logs. If not, the cluster is half upgraded.
+    pub(crate) is_upgraded: bool,
+    pub(crate) outage: Option<Outage>,
     pub(crate) topics: Vec<TopicPlan>,
     /// Settings of all brokers.
     pub(crate) fixed: StaticConfig,
@@ -49,6 +54,17 @@ pub(crate) struct Plan {
     /// Where the group of [`SOURCE_TOPIC`] is a streams group.
     pub(crate) streams: Option<StreamsPlan>,
     pub(crate) mutation: Option<Mutation>,
+}
+
+/// Which nodes vote, and which are brokers.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Layout {
+    /// All nodes are brokers, and the first three vote.
+    Combined,
+    /// The first three nodes vote, and the others are brokers.
+    DedicatedControllers,
+    /// All nodes are brokers, and the first one votes.
+    OneVoter,
 }
 
 /// A Kafka Streams application, and the settings of its group.
@@ -107,9 +123,11 @@ pub(crate) enum FaultKind {
     Isolate,
     OneWay,
     Clock,
+    Reject,
 }
 
 impl FaultKind {
+    /// Without the firewall, which [`Plan::add_rollbacks`] adds.
     pub(crate) const ALL: [Self; 9] = [
         Self::Kill,
         Self::Power,
@@ -142,6 +160,9 @@ impl Plan {
             seed,
             dir,
             node_count: random.between(3, 6) as i32,
+            layout: Layout::Combined,
+            is_upgraded: true,
+            outage: None,
             topics: topics(&mut random),
             fixed: StaticConfig(fixed),
             in_memory,
@@ -172,7 +193,56 @@ impl Plan {
         if seed % 4 == 3 {
             plan.add_streams(&mut random);
         }
+        plan.add_rollbacks(&mut Random::new(seed ^ 0xbac));
         plan
+    }
+
+    /// Chooses the layout, the firewall and the outage, or those in which the mutation shows.
+    fn add_rollbacks(&mut self, random: &mut Random) {
+        let layouts = [Layout::DedicatedControllers, Layout::OneVoter];
+        self.layout = layouts.get(random.below(5) as usize).copied().unwrap_or(Layout::Combined);
+        let mut damage = Damage::ALL.get(random.below(8) as usize).copied();
+        self.is_upgraded = damage.is_some() || random.below(4) > 0;
+        if random.below(3) == 0 || self.mutation == Some(Mutation::RefusalsExtendTheLease) {
+            self.faults.push(FaultKind::Reject);
+        }
+        let (trusted, voters) = match self.mutation {
+            Some(Mutation::SnapshotsAreTrusted) => (Some(Damage::RunningSnapshot), None),
+            Some(Mutation::StoppedCopiesAreTrusted) => (Some(Damage::StoppedCopy), None),
+            Some(Mutation::CorruptTailsAreTrusted) => (Some(Damage::CorruptTail), None),
+            Some(Mutation::RestoredVotersVote) => (None, Some(Layout::Combined)),
+            Some(Mutation::TheOnlyVoterIsTrusted) => (None, Some(Layout::OneVoter)),
+            _ => (None, None),
+        };
+        if trusted.is_some() {
+            (damage, self.is_upgraded) = (trusted, false);
+        }
+        if let Some(layout) = voters {
+            (damage, self.layout, self.is_upgraded) = (Some(Damage::StoppedCopy), layout, true);
+        }
+        if self.layout == Layout::DedicatedControllers {
+            self.node_count = 6;
+        }
+        let Some(damage) = damage else { return };
+        let mut nodes: Vec<NodeId> = self.nodes().collect();
+        let victim = nodes.swap_remove(match voters {
+            Some(_) => 0,
+            None => random.below(nodes.len() as u64) as usize,
+        });
+        let bystander = nodes[random.below(nodes.len() as u64) as usize];
+        self.outage = Some(Outage { damage, victim, bystander });
+        // A record that only one replica has cannot survive the damage.
+        self.fixed.0.insert("min.insync.replicas".to_owned(), "2".to_owned());
+        self.fault_phase = self.fault_phase.max(Duration::from_secs(7));
+        self.fault_interval *= 2;
+    }
+
+    pub(crate) fn is_voter(&self, node: NodeId) -> bool {
+        node.0 < if self.layout == Layout::OneVoter { 1 } else { 3 }
+    }
+
+    pub(crate) fn is_broker(&self, node: NodeId) -> bool {
+        self.layout != Layout::DedicatedControllers || !self.is_voter(node)
     }
 
     fn add_streams(&mut self, random: &mut Random) {

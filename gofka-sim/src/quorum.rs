@@ -21,6 +21,7 @@ use gofka_core::leader_lease::{Contact, QuorumContact};
 use gofka_core::time::MonotonicMs;
 use gofka_raft::record::MetadataRecord;
 
+use crate::plan::Plan;
 use crate::random::Random;
 use message::{Entry, Letters, Place, Sent};
 pub(crate) use message::{Message, Stored};
@@ -74,14 +75,14 @@ pub(crate) struct Member {
     /// When the others were sent the last message that they have answered.
     answered: BTreeMap<NodeId, MonotonicMs>,
     election_timeout: Duration,
-    committed: usize,
     /// The number of what is sent now: an answer to it was given after it began.
     round: u64,
 }
 
 impl Member {
-    pub(crate) fn new(id: NodeId, everyone: Vec<NodeId>, stored: Stored, now: MonotonicMs) -> Self {
-        let voters = everyone.iter().take(3).copied().collect();
+    pub(crate) fn new(id: NodeId, plan: &Plan, stored: Stored, now: MonotonicMs) -> Self {
+        let everyone = plan.nodes().collect();
+        let voters = plan.nodes().filter(|node| plan.is_voter(*node)).collect();
         Self {
             id,
             voters,
@@ -95,7 +96,6 @@ impl Member {
             contacts: BTreeMap::new(),
             answered: BTreeMap::new(),
             election_timeout: ELECTION_TIMEOUT,
-            committed: 0,
             round: 0,
         }
     }
@@ -155,7 +155,7 @@ impl Member {
 
     /// The entries that are known to be committed.
     pub(crate) fn committed(&self) -> &[Entry] {
-        &self.stored.log[..self.committed]
+        &self.stored.log[..self.stored.committed]
     }
 
     /// Adds a decision to the log of the leader; its length is returned.
@@ -242,7 +242,7 @@ impl Member {
                 self.predecessor = Some(from);
                 self.heard_at = now;
                 let (length, matches) = self.append(after, entries, committed);
-                if committed > 0 && self.committed >= committed {
+                if committed > 0 && self.stored.committed >= committed {
                     self.quorum_heard_at =
                         self.quorum_heard_at.max(answered_at.unwrap_or_default());
                 }
@@ -278,6 +278,9 @@ impl Member {
             self.stored.vote = Some(self.id);
         }
         self.role = Role::Stands { yes: BTreeSet::from([self.id]), only_asks };
+        if self.voters.len() == 1 {
+            return self.count(now, self.id, term, only_asks);
+        }
         let voters = self.others().filter(|other| self.voters.contains(other));
         let last = self.last();
         let letters = voters.map(|other| (other, Message::Stand { term, last, only_asks }));
@@ -356,7 +359,7 @@ impl Member {
             sent: Sent { term: self.stored.term, round: self.round, at: now },
             after: (before, next),
             entries: log[next..end].to_vec(),
-            committed: if hears_majority { self.committed } else { 0 },
+            committed: if hears_majority { self.stored.committed } else { 0 },
             answered_at,
         }
     }
@@ -372,6 +375,7 @@ impl Member {
         }
         for entry in entries {
             if log.get(length).is_some_and(|own| own.term != entry.term) {
+                assert!(length >= self.stored.committed, "committed metadata is truncated");
                 log.truncate(length);
             }
             if length == log.len() {
@@ -379,7 +383,7 @@ impl Member {
             }
             length += 1;
         }
-        self.committed = self.committed.max(committed.min(length));
+        self.stored.committed = self.stored.committed.max(committed.min(length));
         (length, true)
     }
 
@@ -415,8 +419,8 @@ impl Member {
         };
         let common = self.majority_has(has);
         let is_own = |last: usize| self.stored.log[last].term == self.stored.term;
-        if common > self.committed && common.checked_sub(1).is_some_and(is_own) {
-            self.committed = common;
+        if common > self.stored.committed && common.checked_sub(1).is_some_and(is_own) {
+            self.stored.committed = common;
         }
     }
 

@@ -16,6 +16,7 @@ use crate::messages::{Address, Message};
 use crate::nemesis::{Fault, Nemesis};
 use crate::network::Network;
 use crate::node::{Cx, Effect, Numbers, Timer};
+use crate::outage::{self, Outage, Step};
 use crate::plan::{Plan, SOURCE_TOPIC};
 use crate::random::Random;
 use crate::time::{Clock, Moment};
@@ -29,6 +30,8 @@ enum Event {
     ClientMessage(u32, Box<Message>),
     /// The nemesis chooses a fault and injects it.
     InjectFault,
+    /// The outage of the plan takes a step.
+    Outage(Outage, Step),
     /// A fault ends.
     Repair(Fault),
     /// Everything is repaired, for good.
@@ -95,6 +98,11 @@ impl World {
         world.add_clients(&nodes);
         let first_fault = Duration::from_secs(4);
         world.schedule(first_fault, Event::InjectFault);
+        if let Some(outage) = world.plan.outage {
+            for (after, step) in outage::STEPS {
+                world.schedule(first_fault + after, Event::Outage(outage, step));
+            }
+        }
         world.schedule(first_fault + world.plan.fault_phase, Event::Heal);
         world
     }
@@ -162,6 +170,11 @@ impl World {
                 self.client(number, |client, cx| client.receive(cx, *message));
             }
             Event::InjectFault => self.inject_fault(),
+            Event::Outage(outage, step) => {
+                for (after, next) in self.take_step(outage, step) {
+                    self.schedule(after, Event::Outage(outage, next));
+                }
+            }
             Event::Repair(fault) => self.repair(fault),
             Event::Heal => self.heal(),
             Event::Look => self.schedule(LOOK_EVERY, Event::Look),
@@ -235,6 +248,11 @@ impl World {
     }
 
     fn send(&mut self, from: Address, to: Address, message: &Message) {
+        if let (Address::Node(from), Address::Node(to)) = (from, to)
+            && self.network.rejects(from, to)
+        {
+            return self.refuse(to, from);
+        }
         for delay in self.network.carry(from, to, message.may_double(), &mut self.random) {
             let event = match to {
                 Address::Client(number) => Event::ClientMessage(number, Box::new(message.clone())),
@@ -247,7 +265,7 @@ impl World {
         }
     }
 
-    fn begin(&mut self, node: NodeId) {
+    pub(crate) fn begin(&mut self, node: NodeId) {
         let Some(machine) = self.machines.get_mut(&node) else { return };
         let now = machine.clock.read(self.now);
         let mut cx = Cx::new(now, &self.plan, &mut self.random, &self.numbers);
@@ -293,6 +311,7 @@ impl World {
                 }
             }
             Fault::Cut(links) => self.network.cut(links),
+            Fault::Reject(node) => self.reject(Some(*node)),
             Fault::StepClock(node, by_ms) => {
                 if let Some(machine) = self.machines.get_mut(node) {
                     machine.clock.wall_ahead_ms += by_ms;
@@ -301,7 +320,7 @@ impl World {
         }
     }
 
-    fn end(&mut self, node: NodeId, how: End) {
+    pub(crate) fn end(&mut self, node: NodeId, how: End) {
         if let Some(machine) = self.machines.get_mut(&node)
             && let Some(how) = machine.end(how, &mut self.random)
         {
@@ -316,8 +335,15 @@ impl World {
             Fault::Freeze(node) => self.thaw(node),
             Fault::Restart(node) => self.restart(node),
             Fault::Cut(links) => self.network.heal(&links),
-            Fault::StepClock(..) => {}
+            Fault::Reject(node) if self.network.rejected == Some(node) => self.reject(None),
+            Fault::Reject(_) | Fault::StepClock(..) => {}
         }
+    }
+
+    /// Moves the firewall to `node`, or removes it.
+    fn reject(&mut self, node: Option<NodeId>) {
+        self.network.rejected = node;
+        self.tell(Fact::Rejects(node));
     }
 
     fn thaw(&mut self, node: NodeId) {
@@ -340,6 +366,7 @@ impl World {
 
     fn heal(&mut self) {
         self.tell(Fact::Fault("all is repaired".to_owned()));
+        self.reject(None);
         self.network.heal_all();
         let nodes: Vec<NodeId> = self.machines.keys().copied().collect();
         for node in nodes {

@@ -42,7 +42,7 @@ impl Admin {
         let partition = TopicPartition::new(&topic.name, index.0);
         Some(match cx.random.below(4) {
             0 => Ask::ElectPreferred(partition),
-            1 if !cx.plan.in_memory => {
+            1 if !cx.plan.in_memory && cx.plan.outage.is_none() => {
                 let needed = cx.random.between(1, 3).to_string();
                 let change = ("min.insync.replicas".to_owned(), AlterOp::Set, Some(needed));
                 // Of a topic, or of one broker: what others go by is not the same then.
@@ -54,7 +54,8 @@ impl Admin {
                 Ask::AlterConfig(ConfigAlteration::Incremental { resource, changes: vec![change] })
             }
             _ => {
-                let mut nodes: Vec<NodeId> = cx.plan.nodes().collect();
+                let brokers = cx.plan.nodes().filter(|node| cx.plan.is_broker(*node));
+                let mut nodes: Vec<NodeId> = brokers.collect();
                 let replicas = (0..3).map(|_| {
                     let at = cx.random.below(nodes.len() as u64);
                     nodes.swap_remove(at as usize)

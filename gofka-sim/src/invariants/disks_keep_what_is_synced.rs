@@ -15,7 +15,7 @@ impl Invariant for DisksKeepWhatIsSynced {
     }
 
     fn hear(&mut self, fact: &Fact, history: &History) -> Held {
-        let Fact::Opened { node, partition, batches, .. } = fact else { return Ok(()) };
+        let Fact::Opened { node, partition, batches, start } = fact else { return Ok(()) };
         let Some(log) = history.log(*node, *partition) else { return Ok(()) };
         if log.is_compacted {
             return Ok(());
@@ -25,9 +25,13 @@ impl Invariant for DisksKeepWhatIsSynced {
             // either.
             return Ok(());
         }
-        let is_beginning = log.batches.get(..batches.len()) == Some(batches);
+        // A replica that has copied a compacted log starts at its first record, and once it leads
+        // the others do too.
+        let is_gone = |last: Offset| history.compacted.contains(partition) && last < *start;
+        let known = &log.batches[log.batches.partition_point(|batch| is_gone(batch.last))..];
+        let is_beginning = known.get(..batches.len()) == Some(batches);
         holds(is_beginning, || {
-            let other = log.batches.iter().zip(batches).find(|(known, found)| known != found);
+            let other = known.iter().zip(batches).find(|(known, found)| known != found);
             format!("node {node} finds other records in {partition}: {other:?}")
         })?;
         let end = batches.last().map_or(Offset::ZERO, |last| last.last.plus(1));

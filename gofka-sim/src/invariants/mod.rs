@@ -18,6 +18,7 @@ mod fenced_producers;
 mod found_at_the_ends;
 mod found_by_time;
 mod in_sync_replicas_hold;
+mod leases_end;
 mod linearizable_names;
 mod metadata_is_agreed_upon;
 mod no_cycles;
@@ -72,6 +73,7 @@ pub(crate) fn all() -> Vec<Box<dyn Invariant>> {
         Box::new(found_at_the_ends::FoundAtTheEnds::default()),
         Box::new(found_by_time::FoundByTime),
         Box::new(in_sync_replicas_hold::InSyncReplicasHold),
+        Box::new(leases_end::LeasesEnd::default()),
         Box::new(linearizable_names::LinearizableNames::default()),
         Box::new(metadata_is_agreed_upon::MetadataIsAgreedUpon::default()),
         Box::new(no_cycles::NoCycles::default()),

@@ -34,6 +34,8 @@ pub(super) enum Why {
     Alter(PartitionId, IsrChange),
     /// A streams group lacks a topic. Its next heartbeat shows whether that is made.
     InternalTopic,
+    /// The metadata shows whether the logs were compared.
+    Comparison,
     /// A client wants to know.
     For(Address, Call),
 }
@@ -127,6 +129,7 @@ impl Node {
             }
             (Why::Live, Some(Answer::Done)) => {
                 self.broker.caught_up();
+                self.witness.caught_up();
                 if cx.has(Mutation::OldRegistration) {
                     self.broker.keep_registration(&self.image);
                 }
@@ -137,7 +140,7 @@ impl Node {
                     self.broker.registered(cx, epoch, &self.image, &self.around);
                 }
             }
-            (Why::Live | Why::InternalTopic, _) => {}
+            (Why::Live | Why::InternalTopic | Why::Comparison, _) => {}
             (Why::For(client, call), answer) => {
                 let reply = answer.map_or(Reply::Elsewhere, |answer| {
                     Reply::Decided(Box::new(answer), self.image.offset)

@@ -10,7 +10,9 @@ use gofka_core::error::ErrorCode;
 use gofka_core::ids::{BrokerEpoch, NodeId, PartitionIndex, TopicId, TopicPartition, Uuid};
 use gofka_core::leader_lease::times::HEARTBEAT;
 use gofka_core::time::MonotonicMs;
-use gofka_raft::{BrokerHeartbeat, BrokerRegistration, MetadataImage, TopicImage};
+use gofka_raft::{
+    BrokerHeartbeat, BrokerRegistration, FeatureRange, MetadataImage, RECOVERY_FEATURE, TopicImage,
+};
 use gofka_storage::{Claim, LogDirs};
 
 use super::controller::Surroundings;
@@ -36,10 +38,11 @@ pub(crate) struct Broker {
 }
 
 impl Broker {
-    pub(crate) fn new(node: NodeId, dirs: LogDirs, incarnation: Uuid) -> Self {
+    pub(crate) fn new(cx: &Cx<'_>, node: NodeId, dirs: LogDirs) -> Self {
+        let fresh = cx.numbers.id();
         Self {
             node,
-            incarnation: dirs.incarnation(incarnation),
+            incarnation: if cx.plan.is_upgraded { fresh } else { dirs.incarnation(fresh) },
             dirs: Rc::new(dirs),
             is_open: false,
             epoch: None,
@@ -157,19 +160,22 @@ impl Broker {
             if !self.is_caught_up {
                 return Some(Ask::Nothing);
             }
-            return Some(Ask::Register(BrokerRegistration {
-                id: self.node,
-                incarnation: self.incarnation,
-                endpoints: Vec::new(),
-                rack: None,
-                features: BTreeMap::new(),
-                log_dirs: vec![Uuid::from_u128(1000 + self.node.0 as u128)],
-                previous_epoch: self.dirs.previous_epoch().map(BrokerEpoch),
-                synced_at: None,
-                missing: Vec::new(),
-                settings: BTreeMap::new(),
-                unfenced: false,
-            }));
+            let feature = (RECOVERY_FEATURE.to_owned(), FeatureRange { min: 0, max: 1 });
+            return cx.plan.is_broker(self.node).then(|| {
+                Ask::Register(BrokerRegistration {
+                    id: self.node,
+                    incarnation: self.incarnation,
+                    endpoints: Vec::new(),
+                    rack: None,
+                    features: cx.plan.is_upgraded.then_some(feature).into_iter().collect(),
+                    log_dirs: vec![Uuid::from_u128(1000 + self.node.0 as u128)],
+                    previous_epoch: self.dirs.previous_epoch().map(BrokerEpoch),
+                    synced_at: None,
+                    missing: Vec::new(),
+                    settings: BTreeMap::new(),
+                    unfenced: false,
+                })
+            });
         };
         Some(Ask::Heartbeat(BrokerHeartbeat {
             id: self.node,

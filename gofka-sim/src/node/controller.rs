@@ -81,7 +81,8 @@ impl Controller {
         environment: Environment<'_>,
         member: &Member,
     ) -> Vec<MetadataRecord> {
-        let mut records = Vec::new();
+        let mut records = decisions::raise_recovery_feature(&self.image).records;
+        self.take(&records);
         self.leases = self.leases.checked(now);
         let live = self.image.brokers.values().filter(|broker| !broker.fenced);
         let others: Vec<NodeId> = live.map(|b| b.id).filter(|id| *id != environment.node).collect();
@@ -181,6 +182,10 @@ fn decide(
             let decided = decisions::elect_leaders(image, environment, kind, Some(&all));
             (decided.records, Answer::Done)
         }
+        Ask::ElectByLogs(comparisons) => (
+            decisions::elect_by_logs(image, environment, &comparisons, false).records,
+            Answer::Done,
+        ),
         Ask::Reassign(reassignment) => {
             let all = [reassignment];
             let decided = decisions::alter_reassignments(image, environment, &all, false);

@@ -11,10 +11,12 @@ mod coordinators;
 mod cx;
 mod following;
 mod leading;
+mod log_comparison;
 mod replica;
 mod shares;
 mod streams;
 mod transactions;
+mod witness;
 
 use std::collections::BTreeMap;
 use std::rc::Rc;
@@ -23,7 +25,7 @@ use std::time::Duration;
 use gofka_core::error::ErrorCode;
 use gofka_core::group;
 use gofka_core::ids::{BrokerEpoch, NodeId, Offset};
-use gofka_core::leader_lease::LeaderLease;
+use gofka_core::leader_lease::{Contact, LeaderLease};
 use gofka_core::share;
 use gofka_core::time::MonotonicMs;
 use gofka_core::txn;
@@ -35,9 +37,12 @@ pub(crate) use broker::Broker;
 use controller::{Controller, Decided, Surroundings, Wait};
 use coordinators::Coordinators;
 pub(crate) use cx::{Cx, Effect, Numbers, Timer};
+use log_comparison::Round;
 use shares::Shares;
 pub(crate) use transactions::home;
 use transactions::{Transactions, Wanted, Writes};
+use witness::Witness;
+pub(crate) use witness::directory_of;
 
 use crate::Mutation;
 use crate::clients::cluster_view;
@@ -52,6 +57,8 @@ pub(crate) struct Node {
     id: NodeId,
     around: Surroundings,
     member: Member,
+    witness: Witness,
+    round: Option<Round>,
     /// Entries of the metadata log that the image has.
     applied: usize,
     image: Rc<MetadataImage>,
@@ -75,13 +82,15 @@ pub(crate) struct Node {
 impl Node {
     pub(crate) fn begin(cx: &mut Cx<'_>, id: NodeId, stored: Stored, dirs: LogDirs) -> Self {
         let now = cx.now.monotonic;
-        let broker = Broker::new(id, dirs, cx.numbers.id());
+        let broker = Broker::new(cx, id, dirs);
         cx.tell(Fact::Began { node: id });
         cx.wake(TICK, Timer::Tick);
         Self {
             id,
             around: Surroundings { node: id, fixed: cx.plan.fixed.clone() },
-            member: Member::new(id, cx.plan.nodes().collect(), stored, now),
+            witness: Witness::new(cx, id, &stored),
+            round: None,
+            member: Member::new(id, cx.plan, stored, now),
             applied: 0,
             image: Rc::default(),
             won: None,
@@ -102,6 +111,11 @@ impl Node {
     /// Ends the process; what its member had on the disk.
     pub(crate) fn end(self) -> Stored {
         self.member.stored
+    }
+
+    /// What its member has on the disk.
+    pub(crate) fn stored(&self) -> &Stored {
+        &self.member.stored
     }
 
     pub(crate) fn broker_epoch(&self) -> Option<BrokerEpoch> {
@@ -131,10 +145,10 @@ impl Node {
     fn tick(&mut self, cx: &mut Cx<'_>) {
         let now = cx.now.monotonic;
         if now >= self.check_lease_at {
-            let quorum = self.member.quorum_contact(now);
-            let _ = self.lease.check(now, quorum);
-            self.check_lease_at = now.after(self.lease.plan_check(now));
+            self.check_lease(cx);
         }
+        self.witness.tick(cx, &mut self.member.stored);
+        self.compare_logs(cx);
         if let Some(ask) = self.broker.sign_of_life(cx, &self.image) {
             self.ask(cx, Why::Live, ask);
         }
@@ -150,6 +164,21 @@ impl Node {
             replica.tick(cx);
         }
         self.ask_again(cx);
+    }
+
+    fn check_lease(&mut self, cx: &mut Cx<'_>) {
+        let now = cx.now.monotonic;
+        let _ = self.lease.check(now, self.member.quorum_contact(now));
+        let has_refused =
+            |node: &NodeId| matches!(self.member.contact(*node), Some(Contact::Gone(_)));
+        let refusals = cx.plan.nodes().filter(|node| cx.plan.is_voter(*node)).filter(has_refused);
+        if cx.has(Mutation::RefusalsExtendTheLease) && refusals.count() > 1 {
+            self.lease = LeaderLease::new(now);
+        }
+        if self.lease.holds(now) {
+            cx.tell(Fact::HoldsLease { node: self.id });
+        }
+        self.check_lease_at = now.after(self.lease.plan_check(now));
     }
 
     pub(crate) fn receive(&mut self, cx: &mut Cx<'_>, from: Address, message: Message) {
@@ -216,9 +245,25 @@ impl Node {
                 let found = found.and_then(|replica| replica.find(cx, asked, followed_since));
                 cx.send(from, Message::Found(call, found));
             }
-            other => self.receive_of_shares(cx, from, other),
+            other => self.receive_of_recovery(cx, from, other),
         }
         self.settle(cx);
+    }
+
+    /// Handles what nodes tell each other after an outage.
+    fn receive_of_recovery(&mut self, cx: &mut Cx<'_>, from: Address, message: Message) {
+        match (from, message) {
+            (Address::Node(from), Message::Testimony(said)) => {
+                self.witness.hear(cx, (from, &mut self.member.stored), &said);
+            }
+            (_, Message::Summarize(call, queries)) => {
+                cx.send(from, Message::Summaries(call, self.summarize(&queries)));
+            }
+            (Address::Node(from), Message::Summaries(call, summaries)) => {
+                self.take_summaries((from, call), summaries);
+            }
+            (_, other) => self.receive_of_shares(cx, from, other),
+        }
     }
 
     /// What is not about share groups either is for clients.
@@ -249,6 +294,9 @@ impl Node {
 
     fn letter(&mut self, cx: &mut Cx<'_>, from: Address, letter: QuorumMessage) {
         let Address::Node(from) = from else { return };
+        if !self.witness.allows(cx, (from, &self.member.stored), &letter) {
+            return;
+        }
         if cx.has(Mutation::ForgottenVote) && matches!(letter, QuorumMessage::Stand { .. }) {
             self.member.stored.vote = None;
         }
@@ -260,8 +308,10 @@ impl Node {
     /// Follows up whatever has changed.
     fn settle(&mut self, cx: &mut Cx<'_>) {
         let (now, spread) = (cx.now.monotonic, cx.plan.election_spread);
-        for (to, letter) in self.member.tick(now, spread, cx.random) {
-            cx.send(Address::Node(to), Message::Quorum(letter));
+        if !self.witness.awaits_learners() {
+            for (to, letter) in self.member.tick(now, spread, cx.random) {
+                cx.send(Address::Node(to), Message::Quorum(letter));
+            }
         }
         let known = self.image.offset;
         self.apply(cx);

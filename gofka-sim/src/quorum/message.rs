@@ -5,6 +5,7 @@ use std::rc::Rc;
 use gofka_core::ids::{NodeId, Offset};
 use gofka_core::time::MonotonicMs;
 use gofka_raft::record::MetadataRecord;
+use gofka_raft::rollback::{Evidence, LogPosition};
 
 /// The records of one decision; none where a new leader begins.
 #[derive(Clone, Debug)]
@@ -21,6 +22,22 @@ pub(crate) struct Stored {
     pub(crate) term: u64,
     pub(crate) vote: Option<NodeId>,
     pub(crate) log: Vec<Entry>,
+    /// So many entries are known to be committed.
+    pub(crate) committed: usize,
+    pub(crate) evidence: Evidence,
+}
+
+impl Stored {
+    /// The end of the log.
+    pub(crate) fn last(&self) -> LogPosition {
+        self.position(self.log.len())
+    }
+
+    /// The position after `length` entries.
+    pub(crate) fn position(&self, length: usize) -> LogPosition {
+        let term = length.checked_sub(1).map_or(0, |last| self.log[last].term);
+        LogPosition { term, length: length as u64 }
+    }
 }
 
 /// Where a log ends: the term of its last entry, and how many there are.
