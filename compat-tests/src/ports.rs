@@ -9,7 +9,7 @@ use std::sync::Mutex;
 use std::sync::atomic::{AtomicU16, Ordering};
 
 const FIRST: u16 = 21_000;
-const COUNT: u16 = 1_000;
+const COUNT: u16 = 4_000;
 
 static NEXT: AtomicU16 = AtomicU16::new(0);
 /// One for each port that was given. The kernel lets them go with the process.

@@ -39,6 +39,15 @@ fn a_snapshot_of_a_running_node_is_put_back() {
 }
 
 #[test]
+fn an_emptied_node_starts_while_its_earlier_process_is_still_registered() {
+    let mut nodes = three(&[]);
+    nodes.strike(Damage::Emptied, 2, 1);
+    nodes.start_and_settle(&[1, 2]);
+    nodes.start(&[0]);
+    nodes.assert_records(TOPIC, 2 * RECORDS);
+}
+
+#[test]
 fn a_copy_of_a_stopped_voter_waits_for_the_voter_that_has_more() {
     let mut nodes = three(&[("durability", "fsync")]);
     nodes.copy(Damage::StoppedCopy, 2);

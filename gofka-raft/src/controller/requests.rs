@@ -23,8 +23,8 @@ use crate::request_types::{
 use crate::requests::{
     AllocateProducerIds, AlterConfigs, AlterIsr, AlterQuotas, AlterReassignments, AlterToken,
     AlterUsers, ControllerRequest, CreateAcls, CreatePartitions, CreateTopics, DeleteAcls,
-    DeleteTopics, ElectByLogs, ElectLeaders, Heartbeat, LoseReplicas, RegisterBroker, SetEndpoints,
-    SkipLeaderEpochs, SkipProducerIds, StepAside, UnregisterBroker, UpdateFeatures,
+    DeleteTopics, ElectByLogs, ElectLeaders, FenceBroker, Heartbeat, LoseReplicas, RegisterBroker,
+    SetEndpoints, SkipLeaderEpochs, SkipProducerIds, StepAside, UnregisterBroker, UpdateFeatures,
 };
 
 impl Controller {
@@ -133,7 +133,16 @@ impl Controller {
         registration: BrokerRegistration,
     ) -> Result<BrokerEpoch, ApiError> {
         wait_for_right_clock(&self.inner.node).await;
-        self.request(RegisterBroker { registration }).await?
+        match self.request(RegisterBroker { registration: registration.clone() }).await? {
+            // The quorum admits one process for each id, so the other broker is this node's earlier
+            // process, whose log directories are gone. A new controller would never fence it,
+            // because this process responds in its place.
+            Err(ApiError { code: ErrorCode::DuplicateBrokerRegistration, .. }) => {
+                self.request(FenceBroker { broker: registration.id }).await?;
+                self.request(RegisterBroker { registration }).await?
+            }
+            registered => registered,
+        }
     }
 
     /// Changes where this node's broker is reached.
