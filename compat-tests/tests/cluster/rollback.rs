@@ -109,7 +109,8 @@ fn an_operator_ends_both_waits_and_the_truncated_records_are_kept() {
     let done = nodes.command("cluster recover --topic orders --yes");
     assert!(done.status.success(), "{done:?}");
     nodes.assert_records(TOPIC, RECORDS);
-    assert!(nodes.command("cluster recover").complaint.contains("nothing to recover"));
+    let again = nodes.command("cluster recover");
+    assert!(again.status.success() && again.out.is_empty(), "{again:?}");
     nodes.write_to(TOPIC, RECORDS);
     nodes.write_to(TOPIC, 2 * RECORDS);
 

@@ -3,8 +3,9 @@
 //! `gofka cluster status` and `gofka doctor` show the same waiting partitions.
 
 use std::collections::BTreeMap;
+use std::fs;
+use std::io::{self, IsTerminal as _};
 use std::path::{Path, PathBuf};
-use std::{fs, io};
 
 use bytes::Bytes;
 use clap::Args;
@@ -57,7 +58,9 @@ impl Recover {
         })?;
         waiting.retain(|one| self.topics.is_empty() || self.topics.contains(&one.topic));
         if waiting.is_empty() {
-            user_messages::say("all partitions have a leader; there is nothing to recover");
+            if io::stderr().is_terminal() {
+                user_messages::say("all partitions have a leader; there is nothing to recover");
+            }
             return Ok(());
         }
         output.print(&possible_losses(&waiting))?;

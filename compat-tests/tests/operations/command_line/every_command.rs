@@ -47,6 +47,7 @@ const COMMANDS: &[Row] = &[
     ("cert show", "", Output, ""),
     ("cert use", "--own", Output, "DATA/nothing.pem"),
     ("cluster invite", "", Output, ""),
+    ("cluster recover", "", Nothing, "--topic nothing"),
     ("cluster status", "", Output, ""),
     ("completions", "bash", Output, ""),
     ("config delete", "--topic orders retention.ms", Nothing, "--topic nothing retention.ms"),
