@@ -207,6 +207,12 @@ impl Controller {
         QuorumContact { silence, is_leader }
     }
 
+    /// Whether most voters refuse connections. A firewall can do that too, so this only allows
+    /// reads of committed records, and never extends a lease.
+    pub fn are_voters_down(&self) -> bool {
+        self.inner.announcer.are_voters_down()
+    }
+
     /// Whether the disk of the metadata log is so full that nothing is decided that needs more of
     /// it, such as a new topic.
     pub fn is_short_of_room(&self) -> bool {

@@ -5,6 +5,7 @@
 //! `members.rs`.
 
 use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
 use futures_util::future::join_all;
@@ -12,7 +13,7 @@ use gofka_core::ids::{NodeId, Uuid};
 
 use super::reachable_address::is_hidden_at;
 use crate::network::messages::{Admission, Greeting, JoinRequest, NodeWish, NotAdmitted};
-use crate::network::peers::PeerApi;
+use crate::network::peers::{PeerApi, PeerError};
 use crate::network::{Caller, Refusal};
 use crate::node::Node;
 use crate::raft::{Member, raft_id};
@@ -33,11 +34,17 @@ const SEARCH_PAUSE: Duration = Duration::from_millis(300);
 /// Tells where this node is.
 pub(crate) struct Announcer {
     node: Arc<Node>,
+    are_voters_down: AtomicBool,
 }
 
 impl Announcer {
     pub(crate) fn new(node: Arc<Node>) -> Self {
-        Self { node }
+        Self { node, are_voters_down: AtomicBool::new(false) }
+    }
+
+    /// Whether no leader is heard, and too many voters refuse connections to elect one.
+    pub(crate) fn are_voters_down(&self) -> bool {
+        self.are_voters_down.load(Ordering::Relaxed)
     }
 
     /// Tells the other members where this node is now, if it has moved since they last knew. Waits
@@ -135,13 +142,18 @@ impl Announcer {
         loop {
             tokio::time::sleep(SEARCH_PAUSE).await;
             if node.hears_quorum() {
+                self.are_voters_down.store(false, Ordering::Relaxed);
                 node.misses_quorum().await;
             }
+            let voters = node.voters();
+            let mut left = usize::from(voters.contains(&node.id));
             for (id, other) in node.members().into_iter().filter(|(id, _)| *id != node.id) {
                 let greeted =
                     node.peers.call::<_, Greeting>(id, &other, PeerApi::Greet, &(), GREET_TIMEOUT);
-                let _reached = greeted.await;
+                let refuses = matches!(greeted.await, Err(PeerError::Gone));
+                left += usize::from(voters.contains(&id) && !refuses);
             }
+            self.are_voters_down.store(left <= voters.len() / 2, Ordering::Relaxed);
         }
     }
 

@@ -52,6 +52,7 @@ pub async fn handle(context: &RequestContext, request: ListOffsetsRequest) -> Ou
     let query = Query {
         map: context.broker.partitions.snapshot(),
         version: context.api_version,
+        are_voters_down: context.broker.controller.are_voters_down(),
         isolation: if request.isolation_level == READ_COMMITTED {
             Isolation::ReadCommitted
         } else {
@@ -83,6 +84,8 @@ const fn reads_the_disk(timestamp: i64) -> bool {
 struct Query {
     map: Arc<PartitionMap>,
     version: i16,
+    /// The log start offset is then returned without a lease, so that consumers can begin to read.
+    are_voters_down: bool,
     isolation: Isolation,
 }
 
@@ -130,7 +133,11 @@ impl Query {
         if self.version < lowest_version(asked.timestamp) {
             return Err(ErrorCode::UnsupportedVersion);
         }
-        let led = || partition.check_leader_for_client(LeaderEpoch(asked.current_leader_epoch));
+        let epoch = LeaderEpoch(asked.current_leader_epoch);
+        let led = || match asked.timestamp {
+            EARLIEST | EARLIEST_LOCAL if self.are_voters_down => partition.check_leader(epoch),
+            _ => partition.check_leader_for_client(epoch),
+        };
         led()?;
         let found = self.look(partition, asked)?;
         // Who follows by now did not know everything.

@@ -21,6 +21,7 @@ fn answer(
     let query = Query {
         map: fixture.partitions.snapshot(),
         version,
+        are_voters_down: false,
         isolation: Isolation::ReadUncommitted,
     };
     let topic = ListOffsetsTopic { name: StrBytes::from_static_str(topic).into(), partitions };

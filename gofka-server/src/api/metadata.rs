@@ -58,7 +58,8 @@ pub async fn handle(context: &RequestContext, request: MetadataRequest) -> Outco
     let image = context.broker.controller.image();
     let mut topics = find(context, &image, &wanted, request.include_topic_authorized_operations);
     hide_unheard_of(context.broker.node, &made, &mut topics);
-    if context.broker.partitions.may_be_replaced() {
+    // If the other nodes are down, consumers can read the committed records only here.
+    if context.broker.partitions.may_be_replaced() && !context.broker.controller.are_voters_down() {
         hide_isolated(&context.broker.partitions.snapshot(), &mut topics);
     }
     topics.extend(denied);
