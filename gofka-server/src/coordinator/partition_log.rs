@@ -32,7 +32,9 @@ impl ShardLog for PartitionLog<'_> {
     }
 
     fn batch_bytes_max(&self) -> usize {
-        self.partition.config().max_message_bytes as usize
+        // The log also refuses a batch that is larger than a segment.
+        let config = self.partition.config();
+        (config.max_message_bytes as usize).min(config.segment_bytes as usize)
     }
 
     fn append(&mut self, batch: Batch) -> Result<Offset, ErrorCode> {

@@ -299,7 +299,8 @@ impl ShardLog for ReplicaLog<'_, '_> {
     }
 
     fn batch_bytes_max(&self) -> usize {
-        self.replica.log.config().max_message_bytes as usize
+        let config = self.replica.log.config();
+        (config.max_message_bytes as usize).min(config.segment_bytes as usize)
     }
 
     fn append(&mut self, batch: Batch) -> Result<Offset, ErrorCode> {
