@@ -1,0 +1,18 @@
+//! Avro, Protobuf and JSON schemas: parsing, comparison, compatibility, and record data.
+//!
+//! Used by the registry, the commands and the console. Each format has a module with the same
+//! functions, and [`Schema`] selects between them.
+//!
+//! **Invariant:** nothing in this crate opens a file or a URL. A schema can import only the texts
+//! that its caller passes, and the files that are built in.
+
+mod avro;
+pub mod framing;
+mod json;
+pub mod limits;
+mod protobuf;
+mod schema;
+mod types;
+
+pub use schema::Schema;
+pub use types::{DataError, Direction, Format, Import, Incompatibility, InvalidSchema};
