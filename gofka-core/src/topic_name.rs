@@ -9,6 +9,8 @@ pub const CONSUMER_OFFSETS: &str = "__consumer_offsets";
 pub const TRANSACTION_STATE: &str = "__transaction_state";
 /// The topic that holds the state of share groups.
 pub const SHARE_GROUP_STATE: &str = "__share_group_state";
+/// The topic of a schema registry. It is an ordinary topic unless it has `registry.store=true`.
+pub const SCHEMAS: &str = "_schemas";
 /// The name of the metadata log. There is no topic of this name, internal or not.
 pub const CLUSTER_METADATA: &str = "__cluster_metadata";
 

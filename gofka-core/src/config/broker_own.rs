@@ -88,7 +88,8 @@ pub(super) const OWN: &[ConfigKey] = &[
         "http.addr",
         Kind::Text,
         Some("127.0.0.1:8080"),
-        "The address of the HTTP server for metrics and health checks, as `host:port`. An empty \
+        "The address of the HTTP server for metrics, health checks, the console and the schema \
+         registry, as `host:port`. An empty \
          value or `none` disables the server. A dedicated controller uses port 8081 by default. If \
          the default port is in use, Gofka uses the next free port.",
     ),
@@ -131,6 +132,20 @@ pub(super) const OWN: &[ConfigKey] = &[
         Kind::NonEmptyText,
         None,
         "The directory of the metadata log. By default, it is inside the first log directory.",
+    ),
+    ConfigKey::new(
+        "registry.addr",
+        Kind::Text,
+        None,
+        "An additional address for the schema registry, as `host:port`, for example `:8081`. \
+         There, the registry's paths have no `/registry` prefix, and nothing else is served.",
+    ),
+    ConfigKey::new(
+        "registry.enable",
+        Kind::Bool,
+        Some("true"),
+        "Whether this node serves the schema registry over HTTP and in the console. With `false`, \
+         the node still stores schemas for other nodes and applies `schema.validation`.",
     ),
     ConfigKey::new(
         "replica.balancing",

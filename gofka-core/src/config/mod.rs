@@ -52,5 +52,6 @@ pub use lookup::{
 pub use offset_reset::{OffsetReset, iso_duration};
 pub use setting::{List, Numeric, OfBroker, OfGroup, OfTopic, Setting};
 pub use topic::{
-    CleanupPolicy, Durability, ThrottledReplicas, TimestampType, TopicCompression, TopicConfig,
+    CleanupPolicy, Durability, SchemaRule, ThrottledReplicas, TimestampType, TopicCompression,
+    TopicConfig,
 };

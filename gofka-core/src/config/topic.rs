@@ -54,6 +54,22 @@ pub enum Durability {
     PageCache,
 }
 
+/// What the schema registry requires of the records that clients write to a topic.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum SchemaRule {
+    /// Nothing.
+    None,
+    /// `schema.validation`: these parts of a record must name a registered schema.
+    Validate {
+        /// Whether keys are checked.
+        keys: bool,
+        /// Whether values are checked.
+        values: bool,
+    },
+    /// `registry.store`: the topic holds the registry's state, so clients must not write to it.
+    RegistryStore,
+}
+
 /// Replicas whose copying is limited (KIP-73).
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum ThrottledReplicas {
@@ -102,6 +118,8 @@ pub struct TopicConfig {
     pub max_record_bytes: Option<u32>,
     /// `errors.deadletterqueue.group.enable`
     pub takes_dead_letters: bool,
+    /// `schema.validation` and `registry.store`
+    pub schema_rule: SchemaRule,
     /// `message.timestamp.type`
     pub timestamp_type: TimestampType,
     /// `message.timestamp.before.max.ms`
@@ -188,6 +206,9 @@ impl TopicConfig {
             Ok(bytes) => bytes,
             Err(_) => read.integer(topic_setting::SEGMENT_BYTES) as u32,
         };
+        let schema_rule = read.schema_rule();
+        // If the registry lost a record, it would assign that record's id to another schema.
+        let must_lose_nothing = schema_rule == SchemaRule::RegistryStore;
         Self {
             segment_bytes,
             segment_ms: read.count(topic_setting::SEGMENT_MS),
@@ -202,6 +223,7 @@ impl TopicConfig {
                 Some(read.count(topic_setting::MAX_DECOMPRESSED_MESSAGE_BYTES) as u32)
                     .filter(|limit| *limit < RECORD_BYTES_MAX),
             takes_dead_letters: read.is_on(topic_setting::ERRORS_DEADLETTERQUEUE_GROUP_ENABLE),
+            schema_rule,
             timestamp_type: match read.text(topic_setting::MESSAGE_TIMESTAMP_TYPE).as_str() {
                 "LogAppendTime" => TimestampType::LogAppendTime,
                 _ => TimestampType::CreateTime,
@@ -211,6 +233,7 @@ impl TopicConfig {
             compression: read.compression(),
             min_insync_replicas,
             durability: match read.text(topic_setting::DURABILITY).as_str() {
+                _ if must_lose_nothing => Durability::Fsync,
                 "fsync" => Durability::Fsync,
                 "page-cache" => Durability::PageCache,
                 // More replicas than there are cannot be in sync: a lone one has to sync.
@@ -227,7 +250,8 @@ impl TopicConfig {
             delete_retention_ms: read.count(topic_setting::DELETE_RETENTION_MS),
             file_delete_delay_ms: read.count(topic_setting::FILE_DELETE_DELAY_MS),
             preallocate: read.is_on(topic_setting::PREALLOCATE),
-            unclean_leader_election: read.is_on(topic_setting::UNCLEAN_LEADER_ELECTION_ENABLE),
+            unclean_leader_election: read.is_on(topic_setting::UNCLEAN_LEADER_ELECTION_ENABLE)
+                && !must_lose_nothing,
             throttled_at_leader: read
                 .throttled(topic_setting::LEADER_REPLICATION_THROTTLED_REPLICAS),
             throttled_at_follower: read
@@ -280,6 +304,16 @@ impl Reader<'_> {
         };
         let has = |policy: &str| policies.iter().any(|entry| entry == policy);
         CleanupPolicy { delete: has("delete"), compact: has("compact") }
+    }
+
+    fn schema_rule(&self) -> SchemaRule {
+        match self.text(topic_setting::SCHEMA_VALIDATION).as_str() {
+            _ if self.is_on(topic_setting::REGISTRY_STORE) => SchemaRule::RegistryStore,
+            "key" => SchemaRule::Validate { keys: true, values: false },
+            "value" => SchemaRule::Validate { keys: false, values: true },
+            "both" => SchemaRule::Validate { keys: true, values: true },
+            _ => SchemaRule::None,
+        }
     }
 
     fn throttled(&self, setting: Setting<List, OfTopic>) -> ThrottledReplicas {

@@ -227,6 +227,14 @@ pub(super) const TOPIC: &[ConfigKey] = &[
     )
     .synonyms(&[("log.preallocate", 1)]),
     ConfigKey::new(
+        "registry.store",
+        Kind::Bool,
+        Some("false"),
+        "Whether Gofka's schema registry stores its schemas in this topic, which must be \
+         `_schemas`. Clients then cannot write to the topic or delete it, its records are always \
+         synced to disk, and it has no automatic unclean elections.",
+    ),
+    ConfigKey::new(
         "remote.copy.lag.bytes",
         Kind::Long(-1, i64::MAX),
         Some("-1"),
@@ -285,6 +293,13 @@ pub(super) const TOPIC: &[ConfigKey] = &[
         ("log.retention.minutes", 60000),
         ("log.retention.hours", 3_600_000),
     ]),
+    ConfigKey::new(
+        "schema.validation",
+        Kind::OneOf(&["none", "key", "value", "both"]),
+        Some("none"),
+        "Which parts of a record must carry the id of a schema that is registered for this topic. \
+         The broker rejects a batch with any other record, and allows null keys and values.",
+    ),
     ConfigKey::new(
         "segment.bytes",
         Kind::Int(1_048_576, i32::MAX),

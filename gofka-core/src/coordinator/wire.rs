@@ -26,6 +26,9 @@ pub enum RecordError {
     /// A value that has no meaning.
     #[error("the record contains a number that is not valid for its field")]
     Meaningless,
+    /// A record of the schema registry is not the JSON that its type requires.
+    #[error("the record is not JSON, or lacks a field")]
+    Malformed,
     /// A record without a key says nothing.
     #[error("the record has no key")]
     NoKey,

@@ -36,6 +36,7 @@ mod reassignments;
 mod reassignments_tests;
 mod recovery;
 mod replication;
+mod schema_store;
 mod tokens;
 mod topic_name;
 mod topics;

@@ -3,7 +3,7 @@
 use gofka_core::error::{ApiError, ErrorCode};
 use gofka_core::ids::{NodeId, PartitionIndex};
 
-use super::{Decision, Draft, balancer_state, placement, topics};
+use super::{Decision, Draft, balancer_state, placement, schema_store, topics};
 use crate::image::{MetadataImage, TopicImage};
 use crate::record::MetadataRecord;
 use crate::request_types::NewPartitions;
@@ -37,6 +37,7 @@ fn added(image: &MetadataImage, wanted: &[NewPartitions]) -> usize {
 /// The records that grow one topic.
 fn grow(image: &MetadataImage, wanted: &NewPartitions) -> Result<Vec<MetadataRecord>, ApiError> {
     let topic = image.topic(&wanted.topic).ok_or(ErrorCode::UnknownTopicOrPartition)?;
+    schema_store::check_is_not_store(image, topic.name.as_str(), "get more partitions")?;
     let current = topic.partitions.len();
     let invalid = |text: String| Err(ApiError::new(ErrorCode::InvalidPartitions, text));
     let more = match usize::try_from(wanted.count) {

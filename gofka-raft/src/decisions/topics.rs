@@ -5,7 +5,8 @@ use gofka_core::error::{ApiError, ErrorCode};
 use gofka_core::ids::{NodeId, PartitionIndex, TopicId, TopicName};
 
 use super::{
-    Decision, Draft, Environment, balancer_state, configs, placement, replication, topic_name,
+    Decision, Draft, Environment, balancer_state, configs, placement, replication, schema_store,
+    topic_name,
 };
 use crate::image::{ConfigResource, MetadataImage};
 use crate::record::MetadataRecord;
@@ -48,6 +49,7 @@ fn create_topic(
     let resource = ConfigResource::topic(&topic.name);
     let settings = configs::of_new_topic(image, environment, &topic.configs)?;
     let replicas = replicas_of(image, environment, topic)?;
+    schema_store::check_settings(image, &topic.name, replicas.len(), &settings)?;
     let id = TopicId((environment.new_id)());
     let name = TopicName::new(&topic.name);
     let created = CreatedTopic {
@@ -176,7 +178,10 @@ pub fn delete_topics(image: &MetadataImage, topics: &[TopicRef]) -> Decision<Vec
                 draft.image.topic_by_id(*id).ok_or(missing)
             }
         };
-        let deleted = found.map(|topic| (topic.name.clone(), topic.id));
+        let deleted = found.and_then(|topic| {
+            schema_store::check_is_not_store(image, topic.name.as_str(), "be deleted")?;
+            Ok((topic.name.clone(), topic.id))
+        });
         if let Ok((_, id)) = &deleted {
             draft.add(vec![MetadataRecord::RemoveTopic { id: *id }]);
         }

@@ -6,6 +6,7 @@ mod balancer;
 mod recovery;
 mod replay;
 mod replicas;
+mod schema_store;
 pub mod trust;
 
 use std::collections::BTreeMap;
@@ -24,6 +25,7 @@ use serde::{Deserialize, Serialize};
 
 pub use balancer::{BalancerState, PartitionId};
 pub use replay::ReplayError;
+pub(crate) use schema_store::marks_schema_store;
 use trust::Trust;
 
 /// Settings of one resource: Kafka's names, values as text.

@@ -14,17 +14,22 @@ const LAYERS: &[(&str, &[&str], &[&str])] = &[
     ("gofka-balance", &[], IO),
     ("gofka-groups", &["core"], IO),
     ("gofka-auth", &["core"], IO),
+    ("gofka-schema", &[], IO),
+    ("gofka-registry", &["core", "auth", "schema"], IO),
     ("gofka-storage", &["core"], NETWORK),
     ("gofka-raft", &["core", "auth", "balance", "storage"], &["kafka-protocol", "axum"]),
     ("gofka-tls", &["core", "auth"], NETWORK),
     ("gofka-wire", &["core"], &["tokio", "openraft", "axum"]),
-    ("gofka-cli", &["core", "auth", "balance", "tls", "wire"], &["openraft"]),
+    ("gofka-cli", &["core", "auth", "balance", "schema", "tls", "wire"], &["openraft"]),
     (
         "gofka-server",
-        &["core", "auth", "balance", "cli", "groups", "raft", "storage", "tls", "wire"],
+        &[
+            "core", "auth", "balance", "cli", "groups", "raft", "registry", "schema", "storage",
+            "tls", "wire",
+        ],
         &["openraft", "rdkafka", "openssl"],
     ),
-    ("gofka-sim", &["core", "balance", "groups", "raft", "storage"], NETWORK),
+    ("gofka-sim", &["core", "balance", "groups", "raft", "registry", "storage"], NETWORK),
     ("compat-tests", &[], &[]),
 ];
 

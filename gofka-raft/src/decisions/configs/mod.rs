@@ -10,14 +10,16 @@ mod topics;
 
 use std::collections::BTreeSet;
 
-use gofka_core::config::{ConfigKey, any_broker_key, broker_setting, group_key, topic_key};
+use gofka_core::config::{
+    ConfigKey, any_broker_key, broker_setting, group_key, topic_key, topic_setting,
+};
 use gofka_core::error::{ApiError, ErrorCode};
 use gofka_core::topic_name;
 
 use self::change::{Change, check_known, invalid_config, invalid_request};
 use super::durability::SYNCED_SINCE;
 use super::replication::CHOSEN_CONFIG;
-use super::{Decision, Draft, Environment, NODE_NAME_CONFIG};
+use super::{Decision, Draft, Environment, NODE_NAME_CONFIG, schema_store};
 use crate::image::{ConfigMap, ConfigResource, MetadataImage, ResourceKind};
 use crate::record::MetadataRecord;
 use crate::request_types::{AlterOp, ConfigAlteration};
@@ -26,6 +28,7 @@ use crate::request_types::{AlterOp, ConfigAlteration};
 const REMEMBERED: &[&str] = &[CHOSEN_CONFIG, SYNCED_SINCE];
 
 const BALANCING_CONFIG: &str = broker_setting::REPLICA_BALANCING.name();
+const STORE_CONFIG: &str = topic_setting::REGISTRY_STORE.name();
 
 /// Makes each of `alterations` that can be made.
 pub fn alter_configs(
@@ -73,7 +76,8 @@ pub(super) fn of_new_topic(
 
 /// Whether a setting decides who may lead.
 fn is_about_leaders(record: &MetadataRecord) -> bool {
-    let names = ["durability", "min.insync.replicas", "unclean.leader.election.enable"];
+    let names =
+        ["durability", "min.insync.replicas", STORE_CONFIG, "unclean.leader.election.enable"];
     matches!(record, MetadataRecord::Config { name, .. } if names.contains(&name.as_str()))
 }
 
@@ -254,7 +258,8 @@ fn replaced(
     let remembered = match kind {
         // A script from before the upgrade does not know the setting that the upgrade has added.
         ResourceKind::Broker => &[NODE_NAME_CONFIG, BALANCING_CONFIG][..],
-        ResourceKind::Topic => REMEMBERED,
+        // A script that replaces all settings must not take the schema registry's topic away.
+        ResourceKind::Topic => &[CHOSEN_CONFIG, SYNCED_SINCE, STORE_CONFIG],
         _ => &[],
     };
     let remembered = remembered.iter().filter_map(|name| present.get_key_value(*name));
@@ -273,7 +278,9 @@ fn check(change: &Change<'_>) -> Result<(), ApiError> {
             given.retain(|name, value| {
                 !REMEMBERED.contains(&name.as_str()) || present.get(name) != Some(value)
             });
-            topics::check(image, &given, environment)
+            topics::check(image, &given, environment)?;
+            let partitions = image.topic(&resource.name).map_or(1, |it| it.partitions.len());
+            schema_store::check_settings(image, &resource.name, partitions, wanted)
         }
         ResourceKind::Group => {
             check_known(wanted, "group", group_key)?;

@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 
 use gofka_core::config::{
     ConfigKey, ConfigLayers, ConfigSource, Dynamic, Kind, SourcedValue, any_broker_key,
+    topic_setting,
 };
 use gofka_raft::NODE_NAME_CONFIG;
 use kafka_protocol::messages::describe_configs_response::{
@@ -40,7 +41,9 @@ impl Entries<'_> {
                 setting.value = setting.value.take().map(|text| key.normal(text));
             }
             let value = value.map(|text| key.normal(text));
-            entries.push(self.entry(key, value, source, &settings, false));
+            // MirrorMaker copies no read-only setting, and no other topic can have this one.
+            let read_only = key.name == topic_setting::REGISTRY_STORE.name();
+            entries.push(self.entry(key, value, source, &settings, read_only));
         }
         entries
     }
@@ -200,7 +203,7 @@ const fn type_of(kind: Kind) -> i8 {
 
 #[cfg(test)]
 mod tests {
-    use gofka_core::config::{StaticConfig, TOPIC_CONFIGS};
+    use gofka_core::config::{StaticConfig, TOPIC_CONFIGS, topic_setting};
 
     use super::*;
 
