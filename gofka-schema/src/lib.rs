@@ -12,7 +12,9 @@ mod json;
 pub mod limits;
 mod protobuf;
 mod schema;
+mod stack;
 mod types;
 
 pub use schema::Schema;
+pub use stack::on_large_stack;
 pub use types::{DataError, Direction, Format, Import, Incompatibility, InvalidSchema};

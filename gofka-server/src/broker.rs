@@ -16,6 +16,7 @@ mod panics;
 mod registration;
 mod run;
 mod sampler;
+mod side_servers;
 mod start;
 mod state_metrics;
 mod stop_signal;
@@ -43,6 +44,7 @@ use crate::logging::Logging;
 use crate::metrics::Metrics;
 use crate::net::LogLimiter;
 use crate::partition::{FetchSessionTable, Partitions, ProducerIds};
+use crate::registry::Schemas;
 use crate::replication::{Links, Replication};
 use crate::security::plain_clients::PlainClients;
 use crate::security::trust::keeper::TrustKeeper;
@@ -75,6 +77,8 @@ pub struct Broker {
     pub transactions: TransactionCoordinator,
     /// What share groups read here, and the share coordinator.
     pub shares: Shares,
+    /// The schema registry.
+    pub schemas: Schemas,
     /// This broker's registration.
     pub lifecycle: Lifecycle,
     /// Whether its copies have caught up since it started.

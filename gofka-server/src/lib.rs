@@ -19,6 +19,7 @@ pub mod logging;
 pub mod metrics;
 pub mod net;
 pub mod partition;
+pub mod registry;
 pub mod replication;
 pub mod security;
 pub mod share;

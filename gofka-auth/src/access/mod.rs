@@ -65,6 +65,11 @@ pub enum Action<'a> {
         /// Whether any broker has a listener with TLS or SASL.
         has_protected_listener: bool,
     },
+    /// To send requests to the schema registry. Each is then decided by the ACLs of its topic.
+    UseRegistry {
+        /// Whether the caller could connect to a PLAINTEXT listener.
+        reaches_plaintext: bool,
+    },
     /// To open the console. Its requests to the brokers are then decided one by one.
     OpenConsole {
         /// `console.access`.
@@ -183,6 +188,9 @@ pub fn decide(caller: Caller<'_>, action: Action<'_>, policy: &Policy<'_>) -> bo
             (caller.is_same_machine || has_exposed_plaintext || is_unprotected)
                 && policy.serves_anonymous(caller)
                 && policy.may_describe_cluster(caller)
+        }
+        Action::UseRegistry { reaches_plaintext } => {
+            !is_anonymous || (reaches_plaintext && policy.serves_anonymous(caller))
         }
         Action::OpenConsole { .. } if !is_anonymous => true,
         Action::OpenConsole { access, names_localhost, has_tls } => {

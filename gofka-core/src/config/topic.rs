@@ -188,6 +188,12 @@ impl TopicConfig {
         config
     }
 
+    /// Whether the topic has `schema.validation`.
+    #[must_use]
+    pub const fn validates_schemas(&self) -> bool {
+        matches!(self.schema_rule, SchemaRule::Validate { .. })
+    }
+
     /// The largest batch that the log accepts: a batch must also fit into a segment.
     #[must_use]
     pub fn batch_bytes_max(&self) -> usize {

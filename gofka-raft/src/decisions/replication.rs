@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use gofka_core::config::{ConfigSource, Setting, broker_key, broker_setting};
 use gofka_core::error::ApiError;
 use gofka_core::ids::{NodeId, PartitionIndex, TopicPartition};
-use gofka_core::topic_name::{CONSUMER_OFFSETS, SHARE_GROUP_STATE, TRANSACTION_STATE};
+use gofka_core::topic_name::{CONSUMER_OFFSETS, SCHEMAS, SHARE_GROUP_STATE, TRANSACTION_STATE};
 
 use super::partition_change::{Revision, Rules};
 use super::{Decision, Draft, Environment, reassignments};
@@ -41,7 +41,9 @@ fn brokers_decide(image: &MetadataImage, environment: Environment<'_>) -> bool {
     })
 }
 
-fn factor_setting(topic: &str) -> Option<Setting<i64>> {
+/// The schema registry's store gets as many replicas as the offsets of groups.
+fn factor_setting(topic: &str, is_schema_store: bool) -> Option<Setting<i64>> {
+    let topic = if is_schema_store { CONSUMER_OFFSETS } else { topic };
     FACTOR_SETTINGS.iter().find(|(name, _)| *name == topic).map(|(_, setting)| *setting)
 }
 
@@ -60,9 +62,9 @@ fn is_chosen(image: &MetadataImage, topic: &str) -> bool {
 
 /// What is to be remembered of a new topic. The brokers say how many copies their own topics get,
 /// and have chosen nothing.
-pub(super) fn chosen_at_birth(topic: &NewTopic) -> Option<MetadataRecord> {
+pub(super) fn chosen_at_birth(topic: &NewTopic, is_schema_store: bool) -> Option<MetadataRecord> {
     let says = topic.replication_factor.is_some() || !topic.assignments.is_empty();
-    (says && factor_setting(&topic.name).is_none()).then(|| choose(&topic.name))
+    (says && factor_setting(&topic.name, is_schema_store).is_none()).then(|| choose(&topic.name))
 }
 
 /// What is to be remembered of `reassignment`: another number of copies shall not be undone.
@@ -82,7 +84,8 @@ fn target(image: &MetadataImage, environment: Environment<'_>, topic: &str) -> O
     if is_chosen(image, topic) {
         return None;
     }
-    let Some(setting) = factor_setting(topic) else {
+    let is_schema_store = topic == SCHEMAS && image.schema_store().is_some();
+    let Some(setting) = factor_setting(topic, is_schema_store) else {
         return brokers_decide(image, environment).then(|| image.copies_by_default());
     };
     let layers = image.broker_layers(environment.node, environment.fixed);

@@ -8,7 +8,7 @@ use super::{
     Decision, Draft, Environment, balancer_state, configs, placement, replication, schema_store,
     topic_name,
 };
-use crate::image::{ConfigResource, MetadataImage};
+use crate::image::{ConfigResource, MetadataImage, marks_schema_store};
 use crate::record::MetadataRecord;
 use crate::request_types::{CreatedTopic, NewTopic, TopicRef};
 
@@ -50,6 +50,7 @@ fn create_topic(
     let settings = configs::of_new_topic(image, environment, &topic.configs)?;
     let replicas = replicas_of(image, environment, topic)?;
     schema_store::check_settings(image, &topic.name, replicas.len(), &settings)?;
+    let is_schema_store = marks_schema_store(&settings);
     let id = TopicId((environment.new_id)());
     let name = TopicName::new(&topic.name);
     let created = CreatedTopic {
@@ -63,7 +64,7 @@ fn create_topic(
         let resource = resource.clone();
         records.push(MetadataRecord::Config { resource, name, value: Some(value) });
     }
-    records.extend(replication::chosen_at_birth(topic));
+    records.extend(replication::chosen_at_birth(topic, is_schema_store));
     for (index, replicas) in (0..).zip(replicas) {
         records.push(MetadataRecord::Partition {
             topic: id,

@@ -37,6 +37,7 @@ use crate::logging::Logging;
 use crate::metrics::Metrics;
 use crate::net::LogLimiter;
 use crate::partition::{FetchSessionTable, Partitions, PartitionsOptions, ProducerIds};
+use crate::registry::Schemas;
 use crate::replication::{Links, Replication, ReplicationOptions};
 use crate::security::plain_clients::PlainClients;
 use crate::security::trust::keeper::TrustKeeper;
@@ -348,6 +349,7 @@ impl Broker {
             metrics: metrics.clone(),
         };
         let balancer = Arc::new(Balancer::new(&options, links.clone()));
+        let schemas = Schemas::start(options.clone(), config.clone(), links.clone(), &image);
         let (groups, transactions, shares) = coordinators(options, links.clone(), &image);
         let slots = partitions.settings().fetch_session_slots;
         partitions.outrun(&controller).await;
@@ -371,6 +373,7 @@ impl Broker {
             groups,
             transactions,
             shares,
+            schemas,
             lifecycle,
             readiness: Readiness::begin(clock.now().monotonic),
             replication,
@@ -392,7 +395,12 @@ impl Broker {
 
     /// Stops the coordinators. To be called while answers to clients can still leave.
     pub async fn stop_coordinating(&self) {
-        tokio::join!(self.transactions.stop(), self.groups.stop(), self.shares.stop());
+        tokio::join!(
+            self.transactions.stop(),
+            self.groups.stop(),
+            self.shares.stop(),
+            self.schemas.leader.stop()
+        );
     }
 
     /// Flushes and closes everything else, after [`Broker::stop_coordinating`].

@@ -1,34 +1,30 @@
 //! A node from its sockets to the line that says it is ready, and back.
 
-use std::net::TcpListener;
 use std::path::Path;
 use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
 use gofka_core::config::broker_setting;
+use gofka_core::ids::BrokerEpoch;
 use gofka_raft::Controller;
-use gofka_raft::image::trust::Encryption;
 use gofka_tls::settings::ClientAuth;
-use tokio::task::JoinHandle;
-use tokio_util::sync::{CancellationToken, DropGuard};
 
 use super::assemble::{Common, InternalPort, Metadata};
 use super::dynamic_settings::{DynamicSettings, KnownLimits};
 use super::sampler::Sampler;
+use super::side_servers::{SideServers, SideSockets};
 use super::{Broker, RunError, endpoints, health, options, state_metrics};
 use crate::clock::Clock;
-use crate::cluster::internal::{InternalServer, Served};
-use crate::config::{Address, PortChoice, Role, ServerConfig};
-use crate::http::{self, BoundPort, Guard, Health, Pages};
+use crate::cluster::links::ClusterLinks;
+use crate::config::{Role, ServerConfig};
+use crate::http::{Guard, Health, Pages, Registry};
 use crate::logging::Logging;
 use crate::metrics::{Metrics, StateMetrics};
 use crate::net::{Bound, ConnectionLimits, ListenerSpec, Listeners};
+use crate::registry::Router;
 
 /// How long answers in flight may take to leave when the broker stops.
 const DRAIN_MAX: Duration = Duration::from_secs(5);
-
-/// How long pages may take to leave.
-const HTTP_DRAIN_MAX: Duration = Duration::from_secs(1);
 
 /// A node that serves, and everything that stops with it.
 pub(super) struct Running {
@@ -85,7 +81,7 @@ impl Running {
         let (pages, guard) = pages(&common, &port, &specs, health);
         #[cfg(feature = "commands")]
         let pages = super::console::add(pages, &config, &specs, &addresses, started.clone());
-        let http = sockets.open_pages(pages)?;
+        let http = sockets.open_pages(&pages)?;
         let metadata = Metadata::open(&common, &config.log_dirs, &port).await?;
         let ports = bound.ports();
         let mut listen = || bound.listen(&net_options).map_err(RunError::new);
@@ -94,8 +90,7 @@ impl Running {
         }
         sockets.warn(&config, &port);
 
-        let internal_address = port.address.to_string();
-        let side_servers = SideServers { http, internal_address, internal };
+        let side_servers = SideServers::new(http, &port, internal);
         let endpoints = endpoints::advertised(&config, &ports).await;
         let hint = endpoints::first_command(&endpoints);
         let broker = Broker::open(common, metadata, endpoints, listen).await?;
@@ -108,12 +103,13 @@ impl Running {
             addresses.into_iter().flatten().map(|address| address.to_string()).collect();
         let known = KnownLimits::of(&broker).await;
         net_options.limits = known.limits.clone();
-        net_options.pages = side_servers.http.as_ref().map(|http| http.address.clone());
+        net_options.pages = side_servers.pages_address();
         let listeners = bound.start(broker.clone(), net_options).map_err(RunError::new)?;
         let settings = DynamicSettings::follow(broker.clone(), listeners.control(), known);
         let sampler = Sampler::start(broker.clone());
         broker.metrics.broker_up.set(1);
         let _ = started.set(broker.clone());
+        pages.open_registry(broker.schemas.router.clone());
         guard.serve(broker.controller.clone());
         let dirs: Vec<String> = config.log_dirs.iter().map(|dir| absolute(dir)).collect();
         let ready_line = format!(
@@ -142,7 +138,7 @@ impl Running {
         let rpc_server = port.served.rpc_server.clone();
         let health = move || health::of_controller(seen.get(), &rpc_server);
         let (pages, guard) = pages(&common, &port, &[], health);
-        let http = sockets.open_pages(pages)?;
+        let http = sockets.open_pages(&pages)?;
         let metadata = Box::new(Metadata::open(&common, dir, &port).await?);
         sockets.warn(&config, &port);
         let controller = metadata.controller.clone();
@@ -150,9 +146,12 @@ impl Running {
         let seen = controller.clone();
         common.metrics.observe_state(move || state_metrics::of_controller(&seen));
         let _ = started.set(controller.clone());
+        // Only brokers have an epoch, and the registry's calls do not use it.
+        let (calls, epoch) = (metadata.calls.clone(), BrokerEpoch(-1));
+        let links = Arc::new(ClusterLinks { controller: controller.clone(), calls, epoch });
+        pages.open_registry(Router::new(controller.clone(), links, None));
         guard.serve(controller.clone());
-        let internal_address = port.address.to_string();
-        let side_servers = SideServers { http, internal_address, internal };
+        let side_servers = SideServers::new(http, &port, internal);
         let ready_line = format!(
             "gofka controller is listening on {}; data in {}; {}",
             side_servers.internal_address,
@@ -232,154 +231,10 @@ fn pages(
     let own = port.certificate.clone();
     let tls = move || of_listener.clone().filter(|_| own.files().is_none()).or_else(|| own.tls());
     let may_have_users = port.served.keyring.key().is_some();
+    let has_registry = config.is_on(broker_setting::REGISTRY_ENABLE);
     let guard = Arc::new(Guard::new(config, clock, metrics.clone(), may_have_users));
-    (Pages::new(metrics, guard.clone(), health, tls), guard)
-}
-
-/// The sockets beside those of clients, bound before anything is touched.
-struct SideSockets {
-    http: Option<TcpListener>,
-    internal: Option<TcpListener>,
-    internal_address: Address,
-    /// That other ports than the default ones are used.
-    notices: Vec<String>,
-}
-
-impl SideSockets {
-    fn bind(config: &ServerConfig, clients: &[u16]) -> Result<Self, RunError> {
-        let http = config.http.as_ref().map(|choice| http::bind("HTTP", choice, clients));
-        let http = http.transpose().map_err(RunError)?;
-        let (http, http_notice) =
-            http.map_or((None, None), |socket| (Some(socket.listener), socket.notice));
-        let BoundPort { listener, notice } =
-            http::bind("raft", &internal_choice(config)?, clients).map_err(RunError)?;
-        let port = listener.local_addr().map_err(RunError::new)?.port();
-        let host = config.raft.address.host.clone();
-        let host = host.filter(|_| !config.raft.address.is_wildcard());
-        Ok(Self {
-            http,
-            internal: Some(listener),
-            internal_address: Address { host, port },
-            notices: http_notice.into_iter().chain(notice).collect(),
-        })
-    }
-
-    /// Serves pages, so that a node that waits for other nodes can be asked how it does.
-    fn open_pages(&mut self, pages: Pages) -> Result<Option<HttpServer>, RunError> {
-        self.http.take().map(|listener| HttpServer::start(listener, pages)).transpose()
-    }
-
-    /// Serves other members: they have to reach this node while it still starts.
-    fn open_internal(
-        &mut self,
-        common: &Common,
-        broker: Arc<OnceLock<Arc<Broker>>>,
-    ) -> Result<(InternalPort, InternalServer), RunError> {
-        let port = InternalPort::new(&common.config, self.internal_address.clone())?;
-        let rpc_server = port.served.rpc_server.clone();
-        common.metrics.observe_state(move || state_metrics::of_starting(&rpc_server));
-        let served = Served { broker, ..port.served.clone() };
-        let listener = self.internal.take().expect("it is opened once");
-        let server =
-            InternalServer::start(listener, port.calls.secret().clone(), served, common.clock);
-        Ok((port, server.map_err(RunError::new)?))
-    }
-
-    /// What is worth a line, now that the start can hardly fail any more.
-    fn warn(&self, config: &ServerConfig, port: &InternalPort) {
-        for warning in self.notices.iter().chain(&config.warnings) {
-            tracing::warn!("{warning}");
-        }
-        let is_encrypted = port.served.keyring.encryption() == Encryption::Required;
-        if is_encrypted || !port.calls.secret().admits_all() {
-            return;
-        }
-        let (who, no_secret) = if !self.internal_address.is_loopback() {
-            let helps = "set the same cluster.secret on all nodes, or use a firewall";
-            ("anyone who can connect", helps)
-        } else if config.authorizer.is_some() || !config.logins.is_empty() {
-            ("every program on this machine", "set the same cluster.secret on all nodes")
-        } else {
-            // These programs can do everything at the listeners, too.
-            return;
-        };
-        let helps = if config.text(broker_setting::CLUSTER_SECRET).is_empty() {
-            no_secret
-        } else {
-            "remove cluster.secret.previous once all nodes have the new cluster.secret"
-        };
-        let address = &self.internal_address;
-        tracing::warn!(
-            "{who} has full access to the cluster through the internal address {address}: {helps}"
-        );
-    }
-}
-
-/// The servers beside the one for clients: for pages, and for other members of the cluster.
-struct SideServers {
-    http: Option<HttpServer>,
-    internal_address: String,
-    internal: InternalServer,
-}
-
-/// Serves pages over HTTP.
-struct HttpServer {
-    /// What pages there are.
-    pages: &'static str,
-    address: String,
-    stop: DropGuard,
-    task: JoinHandle<std::io::Result<()>>,
-}
-
-impl SideServers {
-    fn where_pages_are(&self) -> String {
-        match &self.http {
-            Some(http) => format!("{} on http://{}", http.pages, http.address),
-            None => "metrics and health endpoints are disabled".to_owned(),
-        }
-    }
-
-    async fn stop(self) -> Result<(), RunError> {
-        self.internal.stop().await;
-        match self.http {
-            Some(http) => http.stop().await,
-            None => Ok(()),
-        }
-    }
-}
-
-impl HttpServer {
-    fn start(listener: TcpListener, pages: Pages) -> Result<Self, RunError> {
-        let address = endpoints::reachable(listener.local_addr().map_err(RunError::new)?);
-        let has_console = pages.has_console();
-        let kinds = if has_console { "console, metrics and health" } else { "metrics and health" };
-        let stop = CancellationToken::new();
-        let stopped = stop.clone().cancelled_owned();
-        let task = tokio::spawn(http::serve(listener, pages, stopped));
-        Ok(Self { address, pages: kinds, stop: stop.drop_guard(), task })
-    }
-
-    async fn stop(self) -> Result<(), RunError> {
-        drop(self.stop);
-        let abort = self.task.abort_handle();
-        if let Ok(served) = tokio::time::timeout(HTTP_DRAIN_MAX, self.task).await {
-            return served.map_err(RunError::new)?.map_err(RunError::new);
-        }
-        abort.abort();
-        Ok(())
-    }
-}
-
-/// Where other nodes are served. A port that nobody chose is the one of before, if it is free: all
-/// nodes of one machine may have been stopped, and look for each other where they were.
-pub(super) fn internal_choice(config: &ServerConfig) -> Result<PortChoice, RunError> {
-    let mut choice = config.raft.clone();
-    let known = gofka_raft::identity(&config.raft_dir).map_err(RunError::new)?;
-    let before = known.and_then(|known| Address::parse(&known.internal_address).ok());
-    if let Some(before) = before.filter(|_| !choice.asked_for) {
-        choice.address.port = before.port;
-    }
-    Ok(choice)
+    let registry = has_registry.then(|| Registry::new(guard.clone()));
+    (Pages::new(metrics, guard.clone(), health, tls).with_registry(registry), guard)
 }
 
 /// What a record that was acknowledged survives. On one node there is one replica of everything, so

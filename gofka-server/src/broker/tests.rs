@@ -3,7 +3,8 @@
 use std::collections::BTreeMap;
 use std::path::Path;
 
-use super::start::{Running, internal_choice};
+use super::side_servers::internal_choice;
+use super::start::Running;
 use super::{Logging, ServerConfig};
 use crate::config::{Address, Inputs, PortChoice, Role};
 

@@ -115,6 +115,8 @@ pub struct ServerConfig {
     pub tls_listener: TlsListenerSettings,
     /// Metrics and health; `None` serves none.
     pub http: Option<PortChoice>,
+    /// The schema registry's own port, if it has one.
+    pub registry: Option<PortChoice>,
     /// Other nodes.
     pub raft: PortChoice,
     /// The setting that has nodes speak TLS with each other from the start, if one does.
@@ -203,7 +205,13 @@ impl ServerConfig {
         let http = resolver.http(role, problems);
         let raft = resolver.raft_address(controller, problems)?;
         let (peers, bootstrap) = resolver.peers(problems);
-        resolve::check_ports(&listeners, http.as_ref(), &raft, problems);
+        let registry = resolver.registry(problems);
+        let ports = [
+            ("http.addr", http.as_ref()),
+            ("registry.addr", registry.as_ref()),
+            ("raft.addr", Some(&raft)),
+        ];
+        resolve::check_ports(&listeners, &ports, problems);
         resolver.check_limits(problems);
         let log_dirs: Vec<PathBuf> = resolver.log_dirs(problems);
         let raft_dir = match settings
@@ -233,6 +241,7 @@ impl ServerConfig {
             authorizer,
             tls_listener,
             http,
+            registry,
             raft,
             tls_between_nodes: resolver.tls_between_nodes(),
             log_dirs,

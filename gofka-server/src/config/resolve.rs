@@ -166,6 +166,18 @@ impl Resolver<'_> {
         Some(choice)
     }
 
+    /// The schema registry's own port, if it has one.
+    pub(super) fn registry(&self, problems: &mut Vec<String>) -> Option<PortChoice> {
+        if matches!(self.text(broker_setting::REGISTRY_ADDR).trim(), "" | "none") {
+            return None;
+        }
+        if self.text(broker_setting::REGISTRY_ENABLE).trim().eq_ignore_ascii_case("false") {
+            problems
+                .push("registry.addr is set, but registry.enable is false. Remove one".to_owned());
+        }
+        self.port_choice(broker_setting::REGISTRY_ADDR, problems)
+    }
+
     pub(super) fn port_choice(
         &self,
         setting: Setting<String>,
@@ -289,13 +301,11 @@ impl Resolver<'_> {
 /// moves on to a free port.
 pub(super) fn check_ports(
     listeners: &[Listener],
-    http: Option<&PortChoice>,
-    raft: &PortChoice,
+    ports: &[(&str, Option<&PortChoice>)],
     problems: &mut Vec<String>,
 ) {
     let listeners = listeners.iter().map(|l| (format!("listener {}", l.name), &l.address));
-    let http = http.map(|choice| ("http.addr", choice));
-    let others = http.into_iter().chain([("raft.addr", raft)]);
+    let others = ports.iter().filter_map(|(name, choice)| Some((*name, (*choice)?)));
     let others = others.filter(|(_, choice)| choice.asked_for);
     let others = others.map(|(name, choice)| (name.to_owned(), &choice.address));
     let sockets: Vec<(String, &Address)> = listeners.chain(others).collect();

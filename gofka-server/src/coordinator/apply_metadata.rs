@@ -51,7 +51,7 @@ pub(super) fn reconcile<C: CoordinatorType>(inner: &Arc<Inner<C>>, image: &Arc<M
     }
     shards.image = image.offset;
     let shards = &mut shards.by_partition;
-    let topic = image.topic(C::TOPIC);
+    let topic = C::topic_in(image);
     let partitions = topic.map(|topic| topic.partitions.as_slice()).unwrap_or_default();
     let count = i32::try_from(partitions.len()).unwrap_or(i32::MAX);
     inner.partition_count.store(count, Ordering::Release);

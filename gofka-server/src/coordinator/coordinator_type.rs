@@ -1,6 +1,6 @@
 //! What a type of coordinator has beside its state machine: settings, and what its events lead to.
 //!
-//! Implemented in `groups`, `transactions` and `shares`.
+//! Implemented in `groups`, `transactions`, `shares` and `schemas`.
 
 use std::fmt;
 use std::sync::Arc;
@@ -9,7 +9,7 @@ use gofka_core::config::ConfigLayers;
 use gofka_core::coordinator::StateMachine;
 use gofka_core::ids::{Offset, TopicId, TopicName};
 use gofka_core::time::Now;
-use gofka_raft::MetadataImage;
+use gofka_raft::{MetadataImage, TopicImage};
 
 use super::settings::TopicSettings;
 use super::shard::ShardRuntime;
@@ -17,7 +17,7 @@ use super::shard::ShardRuntime;
 /// Deleted topics, with the ids that they had.
 pub(super) type DeletedTopics = Vec<(TopicName, TopicId)>;
 
-/// A type of coordinator: of groups, of transactions, or of share partitions.
+/// A type of coordinator: of groups, of transactions, of share partitions, or of schemas.
 pub trait CoordinatorType:
     StateMachine<
         Settings: fmt::Debug + Send + Sync,
@@ -29,6 +29,11 @@ pub trait CoordinatorType:
 {
     /// What all shards of a broker report their events to, with what the reports need.
     type Reporter: fmt::Debug + Send + Sync + 'static;
+
+    /// The topic, if it exists and is the coordinator's.
+    fn topic_in(image: &MetadataImage) -> Option<&Arc<TopicImage>> {
+        image.topic(Self::TOPIC)
+    }
 
     /// How the topic is made and written.
     fn topic_settings(layers: &ConfigLayers<'_>) -> TopicSettings;

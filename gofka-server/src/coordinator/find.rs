@@ -39,7 +39,7 @@ impl<C: CoordinatorType> Coordinator<C> {
         found.is_ok_and(|found| found.may_be_outdated())
     }
 
-    async fn create_topic(&self) -> Result<(), ErrorCode> {
+    pub(super) async fn create_topic(&self) -> Result<(), ErrorCode> {
         let inner = &self.inner;
         let _one_at_a_time = inner.creating_topic.lock().await;
         if inner.partition_count.load(Ordering::Acquire) > 0 {

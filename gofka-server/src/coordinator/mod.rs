@@ -1,5 +1,6 @@
 //! Coordinators: they run core's state machines, a shard for each partition of an internal topic
-//! that this broker leads. There are three types: `groups`, `transactions` and `shares`.
+//! that this broker leads. There are four types: `groups`, `transactions`, `shares` and
+//! `schemas`.
 //!
 //! Owned by `broker.rs`, called by the handlers. A command is decided, appended and replayed at
 //! once, under its shard's lock, on the caller's thread; its reply waits outside of the lock until
@@ -17,6 +18,7 @@ mod load;
 mod partition_log;
 mod pending;
 mod routing;
+mod schemas;
 mod settings;
 mod shard;
 mod shard_timers;
@@ -43,6 +45,7 @@ use tokio_util::task::TaskTracker;
 use coordinator_type::CoordinatorType;
 pub use groups::{Change, GroupCoordinator, GroupMetrics, PendingGroupReply, View, Watch};
 pub use pending::Pending;
+pub use schemas::{SchemaCoordinator, SchemaLeader};
 use shard::{ShardRuntime, Shared};
 use shard_timers::ShardTimers;
 pub use shares::ShareCoordinator;

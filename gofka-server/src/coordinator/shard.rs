@@ -253,6 +253,16 @@ impl<C: CoordinatorType> ShardRuntime<C> {
         }
     }
 
+    /// Has the shard loaded again if its log has records that the shard has not appended.
+    pub(super) fn reload_if_behind(&self) {
+        let mut state = self.state.lock();
+        if let State::Active(active) = &*state
+            && active.runner.end() != self.partition.log().log_end_offset()
+        {
+            self.fail_locked(&mut state, ErrorCode::CoordinatorLoadInProgress);
+        }
+    }
+
     /// Stops the shard because its log failed with `error`, and has it loaded again.
     pub(super) fn fail(&self, error: ErrorCode) {
         let mut state = self.state.lock();

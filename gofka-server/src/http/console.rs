@@ -5,12 +5,11 @@
 //! decides which of the admitted browsers may request changes, and each change is audited here,
 //! because the brokers see only the console's address.
 
-use std::net::IpAddr;
 use std::sync::Arc;
 
 use axum::Router;
 use axum::extract::{ConnectInfo, Request, State};
-use axum::http::{HeaderMap, StatusCode, Uri, Version, header};
+use axum::http::{HeaderMap, StatusCode, Uri, header};
 use axum::middleware::{self, Next};
 use axum::response::{IntoResponse, Redirect, Response};
 use gofka_auth::access::{Action, ConsoleAccess, ConsoleChanges, Identity};
@@ -19,6 +18,7 @@ use gofka_auth::principal::Principal;
 use gofka_cli::console::{AuditEvent, ClientSettings, Visitor};
 
 use super::guard::{Credentials, Guard, Refusal};
+use super::origin::{is_local, may_be_proxied, names_address};
 use super::{Pages, Peer};
 use crate::audit;
 
@@ -164,8 +164,7 @@ impl Console {
         let reaches_listener = works_from_any_machine || (is_here && !may_be_proxied(request));
         let name = user.as_ref().map(|user| user.name().to_owned());
         let identity = name.as_deref().map_or(Identity::Anonymous, Identity::User);
-        let host = host_name(headers);
-        let names_address = host == "localhost" || host.parse::<IpAddr>().is_ok();
+        let names_address = names_address(headers);
         let change =
             Action::ChangeInConsole { changes: self.changes, names_address, reaches_listener };
         let may_change = pages.guard.decide(identity, peer, change);
@@ -245,60 +244,4 @@ fn by_https(headers: &HeaderMap, page: &Uri) -> Option<String> {
     let host = headers.get(header::HOST)?.to_str().ok()?;
     let address = Uri::builder().scheme("https").authority(host);
     Some(address.path_and_query(page.path_and_query()?.clone()).build().ok()?.to_string())
-}
-
-/// Whether the browser used a name that can only mean this machine. Another site's name that
-/// resolves to it (DNS rebinding) would let that site read the responses. A proxy, which admits
-/// remote clients, names the client for which it forwards.
-fn is_local(headers: &HeaderMap) -> bool {
-    let host = host_name(headers);
-    let is_loopback = |ip: IpAddr| ip.is_loopback();
-    (host == "localhost" || host.parse().is_ok_and(is_loopback)) && !is_forwarded(headers)
-}
-
-/// The `Host` header without its port and brackets.
-fn host_name(headers: &HeaderMap) -> &str {
-    let host = headers.get(header::HOST).and_then(|host| host.to_str().ok()).unwrap_or_default();
-    match host.strip_prefix('[') {
-        Some(v6) => v6.split(']').next().unwrap_or_default(),
-        None => host.split(':').next().unwrap_or_default(),
-    }
-}
-
-fn is_forwarded(headers: &HeaderMap) -> bool {
-    ["forwarded", "x-forwarded-for", "via"].iter().any(|name| headers.contains_key(*name))
-}
-
-/// A stricter `is_forwarded`, for changes. Browsers do not use HTTP/1.0, but nginx can.
-fn may_be_proxied(request: &Request) -> bool {
-    let is_of_proxy = |name: &str| name.starts_with("x-forwarded-") || name == "x-real-ip";
-    request.version() == Version::HTTP_10
-        || is_forwarded(request.headers())
-        || request.headers().keys().any(|name| is_of_proxy(name.as_str()))
-}
-
-#[cfg(test)]
-mod tests {
-    use axum::http::HeaderValue;
-
-    use super::*;
-
-    #[test]
-    fn only_this_machine_is_local() {
-        for (host, expected) in [
-            ("localhost:8080", true),
-            ("127.0.0.1", true),
-            ("[::1]:8080", true),
-            ("192.0.2.1", false),
-            ("evil.example:8080", false),
-            ("localhost.evil.example", false),
-            ("", false),
-        ] {
-            let mut headers = HeaderMap::from_iter([(header::HOST, host.parse().unwrap())]);
-            assert_eq!(is_local(&headers), expected, "{host}");
-            headers.insert("x-forwarded-for", HeaderValue::from_static("192.0.2.7"));
-            assert!(!is_local(&headers), "{host}");
-        }
-        assert!(!is_local(&HeaderMap::new()));
-    }
 }

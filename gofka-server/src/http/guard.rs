@@ -35,7 +35,7 @@ const CHALLENGE: &str = "Basic realm=\"Gofka\", charset=\"UTF-8\"";
 /// Authenticates and authorizes the HTTP clients of one node.
 #[derive(Debug)]
 pub struct Guard {
-    config: Arc<ServerConfig>,
+    pub(super) config: Arc<ServerConfig>,
     clock: Clock,
     pub(super) audit: Audit,
     /// Set once the node is ready; before that, its metadata may be stale.
@@ -108,7 +108,7 @@ impl Guard {
         self.clock
     }
 
-    fn image(&self) -> Result<Arc<MetadataImage>, Refusal> {
+    pub(super) fn image(&self) -> Result<Arc<MetadataImage>, Refusal> {
         let why = "this node is starting and has not loaded its users yet. Try again shortly";
         let starts = || Refusal::new(StatusCode::SERVICE_UNAVAILABLE, why);
         self.controller.get().map(Controller::image).ok_or_else(starts)
@@ -127,7 +127,6 @@ impl Guard {
     }
 
     /// Whether a client has a way to authenticate, or may have one once the node has started.
-    #[cfg(feature = "commands")]
     pub(super) fn can_authenticate(&self) -> bool {
         let image = self.image().ok();
         self.policy(&|| image.as_deref().map(policy::of_cluster)).can_authenticate()

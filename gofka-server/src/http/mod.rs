@@ -1,4 +1,4 @@
-//! Metrics, health and the console over HTTP and HTTPS.
+//! Metrics, health, the console and the schema registry over HTTP and HTTPS.
 //!
 //! Started and joined by `broker/`. `/metrics` is Prometheus text (OpenMetrics where the
 //! client asks for it); `/health` says how each component does and answers 503 when one of them
@@ -10,8 +10,11 @@ pub mod console;
 mod guard;
 mod health;
 mod limits;
+mod origin;
 #[cfg(all(test, feature = "commands"))]
 mod reference;
+mod registry;
+mod registry_access;
 mod tls;
 
 use std::future::Future;
@@ -37,6 +40,7 @@ use crate::partition::blocking;
 pub use guard::Guard;
 pub use health::{Component, Health, Status};
 use limits::Limited;
+pub use registry::Registry;
 pub use tls::Peer;
 use tls::{CurrentTls, WithTls};
 
@@ -47,6 +51,7 @@ type Probe = dyn Fn() -> Health + Send + Sync;
 
 /// What somebody reads who has only the address.
 const CONSOLE: &str = "/console/      topics, records, groups and the cluster, in a browser\n";
+const REGISTRY: &str = "/registry      the schema registry: use this URL as schema.registry.url\n";
 const INDEX: &str = "\
     /metrics       metrics for Prometheus\n\
     /health        the status of each component; 503 if any component is unhealthy\n\
@@ -60,6 +65,7 @@ pub struct Pages {
     health: Arc<Probe>,
     guard: Arc<Guard>,
     tls: CurrentTls,
+    registry: Option<Registry>,
     #[cfg(feature = "commands")]
     console: Option<console::Console>,
 }
@@ -78,8 +84,21 @@ impl Pages {
             health: Arc::new(health),
             guard,
             tls: Arc::new(tls),
+            registry: None,
             #[cfg(feature = "commands")]
             console: None,
+        }
+    }
+
+    /// The same with the schema registry below `/registry`, if there is one.
+    pub fn with_registry(self, registry: Option<Registry>) -> Self {
+        Self { registry, ..self }
+    }
+
+    /// Starts to serve the schema registry, if there is one, through `router`.
+    pub fn open_registry(&self, router: crate::registry::Router) {
+        if let Some(registry) = &self.registry {
+            registry.open(router);
         }
     }
 
@@ -161,16 +180,30 @@ fn has_ipv6() -> bool {
     TcpListener::bind(("::1", 0)).is_ok()
 }
 
+/// Which of a node's HTTP ports a listener is.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Port {
+    /// `http.addr`, with all pages.
+    Pages,
+    /// `registry.addr`, with only the schema registry.
+    Registry,
+}
+
 /// Serves `pages` until `stop` is done.
 pub async fn serve(
     listener: TcpListener,
+    port: Port,
     pages: Pages,
     stop: impl Future<Output = ()> + Send + 'static,
 ) -> io::Result<()> {
     let guard = pages.guard.clone();
     let listener = Limited::new(tokio::net::TcpListener::from_std(listener)?, guard.clock());
     let listener = WithTls::new(listener, pages.tls.clone(), guard.clock());
-    let service = router(&pages).into_make_service_with_connect_info::<Peer>();
+    let router = match port {
+        Port::Pages => router(&pages),
+        Port::Registry => contained(Router::new().fallback(registry_at_root).with_state(pages)),
+    };
+    let service = router.into_make_service_with_connect_info::<Peer>();
     let mut serving =
         pin!(axum::serve(listener, service).with_graceful_shutdown(stop).into_future());
     loop {
@@ -190,15 +223,47 @@ fn router(pages: &Pages) -> Router {
         .route("/health/", get(health))
         .route("/health/live", get(live))
         .route("/health/ready", get(ready))
+        .fallback(registry_or_not_found)
         .with_state(pages.clone());
     #[cfg(feature = "commands")]
     let router =
         router.merge(pages.console.as_ref().map(|it| it.router(pages)).unwrap_or_default());
-    router
-        .fallback(async || (StatusCode::NOT_FOUND, "page not found. See / for a list of pages\n"))
-        .layer(middleware::from_fn(|request: Request, next: Next| {
-            contain_future(next.run(request))
-        }))
+    contained(router)
+}
+
+/// The same router, in which a panic fails only its request.
+fn contained(router: Router) -> Router {
+    router.layer(middleware::from_fn(|request: Request, next: Next| {
+        contain_future(next.run(request))
+    }))
+}
+
+/// The registry has its own table of routes, which it applies to every path below its prefix.
+async fn registry_or_not_found(
+    State(pages): State<Pages>,
+    ConnectInfo(peer): ConnectInfo<Peer>,
+    request: Request,
+) -> Response {
+    let rest = request.uri().path().strip_prefix(registry::PREFIX);
+    match pages
+        .registry
+        .as_ref()
+        .filter(|_| rest.is_some_and(|it| it.is_empty() || it.starts_with('/')))
+    {
+        Some(registry) => registry.serve(peer, request, registry::PREFIX).await,
+        None => {
+            (StatusCode::NOT_FOUND, "page not found. See / for a list of pages\n").into_response()
+        }
+    }
+}
+
+async fn registry_at_root(
+    State(pages): State<Pages>,
+    ConnectInfo(peer): ConnectInfo<Peer>,
+    request: Request,
+) -> Response {
+    let registry = pages.registry.as_ref().expect("registry.addr requires registry.enable");
+    registry.serve(peer, request, "").await
 }
 
 /// A plain text for programs, the console for browsers.
@@ -214,7 +279,8 @@ async fn index(
         return axum::response::Redirect::temporary("/console/").into_response();
     }
     let console = if pages.has_console() { CONSOLE } else { "" };
-    format!("gofka\n\n{console}{INDEX}").into_response()
+    let registry = if pages.registry.is_some() { REGISTRY } else { "" };
+    format!("gofka\n\n{console}{registry}{INDEX}").into_response()
 }
 
 fn accepts(headers: &HeaderMap, kind: &str) -> bool {

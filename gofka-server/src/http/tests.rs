@@ -37,7 +37,7 @@ fn get_with(access: &str, health: Health, path: &str, accept: &str) -> String {
     let guard = Arc::new(Guard::new(config, Clock::start(), metrics.clone(), false));
     let pages = Pages::new(metrics, guard, move || health.clone(), || None);
     let (stop, stopped) = tokio::sync::oneshot::channel::<()>();
-    let server = runtime.spawn(serve(listener, pages, async {
+    let server = runtime.spawn(serve(listener, Port::Pages, pages, async {
         let _ = stopped.await;
     }));
     let mut socket = std::net::TcpStream::connect(address).unwrap();

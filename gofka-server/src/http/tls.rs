@@ -4,7 +4,7 @@
 //! Used by `http::serve`. Each new connection has a task until it is clear how it speaks.
 
 use std::io;
-use std::net::SocketAddr;
+use std::net::{IpAddr, SocketAddr};
 use std::sync::Arc;
 
 use axum::extract::connect_info::Connected;
@@ -34,7 +34,9 @@ type Stream = Either<BufReader<Connection>, Box<TlsStream<BufReader<Connection>>
 pub struct Peer {
     /// Its address.
     pub address: SocketAddr,
-    /// Whether that is loopback, or the address that it has dialled.
+    /// The address of this node that it has connected to.
+    pub local: IpAddr,
+    /// Whether its address is loopback, or equals `local`.
     pub is_same_machine: bool,
     /// Whether it speaks HTTPS.
     pub has_tls: bool,
@@ -84,7 +86,8 @@ impl Listener for WithTls {
     }
 
     fn local_addr(&self) -> io::Result<Peer> {
-        Ok(Peer { address: self.listener.local_addr()?, is_same_machine: true, has_tls: false })
+        let address = self.listener.local_addr()?;
+        Ok(Peer { address, local: address.ip(), is_same_machine: true, has_tls: false })
     }
 }
 
@@ -102,13 +105,14 @@ async fn open(
     clock: Clock,
 ) -> io::Result<(Stream, Peer)> {
     let ip = address.ip().to_canonical();
-    let is_same_machine = ip.is_loopback() || ip == connection.local_addr()?.ip().to_canonical();
+    let local = connection.local_addr()?.ip().to_canonical();
+    let is_same_machine = ip.is_loopback() || ip == local;
     let mut connection = BufReader::new(connection);
     let is_handshake = connection.fill_buf().await?.first() == Some(&HANDSHAKE);
     // Without a certificate the client is answered in plain text, which it names as the cause.
     let tls = if is_handshake { tls() } else { None };
     let address = SocketAddr::new(ip, address.port());
-    let peer = Peer { address, is_same_machine, has_tls: tls.is_some() };
+    let peer = Peer { address, local, is_same_machine, has_tls: tls.is_some() };
     let stream = match tls {
         Some(tls) => {
             pace.turn(ip, clock.monotonic()).await?;

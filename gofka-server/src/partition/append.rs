@@ -5,7 +5,7 @@
 use std::sync::Arc;
 
 use bytes::Bytes;
-use gofka_core::config::Durability;
+use gofka_core::config::{Durability, SchemaRule};
 use gofka_core::error::ErrorCode;
 use gofka_core::ids::{LeaderEpoch, Offset, ProducerIdAndEpoch};
 use gofka_core::record::{
@@ -19,6 +19,10 @@ use super::rules::rules;
 
 /// The `acks` of who wants all in-sync replicas to have the records.
 const ALL: i16 = -1;
+
+/// Why a client cannot append to `_schemas`.
+const REGISTRY_STORE: &str = "only Gofka's schema registry writes to this topic. To give the topic \
+                              to another registry, set registry.store=false on it";
 
 /// Who appends, and when.
 #[derive(Clone, Copy, Debug)]
@@ -143,6 +147,11 @@ impl Partition {
         let checked = status.check_append(options.origin, options.waits_for_all);
         checked.map_err(|code| BatchRejection::new(code, ""))?;
         let config = self.config.load();
+        if matches!(config.schema_rule, SchemaRule::RegistryStore)
+            && options.origin == Origin::Client
+        {
+            return Err(BatchRejection::new(ErrorCode::InvalidTopicException, REGISTRY_STORE));
+        }
         let batches = split(records)?;
         options.check(&batches)?;
         let batches = validate(batches, &rules(&config, options.origin, options.now))?;

@@ -183,7 +183,9 @@ impl Partition {
     /// Takes over changed settings. They say how many replicas have to keep a record, and whether a
     /// replica has to sync it first: both change at once.
     pub(super) fn change_rules(self: &Arc<Self>, config: Arc<TopicConfig>) {
+        let validates = config.validates_schemas();
         self.leadership.runner.change_rules(&mut Owner(self), || self.config.store(config));
+        self.validates_schemas.store(validates, Ordering::Relaxed);
     }
 
     /// Notes that time has passed, for one that was taken from the list of those that want it:

@@ -63,6 +63,8 @@ pub struct Partition {
     pub(super) log: Arc<Log>,
     pub(super) shared: PartitionShared,
     pub(super) config: ArcSwap<TopicConfig>,
+    /// Whether `config` has `schema.validation`. Produce reads this for every batch.
+    pub(super) validates_schemas: AtomicBool,
     pub(super) leadership: Leadership,
     flush_state: FlushState,
     queued_for_background_flush: AtomicBool,
@@ -90,6 +92,7 @@ impl Partition {
         let partition = Arc::new(Self {
             log,
             shared,
+            validates_schemas: AtomicBool::new(config.validates_schemas()),
             config: ArcSwap::new(config),
             leadership,
             flush_state: FlushState::default(),
@@ -122,6 +125,11 @@ impl Partition {
     /// Its topic's settings.
     pub fn config(&self) -> Arc<TopicConfig> {
         self.config.load_full()
+    }
+
+    /// Whether its topic has `schema.validation`.
+    pub fn validates_schemas(&self) -> bool {
+        self.validates_schemas.load(Ordering::Relaxed)
     }
 
     /// Its counters.

@@ -13,7 +13,7 @@ use gofka_raft::{PeerApi, PeerError, PeerReply, Peers, RpcServer};
 use parking_lot::Mutex;
 
 use super::frame;
-use super::keys::AUTHORITY_KEY;
+use super::keys::{AUTHORITY_KEY, REGISTRY_DELETE};
 use super::link::{Link, connect};
 use super::secret::ClusterSecret;
 use crate::security::trust::certificates::PrivateKey;
@@ -102,7 +102,7 @@ impl Calls {
                         return Ok(answer);
                     }
                     // It may have been closed while nobody looked. A decision is not asked twice.
-                    Err(error) if key == PeerApi::Request as i16 => {
+                    Err(error) if key == PeerApi::Request as i16 || key == REGISTRY_DELETE => {
                         return Err(PeerError::NoAnswer(error.to_string()));
                     }
                     Err(_) => {}

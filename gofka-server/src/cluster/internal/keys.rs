@@ -13,6 +13,10 @@ pub(super) const AUTHORITY_KEY: i16 = 21_003;
 pub(crate) const LOG_SUMMARIES: i16 = 21_004;
 /// A broker asks for the sizes of replicas and for disk space, see `disk_report.rs`.
 pub(crate) const DISK_REPORT: i16 = 21_005;
+/// A node asks the leader of `_schemas`, see `registry/messages.rs`.
+pub(crate) const REGISTRY_QUESTION: i16 = 21_006;
+/// The same for a question that must not be sent twice.
+pub(crate) const REGISTRY_DELETE: i16 = 21_007;
 
 /// How the answer to [`HELLO`] in plain text begins where only TLS is spoken. The certificates of
 /// the authorities follow, as JSON. It is as long as the number that stands there otherwise.

@@ -19,5 +19,6 @@ mod tests;
 
 pub use calls::Calls;
 pub(super) use keys::{DISK_REPORT, LOG_SUMMARIES};
+pub(crate) use keys::{REGISTRY_DELETE, REGISTRY_QUESTION};
 pub use secret::ClusterSecret;
 pub use server::{InternalServer, Served};

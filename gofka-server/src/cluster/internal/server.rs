@@ -17,7 +17,9 @@ use tokio_util::sync::CancellationToken;
 use tokio_util::task::TaskTracker;
 
 use super::frame::{self, Request};
-use super::keys::{AUTHORITY_KEY, DISK_REPORT, ENROL, LOG_SUMMARIES};
+use super::keys::{
+    AUTHORITY_KEY, DISK_REPORT, ENROL, LOG_SUMMARIES, REGISTRY_DELETE, REGISTRY_QUESTION,
+};
 use super::link::{Link, key_of_peer};
 use super::secret::ClusterSecret;
 use super::{enrolment, kafka_clients};
@@ -263,6 +265,10 @@ async fn serve(stream: TcpStream, slot: &Slot, shared: &Shared) -> io::Result<()
                 match request.key {
                     LOG_SUMMARIES => json(log_comparison::respond(partitions(), &request.body)),
                     DISK_REPORT => json(disk_report::respond(partitions()).await),
+                    REGISTRY_QUESTION | REGISTRY_DELETE => {
+                        let Some(broker) = shared.served.broker.get() else { break };
+                        json(Box::pin(broker.schemas.leader.respond(&request.body)).await)
+                    }
                     _ => follower(request, shared, &info).await?,
                 }
             }

@@ -1,52 +1,15 @@
-//! What Produce does when leadership moves, so that a producer needs no back-off.
-//!
-//! The old leader names the new one (KIP-951). The producer often reaches the new leader before the
-//! metadata does, so a follower catches up with the controller before it refuses records.
-
-use std::sync::Arc;
+//! Names the new leader in the response of an old one (KIP-951), so that a producer needs no
+//! back-off.
 
 use gofka_core::error::ErrorCode;
 use gofka_core::ids::{PartitionIndex, TopicId};
 use kafka_protocol::messages::ProduceResponse;
-use kafka_protocol::messages::produce_request::PartitionProduceData;
 use kafka_protocol::messages::produce_response::LeaderIdAndEpoch;
 
-use super::{MANY, TOPIC_ID_SINCE, Work};
+use super::TOPIC_ID_SINCE;
 use crate::api::RequestContext;
 use crate::api::common::leader_hint::{self, LeaderHint};
-use crate::partition::{PartitionMap, TopicEntry};
-
-/// A batch that waits until this broker has caught up with the controller.
-pub(super) struct Deferred {
-    pub(super) entry: Arc<TopicEntry>,
-    pub(super) data: PartitionProduceData,
-    /// The position of its result in the response.
-    pub(super) at: (usize, usize),
-}
-
-/// Whether this broker has a replica of the partition, and is not known to be its leader.
-pub(super) fn is_follower(entry: &TopicEntry, index: i32) -> bool {
-    entry.get(PartitionIndex(index)).is_ok_and(|it| it.is_replicated() && !it.leads())
-}
-
-/// Catches up with the controller, and then appends or refuses the deferred batches.
-pub(super) async fn append_deferred(
-    context: &RequestContext,
-    work: &mut Work,
-    response: &mut ProduceResponse,
-) {
-    let broker = &context.broker;
-    broker.catch_up.run(&broker.controller, &broker.partitions).await;
-    let deferred = std::mem::take(&mut work.deferred);
-    let is_many = deferred.len() >= MANY;
-    let append = || {
-        for Deferred { entry, data, at } in deferred {
-            let result = work.append_at(Ok(&entry), data, at);
-            response.responses[at.0].partition_responses[at.1] = result;
-        }
-    };
-    if is_many { tokio::task::block_in_place(append) } else { append() }
-}
+use crate::partition::PartitionMap;
 
 /// Names the leaders of partitions that are led elsewhere (KIP-951).
 pub(super) fn add_leaders(

@@ -7,8 +7,8 @@
 //! leader, so `acks=1` waits too (Kafka does not). `acks=0` gets no response; an error closes the
 //! connection, as in Kafka. A batch is stored unchanged or refused; partitions do not affect each
 //! other. A transactional batch is appended once the partition is part of the transaction
-//! (`transaction.rs`). `leaders.rs` covers a change of the leader. Versions 0-2 are advertised,
-//! since older librdkafka looks for them, but the dispatch responds to them with
+//! (`transaction.rs`). `deferred.rs` covers a new leader and `schema.validation`. Versions 0-2 are
+//! advertised, since older librdkafka looks for them, but the dispatch responds to them with
 //! UNSUPPORTED_VERSION.
 //!
 //! ACLs: Write on each topic. Transactional records also require Write on the transactional id;
@@ -18,6 +18,7 @@
 //! flexible, 10 adds leader hints (KIP-951), 12 allows implicit AddPartitionsToTxn (KIP-890),
 //! 13 names topics by id (KIP-516).
 
+mod deferred;
 mod leaders;
 mod transaction;
 
@@ -88,7 +89,7 @@ pub async fn handle(context: &RequestContext, request: ProduceRequest) -> Outcom
     let mut response =
         if partitions < MANY { append() } else { tokio::task::block_in_place(append) };
     if !work.deferred.is_empty() {
-        Box::pin(leaders::append_deferred(context, &mut work, &mut response)).await;
+        Box::pin(deferred::append(context, &mut work, &mut response)).await;
     }
     if work.missed_leader {
         leaders::add_leaders(context, &map, &mut response);
@@ -148,8 +149,8 @@ struct Work {
     acks: i16,
     one: One,
     waiting: Vec<Waiting>,
-    /// Batches for replicas that were followers when the request arrived.
-    deferred: Vec<leaders::Deferred>,
+    /// Batches that cannot be appended at once.
+    deferred: Vec<deferred::Deferred>,
     /// Another broker leads one of the partitions.
     missed_leader: bool,
 }
@@ -203,8 +204,8 @@ impl Work {
         for data in topic.partition_data {
             let at = (topic_at, answer.partition_responses.len());
             let response = match entry {
-                Ok(entry) if leaders::is_follower(entry, data.index) => {
-                    self.deferred.push(leaders::Deferred { entry: entry.clone(), data, at });
+                Ok(entry) if deferred::is_needed(entry, data.index) => {
+                    self.deferred.push(deferred::Deferred { entry: entry.clone(), data, at });
                     PartitionProduceResponse::default()
                 }
                 _ => self.append_at(entry, data, at),

@@ -1,0 +1,111 @@
+//! Which ACLs each request requires. Permissions follow topics.
+//!
+//! A subject such as `orders-value` has the permissions of its topic. Any other subject, such as
+//! `shop/money.proto`, is shared: serializers register and fetch it on behalf of any topic. So
+//! every user of a topic may fetch it, and every writer may create it. Changing it requires a
+//! permission on the topic resource with the subject's name.
+
+use std::collections::BTreeSet;
+
+use gofka_auth::authorizer::{CLUSTER_NAME, Operation, ResourceType};
+
+use crate::names;
+use crate::store::Store;
+
+/// The ACLs of one caller.
+pub trait Permissions {
+    /// Whether the caller may perform `operation` on this resource.
+    fn may(&self, operation: Operation, resource: ResourceType, name: &str) -> bool;
+
+    /// Whether the caller may perform `operation` on at least one topic.
+    fn may_on_any_topic(&self, operation: Operation) -> bool;
+}
+
+/// A permission that a request required, and that the caller lacks.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Denial {
+    /// The operation.
+    pub operation: Operation,
+    /// The topic, or `None` for the cluster.
+    pub topic: Option<String>,
+}
+
+impl Denial {
+    pub(crate) fn explain(&self) -> String {
+        let resource = match &self.topic {
+            Some(topic) => format!("the topic '{topic}'"),
+            None => "the cluster".to_owned(),
+        };
+        format!(
+            "Access denied: this request requires the {:?} permission on {resource}. An \
+             administrator can grant it with gofka acl add",
+            self.operation
+        )
+    }
+}
+
+/// The rules, applied to one caller.
+#[derive(Clone, Copy)]
+pub(crate) struct Access<'a> {
+    pub(crate) permissions: &'a dyn Permissions,
+    pub(crate) store: &'a Store,
+}
+
+impl Access<'_> {
+    /// Requires `operation` on the topic resource of `subject`.
+    pub(crate) fn require(self, operation: Operation, subject: &str) -> Result<(), Denial> {
+        let topic = resource_of(subject);
+        let is_allowed = self.permissions.may(operation, ResourceType::Topic, topic);
+        is_allowed.then_some(()).ok_or_else(|| denial(operation, subject))
+    }
+
+    /// Requires the permission to change what concerns all subjects.
+    pub(crate) fn require_administrator(self) -> Result<(), Denial> {
+        let operation = Operation::AlterConfigs;
+        let is_allowed = self.permissions.may(operation, ResourceType::Cluster, CLUSTER_NAME);
+        is_allowed.then_some(()).ok_or(Denial { operation, topic: None })
+    }
+
+    pub(crate) fn may_read(self, subject: &str) -> bool {
+        [Operation::Read, Operation::Write].into_iter().any(|operation| {
+            match names::topic_of(subject) {
+                Some(topic) => self.permissions.may(operation, ResourceType::Topic, topic),
+                None => self.permissions.may_on_any_topic(operation),
+            }
+        })
+    }
+
+    pub(crate) fn require_read(self, subject: &str) -> Result<(), Denial> {
+        self.may_read(subject).then_some(()).ok_or_else(|| denial(Operation::Read, subject))
+    }
+
+    /// The same for one version. A caller also needs the references of the schemas that it reads.
+    pub(crate) fn require_read_version(self, subject: &str, number: i32) -> Result<(), Denial> {
+        let (mut seen, mut next) = (BTreeSet::new(), vec![(subject, number)]);
+        while let Some((subject, number)) = next.pop() {
+            if self.may_read(subject) {
+                return Ok(());
+            }
+            next.extend(self.store.referrers(subject, number).filter(|it| seen.insert(*it)));
+        }
+        Err(denial(Operation::Read, subject))
+    }
+
+    /// Requires the permission to add a version to `subject`.
+    pub(crate) fn require_register(self, subject: &str) -> Result<(), Denial> {
+        let is_new_and_shared =
+            names::topic_of(subject).is_none() && self.store.versions(subject).is_empty();
+        if is_new_and_shared && self.permissions.may_on_any_topic(Operation::Write) {
+            return Ok(());
+        }
+        self.require(Operation::Write, subject)
+    }
+}
+
+fn resource_of(subject: &str) -> &str {
+    names::topic_of(subject).unwrap_or(names::split(subject).1)
+}
+
+fn denial(operation: Operation, subject: &str) -> Denial {
+    Denial { operation, topic: Some(resource_of(subject).to_owned()) }
+}

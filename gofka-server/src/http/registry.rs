@@ -1,0 +1,156 @@
+//! The HTTP side of the schema registry: below `/registry`, and at the root of `registry.addr`.
+//!
+//! It admits the client (`registry_access.rs`), reads the body within a memory budget, and passes
+//! the request to the leader of `_schemas`. Every error has the registry's JSON body, because
+//! clients fail on any other.
+
+use std::sync::{Arc, OnceLock};
+use std::time::Duration;
+
+use axum::body::{Bytes, HttpBody, to_bytes};
+use axum::extract::Request;
+use axum::http::{HeaderMap, StatusCode, header};
+use axum::response::{IntoResponse, Response};
+use gofka_auth::authorizer::{CLUSTER_NAME, ResourceType};
+use gofka_auth::principal::Principal;
+use gofka_registry::limits::BODY_BYTES_MAX;
+use gofka_registry::{Call, Denial};
+use tokio::sync::{Semaphore, SemaphorePermit};
+
+use super::guard::{Guard, Refusal};
+use super::registry_access::{Arrival, admit};
+use super::tls::Peer;
+use crate::audit::{self, Denied};
+use crate::registry::{Client, Reply, Router};
+
+/// The path of the registry on `http.addr`.
+pub(super) const PREFIX: &str = "/registry";
+
+const MEDIA_TYPE: &str = "application/vnd.schemaregistry.v1+json";
+/// The memory for the bodies of all requests. A small body is not counted.
+const BODIES_BYTES_MAX: usize = 8 * BODY_BYTES_MAX;
+const SMALL_BODY_BYTES: usize = 64 << 10;
+/// For a client to send its body.
+const BODY_LIMIT: Duration = Duration::from_secs(30);
+
+/// The registry's routes on one node. Clones share them.
+#[derive(Clone, Debug)]
+pub struct Registry {
+    guard: Arc<Guard>,
+    /// Set once the node is ready.
+    router: Arc<OnceLock<Router>>,
+    bodies: Arc<Semaphore>,
+}
+
+impl Registry {
+    /// The registry of a starting node.
+    pub fn new(guard: Arc<Guard>) -> Self {
+        Self { guard, router: Arc::default(), bodies: Semaphore::new(BODIES_BYTES_MAX).into() }
+    }
+
+    /// Starts to serve requests through `router`.
+    pub(super) fn open(&self, router: Router) {
+        let _ = self.router.set(router);
+    }
+
+    /// Serves `request`, whose path starts with `prefix`.
+    pub(super) async fn serve(&self, peer: Peer, mut request: Request, prefix: &str) -> Response {
+        let arrival = Arrival::of(peer, &mut request);
+        let target = request.uri().path_and_query().map_or("", |target| target.as_str());
+        let target = target.strip_prefix(prefix).unwrap_or(target).to_owned();
+        let method = request.method().as_str().to_owned();
+        let omits_guid = is_old_java_client(arrival.headers());
+        let served = async {
+            let user = admit(&self.guard, &arrival).await?;
+            let (body, _memory) = self.read_body(request).await?;
+            let request = gofka_registry::Request { method, target, body, omits_guid };
+            Ok::<_, Refusal>(self.serve_admitted(user.as_ref(), peer, request).await)
+        };
+        // The text of a schema is user text, which a browser must not take for a page.
+        let headers =
+            [(header::CONTENT_TYPE, MEDIA_TYPE), (header::X_CONTENT_TYPE_OPTIONS, "nosniff")];
+        match served.await {
+            Ok(gofka_registry::Response { status, body }) => {
+                let status =
+                    StatusCode::from_u16(status).unwrap_or(StatusCode::INTERNAL_SERVER_ERROR);
+                (status, headers, body).into_response()
+            }
+            Err(refusal) => {
+                let code = match refusal.code {
+                    StatusCode::UNAUTHORIZED => 40101,
+                    StatusCode::FORBIDDEN => 40301,
+                    StatusCode::UNPROCESSABLE_ENTITY => 42209,
+                    other => u32::from(other.as_u16()),
+                };
+                refusal.with((headers, gofka_registry::Response::error(code, &refusal.why).body))
+            }
+        }
+    }
+
+    /// Serves the request of a client that is already admitted, as `user` or anonymously.
+    pub(super) async fn serve_admitted(
+        &self,
+        user: Option<&Principal>,
+        peer: Peer,
+        request: gofka_registry::Request,
+    ) -> gofka_registry::Response {
+        let Some(router) = self.router.get() else {
+            return gofka_registry::Response::error(
+                503,
+                "This node is starting. Try again shortly",
+            );
+        };
+        let call = match Call::parse(request) {
+            Ok(call) => call,
+            Err(response) => return response,
+        };
+        let name = user.map(|user| user.name().to_owned());
+        let client = Client { user: name, has_certificate: false, address: peer.address };
+        let Reply { response, denial } = router.serve(client, call).await;
+        if let Some(Denial { operation, topic }) = denial {
+            let resource =
+                if topic.is_some() { ResourceType::Topic } else { ResourceType::Cluster };
+            let name = audit::shown(topic.as_deref().unwrap_or(CLUSTER_NAME)).to_owned();
+            let principal = audit::who(user.unwrap_or(Principal::anonymous()));
+            let denied = Denied { principal, operation, resource, name };
+            self.guard.audit.denied(self.guard.clock().monotonic(), peer.address, denied);
+        }
+        response
+    }
+
+    /// The body, and the memory that it holds until the request is served.
+    async fn read_body(
+        &self,
+        request: Request,
+    ) -> Result<(Bytes, Option<SemaphorePermit<'_>>), Refusal> {
+        let body = request.into_body();
+        let size = body.size_hint().upper().map_or(BODY_BYTES_MAX, |size| size as usize);
+        let too_large = || {
+            let why = format!(
+                "the request's body is incomplete, or has more than {BODY_BYTES_MAX} bytes"
+            );
+            Refusal::new(StatusCode::UNPROCESSABLE_ENTITY, why)
+        };
+        if size == 0 {
+            return Ok((Bytes::new(), None));
+        } else if size > BODY_BYTES_MAX {
+            return Err(too_large());
+        }
+        let read = async {
+            let counted = if size > SMALL_BODY_BYTES { size as u32 } else { 0 };
+            let memory = self.bodies.acquire_many(counted).await.ok();
+            Ok((to_bytes(body, size).await.map_err(|_| too_large())?, memory))
+        };
+        let late =
+            || Refusal::new(StatusCode::REQUEST_TIMEOUT, "the request's body came too slowly");
+        tokio::time::timeout(BODY_LIMIT, read).await.unwrap_or_else(|_| Err(late()))
+    }
+}
+
+/// Whether the client may fail on the fields that newer registries send. Confluent's Java client
+/// has the JDK's default user agent, and says so when it accepts unknown fields.
+fn is_old_java_client(headers: &HeaderMap) -> bool {
+    let is_java =
+        headers.get(header::USER_AGENT).is_some_and(|it| it.as_bytes().starts_with(b"Java/"));
+    is_java && !headers.contains_key("confluent-accept-unknown-properties")
+}

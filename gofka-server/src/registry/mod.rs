@@ -1,0 +1,49 @@
+//! The schema registry at run time. `gofka-registry` decides, and `http/registry.rs` is its HTTP
+//! side.
+//!
+//! The leader of `_schemas` holds the state and answers every question (`leader.rs`). Any node
+//! finds that leader and asks it (`router.rs`), so no node ever answers from an outdated copy.
+
+mod leader;
+mod messages;
+mod router;
+mod validation;
+
+use std::sync::Arc;
+
+use gofka_raft::MetadataImage;
+
+use crate::config::ServerConfig;
+use crate::coordinator::{CoordinatorOptions, SchemaCoordinator};
+use crate::replication::Links;
+pub use leader::Leader;
+pub use messages::{Client, Reply};
+pub use router::Router;
+pub use validation::Validator;
+
+/// The parts of the registry on one broker.
+#[derive(Debug)]
+pub struct Schemas {
+    /// Answers while this broker leads `_schemas`.
+    pub leader: Arc<Leader>,
+    /// Sends questions to the leader.
+    pub router: Router,
+    /// Applies `schema.validation`.
+    pub validator: Validator,
+}
+
+impl Schemas {
+    /// Starts to follow the metadata. Nothing is loaded unless this broker leads `_schemas`.
+    pub fn start(
+        options: CoordinatorOptions,
+        config: Arc<ServerConfig>,
+        links: Arc<dyn Links>,
+        image: &Arc<MetadataImage>,
+    ) -> Self {
+        let (controller, clock) = (options.controller.clone(), options.clock);
+        let coordinator = SchemaCoordinator::start(options, (), image);
+        let leader = Arc::new(Leader::new(coordinator, controller.clone(), config, clock));
+        let router = Router::new(controller, links, Some(leader.clone()));
+        Self { leader, validator: Validator::new(router.clone(), clock), router }
+    }
+}

@@ -1,0 +1,144 @@
+//! Takes a question to the leader of `_schemas`, and asks again while the leader changes.
+//!
+//! Used by the HTTP server of every node, also of a dedicated controller, and by the validation of
+//! records.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use gofka_core::ids::NodeId;
+use gofka_core::topic_name::SCHEMAS;
+use gofka_raft::{Controller, MetadataImage, PeerError};
+use gofka_registry::{Call, Response};
+use tokio::time::{sleep, timeout};
+
+use super::leader::Leader;
+use super::messages::{self, Answer, Client, NoReply, Question, Reply};
+use crate::cluster::internal::{REGISTRY_DELETE, REGISTRY_QUESTION};
+use crate::replication::Links;
+
+/// For a request with all its attempts. It is longer than a failover, and shorter than clients
+/// wait.
+const REQUEST_LIMIT: Duration = Duration::from_secs(20);
+/// Between two attempts.
+const PAUSE_MIN: Duration = Duration::from_millis(2);
+const PAUSE_MAX: Duration = Duration::from_millis(200);
+
+const FOREIGN_TOPIC: &str = "The topic _schemas exists, but does not belong to Gofka's schema \
+    registry. If another registry uses the topic, stop that registry first. Then hand the topic \
+    over with: gofka topic set _schemas cleanup.policy=compact registry.store=true";
+
+/// The way to the leader. Clones share it.
+#[derive(Clone, Debug)]
+pub struct Router {
+    controller: Controller,
+    links: Arc<dyn Links>,
+    /// `None` on a dedicated controller.
+    local: Option<Arc<Leader>>,
+}
+
+impl Router {
+    /// The router of a node. `local` answers if this node is the leader.
+    pub fn new(controller: Controller, links: Arc<dyn Links>, local: Option<Arc<Leader>>) -> Self {
+        Self { controller, links, local }
+    }
+
+    /// Serves a request of the REST API.
+    pub async fn serve(&self, client: Client, call: Call) -> Reply {
+        self.ask(&Question::Http(client, call), REQUEST_LIMIT).await
+    }
+
+    /// The leader's reply, or an error response after `limit`.
+    pub(super) async fn ask(&self, question: &Question, limit: Duration) -> Reply {
+        let mut last = NoReply::Uncertain;
+        let attempts = async {
+            let mut pause = PAUSE_MIN;
+            loop {
+                match self.ask_once(question).await {
+                    Ok(reply) => return Some(reply),
+                    Err(NoReply::Uncertain) if question.must_not_repeat() => {
+                        last = NoReply::Uncertain;
+                        return None;
+                    }
+                    Err(why) => last = why,
+                }
+                sleep(pause).await;
+                pause = (pause * 2).min(PAUSE_MAX);
+            }
+        };
+        let reply = timeout(limit, attempts).await.ok().flatten();
+        reply.unwrap_or_else(|| explain(last).into())
+    }
+
+    async fn ask_once(&self, question: &Question) -> Answer {
+        let is_foreign = |image: &MetadataImage| {
+            image.topic(SCHEMAS).is_some() && image.schema_store().is_none()
+        };
+        let mut image = self.controller.image();
+        if is_foreign(&image) {
+            // The topic may just have been handed over.
+            self.controller.refresh().await.map_err(|_| NoReply::NotReady)?;
+            image = self.controller.image();
+            if is_foreign(&image) {
+                return Ok(Response::error(50301, FOREIGN_TOPIC).into());
+            }
+        }
+        let node = self.responsible(&image).ok_or(NoReply::NotReady)?;
+        drop(image);
+        match &self.local {
+            Some(local) if node == self.controller.node() => local.answer(question).await,
+            _ => Box::pin(self.forward(node, question)).await,
+        }
+    }
+
+    /// The leader of `_schemas`. Until that topic exists, any broker can answer.
+    fn responsible(&self, image: &MetadataImage) -> Option<NodeId> {
+        match image.topic(SCHEMAS) {
+            Some(topic) => topic.partitions.first()?.leader,
+            None if self.local.is_some() => Some(self.controller.node()),
+            None => image.brokers.keys().copied().find(|broker| image.is_live(*broker)),
+        }
+    }
+
+    async fn forward(&self, node: NodeId, question: &Question) -> Answer {
+        let key = if question.must_not_repeat() { REGISTRY_DELETE } else { REGISTRY_QUESTION };
+        let mut images = self.controller.subscribe();
+        // A leader that hangs would otherwise hold the request after another one has taken over.
+        let replaced = async {
+            let has_moved = |image: &Arc<MetadataImage>| {
+                image.topic(SCHEMAS).is_some() && self.responsible(image) != Some(node)
+            };
+            drop(images.wait_for(has_moved).await);
+        };
+        let call = self.links.call(node, (key, 0), question.encode(), REQUEST_LIMIT);
+        tokio::select! {
+            answer = call => match answer {
+                Ok(message) => messages::decode_answer(&message),
+                Err(PeerError::NoAnswer(_)) => Err(NoReply::Uncertain),
+                Err(_) => Err(NoReply::NotReady),
+            },
+            () = replaced => Err(NoReply::Uncertain),
+        }
+    }
+}
+
+fn explain(why: NoReply) -> Response {
+    let (code, message) = match why {
+        NoReply::NotReady => (
+            50003,
+            "The leader of the topic _schemas is not available, or is still loading. Try again, \
+             and check the cluster with gofka doctor",
+        ),
+        NoReply::TooFewReplicas => (
+            50001,
+            "The change was not stored, because too few replicas of the topic _schemas are in \
+             sync. Check the cluster with gofka doctor",
+        ),
+        NoReply::Uncertain => (
+            50002,
+            "The leader of the topic _schemas did not confirm the request in time. A change may \
+             have been stored; check before you repeat a deletion",
+        ),
+    };
+    Response::error(code, message)
+}
