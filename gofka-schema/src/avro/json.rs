@@ -5,6 +5,8 @@
 
 use std::fmt::Write;
 
+use crate::limits::TOTAL_BYTES_MAX;
+
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) enum Json {
     Null,
@@ -136,7 +138,8 @@ fn write_list<'a>(
 }
 
 fn break_line(out: &mut String, indent: Option<usize>) {
-    if let Some(spaces) = indent {
+    // Indentation could make a deep and wide schema a hundred times larger.
+    if let Some(spaces) = indent.filter(|_| out.len() < TOTAL_BYTES_MAX) {
         out.push('\n');
         out.push_str(&" ".repeat(spaces));
     }
