@@ -114,6 +114,20 @@ impl Schema {
         }
     }
 
+    /// Like [`Self::incompatibilities`], for Confluent's `compatibilityPolicy` LENIENT. A JSON
+    /// Schema may then add a property to an open content model, and remove one from a closed
+    /// model. The policy has no effect on the other formats.
+    pub fn lenient_incompatibilities(
+        &self,
+        old: &Self,
+        direction: Direction,
+    ) -> Vec<Incompatibility> {
+        match (&self.0, &old.0) {
+            (Parsed::Json(new), Parsed::Json(old)) => new.lenient_incompatibilities(old, direction),
+            _ => self.incompatibilities(old, direction),
+        }
+    }
+
     /// Converts a record's data to one line of JSON. `data` is what follows the schema id, so for
     /// Protobuf it starts with the message indexes.
     pub fn decode(&self, data: &[u8]) -> Result<String, DataError> {
