@@ -352,15 +352,14 @@ impl Broker {
         let schemas = Schemas::start(options.clone(), config.clone(), links.clone(), &image);
         let (groups, transactions, shares) = coordinators(options, links.clone(), &image);
         let slots = partitions.settings().fetch_session_slots;
+        let telemetry_bytes = config.integer(broker_setting::TELEMETRY_MAX_BYTES) as usize;
+        let announces = config.is_on(broker_setting::TELEMETRY_ALWAYS_ANNOUNCE);
         partitions.outrun(&controller).await;
         let broker = Arc::new(Self {
             balancer,
             catch_up: CatchUp::default(),
             client_quotas: ClientQuotas::new(&config, &image.quotas),
-            telemetry: Telemetry::new(
-                config.integer(broker_setting::TELEMETRY_MAX_BYTES) as usize,
-                config.is_on(broker_setting::TELEMETRY_ALWAYS_ANNOUNCE),
-            ),
+            telemetry: Telemetry::new(telemetry_bytes, announces),
             producer_ids: ProducerIds::new(controller.clone(), node),
             audit: Audit::new(metrics.clone()),
             config,

@@ -24,7 +24,7 @@ pub struct Client {
 #[derive(Clone, Debug)]
 pub(super) enum Question {
     /// A request of the REST API.
-    Http(Client, Call),
+    Http(Client, Box<Call>),
     /// Whether a schema is registered for a topic.
     Registration(Registration),
 }
@@ -102,7 +102,7 @@ impl Question {
         let (topic, is_key, id) = match head {
             QuestionHead::Http { client, method, target, omits_guid } => {
                 let call = Call::parse(Request { method, target, body, omits_guid });
-                return Some(Self::Http(client, call.ok()?));
+                return Some(Self::Http(client, call.ok()?.into()));
             }
             QuestionHead::Id { topic, is_key, id } => (topic, is_key, SchemaId::Id(id)),
             QuestionHead::Guid { topic, is_key, guid } => (topic, is_key, SchemaId::Guid(guid)),

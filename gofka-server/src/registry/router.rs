@@ -45,7 +45,7 @@ impl Router {
 
     /// Serves a request of the REST API.
     pub async fn serve(&self, client: Client, call: Call) -> Reply {
-        self.ask(&Question::Http(client, call), REQUEST_LIMIT).await
+        self.ask(&Question::Http(client, call.into()), REQUEST_LIMIT).await
     }
 
     /// The leader's reply, or an error response after `limit`.
