@@ -26,7 +26,7 @@ const PAUSE_MAX: Duration = Duration::from_millis(200);
 
 const FOREIGN_TOPIC: &str = "The topic _schemas exists, but does not belong to Gofka's schema \
     registry. If another registry uses the topic, stop that registry first. Then hand the topic \
-    over with: gofka topic set _schemas cleanup.policy=compact registry.store=true";
+    over with: gofka topic alter _schemas -c cleanup.policy=compact -c registry.store=true";
 
 /// The way to the leader. Clones share it.
 #[derive(Clone, Debug)]
