@@ -25,7 +25,10 @@ pub(super) fn get_config(handler: &Handler<'_>) -> Result<Outcome> {
 
 /// `PUT /config[/{subject}]`. Fields that the request leaves out keep their values.
 pub(super) fn put_config(handler: &Handler<'_>) -> Result<Outcome> {
-    let (store, scope) = (handler.store, changeable_scope(handler)?);
+    let (store, scope) = match changeable_scope(handler) {
+        Ok(scope) => (handler.store, scope),
+        Err(denied) => return confirm_level(handler).ok_or(denied),
+    };
     handler.writable_mode(scope)?;
     let mut given: Map<String, Json> = handler.read_body()?;
     given.retain(|_, value| !value.is_null());
@@ -50,6 +53,14 @@ pub(super) fn put_config(handler: &Handler<'_>) -> Result<Outcome> {
     let change = format!("set {fields} of {}; its level is {level}", audited(scope));
     let record = Record::put(Key::Config(scope.to_owned()), Value::Config(config));
     Ok(Outcome::json(&given).after(vec![record], change))
+}
+
+/// The response to a `PUT` that only repeats the level which already applies to a subject. KafkaJS
+/// sends one after each registration, so it must not require the permission to change the level.
+fn confirm_level(handler: &Handler<'_>) -> Option<Outcome> {
+    let scope = readable_scope(handler).ok().filter(|scope| is_subject(scope))?;
+    let current = json!({ "compatibility": handler.store.config(scope).level() });
+    (handler.read_body::<Json>().ok()? == current).then(|| Outcome::json(&current))
 }
 
 /// `DELETE /config[/{subject}]`. It responds with the deleted configuration.
