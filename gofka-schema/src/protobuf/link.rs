@@ -5,7 +5,9 @@ use std::collections::{BTreeSet, HashMap};
 
 use prost::Message as _;
 use prost_reflect::prost_types::field_descriptor_proto::Type;
-use prost_reflect::prost_types::{FileDescriptorProto, SourceCodeInfo, UninterpretedOption};
+use prost_reflect::prost_types::{
+    FieldDescriptorProto, FileDescriptorProto, SourceCodeInfo, UninterpretedOption,
+};
 use prost_reflect::{DescriptorPool, FileDescriptor};
 
 use super::check::{self, Checker};
@@ -100,12 +102,7 @@ impl<'a> Linker<'a> {
         file.dependency = visible.into_iter().collect();
         file.public_dependency.clear();
         file.weak_dependency.clear();
-        visit::fields(&mut file, |field| {
-            // Other runtimes expect the escapes that protoc writes.
-            if let (Type::Bytes, Some(default)) = (field.r#type(), &mut field.default_value) {
-                *default = literal::escape(&literal::unescape(default));
-            }
-        });
+        visit::fields(&mut file, respell_default);
         Ok(file)
     }
 
@@ -162,6 +159,21 @@ fn add(
         }));
     }
     Ok(pool.get_file_by_name(&name).expect("the pool has the file that was just added"))
+}
+
+/// Spells a default value as protoc does, which is what other runtimes can read.
+fn respell_default(field: &mut FieldDescriptorProto) {
+    let Some(value) = field.default_value.as_ref().filter(|_| field.type_name().is_empty()) else {
+        return;
+    };
+    let respelled = match field.r#type() {
+        Type::Bytes => Some(literal::escape(&literal::unescape(value))),
+        Type::Float | Type::Double => value.parse::<f64>().ok().map(literal::float),
+        _ => None,
+    };
+    if respelled.is_some() {
+        field.default_value = respelled;
+    }
 }
 
 /// Interprets the options that affect types and data, and removes the others.

@@ -127,21 +127,21 @@ impl Speller {
         let mut tokens = vec!["{".to_owned()];
         for (number, raws) in wire::fields(message, raws).map_err(invalid)? {
             let member = find(message, number)?;
-            let values = self.values(&member, &raws, depth + 1)?;
-            if values.is_empty() {
-                continue;
+            let mut values = self.values(&member, &raws, depth + 1)?;
+            let kind = member.kind();
+            // A repeated message repeats its name, because protobuf.js cannot parse a list of them.
+            let is_list = member.cardinality() == Cardinality::Repeated;
+            if is_list && kind.as_message().is_none() && !values.is_empty() {
+                values = vec![format!("[ {} ]", values.join(" , "))];
             }
-            self.count(member.name().len() / 2)?;
-            tokens.push(match (&member, member.kind()) {
-                (Member::Field(_), Kind::Message(group)) if member.is_group() => {
-                    group.name().to_owned()
-                }
-                _ => member.name().to_owned(),
-            });
-            tokens.push(match member.cardinality() {
-                Cardinality::Repeated => format!("[ {} ]", values.join(" , ")),
-                _ => values.concat(),
-            });
+            let name = match (&member, &kind) {
+                (Member::Field(_), Kind::Message(group)) if member.is_group() => group.name(),
+                _ => member.name(),
+            };
+            for value in values {
+                self.count(name.len() / 2)?;
+                tokens.extend([name.to_owned(), value]);
+            }
         }
         Ok(tokens.join(" ") + " }")
     }

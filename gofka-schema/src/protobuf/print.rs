@@ -68,14 +68,9 @@ impl Printer {
         let mut scope = Scope::new(&name, &message.nested_type);
         let mut items = self.fields(message, &mut scope);
         items.extend(message.extension_range.iter().map(|numbers| {
-            let (first, last, options) = (numbers.start(), numbers.end() - 1, options!(numbers));
-            // The parser accepts options only after a range with two ends.
-            let numbers = if first == last && !options.is_empty() {
-                format!("{first} to {last}")
-            } else {
-                range(first, last, NUMBER_MAX)
-            };
-            let text = format!("extensions {numbers}{};\n", brackets(&options));
+            let options = brackets(&options!(numbers));
+            let numbers = range(numbers.start(), numbers.end() - 1, NUMBER_MAX);
+            let text = format!("extensions {numbers}{options};\n");
             Item { section: Section::ExtensionRanges, text, positions: Vec::new() }
         }));
         items.extend(self.enums_and_extends(&message.enum_type, &message.extension, &mut scope));

@@ -57,11 +57,27 @@ pub(super) fn without_comments(text: &str) -> Result<String, InvalidSchema> {
             code.extend(piece.chars().map(|c| if c == '\n' { c } else { ' ' }));
         } else {
             counts.add(first, length)?;
+            if first == '[' {
+                complete_range(&mut code);
+            }
             code.push_str(piece);
         }
         rest = after;
     }
     Ok(code)
+}
+
+/// Turns `extensions 5` before options into `extensions 5 to 5`, which the parser needs there.
+fn complete_range(code: &mut String) {
+    let statement = code.trim_end();
+    let before = statement.trim_end_matches(|c: char| c.is_ascii_digit());
+    let number = &statement[before.len()..];
+    let is_first =
+        before.ends_with(char::is_whitespace) && before.trim_end().ends_with("extensions");
+    if !number.is_empty() && (is_first || before.trim_end().ends_with(',')) {
+        let end = format!(" to {number} ");
+        code.push_str(&end);
+    }
 }
 
 /// The length of the comment at the start of `text`. Option values can have comments with `#`.
