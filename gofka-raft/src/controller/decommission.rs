@@ -40,7 +40,7 @@ impl Controller {
 
     /// Whether this node has been decommissioned.
     pub fn is_decommissioned(&self) -> bool {
-        self.image().balancer().retired.contains(&self.inner.node.own.directory)
+        self.image().is_retired(self.inner.node.own.directory)
     }
 
     /// Returns when this node has been decommissioned. Its process should then end.

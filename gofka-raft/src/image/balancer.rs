@@ -124,6 +124,11 @@ impl MetadataImage {
         }
     }
 
+    /// Whether the node with this metadata directory has been decommissioned.
+    pub(crate) fn is_retired(&self, directory: Uuid) -> bool {
+        self.configs_of(ConfigResource::balancer()).contains_key(&format!("{RETIRED}{directory}"))
+    }
+
     /// Whether `node` is being decommissioned.
     pub fn is_draining(&self, node: NodeId) -> bool {
         nodes(self.configs_of(ConfigResource::balancer()).get(DRAINING)).any(|it| it == node)
