@@ -6,7 +6,7 @@ use gofka_core::ids::{PartitionIndex, TopicId};
 use kafka_protocol::messages::ProduceResponse;
 use kafka_protocol::messages::produce_response::LeaderIdAndEpoch;
 
-use super::TOPIC_ID_SINCE;
+use super::request::TOPIC_ID_SINCE;
 use crate::api::RequestContext;
 use crate::api::common::leader_hint::{self, LeaderHint};
 use crate::partition::PartitionMap;

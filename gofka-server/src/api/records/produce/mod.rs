@@ -20,20 +20,19 @@
 
 mod deferred;
 mod leaders;
+mod request;
 mod transaction;
+mod waiting;
 
-use std::collections::HashMap;
-use std::collections::hash_map::Entry;
 use std::sync::Arc;
 use std::time::Duration;
 
 use gofka_auth::authorizer::{Operation, ResourceType};
 use gofka_core::error::ErrorCode;
-use gofka_core::ids::{LeaderEpoch, Offset, PartitionIndex, TopicId};
+use gofka_core::ids::{Offset, PartitionIndex, TopicId};
 use gofka_core::record::BatchRejection;
 use gofka_core::time::TimestampMs;
 use gofka_core::topic_name::is_internal;
-use gofka_core::trace::Stage;
 use kafka_protocol::messages::produce_request::{PartitionProduceData, TopicProduceData};
 use kafka_protocol::messages::produce_response::{
     BatchIndexAndErrorMessage, PartitionProduceResponse, TopicProduceResponse,
@@ -41,7 +40,9 @@ use kafka_protocol::messages::produce_response::{
 use kafka_protocol::messages::{ProduceRequest, ProduceResponse};
 use kafka_protocol::protocol::StrBytes;
 
+use request::{TOPIC_ID_SINCE, each_once, is_one_batch};
 use transaction::InTransaction;
+use waiting::{Waiting, wait};
 
 use crate::api::{Api, Outcome, Reply, RequestContext, States};
 use crate::partition::{AppendOptions, Appended, Partition, PartitionMap, TopicEntry};
@@ -57,7 +58,6 @@ const LOG_START_SINCE: i16 = 5;
 const ZSTD_SINCE: i16 = 7;
 const RECORD_ERRORS_SINCE: i16 = 8;
 const LEADER_HINT_SINCE: i16 = 10;
-const TOPIC_ID_SINCE: i16 = 13;
 
 /// The client id of Kafka's own admin tools, which may write to internal topics.
 const ADMIN_CLIENT_ID: &str = "__admin_client";
@@ -115,20 +115,6 @@ pub async fn handle(context: &RequestContext, request: ProduceRequest) -> Outcom
         }
         reply(&context, response).after(Waits::all(stage))
     })
-}
-
-/// An appended batch that is not safe yet, and where its outcome goes.
-struct Waiting {
-    partition: Arc<Partition>,
-    up_to: Offset,
-    epoch: LeaderEpoch,
-    at: (usize, usize),
-}
-
-impl Waiting {
-    fn is_over(&self) -> bool {
-        self.partition.is_committed(self.up_to, self.epoch) == Ok(true)
-    }
 }
 
 /// Which replicas `acks=1` waits for if the partition has several.
@@ -332,59 +318,6 @@ fn find_topic<'a>(
     if may_write(entry.name.as_str()) { Ok(entry) } else { Err(denied) }
 }
 
-/// Keeps each topic and partition once, at its first position and with its last data. A topic
-/// without partitions is left out of the response.
-fn each_once(topics: Vec<TopicProduceData>) -> Vec<TopicProduceData> {
-    if let [topic] = topics.as_slice()
-        && topic.partition_data.len() == 1
-    {
-        // The usual case.
-        return topics;
-    }
-    let mut merged: Vec<TopicProduceData> = Vec::with_capacity(topics.len());
-    let mut places = HashMap::with_capacity(topics.len());
-    for topic in topics {
-        if topic.partition_data.is_empty() {
-            continue;
-        }
-        match places.entry((topic.name.clone(), topic.topic_id)) {
-            Entry::Vacant(place) => {
-                place.insert(merged.len());
-                merged.push(topic);
-            }
-            Entry::Occupied(place) => {
-                merged[*place.get()].partition_data.extend(topic.partition_data);
-            }
-        }
-    }
-    for topic in &mut merged {
-        let mut places = HashMap::with_capacity(topic.partition_data.len());
-        let mut once: Vec<PartitionProduceData> = Vec::with_capacity(topic.partition_data.len());
-        for data in topic.partition_data.drain(..) {
-            match places.entry(data.index) {
-                Entry::Vacant(place) => {
-                    place.insert(once.len());
-                    once.push(data);
-                }
-                Entry::Occupied(place) => once[*place.get()] = data,
-            }
-        }
-        topic.partition_data = once;
-    }
-    merged
-}
-
-/// Whether `records` are exactly one batch by its length and magic, which Kafka looks at before
-/// anything else.
-fn is_one_batch(records: &[u8]) -> bool {
-    const LENGTH_AT: usize = 8;
-    const MAGIC_AT: usize = 16;
-    let Some(length) = records.get(LENGTH_AT..LENGTH_AT + 4) else { return false };
-    let length = i32::from_be_bytes(length.try_into().expect("four bytes"));
-    let size = usize::try_from(length).ok().map(|length| length + LENGTH_AT + 4);
-    size == Some(records.len()) && records.get(MAGIC_AT) == Some(&2)
-}
-
 /// Whether a response with this error has the log start offset: true for errors of the log itself.
 fn tells_log_start(code: ErrorCode) -> bool {
     matches!(
@@ -396,53 +329,6 @@ fn tells_log_start(code: ErrorCode) -> bool {
             | ErrorCode::InvalidProducerEpoch
             | ErrorCode::UnknownProducerId
     )
-}
-
-/// Stage two: waits for each append, all within `time_limit`. Also returns what the last awaited
-/// append was waiting for.
-async fn wait(
-    mut response: ProduceResponse,
-    waiting: Vec<Waiting>,
-    time_limit: Duration,
-) -> (ProduceResponse, Stage) {
-    let mut outcomes: Vec<Option<ErrorCode>> = vec![None; waiting.len()];
-    let mut last = 0;
-    let all = async {
-        for (at, (waiting, outcome)) in waiting.iter().zip(&mut outcomes).enumerate() {
-            if at > 0 {
-                if waiting.is_over() {
-                    *outcome = Some(ErrorCode::None);
-                    continue;
-                }
-                last = at;
-            }
-            let Waiting { partition, up_to, epoch, .. } = waiting;
-            *outcome = Some(match partition.committed_or_isolated(*up_to, *epoch).await {
-                Ok(()) => ErrorCode::None,
-                Err(code) => code,
-            });
-        }
-    };
-    // A timeout does not fail the whole request: each partition has its own outcome.
-    drop(tokio::time::timeout(time_limit, all).await);
-    for (waiting, outcome) in waiting.iter().zip(outcomes) {
-        let code = match outcome {
-            Some(code) => code,
-            None if waiting.is_over() => ErrorCode::None,
-            None if waiting.partition.is_under_min_isr() => ErrorCode::NotEnoughReplicasAfterAppend,
-            None => ErrorCode::RequestTimedOut,
-        };
-        if code != ErrorCode::None {
-            let (topic, partition) = waiting.at;
-            let answer = &mut response.responses[topic].partition_responses[partition];
-            answer.error_code = code.code();
-            answer.base_offset = -1;
-            answer.log_append_time_ms = -1;
-            answer.log_start_offset = PartitionProduceResponse::default().log_start_offset;
-        }
-    }
-    let is_sync = waiting.get(last).is_some_and(|it| it.partition.has_waited_for_sync(it.up_to));
-    (response, if is_sync { Stage::Sync } else { Stage::Replicas })
 }
 
 fn reply(context: &RequestContext, response: ProduceResponse) -> Reply {
