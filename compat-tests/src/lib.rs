@@ -31,6 +31,7 @@ pub mod process;
 pub mod program;
 pub mod queue_worker;
 pub mod raw;
+pub mod registry;
 pub mod scenario;
 pub mod secured;
 pub mod setup;
