@@ -50,24 +50,25 @@ impl Router {
 
     /// The leader's reply, or an error response after `limit`.
     pub(super) async fn ask(&self, question: &Question, limit: Duration) -> Reply {
-        let mut last = NoReply::Uncertain;
+        let mut failure = None;
         let attempts = async {
             let mut pause = PAUSE_MIN;
             loop {
+                // An attempt that the limit cuts short may have stored its change.
+                let earlier = failure.replace(NoReply::Uncertain);
                 match self.ask_once(question).await {
                     Ok(reply) => return Some(reply),
-                    Err(NoReply::Uncertain) if question.must_not_repeat() => {
-                        last = NoReply::Uncertain;
-                        return None;
-                    }
-                    Err(why) => last = why,
+                    Err(NoReply::Uncertain) if question.must_not_repeat() => return None,
+                    // A later refusal does not prove that an earlier attempt has stored nothing.
+                    Err(_) if earlier == Some(NoReply::Uncertain) => {}
+                    Err(why) => failure = Some(why),
                 }
                 sleep(pause).await;
                 pause = (pause * 2).min(PAUSE_MAX);
             }
         };
         let reply = timeout(limit, attempts).await.ok().flatten();
-        reply.unwrap_or_else(|| explain(last).into())
+        reply.unwrap_or_else(|| explain(failure.unwrap_or(NoReply::Uncertain)).into())
     }
 
     async fn ask_once(&self, question: &Question) -> Answer {

@@ -24,8 +24,9 @@ use crate::clock::Clock;
 const REMEMBERED: Duration = Duration::from_secs(10);
 /// The registrations that are remembered. One more makes the broker forget them all.
 const REMEMBERED_MAX: usize = 100_000;
-/// The wait for the registry's answer about a new id, and about an id that was registered before.
-const FIRST_LIMIT: Duration = Duration::from_secs(5);
+/// How long a Produce request waits for the registry, for all of its batches together.
+const REQUEST_LIMIT: Duration = Duration::from_secs(5);
+/// The wait for the registry's answer about an id that was registered before.
 const RENEWAL_LIMIT: Duration = Duration::from_millis(200);
 /// The size of a batch after decompression.
 const DECOMPRESSED_MAX: usize = 64 << 20;
@@ -47,18 +48,25 @@ impl Validator {
         Self { router, clock, confirmed: Mutex::default() }
     }
 
+    /// When a Produce request that arrives now stops waiting for the registry.
+    pub fn deadline(&self) -> MonotonicMs {
+        self.clock.monotonic().after(REQUEST_LIMIT)
+    }
+
     /// Checks the `keys` and the `values` in `records`, which a producer has sent to `topic`.
     pub async fn check(
         &self,
         topic: &str,
         records: Bytes,
         (keys, values): (bool, bool),
+        deadline: MonotonicMs,
     ) -> Result<(), BatchRejection> {
         // The append rejects a request with more than one batch.
         let Some(batch) = split(records)?.into_iter().next() else { return Ok(()) };
         batch.check_crc()?;
         for (is_key, id, index) in schema_ids(&batch, keys, values)? {
-            if !self.is_registered(Registration { topic: topic.to_owned(), is_key, id }).await? {
+            let registration = Registration { topic: topic.to_owned(), is_key, id };
+            if !self.is_registered(registration, deadline).await? {
                 let part = part(is_key);
                 let id = match id {
                     SchemaId::Id(id) => format!("id {id}"),
@@ -74,15 +82,19 @@ impl Validator {
         Ok(())
     }
 
-    async fn is_registered(&self, registration: Registration) -> Result<bool, BatchRejection> {
+    async fn is_registered(
+        &self,
+        registration: Registration,
+        deadline: MonotonicMs,
+    ) -> Result<bool, BatchRejection> {
         let now = self.clock.monotonic();
-        let mut limit = FIRST_LIMIT;
+        let mut limit = deadline.since(now);
         if let Some(until) = self.confirmed.lock().get_mut(&registration) {
             if now < *until {
                 return Ok(true);
             }
             // Other batches are accepted while this one asks.
-            (*until, limit) = (now.after(REMEMBERED), RENEWAL_LIMIT);
+            (*until, limit) = (now.after(REMEMBERED), limit.min(RENEWAL_LIMIT));
         }
         let reply = self.router.ask(&Question::Registration(registration.clone()), limit).await;
         let mut confirmed = self.confirmed.lock();

@@ -9,6 +9,7 @@ use std::sync::Arc;
 use gofka_core::config::SchemaRule;
 use gofka_core::ids::{Offset, PartitionIndex};
 use gofka_core::record::BatchRejection;
+use gofka_core::time::MonotonicMs;
 use kafka_protocol::messages::ProduceResponse;
 use kafka_protocol::messages::produce_request::PartitionProduceData;
 
@@ -39,18 +40,18 @@ impl Deferred {
         self.entry.get(PartitionIndex(self.data.index)).ok()
     }
 
-    async fn validate(&self, context: &RequestContext) -> Result<(), BatchRejection> {
+    async fn validate(
+        &self,
+        context: &RequestContext,
+        deadline: MonotonicMs,
+    ) -> Result<(), BatchRejection> {
         // Other brokers send only dead letters, which keep the schemas of their original topics.
         let is_client = context.connection.listener.kind != ListenerKind::Internal;
         let rule = self.partition().filter(|_| is_client).map(|it| it.config().schema_rule);
         let Some(SchemaRule::Validate { keys, values }) = rule else { return Ok(()) };
         let (topic, records) = (self.entry.name.as_str(), self.data.records.clone());
-        context
-            .broker
-            .schemas
-            .validator
-            .check(topic, records.unwrap_or_default(), (keys, values))
-            .await
+        let validator = &context.broker.schemas.validator;
+        validator.check(topic, records.unwrap_or_default(), (keys, values), deadline).await
     }
 }
 
@@ -65,8 +66,9 @@ pub(super) async fn append(
         broker.catch_up.run(&broker.controller, &broker.partitions).await;
     }
     let mut validated = Vec::with_capacity(deferred.len());
+    let deadline = broker.schemas.validator.deadline();
     for batch in deferred {
-        validated.push((batch.validate(context).await, batch));
+        validated.push((batch.validate(context, deadline).await, batch));
     }
     let is_many = validated.len() >= MANY;
     let append = || {
