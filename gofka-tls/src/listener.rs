@@ -14,15 +14,14 @@ use arc_swap::ArcSwap;
 use gofka_core::time::TimestampMs;
 use rustls::crypto::{CryptoProvider, aws_lc_rs};
 use rustls::pki_types::CertificateDer;
-use rustls::server::danger::ClientCertVerifier;
 use rustls::{ServerConfig, SupportedCipherSuite, SupportedProtocolVersion, version};
 
 use super::certificate_choice::CertificateChoice;
 use super::stores;
-use crate::ClientVerifier;
 use crate::certificate::{names_issuer, validity};
 use crate::name::subject;
 use crate::settings::{ClientAuth, StoreSettings, TlsSettings};
+use crate::{ClientVerifier, TrustStore};
 
 /// The TLS configuration of a listener. Cheap to clone; all clones switch to new keys together.
 #[derive(Clone)]
@@ -39,6 +38,8 @@ struct Shared {
 /// The contents of the stores when they were last read.
 pub struct Keys {
     server: Arc<ServerConfig>,
+    /// The same as `server`, but a client need not present a certificate.
+    lenient_server: Arc<ServerConfig>,
     choice: Arc<CertificateChoice>,
     /// The broker's own certificate. If there are several, the one that expires first.
     pub certificate: CertificateDer<'static>,
@@ -108,6 +109,12 @@ impl TlsConfig {
         self.0.keys.load().server.clone()
     }
 
+    /// The same for clients that may also authenticate in another way. Their certificates are
+    /// verified, but never required.
+    pub fn server_with_optional_certificate(&self) -> Arc<ServerConfig> {
+        self.0.keys.load().lenient_server.clone()
+    }
+
     /// The keys that new connections use.
     pub fn keys(&self) -> Arc<Keys> {
         self.0.keys.load_full()
@@ -152,10 +159,7 @@ impl Keys {
                      {error}"
                 )
             })?;
-        let config = match client_verifier(settings, provider.clone())? {
-            Some(verifier) => config.with_client_cert_verifier(verifier),
-            None => config.with_no_client_auth(),
-        };
+        let clients = client_trust_store(settings, provider.clone())?;
         let identities = stores::identities(&settings.identity)?;
         // The trust store may be missing if clients are not asked for certificates.
         let trusted = settings.trusted.iter().flat_map(stores::trusted).flatten();
@@ -163,8 +167,22 @@ impl Keys {
         let roots = all.filter(|it| names_issuer(it, it)).collect();
         let choice = CertificateChoice::new(identities, provider, &settings.identity)?;
         let (certificate, choice) = (choice.first_to_end(), Arc::new(choice));
-        let server = Arc::new(config.with_cert_resolver(choice.clone()));
-        Ok(Self { server, choice, certificate, roots, settings: settings.clone(), files })
+        // Each has its own sessions, so a client cannot resume its way around a requirement.
+        let build = |is_required: bool| {
+            let config = match clients.clone() {
+                Some(store) => {
+                    let verifier = Arc::new(ClientVerifier::new(store, is_required));
+                    config.clone().with_client_cert_verifier(verifier)
+                }
+                None => config.clone().with_no_client_auth(),
+            };
+            Arc::new(config.with_cert_resolver(choice.clone()))
+        };
+        let is_required = settings.client_auth == ClientAuth::Required;
+        let server = build(is_required);
+        let lenient_server = if is_required { build(false) } else { server.clone() };
+        let settings = settings.clone();
+        Ok(Self { server, lenient_server, choice, certificate, roots, settings, files })
     }
 
     /// The current state of the files, if they have changed since they were read.
@@ -252,18 +270,17 @@ fn provider(suites: &[String]) -> Result<CryptoProvider, String> {
     Ok(provider)
 }
 
-/// The verifier for client certificates, if clients are asked for one.
-fn client_verifier(
+/// The trust store for client certificates, if clients are asked for one.
+fn client_trust_store(
     settings: &TlsSettings,
     provider: Arc<CryptoProvider>,
-) -> Result<Option<Arc<dyn ClientCertVerifier>>, String> {
+) -> Result<Option<TrustStore>, String> {
     let Some(trusted) =
         settings.trusted.as_ref().filter(|_| settings.client_auth != ClientAuth::None)
     else {
         return Ok(None);
     };
-    let store = stores::trust_store(trusted, provider)?;
-    Ok(Some(Arc::new(ClientVerifier::new(store, settings.client_auth == ClientAuth::Required))))
+    stores::trust_store(trusted, provider).map(Some)
 }
 
 #[cfg(test)]

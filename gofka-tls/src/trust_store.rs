@@ -19,7 +19,7 @@ use crate::{Rejection, signature};
 const ISSUER_NAMES_BYTES_MAX: usize = 16 << 10;
 
 /// Trusted certificates, and the algorithms that verify signatures.
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 pub struct TrustStore {
     /// All certificates, by the DER of their subject.
     by_subject: HashMap<Vec<u8>, Vec<CertificateDer<'static>>>,

@@ -23,7 +23,7 @@ fn a_full_pool_makes_room() {
     let first = nodes.all[0].node_address().clone();
     let (http, internal) =
         ((first.host, first.side_port).into(), (first.host, first.raft_port).into());
-    let _at_http = idle(http, 300);
+    let _at_http = idle(http, 1_100);
     assert!(wire::get(http, "/health/live", LIMIT).expect("a response").contains(" 200 "));
     let _at_internal = idle(internal, 2_300);
     assert!(wire::answers(internal), "the next connection is served at its first attempt");

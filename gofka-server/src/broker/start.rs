@@ -17,7 +17,7 @@ use super::{Broker, RunError, endpoints, health, options, state_metrics};
 use crate::clock::Clock;
 use crate::cluster::links::ClusterLinks;
 use crate::config::{Role, ServerConfig};
-use crate::http::{Guard, Health, Pages, Registry};
+use crate::http::{Guard, Health, KafkaListeners, Pages, Registry};
 use crate::logging::Logging;
 use crate::metrics::{Metrics, StateMetrics};
 use crate::net::{Bound, ConnectionLimits, ListenerSpec, Listeners};
@@ -78,7 +78,8 @@ impl Running {
         let (port, internal) = sockets.open_internal(&common, started.clone())?;
         let rpc_server = port.served.rpc_server.clone();
         let health = move || health::of_broker(seen.get().map(AsRef::as_ref), &rpc_server);
-        let (pages, guard) = pages(&common, &port, &specs, health);
+        let admitted = KafkaListeners::new(&config, &specs, &addresses, &net_options.providers);
+        let (pages, guard) = pages(&common, &port, (&specs, admitted), health);
         #[cfg(feature = "commands")]
         let pages = super::console::add(pages, &config, &specs, &addresses, started.clone());
         let http = sockets.open_pages(&pages)?;
@@ -137,7 +138,7 @@ impl Running {
         let (port, internal) = sockets.open_internal(&common, Arc::default())?;
         let rpc_server = port.served.rpc_server.clone();
         let health = move || health::of_controller(seen.get(), &rpc_server);
-        let (pages, guard) = pages(&common, &port, &[], health);
+        let (pages, guard) = pages(&common, &port, (&[], KafkaListeners::default()), health);
         let http = sockets.open_pages(&pages)?;
         let metadata = Box::new(Metadata::open(&common, dir, &port).await?);
         sockets.warn(&config, &port);
@@ -220,7 +221,7 @@ impl Running {
 fn pages(
     common: &Common,
     port: &InternalPort,
-    listeners: &[ListenerSpec],
+    (listeners, admitted): (&[ListenerSpec], KafkaListeners),
     health: impl Fn() -> Health + Send + Sync + 'static,
 ) -> (Pages, Arc<Guard>) {
     let Common { config, clock, metrics, .. } = common.clone();
@@ -233,7 +234,7 @@ fn pages(
     let may_have_users = port.served.keyring.key().is_some();
     let has_registry = config.is_on(broker_setting::REGISTRY_ENABLE);
     let guard = Arc::new(Guard::new(config, clock, metrics.clone(), may_have_users));
-    let registry = has_registry.then(|| Registry::new(guard.clone()));
+    let registry = has_registry.then(|| Registry::new(guard.clone(), admitted, metrics.clone()));
     (Pages::new(metrics, guard.clone(), health, tls).with_registry(registry), guard)
 }
 

@@ -69,6 +69,7 @@ pub(super) fn of_broker(broker: &Broker, listeners: &[ListenerSpec]) -> StateMet
         transactions: broker.transactions.state_metrics(),
         certificates: certificates(broker, listeners, now),
         pushed: broker.telemetry.shown(broker.clock.monotonic()),
+        schemas: broker.schemas.leader.size(),
     }
 }
 

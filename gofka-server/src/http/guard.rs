@@ -1,8 +1,8 @@
 //! Authenticates HTTP clients, and decides whether they may read metrics and health details.
 //!
-//! Called by the handlers in `mod.rs` and `console.rs` for each request. Nothing is cached, so a
-//! new password or ACL applies at once. Anonymous clients get the same access as on plaintext
-//! listeners.
+//! Called by `mod.rs`, `console.rs` and `registry_access.rs` for each request, with the current
+//! metadata, so a new password or ACL applies at once. Anonymous clients get the same access as on
+//! plaintext listeners.
 
 use std::sync::{Arc, OnceLock};
 use std::time::Duration;
@@ -14,17 +14,16 @@ use base64::prelude::BASE64_STANDARD;
 use gofka_auth::access::{self, Action, Caller, ClusterPolicy, Identity, MetricsAccess, Policy};
 use gofka_auth::authorizer::{Operation, ResourceType};
 use gofka_auth::principal::Principal;
-use gofka_auth::sasl::http::{check_metrics_token, check_password};
+use gofka_auth::sasl::http::check_metrics_token;
 use gofka_core::config::broker_setting;
 use gofka_raft::{Controller, MetadataImage};
-use tokio::sync::Semaphore;
 
+use super::passwords::Passwords;
 use super::tls::Peer;
 use crate::audit::{self, Audit, Denied, LoggedIn, Refused};
 use crate::clock::Clock;
 use crate::config::{Address, Role, SecurityProtocol, ServerConfig};
 use crate::metrics::{HTTP_LOGIN, Metrics};
-use crate::partition::blocking;
 use crate::security::policy;
 
 /// What the audit log calls this port.
@@ -42,8 +41,7 @@ pub struct Guard {
     controller: OnceLock<Controller>,
     /// The node has a certificate of its cluster, which may therefore have users.
     may_have_users: bool,
-    /// Passwords are hashed one at a time, so that unauthenticated clients use at most one core.
-    hashing: Arc<Semaphore>,
+    passwords: Passwords,
 }
 
 /// The credentials in the `Authorization` header. They have no `Debug`.
@@ -95,8 +93,7 @@ impl Guard {
         may_have_users: bool,
     ) -> Self {
         let (audit, controller) = (Audit::new(metrics), OnceLock::new());
-        let hashing = Arc::new(Semaphore::new(1));
-        Self { config, clock, audit, controller, may_have_users, hashing }
+        Self { config, clock, audit, controller, may_have_users, passwords: Passwords::new() }
     }
 
     /// Marks the node as ready, with the metadata of `controller`.
@@ -201,23 +198,30 @@ impl Guard {
         self.audit.denied(self.clock.monotonic(), peer.address, denied);
     }
 
-    /// Authenticates the client. A failure is reported after a delay, and without the reason.
+    /// Authenticates the client by its password or its metrics token.
     pub(super) async fn log_in(
         &self,
         peer: Peer,
         credentials: &Credentials,
     ) -> Result<Principal, Refusal> {
-        let (image, listener) = (self.image()?, LISTENER.to_owned());
+        let image = self.image()?;
+        self.log_in_with(peer, HTTP_LOGIN, self.check(&image, credentials)).await
+    }
+
+    /// Authenticates the client by `check`, which returns the user name or the cause of the
+    /// failure. A failure is reported after a delay, and without the cause.
+    pub(super) async fn log_in_with(
+        &self,
+        peer: Peer,
+        mechanism: &'static str,
+        check: impl Future<Output = Result<String, String>>,
+    ) -> Result<Principal, Refusal> {
         let delay = self.config.integer(broker_setting::CONNECTION_FAILED_AUTHENTICATION_DELAY_MS);
         // The delay starts now, so that the duration of the check reveals nothing.
         let pause = tokio::time::sleep(Duration::from_millis(u64::try_from(delay).unwrap_or(0)));
-        let (mechanism, is_private) = (HTTP_LOGIN, peer.has_tls || peer.is_same_machine);
+        let (listener, is_private) = (LISTENER.to_owned(), peer.has_tls || peer.is_same_machine);
         let in_plain_text = "passwords and tokens from other machines are only accepted over HTTPS";
-        let checked = if is_private {
-            self.check(&image, credentials).await
-        } else {
-            Err(in_plain_text.into())
-        };
+        let checked = if is_private { check.await } else { Err(in_plain_text.into()) };
         let now = self.clock.monotonic();
         match checked.map(Principal::user) {
             Ok(user) => {
@@ -250,20 +254,14 @@ impl Guard {
     ) -> Result<String, String> {
         let (name, password) = match credentials {
             Credentials::Token(token) => return check_metrics_token(&image.users, token),
-            Credentials::Password { name, password } => (name.clone(), password.clone()),
+            Credentials::Password { name, password } => (name, password),
         };
         let mut logins =
             self.config.logins.iter().filter(|(it, _)| !self.config.requires_certificate(it));
-        if logins.any(|(_, rules)| rules.has_plain_user(&name, &password)) {
-            return Ok(name);
+        if !logins.any(|(_, rules)| rules.has_plain_user(name, password)) {
+            self.passwords.check(&image.users, name, password).await?;
         }
-        let turn = self.hashing.clone().acquire_owned().await.expect("it is never closed");
-        let users = image.users.clone();
-        blocking(move || {
-            let _turn = turn;
-            check_password(&users, &name, &password).map(|()| name)
-        })
-        .await
+        Ok(name.clone())
     }
 }
 

@@ -8,6 +8,7 @@ use std::pin::Pin;
 use std::task::{Context, Poll};
 use std::time::Duration;
 
+use rustix::process::{Resource, getrlimit};
 use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
 use tokio::net::{TcpListener, TcpStream};
 use tokio::time::{Sleep, sleep};
@@ -16,8 +17,11 @@ use tokio_util::sync::WaitForCancellationFutureOwned;
 use crate::clock::Clock;
 use crate::net::{ConnectionPool, FIRST_BYTES_GRACE, Slot};
 
-/// Connections at once; one more closes the oldest silent one.
-pub(super) const CONNECTIONS_MAX: usize = 128;
+/// Connections at once; one more closes the oldest silent one. Each serializer of a producer or a
+/// consumer keeps a connection to the schema registry open.
+const CONNECTIONS_MAX: usize = 1_024;
+/// The same where the process may open only few files.
+pub(super) const CONNECTIONS_MIN: usize = 128;
 /// A connection without an answer for so long is closed, whether it says nothing or asks a byte at
 /// a time; scrapers come every minute at most.
 const IDLE_MAX: Duration = Duration::from_secs(90);
@@ -25,6 +29,13 @@ const IDLE_MAX: Duration = Duration::from_secs(90);
 const REQUEST_GRACE: Duration = Duration::from_secs(1);
 /// The wait after a failure that is not the connection's own.
 const ACCEPT_PAUSE: Duration = Duration::from_millis(100);
+
+/// How many connections a port accepts: at most an eighth of the files that the process may open.
+pub(super) fn capacity() -> usize {
+    // The node raises its soft limit while it starts.
+    let files = getrlimit(Resource::Nofile).maximum.unwrap_or(u64::MAX);
+    usize::try_from(files / 8).unwrap_or(usize::MAX).clamp(CONNECTIONS_MIN, CONNECTIONS_MAX)
+}
 
 /// A listener that accepts no more than so many connections.
 pub(super) struct Limited {
@@ -36,8 +47,8 @@ pub(super) struct Limited {
 }
 
 impl Limited {
-    pub(super) fn new(listener: TcpListener, clock: Clock) -> Self {
-        let pool = ConnectionPool::new(CONNECTIONS_MAX, clock);
+    pub(super) fn new(listener: TcpListener, capacity: usize, clock: Clock) -> Self {
+        let pool = ConnectionPool::new(capacity, clock);
         Self { listener, pool, waiting: None, idle_max: IDLE_MAX }
     }
 }
@@ -148,10 +159,14 @@ mod tests {
 
     const LIMIT: Duration = Duration::from_secs(20);
 
+    async fn listen() -> Limited {
+        let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
+        Limited::new(listener, CONNECTIONS_MIN, Clock::start())
+    }
+
     #[tokio::test]
     async fn who_asks_a_byte_at_a_time_is_not_heard_to_the_end() {
-        let mut limited =
-            Limited::new(TcpListener::bind("127.0.0.1:0").await.unwrap(), Clock::start());
+        let mut limited = listen().await;
         limited.idle_max = Duration::from_millis(50);
         let mut client = TcpStream::connect(limited.local_addr().unwrap()).await.unwrap();
         let (mut connection, _) = limited.accept().await;
@@ -169,8 +184,7 @@ mod tests {
 
     #[tokio::test]
     async fn a_silent_connection_ends() {
-        let mut limited =
-            Limited::new(TcpListener::bind("127.0.0.1:0").await.unwrap(), Clock::start());
+        let mut limited = listen().await;
         limited.idle_max = Duration::from_millis(10);
         let address = limited.local_addr().unwrap();
         let _client = std::net::TcpStream::connect(address).unwrap();
@@ -181,11 +195,10 @@ mod tests {
 
     #[tokio::test]
     async fn one_connection_too_many_closes_the_oldest_silent_one() {
-        let mut limited =
-            Limited::new(TcpListener::bind("127.0.0.1:0").await.unwrap(), Clock::start());
+        let mut limited = listen().await;
         let address = limited.local_addr().unwrap();
         let (mut clients, mut connections) = (Vec::new(), Vec::new());
-        for _ in 0..CONNECTIONS_MAX {
+        for _ in 0..CONNECTIONS_MIN {
             clients.push(TcpStream::connect(address).await.unwrap());
             connections.push(timeout(LIMIT, limited.accept()).await.unwrap());
         }
@@ -197,8 +210,7 @@ mod tests {
 
     #[tokio::test]
     async fn who_never_reads_its_answer_is_left() {
-        let mut limited =
-            Limited::new(TcpListener::bind("127.0.0.1:0").await.unwrap(), Clock::start());
+        let mut limited = listen().await;
         limited.idle_max = Duration::from_millis(50);
         let _client = TcpStream::connect(limited.local_addr().unwrap()).await.unwrap();
         let (mut connection, _) = limited.accept().await;

@@ -9,8 +9,10 @@
 pub mod console;
 mod guard;
 mod health;
+mod kafka_listeners;
 mod limits;
 mod origin;
+mod passwords;
 #[cfg(all(test, feature = "commands"))]
 mod reference;
 mod registry;
@@ -39,10 +41,11 @@ use crate::metrics::Metrics;
 use crate::partition::blocking;
 pub use guard::Guard;
 pub use health::{Component, Health, Status};
+pub use kafka_listeners::KafkaListeners;
 use limits::Limited;
 pub use registry::Registry;
 pub use tls::Peer;
-use tls::{CurrentTls, WithTls};
+use tls::{Accepted, CurrentTls, PortTls, WithTls};
 
 /// How many ports after a default one are tried.
 const PORTS_TRIED: u16 = 100;
@@ -197,13 +200,19 @@ pub async fn serve(
     stop: impl Future<Output = ()> + Send + 'static,
 ) -> io::Result<()> {
     let guard = pages.guard.clone();
-    let listener = Limited::new(tokio::net::TcpListener::from_std(listener)?, guard.clock());
-    let listener = WithTls::new(listener, pages.tls.clone(), guard.clock());
+    let listener = tokio::net::TcpListener::from_std(listener)?;
+    let listener = Limited::new(listener, limits::capacity(), guard.clock());
+    let registry = pages.registry.as_ref().filter(|_| port == Port::Registry);
+    let tls = match registry.and_then(Registry::client_certificates) {
+        Some(tls) => PortTls::WithClientCertificates(tls),
+        None => PortTls::ServerOnly(pages.tls.clone()),
+    };
+    let listener = WithTls::new(listener, tls, guard.clock());
     let router = match port {
         Port::Pages => router(&pages),
         Port::Registry => contained(Router::new().fallback(registry_at_root).with_state(pages)),
     };
-    let service = router.into_make_service_with_connect_info::<Peer>();
+    let service = router.into_make_service_with_connect_info::<Accepted>();
     let mut serving =
         pin!(axum::serve(listener, service).with_graceful_shutdown(stop).into_future());
     loop {
@@ -231,17 +240,19 @@ fn router(pages: &Pages) -> Router {
     contained(router)
 }
 
-/// The same router, in which a panic fails only its request.
+/// The same router, in which handlers know their [`Peer`], and a panic fails only its request.
 fn contained(router: Router) -> Router {
-    router.layer(middleware::from_fn(|request: Request, next: Next| {
+    let run = |ConnectInfo(accepted): ConnectInfo<Accepted>, mut request: Request, next: Next| {
+        request.extensions_mut().insert(ConnectInfo(accepted.peer));
         contain_future(next.run(request))
-    }))
+    };
+    router.layer(middleware::from_fn(run))
 }
 
 /// The registry has its own table of routes, which it applies to every path below its prefix.
 async fn registry_or_not_found(
     State(pages): State<Pages>,
-    ConnectInfo(peer): ConnectInfo<Peer>,
+    ConnectInfo(accepted): ConnectInfo<Accepted>,
     request: Request,
 ) -> Response {
     let rest = request.uri().path().strip_prefix(registry::PREFIX);
@@ -250,7 +261,7 @@ async fn registry_or_not_found(
         .as_ref()
         .filter(|_| rest.is_some_and(|it| it.is_empty() || it.starts_with('/')))
     {
-        Some(registry) => registry.serve(peer, request, registry::PREFIX).await,
+        Some(registry) => registry.serve(accepted, request, registry::PREFIX).await,
         None => {
             (StatusCode::NOT_FOUND, "page not found. See / for a list of pages\n").into_response()
         }
@@ -259,11 +270,11 @@ async fn registry_or_not_found(
 
 async fn registry_at_root(
     State(pages): State<Pages>,
-    ConnectInfo(peer): ConnectInfo<Peer>,
+    ConnectInfo(accepted): ConnectInfo<Accepted>,
     request: Request,
 ) -> Response {
     let registry = pages.registry.as_ref().expect("registry.addr requires registry.enable");
-    registry.serve(peer, request, "").await
+    registry.serve(accepted, request, "").await
 }
 
 /// A plain text for programs, the console for browsers.

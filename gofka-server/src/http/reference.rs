@@ -22,7 +22,9 @@ This page lists every HTTP route of a node, what it returns, and who may use it.
 routes at `http.addr`. The default is `127.0.0.1:8080`, or port 8081 on a dedicated controller. When
 the node has a certificate, the same port also serves HTTPS.
 
-No `GET` route changes anything, and each also accepts `HEAD`. Any other path returns status 404.
+No `GET` route changes anything, and each in the table also accepts `HEAD`. The
+[schema registry](#schema-registry) has the paths below `/registry`. Any other path returns status
+404.
 ";
 
 const ACCESS: &str = "\
@@ -79,6 +81,14 @@ A change requires console access, and the same permission as over the Kafka prot
 - `all`: everyone with console access. A browser that has not authenticated must address the node by
   an IP address or as `localhost`.
 - `none`: nobody.
+";
+
+const REGISTRY: &str = "\
+## Schema registry
+
+Every node serves these routes unless it has `registry.enable=false`. The port of `registry.addr`
+serves them without the prefix `/registry`. [Schema registry](schema-registry.md) describes the API,
+and [Schema registry access](schema-registry-access.md) says who may use it.
 ";
 
 const EVERYONE: &str = "Everyone";
@@ -270,6 +280,17 @@ fn served_paths() -> BTreeSet<String> {
     paths
 }
 
+/// The table of the registry's paths and their methods, from the registry's own routes.
+fn registry_routes() -> String {
+    let mut methods: BTreeMap<&str, Vec<&str>> = BTreeMap::new();
+    for (method, path) in gofka_registry::Call::routes() {
+        methods.entry(path.trim_start_matches('/')).or_default().push(method);
+    }
+    let row =
+        |(path, methods): (&str, Vec<&str>)| [format!("`/registry/{path}`"), methods.join(", ")];
+    table(["Path", "Methods"], methods.into_iter().map(row))
+}
+
 #[test]
 fn generated_http_routes_page_is_current() {
     let owned = |paths: &[&str]| paths.iter().copied().map(str::to_owned).collect::<Vec<_>>();
@@ -287,6 +308,7 @@ fn generated_http_routes_page_is_current() {
         [method.to_owned(), format!("`{}`", paths.join("`, `")), purpose.to_owned(), who.to_owned()]
     });
     let list = table(["Method", "Path", "Purpose", "Who may use it"], rows);
-    let blocks = [INTRODUCTION.to_owned(), list, ACCESS.to_owned()];
+    let blocks =
+        [INTRODUCTION.to_owned(), list, ACCESS.to_owned(), REGISTRY.to_owned(), registry_routes()];
     assert_current("docs/reference/http-routes.md", &page(&blocks));
 }

@@ -4,10 +4,12 @@
 //! the request to the leader of `_schemas`. Every error has the registry's JSON body, because
 //! clients fail on any other.
 
+use std::future::poll_fn;
+use std::pin::Pin;
 use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
-use axum::body::{Bytes, HttpBody, to_bytes};
+use axum::body::{Body, Bytes, HttpBody, to_bytes};
 use axum::extract::Request;
 use axum::http::{HeaderMap, StatusCode, header};
 use axum::response::{IntoResponse, Response};
@@ -15,12 +17,16 @@ use gofka_auth::authorizer::{CLUSTER_NAME, ResourceType};
 use gofka_auth::principal::Principal;
 use gofka_registry::limits::BODY_BYTES_MAX;
 use gofka_registry::{Call, Denial};
+use gofka_tls::listener::TlsConfig;
 use tokio::sync::{Semaphore, SemaphorePermit};
+use tokio::time::timeout;
 
 use super::guard::{Guard, Refusal};
+use super::kafka_listeners::KafkaListeners;
 use super::registry_access::{Arrival, admit};
-use super::tls::Peer;
+use super::tls::{Accepted, Peer};
 use crate::audit::{self, Denied};
+use crate::metrics::Metrics;
 use crate::registry::{Client, Reply, Router};
 
 /// The path of the registry on `http.addr`.
@@ -30,6 +36,8 @@ const MEDIA_TYPE: &str = "application/vnd.schemaregistry.v1+json";
 /// The memory for the bodies of all requests. A small body is not counted.
 const BODIES_BYTES_MAX: usize = 8 * BODY_BYTES_MAX;
 const SMALL_BODY_BYTES: usize = 64 << 10;
+/// A body that is too large is read up to this size. Many clients read no response while they send.
+const DISCARDED_BYTES_MAX: usize = 8 * BODY_BYTES_MAX;
 /// For a client to send its body.
 const BODY_LIMIT: Duration = Duration::from_secs(30);
 
@@ -37,6 +45,8 @@ const BODY_LIMIT: Duration = Duration::from_secs(30);
 #[derive(Clone, Debug)]
 pub struct Registry {
     guard: Arc<Guard>,
+    listeners: Arc<KafkaListeners>,
+    metrics: Arc<Metrics>,
     /// Set once the node is ready.
     router: Arc<OnceLock<Router>>,
     bodies: Arc<Semaphore>,
@@ -44,8 +54,14 @@ pub struct Registry {
 
 impl Registry {
     /// The registry of a starting node.
-    pub fn new(guard: Arc<Guard>) -> Self {
-        Self { guard, router: Arc::default(), bodies: Semaphore::new(BODIES_BYTES_MAX).into() }
+    pub fn new(guard: Arc<Guard>, listeners: KafkaListeners, metrics: Arc<Metrics>) -> Self {
+        let bodies = Semaphore::new(BODIES_BYTES_MAX).into();
+        Self { guard, listeners: listeners.into(), metrics, router: Arc::default(), bodies }
+    }
+
+    /// The TLS settings with which `registry.addr` asks for client certificates, if it does.
+    pub(super) fn client_certificates(&self) -> Option<TlsConfig> {
+        self.listeners.client_certificates.clone()
     }
 
     /// Starts to serve requests through `router`.
@@ -54,22 +70,27 @@ impl Registry {
     }
 
     /// Serves `request`, whose path starts with `prefix`.
-    pub(super) async fn serve(&self, peer: Peer, mut request: Request, prefix: &str) -> Response {
-        let arrival = Arrival::of(peer, &mut request);
+    pub(super) async fn serve(
+        &self,
+        from: Accepted,
+        mut request: Request,
+        prefix: &str,
+    ) -> Response {
+        let arrival = Arrival::of(from, &mut request);
         let target = request.uri().path_and_query().map_or("", |target| target.as_str());
         let target = target.strip_prefix(prefix).unwrap_or(target).to_owned();
         let method = request.method().as_str().to_owned();
         let omits_guid = is_old_java_client(arrival.headers());
         let served = async {
-            let user = admit(&self.guard, &arrival).await?;
+            let client = admit(&self.guard, &self.listeners, &arrival).await?;
             let (body, _memory) = self.read_body(request).await?;
             let request = gofka_registry::Request { method, target, body, omits_guid };
-            Ok::<_, Refusal>(self.serve_admitted(user.as_ref(), peer, request).await)
+            Ok::<_, Refusal>(self.serve_client(client, request).await)
         };
         // The text of a schema is user text, which a browser must not take for a page.
         let headers =
             [(header::CONTENT_TYPE, MEDIA_TYPE), (header::X_CONTENT_TYPE_OPTIONS, "nosniff")];
-        match served.await {
+        let response = match served.await {
             Ok(gofka_registry::Response { status, body }) => {
                 let status =
                     StatusCode::from_u16(status).unwrap_or(StatusCode::INTERNAL_SERVER_ERROR);
@@ -84,14 +105,27 @@ impl Registry {
                 };
                 refusal.with((headers, gofka_registry::Response::error(code, &refusal.why).body))
             }
-        }
+        };
+        self.metrics.schemas.responded(response.status().as_u16());
+        response
     }
 
-    /// Serves the request of a client that is already admitted, as `user` or anonymously.
+    /// Serves a request of the console, which has admitted its client as `user` or anonymously.
+    #[cfg_attr(not(feature = "commands"), expect(dead_code, reason = "for the console"))]
     pub(super) async fn serve_admitted(
         &self,
         user: Option<&Principal>,
         peer: Peer,
+        request: gofka_registry::Request,
+    ) -> gofka_registry::Response {
+        let user = user.map(|user| user.name().to_owned());
+        let client = Client { user, has_certificate: false, address: peer.address };
+        self.serve_client(client, request).await
+    }
+
+    async fn serve_client(
+        &self,
+        client: Client,
         request: gofka_registry::Request,
     ) -> gofka_registry::Response {
         let Some(router) = self.router.get() else {
@@ -104,16 +138,14 @@ impl Registry {
             Ok(call) => call,
             Err(response) => return response,
         };
-        let name = user.map(|user| user.name().to_owned());
-        let client = Client { user: name, has_certificate: false, address: peer.address };
-        let Reply { response, denial } = router.serve(client, call).await;
+        let Reply { response, denial } = router.serve(client.clone(), call).await;
         if let Some(Denial { operation, topic }) = denial {
             let resource =
                 if topic.is_some() { ResourceType::Topic } else { ResourceType::Cluster };
             let name = audit::shown(topic.as_deref().unwrap_or(CLUSTER_NAME)).to_owned();
-            let principal = audit::who(user.unwrap_or(Principal::anonymous()));
+            let principal = audit::who(&client.principal());
             let denied = Denied { principal, operation, resource, name };
-            self.guard.audit.denied(self.guard.clock().monotonic(), peer.address, denied);
+            self.guard.audit.denied(self.guard.clock().monotonic(), client.address, denied);
         }
         response
     }
@@ -134,17 +166,27 @@ impl Registry {
         if size == 0 {
             return Ok((Bytes::new(), None));
         } else if size > BODY_BYTES_MAX {
+            if size <= DISCARDED_BYTES_MAX {
+                let _ = timeout(BODY_LIMIT, discard(body)).await;
+            }
             return Err(too_large());
         }
         let read = async {
             let counted = if size > SMALL_BODY_BYTES { size as u32 } else { 0 };
-            let memory = self.bodies.acquire_many(counted).await.ok();
-            Ok((to_bytes(body, size).await.map_err(|_| too_large())?, memory))
+            let reserved = self.bodies.acquire_many(counted).await.ok();
+            let body = to_bytes(body, size).await.map_err(|_| too_large())?;
+            // A chunked body has reserved the largest size.
+            let memory = reserved.and_then(|mut reserved| reserved.split(body.len()));
+            Ok((body, memory))
         };
         let late =
             || Refusal::new(StatusCode::REQUEST_TIMEOUT, "the request's body came too slowly");
-        tokio::time::timeout(BODY_LIMIT, read).await.unwrap_or_else(|_| Err(late()))
+        timeout(BODY_LIMIT, read).await.unwrap_or_else(|_| Err(late()))
     }
+}
+
+async fn discard(mut body: Body) {
+    while let Some(Ok(_)) = poll_fn(|context| Pin::new(&mut body).poll_frame(context)).await {}
 }
 
 /// Whether the client may fail on the fields that newer registries send. Confluent's Java client

@@ -1,9 +1,8 @@
 //! Decides whether an HTTP client may use the schema registry, and as whom.
 //!
-//! Called by `registry.rs` for each request. An anonymous client is admitted only if it could use a
-//! PLAINTEXT listener of Kafka. The ACLs of each subject are applied later, at the leader.
-
-use std::net::IpAddr;
+//! Called by `registry.rs` for each request. A client authenticates as at a Kafka listener: with a
+//! password, an OAuth token or a certificate. An anonymous client is admitted only if it could use
+//! a PLAINTEXT listener. The ACLs of each subject are applied later, at the leader.
 
 use axum::extract::Request;
 use axum::http::{HeaderMap, StatusCode, header};
@@ -13,22 +12,26 @@ use gofka_auth::principal::Principal;
 use gofka_raft::MetadataImage;
 
 use super::guard::{Credentials, Guard, Refusal};
+use super::kafka_listeners::KafkaListeners;
 use super::origin::{host_name, may_be_proxied, names_address};
-use super::tls::Peer;
+use super::tls::{Accepted, Peer};
 use crate::config::{Address, Role, SecurityProtocol};
+use crate::metrics::{CERTIFICATE_LOGIN, HTTP_LOGIN};
+use crate::registry::Client;
 
 /// What admission needs to know of a request.
 pub(super) struct Arrival {
     peer: Peer,
+    certificate: Option<Result<String, String>>,
     headers: HeaderMap,
     is_proxied: bool,
 }
 
 impl Arrival {
     /// Takes the headers of `request`.
-    pub(super) fn of(peer: Peer, request: &mut Request) -> Self {
+    pub(super) fn of(Accepted { peer, certificate }: Accepted, request: &mut Request) -> Self {
         let is_proxied = may_be_proxied(request);
-        Self { peer, headers: std::mem::take(request.headers_mut()), is_proxied }
+        Self { peer, certificate, headers: std::mem::take(request.headers_mut()), is_proxied }
     }
 
     pub(super) const fn headers(&self) -> &HeaderMap {
@@ -36,43 +39,95 @@ impl Arrival {
     }
 }
 
-/// The user that the client has authenticated as, or `None` for an admitted anonymous client.
-pub(super) async fn admit(guard: &Guard, arrival: &Arrival) -> Result<Option<Principal>, Refusal> {
-    let Arrival { peer, headers, .. } = arrival;
-    let image = guard.image()?;
+/// Who the client is, if it is admitted. An `Authorization` header comes before a certificate.
+pub(super) async fn admit(
+    guard: &Guard,
+    listeners: &KafkaListeners,
+    arrival: &Arrival,
+) -> Result<Client, Refusal> {
+    let (peer, image) = (arrival.peer, guard.image()?);
     // A client may still have the credentials of another registry, which mean nothing without
     // users.
-    let credentials = Credentials::of(headers).filter(|_| guard.can_authenticate());
-    if is_from_another_site(headers, credentials.is_some()) {
-        guard.tell_denied(Principal::anonymous(), *peer, Operation::Read, "/registry");
+    let credentials = Credentials::of(&arrival.headers).filter(|_| guard.can_authenticate());
+    let has_credentials = credentials.is_some() || arrival.certificate.is_some();
+    if is_from_another_site(&arrival.headers, has_credentials) {
+        guard.tell_denied(Principal::anonymous(), peer, Operation::Read, "/registry");
         let why = "the schema registry does not accept requests from scripts on other websites";
         return Err(Refusal::new(StatusCode::FORBIDDEN, why));
     }
-    match &credentials {
-        Some(password @ Credentials::Password { .. }) => {
-            return guard.log_in(*peer, password).await.map(Some);
+    let user = match (&credentials, &arrival.certificate) {
+        (Some(credentials), _) => Some(log_in(guard, listeners, peer, credentials).await?),
+        (None, Some(name)) => {
+            Some(guard.log_in_with(peer, CERTIFICATE_LOGIN, async { name.clone() }).await?)
         }
-        Some(Credentials::Token(_)) => {
-            let why = "the schema registry requires a user name and a password, not a token";
-            return Err(Refusal::new(StatusCode::UNAUTHORIZED, why));
+        (None, None) => {
+            let peer = Peer { is_same_machine: is_on_this_machine(arrival, &image), ..peer };
+            admit_anonymous(guard, listeners, peer, &image)?;
+            None
         }
-        None => {}
-    }
-    let peer = Peer { is_same_machine: is_on_this_machine(arrival, &image), ..*peer };
-    let reaches_plaintext = reaches_plaintext(guard, peer, &image);
+    };
+    let has_certificate = user.is_some() && credentials.is_none();
+    let user = user.map(|user| user.name().to_owned());
+    Ok(Client { user, has_certificate, address: peer.address })
+}
+
+async fn log_in(
+    guard: &Guard,
+    listeners: &KafkaListeners,
+    peer: Peer,
+    credentials: &Credentials,
+) -> Result<Principal, Refusal> {
+    let why = match credentials {
+        Credentials::Token(token) if listeners.accept_tokens() => {
+            let check = listeners.check_token(token, guard.clock());
+            return guard.log_in_with(peer, HTTP_LOGIN, check).await;
+        }
+        // `Guard::log_in` would accept a metrics token.
+        Credentials::Token(_) => {
+            "the schema registry accepts only OAuth tokens, and no listener of this node accepts \
+             those. Send a user name and a password (HTTP Basic)"
+        }
+        Credentials::Password { .. }
+            if listeners.sasl_requires_certificate
+                && !guard.image()?.trust.policy.has_tls_listener =>
+        {
+            "the schema registry accepts no password, because all SASL listeners of this node also \
+             require a client certificate"
+        }
+        Credentials::Password { .. } => return guard.log_in(peer, credentials).await,
+    };
+    guard.tell_denied(Principal::anonymous(), peer, Operation::Read, "/registry");
+    Err(Refusal::new(StatusCode::UNAUTHORIZED, why))
+}
+
+fn admit_anonymous(
+    guard: &Guard,
+    listeners: &KafkaListeners,
+    peer: Peer,
+    image: &MetadataImage,
+) -> Result<(), Refusal> {
+    let reaches_plaintext = match guard.config.role {
+        Role::Controller => is_plaintext_advertised_to(peer, image),
+        Role::Combined | Role::Broker => listeners.is_plaintext_open_to(peer),
+    };
     if guard.decide(Identity::Anonymous, peer, Action::UseRegistry { reaches_plaintext }) {
-        return Ok(None);
+        return Ok(());
     }
     guard.tell_denied(Principal::anonymous(), peer, Operation::Read, "/registry");
-    Err(if guard.can_authenticate() {
-        let why = "the schema registry requires a user name and a password (HTTP Basic)";
-        Refusal::new(StatusCode::UNAUTHORIZED, why)
-    } else {
+    let has_certificates = listeners.client_certificates.is_some();
+    if !guard.can_authenticate() && !has_certificates {
         let why = "the schema registry is open only to clients that can use the PLAINTEXT Kafka \
                    listener. On the node's machine, use localhost in the URL. For other machines, \
                    create a user with gofka user add";
-        Refusal::new(StatusCode::FORBIDDEN, why)
-    })
+        return Err(Refusal::new(StatusCode::FORBIDDEN, why));
+    }
+    let ways = [
+        guard.can_authenticate().then_some("a user name and a password (HTTP Basic)"),
+        listeners.accept_tokens().then_some("an OAuth token (Bearer)"),
+        has_certificates.then_some("a client certificate on the port of registry.addr"),
+    ];
+    let ways = ways.into_iter().flatten().collect::<Vec<_>>().join(", or ");
+    Err(Refusal::new(StatusCode::UNAUTHORIZED, format!("the schema registry requires {ways}")))
 }
 
 /// Whether a browser has sent the request for a page of another website. Such a page can also have
@@ -87,7 +142,7 @@ fn is_from_another_site(headers: &HeaderMap, has_credentials: bool) -> bool {
 /// Whether the client itself runs on this machine, and not only a proxy or a browser that shows
 /// another website.
 fn is_on_this_machine(arrival: &Arrival, image: &MetadataImage) -> bool {
-    let Arrival { peer, headers, is_proxied } = arrival;
+    let Arrival { peer, headers, is_proxied, .. } = arrival;
     let is_own_name = || {
         let host = host_name(headers);
         let mut endpoints = image.brokers.values().flat_map(|broker| &broker.endpoints);
@@ -97,23 +152,12 @@ fn is_on_this_machine(arrival: &Arrival, image: &MetadataImage) -> bool {
     peer.is_same_machine && !is_proxied && (names_address(headers) || is_own_name())
 }
 
-/// Whether `peer` could connect to a PLAINTEXT listener.
-fn reaches_plaintext(guard: &Guard, peer: Peer, image: &MetadataImage) -> bool {
-    if guard.config.role == Role::Controller {
-        // A dedicated controller knows only the advertised addresses of the brokers.
-        let endpoints = image.brokers.values().flat_map(|broker| &broker.endpoints);
-        let mut plain =
-            endpoints.filter(|it| it.security_protocol == SecurityProtocol::Plaintext as i16);
-        let is_exposed =
-            |host: &str| !Address { host: Some(host.to_owned()), port: 0 }.is_loopback();
-        return plain.any(|it| peer.is_same_machine || is_exposed(&it.host));
-    }
-    let is_reached = |address: &Address| {
-        let ip = address.host.as_deref().and_then(|host| host.parse::<IpAddr>().ok());
-        // A listener on one network does not open the registry on the node's other networks.
-        address.is_wildcard() || (!address.is_loopback() && ip.is_none_or(|ip| ip == peer.local))
-    };
+/// Whether `peer` could connect to a broker's PLAINTEXT listener. A dedicated controller knows only
+/// the advertised addresses.
+fn is_plaintext_advertised_to(peer: Peer, image: &MetadataImage) -> bool {
+    let endpoints = image.brokers.values().flat_map(|broker| &broker.endpoints);
     let mut plain =
-        guard.config.listeners.iter().filter(|it| it.protocol == SecurityProtocol::Plaintext);
-    plain.any(|listener| peer.is_same_machine || is_reached(&listener.address))
+        endpoints.filter(|it| it.security_protocol == SecurityProtocol::Plaintext as i16);
+    let is_exposed = |host: &str| !Address { host: Some(host.to_owned()), port: 0 }.is_loopback();
+    plain.any(|it| peer.is_same_machine || is_exposed(&it.host))
 }

@@ -11,13 +11,14 @@ use axum::extract::connect_info::Connected;
 use axum::serve::{IncomingStream, Listener};
 use gofka_core::containment::contain_future;
 use gofka_tls::listener::TlsConfig;
+use gofka_tls::name::subject;
 use tokio::io::{AsyncBufReadExt, BufReader};
 use tokio::task::JoinSet;
 use tokio_rustls::TlsAcceptor;
 use tokio_rustls::server::TlsStream;
 use tokio_util::either::Either;
 
-use super::limits::{CONNECTIONS_MAX, Connection, Limited};
+use super::limits::{CONNECTIONS_MIN, Connection, Limited};
 use crate::clock::Clock;
 use crate::net::HandshakePace;
 
@@ -42,21 +43,38 @@ pub struct Peer {
     pub has_tls: bool,
 }
 
+/// A connection's peer, and what its TLS handshake has proved.
+#[derive(Clone, Debug)]
+pub(super) struct Accepted {
+    pub(super) peer: Peer,
+    /// The principal name of the client's verified certificate, or why it has no such name.
+    pub(super) certificate: Option<Result<String, String>>,
+}
+
+/// The TLS settings of one port.
+#[derive(Clone)]
+pub(super) enum PortTls {
+    /// Clients are not asked for a certificate, so that browsers show no prompt.
+    ServerOnly(CurrentTls),
+    /// Clients may present a certificate that the Kafka listener with these settings trusts.
+    WithClientCertificates(TlsConfig),
+}
+
 /// A listener for both protocols.
 pub(super) struct WithTls {
     listener: Limited,
-    tls: CurrentTls,
+    tls: PortTls,
     pace: HandshakePace,
     clock: Clock,
-    opening: JoinSet<io::Result<(Stream, Peer)>>,
+    opening: JoinSet<io::Result<(Stream, Accepted)>>,
 }
 
 impl WithTls {
-    pub(super) fn new(listener: Limited, tls: CurrentTls, clock: Clock) -> Self {
+    pub(super) fn new(listener: Limited, tls: PortTls, clock: Clock) -> Self {
         Self {
             listener,
             tls,
-            pace: HandshakePace::new(CONNECTIONS_MAX / 2),
+            pace: HandshakePace::new(CONNECTIONS_MIN / 2),
             clock,
             opening: JoinSet::new(),
         }
@@ -65,9 +83,9 @@ impl WithTls {
 
 impl Listener for WithTls {
     type Io = Stream;
-    type Addr = Peer;
+    type Addr = Accepted;
 
-    async fn accept(&mut self) -> (Stream, Peer) {
+    async fn accept(&mut self) -> (Stream, Accepted) {
         loop {
             tokio::select! {
                 biased;
@@ -85,41 +103,53 @@ impl Listener for WithTls {
         }
     }
 
-    fn local_addr(&self) -> io::Result<Peer> {
+    fn local_addr(&self) -> io::Result<Accepted> {
         let address = self.listener.local_addr()?;
-        Ok(Peer { address, local: address.ip(), is_same_machine: true, has_tls: false })
+        let peer = Peer { address, local: address.ip(), is_same_machine: true, has_tls: false };
+        Ok(Accepted { peer, certificate: None })
     }
 }
 
-impl Connected<IncomingStream<'_, WithTls>> for Peer {
+impl Connected<IncomingStream<'_, WithTls>> for Accepted {
     fn connect_info(stream: IncomingStream<'_, WithTls>) -> Self {
-        *stream.remote_addr()
+        stream.remote_addr().clone()
     }
 }
 
 async fn open(
     connection: Connection,
     address: SocketAddr,
-    tls: CurrentTls,
+    tls: PortTls,
     pace: HandshakePace,
     clock: Clock,
-) -> io::Result<(Stream, Peer)> {
+) -> io::Result<(Stream, Accepted)> {
     let ip = address.ip().to_canonical();
     let local = connection.local_addr()?.ip().to_canonical();
     let is_same_machine = ip.is_loopback() || ip == local;
     let mut connection = BufReader::new(connection);
     let is_handshake = connection.fill_buf().await?.first() == Some(&HANDSHAKE);
     // Without a certificate the client is answered in plain text, which it names as the cause.
-    let tls = if is_handshake { tls() } else { None };
+    let tls = match tls {
+        _ if !is_handshake => None,
+        PortTls::ServerOnly(current) => current(),
+        PortTls::WithClientCertificates(tls) => Some(tls),
+    };
     let address = SocketAddr::new(ip, address.port());
     let peer = Peer { address, local, is_same_machine, has_tls: tls.is_some() };
-    let stream = match tls {
-        Some(tls) => {
-            pace.turn(ip, clock.monotonic()).await?;
-            let agreed = TlsAcceptor::from(tls.server()).accept(connection).await;
-            Either::Right(Box::new(agreed.inspect_err(|_| pace.failed(ip, clock.monotonic()))?))
-        }
-        None => Either::Left(connection),
+    let Some(tls) = tls else {
+        return Ok((Either::Left(connection), Accepted { peer, certificate: None }));
     };
-    Ok((stream, peer))
+    pace.turn(ip, clock.monotonic()).await?;
+    let agreed = TlsAcceptor::from(tls.server_with_optional_certificate()).accept(connection).await;
+    let stream = Box::new(agreed.inspect_err(|_| pace.failed(ip, clock.monotonic()))?);
+    let presented = stream.get_ref().1.peer_certificates().and_then(<[_]>::first);
+    let certificate = presented.map(|certificate| principal_name(certificate, &tls));
+    Ok((Either::Right(stream), Accepted { peer, certificate }))
+}
+
+fn principal_name(certificate: &[u8], tls: &TlsConfig) -> Result<String, String> {
+    let name = subject(certificate).ok_or("the client's certificate has no readable subject")?;
+    tls.keys().settings.principal_mapping.apply(&name).ok_or_else(|| {
+        format!("no rule in ssl.principal.mapping.rules maps the certificate's subject {name:?}")
+    })
 }

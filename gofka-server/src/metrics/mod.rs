@@ -10,6 +10,7 @@ mod labels;
 mod process;
 mod pushed;
 mod requests;
+mod schemas;
 mod series;
 mod state;
 mod totals;
@@ -31,6 +32,7 @@ use labels::{
 pub use process::ProcessMetrics;
 pub use pushed::{PushedByClient, PushedMetrics, PushedSeries};
 pub use requests::RequestMetrics;
+pub use schemas::SchemaMetrics;
 use series::Series;
 use state::StateCollector;
 pub use state::{
@@ -72,6 +74,8 @@ pub struct Metrics {
     pub requests: RequestMetrics,
     /// Logins and denials.
     pub access: AccessMetrics,
+    /// Requests to the schema registry.
+    pub schemas: SchemaMetrics,
     /// Bytes read from client connections, frames' length fields included.
     pub bytes_received: Counter,
     /// Bytes written to client connections.
@@ -109,6 +113,7 @@ impl Metrics {
         let gofka = registry.sub_registry_with_prefix("gofka");
         let requests = RequestMetrics::register(gofka);
         let access = AccessMetrics::register(gofka);
+        let schemas = SchemaMetrics::register(gofka);
         let bytes_received = counter(gofka, "bytes_received", "Bytes read from clients");
         let bytes_sent = counter(gofka, "bytes_sent", "Bytes written to clients");
         let connections_accepted = counter(gofka, "connections_accepted", "Connections accepted");
@@ -151,6 +156,7 @@ impl Metrics {
             registry,
             requests,
             access,
+            schemas,
             bytes_received,
             bytes_sent,
             active_connections,

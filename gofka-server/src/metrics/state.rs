@@ -180,6 +180,8 @@ pub struct StateMetrics {
     pub certificates: Vec<(Arc<str>, f64)>,
     /// What clients say of themselves.
     pub pushed: PushedMetrics,
+    /// The size of the schema registry, if this broker leads `_schemas`.
+    pub schemas: Option<gofka_registry::StoreSize>,
 }
 
 type Source = dyn Fn() -> StateMetrics + Send + Sync;
@@ -266,6 +268,7 @@ impl Collector for StateCollector {
         transactions(&mut encoder, state.transactions)?;
         recovery(&mut encoder, &copies)?;
         pushed::encode(&mut encoder, &state.pushed)?;
+        super::schemas::encode(&mut encoder, state.schemas)?;
         let certificates = state.certificates.into_iter();
         let days = certificates.map(|(listener, days)| (Some(ListenerLabels { listener }), days));
         let help = "Days until a listener's certificate expires";

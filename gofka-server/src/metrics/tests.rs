@@ -30,6 +30,7 @@ fn moved() -> Metrics {
     metrics.access.accepted("PLAIN");
     metrics.access.refused(UNKNOWN_LOGIN);
     metrics.access.denied(ResourceType::Topic);
+    metrics.schemas.responded(409);
     metrics.bytes_received.inc_by(11);
     metrics.bytes_sent.inc_by(12);
     metrics.offset_commits.inc();
@@ -67,6 +68,7 @@ fn moved() -> Metrics {
         },
         certificates: vec![("SSL".into(), 13.5)],
         pushed: PushedMetrics::default(),
+        schemas: Some(gofka_registry::StoreSize { subjects: 53, versions: 54, bytes: 55 }),
     });
     metrics
 }
@@ -163,6 +165,11 @@ const PROMISED: &[&str] = &[
     "gofka_transactions_ended_total{result=\"committed\"} 0",
     "gofka_transactions_ended_total{result=\"timed_out\"} 1",
     "gofka_partitions_with_late_transactions 31",
+    "gofka_registry_requests_total{status=\"2xx\"} 0",
+    "gofka_registry_requests_total{status=\"4xx\"} 1",
+    "gofka_registry_subjects 53",
+    "gofka_registry_versions 54",
+    "gofka_registry_schema_bytes 55",
 ];
 
 #[test]

@@ -9,7 +9,6 @@ use std::sync::Arc;
 use bytes::Bytes;
 use gofka_auth::access::{self, Action, Caller, Identity};
 use gofka_auth::authorizer::{Operation, ResourceType};
-use gofka_auth::principal::Principal;
 use gofka_core::containment::contain;
 use gofka_core::error::ErrorCode;
 use gofka_core::topic_name::SCHEMAS;
@@ -227,8 +226,7 @@ async fn finish(decided: Decided, client: &Client) -> Answer {
         let lacks_replicas = committed == Err(ErrorCode::CoordinatorNotAvailable);
         return Err(if lacks_replicas { NoReply::TooFewReplicas } else { NoReply::NotReady });
     }
-    let user = client.user.clone().map_or_else(|| Principal::anonymous().clone(), Principal::user);
-    let (principal, peer) = (audit::who(&user), client.address);
+    let (principal, peer) = (audit::who(&client.principal()), client.address);
     let outcome = if committed.is_ok() { "made" } else { "not confirmed" };
     tracing::info!(target: audit::TARGET, change, principal, %peer, "schema change {outcome}");
     committed.map(|()| reply).map_err(|_| NoReply::Uncertain)

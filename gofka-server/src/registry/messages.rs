@@ -6,6 +6,7 @@ use std::net::SocketAddr;
 
 use bytes::Bytes;
 use gofka_auth::authorizer::Operation;
+use gofka_auth::principal::Principal;
 use gofka_registry::{Call, Denial, Request, Response};
 use gofka_schema::framing::SchemaId;
 use serde::{Deserialize, Serialize};
@@ -19,6 +20,13 @@ pub struct Client {
     pub has_certificate: bool,
     /// Where the client connects from.
     pub address: SocketAddr,
+}
+
+impl Client {
+    /// The client's name in the audit log.
+    pub fn principal(&self) -> Principal {
+        self.user.clone().map_or_else(|| Principal::anonymous().clone(), Principal::user)
+    }
 }
 
 #[derive(Clone, Debug)]

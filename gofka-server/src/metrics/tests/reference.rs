@@ -44,6 +44,7 @@ const LABELS: &str = "\
 `committed`, `aborted` or `timed_out`. |
 | `stage` | A [stage of request processing](../guides/slow-requests.md), such as `sync`. |
 | `state` | The state of a transaction, such as `Ongoing`. |
+| `status` | The class of an HTTP status: `2xx`, `4xx` or `5xx`. |
 | `topic`, `partition` | The name of a topic, and the number of a partition. |
 | `version` | The version of Gofka. |
 ";

@@ -79,12 +79,15 @@ impl Provider {
         Ok(Self { settings, known: watch::Sender::new(known), wanted: Notify::new() })
     }
 
+    /// Validates `token` with the keys that are known now.
+    pub(crate) fn check(&self, token: &str, clock: Clock) -> Result<Bearer, token::Invalid> {
+        let keys = self.known.borrow().keys.clone();
+        token::check(token, &keys, &self.settings.claims, clock.now().wall)
+    }
+
     /// Validates `token`. Returns its subject, or the reason for the rejection, for the log.
     pub(crate) async fn judge(&self, token: &str, clock: Clock) -> Result<Bearer, String> {
-        let check = || {
-            let keys = self.known.borrow().keys.clone();
-            token::check(token, &keys, &self.settings.claims, clock.now().wall)
-        };
+        let check = || self.check(token, clock);
         let mut checked = check();
         if checked.as_ref().is_err_and(|invalid| invalid.lacks_key) {
             let mut known = self.known.subscribe();
