@@ -16,8 +16,11 @@ pub const NONE: i16 = 0;
 pub const CORRUPT_MESSAGE: i16 = 2;
 pub const UNKNOWN_TOPIC_OR_PARTITION: i16 = 3;
 pub const NOT_LEADER_OR_FOLLOWER: i16 = 6;
+pub const INVALID_TOPIC_EXCEPTION: i16 = 17;
 pub const NOT_ENOUGH_REPLICAS: i16 = 19;
 pub const NOT_ENOUGH_REPLICAS_AFTER_APPEND: i16 = 20;
+pub const INVALID_CONFIG: i16 = 40;
+pub const POLICY_VIOLATION: i16 = 44;
 pub const KAFKA_STORAGE_ERROR: i16 = 56;
 pub const INVALID_RECORD: i16 = 87;
 
@@ -174,8 +177,22 @@ impl Client {
         for (name, value) in configs {
             body.text(name).i8(0).text(value);
         }
-        body.i8(0);
-        let mut answer = self.must(44, 0, &body);
+        self.first_error(44, body.i8(0))
+    }
+
+    /// AlterConfigs (33) version 0, which replaces all settings of a topic; the error code.
+    pub fn replace_configs(&mut self, topic: &str, configs: &[(&str, &str)]) -> i16 {
+        let mut body = Body::default();
+        body.i32(1).i8(2).text(topic).i32(configs.len() as i32);
+        for (name, value) in configs {
+            body.text(name).text(value);
+        }
+        self.first_error(33, body.i8(0))
+    }
+
+    /// Sends version 0 of a request that alters settings; the error code of its first resource.
+    fn first_error(&mut self, key: i16, body: &Body) -> i16 {
+        let mut answer = self.must(key, 0, body);
         answer.i32();
         answer.i32();
         answer.i16()

@@ -126,6 +126,11 @@ pub fn avro(name: &str) -> String {
     format!(r#"{{"type":"record","name":"Test","fields":[{field}]}}"#)
 }
 
+/// Record data that names the schema `id`.
+pub fn framed(id: i32) -> Vec<u8> {
+    [&[0][..], &id.to_be_bytes(), &[0]].concat()
+}
+
 /// The body of a request that registers the Avro `schema`.
 pub fn registration(schema: &str) -> String {
     json!({ "schema": schema }).to_string()

@@ -9,6 +9,7 @@ mod python_package;
 mod queues;
 mod restarts;
 mod scenarios;
+mod schema_validation;
 mod stops;
 mod streams;
 mod streams_smoke;

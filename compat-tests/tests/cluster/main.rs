@@ -15,4 +15,5 @@ mod quiet_partitions;
 mod replicas;
 mod rollback;
 mod rollback_matrix;
+mod schema_registry;
 mod secret;

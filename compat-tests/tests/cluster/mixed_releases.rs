@@ -9,6 +9,7 @@ use compat_tests::cluster::upgrade::{self, Programs};
 use compat_tests::cluster::{Cluster, Environment, NODES};
 use compat_tests::process::{eventually, passes};
 use compat_tests::queue_worker::{HOLDING, QueueWorker};
+use compat_tests::registry::{self, Client, avro};
 use compat_tests::setup::{FIRST_RELEASE, LAST_RELEASE, Tool, released};
 use compat_tests::time_limits::HANG;
 use compat_tests::user::as_owner;
@@ -95,6 +96,29 @@ fn there_are_no_users_beside_the_first_release() {
     old.run_program(&earlier);
     // This is the first release's wording.
     assert!(old.start_in_vain().contains("refuses this node"), "{}", old.output());
+}
+
+#[test]
+fn the_schema_registry_creates_no_topic_until_the_last_node_is_upgraded() {
+    let earlier = binary(LAST_RELEASE);
+    let mut cluster = Cluster::prepare(Kind::Gofka, &[], Environment::Loopback, &[]);
+    cluster.nodes.iter_mut().for_each(|node| node.run_program(&earlier));
+    cluster.form();
+    // Node 0 is the controller, so the old release is the first to be asked for the topic.
+    for node in [1, 0, 2] {
+        if node != 1 {
+            let mut client = Client::of(&cluster.nodes[1]);
+            let refused = client.try_register("orders-value", &avro("a")).expect("a response");
+            assert_eq!(refused.code(), 50001, "{refused:?}");
+            assert!(refused.message().contains("must be upgraded"), "{refused:?}");
+            assert_eq!(client.get("/subjects").ok(), serde_json::json!([]));
+            assert!(!as_owner(&cluster.nodes[1], "topic list").contains(registry::TOPIC));
+        }
+        cluster.nodes[node].stop();
+        cluster.nodes[node].run_program(&paths::gofka());
+        cluster.start_again();
+    }
+    assert_eq!(Client::of(&cluster.nodes[2]).register("orders-value", &avro("a")), 1);
 }
 
 #[test]

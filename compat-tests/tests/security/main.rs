@@ -10,6 +10,7 @@ mod first_user;
 mod logins;
 mod node_identity;
 mod oauth_logins;
+mod registry_access;
 mod renewed_logins;
 mod revoked_logins;
 mod secured_listener;

@@ -9,6 +9,7 @@ use std::time::Duration;
 use compat_tests::broker::{Broker, Kind};
 use compat_tests::logins::{OAUTH_CLASSES, TokenClients, tells};
 use compat_tests::process::{Process, eventually, passes};
+use compat_tests::registry::{Client, avro};
 use compat_tests::setup::{self, Tool};
 use compat_tests::{ports, wire};
 
@@ -98,6 +99,25 @@ fn keys_are_fetched_through_a_proxy_with_a_client_certificate_and_a_redirect() {
     broker.resume();
     tells(broker, &["these options have no effect: ssl.keystore.typ"]);
     both.clients().librdkafka_writes(&both.wary);
+}
+
+#[test]
+fn the_schema_registry_accepts_the_tokens_of_the_listeners() {
+    Tool::Go.ensure();
+    let both = Both::start();
+    let with_token = |token: &str| {
+        Client::of(&both.broker).with_header("authorization", &format!("Bearer {token}"))
+    };
+    let token_of = |client: &str| {
+        let issued = Client::new(both.address, "").get(&format!("/token?client_id={client}")).ok();
+        issued["access_token"].as_str().expect("a token").to_owned()
+    };
+    assert_eq!(with_token(&token_of("ann")).register("orders-value", &avro("a")), 1);
+    tells(&both.broker, &["schema change made", "User:ann"]);
+    assert_eq!(with_token("gofka-metrics.YW5u.YQ").get("/subjects").code(), 40101);
+    assert_eq!(with_token(&token_of("stranger")).get("/subjects").code(), 40101);
+    tells(&both.broker, &["the token's aud claim is \"coffee\"", "HTTP"]);
+    assert!(!both.broker.output().contains("eyJ"), "{}", both.broker.output());
 }
 
 #[test]
