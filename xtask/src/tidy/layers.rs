@@ -29,7 +29,7 @@ const LAYERS: &[(&str, &[&str], &[&str])] = &[
         ],
         &["openraft", "rdkafka", "openssl"],
     ),
-    ("gofka-sim", &["core", "balance", "groups", "raft", "registry", "storage"], NETWORK),
+    ("gofka-sim", &["core", "auth", "balance", "groups", "raft", "registry", "storage"], NETWORK),
     ("compat-tests", &[], &[]),
 ];
 
