@@ -15,6 +15,7 @@ use gofka_raft::MetadataImage;
 use gofka_raft::record::MetadataRecord;
 
 use crate::messages::{PartitionId, Sought};
+use crate::schemas::{SchemaRequest, SchemaResponse};
 
 /// What a client writes into a record: it is written once, in one record.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
@@ -252,6 +253,10 @@ pub(crate) enum Fact {
     DoneWith { term: Term, offsets: Vec<Offset> },
     /// The dead-letter topic has acknowledged the letters about these.
     DeadLetters { partition: PartitionId, offsets: Vec<Offset> },
+    /// A client sends a request to the schema registry, and ignores responses to earlier ones.
+    AsksRegistry { client: u32, request: SchemaRequest },
+    /// It has received the response.
+    RegistryResponded { client: u32, response: SchemaResponse },
     /// A log was compacted.
     Compacted { node: NodeId, partition: PartitionId, kept: Rc<Kept>, batches: Vec<Written> },
     /// A consumer has read records from `from` on, and was told the high watermark.
@@ -367,6 +372,10 @@ impl Fact {
             Self::Read { client, partition, from, batches, high_watermark } => {
                 write!(f, "client {client} reads {partition} from {from}{}", Span(batches))?;
                 write!(f, " of {high_watermark}")
+            }
+            Self::AsksRegistry { client, request } => write!(f, "client {client}: {request:?}"),
+            Self::RegistryResponded { client, response } => {
+                write!(f, "client {client} is told {response:?}")
             }
             _ => Ok(()),
         }

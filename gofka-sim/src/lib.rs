@@ -2,10 +2,10 @@
 //! disks and by clocks that fail, with clients that use it and invariants that hear of everything.
 //!
 //! Production code are the logs of partitions, with their recovery and their files (`gofka-
-//! storage`), the leaders and followers of partitions and the coordinators (`gofka-core`), what the
-//! controller decides, and the metadata that this makes (`gofka-raft`). The simulator's own are
-//! what carries their decisions out, the disk's loss of power, and the log of the metadata: a small
-//! Raft (`quorum.rs` says why).
+//! storage`), the leaders and followers of partitions and the coordinators (`gofka-core`), the
+//! schema registry (`gofka-registry`), what the controller decides, and the metadata that this
+//! makes (`gofka-raft`). The simulator's own are what carries their decisions out, the disk's loss
+//! of power, and the log of the metadata: a small Raft (`quorum.rs` says why).
 //!
 //! **Invariant:** the same seed gives the same world, event by event: no clock, no thread, no hash
 //! map is asked what comes next.
@@ -26,6 +26,7 @@ mod outage;
 mod plan;
 mod quorum;
 mod random;
+mod schemas;
 mod time;
 mod world;
 

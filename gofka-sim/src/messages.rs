@@ -107,6 +107,12 @@ pub(crate) enum Message {
     /// It says what is to become of them, one by one.
     Acknowledge(Call, PartitionId, MemberId, Vec<Acknowledgement>),
     Acknowledged(Call, Result<(), ErrorCode>),
+    /// A request of this client to the schema registry. A node forwards it to the leader.
+    Schemas(Call, Address, Box<gofka_registry::Request>),
+    /// `None` if the client must try again.
+    SchemasReply(Call, Option<gofka_registry::Response>),
+    /// From the registry's shard to its own node: whether a response may be sent.
+    SchemasCommitted(Call, bool),
 }
 
 impl Message {

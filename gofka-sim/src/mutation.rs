@@ -54,11 +54,17 @@ pub enum Mutation {
     TheOnlyVoterIsTrusted,
     /// A broker renews its lease when most voters refuse its connections.
     RefusalsExtendTheLease,
+    /// The schema registry responds before its records are committed.
+    SchemaIdsAreToldEarly,
+    /// A permanent delete of a schema does not write the record with the highest id.
+    HighestIdIsNotWritten,
+    /// The schema registry serves lookups although another node may lead `_schemas` by now.
+    IsolatedRegistriesAnswer,
 }
 
 impl Mutation {
     /// All of them.
-    pub const ALL: [Self; 25] = [
+    pub const ALL: [Self; 28] = [
         Self::EarlyHighWatermark,
         Self::AcknowledgedWhenAppended,
         Self::OldEpochIsWritten,
@@ -84,7 +90,20 @@ impl Mutation {
         Self::RestoredVotersVote,
         Self::TheOnlyVoterIsTrusted,
         Self::RefusalsExtendTheLease,
+        Self::SchemaIdsAreToldEarly,
+        Self::HighestIdIsNotWritten,
+        Self::IsolatedRegistriesAnswer,
     ];
+
+    /// Whether the fault is in the schema registry, so that its worlds must have one.
+    pub(crate) const fn is_in_registry(self) -> bool {
+        matches!(
+            self,
+            Self::SchemaIdsAreToldEarly
+                | Self::HighestIdIsNotWritten
+                | Self::IsolatedRegistriesAnswer
+        )
+    }
 
     /// The names of the invariants that are there to find it.
     pub const fn found_by(self) -> &'static [&'static str] {
@@ -122,6 +141,9 @@ impl Mutation {
             Self::AcknowledgedBeforeWritten => &["what a queue is done with stays so"],
             Self::DeadLettersAreNotAwaited => &["a queue loses nothing"],
             Self::RevocationsAreNotAwaited => &["one holder of each task"],
+            Self::SchemaIdsAreToldEarly
+            | Self::HighestIdIsNotWritten
+            | Self::IsolatedRegistriesAnswer => &["a schema keeps its id"],
             Self::ToldBeforeItIsKnown => &["you read what you wrote"],
             Self::UnknownEndIsTold | Self::IsolatedLeadersAnswer => {
                 &["the ends are found where they are read"]

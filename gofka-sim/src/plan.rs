@@ -6,7 +6,9 @@ use std::time::Duration;
 
 use gofka_core::config::StaticConfig;
 use gofka_core::ids::NodeId;
-use gofka_core::topic_name::{CONSUMER_OFFSETS, SHARE_GROUP_STATE, TRANSACTION_STATE, is_internal};
+use gofka_core::topic_name::{
+    CONSUMER_OFFSETS, SCHEMAS, SHARE_GROUP_STATE, TRANSACTION_STATE, is_internal,
+};
 
 use crate::Mutation;
 use crate::network::NetworkConditions;
@@ -102,7 +104,7 @@ impl TopicPlan {
     /// Whether plain clients write to it.
     pub(crate) fn is_plain(&self) -> bool {
         !is_internal(&self.name)
-            && ![COPIES_TOPIC, DEAD_LETTERS_TOPIC].contains(&self.name.as_str())
+            && ![COPIES_TOPIC, DEAD_LETTERS_TOPIC, SCHEMAS].contains(&self.name.as_str())
     }
 }
 
@@ -200,7 +202,29 @@ impl Plan {
         if seed % 4 == 1 && plan.is_upgraded && mutation.is_none() {
             plan.add_balancer();
         }
+        if plan.is_upgraded && mutation.map_or(seed % 4 == 2, Mutation::is_in_registry) {
+            plan.add_registry(&mut random);
+        }
         plan
+    }
+
+    fn add_registry(&mut self, random: &mut Random) {
+        if self.mutation == Some(Mutation::IsolatedRegistriesAnswer) {
+            self.faults = vec![FaultKind::Isolate];
+        }
+        let configs = [
+            ("registry.store", "true"),
+            ("cleanup.policy", "compact"),
+            ("min.cleanable.dirty.ratio", "0.01"),
+            ("internal.segment.bytes", &random.between(1_500, 6_000).to_string()),
+        ];
+        let configs = configs.map(|(name, value)| (name.to_owned(), Some(value.to_owned()))).into();
+        self.topics.push(TopicPlan { name: SCHEMAS.to_owned(), partitions: 1, configs });
+    }
+
+    /// Whether clients use the schema registry.
+    pub(crate) fn has_registry(&self) -> bool {
+        self.topics.iter().any(|topic| topic.name == SCHEMAS)
     }
 
     fn add_balancer(&mut self) {

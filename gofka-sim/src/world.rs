@@ -7,7 +7,8 @@ use gofka_core::ids::NodeId;
 
 use crate::checker::{Checker, Failure};
 use crate::clients::{
-    Admin, Client, Consumer, Copier, Member, Names, Producer, ShortLived, Thread, View, Worker,
+    Admin, Client, Consumer, Copier, Member, Names, Producer, Registrar, ShortLived, Thread, View,
+    Worker,
 };
 use crate::converge;
 use crate::fact::{End, Fact};
@@ -141,6 +142,9 @@ impl World {
                     self.clients.push(Box::new(Worker::new(number + 1, &topic.name, view())));
                 }
             }
+        }
+        for _ in 0..if self.plan.has_registry() { 3 } else { 0 } {
+            self.clients.push(Box::new(Registrar::new(self.clients.len() as u32, view())));
         }
         for number in 0..self.clients.len() as u32 {
             self.schedule(Duration::from_secs(1), Event::ClientTimer(number));

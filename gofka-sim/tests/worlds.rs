@@ -25,7 +25,7 @@ fn two_hundred_worlds_hold() {
 
 #[test]
 fn the_same_seed_makes_the_same_world() {
-    for seed in [3, 4, 1_000_003] {
+    for seed in [2, 3, 4, 1_000_003] {
         let once = run(seed, Options::default()).unwrap();
         let again = run(seed, Options::default()).unwrap();
         assert_eq!(once, again, "seed {seed}");

@@ -8,6 +8,7 @@ mod member;
 mod names;
 mod producer;
 mod reading;
+mod registrar;
 mod short_lived;
 mod worker;
 
@@ -23,6 +24,7 @@ pub(crate) use copier::Copier;
 pub(crate) use member::{Member, Thread, cluster_view};
 pub(crate) use names::Names;
 pub(crate) use producer::Producer;
+pub(crate) use registrar::Registrar;
 pub(crate) use short_lived::ShortLived;
 pub(crate) use worker::Worker;
 

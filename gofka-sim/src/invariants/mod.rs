@@ -35,6 +35,7 @@ mod order_of_sending;
 mod producer_ids;
 mod read_your_writes;
 mod replicas_agree;
+mod schema_ids;
 mod topics_before_tasks;
 
 use crate::fact::Fact;
@@ -91,6 +92,7 @@ pub(crate) fn all() -> Vec<Box<dyn Invariant>> {
         Box::new(producer_ids::ProducerIds::default()),
         Box::new(read_your_writes::ReadYourWrites::default()),
         Box::new(replicas_agree::ReplicasAgree::default()),
+        Box::new(schema_ids::SchemaIds::default()),
         Box::new(topics_before_tasks::TopicsBeforeTasks),
     ]
 }

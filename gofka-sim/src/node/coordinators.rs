@@ -169,6 +169,11 @@ impl<M: Simulated> Coordinators<M> {
         }
     }
 
+    /// The state machine of a shard that is in service.
+    pub(super) fn machine(&self, partition: PartitionId) -> Option<&M> {
+        Some(self.shards.get(&partition)?.runner.as_ref()?.machine())
+    }
+
     /// Whether a shard is in service in this epoch.
     pub(super) fn is_here(&self, (partition, epoch): (PartitionId, LeaderEpoch)) -> bool {
         let shard = self.shards.get(&partition);

@@ -13,6 +13,7 @@ mod cx;
 mod following;
 mod leading;
 mod log_comparison;
+mod registry;
 mod replica;
 mod shares;
 mod streams;
@@ -39,6 +40,7 @@ use controller::{Controller, Decided, Surroundings, Wait};
 use coordinators::Coordinators;
 pub(crate) use cx::{Cx, Effect, Numbers, Timer};
 use log_comparison::Round;
+use registry::Registry;
 use shares::Shares;
 pub(crate) use transactions::home;
 use transactions::{Transactions, Wanted, Writes};
@@ -72,6 +74,7 @@ pub(crate) struct Node {
     transactions: Transactions,
     share_state: Coordinators<share::Shard>,
     shares: Shares,
+    registry: Registry,
     asked: BTreeMap<Call, Asked>,
     /// By which the broker leads. Answers to its signs of life bring the metadata up to date.
     lease: LeaderLease,
@@ -102,6 +105,7 @@ impl Node {
             transactions: Transactions::default(),
             share_state: Coordinators::default(),
             shares: Shares::default(),
+            registry: Registry::default(),
             asked: BTreeMap::new(),
             lease: LeaderLease::new(now),
             check_lease_at: now,
@@ -271,7 +275,7 @@ impl Node {
         }
     }
 
-    /// What is not about share groups either is for clients.
+    /// Handles the messages of share groups.
     fn receive_of_shares(&mut self, cx: &mut Cx<'_>, from: Address, message: Message) {
         let replicas = &mut self.broker.replicas;
         match message {
@@ -287,7 +291,7 @@ impl Node {
             Message::Acknowledge(call, partition, member, all) => {
                 self.shares.acknowledge(cx, (from, call), (partition, &member), &all);
             }
-            _ => {}
+            other => self.receive_of_registry(cx, from, other),
         }
     }
 
@@ -336,6 +340,7 @@ impl Node {
         self.transactions.take(std::mem::take(&mut self.coordinated.events));
         self.transactions.follow(cx, &self.image, replicas, &mut self.coordinated);
         self.share_state.follow(cx, replicas);
+        self.registry.shards.follow(cx, replicas);
         self.shares.follow(cx, &self.image, replicas, &mut self.groups);
         self.make_internal_topics(cx);
         for (partition, change) in std::mem::take(&mut cx.changes) {
