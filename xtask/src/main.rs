@@ -75,6 +75,8 @@ enum Command {
     },
     /// Compare the CPU time of two or more builds of the broker
     Pair(bench::pair::Options),
+    /// Measure the schema registry, optionally beside another registry
+    Registry(bench::registry::Options),
     /// Measure the parts of a request in this process: time, and instructions (needs valgrind)
     Micro(bench::micro::Options),
     /// Hold the instructions of these parts to those that are recorded, as each test run does
@@ -128,6 +130,7 @@ fn main() -> ExitCode {
             bench::run(&options, bench::Selection::Cluster)
         }
         Command::Pair(options) => bench::pair::run(&options),
+        Command::Registry(options) => bench::registry::run(&options),
         Command::Micro(options) => bench::micro::run(&options),
         Command::Guard(options) => bench::guard::run(&options),
         Command::Faults(options) => faults::run(&options),

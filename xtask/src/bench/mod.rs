@@ -26,6 +26,7 @@ mod options;
 pub(crate) mod pair;
 mod plan;
 mod process;
+pub(crate) mod registry;
 mod report;
 mod round_trip;
 mod run;

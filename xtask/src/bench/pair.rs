@@ -155,7 +155,7 @@ fn thread_times(pids: &[u32]) -> BTreeMap<PathBuf, u64> {
 }
 
 /// The lower quartile, the median and the upper quartile.
-fn quartiles(mut values: Vec<f64>) -> [f64; 3] {
+pub(super) fn quartiles(mut values: Vec<f64>) -> [f64; 3] {
     values.sort_by(f64::total_cmp);
     [0.25, 0.5, 0.75].map(|share| {
         let at = share * (values.len() - 1) as f64;
