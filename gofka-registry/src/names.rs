@@ -23,10 +23,14 @@ pub(crate) fn context_of(subject: &str) -> &str {
     split(subject).0
 }
 
+/// The same as [`split`] for a subject that is in `context`, unless it names a context itself.
+pub(crate) fn split_in<'a>(context: &'a str, subject: &'a str) -> (&'a str, &'a str) {
+    if subject.starts_with(":.") { split(subject) } else { (context, subject) }
+}
+
 /// The stored form of `subject`. It is in `context`, unless it names a context itself.
 pub(crate) fn qualify(context: &str, subject: &str) -> String {
-    let (context, name) =
-        if subject.starts_with(":.") { split(subject) } else { (context, subject) };
+    let (context, name) = split_in(context, subject);
     if context == DEFAULT_CONTEXT && !name.starts_with(":.") {
         name.to_owned()
     } else {

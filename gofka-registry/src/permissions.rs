@@ -10,7 +10,7 @@ use std::collections::BTreeSet;
 use gofka_auth::authorizer::{CLUSTER_NAME, Operation, ResourceType};
 
 use crate::names;
-use crate::store::Store;
+use crate::store::{Store, Version};
 
 /// The ACLs of one caller.
 pub trait Permissions {
@@ -51,7 +51,7 @@ pub(crate) struct Access<'a> {
     pub(crate) store: &'a Store,
 }
 
-impl Access<'_> {
+impl<'a> Access<'a> {
     /// Requires `operation` on the topic resource of `subject`.
     pub(crate) fn require(self, operation: Operation, subject: &str) -> Result<(), Denial> {
         let topic = resource_of(subject);
@@ -81,14 +81,46 @@ impl Access<'_> {
 
     /// The same for one version. A caller also needs the references of the schemas that it reads.
     pub(crate) fn require_read_version(self, subject: &str, number: i32) -> Result<(), Denial> {
-        let (mut seen, mut next) = (BTreeSet::new(), vec![(subject, number)]);
-        while let Some((subject, number)) = next.pop() {
-            if self.may_read(subject) {
-                return Ok(());
+        let is_allowed = self.may_read_version(subject, number, &mut BTreeSet::new());
+        is_allowed.then_some(()).ok_or_else(|| denial(Operation::Read, subject))
+    }
+
+    /// The first of `versions` that the caller may read. Without one, the error is the denial of
+    /// the first version, or `None` if there are no versions.
+    pub(crate) fn first_readable(
+        self,
+        versions: impl Iterator<Item = (&'a str, &'a Version)>,
+    ) -> Result<(&'a str, &'a Version), Option<Denial>> {
+        let (mut first, mut denied) = (None, BTreeSet::new());
+        for (subject, version) in versions {
+            if self.may_read_version(subject, version.number, &mut denied) {
+                return Ok((subject, version));
             }
-            next.extend(self.store.referrers(subject, number).filter(|it| seen.insert(*it)));
+            first = first.or(Some(subject));
         }
-        Err(denial(Operation::Read, subject))
+        Err(first.map(|subject| denial(Operation::Read, subject)))
+    }
+
+    /// `denied` collects the importing versions that were checked, so that each is checked once.
+    fn may_read_version(
+        self,
+        subject: &str,
+        number: i32,
+        denied: &mut BTreeSet<(&'a str, i32)>,
+    ) -> bool {
+        if self.may_read(subject) {
+            return true;
+        }
+        let mut next = vec![(subject, number)];
+        while let Some((subject, number)) = next.pop() {
+            for referrer in self.store.referrers(subject, number).filter(|it| denied.insert(*it)) {
+                if self.may_read(referrer.0) {
+                    return true;
+                }
+                next.push(referrer);
+            }
+        }
+        false
     }
 
     /// Requires the permission to add a version to `subject`.

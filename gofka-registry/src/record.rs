@@ -111,6 +111,11 @@ impl Record {
         Self { key, spelling: None, value: Some(value) }
     }
 
+    /// Keeps the ids up to `id` from being assigned again in `context`.
+    pub(crate) fn highest_id(context: &str, id: i32) -> Self {
+        Self::put(Key::HighestId(context.to_owned()), Value::Number(id))
+    }
+
     pub(crate) const fn tombstone(key: Key) -> Self {
         Self { key, spelling: None, value: None }
     }

@@ -55,7 +55,14 @@ impl SchemaShard {
     fn apply(&mut self, at: Offset, record: Record) {
         self.unsupported += usize::from(matches!(record.value, Some(Value::UnsupportedSchema(_))));
         self.spellings.replay(&record);
-        Arc::make_mut(&mut self.store).replay(at, record.key, record.value);
+        let store = Arc::make_mut(&mut self.store);
+        if let (Key::ClearSubject(scope), Some(_)) = (&record.key, &record.value) {
+            for key in store.soft_deleted(scope) {
+                store.replay(at, key.clone(), None);
+                self.spellings.lacks_tombstone(key);
+            }
+        }
+        store.replay(at, record.key, record.value);
     }
 }
 
@@ -101,7 +108,10 @@ impl StateMachine for SchemaShard {
 
     fn loaded(&mut self, _now: Now) -> Step<Self> {
         let unsupported = (self.unsupported > 0).then_some(UnsupportedSchemas(self.unsupported));
-        let records = self.spellings.missing_tombstones();
+        // Another registry may have deleted the schema with the highest id.
+        let ids = self.store.unrecorded_ids().map(|(context, id)| Record::highest_id(context, id));
+        let records =
+            self.spellings.in_all(ids.chain(self.spellings.missing_tombstones()).collect());
         Step { records, events: unsupported.into_iter().collect(), ..Step::default() }
     }
 

@@ -6,7 +6,7 @@ use serde_json::value::RawValue;
 use serde_json::{Map, Value};
 
 use super::handler::Handler;
-use super::inherit;
+use super::inherit::{self, VERSION_PROPERTY};
 use crate::config::Config;
 use crate::error::{Code, Result};
 use crate::limits::{NAME_BYTES_MAX, REFERENCES_MAX};
@@ -24,6 +24,8 @@ pub(super) struct SchemaBody {
     references: Option<Vec<Reference>>,
     metadata: Option<Map<String, Value>>,
     rule_set: Option<Map<String, Value>>,
+    schema_tags_to_add: Option<Vec<Value>>,
+    schema_tags_to_remove: Option<Vec<Value>>,
     pub(super) id: Option<i32>,
     pub(super) version: Option<i32>,
     pub(super) guid: Option<String>,
@@ -49,7 +51,7 @@ impl<'a> Candidate<'a> {
         let store = handler.store;
         let config = store.config(subject);
         let latest = store.visible(subject, false).next_back().map(|version| &*version.schema);
-        let given = [&body.metadata, &body.rule_set].map(|it| it.clone().map(Value::Object));
+        let given = checked_metadata_and_rules(body)?;
         let (format, text, mut references) = match (body.schema.as_deref(), latest) {
             (Some(text), _) if !text.trim().is_empty() => {
                 (format_of(body)?, text, checked_references(handler, subject, body)?)
@@ -83,6 +85,16 @@ impl<'a> Candidate<'a> {
         (self.extras.metadata, self.extras.rule_set) = (metadata, rule_set);
     }
 
+    /// Makes the metadata name version `number`, if it names a version.
+    pub(super) fn set_version(&mut self, number: i32) {
+        let mut metadata = value_of(self.extras.metadata.as_deref());
+        let properties = metadata.get_mut("properties");
+        if let Some(version) = properties.and_then(|it| it.get_mut(VERSION_PROPERTY)) {
+            *version = number.to_string().into();
+            self.extras.metadata = stored_json(metadata);
+        }
+    }
+
     /// The latest of `versions` that has this schema. Serializers send no metadata and no rules,
     /// and must still find a version that has them.
     pub(super) fn find<'v>(
@@ -98,34 +110,62 @@ impl<'a> Candidate<'a> {
                     stored.json()[at] == merged[at] || *given == comparable(value_of(json))
                 })
             };
-            self.has_text_of(&version.schema)
+            self.has_text_of(self.subject, &version.schema)
                 && matches(0, stored.metadata.as_deref())
                 && matches(1, stored.rule_set.as_deref())
         })
     }
 
-    /// Whether `stored`, a schema of the same context, equals the version that this would become.
-    pub(super) fn equals(&self, stored: &StoredSchema) -> bool {
-        stored.extras().json() == self.extras.json() && self.has_text_of(stored)
+    /// Whether `stored`, a schema of `subject`, equals the version that this would become.
+    pub(super) fn equals(&self, subject: &str, stored: &StoredSchema) -> bool {
+        stored.extras().json() == self.extras.json() && self.has_text_of(subject, stored)
     }
 
     /// Whether `stored` has the same references, and a text that means the same.
-    fn has_text_of(&self, stored: &StoredSchema) -> bool {
-        let mut references: Vec<&Reference> = stored.extras().references.iter().collect();
-        if self.normalize {
-            references.sort();
-        }
+    fn has_text_of(&self, subject: &str, stored: &StoredSchema) -> bool {
         stored.format == self.schema.format()
-            && references.into_iter().eq(&self.extras.references)
-            && stored_fingerprint(self.store, self.subject, stored, self.normalize)
+            && self.has_references(&stored.extras().references)
+            && stored_fingerprint(self.store, subject, stored, self.normalize)
                 == Some(self.fingerprint)
     }
+
+    /// A reference within the subject's context is the same with and without that context's name.
+    fn has_references(&self, stored: &[Reference]) -> bool {
+        let context = names::context_of(self.subject);
+        let [stored, own] = [stored, &self.extras.references].map(|references| {
+            let parts = references.iter();
+            let parts =
+                parts.map(|it| (&it.name, names::split_in(context, &it.subject), it.version));
+            let mut parts: Vec<_> = parts.collect();
+            if self.normalize {
+                parts.sort_unstable();
+            }
+            parts
+        });
+        stored == own
+    }
+}
+
+/// The metadata and the rule set of the body.
+fn checked_metadata_and_rules(body: &SchemaBody) -> Result<[Option<Value>; 2]> {
+    // Tags select the fields that rules encrypt, so they must not be dropped.
+    let tag_changes = [&body.schema_tags_to_add, &body.schema_tags_to_remove];
+    if tag_changes.into_iter().flatten().any(|tags| !tags.is_empty()) {
+        return Err(Code::InvalidSchema.with(
+            "Invalid schema: this registry does not edit the tags of a schema. Write the tags into \
+             the schema, or into metadata.tags",
+        ));
+    }
+    let given = [&body.metadata, &body.rule_set].map(|it| it.clone().map(Value::Object));
+    let checked = given.iter().flatten().try_for_each(inherit::check);
+    checked.map_err(|why| Code::InvalidSchema.with(format!("Invalid metadata or rules: {why}")))?;
+    Ok(given)
 }
 
 /// Metadata or rules as text, without the version number that Confluent's registry adds.
 fn comparable(mut json: Value) -> String {
     if let Some(properties) = json.get_mut("properties").and_then(Value::as_object_mut) {
-        properties.remove("confluent:version");
+        properties.remove(VERSION_PROPERTY);
     }
     stored_json(json).map(|json| json.get().to_owned()).unwrap_or_default()
 }

@@ -31,7 +31,10 @@ pub(super) fn test(handler: &Handler<'_>) -> Result<Outcome> {
     };
     let candidate = Candidate::new(handler, &subject, &body)?;
     let messages = match named {
-        Some(versions) => compare(handler.store, &candidate, versions),
+        Some(mut versions) => {
+            versions.retain(|version| is_in_group(&candidate, version));
+            compare(handler.store, &candidate, versions)
+        }
         None => incompatibilities(handler.store, &candidate),
     };
     let mut response = json!({ "is_compatible": messages.is_empty() });
@@ -58,12 +61,15 @@ pub(super) fn require(store: &Store, candidate: &Candidate<'_>) -> Result<()> {
 
 fn incompatibilities(store: &Store, candidate: &Candidate<'_>) -> Vec<String> {
     let count = if candidate.config.level().is_transitive() { usize::MAX } else { 1 };
-    let in_group = |version: &&Version| {
-        let own = |property| candidate.extras.property(property);
-        candidate.config.group().is_none_or(|it| version.schema.extras().property(it) == own(it))
-    };
-    let versions = store.visible(candidate.subject, false).rev().filter(in_group);
+    let versions = store.visible(candidate.subject, false).rev();
+    let versions = versions.filter(|version| is_in_group(candidate, version));
     compare(store, candidate, versions.take(count).collect())
+}
+
+/// Whether `version` is in the compatibility group of `candidate`.
+fn is_in_group(candidate: &Candidate<'_>, version: &Version) -> bool {
+    let group = candidate.config.group();
+    group.is_none_or(|it| version.schema.extras().property(it) == candidate.extras.property(it))
 }
 
 /// One message for each incompatibility with `versions`. An older version adds only the messages

@@ -17,7 +17,7 @@ pub(super) fn version(handler: &Handler<'_>) -> Result<Outcome> {
     let is_permanent = handler.query.is_set("permanent");
     let version = match handler.version_number()? {
         None if is_permanent => {
-            store.versions(&subject).last().ok_or_else(|| subject_not_found(&subject))?
+            store.versions(&subject).back().ok_or_else(|| subject_not_found(&subject))?
         }
         number => handler.find_version(&subject, number.is_some())?,
     };
@@ -45,7 +45,7 @@ pub(super) fn version(handler: &Handler<'_>) -> Result<Outcome> {
 pub(super) fn subject(handler: &Handler<'_>) -> Result<Outcome> {
     let (store, subject) = (handler.store, deletable_subject(handler)?);
     let is_permanent = handler.query.is_set("permanent");
-    let last = store.versions(&subject).last().ok_or_else(|| subject_not_found(&subject))?;
+    let last = store.versions(&subject).back().ok_or_else(|| subject_not_found(&subject))?;
     let is_soft_deleted = store.visible(&subject, false).next_back().is_none();
     if is_permanent != is_soft_deleted {
         return Err(if is_permanent {
@@ -114,8 +114,7 @@ fn check_unreferenced(
 /// after compaction.
 fn tombstones(store: &Store, subject: &str, versions: &[&Version]) -> Vec<Record> {
     let context = names::context_of(subject);
-    let highest_id = Value::Number(store.highest_id(context).unwrap_or(0));
     let keys = versions.iter().rev().map(|it| Key::Schema(subject.to_owned(), it.number));
-    let first = Record::put(Key::HighestId(context.to_owned()), highest_id);
+    let first = Record::highest_id(context, store.highest_id(context).unwrap_or(0));
     [first].into_iter().chain(keys.map(Record::tombstone)).collect()
 }

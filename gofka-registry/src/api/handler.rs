@@ -79,7 +79,7 @@ pub(super) struct SchemaJson<'a> {
     #[serde(skip_serializing_if = "Option::is_none")]
     schema_type: Option<&'static str>,
     #[serde(skip_serializing_if = "<[_]>::is_empty")]
-    references: &'a [Reference],
+    references: Cow<'a, [Reference]>,
     #[serde(skip_serializing_if = "Option::is_none")]
     metadata: Option<&'a RawValue>,
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -89,6 +89,16 @@ pub(super) struct SchemaJson<'a> {
     pub(super) max_id: Option<i32>,
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     deleted: bool,
+}
+
+impl SchemaJson<'_> {
+    /// Makes each reference name its context. The schema is stored under `subject`.
+    pub(super) fn qualify_references(&mut self, subject: &str) {
+        for reference in self.references.to_mut() {
+            let (context, name) = names::split_in(names::context_of(subject), &reference.subject);
+            reference.subject = format!(":{context}:{name}");
+        }
+    }
 }
 
 /// One request, on one snapshot.
@@ -126,7 +136,12 @@ impl Handler<'_> {
 
     /// Whether the request asks for soft-deleted versions too.
     pub(super) fn shows_deleted(&self) -> bool {
-        self.query.is_set("deleted") || self.query.is_set("deletedOnly")
+        self.query.is_set("deleted") || self.shows_only_deleted()
+    }
+
+    /// Python's client writes `deleted_only`.
+    pub(super) fn shows_only_deleted(&self) -> bool {
+        self.query.is_set("deletedOnly") || self.query.is_set("deleted_only")
     }
 
     pub(super) fn read_body<T: for<'de> Deserialize<'de>>(&self) -> Result<T> {
@@ -184,19 +199,25 @@ impl Handler<'_> {
             schema.format == Format::Protobuf && self.query.get("format") == Some("serialized");
         let parsed = is_serialized.then(|| resolve::parse_stored(self.store, subject, schema));
         let serialized = parsed.transpose()?.and_then(|parsed| parsed.serialized());
-        Ok(SchemaJson {
+        let mut json = SchemaJson {
             subject: None,
             version: None,
             id: None,
             guid: (!self.omits_guid).then_some(Uuid::from_bytes(schema.guid)),
             schema_type: (schema.format != Format::Avro).then(|| schema.format.name()),
-            references,
+            references: Cow::Borrowed(references),
             metadata: metadata.as_deref(),
             rule_set: rule_set.as_deref(),
             schema: serialized.map_or(Cow::Borrowed(&schema.text), Cow::Owned),
             max_id: None,
             deleted: false,
-        })
+        };
+        if self.query.get("referenceFormat") == Some("qualified")
+            && names::context_of(subject) != DEFAULT_CONTEXT
+        {
+            json.qualify_references(subject);
+        }
+        Ok(json)
     }
 
     /// The JSON of a version.

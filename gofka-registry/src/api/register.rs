@@ -3,6 +3,7 @@
 use std::sync::Arc;
 
 use gofka_schema::Format;
+use gofka_schema::framing::SchemaId;
 use serde_json::json;
 use uuid::Uuid;
 
@@ -77,7 +78,7 @@ fn wrong_mode(subject: &str, mode: Mode) -> Error {
 /// The number and the schema of the subject's next version.
 fn added(
     store: &Store,
-    candidate: Candidate<'_>,
+    mut candidate: Candidate<'_>,
     wanted_number: Option<i32>,
 ) -> Result<(i32, Arc<StoredSchema>)> {
     let (subject, context) = (candidate.subject, names::context_of(candidate.subject));
@@ -97,6 +98,7 @@ fn added(
             )));
         }
     }
+    candidate.set_version(number);
     compatibility::require(store, &candidate)?;
     let (text, guid) = text_and_guid(&candidate);
     let format = candidate.schema.format();
@@ -105,7 +107,7 @@ fn added(
     let ids = hashes.into_iter().flat_map(|hash| store.ids_with_hash(context, hash));
     let elsewhere = ids.filter_map(|id| store.uses(context, id).next().map(|(_, it)| it));
     let mut known = store.versions(subject).iter().rev().chain(elsewhere);
-    if let Some(known) = known.find(|version| candidate.equals(&version.schema)) {
+    if let Some(known) = known.find(|version| candidate.equals(subject, &version.schema)) {
         return Ok((number, known.schema.clone()));
     }
     let id = store.highest_id(context).unwrap_or(0).checked_add(1).ok_or_else(|| {
@@ -134,7 +136,7 @@ fn imported(
         )));
     }
     if let Some((_, known)) = store.uses(names::context_of(subject), id).next() {
-        if candidate.equals(&known.schema) {
+        if candidate.equals(subject, &known.schema) {
             return Ok((number, known.schema.clone()));
         }
         let why = format!("Id {id} already belongs to another schema, which cannot be overwritten");
@@ -147,6 +149,14 @@ fn imported(
             Code::InvalidSchema.with(format!("Invalid schema: '{guid}' is not a GUID"))
         })?,
     };
+    // Another registry gives equal schemas one GUID, even if their ids or contexts differ.
+    let contexts = store.contexts();
+    let mut owners = contexts.filter_map(|it| store.uses_of(it, SchemaId::Guid(guid), "").next());
+    if owners.any(|(owner, version)| !candidate.equals(owner, &version.schema)) {
+        let guid = Uuid::from_bytes(guid);
+        let why = format!("GUID {guid} already belongs to another schema");
+        return Err(Code::NotPermitted.with(why));
+    }
     // The copy keeps the original's text, unless that is a Protobuf descriptor in base64.
     let is_text = |text: &&String| format != Format::Protobuf || text.contains([';', '{']);
     let text = body.schema.as_ref().filter(|it| !it.trim().is_empty()).filter(is_text).cloned();
@@ -163,8 +173,7 @@ fn text_and_guid(candidate: &Candidate<'_>) -> (String, Hash) {
 }
 
 fn next_number(store: &Store, subject: &str) -> Result<i32> {
-    let last = store.versions(subject).last().map_or(0, |version| version.number);
-    last.checked_add(1).ok_or_else(|| {
+    store.last_number(subject).checked_add(1).ok_or_else(|| {
         Code::NotPermitted.with(format!("Subject {subject} has the highest possible version"))
     })
 }
@@ -176,7 +185,7 @@ fn check_capacity(store: &Store, subject: &str, schema: &StoredSchema) -> Result
         format!("{VERSIONS_MAX} versions. Delete unused subjects permanently")
     } else if size.bytes + schema.size() > STORED_BYTES_MAX {
         format!("{STORED_BYTES_MAX} bytes of schemas. Delete unused subjects permanently")
-    } else if is_new_context && store.contexts().len() >= CONTEXTS_MAX {
+    } else if is_new_context && store.context_count() >= CONTEXTS_MAX {
         format!("{CONTEXTS_MAX} contexts. Use an existing context")
     } else {
         return Ok(());

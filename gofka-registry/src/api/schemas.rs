@@ -1,5 +1,7 @@
 //! The requests that read schemas by id or GUID, and the list of all schemas.
 
+use std::iter::once;
+
 use gofka_schema::Format;
 use gofka_schema::framing::SchemaId;
 use serde_json::json;
@@ -19,6 +21,11 @@ pub(super) fn types() -> Outcome {
 pub(super) fn get(handler: &Handler<'_>) -> Result<Outcome> {
     let (subject, version) = find(handler)?;
     let mut json = handler.schema_json(subject, &version.schema)?;
+    // The client would look for a plain reference in the context that it has asked for.
+    let asked = handler.qualify(handler.query.get("subject").unwrap_or(""));
+    if names::context_of(&asked) != names::context_of(subject) {
+        json.qualify_references(subject);
+    }
     let wants_max_id = handler.query.is_set("fetchMaxId");
     json.max_id = handler.store.highest_id(names::context_of(subject)).filter(|_| wants_max_id);
     let depends_on = (!wants_max_id).then_some(version.stored_at);
@@ -50,7 +57,7 @@ pub(super) fn list_versions(handler: &Handler<'_>) -> Result<Outcome> {
 pub(super) fn list_ids(handler: &Handler<'_>) -> Result<Outcome> {
     let Handler { store, access, .. } = handler;
     let guid = SchemaId::Guid(find(handler)?.1.schema.guid);
-    let uses = store.contexts().flat_map(|context| store.uses_of(context, guid));
+    let uses = store.contexts().flat_map(|context| store.uses_of(context, guid, ""));
     let uses = uses.filter(|(subject, _)| access.may_read(subject));
     let ids = uses.map(|(subject, version)| (names::context_of(subject), version.schema.id));
     let mut ids: Vec<_> =
@@ -83,29 +90,28 @@ pub(super) fn list(handler: &Handler<'_>) -> Result<Outcome> {
 /// A version that has the requested schema, and that the caller may read.
 ///
 /// An id is unique only within a context. A deserializer names its subject, but not the context
-/// that the producer has used. So for a plain subject, the default context comes first, and then
-/// the contexts in which that subject has the id.
-fn find<'a>(handler: &'a Handler<'_>) -> Result<(&'a str, &'a Version)> {
-    let Handler { store, access, target, .. } = handler;
+/// that the producer has used. So a plain subject selects the first context in which that subject
+/// has the id, and otherwise the default context.
+fn find<'a>(handler: &Handler<'a>) -> Result<(&'a str, &'a Version)> {
+    let Handler { store, access, target, .. } = *handler;
     let id = target.id.expect("the path has an id");
     let given = handler.query.get("subject").unwrap_or("");
     let subject = handler.qualify(given);
     let (context, name) = names::split(&subject);
     let is_guid = matches!(id, SchemaId::Guid(_));
-    let is_plain = !name.is_empty() && !given.starts_with(":.") && target.context.is_none();
-    let searched = store.contexts().filter(|it| is_guid || is_plain || *it == context);
-    let uses = searched.flat_map(|context| store.uses_of(context, id));
-    let (named, others): (Vec<_>, Vec<_>) = uses.partition(|it| names::split(it.0).1 == name);
-    let chosen = named.first().map_or(context, |(subject, _)| names::context_of(subject));
-    let mut denial = None;
-    for (subject, version) in named.into_iter().chain(others) {
-        if is_guid || names::context_of(subject) == chosen {
-            match access.require_read_version(subject, version.number) {
-                Ok(()) => return Ok((subject, version)),
-                Err(missing) => denial = denial.or(Some(missing)),
-            }
-        }
-    }
+    let is_plain = !given.starts_with(":.") && target.context.is_none();
+    let all_if = |is_searched: bool| store.contexts().take_while(move |_| is_searched);
+    let searched = once(context).chain(all_if(is_guid || is_plain));
+    let named = searched.take_while(|_| !name.is_empty()).find_map(|context| {
+        store.uses_of(context, id, name).next().filter(|it| names::split(it.0).1 == name)
+    });
+    let chosen = named.map_or(context, |(subject, _)| names::context_of(subject));
+    let searched = once(chosen).chain(all_if(is_guid).filter(|other| *other != chosen));
+    let others = searched.flat_map(|context| store.uses_of(context, id, ""));
+    let denial = match access.first_readable(named.into_iter().chain(others)) {
+        Ok(found) => return Ok(found),
+        Err(denial) => denial,
+    };
     let Some(denial) = denial else {
         return Err(Code::SchemaNotFound.with(match id {
             SchemaId::Id(id) => format!("Schema {id} not found"),

@@ -5,6 +5,7 @@ use serde::Deserialize;
 use serde_json::{Map, Value as Json, json};
 
 use super::handler::{Handler, Outcome, describe_scope, subject_not_found};
+use super::inherit;
 use crate::config::{Config, LEVEL, Level, Mode, from_name, name_of};
 use crate::error::{Code, Result};
 use crate::limits::{CONFIG_BYTES_MAX, SETTINGS_MAX};
@@ -32,6 +33,10 @@ pub(super) fn put_config(handler: &Handler<'_>) -> Result<Outcome> {
     handler.writable_mode(scope)?;
     let mut given: Map<String, Json> = handler.read_body()?;
     given.retain(|_, value| !value.is_null());
+    // A client that changes the response of a GET sends the old level along with the new one.
+    if given.contains_key("compatibility") {
+        given.remove(LEVEL);
+    }
     let mut config = store.own_config(scope).cloned().unwrap_or_default();
     for (name, value) in &mut given {
         *value = checked(handler, name, value)?;
@@ -109,7 +114,8 @@ pub(super) fn put_mode(handler: &Handler<'_>) -> Result<Outcome> {
         let is_used = if is_subject(scope) {
             has_versions(scope)
         } else {
-            store.subjects(scope).any(has_versions)
+            // The registry's mode applies to all contexts.
+            store.subjects(if scope.is_empty() { ":*:" } else { scope }).any(has_versions)
         };
         if is_used && store.mode(scope) != Mode::Import && !handler.query.is_set("force") {
             return Err(Code::NotPermitted.with(format!(
@@ -155,6 +161,8 @@ fn checked(handler: &Handler<'_>, name: &str, value: &Json) -> Result<Json> {
             "the name of a subject, and only on a subject",
         ),
         "defaultMetadata" | "overrideMetadata" | "defaultRuleSet" | "overrideRuleSet" => {
+            let invalid = |why| Code::InvalidConfig.with(format!("Invalid value of {name}: {why}"));
+            inherit::check(value).map_err(invalid)?;
             (value.is_object(), "a JSON object")
         }
         "validateFields" | "validateRules" => {

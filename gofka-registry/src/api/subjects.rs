@@ -21,7 +21,7 @@ pub(super) fn list_contexts(handler: &Handler<'_>) -> Result<Outcome> {
 
 /// `GET /subjects`
 pub(super) fn list(handler: &Handler<'_>) -> Result<Outcome> {
-    let (deleted, only_deleted) = (handler.shows_deleted(), handler.query.is_set("deletedOnly"));
+    let (deleted, only_deleted) = (handler.shows_deleted(), handler.shows_only_deleted());
     let is_listed = |subject: &&str| {
         let is_live = handler.store.visible(subject, false).next_back().is_some();
         (if is_live { !only_deleted } else { deleted }) && handler.access.may_read(subject)
@@ -33,7 +33,7 @@ pub(super) fn list(handler: &Handler<'_>) -> Result<Outcome> {
 /// `GET /subjects/{subject}/versions`
 pub(super) fn list_versions(handler: &Handler<'_>) -> Result<Outcome> {
     let subject = existing_subject(handler)?;
-    let only_deleted = handler.query.is_set("deletedOnly");
+    let only_deleted = handler.shows_only_deleted();
     let versions = handler.store.visible(&subject, handler.shows_deleted());
     let numbers = versions.filter(|it| it.deleted || !only_deleted).map(|it| it.number);
     Ok(Outcome::json(&handler.query.page(numbers)?))

@@ -1,13 +1,13 @@
 //! The state of the registry, and the questions that requests ask about it.
 //!
-//! Only `replay.rs` changes it. A request works on a snapshot, so a change copies the maps while a
-//! request holds one. The schemas themselves are shared.
+//! Only `replay.rs` changes it. A request works on a snapshot, so a change copies the store while a
+//! request holds one. The copies share nearly all of their memory.
 
 mod replay;
+mod shared_map;
 mod spellings;
 
-use std::collections::{BTreeMap, BTreeSet};
-use std::ops::Bound;
+use std::collections::VecDeque;
 use std::sync::Arc;
 
 use gofka_core::ids::Offset;
@@ -15,7 +15,9 @@ use gofka_schema::framing::SchemaId;
 
 use crate::config::{Config, LEVEL, Level, Mode, name_of};
 use crate::names;
+use crate::record::Key;
 use crate::stored_schema::{Hash, StoredSchema};
+use shared_map::SharedMap;
 pub(crate) use spellings::Spellings;
 
 /// One version of a subject.
@@ -35,13 +37,15 @@ type VersionName = (Arc<str>, i32);
 #[derive(Clone, Debug, Default)]
 pub struct Store {
     /// The versions of each qualified subject, in ascending order.
-    subjects: BTreeMap<Arc<str>, Arc<Vec<Version>>>,
-    contexts: BTreeMap<String, Context>,
-    /// The versions that import each version.
-    referrers: BTreeMap<(String, i32), BTreeSet<VersionName>>,
+    subjects: SharedMap<Arc<str>, Arc<VecDeque<Version>>>,
+    contexts: SharedMap<String, Context>,
+    /// Pairs of a version and a version that imports it.
+    referrers: SharedMap<(VersionName, VersionName)>,
+    /// The versions whose schemas only another registry can read.
+    unsupported: SharedMap<VersionName>,
     /// By subject, by `:.context:`, and under the empty name for the whole registry.
-    configs: BTreeMap<String, Arc<Config>>,
-    modes: BTreeMap<String, Mode>,
+    configs: SharedMap<String, Arc<Config>>,
+    modes: SharedMap<String, Mode>,
     size: StoreSize,
     last_record: Option<Offset>,
 }
@@ -51,10 +55,12 @@ pub struct Store {
 struct Context {
     /// The highest id that the context has ever had.
     highest_id: i32,
+    /// The id in the context's `HighestId` record.
+    recorded_id: i32,
     /// The id, subject and number of each version.
-    uses: BTreeSet<(i32, Arc<str>, i32)>,
+    uses: SharedMap<(i32, Arc<str>, i32)>,
     /// The ids by GUID, and by the hash of their content if that differs.
-    ids: BTreeSet<(Hash, i32)>,
+    ids: SharedMap<(Hash, i32)>,
 }
 
 /// How much a registry holds.
@@ -82,7 +88,8 @@ impl Store {
     /// The offset of the record that has registered `id` for the keys or the values of `topic`, if
     /// one has. The schema may be in any context, and must not be deleted.
     pub fn registration(&self, topic: &str, is_key: bool, id: SchemaId) -> Option<Offset> {
-        let mut uses = self.contexts().flat_map(|context| self.uses_of(context, id));
+        let prefix = format!("{topic}-");
+        let mut uses = self.contexts().flat_map(|context| self.uses_of(context, id, &prefix));
         let other_part = if is_key { "-value" } else { "-key" };
         let is_match = |(subject, version): &(&str, &Version)| {
             !version.deleted
@@ -93,8 +100,17 @@ impl Store {
     }
 
     /// All versions of `subject`, including the soft-deleted ones.
-    pub(crate) fn versions(&self, subject: &str) -> &[Version] {
-        self.subjects.get(subject).map_or(&[], |versions| versions)
+    pub(crate) fn versions(&self, subject: &str) -> &VecDeque<Version> {
+        static NONE: VecDeque<Version> = VecDeque::new();
+        self.subjects.get(subject).map_or(&NONE, |versions| versions)
+    }
+
+    /// The highest version number that `subject` has in the log, or 0.
+    pub(crate) fn last_number(&self, subject: &str) -> i32 {
+        let unsupported = self.unsupported.starting_at(&|(other, _)| &**other < subject);
+        let unsupported = unsupported.map(|(name, ())| name).take_while(|it| &*it.0 == subject);
+        let last = self.versions(subject).back().map(|version| version.number);
+        unsupported.map(|it| it.1).chain(last).fold(0, i32::max)
     }
 
     /// The versions of `subject`, with the soft-deleted ones only if `deleted` is set.
@@ -115,7 +131,7 @@ impl Store {
     pub(crate) fn subjects<'a>(&'a self, prefix: &'a str) -> impl Iterator<Item = &'a str> {
         let anywhere = prefix.strip_prefix(":*:");
         let start = if anywhere.is_some() { "" } else { prefix };
-        let from = self.subjects.range::<str, _>((Bound::Included(start), Bound::Unbounded));
+        let from = self.subjects.starting_at(&|name| &**name < start);
         let subjects = from.map(|(name, _)| &**name).take_while(move |it| it.starts_with(start));
         subjects.filter(move |subject| match anywhere {
             Some(prefix) => names::split(subject).1.starts_with(prefix),
@@ -124,8 +140,19 @@ impl Store {
     }
 
     /// The contexts that have ever had a schema, with the default context first.
-    pub(crate) fn contexts(&self) -> impl ExactSizeIterator<Item = &str> {
-        self.contexts.keys().map(String::as_str)
+    pub(crate) fn contexts(&self) -> impl Iterator<Item = &str> {
+        self.contexts.iter().map(|(name, _)| name.as_str())
+    }
+
+    pub(crate) const fn context_count(&self) -> usize {
+        self.contexts.len()
+    }
+
+    /// The highest id of each context in which compaction could remove that id from the log.
+    pub(crate) fn unrecorded_ids(&self) -> impl Iterator<Item = (&str, i32)> {
+        let contexts = self.contexts.iter().filter(|(_, it)| it.highest_id > it.recorded_id);
+        let ids = contexts.map(|(name, context)| (name.as_str(), context.highest_id));
+        ids.filter(|(context, id)| self.uses(context, *id).next().is_none())
     }
 
     /// `None` if the context has never had a schema.
@@ -139,24 +166,40 @@ impl Store {
         context: &str,
         id: i32,
     ) -> impl Iterator<Item = (&str, &Version)> + use<'_> {
-        let uses = self.contexts.get(context).into_iter();
-        let uses = uses.flat_map(move |it| it.uses.range((id, Arc::default(), i32::MIN)..));
+        self.uses_from(context, id, "")
+    }
+
+    /// The same, without the subjects whose plain names are sorted before `first`.
+    fn uses_from(
+        &self,
+        context: &str,
+        id: i32,
+        first: &str,
+    ) -> impl Iterator<Item = (&str, &Version)> + use<'_> {
+        let uses = self.contexts.get(context).map(|it| {
+            it.uses.starting_at(&|(other, name, _)| (*other, names::split(name).1) < (id, first))
+        });
+        let uses = uses.into_iter().flatten().map(|(key, ())| key);
         let uses = uses.take_while(move |(other, ..)| *other == id);
         uses.filter_map(|(_, subject, number)| Some((&**subject, self.version(subject, *number)?)))
     }
 
-    /// The same for an id or a GUID.
+    /// The uses of an id or a GUID by the subjects whose plain names start with `prefix`.
     pub(crate) fn uses_of<'a>(
         &'a self,
-        context: &'a str,
+        context: &str,
         id: SchemaId,
+        prefix: &str,
     ) -> impl Iterator<Item = (&'a str, &'a Version)> {
         let (id, guid) = match id {
             SchemaId::Id(id) => (Some(id), None),
             SchemaId::Guid(guid) => (None, Some(guid)),
         };
-        let by_guid = guid.into_iter().flat_map(|guid| self.ids_with_hash(context, guid));
-        let uses = id.into_iter().chain(by_guid).flat_map(|id| self.uses(context, id));
+        let by_guid = guid.map(|guid| self.ids_with_hash(context, guid)).into_iter().flatten();
+        let uses = id.into_iter().chain(by_guid).flat_map(move |id| {
+            let uses = self.uses_from(context, id, prefix);
+            uses.take_while(move |(subject, _)| names::split(subject).1.starts_with(prefix))
+        });
         uses.filter(move |(_, version)| guid.is_none_or(|guid| guid == version.schema.guid))
     }
 
@@ -166,8 +209,10 @@ impl Store {
         context: &str,
         hash: Hash,
     ) -> impl Iterator<Item = i32> + use<'_> {
-        let ids = self.contexts.get(context).into_iter();
-        ids.flat_map(move |it| it.ids.range((hash, i32::MIN)..=(hash, i32::MAX))).map(|it| it.1)
+        let ids = self.contexts.get(context).map(|it| it.ids.starting_at(&|key| key.0 < hash));
+        ids.into_iter()
+            .flatten()
+            .map_while(move |((other, id), ())| (*other == hash).then_some(*id))
     }
 
     /// The subjects and numbers of the versions that import this version directly.
@@ -176,8 +221,24 @@ impl Store {
         subject: &str,
         number: i32,
     ) -> impl Iterator<Item = (&str, i32)> + use<'_> {
-        let referrers = self.referrers.get(&(subject.to_owned(), number)).into_iter().flatten();
-        referrers.map(|(subject, number)| (&**subject, *number))
+        let wanted = (subject, number);
+        let pairs = self.referrers.starting_at(&|(it, _)| (&*it.0, it.1) < wanted);
+        let mut pairs = pairs.map(|(pair, ())| pair).peekable();
+        let first = pairs.peek().copied().map(|pair| &pair.0).filter(|it| (&*it.0, it.1) == wanted);
+        pairs.take_while(move |pair| Some(&pair.0) == first).map(|(_, it)| (&*it.0, it.1))
+    }
+
+    /// The keys of the soft-deleted versions of a subject, or of all subjects of a context.
+    pub(crate) fn soft_deleted(&self, scope: &str) -> Vec<Key> {
+        let is_context = names::split(scope).1.is_empty();
+        let subjects: Vec<&str> =
+            if is_context { self.subjects(scope).collect() } else { vec![scope] };
+        let mut keys = Vec::new();
+        for subject in subjects {
+            let versions = self.versions(subject).iter().filter(|version| version.deleted);
+            keys.extend(versions.map(|version| Key::Schema(subject.to_owned(), version.number)));
+        }
+        keys
     }
 
     /// The configuration that is set on a subject, a context or the registry itself.
@@ -209,7 +270,7 @@ impl Store {
     }
 
     /// The configurations and modes that are set.
-    pub(crate) fn settings_count(&self) -> usize {
+    pub(crate) const fn settings_count(&self) -> usize {
         self.configs.len() + self.modes.len()
     }
 }

@@ -1,13 +1,14 @@
 //! Applies the records of `_schemas` to the store.
 //!
 //! **Invariant:** the highest id of a context never falls, whichever records compaction has
-//! removed. A deletion first writes a record with the highest id.
+//! removed. A deletion first writes a record with the highest id, and so does a shard that loads
+//! the deletions of another registry.
 
 use std::sync::Arc;
 
 use gofka_core::ids::Offset;
 
-use super::{Context, Store, Version};
+use super::{Context, Store, Version, VersionName};
 use crate::names;
 use crate::record::{Key, Value};
 use crate::stored_schema::{Hash, StoredSchema, content_hash};
@@ -15,28 +16,38 @@ use crate::stored_schema::{Hash, StoredSchema, content_hash};
 impl Store {
     pub(crate) fn replay(&mut self, at: Offset, key: Key, value: Option<Value>) {
         self.last_record = self.last_record.max(Some(at));
+        if let Key::Schema(subject, number) = &key
+            && self.unsupported.len() > 0
+        {
+            self.unsupported.remove(&(subject.as_str().into(), *number));
+        }
         match (key, value) {
             (Key::Schema(subject, number), Some(Value::Schema { schema, deleted })) => {
                 self.put(&subject, Version { number, deleted, schema, stored_at: at });
             }
-            (Key::Schema(subject, _), Some(Value::UnsupportedSchema(id))) => {
+            (Key::Schema(subject, number), Some(Value::UnsupportedSchema(id))) => {
+                self.remove(&subject, number);
                 self.reserve_id(names::context_of(&subject), id);
+                self.unsupported.insert((subject.into(), number), ());
             }
             (Key::Schema(subject, number), _) => self.remove(&subject, number),
             (Key::Config(scope), Some(Value::Config(config))) => {
                 self.configs.insert(scope, Arc::new(config));
             }
-            (Key::Config(scope), _) => drop(self.configs.remove(&scope)),
-            (Key::Mode(scope), Some(Value::Mode(mode))) => drop(self.modes.insert(scope, mode)),
-            (Key::Mode(scope), _) => drop(self.modes.remove(&scope)),
+            (Key::Config(scope), _) => self.configs.remove(&scope),
+            (Key::Mode(scope), Some(Value::Mode(mode))) => self.modes.insert(scope, mode),
+            (Key::Mode(scope), _) => self.modes.remove(&scope),
             (Key::DeleteSubject(subject), Some(Value::Number(last))) => {
                 let versions = self.subjects.get_mut(subject.as_str()).map(Arc::make_mut);
                 for version in versions.into_iter().flatten().filter(|it| it.number <= last) {
                     version.deleted = true;
                 }
             }
-            (Key::ClearSubject(scope), Some(_)) => self.remove_soft_deleted(&scope),
-            (Key::HighestId(context), Some(Value::Number(id))) => self.reserve_id(&context, id),
+            (Key::HighestId(context), Some(Value::Number(id))) => {
+                self.reserve_id(&context, id);
+                self.context_mut(&context).recorded_id = id;
+            }
+            // The shard replays a `ClearSubject` as the tombstones that it stands for.
             (Key::DeleteSubject(_) | Key::ClearSubject(_) | Key::HighestId(_), _) => {}
         }
     }
@@ -48,59 +59,62 @@ impl Store {
     }
 
     fn context_mut(&mut self, name: &str) -> &mut Context {
-        self.contexts.entry(name.to_owned()).or_default()
+        if self.contexts.get(name).is_none() {
+            self.contexts.insert(name.to_owned(), Context::default());
+        }
+        self.contexts.get_mut(name).expect("it was just inserted")
     }
 
     fn put(&mut self, subject: &str, mut version: Version) {
         let (context, number, id) = (names::context_of(subject), version.number, version.schema.id);
-        if let Some(old) =
-            self.version(subject, number).filter(|it| it.schema.equals(&version.schema))
-            && (version.deleted || !old.deleted)
-        {
-            version.stored_at = old.stored_at;
+        if let Some(old) = self.version_mut(subject, number) {
+            if old.schema.equals(&version.schema) {
+                if old.deleted && !version.deleted {
+                    old.stored_at = version.stored_at;
+                }
+                old.deleted = version.deleted;
+                return;
+            }
+            self.remove(subject, number);
         }
-        self.remove(subject, number);
         let other = self.uses(context, id).next().map(|(_, other)| other.schema.clone());
         if let Some(shared) = other.filter(|other| other.equals(&version.schema)) {
             version.schema = shared;
         } else {
-            let hashes = hashes(context, &version.schema).map(|hash| (hash, id));
-            self.context_mut(context).ids.extend(hashes);
+            for hash in hashes(context, &version.schema) {
+                self.context_mut(context).ids.insert((hash, id), ());
+            }
         }
-        let name = self.subjects.get_key_value(subject).map(|(name, _)| name.clone());
+        let name = self.subjects.entry(subject).map(|(name, _)| name.clone());
         let name = name.unwrap_or_else(|| subject.into());
-        for reference in &version.schema.extras().references {
-            let imported = (names::qualify(context, &reference.subject), reference.version);
-            self.referrers.entry(imported).or_default().insert((name.clone(), number));
+        for imported in imports(context, &version.schema) {
+            self.referrers.insert((imported, (name.clone(), number)), ());
         }
         self.reserve_id(context, id);
-        self.context_mut(context).uses.insert((id, name.clone(), number));
+        self.context_mut(context).uses.insert((id, name.clone(), number), ());
         self.size.versions += 1;
         self.size.bytes += version.schema.size();
-        let versions = Arc::make_mut(self.subjects.entry(name).or_default());
-        if versions.is_empty() {
-            // Many subjects keep their single version.
-            versions.reserve_exact(1);
+        match self.subjects.get_mut(subject).map(Arc::make_mut) {
+            Some(all) => all.insert(all.partition_point(|it| it.number < number), version),
+            None => self.subjects.insert(name, Arc::new([version].into())),
         }
-        versions.insert(versions.partition_point(|it| it.number < number), version);
+    }
+
+    fn version_mut(&mut self, subject: &str, number: i32) -> Option<&mut Version> {
+        let at = self.versions(subject).binary_search_by_key(&number, |it| it.number).ok()?;
+        Arc::make_mut(self.subjects.get_mut(subject)?).get_mut(at)
     }
 
     fn remove(&mut self, subject: &str, number: i32) {
         let Some(versions) = self.subjects.get_mut(subject) else { return };
         let Ok(at) = versions.binary_search_by_key(&number, |it| it.number) else { return };
-        let schema = Arc::make_mut(versions).remove(at).schema;
+        let Some(Version { schema, .. }) = Arc::make_mut(versions).remove(at) else { return };
         if versions.is_empty() {
             self.subjects.remove(subject);
         }
         let (context, name) = (names::context_of(subject), Arc::<str>::from(subject));
-        for reference in &schema.extras().references {
-            let imported = (names::qualify(context, &reference.subject), reference.version);
-            if let Some(referrers) = self.referrers.get_mut(&imported) {
-                referrers.remove(&(name.clone(), number));
-                if referrers.is_empty() {
-                    self.referrers.remove(&imported);
-                }
-            }
+        for imported in imports(context, &schema) {
+            self.referrers.remove(&(imported, (name.clone(), number)));
         }
         self.size.versions -= 1;
         self.size.bytes -= schema.size();
@@ -111,21 +125,12 @@ impl Store {
             }
         }
     }
+}
 
-    /// Removes the soft-deleted versions of a subject, or of all subjects of a context.
-    fn remove_soft_deleted(&mut self, scope: &str) {
-        let is_context = names::split(scope).1.is_empty();
-        let subjects: Vec<&str> =
-            if is_context { self.subjects(scope).collect() } else { vec![scope] };
-        let mut deleted = Vec::new();
-        for subject in subjects {
-            let versions = self.versions(subject).iter().filter(|version| version.deleted);
-            deleted.extend(versions.map(|version| (subject.to_owned(), version.number)));
-        }
-        for (subject, number) in deleted {
-            self.remove(&subject, number);
-        }
-    }
+/// The versions that `schema`, which is in `context`, imports directly.
+fn imports(context: &str, schema: &StoredSchema) -> impl Iterator<Item = VersionName> {
+    let references = schema.extras().references.iter();
+    references.map(move |it| (names::qualify(context, &it.subject).into(), it.version))
 }
 
 fn hashes(context: &str, schema: &StoredSchema) -> [Hash; 2] {

@@ -43,6 +43,11 @@ impl Spellings {
         }
     }
 
+    /// Notes that the log deletes `key` without a tombstone.
+    pub(crate) fn lacks_tombstone(&mut self, key: Key) {
+        self.half_deleted.insert(key);
+    }
+
     /// `records`, each preceded by its copies in the foreign spellings.
     pub(crate) fn in_all(&self, records: Vec<Record>) -> Vec<Record> {
         let mut all = Vec::with_capacity(records.len());
@@ -56,7 +61,7 @@ impl Spellings {
     }
 
     /// The tombstones that complete another registry's deletions.
-    pub(crate) fn missing_tombstones(&self) -> Vec<Record> {
-        self.in_all(self.half_deleted.iter().cloned().map(Record::tombstone).collect())
+    pub(crate) fn missing_tombstones(&self) -> impl Iterator<Item = Record> {
+        self.half_deleted.iter().cloned().map(Record::tombstone)
     }
 }
