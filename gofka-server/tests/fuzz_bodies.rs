@@ -32,8 +32,14 @@ mod name_rules;
 mod random;
 #[path = "../../fuzz/bodies/records.rs"]
 mod records;
+#[path = "../../fuzz/bodies/registry_records.rs"]
+mod registry_records;
+#[path = "../../fuzz/bodies/registry_requests.rs"]
+mod registry_requests;
 #[path = "../../fuzz/bodies/request.rs"]
 mod request;
+#[path = "../../fuzz/bodies/schemas.rs"]
+mod schemas;
 #[path = "../../fuzz/bodies/settings.rs"]
 mod settings;
 #[path = "../../fuzz/bodies/tokens.rs"]
@@ -167,6 +173,21 @@ fn rules_for_names_of_kerberos_take_any_text() {
 #[test]
 fn acls_decide_as_their_rules_are_told() {
     feed(acls::seeds(), 5, acls::run);
+}
+
+#[test]
+fn the_registry_takes_any_request() {
+    feed(registry_requests::seeds(), 50, registry_requests::run);
+}
+
+#[test]
+fn the_registry_loads_any_records() {
+    feed(registry_records::seeds(), 200, registry_records::run);
+}
+
+#[test]
+fn schemas_and_their_data_take_any_bytes() {
+    feed(schemas::seeds(), 50, schemas::run);
 }
 
 #[test]

@@ -12,7 +12,7 @@ use crate::{root, step};
 const CARGO_FUZZ: &str = "0.13.1";
 
 /// Every target, and what it gets.
-const TARGETS: [&str; 19] = [
+const TARGETS: [&str; 22] = [
     "request",
     "handler",
     "records",
@@ -32,6 +32,9 @@ const TARGETS: [&str; 19] = [
     "kerberos_names",
     "acls",
     "client_metrics",
+    "registry_requests",
+    "registry_records",
+    "schemas",
 ];
 
 /// What an input may be at most; long ones are slow and find little.
