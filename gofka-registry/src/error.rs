@@ -1,8 +1,7 @@
 //! The errors of the REST API, with Confluent's codes.
 
+use gofka_auth::authorizer::Operation;
 use gofka_schema::InvalidSchema;
-
-use crate::permissions::Denial;
 
 /// The `error_code` of a response. Its first three digits are the HTTP status.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -56,6 +55,29 @@ impl From<InvalidSchema> for Error {
             }
             InvalidSchema::TooLarge(why) => Code::TooLarge.with(format!("Schema too large: {why}")),
         }
+    }
+}
+
+/// A permission that a request required, and that the caller lacks.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Denial {
+    /// The operation.
+    pub operation: Operation,
+    /// The topic, or `None` for the cluster.
+    pub topic: Option<String>,
+}
+
+impl Denial {
+    fn explain(&self) -> String {
+        let resource = match &self.topic {
+            Some(topic) => format!("the topic '{topic}'"),
+            None => "the cluster".to_owned(),
+        };
+        format!(
+            "Access denied: this request requires the {:?} permission on {resource}. An \
+             administrator can grant it with gofka acl add",
+            self.operation
+        )
     }
 }
 

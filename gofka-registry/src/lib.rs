@@ -20,7 +20,8 @@ mod store;
 mod stored_schema;
 
 pub use api::{Call, Decision, Effort, Request, Response};
-pub use permissions::{Denial, Permissions};
+pub use error::Denial;
+pub use permissions::Permissions;
 pub use record::Record;
 pub use shard::{Commit, SchemaShard, UnsupportedSchemas};
 pub use store::{Store, StoreSize};

@@ -9,6 +9,7 @@ use std::collections::BTreeSet;
 
 use gofka_auth::authorizer::{CLUSTER_NAME, Operation, ResourceType};
 
+use crate::error::Denial;
 use crate::names;
 use crate::store::{Store, Version};
 
@@ -19,29 +20,6 @@ pub trait Permissions {
 
     /// Whether the caller may perform `operation` on at least one topic.
     fn may_on_any_topic(&self, operation: Operation) -> bool;
-}
-
-/// A permission that a request required, and that the caller lacks.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Denial {
-    /// The operation.
-    pub operation: Operation,
-    /// The topic, or `None` for the cluster.
-    pub topic: Option<String>,
-}
-
-impl Denial {
-    pub(crate) fn explain(&self) -> String {
-        let resource = match &self.topic {
-            Some(topic) => format!("the topic '{topic}'"),
-            None => "the cluster".to_owned(),
-        };
-        format!(
-            "Access denied: this request requires the {:?} permission on {resource}. An \
-             administrator can grant it with gofka acl add",
-            self.operation
-        )
-    }
 }
 
 /// The rules, applied to one caller.

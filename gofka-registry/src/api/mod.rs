@@ -18,8 +18,8 @@ use bytes::Bytes;
 use gofka_core::coordinator::batch_bytes;
 use serde_json::json;
 
-use crate::error::{Code, Error, Result};
-use crate::permissions::{Access, Denial, Permissions};
+use crate::error::{Code, Denial, Error, Result};
+use crate::permissions::{Access, Permissions};
 use crate::record::to_json;
 use crate::shard::Commit;
 use crate::store::Store;
