@@ -62,6 +62,7 @@ mod reach;
 mod reader;
 mod records;
 mod recover;
+pub(crate) mod registry;
 mod scram_users;
 mod security;
 mod shares;
@@ -92,6 +93,7 @@ use clap::{Arg, CommandFactory, Parser, Subcommand};
 pub use export::{Export, Prepare};
 use gofka_core::user_messages;
 use reach::Reach;
+pub use registry::Transport;
 use stop::{INTERRUPTED, Stop};
 
 /// A Kafka-compatible message broker, with commands that work with Gofka and Apache Kafka

@@ -1,0 +1,31 @@
+//! A client for Confluent's schema registry API, shared by the commands and the console.
+//!
+//! Calls block, so the console makes them on a blocking thread. Whatever parses a schema or decodes
+//! a record must run inside [`with_stack`].
+
+mod client;
+mod decoder;
+mod line_diff;
+mod references;
+mod types;
+
+use gofka_core::containment::{contain, is_contained};
+use gofka_schema::limits::STACK_BYTES;
+
+pub use client::Transport;
+pub(crate) use client::{Registry, escape};
+pub(crate) use decoder::{Decoded, Decoder};
+pub(crate) use line_diff::{LineKind, diff};
+pub(crate) use references::{context_of, guid_text};
+pub(crate) use types::{Definition, Reference, RegistryError, Version, one_line};
+
+/// Runs `work` on a thread whose stack is large enough for every schema and record.
+pub(crate) fn with_stack<T: Send>(work: impl FnOnce() -> T + Send) -> T {
+    let is_contained = is_contained();
+    std::thread::scope(|scope| {
+        let thread = std::thread::Builder::new().stack_size(STACK_BYTES);
+        let run = move || if is_contained { contain(work) } else { work() };
+        let thread = thread.spawn_scoped(scope, run).expect("the system can start a thread");
+        thread.join().unwrap_or_else(|panic| std::panic::resume_unwind(panic))
+    })
+}

@@ -1,0 +1,100 @@
+//! The JSON bodies and the errors of the registry's API.
+
+use std::fmt;
+
+use gofka_schema::Format;
+use serde::{Deserialize, Deserializer, Serialize};
+use serde_json::Value;
+
+/// A schema as it is registered, without its place in the registry.
+#[derive(Serialize, Deserialize, Clone, Debug, Default, PartialEq)]
+#[serde(rename_all = "camelCase")]
+pub(crate) struct Definition {
+    pub(crate) schema: String,
+    /// Avro, if it is absent.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(crate) schema_type: Option<String>,
+    #[serde(default, deserialize_with = "or_default", skip_serializing_if = "Vec::is_empty")]
+    pub(crate) references: Vec<Reference>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(crate) metadata: Option<Value>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(crate) rule_set: Option<Value>,
+}
+
+/// A schema that another schema imports under `name`.
+#[derive(Serialize, Deserialize, Clone, Debug, PartialEq, Eq)]
+pub(crate) struct Reference {
+    pub(crate) name: String,
+    pub(crate) subject: String,
+    pub(crate) version: i32,
+}
+
+/// One version of a subject.
+#[derive(Deserialize, Clone, Debug)]
+pub(crate) struct Version {
+    pub(crate) subject: String,
+    #[serde(rename = "version")]
+    pub(crate) number: i32,
+    pub(crate) id: i32,
+    pub(crate) guid: Option<String>,
+    #[serde(flatten)]
+    pub(crate) definition: Definition,
+}
+
+/// Some registries write `null` for an empty list.
+fn or_default<'de, D: Deserializer<'de>>(list: D) -> Result<Vec<Reference>, D::Error> {
+    Option::deserialize(list).map(Option::unwrap_or_default)
+}
+
+impl Definition {
+    /// The name of the format, such as `AVRO`.
+    pub(crate) fn format_name(&self) -> &str {
+        self.schema_type.as_deref().unwrap_or(Format::Avro.name())
+    }
+}
+
+/// Why a call failed. The message is one line without control characters.
+#[derive(Clone, Debug)]
+pub(crate) enum RegistryError {
+    /// The registry responded with this HTTP status, and with this `error_code` if it sent one.
+    Refused { status: u16, code: Option<i32>, message: String },
+    /// There was no response, or it was not a registry's.
+    Unavailable(String),
+    /// The schema cannot be parsed here.
+    Invalid(String),
+}
+
+impl RegistryError {
+    /// The HTTP status, if the registry refused the request.
+    pub(crate) const fn status(&self) -> Option<u16> {
+        match self {
+            Self::Refused { status, .. } => Some(*status),
+            Self::Unavailable(_) | Self::Invalid(_) => None,
+        }
+    }
+
+    /// Whether the registry reported that a subject, version, schema or setting does not exist.
+    pub(crate) const fn is_not_found(&self) -> bool {
+        matches!(self, Self::Refused { status: 404, code: Some(40400..), .. })
+    }
+}
+
+impl fmt::Display for RegistryError {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let (Self::Refused { message, .. } | Self::Unavailable(message) | Self::Invalid(message)) =
+            self;
+        f.write_str(&one_line(message))
+    }
+}
+
+impl From<RegistryError> for String {
+    fn from(error: RegistryError) -> Self {
+        error.to_string()
+    }
+}
+
+/// Replaces line breaks and the control characters that a terminal would interpret.
+pub(crate) fn one_line(text: &str) -> String {
+    text.trim().replace(char::is_control, " ")
+}
