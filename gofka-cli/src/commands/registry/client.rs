@@ -83,6 +83,14 @@ impl Registry {
         Ok(versions)
     }
 
+    /// The versions that are not soft-deleted. A subject that does not exist has none.
+    pub(crate) fn live_versions(&self, subject: &str) -> Result<Vec<i32>, RegistryError> {
+        match self.versions(subject, false) {
+            Err(error) if error.is_not_found() => Ok(Vec::new()),
+            versions => versions,
+        }
+    }
+
     /// One version as the registry stores it, or the latest one. It is not parsed.
     pub(crate) fn stored(
         &self,
@@ -128,6 +136,7 @@ fn refusal(status: u16, body: &[u8]) -> RegistryError {
     }
     let advice = match status {
         401 | 403 => "check the user and the password",
+        404 => "check the registry's URL, which ends with /registry on Gofka's HTTP port",
         500.. => "try again later",
         _ => "check the registry's URL",
     };

@@ -17,7 +17,7 @@ pub(crate) use client::{Registry, escape};
 pub(crate) use decoder::{Decoded, Decoder};
 pub(crate) use line_diff::{LineKind, diff};
 pub(crate) use references::{context_of, guid_text};
-pub(crate) use types::{Definition, Reference, RegistryError, Version, one_line};
+pub(crate) use types::{Definition, Reference, RegistryError, Version, about, one_line};
 
 /// Runs `work` on a thread whose stack is large enough for every schema and record.
 pub(crate) fn with_stack<T: Send>(work: impl FnOnce() -> T + Send) -> T {

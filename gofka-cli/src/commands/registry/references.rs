@@ -6,9 +6,10 @@ use gofka_schema::framing::SchemaId;
 use gofka_schema::limits::TOTAL_BYTES_MAX;
 use gofka_schema::{Format, Import, Schema};
 use serde::Deserialize;
+use serde_json::Value;
 
 use super::client::{Registry, escape};
-use super::types::{Definition, Reference, RegistryError, Version};
+use super::types::{Definition, Reference, RegistryError};
 
 /// The number of schemas that one schema may import, directly or indirectly.
 const IMPORTS_MAX: usize = 10_000;
@@ -44,31 +45,43 @@ impl Registry {
         topic: &str,
         is_key: bool,
     ) -> Result<Resolved, RegistryError> {
-        let found: Found = match id {
-            SchemaId::Guid(guid) => self.get(&format!("/schemas/guids/{}", guid_text(guid)))?,
-            SchemaId::Id(id) => {
-                let subject = escape(&format!("{topic}-{}", if is_key { "key" } else { "value" }));
-                match self.get(&format!("/schemas/ids/{id}?subject={subject}")) {
-                    // The producer may name its subjects in another way.
-                    Err(error) if error.is_not_found() => {
-                        self.get(&format!("/schemas/ids/{id}"))?
-                    }
-                    found => found?,
-                }
-            }
+        let subject = escape(&format!("{topic}-{}", if is_key { "key" } else { "value" }));
+        let (path, mut query) = match id {
+            SchemaId::Guid(guid) => (format!("/schemas/guids/{}", guid_text(guid)), String::new()),
+            SchemaId::Id(id) => (format!("/schemas/ids/{id}"), format!("?subject={subject}")),
         };
-        self.parse(&found.definition, found.subject.as_deref().unwrap_or_default())
+        let found: Found = match self.get(&format!("{path}{query}")) {
+            // The producer may name its subjects in another way.
+            Err(error) if error.is_not_found() && !query.is_empty() => {
+                query.clear();
+                self.get(&path)?
+            }
+            found => found?,
+        };
+        let subject = match found.subject {
+            Some(subject) => subject,
+            None if found.definition.references.is_empty() => String::new(),
+            None => self.place_of(id, &path, &query)?,
+        };
+        self.parse(&found.definition, &subject)
     }
 
-    /// A version of a subject, or the latest one. A numbered version may be soft-deleted.
-    pub(crate) fn version(
-        &self,
-        subject: &str,
-        version: Option<i32>,
-    ) -> Result<(Version, Schema), RegistryError> {
-        let stored = self.stored(subject, version, version.is_some())?;
-        let parsed = self.parse(&stored.definition, &stored.subject)?;
-        Ok((stored, parsed.schema))
+    /// A subject or a prefix that has the context of the schema at `path`, because its references
+    /// are relative to that context. It is empty if the registry does not tell.
+    fn place_of(&self, id: SchemaId, path: &str, query: &str) -> Result<String, RegistryError> {
+        let found = match (id, query) {
+            (SchemaId::Guid(_), _) => self
+                .get::<Value>(&format!("{path}/ids"))
+                .map(|ids| ids[0]["context"].as_str().map(|context| format!(":{context}:"))),
+            (SchemaId::Id(_), "") => Ok(None),
+            (SchemaId::Id(_), _) => self
+                .get::<Vec<String>>(&format!("{path}/subjects{query}&deleted=true"))
+                .map(|subjects| subjects.into_iter().next()),
+        };
+        match found {
+            Err(RegistryError::Refused { status: ..500, .. }) => Ok(String::new()),
+            found => found.map(Option::unwrap_or_default),
+        }
     }
 
     /// Parses a schema of `subject`, after fetching what it references.
@@ -77,32 +90,45 @@ impl Registry {
         definition: &Definition,
         subject: &str,
     ) -> Result<Resolved, RegistryError> {
-        let name = definition.format_name();
+        definition.parse(subject, &|reference| {
+            let version = Some(reference.version).filter(|number| *number != -1);
+            Ok(self.stored(&reference.subject, version, version.is_some())?.definition)
+        })
+    }
+}
+
+/// Returns the schema that a reference with a qualified subject names.
+type Fetch<'a> = &'a dyn Fn(&Reference) -> Result<Definition, RegistryError>;
+
+impl Definition {
+    /// Parses this schema of `subject`.
+    pub(crate) fn parse(&self, subject: &str, fetch: Fetch<'_>) -> Result<Resolved, RegistryError> {
+        let name = self.format_name();
         let format = Format::from_name(name).ok_or_else(|| {
             RegistryError::Invalid(format!("the schema format {name} is not supported"))
         })?;
-        let texts = self.imports(definition, subject)?;
+        let texts = self.imports(subject, fetch)?;
         let imports: Vec<_> = texts.iter().map(|(name, text)| Import { name, text }).collect();
-        let schema = Schema::parse(format, &definition.schema, &imports).map_err(|why| {
+        let schema = Schema::parse(format, &self.schema, &imports).map_err(|why| {
             RegistryError::Invalid(format!("the {name} schema is not valid: {why}"))
         })?;
         let imported: usize = imports.iter().map(|import| import.text.len()).sum();
-        Ok(Resolved { schema, text_bytes: definition.schema.len() + imported })
+        Ok(Resolved { schema, text_bytes: self.schema.len() + imported })
     }
 
     /// The name and text of each imported schema, after those that it imports itself.
     fn imports(
         &self,
-        definition: &Definition,
         subject: &str,
+        fetch: Fetch<'_>,
     ) -> Result<Vec<(String, String)>, RegistryError> {
         let fetches = |references: &[Reference], parent: &str| -> Vec<Step> {
             references.iter().rev().map(|it| Step::Fetch(it.qualified(parent))).collect()
         };
-        let mut steps = fetches(&definition.references, subject);
+        let mut steps = fetches(&self.references, subject);
         let (mut imports, mut names, mut bytes) = (Vec::new(), HashSet::new(), 0);
         while let Some(step) = steps.pop() {
-            let Reference { name, subject, version } = match step {
+            let reference = match step {
                 Step::Fetch(reference) if names.insert(reference.name.clone()) => reference,
                 Step::Fetch(_) => continue,
                 Step::Finish(name, text) => {
@@ -110,8 +136,7 @@ impl Registry {
                     continue;
                 }
             };
-            let version = Some(version).filter(|number| *number != -1);
-            let found = self.stored(&subject, version, version.is_some())?.definition;
+            let found = fetch(&reference)?;
             bytes += found.schema.len();
             if names.len() > IMPORTS_MAX || bytes > TOTAL_BYTES_MAX {
                 return Err(RegistryError::Invalid(format!(
@@ -119,8 +144,8 @@ impl Registry {
                      bytes of text"
                 )));
             }
-            steps.push(Step::Finish(name, found.schema));
-            steps.extend(fetches(&found.references, &subject));
+            steps.push(Step::Finish(reference.name, found.schema));
+            steps.extend(fetches(&found.references, &reference.subject));
         }
         Ok(imports)
     }

@@ -94,6 +94,14 @@ impl From<RegistryError> for String {
     }
 }
 
+/// Converts an error to a message that names `subject`, which not every registry does.
+pub(crate) fn about(subject: &str) -> impl Fn(RegistryError) -> String {
+    move |error| match error.to_string() {
+        message if message.contains(subject) => message,
+        message => format!("subject {}: {message}", one_line(subject)),
+    }
+}
+
 /// Replaces line breaks and the control characters that a terminal would interpret.
 pub(crate) fn one_line(text: &str) -> String {
     text.trim().replace(char::is_control, " ")
