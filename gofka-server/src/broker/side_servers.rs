@@ -2,7 +2,7 @@
 //!
 //! Bound, started and stopped by `start.rs`.
 
-use std::net::TcpListener;
+use std::net::{SocketAddr, TcpListener};
 use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
@@ -128,6 +128,7 @@ pub(super) struct HttpServers {
 
 /// Serves one HTTP port.
 struct HttpServer {
+    bound: SocketAddr,
     address: String,
     stop: DropGuard,
     task: JoinHandle<std::io::Result<()>>,
@@ -141,6 +142,13 @@ impl SideServers {
     /// The address of `http.addr`, unless that is turned off.
     pub(super) fn pages_address(&self) -> Option<String> {
         self.http.pages.as_ref().map(|http| http.address.clone())
+    }
+
+    /// The address and the path of the schema registry, preferably for other machines too.
+    pub(super) fn registry_location(&self) -> Option<(SocketAddr, &'static str)> {
+        let pages = self.http.pages.iter().map(|http| (http.bound, http::REGISTRY_PREFIX));
+        let own = self.http.registry.iter().map(|http| (http.bound, ""));
+        pages.chain(own).min_by_key(|(address, _)| address.ip().is_loopback())
     }
 
     pub(super) fn where_pages_are(&self) -> String {
@@ -168,11 +176,12 @@ impl SideServers {
 
 impl HttpServer {
     fn start(listener: TcpListener, port: Port, pages: Pages) -> Result<Self, RunError> {
-        let address = endpoints::reachable(listener.local_addr().map_err(RunError::new)?);
+        let bound = listener.local_addr().map_err(RunError::new)?;
+        let address = endpoints::reachable(bound);
         let stop = CancellationToken::new();
         let stopped = stop.clone().cancelled_owned();
         let task = tokio::spawn(http::serve(listener, port, pages, stopped));
-        Ok(Self { address, stop: stop.drop_guard(), task })
+        Ok(Self { bound, address, stop: stop.drop_guard(), task })
     }
 
     async fn stop(self) -> Result<(), RunError> {

@@ -105,6 +105,10 @@ impl Running {
         let known = KnownLimits::of(&broker).await;
         net_options.limits = known.limits.clone();
         net_options.pages = side_servers.pages_address();
+        let has_registry = config.is_on(broker_setting::REGISTRY_ENABLE);
+        if let Some(location) = side_servers.registry_location().filter(|_| has_registry) {
+            let _ = broker.schemas.served_at.set(location);
+        }
         let listeners = bound.start(broker.clone(), net_options).map_err(RunError::new)?;
         let settings = DynamicSettings::follow(broker.clone(), listeners.control(), known);
         let sampler = Sampler::start(broker.clone());

@@ -183,8 +183,9 @@ pub(super) fn environment(
         .map(|name| (variable(name), name))
         .collect();
     let mut settings = BTreeMap::new();
-    // `GOFKA_PROFILE` selects the cluster for commands, and means nothing to a broker.
-    let is_setting = |variable: &str| variable.starts_with(PREFIX) && variable != "GOFKA_PROFILE";
+    // These select the cluster and the schema registry for commands, and mean nothing to a broker.
+    let of_commands = ["GOFKA_PROFILE", "GOFKA_REGISTRY"];
+    let is_setting = |name: &str| name.starts_with(PREFIX) && !of_commands.contains(&name);
     for (variable, value) in variables.filter(|(variable, _)| is_setting(variable)) {
         if let Some(name) = names.get(variable.as_str()) {
             settings.insert((*name).to_owned(), value);
@@ -264,6 +265,7 @@ mod tests {
             ("GOFKA_NUM_PARTITIONS", "3"),
             ("GOFKA_DURABILITY", "fsync"),
             ("GOFKA_PROFILE", "prod"),
+            ("GOFKA_REGISTRY", "http://localhost:8081"),
             ("GOFKA_NUM_PARTITION", "4"),
             ("GOFKA_SERVICE_PORT_KAFKA", "9092"),
             ("PATH", "/bin"),

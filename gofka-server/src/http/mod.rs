@@ -43,6 +43,7 @@ pub use guard::Guard;
 pub use health::{Component, Health, Status};
 pub use kafka_listeners::KafkaListeners;
 use limits::Limited;
+pub(crate) use registry::PREFIX as REGISTRY_PREFIX;
 pub use registry::Registry;
 pub use tls::Peer;
 use tls::{Accepted, CurrentTls, PortTls, WithTls};

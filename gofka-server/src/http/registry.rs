@@ -18,6 +18,7 @@ use gofka_auth::principal::Principal;
 use gofka_registry::limits::BODY_BYTES_MAX;
 use gofka_registry::{Call, Denial};
 use gofka_tls::listener::TlsConfig;
+use serde_json::json;
 use tokio::sync::{Semaphore, SemaphorePermit};
 use tokio::time::timeout;
 
@@ -30,7 +31,10 @@ use crate::metrics::Metrics;
 use crate::registry::{Client, Reply, Router};
 
 /// The path of the registry on `http.addr`.
-pub(super) const PREFIX: &str = "/registry";
+pub(crate) const PREFIX: &str = "/registry";
+
+/// Names the cluster. Commands ask for it before they send a password, so it needs none.
+const CLUSTER_PATH: &str = "/v1/metadata/id";
 
 const MEDIA_TYPE: &str = "application/vnd.schemaregistry.v1+json";
 /// The memory for the bodies of all requests. A small body is not counted.
@@ -82,6 +86,9 @@ impl Registry {
         let method = request.method().as_str().to_owned();
         let omits_guid = is_old_java_client(arrival.headers());
         let served = async {
+            if method == "GET" && target == CLUSTER_PATH {
+                return self.name_cluster();
+            }
             let client = admit(&self.guard, &self.listeners, &arrival).await?;
             let (body, _memory) = self.read_body(request).await?;
             let request = gofka_registry::Request { method, target, body, omits_guid };
@@ -108,6 +115,14 @@ impl Registry {
         };
         self.metrics.schemas.responded(response.status().as_u16());
         response
+    }
+
+    /// The response has the form that Confluent documents for this path.
+    fn name_cluster(&self) -> Result<gofka_registry::Response, Refusal> {
+        let id = self.guard.image()?.cluster_id.to_string();
+        let clusters = json!({"kafka-cluster": id, "schema-registry-cluster": "gofka"});
+        let body = json!({"scope": {"path": [], "clusters": clusters}, "id": ""});
+        Ok(gofka_registry::Response { status: 200, body: body.to_string().into() })
     }
 
     /// Serves a request of the console, which has admitted its client as `user` or anonymously.

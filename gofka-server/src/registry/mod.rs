@@ -9,7 +9,8 @@ mod messages;
 mod router;
 mod validation;
 
-use std::sync::Arc;
+use std::net::SocketAddr;
+use std::sync::{Arc, OnceLock};
 
 use gofka_raft::MetadataImage;
 
@@ -30,6 +31,8 @@ pub struct Schemas {
     pub router: Router,
     /// Applies `schema.validation`.
     pub validator: Validator,
+    /// The address and the path at which this node serves the registry over HTTP, if it does.
+    pub served_at: OnceLock<(SocketAddr, &'static str)>,
 }
 
 impl Schemas {
@@ -44,6 +47,7 @@ impl Schemas {
         let coordinator = SchemaCoordinator::start(options, (), image);
         let leader = Arc::new(Leader::new(coordinator, controller.clone(), config, clock));
         let router = Router::new(controller, links, Some(leader.clone()));
-        Self { leader, validator: Validator::new(router.clone(), clock), router }
+        let validator = Validator::new(router.clone(), clock);
+        Self { leader, validator, router, served_at: OnceLock::new() }
     }
 }

@@ -3,9 +3,10 @@
 //! Behaviour: each broker is listed with the address that the client can reach
 //! (`api/common/addresses.rs`). Only the endpoint type "brokers" (1) is supported here; controllers
 //! have their own listener. With `tagged_fields::SLOW_REQUESTS` or `HISTORY`, the response includes
-//! this node's slow requests or history; with `WAITING_PARTITIONS`, the offline partitions.
+//! this node's slow requests or history; with `WAITING_PARTITIONS`, the offline partitions; with
+//! `REGISTRY_ADDRESS`, where this node serves the schema registry.
 //!
-//! ACLs: none, except Describe on the cluster for the authorized operations and for those three
+//! ACLs: none, except Describe on the cluster for the authorized operations and for the first three
 //! tagged fields, which name clients, groups and topics.
 //!
 //! Version notes: 1 endpoint type (KIP-919); 2 fenced brokers on request (KIP-1073).
@@ -27,6 +28,7 @@ use crate::wire::{broker_id, error_parts};
 pub const API: Api = Api::new::<DescribeClusterRequest>(0, 2).sees(States::ROLES);
 
 const BROKERS: i8 = 1;
+const REGISTRY_ADDRESS: i32 = 7_016;
 
 /// Responds from the metadata image.
 pub async fn handle(context: &RequestContext, request: DescribeClusterRequest) -> Outcome {
@@ -65,6 +67,11 @@ pub async fn handle(context: &RequestContext, request: DescribeClusterRequest) -
     {
         let waiting = Box::pin(context.broker.log_collector().describe()).await;
         response.unknown_tagged_fields.insert(WAITING_PARTITIONS, json(&waiting));
+    }
+    if request.unknown_tagged_fields.contains_key(&REGISTRY_ADDRESS)
+        && let Some(location) = context.broker.schemas.served_at.get()
+    {
+        response.unknown_tagged_fields.insert(REGISTRY_ADDRESS, json(location));
     }
     if !wants_slow && !wants_history {
         return context.now(&response);
