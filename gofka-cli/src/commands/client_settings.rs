@@ -39,8 +39,8 @@ const TOKEN_FILE: &str = "metrics.token";
 
 /// Where and how users authenticate.
 pub(super) struct Entrance {
-    servers: String,
-    has_tls: bool,
+    pub(super) servers: String,
+    pub(super) has_tls: bool,
     mechanism: &'static str,
 }
 
@@ -204,7 +204,7 @@ impl ClientSettings {
 
     /// The trust store settings for Java and for librdkafka. If the CA is unknown, either the
     /// system trusts it or the user must fill in these lines.
-    fn trusted(&self) -> [String; 2] {
+    pub(super) fn trusted(&self) -> [String; 2] {
         let (mark, file) = match &self.signers {
             Some(file) => ("", file.display().to_string()),
             None => ("#", AUTHORITY_FILE.to_owned()),
@@ -283,7 +283,7 @@ impl ClientSettings {
     }
 }
 
-fn failed(path: &Path, error: &io::Error) -> String {
+pub(super) fn failed(path: &Path, error: &io::Error) -> String {
     format!("{}: {}", path.display(), user_messages::plain(error))
 }
 

@@ -3,15 +3,18 @@
 use std::time::Duration;
 
 use clap::{Parser, ValueEnum};
+use kafka_protocol::messages::metadata_response::MetadataResponseTopic;
 
 use super::access::Access;
 use super::committed::Committed;
+use super::consume_decode::Decoding;
 use super::errors::plain;
 use super::nodes::Nodes;
 use super::offset_spec::{OFFSET_SPECS, OffsetSpec};
 use super::offsets;
 use super::reader::Reader;
 use super::records::{Shape, TEMPLATE, template};
+use super::registry_connection::RegistryFlag;
 use super::{Reach, Stop, config};
 use crate::clock;
 
@@ -56,6 +59,14 @@ pub(super) struct Line {
     #[arg(short, long, value_name = "TEMPLATE", value_parser = template_shape,
           long_help = TEMPLATE)]
     format: Option<Shape>,
+    /// Decode Avro, Protobuf and JSON Schema keys and values to JSON
+    ///
+    /// Data without a schema id is printed unchanged. So is data that cannot be decoded; the
+    /// command then reports it, and exits with code 1 at the end.
+    #[arg(long)]
+    decode: bool,
+    #[command(flatten)]
+    registry: RegistryFlag,
     /// Set a librdkafka property; can be repeated
     #[arg(short = 'X', value_name = "KEY=VALUE", value_parser = config::pair)]
     settings: Vec<(String, String)>,
@@ -86,10 +97,25 @@ impl Line {
         }
         let access = self.reach.access()?;
         let mut nodes = Nodes::connect(&access)?;
-        let mut topics = nodes.topics(Some(&self.topics))?;
+        let topics = nodes.topics(Some(&self.topics))?;
+        let registry = self.decode.then(|| self.registry.connect(&access)).transpose()?;
         let mut reader = self.reader(&access)?;
+        if let Some(registry) = registry {
+            reader.decode_with(Decoding::new(registry));
+        }
+        self.read(&access, nodes, topics, &mut reader)?;
+        reader.finish()
+    }
+
+    fn read(
+        &self,
+        access: &Access,
+        mut nodes: Nodes,
+        mut topics: Vec<MetadataResponseTopic>,
+        reader: &mut Reader,
+    ) -> Result<(), Stop> {
         if self.group.is_some() {
-            return reader.share(&self.topics, &access);
+            return reader.share(&self.topics, access);
         }
         offsets::choose(&mut topics, &self.partitions)?;
         let now = clock::now();
@@ -107,12 +133,8 @@ impl Line {
         if self.reads_all() {
             return reader.read(&from, &to);
         }
-        Committed { access: &access, topics: &topics, wait_max: self.wait }.read(
-            &mut nodes,
-            &mut reader,
-            from,
-            &to,
-        )
+        Committed { access, topics: &topics, wait_max: self.wait }
+            .read(&mut nodes, reader, from, &to)
     }
 
     /// Whether records of open and aborted transactions are read too.

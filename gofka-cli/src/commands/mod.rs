@@ -21,6 +21,7 @@ mod config;
 mod confirm;
 pub(crate) mod console_api;
 mod consume;
+mod consume_decode;
 mod delegation_tokens;
 mod doctor;
 mod doctor_balance;
@@ -52,6 +53,7 @@ mod output;
 mod partition;
 mod password;
 mod produce;
+mod produce_encode;
 mod profile;
 mod progress;
 mod queue;
@@ -63,8 +65,11 @@ mod reader;
 mod records;
 mod recover;
 pub(crate) mod registry;
+mod registry_connection;
+mod schema;
 mod scram_users;
 mod security;
+mod serializer_settings;
 mod shares;
 mod slow;
 mod stop;
@@ -120,6 +125,10 @@ enum Command {
     Partition(partition::Line),
     Produce(produce::Line),
     Consume(consume::Line),
+    /// List, register, check, compare, delete and import the schemas of a schema registry
+    ///
+    /// Example: gofka schema register orders-value order.avsc
+    Schema(schema::Line),
     /// List, describe and delete groups, show their lag, and reset their offsets
     ///
     /// Example: gofka group lag billing
@@ -210,7 +219,7 @@ enum Command {
 
 /// The commands by task, in the order in which `gofka --help` lists them.
 const GROUPS: &[(&str, &[&str])] = &[
-    ("Records", &["produce", "consume", "transaction"]),
+    ("Records", &["produce", "consume", "schema", "transaction"]),
     ("Topics and groups", &["topic", "partition", "group", "queue"]),
     ("Cluster", &["cluster", "config", "feature", "voter"]),
     ("Security", &["user", "acl", "quota", "token", "cert", "listener"]),
@@ -268,8 +277,9 @@ pub fn run(flags: fn() -> Vec<Arg>, export: Prepare) -> ExitCode {
     let done = match line.command {
         Command::Topic(line) => line.run(),
         Command::Partition(line) => line.run(),
-        Command::Produce(line) => line.run(),
-        Command::Consume(line) => line.run(),
+        Command::Produce(line) => registry::with_stack(|| line.run()),
+        Command::Consume(line) => registry::with_stack(|| line.run()),
+        Command::Schema(line) => registry::with_stack(|| line.run()),
         Command::Group(line) => line.run(),
         Command::Queue(line) => line.run(),
         Command::Transaction(line) => line.run(),

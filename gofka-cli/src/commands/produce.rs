@@ -24,6 +24,7 @@ use super::errors;
 use super::input_lines::{LINE_BYTES_MAX, Lines, unreadable};
 use super::interrupt::Interrupt;
 use super::nodes::Nodes;
+use super::produce_encode::{Encoding, SchemaFlags};
 use super::progress::{self, say};
 use super::records::{Data, Record, unescaped};
 use super::{INTERRUPTED, Reach, Stop, config};
@@ -68,6 +69,8 @@ pub(super) struct Line {
     /// The compression codec: none, gzip, snappy, lz4 or zstd
     #[arg(short = 'z', long, value_name = "CODEC", default_value = "none")]
     compression: String,
+    #[command(flatten)]
+    schemas: SchemaFlags,
     /// Set a librdkafka configuration property; can be repeated
     #[arg(short = 'X', value_name = "KEY=VALUE", value_parser = config::pair)]
     settings: Vec<(String, String)>,
@@ -139,6 +142,7 @@ impl Line {
         // A producer would keep trying to connect for minutes.
         let access = self.reach.access()?;
         Nodes::connect(&access)?;
+        let encoding = self.schemas.load(&access)?;
         let source = self.source()?;
         let producer = Arc::new(self.producer(&access)?);
         for _ in 0..2 {
@@ -156,7 +160,7 @@ impl Line {
             }
             std::process::exit(i32::from(INTERRUPTED));
         });
-        let read = self.send_all(&producer, source, &interrupt);
+        let read = self.send_all(&producer, source, encoding.as_ref(), &interrupt);
         while interrupt.is_told() {
             // The signal handler above ends the process.
             std::thread::park();
@@ -177,6 +181,7 @@ impl Line {
         &self,
         producer: &Producer,
         mut source: Source,
+        encoding: Option<&Encoding>,
         interrupt: &Interrupt,
     ) -> Result<(), String> {
         if self.input == Input::Whole {
@@ -184,7 +189,7 @@ impl Line {
             let read = (&mut source.input).take(LINE_BYTES_MAX).read_to_end(&mut value);
             read.map_err(|error| unreadable(&error))?;
             let record = Record { value: Some(Data::of(&value)), ..Record::default() };
-            return self.send(producer, &record, 1);
+            return self.send(producer, &self.encode(encoding, record)?, 1);
         }
         let separator = unescaped(self.key_separator.as_deref().unwrap_or_default())?;
         let mut lines = Lines::new(source.input, self.input != Input::Bytes);
@@ -199,7 +204,7 @@ impl Line {
             if self.is_blank(&separator, &line) {
                 continue;
             }
-            let record = self.parse(&separator, &line, number)?;
+            let record = self.parse(&separator, &line, number, encoding)?;
             if let Some(doubt) = self.doubt(&line, &record).filter(|it| !warned.contains(it)) {
                 warned.push(doubt);
                 let explanation = doubt.explanation();
@@ -207,7 +212,8 @@ impl Line {
                     "gofka: line {number} {explanation} (only the first such line is reported)"
                 ));
             }
-            self.send(producer, &record, number)?;
+            let record = self.encode(encoding, record);
+            self.send(producer, &record.map_err(|why| format!("line {number}: {why}"))?, number)?;
             // For a short input, the report at the end is soon enough.
             let is_refused = !is_told && producer.context().refused.load(Ordering::Relaxed) > 0;
             if is_refused && since.elapsed() > REPORT_DELAY {
@@ -217,6 +223,17 @@ impl Line {
             }
         }
         Ok(())
+    }
+
+    fn encode<'a>(
+        &self,
+        encoding: Option<&Encoding>,
+        record: Record<'a>,
+    ) -> Result<Record<'a>, String> {
+        match encoding {
+            Some(encoding) => encoding.encode(record, self.key.as_deref()),
+            None => Ok(record),
+        }
     }
 
     fn source(&self) -> Result<Source, String> {
@@ -270,7 +287,7 @@ impl Line {
             Input::Lines => self.key_separator.is_some() && find(separator, line).is_none(),
             Input::Bytes | Input::Whole => false,
         };
-        has_structure && line.trim_ascii().is_empty()
+        (has_structure || self.schemas.encodes_values()) && line.trim_ascii().is_empty()
     }
 
     fn doubt(&self, line: &[u8], record: &Record<'_>) -> Option<Doubt> {
@@ -293,9 +310,11 @@ impl Line {
         separator: &[u8],
         line: &'a [u8],
         number: u64,
+        encoding: Option<&Encoding>,
     ) -> Result<Record<'a>, String> {
         if self.input == Input::Json {
-            return serde_json::from_slice(line).map_err(|error| {
+            let record = encoding.map_or_else(|| serde_json::from_slice(line), |it| it.parse(line));
+            return record.map_err(|error| {
                 let (what, place) = (error.to_string(), error.column());
                 let what = what.split(" at line ").next().unwrap_or_default();
                 let what =
@@ -444,7 +463,10 @@ fn plain(error: &KafkaError) -> String {
                 .to_owned()
         }
         Some(RDKafkaErrorCode::InvalidRecord) => {
-            "records in a compacted topic need a key; set one with -k or -K".to_owned()
+            "the broker rejected the records as invalid; records in a compacted topic need a key \
+             (set one with -k or -K), and a topic with schema.validation needs --schema or \
+             --key-schema with one of its subjects"
+                .to_owned()
         }
         Some(RDKafkaErrorCode::InvalidTimestamp) => {
             "the record timestamp differs from the broker's clock by more than the topic's \

@@ -16,6 +16,7 @@ use rdkafka::{ClientContext, Offset};
 use rustix::event::{PollFd, PollFlags, Timespec};
 
 use super::access::Access;
+use super::consume_decode::Decoding;
 use super::errors::plain;
 use super::interrupt::Interrupt;
 use super::nodes::Nodes;
@@ -50,6 +51,7 @@ impl Reader {
     ) -> KafkaResult<Self> {
         let out = Out {
             shape,
+            decoding: None,
             is_group,
             left: count,
             buffer: Vec::new(),
@@ -60,6 +62,16 @@ impl Reader {
         };
         let consumer = config.create_with_context(ErrorReporter::default())?;
         Ok(Self { consumer, interrupt: Interrupt::listen(), out })
+    }
+
+    /// Decodes all records before it writes them.
+    pub(super) fn decode_with(&mut self, decoding: Decoding) {
+        self.out.decoding = Some(decoding);
+    }
+
+    /// Fails if any record that was written could not be decoded.
+    pub(super) fn finish(&self) -> Result<(), Stop> {
+        self.out.decoding.as_ref().map_or(Ok(()), Decoding::finish)
     }
 
     /// Reads as a group member until interrupted.
@@ -151,8 +163,11 @@ impl Reader {
             match next {
                 None => {}
                 Some(Ok(record)) => {
-                    if is_inside(&record, ends.as_mut()) {
-                        out.take(&record)?;
+                    if is_inside(&record, ends.as_mut())
+                        && let Err(stop) = out.take(&record)
+                    {
+                        out.flush(consumer)?;
+                        return Err(stop);
                     }
                     if out.buffer.len() > out.buffer_bytes() {
                         out.flush(consumer)?;
@@ -226,6 +241,7 @@ fn partitions(offsets: &Offsets) -> KafkaResult<TopicPartitionList> {
 /// Records on their way to stdout.
 struct Out {
     shape: Shape,
+    decoding: Option<Decoding>,
     is_group: bool,
     /// How many records may still come.
     left: u64,
@@ -244,8 +260,11 @@ impl Out {
         if self.is_group { GROUP_BUFFER_BYTES } else { BUFFER_BYTES }
     }
 
-    fn take(&mut self, record: &BorrowedMessage<'_>) -> io::Result<()> {
-        self.shape.write(&mut self.buffer, record)?;
+    fn take(&mut self, record: &BorrowedMessage<'_>) -> Result<(), Stop> {
+        match &mut self.decoding {
+            Some(decoding) => decoding.write(&self.shape, &mut self.buffer, record)?,
+            None => self.shape.write(&mut self.buffer, record)?,
+        }
         self.left -= 1;
         progress::advance();
         if self.is_group {

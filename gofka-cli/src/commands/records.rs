@@ -205,7 +205,7 @@ impl Shape {
 }
 
 /// A record with everything that belongs to it.
-fn json(record: &impl Message) -> Record<'_> {
+pub(super) fn json(record: &impl Message) -> Record<'_> {
     let headers = record.headers().into_iter().flat_map(|headers| headers.iter());
     Record {
         topic: Some(record.topic().into()),

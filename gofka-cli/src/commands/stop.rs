@@ -4,6 +4,8 @@ use std::io;
 
 use gofka_core::user_messages;
 
+use super::registry::RegistryError;
+
 /// The conventional exit code after Ctrl-C.
 pub(super) const INTERRUPTED: u8 = 130;
 
@@ -21,6 +23,12 @@ pub(super) enum Stop {
 impl From<String> for Stop {
     fn from(why: String) -> Self {
         Self::Failed(why)
+    }
+}
+
+impl From<RegistryError> for Stop {
+    fn from(error: RegistryError) -> Self {
+        Self::Failed(error.into())
     }
 }
 

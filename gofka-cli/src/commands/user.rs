@@ -19,7 +19,7 @@ use super::output::{self, Format, List, Output};
 use super::password::Source;
 use super::progress::say;
 use super::scram_users::{self, MECHANISMS};
-use super::{Reach, Stop, acls, confirm, security, user_removal};
+use super::{Reach, Stop, acls, confirm, security, serializer_settings, user_removal};
 
 #[derive(Parser, Debug)]
 pub(super) struct Line {
@@ -98,7 +98,8 @@ struct Add {
     #[command(flatten)]
     source: Source,
     /// Write the client settings to java.properties, librdkafka.conf and ca.pem in this directory
-    /// instead of printing them
+    /// instead of printing them, and those for serializers to schema-registry.properties and
+    /// schema-registry.json
     #[arg(long, value_name = "DIR")]
     settings: Option<PathBuf>,
     /// The CA certificate of the brokers in PEM format, if the system does not trust that CA
@@ -266,6 +267,7 @@ impl Add {
         if rights.metrics && is_gofka {
             settings.add_metrics_token(metrics_token(nodes, name), self.settings.as_deref());
         }
+        self.write_serializer_settings(nodes, &settings);
         let proof = settings.gap().is_none().then(|| settings.prove().map(str::to_owned));
         if !password.is_new {
             // A user who chose the password already knows it.
@@ -290,6 +292,15 @@ impl Add {
         }
         self.advise(&settings);
         own.map_or(Ok(()), |status| tell_plain_access(nodes, &status))
+    }
+
+    /// The user already exists, so a failure is only reported.
+    fn write_serializer_settings(&self, nodes: &mut Nodes, settings: &ClientSettings) {
+        if let Some(dir) = &self.settings
+            && let Err(why) = serializer_settings::write(nodes.any(), settings, dir)
+        {
+            say(&format!("the settings for the schema registry were not written: {why}"));
+        }
     }
 
     /// Says what the new user still lacks.

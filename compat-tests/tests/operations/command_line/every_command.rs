@@ -35,6 +35,7 @@ enum Writes {
 
 /// A command, arguments, what it writes, and arguments that name what does not exist, if any can.
 /// `DATA` is the broker's folder; `OWN` differs each time, for what can be done only once.
+/// `FILES` is a folder with schemas.
 type Row = (&'static str, &'static str, Writes, &'static str);
 
 const COMMANDS: &[Row] = &[
@@ -98,6 +99,15 @@ const COMMANDS: &[Row] = &[
     ("quota delete", "--client-id OWN request_percentage", Nothing, "--user nobody"),
     ("quota list", "", Output, ""),
     ("quota set", "--client-id OWN request_percentage=50", Nothing, ""),
+    ("schema check", "orders-value FILES/v2.avsc", Nothing, "orders-value DATA/nothing.avsc"),
+    ("schema compatibility", "orders-value", Output, ""),
+    ("schema delete", "OWN-value --yes", Nothing, "nothing --yes"),
+    ("schema diff", "orders-value FILES/v2.avsc", Output, "nothing"),
+    ("schema import", "no-url", Complaint, ""),
+    ("schema list", "orders-value", Output, "nothing"),
+    ("schema mode", "", Output, ""),
+    ("schema register", "new-OWN FILES/v1.avsc", Output, "new DATA/nothing.avsc"),
+    ("schema show", "orders-value", Output, "nothing"),
     ("telemetry delete", "OWN", Nothing, "nothing"),
     ("telemetry list", "", Output, ""),
     ("telemetry set", "ann --interval 1m", Nothing, "nothing --interval 1m"),
@@ -187,6 +197,12 @@ fn prepare(shell: &Shell) {
         shell.output(&format!("acl add reader-{user} --allow read --topic orders"), "");
         shell.output(&format!("telemetry set {user} --metrics nothing."), "");
     }
+    let dir = files(&shell.broker);
+    fs::write(format!("{dir}/v1.avsc"), "\"int\"").expect("a file");
+    fs::write(format!("{dir}/v2.avsc"), "\"long\"").expect("a file");
+    for topic in ["orders", "full", "closed"] {
+        shell.output(&format!("schema register {topic}-value {dir}/v1.avsc"), "");
+    }
     shell.output("quota set --user ann producer_byte_rate=1GB", "");
     Tool::Kcat.ensure();
     let mut pays = kcat_command();
@@ -196,10 +212,14 @@ fn prepare(shell: &Shell) {
     shell.output("group reset workers --share --topic orders --to end", "");
 }
 
+fn files(broker: &Broker) -> String {
+    broker.data_dir().with_file_name("").display().to_string()
+}
+
 fn check(broker: &Broker, (command, arguments, writes, missing): Row) {
     let line = |arguments: &str, broker_address: &str| {
         let reach = if is_alone(command) { "" } else { &format!("-b {broker_address}") };
-        let line = format!("{command} {reach} {arguments}");
+        let line = format!("{command} {reach} {arguments}").replace("FILES", &files(broker));
         line.replace("DATA", &broker.data_dir().display().to_string())
     };
     let own = |name| line(&arguments.replace("OWN", name), &broker.bootstrap());

@@ -57,6 +57,10 @@ impl Login {
         &self.user
     }
 
+    pub(crate) fn password(&self) -> &str {
+        &self.password
+    }
+
     /// Authenticates to a broker. `tell` sends a client message and returns the broker's response.
     pub(crate) fn introduce(
         &self,

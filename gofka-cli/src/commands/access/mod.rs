@@ -5,6 +5,7 @@
 
 mod login;
 mod owner_socket;
+mod registry;
 mod settings;
 mod stores;
 mod tls;
@@ -19,6 +20,7 @@ use rdkafka::config::ClientConfig;
 
 pub(super) use login::Login;
 pub(super) use owner_socket::OwnerSockets;
+pub(super) use registry::{Credentials, RegistrySettings};
 pub(super) use tls::{Stream, Tls, told};
 
 use super::progress::say;
@@ -44,13 +46,16 @@ pub(super) struct Access {
     pub(super) signers: Option<PathBuf>,
     /// The addresses for which the command tries a node's owner socket.
     pub(super) sockets: OwnerSockets,
+    /// The settings for a schema registry. They are checked only by the commands that use one.
+    registry: Settings,
 }
 
 impl Access {
     /// Plaintext access without authentication.
     pub(super) fn open(servers: &str) -> Self {
         let (servers, sockets) = (servers.to_owned(), OwnerSockets::None);
-        Self { servers, tls: None, login: None, signers: None, sockets }
+        let registry = Settings::of_pairs(&[]);
+        Self { servers, tls: None, login: None, signers: None, sockets, registry }
     }
 
     /// Enables the Unix socket of a local node, unless credentials or TLS are configured.
@@ -125,7 +130,13 @@ impl Access {
         let signers = settings.signers();
         let tls = if has_tls { Some(Tls::of(settings)?) } else { None };
         let login = if has_login { Some(Login::of(settings)?) } else { None };
-        Ok(Self { servers, tls, login, signers, sockets: OwnerSockets::None })
+        let registry = settings.split_off(registry::short_name);
+        Ok(Self { servers, tls, login, signers, sockets: OwnerSockets::None, registry })
+    }
+
+    /// The settings for a schema registry.
+    pub(super) fn registry(&self) -> Result<RegistrySettings, String> {
+        RegistrySettings::of(&mut self.registry.clone())
     }
 
     /// The value of `security.protocol`.

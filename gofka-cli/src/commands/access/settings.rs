@@ -11,6 +11,7 @@ const SYNONYMS: [(&str, &str); 2] =
     [("sasl.mechanism", "sasl.mechanisms"), ("bootstrap.servers", "metadata.broker.list")];
 
 /// The settings of a file that no module has taken yet.
+#[derive(Clone)]
 pub(super) struct Settings {
     file: String,
     left: BTreeMap<String, (usize, String)>,
@@ -70,8 +71,9 @@ impl Settings {
     /// If the trust store does not exist, uses the file of that name next to `file`. This keeps
     /// the directory written by `gofka user add --settings` usable wherever it is copied.
     pub(super) fn look_beside(&mut self, file: &Path) {
-        for key in ["ssl.ca.location", "ssl.truststore.location"] {
-            let Some((_, named)) = self.left.get_mut(key) else { continue };
+        let is_trust_store =
+            |key: &str| key.ends_with("ssl.ca.location") || key.ends_with("truststore.location");
+        for (_, (_, named)) in self.left.iter_mut().filter(|(key, _)| is_trust_store(key)) {
             let beside = Path::new(named).file_name().map(|name| file.with_file_name(name));
             if let Some(beside) = beside.filter(|it| it.is_file() && !Path::new(named).exists()) {
                 *named = beside.display().to_string();
@@ -94,6 +96,17 @@ impl Settings {
     /// The settings that no module has taken yet.
     pub(super) fn remaining(&self) -> BTreeMap<String, String> {
         self.left.iter().map(|(key, (_, value))| (key.clone(), value.clone())).collect()
+    }
+
+    /// Removes the settings for which `rename` returns a name, and returns them under that name.
+    pub(super) fn split_off(&mut self, rename: impl Fn(&str) -> Option<&str>) -> Self {
+        let mut left = BTreeMap::new();
+        self.left.retain(|key, setting| {
+            let name = rename(key);
+            left.extend(name.map(|name| (name.to_owned(), setting.clone())));
+            name.is_none()
+        });
+        Self { file: self.file.clone(), left, overridden: Vec::new() }
     }
 
     /// The value of `key`, if it has one.

@@ -93,6 +93,11 @@ impl Tls {
         self.settings.iter().map(|(key, value)| (*key, value.as_str()))
     }
 
+    /// The value of one librdkafka property. Certificates and keys are in PEM format.
+    pub(crate) fn property(&self, name: &str) -> Option<&str> {
+        self.librdkafka().find(|(key, _)| *key == name).map(|(_, value)| value)
+    }
+
     /// Starts TLS on a connection to the broker at `address`.
     pub(crate) fn on(&self, stream: TcpStream, address: &str) -> Result<Stream, String> {
         let host = address.rsplit_once(':').map_or(address, |(host, _)| host);

@@ -1,0 +1,74 @@
+//! The URL of a schema registry, and whether it is on this machine.
+
+use std::net::{IpAddr, SocketAddr, ToSocketAddrs as _, UdpSocket};
+
+use percent_encoding::percent_decode_str;
+use reqwest::Url;
+
+use crate::commands::access::Credentials;
+
+/// One URL of a registry.
+pub(super) struct Endpoint {
+    /// Has no user or password, so messages can show it.
+    pub(super) url: Url,
+    /// The user and password that the URL had.
+    pub(super) credentials: Option<Credentials>,
+    /// Replaces the addresses of the URL's host name.
+    pub(super) resolved: Option<SocketAddr>,
+}
+
+impl Endpoint {
+    /// Parses URLs that are separated by commas. The result is not empty.
+    pub(super) fn parse_list(urls: &str) -> Result<Vec<Self>, String> {
+        urls.trim().trim_end_matches(',').split(',').map(Self::parse).collect()
+    }
+
+    /// The error does not quote `text`, which may contain a password.
+    pub(super) fn parse(text: &str) -> Result<Self, String> {
+        let is_usable = |url: &Url| {
+            matches!(url.scheme(), "http" | "https")
+                && url.query().is_none()
+                && url.fragment().is_none()
+                && !url.path().contains('@')
+        };
+        let mut url = Url::parse(text.trim()).ok().filter(is_usable).ok_or(
+            "the URL of a schema registry must have the form http[s]://[USER:PASSWORD@]HOST[:PORT]\
+             [/PATH], with special characters in the password percent-encoded",
+        )?;
+        let decoded = |text| percent_decode_str(text).decode_utf8_lossy().into_owned();
+        let credentials = (!url.username().is_empty()).then(|| Credentials::Basic {
+            user: decoded(url.username()),
+            password: decoded(url.password().unwrap_or_default()),
+        });
+        // These fail only for a URL without a host.
+        let _ = (url.set_username(""), url.set_password(None));
+        Ok(Self { url, credentials, resolved: None })
+    }
+
+    pub(super) fn has_origin_of(&self, other: &Self) -> bool {
+        self.url.origin() == other.url.origin()
+    }
+
+    pub(super) fn has_tls(&self) -> bool {
+        self.url.scheme() == "https"
+    }
+
+    pub(super) fn is_local(&self) -> bool {
+        self.url.host_str().is_some_and(is_local_host)
+    }
+
+    /// Whether other machines cannot read a request.
+    pub(super) fn is_private(&self) -> bool {
+        self.has_tls() || self.is_local()
+    }
+}
+
+/// Whether all addresses of `host` belong to this machine.
+pub(super) fn is_local_host(host: &str) -> bool {
+    let found = (host.trim_matches(['[', ']']), 0).to_socket_addrs();
+    found.is_ok_and(|mut found| found.len() > 0 && found.all(|it| is_local_address(it.ip())))
+}
+
+pub(super) fn is_local_address(address: IpAddr) -> bool {
+    address.is_loopback() || UdpSocket::bind((address, 0)).is_ok()
+}

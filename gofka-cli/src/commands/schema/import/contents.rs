@@ -1,0 +1,128 @@
+//! Reads all versions and settings of a registry into memory.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use gofka_schema::Schema;
+use serde_json::{Map, Value};
+
+use crate::commands::progress;
+use crate::commands::registry::{Registry, RegistryError, Version, about, escape, one_line};
+use crate::commands::schema::settings::path;
+
+/// The size of all schema texts of one registry.
+const TEXT_BYTES_MAX: usize = 2 << 30;
+
+/// A subject and a version number.
+pub(super) type Key = (String, i32);
+/// The body of a `PUT /config` request.
+pub(super) type Config = Map<String, Value>;
+
+/// What a registry holds. Subjects are qualified with their context.
+#[derive(Default)]
+pub(super) struct Contents {
+    pub(super) versions: BTreeMap<Key, Version>,
+    /// The versions that are soft-deleted.
+    pub(super) deleted: BTreeSet<Key>,
+    /// By subject or context. `None` stands for the whole registry.
+    pub(super) settings: BTreeMap<Option<String>, Config>,
+    text_bytes: usize,
+}
+
+impl Contents {
+    /// Reads everything except the `skipped` subjects.
+    pub(super) fn read(registry: &Registry, skipped: &[String]) -> Result<Self, String> {
+        let mut contents = Self::default();
+        let mut subjects: BTreeSet<String> = registry.subjects(true)?.into_iter().collect();
+        contents.read_settings(registry, None)?;
+        let contexts: Vec<String> = match registry.get("/contexts") {
+            // Karapace and old versions of Confluent's registry have no contexts.
+            Err(error) if error.status() == Some(404) => Vec::new(),
+            contexts => contexts?,
+        };
+        for context in contexts.iter().filter(|name| *name != ".") {
+            let prefix = format!(":{context}:");
+            let target = format!("/subjects?deleted=true&subjectPrefix={}", escape(&prefix));
+            subjects.extend(registry.get::<Vec<String>>(&target)?);
+            contents.read_settings(registry, Some(&prefix))?;
+        }
+        subjects.retain(|subject| !skipped.contains(subject));
+        for subject in progress::over("subjects", &subjects) {
+            contents.read_subject(registry, subject).map_err(about(subject))?;
+        }
+        Ok(contents)
+    }
+
+    fn read_subject(&mut self, registry: &Registry, subject: &str) -> Result<(), RegistryError> {
+        // In this order, a version that is registered meanwhile does not look deleted.
+        let all = registry.versions(subject, true)?;
+        let live = registry.live_versions(subject)?;
+        for number in all {
+            let mut version = registry.stored(subject, Some(number), true)?;
+            subject.clone_into(&mut version.subject);
+            self.text_bytes += version.definition.schema.len();
+            if self.text_bytes > TEXT_BYTES_MAX {
+                let limit = TEXT_BYTES_MAX >> 30;
+                let why = format!("the registry has more than {limit} GiB of schemas");
+                return Err(RegistryError::Invalid(why));
+            }
+            if live.binary_search(&number).is_err() {
+                self.deleted.insert(key_of(&version));
+            }
+            self.versions.insert(key_of(&version), version);
+        }
+        self.read_settings(registry, Some(subject))
+    }
+
+    fn read_settings(
+        &mut self,
+        registry: &Registry,
+        scope: Option<&str>,
+    ) -> Result<(), RegistryError> {
+        let mut config: Config = match registry.get(&path("config", scope)) {
+            Err(error) if error.is_not_found() => return Ok(()),
+            config => config?,
+        };
+        if let Some(level) = config.remove("compatibilityLevel") {
+            config.insert("compatibility".to_owned(), level);
+        }
+        config.retain(|_, value| !value.is_null());
+        // Only Confluent's registry has these checks.
+        for name in ["validateFields", "validateRules"] {
+            if config.remove(name).is_some_and(|value| value == true) {
+                let scope = one_line(scope.unwrap_or("the registry"));
+                progress::say(&format!("gofka: the setting {name} of {scope} is not copied"));
+            }
+        }
+        if !config.is_empty() {
+            self.settings.insert(scope.map(str::to_owned), config);
+        }
+        Ok(())
+    }
+
+    /// The version that a qualified reference names. The number -1 means the latest one.
+    pub(super) fn find(&self, subject: &str, number: i32) -> Option<&Version> {
+        let key = |number| (subject.to_owned(), number);
+        if number != -1 {
+            return self.versions.get(&key(number));
+        }
+        let mut all = self.versions.range(key(0)..=key(i32::MAX));
+        all.rfind(|(key, _)| !self.deleted.contains(*key)).map(|(_, version)| version)
+    }
+}
+
+pub(super) fn key_of(version: &Version) -> Key {
+    (version.subject.clone(), version.number)
+}
+
+/// Parses a version. Each of its references comes from the first of `registries` that has it.
+pub(super) fn parse(version: &Version, registries: &[&Contents]) -> Result<Schema, RegistryError> {
+    let parsed = version.definition.parse(&version.subject, &|reference| {
+        let (subject, number) = (&reference.subject, reference.version);
+        let found = registries.iter().find_map(|contents| contents.find(subject, number));
+        found.map(|found| found.definition.clone()).ok_or_else(|| {
+            let why = format!("it references version {number} of {subject}, which is not copied");
+            RegistryError::Invalid(why)
+        })
+    });
+    Ok(parsed?.schema)
+}
