@@ -319,7 +319,8 @@ impl Line {
                 let what = what.split(" at line ").next().unwrap_or_default();
                 let what =
                     if error.is_syntax() { "this line is not a valid JSON object" } else { what };
-                format!("line {number}, column {place}: {what}")
+                let column = if error.line() == 0 { "" } else { &format!(", column {place}") };
+                format!("line {number}{column}: {what}")
             });
         }
         let (key, value) = match find(separator, line) {

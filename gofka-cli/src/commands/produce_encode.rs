@@ -93,15 +93,18 @@ impl Encoding {
     /// Parses a line of `--input json`. A key or value that has a schema stays JSON text.
     pub(super) fn parse(&self, line: &[u8]) -> serde_json::Result<Record<'static>> {
         let line: DecodedRecord = serde_json::from_slice(line)?;
-        let data =
-            |json: Option<Box<RawValue>>, is_encoded: bool, was_decoded: bool, flag| match json {
-                None => Ok(None),
-                Some(json) if is_encoded => Ok(Some(Data(json.get().as_bytes().to_vec().into()))),
-                Some(_) if was_decoded => Err(serde_json::Error::custom(format!(
-                    "the record was decoded with a schema; pass {flag} to encode it again"
-                ))),
-                Some(json) => serde_json::from_str(json.get()).map(Some),
-            };
+        let data = |json: Option<Box<RawValue>>, is_encoded: bool, was_decoded: bool, flag| {
+            let Some(json) = json else { return Ok(None) };
+            if is_encoded {
+                return Ok(Some(Data(json.get().as_bytes().to_vec().into())));
+            }
+            let plain = serde_json::from_str(json.get()).ok().filter(|_| !was_decoded);
+            plain.map(Some).ok_or_else(|| {
+                serde_json::Error::custom(format!(
+                    "the record has JSON data that needs a schema; pass {flag} to encode it"
+                ))
+            })
+        };
         Ok(Record {
             topic: line.topic.map(Cow::Owned),
             partition: line.partition,
