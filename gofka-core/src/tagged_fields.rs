@@ -61,6 +61,10 @@ pub const SHARE_JOBS: i32 = 7_014;
 /// bytes. In each partition of the answer: the state batches of that page, packed.
 pub const SHARE_STATE_PAGE: i32 = 7_015;
 
+/// In DescribeCluster: where the node serves the schema registry, as an array of the bound address
+/// and the path. A node that does not serve it leaves the field out.
+pub const REGISTRY_ADDRESS: i32 = 7_016;
+
 /// A partition without a leader.
 #[derive(Clone, Debug, PartialEq, Eq, serde::Serialize, serde::Deserialize)]
 pub struct WaitingPartition {

@@ -2,14 +2,13 @@
 
 use std::net::{IpAddr, SocketAddr};
 
+use gofka_core::tagged_fields::REGISTRY_ADDRESS;
 use kafka_protocol::messages::DescribeClusterRequest;
 use serde_json::Value;
 
 use super::endpoint::{Endpoint, is_local_address, is_local_host};
 use crate::commands::client::Client;
 use crate::commands::registry::{Registry, RegistryError};
-
-const REGISTRY_ADDRESS: i32 = 7_016;
 
 /// The schema registry of a Gofka broker.
 pub(crate) struct BuiltIn {

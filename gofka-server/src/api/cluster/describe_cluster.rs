@@ -13,7 +13,7 @@
 
 use gofka_auth::authorizer::Operation;
 use gofka_core::error::{ApiError, ErrorCode};
-use gofka_core::tagged_fields::{HISTORY, SLOW_REQUESTS, WAITING_PARTITIONS};
+use gofka_core::tagged_fields::{HISTORY, REGISTRY_ADDRESS, SLOW_REQUESTS, WAITING_PARTITIONS};
 use kafka_protocol::messages::describe_cluster_response::DescribeClusterBroker;
 use kafka_protocol::messages::{DescribeClusterRequest, DescribeClusterResponse};
 use kafka_protocol::protocol::StrBytes;
@@ -28,7 +28,6 @@ use crate::wire::{broker_id, error_parts};
 pub const API: Api = Api::new::<DescribeClusterRequest>(0, 2).sees(States::ROLES);
 
 const BROKERS: i8 = 1;
-const REGISTRY_ADDRESS: i32 = 7_016;
 
 /// Responds from the metadata image.
 pub async fn handle(context: &RequestContext, request: DescribeClusterRequest) -> Outcome {
