@@ -36,6 +36,25 @@ async function readsOneTopic(visitor) {
   await visitor.submit('Produce', 'lacks Write permission')
 }
 
+async function seesOnlyItsSubjects(visitor) {
+  await visitor.open('schemas')
+  await visitor.sees('1 subject', 'orders-value')
+  assert.doesNotMatch(await visitor.text(), /payments|refunds/)
+  await visitor.click('orders-value')
+  await visitor.sees('"name": "orders"', 'Compatibility\nBACKWARD')
+  // The user may fetch a version that its schema references, but not list that subject.
+  await visitor.click('refunds-value')
+  await visitor.sees('"name": "of_refunds"', 'Versions\n-')
+  await visitor.open('schemas/payments-value')
+  await visitor.sees('permission')
+  // A page that was open before is drawn twice, which would collapse the message again.
+  await visitor.open('topics/orders?count=10')
+  await visitor.sees('{"of_orders":"tea"}')
+  await visitor.page.locator('.value button').click()
+  await visitor.sees(/Not decoded: .*Access denied/)
+  assert.doesNotMatch(await visitor.text(), /of_payments/)
+}
+
 async function managesUsers(visitor, browser) {
   await visitor.click('Security')
   await visitor.sees('2 users')
@@ -72,7 +91,9 @@ async function managesUsers(visitor, browser) {
 
 exitWith(async () => {
   const browser = await launch()
-  await readsOneTopic(await signIn(browser, { username: reader, password }))
+  const visitor = await signIn(browser, { username: reader, password })
+  await readsOneTopic(visitor)
+  await seesOnlyItsSubjects(visitor)
   await managesUsers(await signIn(browser, { username: administrator, password }), browser)
   await browser.close()
 })

@@ -214,6 +214,8 @@ async function usesAPhone(visitor) {
   for (const [place, words] of [
     ['topics', 'payments'],
     ['groups/billing', 'member joined'],
+    ['schemas', 'invoices-value'],
+    ['schemas/invoices-value?compare=2', 'changes from version 2'],
     ['cluster', 'free of'],
     ['cluster/balancing', 'No replicas are moving'],
     ['activity', 'Record throughput'],

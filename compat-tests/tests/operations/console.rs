@@ -1,6 +1,7 @@
 //! The web console: what a real browser shows of a broker, and whom the console refuses.
 
 mod changes;
+mod schemas;
 mod search;
 
 use std::env;
@@ -51,7 +52,7 @@ fn a_browser_shows_everything_and_runs_nothing_that_records_say() {
     let said = fs::read_to_string(said).expect("text");
     assert!(status.is_some_and(|status| status.success()), "{status:?}\n{said}");
     // What its clients made, and nothing by looking at it.
-    let topics = ["large", "orders", "payments", "shipments", "strange"];
+    let topics = ["_schemas", "invoices", "large", "orders", "payments", "shipments", "strange"];
     assert_eq!(names(&shell, "topic list"), topics);
     assert_eq!(
         names(&shell, "group list")[1..],
@@ -108,10 +109,14 @@ const FROM_PAGE: &str = "Host: localhost\r\nOrigin: http://localhost\r\nX-Gofka-
 
 /// Sends a POST request with these header lines, and returns the status and the JSON body.
 fn post_with(broker: &Broker, headers: &str, route: &str, body: &Value) -> (u16, Value) {
+    send(broker, "POST", &format!("/console/api/{route}"), headers, body)
+}
+
+fn send(broker: &Broker, method: &str, path: &str, headers: &str, body: &Value) -> (u16, Value) {
     let mut stream = wire::connect(broker.http_address(), LIMIT).expect("a connection");
     let body = body.to_string();
     let request = format!(
-        "POST /console/api/{route} HTTP/1.1\r\n{headers}\r\nContent-Length: {}\r\n\
+        "{method} {path} HTTP/1.1\r\n{headers}\r\nContent-Length: {}\r\n\
          Connection: close\r\n\r\n{body}",
         body.len()
     );

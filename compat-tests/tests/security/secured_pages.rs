@@ -16,6 +16,7 @@ use compat_tests::secured::{STANDARD_AUTHORIZER, Secured};
 use compat_tests::setup::{self, Tool};
 use compat_tests::shell::Shell;
 use compat_tests::{paths, ports};
+use serde_json::json;
 
 const LIMIT: Duration = Duration::from_secs(180);
 /// An address of the test's own network, from which a client counts as another machine.
@@ -257,12 +258,31 @@ fn a_controller_guards_its_metrics_too() {
     site.expect(("https", "/metrics"), &[AFAR, &token], 200, METRIC);
 }
 
+/// Registers a schema for each of three topics, and writes a record with each of them to `orders`.
+/// The schema of `orders` references that of `refunds`.
+fn with_schemas(node: &Node) {
+    let site = Site { broker: &node.shell.broker, authority: node.dir.path() };
+    let refunds = [json!({"name": "refunds", "subject": "refunds-value", "version": 1})];
+    let schemas = [("refunds", &[][..]), ("orders", &refunds), ("payments", &[])];
+    for (id, (topic, references)) in (1..).zip(schemas) {
+        let fields = [json!({"name": format!("of_{topic}"), "type": "string"})];
+        let schema = json!({"type": "record", "name": topic, "fields": fields}).to_string();
+        let data = format!("--data {}", json!({"schema": schema, "references": references}));
+        let flags = ["--header Content-Type: application/json", &data];
+        let path = format!("/registry/subjects/{topic}-value/versions");
+        site.expect(("http", &path), &flags, 200, &format!("\"id\":{id}"));
+        let record = json!({"value": {"hex": format!("00{id:08x}06746561")}});
+        node.shell.output("produce orders --input json", &record.to_string());
+    }
+}
+
 #[test]
 fn a_browser_shows_what_its_user_may_see() {
     Tool::Node.ensure();
     Tool::Chromium.ensure();
     let node = Node::start(&[]);
     with_records(&node);
+    with_schemas(&node);
     node.add("root", "--admin");
     let mut browser = Command::new("node");
     browser.env("NODE_PATH", setup::node_modules()).env("CHROMIUM", setup::CHROMIUM);

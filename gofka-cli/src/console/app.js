@@ -14,7 +14,9 @@ import { localZone, setZone, withZone, zone, ZONES } from './format.js'
 import { group, groups, groupsOfTopic } from './groups.js'
 import { messages } from './messages.js'
 import { Region } from './region.js'
+import { subjects, subjectsOfTopic } from './schemas.js'
 import { nodeSettings, topicSettings } from './settings.js'
+import { subject } from './subject.js'
 import { partitions, topics } from './topics.js'
 import { users } from './users.js'
 
@@ -50,9 +52,11 @@ function viewOf({ path: [section, name, part] }) {
   if (section === 'cluster' && name === 'balancing') return balancing
   if (section === 'cluster') return name ? nodeSettings : cluster
   if (section === 'groups') return name ? group : groups
+  if (section === 'schemas') return name ? subject : subjects
   if (!name) return topics
   if (part === 'partitions') return partitions
   if (part === 'groups') return groupsOfTopic
+  if (part === 'schemas') return subjectsOfTopic
   return part === 'settings' ? topicSettings : messages
 }
 

@@ -1,7 +1,7 @@
 // A table of messages: one line for each, which expands to the whole message.
 
 import { copyButton } from './dialog.js'
-import { h, link, notice } from './dom.js'
+import { button, fill, h, link, notice } from './dom.js'
 import { count, size, some, time } from './format.js'
 
 /** A line has this many characters of a value: more than fit, and few enough to draw quickly. */
@@ -67,19 +67,23 @@ export class MessageList {
   }
 }
 
-const characters = ({ key, value, headers }) => [key, value, ...headers.flat()]
-  .reduce((sum, data) => sum + ((data?.hex ?? data)?.length ?? 0), 0)
+/** The decoded JSON of the `key` or the `value` if there is any, and otherwise its data. */
+const readable = (record, field) => record.decoded?.[field]?.json ?? record[field]
+
+const characters = ({ key, value, headers, decoded }) =>
+  [key, value, decoded?.key?.json, decoded?.value?.json, ...headers.flat()]
+    .reduce((sum, data) => sum + ((data?.hex ?? data)?.length ?? 0), 0)
 
 function message(record, filter) {
-  const { topic, partition, offset, timestamp, key, value } = record
+  const { topic, partition, offset, timestamp } = record
   const filterOf = (field) => ['any', field].includes(filter?.field) ? filter : null
   const toggle = h('button', { type: 'button', 'aria-expanded': 'false' },
-    preview(value, filterOf('value')))
+    preview(readable(record, 'value'), filterOf('value')))
   const body = h('tbody', {}, h('tr', { class: 'line' },
     h('td', { class: 'time' }, time(timestamp)),
     h('td', { class: 'partition' }, String(partition)),
     h('td', { class: 'offset' }, link(offset, ['topics', topic], { partition, from: offset })),
-    h('td', { class: 'key' }, preview(key, filterOf('key'))),
+    h('td', { class: 'key' }, preview(readable(record, 'key'), filterOf('key'))),
     h('td', { class: 'value' }, toggle)))
   toggle.onclick = () => {
     const details = body.rows[1]
@@ -105,22 +109,49 @@ function preview(data, filter) {
   return [before, h('mark', {}, found[0]), data.slice(end, end + PREVIEW_MAX)]
 }
 
-function whole({ key, value, headers, omitted_headers: omitted }) {
+function whole({ key, value, decoded, headers, omitted_headers: omitted }) {
   const title = omitted ? `The first ${headers.length} of ${headers.length + omitted} headers`
     : 'Headers'
   const named = headers.flatMap(([name, data]) => [h('dt', {}, name), h('dd', {}, full(data))])
   return h('div', { class: 'whole' },
-    h('div', {}, part('Key', key), headers.length > 0 &&
+    h('div', {}, part('Key', key, decoded?.key), headers.length > 0 &&
       h('section', { class: 'data' }, h('h3', {}, title), h('dl', {}, named))),
-    part('Value', value))
+    part('Value', value, decoded?.value))
 }
 
-function part(title, data) {
+/** A key or a value. `decoded` has its `json` and `schema`, or an `error`, if it has a schema ID. */
+function part(title, data, decoded) {
   const bytes = data?.hex ? data.hex.length / 2 : new Blob([data]).size
-  return h('section', { class: 'data' },
-    h('h3', {}, data === null ? title : `${title}, ${size(bytes)}`,
-      data !== null && copyButton(title.toLowerCase(), data.hex ?? data)),
-    full(data))
+  const section = h('section', { class: 'data' })
+  const show = (isRaw) => {
+    const shown = decoded?.json === undefined ? data : isRaw ? asBytes(data) : decoded.json
+    fill(section, [
+      h('h3', {}, h('span', {}, data === null ? title : `${title}, ${size(bytes)}`),
+        decoded?.json !== undefined &&
+          button(isRaw ? 'Show JSON' : 'Show bytes', () => show(!isRaw), { class: 'quiet' }),
+        data !== null && copyButton(title.toLowerCase(), shown.hex ?? shown)),
+      decoded && h('p', { class: 'origin' }, origin(decoded)),
+      full(shown),
+    ])
+  }
+  show(false)
+  return section
+}
+
+/** The schema with which a key or value was decoded, or the reason why it was not. */
+function origin({ schema, error }) {
+  if (error) return `Not decoded: ${error}`
+  const { id, guid, subject, version } = schema
+  const name = `Schema ${id ?? guid}`
+  if (subject === null) return name
+  return [`${name}: `, link(`${subject}, version ${version}`, ['schemas', subject], { version })]
+}
+
+/** The API sends data as text if it is valid UTF-8, which encoded data can be by chance. */
+function asBytes(data) {
+  if (typeof data !== 'string' || data === '') return data
+  const digits = (byte) => byte.toString(16).padStart(2, '0')
+  return { hex: Array.from(new TextEncoder().encode(data), digits).join('') }
 }
 
 function full(data) {

@@ -1,7 +1,7 @@
 // Searches a topic or follows it, by requesting one step after another.
 
 import { ApiError, get, post, reason } from './api.js'
-import { badge, bar, button, fill, h } from './dom.js'
+import { badge, bar, button, fill, h, notice } from './dom.js'
 import { count, number, size } from './format.js'
 import { MessageList, partitionNotices } from './message-list.js'
 
@@ -18,6 +18,8 @@ class Reader {
   #left
   #running = null
   error = null
+  /** The number of searched messages that could not be decoded, and the first reason. */
+  #undecoded = { count: 0, reason: null }
 
   /** `left` aborts when the visitor leaves the view. */
   constructor(element, left, list) {
@@ -56,11 +58,21 @@ class Reader {
     return button(startLabel, () => this.start())
   }
 
+  /** Adds the records of a step to the list. */
+  addStep({ records, undecoded }) {
+    this.list.add(records)
+    this.#undecoded.count += undecoded.count
+    this.#undecoded.reason ??= undecoded.reason
+  }
+
   show(state, details, control, notices) {
+    const undecoded = this.#undecoded
     fill(this.#status, [
       h('div', { class: 'card progress' }, h('span', { role: 'status' }, state), details, control),
       this.error && h('p', { class: 'notice bad', role: 'alert' }, reason(this.error)),
       notices,
+      undecoded.count > 0 && notice('plain', `${count(undecoded.count, 'message')} could not be `,
+        `decoded, so the search saw only the bytes. The first reason: ${undecoded.reason}`),
     ])
   }
 }
@@ -83,7 +95,7 @@ class Search extends Reader {
       this.matches += this.last.records.length
       this.scanned += this.last.scanned
       this.bytes += this.last.scanned_bytes
-      this.list.add(this.last.records)
+      this.addStep(this.last)
       this.draw()
     } while (this.last.cursor && this.matches < wanted && performance.now() - begin < SEARCH_MS_MAX)
   }
@@ -139,7 +151,7 @@ class Follow extends Reader {
     this.last = step
     this.received += step.records.length
     this.skipped += step.skipped
-    this.list.add(step.records)
+    this.addStep(step)
   }
 
   /** Shows the newest messages before `cursor`, at which the live ones begin. */

@@ -17,7 +17,7 @@ use serde_json::json;
 use crate::commands::console_api::request::Change;
 pub use crate::commands::console_api::request::ClientSettings;
 use crate::commands::console_api::{
-    acls, cluster, groups, messages, produce, search, settings, topics, users,
+    acls, cluster, groups, messages, produce, schemas, search, settings, topics, users,
 };
 pub use visit::{AuditEvent, Visitor};
 use visit::{Queues, Visit};
@@ -50,7 +50,9 @@ const FILES: &[(&str, &str, &str)] = files![
     "messages.js": SCRIPT,
     "produce.js": SCRIPT,
     "region.js": SCRIPT,
+    "schemas.js": SCRIPT,
     "settings.js": SCRIPT,
+    "subject.js": SCRIPT,
     "table.js": SCRIPT,
     "topics.js": SCRIPT,
     "users.js": SCRIPT,
@@ -82,6 +84,8 @@ pub fn router() -> Router {
         .route("/console/api/topic/groups", by_name(groups::of_topic))
         .route("/console/api/group", by_name(groups::describe))
         .route("/console/api/records", get(records))
+        .route("/console/api/schemas", get(subject_list))
+        .route("/console/api/schema", get(subject_version))
         .route("/console/api/activity", get(activity))
         .route("/console/api/records/search", post(search_step))
         .route("/console/api/records/follow", post(follow_step))
@@ -147,7 +151,15 @@ async fn activity(visit: Visit, Query(OfNode { node }): Query<OfNode>) -> Respon
 }
 
 async fn records(visit: Visit, Query(query): Query<messages::PageQuery>) -> Response {
-    visit.query(move |settings| messages::page(settings, &query)).await
+    visit.records(query, messages::page).await
+}
+
+async fn subject_list(visit: Visit, Query(query): Query<schemas::ListQuery>) -> Response {
+    visit.schemas(query, schemas::list).await
+}
+
+async fn subject_version(visit: Visit, Query(query): Query<schemas::VersionQuery>) -> Response {
+    visit.schemas(query, schemas::describe).await
 }
 
 async fn search_step(visit: Visit, request: Request) -> Response {

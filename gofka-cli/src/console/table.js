@@ -15,18 +15,19 @@ const HEADINGS = {
   copies: 'replicas',
   end: 'end offset',
   given_up: 'archived',
+  id: 'ID',
   in_sync: 'ISR',
   leads: 'leaders',
   metadata: 'quorum role',
 }
 
 /** The field that narrows the tables of a page. */
-export const filterField = (page) => h('form', { role: 'search', class: 'filter' },
-  h('input', {
+export const filterField = (page, placeholder = 'Filter') =>
+  h('form', { role: 'search', class: 'filter' }, h('input', {
     type: 'search',
     name: 'filter',
     value: page.params.get('filter'),
-    placeholder: 'Filter',
+    placeholder,
     'aria-label': 'Filter',
   }))
 
@@ -36,22 +37,32 @@ export const filterField = (page) => h('form', { role: 'search', class: 'filter'
  * returns nothing. Rows for which `isLast` is true stay at the end in any sort order.
  */
 export function table(page, thing, columns, rows, isLast = () => false) {
+  const found = sorted(page, filtered(page, Object.keys(columns), rows))
+    .toSorted((a, b) => isLast(a) - isLast(b))
+  return draw(caption(thing, rows.length, found.length), columns, rows, found.slice(0, ROWS_MAX),
+    (name, isNumber) => heading(page, name, isNumber))
+}
+
+/** A table like `table`, whose rows the node has already filtered and sorted. */
+export const fixedTable = (caption, columns, rows) => draw(caption, columns, rows, rows,
+  (name, isNumber) => h('th', { scope: 'col', class: isNumber && 'number' }, label(name)))
+
+/** Draws the rows in `shown`. All `rows` decide which columns are aligned as numbers. */
+function draw(caption, columns, rows, shown, heading) {
   const names = Object.keys(columns)
   const numbers = new Set(names.filter((name) =>
     rows.every((row) => row[name] === null || typeof row[name] === 'number') &&
       rows.some((row) => row[name] !== null) && name !== names[0]))
-  const found = sorted(page, filtered(page, names, rows)).toSorted((a, b) => isLast(a) - isLast(b))
   const kind = (name) => name === ACTIONS ? ACTIONS : numbers.has(name) && 'number'
   const cell = (row, name) =>
     h('td', { class: kind(name), 'data-label': label(name) },
       columns[name]?.(row) || plain(row[name]))
-  const lines = found.slice(0, ROWS_MAX).map((row) =>
-    h('tr', {}, names.map((name) => cell(row, name))))
+  const lines = shown.map((row) => h('tr', {}, names.map((name) => cell(row, name))))
   const headings = names.map((name) => name === ACTIONS
     ? h('th', { scope: 'col', 'aria-label': 'Actions' })
-    : heading(page, name, numbers.has(name)))
+    : heading(name, numbers.has(name)))
   return h('div', { class: 'card scroll' }, h('table', { class: 'list' },
-    h('caption', {}, caption(thing, rows.length, found.length)),
+    h('caption', {}, caption),
     h('thead', {}, h('tr', {}, headings)),
     h('tbody', {}, lines)))
 }

@@ -107,6 +107,7 @@ export function topicFrame(page, ...tools) {
       Messages: path(),
       Partitions: path('partitions'),
       Groups: path('groups'),
+      Schemas: path('schemas'),
       Settings: path('settings'),
     }), ...tools],
   }

@@ -20,7 +20,10 @@ use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 
 use super::browser_rules::{check_post, refused};
 use crate::commands::console_api::code_in;
+use crate::commands::console_api::decoding::Schemas;
 use crate::commands::console_api::request::{Change, ClientSettings, invalid};
+use crate::commands::console_api::schemas::{DISABLED, EMPTY};
+use crate::commands::registry::{Registry, RegistryError, Transport, with_stack};
 
 /// The maximum number of queries that are handled concurrently.
 const QUERIES_MAX: usize = 4;
@@ -44,12 +47,25 @@ const DESCRIPTION_CHARS_MAX: usize = 1_000;
 pub struct Visitor {
     /// How the console connects to the brokers for this browser.
     pub settings: ClientSettings,
+    /// Calls the schema registry as this browser's user; `None` if the registry is disabled.
+    pub registry: Option<Arc<dyn Transport>>,
+    /// Whether `_schemas` exists. Without it, a search need not look for schema ids.
+    pub has_schemas_topic: bool,
     /// The user's name, if the browser has authenticated.
     pub user: Option<String>,
     /// Why the browser may not request changes; `None` if it may.
     pub read_only: Option<&'static str>,
     /// Writes an event to the audit log, with the user and the browser's address.
     pub audit: Arc<dyn Fn(AuditEvent<'_>) + Send + Sync>,
+}
+
+impl Visitor {
+    /// Runs `work`, which may decode records, from a blocking thread.
+    fn with_schemas<T: Send>(&self, work: impl FnOnce(Schemas) -> T + Send) -> T {
+        let registry = self.registry.clone().map(Registry::new).ok_or(DISABLED);
+        let schemas = registry.and_then(|it| self.has_schemas_topic.then_some(it).ok_or(EMPTY));
+        with_stack(|| work(schemas))
+    }
 }
 
 /// What the console reports to the audit log.
@@ -116,7 +132,32 @@ impl Visit {
         self,
         query: impl FnOnce(&ClientSettings) -> Result<Value, String> + Send + 'static,
     ) -> Response {
-        self.run(|queues| &queues.queries, Box::new(move |it| query(&it.settings))).await
+        self.run(|queues| &queues.queries, Box::new(move |it| Ok(query(&it.settings)?))).await
+    }
+
+    /// Responds to a query that returns records.
+    pub(super) async fn records<Q: Send + Sync + 'static>(
+        self,
+        query: Q,
+        run: fn(&ClientSettings, Schemas, &Q) -> Result<Value, String>,
+    ) -> Response {
+        let work: Work =
+            Box::new(move |it| Ok(it.with_schemas(|schemas| run(&it.settings, schemas, &query))?));
+        self.run(|queues| &queues.queries, work).await
+    }
+
+    /// Responds to a query of the schema registry.
+    pub(super) async fn schemas<Q: Send + Sync + 'static>(
+        self,
+        query: Q,
+        run: fn(&Registry, &Q) -> Result<Value, RegistryError>,
+    ) -> Response {
+        let work: Work = Box::new(move |it| {
+            let disabled = || RegistryError::Unavailable(DISABLED.to_owned());
+            let registry = Registry::new(it.registry.clone().ok_or_else(disabled)?);
+            Ok(with_stack(|| run(&registry, &query))?)
+        });
+        self.run(|queues| &queues.queries, work).await
     }
 
     /// Responds to one step of a search or of a live view.
@@ -124,7 +165,7 @@ impl Visit {
         self,
         queue: fn(&Queues) -> &Arc<Semaphore>,
         request: Request,
-        run: fn(&ClientSettings, S) -> Result<Value, String>,
+        run: fn(&ClientSettings, Schemas, S) -> Result<Value, String>,
     ) -> Response {
         if let Err(why) = check_post(request.headers()) {
             return refused(StatusCode::FORBIDDEN, why);
@@ -132,7 +173,12 @@ impl Visit {
         let read =
             body(request, STEP_BYTES_MAX, &self.queues.step_bytes, self.queues.timeout).await;
         match read {
-            Ok(step) => self.run(queue, Box::new(move |it| run(&it.settings, step.parse()?))).await,
+            Ok(step) => {
+                let work: Work = Box::new(move |it| {
+                    Ok(it.with_schemas(|schemas| run(&it.settings, schemas, step.parse()?))?)
+                });
+                self.run(queue, work).await
+            }
             Err((code, why)) => refused(code, &why),
         }
     }
@@ -147,7 +193,7 @@ impl Visit {
             body(request, C::BODY_BYTES_MAX, &self.queues.change_bytes, self.queues.timeout).await;
         match read {
             Ok(change) => {
-                let work: Work = Box::new(move |it| audited(it, change.parse::<C>()?));
+                let work: Work = Box::new(move |it| Ok(audited(it, change.parse::<C>()?)?));
                 self.run(|it| &it.changes, work).await
             }
             Err((code, why)) => refused(code, &why),
@@ -163,7 +209,7 @@ impl Visit {
             let _permit = permit;
             match contain(|| work(&self.visitor)) {
                 Ok(value) => Json(value).into_response(),
-                Err(why) => refused(status_of(&why), &why),
+                Err(Failure { status, why }) => refused(status, &why),
             }
         });
         response.await.expect("no request panics")
@@ -171,7 +217,31 @@ impl Visit {
 }
 
 /// The blocking part of a request.
-type Work = Box<dyn FnOnce(&Visitor) -> Result<Value, String> + Send>;
+type Work = Box<dyn FnOnce(&Visitor) -> Result<Value, Failure> + Send>;
+
+/// An error response.
+struct Failure {
+    status: StatusCode,
+    why: String,
+}
+
+impl From<String> for Failure {
+    fn from(why: String) -> Self {
+        Self { status: status_of(&why), why }
+    }
+}
+
+impl From<RegistryError> for Failure {
+    fn from(error: RegistryError) -> Self {
+        let status = match error.status() {
+            Some(400 | 422) => StatusCode::BAD_REQUEST,
+            Some(403) => StatusCode::FORBIDDEN,
+            Some(404) => StatusCode::NOT_FOUND,
+            _ => StatusCode::BAD_GATEWAY,
+        };
+        Self { status, why: error.to_string() }
+    }
+}
 
 /// Runs on the blocking thread, so that a change is audited even if the browser disconnects.
 fn audited(visitor: &Visitor, change: impl Change) -> Result<Value, String> {
@@ -270,7 +340,14 @@ mod tests {
         let queues = Queues { timeout: Duration::from_millis(10), ..Queues::new() };
         let visit = || {
             let (settings, audit) = (ClientSettings(Vec::new()), Arc::new(|_: AuditEvent<'_>| {}));
-            let visitor = Visitor { settings, user: None, read_only: None, audit };
+            let visitor = Visitor {
+                settings,
+                registry: None,
+                has_schemas_topic: false,
+                user: None,
+                read_only: None,
+                audit,
+            };
             Visit { queues: queues.clone(), visitor }
         };
         // No search completes until the test joins the barrier.

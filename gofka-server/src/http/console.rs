@@ -5,9 +5,12 @@
 //! decides which of the admitted browsers may request changes, and each change is audited here,
 //! because the brokers see only the console's address.
 
+use std::pin::Pin;
 use std::sync::Arc;
+use std::time::Duration;
 
 use axum::Router;
+use axum::body::Bytes;
 use axum::extract::{ConnectInfo, Request, State};
 use axum::http::{HeaderMap, StatusCode, Uri, header};
 use axum::middleware::{self, Next};
@@ -15,12 +18,17 @@ use axum::response::{IntoResponse, Redirect, Response};
 use gofka_auth::access::{Action, ConsoleAccess, ConsoleChanges, Identity};
 use gofka_auth::authorizer::Operation;
 use gofka_auth::principal::Principal;
+use gofka_cli::commands::Transport;
 use gofka_cli::console::{AuditEvent, ClientSettings, Visitor};
+use gofka_core::topic_name::SCHEMAS;
 
 use super::guard::{Credentials, Guard, Refusal};
 use super::origin::{is_local, may_be_proxied, names_address};
-use super::{Pages, Peer};
+use super::{Pages, Peer, Registry};
 use crate::audit;
+
+/// How long the console waits for the schema registry. Records can be shown without it.
+const REGISTRY_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// The meaning of a value of `console.access`; `None` if it turns the console off.
 pub fn access_of(setting: &str) -> Option<ConsoleAccess> {
@@ -169,10 +177,44 @@ impl Console {
             Action::ChangeInConsole { changes: self.changes, names_address, reaches_listener };
         let may_change = pages.guard.decide(identity, peer, change);
         let read_only = (!may_change).then(|| why_read_only(self.changes, identity));
+        let registry = pages.registry.clone().map(|registry| {
+            Arc::new(RegistryCaller { registry, user: user.clone(), peer }) as Arc<dyn Transport>
+        });
+        let has_schemas_topic = pages.guard.image().is_ok_and(|it| it.topic(SCHEMAS).is_some());
         let principal = user.unwrap_or_else(|| Principal::anonymous().clone());
         let guard = pages.guard.clone();
         let audit = Arc::new(move |event: AuditEvent<'_>| record(&guard, &principal, peer, event));
-        Visitor { settings, user: name, read_only, audit }
+        Visitor { settings, registry, has_schemas_topic, user: name, read_only, audit }
+    }
+}
+
+/// Calls the schema registry inside this process, with the identity of an admitted browser.
+struct RegistryCaller {
+    registry: Registry,
+    user: Option<Principal>,
+    peer: Peer,
+}
+
+impl Transport for RegistryCaller {
+    fn send(
+        &self,
+        method: &'static str,
+        target: String,
+        body: Vec<u8>,
+    ) -> Pin<Box<dyn Future<Output = Result<(u16, Bytes), String>> + Send + '_>> {
+        let (method, body) = (method.to_owned(), body.into());
+        let request = gofka_registry::Request { method, target, body, omits_guid: false };
+        Box::pin(async move {
+            let served = self.registry.serve_admitted(self.user.as_ref(), self.peer, request);
+            let response = tokio::time::timeout(REGISTRY_TIMEOUT, served).await.map_err(|_| {
+                format!(
+                    "the schema registry did not respond within {} seconds. The leader of the \
+                     topic _schemas may be down; check the cluster with gofka doctor",
+                    REGISTRY_TIMEOUT.as_secs()
+                )
+            })?;
+            Ok((response.status, response.body))
+        })
     }
 }
 

@@ -63,9 +63,14 @@ plaintext listener may see. Requests from scripts on other websites are refused.
 [console guide](../guides/console.md).
 
 The `/console/api` routes return JSON for the console's own pages. They return status 400 for
-invalid input, 403 if a permission is missing, 404 for an unknown topic or group, 409 if a topic
-already exists or a group has active members, 413 if the body is too large, 502 for other errors
-from the brokers, and 503 if the console is busy for more than five seconds.
+invalid input, 403 if a permission is missing, 404 for an unknown topic, group, subject or version,
+409 if a topic already exists or a group has active members, 413 if the body is too large, 502 for
+other errors from the brokers or the schema registry, and 503 if the console is busy for more than
+five seconds.
+
+In the `records` routes, `key` and `value` are always the stored bytes. If one of them has a schema
+ID, the record also has `decoded.key` or `decoded.value`, with either `json` (a text) and `schema`,
+or `error`. A search counts in `undecoded` the records that it could search only as bytes.
 
 A `POST` request has a JSON body and the header `X-Gofka-Console: 1`. If it has an `Origin` header,
 that must match `Host`. The body may have 3 MiB for a record, 1 MiB for a search or a live view, and
@@ -168,6 +173,18 @@ const ROUTES: &[(&[&str], &str, &str)] = &[
         &["/console/api/records"],
         "Up to 1,000 records of a topic. Parameters: `topic`, and optionally `partition`, `from` \
          (an offset or a time; by default the newest records) and `count` (by default 50).",
+        CONSOLE,
+    ),
+    (
+        &["/console/api/schemas"],
+        "The first 100 subjects of the schema registry that the user may fetch. Optional \
+         parameters: `topic`, and `filter` (a part of the name, or a schema ID).",
+        CONSOLE,
+    ),
+    (
+        &["/console/api/schema"],
+        "One version of a subject. Parameters: `subject`, and optionally `version` (by default the \
+         latest) and `compare` (the version that `diff` starts from).",
         CONSOLE,
     ),
     (&["/console/api/groups"], "All groups, with the lag of the first 200.", CONSOLE),

@@ -6,6 +6,7 @@ use std::time::Duration;
 use serde::Deserialize;
 use serde_json::{Value, json};
 
+use super::decoding::{Decoding, Schemas};
 use super::request::{ClientSettings, invalid};
 use super::scan::{Flow, Scan, Scanned, Sink};
 use crate::commands::offset_spec::OffsetSpec;
@@ -42,14 +43,18 @@ pub(super) fn limited(count: Option<usize>) -> usize {
 }
 
 /// Records in timestamp order: the first ones from an offset, or the last ones of a topic.
-pub(crate) fn page(settings: &ClientSettings, query: &PageQuery) -> Result<Value, String> {
+pub(crate) fn page(
+    settings: &ClientSettings,
+    schemas: Schemas,
+    query: &PageQuery,
+) -> Result<Value, String> {
     let count = limited(query.count);
     let from = match query.from.as_deref().map(position).transpose()? {
         None => OffsetSpec::Last(count as i64),
         Some(OffsetSpec::Last(last)) => OffsetSpec::Last(last.min(count as i64)),
         Some(other) => other,
     };
-    let mut scan = Scan::new(settings, &query.topic, query.partition)?;
+    let mut scan = Scan::new(settings, schemas, &query.topic, query.partition)?;
     scan.start_at(from)?;
     let is_last = matches!(from, OffsetSpec::Last(_));
     let with_records = scan.ranges.values().filter(|range| !range.is_empty()).count();
@@ -145,12 +150,12 @@ impl Page {
 }
 
 impl Sink for Page {
-    fn take(&mut self, scanned: &Scanned<'_>) -> Flow {
+    fn take(&mut self, scanned: &Scanned<'_>, decoding: &mut Decoding) -> Flow {
         let kept = self.partitions.entry(scanned.partition).or_default();
         if kept.is_closed {
             return Flow::SkipPartition;
         }
-        let (record, bytes) = scanned.to_json();
+        let (record, bytes) = scanned.to_json(decoding);
         kept.read += 1;
         let is_done = kept.read == self.count || record["offset"] == kept.end - 1;
         kept.records.push_back((record, bytes));

@@ -5,11 +5,13 @@
 
 pub(crate) mod acls;
 pub(crate) mod cluster;
+pub(crate) mod decoding;
 pub(crate) mod groups;
 pub(crate) mod messages;
 pub(crate) mod produce;
 pub(crate) mod request;
 mod scan;
+pub(crate) mod schemas;
 pub(crate) mod search;
 pub(crate) mod settings;
 pub(crate) mod topics;

@@ -17,6 +17,7 @@ use kafka_protocol::messages::fetch_response::{AbortedTransaction, PartitionData
 use kafka_protocol::messages::metadata_response::MetadataResponseTopic;
 use serde_json::{Value, json};
 
+use super::decoding::{Decoding, Schemas};
 use super::request::{ClientSettings, invalid, one_topic, remove_unreadable, silent_nodes};
 use super::unavailable;
 use crate::clock;
@@ -56,7 +57,8 @@ pub(super) struct Scanned<'a> {
 impl Scanned<'_> {
     /// The record in the format of `gofka consume --output json`, and its size in a response.
     /// `omitted_headers` counts the headers after the first [`HEADERS_MAX`], if there are any.
-    pub(super) fn to_json(&self) -> (Value, usize) {
+    /// `decoded` has the JSON of a key or value that has a schema id.
+    pub(super) fn to_json(&self, decoding: &mut Decoding) -> (Value, usize) {
         let Self { topic, partition, header, record } = self;
         let length = |data: Option<&[u8]>| data.map_or(0, <[u8]>::len);
         let kept = || record.headers().take(HEADERS_MAX);
@@ -77,7 +79,8 @@ impl Scanned<'_> {
         if omitted > 0 {
             shown["omitted_headers"] = omitted.into();
         }
-        (shown, RECORD_OVERHEAD_BYTES + length(record.key) + length(record.value) + headers)
+        let data = length(record.key) + length(record.value) + decoding.add_to(&mut shown, record);
+        (shown, RECORD_OVERHEAD_BYTES + data + headers)
     }
 }
 
@@ -92,11 +95,11 @@ pub(super) enum Flow {
 /// Receives the records of a scan.
 pub(super) trait Sink {
     /// Whether these uncompressed records of one batch are worth visiting one by one.
-    fn wants_batch(&mut self, _records: &[u8]) -> bool {
+    fn wants_batch(&mut self, _records: &[u8], _count: i32, _decoding: &Decoding) -> bool {
         true
     }
 
-    fn take(&mut self, record: &Scanned<'_>) -> Flow;
+    fn take(&mut self, record: &Scanned<'_>, decoding: &mut Decoding) -> Flow;
 }
 
 /// The state of a scan.
@@ -113,12 +116,14 @@ pub(super) struct Scan {
     pub(super) bytes: u64,
     /// Selects which of the partitions with unread records is read first.
     pub(super) turn: usize,
+    decoding: Decoding,
 }
 
 impl Scan {
     /// Prepares a scan of one partition or of all. Fails if none of them can be read.
     pub(super) fn new(
         settings: &ClientSettings,
+        schemas: Schemas,
         name: &str,
         partition: Option<i32>,
     ) -> Result<Self, String> {
@@ -133,7 +138,8 @@ impl Scan {
             return Err(format!("partition {name}-{index} cannot be read: {why}"));
         }
         let (ranges, open) = (Ranges::new(), Vec::new());
-        Ok(Self { nodes, topic, ranges, unreadable, open, bytes: 0, turn: 0 })
+        let decoding = Decoding::new(schemas, name);
+        Ok(Self { nodes, topic, ranges, unreadable, open, bytes: 0, turn: 0, decoding })
     }
 
     /// Sets the ranges to the offsets from `from` to the end of the committed records.
@@ -249,7 +255,7 @@ impl Scan {
                 Err(why) => drop(self.unreadable.insert(index, why)),
             }
         }
-        Ok(clock::timer_now() < deadline)
+        Ok(!self.decoding.is_past(deadline))
     }
 
     /// Advances a range past the records that retention has deleted. Returns whether there are any.
@@ -287,22 +293,27 @@ impl Scan {
                 let records = view.uncompressed(BATCH_BYTES_MAX)?;
                 self.bytes += records.len() as u64;
                 let mut walk = RecordWalk::new(&records, header.record_count);
-                let is_wanted = sink.wants_batch(&records);
+                let is_wanted = sink.wants_batch(&records, header.record_count, &self.decoding);
                 while is_wanted && let Some(record) = walk.next_record()? {
                     let offset = header.offset_of(&record).0;
                     if !range.contains(&offset) {
                         continue;
                     }
                     range.start = offset + 1;
-                    match sink.take(&Scanned { topic, partition, header: &header, record }) {
+                    let scanned = Scanned { topic, partition, header: &header, record };
+                    match sink.take(&scanned, &mut self.decoding) {
                         Flow::Continue => {}
                         Flow::SkipPartition => range.start = range.end,
                         Flow::Stop => return Ok(false),
                     }
+                    // Decoding one batch can take much longer than reading it.
+                    if self.decoding.is_in_use && self.decoding.is_past(deadline) {
+                        return Ok(false);
+                    }
                 }
             }
             range.start = range.start.max(header.next_offset().0.min(range.end));
-            if clock::timer_now() >= deadline {
+            if self.decoding.is_past(deadline) {
                 return Ok(false);
             }
         }

@@ -7,10 +7,12 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
+use gofka_core::record::RecordView;
 use gofka_core::text_search::TextSearch;
-use serde::Deserialize;
+use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 
+use super::decoding::{Decoding, Part, Schemas};
 use super::messages::{RECORDS_MAX, RESPONSE_BYTES_MAX, by_time, limited, position};
 use super::request::{ClientSettings, invalid};
 use super::scan::{Flow, Ranges, Scan, Scanned, Sink};
@@ -35,6 +37,26 @@ enum Field {
     Header,
 }
 
+impl Field {
+    /// The parts that are searched both as bytes and as decoded JSON.
+    const fn parts(self) -> &'static [Part] {
+        match self {
+            Self::Any => &Part::BOTH,
+            Self::Key => &[Part::Key],
+            Self::Value => &[Part::Value],
+            Self::Header => &[],
+        }
+    }
+}
+
+/// The records that did not match as bytes, and whose JSON could not be searched.
+#[derive(Default, Serialize)]
+struct Undecoded {
+    count: usize,
+    /// Why the first of them could not be decoded.
+    reason: Option<String>,
+}
+
 /// Selects the records that contain a text.
 #[derive(Deserialize)]
 #[serde(deny_unknown_fields)]
@@ -54,6 +76,7 @@ struct Matcher {
     may_span_header: bool,
     /// The header that is being searched. The buffer is reused.
     header: Vec<u8>,
+    undecoded: Undecoded,
 }
 
 impl Matcher {
@@ -65,20 +88,44 @@ impl Matcher {
         let may_span_header =
             matches!(field, Field::Any | Field::Header) && text.contains(HEADER_SEPARATOR);
         let search = TextSearch::new(text, *match_case);
-        Ok(Self { search, field: *field, may_span_header, header: Vec::new() })
+        let (header, undecoded) = Default::default();
+        Ok(Self { search, field: *field, may_span_header, header, undecoded })
     }
 
-    fn matches(&mut self, scanned: &Scanned<'_>) -> bool {
+    /// Whether any of a batch's `count` records can match. Most batches do not contain the text at
+    /// all, which one pass over their bytes shows. That says nothing about decoded JSON.
+    fn may_match_in(&mut self, records: &[u8], count: i32, decoding: &Decoding) -> bool {
+        self.may_span_header
+            || self.search.is_in(records)
+            || (self.field != Field::Header && decoding.may_apply_to(records, count))
+    }
+
+    fn matches(&mut self, record: &RecordView<'_>, decoding: &mut Decoding) -> bool {
+        self.matches_bytes(record) || (decoding.has_registry && self.matches_json(record, decoding))
+    }
+
+    fn matches_json(&mut self, record: &RecordView<'_>, decoding: &mut Decoding) -> bool {
+        let mut failure = None;
+        for part in self.field.parts() {
+            match decoding.decode(*part, record) {
+                Some(Ok((json, _))) if self.search.is_in(json.as_bytes()) => return true,
+                Some(Err(why)) => failure = Some(why),
+                Some(Ok(_)) | None => {}
+            }
+        }
+        if let Some(why) = failure {
+            self.undecoded.count += 1;
+            self.undecoded.reason.get_or_insert(why);
+        }
+        false
+    }
+
+    fn matches_bytes(&mut self, record: &RecordView<'_>) -> bool {
         let Self { search, field, header, .. } = self;
-        let is_searched = |part| *field == Field::Any || *field == part;
-        let record = &scanned.record;
-        let mut contains = |data: Option<&[u8]>| data.is_some_and(|data| search.is_in(data));
-        if (is_searched(Field::Key) && contains(record.key))
-            || (is_searched(Field::Value) && contains(record.value))
-        {
+        if field.parts().iter().filter_map(|part| part.of(record)).any(|data| search.is_in(data)) {
             return true;
         }
-        is_searched(Field::Header)
+        matches!(field, Field::Any | Field::Header)
             && record.headers().any(|(name, value)| {
                 header.clear();
                 header.extend_from_slice(name);
@@ -106,16 +153,15 @@ impl Matches {
 }
 
 impl Sink for Matches {
-    /// Most batches do not contain the text at all, which one pass over their bytes shows.
-    fn wants_batch(&mut self, records: &[u8]) -> bool {
-        self.matcher.as_mut().is_none_or(|it| it.may_span_header || it.search.is_in(records))
+    fn wants_batch(&mut self, records: &[u8], count: i32, decoding: &Decoding) -> bool {
+        self.matcher.as_mut().is_none_or(|matcher| matcher.may_match_in(records, count, decoding))
     }
 
-    fn take(&mut self, scanned: &Scanned<'_>) -> Flow {
-        if self.matcher.as_mut().is_some_and(|matcher| !matcher.matches(scanned)) {
+    fn take(&mut self, scanned: &Scanned<'_>, decoding: &mut Decoding) -> Flow {
+        if self.matcher.as_mut().is_some_and(|it| !it.matches(&scanned.record, decoding)) {
             return Flow::Continue;
         }
-        let (record, bytes) = scanned.to_json();
+        let (record, bytes) = scanned.to_json(decoding);
         self.records.push(record);
         self.bytes += bytes;
         let is_full = self.records.len() >= self.count_max || self.bytes >= RESPONSE_BYTES_MAX;
@@ -140,10 +186,14 @@ pub(crate) struct Search {
 
 /// Scans towards the end offsets that the topic had at the first step. The response's `cursor` is
 /// `null` when the search is complete. `scanned` and `remaining` count offsets.
-pub(crate) fn search(settings: &ClientSettings, step: Search) -> Result<Value, String> {
+pub(crate) fn search(
+    settings: &ClientSettings,
+    schemas: Schemas,
+    step: Search,
+) -> Result<Value, String> {
     let from = step.from.as_deref().map_or(Ok(OffsetSpec::Beginning), position)?;
     let mut matches = Matches::new(Some(&step.filter), limited(step.count))?;
-    let mut scan = Scan::new(settings, &step.topic, step.partition)?;
+    let mut scan = Scan::new(settings, schemas, &step.topic, step.partition)?;
     match step.cursor {
         Some(ranges) => scan.ranges = ranges,
         None => scan.start_at(from)?,
@@ -157,6 +207,7 @@ pub(crate) fn search(settings: &ClientSettings, step: Search) -> Result<Value, S
         "records": by_time(matches.records),
         "cursor": (!is_complete).then_some(&scan.ranges),
         "scanned": before - scan.remaining(),
+        "undecoded": matches.matcher.map(|it| it.undecoded).unwrap_or_default(),
         "scanned_bytes": scan.bytes,
         "remaining": scan.remaining(),
         "open": scan.open,
@@ -182,9 +233,13 @@ pub(crate) struct Follow {
 
 /// The records that have been committed since the previous step. Without a filter, only the newest
 /// are returned if there are too many, and `skipped` counts the offsets of the others.
-pub(crate) fn follow(settings: &ClientSettings, step: Follow) -> Result<Value, String> {
+pub(crate) fn follow(
+    settings: &ClientSettings,
+    schemas: Schemas,
+    step: Follow,
+) -> Result<Value, String> {
     let mut matches = Matches::new(step.filter.as_ref(), RECORDS_MAX)?;
-    let mut scan = Scan::new(settings, &step.topic, step.partition)?;
+    let mut scan = Scan::new(settings, schemas, &step.topic, step.partition)?;
     scan.turn = step.turn;
     scan.start_at(OffsetSpec::End)?;
     if let Some(cursor) = &step.cursor {
@@ -214,6 +269,7 @@ pub(crate) fn follow(settings: &ClientSettings, step: Follow) -> Result<Value, S
         "records": by_time(matches.records),
         "cursor": cursor,
         "skipped": skipped,
+        "undecoded": matches.matcher.map(|it| it.undecoded).unwrap_or_default(),
         "remaining": scan.remaining(),
         "open": scan.open,
         "unreadable": scan.unreadable,

@@ -1,0 +1,51 @@
+// The list of the schema registry's subjects, for the whole cluster and for one topic.
+
+import { emptyWithCommand, link } from './dom.js'
+import { count, number } from './format.js'
+import { filterField, fixedTable } from './table.js'
+import { topicFrame } from './topics.js'
+
+/** Schemas change less often than the data of other pages. */
+const REFRESH_MS = 15_000
+
+export const subjects = (page) => ({
+  title: 'Schemas',
+  actions: [filterField(page, 'Subject or ID')],
+  ...list({ filter: page.params.get('filter') ?? '' }, 'No schemas yet', 'orders-value'),
+})
+
+export function subjectsOfTopic(page) {
+  const [, topic] = page.path
+  return {
+    ...topicFrame(page),
+    ...list({ topic }, 'This topic has no subjects', `${topic}-value`),
+  }
+}
+
+/** A view of the subjects that the node selects with `query`. There can be too many for a page. */
+const list = (query, nothing, example) => ({
+  ask: `schemas?${new URLSearchParams(query)}`,
+  refreshMs: () => REFRESH_MS,
+  draw({ subjects: rows, matching, total }) {
+    if (total > 0) return [fixedTable(caption(rows.length, matching, total), COLUMNS, rows)]
+    return [emptyWithCommand(`${nothing}. A producer's serializer registers one, or you can run`,
+      `gofka schema register ${example} schema.avsc`)]
+  },
+})
+
+const COLUMNS = {
+  subject: ({ subject }) => link(subject, ['schemas', subject]),
+  format: null,
+  versions: ({ versions }) => number(versions),
+  latest_version: null,
+  id: null,
+  compatibility: null,
+}
+
+function caption(shown, matching, total) {
+  if (shown < matching) {
+    return `The first ${number(shown)} of ${count(matching, 'subject')}. ` +
+      'Use the filter of the Schemas page to find the others.'
+  }
+  return `${matching < total ? `${number(matching)} of ` : ''}${count(total, 'subject')}`
+}
