@@ -19,6 +19,7 @@ pub mod rate;
 pub mod record;
 pub mod replica;
 pub mod rollback_files;
+pub mod schema_id_search;
 pub mod secrets;
 pub mod security;
 pub mod share_job;

@@ -6,7 +6,8 @@
 use std::collections::{HashMap, HashSet};
 use std::time::{Duration, Instant};
 
-use gofka_core::record::{RecordView, RecordWalk};
+use gofka_core::record::RecordView;
+use gofka_core::schema_id_search::may_have_schema_ids;
 use gofka_schema::framing::{self, KEY_HEADER, SchemaId, VALUE_HEADER};
 use serde::Deserialize;
 use serde_json::{Value, json};
@@ -67,20 +68,6 @@ impl Part {
 
 /// The registry to decode records with, or the reason why no record can be decoded.
 pub(crate) type Schemas = Result<Registry, &'static str>;
-
-fn may_have_schema_ids(records: &[u8], count: i32) -> bool {
-    let starts_like_id = |data: Option<&[u8]>| matches!(data, Some([0 | 1, _, _, _, _, ..]));
-    let mut walk = RecordWalk::new(records, count);
-    while let Ok(Some(record)) = walk.next_record() {
-        if starts_like_id(record.key)
-            || starts_like_id(record.value)
-            || record.headers().any(|(name, _)| name.ends_with(b"_schema_id"))
-        {
-            return true;
-        }
-    }
-    false
-}
 
 /// The JSON of a key or value and its schema, or the reason why it cannot be decoded.
 pub(super) type Outcome = Result<(String, SchemaId), String>;
