@@ -1,6 +1,6 @@
 //! The Go programs: the driver of all three Go clients, the one that sends raw requests, the
-//! clients of the tests of faults, producers under the clock, clients that log in, and what knows
-//! Grafana's dashboards.
+//! clients of the tests of faults, producers under the clock, clients that log in, what knows
+//! Grafana's dashboards, and the schema registry client.
 
 use std::path::{Path, PathBuf};
 use std::process::Command;
@@ -43,10 +43,16 @@ pub fn oauth() -> PathBuf {
     paths::tools().join("go/oauth")
 }
 
+/// The program that uses franz-go's schema registry client.
+pub fn serializers() -> PathBuf {
+    paths::tools().join("go/serializers")
+}
+
 pub(super) fn install() -> Result<(), SetupError> {
     let source = paths::clients().join("go");
     let mut inputs = paths::files(&source, "go")?;
-    for package in ["requests", "faults", "bench", "dashboards", "secured", "oauth"] {
+    for package in ["requests", "faults", "bench", "dashboards", "secured", "oauth", "serializers"]
+    {
         inputs.extend(paths::files(&source.join(package), "go")?);
     }
     inputs.extend(paths::files(&source.join("login"), "go")?);
@@ -60,6 +66,7 @@ pub(super) fn install() -> Result<(), SetupError> {
             (dashboards(), "./dashboards"),
             (secured(), "./secured"),
             (oauth(), "./oauth"),
+            (serializers(), "./serializers"),
         ];
         programs.iter().try_for_each(|(program, package)| build(program, package))
     })

@@ -31,7 +31,7 @@ pub use chromium::PROGRAM as CHROMIUM;
 pub use examples::folder as example;
 pub use go::{
     bench as go_bench, dashboards, driver as go_driver, faults, oauth as go_oauth,
-    requests as go_requests, secured as go_secured,
+    requests as go_requests, secured as go_secured, serializers as go_serializers,
 };
 pub use java::class_path as java_class_path;
 pub use kafka::{Release, class_archive, streams_smoke_test};

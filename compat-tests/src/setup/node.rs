@@ -1,5 +1,5 @@
-//! Node's packages: kafkajs, its codecs and a browser's remote control, at the versions of
-//! `package-lock.json`.
+//! Node's packages: kafkajs, its codecs, two schema registry clients and a browser's remote
+//! control, at the versions of `package-lock.json`.
 
 use std::fs;
 use std::path::PathBuf;

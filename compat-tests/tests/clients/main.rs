@@ -1,5 +1,5 @@
 //! Tests in which each client family does its ordinary work: scenarios, groups, queues, Kafka
-//! Streams, the examples and the Python package.
+//! Streams, schemas, the examples and the Python package.
 
 mod consumer_groups;
 mod end_to_end;
@@ -10,6 +10,7 @@ mod queues;
 mod restarts;
 mod scenarios;
 mod schema_validation;
+mod schemas;
 mod stops;
 mod streams;
 mod streams_smoke;
