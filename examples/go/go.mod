@@ -2,7 +2,11 @@ module gofka/examples
 
 go 1.26.0
 
-require github.com/twmb/franz-go v1.22.2
+require (
+	github.com/twmb/avro v1.11.0
+	github.com/twmb/franz-go v1.22.2
+	github.com/twmb/franz-go/pkg/sr v1.9.0
+)
 
 require (
 	github.com/klauspost/compress v1.20.3 // indirect

@@ -1,13 +1,13 @@
 //! Every program of `examples/`, run as its first lines say: a producer and a consumer for each
-//! language, the word count, the change feed.
+//! language, the word count, the change feed, and the orders with a schema.
 
 use std::collections::BTreeMap;
-use std::fs;
 use std::io::{BufRead, BufReader, Write};
 use std::net::{Ipv4Addr, SocketAddr, TcpStream};
 use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
 use std::time::Duration;
+use std::{env, fs};
 
 use compat_tests::broker::{Broker, Kind, gofka_command};
 use compat_tests::process::{Process, eventually};
@@ -149,6 +149,26 @@ fn greetings_in_node() {
 fn greetings_in_java() {
     let dir = tempfile::tempdir().expect("a folder");
     greet("java", java("Producer", dir.path()), java("Consumer", dir.path()));
+}
+
+/// Each program writes one order, and reads those of the programs before it.
+#[test]
+fn orders_in_avro_cross_languages() {
+    Tool::Python.ensure();
+    Tool::Go.ensure();
+    let mut python = as_told("python/orders.py", &source("python"));
+    let (environment, path) = (setup::python().with_file_name(""), env::var("PATH"));
+    python.env("PATH", format!("{}:{}", environment.display(), path.unwrap_or_default()));
+    let programs = [python, as_told("go/orders/main.go", &source("go")), node("orders.js")];
+    let broker = Broker::start(Kind::Gofka, &[("group.initial.rebalance.delay.ms", "0")]);
+    gofka(&broker, "topic create orders -c schema.validation=value", "");
+    let url = format!("http://{}/registry", broker.http_address());
+    let orders = ["2 tea", "1 coffee", "3 cocoa"];
+    for (index, program) in programs.into_iter().enumerate() {
+        let mut example = Example::start(program, &broker, &[&url]);
+        assert!(example.process.wait(LIMIT).is_some_and(|status| status.success()), "{index}");
+        assert_eq!(example.read(orders.len() + 1), orders[..=index]);
+    }
 }
 
 /// A program of Kafka Streams, exactly once.
