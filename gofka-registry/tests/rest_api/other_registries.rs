@@ -152,3 +152,14 @@ fn only_committed_transactions_apply_but_all_reserve_their_ids() {
     assert_eq!(registry.get("/subjects"), json!(["committed"]));
     assert_eq!(registry.register("new", &named("B")), 4);
 }
+
+#[test]
+fn a_json_schema_that_was_stored_with_sorted_keys_is_found_by_the_applications_text() {
+    let body = |text: &str| json!({"schemaType": "JSON", "schema": text});
+    let stored = body(r#"{"properties":{"a":{},"b":{}},"type":"object"}"#);
+    let sent = body(r#"{"type": "object", "properties": {"b": {}, "a": {}}}"#);
+    let mut registry = Registry::load(Log::of([version(&key("s", 1), 7, stored)]));
+    assert_eq!(registry.ok("POST /subjects/s", &sent)["id"], 7);
+    assert_eq!([registry.register("s", &sent), registry.register("t", &sent)], [7, 7]);
+    assert_eq!(registry.get("/subjects/s/versions"), json!([1]));
+}

@@ -109,7 +109,7 @@ fn mutated_texts_never_panic_and_keep_the_promises_of_their_texts() {
         let Ok(parsed) = parse_with(&text, &[]) else { return };
         parsed.incompatibilities(&original, Backward);
         for spelling in [parsed.text(), parsed.readable()] {
-            assert_eq!(parse_with(&spelling, &[]).unwrap().identity(), parsed.text());
+            assert_eq!(parse_with(&spelling, &[]).unwrap().identity(), parsed.normalized());
         }
         let normalized = parse_with(&parsed.normalized(), &[]).unwrap();
         assert_eq!(normalized.normalized(), parsed.normalized());
