@@ -29,6 +29,19 @@ pub fn split(bytes: &[u8]) -> Option<(SchemaId, &[u8])> {
     }
 }
 
+/// The name of the header for the key or for the value.
+pub const fn header_name(is_key: bool) -> &'static str {
+    if is_key { KEY_HEADER } else { VALUE_HEADER }
+}
+
+/// The header that a deserializer uses instead of the prefix: the last one with that name.
+pub fn find_header<'a>(
+    is_key: bool,
+    headers: impl Iterator<Item = (&'a [u8], Option<&'a [u8]>)>,
+) -> Option<&'a [u8]> {
+    headers.filter(|(name, _)| *name == header_name(is_key).as_bytes()).last()?.1
+}
+
 /// A key or value that holds `data` of the schema `id`.
 pub fn join(id: i32, data: &[u8]) -> Vec<u8> {
     [&[0], id.to_be_bytes().as_slice(), data].concat()

@@ -10,9 +10,9 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use gofka_core::error::ErrorCode;
-use gofka_core::record::{Batch, BatchRejection, RecordError, RecordView, RecordWalk, split};
+use gofka_core::record::{Batch, BatchRejection, RecordError, RecordWalk, split};
 use gofka_core::time::MonotonicMs;
-use gofka_schema::framing::{self, KEY_HEADER, SchemaId, VALUE_HEADER};
+use gofka_schema::framing::{self, SchemaId};
 use parking_lot::Mutex;
 use uuid::Uuid;
 
@@ -135,7 +135,8 @@ fn schema_ids(batch: &Batch, keys: bool, values: bool) -> Result<Vec<Found>, Bat
         for (is_key, is_checked, data) in [(true, keys, record.key), (false, values, record.value)]
         {
             let Some(data) = data.filter(|_| is_checked) else { continue };
-            let Some(id) = schema_id(&record, is_key, data) else {
+            let header = framing::find_header(is_key, record.headers());
+            let Some((id, _)) = framing::split(header.unwrap_or(data)) else {
                 let why = format!(
                     "the {} has no schema id, but the topic has schema.validation. Use a \
                      serializer that works with the schema registry",
@@ -153,13 +154,6 @@ fn schema_ids(batch: &Batch, keys: bool, values: bool) -> Result<Vec<Found>, Bat
         first.into_iter().map(|((is_key, id), at)| (is_key, id, at)).collect();
     found.sort_by_key(|(is_key, _, at)| (*at, !is_key));
     Ok(found)
-}
-
-/// The schema that a deserializer would use: that of the last header, or else that of the prefix.
-fn schema_id(record: &RecordView<'_>, is_key: bool, data: &[u8]) -> Option<SchemaId> {
-    let name = if is_key { KEY_HEADER } else { VALUE_HEADER }.as_bytes();
-    let header = record.headers().filter(|(other, _)| *other == name).last();
-    framing::split(header.and_then(|(_, value)| value).unwrap_or(data)).map(|(id, _)| id)
 }
 
 const fn part(is_key: bool) -> &'static str {

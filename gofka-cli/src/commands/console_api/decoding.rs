@@ -8,7 +8,7 @@ use std::time::{Duration, Instant};
 
 use gofka_core::record::RecordView;
 use gofka_core::schema_id_search::may_have_schema_ids;
-use gofka_schema::framing::{self, KEY_HEADER, SchemaId, VALUE_HEADER};
+use gofka_schema::framing::{self, SchemaId};
 use serde::Deserialize;
 use serde_json::{Value, json};
 
@@ -57,9 +57,7 @@ impl Part {
     /// The id that the [`Decoder`] would look up. A malformed header gives the id 0.
     fn schema_id(self, record: &RecordView<'_>) -> Option<SchemaId> {
         let data = self.of(record)?;
-        let wanted = if self == Self::Key { KEY_HEADER } else { VALUE_HEADER };
-        let header = record.headers().filter(|(name, _)| *name == wanted.as_bytes()).last();
-        match header.and_then(|(_, value)| value) {
+        match framing::find_header(self == Self::Key, record.headers()) {
             Some(header) => Some(framing::split(header).map_or(SchemaId::Id(0), |(id, _)| id)),
             None => Some(framing::split(data)?.0).filter(|id| !matches!(id, SchemaId::Id(..=0))),
         }

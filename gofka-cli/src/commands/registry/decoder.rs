@@ -3,7 +3,7 @@
 use std::collections::HashMap;
 
 use gofka_schema::Schema;
-use gofka_schema::framing::{self, KEY_HEADER, SchemaId, VALUE_HEADER};
+use gofka_schema::framing::{self, SchemaId};
 
 use super::client::Registry;
 use super::references::guid_text;
@@ -49,16 +49,15 @@ impl Decoder {
         data: &[u8],
         headers: impl Iterator<Item = (&'a [u8], Option<&'a [u8]>)>,
     ) -> Result<Decoded, RegistryError> {
-        let wanted = if is_key { KEY_HEADER } else { VALUE_HEADER };
-        let header = headers.filter(|(name, _)| *name == wanted.as_bytes()).last();
         let joined;
-        let (id, data) = match header.and_then(|(_, value)| value).map(framing::split) {
+        let (id, data) = match framing::find_header(is_key, headers).map(framing::split) {
             Some(Some((id, indexes))) => {
                 joined = [indexes, data].concat();
                 (id, joined.as_slice())
             }
             Some(None) => {
-                return Ok(Decoded::Failed(format!("the header {wanted} holds no schema id")));
+                let name = framing::header_name(is_key);
+                return Ok(Decoded::Failed(format!("the header {name} holds no schema id")));
             }
             None => match framing::split(data) {
                 // Ids start at 1, and small numbers start with zero bytes.
