@@ -120,6 +120,15 @@ impl Call {
         }
     }
 
+    /// Whether a lookup may have to visit so many versions that it counts as [`Effort::Compute`]. A
+    /// simple key schema can have its id in every subject, and the ACLs of each are checked.
+    pub fn searches_widely(&self, store: &Store) -> bool {
+        const VISITS_MAX: usize = 256;
+        let Some(id) = self.target.id else { return false };
+        let mut uses = store.contexts().flat_map(|context| store.uses_of(context, id, ""));
+        store.contexts().nth(VISITS_MAX).is_some() || uses.nth(VISITS_MAX).is_some()
+    }
+
     /// Decides the request on `store`, whose topic accepts records of up to `record_bytes_max`.
     pub fn decide(
         &self,

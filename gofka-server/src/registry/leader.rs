@@ -118,9 +118,10 @@ impl Leader {
         call: &Call,
     ) -> Answer {
         let turns = match call.effort() {
-            Effort::Lookup => {
-                return finish(self.decide(shard.as_ref(), client, call)?, client).await;
-            }
+            Effort::Lookup => match self.look_up(shard.as_ref(), client, call)? {
+                Some(decided) => return finish(decided, client).await,
+                None => self.computing.clone(),
+            },
             Effort::Compute => self.computing.clone(),
             Effort::Change => self.changing.clone(),
         };
@@ -180,14 +181,16 @@ impl Leader {
         Ok(self.submit(shard, decision))
     }
 
-    fn decide(
+    /// Decides a lookup on this thread, unless it could take long.
+    fn look_up(
         &self,
         shard: Option<&SchemaLeader>,
         client: &Client,
         call: &Call,
-    ) -> Result<Decided, NoReply> {
+    ) -> Result<Option<Decided>, NoReply> {
         let (store, record_bytes_max) = snapshot(shard).ok_or(NoReply::NotReady)?;
-        Ok(self.submit(shard, self.decision(&store, record_bytes_max, client, call)))
+        let decide = || self.submit(shard, self.decision(&store, record_bytes_max, client, call));
+        Ok((!call.searches_widely(&store)).then(decide))
     }
 
     fn decision(
