@@ -1,4 +1,6 @@
-//! The limits of one schema and of one record. `docs/reference/limits.md` lists them for users.
+//! The limits of one schema and of one record.
+//!
+//! `docs/reference/schema-registry-limits.md` lists them for users.
 
 /// The size of a schema's text. Confluent Cloud allows 1 MB.
 pub const TEXT_BYTES_MAX: usize = 4 << 20;
