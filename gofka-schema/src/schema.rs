@@ -70,12 +70,14 @@ impl Schema {
     }
 
     /// A text that is equal for two spellings of one schema. It ignores whitespace and other
-    /// notation, and the order of keys in a JSON Schema, but not documentation, defaults or other order.
+    /// notation, and the order of keys in a JSON Schema, but not documentation, defaults or other
+    /// order.
     pub fn identity(&self) -> String {
         match &self.0 {
             Parsed::Protobuf(schema) => schema.identity(),
             Parsed::Avro(schema) => schema.text(),
-            // Karapace stores JSON with sorted keys, and applications must find their schemas there.
+            // Karapace stores JSON with sorted keys, and applications must find their schemas
+            // there.
             Parsed::Json(schema) => schema.normalized(),
         }
     }

@@ -1,6 +1,7 @@
 //! Who may use the schema registry: what curl gets from this machine and from another address,
 //! anonymously, with a password and with a certificate.
 
+use std::net::SocketAddr;
 use std::path::Path;
 use std::process::Command;
 use std::time::Duration;
@@ -79,6 +80,7 @@ fn only_users_and_clients_of_the_plaintext_listener_are_admitted() {
     a_revoked_password_stops_working_at_once(&node, &https);
     the_registry_is_as_open_as_the_plaintext_listener();
     a_node_can_turn_the_registry_off();
+    a_node_can_serve_the_registry_only_on_its_own_port();
 }
 
 fn login(user: &str) -> String {
@@ -173,6 +175,16 @@ fn a_node_can_turn_the_registry_off() {
     let broker = Broker::start(Kind::Gofka, &[("registry.enable", "false")]);
     assert_eq!(Client::of(&broker).get("/subjects").status, 404);
     assert!(!wire::get(broker.http_address(), "/", HANG).expect("a page").contains("/registry"));
+}
+
+fn a_node_can_serve_the_registry_only_on_its_own_port() {
+    let own = SocketAddr::from(([127, 0, 0, 1], ports::free()));
+    let settings = [("registry.addr", &*own.to_string()), ("registry.addr.only", "true")];
+    let broker = Broker::start(Kind::Gofka, &settings);
+    assert_eq!(Client::of(&broker).get("/subjects").status, 404);
+    let shell = compat_tests::shell::Shell { broker };
+    assert!(shell.output("schema compatibility", "").contains("BACKWARD"));
+    assert!(wire::get(own, "/subjects", HANG).expect("a response").ends_with("[]"));
 }
 
 #[test]

@@ -141,6 +141,14 @@ pub(super) const OWN: &[ConfigKey] = &[
          There, the registry's paths have no `/registry` prefix, and nothing else is served.",
     ),
     ConfigKey::new(
+        "registry.addr.only",
+        Kind::Bool,
+        Some("false"),
+        "Whether the schema registry is served only on `registry.addr`, and not on `http.addr`. \
+         Set this if a firewall admits more clients to `http.addr` than to a plaintext Kafka \
+         listener.",
+    ),
+    ConfigKey::new(
         "registry.enable",
         Kind::Bool,
         Some("true"),

@@ -145,8 +145,18 @@ impl SideServers {
     }
 
     /// The address and the path of the schema registry, preferably for other machines too.
-    pub(super) fn registry_location(&self) -> Option<(SocketAddr, &'static str)> {
-        let pages = self.http.pages.iter().map(|http| (http.bound, http::REGISTRY_PREFIX));
+    pub(super) fn registry_location(
+        &self,
+        config: &ServerConfig,
+    ) -> Option<(SocketAddr, &'static str)> {
+        let has_path = config.is_on(broker_setting::REGISTRY_ENABLE)
+            && !config.is_on(broker_setting::REGISTRY_ADDR_ONLY);
+        let pages = self
+            .http
+            .pages
+            .iter()
+            .filter(|_| has_path)
+            .map(|http| (http.bound, http::REGISTRY_PREFIX));
         let own = self.http.registry.iter().map(|http| (http.bound, ""));
         pages.chain(own).min_by_key(|(address, _)| address.ip().is_loopback())
     }

@@ -105,8 +105,7 @@ impl Running {
         let known = KnownLimits::of(&broker).await;
         net_options.limits = known.limits.clone();
         net_options.pages = side_servers.pages_address();
-        let has_registry = config.is_on(broker_setting::REGISTRY_ENABLE);
-        if let Some(location) = side_servers.registry_location().filter(|_| has_registry) {
+        if let Some(location) = side_servers.registry_location(&config) {
             let _ = broker.schemas.served_at.set(location);
         }
         let listeners = bound.start(broker.clone(), net_options).map_err(RunError::new)?;
@@ -237,9 +236,10 @@ fn pages(
     let tls = move || of_listener.clone().filter(|_| own.files().is_none()).or_else(|| own.tls());
     let may_have_users = port.served.keyring.key().is_some();
     let has_registry = config.is_on(broker_setting::REGISTRY_ENABLE);
+    let has_path = !config.is_on(broker_setting::REGISTRY_ADDR_ONLY);
     let guard = Arc::new(Guard::new(config, clock, metrics.clone(), may_have_users));
     let registry = has_registry.then(|| Registry::new(guard.clone(), admitted, metrics.clone()));
-    (Pages::new(metrics, guard.clone(), health, tls).with_registry(registry), guard)
+    (Pages::new(metrics, guard.clone(), health, tls).with_registry(registry, has_path), guard)
 }
 
 /// What a record that was acknowledged survives. On one node there is one replica of everything, so

@@ -168,12 +168,19 @@ impl Resolver<'_> {
 
     /// The schema registry's own port, if it has one.
     pub(super) fn registry(&self, problems: &mut Vec<String>) -> Option<PortChoice> {
+        let is_on = |setting| self.text(setting).trim().eq_ignore_ascii_case("true");
         if matches!(self.text(broker_setting::REGISTRY_ADDR).trim(), "" | "none") {
+            if is_on(broker_setting::REGISTRY_ADDR_ONLY) {
+                let why = "registry.addr.only is true, but registry.addr is not set. Set it, or \
+                           turn the registry off with registry.enable=false";
+                problems.push(why.to_owned());
+            }
             return None;
         }
-        if self.text(broker_setting::REGISTRY_ENABLE).trim().eq_ignore_ascii_case("false") {
-            problems
-                .push("registry.addr is set, but registry.enable is false. Remove one".to_owned());
+        if !is_on(broker_setting::REGISTRY_ENABLE) {
+            let why = "registry.addr is set, but registry.enable is false. To serve the registry \
+                       only on that address, set registry.addr.only=true instead";
+            problems.push(why.to_owned());
         }
         self.port_choice(broker_setting::REGISTRY_ADDR, problems)
     }

@@ -70,6 +70,8 @@ pub struct Pages {
     guard: Arc<Guard>,
     tls: CurrentTls,
     registry: Option<Registry>,
+    /// Whether `http.addr` serves the registry too.
+    has_registry_path: bool,
     #[cfg(feature = "commands")]
     console: Option<console::Console>,
 }
@@ -89,14 +91,16 @@ impl Pages {
             guard,
             tls: Arc::new(tls),
             registry: None,
+            has_registry_path: false,
             #[cfg(feature = "commands")]
             console: None,
         }
     }
 
-    /// The same with the schema registry below `/registry`, if there is one.
-    pub fn with_registry(self, registry: Option<Registry>) -> Self {
-        Self { registry, ..self }
+    /// The same with the schema registry, if there is one. With `has_path`, it is also served below
+    /// `/registry`.
+    pub fn with_registry(self, registry: Option<Registry>, has_path: bool) -> Self {
+        Self { has_registry_path: has_path && registry.is_some(), registry, ..self }
     }
 
     /// Starts to serve the schema registry, if there is one, through `router`.
@@ -257,11 +261,8 @@ async fn registry_or_not_found(
     request: Request,
 ) -> Response {
     let rest = request.uri().path().strip_prefix(registry::PREFIX);
-    match pages
-        .registry
-        .as_ref()
-        .filter(|_| rest.is_some_and(|it| it.is_empty() || it.starts_with('/')))
-    {
+    let is_below = rest.is_some_and(|rest| rest.is_empty() || rest.starts_with('/'));
+    match pages.registry.as_ref().filter(|_| is_below && pages.has_registry_path) {
         Some(registry) => registry.serve(accepted, request, registry::PREFIX).await,
         None => {
             (StatusCode::NOT_FOUND, "page not found. See / for a list of pages\n").into_response()
@@ -291,7 +292,7 @@ async fn index(
         return axum::response::Redirect::temporary("/console/").into_response();
     }
     let console = if pages.has_console() { CONSOLE } else { "" };
-    let registry = if pages.registry.is_some() { REGISTRY } else { "" };
+    let registry = if pages.has_registry_path { REGISTRY } else { "" };
     format!("gofka\n\n{console}{registry}{INDEX}").into_response()
 }
 

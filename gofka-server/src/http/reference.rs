@@ -91,9 +91,10 @@ A change requires console access, and the same permission as over the Kafka prot
 const REGISTRY: &str = "\
 ## Schema registry
 
-Every node serves these routes unless it has `registry.enable=false`. The port of `registry.addr`
-serves them without the prefix `/registry`. [Schema registry](schema-registry.md) describes the API,
-and [Schema registry access](schema-registry-access.md) says who may use it.
+Every node serves these routes unless it has `registry.enable=false` or `registry.addr.only=true`.
+The port of `registry.addr` serves them without the prefix `/registry`.
+[Schema registry](schema-registry.md) describes the API, and
+[Schema registry access](schema-registry-access.md) says who may use it.
 ";
 
 const EVERYONE: &str = "Everyone";

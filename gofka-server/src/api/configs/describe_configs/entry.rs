@@ -203,7 +203,7 @@ const fn type_of(kind: Kind) -> i8 {
 
 #[cfg(test)]
 mod tests {
-    use gofka_core::config::{StaticConfig, TOPIC_CONFIGS, topic_setting};
+    use gofka_core::config::{StaticConfig, TOPIC_CONFIGS};
 
     use super::*;
 
