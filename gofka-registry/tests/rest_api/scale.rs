@@ -82,7 +82,7 @@ fn a_lookup_checks_each_version_at_most_once_and_its_own_subject_first() {
 #[test]
 fn the_lookup_of_an_id_that_many_subjects_share_is_not_decided_on_an_async_thread() {
     let (mut registry, schema) = (Registry::unchecked(), named("Key"));
-    let lookup = call("GET /schemas/ids/1", &NONE, false).unwrap();
+    let lookup = call("GET /schemas/ids/1", NONE, false).unwrap();
     for count in 1..=300 {
         registry.register(&format!("t{count}-key"), &schema);
         assert_eq!(lookup.searches_widely(&registry.snapshot()), count > 256);

@@ -5,6 +5,7 @@ use crate::partition::testing::{Fixture, NODE, NOW, batch, batch_with, idempoten
 use bytes::{Bytes, BytesMut};
 use gofka_core::ids::{NodeId, TopicPartition, Uuid};
 use gofka_core::record::{BatchBuilder, Compression, NewRecord, TimestampType};
+use gofka_core::trace::Stage;
 use kafka_protocol::messages::TopicName;
 use kafka_protocol::protocol::{Decodable, Encodable};
 
