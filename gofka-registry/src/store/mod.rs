@@ -85,8 +85,8 @@ impl Store {
         StoreSize { subjects: self.subjects.len(), ..self.size }
     }
 
-    /// The offset of the record that has registered `id` for the keys or the values of `topic`, if
-    /// one has. The schema may be in any context, and must not be deleted.
+    /// The offset from which `id` is registered for the keys or the values of `topic`, if it is.
+    /// The schema may be in any context or behind an alias, and must not be deleted.
     pub fn registration(&self, topic: &str, is_key: bool, id: SchemaId) -> Option<Offset> {
         let prefix = format!("{topic}-");
         let mut uses = self.contexts().flat_map(|context| self.uses_of(context, id, &prefix));
@@ -96,7 +96,23 @@ impl Store {
                 && names::topic_of(subject) == Some(topic)
                 && !subject.ends_with(other_part)
         };
-        uses.find(is_match).map(|(_, version)| version.stored_at)
+        if let Some((_, version)) = uses.find(is_match) {
+            return Some(version.stored_at);
+        }
+        let own = format!("{prefix}{}", if is_key { "key" } else { "value" });
+        self.last_record.filter(|_| self.has_through_alias(&own, id))
+    }
+
+    /// Whether the subject `name` is, in any context, an alias of a subject that has `id`.
+    fn has_through_alias(&self, name: &str, id: SchemaId) -> bool {
+        [names::DEFAULT_CONTEXT].into_iter().chain(self.contexts()).any(|context| {
+            let config = self.own_config(&names::qualify(context, name));
+            let Some(alias) = config.and_then(Config::alias) else { return false };
+            let target = names::qualify(context, alias);
+            let (context, plain) = names::split(&target);
+            let mut uses = self.uses_of(context, id, plain);
+            uses.any(|(subject, version)| subject == target.as_str() && !version.deleted)
+        })
     }
 
     /// All versions of `subject`, including the soft-deleted ones.

@@ -190,3 +190,17 @@ fn an_id_is_registered_for_the_keys_or_values_of_a_topic() {
     registry.ok("DELETE /subjects/orders-value", NONE);
     assert_eq!(registry.snapshot().registration("orders", false, one), None);
 }
+
+#[test]
+fn an_id_is_registered_for_a_topic_whose_subject_is_an_alias() {
+    let mut registry = Registry::empty();
+    registry.ok("PUT /config/orders-value", &json!({"alias": "shop.Order"}));
+    assert_eq!(registry.register("orders-value", &named("A")), 1);
+    assert_eq!(registry.register("shop.OrderLine", &named("B")), 2);
+    let store = registry.snapshot();
+    assert!(store.registration("orders", false, SchemaId::Id(1)).is_some());
+    assert_eq!(store.registration("orders", true, SchemaId::Id(1)), None);
+    assert_eq!(store.registration("orders", false, SchemaId::Id(2)), None);
+    registry.ok("DELETE /subjects/shop.Order", NONE);
+    assert_eq!(registry.snapshot().registration("orders", false, SchemaId::Id(1)), None);
+}
