@@ -212,9 +212,9 @@ impl Handler<'_> {
             max_id: None,
             deleted: false,
         };
-        if self.query.get("referenceFormat") == Some("qualified")
-            && names::context_of(subject) != DEFAULT_CONTEXT
-        {
+        // Python's client writes `reference_format`.
+        let wanted = ["referenceFormat", "reference_format"].map(|name| self.query.get(name));
+        if wanted.contains(&Some("qualified")) && names::context_of(subject) != DEFAULT_CONTEXT {
             json.qualify_references(subject);
         }
         Ok(json)

@@ -69,6 +69,7 @@ fn a_schema_that_is_found_in_another_context_names_the_context_of_its_references
         ("/schemas/ids/2?subject=:.eu:o", "m"),
         ("/subjects/:.eu:o/versions/1", "m"),
         ("/subjects/:.eu:o/versions/1?referenceFormat=qualified", ":.eu:m"),
+        ("/schemas/ids/2?subject=:.eu:o&reference_format=qualified", ":.eu:m"),
         ("/schemas/ids/2?subject=o", ":.eu:m"),
         (&by_guid, ":.eu:m"),
     ] {
