@@ -9,7 +9,8 @@ use std::time::Duration;
 use gofka_core::ids::NodeId;
 use gofka_core::topic_name::SCHEMAS;
 use gofka_raft::{Controller, MetadataImage, PeerError};
-use gofka_registry::{Call, Response};
+use gofka_registry::{Call, Effort, Response};
+use tokio::sync::Semaphore;
 use tokio::time::{sleep, timeout};
 
 use super::leader::Leader;
@@ -23,6 +24,9 @@ const REQUEST_LIMIT: Duration = Duration::from_secs(20);
 /// Between two attempts.
 const PAUSE_MIN: Duration = Duration::from_millis(2);
 const PAUSE_MAX: Duration = Duration::from_millis(200);
+/// The lookups that a node forwards at the same time, and likewise the other requests. Each takes a
+/// connection to the leader's internal listener, which replication and the quorum need too.
+const FORWARDED_MAX: usize = 64;
 
 const FOREIGN_TOPIC: &str = "The topic _schemas exists, but does not belong to Gofka's schema \
     registry. If another registry uses the topic, stop that registry first. Then hand the topic \
@@ -35,12 +39,16 @@ pub struct Router {
     links: Arc<dyn Links>,
     /// `None` on a dedicated controller.
     local: Option<Arc<Leader>>,
+    /// Lookups have their own turns, so that they do not wait behind slow requests.
+    lookup_turns: Arc<Semaphore>,
+    other_turns: Arc<Semaphore>,
 }
 
 impl Router {
     /// The router of a node. `local` answers if this node is the leader.
     pub fn new(controller: Controller, links: Arc<dyn Links>, local: Option<Arc<Leader>>) -> Self {
-        Self { controller, links, local }
+        let turns = || Arc::new(Semaphore::new(FORWARDED_MAX));
+        Self { controller, links, local, lookup_turns: turns(), other_turns: turns() }
     }
 
     /// Serves a request of the REST API.
@@ -102,6 +110,14 @@ impl Router {
     }
 
     async fn forward(&self, node: NodeId, question: &Question) -> Answer {
+        let turns = match question {
+            Question::Http(_, call) if call.effort() != Effort::Lookup => &self.other_turns,
+            Question::Http(..) | Question::Registration(_) => &self.lookup_turns,
+        };
+        let _turn = turns.acquire().await.expect("it is never closed");
+        if self.responsible(&self.controller.image()) != Some(node) {
+            return Err(NoReply::NotReady);
+        }
         let key = if question.must_not_repeat() { REGISTRY_DELETE } else { REGISTRY_QUESTION };
         let mut images = self.controller.subscribe();
         // A leader that hangs would otherwise hold the request after another one has taken over.
