@@ -19,7 +19,7 @@ use gofka_registry::limits::BODY_BYTES_MAX;
 use gofka_registry::{Call, Denial};
 use gofka_tls::listener::TlsConfig;
 use serde_json::json;
-use tokio::sync::{Semaphore, SemaphorePermit};
+use tokio::sync::{OwnedSemaphorePermit, Semaphore, SemaphorePermit};
 use tokio::time::timeout;
 
 use super::guard::{Guard, Refusal};
@@ -40,6 +40,8 @@ const MEDIA_TYPE: &str = "application/vnd.schemaregistry.v1+json";
 /// The memory for the bodies of all requests. A small body is not counted.
 const BODIES_BYTES_MAX: usize = 8 * BODY_BYTES_MAX;
 const SMALL_BODY_BYTES: usize = 64 << 10;
+/// The memory for the responses that clients have not read yet. A small one is not counted.
+const RESPONSES_BYTES_MAX: usize = 512 << 20;
 /// A body that is too large is read up to this size. Many clients read no response while they send.
 const DISCARDED_BYTES_MAX: usize = 8 * BODY_BYTES_MAX;
 /// For a client to send its body.
@@ -54,13 +56,15 @@ pub struct Registry {
     /// Set once the node is ready.
     router: Arc<OnceLock<Router>>,
     bodies: Arc<Semaphore>,
+    responses: Arc<Semaphore>,
 }
 
 impl Registry {
     /// The registry of a starting node.
     pub fn new(guard: Arc<Guard>, listeners: KafkaListeners, metrics: Arc<Metrics>) -> Self {
         let bodies = Semaphore::new(BODIES_BYTES_MAX).into();
-        Self { guard, listeners: listeners.into(), metrics, router: Arc::default(), bodies }
+        let (responses, router) = (Semaphore::new(RESPONSES_BYTES_MAX).into(), Arc::default());
+        Self { guard, listeners: listeners.into(), metrics, router, bodies, responses }
     }
 
     /// The TLS settings with which `registry.addr` asks for client certificates, if it does.
@@ -92,7 +96,7 @@ impl Registry {
             let client = admit(&self.guard, &self.listeners, &arrival).await?;
             let (body, _memory) = self.read_body(request).await?;
             let request = gofka_registry::Request { method, target, body, omits_guid };
-            Ok::<_, Refusal>(self.serve_client(client, request).await)
+            count_response(&self.responses, self.serve_client(client, request).await)
         };
         // The text of a schema is user text, which a browser must not take for a page.
         let headers =
@@ -204,10 +208,59 @@ async fn discard(mut body: Body) {
     while let Some(Ok(_)) = poll_fn(|context| Pin::new(&mut body).poll_frame(context)).await {}
 }
 
+/// The body of a response, with the memory that it holds until the client has read it.
+struct CountedBody {
+    body: Bytes,
+    _memory: OwnedSemaphorePermit,
+}
+
+impl AsRef<[u8]> for CountedBody {
+    fn as_ref(&self) -> &[u8] {
+        &self.body
+    }
+}
+
+/// Counts a large response against `budget`, or refuses it. Waiting would keep it in memory.
+fn count_response(
+    budget: &Arc<Semaphore>,
+    response: gofka_registry::Response,
+) -> Result<gofka_registry::Response, Refusal> {
+    let gofka_registry::Response { status, body } = response;
+    if body.len() <= SMALL_BODY_BYTES {
+        return Ok(gofka_registry::Response { status, body });
+    }
+    let size = u32::try_from(body.len()).unwrap_or(u32::MAX);
+    let Ok(memory) = budget.clone().try_acquire_many_owned(size) else {
+        let why = "other clients are still reading too many large responses. Try again shortly";
+        return Err(Refusal::new(StatusCode::SERVICE_UNAVAILABLE, why));
+    };
+    let body = Bytes::from_owner(CountedBody { body, _memory: memory });
+    Ok(gofka_registry::Response { status, body })
+}
+
 /// Whether the client may fail on the fields that newer registries send. Confluent's Java client
 /// has the JDK's default user agent, and says so when it accepts unknown fields.
 fn is_old_java_client(headers: &HeaderMap) -> bool {
     let is_java =
         headers.get(header::USER_AGENT).is_some_and(|it| it.as_bytes().starts_with(b"Java/"));
     is_java && !headers.contains_key("confluent-accept-unknown-properties")
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_large_response_holds_its_memory_until_it_is_dropped() {
+        let budget = Arc::new(Semaphore::new(3 * SMALL_BODY_BYTES));
+        let count = |size: usize| {
+            let response = gofka_registry::Response { status: 200, body: vec![0; size].into() };
+            count_response(&budget, response).map_err(|refusal| refusal.code)
+        };
+        let unread = count(2 * SMALL_BODY_BYTES).unwrap();
+        assert_eq!(count(2 * SMALL_BODY_BYTES).err(), Some(StatusCode::SERVICE_UNAVAILABLE));
+        assert!(count(SMALL_BODY_BYTES).is_ok());
+        drop(unread);
+        assert!(count(2 * SMALL_BODY_BYTES).is_ok());
+    }
 }
