@@ -120,13 +120,29 @@ impl Call {
         }
     }
 
-    /// Whether a lookup may have to visit so many versions that it counts as [`Effort::Compute`]. A
-    /// simple key schema can have its id in every subject, and the ACLs of each are checked.
+    /// Whether a lookup may have to visit so many versions that it counts as [`Effort::Compute`].
+    /// A simple schema can have its id in every subject, or be imported by every subject, and the
+    /// ACLs of each are checked.
     pub fn searches_widely(&self, store: &Store) -> bool {
         const VISITS_MAX: usize = 256;
-        let Some(id) = self.target.id else { return false };
-        let mut uses = store.contexts().flat_map(|context| store.uses_of(context, id, ""));
-        store.contexts().nth(VISITS_MAX).is_some() || uses.nth(VISITS_MAX).is_some()
+        let Target { id, subject, version, .. } = &self.target;
+        let mut visited: Vec<(&str, i32)> = Vec::new();
+        if let Some(id) = *id {
+            if store.contexts().nth(VISITS_MAX).is_some() {
+                return true;
+            }
+            let uses = store.contexts().flat_map(|context| store.uses_of(context, id, ""));
+            visited.extend(uses.take(VISITS_MAX + 1).map(|(subject, it)| (subject, it.number)));
+        } else if let Some(number) = version.as_ref().and_then(|text| text.trim().parse().ok()) {
+            visited.push((subject, number));
+        }
+        let mut next = 0;
+        while next < visited.len() && visited.len() <= VISITS_MAX {
+            let (subject, number) = visited[next];
+            visited.extend(store.referrers(subject, number).take(VISITS_MAX));
+            next += 1;
+        }
+        visited.len() > VISITS_MAX
     }
 
     /// Decides the request on `store`, whose topic accepts records of up to `record_bytes_max`.

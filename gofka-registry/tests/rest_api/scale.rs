@@ -88,3 +88,17 @@ fn the_lookup_of_an_id_that_many_subjects_share_is_not_decided_on_an_async_threa
         assert_eq!(lookup.searches_widely(&registry.snapshot()), count > 256);
     }
 }
+
+#[test]
+fn the_lookup_of_a_version_that_many_subjects_import_is_not_decided_on_an_async_thread() {
+    let mut registry = Registry::unchecked();
+    registry.register("money-value", &named("Money"));
+    let lookups = ["GET /subjects/money-value/versions/1", "GET /schemas/ids/1"];
+    for count in 1..=300 {
+        let order = importing(&format!("Order{count}"), "Money", "money-value");
+        registry.register(&format!("t{count}-value"), &order);
+        for lookup in lookups.map(|request| call(request, NONE, false).unwrap()) {
+            assert_eq!(lookup.searches_widely(&registry.snapshot()), count >= 256);
+        }
+    }
+}
