@@ -197,8 +197,8 @@ impl<'a> Checker<'a> {
         match (&reader.kind, &writer.kind) {
             (Kind::Record(reading), Kind::Record(writing)) if self.queued.insert(pair) => {
                 let path = if path.len() > PATH_BYTES_MAX { reader.name.short() } else { path };
-                // An entry takes memory, so it counts as more than one step.
-                self.work.spend(16);
+                // An entry takes memory, so each of its bytes counts as a step.
+                self.work.spend(64 + path.len());
                 self.queue.push_back((reading, writing, path.to_owned()));
             }
             (Kind::Enum(reader), Kind::Enum(writer)) if !reader.has_default => {

@@ -36,8 +36,8 @@ impl AvroSchema {
     pub(crate) fn parse(text: &str, imports: &[Import<'_>]) -> Result<Self, InvalidSchema> {
         let (model, printed) = parse::parse(text, imports)?;
         let schema = Self { model, printed };
-        // The printed form can be a few times longer, and it must be accepted again.
-        if text.len() > TEXT_BYTES_MAX / 8 && schema.text().len() > TEXT_BYTES_MAX {
+        // The printed form can be many times longer, and it must be accepted again.
+        if schema.text().len() > TEXT_BYTES_MAX {
             return Err(InvalidSchema::TooLarge(format!(
                 "the stored form of the schema exceeds the limit of {TEXT_BYTES_MAX} bytes"
             )));

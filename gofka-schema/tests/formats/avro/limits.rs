@@ -24,8 +24,11 @@ fn chain(count: usize, first: &str, fields: &[&str], attributes: &str) -> Schema
 fn schemas_past_a_limit_are_too_large() {
     let aliases: Vec<_> = (0..100_000).map(|index| format!(r#""a{index}""#)).collect();
     let aliases = aliases.join(",");
+    // The stored form has the full name in each field, because `map` is a keyword.
+    let fields: Vec<_> = (0..9000).map(|index| (format!("a{index}"), r#""map""#)).collect();
     for (text, limit) in [
         ("[".repeat(1 << 20), "limit of 120 levels"),
+        (record(&format!("{}.map", "n".repeat(500)), &fields), "the stored form"),
         (record(&"n".repeat(513), &[("a", r#""int""#)]), "limit of 512 bytes"),
         (format!(r#"{{"type":"fixed","name":"F","size":1,"aliases":[{aliases}]}}"#), "of 100000"),
     ] {
