@@ -1,4 +1,4 @@
-//! Lets `apache-avro` validate each definition and interpret each logical type.
+//! Lets `apache-avro` validate each definition, and interprets logical types.
 //!
 //! The library sees one definition at a time, without the types inside it. On a whole schema it
 //! refuses what Java accepts (`error` types, namespaces with hyphens, invalid defaults, references
@@ -58,32 +58,29 @@ fn ascii(name: &str) -> String {
     out
 }
 
-/// The logical type of a primitive or fixed type. One that is unknown or invalid is ignored.
+/// The logical type of a primitive or fixed type. One that is unknown or invalid is ignored. The
+/// library is not asked, because it writes a warning to the log for each invalid one.
 pub(super) fn logical_type(json: &Json) -> Option<Logical> {
     let (logical_type, base) = (json.string("logicalType")?, json.string("type")?);
     let size = json.count("size").filter(|_| base == "fixed");
-    let scale = if json.get("scale").is_some() { json.count("scale") } else { Some(0) };
-    let outline = json!({
-        "type": base, "name": "Outline", "size": size, "logicalType": logical_type,
-        "precision": json.count("precision"), "scale": scale,
-    });
-    let temporal = match Schema::parse(outline).ok()? {
-        Schema::Decimal(decimal) => {
-            let decimal = Decimal { precision: decimal.precision.get(), scale: decimal.scale };
-            let is_usable = decimal.precision <= DECIMAL_DIGITS_MAX
+    let temporal = match (logical_type, base) {
+        ("decimal", "bytes" | "fixed") => {
+            let scale = if json.get("scale").is_some() { json.count("scale")? } else { 0 };
+            let decimal = Decimal { precision: json.count("precision")?, scale };
+            let is_usable = (scale.max(1)..=DECIMAL_DIGITS_MAX).contains(&decimal.precision)
                 && size.is_none_or(|size| size <= DECIMAL_DIGITS_MAX && decimal.fits_in(size));
             return is_usable.then_some(Logical::Decimal(decimal));
         }
-        Schema::Uuid(_) if size.is_some() => return Some(Logical::Uuid),
-        Schema::Date => Temporal::Date,
-        Schema::TimeMillis => Temporal::Time(3),
-        Schema::TimeMicros => Temporal::Time(6),
-        Schema::TimestampMillis => Temporal::Timestamp(3),
-        Schema::TimestampMicros => Temporal::Timestamp(6),
-        Schema::TimestampNanos => Temporal::Timestamp(9),
-        Schema::LocalTimestampMillis => Temporal::LocalTimestamp(3),
-        Schema::LocalTimestampMicros => Temporal::LocalTimestamp(6),
-        Schema::LocalTimestampNanos => Temporal::LocalTimestamp(9),
+        ("uuid", "fixed") if size == Some(16) => return Some(Logical::Uuid),
+        ("date", "int") => Temporal::Date,
+        ("time-millis", "int") => Temporal::Time(3),
+        ("time-micros", "long") => Temporal::Time(6),
+        ("timestamp-millis", "long") => Temporal::Timestamp(3),
+        ("timestamp-micros", "long") => Temporal::Timestamp(6),
+        ("timestamp-nanos", "long") => Temporal::Timestamp(9),
+        ("local-timestamp-millis", "long") => Temporal::LocalTimestamp(3),
+        ("local-timestamp-micros", "long") => Temporal::LocalTimestamp(6),
+        ("local-timestamp-nanos", "long") => Temporal::LocalTimestamp(9),
         _ => return None,
     };
     Some(Logical::Temporal(temporal))
