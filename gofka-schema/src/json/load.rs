@@ -14,6 +14,7 @@ use super::messages::{quoted, shortened};
 use super::patterns;
 use super::references::{Documents, Place};
 use super::tree::{Json, Layout};
+use crate::limits::TOTAL_BYTES_MAX;
 use crate::types::InvalidSchema;
 
 /// The number of subschemas in a schema, with those of its imports that it uses.
@@ -37,8 +38,14 @@ type Loaded<T> = Result<T, InvalidSchema>;
 pub(super) fn graph(main: &Json, imports: &[(&str, Json)]) -> Loaded<Graph> {
     let documents = Documents::new(main, imports)?;
     let place = documents.root();
-    let mut loader =
-        Loader { documents, place, queue: Vec::new(), ids: HashMap::new(), targets: Vec::new() };
+    let mut loader = Loader {
+        documents,
+        place,
+        queue: Vec::new(),
+        ids: HashMap::new(),
+        targets: Vec::new(),
+        value_bytes: 0,
+    };
     loader.enqueue(place)?;
     let mut graph = Graph::new();
     while let Some(&place) = loader.queue.get(graph.len()) {
@@ -59,6 +66,9 @@ struct Loader<'a> {
     queue: Vec<Place<'a>>,
     ids: HashMap<*const Json, Id>,
     targets: Vec<Id>,
+    /// The size of all values of `enum` and `const`. A `$ref` can lead into such a value, so one
+    /// part of the text can count many times.
+    value_bytes: usize,
 }
 
 impl<'a> Loader<'a> {
@@ -153,7 +163,7 @@ impl<'a> Loader<'a> {
     }
 
     fn read_assertion(
-        &self,
+        &mut self,
         node: &mut Node,
         keyword: &str,
         value: &'a Json,
@@ -162,9 +172,9 @@ impl<'a> Loader<'a> {
         match (keyword, value) {
             ("type", _) => node.types = self.types(value)?,
             ("required", _) => node.required = self.names(value)?,
-            ("enum", _) => restrict_values(node, self.items(value)?),
+            ("enum", _) => self.restrict_values(node, self.items(value)?)?,
             ("const", _) if draft >= Draft::Draft6 => {
-                restrict_values(node, std::slice::from_ref(value));
+                self.restrict_values(node, std::slice::from_ref(value))?;
             }
             ("pattern", _) => {
                 let pattern = self.string(value)?;
@@ -190,6 +200,24 @@ impl<'a> Loader<'a> {
             }
             _ => {}
         }
+        Ok(())
+    }
+
+    /// Applies `enum` or `const`. With both, a value must satisfy both.
+    fn restrict_values(&mut self, node: &mut Node, allowed: &[Json]) -> Loaded<()> {
+        let mut texts: BTreeSet<_> = allowed.iter().map(|x| x.print(Layout::Canonical)).collect();
+        self.value_bytes += texts.iter().map(String::len).sum::<usize>();
+        if self.value_bytes > TOTAL_BYTES_MAX {
+            return Err(InvalidSchema::TooLarge(format!(
+                "the values of enum and const exceed the limit of {TOTAL_BYTES_MAX} bytes"
+            )));
+        }
+        let types = allowed.iter().fold(Types::NONE, |all, x| all | Types::of(&x.to_value()));
+        node.value_types = node.value_types & types;
+        if let Some(earlier) = &node.values {
+            texts.retain(|text| earlier.contains(text));
+        }
+        node.values = Some(texts);
         Ok(())
     }
 
@@ -288,13 +316,4 @@ impl<'a> Loader<'a> {
         let location = self.documents.location(value);
         InvalidSchema::Malformed(format!("the JSON Schema is invalid at {location}: {why}"))
     }
-}
-
-/// Applies `enum` or `const`. With both, a value must satisfy both.
-fn restrict_values(node: &mut Node, allowed: &[Json]) {
-    let types = allowed.iter().fold(Types::NONE, |all, value| all | Types::of(&value.to_value()));
-    node.value_types = node.value_types & types;
-    let texts = allowed.iter().map(|value| value.print(Layout::Canonical));
-    let earlier = node.values.take();
-    node.values = Some(texts.filter(|x| earlier.as_ref().is_none_or(|e| e.contains(x))).collect());
 }

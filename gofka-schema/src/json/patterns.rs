@@ -54,6 +54,15 @@ pub(super) fn automata(pattern: &str) -> usize {
     1 + 2 * pattern.matches(['(', '|', '\\']).count()
 }
 
+/// An estimate of the states that a pattern compiles to. A count such as `{1,64}` multiplies them.
+pub(super) fn states(pattern: &str) -> usize {
+    let counts = pattern.split('{').skip(1).filter_map(|rest| {
+        let bounds = rest.split_once('}')?.0.split(',');
+        bounds.filter_map(|bound| bound.trim().parse::<usize>().ok()).max()
+    });
+    counts.fold(pattern.len(), |states, count| states.saturating_mul(count.max(1)))
+}
+
 /// The options of every validator. Each automaton of a pattern may take `automaton_bytes`.
 pub(super) fn options(automaton_bytes: usize) -> ValidationOptions<'static> {
     let bytes = automaton_bytes.min(AUTOMATON_BYTES_MAX);

@@ -3,7 +3,7 @@
 use serde::de::IgnoredAny;
 use serde_json::{Number, Value};
 
-use crate::limits::NESTING_MAX;
+use crate::limits::{NESTING_MAX, TOTAL_BYTES_MAX};
 
 /// Why a text is not accepted. The message continues a sentence such as "the record ...".
 #[derive(Debug, thiserror::Error)]
@@ -199,7 +199,8 @@ impl Json {
             _ => return text.push_str(&self.to_value().to_string()),
         };
         let break_line = |text: &mut String, depth: usize| {
-            if layout == Layout::Indented && !entries.is_empty() {
+            // Indentation could make a deep and wide schema a hundred times larger.
+            if layout == Layout::Indented && !entries.is_empty() && text.len() < TOTAL_BYTES_MAX {
                 text.push('\n');
                 text.push_str(&"  ".repeat(depth));
             }

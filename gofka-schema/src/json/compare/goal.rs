@@ -18,6 +18,8 @@ const AUTOMATON_BYTES: usize = 1 << 20;
 const AUTOMATON_STEPS: usize = 10_000;
 /// The steps that a match counts as, if it may need backtracking.
 const BACKTRACKING_STEPS: usize = 2000;
+/// The states that fit in one automaton.
+const STATES_MAX: usize = AUTOMATON_BYTES / 32;
 
 /// Confluent's `compatibilityPolicy`.
 #[derive(Clone, Copy, PartialEq, Eq, Hash)]
@@ -127,7 +129,8 @@ pub(super) struct Context<'a> {
     pub(super) writer: &'static str,
     pub(super) reader: &'static str,
     steps_left: Cell<usize>,
-    patterns: RefCell<HashMap<&'a str, (Pattern, usize)>>,
+    /// Each compiled pattern, its states, and whether it may need backtracking.
+    patterns: RefCell<HashMap<&'a str, (Pattern, usize, bool)>>,
 }
 
 impl<'a> Context<'a> {
@@ -234,10 +237,17 @@ impl<'a> Context<'a> {
             let automata = patterns::automata(pattern);
             self.spend(automata * AUTOMATON_STEPS + pattern.len() * STEPS_MAX / PATTERN_BYTES_MAX)?;
             let regex = Pattern::compile(pattern, AUTOMATON_BYTES).ok_or_else(unsupported)?;
-            compiled.insert(pattern, (regex, if automata > 1 { BACKTRACKING_STEPS } else { 0 }));
+            let states = patterns::states(pattern).min(STATES_MAX);
+            compiled.insert(pattern, (regex, states, automata > 1));
         }
-        let (regex, steps) = &compiled[pattern];
-        self.spend(*steps)?;
+        let (regex, states, backtracks) = &compiled[pattern];
+        // Each byte can visit each state. With backtracking, that can repeat from each position.
+        let visits = name.len().saturating_mul(*states);
+        self.spend(if *backtracks {
+            BACKTRACKING_STEPS + visits.saturating_mul(name.len()) / 256
+        } else {
+            visits / 256
+        })?;
         regex.matches(name).ok_or_else(unsupported)
     }
 }

@@ -175,7 +175,10 @@ fn declared<'a>(context: &Context<'a>, node: &'a Node, member: Member<'a>) -> Fi
                 }
             }
         }
-        Member::Matching(pattern) => ids.extend(node.pattern_properties.get(pattern)),
+        Member::Matching(pattern) => {
+            context.spend(pattern.len() / 256)?;
+            ids.extend(node.pattern_properties.get(pattern));
+        }
         Member::Item(index) => ids.extend(node.prefix_items.get(index)),
         Member::OtherProperties | Member::OtherItems => {}
     }

@@ -84,19 +84,22 @@ impl<'a> Report<'a> {
         let (readers, writers) = (context.reader_graph(goal), context.writer_graph(goal));
         let (parts, types) = context.parts(readers, &[id])?;
         let differ = |left: &Node, right: &Node| match (&left.values, &right.values) {
-            (Some(left), Some(right)) => left.len() == 1 && right.len() == 1 && left != right,
-            _ => false,
+            (Some(left), Some(right)) if left.len() == 1 && right.len() == 1 => {
+                context.spend(left.first().map_or(0, String::len) / 256).map(|()| left != right)
+            }
+            _ => Ok(false),
         };
         let mut shared = 0;
         for reader in keyword_ids(&parts).map(|id| &readers[id]) {
             for writer in context.writer_nodes(goal) {
                 context.spend(1 + reader.properties.len())?;
-                if differ(reader, writer) {
+                if differ(reader, writer)? {
                     return Ok(None);
                 }
                 for (name, &read) in &reader.properties {
+                    context.spend(name.len() / 256)?;
                     match writer.properties.get(name) {
-                        Some(&id) if differ(&readers[read], &writers[id]) => return Ok(None),
+                        Some(&id) if differ(&readers[read], &writers[id])? => return Ok(None),
                         written => shared += usize::from(written.is_some()),
                     }
                 }

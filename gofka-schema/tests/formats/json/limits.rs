@@ -42,6 +42,23 @@ fn the_number_of_subschemas_has_a_limit() {
 }
 
 #[test]
+fn references_into_a_constant_cannot_multiply_its_size() {
+    let constant = json!("x".repeat(1 << 20));
+    let mut nested = (0..20).fold(constant, |inner, _| json!({"const": inner}));
+    let reference = |depth: usize| json!({"$ref": format!("#{}", "/const".repeat(depth))});
+    nested["allOf"] = (1..20).map(reference).collect();
+    assert!(matches!(parse_with(&nested.to_string(), &[]), Err(InvalidSchema::TooLarge(_))));
+}
+
+#[test]
+fn a_long_name_and_a_large_pattern_count_towards_the_steps() {
+    let name = "ab".repeat(50_000);
+    let old = json!({"properties": {name: {}}, "additionalProperties": false});
+    let new = json!({"patternProperties": {"a[ab]{3000}c": {}}});
+    assert_contains(&incompatibilities(&old, &new, Direction::Backward)[0], "2000000 steps");
+}
+
+#[test]
 fn a_long_chain_of_references_is_never_called_compatible_unchecked() {
     on_the_stated_stack(|| {
         let items = |next| json!({"items": next});
