@@ -71,6 +71,7 @@ fn an_import_copies_everything_and_always_restores_the_mode() {
     let import = format!("schema import http://{}/registry", source.broker.http_address());
     a_conflict_changes_nothing(&target, &import);
     assert_eq!(target.output(&format!("{import} --dry-run"), ""), "6\t0\t2\t3\n");
+    a_shortened_list_is_continued(&source, &target);
     assert_eq!(target.output("schema list --deleted", ""), "");
 
     target.output("schema mode sums-value --set READONLY", "");
@@ -99,6 +100,32 @@ fn an_import_copies_everything_and_always_restores_the_mode() {
     assert_eq!(target.output(&format!("{import} --yes"), ""), "0\t6\t0\t1\n");
     let path = file(&target, "new.avsc", "\"bytes\"");
     assert_eq!(target.output(&format!("schema register new {path}"), ""), "new\t1\t43\n");
+
+    // A version that is soft-deleted only here comes back.
+    target.output("schema delete counts-value --version 2 --yes", "");
+    assert_eq!(target.output(&import, ""), "1\t5\t0\t0\n");
+    assert_eq!(get(&target, "/subjects/counts-value/versions"), json!([2]));
+    an_alias_keeps_its_own_versions(&source, &target, &import);
+}
+
+fn a_shortened_list_is_continued(source: &Shell, target: &Shell) {
+    let relay = relay::start(source.broker.http_address(), |chunk| {
+        if let Some(start) = relay::find(chunk, "offset=0") {
+            chunk[start..start + 8].copy_from_slice(b"limit=02");
+        }
+        true
+    });
+    let import = format!("schema import http://{relay}/registry --dry-run");
+    assert_eq!(target.output(&import, ""), "6\t0\t2\t3\n");
+}
+
+fn an_alias_keeps_its_own_versions(source: &Shell, target: &Shell, import: &str) {
+    source.output("schema mode old --set IMPORT", "");
+    call(source, "POST", "/subjects/old/versions", &json!({"schema": "\"float\"", "id": 50}));
+    call(source, "PUT", "/config/old", &json!({"alias": "sums-value"}));
+    assert_eq!(target.output(import, ""), "1\t6\t0\t1\n");
+    assert_eq!(get(target, "/schemas/ids/50")["schema"], "\"float\"");
+    assert_eq!(target.output(import, ""), "0\t7\t0\t0\n");
 }
 
 fn a_conflict_changes_nothing(target: &Shell, import: &str) {

@@ -32,7 +32,7 @@ impl Contents {
     /// Reads everything except the `skipped` subjects.
     pub(super) fn read(registry: &Registry, skipped: &[String]) -> Result<Self, String> {
         let mut contents = Self::default();
-        let mut subjects: BTreeSet<String> = registry.subjects(true)?.into_iter().collect();
+        let mut subjects = list_subjects(registry, "")?;
         contents.read_settings(registry, None)?;
         let contexts: Vec<String> = match registry.get("/contexts") {
             // Karapace and old versions of Confluent's registry have no contexts.
@@ -41,8 +41,8 @@ impl Contents {
         };
         for context in contexts.iter().filter(|name| *name != ".") {
             let prefix = format!(":{context}:");
-            let target = format!("/subjects?deleted=true&subjectPrefix={}", escape(&prefix));
-            subjects.extend(registry.get::<Vec<String>>(&target)?);
+            let query = format!("&subjectPrefix={}", escape(&prefix));
+            subjects.extend(list_subjects(registry, &query)?);
             contents.read_settings(registry, Some(&prefix))?;
         }
         subjects.retain(|subject| !skipped.contains(subject));
@@ -53,24 +53,51 @@ impl Contents {
     }
 
     fn read_subject(&mut self, registry: &Registry, subject: &str) -> Result<(), RegistryError> {
+        self.read_settings(registry, Some(subject))?;
+        let config = self.settings.get(&Some(subject.to_owned()));
+        if config.is_some_and(|config| config.contains_key("alias")) {
+            return self.read_alias(registry, subject);
+        }
         // In this order, a version that is registered meanwhile does not look deleted.
         let all = registry.versions(subject, true)?;
         let live = registry.live_versions(subject)?;
         for number in all {
             let mut version = registry.stored(subject, Some(number), true)?;
             subject.clone_into(&mut version.subject);
-            self.text_bytes += version.definition.schema.len();
-            if self.text_bytes > TEXT_BYTES_MAX {
-                let limit = TEXT_BYTES_MAX >> 30;
-                let why = format!("the registry has more than {limit} GiB of schemas");
-                return Err(RegistryError::Invalid(why));
-            }
-            if live.binary_search(&number).is_err() {
-                self.deleted.insert(key_of(&version));
-            }
-            self.versions.insert(key_of(&version), version);
+            self.add(version, live.binary_search(&number).is_err())?;
         }
-        self.read_settings(registry, Some(subject))
+        Ok(())
+    }
+
+    /// Reads the versions that a subject had before it became an alias. The routes of that subject
+    /// return the versions of the other one.
+    fn read_alias(&mut self, registry: &Registry, subject: &str) -> Result<(), RegistryError> {
+        let list = |deleted: bool| -> Result<Vec<Version>, RegistryError> {
+            let target = format!("/schemas?deleted={deleted}&subjectPrefix={}", escape(subject));
+            let mut versions: Vec<Version> = registry.get(&target)?;
+            versions.retain(|version| version.subject == subject);
+            Ok(versions)
+        };
+        let (all, live) = (list(true)?, list(false)?);
+        for version in all {
+            let is_live = live.iter().any(|it| it.number == version.number);
+            self.add(version, !is_live)?;
+        }
+        Ok(())
+    }
+
+    fn add(&mut self, version: Version, is_deleted: bool) -> Result<(), RegistryError> {
+        self.text_bytes += version.definition.schema.len();
+        if self.text_bytes > TEXT_BYTES_MAX {
+            let limit = TEXT_BYTES_MAX >> 30;
+            let why = format!("the registry has more than {limit} GiB of schemas");
+            return Err(RegistryError::Invalid(why));
+        }
+        if is_deleted {
+            self.deleted.insert(key_of(&version));
+        }
+        self.versions.insert(key_of(&version), version);
+        Ok(())
     }
 
     fn read_settings(
@@ -107,6 +134,19 @@ impl Contents {
         }
         let mut all = self.versions.range(key(0)..=key(i32::MAX));
         all.rfind(|(key, _)| !self.deleted.contains(*key)).map(|(_, version)| version)
+    }
+}
+
+/// All subjects that `query` selects. A registry may shorten a list, or ignore `offset`.
+fn list_subjects(registry: &Registry, query: &str) -> Result<BTreeSet<String>, RegistryError> {
+    let mut subjects: BTreeSet<String> = BTreeSet::new();
+    loop {
+        let offset = subjects.len();
+        let target = format!("/subjects?deleted=true&offset={offset}{query}");
+        subjects.extend(registry.get::<Vec<String>>(&target)?);
+        if subjects.len() == offset {
+            return Ok(subjects);
+        }
     }
 }
 

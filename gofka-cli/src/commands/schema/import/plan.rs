@@ -38,7 +38,8 @@ impl<'a> Plan<'a> {
         for version in in_reference_order(source) {
             let key = key_of(version);
             conflicts.extend(comparison.conflict(version).map(|why| (version, why)));
-            if !destination.versions.contains_key(&key) {
+            let is_hidden = destination.deleted.contains(&key) && !source.deleted.contains(&key);
+            if is_hidden || !destination.versions.contains_key(&key) {
                 steps.push((Step::Register, version));
             }
             if source.deleted.contains(&key) && !destination.deleted.contains(&key) {
