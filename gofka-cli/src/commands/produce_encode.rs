@@ -66,6 +66,8 @@ struct DecodedRecord {
     headers: Vec<(Cow<'static, str>, Option<Data<'static>>)>,
     key_schema_id: Option<IgnoredAny>,
     value_schema_id: Option<IgnoredAny>,
+    key_error: Option<IgnoredAny>,
+    value_error: Option<IgnoredAny>,
 }
 
 impl SchemaFlags {
@@ -93,12 +95,21 @@ impl Encoding {
     /// Parses a line of `--input json`. A key or value that has a schema stays JSON text.
     pub(super) fn parse(&self, line: &[u8]) -> serde_json::Result<Record<'static>> {
         let line: DecodedRecord = serde_json::from_slice(line)?;
+        if (line.key_error.is_some() && self.key.is_some())
+            || (line.value_error.is_some() && self.value.is_some())
+        {
+            return Err(serde_json::Error::custom(
+                "the record was not decoded, so it cannot be encoded; remove this line",
+            ));
+        }
         let data = |json: Option<Box<RawValue>>, is_encoded: bool, was_decoded: bool, flag| {
+            // A null with a schema id was encoded data, and must not become a tombstone.
+            let json = json.as_deref().map(RawValue::get).or(was_decoded.then_some("null"));
             let Some(json) = json else { return Ok(None) };
             if is_encoded {
-                return Ok(Some(Data(json.get().as_bytes().to_vec().into())));
+                return Ok(Some(Data(json.as_bytes().to_vec().into())));
             }
-            let plain = serde_json::from_str(json.get()).ok().filter(|_| !was_decoded);
+            let plain = serde_json::from_str(json).ok().filter(|_| !was_decoded);
             plain.map(Some).ok_or_else(|| {
                 serde_json::Error::custom(format!(
                     "the record has JSON data that needs a schema; pass {flag} to encode it"

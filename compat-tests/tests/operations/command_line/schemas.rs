@@ -38,6 +38,7 @@ fn schemas_are_managed_and_records_use_them() {
     avro_records_are_encoded_and_decoded(&shell);
     undecodable_records_are_printed_and_reported(&shell);
     references_are_resolved_in_every_format(&shell);
+    a_copy_keeps_nulls_tombstones_and_binary_keys(&shell);
     deletion_is_soft_unless_it_is_permanent(&shell);
 }
 
@@ -212,6 +213,22 @@ fn references_are_resolved_in_every_format(shell: &Shell) {
         let same = format!("schema diff {subject} {}", file(shell, &file_name, bill));
         assert_eq!(shell.output(&same, ""), "");
     }
+}
+
+fn a_copy_keeps_nulls_tombstones_and_binary_keys(shell: &Shell) {
+    register(shell, "maybe-value", "maybe.avsc", r#"["null","int"]"#);
+    shell.output("produce maybe --schema maybe-value", "null\n");
+    // A tombstone, whose key starts like the id 99.
+    shell.output("produce maybe --input json", r#"{"key":{"hex":"0000000063ff"}}"#);
+    let decoded = shell.run("consume maybe --to end --decode --output json", "").out;
+    assert!(decoded.contains("key_error"), "{decoded}");
+    let produce = "produce maybe.copy --input json --keep-partitions --schema maybe-value";
+    shell.output(produce, &decoded);
+    let records = |topic: &str| {
+        let all = objects(&shell.output(&format!("consume {topic} --to end --output json"), ""));
+        all.iter().map(|it| json!([it["key"], it["value"]])).collect::<Vec<_>>()
+    };
+    assert_eq!(records("maybe.copy"), records("maybe"));
 }
 
 fn deletion_is_soft_unless_it_is_permanent(shell: &Shell) {
