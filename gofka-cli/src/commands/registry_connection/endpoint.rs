@@ -1,6 +1,6 @@
 //! The URL of a schema registry, and whether it is on this machine.
 
-use std::net::{IpAddr, SocketAddr, ToSocketAddrs as _, UdpSocket};
+use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr, ToSocketAddrs as _, UdpSocket};
 
 use percent_encoding::percent_decode_str;
 use reqwest::Url;
@@ -70,5 +70,18 @@ pub(super) fn is_local_host(host: &str) -> bool {
 }
 
 pub(super) fn is_local_address(address: IpAddr) -> bool {
-    address.is_loopback() || UdpSocket::bind((address, 0)).is_ok()
+    // With `ip_nonlocal_bind`, a socket can also be bound to the address of another machine.
+    let is_own = || UdpSocket::bind((address, 0)).is_ok() && source_for(address) == Some(address);
+    address.is_loopback() || address.is_unspecified() || is_own()
+}
+
+/// The address from which this machine would send to `address`. Nothing is sent.
+fn source_for(address: IpAddr) -> Option<IpAddr> {
+    let any = match address {
+        IpAddr::V4(_) => IpAddr::V4(Ipv4Addr::UNSPECIFIED),
+        IpAddr::V6(_) => IpAddr::V6(Ipv6Addr::UNSPECIFIED),
+    };
+    let socket = UdpSocket::bind((any, 0)).ok()?;
+    socket.connect((address, 1)).ok()?;
+    Some(socket.local_addr().ok()?.ip())
 }
