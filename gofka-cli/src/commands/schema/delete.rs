@@ -4,7 +4,7 @@ use clap::Args;
 use serde::de::IgnoredAny;
 
 use crate::commands::registry::{Registry, about, escape};
-use crate::commands::{Stop, confirm};
+use crate::commands::{Stop, confirm, progress};
 
 #[derive(Args, Debug)]
 pub(super) struct Delete {
@@ -47,8 +47,14 @@ impl Delete {
             Ok(format!("Permanently delete {what}? Records that need it cannot be decoded then."))
         })?;
         // A permanent delete must follow a soft one, which may have happened earlier.
-        let hidden = delete(&target).or_else(|it| if it.is_not_found() { Ok(()) } else { Err(it) });
-        let deleted = hidden.and_then(|()| delete(&format!("{target}?permanent=true")));
+        let was_visible = match delete(&target) {
+            Err(error) if error.is_not_found() => false,
+            hidden => hidden.map(|()| true).map_err(about(&subject))?,
+        };
+        let deleted = delete(&format!("{target}?permanent=true"));
+        if was_visible && deleted.is_err() {
+            progress::say(&format!("gofka: soft-deleted {what}, but the permanent delete failed"));
+        }
         Ok(deleted.map_err(about(&subject))?)
     }
 }

@@ -43,7 +43,7 @@ fn reference(text: &str) -> Result<ReferenceFlag, &'static str> {
     let parts = text.split_once('=').filter(|(name, rest)| !name.is_empty() && !rest.is_empty());
     let (name, rest) = parts.ok_or("a reference must have the form NAME=SUBJECT[@VERSION]")?;
     let (subject, version) = match rest.rsplit_once('@') {
-        Some((subject, "latest")) => (subject, None),
+        Some((subject, word)) if word.eq_ignore_ascii_case("latest") => (subject, None),
         Some((subject, number)) if number.parse::<i32>().is_ok() => (subject, number.parse().ok()),
         _ => (rest, None),
     };

@@ -9,6 +9,19 @@ use crate::commands::progress;
 use crate::commands::registry::{Registry, RegistryError, Version, about, escape, one_line};
 use crate::commands::schema::settings::path;
 
+/// The fields of a configuration that Gofka's registry has. It refuses any other.
+const COPIED_SETTINGS: [&str; 9] = [
+    "alias",
+    "compatibility",
+    "compatibilityGroup",
+    "compatibilityPolicy",
+    "defaultMetadata",
+    "defaultRuleSet",
+    "normalize",
+    "overrideMetadata",
+    "overrideRuleSet",
+];
+
 /// The size of all schema texts of one registry.
 const TEXT_BYTES_MAX: usize = 2 << 30;
 
@@ -113,13 +126,14 @@ impl Contents {
             config.insert("compatibility".to_owned(), level);
         }
         config.retain(|_, value| !value.is_null());
-        // Only Confluent's registry has these checks.
-        for name in ["validateFields", "validateRules"] {
-            if config.remove(name).is_some_and(|value| value == true) {
-                let scope = one_line(scope.unwrap_or("the registry"));
+        config.retain(|name, value| {
+            let is_copied = COPIED_SETTINGS.contains(&name.as_str());
+            if !is_copied && *value != false {
+                let (name, scope) = (one_line(name), one_line(scope.unwrap_or("the registry")));
                 progress::say(&format!("gofka: the setting {name} of {scope} is not copied"));
             }
-        }
+            is_copied
+        });
         if !config.is_empty() {
             self.settings.insert(scope.map(str::to_owned), config);
         }
