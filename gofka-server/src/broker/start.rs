@@ -108,13 +108,14 @@ impl Running {
         if let Some(location) = side_servers.registry_location(&config) {
             let _ = broker.schemas.served_at.set(location);
         }
+        // A client that gets a response on the Kafka port may use the registry next.
+        pages.open_registry(broker.schemas.router.clone());
+        guard.serve(broker.controller.clone());
         let listeners = bound.start(broker.clone(), net_options).map_err(RunError::new)?;
         let settings = DynamicSettings::follow(broker.clone(), listeners.control(), known);
         let sampler = Sampler::start(broker.clone());
         broker.metrics.broker_up.set(1);
         let _ = started.set(broker.clone());
-        pages.open_registry(broker.schemas.router.clone());
-        guard.serve(broker.controller.clone());
         let dirs: Vec<String> = config.log_dirs.iter().map(|dir| absolute(dir)).collect();
         let ready_line = format!(
             "gofka is listening on {}; data in {}; {}; {}; {hint}",
