@@ -213,8 +213,14 @@ impl Run<'_> {
         self.write_with_id(schema, &json!({"normalize": true}), 1);
         self.write_with_id(reordered, &json!({"normalize": true}), 1);
         self.write_with_id(reordered, &json!({"mode": "lookup", "normalize": true}), 1);
-        let request = self.request(reordered, &json!({"mode": "lookup"}));
-        self.client.refusal(&request, 404);
+        let lookup = json!({"mode": "lookup"});
+        if self.topic.format == Format::Json {
+            // The order of keys never counts in a JSON Schema.
+            self.write_with_id(reordered, &lookup, 1);
+        } else {
+            let request = self.request(reordered, &lookup);
+            self.client.refusal(&request, 404);
+        }
     }
 
     fn guid_goes_in_a_header(&mut self, schema: Schema) {
