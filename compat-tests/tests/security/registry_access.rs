@@ -184,7 +184,7 @@ fn a_node_can_serve_the_registry_only_on_its_own_port() {
     assert_eq!(Client::of(&broker).get("/subjects").status, 404);
     let shell = compat_tests::shell::Shell { broker };
     assert!(shell.output("schema compatibility", "").contains("BACKWARD"));
-    assert!(wire::get(own, "/subjects", HANG).expect("a response").ends_with("[]"));
+    assert_eq!(Client::new(own, "").get("/subjects").ok(), json!([]));
 }
 
 #[test]

@@ -24,6 +24,9 @@ pub(super) const DIFFERENCES: &[(&str, &[&str])] = &[
             "broker peers: ours",
             "broker raft.addr: ours",
             "broker raft.dir: ours",
+            "broker registry.addr: ours",
+            "broker registry.addr.only: ours",
+            "broker registry.enable: ours",
             "broker replica.balancing: ours",
             "broker replica.balancing.concurrent.moves: ours",
             "broker replica.balancing.interval.ms: ours",
@@ -39,6 +42,8 @@ pub(super) const DIFFERENCES: &[(&str, &[&str])] = &[
             "group share.retry.backoff.max.ms: ours",
             "group share.retry.backoff.ms: ours",
             "topic durability: ours",
+            "topic registry.store: ours",
+            "topic schema.validation: ours",
         ],
     ),
     (
