@@ -53,6 +53,7 @@ mod output;
 mod partition;
 mod password;
 mod produce;
+mod produce_delivery;
 mod produce_encode;
 mod profile;
 mod progress;
@@ -85,6 +86,7 @@ mod units;
 mod unread;
 mod user;
 mod user_removal;
+mod user_rights;
 mod verdict;
 mod voter;
 

@@ -5,25 +5,21 @@ use std::io::{self, BufRead, BufReader, IsTerminal as _, Read as _};
 use std::os::fd::AsFd as _;
 use std::path::PathBuf;
 use std::sync::Arc;
-use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
+use std::sync::atomic::Ordering;
 use std::time::Duration;
 
 use clap::{Parser, ValueEnum};
 use gofka_core::user_messages;
-use parking_lot::Mutex;
-use rdkafka::ClientContext;
-use rdkafka::config::RDKafkaLogLevel;
 use rdkafka::error::{KafkaError, RDKafkaErrorCode};
 use rdkafka::message::{Header, OwnedHeaders};
-use rdkafka::producer::{
-    BaseRecord, DeliveryResult, Producer as _, ProducerContext, ThreadedProducer,
-};
+use rdkafka::producer::{BaseRecord, Producer as _};
 
 use super::access::Access;
 use super::errors;
 use super::input_lines::{LINE_BYTES_MAX, Lines, unreadable};
 use super::interrupt::Interrupt;
 use super::nodes::Nodes;
+use super::produce_delivery::{Deliveries, Producer, REPORT_DELAY, cause, finish};
 use super::produce_encode::{Encoding, SchemaFlags};
 use super::progress::{self, say};
 use super::records::{Data, Record, unescaped};
@@ -31,10 +27,6 @@ use super::{INTERRUPTED, Reach, Stop, config};
 
 /// The backoff before a record is retried when librdkafka's queue is full.
 const QUEUE_FULL_PAUSE: Duration = Duration::from_millis(5);
-/// The interval between checks for undelivered records.
-const FLUSH_TIMEOUT: Duration = Duration::from_secs(1);
-/// The delay before rejected records are reported to the user.
-const REPORT_DELAY: Duration = Duration::from_secs(1);
 /// How long to wait for metadata before the input is read.
 const METADATA_TIMEOUT: Duration = Duration::from_secs(1);
 
@@ -90,47 +82,6 @@ enum Input {
     /// The whole input is a single record
     Whole,
 }
-
-/// The delivery results of the records that were sent.
-#[derive(Default)]
-struct Deliveries {
-    sent: AtomicU64,
-    answered: AtomicU64,
-    refused: AtomicU64,
-    first_reason: Mutex<Option<KafkaError>>,
-    /// The latest client error, which may not have affected any record.
-    trouble: Mutex<Option<String>>,
-    is_told: AtomicBool,
-}
-
-impl ClientContext for Deliveries {
-    fn log(&self, _: RDKafkaLogLevel, _: &str, _: &str) {}
-
-    /// If records are pending, tells the user immediately that all brokers are down.
-    fn error(&self, error: KafkaError, reason: &str) {
-        let is_alone = error.rdkafka_error_code() == Some(RDKafkaErrorCode::AllBrokersDown);
-        let answered = self.answered.load(Ordering::Relaxed);
-        let waits = self.sent.load(Ordering::Relaxed) > answered;
-        if is_alone && waits && !self.is_told.swap(true, Ordering::Relaxed) {
-            say(&format!("gofka: {reason}; still trying"));
-        }
-        *self.trouble.lock() = Some(reason.to_owned());
-    }
-}
-
-impl ProducerContext for Deliveries {
-    type DeliveryOpaque = ();
-
-    fn delivery(&self, result: &DeliveryResult<'_>, (): ()) {
-        self.answered.fetch_add(1, Ordering::Relaxed);
-        if let Err((why, _)) = result {
-            self.refused.fetch_add(1, Ordering::Relaxed);
-            self.first_reason.lock().get_or_insert_with(|| why.clone());
-        }
-    }
-}
-
-type Producer = ThreadedProducer<Deliveries>;
 
 impl Line {
     pub(super) fn run(self) -> Result<(), Stop> {
@@ -408,88 +359,5 @@ impl Doubt {
                  to the partition that it names"
             }
         }
-    }
-}
-
-/// Waits until every record is acknowledged or has failed. If that takes long, tells the user why,
-/// and what happens meanwhile.
-fn finish(producer: &Producer, meanwhile: &str) -> Result<(), Stop> {
-    let deliveries = producer.context();
-    let since = crate::clock::timer_now();
-    let mut is_told = false;
-    while producer.in_flight_count() > 0 {
-        // May return early, on a signal or with a slow broker.
-        let _ = producer.flush(FLUSH_TIMEOUT);
-        // Without a known error, the topic lookup may be in progress; the final result will show.
-        let is_known = deliveries.trouble.lock().is_some();
-        let delay = REPORT_DELAY * if is_known { 2 } else { 10 };
-        if !is_told && since.elapsed() > delay {
-            is_told = true;
-            let why = deliveries.trouble.lock().take().unwrap_or("the brokers are slow".to_owned());
-            let left = producer.in_flight_count();
-            say(&format!("gofka: {left} records are not acknowledged yet ({why}); {meanwhile}"));
-        }
-    }
-    match (deliveries.refused.load(Ordering::Relaxed), &*deliveries.first_reason.lock()) {
-        (0, _) | (_, None) => Ok(()),
-        (refused, Some(why)) => {
-            let sent = deliveries.sent.load(Ordering::Relaxed);
-            let why = cause(producer, why);
-            Err(Stop::Failed(format!("{refused} of {sent} records were not written: {why}")))
-        }
-    }
-}
-
-/// Why a record failed. After a fatal error, librdkafka reports only that it purged the record.
-fn cause(producer: &Producer, error: &KafkaError) -> String {
-    use RDKafkaErrorCode::{ClusterAuthorizationFailed, Fatal, PurgeInflight, PurgeQueue};
-    let follows = matches!(error.rdkafka_error_code(), Some(Fatal | PurgeQueue | PurgeInflight));
-    match producer.client().fatal_error().filter(|_| follows) {
-        // A broker refuses a producer ID with this code if the user may write to no topic at all.
-        Some((ClusterAuthorizationFailed, _)) => "this user has no Write permission on any topic; \
-             an administrator can grant it with gofka acl add (CLUSTER_AUTHORIZATION_FAILED)"
-            .to_owned(),
-        Some((_, reason)) => format!("the producer has stopped: {reason}"),
-        None => plain(error),
-    }
-}
-
-/// The error message, with advice.
-fn plain(error: &KafkaError) -> String {
-    use RDKafkaErrorCode::{MessageSizeTooLarge, UnknownPartition, UnknownTopicOrPartition};
-    match error.rdkafka_error_code() {
-        Some(RDKafkaErrorCode::MessageTimedOut) => {
-            "no broker acknowledged the records in time; run gofka cluster status and gofka \
-             doctor to find the cause"
-                .to_owned()
-        }
-        Some(RDKafkaErrorCode::InvalidRecord) => {
-            "the broker rejected the records as invalid; records in a compacted topic need a key \
-             (set one with -k or -K), and a topic with schema.validation needs --schema or \
-             --key-schema with one of its subjects"
-                .to_owned()
-        }
-        Some(RDKafkaErrorCode::InvalidTimestamp) => {
-            "the record timestamp differs from the broker's clock by more than the topic's \
-             message.timestamp settings allow"
-                .to_owned()
-        }
-        Some(RDKafkaErrorCode::InvalidTopic) => "the topic name is not valid".to_owned(),
-        Some(MessageSizeTooLarge) => "the record is too large; raise the producer's limit with \
-            -X message.max.bytes=N and the topic's limit with its max.message.bytes setting"
-            .to_owned(),
-        Some(RDKafkaErrorCode::QueueFull) => {
-            "the record is too large for the producer's buffer; raise the limit with -X \
-             queue.buffering.max.kbytes=N"
-                .to_owned()
-        }
-        Some(UnknownTopicOrPartition | RDKafkaErrorCode::UnknownTopic) => {
-            "the topic does not exist; create it with gofka topic create".to_owned()
-        }
-        Some(UnknownPartition) => {
-            "the topic has no such partition; add partitions with gofka topic alter --partitions N"
-                .to_owned()
-        }
-        _ => errors::plain(error),
     }
 }

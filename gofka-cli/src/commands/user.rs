@@ -4,12 +4,11 @@ use std::fs;
 use std::path::{Path, PathBuf};
 
 use clap::{Args, Parser, Subcommand};
-use gofka_auth::authorizer::{Acl, AclFilter, CLUSTER_NAME, Operation, ResourceType, WILDCARD};
+use gofka_auth::authorizer::{Acl, AclFilter, WILDCARD};
 use gofka_auth::principal::Principal;
 use gofka_core::security::{SecurityRequest, SecurityStatus};
 use gofka_core::user_messages;
 use kafka_protocol::messages::ListTransactionsRequest;
-use serde::Deserialize;
 use serde_json::json;
 
 use super::access::Access;
@@ -19,6 +18,7 @@ use super::output::{self, Format, List, Output};
 use super::password::Source;
 use super::progress::say;
 use super::scram_users::{self, MECHANISMS};
+use super::user_rights::Rights;
 use super::{Reach, Stop, acls, confirm, security, serializer_settings, user_removal};
 
 #[derive(Parser, Debug)]
@@ -106,35 +106,6 @@ struct Add {
     /// [default: the CA in --command-config]
     #[arg(long = "ca", value_name = "FILE")]
     signers: Option<PathBuf>,
-}
-
-/// What a new user may do.
-#[derive(Args, Debug, Default, Deserialize)]
-#[serde(default, deny_unknown_fields)]
-#[expect(clippy::struct_excessive_bools, reason = "each is a flag")]
-pub(super) struct Rights {
-    /// The topics that --read and --write apply to
-    #[arg(long, value_name = "NAME,...", value_delimiter = ',')]
-    topics: Vec<String>,
-    /// The consumer groups that the user may use
-    #[arg(long, value_name = "NAME,...", value_delimiter = ',', requires = "read")]
-    groups: Vec<String>,
-    /// The transactional ids that the user may use
-    #[arg(long, value_name = "NAME,...", value_delimiter = ',', requires = "write")]
-    transactional_ids: Vec<String>,
-    /// Allow the user to read the topics
-    #[arg(long, requires = "topics")]
-    read: bool,
-    /// Allow the user to write to the topics and to create them
-    #[arg(long, requires = "topics")]
-    write: bool,
-    /// Allow the user to read metrics (Describe permission on the cluster); also creates
-    /// metrics.token for Prometheus
-    #[arg(long)]
-    metrics: bool,
-    /// Allow the user to do everything, including managing users, ACLs and settings
-    #[arg(long, conflicts_with = "topics")]
-    admin: bool,
 }
 
 impl Line {
@@ -328,69 +299,6 @@ impl Add {
     }
 }
 
-impl Rights {
-    /// The permissions for the audit log. The lists come last, because long lines are cut.
-    pub(super) fn summary(&self) -> String {
-        let Self { topics, groups, transactional_ids, read, write, metrics, admin } = self;
-        format!(
-            "admin: {admin}, metrics: {metrics}, read: {read}, write: {write}, topics: {topics:?}, \
-             groups: {groups:?}, transactional IDs: {transactional_ids:?}"
-        )
-    }
-
-    /// The ACLs that grant these permissions. If the broker `is_old`, writing needs one more ACL.
-    pub(super) fn acls(&self, user: &str, is_old: bool) -> Result<Vec<Acl>, String> {
-        use Operation::{All, Create, Describe, IdempotentWrite, Read, Write};
-        let Self { topics, groups, transactional_ids, read, write, metrics, admin } = self;
-        if !topics.is_empty() && !read && !write {
-            return Err("--topics requires --read, --write or both".to_owned());
-        }
-        // Clap checks these for the command, but not for the console.
-        if *admin && !topics.is_empty() {
-            return Err("an administrator may use all topics; do not list any".to_owned());
-        }
-        if topics.is_empty() && (*read || *write) {
-            return Err("reading and writing require at least one topic".to_owned());
-        }
-        if (!groups.is_empty() && !read) || (!transactional_ids.is_empty() && !write) {
-            return Err("groups require reading, and transactional IDs require writing".to_owned());
-        }
-        if topics.iter().chain(groups).chain(transactional_ids).any(String::is_empty) {
-            return Err("a list of names contains an empty name".to_owned());
-        }
-        let principal = Principal::user(user.to_owned()).to_string();
-        let mut acls: Vec<Acl> = Vec::new();
-        let mut allow = |operations: &[Operation], kind: ResourceType, names: &[String]| {
-            let of_name = |name: &String| acls::allowing(&principal, operations, kind, name);
-            acls.extend(names.iter().flat_map(of_name));
-        };
-        if *admin {
-            for kind in [ResourceType::Topic, ResourceType::Group, ResourceType::TransactionalId] {
-                allow(&[All], kind, &[WILDCARD.to_owned()]);
-            }
-            allow(&[All], ResourceType::Cluster, &[CLUSTER_NAME.to_owned()]);
-        }
-        if *metrics {
-            allow(&[Describe], ResourceType::Cluster, &[CLUSTER_NAME.to_owned()]);
-        }
-        if *read {
-            allow(&[Read, Describe], ResourceType::Topic, topics);
-            allow(&[Read], ResourceType::Group, groups);
-        }
-        if *write {
-            allow(&[Write, Describe, Create], ResourceType::Topic, topics);
-            allow(&[Write, Describe], ResourceType::TransactionalId, transactional_ids);
-            if is_old {
-                allow(&[IdempotentWrite], ResourceType::Cluster, &[CLUSTER_NAME.to_owned()]);
-            }
-        }
-        // Reading and writing have one ACL in common.
-        acls.sort();
-        acls.dedup();
-        Ok(acls)
-    }
-}
-
 /// The CA certificates that clients must trust. Clients get an external certificate's CA elsewhere,
 /// unless its files include it.
 pub(super) fn authority(status: &SecurityStatus) -> Option<String> {
@@ -488,38 +396,4 @@ fn tell(
         output.print(&rights)?;
     }
     settings.map_or(Ok(()), |settings| output::write(&settings.to_text()))
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn a_new_user_may_do_what_its_programs_need() {
-        let names = |text: &str| text.split(',').map(str::to_owned).collect::<Vec<_>>();
-        let all = Rights {
-            topics: names("a,b*"),
-            groups: names("g"),
-            transactional_ids: names("t"),
-            read: true,
-            write: true,
-            metrics: false,
-            admin: false,
-        };
-        let shown = |rights: &Rights, is_old: bool| {
-            let acls = rights.acls("ann", is_old).unwrap();
-            assert!(acls.iter().all(|acl| acl.principal == "User:ann"));
-            let shown = acls.iter().map(|acl| format!("{} {:?}", acl.resource_name, acl.operation));
-            shown.collect::<Vec<_>>().join(", ")
-        };
-        let both = "a Read, a Write, a Create, a Describe, b Read, b Write, b Create, b Describe";
-        assert_eq!(shown(&all, false), format!("{both}, g Read, t Write, t Describe"));
-        let old = format!("{both}, g Read, kafka-cluster IdempotentWrite, t Write, t Describe");
-        assert_eq!(shown(&all, true), old);
-        let reads = Rights { write: false, transactional_ids: Vec::new(), ..all };
-        let expected = "a Read, a Describe, b Read, b Describe, g Read";
-        assert_eq!(shown(&reads, false), expected);
-        let unclear = Rights { read: false, ..reads };
-        assert!(unclear.acls("ann", false).is_err());
-    }
 }

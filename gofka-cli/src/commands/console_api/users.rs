@@ -9,7 +9,8 @@ use super::request::{Change, ClientSettings, invalid};
 use crate::commands::access::Access;
 use crate::commands::client_settings::{self, AUTHORITY_FILE, Entrance};
 use crate::commands::random::random_text;
-use crate::commands::user::{self, Rights};
+use crate::commands::user;
+use crate::commands::user_rights::Rights;
 use crate::commands::{acls, password, scram_users, security, user_removal};
 
 /// A row for each user and SCRAM mechanism.
