@@ -74,6 +74,19 @@ impl Client {
 
     /// Sends one request. After an error, the request may or may not have taken effect.
     pub fn try_send(&mut self, method: &str, target: &str, body: &str) -> io::Result<Response> {
+        let (status, body) = self.exchange(method, target, body)?;
+        let body = serde_json::from_slice(&body)
+            .unwrap_or_else(|_| Value::from(String::from_utf8_lossy(&body)));
+        Ok(Response { status, body })
+    }
+
+    /// The same, but returns the status and the unparsed body.
+    pub fn exchange(
+        &mut self,
+        method: &str,
+        target: &str,
+        body: &str,
+    ) -> io::Result<(u16, Vec<u8>)> {
         let mut connection = match self.connection.take() {
             Some(connection) => connection,
             None => BufReader::new(wire::connect(self.address, HANG)?),
@@ -86,7 +99,7 @@ impl Client {
         connection.get_mut().write_all(request.as_bytes())?;
         let response = read_response(&mut connection)?;
         // A node closes the connection if it has refused a request without reading the body.
-        self.connection = (body.is_empty() || response.status == 200).then_some(connection);
+        self.connection = (body.is_empty() || response.0 == 200).then_some(connection);
         Ok(response)
     }
 
@@ -136,7 +149,7 @@ pub fn registration(schema: &str) -> String {
     json!({ "schema": schema }).to_string()
 }
 
-fn read_response(connection: &mut BufReader<TcpStream>) -> io::Result<Response> {
+fn read_response(connection: &mut BufReader<TcpStream>) -> io::Result<(u16, Vec<u8>)> {
     let (mut status, mut length) = (None, 0);
     loop {
         let mut line = String::new();
@@ -156,7 +169,5 @@ fn read_response(connection: &mut BufReader<TcpStream>) -> io::Result<Response> 
     }
     let mut body = vec![0; length];
     connection.read_exact(&mut body)?;
-    let body = serde_json::from_slice(&body)
-        .unwrap_or_else(|_| Value::from(String::from_utf8_lossy(&body)));
-    Ok(Response { status: status.ok_or(io::ErrorKind::InvalidData)?, body })
+    Ok((status.ok_or(io::ErrorKind::InvalidData)?, body))
 }

@@ -9,6 +9,8 @@ use crate::bench::process;
 
 /// Each connection has one request in flight.
 const CONNECTIONS: u32 = 8;
+/// Every schema is longer than this.
+const SCHEMA_BYTES_MIN: usize = 100;
 /// A prime, so that steps of this size visit all ids in a scattered order.
 const STRIDE: u64 = 2_654_435_761;
 
@@ -74,8 +76,9 @@ fn send(
     while process::monotonic_seconds() < end {
         *step += u64::from(CONNECTIONS);
         let target = lookup.target(1 + (*step * STRIDE % u64::from(versions)) as u32);
-        match client.try_send("GET", &target, "") {
-            Ok(response) if response.body["schema"].is_string() => count += 1.0,
+        // Parsing each response would make this unoptimized client so slow that the server idles.
+        match client.exchange("GET", &target, "") {
+            Ok((200, body)) if body.len() > SCHEMA_BYTES_MIN => count += 1.0,
             failed => return Err(format!("GET {target} has failed: {failed:?}")),
         }
     }
