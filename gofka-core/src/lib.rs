@@ -26,6 +26,7 @@ pub mod share_job;
 pub mod tagged_fields;
 pub mod telemetry;
 pub mod text_search;
+pub mod tiered;
 pub mod time;
 pub mod topic_name;
 pub mod trace;

@@ -37,7 +37,8 @@ pub use decisions::{
     list_reassignments,
 };
 pub use image::{
-    BrokerImage, ConfigResource, Endpoint, MetadataImage, PartitionImage, ResourceKind, TopicImage,
+    BrokerImage, ConfigResource, Endpoint, MetadataImage, PartitionImage, ResourceKind,
+    TIERING_FEATURE, TopicImage,
 };
 pub use log::{RemovedTopics, replace_file};
 pub use membership::outward_address;
@@ -53,7 +54,7 @@ pub use request_types::{
     BrokerRegistration, ConfigAlteration, CreatedTopic, ElectionKind, FeatureRange, FeatureUpdate,
     HeartbeatAnswer, IsrChange, IsrMember, LogComparison, NewPartitions, NewTopic,
     OngoingReassignment, PartitionState, ProducerIdBlock, QuotaAlteration, Reassignment,
-    ReplicaSummary, TokenChange, TopicRef, TrustChange, UserChange,
+    ReplicaSummary, TieringChange, TokenChange, TopicRef, TrustChange, UserChange,
 };
 pub use rpc_server::RpcServer;
 pub use start::{Identity, identity, node_number};

@@ -19,7 +19,7 @@ use crate::request_types::{
     AlterPartitions, BalancerChange, BrokerEpoch, BrokerHeartbeat, BrokerRegistration,
     ConfigAlteration, CreatedTopic, ElectionKind, FeatureUpdate, HeartbeatAnswer, LogComparison,
     LostTopic, NewPartitions, NewTopic, PartitionState, ProducerIdBlock, QuotaAlteration,
-    Reassignment, TokenChange, TopicRef, TrustChange, UserChange,
+    Reassignment, TieringChange, TokenChange, TopicRef, TrustChange, UserChange,
 };
 
 /// One kind of request.
@@ -299,4 +299,8 @@ requests! {
         |request, image, environment| {
             decisions::change_balancer(image, environment, &request.change)
         };
+    /// Changes the metadata of tiered storage.
+    ChangeTiering { changes: Vec<TieringChange> } -> Vec<Result<(), ApiError>>,
+        |request, image, _| decisions::change_tiering(image, &request.changes),
+        repeats true;
 }

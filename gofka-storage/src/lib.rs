@@ -46,6 +46,7 @@ mod tail;
 mod testing;
 #[cfg(test)]
 mod tests;
+mod tiering;
 mod timestamps;
 mod truncate;
 mod truncated_records;
@@ -66,3 +67,5 @@ pub use range::LogRange;
 pub use read::{LogRead, Records};
 pub use repair::CorruptRange;
 pub use replica_log::LogInDirs;
+pub use tiering::AbortedRange;
+pub use timestamps::{corrected_header, first_record_at_or_after};

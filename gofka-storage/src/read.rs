@@ -11,6 +11,7 @@ use crate::log::{AbortedTransaction, Log};
 use crate::range::LogRange;
 use crate::scan::BatchPosition;
 use crate::segment::Segment;
+use crate::tiering::AbortedRange;
 use bytes::Bytes;
 use gofka_core::ids::Offset;
 use gofka_core::record::BatchHeader;
@@ -187,13 +188,23 @@ impl Log {
         from: Offset,
         up_to: Offset,
     ) -> Result<Vec<AbortedTransaction>, StorageError> {
+        let ranges = self.find_aborted_ranges(from, up_to)?;
+        Ok(ranges.iter().map(AbortedRange::transaction).collect())
+    }
+
+    pub(crate) fn find_aborted_ranges(
+        &self,
+        from: Offset,
+        up_to: Offset,
+    ) -> Result<Vec<AbortedRange>, StorageError> {
         let mut found = Vec::new();
         let mut segment = self.segment_at(from);
         while let Some(this) = segment {
             for entry in this.txns.entries()? {
                 if entry.last_offset >= from && entry.first_offset < up_to {
                     let (producer_id, first_offset) = (entry.producer_id, entry.first_offset);
-                    found.push(AbortedTransaction { producer_id, first_offset });
+                    let marker_offset = entry.last_offset;
+                    found.push(AbortedRange { producer_id, first_offset, marker_offset });
                 }
                 // Everything that ends later began at or after this last stable offset.
                 if entry.last_stable_offset >= up_to {

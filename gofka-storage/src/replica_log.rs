@@ -76,6 +76,10 @@ impl FollowerLog for LogInDirs<'_> {
         Ok(self.dirs.truncate_fully_and_start_at(self.log, at, self.now)?)
     }
 
+    fn adopt_producers(&self, snapshot: &[u8]) -> Result<(), AppendError> {
+        Ok(self.log.adopt_producers(snapshot, self.now)?)
+    }
+
     fn raise_start(&self, to: Offset) -> Result<(), AppendError> {
         Ok(self.log.set_log_start_offset(to)?)
     }

@@ -8,7 +8,7 @@ use crate::error::StorageError;
 use crate::log::Log;
 use crate::names;
 use crate::segment::Segment;
-use gofka_core::config::TopicConfig;
+use gofka_core::config::{Retention, TopicConfig};
 use gofka_core::ids::Offset;
 use gofka_core::time::TimestampMs;
 use std::path::Path;
@@ -79,23 +79,30 @@ impl Log {
         high_watermark: Offset,
     ) -> Result<usize, StorageError> {
         let mut why = BELOW_START;
-        if config.cleanup_policy.delete {
-            let expired = self.count_expired(config, now, high_watermark);
+        // The leader of a tiered partition decides what may go, and raises the log start offset.
+        if config.cleanup_policy.delete && config.tiering.is_none() {
+            let expired = self.count_expired(config.retention(), now, high_watermark);
             self.raise_start_past(&expired)?;
             why = expired.why();
         }
         self.remove_below_start(why)
     }
 
+    /// Where the segments end that are past `limits`, counted from the first one and only below
+    /// `up_to`. Offset 0 if there are none.
+    pub fn expired_end(&self, limits: Retention, now: TimestampMs, up_to: Offset) -> Offset {
+        self.count_expired(limits, now, up_to).end
+    }
+
     /// The segments from the first on that are too old, or too many.
     fn count_expired(
         &self,
-        config: &TopicConfig,
+        limits: Retention,
         now: TimestampMs,
         high_watermark: Offset,
     ) -> Expired {
         let segments = self.all_segments();
-        let mut excess = match config.retention_bytes {
+        let mut excess = match limits.bytes {
             Some(limit) => self.size_bytes().saturating_sub(limit),
             None => 0,
         };
@@ -107,7 +114,7 @@ impl Log {
             if next > high_watermark || empty_end {
                 break;
             }
-            let too_old = config.retention_ms.is_some_and(|limit| is_older(segment, now, limit));
+            let too_old = limits.ms.is_some_and(|limit| is_older(segment, now, limit));
             let too_much = excess > 0 && excess >= segment.size();
             if !too_old && !too_much {
                 break;
@@ -234,7 +241,7 @@ mod tests {
         let (_dirs, log) = home.open();
         append(&log, &batch("old", 1));
         let later = TimestampMs(NOW.0 + 10);
-        let expired = log.count_expired(&log.config(), later, Offset(1));
+        let expired = log.count_expired(log.config().retention(), later, Offset(1));
         append(&log, &batch("new", 1));
         log.raise_start_past(&expired).unwrap();
         assert_eq!(texts(&read_all(&log, log.log_start_offset(), 100)), [(1, "new".to_owned())]);

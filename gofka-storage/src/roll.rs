@@ -67,7 +67,7 @@ impl Log {
     }
 
     /// Where the last segment ends that is full, and wholly below `bound`.
-    pub(crate) fn sealed_end(&self, bound: Offset) -> Offset {
+    pub fn sealed_end(&self, bound: Offset) -> Offset {
         let segments = self.segments.read();
         let ends = segments.iter().skip(1).map(|next| next.base);
         ends.take_while(|end| *end <= bound).last().unwrap_or(Offset::ZERO)

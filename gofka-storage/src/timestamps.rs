@@ -140,15 +140,9 @@ impl Segment {
         timestamp: TimestampMs,
         start: Offset,
     ) -> Result<Option<(Offset, TimestampMs)>, StorageError> {
-        let mut first = None;
-        self.each_in(place, |offset, time| {
-            if time < timestamp || offset < start {
-                return ControlFlow::Continue(());
-            }
-            first = Some((offset, time));
-            ControlFlow::Break(())
-        })?;
-        Ok(first)
+        let batch = self.load(place)?;
+        let first = first_record_at_or_after(&batch.view(), timestamp, start);
+        first.map_err(|problem| self.unreadable(place, &problem))
     }
 
     /// The first record with the largest timestamp of a batch, from `start` on.
@@ -174,10 +168,12 @@ impl Segment {
         see: impl FnMut(Offset, TimestampMs) -> ControlFlow<()>,
     ) -> Result<(), StorageError> {
         let batch = self.load(place)?;
-        each_time(&batch.view(), see).map_err(|problem| {
-            let what = format!("batch at offset {}: {problem}", place.header.base_offset);
-            StorageError::corrupt(self.log.path(), what)
-        })
+        each_time(&batch.view(), see).map_err(|problem| self.unreadable(place, &problem))
+    }
+
+    fn unreadable(&self, place: &BatchPosition, problem: &BatchError) -> StorageError {
+        let what = format!("batch at offset {}: {problem}", place.header.base_offset);
+        StorageError::corrupt(self.log.path(), what)
     }
 
     /// The largest timestamp, having looked for headers that tell too little: for who would remove
@@ -208,6 +204,23 @@ impl Segment {
     }
 }
 
+/// The first record of `batch` at or after both `timestamp` and the offset `start`.
+pub fn first_record_at_or_after(
+    batch: &BatchView<'_>,
+    timestamp: TimestampMs,
+    start: Offset,
+) -> Result<Option<(Offset, TimestampMs)>, BatchError> {
+    let mut first = None;
+    each_time(batch, |offset, time| {
+        if time < timestamp || offset < start {
+            return ControlFlow::Continue(());
+        }
+        first = Some((offset, time));
+        ControlFlow::Break(())
+    })?;
+    Ok(first)
+}
+
 /// Whether a batch has this largest timestamp by its records, although its header says less.
 pub(crate) fn has_time(batch: &Batch, timestamp: TimestampMs) -> bool {
     batch.header.understates_time() && corrected_header(&batch.view()).max_timestamp == timestamp
@@ -215,7 +228,7 @@ pub(crate) fn has_time(batch: &Batch, timestamp: TimestampMs) -> bool {
 
 /// The header of a batch with the largest timestamp of its records, where the producer has
 /// understated that.
-pub(crate) fn corrected_header(batch: &BatchView<'_>) -> BatchHeader {
+pub fn corrected_header(batch: &BatchView<'_>) -> BatchHeader {
     let mut header = batch.header;
     if header.understates_time() {
         let mut newest = TimestampMs::NONE;

@@ -195,7 +195,7 @@ pub(super) const LOG: &[ConfigKey] = &[
         "log.local.retention.bytes",
         Kind::Long(-2, i64::MAX),
         Some("-2"),
-        "Ignored. The default for the topic setting `local.retention.bytes`.",
+        "The default for the topic setting `local.retention.bytes`.",
     )
     .unit(Unit::Bytes)
     .dynamic(Dynamic::ClusterWide),
@@ -203,7 +203,7 @@ pub(super) const LOG: &[ConfigKey] = &[
         "log.local.retention.ms",
         Kind::Long(-2, i64::MAX),
         Some("-2"),
-        "Ignored. The default for the topic setting `local.retention.ms`.",
+        "The default for the topic setting `local.retention.ms`.",
     )
     .unit(Unit::Milliseconds)
     .dynamic(Dynamic::ClusterWide),

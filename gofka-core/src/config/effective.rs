@@ -181,6 +181,10 @@ impl ConfigLayers<'_> {
             "min.insync.replicas" if self.replicas >= REPLICATED_FROM => {
                 Some(REPLICATED_MIN_INSYNC.to_owned())
             }
+            "remote.log.storage.system.enable" => {
+                let url = self.fixed.0.get("remote.storage.url");
+                Some(url.is_some_and(|url| !url.trim().is_empty()).to_string())
+            }
             "default.replication.factor" => Some(self.replicas.to_string()),
             _ => key.default.map(str::to_owned),
         }

@@ -7,7 +7,7 @@ use super::{
     broker_authorizer, broker_cluster, broker_consumer_groups, broker_log, broker_net, broker_own,
 };
 use super::{broker_replication, broker_security, broker_share, broker_transactions};
-use super::{broker_streams_groups, group_keys, ignored, run_time, topic_keys};
+use super::{broker_streams_groups, broker_tiering, group_keys, ignored, run_time, topic_keys};
 
 /// How a setting for one listener begins.
 const LISTENER_PREFIX: &str = "listener.name.";
@@ -34,6 +34,7 @@ pub const BROKER_CONFIGS: &[&[ConfigKey]] = &[
     broker_authorizer::AUTHORIZER,
     broker_transactions::TRANSACTIONS,
     broker_share::SHARE,
+    broker_tiering::TIERING,
 ];
 
 /// What a name is among the broker settings.

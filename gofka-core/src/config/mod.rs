@@ -17,6 +17,7 @@ mod broker_replication;
 mod broker_security;
 mod broker_share;
 mod broker_streams_groups;
+mod broker_tiering;
 mod broker_transactions;
 mod constants;
 mod cordoned;
@@ -32,6 +33,7 @@ mod parse;
 pub mod properties;
 mod run_time;
 mod setting;
+mod tiering;
 mod topic;
 mod topic_keys;
 #[cfg(test)]
@@ -51,6 +53,7 @@ pub use lookup::{
 };
 pub use offset_reset::{OffsetReset, iso_duration};
 pub use setting::{List, Numeric, OfBroker, OfGroup, OfTopic, Setting};
+pub use tiering::{Retention, TopicTiering};
 pub use topic::{
     CleanupPolicy, Durability, SchemaRule, ThrottledReplicas, TimestampType, TopicCompression,
     TopicConfig,

@@ -7,6 +7,7 @@ use super::effective::ConfigLayers;
 use super::key::ConfigValue;
 use super::lookup::topic_key;
 use super::setting::{List, OfTopic, Setting};
+use super::tiering::{Retention, TopicTiering};
 use crate::ids::{NodeId, PartitionIndex};
 
 /// Who sets a record's timestamp (`message.timestamp.type`).
@@ -109,6 +110,8 @@ pub struct TopicConfig {
     pub retention_ms: Option<u64>,
     /// `retention.bytes`; `None` sets no limit.
     pub retention_bytes: Option<u64>,
+    /// `remote.storage.enable` and the settings that depend on it; `None` if it is off.
+    pub tiering: Option<TopicTiering>,
     /// `cleanup.policy`
     pub cleanup_policy: CleanupPolicy,
     /// `max.message.bytes`: the largest batch.
@@ -188,6 +191,13 @@ impl TopicConfig {
         config
     }
 
+    /// The limits after which records are deleted; none unless `cleanup.policy` has `delete`.
+    #[must_use]
+    pub fn retention(&self) -> Retention {
+        let limits = Retention { ms: self.retention_ms, bytes: self.retention_bytes };
+        if self.cleanup_policy.delete { limits } else { Retention::default() }
+    }
+
     /// Whether the topic has `schema.validation`.
     #[must_use]
     pub const fn validates_schemas(&self) -> bool {
@@ -221,8 +231,9 @@ impl TopicConfig {
             segment_jitter_ms: read.count(topic_setting::SEGMENT_JITTER_MS),
             segment_index_bytes: read.count(topic_setting::SEGMENT_INDEX_BYTES) as u32,
             index_interval_bytes: read.count(topic_setting::INDEX_INTERVAL_BYTES) as u32,
-            retention_ms: u64::try_from(read.integer(topic_setting::RETENTION_MS)).ok(),
-            retention_bytes: u64::try_from(read.integer(topic_setting::RETENTION_BYTES)).ok(),
+            retention_ms: read.retention().ms,
+            retention_bytes: read.retention().bytes,
+            tiering: read.tiering(),
             cleanup_policy: read.cleanup_policy(),
             max_message_bytes: read.count(topic_setting::MAX_MESSAGE_BYTES) as u32,
             max_record_bytes:
@@ -304,12 +315,36 @@ impl Reader<'_> {
         self.value(setting).map(|value| value.to_string()).unwrap_or_default()
     }
 
+    fn retention(&self) -> Retention {
+        let limit = |setting| u64::try_from(self.integer(setting)).ok();
+        let ms = limit(topic_setting::RETENTION_MS);
+        Retention { ms, bytes: limit(topic_setting::RETENTION_BYTES) }
+    }
+
+    fn tiering(&self) -> Option<TopicTiering> {
+        if !self.is_on(topic_setting::REMOTE_STORAGE_ENABLE) {
+            return None;
+        }
+        let local = [topic_setting::LOCAL_RETENTION_MS, topic_setting::LOCAL_RETENTION_BYTES];
+        let local_retention = self.retention().overridden(local.map(|it| self.integer(it)), -2);
+        let lag = [topic_setting::REMOTE_COPY_LAG_MS, topic_setting::REMOTE_COPY_LAG_BYTES];
+        let lag = local_retention.overridden(lag.map(|it| self.integer(it)), -1);
+        Some(TopicTiering {
+            local_retention,
+            copy_lag: lag.delays_uploads().then_some(lag),
+            is_copy_disabled: self.is_on(topic_setting::REMOTE_LOG_COPY_DISABLE),
+        })
+    }
+
     fn cleanup_policy(&self) -> CleanupPolicy {
         let Some(ConfigValue::List(policies)) = self.value(topic_setting::CLEANUP_POLICY) else {
             return CleanupPolicy { delete: true, compact: false };
         };
         let has = |policy: &str| policies.iter().any(|entry| entry == policy);
-        CleanupPolicy { delete: has("delete"), compact: has("compact") }
+        // A broker's default may change later. Compaction would remove tombstones whose keys still
+        // have values in the object store.
+        let is_tiered = self.is_on(topic_setting::REMOTE_STORAGE_ENABLE);
+        CleanupPolicy { delete: has("delete"), compact: has("compact") && !is_tiered }
     }
 
     fn schema_rule(&self) -> SchemaRule {
@@ -403,6 +438,19 @@ mod tests {
         assert_eq!(throttled(""), [false; 3]);
         assert_eq!(throttled("*"), [true; 3]);
         assert_eq!(throttled("1:7,0:9"), [false, true, false]);
+    }
+
+    #[test]
+    fn local_retention_and_copy_lag_inherit_their_limits() {
+        let tiering = |own: &[(&str, &str)]| {
+            resolve(&[own, &[("remote.storage.enable", "true")]].concat(), 1).tiering.unwrap()
+        };
+        assert_eq!(TopicConfig::default().tiering, None);
+        let inherited = tiering(&[("retention.bytes", "9")]);
+        assert_eq!(inherited.local_retention, Retention { ms: Some(604_800_000), bytes: Some(9) });
+        assert_eq!(inherited.copy_lag, None);
+        let late = tiering(&[("local.retention.ms", "5"), ("remote.copy.lag.ms", "-1")]);
+        assert_eq!(late.copy_lag, Some(Retention { ms: Some(5), bytes: None }));
     }
 
     #[test]

@@ -131,8 +131,9 @@ pub(super) const TOPIC: &[ConfigKey] = &[
         "local.retention.bytes",
         Kind::Long(-2, i64::MAX),
         Some("-2"),
-        "Ignored. With tiered storage, the number of bytes that stay on the local disk. -2 means \
-         the value of `retention.bytes`.",
+        "With tiered storage, the size that a partition may reach on the broker's disk before its \
+         oldest uploaded segments are removed there. -1 means no limit, and -2 means the value of \
+         `retention.bytes`.",
     )
     .unit(Unit::Bytes)
     .synonyms(&[("log.local.retention.bytes", 1)]),
@@ -140,8 +141,8 @@ pub(super) const TOPIC: &[ConfigKey] = &[
         "local.retention.ms",
         Kind::Long(-2, i64::MAX),
         Some("-2"),
-        "Ignored. With tiered storage, how long records stay on the local disk. -2 means the \
-         value of `retention.ms`.",
+        "With tiered storage, how long uploaded segments stay on the broker's disk. -1 means no \
+         limit, and -2 means the value of `retention.ms`.",
     )
     .unit(Unit::Milliseconds)
     .synonyms(&[("log.local.retention.ms", 1)]),
@@ -238,8 +239,9 @@ pub(super) const TOPIC: &[ConfigKey] = &[
         "remote.copy.lag.bytes",
         Kind::Long(-1, i64::MAX),
         Some("-1"),
-        "Ignored. With tiered storage, how many bytes wait before they are copied to remote \
-         storage. -1 means the value of `local.retention.bytes`.",
+        "With tiered storage, a closed segment is uploaded when this many bytes have followed it, \
+         or when `remote.copy.lag.ms` is reached. -1 means the value of `local.retention.bytes`. \
+         Backups do not wait for either limit.",
     )
     .unit(Unit::Bytes)
     .synonyms(&[("log.remote.copy.lag.bytes", 1)]),
@@ -247,8 +249,9 @@ pub(super) const TOPIC: &[ConfigKey] = &[
         "remote.copy.lag.ms",
         Kind::Long(-1, i64::MAX),
         Some("0"),
-        "Ignored. With tiered storage, how long records wait before they are copied to remote \
-         storage. -1 means the value of `local.retention.ms`.",
+        "With tiered storage, a closed segment is uploaded when its newest record is this old, or \
+         when `remote.copy.lag.bytes` is reached. -1 means the value of `local.retention.ms`. \
+         Backups do not wait for either limit.",
     )
     .unit(Unit::Milliseconds)
     .synonyms(&[("log.remote.copy.lag.ms", 1)]),
@@ -256,21 +259,23 @@ pub(super) const TOPIC: &[ConfigKey] = &[
         "remote.log.copy.disable",
         Kind::Bool,
         Some("false"),
-        "Ignored. With tiered storage, whether copying to remote storage is stopped.",
+        "With tiered storage, whether uploads are stopped. Uploaded records stay readable, and \
+         new records are not backed up.",
     ),
     ConfigKey::new(
         "remote.log.delete.on.disable",
         Kind::Bool,
         Some("false"),
-        "Ignored. Whether the topic's data in remote storage is deleted when tiered storage is \
-         disabled.",
+        "Whether you may set `remote.storage.enable` back to `false`, which deletes the topic's \
+         records in the object store.",
     ),
     ConfigKey::new(
         "remote.storage.enable",
         Kind::Bool,
         Some("false"),
-        "Whether old segments move to tiered storage. Gofka does not support tiered storage and \
-         rejects `true`.",
+        "Whether the topic uses tiered storage: its segments are uploaded to the object store in \
+         `remote.storage.url`, and clients read them from there after they have left the disk. A \
+         compacted topic cannot use it.",
     ),
     ConfigKey::new(
         "retention.bytes",

@@ -38,6 +38,7 @@ pub struct Answer {
     /// The leader's high watermark.
     pub high_watermark: Offset,
     /// Where the leader's log begins, also beside `OFFSET_OUT_OF_RANGE`; -1 where it is not told.
+    /// Beside `OFFSET_MOVED_TO_TIERED_STORAGE` it is the offset at which the follower starts over.
     pub log_start: Offset,
 }
 
@@ -89,7 +90,9 @@ pub(super) fn judge(
             let to = if own_epoch == epoch { own_end.min(end) } else { own_end };
             cut(log, to.min(log.end))
         }
-        (ErrorCode::OffsetOutOfRange, _) if answer.log_start >= Offset::ZERO => {
+        (ErrorCode::OffsetOutOfRange | ErrorCode::OffsetMovedToTieredStorage, _)
+            if answer.log_start >= Offset::ZERO =>
+        {
             let at = answer.log_start;
             Act::StartOver { at, loses_committed: at < log.high_watermark }
         }

@@ -8,6 +8,7 @@ use bytes::Bytes;
 use super::follower::{Act, Answer, OwnLog, Position, judge, taken};
 use super::partition_runner::{PartitionOwner, PartitionRunner};
 use super::replica_log::{FollowerLog, ReplicaLog};
+use crate::error::ErrorCode;
 use crate::ids::{LeaderEpoch, NodeId, Offset};
 use crate::record::{Batch, split};
 
@@ -91,6 +92,10 @@ impl PartitionRunner {
                 let done = log.start_over(at);
                 self.uncommit(owner.log());
                 done.map_err(Unfit::Log)?;
+                // With this error, the leader sends a producer snapshot in place of records.
+                if answer.error == ErrorCode::OffsetMovedToTieredStorage {
+                    log.adopt_producers(&records).map_err(Unfit::Log)?;
+                }
             }
             Act::Wait => {}
         }

@@ -28,6 +28,7 @@ mod progress;
 mod replica_log;
 mod session_time;
 mod status;
+mod stored_records;
 
 pub use durability::counts_unsynced;
 pub use follower::{Act, Answer, Position, compare_logs, diverging};
@@ -40,6 +41,7 @@ pub use progress::FollowerFetch;
 pub use replica_log::{FollowerLog, ReplicaLog};
 pub use session_time::SessionTime;
 pub use status::PartitionStatus;
+pub use stored_records::continues;
 
 use crate::ids::{BrokerEpoch, NodeId, PartitionEpoch};
 

@@ -83,6 +83,10 @@ impl FollowerLog for MemoryLog {
         self.truncate(Offset::ZERO)
     }
 
+    fn adopt_producers(&self, _snapshot: &[u8]) -> Result<(), Infallible> {
+        Ok(())
+    }
+
     fn raise_start(&self, _to: Offset) -> Result<(), Infallible> {
         Ok(())
     }

@@ -51,6 +51,10 @@ pub trait FollowerLog {
     /// Removes everything. The log begins and ends at `at` then.
     fn start_over(&self, at: Offset) -> Result<(), Self::Error>;
 
+    /// Loads a snapshot of the producers whose records are all before the start of this log, which
+    /// is empty.
+    fn adopt_producers(&self, snapshot: &[u8]) -> Result<(), Self::Error>;
+
     /// Removes everything below `to`.
     fn raise_start(&self, to: Offset) -> Result<(), Self::Error>;
 }

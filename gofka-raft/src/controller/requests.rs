@@ -17,14 +17,15 @@ use crate::raft::{Member, MemberRole};
 use crate::request_types::{
     AlterPartitions, BrokerEpoch, BrokerHeartbeat, BrokerRegistration, ConfigAlteration,
     CreatedTopic, ElectionKind, FeatureUpdate, HeartbeatAnswer, LogComparison, NewPartitions,
-    NewTopic, PartitionState, ProducerIdBlock, QuotaAlteration, Reassignment, TokenChange,
-    TopicRef, UserChange,
+    NewTopic, PartitionState, ProducerIdBlock, QuotaAlteration, Reassignment, TieringChange,
+    TokenChange, TopicRef, UserChange,
 };
 use crate::requests::{
     AllocateProducerIds, AlterConfigs, AlterIsr, AlterQuotas, AlterReassignments, AlterToken,
-    AlterUsers, ControllerRequest, CreateAcls, CreatePartitions, CreateTopics, DeleteAcls,
-    DeleteTopics, ElectByLogs, ElectLeaders, FenceBroker, Heartbeat, LoseReplicas, RegisterBroker,
-    SetEndpoints, SkipLeaderEpochs, SkipProducerIds, StepAside, UnregisterBroker, UpdateFeatures,
+    AlterUsers, ChangeTiering, ControllerRequest, CreateAcls, CreatePartitions, CreateTopics,
+    DeleteAcls, DeleteTopics, ElectByLogs, ElectLeaders, FenceBroker, Heartbeat, LoseReplicas,
+    RaiseRecoveryFeature, RegisterBroker, SetEndpoints, SkipLeaderEpochs, SkipProducerIds,
+    StepAside, UnregisterBroker, UpdateFeatures,
 };
 
 impl Controller {
@@ -80,6 +81,25 @@ impl Controller {
             return each(count, Err(refused));
         }
         each(count, self.request(AlterUsers { changes }).await)
+    }
+
+    /// Changes the metadata of tiered storage. One result for each of `changes`, in order.
+    pub async fn change_tiering(&self, changes: Vec<TieringChange>) -> Vec<Result<(), ApiError>> {
+        let count = changes.len();
+        // Earlier releases cannot read the records. The feature that keeps them out is finalized
+        // by itself only in a cluster of several nodes.
+        if !self.image().compares_logs()
+            && self.is_alone()
+            && let Err(error) = self.request(RaiseRecoveryFeature {}).await
+        {
+            return each(count, Err(error));
+        }
+        if !self.image().compares_logs() {
+            let why = "the object store cannot be used until all nodes run a release that supports \
+                       it. Upgrade the remaining nodes";
+            return each(count, Err(ApiError::new(ErrorCode::PolicyViolation, why)));
+        }
+        each(count, self.request(ChangeTiering { changes }).await)
     }
 
     /// Makes, renews or ends a delegation token; until when it holds then.

@@ -8,7 +8,7 @@ use super::{
     Decision, Draft, Environment, balancer_state, configs, placement, replication, schema_store,
     topic_name,
 };
-use crate::image::{ConfigResource, MetadataImage, marks_schema_store};
+use crate::image::{ConfigMap, ConfigResource, MetadataImage, marks_schema_store};
 use crate::record::MetadataRecord;
 use crate::request_types::{CreatedTopic, NewTopic, TopicRef};
 
@@ -48,6 +48,7 @@ fn create_topic(
     topic_name::check(image, &topic.name)?;
     let resource = ConfigResource::topic(&topic.name);
     let settings = configs::of_new_topic(image, environment, &topic.configs)?;
+    configs::check_tiering_switch(image, &topic.name, &ConfigMap::new(), &settings)?;
     let replicas = replicas_of(image, environment, topic)?;
     schema_store::check_settings(image, &topic.name, replicas.len(), &settings)?;
     let is_schema_store = marks_schema_store(&settings);

@@ -7,6 +7,7 @@ mod recovery;
 mod replay;
 mod replicas;
 mod schema_store;
+mod tiering;
 pub mod trust;
 
 use std::collections::BTreeMap;
@@ -14,7 +15,9 @@ use std::sync::Arc;
 
 use gofka_auth::authorizer::Acls;
 use gofka_auth::sasl::{DelegationTokens, NOBODY, ScramUsers};
-use gofka_core::config::{ConfigLayers, StaticConfig, TopicConfig, broker_setting};
+use gofka_core::config::{
+    ConfigLayers, OfTopic, Setting, StaticConfig, TopicConfig, broker_setting,
+};
 use gofka_core::ids::{
     LeaderEpoch, NodeId, Offset, PartitionEpoch, PartitionIndex, ProducerId, TopicId, TopicName,
     Uuid,
@@ -26,10 +29,16 @@ use serde::{Deserialize, Serialize};
 pub use balancer::{BalancerState, PartitionId};
 pub use replay::ReplayError;
 pub(crate) use schema_store::marks_schema_store;
+pub use tiering::{BucketState, StoredLogs, TIERING_FEATURE};
 use trust::Trust;
 
 /// Settings of one resource: Kafka's names, values as text.
 pub type ConfigMap = BTreeMap<String, String>;
+
+/// Whether a topic's own `settings` have `setting=true`.
+pub(crate) fn is_set_to_true(settings: &ConfigMap, setting: Setting<bool, OfTopic>) -> bool {
+    settings.get(setting.name()).is_some_and(|value| value.trim().eq_ignore_ascii_case("true"))
+}
 
 /// The cluster's metadata after everything up to [`MetadataImage::offset`].
 #[derive(Clone, Debug, Default, PartialEq)]
@@ -60,6 +69,10 @@ pub struct MetadataImage {
     pub quotas: Arc<Quotas>,
     /// The cluster's own authority, and the certificates of its members.
     pub trust: Arc<Trust>,
+    /// What the object store has of each partition.
+    pub stored_logs: Arc<BTreeMap<TopicId, Arc<StoredLogs>>>,
+    /// The cluster's relation to the directories in the object store.
+    pub bucket: Arc<BucketState>,
 }
 
 /// What a setting belongs to.

@@ -86,6 +86,8 @@ impl MetadataImage {
                 Arc::make_mut(&mut self.trust).policy.clone_from(policy);
             }
             MetadataRecord::NodeTrust { key, node } => self.replay_node_trust(key, node.as_deref()),
+            MetadataRecord::StoredLog(partition, log) => self.replay_stored_log(*partition, log),
+            MetadataRecord::Bucket(state) => self.bucket = state.clone(),
             MetadataRecord::NoOp => {}
         }
         Ok(())
@@ -172,6 +174,9 @@ impl MetadataImage {
             .remove(&id)
             .ok_or_else(|| ReplayError(format!("topic id {id}")))?;
         Arc::make_mut(&mut self.topics).remove(&name);
+        if self.stored_logs.contains_key(&id) {
+            Arc::make_mut(&mut self.stored_logs).remove(&id);
+        }
         for resource in
             [ConfigResource::topic(name.as_str()), ConfigResource::manual_partitions(id)]
         {
@@ -294,6 +299,7 @@ impl MetadataImage {
             key: key.clone(),
             node: Some(Box::new(node.clone())),
         }));
+        records.extend(self.tiering_records());
         if self.next_producer_id.0 > 0 {
             records.push(MetadataRecord::ProducerIds {
                 broker: NodeId::NONE,
@@ -302,6 +308,14 @@ impl MetadataImage {
             });
         }
         records
+    }
+
+    fn tiering_records(&self) -> impl Iterator<Item = MetadataRecord> + '_ {
+        let logs = self.stored_logs.iter().flat_map(|(topic, logs)| {
+            logs.iter().map(|(index, log)| MetadataRecord::StoredLog((*topic, *index), log.clone()))
+        });
+        let is_used = self.bucket != Arc::default();
+        logs.chain(is_used.then(|| MetadataRecord::Bucket(self.bucket.clone())))
     }
 }
 

@@ -5,7 +5,7 @@ use std::sync::Arc;
 use gofka_core::config::topic_setting;
 use gofka_core::topic_name::SCHEMAS;
 
-use super::{ConfigMap, ConfigResource, MetadataImage, TopicImage};
+use super::{ConfigMap, ConfigResource, MetadataImage, TopicImage, is_set_to_true};
 
 impl MetadataImage {
     /// The topic `_schemas`, if the registry has created it or an administrator has handed it over.
@@ -17,6 +17,5 @@ impl MetadataImage {
 
 /// Whether these settings of a topic include `registry.store=true`.
 pub(crate) fn marks_schema_store(settings: &ConfigMap) -> bool {
-    let value = settings.get(topic_setting::REGISTRY_STORE.name());
-    value.is_some_and(|value| value.trim().eq_ignore_ascii_case("true"))
+    is_set_to_true(settings, topic_setting::REGISTRY_STORE)
 }

@@ -6,9 +6,10 @@ use gofka_auth::authorizer::Acl;
 use gofka_auth::sasl::{DelegationToken, ScramCredential, ScramMechanism};
 use gofka_core::ids::{LeaderEpoch, NodeId, PartitionIndex, ProducerId, TopicId, TopicName};
 use gofka_core::quota::{QuotaEntity, QuotaKey};
+use gofka_core::tiered::StoredLog;
 
 use crate::image::trust::{Fingerprint, NodeTrust, TrustPolicy};
-use crate::image::{BrokerImage, ConfigResource, PartitionImage};
+use crate::image::{BrokerImage, BucketState, ConfigResource, PartitionId, PartitionImage};
 
 /// One change of the cluster's metadata.
 #[derive(Clone, Debug, PartialEq)]
@@ -138,6 +139,10 @@ pub enum MetadataRecord {
         /// Everything about it; `None` removes it.
         node: Option<Box<NodeTrust>>,
     },
+    /// Type 7002, Gofka's own: what the object store has of a partition.
+    StoredLog(PartitionId, Arc<StoredLog>),
+    /// Type 7003, Gofka's own: the cluster's relation to the directories in the object store.
+    Bucket(Arc<BucketState>),
 }
 
 /// The parts of a partition that change; `None` leaves one as it is.

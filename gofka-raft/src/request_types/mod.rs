@@ -3,6 +3,7 @@
 mod balancer;
 mod brokers;
 mod partitions;
+mod tiering;
 mod tokens;
 mod trust;
 
@@ -24,6 +25,7 @@ pub use partitions::{
     AlterPartitions, ElectionKind, IsrChange, IsrMember, LogComparison, OngoingReassignment,
     PartitionState, Reassignment, ReplicaSummary,
 };
+pub use tiering::TieringChange;
 pub use tokens::TokenChange;
 pub use trust::TrustChange;
 

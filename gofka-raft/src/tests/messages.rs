@@ -30,7 +30,7 @@ use crate::raft::{Command, Entry, SnapshotMeta, StoredMembership, Types, Vote, l
 use crate::request_types::{LogComparison, LostPartition, LostTopic, ReplicaSummary};
 use crate::requests::{self, ControllerRequest, Request};
 use crate::rollback::Testimony;
-use crate::tests::golden::{assert_golden, each_variant, id};
+use crate::tests::golden::{assert_golden, each_variant, id, stored_log};
 use crate::{
     Admission, AlterOp, AlterPartitions, BalancerChange, BrokerEpoch, BrokerHeartbeat,
     BrokerRegistration, ConfigAlteration, ConfigResource, CreatedTopic, ElectionKind, Endpoint,
@@ -160,6 +160,23 @@ requests! {
         vec![true] => b"\x00\x01\x01\x12";
     ChangeBalancer { change: BalancerChange::Drain(NODE) } = b"!\x03\x02",
         Ok(2) => b"\x00\x00\x02\x12";
+    ChangeTiering { changes: tiering_changes() }
+        = b"\"\x04\x00\x10tttttttttttttttt\x06\x08\x12\x28\x2a\x01\x02\x04\x01\x02\x04\x00\
+          \x03\x08\x0a\x06\x07\x08\x12\x0a\x0b\x01\x02\x04\x00\x03\x08\x0a\x06\x07\x08\x12\
+          \x0a\x0b\x07\x00\x0a\x01\x0a\x02\x01\x10tttttttttttttttt\x06\x08\x12\x02\x10ssss\
+          ssssssssssss\x10nnnnnnnnnnnnnnnn\x03",
+        vec![Ok(())] => b"\x00\x01\x00\x12";
+}
+
+fn tiering_changes() -> Vec<crate::TieringChange> {
+    use crate::TieringChange::{Claim, Commit, RaiseStart, TakeOver};
+    let (partition, epoch, offset) = ((TOPIC, PARTITION), LeaderEpoch(4), Offset(9));
+    vec![
+        Commit { partition, epoch, planned_at: offset, log: stored_log().into() },
+        RaiseStart { partition, epoch, start: offset },
+        Claim { seen: id(b's'), next: id(b'n') },
+        TakeOver,
+    ]
 }
 
 fn comparison() -> LogComparison {

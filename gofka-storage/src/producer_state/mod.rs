@@ -261,6 +261,16 @@ impl ProducerState {
         self.commit(header, marker, next, now)
     }
 
+    /// The producers that have no batch from `offset` on, and no open transaction.
+    pub(crate) fn before(&self, offset: Offset) -> Self {
+        let is_before = |entry: &ProducerEntry| {
+            entry.current_txn_start.is_none()
+                && entry.last().is_none_or(|it| it.last_offset < offset)
+        };
+        let earlier = self.producers.iter().filter(|(_, entry)| is_before(entry));
+        Self { producers: earlier.map(|(id, entry)| (*id, *entry)).collect(), ..Self::default() }
+    }
+
     /// Whether no producer is known.
     pub(crate) fn is_empty(&self) -> bool {
         self.producers.is_empty()

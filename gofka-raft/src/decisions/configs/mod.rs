@@ -6,6 +6,7 @@ mod client_metrics;
 mod groups;
 #[cfg(test)]
 mod tests;
+mod tiering;
 mod topics;
 
 use std::collections::BTreeSet;
@@ -17,10 +18,11 @@ use gofka_core::error::{ApiError, ErrorCode};
 use gofka_core::topic_name;
 
 use self::change::{Change, check_known, invalid_config, invalid_request};
+pub(super) use self::tiering::check_switch as check_tiering_switch;
 use super::durability::SYNCED_SINCE;
 use super::replication::CHOSEN_CONFIG;
 use super::{Decision, Draft, Environment, NODE_NAME_CONFIG, schema_store};
-use crate::image::{ConfigMap, ConfigResource, MetadataImage, ResourceKind};
+use crate::image::{ConfigMap, ConfigResource, MetadataImage, ResourceKind, is_set_to_true};
 use crate::record::MetadataRecord;
 use crate::request_types::{AlterOp, ConfigAlteration};
 
@@ -116,6 +118,12 @@ fn alter(
     }
     for name in present.keys().filter(|name| !wanted.contains_key(*name)) {
         record(name, None);
+    }
+    if resource.kind == ResourceKind::Topic
+        && let Some(topic) = image.topic(&resource.name).filter(|topic| image.is_tiered(topic.id))
+        && !is_set_to_true(&wanted, topic_setting::REMOTE_STORAGE_ENABLE)
+    {
+        records.extend(super::tiering::drop_objects(image, topic));
     }
     Ok(records)
 }
@@ -279,6 +287,7 @@ fn check(change: &Change<'_>) -> Result<(), ApiError> {
                 !REMEMBERED.contains(&name.as_str()) || present.get(name) != Some(value)
             });
             topics::check(image, &given, environment)?;
+            tiering::check_switch(image, &resource.name, present, wanted)?;
             let partitions = image.topic(&resource.name).map_or(1, |it| it.partitions.len());
             schema_store::check_settings(image, &resource.name, partitions, wanted)
         }

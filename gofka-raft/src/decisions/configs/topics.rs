@@ -5,7 +5,8 @@ use gofka_core::error::ApiError;
 
 use super::super::Environment;
 use super::change::{check_known, invalid_config};
-use crate::image::{ConfigMap, MetadataImage};
+use super::tiering;
+use crate::image::{ConfigMap, MetadataImage, is_set_to_true};
 
 /// Checks all that is set on a topic, each for itself and together.
 pub(super) fn check(
@@ -30,14 +31,8 @@ pub(super) fn check(
              max.compaction.lag.ms ({max})"
         )));
     }
-    if wanted
-        .get(topic_setting::REMOTE_STORAGE_ENABLE.name())
-        .is_some_and(|on| on.trim().eq_ignore_ascii_case("true"))
-    {
-        return Err(invalid_config(
-            "Tiered Storage functionality is disabled in the broker. Topic cannot be configured \
-             with remote log storage.",
-        ));
+    if is_set_to_true(wanted, topic_setting::REMOTE_STORAGE_ENABLE) {
+        tiering::check_enabled(image, &layers, number)?;
     }
     Ok(())
 }

@@ -48,6 +48,8 @@ fn header_of(record: &MetadataRecord) -> (u32, u32) {
         MetadataRecord::RemoveUserCredential { .. } => (22, 0),
         MetadataRecord::TrustPolicy(_) => (7000, 0),
         MetadataRecord::NodeTrust { .. } => (7001, 0),
+        MetadataRecord::StoredLog(..) => (7002, 0),
+        MetadataRecord::Bucket(_) => (7003, 0),
     }
 }
 
@@ -127,6 +129,8 @@ fn write_body(out: &mut Writer, record: &MetadataRecord) {
         }
         MetadataRecord::TrustPolicy(policy) => write_json(out, policy),
         MetadataRecord::NodeTrust { key, node } => write_json(out, &(key, node)),
+        MetadataRecord::StoredLog(partition, log) => write_compact(out, &(partition, log)),
+        MetadataRecord::Bucket(state) => write_json(out, state),
         MetadataRecord::NoOp => out.no_tags(),
     }
 }
@@ -140,7 +144,7 @@ pub(super) fn decode(bytes: &[u8]) -> Result<MetadataRecord> {
     let version = input.uvarint()?;
     let highest = match kind {
         0 => 4,
-        1 | 2 | 4 | 9 | 10 | 11 | 12 | 14 | 15 | 18 | 19 | 20 | 22 | 26 | 7000 | 7001 => 0,
+        1 | 2 | 4 | 9 | 10 | 11 | 12 | 14 | 15 | 18 | 19 | 20 | 22 | 26 | 7000..=7003 => 0,
         3 | 5 => 2,
         17 => 3,
         _ => return Err(DecodeError::UnknownType(kind)),
@@ -189,6 +193,8 @@ fn read_small(input: &mut Reader<'_>, kind: u32) -> Result<MetadataRecord> {
         22 => read_removal(input)?,
         7000 => MetadataRecord::TrustPolicy(read_json(input)?),
         7001 => read_json(input).map(|(key, node)| MetadataRecord::NodeTrust { key, node })?,
+        7002 => read_compact(input).map(|(id, log)| MetadataRecord::StoredLog(id, log))?,
+        7003 => MetadataRecord::Bucket(read_json(input)?),
         _ => MetadataRecord::NoOp,
     };
     input.skip_tags()?;
@@ -199,6 +205,16 @@ fn read_small(input: &mut Reader<'_>, kind: u32) -> Result<MetadataRecord> {
 fn write_json(out: &mut Writer, value: &impl Serialize) {
     out.string(&serde_json::to_string(value).expect("plain texts and numbers"));
     out.no_tags();
+}
+
+/// A record that is written often has one field in the `postcard` format instead.
+fn write_compact(out: &mut Writer, value: &impl Serialize) {
+    out.byte_string(&postcard::to_stdvec(value).expect("plain numbers"));
+    out.no_tags();
+}
+
+fn read_compact<T: DeserializeOwned>(input: &mut Reader<'_>) -> Result<T> {
+    postcard::from_bytes(&input.byte_string()?).map_err(|_| DecodeError::Truncated)
 }
 
 fn read_json<T: DeserializeOwned>(input: &mut Reader<'_>) -> Result<T> {

@@ -9,8 +9,8 @@ use gofka_core::security::PlainAccess;
 use gofka_core::time::TimestampMs;
 
 use super::super::{PartitionChange, QuotaChange};
-use crate::image::{BrokerImage, Endpoint, PartitionImage, trust};
-use crate::tests::golden::{assert_golden, each_variant, id};
+use crate::image::{BrokerImage, BucketState, Endpoint, PartitionImage, trust};
+use crate::tests::golden::{assert_golden, each_variant, id, stored_log};
 
 fn check(record: &MetadataRecord, golden: &[u8]) {
     let bytes = record.encode();
@@ -103,6 +103,7 @@ fn quota() -> QuotaChange {
 }
 
 #[test]
+#[expect(clippy::too_many_lines, reason = "one table with a row for each type of record")]
 fn records_come_back_as_written_and_cut_ones_are_refused() {
     each_variant!(check, MetadataRecord {
         RegisterBroker(broker())
@@ -173,7 +174,18 @@ fn records_come_back_as_written_and_cut_ones_are_refused() {
               \"authority\":\"a\",\"names\":[\"b1\"],\"ends\":1,\"generation\":3},\
               \"joins_by\":2,\"installed\":{\"encryption\":\"spoken\",\"shows\":[\"a\",3],\
               \"trusts\":[\"a\"],\"keeps\":[]}}]\x00",
+        StoredLog((TopicId(id(b't')), PartitionIndex(3)), stored_log().into())
+            = b"\x01\xda6\x008\x10tttttttttttttttt\x06\x28\x2a\x01\x02\x04\x01\x02\x04\x00\x03\
+              \x08\x0a\x06\x07\x08\x12\x0a\x0b\x01\x02\x04\x00\x03\x08\x0a\x06\x07\x08\x12\x0a\
+              \x0b\x07\x00\x0a\x01\x0a\x02\x00",
+        Bucket(bucket().into())
+            = b"\x01\xdb6\x00\x5c{\"claims\":[\"63636363-6363-6363-6363-636363636363\"],\"origin\
+              s\":[\"old\"],\"has_taken_over\":true}\x00",
     });
+}
+
+fn bucket() -> BucketState {
+    BucketState { claims: vec![id(b'c')], origins: vec!["old".to_owned()], has_taken_over: true }
 }
 
 fn print(name: &str) -> trust::Fingerprint {

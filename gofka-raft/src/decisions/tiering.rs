@@ -1,0 +1,125 @@
+//! Commits changes to the metadata of tiered storage.
+//!
+//! An upload counts only if its leader still leads, and if nothing was committed for the partition
+//! since the leader planned it. So objects never overlap, and an object that lost either race can
+//! be deleted.
+
+use std::sync::Arc;
+
+use gofka_core::error::{ApiError, ErrorCode};
+use gofka_core::ids::{LeaderEpoch, Offset, PartitionIndex, Uuid};
+use gofka_core::tiered::{StoredKind, StoredLog};
+
+use super::{Decision, Draft};
+use crate::image::{BucketState, MetadataImage, PartitionId, TopicImage};
+use crate::record::MetadataRecord;
+use crate::request_types::TieringChange;
+
+/// More than one claim is kept, because a broker may fail to write the claim that it announced.
+const CLAIMS_MAX: usize = 16;
+
+/// Makes each of `changes` that is still valid.
+pub fn change_tiering(
+    image: &MetadataImage,
+    changes: &[TieringChange],
+) -> Decision<Vec<Result<(), ApiError>>> {
+    let mut draft = Draft::of(image);
+    let mut answer = Vec::with_capacity(changes.len());
+    for change in changes {
+        answer.push(decide(&draft.image, change).map(|record| draft.add(vec![record])));
+    }
+    draft.decide(false, answer)
+}
+
+/// The records that drop all objects of `topic`, whose tiered storage is turned off. The new
+/// version also rejects the uploads that are under way.
+pub(super) fn drop_objects(image: &MetadataImage, topic: &TopicImage) -> Vec<MetadataRecord> {
+    let empty = Arc::new(StoredLog { version: next_version(image), ..StoredLog::default() });
+    let indexes = (0..).map(PartitionIndex).take(topic.partitions.len());
+    indexes.map(|index| MetadataRecord::StoredLog((topic.id, index), empty.clone())).collect()
+}
+
+/// A version above the offset of every image that lacks the change.
+fn next_version(image: &MetadataImage) -> Offset {
+    image.offset.plus(1)
+}
+
+fn decide(image: &MetadataImage, change: &TieringChange) -> Result<MetadataRecord, ApiError> {
+    match change {
+        TieringChange::Commit { partition, epoch, planned_at, log } => {
+            check_leader(image, *partition, *epoch)?;
+            commit(image, *partition, *planned_at, log)
+        }
+        TieringChange::RaiseStart { partition, epoch, start } => {
+            check_leader(image, *partition, *epoch)?;
+            check_kind(image, *partition, StoredKind::Tiered)?;
+            // The version stays, so that an upload that is under way can still be committed.
+            let mut log = match image.stored_log(*partition) {
+                Some(log) if log.kind == StoredKind::Tiered => StoredLog::clone(log),
+                other => {
+                    let version = other.map_or(Offset::ZERO, |other| other.version);
+                    StoredLog { version, ..StoredLog::empty(StoredKind::Tiered, *start) }
+                }
+            };
+            log.raise_start(*start);
+            Ok(MetadataRecord::StoredLog(*partition, Arc::new(log)))
+        }
+        TieringChange::Claim { seen, next } => Ok(claim(&image.bucket, *seen, *next)),
+        TieringChange::TakeOver => {
+            let state = BucketState { has_taken_over: true, ..BucketState::clone(&image.bucket) };
+            Ok(MetadataRecord::Bucket(Arc::new(state)))
+        }
+    }
+}
+
+fn commit(
+    image: &MetadataImage,
+    partition: PartitionId,
+    planned_at: Offset,
+    log: &StoredLog,
+) -> Result<MetadataRecord, ApiError> {
+    check_kind(image, partition, log.kind)?;
+    let present = image.stored_log(partition);
+    if present.is_some_and(|present| present.version > planned_at) {
+        let why = "the partition's objects have changed since the upload was planned";
+        return Err(ApiError::new(ErrorCode::InvalidUpdateVersion, why));
+    }
+    let mut log = StoredLog { version: next_version(image), ..log.clone() };
+    if let Some(present) = present.filter(|present| present.kind == StoredKind::Tiered) {
+        log.raise_start(present.start);
+    }
+    Ok(MetadataRecord::StoredLog(partition, Arc::new(log)))
+}
+
+fn check_leader(
+    image: &MetadataImage,
+    partition: PartitionId,
+    epoch: LeaderEpoch,
+) -> Result<(), ApiError> {
+    match image.partition_by_id(partition) {
+        None => Err(ErrorCode::UnknownTopicOrPartition.into()),
+        Some(now) if now.leader_epoch != epoch => Err(ErrorCode::NotLeaderOrFollower.into()),
+        Some(_) => Ok(()),
+    }
+}
+
+fn check_kind(
+    image: &MetadataImage,
+    (topic, _): PartitionId,
+    kind: StoredKind,
+) -> Result<(), ApiError> {
+    if image.is_tiered(topic) == (kind == StoredKind::Tiered) {
+        return Ok(());
+    }
+    let why = "remote.storage.enable has changed since the upload was planned";
+    Err(ApiError::new(ErrorCode::InvalidUpdateVersion, why))
+}
+
+fn claim(state: &BucketState, seen: Uuid, next: Uuid) -> MetadataRecord {
+    let mut claims = state.claims.clone();
+    // Once the `owner` object exists, a missing one means that this is the wrong store.
+    claims.retain(|claim| *claim != seen && !claim.is_nil());
+    claims.extend([seen, next]);
+    claims.drain(..claims.len().saturating_sub(CLAIMS_MAX));
+    MetadataRecord::Bucket(Arc::new(BucketState { claims, ..state.clone() }))
+}
