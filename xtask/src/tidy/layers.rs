@@ -17,6 +17,7 @@ const LAYERS: &[(&str, &[&str], &[&str])] = &[
     ("gofka-schema", &[], IO),
     ("gofka-registry", &["core", "auth", "schema"], IO),
     ("gofka-storage", &["core"], NETWORK),
+    ("gofka-tiered", &["core", "storage"], &["openraft", "kafka-protocol", "axum"]),
     ("gofka-raft", &["core", "auth", "balance", "storage"], &["kafka-protocol", "axum"]),
     ("gofka-tls", &["core", "auth"], NETWORK),
     ("gofka-wire", &["core"], &["tokio", "openraft", "axum"]),
@@ -25,11 +26,15 @@ const LAYERS: &[(&str, &[&str], &[&str])] = &[
         "gofka-server",
         &[
             "core", "auth", "balance", "cli", "groups", "raft", "registry", "schema", "storage",
-            "tls", "wire",
+            "tiered", "tls", "wire",
         ],
         &["openraft", "rdkafka", "openssl"],
     ),
-    ("gofka-sim", &["core", "auth", "balance", "groups", "raft", "registry", "storage"], NETWORK),
+    (
+        "gofka-sim",
+        &["core", "auth", "balance", "groups", "raft", "registry", "storage", "tiered"],
+        NETWORK,
+    ),
     ("compat-tests", &[], &[]),
 ];
 

@@ -1,0 +1,203 @@
+//! The object store with what every user of it needs: counted requests, uploads that are read
+//! back, and a small cache of indexes and manifests.
+
+use std::collections::HashMap;
+use std::ops::Range;
+use std::sync::Arc;
+
+use bytes::{Buf, Bytes};
+use futures_util::stream::BoxStream;
+use futures_util::{StreamExt, TryStreamExt};
+use parking_lot::Mutex;
+
+use crate::counters::{Counters, Operation};
+use crate::error::StoreError;
+use crate::store::{Condition, Store, Version};
+
+/// The size of one of the two generations of cached indexes and manifests.
+const CACHE_GENERATION_BYTES: usize = 2 << 20;
+/// S3 deletes this many objects with one request.
+const DELETE_KEYS_MAX: usize = 1_000;
+
+/// A cheap handle; clones share the counters and the cache.
+#[derive(Clone, Debug)]
+pub struct Bucket {
+    store: Arc<dyn Store>,
+    counters: Arc<Counters>,
+    cache: Arc<Mutex<Cache>>,
+}
+
+/// Keeps what was used in this generation or the last one.
+#[derive(Debug, Default)]
+struct Cache {
+    current: HashMap<String, Bytes>,
+    current_bytes: usize,
+    previous: HashMap<String, Bytes>,
+}
+
+/// An open download, which is read in pieces of known sizes.
+pub(crate) struct Body {
+    key: String,
+    chunks: BoxStream<'static, Result<Bytes, StoreError>>,
+    rest: Bytes,
+    counters: Arc<Counters>,
+}
+
+impl Body {
+    /// The next `len` bytes, which must have this CRC-32C.
+    pub(crate) async fn take(&mut self, len: usize, checksum: u32) -> Result<Bytes, StoreError> {
+        let taken = self.take_unchecked(len).await.and_then(|bytes| {
+            if crc32c::crc32c(&bytes) == checksum {
+                return Ok(bytes);
+            }
+            Err(StoreError::corrupt(&self.key, "a checksum does not match"))
+        });
+        self.counters.note(Operation::Download, taken)
+    }
+
+    async fn take_unchecked(&mut self, len: usize) -> Result<Bytes, StoreError> {
+        let mut bytes = Vec::with_capacity(len);
+        while bytes.len() < len {
+            if self.rest.is_empty() {
+                let next = self.chunks.try_next().await?;
+                self.rest =
+                    next.ok_or_else(|| StoreError::corrupt(&self.key, "it is too short"))?;
+            }
+            let count = self.rest.len().min(len - bytes.len());
+            bytes.extend_from_slice(&self.rest[..count]);
+            self.rest.advance(count);
+        }
+        self.counters.note_bytes(Operation::Download, len);
+        Ok(bytes.into())
+    }
+}
+
+impl Bucket {
+    /// Wraps `store`.
+    pub fn new(store: Arc<dyn Store>) -> Self {
+        Self { store, counters: Arc::default(), cache: Arc::default() }
+    }
+
+    /// The store itself. Its requests are not counted.
+    pub fn store(&self) -> &dyn Store {
+        &*self.store
+    }
+
+    /// What was requested so far.
+    pub fn counters(&self) -> &Counters {
+        &self.counters
+    }
+
+    /// Writes an object and reads it back. `memory` is released before the object is read.
+    pub async fn put_verified(
+        &self,
+        key: &str,
+        parts: Vec<Bytes>,
+        when: Condition,
+        memory: impl Send,
+    ) -> Result<(), StoreError> {
+        let written = parts.iter().fold((0, 0), |sum, part| add_to_sum(sum, part));
+        self.counters.note_request(Operation::Upload);
+        self.counters.note(Operation::Upload, self.store.put(key, parts, when).await)?;
+        self.counters.note_bytes(Operation::Upload, written.0);
+        drop(memory);
+        self.counters.note_request(Operation::Verify);
+        self.counters.note(Operation::Verify, self.verify(key, written).await)
+    }
+
+    async fn verify(&self, key: &str, written: (usize, u32)) -> Result<(), StoreError> {
+        let (mut body, mut read) = (self.store.get(key, None).await?.body, (0, 0));
+        while read.0 <= written.0
+            && let Some(chunk) = body.try_next().await?
+        {
+            read = add_to_sum(read, &chunk);
+        }
+        self.counters.note_bytes(Operation::Verify, read.0);
+        if read == written {
+            return Ok(());
+        }
+        Err(StoreError::corrupt(key, "the store returned other bytes than were just written"))
+    }
+
+    /// Begins to download a range of an object.
+    pub(crate) async fn open(&self, key: &str, range: Range<u64>) -> Result<Body, StoreError> {
+        self.counters.note_request(Operation::Download);
+        let download =
+            self.counters.note(Operation::Download, self.store.get(key, Some(range)).await);
+        let (key, counters) = (key.to_owned(), self.counters.clone());
+        Ok(Body { key, chunks: download?.body, rest: Bytes::new(), counters })
+    }
+
+    /// A whole object of at most `bytes_max` bytes; `None` if it does not exist.
+    pub async fn get(
+        &self,
+        key: &str,
+        bytes_max: usize,
+    ) -> Result<Option<(Vec<u8>, Version)>, StoreError> {
+        let get = async {
+            let mut download = match self.store.get(key, None).await {
+                Err(StoreError::NotFound(_)) => return Ok(None),
+                download => download?,
+            };
+            let mut bytes = Vec::new();
+            while let Some(chunk) = download.body.try_next().await? {
+                if bytes.len() + chunk.len() > bytes_max {
+                    return Err(StoreError::corrupt(key, format!("it has over {bytes_max} bytes")));
+                }
+                bytes.extend_from_slice(&chunk);
+            }
+            self.counters.note_bytes(Operation::Download, bytes.len());
+            Ok(Some((bytes, download.version)))
+        };
+        self.counters.note_request(Operation::Download);
+        self.counters.note(Operation::Download, get.await)
+    }
+
+    /// The keys of all objects below `directory`.
+    pub(crate) fn list(&self, directory: &str) -> BoxStream<'static, Result<String, StoreError>> {
+        let counters = self.counters.clone();
+        counters.note_request(Operation::List);
+        self.store.list(directory).map(move |key| counters.note(Operation::List, key)).boxed()
+    }
+
+    /// Deletes objects.
+    pub(crate) async fn delete(&self, keys: &[String]) -> Result<(), StoreError> {
+        for keys in keys.chunks(DELETE_KEYS_MAX) {
+            self.counters.note_request(Operation::Delete);
+            self.counters.note(Operation::Delete, self.store.delete(keys.to_vec()).await)?;
+        }
+        Ok(())
+    }
+
+    /// The index or the manifest of the object `key`, if it was used recently.
+    pub(crate) fn cached(&self, key: &str) -> Option<Bytes> {
+        let mut cache = self.cache.lock();
+        if let Some(bytes) = cache.current.get(key) {
+            return Some(bytes.clone());
+        }
+        let bytes = cache.previous.remove(key)?;
+        cache.insert(key, bytes.clone());
+        Some(bytes)
+    }
+
+    /// Keeps the verified index or manifest of the object `key`. Objects never change.
+    pub(crate) fn cache(&self, key: &str, bytes: Bytes) {
+        self.cache.lock().insert(key, bytes);
+    }
+}
+
+impl Cache {
+    fn insert(&mut self, key: &str, bytes: Bytes) {
+        if self.current_bytes >= CACHE_GENERATION_BYTES {
+            self.previous = std::mem::take(&mut self.current);
+            self.current_bytes = 0;
+        }
+        self.current_bytes += key.len() + bytes.len() + size_of::<(String, Bytes)>();
+        self.current.insert(key.to_owned(), bytes);
+    }
+}
+
+/// The length and the CRC-32C of the bytes so far, followed by `more`.
+fn add_to_sum((len, checksum): (usize, u32), more: &[u8]) -> (usize, u32) {
+    (len + more.len(), crc32c::crc32c_append(checksum, more))
+}

@@ -1,0 +1,29 @@
+//! What can go wrong with the object store, by what the caller does about it.
+
+/// A request that has failed, or an object that is not what was written.
+#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
+pub enum StoreError {
+    /// The object does not exist.
+    #[error("the object {0} is missing from the object store")]
+    NotFound(String),
+    /// A conditional write has lost against another write.
+    #[error("the object {0} was changed by another writer")]
+    Conflict(String),
+    /// The store has returned other bytes than were written.
+    #[error("the object {key} is corrupt: {why}")]
+    Corrupt {
+        /// The object.
+        key: String,
+        /// What is wrong with it.
+        why: String,
+    },
+    /// The store cannot be reached, is too slow, or rejects the request.
+    #[error("a request to the object store failed: {0}")]
+    Failed(String),
+}
+
+impl StoreError {
+    pub(crate) fn corrupt(key: &str, why: impl Into<String>) -> Self {
+        Self::Corrupt { key: key.to_owned(), why: why.into() }
+    }
+}

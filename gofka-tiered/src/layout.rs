@@ -1,0 +1,91 @@
+//! The names of the objects, relative to `remote.storage.url`.
+//!
+//! ```text
+//! CLUSTER/owner
+//! CLUSTER/backups/METADATA_OFFSET-RANDOM.backup
+//! CLUSTER/logs/TOPIC_ID/PARTITION/START-END-PLANNED_AT-EPOCH-RANDOM.records (or .manifest)
+//! ```
+
+use std::ops::Range;
+
+use gofka_core::ids::{LeaderEpoch, Offset, PartitionIndex, TopicId};
+use gofka_core::tiered::{Extent, ObjectId};
+
+/// A partition, by its topic's id.
+pub type PartitionId = (TopicId, PartitionIndex);
+
+/// The object that says who may write to a cluster's directory.
+pub fn owner(cluster: &str) -> String {
+    format!("{cluster}/owner")
+}
+
+/// The directory of a cluster's metadata backups.
+pub fn backups(cluster: &str) -> String {
+    format!("{cluster}/backups")
+}
+
+/// The backup of a cluster's metadata up to `offset`.
+pub fn backup(cluster: &str, offset: Offset, random: u64) -> String {
+    format!("{}/{:020}-{random:016x}.backup", backups(cluster), offset.0)
+}
+
+/// The metadata offset of the backup `key`; `None` if the object is not a backup.
+pub fn parse_backup(key: &str) -> Option<Offset> {
+    let (_, name) = without_upload_suffix(key).strip_suffix(".backup")?.rsplit_once('/')?;
+    Some(Offset(name.split_once('-')?.0.parse().ok()?))
+}
+
+/// The directory of a cluster's records.
+pub fn logs(cluster: &str) -> String {
+    format!("{cluster}/logs")
+}
+
+/// The object of `extent`.
+pub fn extent(cluster: &str, (topic, index): PartitionId, extent: &Extent) -> String {
+    let Extent { start: Offset(start), end: Offset(end), id, .. } = extent;
+    let ObjectId { planned_at, epoch, random } = id;
+    let kind = if extent.level == 0 { "records" } else { "manifest" };
+    let name = format!("{start:020}-{end:020}-{planned_at}-{epoch}-{random:016x}.{kind}");
+    format!("{}/{topic}/{index}/{name}", logs(cluster))
+}
+
+/// What the name of an extent's object says.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct ExtentName {
+    /// Whose object it is.
+    pub partition: PartitionId,
+    /// The offsets that it covers.
+    pub offsets: Range<Offset>,
+    /// Which upload wrote it.
+    pub id: ObjectId,
+}
+
+/// Reads the name of an extent's object; `None` if Gofka did not choose that name.
+pub fn parse_extent(key: &str) -> Option<ExtentName> {
+    let key = without_upload_suffix(key);
+    let stem = key.strip_suffix(".records").or_else(|| key.strip_suffix(".manifest"))?;
+    let [_, "logs", topic, index, name] = stem.split('/').collect::<Vec<_>>()[..] else {
+        return None;
+    };
+    let [start, end, planned_at, epoch, random] = name.split('-').collect::<Vec<_>>()[..] else {
+        return None;
+    };
+    let offset = |text: &str| text.parse().ok().map(Offset);
+    Some(ExtentName {
+        partition: (TopicId(topic.parse().ok()?), PartitionIndex(index.parse().ok()?)),
+        offsets: offset(start)?..offset(end)?,
+        id: ObjectId {
+            planned_at: offset(planned_at)?,
+            epoch: LeaderEpoch(epoch.parse().ok()?),
+            random: u64::from_str_radix(random, 16).ok()?,
+        },
+    })
+}
+
+/// A directory store writes `NAME#1` and renames it. A crash leaves that file behind.
+fn without_upload_suffix(key: &str) -> &str {
+    match key.rsplit_once('#') {
+        Some((name, number)) if number.parse::<u32>().is_ok() => name,
+        _ => key,
+    }
+}

@@ -1,0 +1,30 @@
+//! Tiered storage and backups in an object store: the layout of the bucket, uploads, reads, and the
+//! deletion of unused objects.
+//!
+//! The server's `tiered/` runs this, and so does the simulator. Only `read/` and `store/client.rs`
+//! need tokio: everything else awaits nothing but a [`Store`] and an [`upload::Runtime`]. The
+//! metadata is in `gofka_core::tiered`, and ADR 26 explains the design.
+
+pub mod backup;
+mod bucket;
+mod counters;
+mod error;
+pub mod layout;
+mod manifest;
+mod object;
+pub mod owner;
+pub mod plan;
+mod read;
+mod remote_log;
+mod retention;
+pub mod store;
+pub mod sweep;
+pub mod upload;
+
+pub use bucket::Bucket;
+pub use counters::{Counters, Operation};
+pub use error::StoreError;
+pub use object::{Batches, Block};
+pub use read::{Quota, Reader, RemoteRead, RemoteRequest, Wake};
+pub use remote_log::RemoteLog;
+pub use store::Store;

@@ -1,0 +1,209 @@
+//! The format of a `.records` object: blocks of record batches as they are in a segment, followed
+//! by an index of the blocks and of the aborted transactions that overlap them.
+//!
+//! The metadata has the checksum of the index, and the index has the checksum of each block. These
+//! checksums also cover offsets and epochs, which a batch's own checksum does not.
+
+use std::ops::Range;
+
+use bytes::Bytes;
+use gofka_core::ids::{LeaderEpoch, Offset, ProducerId};
+use gofka_core::record::{BATCH_HEADER_SIZE, BatchHeader, BatchView};
+use gofka_core::time::TimestampMs;
+use gofka_storage::{AbortedRange, AbortedTransaction, Log, ReadError, corrected_header};
+use serde::de::DeserializeOwned;
+use serde::{Deserialize, Serialize};
+
+use crate::error::StoreError;
+
+/// The size of a block, unless one batch is larger. It is what clients fetch by default.
+pub(crate) const BLOCK_BYTES: usize = 1 << 20;
+/// The first byte of an index or a manifest.
+const FORMAT: u8 = 1;
+
+/// One block in the index.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) struct BlockEntry {
+    /// The offset after its last batch. It begins where the block before it ends.
+    pub(crate) end: Offset,
+    pub(crate) bytes: u32,
+    pub(crate) checksum: u32,
+    pub(crate) max_timestamp: TimestampMs,
+}
+
+/// The end of a `.records` object.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) struct Index {
+    pub(crate) blocks: Vec<BlockEntry>,
+    /// The producer, the first offset and the marker's offset of each aborted transaction.
+    aborted: Vec<(ProducerId, Offset, Offset)>,
+}
+
+impl Index {
+    /// The number of the block that covers `offset`.
+    pub(crate) fn block_of(&self, offset: Offset) -> usize {
+        self.blocks.partition_point(|block| block.end <= offset)
+    }
+
+    /// The position in the object at which block `number` begins.
+    pub(crate) fn position(&self, number: usize) -> u64 {
+        self.blocks[..number].iter().map(|block| u64::from(block.bytes)).sum()
+    }
+
+    /// Block `number` with its verified `bytes`, in an object that begins at the offset `start`.
+    pub(crate) fn block(&self, start: Offset, number: usize, bytes: Bytes) -> Block {
+        let start = number.checked_sub(1).map_or(start, |before| self.blocks[before].end);
+        let offsets = start..self.blocks[number].end;
+        let aborted = self.aborted.iter().map(|&(producer_id, first_offset, marker_offset)| {
+            AbortedRange { producer_id, first_offset, marker_offset }
+        });
+        Block { aborted: aborted.filter(|it| overlaps(it, &offsets)).collect(), offsets, bytes }
+    }
+}
+
+fn overlaps(aborted: &AbortedRange, offsets: &Range<Offset>) -> bool {
+    aborted.first_offset < offsets.end && aborted.marker_offset >= offsets.start
+}
+
+/// An index or a manifest as bytes.
+pub(crate) fn encode(value: &impl Serialize) -> Bytes {
+    postcard::to_extend(value, vec![FORMAT]).expect("plain numbers").into()
+}
+
+/// Reads the index or the manifest of the object `key`.
+pub(crate) fn decode<T: DeserializeOwned>(key: &str, bytes: &[u8]) -> Result<T, StoreError> {
+    let Some((&FORMAT, rest)) = bytes.split_first() else {
+        return Err(StoreError::corrupt(key, "its format is unknown to this release"));
+    };
+    postcard::from_bytes(rest).map_err(|error| StoreError::corrupt(key, error.to_string()))
+}
+
+/// Verified batches from the store.
+#[derive(Debug)]
+pub struct Block {
+    /// The offsets that it covers. Compaction may have left gaps, but not at the end.
+    pub offsets: Range<Offset>,
+    /// Whole batches.
+    pub bytes: Bytes,
+    aborted: Vec<AbortedRange>,
+}
+
+/// The result of a read.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct Batches {
+    /// Whole batches. The first one may begin before the requested offset.
+    pub bytes: Bytes,
+    /// The offset after them.
+    pub next_offset: Offset,
+    /// The aborted transactions that overlap them.
+    pub aborted: Vec<AbortedTransaction>,
+}
+
+impl Block {
+    /// The batches that end within `wanted`, up to `max_bytes`. With `at_least_one`, the first of
+    /// them is returned whatever its size.
+    pub fn read(&self, wanted: Range<Offset>, max_bytes: usize, at_least_one: bool) -> Batches {
+        let (mut taken, mut next_offset) = (0..0, wanted.start);
+        for BatchView { header, .. } in batches(&self.bytes) {
+            let end = taken.end + header.size();
+            if header.last_offset() < wanted.start {
+                taken = end..end;
+                continue;
+            }
+            let fits = end - taken.start <= max_bytes || (at_least_one && taken.is_empty());
+            if !fits || header.last_offset() >= wanted.end {
+                break;
+            }
+            (taken.end, next_offset) = (end, header.next_offset());
+        }
+        if taken.is_empty() {
+            return Batches { next_offset, ..Batches::default() };
+        }
+        // A small response must not keep a large block in memory.
+        let bytes = if taken.len() * 2 >= self.bytes.len() {
+            self.bytes.slice(taken)
+        } else {
+            Bytes::copy_from_slice(&self.bytes[taken])
+        };
+        let aborted = self.aborted.iter().filter(|it| overlaps(it, &(wanted.start..next_offset)));
+        Batches { bytes, next_offset, aborted: aborted.map(AbortedRange::transaction).collect() }
+    }
+
+    /// The memory that it takes.
+    pub(crate) fn memory_bytes(&self) -> usize {
+        self.bytes.len() + size_of_val(&self.aborted[..])
+    }
+}
+
+/// The batches in `bytes`, which have been verified.
+pub(crate) fn batches(mut bytes: &[u8]) -> impl Iterator<Item = BatchView<'_>> {
+    std::iter::from_fn(move || {
+        let header = BatchHeader::parse(bytes).ok()?;
+        let (batch, rest) = bytes.split_at_checked(header.size())?;
+        bytes = rest;
+        Some(BatchView { header, payload: &batch[BATCH_HEADER_SIZE..] })
+    })
+}
+
+/// An object that is ready for its upload.
+#[derive(Debug, Default)]
+pub(crate) struct NewObject {
+    pub(crate) blocks: Vec<Bytes>,
+    pub(crate) index: Index,
+    /// The leader epochs of the records, each with an offset at which it applies.
+    pub(crate) epochs: Vec<(LeaderEpoch, Offset)>,
+}
+
+impl NewObject {
+    /// Reads the first batches of `offsets` from `log`: as many as fit into `bytes_max`, and at
+    /// least one if there is any. Their checksums are verified. Waits for the disk.
+    pub(crate) fn read(
+        log: &Log,
+        offsets: Range<Offset>,
+        bytes_max: u64,
+    ) -> Result<Self, ReadError> {
+        let (mut object, mut from, mut left) = (Self::default(), offsets.start, bytes_max as usize);
+        while from < offsets.end {
+            let read = log.read(from, left.min(BLOCK_BYTES), offsets.end, true)?;
+            if read.records.len() > left && !object.blocks.is_empty() {
+                break;
+            }
+            let bytes = read.records.load()?;
+            left = left.saturating_sub(bytes.len());
+            let Some(end) = object.add_block(log, bytes) else { break };
+            from = end;
+        }
+        let aborted = log.aborted_ranges(&(offsets.start..from))?.into_iter();
+        object.index.aborted =
+            aborted.map(|it| (it.producer_id, it.first_offset, it.marker_offset)).collect();
+        // Removed segments take their transaction indexes and their epochs along.
+        let (start, end) = (log.log_start_offset(), log.log_end_offset());
+        if start > offsets.start {
+            return Err(ReadError::OutOfRange { offset: offsets.start, start, end });
+        }
+        Ok(object)
+    }
+
+    /// Adds `bytes` as a block, and returns its end; `None` if it has no batch.
+    fn add_block(&mut self, log: &Log, bytes: Bytes) -> Option<Offset> {
+        let (mut end, mut max_timestamp, mut epoch) = (None, TimestampMs::NONE, None);
+        for batch in batches(&bytes) {
+            let header = corrected_header(&batch);
+            if epoch.replace(header.leader_epoch) != Some(header.leader_epoch) {
+                // Replicas compare the epochs of their logs, which imported batches may not have.
+                self.epochs.push((log.epoch_of(header.last_offset()), header.base_offset));
+            }
+            (end, max_timestamp) =
+                (Some(header.next_offset()), max_timestamp.max(header.max_timestamp));
+        }
+        let checksum = crc32c::crc32c(&bytes);
+        self.index.blocks.push(BlockEntry {
+            end: end?,
+            bytes: bytes.len() as u32,
+            checksum,
+            max_timestamp,
+        });
+        self.blocks.push(bytes);
+        end
+    }
+}

@@ -1,0 +1,265 @@
+//! Decides what the leader of a partition does next with the object store.
+//!
+//! The decision follows from the local log and the committed metadata alone, so a new leader
+//! continues exactly where the last commit ended, inside a segment if need be. It reads the local
+//! indexes, which may wait for the disk, and makes no request.
+
+use std::ops::Range;
+
+use gofka_core::config::{TopicConfig, TopicTiering};
+use gofka_core::ids::Offset;
+use gofka_core::tiered::{Extent, StoredKind, StoredLog};
+use gofka_core::time::TimestampMs;
+use gofka_core::topic_name::{SHARE_GROUP_STATE, TRANSACTION_STATE};
+use gofka_storage::{Log, StorageError};
+
+use crate::retention::Expiry;
+
+/// Small objects are merged when an upload can replace at least this many.
+const MERGED_OBJECTS_MIN: usize = 7;
+/// The backups behind one open transaction that the metadata may list.
+const UNSTABLE_OBJECTS_MAX: usize = 256;
+/// The backup of a compacted log is replaced when it exceeds twice the log by this much.
+const BACKUP_SLACK_BYTES: u64 = 1 << 20;
+
+/// The state of backups.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Backups {
+    /// The cluster makes none.
+    Off,
+    /// The records before this offset have to be uploaded now. Later ones may wait.
+    UpTo(Offset),
+}
+
+/// What a decision follows from.
+#[derive(Clone, Copy, Debug)]
+pub struct Situation<'a> {
+    /// The leader's log.
+    pub log: &'a Log,
+    /// The topic's settings.
+    pub config: &'a TopicConfig,
+    /// What the metadata says.
+    pub stored: &'a StoredLog,
+    /// The leader's high watermark.
+    pub high_watermark: Offset,
+    /// The state of backups.
+    pub backups: Backups,
+    /// The largest object to write.
+    pub object_bytes_max: u64,
+    /// The time, for retention.
+    pub now: TimestampMs,
+}
+
+/// One object to upload.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Upload {
+    /// Its records. It ends earlier if they do not fit.
+    pub offsets: Range<Offset>,
+    /// Its size, at most.
+    pub bytes: u64,
+    /// How many of the most recent objects it replaces.
+    pub replaces: usize,
+}
+
+/// What to do. Each step ends with one commit.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum Step {
+    /// Remove the oldest objects.
+    Expire(Expiry),
+    /// Raise the log start offset of a log that has no objects before this offset.
+    RaiseStart(Offset),
+    /// Upload the next records.
+    Append(Upload),
+    /// Back up records at or after the last stable offset.
+    AppendUnstable(Upload),
+    /// Drop the backups of unstable records, which this leader does not have.
+    DropUnstable,
+    /// Replace the backup of a compacted log with these records.
+    Replace(Range<Offset>),
+    /// Drop the backup of a log that no longer gets one.
+    Clear,
+}
+
+/// The records that should be in the store and are not.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct Backlog {
+    /// Their offsets.
+    pub offsets: Range<Offset>,
+    /// Their size.
+    pub bytes: u64,
+}
+
+/// Which objects the partitions of a topic should have.
+pub fn wanted_kind(topic: &str, config: &TopicConfig, has_backups: bool) -> StoredKind {
+    // A restore aborts all transactions, so their state is of no use.
+    let is_state = config.cleanup_policy.compact || topic == SHARE_GROUP_STATE;
+    match config.tiering {
+        Some(_) => StoredKind::Tiered,
+        None if has_backups && is_state && topic != TRANSACTION_STATE => StoredKind::Backup,
+        None => StoredKind::None,
+    }
+}
+
+impl Situation<'_> {
+    /// Which objects the partition should have.
+    pub fn kind(&self) -> StoredKind {
+        wanted_kind(self.log.partition().topic.as_str(), self.config, self.backups != Backups::Off)
+    }
+
+    /// The state from which the next step starts. It differs from the committed one where that has
+    /// no records that matter: the first upload begins at the start of the local log.
+    pub fn base(&self) -> StoredLog {
+        let (kind, start) = (self.kind(), self.log.log_start_offset());
+        if self.stored.kind != kind {
+            return StoredLog::empty(kind, start);
+        }
+        let mut base = self.stored.clone();
+        if !base.has_records() && kind == StoredKind::Tiered {
+            base.raise_start(start);
+        }
+        base
+    }
+
+    /// The next step, if there is anything to do.
+    pub fn next_step(&self) -> Result<Option<Step>, StorageError> {
+        let base = self.base();
+        match (base.kind, self.config.tiering) {
+            (_, Some(tiering)) => match self.next_removal(&base)? {
+                None if !tiering.is_copy_disabled => self.next_upload(&base, &tiering),
+                removal => Ok(removal),
+            },
+            (StoredKind::Backup, None) => self.next_backup(&base),
+            _ => Ok((self.stored.kind == StoredKind::Backup).then_some(Step::Clear)),
+        }
+    }
+
+    /// What waits for its upload.
+    pub fn backlog(&self) -> Result<Backlog, StorageError> {
+        let base = self.base();
+        let offsets = match (self.config.tiering, self.backups) {
+            (Some(tiering), _) if tiering.is_copy_disabled => return Ok(Backlog::default()),
+            (Some(tiering), Backups::Off) => base.end..self.closed_end(&tiering),
+            (None, _) if base.kind == StoredKind::None => return Ok(Backlog::default()),
+            _ => base.backup_end()..self.high_watermark,
+        };
+        Ok(Backlog { bytes: self.log.bytes_in(&offsets)?, offsets })
+    }
+
+    fn stable_end(&self) -> Offset {
+        self.log.last_stable_offset().min(self.high_watermark)
+    }
+
+    /// The end of the closed segments that no longer wait for `remote.copy.lag.*`.
+    fn closed_end(&self, tiering: &TopicTiering) -> Offset {
+        let stable = self.stable_end();
+        let lag = tiering.copy_lag.filter(|_| self.backups == Backups::Off);
+        self.log.sealed_end(lag.map_or(stable, |lag| self.log.expired_end(lag, self.now, stable)))
+    }
+
+    fn next_removal(&self, base: &StoredLog) -> Result<Option<Step>, StorageError> {
+        let limits = self.config.retention();
+        let Some(oldest) = base.oldest else {
+            let end = self.log.expired_end(limits, self.now, self.high_watermark);
+            return Ok((end > base.start).then_some(Step::RaiseStart(end)));
+        };
+        let mut expiry = Expiry { older_than: TimestampMs(i64::MIN), excess_bytes: 0 };
+        if let Some(ms) = limits.ms {
+            expiry.older_than = TimestampMs(self.now.0.saturating_sub_unsigned(ms));
+        }
+        if let Some(limit) = limits.bytes {
+            let only_local = self.log.bytes_in(&(base.end..self.log.log_end_offset()))?;
+            expiry.excess_bytes = (base.record_bytes + only_local).saturating_sub(limit);
+        }
+        Ok(expiry.removes(&oldest, base.start).then_some(Step::Expire(expiry)))
+    }
+
+    fn next_upload(
+        &self,
+        base: &StoredLog,
+        tiering: &TopicTiering,
+    ) -> Result<Option<Step>, StorageError> {
+        if !base.unstable.is_empty() && !self.has_backed_up_history(base) {
+            return Ok(Some(Step::DropUnstable));
+        }
+        // The local log starts later than that only if the metadata was rolled back.
+        let (from, stable) = (base.end.max(self.log.log_start_offset()), self.stable_end());
+        let mut end = self.closed_end(tiering);
+        if let Backups::UpTo(due) = self.backups {
+            let is_full = self.log.bytes_in(&(from..stable))? >= self.object_bytes_max;
+            end = if is_full { stable } else { end.max(due.min(stable)) };
+        }
+        // An object stays within one segment, so that retention is as exact as on the disk.
+        if from < end
+            && let Some(segment) = self.log.segment_of(from)?
+        {
+            let offsets = from..end.min(segment.end);
+            let floor = if self.backups == Backups::Off { from } else { segment.start };
+            if let Some(upload) = self.upload(offsets, &base.extents, floor.max(base.start))? {
+                return Ok(Some(Step::Append(upload)));
+            }
+        }
+        match self.backups {
+            Backups::UpTo(due) if base.unstable.len() < UNSTABLE_OBJECTS_MAX => {
+                let offsets = base.backup_end().max(from)..due.min(self.high_watermark);
+                Ok(self.upload(offsets, &base.unstable, from)?.map(Step::AppendUnstable))
+            }
+            _ => Ok(None),
+        }
+    }
+
+    fn next_backup(&self, base: &StoredLog) -> Result<Option<Step>, StorageError> {
+        let Backups::UpTo(due) = self.backups else { return Ok(None) };
+        let (start, first_dirty) = (self.log.log_start_offset(), self.log.first_dirty_offset());
+        // Compaction may have removed tombstones and markers that the backup never got.
+        let is_outdated = first_dirty.max(start) > base.end || !self.has_backed_up_history(base);
+        let is_wasteful = base.record_bytes > 2 * self.log.size_bytes() + BACKUP_SLACK_BYTES;
+        if is_outdated || is_wasteful {
+            // A new leader's high watermark may not have reached the compacted records yet.
+            let is_known = self.high_watermark >= first_dirty.max(start);
+            return Ok(is_known.then_some(Step::Replace(start..self.high_watermark)));
+        }
+        if start > self.stored.start {
+            return Ok(Some(Step::RaiseStart(start)));
+        }
+        let offsets = base.end..due.min(self.high_watermark);
+        Ok(self.upload(offsets, &base.extents, first_dirty)?.map(Step::Append))
+    }
+
+    /// Whether the local log has the records that were backed up last. An unclean election or a
+    /// lost disk may have taken them.
+    fn has_backed_up_history(&self, base: &StoredLog) -> bool {
+        let end = base.backup_end();
+        let is_comparable = end > self.log.log_start_offset() && end > base.start;
+        end <= self.log.log_end_offset()
+            && (!is_comparable || self.log.epoch_of(end.plus(-1)) == base.backup_epoch)
+    }
+
+    /// The upload of `offsets`, if they have records. Frequent backups leave many small objects, so
+    /// it also covers the last of `recent` from `floor` on, as long as each has at most twice the
+    /// size of the records after it. A record is then uploaded only a few times.
+    fn upload(
+        &self,
+        offsets: Range<Offset>,
+        recent: &[Extent],
+        floor: Offset,
+    ) -> Result<Option<Upload>, StorageError> {
+        let bytes = self.log.bytes_in(&offsets)?;
+        let plain = Upload { offsets, bytes: bytes.min(self.object_bytes_max), replaces: 0 };
+        let (mut merged, floor) = (plain.clone(), floor.max(self.log.log_start_offset()));
+        for extent in recent.iter().rev() {
+            let fits = merged.bytes + extent.record_bytes <= self.object_bytes_max
+                && extent.record_bytes <= 2 * merged.bytes;
+            if extent.level > 0 || extent.start < floor || !fits {
+                break;
+            }
+            merged.offsets.start = extent.start;
+            merged.bytes += extent.record_bytes;
+            merged.replaces += 1;
+        }
+        Ok((bytes > 0).then_some(if merged.replaces >= MERGED_OBJECTS_MIN {
+            merged
+        } else {
+            plain
+        }))
+    }
+}

@@ -1,0 +1,272 @@
+//! A [`Store`] on the `object_store` crate, with a time limit on every wait.
+
+use std::fmt;
+use std::ops::Range;
+use std::path::PathBuf;
+use std::sync::Arc;
+use std::time::Duration;
+
+use bytes::Bytes;
+use futures_util::stream::{self, BoxStream};
+use futures_util::{FutureExt, StreamExt, TryStreamExt};
+use object_store::aws::AmazonS3Builder;
+use object_store::azure::MicrosoftAzureBuilder;
+use object_store::client::{HttpClient, HttpConnector};
+use object_store::gcp::GoogleCloudStorageBuilder;
+use object_store::local::LocalFileSystem;
+use object_store::path::Path;
+use object_store::{
+    ClientOptions, GetOptions, GetResultPayload, ObjectStore, PutMode, RetryConfig, UpdateVersion,
+};
+
+use super::settings::{Credentials, Location, Provider, StoreSettings};
+use super::{Condition, Download, Response, Store, Version, directory};
+use crate::error::StoreError;
+
+/// An upload may take the timeout once more for every so many bytes.
+const BYTES_PER_TIMEOUT: usize = 8 << 20;
+/// The callers try again later, so a request gives up soon.
+const RETRIES: usize = 2;
+/// A server's error page is cut to this many characters.
+const MESSAGE_CHARS_MAX: usize = 500;
+/// The variables through which ECS and EKS give a role to a container.
+const AWS_ROLE_VARIABLES: [&str; 5] = [
+    "AWS_CONTAINER_AUTHORIZATION_TOKEN_FILE",
+    "AWS_CONTAINER_CREDENTIALS_FULL_URI",
+    "AWS_CONTAINER_CREDENTIALS_RELATIVE_URI",
+    "AWS_ROLE_ARN",
+    "AWS_WEB_IDENTITY_TOKEN_FILE",
+];
+
+/// A real object store, or a directory.
+pub struct Client {
+    store: Arc<dyn ObjectStore>,
+    /// Where the keys begin in `store`.
+    root: Path,
+    /// The same place, if it is a directory.
+    directory: Option<PathBuf>,
+    timeout: Duration,
+}
+
+impl fmt::Debug for Client {
+    /// The store's own output would contain its keys.
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str("Client")
+    }
+}
+
+/// Gives `object_store` an HTTP client that has Gofka's TLS settings.
+#[derive(Clone, Debug)]
+struct Connector(reqwest::Client);
+
+impl HttpConnector for Connector {
+    fn connect(&self, _: &ClientOptions) -> object_store::Result<HttpClient> {
+        Ok(HttpClient::new(self.0.clone()))
+    }
+}
+
+impl Client {
+    /// Prepares the client, without a request. `http` is called only for a cloud store.
+    pub fn open(
+        settings: &StoreSettings,
+        http: impl FnOnce() -> Result<reqwest::Client, String>,
+    ) -> Result<Self, String> {
+        let unusable = |why: &dyn fmt::Display| format!("cannot use {}: {why}", settings.url);
+        let (store, root, directory): (Arc<dyn ObjectStore>, _, _) = match &settings.location {
+            Location::Directory(path) => {
+                let store = Arc::new(LocalFileSystem::new().with_fsync(true));
+                (store, Path::from_absolute_path(path), Some(path.clone()))
+            }
+            Location::Cloud { provider, bucket, prefix, credentials } => {
+                let store = cloud(settings, *provider, bucket, credentials, Connector(http()?));
+                (store.map_err(|error| unusable(&error))?, Path::parse(prefix), None)
+            }
+        };
+        let root = root.map_err(|error| unusable(&error))?;
+        Ok(Self { store, root, directory, timeout: settings.timeout })
+    }
+
+    fn path(&self, key: &str) -> Path {
+        self.root.parts().chain(key.split('/').map(Into::into)).collect()
+    }
+}
+
+fn cloud(
+    settings: &StoreSettings,
+    provider: Provider,
+    bucket: &str,
+    credentials: &Credentials,
+    http: Connector,
+) -> object_store::Result<Arc<dyn ObjectStore>> {
+    let retry = RetryConfig {
+        max_retries: RETRIES,
+        retry_timeout: settings.timeout,
+        ..RetryConfig::default()
+    };
+    let endpoint = settings.endpoint.as_ref().map(|url| url.as_str().trim_end_matches('/'));
+    Ok(match provider {
+        Provider::S3 => {
+            let mut builder = AmazonS3Builder::new().with_bucket_name(bucket).with_retry(retry);
+            if let Some(endpoint) = endpoint {
+                builder = builder.with_endpoint(endpoint);
+            }
+            if let Some(region) = &settings.region {
+                builder = builder.with_region(region);
+            }
+            builder = match credentials {
+                Credentials::Keys(id, secret) => {
+                    builder.with_access_key_id(id).with_secret_access_key(secret)
+                }
+                _ => AWS_ROLE_VARIABLES.into_iter().fold(builder, with_variable),
+            };
+            // Every upload is read back and compared, so a SHA-256 of the body would add nothing.
+            Arc::new(builder.with_unsigned_payload(true).with_http_connector(http).build()?)
+        }
+        Provider::Google => {
+            let mut builder = GoogleCloudStorageBuilder::new().with_bucket_name(bucket);
+            if let Some(endpoint) = endpoint {
+                builder = builder.with_base_url(endpoint);
+            }
+            if let Credentials::ServiceAccount(file) = credentials {
+                builder = builder.with_service_account_path(file.to_string_lossy());
+            }
+            Arc::new(builder.with_retry(retry).with_http_connector(http).build()?)
+        }
+        Provider::Azure => {
+            let mut builder = MicrosoftAzureBuilder::new().with_container_name(bucket);
+            if let Some(endpoint) = endpoint {
+                builder = builder.with_endpoint(endpoint.to_owned());
+            }
+            if let Some(account) = &settings.account {
+                builder = builder.with_account(account);
+            }
+            if let Credentials::Keys(_, secret) = credentials {
+                builder = builder.with_access_key(secret);
+            }
+            Arc::new(builder.with_retry(retry).with_http_connector(http).build()?)
+        }
+    })
+}
+
+fn with_variable(builder: AmazonS3Builder, name: &str) -> AmazonS3Builder {
+    match (name.to_ascii_lowercase().parse(), std::env::var(name)) {
+        (Ok(key), Ok(value)) => builder.with_config(key, value),
+        _ => builder,
+    }
+}
+
+fn explain(key: &str, error: &object_store::Error) -> StoreError {
+    use object_store::Error::{AlreadyExists, NotFound, Precondition};
+    let text = error.to_string();
+    match error {
+        NotFound { .. }
+            if !text.contains("NoSuchBucket") && !text.contains("ContainerNotFound") =>
+        {
+            StoreError::NotFound(key.to_owned())
+        }
+        AlreadyExists { .. } | Precondition { .. } => StoreError::Conflict(key.to_owned()),
+        _ => {
+            // The HTTP client names the reason, such as a refused connection, only in its causes.
+            let causes =
+                std::iter::successors(Some(error as &dyn std::error::Error), |it| it.source());
+            let cause = causes.last().map(ToString::to_string).filter(|it| !text.contains(it));
+            let text = cause.map_or_else(|| text.clone(), |cause| format!("{cause} ({text})"));
+            let one_line = text.chars().map(|it| if it.is_control() { ' ' } else { it });
+            StoreError::Failed(one_line.take(MESSAGE_CHARS_MAX).collect())
+        }
+    }
+}
+
+async fn within<T>(
+    limit: Duration,
+    request: impl Future<Output = Result<T, StoreError>>,
+) -> Result<T, StoreError> {
+    tokio::time::timeout(limit, request).await.unwrap_or_else(|_| {
+        let ms = limit.as_millis();
+        Err(StoreError::Failed(format!("no response within {ms} ms (remote.storage.timeout.ms)")))
+    })
+}
+
+/// Fails if the next item of `items` takes longer than `limit`.
+fn each_within<T: Send + 'static>(
+    limit: Duration,
+    items: BoxStream<'static, Result<T, StoreError>>,
+) -> BoxStream<'static, Result<T, StoreError>> {
+    let next = move |mut items: BoxStream<'static, Result<T, StoreError>>| async move {
+        Ok(within(limit, items.try_next()).await?.map(|item| (item, items)))
+    };
+    stream::try_unfold(items, next).boxed()
+}
+
+impl Store for Client {
+    fn put<'a>(&'a self, key: &'a str, parts: Vec<Bytes>, when: Condition) -> Response<'a, ()> {
+        let mode = match when {
+            Condition::Absent => PutMode::Create,
+            Condition::Unchanged(version) if self.directory.is_none() => {
+                PutMode::Update(UpdateVersion { e_tag: version.tag, version: version.generation })
+            }
+            Condition::None | Condition::Unchanged(_) => PutMode::Overwrite,
+        };
+        let bytes: usize = parts.iter().map(Bytes::len).sum();
+        let limit = self.timeout.saturating_mul(1 + (bytes / BYTES_PER_TIMEOUT) as u32);
+        let put = async move {
+            let (path, payload) = (self.path(key), parts.into_iter().collect());
+            let written = self.store.put_opts(&path, payload, mode.into()).await;
+            written.map(drop).map_err(|error| explain(key, &error))
+        };
+        within(limit, put).boxed()
+    }
+
+    fn get<'a>(&'a self, key: &'a str, range: Option<Range<u64>>) -> Response<'a, Download> {
+        let get = async move {
+            let options = GetOptions { range: range.map(Into::into), ..GetOptions::default() };
+            let found = self.store.get_opts(&self.path(key), options).await;
+            let found = found.map_err(|error| explain(key, &error))?;
+            let key = key.to_owned();
+            let body = match found.payload {
+                GetResultPayload::File(file, _) => directory::chunks(file, found.range),
+                GetResultPayload::Stream(body) => {
+                    body.map_err(move |it| explain(&key, &it)).boxed()
+                }
+            };
+            let version = Version { tag: found.meta.e_tag, generation: found.meta.version };
+            Ok(Download { version, body: each_within(self.timeout, body) })
+        };
+        within(self.timeout, get).boxed()
+    }
+
+    fn list(&self, name: &str) -> BoxStream<'static, Result<String, StoreError>> {
+        if let Some(root) = &self.directory {
+            return each_within(self.timeout, directory::list(root.clone(), name.to_owned()));
+        }
+        let (depth, objects) = (self.root.parts().count(), self.store.list(Some(&self.path(name))));
+        let name = name.to_owned();
+        let keys = objects.map(move |object| match object {
+            Ok(object) => Ok(object.location.parts().skip(depth).collect::<Path>().to_string()),
+            Err(error) => Err(explain(&name, &error)),
+        });
+        each_within(self.timeout, keys.boxed())
+    }
+
+    fn directories(&self) -> Response<'_, Vec<String>> {
+        let list = async move {
+            let listed = self.store.list_with_delimiter(Some(&self.root)).await;
+            let found = listed.map_err(|error| explain("/", &error))?.common_prefixes;
+            Ok(found.iter().filter_map(|path| path.filename().map(str::to_owned)).collect())
+        };
+        within(self.timeout, list).boxed()
+    }
+
+    fn delete(&self, keys: Vec<String>) -> Response<'_, ()> {
+        if let Some(root) = &self.directory {
+            return within(self.timeout, directory::delete(root.clone(), keys)).boxed();
+        }
+        let paths: Vec<_> = keys.iter().map(|key| Ok(self.path(key))).collect();
+        let deleted = self.store.delete_stream(stream::iter(paths).boxed());
+        let results = deleted.map(|result| match result {
+            Ok(_) | Err(object_store::Error::NotFound { .. }) => Ok(()),
+            Err(error) => Err(explain("/", &error)),
+        });
+        each_within(self.timeout, results.boxed()).try_collect().boxed()
+    }
+}

@@ -1,0 +1,239 @@
+//! Where the object store is and how a node authenticates to it, from the `remote.storage.*`
+//! settings.
+//!
+//! **Invariant:** a cloud store has explicit credentials, or `remote.storage.instance.role=true`.
+//! Without either, `object_store` would contact the cloud's metadata service unasked.
+
+use std::fmt;
+use std::path::PathBuf;
+use std::time::Duration;
+
+use gofka_core::config::{ConfigLayers, Setting, broker_setting};
+use reqwest::Url;
+
+/// The API of a cloud store.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Provider {
+    /// `s3://`
+    S3,
+    /// `gs://`
+    Google,
+    /// `az://`
+    Azure,
+}
+
+/// How a node authenticates.
+#[derive(Clone, PartialEq, Eq)]
+pub enum Credentials {
+    /// An access key id or account name, and its secret key.
+    Keys(String, String),
+    /// The JSON key file of a Google service account.
+    ServiceAccount(PathBuf),
+    /// The cloud provider's role for this machine or pod.
+    InstanceRole,
+}
+
+impl fmt::Debug for Credentials {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str("Credentials")
+    }
+}
+
+/// What `remote.storage.url` names.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum Location {
+    /// `file://`
+    Directory(PathBuf),
+    /// A bucket or container.
+    Cloud {
+        /// Its API.
+        provider: Provider,
+        /// Its name.
+        bucket: String,
+        /// The directory in it, without slashes at the ends; it may be empty.
+        prefix: String,
+        /// How the node authenticates.
+        credentials: Credentials,
+    },
+}
+
+/// The checked settings of the object store.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct StoreSettings {
+    /// `remote.storage.url`, which contains no secret.
+    pub url: String,
+    /// What the URL names.
+    pub location: Location,
+    /// `remote.storage.endpoint`
+    pub endpoint: Option<Url>,
+    /// `remote.storage.region`
+    pub region: Option<String>,
+    /// `remote.storage.access.key`, which names the account in Azure.
+    pub account: Option<String>,
+    /// `remote.storage.ca.file`
+    pub ca_file: Option<PathBuf>,
+    /// `remote.storage.timeout.ms`
+    pub timeout: Duration,
+}
+
+const URL_FORMS: &str =
+    "s3://BUCKET/PREFIX, gs://BUCKET/PREFIX, az://CONTAINER/PREFIX or file:///PATH";
+
+impl StoreSettings {
+    /// Reads the settings; `None` if there is no `remote.storage.url`. No file is opened.
+    pub fn read(layers: &ConfigLayers<'_>) -> Result<Option<Self>, String> {
+        let url = text(layers, broker_setting::REMOTE_STORAGE_URL);
+        let enable = broker_setting::REMOTE_LOG_STORAGE_SYSTEM_ENABLE;
+        let url = match (url, layers.is_on(enable)) {
+            (None, false) => return Ok(None),
+            (Some(url), true) => url,
+            (None, true) => {
+                return Err(format!(
+                    "{enable}=true requires an object store. Set remote.storage.url to {URL_FORMS}"
+                ));
+            }
+            (Some(_), false) => {
+                return Err(format!("{enable}=false contradicts remote.storage.url. Remove one"));
+            }
+        };
+        let timeout_ms = layers.number(broker_setting::REMOTE_STORAGE_TIMEOUT_MS);
+        let endpoint = text(layers, broker_setting::REMOTE_STORAGE_ENDPOINT);
+        Ok(Some(Self {
+            location: location(&url, layers)?,
+            url,
+            endpoint: endpoint.as_deref().map(parse_endpoint).transpose()?,
+            region: text(layers, broker_setting::REMOTE_STORAGE_REGION),
+            account: text(layers, broker_setting::REMOTE_STORAGE_ACCESS_KEY),
+            ca_file: text(layers, broker_setting::REMOTE_STORAGE_CA_FILE).map(PathBuf::from),
+            timeout: Duration::from_millis(timeout_ms.unwrap_or(u64::MAX)),
+        }))
+    }
+
+    /// Whether the store is reached over TLS.
+    pub fn uses_tls(&self) -> bool {
+        let is_plain = self.endpoint.as_ref().is_some_and(|endpoint| endpoint.scheme() == "http");
+        matches!(self.location, Location::Cloud { .. }) && !is_plain
+    }
+}
+
+fn text(layers: &ConfigLayers<'_>, setting: Setting<String>) -> Option<String> {
+    Some(layers.text(setting).trim().to_owned()).filter(|text| !text.is_empty())
+}
+
+/// No error quotes the URL, because a wrong one may contain a key.
+fn location(url: &str, layers: &ConfigLayers<'_>) -> Result<Location, String> {
+    let wrong_form = || format!("remote.storage.url must have the form {URL_FORMS}");
+    let (scheme, rest) = url.split_once("://").ok_or_else(wrong_form)?;
+    let provider = match scheme.to_ascii_lowercase().as_str() {
+        "file" => return directory(rest).ok_or_else(wrong_form),
+        "s3" => Provider::S3,
+        "gs" => Provider::Google,
+        "az" => Provider::Azure,
+        _ => return Err(wrong_form()),
+    };
+    let is_allowed = |letter: char| letter.is_ascii_alphanumeric() || "/-_.=".contains(letter);
+    let parts: Vec<&str> = rest.split('/').filter(|part| !part.is_empty()).collect();
+    if !rest.chars().all(is_allowed) || parts.iter().any(|part| [".", ".."].contains(part)) {
+        let why = "the bucket and the prefix in remote.storage.url may contain only letters, \
+                   digits and the characters / - _ . =. Give credentials and the endpoint in \
+                   their own remote.storage.* settings";
+        return Err(why.to_owned());
+    }
+    let named = parts.split_first().filter(|_| !rest.starts_with('/'));
+    let (bucket, prefix) = named.ok_or_else(wrong_form)?;
+    let credentials = credentials(provider, layers)?;
+    Ok(Location::Cloud {
+        provider,
+        bucket: (*bucket).to_owned(),
+        prefix: prefix.join("/"),
+        credentials,
+    })
+}
+
+fn directory(path: &str) -> Option<Location> {
+    let path = path.strip_prefix("localhost").unwrap_or(path);
+    let is_plain = path.starts_with('/') && !path.split('/').any(|part| part == "..");
+    is_plain.then(|| Location::Directory(PathBuf::from(path).components().collect()))
+}
+
+fn credentials(provider: Provider, layers: &ConfigLayers<'_>) -> Result<Credentials, String> {
+    let id = text(layers, broker_setting::REMOTE_STORAGE_ACCESS_KEY);
+    let secret = text(layers, broker_setting::REMOTE_STORAGE_SECRET_KEY);
+    let file = text(layers, broker_setting::REMOTE_STORAGE_SERVICE_ACCOUNT_FILE);
+    let has_role = layers.is_on(broker_setting::REMOTE_STORAGE_INSTANCE_ROLE);
+    let needed = match (provider, id, secret, file, has_role) {
+        (Provider::S3 | Provider::Azure, Some(id), Some(secret), None, false) => {
+            return Ok(Credentials::Keys(id, secret));
+        }
+        (Provider::Google, None, None, Some(file), false) => {
+            return Ok(Credentials::ServiceAccount(file.into()));
+        }
+        (Provider::S3 | Provider::Google, None, None, None, true)
+        | (Provider::Azure, Some(_), None, None, true) => return Ok(Credentials::InstanceRole),
+        (Provider::S3, ..) => "either remote.storage.access.key and remote.storage.secret.key",
+        (Provider::Google, ..) => "either remote.storage.service.account.file",
+        (Provider::Azure, ..) => {
+            "the account name in remote.storage.access.key, and either remote.storage.secret.key"
+        }
+    };
+    Err(format!(
+        "remote.storage.url requires exactly one kind of credentials. Set {needed}, or \
+         remote.storage.instance.role=true"
+    ))
+}
+
+fn parse_endpoint(text: &str) -> Result<Url, String> {
+    let is_plain = |url: &Url| {
+        let has_secret = !url.username().is_empty() || url.password().is_some();
+        ["http", "https"].contains(&url.scheme()) && !has_secret && url.query().is_none()
+    };
+    let why = "remote.storage.endpoint must be an http:// or https:// URL without a user name or a \
+               query, such as https://minio.example.com:9000";
+    Url::parse(text).ok().filter(is_plain).ok_or_else(|| why.to_owned())
+}
+
+#[cfg(test)]
+mod tests {
+    use std::collections::BTreeMap;
+
+    use gofka_core::config::StaticConfig;
+
+    use super::*;
+
+    const KEYS: [(&str, &str); 2] = [("access.key", "id"), ("secret.key", "hush")];
+
+    fn read(url: &str, more: &[(&str, &str)]) -> Result<Location, String> {
+        let all = more.iter().copied().chain([("url", url)]);
+        let all = all.map(|(name, value)| (format!("remote.storage.{name}"), value.to_owned()));
+        let (fixed, none) = (&StaticConfig(all.collect()), &BTreeMap::new());
+        let layers = ConfigLayers { own: none, broker: none, cluster: none, fixed, replicas: 1 };
+        Ok(StoreSettings::read(&layers)?.expect("there is a URL").location)
+    }
+
+    #[test]
+    fn spelling_does_not_change_the_location() {
+        for url in ["S3://b/x/y/", " s3://b//x/y\r\n"] {
+            assert_eq!(read(url, &KEYS), Ok(read("s3://b/x/y", &KEYS).unwrap()), "{url}");
+        }
+        for url in ["FILE:///a b/c/", "file://localhost/a b/./c"] {
+            assert_eq!(read(url, &[]), Ok(Location::Directory("/a b/c".into())), "{url}");
+        }
+    }
+
+    #[test]
+    fn a_wrong_url_is_rejected_without_being_quoted() {
+        for url in ["hush", "s3://id:hush@b", "s3://b?key=hush", "s3:///hush", "file://hush/a"] {
+            assert!(!read(url, &KEYS).unwrap_err().contains("hush"), "{url}");
+        }
+    }
+
+    #[test]
+    fn a_cloud_store_needs_exactly_one_kind_of_credentials() {
+        let role = ("instance.role", "true");
+        for url in ["s3://b", "gs://b", "az://b"] {
+            for given in [&[][..], &KEYS[..1], &KEYS[1..], &[KEYS[0], KEYS[1], role]] {
+                assert!(read(url, given).unwrap_err().contains("credentials"), "{url} {given:?}");
+            }
+        }
+    }
+}
