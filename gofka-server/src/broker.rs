@@ -50,6 +50,7 @@ use crate::security::plain_clients::PlainClients;
 use crate::security::trust::keeper::TrustKeeper;
 use crate::share::Shares;
 use crate::telemetry::Telemetry;
+use crate::tiered::Tiering;
 use crate::trace::Trace;
 
 pub use run::run;
@@ -85,6 +86,8 @@ pub struct Broker {
     pub readiness: Readiness,
     /// Copies of what other brokers lead.
     pub replication: Replication,
+    /// Uploads to the object store, and backups.
+    pub tiering: Tiering,
     /// Plans and starts the moves that balance the cluster.
     pub balancer: Arc<Balancer>,
     /// Fetches the latest metadata for a producer that knows a new leader first.

@@ -24,5 +24,6 @@ pub mod replication;
 pub mod security;
 pub mod share;
 pub mod telemetry;
+pub mod tiered;
 pub mod trace;
 mod wire;

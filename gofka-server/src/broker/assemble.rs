@@ -36,7 +36,9 @@ use crate::coordinator::{
 use crate::logging::Logging;
 use crate::metrics::Metrics;
 use crate::net::LogLimiter;
-use crate::partition::{FetchSessionTable, Partitions, PartitionsOptions, ProducerIds};
+use crate::partition::{
+    FetchSessionTable, Partitions, PartitionsOptions, ProducerIds, RemoteStore,
+};
 use crate::registry::Schemas;
 use crate::replication::{Links, Replication, ReplicationOptions};
 use crate::security::plain_clients::PlainClients;
@@ -45,6 +47,7 @@ use crate::security::trust::keyring::Keyring;
 use crate::security::trust::server_certificate::ServerCertificate;
 use crate::share::Shares;
 use crate::telemetry::Telemetry;
+use crate::tiered::{self, Tiering, TieringOptions};
 use crate::trace::Trace;
 
 /// A node that is the only member of its cluster starts within less.
@@ -57,6 +60,22 @@ pub(super) struct Common {
     pub(super) clock: Clock,
     pub(super) metrics: Arc<Metrics>,
     pub(super) logging: Logging,
+    /// The object store of a broker that has one.
+    store: Option<RemoteStore>,
+}
+
+impl Common {
+    pub(super) fn new(config: ServerConfig, logging: Logging) -> Result<Self, RunError> {
+        let clock = Clock::start();
+        let store = tiered::open_store(&config, clock).map_err(RunError)?;
+        Ok(Self {
+            config: Arc::new(config),
+            clock,
+            metrics: Arc::new(Metrics::new()),
+            logging,
+            store,
+        })
+    }
 }
 
 /// The internal port: other members of the cluster call this node here, and this node calls them.
@@ -264,11 +283,11 @@ fn unusable_raft_dir(dir: &Path, error: &std::io::Error) -> RunError {
 }
 
 async fn open_partitions(
-    Common { config, clock, metrics, .. }: &Common,
+    Common { config, clock, metrics, store, .. }: &Common,
     controller: &Controller,
     dirs: Arc<LogDirs>,
     image: &Arc<MetadataImage>,
-) -> Result<Partitions, RunError> {
+) -> Result<(Partitions, Tiering), RunError> {
     let node = controller.node();
     let options = PartitionsOptions {
         node,
@@ -279,10 +298,17 @@ async fn open_partitions(
         metrics: metrics.clone(),
         removed: controller.removed_topics(),
         has_rebuilt_metadata: controller.has_rebuilt(),
+        remote: store.clone(),
     };
     let partitions = Partitions::start(options, image.clone()).await.map_err(RunError::new)?;
     controller.finish_rebuild().map_err(RunError::new)?;
-    Ok(partitions)
+    partitions.follow(controller.subscribe());
+    let tiering = store.clone().map_or_else(Tiering::default, |store| {
+        let (config, controller, partitions) =
+            (config.clone(), controller.clone(), partitions.clone());
+        Tiering::start(TieringOptions { config, store, controller, partitions, clock: *clock })
+    });
+    Ok((partitions, tiering))
 }
 
 fn coordinators(
@@ -302,13 +328,8 @@ impl Broker {
     /// A broker that no socket leads to, for tests and benchmarks, which call its handlers.
     /// [`Broker::stop_coordinating`] and [`Broker::close`] end it.
     pub async fn without_sockets(config: ServerConfig) -> Result<Arc<Self>, RunError> {
-        let config = Arc::new(config);
-        let common = Common {
-            config: config.clone(),
-            clock: Clock::start(),
-            metrics: Arc::new(Metrics::new()),
-            logging: Logging::silent("info"),
-        };
+        let common = Common::new(config, Logging::silent("info"))?;
+        let config = common.config.clone();
         let port = InternalPort::closed(&config)?;
         let metadata = Metadata::open(&common, &config.log_dirs, &port).await?;
         Self::open(common, metadata, Vec::new(), || Ok(())).await
@@ -322,12 +343,11 @@ impl Broker {
         endpoints: Vec<Endpoint>,
         listen: impl FnOnce() -> Result<(), RunError>,
     ) -> Result<Arc<Self>, RunError> {
-        let Common { config, clock, metrics, logging } = common.clone();
+        let Common { config, clock, metrics, logging, .. } = common.clone();
         let Metadata { node, dirs, raft_lock, controller, calls, trust } = metadata;
         let epoch = registration::register(&config, &controller, &dirs, endpoints).await?;
         let image = controller.image();
-        let partitions = open_partitions(&common, &controller, dirs, &image).await?;
-        partitions.follow(controller.subscribe());
+        let (partitions, tiering) = open_partitions(&common, &controller, dirs, &image).await?;
         let links: Arc<dyn Links> =
             Arc::new(ClusterLinks { controller: controller.clone(), calls, epoch });
         let replication = Replication::start(ReplicationOptions {
@@ -376,6 +396,7 @@ impl Broker {
             lifecycle,
             readiness: Readiness::begin(clock.now().monotonic),
             replication,
+            tiering,
             links,
             fetch_sessions: FetchSessionTable::new(slots),
             follower_sessions: FetchSessionTable::new(slots),
@@ -405,6 +426,7 @@ impl Broker {
     /// Flushes and closes everything else, after [`Broker::stop_coordinating`].
     pub async fn close(&self) -> Result<(), RunError> {
         self.lifecycle.stop().await;
+        self.tiering.stop().await;
         self.replication.stop().await;
         let closed = self.partitions.stop().await;
         self.trust.stop().await;

@@ -6,7 +6,7 @@ use gofka_core::ids::{NodeId, Offset, PartitionIndex, TopicId, TopicPartition, U
 use gofka_core::security::PlainAccess;
 use gofka_raft::{
     AGREED_SETTINGS, BrokerEpoch, BrokerRegistration, ConfigResource, Controller, Endpoint,
-    FeatureRange, MetadataImage, RECOVERY_FEATURE, began_to_sync,
+    FeatureRange, MetadataImage, RECOVERY_FEATURE, TIERING_FEATURE, began_to_sync,
 };
 use gofka_storage::LogDirs;
 
@@ -59,6 +59,12 @@ fn of(
         features: api_versions::SUPPORTED_FEATURES
             .iter()
             .chain([&(RECOVERY_FEATURE, FeatureRange { min: 0, max: 1 })])
+            .chain(
+                config
+                    .object_store
+                    .as_ref()
+                    .map(|_| &(TIERING_FEATURE, FeatureRange { min: 0, max: 1 })),
+            )
             .map(|(name, range)| ((*name).to_owned(), *range))
             .collect(),
         log_dirs: dirs.describe().iter().map(|dir| dir.id).collect(),

@@ -14,12 +14,11 @@ use super::dynamic_settings::{DynamicSettings, KnownLimits};
 use super::sampler::Sampler;
 use super::side_servers::{SideServers, SideSockets};
 use super::{Broker, RunError, endpoints, health, options, state_metrics};
-use crate::clock::Clock;
 use crate::cluster::links::ClusterLinks;
 use crate::config::{Role, ServerConfig};
 use crate::http::{Guard, Health, KafkaListeners, Pages, Registry};
 use crate::logging::Logging;
-use crate::metrics::{Metrics, StateMetrics};
+use crate::metrics::StateMetrics;
 use crate::net::{Bound, ConnectionLimits, ListenerSpec, Listeners};
 use crate::registry::Router;
 
@@ -48,12 +47,7 @@ enum Serving {
 
 impl Running {
     pub(super) async fn start(config: ServerConfig, logging: Logging) -> Result<Self, RunError> {
-        let common = Common {
-            config: Arc::new(config),
-            clock: Clock::start(),
-            metrics: Arc::new(Metrics::new()),
-            logging,
-        };
+        let common = Common::new(config, logging)?;
         match common.config.role {
             Role::Controller => Self::start_controller(common).await,
             Role::Combined | Role::Broker => Self::start_broker(common).await,

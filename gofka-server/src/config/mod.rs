@@ -13,6 +13,7 @@ mod logins;
 mod misplaced_secrets;
 mod node_id;
 mod oauth;
+mod object_store;
 mod reference;
 mod resolve;
 mod role;
@@ -33,6 +34,7 @@ use gofka_core::config::{
     broker_setting, listener_setting,
 };
 use gofka_core::security::TLS_LISTENER;
+use gofka_tiered::store::StoreSettings;
 use gofka_tls::settings::{ClientAuth, TlsSettings};
 
 pub use kerberos::KerberosSettings;
@@ -125,6 +127,8 @@ pub struct ServerConfig {
     pub log_dirs: Vec<PathBuf>,
     /// Where the metadata log is.
     pub raft_dir: PathBuf,
+    /// The object store for tiered storage and backups, of a broker that has one.
+    pub object_store: Option<StoreSettings>,
     /// Settings that were given and change nothing.
     pub warnings: Vec<String>,
 }
@@ -246,6 +250,7 @@ impl ServerConfig {
             tls_between_nodes: resolver.tls_between_nodes(),
             log_dirs,
             raft_dir,
+            object_store: object_store::settings(&settings, role, problems),
             warnings: Vec::new(),
             fixed: Arc::new(StaticConfig(settings)),
         })

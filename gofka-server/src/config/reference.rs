@@ -13,7 +13,7 @@ const HEADER: &str = "\
 # Environment variables override this file (GOFKA_NUM_PARTITIONS sets \"num.partitions\"), and flags
 # override both (--num.partitions=3). Gofka can also read Kafka's server.properties.
 # Kafka settings that are not listed here are accepted and ignored. The exceptions are settings that
-# turn on a feature that Gofka does not have, such as tiered storage or policies: these are refused.
+# turn on a feature that Gofka does not have, such as policy classes: these are refused.
 # A warning names settings that Kafka has removed (zookeeper.connect) or that belong to a plug-in.
 ";
 

@@ -1,5 +1,5 @@
-//! Kafka's settings for what Gofka does not have: classes of one's own, and features such as tiered
-//! storage. They are refused by name: if they were ignored, an administrator would believe in what
+//! Kafka's settings for what Gofka does not have: classes of one's own, and config providers.
+//! They are refused by name: if they were ignored, an administrator would believe in what
 //! does not hold.
 //!
 //! Called by `config/mod.rs` for each layer.
@@ -30,7 +30,6 @@ const UNSUPPORTED: &[(&str, &[&str], &str)] = &[
         &["", "org.apache.kafka.common.replica.RackAwareReplicaSelector"],
         "Gofka cannot load Java classes. Only Kafka's RackAwareReplicaSelector is supported",
     ),
-    ("remote.log.storage.system.enable", &["false"], "tiered storage is not supported yet"),
 ];
 
 /// Why the setting `name` cannot have `value`; `None` where it can.
@@ -49,15 +48,11 @@ mod tests {
     fn what_cannot_be_honoured_is_refused_and_what_asks_for_nothing_is_not() {
         for (name, value) in [
             ("authorizer.class.name", "kafka.security.authorizer.AclAuthorizer"),
-            ("remote.log.storage.system.enable", "TRUE"),
+            ("config.providers", "file"),
         ] {
             assert!(refusal(name, value).is_some_and(|why| why.starts_with(name)), "{name}");
         }
-        for (name, value) in [
-            ("authorizer.class.name", " "),
-            ("remote.log.storage.system.enable", "False"),
-            ("num.partitions", "3"),
-        ] {
+        for (name, value) in [("authorizer.class.name", " "), ("num.partitions", "3")] {
             assert_eq!(refusal(name, value), None, "{name}");
         }
     }

@@ -171,11 +171,12 @@ impl Partition {
             let records = batches.iter().map(|batch| i64::from(batch.header.record_count)).sum();
             self.appended(bytes, records);
         }
+        let start = info.log_start_offset;
         Ok(Appended {
             first_offset: info.first_offset,
             last_offset: info.last_offset,
             log_append_time: info.log_append_time,
-            log_start_offset: info.log_start_offset,
+            log_start_offset: self.remote().map_or(start, |remote| remote.start(start)),
             epoch,
             duplicate: info.duplicate,
         })

@@ -15,6 +15,7 @@ use gofka_storage::{Log, StorageError};
 
 use super::map::{PartitionMap, Slot, TopicEntry};
 use super::partitions::Inner;
+use super::remote::Stored;
 use super::replica::Partition;
 
 /// The change from one image to the next.
@@ -59,6 +60,9 @@ impl MetadataChange<'_> {
             let same =
                 self.old.topic(topic.name.as_str()).is_some_and(|old| Arc::ptr_eq(old, topic));
             let entry = map.by_id.get(&topic.id).cloned();
+            if defaults_changed || self.stored_changed(topic) {
+                self.set_stored(entry.iter().flat_map(|entry| entry.here()));
+            }
             let others_changed = brokers_changed && is_replicated(topic);
             let moves = !same || others_changed || wants_retry(entry.as_deref());
             let other_config =
@@ -173,8 +177,30 @@ impl MetadataChange<'_> {
     }
 
     fn set_leadership(&self, partition: &Arc<Partition>, image: &PartitionImage) {
-        let now = self.inner.options.clock.monotonic();
-        partition.set_leadership(image, &self.new.brokers, now);
+        let options = &self.inner.options;
+        partition.set_leadership(image, &self.new.brokers, &options.dirs, options.clock.now());
+    }
+
+    /// Whether the metadata of the objects of `topic` has changed.
+    fn stored_changed(&self, topic: &TopicImage) -> bool {
+        let [old, new] = [self.old, self.new].map(|image| image.stored_logs.get(&topic.id));
+        old.map(Arc::as_ptr) != new.map(Arc::as_ptr)
+    }
+
+    /// Gives `partitions` their objects. This comes before their leadership, because a new leader
+    /// compares its log with the objects.
+    fn set_stored<'p>(&self, partitions: impl Iterator<Item = &'p Arc<Partition>>) {
+        if self.new.stored_logs.is_empty() {
+            return;
+        }
+        let (options, lineage) = (&self.inner.options, &self.new.lineage());
+        let layers = self.new.broker_layers(options.node, &options.fixed);
+        let skips = layers.is_on(broker_setting::FOLLOWER_FETCH_LAST_TIERED_OFFSET_ENABLE);
+        for partition in partitions {
+            let log = self.new.stored_log((partition.topic_id(), partition.name().partition));
+            let store = options.remote.as_ref();
+            partition.set_stored(&Stored { log, store, lineage, followers_skip_uploaded: skips });
+        }
     }
 
     fn open(
@@ -214,6 +240,7 @@ impl MetadataChange<'_> {
         if options.has_rebuilt_metadata || !self.new.compares_logs() {
             partition.leadership.runner().protect_records(&*partition.log);
         }
+        self.set_stored(std::iter::once(&partition));
         self.set_leadership(&partition, &topic.partitions[index]);
         Ok(Slot::Here(partition))
     }

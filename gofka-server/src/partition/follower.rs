@@ -71,6 +71,7 @@ impl Partition {
     pub fn follow_blocks(&self, answer: &Answer) -> bool {
         answer.diverging.is_some()
             || answer.error == ErrorCode::OffsetOutOfRange
+            || answer.error == ErrorCode::OffsetMovedToTieredStorage
             || answer.log_start > self.log.log_start_offset()
     }
 

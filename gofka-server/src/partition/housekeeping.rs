@@ -150,7 +150,9 @@ pub(super) fn apply_retention(partitions: &Partitions) {
         let rolled = partition.log().roll_if_old(now).map(drop);
         let up_to = partition.high_watermark();
         let removed = partition.trimming(|log| log.apply_retention(now, up_to)).map(drop);
-        for done in [rolled, removed] {
+        let tiering = partition.config().tiering;
+        let tiered = tiering.map_or(Ok(()), |it| partition.apply_local_retention(&it, now));
+        for done in [rolled, removed, tiered] {
             match done {
                 // The log tells what it removes, or was deleted since it was looked up.
                 Ok(()) | Err(StorageError::Closed) => {}

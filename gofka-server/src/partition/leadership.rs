@@ -16,9 +16,9 @@ use gofka_core::replica::{
     Committed, FollowerFetch, IsrChange, Leader, LeaderRules, PartitionOwner, PartitionRunner,
     PartitionStatus,
 };
-use gofka_core::time::MonotonicMs;
+use gofka_core::time::{MonotonicMs, Now};
 use gofka_raft::{BrokerImage, PartitionImage};
-use gofka_storage::Log;
+use gofka_storage::{Log, LogDirs};
 
 use super::purgatory::Waiters;
 use super::replica::{Partition, SYNC_STEP_BYTES};
@@ -173,10 +173,13 @@ impl Partition {
         self: &Arc<Self>,
         image: &PartitionImage,
         brokers: &Brokers,
-        now: MonotonicMs,
+        dirs: &LogDirs,
+        now: Now,
     ) {
         let told = image.appointment(brokers);
-        self.leadership.runner.set_leadership(&mut Owner(self), &told, now);
+        if self.prepare_to_lead(&told, dirs, now) {
+            self.leadership.runner.set_leadership(&mut Owner(self), &told, now.monotonic);
+        }
         self.tell_removed();
     }
 

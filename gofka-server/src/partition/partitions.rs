@@ -29,6 +29,7 @@ use super::housekeeping;
 use super::isr_changes::IsrChanges;
 use super::lease::BrokerLease;
 use super::map::PartitionMap;
+use super::remote::RemoteStore;
 use super::replica::{Partition, PartitionShared};
 use super::replica_reports::UnavailableReplicas;
 use super::settings::PartitionSettings;
@@ -57,6 +58,8 @@ pub struct PartitionsOptions {
     pub removed: RemovedTopics,
     /// The metadata was rebuilt, and may not know of acknowledged records in the logs.
     pub has_rebuilt_metadata: bool,
+    /// The object store, if the broker has one.
+    pub remote: Option<RemoteStore>,
 }
 
 /// A cheap handle; clones share the partitions.

@@ -6,6 +6,7 @@ use bytes::Bytes;
 use gofka_core::error::ErrorCode;
 use gofka_core::ids::Offset;
 use gofka_storage::{AbortedTransaction, Log, ReadError, Records, StorageError};
+use gofka_tiered::Batches;
 
 use super::replica::Partition;
 
@@ -37,6 +38,9 @@ pub struct PartitionRead {
     pub log_end_offset: Offset,
     /// Aborted transactions among the records, for `ReadCommitted`.
     pub aborted: Vec<AbortedTransaction>,
+    /// Set if the records are being downloaded from the object store: [`Partition::arrivals`]
+    /// before the read. The partition's waiters are woken when the download ends.
+    pub downloading: Option<u64>,
 }
 
 /// What to read.
@@ -55,6 +59,76 @@ pub struct ReadRequest {
 impl Partition {
     /// Reads whole batches from `from` on.
     pub fn read(&self, request: &ReadRequest) -> Result<PartitionRead, ErrorCode> {
+        let remote = self.remote().filter(|_| request.isolation != Isolation::Everything);
+        let Some(remote) = remote else {
+            return match self.read_local(request) {
+                // A follower may remove uploaded records before it has heard of their upload.
+                Err(ErrorCode::OffsetOutOfRange) if self.is_unknown_upload(request) => {
+                    Err(ErrorCode::ReplicaNotAvailable)
+                }
+                read => read,
+            };
+        };
+        let log_start_offset = remote.start(self.log.log_start_offset());
+        if request.from < log_start_offset {
+            return Err(ErrorCode::OffsetOutOfRange);
+        }
+        let read = match self.read_local(request) {
+            Err(ErrorCode::OffsetOutOfRange) if request.from < self.log.log_start_offset() => {
+                self.read_remote(request)
+            }
+            read => read,
+        };
+        Ok(PartitionRead { log_start_offset, ..read? })
+    }
+
+    fn is_unknown_upload(&self, request: &ReadRequest) -> bool {
+        request.isolation != Isolation::Everything
+            && (Offset::ZERO..self.log.log_start_offset()).contains(&request.from)
+            && self.config.load().tiering.is_some()
+            && (!self.leads() || self.remote().is_some())
+    }
+
+    /// Reads records that have left the disk.
+    fn read_remote(&self, request: &ReadRequest) -> Result<PartitionRead, ErrorCode> {
+        // Loaded again, because the segment may have been uploaded and removed just now.
+        let remote = self.remote().ok_or(ErrorCode::OffsetOutOfRange)?;
+        let (from, local_start) = (request.from, self.log.log_start_offset());
+        if from < remote.stored.start {
+            return Err(ErrorCode::OffsetOutOfRange);
+        }
+        if from >= remote.stored.end {
+            // At the leader, the records in between were lost in a rollback of the metadata.
+            let after_gap = ReadRequest { from: local_start, ..*request };
+            return if self.leads() {
+                self.read_local(&after_gap)
+            } else {
+                Err(ErrorCode::ReplicaNotAvailable)
+            };
+        }
+        let (arrivals, end) = (self.arrivals(), self.readable_end(request.isolation));
+        let last_stable_offset = self.last_stable_offset();
+        let offsets = PartitionRead {
+            records: Records::default(),
+            next_offset: from,
+            high_watermark: self.high_watermark(),
+            last_stable_offset,
+            log_start_offset: remote.stored.start,
+            log_end_offset: self.log.log_end_offset(),
+            aborted: Vec::new(),
+            downloading: None,
+        };
+        Ok(match remote.read(from..end, request.max_bytes, request.at_least_one_batch)? {
+            Some(Batches { bytes, next_offset, mut aborted }) => {
+                aborted.retain(|_| request.isolation == Isolation::ReadCommitted);
+                PartitionRead { records: Records::Loaded(bytes), next_offset, aborted, ..offsets }
+            }
+            None => PartitionRead { downloading: Some(arrivals), ..offsets },
+        })
+    }
+
+    /// Reads records on the disk.
+    fn read_local(&self, request: &ReadRequest) -> Result<PartitionRead, ErrorCode> {
         self.check_open()?;
         let high_watermark = self.high_watermark();
         let last_stable_offset = self.log.last_stable_offset().min(high_watermark);
@@ -75,6 +149,7 @@ impl Partition {
                 log_start_offset,
                 log_end_offset,
                 aborted: Vec::new(),
+                downloading: None,
             });
         }
         let read = self
@@ -100,6 +175,7 @@ impl Partition {
             log_start_offset,
             log_end_offset,
             aborted,
+            downloading: None,
         })
     }
 
@@ -121,7 +197,9 @@ impl Partition {
 
     /// Whether a read from `from` on begins without waiting for the disk, as far as one can tell.
     pub fn is_hot(&self, from: Offset, isolation: Isolation) -> bool {
-        from >= self.readable_end(isolation) || self.log.is_hot(from)
+        from >= self.readable_end(isolation)
+            || from < self.log.log_start_offset()
+            || self.log.is_hot(from)
     }
 
     /// Loads records that were found in their file, for who reads from `from` on. Blocks.

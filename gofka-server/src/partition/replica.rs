@@ -23,6 +23,7 @@ use super::flusher::{FlushState, Flusher};
 use super::isr_changes::IsrChanges;
 use super::leadership::Leadership;
 use super::lease::BrokerLease;
+use super::remote::Tier;
 use super::replica_reports::UnavailableReplicas;
 use super::unsettled::Unsettled;
 use super::unsynced::Unsynced;
@@ -66,6 +67,7 @@ pub struct Partition {
     /// Whether `config` has `schema.validation`. Produce reads this for every batch.
     pub(super) validates_schemas: AtomicBool,
     pub(super) leadership: Leadership,
+    pub(super) tier: Tier,
     flush_state: FlushState,
     queued_for_background_flush: AtomicBool,
     /// The turn in which it was last synced before its time.
@@ -95,6 +97,7 @@ impl Partition {
             validates_schemas: AtomicBool::new(config.validates_schemas()),
             config: ArcSwap::new(config),
             leadership,
+            tier: Tier::default(),
             flush_state: FlushState::default(),
             queued_for_background_flush: AtomicBool::new(false),
             flushed_early: AtomicU64::new(u64::MAX),
@@ -286,7 +289,11 @@ impl Partition {
 
     /// The last epoch at or before `epoch`, and where it ends; (-1, -1) where that is unknown.
     pub fn end_offset_for_epoch(&self, epoch: LeaderEpoch) -> (LeaderEpoch, Offset) {
-        self.leadership.runner().end_offset_for_epoch(&*self.log, epoch)
+        let (runner, log) = (self.leadership.runner(), &*self.log);
+        match self.remote() {
+            Some(remote) => runner.end_offset_for_tiered_epoch(log, &remote.stored, epoch),
+            None => runner.end_offset_for_epoch(log, epoch),
+        }
     }
 
     /// The epoch of the record at `offset`; that of now, where the next record will be.
@@ -294,6 +301,9 @@ impl Partition {
         if offset >= self.log.log_end_offset() {
             return self.leader_epoch();
         }
-        self.log.epoch_of(offset)
+        match self.remote().filter(|_| offset < self.log.log_start_offset()) {
+            Some(remote) => remote.stored.epoch_of(offset),
+            None => self.log.epoch_of(offset),
+        }
     }
 }

@@ -191,6 +191,7 @@ async fn open(
         metrics: Arc::new(Metrics::new()),
         removed: gofka_raft::RemovedTopics::default(),
         has_rebuilt_metadata: false,
+        remote: None,
     };
     Partitions::start(options, Arc::new(image.clone())).await.unwrap()
 }

@@ -174,7 +174,7 @@ fn copy(
 ) -> Result<(), ErrorCode> {
     let mut letters = letters.iter().copied().peekable();
     let from = letters.peek().map_or(Offset::NONE, |it| it.offset);
-    let from = from.max(source.log().log_start_offset());
+    let from = from.max(source.log_start_offset());
     while let Some(letter) = letters.next_if(|it| it.offset < from) {
         if !batch.push(letter, None) {
             return Ok(());
@@ -206,7 +206,7 @@ fn copy(
             }
         }
     }
-    // A new leader may not know yet that these are committed.
+    // A new leader may not know yet that these are committed, or they are being downloaded.
     if batch.letters() == 0 { Err(ErrorCode::OffsetNotAvailable) } else { Ok(()) }
 }
 

@@ -179,7 +179,7 @@ impl Keeper<'_> {
     async fn first_offset(&self, settings: &ShareSettings) -> Result<Offset, ErrorCode> {
         let partition = self.share.partition.clone();
         let age = match settings.reset {
-            OffsetReset::Earliest => return Ok(partition.log().log_start_offset()),
+            OffsetReset::Earliest => return Ok(partition.log_start_offset()),
             // A new leader does not know its end at once.
             _ if !partition.is_established() => return Err(ErrorCode::CoordinatorNotAvailable),
             OffsetReset::Latest => return Ok(partition.readable_end(isolation(settings))),
@@ -187,11 +187,13 @@ impl Keeper<'_> {
         };
         let since = TimestampMs(self.share.clock.now().wall.0.saturating_sub(age).max(0));
         let end = partition.readable_end(isolation(settings));
-        blocking(move || match partition.log().offset_for_timestamp(since, end) {
-            Ok(found) => Ok(found.map_or(end, |(offset, _)| offset)),
+        let local = blocking(move || match partition.log().offset_for_timestamp(since, end) {
+            Ok(found) => Ok(found),
             Err(error) => Err(partition.storage_failure(&error, "search")),
-        })
-        .await
+        });
+        let local = local.await?;
+        let remote = self.share.partition.remote_offset_for_timestamp(since).await?;
+        Ok(remote.or(local).map_or(end, |(offset, _)| offset))
     }
 
     /// Unloads the share partition, if the coordinator has another state than the one it was given.

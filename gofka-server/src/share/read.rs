@@ -55,7 +55,7 @@ impl LedShare {
     /// A read of the first records that may be delivered, if there are any.
     fn next_read(&self, max_bytes: usize) -> Result<Option<ReadRequest>, ErrorCode> {
         self.check_leader()?;
-        let log_start = self.partition.log().log_start_offset();
+        let log_start = self.partition.log_start_offset();
         let mut state = self.state.lock();
         state.ended.map_or(Ok(()), Err)?;
         if state.machine.as_ref().is_some_and(|machine| machine.start() < log_start) {

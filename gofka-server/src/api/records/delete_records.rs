@@ -4,19 +4,23 @@
 //! the log start changes nothing. Refused for internal topics and for compact-only topics. Stage
 //! one deletes, so that no later record of the connection is affected. Segments entirely below the
 //! offset are removed immediately, so the work runs on a blocking thread. The response waits until
-//! followers have done the same, so that none of them brings the records back.
+//! followers have done the same, so that none of them brings the records back. The start of a
+//! tiered partition is in the metadata, so the controller raises it first.
 //!
 //! ACLs: Delete on each topic.
 //!
 //! Version notes: 2 is flexible.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, HashMap};
+use std::sync::Arc;
 use std::time::Duration;
 
 use gofka_auth::authorizer::{Operation, ResourceType};
 use gofka_core::error::ErrorCode;
 use gofka_core::ids::{LeaderEpoch, Offset, PartitionIndex};
 use gofka_core::topic_name::is_internal;
+use gofka_raft::TieringChange;
+use kafka_protocol::messages::delete_records_request::DeleteRecordsTopic;
 use kafka_protocol::messages::delete_records_response::{
     DeleteRecordsPartitionResult, DeleteRecordsTopicResult,
 };
@@ -26,7 +30,7 @@ use tokio::time::timeout_at;
 
 use crate::api::{Api, Outcome, RequestContext, States};
 use crate::clock::timer_now;
-use crate::partition::{PartitionMap, Partitions, blocking};
+use crate::partition::{Partition, PartitionMap, Partitions, blocking};
 
 /// The row of the API table.
 pub const API: Api = Api::new::<DeleteRecordsRequest>(0, 2)
@@ -41,9 +45,14 @@ pub async fn handle(context: &RequestContext, request: DeleteRecordsRequest) -> 
     let time_limit = Duration::from_millis(u64::try_from(request.timeout_ms).unwrap_or(0));
     let map = partitions.snapshot();
     let asking = context.clone();
+    let refused = raise_tiered_starts(context, &map, &request).await;
     let deleted = blocking(move || {
-        let may_delete = |topic: &str| asking.may(Operation::Delete, ResourceType::Topic, topic);
-        delete(&partitions, request, may_delete)
+        delete(&partitions, request, |topic, index| {
+            if !asking.may(Operation::Delete, ResourceType::Topic, topic) {
+                return Err(ErrorCode::TopicAuthorizationFailed);
+            }
+            refused.get(&(topic.to_owned(), index)).map_or(Ok(()), |code| Err(*code))
+        })
     });
     let mut response = deleted.await;
     let context = context.clone();
@@ -51,6 +60,47 @@ pub async fn handle(context: &RequestContext, request: DeleteRecordsRequest) -> 
         wait_for_followers(&map, &mut response, time_limit).await;
         context.reply(&response)
     })
+}
+
+/// Has the controller raise the start offsets of the tiered partitions in `request`, before their
+/// local logs follow. Returns the errors, by topic and partition.
+async fn raise_tiered_starts(
+    context: &RequestContext,
+    map: &PartitionMap,
+    request: &DeleteRecordsRequest,
+) -> HashMap<(String, i32), ErrorCode> {
+    let (mut names, mut changes) = (Vec::new(), Vec::new());
+    for topic in &request.topics {
+        let name = topic.name.as_str();
+        for (index, offset) in last_offsets(topic) {
+            if let Ok((partition, start)) = checked(map, name, index, offset)
+                && partition.config().tiering.is_some()
+                && start > partition.log_start_offset()
+                && context.may(Operation::Delete, ResourceType::Topic, name)
+            {
+                let (id, epoch) =
+                    ((partition.topic_id(), PartitionIndex(index)), partition.leader_epoch());
+                changes.push(TieringChange::RaiseStart { partition: id, epoch, start });
+                names.push((name.to_owned(), index));
+            }
+        }
+    }
+    if changes.is_empty() {
+        return HashMap::new();
+    }
+    let controller = &context.broker.controller;
+    let results = controller.change_tiering(changes).await;
+    context.broker.partitions.apply(controller.image()).await;
+    names
+        .into_iter()
+        .zip(results)
+        .filter_map(|(name, result)| Some((name, result.err()?.code)))
+        .collect()
+}
+
+/// The offset for each partition. If a partition is named twice, the last entry applies.
+fn last_offsets(topic: &DeleteRecordsTopic) -> BTreeMap<i32, i64> {
+    topic.partitions.iter().map(|asked| (asked.partition_index, asked.offset)).collect()
 }
 
 /// Waits, within `time_limit`, until no live replica has what was deleted.
@@ -79,24 +129,16 @@ async fn wait_for_followers(
 fn delete(
     partitions: &Partitions,
     request: DeleteRecordsRequest,
-    may_delete: impl Fn(&str) -> bool,
+    check: impl Fn(&str, i32) -> Result<(), ErrorCode>,
 ) -> DeleteRecordsResponse {
     let map = partitions.snapshot();
     let topics = request.topics.into_iter().map(|topic| {
-        let is_allowed = may_delete(topic.name.as_str());
-        // If a partition is named twice, the last entry applies.
-        let asked: BTreeMap<i32, i64> =
-            topic.partitions.iter().map(|asked| (asked.partition_index, asked.offset)).collect();
-        let partitions = asked.into_iter().map(|(partition, offset)| {
+        let name = topic.name.as_str();
+        let partitions = last_offsets(&topic).into_iter().map(|(partition, offset)| {
             let answer = DeleteRecordsPartitionResult::default()
                 .with_partition_index(partition)
                 .with_low_watermark(-1);
-            let deleted = if is_allowed {
-                delete_one(&map, topic.name.as_str(), partition, offset)
-            } else {
-                Err(ErrorCode::TopicAuthorizationFailed)
-            };
-            match deleted {
+            match check(name, partition).and_then(|()| delete_one(&map, name, partition, offset)) {
                 Ok(start) => answer.with_low_watermark(start.0),
                 Err(code) => answer.with_error_code(code.code()),
             }
@@ -136,12 +178,13 @@ fn make_sure(partitions: &Partitions, map: &PartitionMap, topics: &mut [DeleteRe
     }
 }
 
-fn delete_one(
-    map: &PartitionMap,
+/// The partition and its new log start offset, if the deletion is valid.
+fn checked<'a>(
+    map: &'a PartitionMap,
     topic: &str,
     index: i32,
     offset: i64,
-) -> Result<Offset, ErrorCode> {
+) -> Result<(&'a Arc<Partition>, Offset), ErrorCode> {
     if is_internal(topic) {
         return Err(ErrorCode::InvalidTopicException);
     }
@@ -157,13 +200,26 @@ fn delete_one(
     if offset < Offset::ZERO || offset > end {
         return Err(ErrorCode::OffsetOutOfRange);
     }
-    let log = partition.log();
-    if offset > log.log_start_offset() {
+    Ok((partition, offset))
+}
+
+fn delete_one(
+    map: &PartitionMap,
+    topic: &str,
+    index: i32,
+    offset: i64,
+) -> Result<Offset, ErrorCode> {
+    let (partition, mut offset) = checked(map, topic, index, offset)?;
+    if partition.config().tiering.is_some() {
+        // The high watermark may have moved since the controller raised the start.
+        offset = partition.log_start_offset();
+    }
+    if offset > partition.log().log_start_offset() {
         partition
             .trimming(|log| log.set_log_start_offset(offset))
             .map_err(|error| partition.storage_failure(&error, "record deletion"))?;
     }
-    Ok(log.log_start_offset())
+    Ok(partition.log_start_offset())
 }
 
 #[cfg(test)]

@@ -23,7 +23,7 @@ fn delete_at(
         .with_partitions(vec![partition]);
     let request = DeleteRecordsRequest::default().with_topics(vec![topic]);
     let mut bytes = BytesMut::new();
-    delete(&fixture.partitions, request, |_| true).encode(&mut bytes, version).unwrap();
+    delete(&fixture.partitions, request, |_, _| Ok(())).encode(&mut bytes, version).unwrap();
     let response = DeleteRecordsResponse::decode(&mut bytes.freeze(), version).unwrap();
     let answer = &response.topics[0].partitions[0];
     (answer.error_code, answer.low_watermark)

@@ -2,9 +2,10 @@
 //!
 //! Behaviour: -1 is the end (high watermark, or last stable offset for `read_committed`), -2 the
 //! log start, -3 the record with the largest timestamp, -4 the local log start, -5 the end of
-//! tiered storage and -6 the next offset to upload to it (Gofka has neither). Any other timestamp
-//! is searched for in the time index, on a blocking thread. Offset -1 in the response means that
-//! there is no such offset.
+//! tiered storage and -6 the next offset to upload to it. Any other timestamp is searched for in
+//! the time index, on a blocking thread, and then in tiered storage, where an earlier record may
+//! match. As in Kafka, -3 looks only at the disk. Offset -1 in the response means that there is no
+//! such offset.
 //!
 //! A partition named twice is an error, as in Kafka. A new leader does not know yet how far the
 //! previous one had committed. Until it does, the end offset and offsets that may lie before it are
@@ -19,8 +20,11 @@
 
 use std::collections::HashSet;
 use std::sync::Arc;
+use std::time::Duration;
 
+use futures_util::future::join_all;
 use gofka_auth::authorizer::{Operation, ResourceType};
+use gofka_core::config::broker_setting;
 use gofka_core::error::ErrorCode;
 use gofka_core::ids::{LeaderEpoch, Offset, PartitionIndex};
 use gofka_core::time::TimestampMs;
@@ -29,6 +33,7 @@ use gofka_wire::messages::list_offsets::{
     ListOffsetsPartition, ListOffsetsPartitionResponse, ListOffsetsRequest, ListOffsetsResponse,
     ListOffsetsTopic, ListOffsetsTopicResponse,
 };
+use tokio::time::timeout;
 
 use crate::api::common::older_clients::known;
 use crate::api::{Api, Outcome, RequestContext, States};
@@ -67,13 +72,57 @@ pub async fn handle(context: &RequestContext, request: ListOffsetsRequest) -> Ou
     let (topics, hidden): (Vec<_>, Vec<_>) = request.topics.into_iter().partition(may_see);
     let hidden: Vec<_> = hidden.into_iter().map(hide).collect();
     let mut asked = topics.iter().flat_map(|topic| &topic.partitions);
-    let mut response = if asked.any(|partition| reads_the_disk(partition.timestamp)) {
+    let (mut response, searches) = if asked.any(|partition| reads_the_disk(partition.timestamp)) {
         blocking(move || query.answer(topics)).await
     } else {
         query.answer(topics)
     };
     response.topics.extend(hidden);
-    context.now(&response)
+    if searches.is_empty() {
+        return context.now(&response);
+    }
+    let context = context.clone();
+    Outcome::later(async move {
+        let limit = remote_time_limit(&context, request.timeout_ms);
+        search_remote(searches, limit, &mut response).await;
+        context.reply(&response)
+    })
+}
+
+/// A lookup by timestamp that continues in tiered storage.
+struct RemoteSearch {
+    partition: Arc<Partition>,
+    timestamp: TimestampMs,
+    /// The positions of its topic and its partition in the response.
+    place: (usize, usize),
+}
+
+/// The request's own timeout (KIP-1075), or the broker's.
+fn remote_time_limit(context: &RequestContext, timeout_ms: i32) -> Duration {
+    let setting = broker_setting::REMOTE_LIST_OFFSETS_REQUEST_TIMEOUT_MS;
+    let own = u64::try_from(timeout_ms).ok().filter(|ms| *ms > 0);
+    Duration::from_millis(
+        own.or_else(|| context.broker.partitions.number_now(setting)).unwrap_or(0),
+    )
+}
+
+/// Replaces the results from the disk with earlier records from the object store.
+async fn search_remote(
+    searches: Vec<RemoteSearch>,
+    limit: Duration,
+    response: &mut ListOffsetsResponse,
+) {
+    let search = |RemoteSearch { partition, timestamp, place }| async move {
+        let found = timeout(limit, partition.remote_offset_for_timestamp(timestamp)).await;
+        let found = found.unwrap_or(Err(ErrorCode::RequestTimedOut));
+        (place, found.map(|found| found.map(|found| Found::record(&partition, found))))
+    };
+    for ((topic, index), found) in join_all(searches.into_iter().map(search)).await {
+        if !matches!(found, Ok(None)) {
+            let result = &mut response.topics[topic].partitions[index];
+            *result = told(result.partition_index, found);
+        }
+    }
 }
 
 const fn reads_the_disk(timestamp: i64) -> bool {
@@ -103,8 +152,20 @@ struct Found {
     epoch: LeaderEpoch,
 }
 
+impl Found {
+    fn record(partition: &Partition, (offset, timestamp): (Offset, TimestampMs)) -> Self {
+        Self { offset, timestamp, epoch: partition.epoch_of(offset) }
+    }
+
+    fn offset(partition: &Partition, offset: Offset) -> Self {
+        Self::record(partition, (offset, TimestampMs::NONE))
+    }
+}
+
 impl Query {
-    fn answer(&self, topics: Vec<ListOffsetsTopic>) -> ListOffsetsResponse {
+    /// The results from this broker's disks, and the lookups that continue in tiered storage.
+    fn answer(&self, topics: Vec<ListOffsetsTopic>) -> (ListOffsetsResponse, Vec<RemoteSearch>) {
+        let mut searches = Vec::new();
         let mut once = HashSet::new();
         let mut twice = HashSet::new();
         for topic in &topics {
@@ -115,7 +176,8 @@ impl Query {
                 }
             }
         }
-        let topics = topics.into_iter().filter(|topic| !topic.partitions.is_empty()).map(|topic| {
+        let topics = topics.into_iter().filter(|topic| !topic.partitions.is_empty());
+        let topics = topics.enumerate().map(|(number, topic)| {
             let mut partitions = Vec::with_capacity(topic.partitions.len());
             for partition in &topic.partitions {
                 let key = (topic.name.clone(), partition.partition_index);
@@ -128,11 +190,29 @@ impl Query {
                 } else {
                     self.find(topic.name.as_str(), partition)
                 };
+                if found.is_ok() {
+                    let place = (number, partitions.len());
+                    searches.extend(self.remote_search(topic.name.as_str(), partition, place));
+                }
                 partitions.push(told(partition.partition_index, found));
             }
             ListOffsetsTopicResponse { name: topic.name, partitions }
         });
-        ListOffsetsResponse { throttle_time_ms: 0, topics: topics.collect() }
+        (ListOffsetsResponse { throttle_time_ms: 0, topics: topics.collect() }, searches)
+    }
+
+    /// Called after the search on the disk, so that it covers records that have left meanwhile.
+    fn remote_search(
+        &self,
+        topic: &str,
+        asked: &ListOffsetsPartition,
+        place: (usize, usize),
+    ) -> Option<RemoteSearch> {
+        let timestamp = Some(TimestampMs(asked.timestamp)).filter(|time| time.0 >= 0)?;
+        let partition =
+            self.map.topic(topic).ok()?.get(PartitionIndex(asked.partition_index)).ok()?;
+        let has_more = partition.log_start_offset() < partition.log().log_start_offset();
+        has_more.then(|| RemoteSearch { partition: partition.clone(), timestamp, place })
     }
 
     fn find(&self, topic: &str, asked: &ListOffsetsPartition) -> Result<Option<Found>, ErrorCode> {
@@ -169,12 +249,15 @@ impl Query {
                 let epoch = partition.leader_epoch();
                 Ok(Some(Found { offset, timestamp: TimestampMs::NONE, epoch }))
             }
-            EARLIEST | EARLIEST_LOCAL => {
-                let offset = partition.log().log_start_offset();
-                let epoch = partition.epoch_of(offset);
-                Ok(Some(Found { offset, timestamp: TimestampMs::NONE, epoch }))
+            EARLIEST => Ok(Some(Found::offset(partition, partition.log_start_offset()))),
+            EARLIEST_LOCAL => Ok(Some(Found::offset(partition, local_start(partition)))),
+            LATEST_TIERED => {
+                let stored = partition.stored().filter(|stored| stored.has_records());
+                Ok(stored.map(|stored| Found::offset(partition, stored.end.plus(-1))))
             }
-            LATEST_TIERED | EARLIEST_PENDING_UPLOAD => Ok(None),
+            EARLIEST_PENDING_UPLOAD => {
+                Ok(pending_upload(partition).map(|it| Found::offset(partition, it)))
+            }
             MAX_TIMESTAMP => {
                 let up_to = partition.readable_end(self.isolation);
                 let found = search(partition, partition.log().max_timestamp_offset(up_to))?;
@@ -223,10 +306,18 @@ fn search(
     found: Result<Option<(Offset, TimestampMs)>, gofka_storage::StorageError>,
 ) -> Result<Option<Found>, ErrorCode> {
     let found = found.map_err(|error| partition.storage_failure(&error, "search"))?;
-    Ok(found.map(|(offset, timestamp)| {
-        let epoch = partition.log().epoch_of(offset);
-        Found { offset, timestamp, epoch }
-    }))
+    Ok(found.map(|found| Found::record(partition, found)))
+}
+
+fn local_start(partition: &Partition) -> Offset {
+    partition.log().log_start_offset().max(partition.log_start_offset())
+}
+
+/// The next offset to upload, in a tiered partition.
+fn pending_upload(partition: &Partition) -> Option<Offset> {
+    partition.config().tiering?;
+    let uploaded = partition.stored().map_or(Offset::ZERO, |stored| stored.end);
+    Some(uploaded.max(local_start(partition)))
 }
 
 /// The version that introduced this special timestamp.

@@ -27,7 +27,7 @@ fn answer(
     };
     let topic = ListOffsetsTopic { name: StrBytes::from_static_str(topic).into(), partitions };
     let mut bytes = BytesMut::new();
-    query.answer(vec![topic]).encode(&mut bytes, version).expect("the version can carry it");
+    query.answer(vec![topic]).0.encode(&mut bytes, version).expect("the version can carry it");
     let mut response = ListOffsetsResponse::decode(&mut bytes.freeze(), version).unwrap();
     response.topics.remove(0).partitions
 }

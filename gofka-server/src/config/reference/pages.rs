@@ -21,6 +21,7 @@ const SECTIONS: &[(&str, &str)] = &[
     ("Transactions", "transaction.max.timeout.ms"),
     ("Consumer groups", "group.consumer.assignors"),
     ("Share groups", "group.share.delivery.count.limit"),
+    ("Tiered storage and backups", "remote.storage.url"),
     ("Streams groups", "group.streams.heartbeat.interval.ms"),
 ];
 

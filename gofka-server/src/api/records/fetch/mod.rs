@@ -8,7 +8,9 @@
 //! position (`follower.rs`), and is notified of appends and of the high watermark. Follower fetches
 //! are refused on client listeners, where they could be forged. Consumers may fetch from followers
 //! too, and are redirected to one in their rack (`replica_selector.rs`). A consumer over its quota
-//! gets no records, and repeats the fetch after the throttle time (KIP-219).
+//! gets no records, and repeats the fetch after the throttle time (KIP-219). Records in tiered
+//! storage come from a cache; while they are downloaded, the fetch waits as it does for new
+//! records.
 //!
 //! ACLs: Read on each topic. Followers are members of the cluster, which may do everything.
 //!
@@ -65,7 +67,7 @@ const COMMIT_NEWS_WAIT: Duration = Duration::from_millis(5);
 pub async fn handle(context: &RequestContext, request: FetchRequest) -> Outcome {
     let partitions = &context.broker.partitions;
     let most = context.fetch_bytes_max(partitions.settings().fetch_max_bytes);
-    let mut limits = Limits::of(&request, most);
+    let mut limits = Limits::of(&request, most, context.broker.tiering.fetch_wait());
     let follower = plan::follower(&request, context.api_version);
     let nearby = ReplicaSelector::of(context, &request.rack_id).filter(|_| follower.is_none());
     let session = plan::session_request(request, context.api_version);
@@ -172,13 +174,19 @@ impl Fetch {
     }
 
     fn is_the_answer(&self, reads: &Reads) -> bool {
-        self.limits.max_wait.is_zero() || self.is_enough(reads)
+        self.max_wait(reads).is_zero() || self.is_enough(reads)
+    }
+
+    /// The client's limit, or `remote.fetch.max.wait.ms` while records are being downloaded.
+    fn max_wait(&self, reads: &Reads) -> Duration {
+        let is_downloading = reads.all.iter().any(|read| read.downloading.is_some());
+        if is_downloading { self.limits.remote_wait } else { self.limits.max_wait }
     }
 
     /// Reads again whenever there may be enough, until there is or time is up.
     async fn wait(self: &Arc<Self>, mut reads: Reads) -> Reads {
         let (mut since, mut waited) = (timer_now(), Duration::ZERO);
-        let deadline = tokio::time::sleep_until(since + self.limits.max_wait);
+        let deadline = tokio::time::sleep_until(since + self.max_wait(&reads));
         tokio::pin!(deadline);
         let mut news_due = None;
         loop {
@@ -221,6 +229,7 @@ impl Fetch {
                 unchanged &= partition.watch(operation, isolation, read.readable_end);
                 unchanged &= isolation != Isolation::Everything
                     || partition.high_watermark() == read.high_watermark;
+                unchanged &= read.downloading.is_none_or(|seen| seen == partition.arrivals());
             }
         }
         unchanged

@@ -27,6 +27,8 @@ pub(super) struct Limits {
     pub(super) max_bytes: usize,
     pub(super) min_bytes: usize,
     pub(super) max_wait: Duration,
+    /// Takes the place of `max_wait` while records are being downloaded.
+    pub(super) remote_wait: Duration,
     pub(super) isolation: Isolation,
     /// Followers may serve the fetch too, up to their high watermark (KIP-392).
     pub(super) from_any_replica: bool,
@@ -43,13 +45,18 @@ impl Limits {
         Self { from_any_replica: version >= RACK_SINCE, ..self }
     }
 
-    pub(super) fn of(request: &FetchRequest, fetch_max_bytes: usize) -> Self {
+    pub(super) fn of(
+        request: &FetchRequest,
+        fetch_max_bytes: usize,
+        remote_wait: Duration,
+    ) -> Self {
         let asked = usize::try_from(request.max_bytes).unwrap_or(0);
         let max_bytes = asked.min(fetch_max_bytes).min(ANSWER_BYTES_MAX);
         Self {
             max_bytes,
             min_bytes: usize::try_from(request.min_bytes).unwrap_or(0).min(max_bytes),
             max_wait: wait_of(request.max_wait_ms),
+            remote_wait,
             isolation: if request.isolation_level == READ_COMMITTED {
                 Isolation::ReadCommitted
             } else {

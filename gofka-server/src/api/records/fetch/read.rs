@@ -39,6 +39,8 @@ pub(super) struct Outcome {
     pub(super) has_more: bool,
     /// The high watermark is above what the follower knows.
     pub(super) is_committed_further: bool,
+    /// See [`crate::partition::PartitionRead::downloading`].
+    pub(super) downloading: Option<u64>,
 }
 
 impl Outcome {
@@ -58,12 +60,24 @@ impl Outcome {
             is_urgent: false,
             has_more: false,
             is_committed_further: false,
+            downloading: None,
         }
     }
 
     /// For a partition that it does not try to read, Kafka sends an empty array here, not null.
     fn refused(code: ErrorCode) -> Self {
         Self { aborted: Some(Vec::new()), ..Self::error(code) }
+    }
+
+    /// Tells a follower to start over at `start`. In place of records it gets the producers that it
+    /// would otherwise never learn about, so that it needs nothing from the object store.
+    fn moved_to_tiered_storage(partition: &Partition, start: Offset) -> Self {
+        Self {
+            log_start_offset: start,
+            records: Records::Loaded(partition.log().producers_before(start).into()),
+            is_urgent: true,
+            ..Self::error(ErrorCode::OffsetMovedToTieredStorage)
+        }
     }
 
     /// Whether the records can be sent without waiting for the disk.
@@ -205,6 +219,10 @@ fn read(
     target: &FetchTarget,
     request: &ReadRequest,
 ) -> Result<Outcome, ErrorCode> {
+    let is_follower = request.isolation == Isolation::Everything;
+    if is_follower && let Some(start) = partition.follower_start(target) {
+        return Ok(Outcome::moved_to_tiered_storage(partition, start));
+    }
     let diverging = diverging(partition, target)?;
     let request = if diverging.is_some() {
         // The client has to truncate first.
@@ -244,6 +262,7 @@ fn read(
         leader_hint: None,
         preferred_replica: None,
         is_urgent: diverging.is_some(),
+        downloading: read.downloading,
         is_committed_further: target
             .known_high_watermark
             .is_some_and(|known| known < read.high_watermark),
@@ -260,5 +279,5 @@ fn diverging(
         return Ok(None);
     }
     let ends = partition.end_offset_for_epoch(asked.last_epoch);
-    replica::diverging(asked, partition.log().log_start_offset(), ends)
+    replica::diverging(asked, partition.log_start_offset(), ends)
 }

@@ -25,7 +25,7 @@ fn fetch(
     follower: Option<(NodeId, BrokerEpoch)>,
 ) -> Arc<Fetch> {
     let request = request("t", vec![partition]);
-    let limits = Limits::of(&request, 55 << 20);
+    let limits = Limits::of(&request, 55 << 20, Duration::ZERO);
     let sessions = FetchSessionTable::new(10);
     let plan = sessions.begin(NOON, session_request(request, 18)).unwrap();
     let mut sources = resolve(&fixture.partitions.snapshot(), &plan.targets, |_| true);

@@ -27,6 +27,7 @@ fn outcome(records: &'static [u8]) -> Outcome {
         is_urgent: false,
         has_more: false,
         is_committed_further: false,
+        downloading: None,
     }
 }
 

@@ -34,7 +34,7 @@ pub(super) fn request(topic: &'static str, partitions: Vec<FetchPartition>) -> F
 }
 
 pub(super) fn fetch_at(fixture: &Fixture, version: i16, request: FetchRequest) -> Arc<Fetch> {
-    let limits = Limits::of(&request, 55 << 20);
+    let limits = Limits::of(&request, 55 << 20, Duration::ZERO);
     let sessions = FetchSessionTable::new(10);
     let plan = sessions.begin(MonotonicMs(0), session_request(request, version)).unwrap();
     let sources = resolve(&fixture.partitions.snapshot(), &plan.targets, |_| true);
@@ -272,11 +272,15 @@ fn wild_limits_are_tamed() {
         .with_min_bytes(i32::MAX)
         .with_max_wait_ms(-7)
         .with_isolation_level(1);
-    let limits = Limits::of(&wild, 55 << 20);
+    let limits = Limits::of(&wild, 55 << 20, Duration::ZERO);
     assert!(limits.max_bytes <= 16 << 20 && limits.min_bytes <= limits.max_bytes);
     assert!(limits.max_wait.is_zero());
     assert_eq!(limits.isolation, Isolation::ReadCommitted);
-    let negative = Limits::of(&FetchRequest::default().with_max_bytes(-1).with_min_bytes(-1), 1);
+    let negative = Limits::of(
+        &FetchRequest::default().with_max_bytes(-1).with_min_bytes(-1),
+        1,
+        Duration::ZERO,
+    );
     assert_eq!((negative.max_bytes, negative.min_bytes), (0, 0));
 }
 

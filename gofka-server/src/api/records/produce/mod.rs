@@ -258,7 +258,7 @@ impl Work {
             // For older versions, the compression codec is checked before the log sees the batch.
             let early = self.version < ZSTD_SINCE && refused.error == ErrorCode::UnknownServerError;
             let told = has_the_form && !early && tells_log_start(refused.error);
-            let start = if told { partition.log().log_start_offset() } else { Offset::NONE };
+            let start = if told { partition.log_start_offset() } else { Offset::NONE };
             (refused, start)
         })?;
         Ok((partition.clone(), appended))

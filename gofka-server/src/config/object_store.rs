@@ -1,0 +1,31 @@
+//! Checks the settings of the object store. Called by `config/mod.rs`.
+
+use std::collections::BTreeMap;
+
+use gofka_core::config::{ConfigLayers, StaticConfig, broker_setting};
+use gofka_tiered::store::StoreSettings;
+
+use super::Role;
+
+/// The object store of a broker, if it has one. A dedicated controller never uses the store.
+pub(super) fn settings(
+    settings: &BTreeMap<String, String>,
+    role: Role,
+    problems: &mut Vec<String>,
+) -> Option<StoreSettings> {
+    if role == Role::Controller {
+        return None;
+    }
+    let (none, fixed) = (&BTreeMap::new(), &StaticConfig(settings.clone()));
+    let layers = ConfigLayers { own: none, broker: none, cluster: none, fixed, replicas: 1 };
+    let store = StoreSettings::read(&layers).map_err(|problem| problems.push(problem)).ok()?;
+    let (backups, default) =
+        (broker_setting::REMOTE_BACKUP_INTERVAL_MS, broker_setting::LOG_REMOTE_STORAGE_ENABLE);
+    let has_backups = layers.number::<u64>(backups).is_some_and(|ms| ms > 0);
+    for (name, is_on) in [(backups.name(), has_backups), (default.name(), layers.is_on(default))] {
+        if is_on && store.is_none() {
+            problems.push(format!("{name} requires an object store. Set remote.storage.url"));
+        }
+    }
+    store
+}

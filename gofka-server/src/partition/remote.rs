@@ -1,0 +1,241 @@
+//! The part of a tiered partition that is in the object store: its start offset and leader epochs,
+//! reads of its records, and the removal of uploaded segments from the disk.
+//!
+//! The local log starts at the first record on the disk. Replication uses only that offset. Clients
+//! see [`Partition::log_start_offset`], which may be lower. Nothing here waits for the store.
+
+use std::fmt;
+use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
+
+use arc_swap::ArcSwapOption;
+use gofka_core::config::TopicTiering;
+use gofka_core::error::ErrorCode;
+use gofka_core::fetch_session::FetchTarget;
+use gofka_core::ids::Offset;
+use gofka_core::replica::{Appointment, continues};
+use gofka_core::tiered::{StoredKind, StoredLog};
+use gofka_core::time::{Now, TimestampMs};
+use gofka_storage::{LogDirs, LogInDirs, StorageError};
+use gofka_tiered::{Batches, Bucket, Reader, RemoteLog, RemoteRead, RemoteRequest, Wake};
+
+use super::leadership::Owner;
+use super::replica::Partition;
+
+/// This broker's access to the object store.
+#[derive(Clone, Debug)]
+pub struct RemoteStore {
+    /// The store.
+    pub bucket: Bucket,
+    /// Serves clients' reads.
+    pub reader: Reader,
+}
+
+/// What the metadata says of a partition's objects, and what this broker needs to read them.
+#[derive(Debug)]
+pub(super) struct Stored<'a> {
+    pub(super) log: Option<&'a Arc<StoredLog>>,
+    /// `None` on a broker without `remote.storage.url`.
+    pub(super) store: Option<&'a RemoteStore>,
+    pub(super) lineage: &'a Arc<[String]>,
+    /// `follower.fetch.last.tiered.offset.enable`
+    pub(super) followers_skip_uploaded: bool,
+}
+
+/// A partition's state of tiered storage.
+#[derive(Debug, Default)]
+pub(super) struct Tier {
+    /// Whether `remote` is set. Every read asks, and most partitions are not tiered.
+    is_set: AtomicBool,
+    remote: ArcSwapOption<Remote>,
+    /// Counts the downloads that have ended and that a reader has waited for.
+    arrivals: AtomicU64,
+}
+
+pub(super) struct Remote {
+    pub(super) stored: Arc<StoredLog>,
+    access: Option<(Reader, RemoteLog)>,
+    wake: Wake,
+    followers_skip_uploaded: bool,
+}
+
+impl fmt::Debug for Remote {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        self.stored.fmt(f)
+    }
+}
+
+impl Remote {
+    /// The log start offset, if the local log starts at `local_start`.
+    pub(super) fn start(&self, local_start: Offset) -> Offset {
+        if self.stored.has_records() {
+            self.stored.start
+        } else {
+            self.stored.start.max(local_start)
+        }
+    }
+
+    /// Reads batches that end within `offsets`; `None` while they are being downloaded.
+    pub(super) fn read(
+        &self,
+        offsets: std::ops::Range<Offset>,
+        max_bytes: usize,
+        at_least_one_batch: bool,
+    ) -> Result<Option<Batches>, ErrorCode> {
+        // Kafka reports every failure of the store with this code.
+        let (reader, remote) = self.access.as_ref().ok_or(ErrorCode::UnknownServerError)?;
+        let (stored, wake) = (&self.stored, &self.wake);
+        let request =
+            RemoteRequest { remote, stored, offsets, max_bytes, at_least_one_batch, wake };
+        match reader.read(&request) {
+            RemoteRead::Ready(batches) => Ok(Some(batches)),
+            RemoteRead::Pending => Ok(None),
+            RemoteRead::Failed => Err(ErrorCode::UnknownServerError),
+        }
+    }
+}
+
+impl Partition {
+    pub(super) fn remote(&self) -> Option<Arc<Remote>> {
+        if self.tier.is_set.load(Ordering::Acquire) { self.tier.remote.load_full() } else { None }
+    }
+
+    /// Takes over the partition's objects from the metadata.
+    pub(super) fn set_stored(self: &Arc<Self>, stored: &Stored<'_>) {
+        let remote = stored.log.filter(|log| log.kind == StoredKind::Tiered).map(|log| {
+            let access = stored.store.map(|RemoteStore { bucket, reader }| {
+                let (bucket, lineage) = (bucket.clone(), stored.lineage.clone());
+                let partition = (self.topic_id(), self.name().partition);
+                (reader.clone(), RemoteLog { bucket, lineage, partition })
+            });
+            let wake = self.remote().map_or_else(|| self.waker(), |before| before.wake.clone());
+            let followers_skip_uploaded = stored.followers_skip_uploaded;
+            Arc::new(Remote { stored: log.clone(), access, wake, followers_skip_uploaded })
+        });
+        if stored.store.is_none() && remote.is_some() && self.remote().is_none() {
+            tracing::error!(partition = %self.name(),
+                "the partition uses tiered storage, but this broker has no remote.storage.url. It \
+                 cannot read the uploaded records, and removes none from its disk. Set the same \
+                 object store on all brokers");
+        }
+        let is_set = remote.is_some();
+        self.tier.remote.store(remote);
+        self.tier.is_set.store(is_set, Ordering::Release);
+    }
+
+    fn waker(self: &Arc<Self>) -> Wake {
+        let partition = Arc::downgrade(self);
+        Arc::new(move || {
+            if let Some(partition) = partition.upgrade() {
+                partition.tier.arrivals.fetch_add(1, Ordering::SeqCst);
+                partition.wake_waiters();
+            }
+        })
+    }
+
+    /// Changes whenever a download ends that a read has waited for.
+    pub fn arrivals(&self) -> u64 {
+        self.tier.arrivals.load(Ordering::SeqCst)
+    }
+
+    /// The first offset that clients can read, from the disk or from the object store.
+    pub fn log_start_offset(&self) -> Offset {
+        let local_start = self.log.log_start_offset();
+        self.remote().map_or(local_start, |remote| remote.start(local_start))
+    }
+
+    /// What the metadata says of the objects of a tiered partition, once it has had any.
+    pub fn stored(&self) -> Option<Arc<StoredLog>> {
+        self.remote().map(|remote| remote.stored.clone())
+    }
+
+    /// The first record at or after `timestamp` among those that are only in the object store.
+    pub async fn remote_offset_for_timestamp(
+        &self,
+        timestamp: TimestampMs,
+    ) -> Result<Option<(Offset, TimestampMs)>, ErrorCode> {
+        let local_start = self.log.log_start_offset();
+        let Some(tier) = self.remote().filter(|it| it.start(local_start) < local_start) else {
+            return Ok(None);
+        };
+        let (reader, remote) = tier.access.as_ref().ok_or(ErrorCode::UnknownServerError)?;
+        let found = reader.offset_for_timestamp(remote, &tier.stored, timestamp, local_start).await;
+        found.map_err(|error| {
+            tracing::error!(partition = %self.name(), "cannot look up a timestamp: {error}");
+            ErrorCode::UnknownServerError
+        })
+    }
+
+    /// The offset at which a follower has to start over, because the records before it are in the
+    /// object store (KIP-405, KIP-1023); `None` if it can fetch `target` from the disk.
+    pub fn follower_start(&self, target: &FetchTarget) -> Option<Offset> {
+        let remote = self.remote()?;
+        let mut start = self.log.log_start_offset();
+        if remote.followers_skip_uploaded && target.offset == target.log_start {
+            start = start.max(remote.stored.end);
+        }
+        (target.offset < start).then_some(start)
+    }
+
+    /// Closes the active segment if it has passed `local.retention.*`, so that it can be uploaded,
+    /// and removes uploaded segments. Waits for the disk.
+    pub(super) fn apply_local_retention(
+        &self,
+        tiering: &TopicTiering,
+        now: TimestampMs,
+    ) -> Result<(), StorageError> {
+        // Every replica closes it: a follower can remove only closed segments too.
+        let expired = self.log.expired_end(tiering.local_retention, now, self.high_watermark());
+        if expired.max(self.log_start_offset()) >= self.log.log_end_offset() {
+            self.log.roll()?;
+        }
+        self.remove_uploaded_segments(tiering, now)
+    }
+
+    /// Removes the uploaded segments that have passed `local.retention.*`, and the segments below
+    /// the log start offset. Only the leader does that: followers adopt its local start. Waits for
+    /// the disk.
+    pub fn remove_uploaded_segments(
+        &self,
+        tiering: &TopicTiering,
+        now: TimestampMs,
+    ) -> Result<(), StorageError> {
+        let Some(remote) = self.remote().filter(|_| self.leads()) else { return Ok(()) };
+        let StoredLog { start, end, .. } = *remote.stored;
+        let readable_end = if remote.access.is_some() { end } else { start };
+        let expired = self.log.expired_end(tiering.local_retention, now, self.high_watermark());
+        let local_start = self.log.sealed_end(expired.min(readable_end)).max(start);
+        self.trimming(|log| log.set_log_start_offset(local_start))
+    }
+
+    /// Makes the log of a replica that is about to lead continue the uploaded records. False if
+    /// that has failed: the replica must not lead then. Waits for the disk.
+    pub(super) fn prepare_to_lead(
+        self: &Arc<Self>,
+        told: &Appointment,
+        dirs: &LogDirs,
+        now: Now,
+    ) -> bool {
+        let is_elected = told.leader == Some(self.shared.node) && !self.leads();
+        let Some(remote) =
+            self.remote().filter(|it| is_elected && !continues(&*self.log, &it.stored))
+        else {
+            return true;
+        };
+        let (end, uploaded) = (self.log.log_end_offset(), remote.stored.end);
+        if end > self.log.log_start_offset() {
+            tracing::warn!(partition = %self.name(), %end, %uploaded,
+                "this replica was elected without all of the uploaded records. It drops its own \
+                 log, and continues after the records in the object store");
+        }
+        let log = LogInDirs { dirs, log: &self.log, now: now.wall };
+        let runner = self.leadership.runner();
+        let started =
+            runner.start_after_store(&mut Owner(self), &log, (told, now.monotonic), &remote.stored);
+        if let Err(error) = &started {
+            tracing::error!(partition = %self.name(), %error,
+                "cannot lead, because the log cannot be moved past the uploaded records");
+        }
+        started.is_ok()
+    }
+}
