@@ -6,13 +6,14 @@
 
 use std::sync::Arc;
 
+use gofka_core::config::topic_setting;
 use gofka_core::error::{ApiError, ErrorCode};
 use gofka_core::ids::{LeaderEpoch, Offset, PartitionIndex, Uuid};
 use gofka_core::tiered::{StoredKind, StoredLog};
 
 use super::{Decision, Draft};
-use crate::image::{BucketState, MetadataImage, PartitionId, TopicImage};
-use crate::record::MetadataRecord;
+use crate::image::{BucketState, ConfigResource, MetadataImage, PartitionId, TopicImage};
+use crate::record::{MetadataRecord, PartitionChange};
 use crate::request_types::TieringChange;
 
 /// More than one claim is kept, because a broker may fail to write the claim that it announced.
@@ -26,7 +27,7 @@ pub fn change_tiering(
     let mut draft = Draft::of(image);
     let mut answer = Vec::with_capacity(changes.len());
     for change in changes {
-        answer.push(decide(&draft.image, change).map(|record| draft.add(vec![record])));
+        answer.push(decide(&draft.image, change).map(|records| draft.add(records)));
     }
     draft.decide(false, answer)
 }
@@ -34,6 +35,10 @@ pub fn change_tiering(
 /// The records that drop all objects of `topic`, whose tiered storage is turned off. The new
 /// version also rejects the uploads that are under way.
 pub(super) fn drop_objects(image: &MetadataImage, topic: &TopicImage) -> Vec<MetadataRecord> {
+    if !image.compares_logs() {
+        // A member may run an earlier release, and nothing can have been uploaded.
+        return Vec::new();
+    }
     let empty = Arc::new(StoredLog { version: next_version(image), ..StoredLog::default() });
     let indexes = (0..).map(PartitionIndex).take(topic.partitions.len());
     indexes.map(|index| MetadataRecord::StoredLog((topic.id, index), empty.clone())).collect()
@@ -44,11 +49,11 @@ fn next_version(image: &MetadataImage) -> Offset {
     image.offset.plus(1)
 }
 
-fn decide(image: &MetadataImage, change: &TieringChange) -> Result<MetadataRecord, ApiError> {
-    match change {
+fn decide(image: &MetadataImage, change: &TieringChange) -> Result<Vec<MetadataRecord>, ApiError> {
+    let record = match change {
         TieringChange::Commit { partition, epoch, planned_at, log } => {
             check_leader(image, *partition, *epoch)?;
-            commit(image, *partition, *planned_at, log)
+            commit(image, *partition, *planned_at, log)?
         }
         TieringChange::RaiseStart { partition, epoch, start } => {
             check_leader(image, *partition, *epoch)?;
@@ -62,14 +67,45 @@ fn decide(image: &MetadataImage, change: &TieringChange) -> Result<MetadataRecor
                 }
             };
             log.raise_start(*start);
-            Ok(MetadataRecord::StoredLog(*partition, Arc::new(log)))
+            MetadataRecord::StoredLog(*partition, Arc::new(log))
         }
-        TieringChange::Claim { seen, next } => Ok(claim(&image.bucket, *seen, *next)),
+        TieringChange::Claim { seen, next } => claim(&image.bucket, *seen, *next),
         TieringChange::TakeOver => {
             let state = BucketState { has_taken_over: true, ..BucketState::clone(&image.bucket) };
-            Ok(MetadataRecord::Bucket(Arc::new(state)))
+            MetadataRecord::Bucket(Arc::new(state))
         }
+        TieringChange::Recover { partition, log } => return Ok(recover(image, *partition, log)),
+    };
+    Ok(vec![record])
+}
+
+/// The records that bring `log` back, unless the partition has uploaded as much again, or tiered
+/// storage was turned off for it.
+fn recover(
+    image: &MetadataImage,
+    id @ (topic, index): PartitionId,
+    log: &StoredLog,
+) -> Vec<MetadataRecord> {
+    let (Some(name), Some(partition)) = (image.topic_names.get(&topic), image.partition_by_id(id))
+    else {
+        return Vec::new();
+    };
+    let present = image.stored_log(id);
+    if present.is_some_and(|present| present.end >= log.end || !image.is_tiered(topic)) {
+        return Vec::new();
     }
+    let mut log = StoredLog { version: next_version(image), ..log.clone() };
+    log.raise_start(present.map_or(log.start, |present| present.start));
+    let resource = ConfigResource::topic(name.as_str());
+    let (name, value) =
+        (topic_setting::REMOTE_STORAGE_ENABLE.name().to_owned(), Some("true".to_owned()));
+    // In a new epoch, the leader compares its log with the objects again.
+    let change = PartitionChange { leader: Some(partition.leader), ..PartitionChange::default() };
+    vec![
+        MetadataRecord::Config { resource, name, value },
+        MetadataRecord::StoredLog(id, Arc::new(log)),
+        MetadataRecord::PartitionChange { topic, index, change },
+    ]
 }
 
 fn commit(

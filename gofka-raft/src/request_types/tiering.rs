@@ -38,4 +38,11 @@ pub enum TieringChange {
     },
     /// The cluster has marked the directories of its origins as taken over.
     TakeOver,
+    /// A member has a later state of a tiered partition, which a rollback of the metadata has lost.
+    Recover {
+        /// The partition.
+        partition: PartitionId,
+        /// Its state before the rollback.
+        log: Box<StoredLog>,
+    },
 }

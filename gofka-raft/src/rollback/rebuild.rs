@@ -5,12 +5,13 @@
 
 use gofka_core::error::ApiError;
 use gofka_core::ids::ProducerId;
+use gofka_core::tiered::{StoredKind, StoredLog};
 
 use crate::image::{ConfigResource, MetadataImage, PartitionImage, TopicImage};
 use crate::log::RemovedTopics;
 use crate::propose::Proposer;
-use crate::request_types::{LostPartition, LostTopic};
-use crate::requests::{RestoreTopics, SkipProducerIds};
+use crate::request_types::{LostPartition, LostTopic, TieringChange};
+use crate::requests::{ChangeTiering, RestoreTopics, SkipProducerIds};
 
 /// Restores the topics and partitions of `diverged` that `current` lacks and has not `removed`.
 pub(crate) async fn restore(
@@ -42,7 +43,32 @@ pub(crate) async fn restore(
                 Its logs are kept in directories whose names end in -stray");
         }
     }
+    let changes = lost_uploads(diverged, current);
+    if current.compares_logs() && !changes.is_empty() {
+        proposer.request(ChangeTiering { changes }).await?;
+    }
     Ok(())
+}
+
+/// The uploads that only `diverged` knows. Their records may have left all disks.
+fn lost_uploads(diverged: &MetadataImage, current: &MetadataImage) -> Vec<TieringChange> {
+    let mut changes = Vec::new();
+    for (topic, logs) in diverged.stored_logs.iter() {
+        for (index, log) in logs.iter().filter(|(_, log)| log.kind == StoredKind::Tiered) {
+            let partition = (*topic, *index);
+            if current.stored_log(partition).is_none_or(|known| known.end < log.end) {
+                changes
+                    .push(TieringChange::Recover { partition, log: StoredLog::clone(log).into() });
+            }
+        }
+    }
+    // The `owner` object has one of the last two claims.
+    if let [.., seen, next] = diverged.bucket.claims[..]
+        && !current.bucket.claims.contains(&next)
+    {
+        changes.push(TieringChange::Claim { seen, next });
+    }
+    changes
 }
 
 fn lost_topic(image: &MetadataImage, topic: &TopicImage) -> LostTopic {

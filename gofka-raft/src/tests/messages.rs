@@ -161,21 +161,23 @@ requests! {
     ChangeBalancer { change: BalancerChange::Drain(NODE) } = b"!\x03\x02",
         Ok(2) => b"\x00\x00\x02\x12";
     ChangeTiering { changes: tiering_changes() }
-        = b"\"\x04\x00\x10tttttttttttttttt\x06\x08\x12\x28\x2a\x01\x02\x04\x01\x02\x04\x00\
+        = b"\"\x05\x00\x10tttttttttttttttt\x06\x08\x12\x28\x2a\x01\x02\x04\x01\x02\x04\x00\
           \x03\x08\x0a\x06\x07\x08\x12\x0a\x0b\x01\x02\x04\x00\x03\x08\x0a\x06\x07\x08\x12\
           \x0a\x0b\x07\x00\x0a\x01\x0a\x02\x01\x10tttttttttttttttt\x06\x08\x12\x02\x10ssss\
-          ssssssssssss\x10nnnnnnnnnnnnnnnn\x03",
+          ssssssssssss\x10nnnnnnnnnnnnnnnn\x03\
+          \x04\x10tttttttttttttttt\x06\x00\x00\x00\x00\x00\x00\x00\x00\x00\x00\x00",
         vec![Ok(())] => b"\x00\x01\x00\x12";
 }
 
 fn tiering_changes() -> Vec<crate::TieringChange> {
-    use crate::TieringChange::{Claim, Commit, RaiseStart, TakeOver};
+    use crate::TieringChange::{Claim, Commit, RaiseStart, Recover, TakeOver};
     let (partition, epoch, offset) = ((TOPIC, PARTITION), LeaderEpoch(4), Offset(9));
     vec![
         Commit { partition, epoch, planned_at: offset, log: stored_log().into() },
         RaiseStart { partition, epoch, start: offset },
         Claim { seen: id(b's'), next: id(b'n') },
         TakeOver,
+        Recover { partition, log: Box::default() },
     ]
 }
 
