@@ -36,7 +36,9 @@ pub const LOGGERS: &[&str] = &[
     "gofka_server.net",
     "gofka_server.partition",
     "gofka_server.security",
+    "gofka_server.tiered",
     "gofka_storage",
+    "gofka_tiered",
     "openraft",
 ];
 
@@ -163,6 +165,8 @@ impl Logging {
             .with_default(levels[ROOT])
             .with_target(ALWAYS.0, ALWAYS.1)
             .with_targets(quiet)
+            // It logs every retry. Tiered storage logs the request that has failed in the end.
+            .with_target("object_store", LevelFilter::OFF)
             .with_targets(own.map(|(logger, level)| (logger.replace('.', "::"), *level)))
     }
 }

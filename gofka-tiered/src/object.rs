@@ -156,30 +156,33 @@ pub(crate) struct NewObject {
 
 impl NewObject {
     /// Reads the first batches of `offsets` from `log`: as many as fit into `bytes_max`, and at
-    /// least one if there is any. Their checksums are verified. Waits for the disk.
+    /// least one if there is any. Their checksums are verified. Waits for the disk. An error
+    /// comes with the offset that could not be read.
     pub(crate) fn read(
         log: &Log,
         offsets: Range<Offset>,
         bytes_max: u64,
-    ) -> Result<Self, ReadError> {
+    ) -> Result<Self, (Offset, ReadError)> {
         let (mut object, mut from, mut left) = (Self::default(), offsets.start, bytes_max as usize);
         while from < offsets.end {
-            let read = log.read(from, left.min(BLOCK_BYTES), offsets.end, true)?;
+            let read = log.read(from, left.min(BLOCK_BYTES), offsets.end, true);
+            let read = read.map_err(|error| (from, error))?;
             if read.records.len() > left && !object.blocks.is_empty() {
                 break;
             }
-            let bytes = read.records.load()?;
+            let bytes = read.records.load().map_err(|error| (from, error.into()))?;
             left = left.saturating_sub(bytes.len());
             let Some(end) = object.add_block(log, bytes) else { break };
             from = end;
         }
-        let aborted = log.aborted_ranges(&(offsets.start..from))?.into_iter();
+        let aborted = log.aborted_ranges(&(offsets.start..from));
+        let aborted = aborted.map_err(|error| (offsets.start, error.into()))?.into_iter();
         object.index.aborted =
             aborted.map(|it| (it.producer_id, it.first_offset, it.marker_offset)).collect();
         // Removed segments take their transaction indexes and their epochs along.
         let (start, end) = (log.log_start_offset(), log.log_end_offset());
         if start > offsets.start {
-            return Err(ReadError::OutOfRange { offset: offsets.start, start, end });
+            return Err((start, ReadError::OutOfRange { offset: offsets.start, start, end }));
         }
         Ok(object)
     }

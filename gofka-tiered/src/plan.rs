@@ -80,6 +80,13 @@ pub enum Step {
     Clear,
 }
 
+impl Step {
+    /// Whether it writes objects, and not only metadata.
+    pub fn writes_objects(&self) -> bool {
+        matches!(self, Self::Append(_) | Self::AppendUnstable(_) | Self::Replace(_))
+    }
+}
+
 /// The records that should be in the store and are not.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Backlog {
@@ -131,6 +138,26 @@ impl Situation<'_> {
             (StoredKind::Backup, None) => self.next_backup(&base),
             _ => Ok((self.stored.kind == StoredKind::Backup).then_some(Step::Clear)),
         }
+    }
+
+    /// The next upload of a tiered partition, for a leader whose [`Step::Expire`] has failed.
+    pub fn next_step_without_retention(&self) -> Result<Option<Step>, StorageError> {
+        let tiering = self.config.tiering.filter(|tiering| !tiering.is_copy_disabled);
+        tiering.map_or(Ok(None), |tiering| self.next_upload(&self.base(), &tiering))
+    }
+
+    /// Whether the backup of a compacted log has records of which the local log has lost all, for
+    /// example with its only disk. The backup is not replaced then, because it is the last copy.
+    pub fn has_lost_backed_up_records(&self) -> bool {
+        let (stored, start) = (self.stored, self.log.log_start_offset());
+        let is_new =
+            start == self.log.log_end_offset() || self.log.epoch_of(start) > stored.backup_epoch;
+        let is_backup = stored.kind == StoredKind::Backup && self.kind() == StoredKind::Backup;
+        is_backup
+            && stored.record_bytes > 0
+            && start <= stored.start
+            && stored.has_records()
+            && is_new
     }
 
     /// What waits for its upload.
@@ -209,11 +236,17 @@ impl Situation<'_> {
 
     fn next_backup(&self, base: &StoredLog) -> Result<Option<Step>, StorageError> {
         let Backups::UpTo(due) = self.backups else { return Ok(None) };
+        if self.has_lost_backed_up_records() {
+            return Ok(None);
+        }
         let (start, first_dirty) = (self.log.log_start_offset(), self.log.first_dirty_offset());
         // Compaction may have removed tombstones and markers that the backup never got.
         let is_outdated = first_dirty.max(start) > base.end || !self.has_backed_up_history(base);
         let is_wasteful = base.record_bytes > 2 * self.log.size_bytes() + BACKUP_SLACK_BYTES;
-        if is_outdated || is_wasteful {
+        // The share coordinator deletes records once later ones replace them.
+        let is_pruned =
+            start > base.start && self.log.partition().topic.as_str() == SHARE_GROUP_STATE;
+        if is_outdated || is_wasteful || is_pruned {
             // A new leader's high watermark may not have reached the compacted records yet.
             let is_known = self.high_watermark >= first_dirty.max(start);
             return Ok(is_known.then_some(Step::Replace(start..self.high_watermark)));
@@ -256,10 +289,9 @@ impl Situation<'_> {
             merged.bytes += extent.record_bytes;
             merged.replaces += 1;
         }
-        Ok((bytes > 0).then_some(if merged.replaces >= MERGED_OBJECTS_MIN {
-            merged
-        } else {
-            plain
-        }))
+        // This replica may have copied these records after compaction had removed tombstones.
+        let is_merged = merged.replaces >= MERGED_OBJECTS_MIN
+            && self.log.bytes_in(&merged.offsets)? == merged.bytes;
+        Ok((bytes > 0).then_some(if is_merged { merged } else { plain }))
     }
 }

@@ -28,12 +28,26 @@ impl Expiry {
             || extent.record_bytes <= self.excess_bytes
     }
 
+    /// Removes the first extents if they have to go whatever their size. They are not read, so a
+    /// missing manifest does not block retention, and DeleteRecords can get past it.
+    fn drop_whole_extents(&mut self, stored: &mut StoredLog) {
+        let by_time = Self { excess_bytes: 0, ..*self };
+        let gone = stored.extents.iter().take_while(|it| by_time.removes(it, stored.start)).count();
+        let Some(last) = stored.extents.drain(..gone).next_back() else { return };
+        let left = stored.extents.iter().map(|extent| extent.record_bytes).sum();
+        let freed = std::mem::replace(&mut stored.record_bytes, left).saturating_sub(left);
+        self.excess_bytes = self.excess_bytes.saturating_sub(freed);
+        stored.oldest = stored.extents.first().copied();
+        stored.raise_start(last.end);
+    }
+
     /// Removes the expired objects from `stored`. Reads the manifests in which they end.
     pub(crate) async fn apply(
         mut self,
         remote: &RemoteLog,
         stored: &mut StoredLog,
     ) -> Result<(), StoreError> {
+        self.drop_whole_extents(stored);
         // The objects before this offset were removed earlier, though a manifest may list them.
         let counted_from = stored.oldest.take().map_or(stored.end, |oldest| oldest.start);
         let mut waiting: Vec<Extent> = stored.extents.iter().rev().copied().collect();

@@ -41,8 +41,8 @@ pub enum UploadError {
     #[error(transparent)]
     Store(#[from] StoreError),
     /// The local log cannot be read.
-    #[error("the local log cannot be read: {0}")]
-    Log(StorageError),
+    #[error("the local log cannot be read at offset {0}: {1}")]
+    Log(Offset, StorageError),
     /// The local log has changed since the step was planned. The next plan accounts for that.
     #[error("the local log has changed since the upload was planned")]
     Outdated,
@@ -98,6 +98,10 @@ impl<R: Runtime> Uploader<'_, R> {
         if log.kind == StoredKind::Backup && self.log.first_dirty_offset() > extent.start {
             return Err(UploadError::Outdated);
         }
+        if !log.has_records() {
+            // After an unclean election, these may be newer than the epochs of the next records.
+            log.epochs.clear();
+        }
         log.append(extent, upload.replaces);
         for (epoch, offset) in epochs {
             log.note_epoch(epoch, offset);
@@ -111,7 +115,7 @@ impl<R: Runtime> Uploader<'_, R> {
         loop {
             let (local, rest) = (self.log.clone(), log.end..offsets.end);
             let bytes = self.runtime.blocking(move || local.bytes_in(&rest)).await;
-            let bytes = bytes.map_err(UploadError::Log)?;
+            let bytes = bytes.map_err(|error| UploadError::Log(log.end, error))?;
             let bytes = bytes.min(self.object_bytes_max);
             let upload = Upload { offsets: log.end..offsets.end, bytes, replaces: 0 };
             let Some((extent, _)) = self.put_records(&upload).await? else { break };
@@ -139,10 +143,11 @@ impl<R: Runtime> Uploader<'_, R> {
         let memory = self.runtime.reserve(upload.bytes).await;
         let (log, offsets, bytes) = (self.log.clone(), upload.offsets.clone(), upload.bytes);
         let read = self.runtime.blocking(move || NewObject::read(&log, offsets, bytes)).await;
-        let NewObject { mut blocks, index, epochs } = read.map_err(|error| match error {
-            ReadError::OutOfRange { .. } => UploadError::Outdated,
-            ReadError::Storage(error) => UploadError::Log(error),
-        })?;
+        let NewObject { mut blocks, index, epochs } =
+            read.map_err(|(offset, error)| match error {
+                ReadError::OutOfRange { .. } => UploadError::Outdated,
+                ReadError::Storage(error) => UploadError::Log(offset, error),
+            })?;
         let Some(last) = index.blocks.last() else { return Ok(None) };
         let newest = index.blocks.iter().map(|block| block.max_timestamp).max();
         let encoded = object::encode(&index);

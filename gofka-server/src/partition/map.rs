@@ -46,7 +46,10 @@ impl TopicEntry {
     }
 
     pub(super) fn has_failed(&self) -> bool {
-        self.slots.iter().any(|slot| matches!(slot, Slot::Failed))
+        self.slots.iter().any(|slot| match slot {
+            Slot::Here(partition) => partition.cannot_lead(),
+            other => matches!(other, Slot::Failed),
+        })
     }
 
     /// The partitions of it that are held here.
@@ -87,7 +90,7 @@ impl PartitionMap {
         self.by_name.values().flat_map(move |topic| topic.here().take_while(is_compacted))
     }
 
-    /// Whether a log could not be made.
+    /// Whether a log could not be made, or not be prepared for its leader.
     pub(super) fn has_failed(&self) -> bool {
         self.by_id.values().any(|topic| topic.has_failed())
     }

@@ -59,6 +59,8 @@ pub struct ReadRequest {
 impl Partition {
     /// Reads whole batches from `from` on.
     pub fn read(&self, request: &ReadRequest) -> Result<PartitionRead, ErrorCode> {
+        // In this order: the local start rises only after the upload is known.
+        let local_start = self.log.log_start_offset();
         let remote = self.remote().filter(|_| request.isolation != Isolation::Everything);
         let Some(remote) = remote else {
             return match self.read_local(request) {
@@ -69,7 +71,7 @@ impl Partition {
                 read => read,
             };
         };
-        let log_start_offset = remote.start(self.log.log_start_offset());
+        let log_start_offset = remote.start(local_start);
         if request.from < log_start_offset {
             return Err(ErrorCode::OffsetOutOfRange);
         }
@@ -227,7 +229,8 @@ impl Partition {
         self.leadership.waiters().release_all();
     }
 
-    fn read_failure(&self, error: &ReadError, from: Offset) -> ErrorCode {
+    /// Logs a failed read, has corrupt records repaired, and gives the code for the client.
+    pub fn read_failure(&self, error: &ReadError, from: Offset) -> ErrorCode {
         if let ReadError::Storage(storage) = error
             && !matches!(storage, StorageError::Closed)
         {

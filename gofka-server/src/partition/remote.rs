@@ -16,7 +16,7 @@ use gofka_core::ids::Offset;
 use gofka_core::replica::{Appointment, continues};
 use gofka_core::tiered::{StoredKind, StoredLog};
 use gofka_core::time::{Now, TimestampMs};
-use gofka_storage::{LogDirs, LogInDirs, StorageError};
+use gofka_storage::{AppendError, LogDirs, LogInDirs, StorageError};
 use gofka_tiered::{Batches, Bucket, Reader, RemoteLog, RemoteRead, RemoteRequest, Wake};
 
 use super::leadership::Owner;
@@ -50,6 +50,7 @@ pub(super) struct Tier {
     remote: ArcSwapOption<Remote>,
     /// Counts the downloads that have ended and that a reader has waited for.
     arrivals: AtomicU64,
+    cannot_lead: AtomicBool,
 }
 
 pub(super) struct Remote {
@@ -144,6 +145,19 @@ impl Partition {
         self.remote().map_or(local_start, |remote| remote.start(local_start))
     }
 
+    /// Whether a client's read from `offset` on needs the object store.
+    pub fn is_remote(&self, offset: Offset) -> bool {
+        self.tier.is_set.load(Ordering::Relaxed) && offset < self.log.log_start_offset()
+    }
+
+    /// Whether a read from `offset` on would start a download.
+    pub fn needs_download(&self, offset: Offset) -> bool {
+        let Some(tier) = self.remote().filter(|_| self.is_remote(offset)) else { return false };
+        tier.access
+            .as_ref()
+            .is_some_and(|(reader, remote)| !reader.has_result(remote, &tier.stored, offset))
+    }
+
     /// What the metadata says of the objects of a tiered partition, once it has had any.
     pub fn stored(&self) -> Option<Arc<StoredLog>> {
         self.remote().map(|remote| remote.stored.clone())
@@ -216,13 +230,49 @@ impl Partition {
         dirs: &LogDirs,
         now: Now,
     ) -> bool {
-        let is_elected = told.leader == Some(self.shared.node) && !self.leads();
+        // This broker may have missed the epochs in which another one led.
+        let is_new = !self.leads() || told.epoch != self.leader_epoch();
         let Some(remote) =
-            self.remote().filter(|it| is_elected && !continues(&*self.log, &it.stored))
+            self.remote().filter(|_| is_new && told.leader == Some(self.shared.node))
         else {
+            self.tier.cannot_lead.store(false, Ordering::Relaxed);
             return true;
         };
-        let (end, uploaded) = (self.log.log_end_offset(), remote.stored.end);
+        let (start, local_start) = (remote.stored.start, self.log.log_start_offset());
+        if remote.stored.has_records() && local_start > remote.stored.end {
+            tracing::error!(partition = %self.name(), from = %remote.stored.end, to = %local_start,
+                "records have left the disk, but the metadata has lost their upload, so consumers \
+                 skip them. They may still be in a backup: see `gofka restore`");
+        }
+        let prepared = if !continues(&*self.log, &remote.stored) {
+            self.start_after_store(told, dirs, now, &remote.stored)
+        } else if start > local_start {
+            // The last leader has failed between DeleteRecords' commit and its local part.
+            self.log.set_log_start_offset(start).map_err(AppendError::from)
+        } else {
+            Ok(())
+        };
+        let has_failed_before = self.tier.cannot_lead.swap(prepared.is_err(), Ordering::Relaxed);
+        if let (Err(error), false) = (&prepared, has_failed_before) {
+            tracing::error!(partition = %self.name(), %error,
+                "cannot lead, because the log cannot be moved past the uploaded records; retrying");
+        }
+        prepared.is_ok()
+    }
+
+    /// Whether the last [`Partition::prepare_to_lead`] has failed.
+    pub(super) fn cannot_lead(&self) -> bool {
+        self.tier.cannot_lead.load(Ordering::Relaxed)
+    }
+
+    fn start_after_store(
+        self: &Arc<Self>,
+        told: &Appointment,
+        dirs: &LogDirs,
+        now: Now,
+        stored: &StoredLog,
+    ) -> Result<(), AppendError> {
+        let (end, uploaded) = (self.log.log_end_offset(), stored.end);
         if end > self.log.log_start_offset() {
             tracing::warn!(partition = %self.name(), %end, %uploaded,
                 "this replica was elected without all of the uploaded records. It drops its own \
@@ -230,12 +280,6 @@ impl Partition {
         }
         let log = LogInDirs { dirs, log: &self.log, now: now.wall };
         let runner = self.leadership.runner();
-        let started =
-            runner.start_after_store(&mut Owner(self), &log, (told, now.monotonic), &remote.stored);
-        if let Err(error) = &started {
-            tracing::error!(partition = %self.name(), %error,
-                "cannot lead, because the log cannot be moved past the uploaded records");
-        }
-        started.is_ok()
+        runner.start_after_store(&mut Owner(self), &log, (told, now.monotonic), stored)
     }
 }

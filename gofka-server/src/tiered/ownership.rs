@@ -9,9 +9,10 @@ use std::time::Duration;
 use gofka_core::ids::Uuid;
 use gofka_raft::record::MetadataRecord;
 use gofka_raft::{MetadataImage, TieringChange};
+use gofka_tiered::StoreError;
 use gofka_tiered::backup::Backup;
 use gofka_tiered::owner::Owner;
-use gofka_tiered::store::Condition;
+use gofka_tiered::store::{Condition, Version};
 use gofka_tiered::upload::Runtime;
 
 use super::shared::{Ownership, Shared};
@@ -21,7 +22,7 @@ use crate::partition::blocking;
 const VALID_FOR: Duration = Duration::from_secs(10);
 
 const REMEDY: &str = "Nothing is uploaded or deleted. If this cluster should own the objects, run \
-                      `gofka storage take-over`";
+                      `gofka storage take-over`, which lets it delete all that it does not use";
 
 /// The `owner` object, and the condition under which it may be replaced.
 struct Found {
@@ -31,7 +32,19 @@ struct Found {
 
 impl Found {
     async fn read(shared: &Shared, cluster: &str) -> Result<Self, String> {
-        Ok(match Owner::read(shared.bucket(), cluster).await.map_err(|it| it.to_string())? {
+        Self::of(Owner::read(shared.bucket(), cluster).await)
+    }
+
+    /// The same, but a corrupt object counts as missing and may be overwritten.
+    async fn read_to_take_over(shared: &Shared, cluster: &str) -> Result<Self, String> {
+        match Owner::read(shared.bucket(), cluster).await {
+            Err(StoreError::Corrupt { .. }) => Ok(Self { owner: None, unchanged: Condition::None }),
+            read => Self::of(read),
+        }
+    }
+
+    fn of(read: Result<Option<(Owner, Version)>, StoreError>) -> Result<Self, String> {
+        Ok(match read.map_err(|error| error.to_string())? {
             Some((owner, version)) => {
                 Self { owner: Some(owner), unchanged: Condition::Unchanged(version) }
             }
@@ -71,8 +84,7 @@ async fn check(shared: &Shared) -> Result<Found, String> {
     let (controller, asked_at) = (&shared.options.controller, shared.options.clock.monotonic());
     let before = controller.image();
     let found = Found::read(shared, &before.cluster_id).await?;
-    // The object may have been created after it was read, or have a claim that is newer than the
-    // metadata here.
+    // The object may have a claim that is newer than the metadata here.
     let mut problem = found.problem(&before);
     if problem.is_some() {
         controller.refresh().await.map_err(|error| error.to_string())?;
@@ -162,15 +174,23 @@ async fn write_backup(shared: &Shared, image: Arc<MetadataImage>) -> Result<Stri
 /// See [`super::Tiering::take_over`].
 pub(super) async fn take_over(shared: &Shared) -> Result<(), String> {
     let _turn = shared.owner_turn.lock().await;
-    let own = shared.options.controller.image().cluster_id.clone();
-    // A corrupt object is replaced too.
-    let unreadable = || Found { owner: None, unchanged: Condition::None };
-    let found = Found::read(shared, &own).await.unwrap_or_else(|_| unreadable());
-    // This cluster's own backup comes first, so that there is always one to restore.
-    let image = replace(shared, found, shared.backup_interval().is_some()).await?;
+    let image = shared.options.controller.image();
+    let (own, lineage, mut origins) = (&image.cluster_id, image.lineage(), Vec::new());
     for origin in &image.bucket.origins {
-        let Found { owner, unchanged } =
-            Found::read(shared, origin).await.unwrap_or_else(|_| unreadable());
+        let found = Found::read_to_take_over(shared, origin).await?;
+        let other = found.owner.as_ref().and_then(|owner| owner.taken_over_by.as_ref());
+        if let Some(other) = other.filter(|other| !lineage.contains(other)) {
+            return Err(format!(
+                "the cluster {other:?} has already taken over the objects of {origin}. To replace \
+                 that cluster, restore its own backup"
+            ));
+        }
+        origins.push((origin, found));
+    }
+    // This cluster's own backup comes first, so that there is always one to restore.
+    let found = Found::read_to_take_over(shared, own).await?;
+    replace(shared, found, shared.backup_interval().is_some()).await?;
+    for (origin, Found { owner, unchanged }) in origins {
         let owner = Owner {
             claim: Uuid::new_v4(),
             metadata_offset: owner.as_ref().map(|it| it.metadata_offset).unwrap_or_default(),

@@ -37,6 +37,19 @@ struct Plan {
     step: Step,
 }
 
+/// Why a partition has no next step.
+#[derive(Debug, thiserror::Error)]
+enum PlanError {
+    #[error("the local log cannot be read: {0}")]
+    Log(#[from] StorageError),
+    #[error(
+        "the partition has lost the records that its backup has, so the backup is kept and no \
+         longer updated. To get the records, run `gofka restore`. To give them up, set \
+         remote.backup.interval.ms to 0 for a minute"
+    )]
+    LostRecords,
+}
+
 pub(super) async fn run(shared: Arc<Shared>) {
     let mut backed_up_at = None;
     loop {
@@ -79,11 +92,12 @@ fn check_all(shared: &Shared, backs_up: bool) -> Vec<Arc<Partition>> {
         led.insert(id);
         let mut all = shared.progress.lock();
         let progress = all.entry(id).or_insert_with(|| new_progress(partition));
-        if backs_up {
+        // A new leader does not wait for its turn, because the last one may have missed its own.
+        if backs_up || (progress.backup_up_to == Offset::NONE && partition.is_established()) {
             progress.backup_up_to = partition.high_watermark();
         }
         drop(all);
-        let planned = plan(shared, partition);
+        let planned = plan(shared, partition, true);
         let mut all = shared.progress.lock();
         let Some(progress) = all.get_mut(&id).filter(|it| !it.is_running) else { continue };
         // The task reports an error of the local log.
@@ -108,11 +122,11 @@ fn new_progress(partition: &Partition) -> Progress {
         lag: std::time::Duration::ZERO,
         error: None,
     };
-    Progress { status, due_since: VecDeque::new(), backup_up_to: Offset::ZERO, is_running: false }
+    Progress { status, due_since: VecDeque::new(), backup_up_to: Offset::NONE, is_running: false }
 }
 
 /// Updates the status of `partition` and finds its next step. Waits for the disk.
-fn plan(shared: &Shared, partition: &Partition) -> Result<Option<Plan>, StorageError> {
+fn plan(shared: &Shared, partition: &Partition, expires: bool) -> Result<Option<Plan>, PlanError> {
     let (id, options) = (id_of(partition), &shared.options);
     let image = options.partitions.applied().borrow().clone();
     let here = image.partition_by_id(id).filter(|it| it.leader == Some(options.partitions.node()));
@@ -133,8 +147,12 @@ fn plan(shared: &Shared, partition: &Partition) -> Result<Option<Plan>, StorageE
     note_backlog(shared, id, &base, &situation.backlog()?);
     // A backup must not be replaced by the part that a new leader knows to be committed so far.
     let may_run = base.kind != StoredKind::Backup || partition.is_established();
-    let step = situation.next_step()?.filter(|_| may_run);
-    Ok(step.map(|step| Plan { image, epoch, base, step }))
+    if situation.has_lost_backed_up_records() {
+        return Err(PlanError::LostRecords);
+    }
+    let step =
+        if expires { situation.next_step() } else { situation.next_step_without_retention() };
+    Ok(step?.filter(|_| may_run).map(|step| Plan { image, epoch, base, step }))
 }
 
 fn note_backlog(shared: &Shared, id: PartitionId, stored: &StoredLog, backlog: &Backlog) {
@@ -152,10 +170,11 @@ fn note_backlog(shared: &Shared, id: PartitionId, stored: &StoredLog, backlog: &
 
 /// Takes steps until none is left. After a failure, the next check starts this again.
 async fn work_on(shared: Arc<Shared>, partition: Arc<Partition>) {
+    let mut expiry_error = None;
     let error = loop {
-        match take_step(&shared, &partition).await {
+        match take_step(&shared, &partition, &mut expiry_error).await {
             Ok(true) => {}
-            Ok(false) => break None,
+            Ok(false) => break expiry_error,
             Err(error) => break Some(error),
         }
     };
@@ -172,16 +191,23 @@ async fn work_on(shared: Arc<Shared>, partition: Arc<Partition>) {
 }
 
 /// Takes the next step and commits it. False if there is none, or if it has become obsolete.
-async fn take_step(shared: &Arc<Shared>, partition: &Arc<Partition>) -> Result<bool, String> {
+/// Once retention has failed with `expiry_error`, only uploads follow.
+async fn take_step(
+    shared: &Arc<Shared>,
+    partition: &Arc<Partition>,
+    expiry_error: &mut Option<String>,
+) -> Result<bool, String> {
     let slot = shared.upload_slots.acquire().await;
-    let (planning, planned) = (shared.clone(), partition.clone());
-    let Plan { image, epoch, base, step } = match blocking(move || plan(&planning, &planned)).await
-    {
-        Ok(Some(plan)) => plan,
-        Ok(None) | Err(StorageError::Closed) => return Ok(false),
-        Err(error) => return Err(format!("the local log cannot be read: {error}")),
-    };
-    if !ownership::confirm(shared).await? {
+    let (planning, planned, expires) = (shared.clone(), partition.clone(), expiry_error.is_none());
+    let Plan { image, epoch, base, step } =
+        match blocking(move || plan(&planning, &planned, expires)).await {
+            Ok(Some(plan)) => plan,
+            Ok(None) | Err(PlanError::Log(StorageError::Closed)) => return Ok(false),
+            Err(error) => return Err(error.to_string()),
+        };
+    // Retention must free the disk even while the store is down.
+    let (writes, is_expiry) = (step.writes_objects(), matches!(step, Step::Expire(_)));
+    if writes && !ownership::confirm(shared).await? {
         return Ok(false);
     }
     let (id, planned_at, now) = (id_of(partition), image.offset, shared.options.clock.now().wall);
@@ -202,11 +228,23 @@ async fn take_step(shared: &Arc<Shared>, partition: &Arc<Partition>) -> Result<b
     let log = match uploader.run(step, base).await {
         Ok(log) => Box::new(log),
         Err(UploadError::Outdated) => return Ok(false),
-        Err(error) => return Err(error.to_string()),
+        Err(error) if is_expiry => {
+            *expiry_error = Some(format!("retention cannot be applied: {error}"));
+            return Ok(true);
+        }
+        Err(error) => {
+            if let UploadError::Log(offset, cause) = &error {
+                // Other replicas may be able to repair the records.
+                partition.read_failure(&cause.clone().into(), *offset);
+            }
+            return Err(error.to_string());
+        }
     };
     drop(slot);
-    // The upload may have taken long.
-    ownership::confirm(shared).await?;
+    if writes {
+        // The upload may have taken long.
+        ownership::confirm(shared).await?;
+    }
     let change = TieringChange::Commit { partition: id, epoch, planned_at, log };
     match commits::commit(shared, change).await {
         Ok(()) => remove_uploaded_segments(shared, partition).await.map(|()| true),

@@ -82,6 +82,10 @@ impl Cache {
         covers.then(|| cached.block.clone())
     }
 
+    pub(super) fn has_result(&self, place: Place) -> bool {
+        self.block(place).is_some() || self.failures.contains_key(&place)
+    }
+
     /// The first place before `end` that should be downloaded ahead of a reader at `place`.
     pub(super) fn first_missing(&self, mut place: Place, end: Offset) -> Option<Place> {
         for _ in 0..READ_AHEAD_BLOCKS {

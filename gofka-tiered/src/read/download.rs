@@ -24,6 +24,8 @@ const BLOCK_BYTES_MIN: usize = 32 << 10;
 /// The pauses before the second and the third attempt. They also slow down a client that asks for
 /// a missing object again and again.
 const RETRY_PAUSES: [Duration; 2] = [Duration::from_millis(50), Duration::from_millis(250)];
+/// During an outage, every partition fails again and again. The metrics count all failures.
+const LOG_PAUSE: Duration = Duration::from_secs(1);
 
 /// One task.
 struct Download {
@@ -99,12 +101,19 @@ impl Download {
                 }
                 (Err(_), Some(pause)) => tokio::time::sleep(pause).await,
                 (Err(error), None) => {
-                    let ((topic_id, partition), offset) = (self.remote.partition, place.offset);
-                    tracing::error!(%topic_id, %partition, %offset,
-                        "cannot read tiered records: {error}");
+                    self.log_failure(place.offset, &error);
                     return None;
                 }
             }
+        }
+    }
+
+    fn log_failure(&self, offset: Offset, error: &StoreError) {
+        let (now, mut next_at) = ((self.reader.clock)(), self.reader.next_log_at.lock());
+        if now >= *next_at {
+            *next_at = now.after(LOG_PAUSE);
+            let (topic_id, partition) = self.remote.partition;
+            tracing::error!(%topic_id, %partition, %offset, "cannot read tiered records: {error}");
         }
     }
 

@@ -72,6 +72,8 @@ struct Inner {
     memory: Memory,
     quota: Quota,
     clock: Clock,
+    /// When a failed download may be logged again.
+    next_log_at: Mutex<MonotonicMs>,
     runtime: Handle,
     tasks: TaskTracker,
     stop: CancellationToken,
@@ -91,6 +93,7 @@ impl Reader {
             memory: Memory::new(memory_bytes),
             quota: Quota::new(clock.clone()),
             clock,
+            next_log_at: Mutex::default(),
             runtime: Handle::current(),
             tasks: TaskTracker::new(),
             stop: CancellationToken::new(),
@@ -129,6 +132,11 @@ impl Reader {
             }
         };
         RemoteRead::Ready(self.read_blocks(request, place, first))
+    }
+
+    /// Whether a read at `offset` would find its block, or the failure of its download.
+    pub fn has_result(&self, remote: &RemoteLog, stored: &StoredLog, offset: Offset) -> bool {
+        self.inner.cache.lock().has_result(Place::of(remote, stored, offset))
     }
 
     /// Reads `first`, which covers `place`, and the cached blocks after it.
@@ -177,6 +185,9 @@ impl Reader {
         timestamp: TimestampMs,
         up_to: Offset,
     ) -> Result<Option<(Offset, TimestampMs)>, StoreError> {
+        if !stored.extents.iter().any(|it| it.start < up_to && it.max_timestamp >= timestamp) {
+            return Ok(None);
+        }
         let _memory = self.inner.reserve(BLOCK_BYTES).await;
         remote.offset_for_timestamp(stored, timestamp, up_to).await
     }

@@ -3,8 +3,8 @@
 use std::fmt;
 use std::ops::Range;
 use std::path::PathBuf;
+use std::str::FromStr;
 use std::sync::Arc;
-use std::time::Duration;
 
 use bytes::Bytes;
 use futures_util::stream::{self, BoxStream};
@@ -19,6 +19,7 @@ use object_store::{
     ClientOptions, GetOptions, GetResultPayload, ObjectStore, PutMode, RetryConfig, UpdateVersion,
 };
 
+use super::deadline::Deadline;
 use super::settings::{Credentials, Location, Provider, StoreSettings};
 use super::{Condition, Download, Response, Store, Version, directory};
 use crate::error::StoreError;
@@ -37,6 +38,9 @@ const AWS_ROLE_VARIABLES: [&str; 5] = [
     "AWS_ROLE_ARN",
     "AWS_WEB_IDENTITY_TOKEN_FILE",
 ];
+/// The same for AKS.
+const AZURE_ROLE_VARIABLES: [&str; 4] =
+    ["AZURE_AUTHORITY_HOST", "AZURE_CLIENT_ID", "AZURE_FEDERATED_TOKEN_FILE", "AZURE_TENANT_ID"];
 
 /// A real object store, or a directory.
 pub struct Client {
@@ -45,7 +49,7 @@ pub struct Client {
     root: Path,
     /// The same place, if it is a directory.
     directory: Option<PathBuf>,
-    timeout: Duration,
+    deadline: Deadline,
 }
 
 impl fmt::Debug for Client {
@@ -83,7 +87,8 @@ impl Client {
             }
         };
         let root = root.map_err(|error| unusable(&error))?;
-        Ok(Self { store, root, directory, timeout: settings.timeout })
+        let deadline = Deadline::new(settings.timeout, directory.is_some());
+        Ok(Self { store, root, directory, deadline })
     }
 
     fn path(&self, key: &str) -> Path {
@@ -117,7 +122,8 @@ fn cloud(
                 Credentials::Keys(id, secret) => {
                     builder.with_access_key_id(id).with_secret_access_key(secret)
                 }
-                _ => AWS_ROLE_VARIABLES.into_iter().fold(builder, with_variable),
+                _ => variables(&AWS_ROLE_VARIABLES)
+                    .fold(builder, |builder, (key, value)| builder.with_config(key, value)),
             };
             // Every upload is read back and compared, so a SHA-256 of the body would add nothing.
             Arc::new(builder.with_unsigned_payload(true).with_http_connector(http).build()?)
@@ -142,17 +148,21 @@ fn cloud(
             }
             if let Credentials::Keys(_, secret) = credentials {
                 builder = builder.with_access_key(secret);
+            } else {
+                let role = variables(&AZURE_ROLE_VARIABLES);
+                builder =
+                    role.fold(builder, |builder, (key, value)| builder.with_config(key, value));
             }
             Arc::new(builder.with_retry(retry).with_http_connector(http).build()?)
         }
     })
 }
 
-fn with_variable(builder: AmazonS3Builder, name: &str) -> AmazonS3Builder {
-    match (name.to_ascii_lowercase().parse(), std::env::var(name)) {
-        (Ok(key), Ok(value)) => builder.with_config(key, value),
-        _ => builder,
-    }
+/// Those of the environment variables `names` that are set, as settings of `object_store`.
+fn variables<Key: FromStr>(names: &'static [&str]) -> impl Iterator<Item = (Key, String)> {
+    names
+        .iter()
+        .filter_map(|name| name.to_ascii_lowercase().parse().ok().zip(std::env::var(name).ok()))
 }
 
 fn explain(key: &str, error: &object_store::Error) -> StoreError {
@@ -177,27 +187,6 @@ fn explain(key: &str, error: &object_store::Error) -> StoreError {
     }
 }
 
-async fn within<T>(
-    limit: Duration,
-    request: impl Future<Output = Result<T, StoreError>>,
-) -> Result<T, StoreError> {
-    tokio::time::timeout(limit, request).await.unwrap_or_else(|_| {
-        let ms = limit.as_millis();
-        Err(StoreError::Failed(format!("no response within {ms} ms (remote.storage.timeout.ms)")))
-    })
-}
-
-/// Fails if the next item of `items` takes longer than `limit`.
-fn each_within<T: Send + 'static>(
-    limit: Duration,
-    items: BoxStream<'static, Result<T, StoreError>>,
-) -> BoxStream<'static, Result<T, StoreError>> {
-    let next = move |mut items: BoxStream<'static, Result<T, StoreError>>| async move {
-        Ok(within(limit, items.try_next()).await?.map(|item| (item, items)))
-    };
-    stream::try_unfold(items, next).boxed()
-}
-
 impl Store for Client {
     fn put<'a>(&'a self, key: &'a str, parts: Vec<Bytes>, when: Condition) -> Response<'a, ()> {
         let mode = match when {
@@ -208,21 +197,20 @@ impl Store for Client {
             Condition::None | Condition::Unchanged(_) => PutMode::Overwrite,
         };
         let bytes: usize = parts.iter().map(Bytes::len).sum();
-        let limit = self.timeout.saturating_mul(1 + (bytes / BYTES_PER_TIMEOUT) as u32);
-        let put = async move {
-            let (path, payload) = (self.path(key), parts.into_iter().collect());
-            let written = self.store.put_opts(&path, payload, mode.into()).await;
-            written.map(drop).map_err(|error| explain(key, &error))
-        };
-        within(limit, put).boxed()
+        let (store, path, key) = (self.store.clone(), self.path(key), key.to_owned());
+        self.deadline.times(1 + (bytes / BYTES_PER_TIMEOUT) as u32).within(async move {
+            let written = store.put_opts(&path, parts.into_iter().collect(), mode.into()).await;
+            written.map(drop).map_err(|error| explain(&key, &error))
+        })
     }
 
     fn get<'a>(&'a self, key: &'a str, range: Option<Range<u64>>) -> Response<'a, Download> {
-        let get = async move {
+        let (store, path, key) = (self.store.clone(), self.path(key), key.to_owned());
+        let deadline = self.deadline.clone();
+        self.deadline.within(async move {
             let options = GetOptions { range: range.map(Into::into), ..GetOptions::default() };
-            let found = self.store.get_opts(&self.path(key), options).await;
-            let found = found.map_err(|error| explain(key, &error))?;
-            let key = key.to_owned();
+            let found =
+                store.get_opts(&path, options).await.map_err(|error| explain(&key, &error))?;
             let body = match found.payload {
                 GetResultPayload::File(file, _) => directory::chunks(file, found.range),
                 GetResultPayload::Stream(body) => {
@@ -230,14 +218,13 @@ impl Store for Client {
                 }
             };
             let version = Version { tag: found.meta.e_tag, generation: found.meta.version };
-            Ok(Download { version, body: each_within(self.timeout, body) })
-        };
-        within(self.timeout, get).boxed()
+            Ok(Download { version, body: deadline.each_within(body) })
+        })
     }
 
     fn list(&self, name: &str) -> BoxStream<'static, Result<String, StoreError>> {
         if let Some(root) = &self.directory {
-            return each_within(self.timeout, directory::list(root.clone(), name.to_owned()));
+            return self.deadline.each_within(directory::list(root.clone(), name.to_owned()));
         }
         let (depth, objects) = (self.root.parts().count(), self.store.list(Some(&self.path(name))));
         let name = name.to_owned();
@@ -245,21 +232,22 @@ impl Store for Client {
             Ok(object) => Ok(object.location.parts().skip(depth).collect::<Path>().to_string()),
             Err(error) => Err(explain(&name, &error)),
         });
-        each_within(self.timeout, keys.boxed())
+        self.deadline.each_within(keys.boxed())
     }
 
     fn directories(&self) -> Response<'_, Vec<String>> {
+        let (store, root) = (self.store.clone(), self.root.clone());
         let list = async move {
-            let listed = self.store.list_with_delimiter(Some(&self.root)).await;
+            let listed = store.list_with_delimiter(Some(&root)).await;
             let found = listed.map_err(|error| explain("/", &error))?.common_prefixes;
             Ok(found.iter().filter_map(|path| path.filename().map(str::to_owned)).collect())
         };
-        within(self.timeout, list).boxed()
+        self.deadline.within(list)
     }
 
     fn delete(&self, keys: Vec<String>) -> Response<'_, ()> {
         if let Some(root) = &self.directory {
-            return within(self.timeout, directory::delete(root.clone(), keys)).boxed();
+            return self.deadline.within(directory::delete(root.clone(), keys));
         }
         let paths: Vec<_> = keys.iter().map(|key| Ok(self.path(key))).collect();
         let deleted = self.store.delete_stream(stream::iter(paths).boxed());
@@ -267,6 +255,6 @@ impl Store for Client {
             Ok(_) | Err(object_store::Error::NotFound { .. }) => Ok(()),
             Err(error) => Err(explain("/", &error)),
         });
-        each_within(self.timeout, results.boxed()).try_collect().boxed()
+        self.deadline.each_within(results.boxed()).try_collect().boxed()
     }
 }

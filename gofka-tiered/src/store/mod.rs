@@ -4,6 +4,7 @@
 //! No upload has several parts, so a crash never leaves an open multipart upload.
 
 mod client;
+mod deadline;
 mod directory;
 mod memory;
 mod settings;

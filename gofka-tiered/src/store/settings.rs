@@ -98,12 +98,15 @@ impl StoreSettings {
         };
         let timeout_ms = layers.number(broker_setting::REMOTE_STORAGE_TIMEOUT_MS);
         let endpoint = text(layers, broker_setting::REMOTE_STORAGE_ENDPOINT);
+        let location = location(&url, layers)?;
+        let is_azure = matches!(location, Location::Cloud { provider: Provider::Azure, .. });
+        let key_punctuation = if is_azure { "-" } else { "-_.+=@:/$" };
         Ok(Some(Self {
-            location: location(&url, layers)?,
+            location,
             url,
             endpoint: endpoint.as_deref().map(parse_endpoint).transpose()?,
-            region: text(layers, broker_setting::REMOTE_STORAGE_REGION),
-            account: text(layers, broker_setting::REMOTE_STORAGE_ACCESS_KEY),
+            region: word(layers, broker_setting::REMOTE_STORAGE_REGION, "-_.")?,
+            account: word(layers, broker_setting::REMOTE_STORAGE_ACCESS_KEY, key_punctuation)?,
             ca_file: text(layers, broker_setting::REMOTE_STORAGE_CA_FILE).map(PathBuf::from),
             timeout: Duration::from_millis(timeout_ms.unwrap_or(u64::MAX)),
         }))
@@ -118,6 +121,21 @@ impl StoreSettings {
 
 fn text(layers: &ConfigLayers<'_>, setting: Setting<String>) -> Option<String> {
     Some(layers.text(setting).trim().to_owned()).filter(|text| !text.is_empty())
+}
+
+/// A text that becomes part of a host name or a header. `object_store` panics on an invalid one.
+fn word(
+    layers: &ConfigLayers<'_>,
+    setting: Setting<String>,
+    punctuation: &str,
+) -> Result<Option<String>, String> {
+    let is_allowed = |letter: char| letter.is_ascii_alphanumeric() || punctuation.contains(letter);
+    match text(layers, setting) {
+        Some(text) if !text.chars().all(is_allowed) => Err(format!(
+            "{setting} may contain only letters, digits and the characters {punctuation}"
+        )),
+        text => Ok(text),
+    }
 }
 
 /// No error quotes the URL, because a wrong one may contain a key.
@@ -225,6 +243,12 @@ mod tests {
         for url in ["hush", "s3://id:hush@b", "s3://b?key=hush", "s3:///hush", "file://hush/a"] {
             assert!(!read(url, &KEYS).unwrap_err().contains("hush"), "{url}");
         }
+    }
+
+    #[test]
+    fn a_region_with_a_comment_is_rejected() {
+        let error = read("s3://b", &[KEYS[0], KEYS[1], ("region", "eu-west-1 # Ireland")]);
+        assert!(error.unwrap_err().starts_with("remote.storage.region may contain only"));
     }
 
     #[test]

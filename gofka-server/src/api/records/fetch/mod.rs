@@ -167,7 +167,8 @@ impl Fetch {
         let bytes = reads.bytes();
         let readable = self.sources.iter().any(|source| matches!(source, Source::Here(_)))
             || self.session.as_ref().is_some_and(|session| !session.kept.parked.is_empty());
-        bytes >= self.limits.min_bytes
+        // As in Kafka, a fetch waits for a download even if it asks for no bytes at all.
+        bytes >= self.limits.min_bytes.max(reads.is_downloading().into())
             || (reads.is_short && bytes > 0)
             || !readable
             || reads.all.iter().any(|read| read.is_urgent || read.has_more)
@@ -179,8 +180,7 @@ impl Fetch {
 
     /// The client's limit, or `remote.fetch.max.wait.ms` while records are being downloaded.
     fn max_wait(&self, reads: &Reads) -> Duration {
-        let is_downloading = reads.all.iter().any(|read| read.downloading.is_some());
-        if is_downloading { self.limits.remote_wait } else { self.limits.max_wait }
+        if reads.is_downloading() { self.limits.remote_wait } else { self.limits.max_wait }
     }
 
     /// Reads again whenever there may be enough, until there is or time is up.

@@ -13,6 +13,10 @@ use super::replica_selector::ReplicaSelector;
 use crate::api::common::leader_hint::LeaderHint;
 use crate::partition::{Isolation, Partition, ReadRequest};
 
+/// The downloads that one fetch waits for. A response has room for about half as many blocks, and
+/// further ones would be evicted before a slow consumer asks for them.
+const DOWNLOADS_MAX: usize = 32;
+
 /// The result of reading one partition.
 #[derive(Clone, Debug)]
 pub(super) struct Outcome {
@@ -139,11 +143,13 @@ pub(super) fn read_all(
 ) -> Vec<Outcome> {
     let mut bytes_left = limits.max_bytes;
     let mut nothing_yet = true;
+    let mut downloads_left = DOWNLOADS_MAX;
     let mut outcomes = Vec::with_capacity(targets.len());
     for (at, ((_, target), source)) in targets.iter().zip(sources).enumerate() {
         let outcome = match source {
             Source::Here(partition) => {
-                let is_held_back = held_back.contains(&at);
+                let is_held_back = held_back.contains(&at)
+                    || (downloads_left == 0 && partition.needs_download(target.offset));
                 let wanted = usize::try_from(target.max_bytes).unwrap_or(0);
                 let request = ReadRequest {
                     from: target.offset,
@@ -159,7 +165,7 @@ pub(super) fn read_all(
                     // A broker that has lost leadership meanwhile may have truncated its log. An
                     // out-of-range error from it would make the follower drop its own log.
                     led().and_then(|()| {
-                        let read = read(partition, target, &request);
+                        let read = read_as_leader(partition, target, &request);
                         led().and(read)
                     })
                 };
@@ -187,6 +193,7 @@ pub(super) fn read_all(
             Source::Refused(code) => Outcome::refused(*code),
             Source::Unfollowed(code) => Outcome { is_urgent: true, ..Outcome::refused(*code) },
         };
+        downloads_left = downloads_left.saturating_sub(outcome.downloading.is_some().into());
         nothing_yet &= outcome.records.is_empty();
         bytes_left = bytes_left.saturating_sub(outcome.records.len());
         outcomes.push(outcome);
@@ -214,15 +221,24 @@ fn read_here_or_nearby(
     Ok(Outcome { preferred_replica: Some(replica), is_urgent: true, ..told })
 }
 
+/// Reads for a follower, or for a consumer that knows only the leader.
+fn read_as_leader(
+    partition: &Partition,
+    target: &FetchTarget,
+    request: &ReadRequest,
+) -> Result<Outcome, ErrorCode> {
+    let read = read(partition, target, request);
+    // Asked afterwards, because the records may leave the disk at any moment.
+    let start =
+        (request.isolation == Isolation::Everything).then(|| partition.follower_start(target));
+    start.flatten().map_or(read, |start| Ok(Outcome::moved_to_tiered_storage(partition, start)))
+}
+
 fn read(
     partition: &Partition,
     target: &FetchTarget,
     request: &ReadRequest,
 ) -> Result<Outcome, ErrorCode> {
-    let is_follower = request.isolation == Isolation::Everything;
-    if is_follower && let Some(start) = partition.follower_start(target) {
-        return Ok(Outcome::moved_to_tiered_storage(partition, start));
-    }
     let diverging = diverging(partition, target)?;
     let request = if diverging.is_some() {
         // The client has to truncate first.

@@ -13,7 +13,7 @@ use gofka_storage::LOADED_BYTES_MAX;
 use tokio::time::timeout;
 
 use super::Fetch;
-use super::plan::Limits;
+use super::plan::{Limits, Source};
 use super::read::{Outcome as Read, read_all};
 use crate::net::MemoryPermit;
 use crate::partition::blocking;
@@ -57,6 +57,10 @@ impl ResponseBudget {
 }
 
 impl Reads {
+    pub(super) fn is_downloading(&self) -> bool {
+        self.all.iter().any(|read| read.downloading.is_some())
+    }
+
     pub(super) fn bytes(&self) -> usize {
         self.all.iter().map(|read| read.records.len()).sum()
     }
@@ -67,7 +71,15 @@ impl Fetch {
     /// read, so that clients that do not read their responses cannot block other clients.
     fn funds(&self) -> ResponseBudget {
         let mut limits = self.limits;
-        let most = LOADED_BYTES_MAX.saturating_mul(self.sources.len()).min(limits.max_bytes);
+        let targets = self.plan.targets.iter().zip(&self.sources);
+        let loaded = targets.map(|((_, target), source)| match source {
+            // Records from the object store are always in memory.
+            Source::Here(partition) if partition.is_remote(target.offset) => {
+                usize::try_from(target.max_bytes).unwrap_or(0).max(LOADED_BYTES_MAX)
+            }
+            _ => LOADED_BYTES_MAX,
+        });
+        let most = loaded.fold(0, usize::saturating_add).min(limits.max_bytes);
         if most <= SHORT_BYTES_MAX {
             return ResponseBudget { limits, permit: None, is_short: false };
         }
