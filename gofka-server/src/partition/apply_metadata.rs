@@ -15,8 +15,8 @@ use gofka_storage::{Log, StorageError};
 
 use super::map::{PartitionMap, Slot, TopicEntry};
 use super::partitions::Inner;
-use super::remote::Stored;
 use super::replica::Partition;
+use super::tier::Stored;
 
 /// The change from one image to the next.
 pub(super) struct MetadataChange<'a> {

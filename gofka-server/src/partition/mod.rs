@@ -32,6 +32,7 @@ mod rules;
 mod settings;
 mod sync_policy;
 mod throttle;
+mod tier;
 mod unavailable_replicas;
 mod unsettled;
 mod unsynced;
@@ -49,10 +50,10 @@ pub use partitions::{Partitions, PartitionsOptions};
 pub use producer_ids::ProducerIds;
 pub use purgatory::{Delayed, DelayedGuard};
 pub use read::{Isolation, PartitionRead, ReadRequest};
-pub use remote::RemoteStore;
 pub use replica::Partition;
 pub use replication_throttle::CopyLimit;
 pub use settings::PartitionSettings;
+pub use tier::RemoteStore;
 
 #[cfg(test)]
 mod replicated_tests;

@@ -23,8 +23,8 @@ use super::flusher::{FlushState, Flusher};
 use super::isr_changes::IsrChanges;
 use super::leadership::Leadership;
 use super::lease::BrokerLease;
-use super::remote::Tier;
 use super::replica_reports::UnavailableReplicas;
+use super::tier::Tier;
 use super::unsettled::Unsettled;
 use super::unsynced::Unsynced;
 

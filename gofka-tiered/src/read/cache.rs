@@ -13,7 +13,6 @@ use gofka_core::ids::Offset;
 use gofka_core::tiered::StoredLog;
 use gofka_core::time::MonotonicMs;
 
-use super::Wake;
 use super::memory::Reservation;
 use crate::layout::PartitionId;
 use crate::object::Block;
@@ -27,6 +26,9 @@ const PROTECTED_FOR: Duration = Duration::from_secs(2);
 const IDLE_MAX: Duration = Duration::from_secs(20);
 /// The blocks that were read to their end and are kept for other readers, at most.
 const FINISHED_BYTES_MAX: usize = 16 << 20;
+
+/// Tells a reader that waits for a download to read again.
+pub type Wake = Arc<dyn Fn() + Send + Sync>;
 
 /// An offset in one generation of a partition's objects.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]

@@ -12,7 +12,8 @@ use gofka_core::tiered::StoredLog;
 
 use super::cache::{OpenDownload, Place};
 use super::memory::Reservation;
-use super::{Inner, Reader, RemoteRequest};
+use super::shared::Inner;
+use super::{Reader, RemoteRequest};
 use crate::error::StoreError;
 use crate::object::{BLOCK_BYTES, Block};
 use crate::remote_log::RemoteLog;

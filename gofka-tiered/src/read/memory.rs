@@ -7,8 +7,6 @@ use std::time::Duration;
 
 use tokio::sync::{Mutex, Notify};
 
-use super::Inner;
-
 /// A waiting download looks this often for blocks that may be evicted by now.
 const RETRY_PAUSE: Duration = Duration::from_millis(100);
 
@@ -17,7 +15,7 @@ pub(super) struct Memory {
     limit: usize,
     shared: Arc<Shared>,
     /// Downloads get memory in the order in which they ask.
-    turn: Mutex<()>,
+    pub(super) turn: Mutex<()>,
 }
 
 #[derive(Default)]
@@ -69,42 +67,14 @@ impl Memory {
         self.shared.freed.notify_one();
     }
 
-    fn try_reserve(&self, bytes: usize) -> Option<Reservation> {
+    /// Waits until memory may be available.
+    pub(super) async fn freed(&self) {
+        let _ = tokio::time::timeout(RETRY_PAUSE, self.shared.freed.notified()).await;
+    }
+
+    pub(super) fn try_reserve(&self, bytes: usize) -> Option<Reservation> {
         let fits = |used: usize| (used + bytes <= self.limit || used == 0).then_some(used + bytes);
         self.shared.used.fetch_update(SeqCst, SeqCst, fits).ok()?;
         Some(Reservation { bytes, shared: self.shared.clone() })
-    }
-}
-
-impl Inner {
-    /// Reserves memory for something that a client waits for.
-    pub(super) async fn reserve(&self, bytes: usize) -> Reservation {
-        let _turn = self.memory.turn.lock().await;
-        loop {
-            if let Some(reserved) = self.memory.try_reserve(bytes) {
-                return reserved;
-            }
-            if !self.cache.lock().evict_one((self.clock)()) {
-                let _ =
-                    tokio::time::timeout(RETRY_PAUSE, self.memory.shared.freed.notified()).await;
-            }
-        }
-    }
-
-    /// Reserves memory for something that no client waits for yet. That evicts only blocks that
-    /// were read to their end, and leaves a quarter of the memory to the clients that wait.
-    pub(super) fn reserve_spare(&self, bytes: usize) -> Option<Reservation> {
-        let _turn = self.memory.turn.try_lock().ok()?;
-        let mut cache = self.cache.lock();
-        let needed = self.memory.used().saturating_sub(cache.finished_bytes());
-        if needed + bytes > self.memory.limit / 4 * 3 {
-            return None;
-        }
-        loop {
-            let reserved = self.memory.try_reserve(bytes);
-            if reserved.is_some() || !cache.evict_finished() {
-                return reserved;
-            }
-        }
     }
 }

@@ -7,6 +7,7 @@ mod cache;
 mod download;
 mod memory;
 mod quota;
+mod shared;
 
 use std::fmt;
 use std::ops::Range;
@@ -14,24 +15,21 @@ use std::sync::Arc;
 
 use gofka_core::ids::Offset;
 use gofka_core::tiered::StoredLog;
-use gofka_core::time::{MonotonicMs, TimestampMs};
+use gofka_core::time::TimestampMs;
 use parking_lot::Mutex;
 use tokio::runtime::Handle;
 use tokio_util::sync::CancellationToken;
 use tokio_util::task::TaskTracker;
 
-use self::cache::{Cache, Place};
+use self::cache::Place;
+pub use self::cache::Wake;
 use self::memory::Memory;
+use self::quota::Clock;
 pub use self::quota::Quota;
+use self::shared::Inner;
 use crate::error::StoreError;
 use crate::object::{BLOCK_BYTES, Batches, Block};
 use crate::remote_log::RemoteLog;
-
-/// Tells a reader that was given [`RemoteRead::Pending`] to read again.
-pub type Wake = Arc<dyn Fn() + Send + Sync>;
-
-/// Reads the monotonic clock.
-type Clock = Arc<dyn Fn() -> MonotonicMs + Send + Sync>;
 
 /// What to read.
 #[derive(Clone)]
@@ -65,18 +63,6 @@ pub enum RemoteRead {
 #[derive(Clone)]
 pub struct Reader {
     inner: Arc<Inner>,
-}
-
-struct Inner {
-    cache: Mutex<Cache>,
-    memory: Memory,
-    quota: Quota,
-    clock: Clock,
-    /// When a failed download may be logged again.
-    next_log_at: Mutex<MonotonicMs>,
-    runtime: Handle,
-    tasks: TaskTracker,
-    stop: CancellationToken,
 }
 
 impl fmt::Debug for Reader {

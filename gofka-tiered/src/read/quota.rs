@@ -1,13 +1,16 @@
 //! A limit on the bytes per second that a node uploads or downloads (KIP-956).
 
 use std::fmt;
+use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering::Relaxed};
 use std::time::Duration;
 
 use gofka_core::rate::Rate;
+use gofka_core::time::MonotonicMs;
 use parking_lot::Mutex;
 
-use super::Clock;
+/// Reads the monotonic clock.
+pub(super) type Clock = Arc<dyn Fn() -> MonotonicMs + Send + Sync>;
 
 /// A waiting transfer looks at the limit this often, because the limit may have been raised.
 const PAUSE_MAX: Duration = Duration::from_millis(200);
