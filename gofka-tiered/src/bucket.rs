@@ -16,6 +16,8 @@ use crate::store::{Condition, Store, Version};
 
 /// The size of one of the two generations of cached indexes and manifests.
 const CACHE_GENERATION_BYTES: usize = 2 << 20;
+/// A size comes from an object that may be corrupt, so larger buffers grow as the bytes arrive.
+const ALLOCATED_AHEAD_MAX: usize = 128 << 20;
 /// S3 deletes this many objects with one request.
 const DELETE_KEYS_MAX: usize = 1_000;
 
@@ -56,7 +58,7 @@ impl Body {
     }
 
     async fn take_unchecked(&mut self, len: usize) -> Result<Bytes, StoreError> {
-        let mut bytes = Vec::with_capacity(len);
+        let mut bytes = Vec::with_capacity(len.min(ALLOCATED_AHEAD_MAX));
         while bytes.len() < len {
             if self.rest.is_empty() {
                 let next = self.chunks.try_next().await?;

@@ -28,6 +28,18 @@ pub(crate) fn next_to_pack(extents: &[Extent]) -> Option<Range<usize>> {
     None
 }
 
+/// Whether `manifest` can be the one that lists `children`. They are then in order and one level
+/// lower, so every walk through manifests ends.
+pub(crate) fn lists(manifest: &Extent, children: &[Extent]) -> bool {
+    let is_valid = |child: &Extent| {
+        child.start < child.end && manifest.level.checked_sub(1) == Some(child.level)
+    };
+    children.first().is_some_and(|first| first.start == manifest.start)
+        && children.last().is_some_and(|last| last.end == manifest.end)
+        && children.is_sorted_by(|one, next| one.end <= next.start)
+        && children.iter().all(is_valid)
+}
+
 /// The manifest that lists `children`, and its bytes.
 pub(crate) fn pack(children: &[Extent], cluster: u16, id: ObjectId) -> (Extent, Bytes) {
     let bytes = object::encode(&children);

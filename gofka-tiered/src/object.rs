@@ -9,6 +9,7 @@ use std::ops::Range;
 use bytes::Bytes;
 use gofka_core::ids::{LeaderEpoch, Offset, ProducerId};
 use gofka_core::record::{BATCH_HEADER_SIZE, BatchHeader, BatchView};
+use gofka_core::tiered::Extent;
 use gofka_core::time::TimestampMs;
 use gofka_storage::{AbortedRange, AbortedTransaction, Log, ReadError, corrected_header};
 use serde::de::DeserializeOwned;
@@ -40,6 +41,14 @@ pub(crate) struct Index {
 }
 
 impl Index {
+    /// Whether its blocks are in order, and cover exactly the offsets and the bytes of `extent`.
+    pub(crate) fn describes(&self, extent: &Extent) -> bool {
+        let ends = std::iter::once(extent.start).chain(self.blocks.iter().map(|block| block.end));
+        ends.is_sorted_by(|one, next| one < next)
+            && self.blocks.last().is_some_and(|last| last.end == extent.end)
+            && self.position(self.blocks.len()) == extent.record_bytes
+    }
+
     /// The number of the block that covers `offset`.
     pub(crate) fn block_of(&self, offset: Offset) -> usize {
         self.blocks.partition_point(|block| block.end <= offset)

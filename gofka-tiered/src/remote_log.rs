@@ -12,6 +12,7 @@ use gofka_storage::first_record_at_or_after;
 use crate::bucket::{Body, Bucket};
 use crate::error::StoreError;
 use crate::layout::{self, PartitionId};
+use crate::manifest;
 use crate::object::{self, Block, Index};
 
 /// One partition's objects.
@@ -61,19 +62,30 @@ impl RemoteLog {
     /// The extents that the manifest `extent` lists.
     pub async fn children(&self, extent: &Extent) -> Result<Vec<Extent>, StoreError> {
         let key = self.key(extent);
-        object::decode(&key, &self.index_bytes(&key, extent, 0).await?)
+        let children: Vec<Extent> =
+            object::decode(&key, &self.index_bytes(&key, extent, 0).await?)?;
+        if !manifest::lists(extent, &children) {
+            return Err(StoreError::corrupt(&key, "the objects that it lists do not match it"));
+        }
+        Ok(children)
     }
 
     async fn index(&self, extent: &Extent) -> Result<Index, StoreError> {
         let key = self.key(extent);
-        object::decode(&key, &self.index_bytes(&key, extent, extent.record_bytes).await?)
+        let bytes = self.index_bytes(&key, extent, extent.record_bytes).await?;
+        let index: Index = object::decode(&key, &bytes)?;
+        if !index.describes(extent) {
+            return Err(StoreError::corrupt(&key, "its index does not match its offsets and size"));
+        }
+        Ok(index)
     }
 
     async fn index_bytes(&self, key: &str, extent: &Extent, at: u64) -> Result<Bytes, StoreError> {
         if let Some(bytes) = self.bucket.cached(key) {
             return Ok(bytes);
         }
-        let mut body = self.bucket.open(key, at..at + u64::from(extent.index_bytes)).await?;
+        let mut body =
+            self.bucket.open(key, at..at.saturating_add(extent.index_bytes.into())).await?;
         let bytes = body.take(extent.index_bytes as usize, extent.index_checksum).await?;
         self.bucket.cache(key, bytes.clone());
         Ok(bytes)
