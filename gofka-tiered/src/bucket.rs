@@ -98,27 +98,51 @@ impl Bucket {
         when: Condition,
         memory: impl Send,
     ) -> Result<(), StoreError> {
-        let written = parts.iter().fold((0, 0), |sum, part| add_to_sum(sum, part));
-        self.counters.note_request(Operation::Upload);
-        self.counters.note(Operation::Upload, self.store.put(key, parts, when).await)?;
-        self.counters.note_bytes(Operation::Upload, written.0);
-        drop(memory);
-        self.counters.note_request(Operation::Verify);
-        self.counters.note(Operation::Verify, self.verify(key, written).await)
+        let checksums = parts.iter().map(|part| crc32c::crc32c(part)).collect();
+        self.put_with_checksums(key, (parts, checksums), when, memory).await
     }
 
-    async fn verify(&self, key: &str, written: (usize, u32)) -> Result<(), StoreError> {
-        let (mut body, mut read) = (self.store.get(key, None).await?.body, (0, 0));
-        while read.0 <= written.0
-            && let Some(chunk) = body.try_next().await?
-        {
-            read = add_to_sum(read, &chunk);
+    /// The same for parts whose CRC-32Cs are known, which spares the runtime's thread that work.
+    pub(crate) async fn put_with_checksums(
+        &self,
+        key: &str,
+        (parts, checksums): (Vec<Bytes>, Vec<u32>),
+        when: Condition,
+        memory: impl Send,
+    ) -> Result<(), StoreError> {
+        let written: Vec<(usize, u32)> = parts.iter().map(Bytes::len).zip(checksums).collect();
+        self.counters.note_request(Operation::Upload);
+        self.counters.note(Operation::Upload, self.store.put(key, parts, when).await)?;
+        self.counters.note_bytes(Operation::Upload, written.iter().map(|(len, _)| len).sum());
+        drop(memory);
+        self.counters.note_request(Operation::Verify);
+        self.counters.note(Operation::Verify, self.verify(key, &written).await)
+    }
+
+    /// Compares an object with the length and the CRC-32C of each of its parts.
+    async fn verify(&self, key: &str, parts: &[(usize, u32)]) -> Result<(), StoreError> {
+        let differs =
+            || StoreError::corrupt(key, "the store returned other bytes than were just written");
+        let (mut body, mut chunk) = (self.store.get(key, None).await?.body, Bytes::new());
+        for &(len, checksum) in parts {
+            let (mut left, mut read) = (len, 0);
+            while left > 0 {
+                if chunk.is_empty() {
+                    chunk = body.try_next().await?.ok_or_else(differs)?;
+                }
+                let piece = chunk.split_to(left.min(chunk.len()));
+                (left, read) = (left - piece.len(), crc32c::crc32c_append(read, &piece));
+            }
+            self.counters.note_bytes(Operation::Verify, len);
+            if read != checksum {
+                return Err(differs());
+            }
         }
-        self.counters.note_bytes(Operation::Verify, read.0);
-        if read == written {
-            return Ok(());
+        while chunk.is_empty() {
+            let Some(next) = body.try_next().await? else { return Ok(()) };
+            chunk = next;
         }
-        Err(StoreError::corrupt(key, "the store returned other bytes than were just written"))
+        Err(differs())
     }
 
     /// Begins to download a range of an object.
@@ -197,9 +221,4 @@ impl Cache {
         self.current_bytes += key.len() + bytes.len() + size_of::<(String, Bytes)>();
         self.current.insert(key.to_owned(), bytes);
     }
-}
-
-/// The length and the CRC-32C of the bytes so far, followed by `more`.
-fn add_to_sum((len, checksum): (usize, u32), more: &[u8]) -> (usize, u32) {
-    (len + more.len(), crc32c::crc32c_append(checksum, more))
 }

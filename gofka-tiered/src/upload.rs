@@ -165,7 +165,9 @@ impl<R: Runtime> Uploader<'_, R> {
         };
         blocks.push(encoded);
         let key = self.remote.key(&extent);
-        self.remote.bucket.put_verified(&key, blocks, Condition::None, memory).await?;
+        let checksums = index.blocks.iter().map(|block| block.checksum);
+        let parts = (blocks, checksums.chain([extent.index_checksum]).collect());
+        self.remote.bucket.put_with_checksums(&key, parts, Condition::None, memory).await?;
         Ok(Some((extent, epochs)))
     }
 
