@@ -112,6 +112,7 @@ impl<R: Runtime> Uploader<'_, R> {
 
     async fn replace(&self, offsets: Range<Offset>) -> Result<StoredLog, UploadError> {
         let mut log = StoredLog::empty(StoredKind::Backup, offsets.start);
+        let first_dirty = self.log.first_dirty_offset();
         loop {
             let (local, rest) = (self.log.clone(), log.end..offsets.end);
             let bytes = self.runtime.blocking(move || local.bytes_in(&rest)).await;
@@ -121,6 +122,11 @@ impl<R: Runtime> Uploader<'_, R> {
             let Some((extent, _)) = self.put_records(&upload).await? else { break };
             log.append(extent, 0);
             self.pack(&mut log).await?;
+        }
+        // A compaction since the plan may have removed a tombstone whose value is already copied, or
+        // a value whose successor comes after this backup.
+        if first_dirty > offsets.end || self.log.first_dirty_offset() != first_dirty {
+            return Err(UploadError::Outdated);
         }
         // Compaction may have left a gap at the end.
         log.end = offsets.end;
