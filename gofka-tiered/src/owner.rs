@@ -30,7 +30,8 @@ pub struct Owner {
     pub taken_over_by: Option<String>,
 }
 
-/// The JSON document.
+/// One line of JSON. The object has it twice: it is the only object that is overwritten, so a byte
+/// that changes on the way to the store must not lock the cluster out.
 #[derive(Serialize, Deserialize)]
 struct Document {
     owner: Owner,
@@ -49,10 +50,11 @@ impl Owner {
             let Some((bytes, version)) = bucket.get(&key, BYTES_MAX).await? else {
                 return Ok(None);
             };
-            let document = serde_json::from_slice::<Document>(&bytes).ok();
-            if let Some(Document { owner, .. }) =
-                document.filter(|it| it.owner.checksum() == it.checksum)
-            {
+            // A line feed may be the changed byte, so the copies are found by their equal sizes.
+            let (first, second) = bytes.split_at(bytes.len() / 2);
+            let copies = [&bytes[..], first, second].map(serde_json::from_slice::<Document>);
+            let valid = copies.into_iter().flatten().find(|it| it.owner.checksum() == it.checksum);
+            if let Some(Document { owner, .. }) = valid {
                 return Ok(Some((owner, version)));
             }
         }
@@ -67,7 +69,8 @@ impl Owner {
         when: Condition,
     ) -> Result<(), StoreError> {
         let document = Document { checksum: self.checksum(), owner: self };
-        let bytes = serde_json::to_vec_pretty(&document).expect("plain texts and numbers");
+        let line = serde_json::to_string(&document).expect("plain texts and numbers") + "\n";
+        let bytes = line.repeat(2);
         bucket.put_verified(&layout::owner(cluster), vec![bytes.into()], when, ()).await
     }
 

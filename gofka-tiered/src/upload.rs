@@ -123,8 +123,8 @@ impl<R: Runtime> Uploader<'_, R> {
             log.append(extent, 0);
             self.pack(&mut log).await?;
         }
-        // A compaction since the plan may have removed a tombstone whose value is already copied, or
-        // a value whose successor comes after this backup.
+        // A compaction since the plan may have removed a tombstone whose value is already copied,
+        // or a value whose successor comes after this backup.
         if first_dirty > offsets.end || self.log.first_dirty_offset() != first_dirty {
             return Err(UploadError::Outdated);
         }

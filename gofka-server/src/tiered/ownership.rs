@@ -44,7 +44,11 @@ impl Found {
     }
 
     fn of(read: Result<Option<(Owner, Version)>, StoreError>) -> Result<Self, String> {
-        Ok(match read.map_err(|error| error.to_string())? {
+        let explain = |error| match error {
+            StoreError::Corrupt { .. } => format!("{error}. {REMEDY}"),
+            other => other.to_string(),
+        };
+        Ok(match read.map_err(explain)? {
             Some((owner, version)) => {
                 Self { owner: Some(owner), unchanged: Condition::Unchanged(version) }
             }
