@@ -19,6 +19,10 @@ use std::time::Duration;
 /// Why segments go that retention has no hand in.
 const BELOW_START: &str = "below the log start offset";
 
+fn below_start(config: &TopicConfig) -> &'static str {
+    if config.tiering.is_some() { "uploaded to the object store, or expired" } else { BELOW_START }
+}
+
 /// What retention has found at the beginning of a log.
 #[derive(Default)]
 struct Expired {
@@ -53,7 +57,7 @@ impl Log {
         // A compaction may take long, and the segments can wait for the next retention.
         if raised && let Some(_alone) = self.maintenance.try_lock() {
             self.check_usable()?;
-            self.remove_below_start(BELOW_START)?;
+            self.remove_below_start(below_start(&self.config()))?;
         }
         Ok(())
     }
@@ -78,7 +82,7 @@ impl Log {
         now: TimestampMs,
         high_watermark: Offset,
     ) -> Result<usize, StorageError> {
-        let mut why = BELOW_START;
+        let mut why = below_start(config);
         // The leader of a tiered partition decides what may go, and raises the log start offset.
         if config.cleanup_policy.delete && config.tiering.is_none() {
             let expired = self.count_expired(config.retention(), now, high_watermark);

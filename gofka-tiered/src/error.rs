@@ -7,7 +7,7 @@ pub enum StoreError {
     #[error("the object {0} is missing from the object store")]
     NotFound(String),
     /// A conditional write has lost against another write.
-    #[error("the object {0} was changed by another writer")]
+    #[error("the object {0} was changed by another write, or by a retry of this one")]
     Conflict(String),
     /// The store has returned other bytes than were written.
     #[error("the object {key} is corrupt: {why}")]

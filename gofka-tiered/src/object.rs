@@ -138,6 +138,15 @@ impl Block {
         Batches { bytes, next_offset, aborted: aborted.map(AbortedRange::transaction).collect() }
     }
 
+    /// Whether `next`, the block after this one, may be in the same response. A client skips the
+    /// batches of an aborted producer until it sees the marker, or until the response ends. An
+    /// unclean election or a restore may have lost a marker that was not uploaded yet.
+    pub(crate) fn may_precede(&self, next: &Self) -> bool {
+        let end_of = |it: &AbortedRange| (it.producer_id, it.marker_offset);
+        let mut open = self.aborted.iter().filter(|it| it.marker_offset >= self.offsets.end);
+        open.all(|open| next.aborted.iter().any(|it| end_of(it) == end_of(open)))
+    }
+
     /// The memory that it takes.
     pub(crate) fn memory_bytes(&self) -> usize {
         self.bytes.len() + size_of_val(&self.aborted[..])

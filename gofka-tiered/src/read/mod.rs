@@ -148,7 +148,7 @@ impl Reader {
             let mut cache = self.inner.cache.lock();
             cache.note_read(Place { offset: block.offsets.start, ..place }, is_finished, now);
             if is_finished {
-                next = cache.block(place);
+                next = cache.block(place).filter(|next| block.may_precede(next));
                 let ahead = cache.first_missing(place, request.offsets.end.min(request.stored.end));
                 if let Some(ahead) = ahead.filter(|ahead| cache.await_download(*ahead, None)) {
                     self.start_download(request, ahead, Some(place));

@@ -181,6 +181,7 @@ fn explain(key: &str, error: &object_store::Error) -> StoreError {
                 std::iter::successors(Some(error as &dyn std::error::Error), |it| it.source());
             let cause = causes.last().map(ToString::to_string).filter(|it| !text.contains(it));
             let text = cause.map_or_else(|| text.clone(), |cause| format!("{cause} ({text})"));
+            let text = if text.contains(key) { text } else { format!("{key}: {text}") };
             let one_line = text.chars().map(|it| if it.is_control() { ' ' } else { it });
             StoreError::Failed(one_line.take(MESSAGE_CHARS_MAX).collect())
         }
