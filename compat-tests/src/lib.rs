@@ -23,6 +23,7 @@ pub mod kafka_baseline;
 pub mod known_differences;
 pub mod lan;
 pub mod logins;
+pub mod object_store;
 pub mod partition_files;
 pub mod paths;
 pub mod phases;

@@ -6,7 +6,7 @@
 use std::path::PathBuf;
 use std::process::Command;
 
-use super::system::succeeds;
+use super::conda::Package;
 use super::{SetupError, cargo, once, run};
 use crate::paths;
 
@@ -62,17 +62,11 @@ impl Plugin {
     fn download_or_compile(&self) -> Result<(), SetupError> {
         let Self { name, version } = *self;
         let prefix = self.home().join("prefix");
-        let conda =
-            ["micromamba", "mamba", "conda"].into_iter().find(|it| succeeds(&[it, "--version"]));
-        if let Some(conda) = conda {
-            let mut create = Command::new(conda);
-            create.args(["create", "--yes", "--quiet", "--override-channels", "-c", "conda-forge"]);
-            match run(create.arg("--prefix").arg(&prefix).arg(format!("{name}={version}"))) {
-                Ok(()) => return Ok(()),
-                Err(error) => eprintln!("{error}"),
-            }
+        match (Package { name, version }).download(&prefix) {
+            Ok(()) => return Ok(()),
+            Err(error) => eprintln!("{error}"),
         }
-        eprintln!("Compiling {name} {version}. With micromamba in PATH, it is downloaded.");
+        eprintln!("Compiling {name} {version} instead.");
         let build = tempfile::tempdir_in(self.home())?;
         let mut install = cargo(build.path());
         install.args(["install", "--quiet", "--locked", "--debug", "--version", version, name]);

@@ -5,6 +5,7 @@
 
 mod cargo_plugins;
 mod chromium;
+mod conda;
 mod examples;
 mod go;
 mod java;
@@ -28,6 +29,7 @@ use std::{io, thread};
 
 pub use cargo_plugins::{cargo_deny, nextest};
 pub use chromium::PROGRAM as CHROMIUM;
+pub use conda::minio;
 pub use examples::folder as example;
 pub use go::{
     bench as go_bench, dashboards, driver as go_driver, faults, oauth as go_oauth,
@@ -59,6 +61,8 @@ pub enum SetupError {
     Missing(String),
     #[error("Python {0} is missing: `pyenv install {0}` or `uv python install {0}` brings it")]
     NoPython(String),
+    #[error("{0} comes from conda-forge: put micromamba, mamba or conda in PATH")]
+    NoConda(&'static str),
     #[error("GOFKA_RELEASED is set, but neither {0} nor {0}.xz exists: add one, or unset it")]
     NoRelease(PathBuf),
     #[error("{command} failed:\n{output}")]
@@ -102,6 +106,8 @@ pub enum Tool {
     Debootstrap,
     /// Prometheus and promtool.
     Prometheus,
+    /// An S3 server, and curl as its client.
+    Minio,
     /// A browser.
     Chromium,
     /// What traces system calls.
@@ -128,8 +134,8 @@ impl Tool {
         [Self::Kafka, Self::Python, Self::Kcat, Self::Java, Self::Go, Self::Node, Self::Rust];
 
     /// What the other tests of the test tier need below the target directory.
-    pub const OTHERS: [Self; 4] =
-        [Self::Prometheus, Self::Linters, Self::PythonPackage, Self::Examples];
+    pub const OTHERS: [Self; 5] =
+        [Self::Prometheus, Self::Linters, Self::PythonPackage, Self::Examples, Self::Minio];
 
     /// Installs the tool unless it is there already.
     pub fn install(self) -> Result<(), SetupError> {
@@ -160,6 +166,7 @@ impl Tool {
             Self::Valgrind => system("valgrind"),
             Self::Debootstrap => system("debootstrap"),
             Self::Prometheus => prometheus::install(),
+            Self::Minio => system("curl").and_then(|()| conda::MINIO.install()),
             Self::Chromium => chromium::install(),
             Self::Linters => linters::install(),
             Self::Kerberos => logins::install_kerberos(),

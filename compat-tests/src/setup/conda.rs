@@ -1,0 +1,45 @@
+//! Programs from conda-forge, each in a prefix of its own below the target directory.
+
+use std::path::{Path, PathBuf};
+use std::process::Command;
+
+use super::system::succeeds;
+use super::{SetupError, once, run};
+use crate::paths;
+
+pub(super) const MINIO: Package = Package { name: "minio-server", version: "2025.01.20.14.49.07" };
+
+/// MinIO, an S3 server.
+pub fn minio() -> PathBuf {
+    MINIO.program("minio")
+}
+
+/// A package of conda-forge.
+pub(super) struct Package {
+    pub(super) name: &'static str,
+    pub(super) version: &'static str,
+}
+
+impl Package {
+    fn home(&self) -> PathBuf {
+        paths::tools().join(format!("{}-{}", self.name, self.version))
+    }
+
+    fn program(&self, name: &str) -> PathBuf {
+        self.home().join("prefix/bin").join(name)
+    }
+
+    pub(super) fn install(&self) -> Result<(), SetupError> {
+        once(&self.home(), &[], || self.download(&self.home().join("prefix")))
+    }
+
+    /// Installs the package in `prefix`.
+    pub(super) fn download(&self, prefix: &Path) -> Result<(), SetupError> {
+        let Self { name, version } = *self;
+        let conda =
+            ["micromamba", "mamba", "conda"].into_iter().find(|it| succeeds(&[it, "--version"]));
+        let mut create = Command::new(conda.ok_or(SetupError::NoConda(name))?);
+        create.args(["create", "--yes", "--quiet", "--override-channels", "-c", "conda-forge"]);
+        run(create.arg("--prefix").arg(prefix).arg(format!("{name}={version}")))
+    }
+}
