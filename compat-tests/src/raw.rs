@@ -1,6 +1,9 @@
 //! A small client of plain requests, for tests that must see each answer as it is: one
 //! connection, one request at a time, each API at one version without tagged fields.
 
+mod producer;
+mod reads;
+
 use std::io::{self, Write};
 use std::net::{SocketAddr, TcpStream};
 use std::time::Duration;
@@ -8,14 +11,20 @@ use std::time::Duration;
 use crate::batch;
 use crate::wire::{self, Body, Reader};
 
+pub use producer::Producer;
+pub use reads::Listed;
+
 /// For one answer.
 const LIMIT: Duration = Duration::from_secs(120);
 const WAIT_MS: i32 = 60_000;
 
+pub const UNKNOWN_SERVER_ERROR: i16 = -1;
 pub const NONE: i16 = 0;
+pub const OFFSET_OUT_OF_RANGE: i16 = 1;
 pub const CORRUPT_MESSAGE: i16 = 2;
 pub const UNKNOWN_TOPIC_OR_PARTITION: i16 = 3;
 pub const NOT_LEADER_OR_FOLLOWER: i16 = 6;
+pub const REQUEST_TIMED_OUT: i16 = 7;
 pub const INVALID_TOPIC_EXCEPTION: i16 = 17;
 pub const NOT_ENOUGH_REPLICAS: i16 = 19;
 pub const NOT_ENOUGH_REPLICAS_AFTER_APPEND: i16 = 20;
@@ -90,8 +99,18 @@ impl Client {
     /// Produce (0) version 7: a batch for each partition of one topic. Partition,
     /// error code and base offset of each.
     pub fn produce(&mut self, topic: &str, batches: &[(i32, Vec<u8>)]) -> Vec<(i32, i16, i64)> {
+        self.produce_as(None, topic, batches)
+    }
+
+    fn produce_as(
+        &mut self,
+        transactional_id: Option<&str>,
+        topic: &str,
+        batches: &[(i32, Vec<u8>)],
+    ) -> Vec<(i32, i16, i64)> {
         let mut body = Body::default();
-        body.i16(-1).i16(self.acks).i32(self.wait_ms).i32(1).text(topic).i32(batches.len() as i32);
+        body.optional_text(transactional_id).i16(self.acks).i32(self.wait_ms);
+        body.i32(1).text(topic).i32(batches.len() as i32);
         for (partition, batch) in batches {
             body.i32(*partition).bytes(batch);
         }

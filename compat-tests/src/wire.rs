@@ -111,6 +111,13 @@ impl Body {
         self
     }
 
+    pub fn optional_text(&mut self, value: Option<&str>) -> &mut Self {
+        match value {
+            Some(value) => self.text(value),
+            None => self.i16(-1),
+        }
+    }
+
     pub fn bytes(&mut self, value: &[u8]) -> &mut Self {
         self.i32(value.len() as i32);
         self.0.extend(value);

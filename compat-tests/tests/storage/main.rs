@@ -15,3 +15,4 @@ mod one_disk_fails;
 mod power_loss;
 mod schema_store;
 mod there_and_back;
+mod tiering;
