@@ -14,6 +14,7 @@ mod manifest;
 mod object;
 pub mod owner;
 pub mod plan;
+pub mod probe;
 mod read;
 mod remote_log;
 mod retention;

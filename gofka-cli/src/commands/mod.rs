@@ -74,6 +74,7 @@ mod serializer_settings;
 mod shares;
 mod slow;
 mod stop;
+mod storage;
 mod streams;
 mod telemetry;
 mod token;
@@ -175,6 +176,10 @@ enum Command {
     ///
     /// Example: gofka cluster status
     Cluster(cluster::Line),
+    /// Show the state of tiered storage and backups, and take over a restored cluster's objects
+    ///
+    /// Example: gofka storage status
+    Storage(storage::Line),
     /// Show and change the feature levels of the cluster
     ///
     /// Example: gofka feature list
@@ -223,7 +228,7 @@ enum Command {
 const GROUPS: &[(&str, &[&str])] = &[
     ("Records", &["produce", "consume", "schema", "transaction"]),
     ("Topics and groups", &["topic", "partition", "group", "queue"]),
-    ("Cluster", &["cluster", "config", "feature", "voter"]),
+    ("Cluster", &["cluster", "config", "storage", "feature", "voter"]),
     ("Security", &["user", "acl", "quota", "token", "cert", "listener"]),
     ("Diagnosis", &["doctor", "log", "logger", "telemetry"]),
     ("Shell setup", &["profile", "completions", "man"]),
@@ -293,6 +298,7 @@ pub fn run(flags: fn() -> Vec<Arg>, export: Prepare) -> ExitCode {
         Command::Cert(line) => line.run(),
         Command::Listener(line) => line.run(),
         Command::Cluster(line) => line.run(),
+        Command::Storage(line) => line.run(),
         Command::Feature(line) => line.run(),
         Command::Voter(line) => line.run(),
         Command::Doctor(line) => line.run(),

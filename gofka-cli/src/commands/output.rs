@@ -25,14 +25,17 @@ const HEADINGS: &[(&str, &str)] = &[
     ("given_up", "ARCHIVED"),
     ("in_sync", "ISR"),
     ("lacking_copies", "UNDER-REPLICATED"),
+    ("lag_bytes", "LAG"),
     ("leads", "LEADERS"),
+    ("local_bytes", "LOCAL SIZE"),
     ("metadata", "QUORUM ROLE"),
     ("size_bytes", "SIZE"),
+    ("stored_bytes", "STORED SIZE"),
     ("verdict", "DECISION"),
 ];
 
 /// The columns whose numbers tables show with a unit, such as `1.50 GiB`.
-const SIZES: &[&str] = &["copy_bytes", "size_bytes"];
+const SIZES: &[&str] = &["copy_bytes", "lag_bytes", "local_bytes", "size_bytes", "stored_bytes"];
 
 /// What tables show for enumerated values that are not Kafka's terms: the column, the value, and
 /// the text to show. The values cannot change, because programs read them in TSV and JSON.

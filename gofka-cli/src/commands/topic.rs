@@ -20,6 +20,7 @@ use super::offset_spec::OffsetSpec;
 use super::output::{self, List, Output};
 use super::partition::replication_factor;
 use super::partition::waiting::MoveOptions;
+use super::storage::request::Stored;
 use super::trim::Trim;
 use super::{Reach, Stop, config, confirm, offsets, units};
 
@@ -59,7 +60,8 @@ enum Action {
     /// List topics
     ///
     /// The size counts one replica of each partition. It is missing if the user lacks the Describe
-    /// permission on the cluster, or if no replica of a partition is reachable.
+    /// permission on the cluster, or if no replica of a partition is reachable. It is the size on
+    /// the disk. If a topic is tiered, another column has the size in the object store.
     ///
     /// Example: gofka topic list
     List {
@@ -68,6 +70,9 @@ enum Action {
         internal: bool,
     },
     /// Show the leader, replicas, offsets and size of each partition
+    ///
+    /// The size is the size on the disk. If a topic is tiered, another column has the size in the
+    /// object store. A record may be in both places.
     ///
     /// Example: gofka topic describe orders
     Describe {
@@ -182,9 +187,13 @@ impl Line {
                 topics.retain(|topic| internal || !topic.is_internal);
                 let mut list = overview(&topics);
                 if !topics.is_empty() {
-                    let sizes = sizes(&mut nodes, &topics)?;
+                    let (sizes, stored) = sizes(&mut nodes, &topics)?;
                     let column = topics.iter().map(|topic| sizes.topic_bytes(topic).into());
                     list.add_column("size_bytes", column.collect());
+                    if !stored.is_empty() {
+                        let column = topics.iter().map(|it| stored.of_topic(name_of(it)).into());
+                        list.add_column("stored_bytes", column.collect());
+                    }
                 }
                 let hint = "there are no topics; create one with gofka topic create NAME";
                 self.output.print_or(&list, hint)
@@ -238,13 +247,18 @@ pub(super) fn overview(topics: &[MetadataResponseTopic]) -> List {
 fn describe(nodes: &mut Nodes, names: &[String], output: Output) -> Result<(), Stop> {
     let topics = nodes.topics(Some(names))?;
     let mut list = partition_rows(nodes, &topics)?;
-    let sizes = sizes(nodes, &topics)?;
+    let (sizes, stored) = sizes(nodes, &topics)?;
     let column = topics.iter().flat_map(|found| {
         let mut indexes: Vec<i32> = found.partitions.iter().map(|it| it.partition_index).collect();
         indexes.sort_unstable();
         indexes.into_iter().map(|index| (name_of(found).to_owned(), index))
     });
-    list.add_column("size_bytes", column.map(|name| sizes.partition_bytes(&name).into()).collect());
+    let local = column.clone().map(|name| sizes.partition_bytes(&name).into());
+    list.add_column("size_bytes", local.collect());
+    if !stored.is_empty() {
+        let column = column.map(|(topic, index)| stored.of_partition(&topic, index).into());
+        list.add_column("stored_bytes", column.collect());
+    }
     output.print(&list)?;
     if output.is_table() {
         for name in names {
@@ -257,19 +271,20 @@ fn describe(nodes: &mut Nodes, names: &[String], output: Output) -> Result<(), S
     Ok(())
 }
 
-/// The sizes of the partitions of `topics`. They are not requested if the user lacks the Describe
-/// permission on the cluster, because every node would log a denial.
-fn sizes(nodes: &mut Nodes, topics: &[MetadataResponseTopic]) -> Result<LogDirs, String> {
+/// The sizes of the partitions of `topics`, on the disks and in the object store. They are not
+/// requested if the user lacks the Describe permission on the cluster, because every node would log
+/// a denial.
+fn sizes(nodes: &mut Nodes, topics: &[MetadataResponseTopic]) -> Result<(LogDirs, Stored), String> {
     let client = nodes.any();
     if client.serves::<DescribeClusterRequest>(0) {
         let request =
             DescribeClusterRequest::default().with_include_cluster_authorized_operations(true);
         let allowed = client.ask(0, &request)?.cluster_authorized_operations;
         if allowed & (1 << (Operation::Describe as i8)) == 0 {
-            return Ok(LogDirs::default());
+            return Ok((LogDirs::default(), Stored::default()));
         }
     }
-    LogDirs::of_topics(nodes, topics, SHORT_WAIT)
+    Ok((LogDirs::of_topics(nodes, topics, SHORT_WAIT)?, Stored::ask(nodes, topics)))
 }
 
 /// The leader, replicas and offsets of every partition of these topics.

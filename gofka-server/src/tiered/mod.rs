@@ -7,6 +7,7 @@
 
 mod commits;
 mod connect;
+mod inspect;
 mod keeper;
 mod ownership;
 mod shared;
@@ -16,6 +17,8 @@ mod uploads;
 
 use std::sync::Arc;
 use std::time::Duration;
+
+use gofka_wire::storage::{Check, Owners};
 
 pub use connect::{open_bucket, open_store};
 pub use shared::TieringOptions;
@@ -56,12 +59,25 @@ impl Tiering {
         self.shared.as_ref().map(|shared| shared.bucket())
     }
 
+    /// Tries each operation on the store, and reads the `owner` object again.
+    pub async fn probe(&self) -> Result<Vec<Check>, String> {
+        Ok(inspect::probe(self.shared()?).await)
+    }
+
+    /// The clusters that [`Self::take_over`] would take objects from.
+    pub async fn owners(&self) -> Result<Owners, String> {
+        inspect::owners(self.shared()?).await
+    }
+
     /// Makes this cluster the owner of its own directory in the store, and of the directories of
     /// the clusters that it was restored from. Those clusters can no longer upload or delete
     /// objects.
     pub async fn take_over(&self) -> Result<(), String> {
-        let shared = self.shared.as_ref().ok_or("this broker has no remote.storage.url")?;
-        ownership::take_over(shared).await
+        ownership::take_over(self.shared()?).await
+    }
+
+    fn shared(&self) -> Result<&Shared, &'static str> {
+        self.shared.as_deref().ok_or("this broker has no remote.storage.url")
     }
 
     /// Ends the tasks. An upload that is under way is abandoned.

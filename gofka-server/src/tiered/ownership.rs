@@ -117,6 +117,12 @@ pub(super) async fn confirm(shared: &Shared) -> Result<bool, String> {
     Ok(is_valid() || check(shared).await?.owner.is_some())
 }
 
+/// Like [`confirm`], but always reads the `owner` object.
+pub(super) async fn check_now(shared: &Shared) -> Result<(), String> {
+    let _turn = shared.owner_turn.lock().await;
+    check(shared).await.map(drop)
+}
+
 /// Writes a new claim, and a backup of the metadata if `with_backup`. Returns the image that the
 /// store now reflects.
 pub(super) async fn publish(

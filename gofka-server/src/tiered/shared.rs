@@ -90,6 +90,8 @@ pub(super) struct Shared {
     pub(super) ownership: Mutex<Ownership>,
     /// Held while the `owner` object is read or replaced.
     pub(super) owner_turn: tokio::sync::Mutex<()>,
+    /// Held while the store is probed.
+    pub(super) probe_turn: tokio::sync::Mutex<()>,
     pub(super) commits: mpsc::Sender<Commit>,
     pub(super) upload_slots: Semaphore,
     upload_kib: Semaphore,
@@ -111,6 +113,7 @@ impl Shared {
             keeping: Mutex::default(),
             ownership: Mutex::default(),
             owner_turn: tokio::sync::Mutex::default(),
+            probe_turn: tokio::sync::Mutex::default(),
             commits,
             upload_slots: Semaphore::new(UPLOADS_MAX),
             upload_kib: Semaphore::new(upload_kib_max as usize),

@@ -27,6 +27,10 @@ pub(super) async fn run(shared: Arc<Shared>) {
     let (mut swept_offset, mut clean_sweeps) = (Offset::NONE, 0);
     loop {
         shared.pause(shared.options.clock.monotonic(), 1).await;
+        // A broker with nothing to upload would otherwise report a solved problem for ever.
+        if shared.ownership.lock().problem.is_some() {
+            let _ = ownership::check_now(&shared).await;
+        }
         let now = shared.options.clock.monotonic();
         let Some(published) = shared.keeping.lock().as_ref().and_then(|it| it.published.clone())
         else {

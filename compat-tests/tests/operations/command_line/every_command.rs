@@ -108,6 +108,8 @@ const COMMANDS: &[Row] = &[
     ("schema mode", "", Output, ""),
     ("schema register", "new-OWN FILES/v1.avsc", Output, "new DATA/nothing.avsc"),
     ("schema show", "orders-value", Output, "nothing"),
+    ("storage status", "", Complaint, "nothing"),
+    ("storage take-over", "--yes", Complaint, ""),
     ("telemetry delete", "OWN", Nothing, "nothing"),
     ("telemetry list", "", Output, ""),
     ("telemetry set", "ann --interval 1m", Nothing, "nothing --interval 1m"),

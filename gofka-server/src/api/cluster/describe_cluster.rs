@@ -4,7 +4,8 @@
 //! (`api/common/addresses.rs`). Only the endpoint type "brokers" (1) is supported here; controllers
 //! have their own listener. With `tagged_fields::SLOW_REQUESTS` or `HISTORY`, the response includes
 //! this node's slow requests or history; with `WAITING_PARTITIONS`, the offline partitions; with
-//! `REGISTRY_ADDRESS`, where this node serves the schema registry.
+//! `REGISTRY_ADDRESS`, where this node serves the schema registry. With `storage::STORAGE`, the
+//! request is one about the object store (`storage.rs`).
 //!
 //! ACLs: none, except Describe on the cluster for the authorized operations and for the first three
 //! tagged fields, which name clients, groups and topics.
@@ -14,10 +15,12 @@
 use gofka_auth::authorizer::Operation;
 use gofka_core::error::{ApiError, ErrorCode};
 use gofka_core::tagged_fields::{HISTORY, REGISTRY_ADDRESS, SLOW_REQUESTS, WAITING_PARTITIONS};
+use gofka_wire::storage::STORAGE;
 use kafka_protocol::messages::describe_cluster_response::DescribeClusterBroker;
 use kafka_protocol::messages::{DescribeClusterRequest, DescribeClusterResponse};
 use kafka_protocol::protocol::StrBytes;
 
+use super::storage;
 use crate::api::common::addresses::Ways;
 use crate::api::common::{operations, permission};
 use crate::api::{Api, Outcome, RequestContext, States};
@@ -33,6 +36,9 @@ const BROKERS: i8 = 1;
 pub async fn handle(context: &RequestContext, request: DescribeClusterRequest) -> Outcome {
     if context.api_version >= 1 && request.endpoint_type != BROKERS {
         return refuse(context, wrong_endpoint(request.endpoint_type));
+    }
+    if let Some(field) = request.unknown_tagged_fields.get(&STORAGE) {
+        return about_storage(context.clone(), field.clone());
     }
     let [wants_slow, wants_history] =
         [SLOW_REQUESTS, HISTORY].map(|tag| request.unknown_tagged_fields.contains_key(&tag));
@@ -89,6 +95,14 @@ pub async fn handle(context: &RequestContext, request: DescribeClusterRequest) -
         context.reply(&response)
     });
     Outcome::Now(reply.await)
+}
+
+fn about_storage(context: RequestContext, field: bytes::Bytes) -> Outcome {
+    Outcome::later(async move {
+        let json = Box::pin(storage::respond(&context, &field)).await;
+        let response = DescribeClusterResponse::default();
+        context.reply(&response.with_unknown_tagged_field(STORAGE, json.into()))
+    })
 }
 
 fn json(list: &impl serde::Serialize) -> bytes::Bytes {

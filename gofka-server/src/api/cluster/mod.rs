@@ -10,6 +10,7 @@ pub mod describe_quorum;
 pub mod get_telemetry_subscriptions;
 pub mod push_telemetry;
 pub mod remove_raft_voter;
+pub(crate) mod storage;
 pub mod unregister_broker;
 pub mod unregister_controller;
 pub mod update_features;

@@ -60,6 +60,12 @@ pub(crate) fn balancing_changed(context: &RequestContext, request: gofka_balance
     tracing::info!(target: TARGET, ?request, principal, %peer, client, "balancing changed");
 }
 
+/// The broker writes to the object store on a client's request; `what` says why.
+pub(crate) fn object_store_used(context: &RequestContext, what: &str) {
+    let (principal, peer, client) = who(context);
+    tracing::info!(target: TARGET, principal, %peer, client, "object store {what}");
+}
+
 /// A topic was deleted.
 pub(crate) fn deleted(context: &RequestContext, topic: &TopicName, id: TopicId) {
     let (principal, peer, client) = who(context);

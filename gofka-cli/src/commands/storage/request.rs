@@ -1,0 +1,139 @@
+//! Sends Gofka's requests about the object store, in a tagged field of DescribeCluster.
+//!
+//! Used by the commands in this directory, by `gofka doctor` and `gofka topic`, and by the console.
+
+use std::collections::BTreeMap;
+use std::time::Duration;
+
+use gofka_auth::authorizer::Operation;
+use gofka_core::error::ErrorCode;
+use gofka_wire::storage::{Partition, Request, Response, STORAGE, Status, StoredSizes};
+use kafka_protocol::messages::DescribeClusterRequest;
+use kafka_protocol::messages::metadata_response::MetadataResponseTopic;
+use serde::de::DeserializeOwned;
+
+use crate::commands::client::Client;
+use crate::commands::errors::{check_operation, first_errors, is_denial};
+use crate::commands::nodes::{Nodes, name_of};
+
+/// How long a command waits for the status of a node.
+pub(in crate::commands) const STATUS_TIMEOUT: Duration = Duration::from_secs(20);
+
+/// The broker's response; `None` if the broker has no object store, or is not Gofka.
+pub(in crate::commands) fn try_ask<T: DeserializeOwned>(
+    client: &mut Client,
+    request: &Request,
+) -> Result<Option<T>, String> {
+    if !client.serves::<DescribeClusterRequest>(0) {
+        return Ok(None);
+    }
+    let json = serde_json::to_vec(request).expect("names and numbers");
+    let carrier = DescribeClusterRequest::default().with_unknown_tagged_field(STORAGE, json.into());
+    let response = client.ask(0, &carrier)?;
+    let Some(json) = response.unknown_tagged_fields.get(&STORAGE) else { return Ok(None) };
+    let response: Response<T> = serde_json::from_slice(json)
+        .map_err(|_| format!("cannot parse the response from {}", client.address()))?;
+    let (what, operation) = match request {
+        Request::Status | Request::Sizes(_) => ("the object store's status", Operation::Describe),
+        Request::Probe => ("cannot test the object store", Operation::Alter),
+        Request::TakeOver { .. } => ("cannot take over the objects", Operation::Alter),
+    };
+    response.or_else(|(code, message)| match message {
+        Some(why) if code != ErrorCode::ClusterAuthorizationFailed.code() => {
+            Err(format!("{what}: {why}"))
+        }
+        _ => check_operation(operation, what, code, None).map(|()| None),
+    })
+}
+
+/// The sizes of tiered topics in the object store.
+#[derive(Debug, Default)]
+pub(in crate::commands) struct Stored(StoredSizes);
+
+impl Stored {
+    /// The sizes only add to other output, so they are empty if the broker does not report them.
+    pub(in crate::commands) fn ask(nodes: &mut Nodes, topics: &[MetadataResponseTopic]) -> Self {
+        let request = Request::Sizes(topics.iter().map(|it| name_of(it).to_owned()).collect());
+        Self(try_ask(nodes.any(), &request).ok().flatten().unwrap_or_default())
+    }
+
+    /// Whether none of the topics is tiered.
+    pub(in crate::commands) fn is_empty(&self) -> bool {
+        self.0.is_empty()
+    }
+
+    pub(in crate::commands) fn of_topic(&self, topic: &str) -> Option<u64> {
+        Some(self.0.get(topic)?.iter().sum())
+    }
+
+    pub(in crate::commands) fn of_partition(&self, topic: &str, index: i32) -> Option<u64> {
+        self.0.get(topic)?.get(usize::try_from(index).ok()?).copied()
+    }
+}
+
+/// What the live brokers report.
+#[derive(Debug, Default)]
+pub(in crate::commands) struct Reports {
+    /// The brokers that have an object store.
+    pub(in crate::commands) with_store: BTreeMap<i32, Status>,
+    /// The brokers that have none.
+    pub(in crate::commands) without_store: Vec<i32>,
+    /// Why the other brokers have not reported.
+    pub(in crate::commands) failures: BTreeMap<i32, String>,
+}
+
+impl Reports {
+    /// Asks all live brokers. Fails if the user lacks the permission.
+    pub(in crate::commands) fn ask(nodes: &mut Nodes, timeout: Duration) -> Result<Self, String> {
+        let mut reports = Self::default();
+        for (id, response) in nodes.ask_all(timeout, |client| try_ask(client, &Request::Status))? {
+            match response {
+                Ok(Some(status)) => drop(reports.with_store.insert(id, status)),
+                Ok(None) => reports.without_store.push(id),
+                Err(why) if is_denial(&why) => return Err(why),
+                Err(why) => drop(reports.failures.insert(id, why)),
+            }
+        }
+        Ok(reports)
+    }
+
+    /// Like `ask`, for a command that needs an object store.
+    pub(super) fn require(nodes: &mut Nodes) -> Result<Self, String> {
+        let reports = Self::ask(nodes, STATUS_TIMEOUT)?;
+        if !reports.with_store.is_empty() {
+            return Ok(reports);
+        }
+        reports.check_complete()?;
+        Err("no broker reports an object store; set remote.storage.url on all brokers, which needs \
+             Gofka 0.3.0 or later"
+            .to_owned())
+    }
+
+    /// Fails if a broker has not reported.
+    pub(super) fn check_complete(&self) -> Result<(), String> {
+        first_errors(self.failures.iter().map(|(id, why)| Err(format!("node {id}: {why}"))))
+    }
+
+    /// All partitions in the order of their names, each with its leader.
+    pub(in crate::commands) fn partitions(&self) -> Vec<(i32, &Partition)> {
+        let mut all = Vec::new();
+        for (id, status) in &self.with_store {
+            all.extend(status.partitions.iter().map(|partition| (*id, partition)));
+        }
+        all.sort_by(|(_, a), (_, b)| (&a.topic, a.partition).cmp(&(&b.topic, b.partition)));
+        all
+    }
+
+    /// Which brokers use which store, if they do not all use the same.
+    pub(in crate::commands) fn disagreement(&self) -> Option<String> {
+        let mut by_url: BTreeMap<&str, Vec<String>> = BTreeMap::new();
+        let urls = self.with_store.iter().map(|(id, it)| (id, it.url.trim_end_matches('/')));
+        for (id, url) in urls.chain(self.without_store.iter().map(|id| (id, "not set"))) {
+            by_url.entry(url).or_default().push(format!("node {id}"));
+        }
+        let uses = by_url.iter().map(|(url, nodes)| format!("{url} on {}", nodes.join(", ")));
+        let uses = uses.collect::<Vec<_>>().join(", and ");
+        let why = format!("remote.storage.url is {uses}; set the same value on all brokers");
+        (by_url.len() > 1).then_some(why)
+    }
+}
