@@ -2,7 +2,7 @@
 //!
 //! Each check reports success or says what to do. The command uses only Kafka's protocol. It
 //! requests a Gofka node's local state (clock, open files) with `tagged_fields::NODE_FACTS`.
-//! `--slow` is in `slow.rs`.
+//! `--slow` is in `slow.rs`, and the checks of the object store are in `doctor_storage.rs`.
 
 use std::collections::BTreeMap;
 
@@ -18,9 +18,11 @@ use kafka_protocol::messages::{
 use kafka_protocol::protocol::StrBytes;
 
 use super::client::{Client, dial};
+use super::findings::Findings;
 use super::nodes::{Nodes, name_of};
-use super::output::{List, Output};
-use super::{Reach, Stop, cluster, doctor_balance, progress, security, slow};
+use super::output::Output;
+use super::storage::request::Reports;
+use super::{Reach, Stop, cluster, doctor_balance, doctor_storage, progress, security, slow};
 use crate::clock;
 
 /// Retention and offset lookups use timestamps, so the clocks of the nodes should agree.
@@ -35,6 +37,9 @@ const OPEN_FILES_MIN: u64 = 10_000;
 ///
 /// The command exits with code 1 if a check finds a problem that needs action. Warnings do not
 /// change the exit code.
+///
+/// Each broker that has an object store tests it, by writing, reading and deleting two small
+/// objects. That test requires Alter permission on the cluster.
 ///
 /// Example: gofka doctor -b broker1:9092
 #[derive(Parser, Debug)]
@@ -61,13 +66,15 @@ impl Line {
         if self.slow {
             return slow::run(&self.reach, self.output, self.count);
         }
-        let mut findings = Findings { list: List::new(&["check", "result", "detail"]), wrong: 0 };
+        let mut findings = Findings::new();
         let mut nodes = Nodes::connect(&self.reach.as_a_client()?)?;
         let ids = nodes.ids()?;
         findings.well("bootstrap", format!("{} responds", nodes.any().address()));
         let is_shut_out = is_shut_out(nodes.any());
+        let mut stores = Reports::default();
         for id in progress::over("nodes", ids) {
-            if let Err(why) = look_at_node(&mut nodes, id, is_shut_out, &mut findings) {
+            if let Err(why) = look_at_node(&mut nodes, id, is_shut_out, &mut stores, &mut findings)
+            {
                 findings.wrong(format!("node {id}: answers"), why);
             }
         }
@@ -83,6 +90,7 @@ impl Line {
             Some(Err(detail)) => findings.warn("balance", detail),
             None => {}
         }
+        doctor_storage::check_cluster(&stores, &mut findings);
         self.output.print(&findings.list)?;
         match findings.wrong {
             0 => Ok(()),
@@ -92,33 +100,12 @@ impl Line {
     }
 }
 
-/// The results of the checks, one per row.
-struct Findings {
-    list: List,
-    wrong: usize,
-}
-
-impl Findings {
-    fn well(&mut self, check: impl Into<String>, detail: impl Into<String>) {
-        self.list.push([check.into().into(), "ok".into(), detail.into().into()]);
-    }
-
-    /// Reports something that may be intentional. A warning does not make the command fail.
-    fn warn(&mut self, check: impl Into<String>, detail: impl Into<String>) {
-        self.list.push([check.into().into(), "warning".into(), detail.into().into()]);
-    }
-
-    fn wrong(&mut self, check: impl Into<String>, detail: impl Into<String>) {
-        self.wrong += 1;
-        self.list.push([check.into().into(), "wrong".into(), detail.into().into()]);
-    }
-}
-
 /// Connects to the node's advertised address and checks the node's health.
 fn look_at_node(
     nodes: &mut Nodes,
     id: i32,
     is_shut_out: bool,
+    stores: &mut Reports,
     findings: &mut Findings,
 ) -> Result<(), String> {
     let cluster = cluster_id(nodes.any())?;
@@ -176,6 +163,7 @@ fn look_at_node(
     if let Some(facts) = facts {
         look_at_facts(id, &facts, (before_ms, after_ms), findings);
         look_at_access(id, client, findings);
+        doctor_storage::check_node(id, client, stores, findings)?;
     }
     Ok(())
 }
@@ -350,8 +338,7 @@ mod tests {
             (-100, u64::MAX / 2, u64::MAX, 0),
             (-101, 10, 100_000, 1),
         ] {
-            let mut findings =
-                Findings { list: List::new(&["check", "result", "detail"]), wrong: 0 };
+            let mut findings = Findings::new();
             let full_dirs = Vec::new();
             let facts = NodeFacts { node: 0, time_ms, open_files, open_files_max, full_dirs };
             look_at_facts(0, &facts, (900, 4_000), &mut findings);

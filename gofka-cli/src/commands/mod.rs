@@ -25,6 +25,7 @@ mod consume_decode;
 mod delegation_tokens;
 mod doctor;
 mod doctor_balance;
+mod doctor_storage;
 #[cfg(test)]
 mod documents;
 mod elections;
@@ -32,6 +33,7 @@ mod errors;
 mod explain;
 mod export;
 mod feature;
+mod findings;
 mod group;
 mod group_offsets;
 mod guesses;

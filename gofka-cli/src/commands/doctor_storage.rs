@@ -1,0 +1,198 @@
+//! The checks of `gofka doctor` for the object store: what the store supports, the uploads, the
+//! backups and the ownership of the objects. A cluster without an object store gets no rows.
+
+use std::time::Duration;
+
+use gofka_wire::storage::{Check, CheckResult, Keeper, Partition, Request, Status};
+use indicatif::HumanBytes;
+
+use super::client::Client;
+use super::errors::is_denial;
+use super::findings::Findings;
+use super::storage::request::{Reports, try_ask};
+
+/// Uploads that are this far behind get a warning, as in the alert `GofkaUploadsBehind`.
+const LAG_MS_MAX: u64 = 15 * 60 * 1_000;
+/// The most topics that one finding names.
+const TOPICS_SHOWN: usize = 10;
+
+/// Has one node test its object store, and adds the node's status to `reports`.
+pub(super) fn check_node(
+    id: i32,
+    client: &mut Client,
+    reports: &mut Reports,
+    findings: &mut Findings,
+) -> Result<(), String> {
+    let check = format!("node {id}: object store");
+    let status: Status = match try_ask(client, &Request::Status) {
+        Ok(Some(status)) => status,
+        Ok(None) => {
+            reports.without_store.push(id);
+            return Ok(());
+        }
+        Err(why) if is_denial(&why) => {
+            findings.warn(check, why);
+            return Ok(());
+        }
+        Err(why) => return Err(why),
+    };
+    match try_ask::<Vec<Check>>(client, &Request::Probe) {
+        Ok(checks) => judge_probe(&check, &status.url, &checks.unwrap_or_default(), findings),
+        Err(why) if is_denial(&why) => findings.warn(check, why),
+        Err(why) => findings.wrong(check, why),
+    }
+    // The probe has brought the ownership up to date.
+    reports.with_store.insert(id, try_ask(client, &Request::Status)?.unwrap_or(status));
+    Ok(())
+}
+
+fn judge_probe(check: &str, url: &str, checks: &[Check], findings: &mut Findings) {
+    let with = |result: CheckResult| {
+        let matching = checks.iter().filter(|it| it.result == result);
+        matching.map(|it| it.operation.as_str()).collect::<Vec<_>>().join(", ")
+    };
+    let mut has_failed = false;
+    for Check { operation, result } in checks {
+        if let CheckResult::Failed(why) = result {
+            has_failed = true;
+            let helps = "check the store, and this node's remote.storage.* settings";
+            findings.wrong(check, format!("{url} fails the test of {operation}: {why}; {helps}"));
+        }
+    }
+    let ignored = with(CheckResult::ConditionIgnored);
+    if !ignored.is_empty() {
+        let risk = "two clusters that claim the same objects at the same time may both succeed";
+        findings.warn(check, format!("{url} ignores the condition of {ignored}, so {risk}"));
+    } else if !has_failed {
+        let mut detail = format!("{url} supports {}", with(CheckResult::Passed));
+        let impossible = with(CheckResult::NotInDirectory);
+        if !impossible.is_empty() {
+            detail = format!("{detail}; a directory cannot do {impossible}");
+        }
+        findings.well(check, detail);
+    }
+}
+
+/// Judges what all nodes have reported.
+pub(super) fn check_cluster(reports: &Reports, findings: &mut Findings) {
+    if reports.with_store.is_empty() {
+        return;
+    }
+    if let Some(why) = reports.disagreement() {
+        findings.wrong("object store", why);
+    }
+    check_ownership(reports, findings);
+    let partitions = reports.partitions();
+    check_uploads(&partitions, findings);
+    for (id, status) in &reports.with_store {
+        let Some(keeper) = &status.keeper else { continue };
+        if let Some(why) = &keeper.sweep_error {
+            findings.wrong("unused objects", format!("node {id} cannot delete them: {why}"));
+        }
+        if let Some(why) = &keeper.error {
+            let detail = format!("node {id} cannot write it to the object store: {why}");
+            findings.wrong("metadata upload", detail);
+        }
+        check_backups(status, keeper, &partitions, findings);
+    }
+}
+
+fn check_ownership(reports: &Reports, findings: &mut Findings) {
+    let mut is_owner = true;
+    for (id, status) in &reports.with_store {
+        if let Some(why) = &status.ownership_problem {
+            is_owner = false;
+            findings.wrong(format!("node {id}: ownership"), why);
+        }
+    }
+    let waits = |status: &&Status| !status.restored_from.is_empty() && !status.has_taken_over;
+    if let Some(status) = reports.with_store.values().find(waits) {
+        let detail = format!(
+            "this cluster was restored, and reads objects that the cluster {} may delete; unless \
+             this is a rehearsal, run gofka storage take-over",
+            status.restored_from.join(" or ")
+        );
+        findings.warn("ownership", detail);
+    } else if is_owner {
+        findings.well("ownership", "no node has found another owner of this cluster's objects");
+    }
+}
+
+/// The partition whose records have been due for the longest time.
+fn most_behind<'a>(partitions: &[(i32, &'a Partition)]) -> Option<&'a Partition> {
+    let behind = partitions.iter().map(|(_, it)| *it).filter(|it| it.lag_bytes > 0);
+    behind.max_by_key(|it| it.lag_ms)
+}
+
+fn check_uploads(partitions: &[(i32, &Partition)], findings: &mut Findings) {
+    let oldest = most_behind(partitions);
+    let state = oldest.map_or_else(
+        || "all records that are due have been uploaded".to_owned(),
+        |it| {
+            format!(
+                "the oldest byte that is not uploaded is at offset {} of {}-{}, and has been due \
+                 for {}; {} are due in all",
+                it.next_upload_offset,
+                it.topic,
+                it.partition,
+                duration(it.lag_ms),
+                HumanBytes(partitions.iter().map(|(_, it)| it.lag_bytes).sum())
+            )
+        },
+    );
+    let mut failing = partitions.iter().filter_map(|(id, it)| Some((id, it, it.error.as_ref()?)));
+    if let Some((id, Partition { topic, partition, .. }, why)) = failing.next() {
+        let others = match failing.count() {
+            0 => String::new(),
+            more => format!(" and {more} more"),
+        };
+        let detail = format!("{state}; {topic}-{partition} on node {id}{others} failed: {why}");
+        findings.wrong("uploads", detail);
+    } else if oldest.is_some_and(|it| it.lag_ms > LAG_MS_MAX) {
+        let helps = "check the store's speed and remote.log.manager.copy.max.bytes.per.second";
+        findings.warn("uploads", format!("{state}; {helps}"));
+    } else {
+        findings.well("uploads", state);
+    }
+}
+
+fn check_backups(
+    status: &Status,
+    keeper: &Keeper,
+    partitions: &[(i32, &Partition)],
+    findings: &mut Findings,
+) {
+    let Some(interval_ms) = status.backup_interval_ms else { return };
+    let limit = format!("remote.backup.interval.ms ({})", duration(interval_ms));
+    let (what, lag_ms) = match most_behind(partitions).filter(|it| it.lag_ms > keeper.lag_ms) {
+        Some(it) => (format!("a record of {}-{}", it.topic, it.partition), it.lag_ms),
+        None => ("a change of the metadata".to_owned(), keeper.lag_ms),
+    };
+    if lag_ms > interval_ms {
+        let detail = format!(
+            "{what} has been waiting for its backup for {}, which is longer than {limit}; gofka \
+             storage status --internal lists all partitions",
+            duration(lag_ms)
+        );
+        findings.wrong("backup", detail);
+    } else {
+        findings.well("backup", format!("nothing has been waiting for longer than {limit}"));
+    }
+    let topics = &status.topics_without_backup;
+    if !topics.is_empty() {
+        let mut names = topics[..topics.len().min(TOPICS_SHOWN)].join(", ");
+        if topics.len() > TOPICS_SHOWN {
+            names = format!("{names} and {} more", topics.len() - TOPICS_SHOWN);
+        }
+        let detail = format!(
+            "no backup has the records of these topics, which are neither tiered nor compacted: \
+             {names}; set remote.storage.enable=true on them"
+        );
+        findings.warn("backup", detail);
+    }
+}
+
+/// In whole seconds from one second on.
+fn duration(ms: u64) -> humantime::FormattedDuration {
+    humantime::format_duration(Duration::from_millis(if ms < 1_000 { ms } else { ms - ms % 1_000 }))
+}

@@ -1,0 +1,29 @@
+//! The results of the checks of `gofka doctor`, one per row.
+
+use super::output::List;
+
+/// The rows, and how many of them make the command fail.
+pub(super) struct Findings {
+    pub(super) list: List,
+    pub(super) wrong: usize,
+}
+
+impl Findings {
+    pub(super) fn new() -> Self {
+        Self { list: List::new(&["check", "result", "detail"]), wrong: 0 }
+    }
+
+    pub(super) fn well(&mut self, check: impl Into<String>, detail: impl Into<String>) {
+        self.list.push([check.into().into(), "ok".into(), detail.into().into()]);
+    }
+
+    /// Reports something that may be intentional. A warning does not make the command fail.
+    pub(super) fn warn(&mut self, check: impl Into<String>, detail: impl Into<String>) {
+        self.list.push([check.into().into(), "warning".into(), detail.into().into()]);
+    }
+
+    pub(super) fn wrong(&mut self, check: impl Into<String>, detail: impl Into<String>) {
+        self.wrong += 1;
+        self.list.push([check.into().into(), "wrong".into(), detail.into().into()]);
+    }
+}
