@@ -278,3 +278,70 @@ tests:
             exp_annotations:
               summary: two has had many failed authentications for ten minutes.
               runbook: docs/guides/alerts.md#gofkaloginsrefused
+
+  - name: uploads that keep up, and uploads that have stopped
+    interval: 1m
+    input_series:
+      - series: gofka_remote_copy_lag_seconds{job="gofka",instance="one",topic="orders"}
+        values: "30x30"
+      - series: gofka_remote_copy_lag_seconds{job="gofka",instance="two",topic="orders"}
+        values: "0+60x30"
+    alert_rule_test:
+      - {alertname: GofkaUploadsBehind, eval_time: 15m}
+      - alertname: GofkaUploadsBehind
+        eval_time: 20m
+        exp_alerts:
+          - exp_labels: {severity: warning, job: gofka, instance: two}
+            exp_annotations:
+              summary: The uploads of two are 20m 0s behind.
+              runbook: docs/guides/alerts.md#gofkauploadsbehind
+
+  - name: one read from the object store that fails, and reads that keep failing
+    interval: 1m
+    input_series:
+      - series: gofka_remote_errors_total{job="gofka",instance="one",operation="download"}
+        values: "0 1x30"
+      - series: gofka_remote_errors_total{job="gofka",instance="one",operation="upload"}
+        values: "0+9x30"
+      - series: gofka_remote_errors_total{job="gofka",instance="two",operation="download"}
+        values: "0x10 9+9x20"
+    alert_rule_test:
+      - {alertname: GofkaRemoteReadsFail, eval_time: 6m}
+      - alertname: GofkaRemoteReadsFail
+        eval_time: 20m
+        exp_alerts:
+          - exp_labels: {severity: critical, job: gofka, instance: two}
+            exp_annotations:
+              summary: Reads of two from the object store have been failing for five minutes.
+              runbook: docs/guides/alerts.md#gofkaremotereadsfail
+
+  - name: a backup that is late once, and one that stays late
+    interval: 1m
+    input_series:
+      - {series: 'gofka_remote_backup_interval_seconds{job="gofka",instance="one"}', values: "60x20"}
+      - {series: 'gofka_remote_backup_interval_seconds{job="gofka",instance="two"}', values: "60x20"}
+      - {series: 'gofka_remote_backup_lag_seconds{job="gofka",instance="one"}', values: "0 90 150 30x17"}
+      - {series: 'gofka_remote_backup_lag_seconds{job="gofka",instance="two"}', values: "0+60x20"}
+    alert_rule_test:
+      - {alertname: GofkaBackupLate, eval_time: 6m}
+      - alertname: GofkaBackupLate
+        eval_time: 10m
+        exp_alerts:
+          - exp_labels: {severity: warning, job: gofka, instance: two}
+            exp_annotations:
+              summary: The backup of two is 10m 0s behind.
+              runbook: docs/guides/alerts.md#gofkabackuplate
+
+  - name: a cluster whose objects are taken over
+    interval: 1m
+    input_series:
+      - {series: 'gofka_remote_ownership_lost{job="gofka",instance="one"}', values: "0x5 1x5"}
+    alert_rule_test:
+      - {alertname: GofkaStoreOwnershipLost, eval_time: 5m}
+      - alertname: GofkaStoreOwnershipLost
+        eval_time: 8m
+        exp_alerts:
+          - exp_labels: {severity: critical, job: gofka, instance: one}
+            exp_annotations:
+              summary: one has found that its cluster does not own its objects.
+              runbook: docs/guides/alerts.md#gofkastoreownershiplost

@@ -140,3 +140,35 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} has had many failed authentications for ten minutes."
           runbook: docs/guides/alerts.md#gofkaloginsrefused
+
+      # The next four alerts apply only to brokers that have an object store.
+      - alert: GofkaUploadsBehind
+        expr: max by (job, instance) (gofka_remote_copy_lag_seconds) > 900
+        labels: {severity: warning}
+        annotations:
+          summary: "The uploads of {{ $labels.instance }} are {{ $value | humanizeDuration }} behind."
+          runbook: docs/guides/alerts.md#gofkauploadsbehind
+
+      - alert: GofkaRemoteReadsFail
+        expr: sum by (job, instance) (rate(gofka_remote_errors_total{operation="download"}[3m])) > 0
+        for: 5m
+        labels: {severity: critical}
+        annotations:
+          summary: "Reads of {{ $labels.instance }} from the object store have been failing for five minutes."
+          runbook: docs/guides/alerts.md#gofkaremotereadsfail
+
+      - alert: GofkaBackupLate
+        expr: gofka_remote_backup_lag_seconds > gofka_remote_backup_interval_seconds
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "The backup of {{ $labels.instance }} is {{ $value | humanizeDuration }} behind."
+          runbook: docs/guides/alerts.md#gofkabackuplate
+
+      - alert: GofkaStoreOwnershipLost
+        expr: gofka_remote_ownership_lost > 0
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }} has found that its cluster does not own its objects."
+          runbook: docs/guides/alerts.md#gofkastoreownershiplost

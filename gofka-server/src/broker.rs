@@ -14,6 +14,7 @@ mod limits;
 mod options;
 mod panics;
 mod registration;
+mod remote_metrics;
 mod run;
 mod sampler;
 mod side_servers;

@@ -124,7 +124,9 @@ fn panels(prometheus: &Prometheus) -> Vec<Question> {
             variables.push((format!("${}", text(&variable["name"])), value));
         }
         let before = questions.len();
-        for panel in elements(&dashboard["panels"]) {
+        let top = || elements(&dashboard["panels"]);
+        // A collapsed row contains its panels.
+        for panel in top().chain(top().flat_map(|row| elements(&row["panels"]))) {
             for target in elements(&panel["targets"]) {
                 // What stands in for no data would hide a metric that is gone.
                 let expression = text(&target["expr"]).trim_end_matches(" or on() vector(0)");
@@ -194,11 +196,17 @@ fn add_tls(node: &mut Broker) {
     node.set("ssl.keystore.location", &key.display().to_string());
 }
 
+/// Gives a node an object store in `dir`, with backups.
+fn add_store(node: &mut Broker, dir: &Path) {
+    node.set("remote.storage.url", &format!("file://{}", dir.display()));
+    node.set("remote.backup.interval.ms", "10000");
+}
+
 /// A producer, a group that keeps up, one that has read ten records and left, and a share group.
 fn load(node: &Broker, dir: &Path) -> [Process; 4] {
     Tool::Go.ensure();
     let mut client = Client::connect(node.address());
-    assert_eq!(client.create(TOPIC, PARTITIONS, &[]), NONE);
+    assert_eq!(client.create(TOPIC, PARTITIONS, &[("remote.storage.enable", "true")]), NONE);
     assert_ne!(client.create(TOPIC, PARTITIONS, &[]), NONE, "errors are shown, too");
     let bootstrap = node.bootstrap();
     let mut producer = Command::new(setup::python());
@@ -265,8 +273,10 @@ fn grafana_knows_all_that_the_dashboards_say() {
 fn every_panel_shows_a_lone_node() {
     Tool::Kcat.ensure();
     Tool::Prometheus.ensure();
+    let store = tempfile::tempdir().expect("a temporary folder");
     let mut node = Broker::prepare(Kind::Gofka, &[]);
     add_tls(&mut node);
+    add_store(&mut node, store.path());
     node.resume();
     let dir = tempfile::tempdir().expect("a temporary folder");
     let _load = load(&node, dir.path());
@@ -280,9 +290,11 @@ fn every_panel_shows_a_lone_node() {
 fn every_panel_shows_nodes_under_load_and_alerts_tell_a_healthy_one_from_a_dead_one() {
     Tool::Kcat.ensure();
     Tool::Prometheus.ensure();
+    let store = tempfile::tempdir().expect("a temporary folder");
     let mut cluster = Cluster::prepare(Kind::Gofka, &[], Environment::Loopback, &[]);
     for node in &mut cluster.nodes {
         add_tls(node);
+        add_store(node, store.path());
     }
     cluster.form();
     let dir = tempfile::tempdir().expect("a temporary folder");

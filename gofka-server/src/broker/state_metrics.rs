@@ -15,7 +15,7 @@ use gofka_groups::share::ShareKey;
 use gofka_raft::{Controller, RaftState, RaftStatus, RpcServer};
 use gofka_storage::DirDescription;
 
-use super::Broker;
+use super::{Broker, remote_metrics};
 use crate::clock::timer_now;
 use crate::coordinator::GroupMetrics;
 use crate::metrics::{
@@ -70,6 +70,7 @@ pub(super) fn of_broker(broker: &Broker, listeners: &[ListenerSpec]) -> StateMet
         certificates: certificates(broker, listeners, now),
         pushed: broker.telemetry.shown(broker.clock.monotonic()),
         schemas: broker.schemas.leader.size(),
+        remote: remote_metrics::of(&broker.tiering),
     }
 }
 
@@ -158,10 +159,12 @@ fn lags(broker: &Broker, places: &BTreeMap<Reader, Place>, now: TimestampMs) -> 
             continue;
         };
         // A consumer that reads the record gets the error.
-        let oldest = || match found.log().time_at(*next) {
+        let on_disk = || match found.log().time_at(*next) {
             Ok(made) => made.map_or(Oldest::Nothing, Oldest::Made),
             Err(_) => Oldest::Unknown,
         };
+        let in_store = || remote_metrics::time_in_store(&found, *next);
+        let oldest = || in_store().map_or_else(on_disk, Oldest::Made);
         lags.push(lag(reader.clone(), found.high_watermark(), next.plus(*passed), now, oldest));
     }
     for (reader, told) in broker.replication.peer_lag.look(remote) {

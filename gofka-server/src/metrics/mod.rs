@@ -5,10 +5,12 @@
 //! gauges that mirror state are read from it at each scrape (`state`).
 
 mod access;
+mod gauges;
 mod histogram;
 mod labels;
 mod process;
 mod pushed;
+mod remote;
 mod requests;
 mod schemas;
 mod series;
@@ -31,6 +33,7 @@ use labels::{
 };
 pub use process::ProcessMetrics;
 pub use pushed::{PushedByClient, PushedMetrics, PushedSeries};
+pub use remote::{RemoteMetrics, RemoteOperation, RemoteTopic};
 pub use requests::RequestMetrics;
 pub use schemas::SchemaMetrics;
 use series::Series;

@@ -9,18 +9,17 @@ use std::time::Duration;
 use gofka_core::ids::{TopicName, TopicPartition};
 use parking_lot::RwLock;
 use prometheus_client::collector::Collector;
-use prometheus_client::encoding::{
-    DescriptorEncoder, EncodeGaugeValue, EncodeLabelSet, EncodeMetric,
-};
+use prometheus_client::encoding::{DescriptorEncoder, EncodeMetric};
 use prometheus_client::metrics::MetricType;
 use prometheus_client::metrics::counter::ConstCounter;
-use prometheus_client::metrics::gauge::ConstGauge;
 
+use super::gauges::gauges;
 use super::labels::{
     BuildLabels, GroupLabels, LagLabels, ListenerLabels, LogDirLabels, PartitionLabels,
     ReplicaLabels, StateLabels, TopicLabel, TopicLabels,
 };
 use super::pushed::{self, PushedMetrics};
+use super::remote::{self, RemoteMetrics};
 
 /// The part that a node plays in the metadata quorum, as `gofka_raft_state` numbers it.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
@@ -182,6 +181,8 @@ pub struct StateMetrics {
     pub pushed: PushedMetrics,
     /// The size of the schema registry, if this broker leads `_schemas`.
     pub schemas: Option<gofka_registry::StoreSize>,
+    /// Tiered storage and backups, if the broker has an object store.
+    pub remote: Option<RemoteMetrics>,
 }
 
 type Source = dyn Fn() -> StateMetrics + Send + Sync;
@@ -269,6 +270,7 @@ impl Collector for StateCollector {
         recovery(&mut encoder, &copies)?;
         pushed::encode(&mut encoder, &state.pushed)?;
         super::schemas::encode(&mut encoder, state.schemas)?;
+        state.remote.iter().try_for_each(|metrics| remote::encode(&mut encoder, metrics))?;
         let certificates = state.certificates.into_iter();
         let days = certificates.map(|(listener, days)| (Some(ListenerLabels { listener }), days));
         let help = "Days until a listener's certificate expires";
@@ -380,22 +382,4 @@ fn of_lags<N>(
         let (group, topic) = (lag.group.clone(), TopicLabel(lag.topic.clone()));
         (Some(LagLabels { group, topic, partition: lag.partition }), value(lag))
     })
-}
-
-/// One gauge family with a value for each label set, or a single value without labels.
-fn gauges<L: EncodeLabelSet, N: EncodeGaugeValue + Copy>(
-    encoder: &mut DescriptorEncoder,
-    name: &str,
-    help: &str,
-    values: impl IntoIterator<Item = (Option<L>, N)>,
-) -> fmt::Result {
-    let mut metric = encoder.encode_descriptor(name, help, None, MetricType::Gauge)?;
-    for (labels, value) in values {
-        let gauge = ConstGauge::new(value);
-        match labels {
-            Some(labels) => gauge.encode(metric.encode_family(&labels)?)?,
-            None => metric.encode_gauge(&value)?,
-        }
-    }
-    Ok(())
 }

@@ -69,6 +69,7 @@ fn moved() -> Metrics {
         certificates: vec![("SSL".into(), 13.5)],
         pushed: PushedMetrics::default(),
         schemas: Some(gofka_registry::StoreSize { subjects: 53, versions: 54, bytes: 55 }),
+        remote: Some(remote()),
     });
     metrics
 }
@@ -86,6 +87,18 @@ fn replication() -> ReplicationMetrics {
         waiting_partitions: [(3, 51)].into(),
         awaited_voters: [(4, 1)].into(),
         kept_truncations: 52,
+    }
+}
+
+fn remote() -> RemoteMetrics {
+    let orders = RemoteTopic { stored_bytes: 60, lag_bytes: 61, lag: Duration::from_secs(62) };
+    RemoteMetrics {
+        operations: vec![RemoteOperation { name: "upload", requests: 63, errors: 64, bytes: 65 }],
+        topics: [("orders".into(), orders)].into(),
+        backup_interval: Some(Duration::from_secs(66)),
+        metadata_lag: Duration::from_secs(1),
+        has_lost_ownership: true,
+        memory_bytes: 67,
     }
 }
 

@@ -32,12 +32,29 @@ type board struct {
 			Query      any
 		}
 	}
-	Panels []struct {
-		Title, Type string
-		Datasource  source
-		FieldConfig json.RawMessage
-		Targets     []json.RawMessage
+	Panels []panel
+}
+
+type panel struct {
+	Title, Type string
+	Datasource  source
+	FieldConfig json.RawMessage
+	Targets     []json.RawMessage
+	// A collapsed row contains its panels.
+	Panels []panel
+}
+
+// withoutRows replaces each row with its panels.
+func withoutRows(panels []panel) []panel {
+	var all []panel
+	for _, one := range panels {
+		if one.Type == "row" {
+			all = append(all, one.Panels...)
+		} else {
+			all = append(all, one)
+		}
 	}
+	return all
 }
 
 func main() {
@@ -82,7 +99,7 @@ func complaints(text []byte) cog.BuildErrors {
 			check(variable.Name, fmt.Errorf("nobody chooses %v", variable.Datasource))
 		}
 	}
-	for _, panel := range shown.Panels {
+	for _, panel := range withoutRows(shown.Panels) {
 		if _, is := cog.ConfigForPanelcfgVariant(panel.Type); !is {
 			check(panel.Title, fmt.Errorf("%q is no panel that is known here", panel.Type))
 		}

@@ -19,6 +19,8 @@ which MBean of Apache Kafka.
   group or a request.
 - `gofka_client_pushed_total` and `gofka_client_pushed_value` exist only while clients push metrics.
   Each attribute of a pushed metric becomes an additional label.
+- The `gofka_remote_` metrics exist only on brokers with `remote.storage.url`, and the
+  `gofka_remote_backup_` metrics only while backups are on.
 - The `process_` metrics exist only on systems that have `/proc`.
 ";
 
@@ -36,6 +38,8 @@ const LABELS: &str = "\
 | `log_dir` | The path of a log directory. |
 | `mechanism` | A SASL mechanism, or `certificate`, `http` or `unknown`. |
 | `name` | The name of a metric that a client pushed. |
+| `operation` | The purpose of a request to the object store: `upload`, `verify` (reading an \
+upload back), `download`, `list` or `delete`. |
 | `quota` | The quota that the client exceeded, such as `producer_byte_rate`. |
 | `reason` | The cause of a rebalance, such as `member_joined`. |
 | `replica` | The ID of another node. |
