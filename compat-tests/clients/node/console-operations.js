@@ -187,6 +187,15 @@ const RESPONSES = {
     balancer: { mode: 'on-join', state: 'running', draining: [2], planned_moves: 12,
       planned_bytes: 2 ** 32, blocked: ['payments-1 cannot move, because node 3 is full'] },
   },
+  storage: {
+    nodes: [{ node: 0, url: 's3://history/gofka', backup_interval_ms: 60_000, ownership: 'owner',
+      last_backup: '2026-01-31T12:00:00Z', restored_from: null, error: null }],
+    partitions: [{ topic: 'orders', partition: 2, kind: 'tiered', log_start_offset: 0,
+      local_start_offset: 900, next_upload_offset: 950, local_bytes: 2 ** 29, stored_bytes: 2 ** 33,
+      lag_bytes: 2 ** 28, lag_seconds: 75, error: 'the store responded with <b>503</b>' }],
+    problems: ['Node 1 is not shown: it does not respond'],
+    stored_bytes: 2 ** 33, lag_bytes: 2 ** 28, lag_seconds: 75,
+  },
 }
 
 async function seesATroubledCluster(visitor) {
@@ -200,6 +209,10 @@ async function seesATroubledCluster(visitor) {
     await visitor.sees('running', 'draining', '12 moves, 4 GiB', 'from node 0 to node 3',
       '256 MiB of 1 GiB', 'node 3 is full')
     await visitor.picture('balancing')
+    await visitor.open('cluster/storage')
+    await visitor.sees('s3://history/gofka', 'orders-2', '512 MiB', '8 GiB', '256 MiB, 75 s',
+      'responded with <b>503</b>', 'Node 1 is not shown')
+    await visitor.picture('storage')
     await visitor.open('topics/orders')
     await visitor.sees('Partition 1 cannot be read: there is no leader', 'Read-only')
     assert.doesNotMatch(await visitor.text(), /Delete topic|Produce message/)
@@ -218,6 +231,7 @@ async function usesAPhone(visitor) {
     ['schemas/invoices-value?compare=2', 'changes from version 2'],
     ['cluster', 'free of'],
     ['cluster/balancing', 'No replicas are moving'],
+    ['cluster/storage', 'No broker has an object store'],
     ['activity', 'Record throughput'],
     ['topics/orders?text=tea', '50 matches in'],
   ]) {

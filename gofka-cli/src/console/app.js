@@ -16,6 +16,7 @@ import { messages } from './messages.js'
 import { Region } from './region.js'
 import { subjects, subjectsOfTopic } from './schemas.js'
 import { nodeSettings, topicSettings } from './settings.js'
+import { storage } from './storage.js'
 import { subject } from './subject.js'
 import { partitions, topics } from './topics.js'
 import { users } from './users.js'
@@ -50,6 +51,7 @@ function viewOf({ path: [section, name, part] }) {
   if (section === 'activity') return activity
   if (section === 'security') return name === 'acls' ? acls : users
   if (section === 'cluster' && name === 'balancing') return balancing
+  if (section === 'cluster' && name === 'storage') return storage
   if (section === 'cluster') return name ? nodeSettings : cluster
   if (section === 'groups') return name ? group : groups
   if (section === 'schemas') return name ? subject : subjects

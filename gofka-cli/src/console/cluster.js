@@ -35,7 +35,11 @@ export const health = {
 
 export const clusterFrame = (page) => ({
   title: 'Cluster',
-  tools: [tabs(page, 'Cluster', { Nodes: ['cluster'], Balancing: ['cluster', 'balancing'] })],
+  tools: [tabs(page, 'Cluster', {
+    Nodes: ['cluster'],
+    Balancing: ['cluster', 'balancing'],
+    'Object store': ['cluster', 'storage'],
+  })],
 })
 
 /** How full a log directory's file system is, including files that are not Gofka's. */

@@ -52,6 +52,7 @@ const FILES: &[(&str, &str, &str)] = files![
     "region.js": SCRIPT,
     "schemas.js": SCRIPT,
     "settings.js": SCRIPT,
+    "storage.js": SCRIPT,
     "subject.js": SCRIPT,
     "table.js": SCRIPT,
     "topics.js": SCRIPT,
@@ -75,6 +76,7 @@ pub fn router() -> Router {
         .route("/console/api/cluster", get(async |it: Visit| it.query(cluster::status).await))
         .route("/console/api/nodes", get(async |it: Visit| it.query(cluster::nodes).await))
         .route("/console/api/balancing", get(async |it: Visit| it.query(cluster::balancing).await))
+        .route("/console/api/storage", get(async |it: Visit| it.query(cluster::storage).await))
         .route("/console/api/groups", get(async |it: Visit| it.query(groups::list).await))
         .route("/console/api/users", get(async |it: Visit| it.query(users::list).await))
         .route("/console/api/acls", get(async |it: Visit| it.query(acls::list).await))

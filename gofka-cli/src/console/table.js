@@ -17,8 +17,12 @@ const HEADINGS = {
   given_up: 'archived',
   id: 'ID',
   in_sync: 'ISR',
+  lag_bytes: 'lag',
   leads: 'leaders',
+  local_bytes: 'local size',
   metadata: 'quorum role',
+  stored_bytes: 'stored size',
+  url: 'URL',
 }
 
 /** The field that narrows the tables of a page. */

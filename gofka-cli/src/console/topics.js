@@ -47,6 +47,10 @@ function state({ offline, lacking_copies: lacking }) {
   return badge('in sync', 'good')
 }
 
+/** The column of the size in the object store, if any of the rows is tiered. */
+const storedColumn = (rows) => rows.some((row) => Number.isInteger(row.stored_bytes)) &&
+  { stored_bytes: (row) => size(row.stored_bytes) }
+
 export const topics = (page) => ({
   title: 'Topics',
   actions: [filterField(page), changeButton('Create topic', createDialog, { class: 'primary' })],
@@ -70,6 +74,7 @@ export const topics = (page) => ({
         copies: null,
         messages: ({ messages }) => number(messages),
         bytes: ({ bytes }) => size(bytes),
+        ...storedColumn(rows),
         rate: ({ rate }) => perSecond(rate),
         state,
       }, rows, ({ internal }) => internal),
@@ -80,6 +85,7 @@ export const topics = (page) => ({
 const figures = (row) => stats({
   Messages: number(row?.messages),
   Size: size(row?.bytes ?? null),
+  ...Number.isInteger(row?.stored_bytes) && { 'Stored size': size(row.stored_bytes) },
   Rate: perSecond(row?.rate ?? null),
   Partitions: number(row?.partitions),
   Replicas: number(row?.copies),
@@ -128,6 +134,7 @@ export function partitions(page) {
       log_start_offset: null,
       high_watermark: (row) => row.high_watermark === null && warning('cannot be read'),
       bytes: ({ bytes }) => size(bytes),
+      ...storedColumn(rows),
     }, rows)],
   }
 }

@@ -153,6 +153,11 @@ const ROUTES: &[(&[&str], &str, &str)] = &[
          balancer.",
         CONSOLE_AND_DESCRIBE,
     ),
+    (
+        &["/console/api/storage"],
+        "The state of tiered storage and backups, as in `gofka storage status`.",
+        CONSOLE_AND_DESCRIBE,
+    ),
     (&["/console/api/users"], "The SCRAM users.", CONSOLE_AND_DESCRIBE),
     (&["/console/api/acls"], "All ACLs; null if authorization is disabled.", CONSOLE_AND_DESCRIBE),
     (

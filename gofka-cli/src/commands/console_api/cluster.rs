@@ -1,4 +1,5 @@
-//! The console's queries about nodes: their state, disks, moving replicas and recent activity.
+//! The console's queries about nodes: their state, disks, moving replicas, object store and
+//! recent activity.
 
 use std::collections::BTreeMap;
 
@@ -13,6 +14,8 @@ use crate::commands::cluster::Status;
 use crate::commands::log_dirs::{LogDir, LogDirs, SHORT_WAIT};
 use crate::commands::moves::{self, Move, MoveKind};
 use crate::commands::nodes::Nodes;
+use crate::commands::storage::request::Reports;
+use crate::commands::storage::status::{Selection, node_list};
 use crate::commands::{balance, slow, trace};
 
 /// The maximum number of slow requests shown.
@@ -86,6 +89,26 @@ fn one_move(one: &Move) -> Value {
     row["copied_bytes"] = one.copied_bytes.into();
     row["total_bytes"] = one.total_bytes.into();
     row
+}
+
+/// The lists of `gofka storage status`, with totals that include the internal topics. There are no
+/// nodes if no broker has an object store.
+pub(crate) fn storage(settings: &ClientSettings) -> Result<Value, String> {
+    let mut reports = Reports::ask(&mut settings.connect()?, SHORT_WAIT)?;
+    if reports.with_store.is_empty() {
+        reports.without_store.clear();
+    }
+    let silent = reports.failures.iter().map(|(id, why)| format!("Node {id} is not shown: {why}"));
+    let partitions = reports.partitions();
+    let all = || partitions.iter().map(|(_, partition)| partition);
+    Ok(json!({
+        "nodes": node_list(&reports).to_json(),
+        "partitions": Selection::default().partition_list(&reports).to_json(),
+        "problems": reports.disagreement().into_iter().chain(silent).collect::<Value>(),
+        "stored_bytes": all().map(|it| it.stored_bytes).sum::<u64>(),
+        "lag_bytes": all().map(|it| it.lag_bytes).sum::<u64>(),
+        "lag_seconds": all().map(|it| it.lag_ms / 1_000).max().unwrap_or(0),
+    }))
 }
 
 /// The last hour and the slowest requests, of one node or of all.

@@ -14,6 +14,7 @@ use crate::commands::log_dirs::{LogDirs, SHORT_WAIT};
 use crate::commands::nodes::{Nodes, name_of, text};
 use crate::commands::offset_spec::OffsetSpec;
 use crate::commands::offsets::{self, Offsets};
+use crate::commands::storage::request::Stored;
 use crate::commands::{Stop, topic, units};
 
 /// The first and the end offsets of the partitions whose leaders respond.
@@ -53,12 +54,14 @@ pub(crate) fn list(settings: &ClientSettings, name: Option<&str>) -> Result<Valu
     let bounds = Bounds::of(&mut nodes, &topics).unwrap_or_default();
     let time_ms = clock::now().0;
     let sizes = LogDirs::of_topics(&mut nodes, &topics, SHORT_WAIT)?;
+    let stored = Stored::ask(&mut nodes, &topics);
     let mut rows = topic::overview(&topics).to_json();
     for (row, topic) in rows.as_array_mut().into_iter().flatten().zip(&topics) {
         let (begins, ends) = (sum(&bounds.begins, topic), sum(&bounds.ends, topic));
         row["internal"] = is_internal(topic).into();
         row["offline"] = topic.partitions.iter().filter(|it| it.leader_id.0 < 0).count().into();
         row["bytes"] = sizes.topic_bytes(topic).into();
+        row["stored_bytes"] = stored.of_topic(name_of(topic)).into();
         row["messages"] = ends.zip(begins).map(|(ends, begins)| ends - begins).into();
         row["end_offsets"] = ends.into();
         row["time_ms"] = time_ms.into();
@@ -77,6 +80,7 @@ pub(crate) fn describe(settings: &ClientSettings, name: &str) -> Result<Value, S
     let topics = [one_topic(&mut nodes, name)?];
     let Bounds { begins, ends } = Bounds::of(&mut nodes, &topics)?;
     let sizes = LogDirs::of_topics(&mut nodes, &topics, SHORT_WAIT)?;
+    let stored = Stored::ask(&mut nodes, &topics);
     let [mut found] = topics;
     found.partitions.sort_by_key(|partition| partition.partition_index);
     let partitions = found.partitions.iter().map(|partition| {
@@ -90,6 +94,7 @@ pub(crate) fn describe(settings: &ClientSettings, name: &str) -> Result<Value, S
             "log_start_offset": begins.get(&key),
             "high_watermark": ends.get(&key),
             "bytes": sizes.partition_bytes(&key),
+            "stored_bytes": stored.of_partition(name, partition.partition_index),
         })
     });
     let partitions: Value = partitions.collect();
