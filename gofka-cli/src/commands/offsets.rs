@@ -17,6 +17,8 @@ pub(super) type Offsets = BTreeMap<(String, i32), i64>;
 /// The ListOffsets timestamps for the two ends of a log.
 const LATEST: i64 = -1;
 const EARLIEST: i64 = -2;
+/// The timestamp for the first offset on the disk, from version 8 on (KIP-405).
+const EARLIEST_LOCAL: i64 = -4;
 
 /// The isolation levels: `read_uncommitted` and `read_committed`.
 const ALL: i8 = 0;
@@ -33,6 +35,15 @@ pub(super) fn resolve(
         _ => list(nodes, topics, LATEST, ALL)?,
     };
     before(nodes, topics, spec, ends)
+}
+
+/// The first offsets on the leaders' disks; empty if the brokers do not report them. A fetch below
+/// such an offset returns no records until the leader has downloaded them from tiered storage.
+pub(super) fn local_starts(nodes: &mut Nodes, topics: &[MetadataResponseTopic]) -> Offsets {
+    if !nodes.any().serves::<ListOffsetsRequest>(8) {
+        return Offsets::new();
+    }
+    list(nodes, topics, EARLIEST_LOCAL, ALL).unwrap_or_default()
 }
 
 /// Like `resolve`, with `ends` as the end offsets.
@@ -219,9 +230,9 @@ fn list(
     let codes = |answer: &ListOffsetsResponse| {
         answer.topics.iter().flat_map(|it| &it.partitions).map(|it| it.error_code).collect()
     };
-    let mut offsets = Offsets::new();
+    let (version, mut offsets) = (if timestamp == EARLIEST_LOCAL { 8 } else { 6 }, Offsets::new());
     for answered in
-        ask_leaders(nodes, topics, 6, request, codes)?.into_iter().flat_map(|it| it.topics)
+        ask_leaders(nodes, topics, version, request, codes)?.into_iter().flat_map(|it| it.topics)
     {
         for partition in answered.partitions {
             let name = answered.name.as_str().to_owned();

@@ -31,6 +31,8 @@ const POLL_TIMEOUT: Duration = Duration::from_millis(100);
 const BUFFER_BYTES: usize = 64 << 10;
 /// After this long without new output, the group's offsets are moved past transaction markers.
 const IDLE_TIMEOUT: Duration = Duration::from_secs(5);
+/// How long the reader waits for records while a broker reports `UNKNOWN_SERVER_ERROR`.
+const SERVER_ERROR_TIMEOUT: Duration = Duration::from_secs(60);
 /// Limits how much output is duplicated after a group member is killed.
 const GROUP_BUFFER_BYTES: usize = 4 << 10;
 
@@ -144,6 +146,7 @@ impl Reader {
     /// Writes records until the count is reached, or all partitions have reached their `ends`.
     fn until(&mut self, mut ends: Option<BTreeMap<i32, i64>>) -> Result<(), Stop> {
         let Self { consumer, interrupt, out } = self;
+        let mut outage = Outage::default();
         while out.left > 0 && ends.as_ref().is_none_or(|ends| !ends.is_empty()) {
             if interrupt.is_told() {
                 out.flush(consumer)?;
@@ -163,6 +166,7 @@ impl Reader {
             match next {
                 None => {}
                 Some(Ok(record)) => {
+                    outage.since = None;
                     if is_inside(&record, ends.as_mut())
                         && let Err(stop) = out.take(&record)
                     {
@@ -176,7 +180,7 @@ impl Reader {
                 Some(Err(KafkaError::PartitionEOF(partition))) => {
                     ends.as_mut().map(|ends| ends.remove(&partition));
                 }
-                Some(Err(error)) if passes(&error) => {}
+                Some(Err(error)) if passes(&error) || outage.may_end(&error) => {}
                 // librdkafka still looks up a group, for which the user may lack permission.
                 Some(Err(error)) if !out.is_group && is_group_denied(&error) => {}
                 Some(Err(error)) => {
@@ -186,6 +190,29 @@ impl Reader {
             }
         }
         out.flush(consumer)
+    }
+}
+
+/// A time in which fetches fail with `UNKNOWN_SERVER_ERROR`, which is Kafka's code for every
+/// failure of tiered storage.
+#[derive(Default)]
+struct Outage {
+    /// The first such error since the last record.
+    since: Option<Instant>,
+    is_reported: bool,
+}
+
+impl Outage {
+    /// Whether `error` belongs to an outage that is still worth waiting for.
+    fn may_end(&mut self, error: &KafkaError) -> bool {
+        if error.rdkafka_error_code() != Some(RDKafkaErrorCode::Unknown) {
+            return false;
+        }
+        if !std::mem::replace(&mut self.is_reported, true) {
+            say("gofka: a broker cannot read the next records (UNKNOWN_SERVER_ERROR), possibly \
+                 because the object store fails; still trying. Run gofka doctor to find the cause");
+        }
+        self.since.get_or_insert_with(crate::clock::timer_now).elapsed() < SERVER_ERROR_TIMEOUT
     }
 }
 

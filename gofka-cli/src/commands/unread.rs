@@ -3,6 +3,7 @@
 //! record received, so a group that has read everything would otherwise always show lag.
 
 use std::collections::BTreeMap;
+use std::time::Duration;
 
 use bytes::Bytes;
 use gofka_core::ids::{Offset, ProducerId};
@@ -20,6 +21,8 @@ const ROUNDS: usize = 10;
 const PARTITION_BYTES: i32 = 4 << 10;
 const ANSWER_BYTES: i32 = 16 << 20;
 const COMMITTED: i8 = 1;
+/// The pause after a response that a quota or a download from tiered storage has left empty.
+pub(super) const EMPTY_PAUSE: Duration = Duration::from_millis(100);
 
 /// Times by topic and partition.
 type Times = BTreeMap<(String, i32), TimestampMs>;
@@ -72,6 +75,9 @@ fn look(nodes: &mut Nodes, from: &Offsets, rounds: usize) -> Result<(Offsets, Ti
                 }
             }
         }
+        if moved == left {
+            std::thread::park_timeout(EMPTY_PAUSE);
+        }
         left = moved;
     }
     Ok((next, times))
@@ -82,7 +88,8 @@ pub(super) fn error_codes(answer: &FetchResponse) -> Vec<i16> {
     answer.responses.iter().flat_map(|it| &it.partitions).map(|it| it.error_code).collect()
 }
 
-/// A request for the committed records of these partitions that does not wait for new ones.
+/// A request for the committed records of these partitions that does not wait for new ones. With
+/// a minimum size, the broker does wait a moment for a download from tiered storage.
 pub(super) fn fetch(partitions: BTreeMap<&str, Vec<i32>>, from: &Offsets) -> FetchRequest {
     const NO_SESSION: i32 = -1;
     let topics = partitions.into_iter().map(|(name, indexes)| {
@@ -96,6 +103,7 @@ pub(super) fn fetch(partitions: BTreeMap<&str, Vec<i32>>, from: &Offsets) -> Fet
     });
     FetchRequest::default()
         .with_replica_id(BrokerId(-1))
+        .with_min_bytes(1)
         .with_max_bytes(ANSWER_BYTES)
         .with_isolation_level(COMMITTED)
         .with_session_epoch(NO_SESSION)

@@ -34,8 +34,6 @@ const ROUND_BYTES: usize = 8 << 20;
 const PARTITION_BYTES: Range<usize> = (256 << 10)..(2 << 20);
 /// The maximum size of a batch after decompression.
 const BATCH_BYTES_MAX: usize = 64 << 20;
-/// The pause after a response that a quota has emptied.
-const THROTTLE_PAUSE: Duration = Duration::from_millis(100);
 /// The size of a record in a response, excluding its key, value and headers.
 const RECORD_OVERHEAD_BYTES: usize = 1 << 10;
 /// The size of a header in a response, excluding its name and value.
@@ -230,8 +228,9 @@ impl Scan {
         let has_records = |it: &PartitionData| it.records.as_ref().is_some_and(|it| !it.is_empty());
         // Only the first partition with records is sure to get a batch.
         let is_empty = !all.iter().any(has_records);
-        if is_empty && response.throttle_time_ms > 0 {
-            std::thread::park_timeout(THROTTLE_PAUSE);
+        let is_delayed = is_empty && (response.throttle_time_ms > 0 || self.is_downloading(&all));
+        if is_delayed {
+            std::thread::park_timeout(unread::EMPTY_PAUSE);
         }
         for data in all {
             let index = data.partition_index;
@@ -244,7 +243,7 @@ impl Scan {
                     return Err(why);
                 }
                 Err(why) => Err(why),
-                Ok(()) if is_empty && response.throttle_time_ms == 0 => {
+                Ok(()) if is_empty && !is_delayed => {
                     Err(format!("the leader returned no records at offset {offset}"))
                 }
                 Ok(()) => self.read_batches(data, sink, deadline).map_err(|it| it.to_string()),
@@ -256,6 +255,19 @@ impl Scan {
             }
         }
         Ok(!self.decoding.is_past(deadline))
+    }
+
+    /// Whether the next record of any of these partitions is only in tiered storage.
+    fn is_downloading(&mut self, partitions: &[PartitionData]) -> bool {
+        let mut topic = self.topic.clone();
+        topic.partitions.retain(|wanted| {
+            let index = wanted.partition_index;
+            partitions.iter().any(|it| it.partition_index == index && it.error_code == 0)
+        });
+        let is_below = |((_, index), start): (&(String, i32), &i64)| {
+            self.ranges.get(index).is_some_and(|range| range.start < *start)
+        };
+        offsets::local_starts(&mut self.nodes, &[topic]).iter().any(is_below)
     }
 
     /// Advances a range past the records that retention has deleted. Returns whether there are any.

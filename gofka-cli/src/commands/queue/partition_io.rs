@@ -1,6 +1,7 @@
 //! Reads and writes the records of single partitions, one request at a time.
 
 use std::collections::BTreeMap;
+use std::time::Duration;
 
 use bytes::Bytes;
 use gofka_auth::authorizer::Operation;
@@ -20,12 +21,14 @@ use kafka_protocol::messages::{
 use crate::clock;
 use crate::commands::errors::{check, check_operation};
 use crate::commands::nodes::{CHANGE_MS, Nodes, topic};
-use crate::commands::offsets;
+use crate::commands::{offsets, unread};
 
 /// The size limit of a batch after decompression.
 const DECOMPRESSED_BYTES_MAX: usize = 256 << 20;
 /// What one fetch asks for. The first batch comes even if it is larger.
 const FETCH_BYTES: i32 = 256 << 10;
+/// How long a read waits for a download from tiered storage.
+const DOWNLOAD_TIMEOUT: Duration = Duration::from_secs(60);
 
 /// The whole batches of a fetch response, which may end with a part of a batch.
 pub(super) fn batches(mut bytes: Bytes) -> impl Iterator<Item = Batch> {
@@ -62,22 +65,52 @@ pub(super) fn read(
     for topic in &mut found {
         topic.partitions.retain(|it| it.partition_index == index);
     }
+    let since = clock::timer_now();
+    loop {
+        let Some(fetched) = fetch(nodes, &found, (name, index), from)? else {
+            return Ok(Fetched { offsets: from..from, records: Vec::new() });
+        };
+        if !fetched.offsets.is_empty()
+            || offsets::local_starts(nodes, &found).into_values().all(|start| start <= from)
+        {
+            return Ok(fetched);
+        }
+        if since.elapsed() > DOWNLOAD_TIMEOUT {
+            return Err(format!(
+                "cannot read {name}-{index} at offset {from}: the leader has not downloaded it \
+                 from tiered storage within {} s; run gofka doctor to check the object store",
+                DOWNLOAD_TIMEOUT.as_secs()
+            ));
+        }
+        std::thread::park_timeout(unread::EMPTY_PAUSE);
+    }
+}
+
+/// One fetch of the only partition in `found`; `None` if `from` is outside the log.
+fn fetch(
+    nodes: &mut Nodes,
+    found: &[MetadataResponseTopic],
+    (name, index): (&str, i32),
+    from: i64,
+) -> Result<Option<Fetched>, String> {
     let partition = FetchPartition::default()
         .with_partition(index)
         .with_fetch_offset(from)
         .with_partition_max_bytes(FETCH_BYTES);
     let asked = FetchTopic::default().with_topic(topic(name)).with_partitions(vec![partition]);
-    let request = FetchRequest::default().with_topics(vec![asked]);
+    let request = FetchRequest::default().with_min_bytes(1).with_topics(vec![asked]);
     let codes = |answer: &FetchResponse| {
         answer.responses.iter().flat_map(|it| &it.partitions).map(|it| it.error_code).collect()
     };
     let what = format!("cannot read {name}-{index} at offset {from}");
     let mut fetched = Fetched { offsets: from..from, records: Vec::new() };
     // Version 12 is the newest that names topics.
-    for answer in offsets::ask_leaders(nodes, &found, 12, |_| request.clone(), codes)? {
+    for answer in offsets::ask_leaders(nodes, found, 12, |_| request.clone(), codes)? {
         check(&what, answer.error_code, None)?;
-        let partitions = answer.responses.into_iter().flat_map(|it| it.partitions);
-        for data in partitions.filter(|it| it.error_code != ErrorCode::OffsetOutOfRange.code()) {
+        for data in answer.responses.into_iter().flat_map(|it| it.partitions) {
+            if data.error_code == ErrorCode::OffsetOutOfRange.code() {
+                return Ok(None);
+            }
             check_operation(Operation::Read, &what, data.error_code, None)?;
             for batch in batches(data.records.unwrap_or_default()) {
                 let all = records(&batch).map_err(|why| format!("{what}: {why}"))?;
@@ -86,7 +119,7 @@ pub(super) fn read(
             }
         }
     }
-    Ok(fetched)
+    Ok(Some(fetched))
 }
 
 /// An idempotent producer, so that a retry after a leader change adds no duplicates.
