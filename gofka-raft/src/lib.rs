@@ -40,7 +40,7 @@ pub use image::{
     BrokerImage, ConfigResource, Endpoint, MetadataImage, PartitionImage, ResourceKind,
     TIERING_FEATURE, TopicImage,
 };
-pub use log::{RemovedTopics, replace_file};
+pub use log::{RemovedTopics, read_stopped, replace_file};
 pub use membership::outward_address;
 pub use network::messages::{
     Admission, Handshake, JoinRequest, MemberView, NodeWish, NotAdmitted, QuorumView, VoterChange,

@@ -3,12 +3,12 @@
 //! The storage layer rewrites the data and ensures that nothing is lost or overwritten. This crate
 //! does not depend on that layer, so it is passed in as [`Prepare`].
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::path::PathBuf;
 
 use clap::Args;
 use gofka_core::exported::Exported;
-use gofka_core::ids::TopicPartition;
+use gofka_core::ids::{Offset, TopicPartition};
 use gofka_core::topic_name::is_internal;
 
 use super::Stop;
@@ -26,6 +26,9 @@ pub type Prepare = fn(
 pub struct Export {
     /// The partitions in the order in which they are to be copied.
     pub partitions: Vec<TopicPartition>,
+    /// The log start offsets of those partitions that have records in tiered storage. `None` if the
+    /// source has no metadata that tells.
+    pub tiered_starts: Option<BTreeMap<TopicPartition, Offset>>,
     /// Whether a broker will find the exported partitions when it starts.
     pub is_in_place: bool,
     /// Copies the partition with this index.
@@ -49,6 +52,42 @@ pub(super) struct Line {
     /// broker must be stopped, and must already have the topics
     #[arg(long, value_name = "DIR,...", value_delimiter = ',', required = true)]
     to: Vec<PathBuf>,
+    /// Export tiered topics too, without the records that are only in the object store
+    #[arg(long)]
+    local_only: bool,
+}
+
+impl Export {
+    /// Fails if a partition has records in tiered storage, which the export does not read.
+    fn check_not_tiered(&self) -> Result<(), String> {
+        let tiered = self.tiered_starts.iter().flatten();
+        let topics: BTreeSet<&str> = tiered.map(|(it, _)| it.topic.as_str()).collect();
+        if topics.is_empty() {
+            return Ok(());
+        }
+        Err(format!(
+            "nothing was exported, because the export reads only the disk, and these topics have \
+             records in the object store: {}; copy them with a consumer, or pass --local-only to \
+             export the records that are on the disk",
+            Vec::from_iter(topics).join(", ")
+        ))
+    }
+
+    /// Says which records the copy of `partition` lacks, or may lack, if it begins at `start`.
+    fn report_missing(&self, partition: &TopicPartition, start: Offset) {
+        match self.tiered_starts.as_ref().map(|starts| starts.get(partition)) {
+            Some(Some(first)) if *first < start => say(&format!(
+                "{partition}: offsets {first} to {} are only in the object store, and were not \
+                 exported",
+                start.plus(-1)
+            )),
+            None if start > Offset::ZERO => say(&format!(
+                "{partition} begins at offset {start} on the disk; if the topic uses tiered \
+                 storage, the earlier records were not exported"
+            )),
+            _ => {}
+        }
+    }
 }
 
 impl Line {
@@ -56,6 +95,9 @@ impl Line {
         let export = prepare(&self.from, &self.to, &|it| self.wants(it))?;
         let partitions = &export.partitions;
         self.check_found(partitions)?;
+        if !self.local_only {
+            export.check_not_tiered()?;
+        }
         let mut list = List::new(&[
             "topic",
             "partition",
@@ -76,6 +118,7 @@ impl Line {
                         break;
                     }
                 };
+            export.report_missing(partition, start);
             if was_there {
                 say(&format!("{} already contains the same data", folder.display()));
             }

@@ -41,7 +41,8 @@ pub(super) struct Line {
 enum Action {
     /// Show the record batches or the records in segment files
     ///
-    /// Records of the metadata log that hold passwords or tokens are shown as `[hidden]`.
+    /// Records of the metadata log that hold passwords or tokens are shown as `[hidden]`. The
+    /// directory of a tiered partition lacks the records that are only in the object store.
     ///
     /// Example: gofka log dump gofka-data/orders-0 --records
     Dump {
@@ -58,7 +59,8 @@ enum Action {
     /// Offsets, records and timestamps are preserved. Producer IDs and leader epochs belong to the
     /// old cluster, so they are rewritten. An open transaction is aborted, unless its commit was
     /// already decided. Data that already exists at the destination is compared and never
-    /// overwritten, so you can safely run the command again.
+    /// overwritten, so you can safely run the command again. The command does not read tiered
+    /// storage, and refuses a topic that has records there unless you pass --local-only.
     ///
     /// Example: gofka log export --topic orders --to kafka-data
     Export(super::export::Line),

@@ -11,6 +11,7 @@ mod durable;
 mod entry;
 mod log_file;
 mod log_store;
+mod offline;
 mod recover;
 mod reserve;
 mod snapshot;
@@ -26,6 +27,7 @@ pub(crate) use divergence::{adopt_snapshot, begin_rebuild, finish_rebuild};
 pub use durable::replace as replace_file;
 pub(crate) use durable::{QuorumState, QuorumStateFile};
 pub(crate) use log_store::LogStore;
+pub use offline::read_stopped;
 pub use state_machine::RemovedTopics;
 pub(crate) use state_machine::StateMachine;
 

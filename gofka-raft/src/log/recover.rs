@@ -64,7 +64,7 @@ pub(super) fn open(dir: &Path, committed: Option<Committed>) -> Result<LogFile, 
     Ok(log)
 }
 
-fn segment_bases(dir: &Path) -> Result<Vec<Offset>, StartError> {
+pub(super) fn segment_bases(dir: &Path) -> Result<Vec<Offset>, StartError> {
     let io = |source| StartError::Io { path: dir.to_owned(), source };
     let mut bases = Vec::new();
     for item in fs::read_dir(dir).map_err(io)? {

@@ -2,12 +2,14 @@
 //!
 //! Called by `cli/mod.rs`. Without the feature `commands`, `no_commands.rs` stands in its place.
 
+use std::collections::BTreeMap;
 use std::path::PathBuf;
 use std::process::ExitCode;
 
 use clap::CommandFactory as _;
 use gofka_cli::commands::{self, Export};
-use gofka_core::ids::TopicPartition;
+use gofka_core::ids::{Offset, TopicPartition};
+use gofka_core::tiered::StoredKind;
 
 pub(super) use commands::{overview, unknown};
 
@@ -32,10 +34,25 @@ fn prepare(
     let export = gofka_storage::Export::prepare(from, to, wanted);
     let export = export.map_err(|error| error.to_string())?;
     Ok(Export {
+        tiered_starts: tiered_starts(from, &export.partitions()),
         partitions: export.partitions(),
         is_in_place: export.is_in_place(),
         copy: Box::new(move |index| export.copy(index).map_err(|error| error.to_string())),
     })
+}
+
+/// See [`Export::tiered_starts`]. Damaged metadata must not prevent the export of the records.
+fn tiered_starts(
+    from: &[PathBuf],
+    partitions: &[TopicPartition],
+) -> Option<BTreeMap<TopicPartition, Offset>> {
+    let image = from.iter().find_map(|dir| gofka_raft::read_stopped(dir).ok()?)?;
+    let start = |name: &TopicPartition| {
+        let stored = image.stored_log((image.topic(name.topic.as_str())?.id, name.partition))?;
+        let is_tiered = stored.kind == StoredKind::Tiered && stored.has_records();
+        is_tiered.then(|| (name.clone(), stored.start))
+    };
+    Some(partitions.iter().filter_map(start).collect())
 }
 
 #[cfg(test)]
