@@ -130,7 +130,7 @@ fn send(broker: &Broker, method: &str, path: &str, headers: &str, body: &Value) 
 
 /// The response to a POST request that must succeed.
 #[track_caller]
-fn post(broker: &Broker, route: &str, body: &Value) -> Value {
+pub(super) fn post(broker: &Broker, route: &str, body: &Value) -> Value {
     let (status, response) = post_with(broker, FROM_PAGE, route, body);
     assert_eq!(status, 200, "{route}: {response}");
     response
@@ -147,7 +147,7 @@ fn outward_address() -> Ipv4Addr {
 }
 
 /// What the console answers to a question.
-fn shown(broker: &Broker, question: &str) -> Value {
+pub(super) fn shown(broker: &Broker, question: &str) -> Value {
     let path = format!("/console/api/{question}");
     let mut answer = String::new();
     let is_shown = eventually(LIMIT, || {

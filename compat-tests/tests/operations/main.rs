@@ -8,6 +8,7 @@ mod linters;
 mod log_lines;
 mod metrics;
 mod moving;
+mod object_store;
 mod packages;
 mod process;
 mod startup;
