@@ -7,6 +7,8 @@ use std::process::{Command, ExitStatus};
 use std::time::Duration;
 use std::{env, thread};
 
+use tempfile::TempDir;
+
 use super::disk::DiskError;
 use crate::process::{Process, passes};
 use crate::setup::Tool;
@@ -60,6 +62,29 @@ pub fn test_again_with_disks(tools: &[Tool], limit: Duration) {
         Ok(()) => test_again(tools, limit),
         Err(error @ DiskError::NoLoopDevice(_)) => skip::because(&error.to_string()),
         Err(error) => panic!("{error}"),
+    }
+}
+
+/// A file system in memory that has all temporary directories of this process. Its free space does
+/// not depend on the machine's disk.
+#[derive(Debug)]
+pub struct TemporaryFileSystem(TempDir);
+
+impl TemporaryFileSystem {
+    /// Mounts it. Only for a test that [`test_again`] has started, which has its own process.
+    pub fn mount() -> Self {
+        assert!(is_private(), "the mount would be visible on the whole machine");
+        let dir = tempfile::tempdir().expect("a temporary directory");
+        passes(Command::new("mount").args(["-t", "tmpfs", "none"]).arg(dir.path()));
+        tempfile::env::override_temp_dir(dir.path()).expect("it is mounted once");
+        Self(dir)
+    }
+}
+
+impl Drop for TemporaryFileSystem {
+    fn drop(&mut self) {
+        // The directory cannot be removed while it is a mount point.
+        let _ = Command::new("umount").arg("--lazy").arg(self.0.path()).status();
     }
 }
 

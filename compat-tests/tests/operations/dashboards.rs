@@ -318,7 +318,11 @@ fn every_panel_shows_nodes_under_load_and_alerts_tell_a_healthy_one_from_a_dead_
         let tested = tests.matches(&format!("alertname: {name}")).count();
         assert!(tested >= 2, "{name}: test that it is raised, and that it is not");
     }
-    let is_well = |alert: &Value| alert["health"] == "ok" && alert["state"] == "inactive";
+    let is_well = |alert: &Value| {
+        // The machine's disk may really be nearly full. `alerts.test.yml` tests that threshold.
+        let depends_on_machine = alert["name"] == "GofkaDiskFillsUp";
+        alert["health"] == "ok" && (alert["state"] == "inactive" || depends_on_machine)
+    };
     let all_well = eventually(LIMIT, || prometheus.alerts().iter().all(is_well));
     assert!(all_well, "{:#?}", prometheus.alerts());
 

@@ -8,10 +8,12 @@ use std::os::unix::fs::{PermissionsExt, symlink};
 use std::path::Path;
 use std::process::Command;
 use std::thread;
+use std::time::Duration;
 
 use compat_tests::broker::kafka_command;
 use compat_tests::doc_test::DocTest;
 use compat_tests::document::{self, blocks};
+use compat_tests::faults::namespace::{self, TemporaryFileSystem};
 use compat_tests::lan::Terminal;
 use compat_tests::paths;
 use compat_tests::process::passes;
@@ -65,10 +67,12 @@ fn programs(dir: &Path) -> String {
 
 #[test]
 fn what_the_documents_say_is_true() {
-    skip::unless_root();
-    for tool in [Tool::Https, Tool::Kafka, Tool::Kcat, Tool::Prometheus, Tool::PythonPackage] {
-        tool.ensure();
+    if !namespace::is_private() {
+        let tools = [Tool::Https, Tool::Kafka, Tool::Kcat, Tool::Prometheus, Tool::PythonPackage];
+        return namespace::test_again(&tools, Duration::from_secs(30 * 60));
     }
+    // The documents run `gofka doctor`, which fails on a disk with less than 10% free space.
+    let _file_system = TemporaryFileSystem::mount();
     let dir = tempfile::tempdir().expect("a folder");
     let environment = vec![format!("PATH={}", programs(dir.path()))];
     let terminal = Terminal { environment, ..Terminal::default() };
