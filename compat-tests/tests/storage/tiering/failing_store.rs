@@ -198,11 +198,13 @@ fn an_outdated_copy_of_a_node_neither_commits_nor_deletes() {
     let [copy, original] = ["copy", "original"].map(|name| data.with_file_name(name));
     bed.node.stop();
     passes(Command::new("cp").arg("-a").args([&data, &copy]));
+    let owner = bed.store.keys("/owner").remove(0);
+    let known_to_copy = bed.store.read(&owner);
     bed.node.resume();
     let mut topic = Topic::open(&bed.node, "orders", 0);
     topic.write_old(2);
     topic.wait_for_local_start(4);
-    bed.wait_for_rounds(3);
+    wait_until(|| bed.store.read(&owner) != known_to_copy);
     bed.node.stop();
 
     let contents = |bed: &TestBed| {

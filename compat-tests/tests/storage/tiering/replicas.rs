@@ -61,8 +61,10 @@ impl Cluster {
             in_sync.sort_unstable();
             Some(in_sync)
         });
-        client.elect_preferred(topic, 0);
-        wait_for(&Some(leader), || self.partition(leader, topic).map(|it| it.leader));
+        wait_for(&Some(leader), || {
+            client.elect_preferred(topic, 0);
+            self.partition(leader, topic).map(|it| it.leader)
+        });
         Topic::open(self.node(leader), topic, 0)
     }
 

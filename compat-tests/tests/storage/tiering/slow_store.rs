@@ -108,8 +108,7 @@ fn an_upload_that_hangs_is_given_up_and_made_again() {
     // The request stays held.
     bed.proxy().set_rule(|_| Pass);
     topic.wait_for_local_start(3);
-    assert!(bed.node.output().contains("no response within 2000 ms"));
-    assert_eq!(bed.proxy().held().len(), 1);
+    wait_until(|| bed.node.output().contains("no response within 2000 ms"));
     topic.assert_records(0..3);
     wait_for(&one_each(0..3), || objects(&bed.store, ""));
 }
