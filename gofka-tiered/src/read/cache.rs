@@ -47,7 +47,10 @@ impl Place {
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 enum Progress {
     Finished,
+    /// It was read ahead, and nobody has asked for it yet.
+    Ahead,
     Begun,
+    /// A reader has waited for it.
     Unread,
 }
 
@@ -150,8 +153,8 @@ impl Cache {
             self.blocks.remove(&other);
         }
         let block = Arc::new(block);
-        self.blocks
-            .insert(first, Cached { block, progress: Progress::Unread, used_at: now, memory });
+        let progress = if waiting.is_empty() { Progress::Ahead } else { Progress::Unread };
+        self.blocks.insert(first, Cached { block, progress, used_at: now, memory });
         waiting
     }
 

@@ -13,6 +13,7 @@ use std::fmt;
 use std::ops::Range;
 use std::sync::Arc;
 
+use bytes::Bytes;
 use gofka_core::ids::Offset;
 use gofka_core::tiered::StoredLog;
 use gofka_core::time::TimestampMs;
@@ -132,6 +133,7 @@ impl Reader {
         mut place: Place,
         first: Arc<Block>,
     ) -> Batches {
+        let first_bytes = first.bytes.len();
         let (mut parts, mut aborted, mut next) = (Vec::new(), Vec::new(), Some(first));
         let (mut left, now) = (request.max_bytes, (self.inner.clock)());
         while let Some(block) = next.take() {
@@ -159,7 +161,12 @@ impl Reader {
         // A transaction that spans several blocks is listed in each.
         aborted.sort_unstable_by_key(|it| (it.first_offset, it.producer_id));
         aborted.dedup();
-        let bytes = if let [only] = &parts[..] { only.clone() } else { parts.concat().into() };
+        let bytes = match &parts[..] {
+            [] => Bytes::new(),
+            // It may be a slice, which keeps its whole block alive.
+            [only] => self.inner.memory.lend(only.clone(), first_bytes.min(2 * only.len())),
+            _ => self.inner.memory.lend(parts.concat().into(), parts.iter().map(Bytes::len).sum()),
+        };
         Batches { bytes, next_offset: place.offset, aborted }
     }
 

@@ -10,6 +10,9 @@ use super::cache::Cache;
 use super::memory::{Memory, Reservation};
 use super::quota::{Clock, Quota};
 
+/// A download waits about two seconds for clients to take their responses.
+const PAUSES_FOR_RESPONSES: u32 = 20;
+
 /// The state of one reader.
 pub(super) struct Inner {
     pub(super) cache: Mutex<Cache>,
@@ -27,12 +30,18 @@ impl Inner {
     /// Reserves memory for something that a client waits for.
     pub(super) async fn reserve(&self, bytes: usize) -> Reservation {
         let _turn = self.memory.turn.lock().await;
+        let mut pauses = 0;
         loop {
             if let Some(reserved) = self.memory.try_reserve(bytes) {
                 return reserved;
             }
-            if !self.cache.lock().evict_one((self.clock)()) {
-                self.memory.freed().await;
+            let has_evicted = self.cache.lock().evict_one((self.clock)());
+            if has_evicted || self.memory.freed().await {
+                continue;
+            }
+            pauses += 1;
+            if pauses >= PAUSES_FOR_RESPONSES {
+                self.memory.ignore_loans();
             }
         }
     }
@@ -42,7 +51,7 @@ impl Inner {
     pub(super) fn reserve_spare(&self, bytes: usize) -> Option<Reservation> {
         let _turn = self.memory.turn.try_lock().ok()?;
         let mut cache = self.cache.lock();
-        let needed = self.memory.used().saturating_sub(cache.finished_bytes());
+        let needed = self.memory.used().saturating_sub(cache.finished_bytes()) + self.memory.lent();
         if needed + bytes > self.memory.limit() / 4 * 3 {
             return None;
         }
