@@ -17,6 +17,7 @@ pub(crate) enum Place {
     Security,
     Groups,
     Micro,
+    Tiering,
     /// The results of the fault tests, for each durability mode.
     Faults,
 }
@@ -28,6 +29,7 @@ impl Place {
             Self::Security => "docs/design/performance/security.md",
             Self::Groups => "docs/design/performance/groups.md",
             Self::Micro => "docs/design/performance/micro-benchmarks.md",
+            Self::Tiering => "docs/design/performance/tiering.md",
             Self::Faults => "docs/design/durability.md",
         }
     }
@@ -38,6 +40,7 @@ impl Place {
             Self::Security => "<!-- result of `cargo xtask compare --security --write` -->\n",
             Self::Groups => "<!-- result of `cargo xtask compare --groups --write` -->\n",
             Self::Micro => "<!-- result of `cargo xtask micro --write` -->\n",
+            Self::Tiering => "<!-- result of `cargo xtask tiering --write` -->\n",
             Self::Faults => "<!-- result of `cargo xtask faults --write` -->\n",
         }
     }
@@ -84,8 +87,14 @@ fn replaced(document: &str, begin: &str, change: impl FnOnce(&str) -> String) ->
 mod tests {
     use super::*;
 
-    const PLACES: [Place; 5] =
-        [Place::Compare, Place::Security, Place::Groups, Place::Micro, Place::Faults];
+    const PLACES: [Place; 6] = [
+        Place::Compare,
+        Place::Security,
+        Place::Groups,
+        Place::Micro,
+        Place::Tiering,
+        Place::Faults,
+    ];
 
     #[test]
     fn what_stands_between_the_marks_is_replaced() {

@@ -77,6 +77,8 @@ enum Command {
     Pair(bench::pair::Options),
     /// Measure the schema registry, optionally beside another registry
     Registry(bench::registry::Options),
+    /// Measure tiered storage and restores, beside a plain S3 client on the same store
+    Tiering(bench::tiering::Options),
     /// Measure the parts of a request in this process: time, and instructions (needs valgrind)
     Micro(bench::micro::Options),
     /// Hold the instructions of these parts to those that are recorded, as each test run does
@@ -131,6 +133,7 @@ fn main() -> ExitCode {
         }
         Command::Pair(options) => bench::pair::run(&options),
         Command::Registry(options) => bench::registry::run(&options),
+        Command::Tiering(options) => bench::tiering::run(&options),
         Command::Micro(options) => bench::micro::run(&options),
         Command::Guard(options) => bench::guard::run(&options),
         Command::Faults(options) => faults::run(&options),

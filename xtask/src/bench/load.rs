@@ -63,9 +63,12 @@ impl Load {
         if line.is_empty() { Err("the load ended without a result".to_owned()) } else { Ok(line) }
     }
 
-    /// The line of JSON that it prints.
+    /// The line of JSON that it prints, which may follow a line that says it is ready.
     pub(super) fn seen(&mut self) -> Result<Seen, String> {
-        let line = self.line()?;
+        let mut line = self.line()?;
+        if line == "READY\n" {
+            line = self.line()?;
+        }
         let fields = serde_json::from_str(&line).map_err(|cause| format!("{line}: {cause}"))?;
         Ok(Seen(fields))
     }

@@ -17,6 +17,7 @@ mod disk;
 mod fixed_rate;
 mod groups;
 pub(crate) mod guard;
+mod idle_node;
 mod lifecycle;
 mod load;
 mod merge;
@@ -33,6 +34,7 @@ mod run;
 mod search;
 mod security;
 mod steady;
+pub(crate) mod tiering;
 
 pub(crate) use options::Options;
 pub(crate) use process::total_memory_bytes;

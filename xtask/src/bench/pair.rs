@@ -3,8 +3,6 @@
 //! The speed of a shared machine drifts by more than two builds differ. So the builds take turns
 //! at short bursts of load, and the result is the median of the ratios within each round.
 
-use std::collections::BTreeMap;
-use std::fs;
 use std::path::{Path, PathBuf};
 
 use clap::{Args, value_parser};
@@ -13,9 +11,9 @@ use compat_tests::cluster::{Cluster, Environment};
 use compat_tests::setup::Tool;
 
 use super::load::Load;
-use super::process;
+use super::process::{self, CpuTimer};
 
-const SETTINGS: [(&str, &str); 1] = [("durability", "page-cache")];
+pub(super) const SETTINGS: [(&str, &str); 1] = [("durability", "page-cache")];
 
 #[derive(Args)]
 pub(crate) struct Options {
@@ -129,29 +127,23 @@ fn measure(binary: &Path) -> Result<Vec<f64>, String> {
     Ok(values)
 }
 
+/// The CPU seconds per GB that a node takes when 1 kB records are produced, and when they are
+/// consumed.
+pub(super) fn produce_and_consume(bootstrap: &str, pid: u32) -> Result<Vec<f64>, String> {
+    bursts(&ONE_NODE[..2], bootstrap, &[pid])
+}
+
 fn bursts(works: &[Work], bootstrap: &str, pids: &[u32]) -> Result<Vec<f64>, String> {
     // The first load creates the topic, and is not counted.
     Load::spawn("produce", bootstrap, &["--count", "10000"])?.seen()?;
     let burst = |work: &Work| {
         let words: Vec<&str> = work.load.split(' ').collect();
-        let before = thread_times(pids);
+        let timer = CpuTimer::start(pids);
         let mut load = (work.spawn)(words[0], bootstrap, &words[1..])?;
         while !load.line()?.starts_with('{') {}
-        let used = |(thread, now): (PathBuf, u64)| now - before.get(&thread).unwrap_or(&0);
-        let nanos: u64 = thread_times(pids).into_iter().map(used).sum();
-        Ok(nanos as f64 / 1e9 * work.factor)
+        Ok(timer.seconds() * work.factor)
     };
     works.iter().map(burst).collect()
-}
-
-/// The nanoseconds that each thread has run. The kernel's sum for a process is too coarse.
-fn thread_times(pids: &[u32]) -> BTreeMap<PathBuf, u64> {
-    let threads = pids.iter().flat_map(|pid| fs::read_dir(format!("/proc/{pid}/task")));
-    let time = |thread: PathBuf| {
-        let text = fs::read_to_string(thread.join("schedstat")).ok()?;
-        Some((thread, text.split(' ').next()?.parse().ok()?))
-    };
-    threads.flatten().flatten().filter_map(|thread| time(thread.path())).collect()
 }
 
 /// The lower quartile, the median and the upper quartile.

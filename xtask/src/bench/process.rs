@@ -1,5 +1,6 @@
 //! What a process costs, read from `/proc`, and the state of the machine before measuring.
 
+use std::collections::BTreeMap;
 use std::fs::{self, File};
 use std::io::Write;
 use std::num::NonZeroU64;
@@ -25,6 +26,34 @@ pub(super) fn cpu_seconds(pid: u32) -> Result<f64, String> {
         stat.rsplit(')').next().unwrap_or_default().split_whitespace().collect();
     let ticks: f64 = fields[11..=12].iter().filter_map(|field| field.parse::<f64>().ok()).sum();
     Ok(ticks / TICKS_PER_SECOND)
+}
+
+/// Measures the CPU time of processes over a short period. It misses threads that end meanwhile.
+pub(super) struct CpuTimer {
+    pids: Vec<u32>,
+    before: BTreeMap<PathBuf, u64>,
+}
+
+impl CpuTimer {
+    pub(super) fn start(pids: &[u32]) -> Self {
+        Self { pids: pids.to_vec(), before: thread_times(pids) }
+    }
+
+    /// The CPU time since the start.
+    pub(super) fn seconds(&self) -> f64 {
+        let used = |(thread, now): (PathBuf, u64)| now - self.before.get(&thread).unwrap_or(&0);
+        thread_times(&self.pids).into_iter().map(used).sum::<u64>() as f64 / 1e9
+    }
+}
+
+/// The nanoseconds that each thread has run. The kernel's sum for a process is too coarse.
+fn thread_times(pids: &[u32]) -> BTreeMap<PathBuf, u64> {
+    let threads = pids.iter().flat_map(|pid| fs::read_dir(format!("/proc/{pid}/task")));
+    let time = |thread: PathBuf| {
+        let text = fs::read_to_string(thread.join("schedstat")).ok()?;
+        Some((thread, text.split(' ').next()?.parse().ok()?))
+    };
+    threads.flatten().flatten().filter_map(|thread| time(thread.path())).collect()
 }
 
 /// Leaves one core to all threads of `pid`.

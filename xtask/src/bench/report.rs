@@ -161,14 +161,14 @@ impl Report {
     }
 }
 
-fn sorted(values: impl Iterator<Item = f64>) -> Vec<f64> {
+pub(super) fn sorted(values: impl Iterator<Item = f64>) -> Vec<f64> {
     let mut values: Vec<f64> = values.collect();
     values.sort_by(f64::total_cmp);
     values
 }
 
 impl Goal {
-    fn text(self) -> String {
+    pub(super) fn text(self) -> String {
         match self {
             Self::None => String::new(),
             Self::Most(limit) => format!("<= {limit}"),
@@ -194,7 +194,7 @@ impl Goal {
 
     /// Whether Gofka's values, or their ratio to Kafka's, reach the goal. The values are sorted,
     /// smallest first. Returns `None` if there is no goal or no value.
-    fn reached(self, gofka: &[f64], kafka: &[f64]) -> Option<bool> {
+    pub(super) fn reached(self, gofka: &[f64], kafka: &[f64]) -> Option<bool> {
         let (value, worst) = (median(gofka), gofka.last().copied());
         let ratio = ratio(value, median(kafka));
         match self {
@@ -228,7 +228,7 @@ fn median(sorted: &[f64]) -> Option<f64> {
     }
 }
 
-fn cell(sorted: &[f64], decimals: usize) -> String {
+pub(super) fn cell(sorted: &[f64], decimals: usize) -> String {
     match (median(sorted), sorted.first(), sorted.last()) {
         (Some(median), Some(least), Some(most)) => {
             format!("{median:.decimals$} ({least:.decimals$}-{most:.decimals$})")

@@ -9,7 +9,7 @@
 //
 // wide.go has the commands for very many partitions, and floor.go one without a broker. security.go
 // and handshakes.go have those of `cargo xtask compare --security`, and groups.go and queues.go
-// those of `--groups`.
+// those of `--groups`. s3.go and tiered.go have those of `cargo xtask tiering`.
 package main
 
 import (
@@ -34,6 +34,9 @@ type options struct {
 	countFailures, singly            bool
 	ca, user, password               string
 	cores                            float64
+	consumers                        int
+	bucket, file                     string
+	every                            time.Duration
 }
 
 func parse(words []string) options {
@@ -55,6 +58,10 @@ func parse(words []string) options {
 	set.StringVar(&o.user, "user", "", "who logs in")
 	set.StringVar(&o.password, "password", "", "the user's")
 	set.Float64Var(&o.cores, "cores", 1, "how much processor time the control takes")
+	set.IntVar(&o.consumers, "consumers", 1, "how many read at once")
+	set.StringVar(&o.bucket, "bucket", "", "the S3 bucket")
+	set.StringVar(&o.file, "file", "", "upload this file, and compare checksums")
+	set.DurationVar(&o.every, "every", 0, "the time from the start of one upload to the next")
 	must(set.Parse(words))
 	return o
 }
@@ -111,6 +118,8 @@ func main() {
 		"unanswered": unanswered, "sink": sink,
 		"cold": cold, "come-and-go": comeAndGo, "killed": killed, "idle": idle, "heartbeats": heartbeats,
 		"workers": workers, "queue": queue, "given-back": givenBack, "under-way": underWay,
+		"s3-upload": s3Upload, "s3-download": s3Download,
+		"uploaded": uploaded, "offloaded": offloaded, "history": history,
 	}
 	command, known := commands[os.Args[1]]
 	if !known {

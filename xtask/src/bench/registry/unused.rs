@@ -2,16 +2,10 @@
 //!
 //! Two binaries take turns, and the result is the median of the ratios within each pair.
 
-use std::path::Path;
-use std::time::Duration;
+use compat_tests::paths;
 
-use compat_tests::broker::{Broker, Kind};
-use compat_tests::time_limits::HANG;
-use compat_tests::{paths, wire};
-
-use super::{Options, SETTINGS, Table};
-use crate::bench::process;
-use crate::bench::run::pid;
+use super::{Options, Table};
+use crate::bench::idle_node::start;
 
 const ROWS: [&str; 3] = [
     "unused: start until the first Kafka response, ms",
@@ -43,23 +37,4 @@ pub(super) fn measure(options: &Options, table: &mut Table) -> Result<(), String
         }
     }
     Ok(())
-}
-
-/// Starts a node with an empty directory, and returns a value for each of [`ROWS`].
-fn start(binary: &Path) -> Result<[f64; 3], String> {
-    let mut broker = Broker::prepare(Kind::Gofka, &SETTINGS);
-    broker.run_program(binary);
-    process::write_dirty_pages();
-    let start = process::monotonic_seconds();
-    let elapsed = || process::monotonic_seconds() - start;
-    broker.launch();
-    while !wire::answers(broker.address()) {
-        if elapsed() > HANG.as_secs_f64() {
-            return Err(format!("{} does not respond:\n{}", binary.display(), broker.output()));
-        }
-        process::pause(Duration::from_micros(250));
-    }
-    let (seconds, pid) = (elapsed(), pid(&broker)?);
-    process::pause(Duration::from_secs(1));
-    Ok([seconds * 1e3, process::resident_bytes(pid)? / 1e6, process::anonymous_bytes(pid)? / 1e6])
 }
