@@ -22,6 +22,7 @@ pub mod record;
 mod request_types;
 mod requests;
 mod resignation;
+mod restore;
 pub mod rollback;
 mod rpc_server;
 mod snapshots;
@@ -56,6 +57,7 @@ pub use request_types::{
     OngoingReassignment, PartitionState, ProducerIdBlock, QuotaAlteration, Reassignment,
     ReplicaSummary, TieringChange, TokenChange, TopicRef, TrustChange, UserChange,
 };
+pub use restore::write_restored_metadata;
 pub use rpc_server::RpcServer;
 pub use start::{Identity, identity, node_number};
 pub use start_error::StartError;

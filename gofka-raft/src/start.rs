@@ -29,7 +29,7 @@ use crate::start_error::StartError;
 
 /// A quorum of one settles in milliseconds; longer than this, something is wrong.
 const SETTLE_TIMEOUT: Duration = Duration::from_secs(30);
-const FIRST_TERM: u64 = 1;
+pub(crate) const FIRST_TERM: u64 = 1;
 
 /// A started member.
 pub(crate) struct Started {

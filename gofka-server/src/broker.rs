@@ -10,7 +10,7 @@ mod dynamic_settings;
 mod endpoints;
 mod health;
 mod join;
-mod limits;
+pub(crate) mod limits;
 mod options;
 mod panics;
 mod registration;

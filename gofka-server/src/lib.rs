@@ -21,6 +21,8 @@ pub mod net;
 pub mod partition;
 pub mod registry;
 pub mod replication;
+#[cfg(feature = "commands")]
+mod restore;
 pub mod security;
 pub mod share;
 pub mod telemetry;

@@ -35,6 +35,8 @@ pub(crate) const SYNC_FAILED: &str = ".gofka_sync_failed";
 pub(crate) const REGISTRATION: &str = ".gofka_registration";
 /// Which process is on the way to its registration.
 pub(crate) const INCARNATION: &str = ".gofka_incarnation";
+/// Not Kafka's: `gofka restore` has begun to fill the directory, and has not finished.
+pub(crate) const RESTORING: &str = ".gofka_restoring";
 pub(crate) const RECOVERY_POINTS: &str = "recovery-point-offset-checkpoint";
 pub(crate) const LOG_STARTS: &str = "log-start-offset-checkpoint";
 pub(crate) const HIGH_WATERMARKS: &str = "replication-offset-checkpoint";

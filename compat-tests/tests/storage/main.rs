@@ -13,6 +13,7 @@ mod life_of_a_log;
 mod many_partitions;
 mod one_disk_fails;
 mod power_loss;
+mod restore;
 mod schema_store;
 mod there_and_back;
 mod tiering;

@@ -61,6 +61,14 @@ pub(super) fn sending(yes: bool, question: &str) -> Result<(), Stop> {
     Err(Stop::Failed("nothing was sent; pass --yes to send without confirmation".to_owned()))
 }
 
+/// Confirms that a backup is restored. The caller has already described it.
+pub(super) fn restoring(yes: bool) -> Result<(), Stop> {
+    if yes || (io::stdin().is_terminal() && is_affirmed("Restore this backup?")?) {
+        return Ok(());
+    }
+    Err(Stop::Failed("nothing was restored; pass --yes to restore without confirmation".to_owned()))
+}
+
 fn is_affirmed(question: &str) -> io::Result<bool> {
     progress::end();
     let profile = PROFILE.get().map(|profile| format!(" ({profile})")).unwrap_or_default();

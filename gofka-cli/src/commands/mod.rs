@@ -69,6 +69,7 @@ mod records;
 mod recover;
 pub(crate) mod registry;
 mod registry_connection;
+pub mod restore;
 mod schema;
 mod scram_users;
 mod security;
@@ -93,6 +94,7 @@ mod user_rights;
 mod verdict;
 mod voter;
 
+use std::ffi::OsString;
 use std::fmt::Write as _;
 use std::io::{self, Write as _};
 use std::path::{Path, PathBuf};
@@ -190,6 +192,7 @@ enum Command {
     ///
     /// Example: gofka voter list
     Voter(voter::Line),
+    Restore(restore::Line),
     Doctor(doctor::Line),
     /// Show and change the log levels of running brokers
     ///
@@ -230,7 +233,7 @@ enum Command {
 const GROUPS: &[(&str, &[&str])] = &[
     ("Records", &["produce", "consume", "schema", "transaction"]),
     ("Topics and groups", &["topic", "partition", "group", "queue"]),
-    ("Cluster", &["cluster", "config", "storage", "feature", "voter"]),
+    ("Cluster", &["cluster", "config", "storage", "restore", "feature", "voter"]),
     ("Security", &["user", "acl", "quota", "token", "cert", "listener"]),
     ("Diagnosis", &["doctor", "log", "logger", "telemetry"]),
     ("Shell setup", &["profile", "completions", "man"]),
@@ -275,10 +278,15 @@ fn understand(words: &[String]) -> Result<(), clap::Error> {
     Line::try_parse_from(words).map(|_| ())
 }
 
-/// Runs the command named by the process arguments. `flags` are the broker's flags, and `export`
-/// knows the on-disk layout of partitions.
-pub fn run(flags: fn() -> Vec<Arg>, export: Prepare) -> ExitCode {
-    let line = match Line::try_parse() {
+/// Runs the command named by `arguments`. `flags` are the broker's flags. `export` and `find` know
+/// the on-disk layout of partitions and of backups.
+pub fn run(
+    arguments: Vec<OsString>,
+    flags: fn() -> Vec<Arg>,
+    export: Prepare,
+    find: restore::Find,
+) -> ExitCode {
+    let line = match Line::try_parse_from(arguments) {
         Ok(line) => line,
         Err(error) => return refuse(&error),
     };
@@ -303,6 +311,7 @@ pub fn run(flags: fn() -> Vec<Arg>, export: Prepare) -> ExitCode {
         Command::Storage(line) => line.run(),
         Command::Feature(line) => line.run(),
         Command::Voter(line) => line.run(),
+        Command::Restore(line) => line.run(find),
         Command::Doctor(line) => line.run(),
         Command::Logger(line) => line.run(),
         Command::Telemetry(line) => line.run(),

@@ -8,7 +8,7 @@
 //!
 //! 1. `types`: IDs, commands, replies, timers and records.
 //! 2. `assignor`, `pattern`, `settings`, `moves` and `interval`: functions and limits.
-//! 3. `durable`: the state that replaying the log produces.
+//! 3. `durable`: the state that replaying the log produces, and `restore`, which amends it.
 //! 4. `classic`: the classic protocol, whose groups live in memory.
 //! 5. `table`: all groups of a shard, and their offsets.
 //! 6. `consumer`, `share` and `streams`: one protocol each, with a context that borrows the table.
@@ -21,6 +21,7 @@ mod durable;
 mod interval;
 mod moves;
 pub mod pattern;
+mod restore;
 mod settings;
 mod shard;
 mod share;
@@ -34,6 +35,7 @@ pub use classic::ClassicState;
 pub use durable::consumer::ConsumerGroup;
 pub use durable::share::ShareGroup;
 pub use durable::{Durable, DurableGroup, OffsetsByTopic, StoredOffset};
+pub use restore::Restored;
 pub use settings::{GroupSettings, MigrationPolicy};
 pub use shard::{Shard, Step};
 pub use table::any_group::GroupSummary;

@@ -9,6 +9,7 @@
 //! its leader epoch is below that of the last reader.
 
 mod entry;
+mod restore;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;

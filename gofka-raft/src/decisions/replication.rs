@@ -14,7 +14,8 @@ use crate::record::MetadataRecord;
 use crate::request_types::{NewTopic, Reassignment};
 
 /// This setting of a topic says that a person has chosen its number of copies, which then does not
-/// follow the brokers. It is shown to nobody.
+/// follow the brokers. It is shown to nobody. After a restore, its value is the replication factor
+/// that the topic regains as brokers join.
 pub(super) const CHOSEN_CONFIG: &str = "replication.factor.chosen";
 
 /// The setting that says how many copies a topic of the brokers themselves gets at most.
@@ -58,6 +59,25 @@ fn choose(topic: &str) -> MetadataRecord {
 
 fn is_chosen(image: &MetadataImage, topic: &str) -> bool {
     image.configs_of(&ConfigResource::topic(topic)).contains_key(CHOSEN_CONFIG)
+        && restored_factor(image, topic).is_none()
+}
+
+fn restored_factor(image: &MetadataImage, topic: &str) -> Option<usize> {
+    image.configs_of(&ConfigResource::topic(topic)).get(CHOSEN_CONFIG)?.parse().ok()
+}
+
+/// The replication factor that `topic` has in `backup`, unless a restored cluster gives it that
+/// many replicas anyway.
+pub(super) fn factor_to_restore(
+    backup: &MetadataImage,
+    environment: Environment<'_>,
+    topic: &str,
+) -> Option<usize> {
+    let had = backup.replicas_of(topic);
+    let has_setting = factor_setting(topic, topic == SCHEMAS && backup.schema_store().is_some());
+    let follows = has_setting.is_some() || (brokers_decide(backup, environment) && had <= 3);
+    let needs_note = had > 1 && (is_chosen(backup, topic) || !follows);
+    restored_factor(backup, topic).or(needs_note.then_some(had))
 }
 
 /// What is to be remembered of a new topic. The brokers say how many copies their own topics get,
@@ -83,6 +103,9 @@ pub(super) fn chosen_later(
 fn target(image: &MetadataImage, environment: Environment<'_>, topic: &str) -> Option<usize> {
     if is_chosen(image, topic) {
         return None;
+    }
+    if let Some(factor) = restored_factor(image, topic) {
+        return Some(factor.min(image.staying_brokers().count()));
     }
     let is_schema_store = topic == SCHEMAS && image.schema_store().is_some();
     let Some(setting) = factor_setting(topic, is_schema_store) else {

@@ -15,7 +15,7 @@ use gofka_raft::{
     Admission, Controller, ControllerOptions, Endpoint, Identity, MetadataImage, RpcServer,
     StartError,
 };
-use gofka_storage::{DirOptions, LogDirs};
+use gofka_storage::{DirOptions, LogDirs, RestoreTarget};
 use tokio_util::sync::CancellationToken;
 
 use super::join::{self, JoiningNode, Membership};
@@ -66,6 +66,8 @@ pub(super) struct Common {
 
 impl Common {
     pub(super) fn new(config: ServerConfig, logging: Logging) -> Result<Self, RunError> {
+        let dirs = config.log_dirs.iter().chain([&config.raft_dir]);
+        RestoreTarget::check_finished(dirs).map_err(RunError::new)?;
         let clock = Clock::start();
         let store = tiered::open_store(&config, clock).map_err(RunError)?;
         Ok(Self {

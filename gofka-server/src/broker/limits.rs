@@ -62,7 +62,7 @@ pub(super) fn open_files_for_connections() -> usize {
 }
 
 /// Raises the limit and returns the logs' share of it: connections need the rest.
-pub(super) fn open_files_for_logs() -> usize {
+pub(crate) fn open_files_for_logs() -> usize {
     let limit = getrlimit(Resource::Nofile);
     let allowed = limit.maximum.unwrap_or(u64::MAX).min(ENOUGH);
     let mut current = limit.current.unwrap_or(u64::MAX);

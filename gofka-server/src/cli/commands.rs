@@ -3,20 +3,56 @@
 //! Called by `cli/mod.rs`. Without the feature `commands`, `no_commands.rs` stands in its place.
 
 use std::collections::BTreeMap;
+use std::ffi::OsString;
 use std::path::PathBuf;
 use std::process::ExitCode;
 
 use clap::CommandFactory as _;
-use gofka_cli::commands::{self, Export};
+use gofka_cli::commands::{self, Export, restore};
+use gofka_core::config::broker_setting;
 use gofka_core::ids::{Offset, TopicPartition};
 use gofka_core::tiered::StoredKind;
+use gofka_core::user_messages::fail;
+
+use super::args;
+use crate::config::{Inputs, Role};
 
 pub(super) use commands::{overview, unknown};
 
 /// Runs the command that the arguments of this process name, if they do.
 pub(super) fn run() -> Option<ExitCode> {
     let name = std::env::args().nth(1)?;
-    commands::is_command(&name).then(|| commands::run(flags, prepare))
+    commands::is_command(&name).then(|| match arguments(&name) {
+        Ok(arguments) => commands::run(arguments, flags, prepare, find_backup),
+        Err(why) => fail(&[why]),
+    })
+}
+
+/// The arguments of this process. `gofka restore` takes any setting as a flag, as a broker does.
+fn arguments(command: &str) -> Result<Vec<OsString>, String> {
+    if command != "restore" {
+        return Ok(std::env::args_os().collect());
+    }
+    let texts: Result<Vec<String>, _> = std::env::args_os().map(OsString::into_string).collect();
+    let texts = texts.map_err(|_| "an argument is not valid UTF-8")?;
+    let declared = |name: &str| ["cluster", "config", "log.dir", "output", "set"].contains(&name);
+    let normal = args::normalise(texts.into_iter(), declared, super::is_setting);
+    // The URL and -y may follow a secret.
+    let is_expected = |it: &String| it == "-y" || (!it.starts_with('-') && it.contains("://"));
+    args::check_quoting(&normal.iter().filter(|it| !is_expected(it)).cloned().collect::<Vec<_>>())?;
+    Ok(normal.into_iter().map(OsString::from).collect())
+}
+
+/// `gofka restore`, as [`restore::Find`] says.
+fn find_backup(request: &restore::Request) -> Result<restore::Found, String> {
+    let mut flags = super::set_flags(&request.set)?;
+    super::set(&mut flags, broker_setting::REMOTE_STORAGE_URL.name(), request.url.clone());
+    if let Some(dir) = &request.log_dir {
+        super::set(&mut flags, broker_setting::LOG_DIR.name(), dir.clone());
+    }
+    let (file, environment) = (request.config.clone(), super::environment());
+    let inputs = Inputs { role: Role::Combined, file, environment, flags };
+    crate::restore::find(&inputs, request.cluster.as_deref())
 }
 
 /// The broker's flags, for manual pages and shells.

@@ -209,7 +209,6 @@ fn parse(role: Role, arguments: impl Iterator<Item = String>) -> Result<Inputs, 
         return Err(Stop::Wrong(commands::unknown(name)));
     }
     let arguments = program.into_iter().chain(arguments);
-    let is_setting = |name: &str| !matches!(broker_name(name), BrokerName::Unknown(_));
     let arguments = args::normalise(arguments, declared, is_setting);
     args::check_quoting(&arguments).map_err(Stop::Wrong)?;
     let matches = command.try_get_matches_from(arguments).map_err(|error| {
@@ -269,20 +268,30 @@ fn set(settings: &mut BTreeMap<String, String>, name: &str, value: String) {
     settings.insert(name.to_owned(), value);
 }
 
+/// The settings in the values of `--set`.
+fn set_flags(pairs: &[String]) -> Result<BTreeMap<String, String>, String> {
+    let mut settings = BTreeMap::new();
+    for pair in pairs {
+        let shown = if looks_like_setting(pair) { pair.as_str() } else { "[hidden]" };
+        let (key, value) = pair
+            .split_once('=')
+            .ok_or_else(|| format!("--set {shown} must have the form KEY=VALUE"))?;
+        set(&mut settings, key.trim(), value.to_owned());
+    }
+    Ok(settings)
+}
+
+fn is_setting(name: &str) -> bool {
+    !matches!(broker_name(name), BrokerName::Unknown(_))
+}
+
 /// The flags by the names of their settings; a named flag goes before `--set`.
 fn settings(
     role: Role,
     common: CommonFlags,
     broker: Option<BrokerFlags>,
 ) -> Result<BTreeMap<String, String>, String> {
-    let mut settings = BTreeMap::new();
-    for pair in common.set {
-        let shown = if looks_like_setting(&pair) { &*pair } else { "[hidden]" };
-        let (key, value) = pair
-            .split_once('=')
-            .ok_or_else(|| format!("--set {shown} must have the form KEY=VALUE"))?;
-        set(&mut settings, key.trim(), value.to_owned());
-    }
+    let mut settings = set_flags(&common.set)?;
     let mut named = vec![
         ("node.id", common.node_id),
         ("raft.addr", common.raft_addr),

@@ -99,6 +99,7 @@ const COMMANDS: &[Row] = &[
     ("quota delete", "--client-id OWN request_percentage", Nothing, "--user nobody"),
     ("quota list", "", Output, ""),
     ("quota set", "--client-id OWN request_percentage=50", Nothing, ""),
+    ("restore", "file:///dev/null/backups --log.dir DATA-OWN --yes", Complaint, ""),
     ("schema check", "orders-value FILES/v2.avsc", Nothing, "orders-value DATA/nothing.avsc"),
     ("schema compatibility", "orders-value", Output, ""),
     ("schema delete", "OWN-value --yes", Nothing, "nothing --yes"),
@@ -140,7 +141,7 @@ const COMMANDS: &[Row] = &[
 
 /// Those that need no broker.
 fn is_alone(command: &str) -> bool {
-    ["completions", "log dump", "log export", "man"].contains(&command)
+    ["completions", "log dump", "log export", "man", "restore"].contains(&command)
         || command.starts_with("profile ")
 }
 

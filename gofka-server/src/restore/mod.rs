@@ -1,0 +1,163 @@
+//! `gofka restore`: prepares the directories of one node from a backup in the object store.
+//!
+//! Called through `gofka-cli`, which prints and asks. The steps are: choose the backup
+//! (`backups.rs`), download the records that must be local (`logs.rs`), fit the groups to them
+//! (`groups.rs`), create a CA (`security.rs`), and write the metadata. Nothing here writes to the
+//! store. Until the last step has been synced, [`RestoreTarget`] keeps a node from starting.
+
+mod backups;
+mod groups;
+mod logs;
+mod security;
+
+use std::path::PathBuf;
+
+use gofka_cli::commands::restore::{Found, Restore};
+use gofka_core::config::{ConfigKey, key_of_broker_or_listener};
+use gofka_core::ids::NodeId;
+use gofka_core::secrets::holds_secret;
+use gofka_raft::Identity;
+use gofka_raft::decisions::{Environment, restored_metadata};
+use gofka_storage::{DirOptions, LogDirs, RestoreTarget};
+use gofka_tiered::Bucket;
+use tokio::runtime::Runtime;
+
+use self::backups::Candidate;
+use self::logs::Downloader;
+use self::security::Access;
+use crate::broker::limits;
+use crate::clock::Clock;
+use crate::config::{Inputs, Role, ServerConfig};
+use crate::tiered;
+
+/// The threads that close the logs. They mostly wait for the disk.
+const CLOSING_THREADS: usize = 16;
+
+const STATIC_SETTINGS: &str = "The backup lacks the settings from the old nodes' flags, files and \
+                               variables, such as log.retention.ms and remote.backup.interval.ms. \
+                               Give them to the new node too.";
+
+/// Everything that a restore needs once the user has agreed.
+struct Job {
+    runtime: Runtime,
+    config: ServerConfig,
+    bucket: Bucket,
+    backup: Candidate,
+    access: Option<Access>,
+}
+
+/// Finds the backup of `cluster`, or else all backups, for a node with these `inputs`.
+pub(crate) fn find(inputs: &Inputs, cluster: Option<&str>) -> Result<Found, String> {
+    let config = ServerConfig::load(inputs).map_err(|problems| problems.0.join("\n"))?;
+    if config.role != Role::Combined {
+        return Err("a restored cluster begins as one node that is both broker and controller. \
+                    Remove process.roles from the settings"
+            .to_owned());
+    }
+    let store = config.object_store.as_ref().ok_or("the URL of the object store is empty")?;
+    RestoreTarget::check(&directories(&config)).map_err(|error| error.to_string())?;
+    let runtime = Runtime::new().map_err(|error| format!("cannot start threads: {error}"))?;
+    let bucket = tiered::open_bucket(store)?;
+    let mut found = runtime.block_on(backups::find(&bucket, &store.url, cluster))?;
+    if found.len() > 1 {
+        return Ok(Found::Several(found.iter().map(|it| it.summary(&config)).collect()));
+    }
+    let backup = found.remove(0);
+    let access = Access::of(&backup.image, &config);
+    let mut notes = vec![STATIC_SETTINGS.to_owned()];
+    notes.extend(access.iter().flat_map(Access::notes));
+    notes.extend(backup.taken_over_by.iter().map(|other| {
+        format!("Cluster {other} has taken this cluster's objects over, and may have deleted some.")
+    }));
+    let summary = backup.summary(&config);
+    let job = Job { runtime, config, bucket, backup, access };
+    Ok(Found::One(Box::new(Restore {
+        summary,
+        notes,
+        start_command: start_command(inputs),
+        run: Box::new(move |downloaded| job.run(downloaded)),
+    })))
+}
+
+/// The log directories, followed by the metadata directory if it is not one of them.
+fn directories(config: &ServerConfig) -> Vec<PathBuf> {
+    let own = Some(&config.raft_dir).filter(|dir| !config.log_dirs.contains(dir));
+    config.log_dirs.iter().chain(own).cloned().collect()
+}
+
+impl Job {
+    /// Returns the new cluster's id.
+    fn run(&self, downloaded: &dyn Fn(u64)) -> Result<String, String> {
+        let (config, now) = (&self.config, Clock::start().now());
+        let target = RestoreTarget::begin(&directories(config)).map_err(|it| it.to_string())?;
+        let number = gofka_raft::node_number(&config.raft_dir, &config.node.to_string());
+        let (node, name) = number.map_err(|error| error.to_string())?;
+        let dirs = open(&config.log_dirs, node, None)?;
+        let cluster_id = dirs.cluster_id().to_owned();
+        let own_raft_dir = directories(config).split_off(config.log_dirs.len());
+        let raft_dir = Some(own_raft_dir).filter(|dirs| !dirs.is_empty());
+        let raft_dir = raft_dir.map(|dir| open(&dir, node, Some(&cluster_id))).transpose()?;
+
+        let environment =
+            Environment { node, fixed: &config.fixed, new_id: &gofka_storage::new_id };
+        let mut image = restored_metadata(&self.backup.image, environment);
+        let (bucket, backup) = (&self.bucket, &self.backup.image);
+        let downloader = Downloader { bucket, backup, dirs: &dirs, now: now.wall, downloaded };
+        let logs = self.runtime.block_on(downloader.restore_all(&image, environment))?;
+        groups::fit_to_logs(&image, &logs, now.wall)?;
+
+        let directory = gofka_storage::new_id();
+        if let Some(access) = &self.access {
+            image.trust = access.create_trust(config, directory, now.wall)?.into();
+        }
+        let identity =
+            Identity { cluster_id, node, name, directory, internal_address: String::new() };
+        gofka_raft::write_restored_metadata(&config.raft_dir, &identity, &image, now)
+            .map_err(|error| error.to_string())?;
+        for dirs in std::iter::once(&dirs).chain(&raft_dir) {
+            let closed = dirs.close(|name| dirs.get(name).map(|log| log.log_end_offset()));
+            closed.map_err(|error| error.to_string())?;
+            check_online(dirs)?;
+        }
+        target.finish().map_err(|error| error.to_string())?;
+        Ok(identity.cluster_id)
+    }
+}
+
+/// Opens new directories. Without `cluster_id`, they get a new one.
+fn open(paths: &[PathBuf], node: NodeId, cluster_id: Option<&str>) -> Result<LogDirs, String> {
+    let options = DirOptions {
+        node_id: node,
+        cluster_id: cluster_id.map(str::to_owned),
+        max_open_files: limits::open_files_for_logs(),
+        recovery_threads: CLOSING_THREADS,
+        min_free_bytes: 0,
+    };
+    LogDirs::open(paths, &options).map_err(|error| error.to_string())
+}
+
+/// A broker goes on without a failed directory, but a restore would lose partitions.
+fn check_online(dirs: &LogDirs) -> Result<(), String> {
+    let failed = dirs.describe().into_iter().find_map(|dir| Some((dir.path, dir.offline?)));
+    failed.map_or(Ok(()), |(dir, why)| Err(format!("{} has failed: {why}", dir.display())))
+}
+
+/// The command line of a broker with the same file and flags. Secrets are left out.
+fn start_command(inputs: &Inputs) -> String {
+    let file = inputs.file.iter().map(|file| ("config", file.display().to_string()));
+    let flags = inputs.flags.iter().map(|(name, value)| {
+        let is_sensitive = key_of_broker_or_listener(name).is_some_and(ConfigKey::is_sensitive);
+        let is_secret = is_sensitive || holds_secret(value);
+        (name.as_str(), if is_secret { "[hidden]".to_owned() } else { value.clone() })
+    });
+    let words = file.chain(flags).map(|(name, value)| quoted(format!("--{name}={value}")));
+    std::iter::once("gofka".to_owned()).chain(words).collect::<Vec<_>>().join(" ")
+}
+
+/// `word` as one argument for a POSIX shell.
+fn quoted(word: String) -> String {
+    if word.chars().all(|it| it.is_ascii_alphanumeric() || "-_=./:,@+".contains(it)) {
+        return word;
+    }
+    format!("'{}'", word.replace('\'', r"'\''"))
+}
