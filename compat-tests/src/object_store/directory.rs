@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 use std::fs;
 use std::net::SocketAddr;
+use std::path::Path;
 
 use tempfile::TempDir;
 
@@ -12,8 +13,9 @@ use super::{Backend, Settings};
 pub(super) struct Directory(TempDir);
 
 impl Directory {
-    pub(super) fn new() -> Self {
-        Self(tempfile::Builder::new().prefix("compat-store-").tempdir().expect("a directory"))
+    pub(super) fn new(parent: &Path) -> Self {
+        let directory = tempfile::Builder::new().prefix("compat-store-").tempdir_in(parent);
+        Self(directory.expect("a directory"))
     }
 }
 

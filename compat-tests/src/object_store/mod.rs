@@ -3,11 +3,13 @@
 //!
 //! Keys are relative to `remote.storage.url`. The tests reach a store without the product's client.
 
+mod azurite;
 mod directory;
 mod http;
 mod minio;
 mod proxy;
 mod s3;
+mod seaweedfs;
 
 use std::collections::BTreeMap;
 use std::fmt::Debug;
@@ -54,7 +56,12 @@ pub struct Original {
 impl TestStore {
     /// A `file://` store in a temporary directory.
     pub fn directory() -> Self {
-        Self(Box::new(directory::Directory::new()))
+        Self::directory_in(&std::env::temp_dir())
+    }
+
+    /// The same below `parent`.
+    pub fn directory_in(parent: &Path) -> Self {
+        Self(Box::new(directory::Directory::new(parent)))
     }
 
     /// An `s3://` store in a MinIO of its own.
@@ -66,6 +73,16 @@ impl TestStore {
     /// and `ca.crt`. The settings include `remote.storage.ca.file`.
     pub fn minio_with_tls(certificates: &Path) -> Self {
         Self(Box::new(minio::start(Some(certificates))))
+    }
+
+    /// An `s3://` store in a SeaweedFS of its own.
+    pub fn seaweedfs() -> Self {
+        Self(Box::new(seaweedfs::start()))
+    }
+
+    /// An `az://` store in an Azurite of its own.
+    pub fn azurite() -> Self {
+        Self(Box::new(azurite::start()))
     }
 
     /// The value of `remote.storage.url`.

@@ -8,6 +8,12 @@ use super::{SetupError, once, run};
 use crate::paths;
 
 pub(super) const MINIO: Package = Package { name: "minio-server", version: "2025.01.20.14.49.07" };
+pub(super) const SEAWEEDFS: Package = Package { name: "seaweedfs", version: "4.18" };
+
+/// SeaweedFS, another S3 server.
+pub fn seaweedfs() -> PathBuf {
+    SEAWEEDFS.program("weed")
+}
 
 /// MinIO, an S3 server.
 pub fn minio() -> PathBuf {

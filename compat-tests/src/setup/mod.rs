@@ -3,6 +3,7 @@
 //!
 //! Called by the `setup` binary and by the tests themselves; a file lock keeps two of them apart.
 
+mod azurite;
 mod cargo_plugins;
 mod chromium;
 mod conda;
@@ -27,9 +28,10 @@ use std::path::{Path, PathBuf};
 use std::process::Command;
 use std::{io, thread};
 
+pub use azurite::script as azurite;
 pub use cargo_plugins::{cargo_deny, nextest};
 pub use chromium::PROGRAM as CHROMIUM;
-pub use conda::minio;
+pub use conda::{minio, seaweedfs};
 pub use examples::folder as example;
 pub use go::{
     bench as go_bench, dashboards, driver as go_driver, faults, oauth as go_oauth,
@@ -108,6 +110,10 @@ pub enum Tool {
     Prometheus,
     /// An S3 server, and curl as its client.
     Minio,
+    /// A second S3 server.
+    SeaweedFs,
+    /// An emulator of Azure Blob Storage.
+    Azurite,
     /// A browser.
     Chromium,
     /// What traces system calls.
@@ -167,6 +173,8 @@ impl Tool {
             Self::Debootstrap => system("debootstrap"),
             Self::Prometheus => prometheus::install(),
             Self::Minio => system("curl").and_then(|()| conda::MINIO.install()),
+            Self::SeaweedFs => system("curl").and_then(|()| conda::SEAWEEDFS.install()),
+            Self::Azurite => azurite::install(),
             Self::Chromium => chromium::install(),
             Self::Linters => linters::install(),
             Self::Kerberos => logins::install_kerberos(),

@@ -12,6 +12,7 @@ mod full_disk;
 mod life_of_a_log;
 mod many_partitions;
 mod one_disk_fails;
+mod other_stores;
 mod power_loss;
 mod restore;
 mod schema_store;

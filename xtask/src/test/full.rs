@@ -3,18 +3,19 @@
 use compat_tests::skip;
 
 use super::own_commands::{
-    self, MIXED_RELEASES, ROLLBACKS, SECURED, SHIPPED_OPENSSL, STREAMS, SUITES,
+    self, MIXED_RELEASES, OTHER_STORES, ROLLBACKS, SECURED, SHIPPED_OPENSSL, STREAMS, SUITES,
 };
 use super::tally::Tally;
 use crate::{package, step};
 
 type Step = (&'static str, fn(&Tally) -> Result<(), String>);
 
-const STEPS: [Step; 12] = [
+const STEPS: [Step; 13] = [
     ("clippy without default features", |_| clippy_without_default_features()),
     (SHIPPED_OPENSSL.name, |tally| SHIPPED_OPENSSL.run(tally)),
     (MIXED_RELEASES.name, |tally| MIXED_RELEASES.run(tally)),
     (ROLLBACKS.name, |tally| ROLLBACKS.run(tally)),
+    (OTHER_STORES.name, |tally| OTHER_STORES.run(tally)),
     (SECURED.name, |tally| SECURED.run(tally)),
     (STREAMS.name, |tally| STREAMS.run(tally)),
     (SUITES.name, |tally| SUITES.run(tally)),

@@ -35,6 +35,8 @@ pub(super) const MIXED_RELEASES: Selection =
     Selection { name: "clusters of mixed releases", profile: "mixed-releases", environment: &[] };
 pub(super) const ROLLBACKS: Selection =
     Selection { name: "rollbacks of every node", profile: "rollbacks", environment: &[] };
+pub(super) const OTHER_STORES: Selection =
+    Selection { name: "other object stores", profile: "other-stores", environment: &[] };
 /// The tests in which the commands use OpenSSL, or that look at the libraries of the binary.
 pub(super) const SHIPPED_OPENSSL: Selection =
     Selection { name: "the OpenSSL that is shipped", profile: "shipped-openssl", environment: &[] };
