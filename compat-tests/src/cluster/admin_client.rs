@@ -11,7 +11,11 @@ use crate::wire::{self, Body, Reader};
 
 /// The time-out of one request. A node that takes longer counts as unavailable.
 const ANSWER_TIMEOUT: Duration = Duration::from_secs(1);
-const LATEST: i64 = -1;
+/// The timestamps with which ListOffsets asks for the high watermark, the local log start offset
+/// and the last uploaded offset.
+pub(super) const LATEST: i64 = -1;
+pub(super) const EARLIEST_LOCAL: i64 = -4;
+pub(super) const LATEST_TIERED: i64 = -5;
 
 /// The state of a partition in the metadata of one node.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -125,6 +129,31 @@ impl AdminClient {
             }
         }
         Ok(ends)
+    }
+
+    /// Sends a ListOffsets request (2) in version 9, which knows the special timestamps of tiered
+    /// storage. Returns index and offset of those of the first `partitions` that the node leads.
+    pub fn offsets(
+        &mut self,
+        topic: &str,
+        partitions: usize,
+        timestamp: i64,
+    ) -> io::Result<Vec<(i32, i64)>> {
+        let mut body = Body::default();
+        body.i8(0).i32(-1).i8(0).varint(2).compact(topic.as_bytes()).varint(partitions as u32 + 1);
+        for index in 0..partitions as i32 {
+            body.i32(index).i32(-1).i64(timestamp).i8(0);
+        }
+        body.i8(0).i8(0);
+        let mut answer = self.ask(2, 9, &body)?;
+        let _header = (answer.tagged(), answer.i32(), answer.varint(), answer.compact_text());
+        let mut offsets = Vec::new();
+        for _ in 1..answer.varint() {
+            let (index, error, _timestamp) = (answer.i32(), answer.i16(), answer.i64());
+            let (offset, _epoch, _tags) = (answer.i64(), answer.i32(), answer.tagged());
+            offsets.extend((error == 0).then_some((index, offset)));
+        }
+        Ok(offsets)
     }
 
     /// Sends an ApiVersions request (18) in version 3. Returns the finalized features.

@@ -401,7 +401,7 @@ fn silence(test_bed: &mut TestBed, load: &mut Load, node: usize) -> Result<(), S
 }
 
 /// Waits until each partition is written to again.
-fn served(load: &mut Load) -> Result<(), String> {
+pub(super) fn served(load: &mut Load) -> Result<(), String> {
     let served = load.goes_on_in_each(PARTITIONS, SERVED);
     if served { Ok(()) } else { Err("nothing is acknowledged without the node".to_owned()) }
 }

@@ -7,7 +7,8 @@
 //! behind; `logs` reads what the replicas have on disk, `metadata_log` what the controllers have;
 //! `metadata` has topics changed at all nodes and judges the answers; `upgrade` has nodes go from
 //! one release to another; `users` says whether users and their rights have survived; `outage`
-//! takes a cluster through one outage in which a disk suffers `damage`.
+//! takes a cluster through one outage in which a disk suffers `damage`; `tiering` has the runs
+//! with an object store.
 
 pub mod admin_client;
 pub mod damage;
@@ -21,6 +22,7 @@ pub mod network;
 pub mod outage;
 pub mod run;
 mod test_bed;
+pub mod tiering;
 pub mod upgrade;
 mod users;
 pub mod watch;
@@ -249,9 +251,14 @@ impl Cluster {
     /// Waits until every replica of `topic` is in sync; whether that was in time. Each node has to
     /// say so: one that was cut off still tells what it knew before.
     pub fn is_in_sync(&self, topic: &str) -> bool {
+        self.has_in_sync(topic, NODES)
+    }
+
+    /// The same for a topic with so many `replicas`.
+    fn has_in_sync(&self, topic: &str, replicas: usize) -> bool {
         let says_so = |node: &Broker| {
             let partitions = partitions_at(node, topic);
-            !partitions.is_empty() && partitions.iter().all(|it| it.in_sync.len() == NODES)
+            !partitions.is_empty() && partitions.iter().all(|it| it.in_sync.len() == replicas)
         };
         eventually(WHOLE_LIMIT, || self.nodes.iter().all(says_so))
     }

@@ -148,7 +148,7 @@ impl TestBed {
     }
 
     pub(super) fn in_sync(&self) -> Result<(), String> {
-        let in_sync = self.cluster.is_in_sync(TOPIC);
+        let in_sync = self.cluster.has_in_sync(TOPIC, self.workload.replicas);
         if in_sync { Ok(()) } else { Err("the replicas do not come in sync".to_owned()) }
     }
 

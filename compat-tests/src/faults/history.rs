@@ -3,6 +3,7 @@
 
 use std::collections::{BTreeMap, BTreeSet, HashMap};
 use std::fs;
+use std::ops::Range;
 use std::path::Path;
 use std::time::SystemTime;
 
@@ -69,6 +70,8 @@ pub struct Reading {
     pub committed: BTreeMap<i32, i64>,
     /// Name and id of each topic.
     pub topics: BTreeMap<String, String>,
+    /// The ids of the internal topics.
+    pub internal: Vec<String>,
     /// The values in each of the other topics, which have one partition.
     pub others: BTreeMap<String, Vec<u64>>,
     /// What the reader could not read.
@@ -125,6 +128,15 @@ pub struct Skip {
     pub to: i64,
 }
 
+/// A transaction whose producer was not told that it is committed.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Transaction {
+    pub producer: i64,
+    pub sequences: Range<i64>,
+    /// False if the producer asked for a commit and got no answer.
+    pub is_aborted: bool,
+}
+
 /// Everything that the clients of one run know.
 #[derive(Clone, Debug, Default)]
 pub struct History {
@@ -132,6 +144,7 @@ pub struct History {
     pub acks: Vec<Ack>,
     /// How many records failed with each error. They may be there, once, or not.
     pub failed: BTreeMap<String, usize>,
+    pub uncommitted: Vec<Transaction>,
     /// Read while others wrote, with the time.
     pub live: Vec<(Seen, Nanos)>,
     /// Where one of these readers went on behind what it had not read yet.
@@ -207,6 +220,19 @@ impl History {
         }
         let doubtful = self.deletions.iter().filter(|(_, at)| !kept(*at));
         self.doubtful.extend(doubtful.map(|(name, _)| name.clone()));
+    }
+
+    /// Takes back what clients were told of the records that an unclean election may have removed:
+    /// those that were sent before `at`, from the offset in `kept` on.
+    pub fn forget_beyond(&mut self, at: Nanos, kept: &BTreeMap<i32, i64>) {
+        let stays = |id: Id, partition, offset| {
+            kept.get(&partition).is_none_or(|end| (0..*end).contains(&offset))
+                || self.sent.get(&id).is_none_or(|sent| sent.at > at)
+        };
+        self.acks.retain(|ack| stays(ack.id, ack.partition, ack.offset));
+        self.live.retain(|(seen, _)| stays(seen.id, seen.partition, seen.offset));
+        // A commit may have covered only the records that were left.
+        self.uncommitted.retain(|transaction| transaction.is_aborted);
     }
 
     /// What was read last.

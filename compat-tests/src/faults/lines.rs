@@ -3,7 +3,7 @@
 use std::str::{FromStr, SplitAsciiWhitespace};
 
 use super::history::{
-    Ack, Asked, End, History, Id, Led, Nanos, Reading, Seen, Sent, Skip, Written,
+    Ack, Asked, End, History, Id, Led, Nanos, Reading, Seen, Sent, Skip, Transaction, Written,
 };
 
 impl History {
@@ -103,6 +103,18 @@ impl History {
                 record.acknowledged = Some(words.get()?);
                 record.acknowledged_in = acknowledged_in;
             }
+            "C" => {
+                let (from, seen): (i64, Seen) = (words.get()?, words.seen()?);
+                if seen.offset > from {
+                    self.skipped.push(Skip { partition: seen.partition, from, to: seen.offset });
+                }
+                self.live.push((seen, words.get()?));
+            }
+            "V" => {
+                let (producer, sequences) = (words.get()?, words.get()?..words.get()?);
+                let is_aborted = words.0.next()? == "aborted";
+                self.uncommitted.push(Transaction { producer, sequences, is_aborted });
+            }
             "k" => {
                 let (partition, what) = (words.get()?, words.get()?);
                 let asked = Asked { what, acknowledged: None };
@@ -147,6 +159,7 @@ impl Reading {
             "N" => {
                 self.topics.insert(words.get()?, words.get()?);
             }
+            "I" => self.internal.push(words.get()?),
             "H" => {
                 let (name, _offset): (String, i64) = (words.get()?, words.get()?);
                 self.others.entry(name).or_default().push(words.hash()?);
@@ -230,6 +243,25 @@ mod tests {
         assert_eq!(history.created["a"].acknowledged, None);
         assert_eq!(history.firsts["a"].acknowledged, None);
         assert_eq!(history.deleted["a"].acknowledged, None);
+    }
+
+    #[test]
+    fn an_unclean_election_excuses_only_earlier_records_that_were_not_uploaded() {
+        let mut history = History::default();
+        let records = [(0, 4, 100), (0, 5, 100), (1, 5, 100), (0, 5, 101)];
+        for (sequence, (partition, offset, sent)) in records.into_iter().enumerate() {
+            for line in [
+                format!("S 0 {sequence} {partition} ff {sent}"),
+                format!("A 0 {sequence} {partition} {offset} 50 200"),
+                format!("C 4 {partition} {offset} 0 {sequence} 50 ff 200"),
+            ] {
+                history.load_line(&line).expect(&line);
+            }
+        }
+        assert_eq!(history.skipped.len(), 3);
+        history.forget_beyond(100, &[(0, 5)].into());
+        let kept: Vec<i64> = history.acks.iter().map(|ack| ack.id.sequence).collect();
+        assert_eq!((kept, history.live.len()), (vec![0, 2, 3], 3));
     }
 
     #[test]

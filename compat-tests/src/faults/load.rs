@@ -222,8 +222,13 @@ impl Load {
 
 /// Reads everything that there is into `lines`.
 pub fn read_everything(bootstrap: &str, lines: &Path) -> Result<(), String> {
+    read_with(bootstrap, lines, &[])
+}
+
+/// The same with more `flags` for the reader.
+pub(crate) fn read_with(bootstrap: &str, lines: &Path, flags: &[&str]) -> Result<(), String> {
     let mut command = Command::new(setup::faults());
-    command.args(["read", "--bootstrap", bootstrap, "--out"]).arg(lines);
+    command.args(["read", "--bootstrap", bootstrap, "--out"]).arg(lines).args(flags);
     let output = command.stdin(Stdio::null()).output().expect("the program is installed");
     if output.status.success() {
         return Ok(());

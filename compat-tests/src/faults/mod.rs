@@ -8,6 +8,7 @@
 //! run on Apache Kafka shows what the judge can find.
 
 pub(crate) mod background_sync;
+pub(crate) mod bucket;
 pub mod checks;
 pub mod disk;
 pub mod full;

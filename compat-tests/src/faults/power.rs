@@ -7,6 +7,7 @@
 
 use std::time::Duration;
 
+use super::bucket::Expected;
 use super::checks::{Guarantees, Loss};
 use super::disk::Cut;
 use super::history::{History, Nanos, Reading, now};
@@ -131,7 +132,11 @@ pub fn run(run: &Run) -> Result<Report, String> {
     let title = run.title();
     let kind = run.durability.broker();
     let settings = [run.durability.settings(), run.topic.settings()].concat();
-    let mut test_bed = TestBed::start((kind, &title), &settings, run.disks.bytes(), run.seed)?;
+    let mut test_bed = TestBed::prepare((kind, &title), &settings, run.disks.bytes(), run.seed)?;
+    if run.topic == Topic::Tiered {
+        test_bed.add_store(DISK_BYTES)?;
+    }
+    test_bed.broker.resume();
     let outcome = match run.disks {
         Disks::Second => one_of_two(&mut test_bed, run),
         _ if run.ends_with_power() => read_at_once(&mut test_bed, run),
@@ -143,6 +148,11 @@ pub fn run(run: &Run) -> Result<Report, String> {
     let moments = outcome.moments.iter().map(|at| format!("{:.1}", at.as_secs_f32()));
     report.fault = format!("power lost after {} s", moments.collect::<Vec<_>>().join(", "));
     report.back_after = test_bed.back_after;
+    if let Some(store) = &test_bed.store {
+        let reading = outcome.history.last();
+        let expected = Expected::internal_topics(reading, true).with(TOPIC, reading);
+        report.complaints.extend(expected.wait_for(store));
+    }
     Ok(report)
 }
 

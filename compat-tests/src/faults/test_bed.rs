@@ -7,12 +7,14 @@ use std::time::{Duration, Instant};
 use std::{fs, io};
 
 use super::background_sync;
+use super::bucket::BACKUPS;
 use super::checks::Outage;
 use super::disk::{Cut, Disk, Plug};
 use super::history::{History, Nanos, now};
 use super::load::{Load, Workload, read_everything};
 use super::seed::Seed;
 use crate::broker::{Broker, Kind};
+use crate::object_store::TestStore;
 use crate::paths;
 use crate::process::eventually;
 
@@ -24,8 +26,9 @@ const START: Duration = Duration::from_millis(120);
 /// A broker for fault injection, and what the run knows of it.
 #[derive(Debug)]
 pub(super) struct TestBed {
-    // The first field: fields are dropped in order, and the disks have to be unmounted before the
-    // folder of the broker is removed.
+    // Fields are dropped in order. The store is on a disk, and the disks have to be unmounted
+    // before the folder of the broker is removed.
+    pub(super) store: Option<TestStore>,
     disks: Vec<Disk>,
     pub(super) broker: Broker,
     pub(super) seed: Seed,
@@ -42,6 +45,18 @@ impl TestBed {
     /// Starts a broker. `disk_bytes` has the size of a disk for each log directory; without disks
     /// the broker uses a temporary folder.
     pub(super) fn start(
+        name: (Kind, &str),
+        settings: &[(&str, &str)],
+        disk_bytes: &[u64],
+        seed: u64,
+    ) -> Result<Self, String> {
+        let mut test_bed = Self::prepare(name, settings, disk_bytes, seed)?;
+        test_bed.broker.resume();
+        Ok(test_bed)
+    }
+
+    /// The same with a broker that does not run yet.
+    pub(super) fn prepare(
         (kind, title): (Kind, &str),
         settings: &[(&str, &str)],
         disk_bytes: &[u64],
@@ -58,11 +73,19 @@ impl TestBed {
             let dirs = format!("{},{}", first.path().display(), second.path().display());
             broker.set("log.dirs", &dirs);
         }
-        let seed = Seed::new(seed);
-        let mut test_bed =
-            Self { disks, broker, seed, traces, powerless: Vec::new(), back_after: Duration::ZERO };
-        test_bed.broker.resume();
-        Ok(test_bed)
+        let (seed, powerless, back_after) = (Seed::new(seed), Vec::new(), Duration::ZERO);
+        Ok(Self { store: None, disks, broker, seed, traces, powerless, back_after })
+    }
+
+    /// Gives a broker with one disk a `file://` store on a second disk, and turns backups on.
+    pub(super) fn add_store(&mut self, bytes: u64) -> Result<(), String> {
+        let disk = Disk::beside(&self.broker, bytes).map_err(|error| error.to_string())?;
+        let store = TestStore::directory_in(disk.path());
+        self.broker.set("remote.storage.url", &store.url());
+        self.broker.set(BACKUPS.0, BACKUPS.1);
+        self.disks.push(disk);
+        self.store = Some(store);
+        Ok(())
     }
 
     pub(super) fn disk_path(&self) -> &Path {

@@ -3,6 +3,7 @@
 
 use std::time::Duration;
 
+use super::bucket;
 use super::checks::{Guarantees, Loss};
 use super::load::Workload;
 
@@ -49,6 +50,8 @@ pub enum Topic {
     Flushed,
     /// `flush.ms`
     FlushedSoon,
+    /// Segments move to a `file://` store, on a disk that loses its power too.
+    Tiered,
 }
 
 impl Topic {
@@ -74,6 +77,7 @@ impl Topic {
             Self::Many => "many",
             Self::Flushed => "flush.messages",
             Self::FlushedSoon => "flush.ms",
+            Self::Tiered => "tiered",
         }
     }
 
@@ -93,6 +97,9 @@ impl Topic {
             Self::Removed => "segment.bytes=1048576,file.delete.delay.ms=100",
             Self::Flushed => "segment.bytes=1048576,flush.messages=1",
             Self::FlushedSoon => "segment.bytes=1048576,flush.ms=300",
+            Self::Tiered => {
+                "segment.bytes=1048576,remote.storage.enable=true,local.retention.ms=500"
+            }
         };
         let usual = Workload {
             partitions: 6,
@@ -125,7 +132,7 @@ impl Topic {
                 keys: MANY,
                 ..usual
             },
-            Self::Kept | Self::Expiring | Self::Flushed | Self::FlushedSoon => usual,
+            Self::Kept | Self::Expiring | Self::Flushed | Self::FlushedSoon | Self::Tiered => usual,
         }
     }
 
@@ -134,6 +141,7 @@ impl Topic {
         match self {
             Self::Kept | Self::Many => &[],
             Self::Flushed | Self::FlushedSoon => LEFT_ALONE,
+            Self::Tiered => bucket::SETTINGS,
             _ => OFTEN,
         }
     }

@@ -17,3 +17,4 @@ mod rollback;
 mod rollback_matrix;
 mod schema_registry;
 mod secret;
+mod tiered_faults;

@@ -10,8 +10,8 @@ use std::ffi::OsString;
 use std::time::Duration;
 
 use clap::{Args, ValueEnum};
-use compat_tests::cluster;
 use compat_tests::cluster::fault::Fault as ClusterFault;
+use compat_tests::cluster::{self, tiering};
 use compat_tests::faults::power::{Disks, Durability, Run};
 use compat_tests::faults::topic::Topic;
 use compat_tests::faults::{full, kill, namespace, power};
@@ -28,7 +28,7 @@ const POWER: (Duration, Duration) = (Duration::from_secs(2), Duration::from_secs
 const LATER: (Duration, Duration) = (Duration::from_secs(7), Duration::from_secs(14));
 
 /// The runs of each seed, with how often the power goes in them.
-const POWER_LOSSES: [(Durability, Topic, Disks, usize); 17] = [
+const POWER_LOSSES: [(Durability, Topic, Disks, usize); 19] = [
     (Durability::Fsync, Topic::Kept, Disks::One, 3),
     (Durability::Fsync, Topic::Expiring, Disks::One, 2),
     (Durability::Auto, Topic::Compacted, Disks::One, 2),
@@ -38,6 +38,8 @@ const POWER_LOSSES: [(Durability, Topic, Disks, usize); 17] = [
     (Durability::Fsync, Topic::Many, Disks::One, 3),
     (Durability::Fsync, Topic::Kept, Disks::Both, 3),
     (Durability::Fsync, Topic::Kept, Disks::Second, 1),
+    (Durability::Fsync, Topic::Tiered, Disks::One, 3),
+    (Durability::PageCache, Topic::Tiered, Disks::One, 1),
     (Durability::PageCache, Topic::Kept, Disks::One, 1),
     (Durability::PageCache, Topic::Expiring, Disks::One, 1),
     (Durability::PageCache, Topic::Compacted, Disks::One, 1),
@@ -58,6 +60,8 @@ enum Fault {
     Full,
     /// Nodes of a cluster are killed, halted and cut off
     Cluster,
+    /// Nodes fail during uploads to an object store that fails too
+    Tiering,
 }
 
 #[derive(Args)]
@@ -98,7 +102,7 @@ pub(crate) fn run(options: &Options) -> Result<(), String> {
         if std::env::var_os("GOFKA_BIN").is_none() {
             builds::release_build()?;
         }
-        for tool in [Tool::Go, Tool::Kafka, Tool::Python, Tool::Java, Tool::Network] {
+        for tool in [Tool::Go, Tool::Kafka, Tool::Python, Tool::Java, Tool::Network, Tool::Minio] {
             tool.install().map_err(|error| error.to_string())?;
         }
         let arguments: Vec<OsString> = std::env::args_os().skip(1).collect();
@@ -121,6 +125,9 @@ pub(crate) fn run(options: &Options) -> Result<(), String> {
         }
         if asked(Fault::Cluster) {
             wrong += clusters(options, seed, &mut results);
+        }
+        if asked(Fault::Tiering) {
+            wrong += tiered_clusters(options, seed, &mut results);
         }
     }
     let heading = document::describe(&command(options));
@@ -184,6 +191,20 @@ fn full_disks(options: &Options, seed: u64, results: &mut Results) -> usize {
         let run = full::Run { durability, seed, fills: 12 };
         if run.title().contains(&options.only) {
             wrong += usize::from(!results.passed(Fault::Full, durability, full::run(&run)));
+        }
+    }
+    wrong
+}
+
+fn tiered_clusters(options: &Options, seed: u64, results: &mut Results) -> usize {
+    let mut wrong = 0;
+    for faults in [tiering::Fault::CLEAN, tiering::Fault::UNCLEAN] {
+        for has_backups in [true, false] {
+            let run = tiering::Run { faults, times: options.times, has_backups, seed };
+            if run.title().contains(&options.only) {
+                let report = tiering::run(&run);
+                wrong += usize::from(!results.passed(Fault::Tiering, Durability::Auto, report));
+            }
         }
     }
     wrong

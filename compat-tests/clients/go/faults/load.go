@@ -34,7 +34,14 @@ func load(o options) {
 	known := &ends{offset: map[int32]int64{}}
 	var group sync.WaitGroup
 	for i := range o.producers {
-		group.Go(func() { produce(ctx, j, o, o.first+i, known) })
+		if o.transactional {
+			group.Go(func() { transact(ctx, j, o, o.first+i, known) })
+		} else {
+			group.Go(func() { produce(ctx, j, o, o.first+i, known) })
+		}
+	}
+	if o.seeks {
+		group.Go(func() { seek(ctx, j, o, known) })
 	}
 	if o.recreated > 0 {
 		group.Go(func() { recreate(ctx, j, admin, o) })
@@ -89,9 +96,9 @@ func pace(ctx context.Context, interval time.Duration, do func()) {
 	}
 }
 
-// produce sends to random partitions, or each key to its own: S before, A or F when the answer is there.
-func produce(ctx context.Context, j *journal, o options, producer int, known *ends) {
-	client := connect(o, append(hasty(o),
+// producing are the options of all producers.
+func producing(o options) []kgo.Opt {
+	return append(hasty(o),
 		kgo.RequiredAcks(kgo.AllISRAcks()),
 		kgo.RecordPartitioner(kgo.ManualPartitioner()),
 		kgo.ProducerLinger(2*time.Millisecond),
@@ -99,7 +106,13 @@ func produce(ctx context.Context, j *journal, o options, producer int, known *en
 		kgo.MaxBufferedRecords(2000*o.replicas),
 		// A broker that is killed, or is of an earlier release, closes new connections.
 		kgo.AlwaysRetryEOF(),
-	)...)
+	)
+}
+
+// produce sends to random partitions, or each key to its own: S before, A or F when the answer
+// is there.
+func produce(ctx context.Context, j *journal, o options, producer int, known *ends) {
+	client := connect(o, producing(o)...)
 	defer client.Close()
 	random := rand.New(rand.NewPCG(uint64(producer), 0))
 	sequence := 0
@@ -111,7 +124,7 @@ func produce(ctx context.Context, j *journal, o options, producer int, known *en
 				partition = sequence % o.keys % o.partitions
 			}
 			if !o.tombstones || !isOver(sequence, o.keys) {
-				send(j, client, o, producer, sequence, int32(partition), known)
+				send(j, client, o, producer, sequence, partition, known)
 			}
 			sequence++
 		}
@@ -122,12 +135,11 @@ func produce(ctx context.Context, j *journal, o options, producer int, known *en
 	j.line("E %d %d", producer, sequence)
 }
 
-func send(j *journal, client *kgo.Client, o options, producer, sequence int, partition int32,
-	known *ends,
-) {
+// next makes a producer's next record, and writes down that it is sent.
+func next(j *journal, o options, producer, sequence, partition int) *kgo.Record {
 	record := &kgo.Record{
 		Topic:     o.topic,
-		Partition: partition,
+		Partition: int32(partition),
 		Key:       key(producer, sequence, o.keys),
 		Value:     value(producer, sequence, o.size),
 	}
@@ -135,27 +147,36 @@ func send(j *journal, client *kgo.Client, o options, producer, sequence int, par
 		entomb(record)
 	}
 	j.line("S %d %d %d %s %d", producer, sequence, partition, hash(record.Value), now())
+	return record
+}
+
+func send(j *journal, client *kgo.Client, o options, producer, sequence, partition int,
+	known *ends,
+) {
+	record := next(j, o, producer, sequence, partition)
 	client.Produce(context.Background(), record, func(r *kgo.Record, err error) {
 		if err != nil {
 			j.line("F %d %d %d %v", producer, sequence, partition, err)
 			return
 		}
-		known.raise(r.Partition, r.Offset+1)
-		j.line("A %d %d %d %d %d %d", producer, sequence, r.Partition, r.Offset,
-			r.Timestamp.UnixMilli(), now())
+		acknowledge(j, producer, sequence, r, known)
 	})
+}
+
+func acknowledge(j *journal, producer, sequence int, r *kgo.Record, known *ends) {
+	known.raise(r.Partition, r.Offset+1)
+	j.line("A %d %d %d %d %d %d", producer, sequence, r.Partition, r.Offset,
+		r.Timestamp.UnixMilli(), now())
 }
 
 // follow reads what is written, as it is written: L.
 func follow(ctx context.Context, j *journal, o options) {
-	client := connect(o, append(hasty(o), kgo.ConsumeTopics(o.topic),
+	client := connect(o, append(hasty(o), isolation(o), kgo.ConsumeTopics(o.topic),
 		kgo.ConsumeResetOffset(kgo.NewOffset().AtStart()))...)
 	defer client.Close()
 	for ctx.Err() == nil {
 		client.PollFetches(ctx).EachRecord(func(r *kgo.Record) {
-			producer, sequence := named(r)
-			j.line("L %d %d %d %d %d %s %d", r.Partition, r.Offset, producer, sequence,
-				r.Timestamp.UnixMilli(), hash(r.Value), now())
+			j.line("L %s %d", described(r), now())
 		})
 	}
 }

@@ -31,6 +31,7 @@ type options struct {
 	partitions, producers, first, rate, size     int
 	keys, every, recreated, replicas             int
 	topics, reread, tombstones, removals         bool
+	transactional, seeks                         bool
 }
 
 func parse(words []string) options {
@@ -55,6 +56,8 @@ func parse(words []string) options {
 	set.IntVar(&o.size, "size", 400, "bytes of the longest value")
 	set.BoolVar(&o.topics, "topics", true, "create and delete topics meanwhile")
 	set.BoolVar(&o.reread, "live", true, "read meanwhile")
+	set.BoolVar(&o.transactional, "transactional", false, "write transactions, read committed records")
+	set.BoolVar(&o.seeks, "seeks", false, "read from random earlier offsets meanwhile")
 	must(set.Parse(words))
 	return o
 }

@@ -13,7 +13,8 @@ import (
 const readLimit = 120 * time.Second
 
 // read writes down everything that the broker has: B where a partition begins and ends, R for
-// each record, G for each committed offset, N for each topic, H for each record of another topic.
+// each record, G for each committed offset, N for each topic, H for each record of another topic,
+// I for each internal topic. With transactions, it reads the records of the one topic only.
 func read(o options) {
 	j := newJournal(o.out)
 	ctx, cancel := context.WithTimeout(context.Background(), readLimit)
@@ -25,7 +26,7 @@ func read(o options) {
 	must(err)
 	for _, topic := range listed.Sorted() {
 		must(topic.Err)
-		j.line("N %s %v", topic.Topic, topic.ID)
+		j.line("N %s %x", topic.Topic, topic.ID[:])
 	}
 	// The first question may find a broker that makes the topic of the offsets for it.
 	committed, err := admin.FetchOffsets(ctx, o.group)
@@ -38,9 +39,20 @@ func read(o options) {
 		must(answer.Err)
 		j.line("G %d %d", answer.Partition, answer.At)
 	})
-	starts, err := admin.ListStartOffsets(ctx, listed.Names()...)
+	all, err := admin.ListTopicsWithInternal(ctx)
 	must(err)
-	ends, err := admin.ListEndOffsets(ctx, listed.Names()...)
+	for _, topic := range all.Sorted() {
+		if topic.IsInternal {
+			j.line("I %x", topic.ID[:])
+		}
+	}
+	names := listed.Names()
+	if o.transactional {
+		names = []string{o.topic}
+	}
+	starts, err := admin.ListStartOffsets(ctx, names...)
+	must(err)
+	ends, err := admin.ListEndOffsets(ctx, names...)
 	must(err)
 	positions := map[string]map[int32]kgo.Offset{}
 	left := map[partition]int64{}
@@ -78,7 +90,8 @@ func consume(
 	if len(left) == 0 {
 		return
 	}
-	client := connect(o, kgo.ConsumePartitions(positions))
+	// A partition may end with the marker of a transaction.
+	client := connect(o, isolation(o), kgo.KeepControlRecords(), kgo.ConsumePartitions(positions))
 	defer client.Close()
 	for len(left) > 0 {
 		fetches := client.PollFetches(ctx)
@@ -90,11 +103,11 @@ func consume(
 			j.line("X %s-%d %v", topic, number, err)
 		})
 		fetches.EachRecord(func(r *kgo.Record) {
-			if r.Topic == o.topic {
-				producer, sequence := named(r)
-				j.line("R %d %d %d %d %d %s", r.Partition, r.Offset, producer, sequence,
-					r.Timestamp.UnixMilli(), hash(r.Value))
-			} else {
+			switch {
+			case r.Attrs.IsControl():
+			case r.Topic == o.topic:
+				j.line("R %s", described(r))
+			default:
 				j.line("H %s %d %s", r.Topic, r.Offset, hash(r.Value))
 			}
 			at := partition{r.Topic, r.Partition}

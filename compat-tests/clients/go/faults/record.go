@@ -57,6 +57,13 @@ func entomb(record *kgo.Record) {
 	record.Value = nil
 }
 
+// described is a record that was read, as the lines have it.
+func described(r *kgo.Record) string {
+	producer, sequence := named(r)
+	return fmt.Sprintf("%d %d %d %d %d %s", r.Partition, r.Offset, producer, sequence,
+		r.Timestamp.UnixMilli(), hash(r.Value))
+}
+
 // named is the producer and the number that a record names; -1 where it names none.
 func named(record *kgo.Record) (producer, sequence int) {
 	text := record.Value

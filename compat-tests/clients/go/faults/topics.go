@@ -53,7 +53,7 @@ func establish(ctx context.Context, j *journal, admin *kadm.Client, o options, n
 	answer, err := admin.CreateTopic(ctx, 1, int16(o.replicas), o.safety(), name)
 	switch {
 	case err == nil:
-		j.line("T %s %v %d", name, answer.ID, now())
+		j.line("T %s %x %d", name, answer.ID[:], now())
 	// The answer to the first attempt was lost.
 	case errors.Is(answer.Err, kerr.TopicAlreadyExists):
 		j.line("T %s - %d", name, now())

@@ -8,7 +8,8 @@ use crate::faults::history::{History, Skip};
 
 pub(super) fn check(history: &History, guarantees: &Guarantees) -> Vec<String> {
     // Retention, DeleteRecords and compaction may remove a record before the consumer reads it.
-    if guarantees.start_moves() || guarantees.keys.is_some() {
+    // Transactions leave gaps too.
+    if guarantees.start_moves() || guarantees.keys.is_some() || guarantees.transactions {
         return Vec::new();
     }
     let complaint = |Skip { partition, from, to }: &Skip| {

@@ -21,6 +21,7 @@ mod recovery;
 mod recreated_topics;
 mod slow_node;
 mod topics;
+mod transactions;
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -39,6 +40,8 @@ pub struct Guarantees {
     pub keys: Option<i64>,
     /// Whether clients delete the oldest records.
     pub removals: bool,
+    /// Whether the topic has transactions, whose markers and aborted records no reader gets.
+    pub transactions: bool,
     /// Where one of two disks failed and the broker went on.
     pub outage: Option<Outage>,
     /// When faults of a cluster were over.
@@ -120,6 +123,7 @@ const CHECKS: &[(&str, Check)] = &[
     ("recovery", recovery::check),
     ("at least once", at_least_once::check),
     ("slow node", slow_node::check),
+    ("transactions", transactions::check),
 ];
 
 /// The assertions about time, which only a benchmark makes.

@@ -1,6 +1,5 @@
 //! A consumer reads every offset between the earliest and the latest offset that ListOffsets names,
-//! each of them once, and gets no error. Only compaction may leave gaps. (The topic has no
-//! transactions.)
+//! each of them once, and gets no error. Only compaction and transactions may leave gaps.
 //!
 //! Source: the table in docs/design/durability.md: a power loss takes the last records of a
 //! partition, so that the remaining records have no gap; KIP-79 for the answers of ListOffsets.
@@ -31,10 +30,11 @@ pub(super) fn check(history: &History, guarantees: &Guarantees) -> Vec<String> {
 fn gaps(reading: &Reading, guarantees: &Guarantees) -> Vec<String> {
     let mut next: BTreeMap<i32, i64> =
         reading.bounds.iter().map(|(partition, (start, _))| (*partition, *start)).collect();
+    let has_gaps = guarantees.keys.is_some() || guarantees.transactions;
     let mut complaints = Vec::new();
     for seen in &reading.records {
         let expected = next.insert(seen.partition, seen.offset + 1).unwrap_or(0);
-        let right = seen.offset == expected || guarantees.keys.is_some() && seen.offset > expected;
+        let right = seen.offset == expected || has_gaps && seen.offset > expected;
         if !right {
             let (partition, offset) = (seen.partition, seen.offset);
             complaints.push(format!("partition {partition}: {offset} follows, not {expected}"));
@@ -42,7 +42,7 @@ fn gaps(reading: &Reading, guarantees: &Guarantees) -> Vec<String> {
     }
     for (partition, (_, end)) in &reading.bounds {
         // Producers may write more records after the answer of ListOffsets.
-        if next[partition] < *end {
+        if next[partition] < *end && !guarantees.transactions {
             complaints
                 .push(format!("partition {partition}: read up to {} of {end}", next[partition]));
         }
