@@ -116,6 +116,7 @@ impl Checker {
             }
         }
         let acknowledged = self.history.acknowledged.len() as u64;
-        Ok(Summary { trace: self.hasher.finish(), facts: self.facts, acknowledged, end: at })
+        let (trace, downloads) = (self.hasher.finish(), self.history.downloads);
+        Ok(Summary { trace, facts: self.facts, acknowledged, downloads, end: at })
     }
 }

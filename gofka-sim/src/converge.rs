@@ -15,6 +15,8 @@ pub(crate) const LIMIT: Duration = Duration::from_secs(10);
 /// And how long after the share group was last done with a record. Those on their last delivery
 /// come one by one, each after a write: faults can leave more of them than fit into [`LIMIT`].
 pub(crate) const QUEUE_LIMIT: Duration = Duration::from_secs(2);
+/// And how much longer with tiered storage, whose last uploads and sweep come after all else.
+pub(crate) const TIERING_LIMIT: Duration = Duration::from_secs(5);
 
 /// The first thing that is not as it should be.
 pub(crate) fn missing(world: &World) -> Option<String> {
@@ -30,6 +32,11 @@ pub(crate) fn missing(world: &World) -> Option<String> {
     }
     if let Some(plan) = world.plan.topics.iter().find(|it| newest.topic(&it.name).is_none()) {
         return Some(format!("there is no {}", plan.name));
+    }
+    if world.plan.tiering.is_some()
+        && let Some(work) = nodes.iter().find_map(|node| node.unfinished_tiering())
+    {
+        return Some(work);
     }
     let imbalance = || balancing::imbalance(newest, &world.plan.fixed);
     in_sync(newest, &nodes).or_else(|| world.plan.has_balancer().then(imbalance).flatten())

@@ -16,6 +16,7 @@ use gofka_raft::record::MetadataRecord;
 
 use crate::messages::{PartitionId, Sought};
 use crate::schemas::{SchemaRequest, SchemaResponse};
+use crate::store_fact::StoreFact;
 
 /// What a client writes into a record: it is written once, in one record.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
@@ -267,6 +268,8 @@ pub(crate) enum Fact {
         batches: Vec<Written>,
         high_watermark: Offset,
     },
+    /// Something has happened in tiered storage.
+    Store(StoreFact),
 }
 
 impl fmt::Display for Fact {
@@ -317,6 +320,7 @@ impl fmt::Display for Fact {
             Self::DeadLetters { partition, offsets } => {
                 write!(f, "{offsets:?} of {partition} have dead letters")
             }
+            Self::Store(fact) => fmt::Display::fmt(fact, f),
             _ => self.write_of_client(f),
         }
     }

@@ -9,6 +9,7 @@ use gofka_raft::MetadataImage;
 
 use crate::fact::{End, Fact, Value, Written};
 use crate::messages::PartitionId;
+use crate::store_fact::{Objects, StoreFact};
 use crate::time::Moment;
 
 #[derive(Default)]
@@ -25,6 +26,10 @@ pub(crate) struct History {
     pub(crate) metadata: (usize, Rc<MetadataImage>),
     /// When the share group was last done with a record.
     pub(crate) queue_moved_at: Moment,
+    /// The objects of each partition after its last commit.
+    stored: BTreeMap<PartitionId, Rc<Objects>>,
+    /// How often leaders have downloaded records for consumers.
+    pub(crate) downloads: u64,
     /// Nodes whose machine has lost its power, and that do not have everything again; with the
     /// registration that was in force then.
     lost_by: BTreeMap<NodeId, i64>,
@@ -90,6 +95,21 @@ impl History {
         self.committed(partition).last().map_or(Offset::ZERO, |last| last.last.plus(1))
     }
 
+    /// Whether the topic of `partition` uses tiered storage.
+    pub(crate) fn is_tiered(&self, partition: PartitionId) -> bool {
+        self.metadata.1.is_tiered(partition.topic)
+    }
+
+    /// Where the records of `partition` end in the object store.
+    pub(crate) fn uploaded_end(&self, partition: PartitionId) -> Offset {
+        self.stored.get(&partition).map_or(Offset::ZERO, |objects| objects.offsets.end)
+    }
+
+    /// The keys of all objects that the newest metadata uses.
+    pub(crate) fn used_keys(&self) -> impl Iterator<Item = &String> {
+        self.stored.values().flat_map(|objects| &objects.keys)
+    }
+
     /// What a high watermark at `to` on `node` commits that was not committed before.
     pub(crate) fn newly_committed(
         &self,
@@ -150,6 +170,10 @@ impl History {
                 let its = self.logs.iter_mut().filter(|((of, _), _)| *of == node);
                 its.for_each(|(_, log)| log.is_in_doubt = true);
             }
+            Fact::Store(StoreFact::Committed { partition, objects }) => {
+                self.stored.insert(partition, objects);
+            }
+            Fact::Store(StoreFact::Downloaded { .. }) => self.downloads += 1,
             _ => {}
         }
     }

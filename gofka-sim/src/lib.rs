@@ -3,9 +3,10 @@
 //!
 //! Production code are the logs of partitions, with their recovery and their files (`gofka-
 //! storage`), the leaders and followers of partitions and the coordinators (`gofka-core`), the
-//! schema registry (`gofka-registry`), what the controller decides, and the metadata that this
-//! makes (`gofka-raft`). The simulator's own are what carries their decisions out, the disk's loss
-//! of power, and the log of the metadata: a small Raft (`quorum.rs` says why).
+//! schema registry (`gofka-registry`), uploads, reads and sweeps of tiered storage
+//! (`gofka-tiered`), what the controller decides, and the metadata that this makes (`gofka-raft`).
+//! The simulator's own are what carries their decisions out, the disk's loss of power, and the log
+//! of the metadata: a small Raft (`quorum.rs` says why).
 //!
 //! **Invariant:** the same seed gives the same world, event by event: no clock, no thread, no hash
 //! map is asked what comes next.
@@ -15,6 +16,7 @@ mod clients;
 mod converge;
 mod fact;
 mod history;
+mod inspector;
 mod invariants;
 mod machine;
 mod messages;
@@ -27,6 +29,8 @@ mod plan;
 mod quorum;
 mod random;
 mod schemas;
+mod store_fact;
+mod tiering;
 mod time;
 mod world;
 

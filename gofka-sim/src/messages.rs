@@ -20,7 +20,7 @@ use gofka_raft::rollback::Testimony;
 use gofka_raft::{
     AlterPartitions, BrokerHeartbeat, BrokerRegistration, ConfigAlteration, CreatedTopic,
     HeartbeatAnswer, LogComparison, MetadataImage, NewTopic, PartitionState, ProducerIdBlock,
-    Reassignment, TopicRef,
+    Reassignment, TieringChange, TopicRef,
 };
 use gofka_storage::AbortedTransaction;
 
@@ -138,6 +138,7 @@ pub(crate) enum Ask {
     Reassign(Reassignment),
     ElectPreferred(TopicPartition),
     ElectByLogs(Vec<LogComparison>),
+    ChangeTiering(TieringChange),
 }
 
 /// What the leading controller answers.

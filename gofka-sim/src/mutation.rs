@@ -60,11 +60,23 @@ pub enum Mutation {
     HighestIdIsNotWritten,
     /// The schema registry serves lookups although another node may lead `_schemas` by now.
     IsolatedRegistriesAnswer,
+    /// An upload is committed although the leader epoch has changed since it was planned.
+    CommitsIgnoreTheEpoch,
+    /// An upload is committed although another one was committed since it was planned.
+    CommitsIgnoreTheVersion,
+    /// A leader does not notice that the store has changed a byte of its upload.
+    UploadsAreNotReadBack,
+    /// A sweep deletes the objects that a leader has uploaded and not committed yet.
+    SweepsIgnoreUploads,
+    /// A sweep takes every object for an upload that may still be committed.
+    SweepsKeepEverything,
+    /// A leader removes segments as soon as it has uploaded them.
+    SegmentsAreRemovedBeforeTheCommit,
 }
 
 impl Mutation {
     /// All of them.
-    pub const ALL: [Self; 28] = [
+    pub const ALL: [Self; 34] = [
         Self::EarlyHighWatermark,
         Self::AcknowledgedWhenAppended,
         Self::OldEpochIsWritten,
@@ -93,6 +105,12 @@ impl Mutation {
         Self::SchemaIdsAreToldEarly,
         Self::HighestIdIsNotWritten,
         Self::IsolatedRegistriesAnswer,
+        Self::CommitsIgnoreTheEpoch,
+        Self::CommitsIgnoreTheVersion,
+        Self::UploadsAreNotReadBack,
+        Self::SweepsIgnoreUploads,
+        Self::SweepsKeepEverything,
+        Self::SegmentsAreRemovedBeforeTheCommit,
     ];
 
     /// Whether the fault is in the schema registry, so that its worlds must have one.
@@ -102,6 +120,19 @@ impl Mutation {
             Self::SchemaIdsAreToldEarly
                 | Self::HighestIdIsNotWritten
                 | Self::IsolatedRegistriesAnswer
+        )
+    }
+
+    /// Whether the fault is in tiered storage, so that its worlds must use that.
+    pub(crate) const fn is_in_tiering(self) -> bool {
+        matches!(
+            self,
+            Self::CommitsIgnoreTheEpoch
+                | Self::CommitsIgnoreTheVersion
+                | Self::UploadsAreNotReadBack
+                | Self::SweepsIgnoreUploads
+                | Self::SweepsKeepEverything
+                | Self::SegmentsAreRemovedBeforeTheCommit
         )
     }
 
@@ -144,6 +175,15 @@ impl Mutation {
             Self::SchemaIdsAreToldEarly
             | Self::HighestIdIsNotWritten
             | Self::IsolatedRegistriesAnswer => &["a schema keeps its id"],
+            Self::CommitsIgnoreTheEpoch | Self::SweepsIgnoreUploads => &["objects in use are kept"],
+            Self::CommitsIgnoreTheVersion => {
+                &["objects in use are kept", "committed objects match the log"]
+            }
+            Self::UploadsAreNotReadBack => &["committed objects match the log"],
+            Self::SweepsKeepEverything => &["no orphan is left"],
+            Self::SegmentsAreRemovedBeforeTheCommit => {
+                &["records are uploaded before they are removed"]
+            }
             Self::ToldBeforeItIsKnown => &["you read what you wrote"],
             Self::UnknownEndIsTold | Self::IsolatedLeadersAnswer => {
                 &["the ends are found where they are read"]

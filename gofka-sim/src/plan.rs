@@ -9,11 +9,13 @@ use gofka_core::ids::NodeId;
 use gofka_core::topic_name::{
     CONSUMER_OFFSETS, SCHEMAS, SHARE_GROUP_STATE, TRANSACTION_STATE, is_internal,
 };
+use gofka_tiered::store::MemoryStore;
 
 use crate::Mutation;
 use crate::network::NetworkConditions;
 use crate::outage::{Damage, Outage};
 use crate::random::Random;
+use crate::tiering::TieringPlan;
 
 /// Where the copies of a plain topic go.
 pub(crate) const COPIES_TOPIC: &str = "copies";
@@ -32,6 +34,8 @@ pub(crate) struct Plan {
     pub(crate) seed: u64,
     /// Where the disks of the machines lie.
     pub(crate) dir: PathBuf,
+    /// The object store, without faults.
+    pub(crate) store: MemoryStore,
     pub(crate) node_count: i32,
     pub(crate) layout: Layout,
     /// Whether all brokers support the comparison of logs. If not, the cluster is half upgraded.
@@ -55,6 +59,8 @@ pub(crate) struct Plan {
     pub(crate) protocol: GroupProtocol,
     /// Where the group of [`SOURCE_TOPIC`] is a streams group.
     pub(crate) streams: Option<StreamsPlan>,
+    /// Set if the topics of plain and transactional producers use tiered storage.
+    pub(crate) tiering: Option<TieringPlan>,
     pub(crate) mutation: Option<Mutation>,
     /// The faults have ended.
     pub(crate) is_healed: bool,
@@ -163,6 +169,7 @@ impl Plan {
         let mut plan = Self {
             seed,
             dir,
+            store: MemoryStore::default(),
             node_count: random.between(3, 6) as i32,
             layout: Layout::Combined,
             is_upgraded: true,
@@ -183,17 +190,12 @@ impl Plan {
             protocol: [GroupProtocol::Classic, GroupProtocol::Consumer, GroupProtocol::Either]
                 [random.below(3) as usize],
             streams: None,
+            tiering: None,
             mutation,
             is_healed: false,
         };
         if random.below(3) == 0 {
-            for (name, partitions) in [(SHARE_GROUP_STATE, 2), (DEAD_LETTERS_TOPIC, 1)] {
-                plan.topics.push(TopicPlan {
-                    name: name.to_owned(),
-                    partitions,
-                    configs: Vec::new(),
-                });
-            }
+            plan.add_queue();
         }
         if seed % 4 == 3 {
             plan.add_streams(&mut random);
@@ -205,7 +207,32 @@ impl Plan {
         if plan.is_upgraded && mutation.map_or(seed % 4 == 2, Mutation::is_in_registry) {
             plan.add_registry(&mut random);
         }
+        if plan.is_upgraded && mutation.map_or(seed % 5 == 4, Mutation::is_in_tiering) {
+            plan.add_tiering(&mut random);
+        }
         plan
+    }
+
+    fn add_queue(&mut self) {
+        for (name, partitions) in [(SHARE_GROUP_STATE, 2), (DEAD_LETTERS_TOPIC, 1)] {
+            self.topics.push(TopicPlan { name: name.to_owned(), partitions, configs: Vec::new() });
+        }
+    }
+
+    fn add_tiering(&mut self, random: &mut Random) {
+        let tiering = *self.tiering.insert(TieringPlan::new(random));
+        let names = self.tiered_topics();
+        let configs = [("remote.storage.enable", "true"), tiering.local_retention];
+        let configs = configs.map(|(name, value)| (name.to_owned(), Some(value.to_owned())));
+        for topic in self.topics.iter_mut().filter(|topic| names.contains(&topic.name)) {
+            topic.configs.extend_from_slice(&configs);
+        }
+    }
+
+    /// The names of the topics that use tiered storage.
+    pub(crate) fn tiered_topics(&self) -> Vec<String> {
+        let topics = self.topics.iter().filter(|it| it.is_plain() || it.name == COPIES_TOPIC);
+        topics.filter(|_| self.tiering.is_some()).map(|topic| topic.name.clone()).collect()
     }
 
     fn add_registry(&mut self, random: &mut Random) {

@@ -7,11 +7,12 @@ use gofka_core::ids::NodeId;
 
 use crate::checker::{Checker, Failure};
 use crate::clients::{
-    Admin, Client, Consumer, Copier, Member, Names, Producer, Registrar, ShortLived, Thread, View,
-    Worker,
+    Admin, Client, Consumer, Copier, LateReader, Member, Names, Producer, Registrar, ShortLived,
+    Thread, View, Worker,
 };
 use crate::converge;
 use crate::fact::{End, Fact};
+use crate::inspector::Inspector;
 use crate::machine::{Incoming, Machine, Process};
 use crate::messages::{Address, Message};
 use crate::nemesis::{Fault, Nemesis};
@@ -20,6 +21,7 @@ use crate::node::{Cx, Effect, Numbers, Timer};
 use crate::outage::{self, Outage, Step};
 use crate::plan::{Plan, SOURCE_TOPIC};
 use crate::random::Random;
+use crate::store_fact::StoreFact;
 use crate::time::{Clock, Moment};
 
 /// Something that is going to happen.
@@ -52,6 +54,7 @@ pub(crate) struct World {
     pub(crate) network: Network,
     pub(crate) clients: Vec<Box<dyn Client>>,
     pub(crate) checker: Checker,
+    inspector: Inspector,
     nemesis: Nemesis,
     /// So many looks in a row have found nothing missing.
     at_rest: u32,
@@ -70,6 +73,8 @@ pub struct Summary {
     pub facts: u64,
     /// Records that producers were told to be committed.
     pub acknowledged: u64,
+    /// How often records were downloaded from the object store for consumers.
+    pub downloads: u64,
     /// When it ended.
     pub end: Moment,
 }
@@ -87,6 +92,7 @@ impl World {
             events: BTreeMap::new(),
             scheduled: 0,
             clients: Vec::new(),
+            inspector: Inspector::new(&plan.store),
             nemesis: Nemesis::new(&plan),
             checker,
             random,
@@ -149,6 +155,11 @@ impl World {
         for number in 0..self.clients.len() as u32 {
             self.schedule(Duration::from_secs(1), Event::ClientTimer(number));
         }
+        for topic in self.plan.tiered_topics() {
+            let number = self.clients.len() as u32;
+            self.clients.push(Box::new(LateReader::new(number, &topic, view())));
+            self.schedule(self.plan.fault_phase, Event::ClientTimer(number));
+        }
     }
 
     /// Runs until all is well after the last fault, or something does not hold.
@@ -194,7 +205,16 @@ impl World {
     }
 
     pub(crate) fn tell(&mut self, fact: Fact) {
+        let commits = match &fact {
+            Fact::Applied { index, metadata, .. } if *index > self.checker.history.metadata.0 => {
+                self.inspector.inspect(&metadata.records)
+            }
+            _ => Vec::new(),
+        };
         self.checker.tell(self.now, fact);
+        for commit in commits {
+            self.checker.tell(self.now, Fact::Store(commit));
+        }
     }
 
     fn node(&mut self, id: NodeId, incarnation: u64, incoming: Incoming) {
@@ -394,7 +414,9 @@ impl World {
         self.at_rest = 0;
         let healed = Duration::from_secs(4) + self.plan.fault_phase;
         let queue_limit = self.checker.history.queue_moved_at.after(converge::QUEUE_LIMIT);
-        if self.now >= Moment::default().after(healed + converge::LIMIT).max(queue_limit) {
+        let limit = Moment::default().after(healed + converge::LIMIT).max(queue_limit);
+        let tiering_limit = self.plan.tiering.map_or(Duration::ZERO, |_| converge::TIERING_LIMIT);
+        if self.now >= limit.after(tiering_limit) {
             return Err(self
                 .checker
                 .fail(self.now, format!("it does not come to rest: {missing}")));
@@ -411,6 +433,9 @@ impl World {
                     self.checker.tell(self.now, Fact::Opened { node, partition, start, batches });
                 }
             }
+        }
+        if self.plan.tiering.is_some() {
+            self.tell(Fact::Store(StoreFact::Listed { keys: self.plan.store.keys() }));
         }
         self.checker.finish(self.now)
     }

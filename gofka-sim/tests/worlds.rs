@@ -24,6 +24,15 @@ fn two_hundred_worlds_hold() {
 }
 
 #[test]
+fn consumers_read_from_the_store_in_the_same_way_with_the_same_seed() {
+    for seed in [9, 29] {
+        let once = run(seed, Options::default()).unwrap();
+        assert!(once.downloads > 0, "seed {seed}");
+        assert_eq!(once, run(seed, Options::default()).unwrap(), "seed {seed}");
+    }
+}
+
+#[test]
 fn the_same_seed_makes_the_same_world() {
     for seed in [2, 3, 4, 1_000_003] {
         let once = run(seed, Options::default()).unwrap();

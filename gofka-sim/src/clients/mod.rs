@@ -4,6 +4,7 @@
 mod admin;
 mod consumer;
 mod copier;
+mod late_reader;
 mod member;
 mod names;
 mod producer;
@@ -21,6 +22,7 @@ use gofka_raft::MetadataImage;
 pub(crate) use admin::Admin;
 pub(crate) use consumer::Consumer;
 pub(crate) use copier::Copier;
+pub(crate) use late_reader::LateReader;
 pub(crate) use member::{Member, Thread, cluster_view};
 pub(crate) use names::Names;
 pub(crate) use producer::Producer;

@@ -27,14 +27,20 @@ impl Invariant for DisksKeepWhatIsSynced {
         }
         // A replica that has copied a compacted log starts at its first record, and once it leads
         // the others do too.
-        let is_gone = |last: Offset| history.compacted.contains(partition) && last < *start;
+        let is_tiered = history.is_tiered(*partition);
+        let may_start_later = is_tiered || history.compacted.contains(partition);
+        let is_gone = |last: Offset| may_start_later && last < *start;
         let known = &log.batches[log.batches.partition_point(|batch| is_gone(batch.last))..];
+        // Uploaded segments may be back if their removal was not synced.
+        let known_from = log.batches.first().map_or(log.end, |first| first.first);
+        let end = batches.last().map(|last| last.last.plus(1));
+        let end = end.unwrap_or(if is_tiered { *start } else { Offset::ZERO });
+        let batches = &batches[batches.partition_point(|it| is_tiered && it.last < known_from)..];
         let is_beginning = known.get(..batches.len()) == Some(batches);
         holds(is_beginning, || {
             let other = known.iter().zip(batches).find(|(known, found)| known != found);
             format!("node {node} finds other records in {partition}: {other:?}")
         })?;
-        let end = batches.last().map_or(Offset::ZERO, |last| last.last.plus(1));
         let least = if log.is_in_doubt { log.safe } else { log.end };
         holds(end >= least, || {
             format!("node {node} finds {partition} to {end}, and it was there to {least}")

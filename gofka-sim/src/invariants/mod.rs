@@ -23,9 +23,12 @@ mod linearizable_names;
 mod metadata_is_agreed_upon;
 mod moves_keep_min_insync;
 mod no_cycles;
+mod no_orphans;
 mod no_value_twice;
 mod nobody_reads_ahead;
 mod nothing_passed_over;
+mod objects_in_use_are_kept;
+mod objects_match_the_log;
 mod offsets_rise_in_time;
 mod one_holder;
 mod one_leader;
@@ -37,6 +40,7 @@ mod read_your_writes;
 mod replicas_agree;
 mod schema_ids;
 mod topics_before_tasks;
+mod uploaded_before_removed;
 
 use crate::fact::Fact;
 use crate::history::History;
@@ -80,9 +84,12 @@ pub(crate) fn all() -> Vec<Box<dyn Invariant>> {
         Box::new(metadata_is_agreed_upon::MetadataIsAgreedUpon::default()),
         Box::new(moves_keep_min_insync::MovesKeepMinInsync),
         Box::new(no_cycles::NoCycles::default()),
+        Box::new(no_orphans::NoOrphans),
         Box::new(no_value_twice::NoValueTwice::default()),
         Box::new(nobody_reads_ahead::NobodyReadsAhead::default()),
         Box::new(nothing_passed_over::NothingPassedOver::default()),
+        Box::new(objects_in_use_are_kept::ObjectsInUseAreKept::default()),
+        Box::new(objects_match_the_log::ObjectsMatchTheLog),
         Box::new(offsets_rise_in_time::OffsetsRiseInTime::default()),
         Box::new(one_holder::OneHolder::default()),
         Box::new(one_leader::OneLeader::default()),
@@ -94,6 +101,7 @@ pub(crate) fn all() -> Vec<Box<dyn Invariant>> {
         Box::new(replicas_agree::ReplicasAgree::default()),
         Box::new(schema_ids::SchemaIds::default()),
         Box::new(topics_before_tasks::TopicsBeforeTasks),
+        Box::new(uploaded_before_removed::UploadedBeforeRemoved),
     ]
 }
 

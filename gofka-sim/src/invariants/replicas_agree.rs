@@ -30,9 +30,13 @@ impl Invariant for ReplicasAgree {
             Fact::Committed { partition, .. } if history.compacted.contains(partition) => Ok(()),
             Fact::Committed { node, partition, to, .. } => {
                 let compared = self.compared.insert((*node, *partition), *to);
-                let compared = compared.unwrap_or(Offset::ZERO);
+                let mut compared = compared.unwrap_or(Offset::ZERO);
                 let committed = history.committed(*partition);
                 let log = history.log(*node, *partition).map_or(&[][..], |log| &log.batches);
+                if let Some(first) = log.first().filter(|_| history.is_tiered(*partition)) {
+                    // The earlier records are in the object store.
+                    compared = compared.max(first.first);
+                }
                 let from = committed.partition_point(|batch| batch.last < compared);
                 let own = log.partition_point(|batch| batch.last < compared);
                 let both = committed[from..].iter().zip(&log[own..]);

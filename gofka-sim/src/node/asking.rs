@@ -36,6 +36,8 @@ pub(super) enum Why {
     InternalTopic,
     /// The metadata shows whether the logs were compared.
     Comparison,
+    /// A leader commits an upload of this partition; `None` if it no longer waits for the result.
+    Upload(Option<PartitionId>),
     /// A client wants to know.
     For(Address, Call),
 }
@@ -140,7 +142,12 @@ impl Node {
                     self.broker.registered(cx, epoch, &self.image, &self.around);
                 }
             }
-            (Why::Live | Why::InternalTopic | Why::Comparison, _) => {}
+            (Why::Live | Why::InternalTopic | Why::Comparison | Why::Upload(None), _) => {}
+            (Why::Upload(Some(partition)), _) => {
+                // The next step is planned from the metadata that the partitions have applied.
+                self.broker.follow(cx, &self.image, &self.around);
+                self.continue_upload(cx, partition);
+            }
             (Why::For(client, call), answer) => {
                 let reply = answer.map_or(Reply::Elsewhere, |answer| {
                     Reply::Decided(Box::new(answer), self.image.offset)

@@ -11,7 +11,8 @@ use gofka_core::ids::{BrokerEpoch, NodeId, PartitionIndex, TopicId, TopicPartiti
 use gofka_core::leader_lease::times::HEARTBEAT;
 use gofka_core::time::MonotonicMs;
 use gofka_raft::{
-    BrokerHeartbeat, BrokerRegistration, FeatureRange, MetadataImage, RECOVERY_FEATURE, TopicImage,
+    BrokerHeartbeat, BrokerRegistration, FeatureRange, MetadataImage, RECOVERY_FEATURE,
+    TIERING_FEATURE, TopicImage,
 };
 use gofka_storage::{Claim, LogDirs};
 
@@ -104,6 +105,7 @@ impl Broker {
         }
         let dirs = Rc::clone(&self.dirs);
         self.leave_what_is_gone(cx, image, &dirs);
+        self.replicas.values_mut().for_each(|replica| replica.set_stored(image));
         let brokers_changed = !Arc::ptr_eq(&self.followed.brokers, &image.brokers);
         let configs_changed = !Arc::ptr_eq(&self.followed.configs, &image.configs);
         for topic in image.topics.values() {
@@ -160,14 +162,16 @@ impl Broker {
             if !self.is_caught_up {
                 return Some(Ask::Nothing);
             }
-            let feature = (RECOVERY_FEATURE.to_owned(), FeatureRange { min: 0, max: 1 });
+            let recovery = cx.plan.is_upgraded.then_some(RECOVERY_FEATURE);
+            let features = recovery.into_iter().chain(cx.plan.tiering.map(|_| TIERING_FEATURE));
+            let features = features.map(|name| (name.to_owned(), FeatureRange { min: 0, max: 1 }));
             return cx.plan.is_broker(self.node).then(|| {
                 Ask::Register(BrokerRegistration {
                     id: self.node,
                     incarnation: self.incarnation,
                     endpoints: Vec::new(),
                     rack: None,
-                    features: cx.plan.is_upgraded.then_some(feature).into_iter().collect(),
+                    features: features.collect(),
                     log_dirs: vec![Uuid::from_u128(1000 + self.node.0 as u128)],
                     previous_epoch: self.dirs.previous_epoch().map(BrokerEpoch),
                     synced_at: None,

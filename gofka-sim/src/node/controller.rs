@@ -201,6 +201,9 @@ fn decide(
             decisions::elect_by_logs(image, environment, &comparisons, false).records,
             Answer::Done,
         ),
+        Ask::ChangeTiering(change) => {
+            (decisions::change_tiering(image, &[change]).records, Answer::Done)
+        }
         Ask::Reassign(reassignment) => {
             let all = [reassignment];
             let decided = decisions::alter_reassignments(image, environment, &all, false);

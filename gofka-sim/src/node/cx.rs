@@ -1,10 +1,12 @@
 //! What a process sees of the world when something happens to it, and what it wants done.
 
 use std::cell::Cell;
+use std::sync::Arc;
 use std::time::Duration;
 
-use gofka_core::ids::{BrokerEpoch, Uuid};
+use gofka_core::ids::{BrokerEpoch, Offset, Uuid};
 use gofka_core::replica::IsrChange;
+use gofka_core::tiered::StoredLog;
 use gofka_core::time::Now;
 
 use crate::Mutation;
@@ -20,6 +22,8 @@ pub(crate) enum Timer {
     Tick,
     /// The disk is done with a log.
     Sync(PartitionId),
+    /// The wait of a task of tiered storage has ended.
+    Task(Call),
 }
 
 /// Something to be done in the world, in order.
@@ -61,6 +65,8 @@ pub(crate) struct Cx<'a> {
     pub(crate) broker_epoch: Option<BrokerEpoch>,
     /// Changes of in-sync replicas that the controller is to be asked for.
     pub(crate) changes: Vec<(PartitionId, IsrChange)>,
+    /// The offsets that reads need from the object store.
+    pub(crate) downloads: Vec<(PartitionId, Offset, Arc<StoredLog>)>,
 }
 
 impl<'a> Cx<'a> {
@@ -70,8 +76,8 @@ impl<'a> Cx<'a> {
         random: &'a mut Random,
         numbers: &'a Numbers,
     ) -> Self {
-        let (effects, changes) = (Vec::new(), Vec::new());
-        Self { now, plan, random, numbers, effects, broker_epoch: None, changes }
+        let (effects, changes, downloads) = Default::default();
+        Self { now, plan, random, numbers, effects, broker_epoch: None, changes, downloads }
     }
 
     pub(crate) fn send(&mut self, to: Address, message: Message) {

@@ -3,7 +3,6 @@
 
 use std::time::Duration;
 
-use gofka_core::ids::Offset;
 use gofka_core::replica::{Act, Following};
 use gofka_core::time::MonotonicMs;
 use gofka_storage::LogInDirs;
@@ -67,16 +66,14 @@ impl Replica {
         let log = LogInDirs { dirs: &self.dirs, log: &self.log, now: cx.now.wall };
         let (answer, records) = (&fetched.answer, fetched.records.clone());
         let mut owner = Owner { cx, replica: self };
-        let (node, partition) = (self.node, self.id);
+        let (node, partition, start) = (self.node, self.id, self.log.log_start_offset());
         match self.runner.follow(&mut owner, &log, &asked, answer, records) {
-            Ok(Some(Act::Append) | None) => {}
+            Ok(None) => {}
+            Ok(Some(Act::Append)) => self.tell_if_trimmed(cx, start),
             Ok(Some(Act::Truncate { .. })) => {
                 cx.tell(Fact::Cut { node, partition, end: self.log.log_end_offset() });
             }
-            Ok(Some(Act::StartOver { at: start, .. })) => {
-                cx.tell(Fact::Cut { node, partition, end: Offset::ZERO });
-                cx.tell(Fact::Opened { node, partition, start, batches: Vec::new() });
-            }
+            Ok(Some(Act::StartOver { at, .. })) => self.tell_start_over(cx, at),
             Ok(Some(Act::Wait)) => self.rest(cx),
             Err(error) => panic!("an answer to the last fetch continues the log: {error:?}"),
         }

@@ -183,6 +183,11 @@ impl Replica {
     /// Answers a follower, at once or when there is news.
     pub(crate) fn serve(&mut self, cx: &mut Cx<'_>, from: Address, call: Call, fetch: Fetch) {
         let log_start = self.log.log_start_offset();
+        if self.check_follower(cx, &fetch).is_ok()
+            && let Some(moved) = self.moved_to_tiered_storage(cx, &fetch)
+        {
+            return cx.send(from, Message::Fetched(call, moved));
+        }
         let parts = match self.parts(cx, &fetch) {
             Ok(parts) => parts,
             Err(error) => return cx.send(from, fetch.refused(call, error, log_start)),
@@ -216,8 +221,8 @@ impl Replica {
         fetch: &Fetch,
     ) -> Result<Option<(LeaderEpoch, Offset)>, ErrorCode> {
         self.check_follower(cx, fetch)?;
-        let own = self.log.log_start_offset()..=self.log.log_end_offset();
-        let ends = self.runner.end_offset_for_epoch(&*self.log, fetch.position.last_epoch);
+        let own = self.log_start_offset()..=self.log.log_end_offset();
+        let ends = self.end_offset_for_epoch(fetch.position.last_epoch);
         if cx.has(Mutation::LogsAreNotCompared) {
             return diverging(fetch.position, *own.start(), ends).map(|_| None);
         }
@@ -257,7 +262,7 @@ impl Replica {
         self.check_epoch(asked.leader_epoch)?;
         let high_watermark = self.high_watermark();
         let offset = match asked.sought {
-            Sought::Earliest => Some(self.log.log_start_offset()),
+            Sought::Earliest => Some(self.log_start_offset()),
             Sought::Latest => {
                 self.check_end(cx, followed_since)?;
                 Some(high_watermark)
@@ -285,11 +290,14 @@ impl Replica {
 
     /// Answers a consumer: everything up to the high watermark, or to the first transaction that is
     /// open.
-    pub(crate) fn read(&self, cx: &Cx<'_>, read: Read) -> Result<Readable, ErrorCode> {
+    pub(crate) fn read(&self, cx: &mut Cx<'_>, read: Read) -> Result<Readable, ErrorCode> {
         self.check_epoch(read.leader_epoch)?;
         let stable = self.log.last_stable_offset().min(self.high_watermark());
         let holds_back = read.committed && !cx.has(Mutation::OpenTransactionsAreRead);
         let up_to = if holds_back { stable } else { self.high_watermark() };
+        if read.from < self.log.log_start_offset() {
+            return self.read_remote(cx, (read.from, up_to), FETCH_BYTES);
+        }
         let found = self.log.read(read.from, FETCH_BYTES, up_to, true);
         let found = found.map_err(|error| error.code())?;
         let aborted = if read.committed {

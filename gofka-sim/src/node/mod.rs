@@ -14,9 +14,12 @@ mod following;
 mod leading;
 mod log_comparison;
 mod registry;
+mod remote;
 mod replica;
 mod shares;
 mod streams;
+mod tasks;
+mod tiered;
 mod transactions;
 mod witness;
 
@@ -42,6 +45,7 @@ pub(crate) use cx::{Cx, Effect, Numbers, Timer};
 use log_comparison::Round;
 use registry::Registry;
 use shares::Shares;
+use tiered::Tiered;
 pub(crate) use transactions::home;
 use transactions::{Transactions, Wanted, Writes};
 use witness::Witness;
@@ -75,6 +79,7 @@ pub(crate) struct Node {
     share_state: Coordinators<share::Shard>,
     shares: Shares,
     registry: Registry,
+    tiered: Tiered,
     asked: BTreeMap<Call, Asked>,
     /// By which the broker leads. Answers to its signs of life bring the metadata up to date.
     lease: LeaderLease,
@@ -106,6 +111,7 @@ impl Node {
             share_state: Coordinators::default(),
             shares: Shares::default(),
             registry: Registry::default(),
+            tiered: Tiered::new(id, &cx.plan.store),
             asked: BTreeMap::new(),
             lease: LeaderLease::new(now),
             check_lease_at: now,
@@ -139,6 +145,7 @@ impl Node {
                     replica.sync(cx);
                 }
             }
+            Timer::Task(task) => self.resume_task(cx, task),
             Timer::Tick => {
                 self.tick(cx);
                 cx.wake(TICK, Timer::Tick);
@@ -171,6 +178,9 @@ impl Node {
         }
         for replica in self.broker.replicas.values_mut() {
             replica.tick(cx);
+        }
+        if cx.plan.tiering.is_some() {
+            self.tick_tiered(cx);
         }
         self.ask_again(cx);
     }
@@ -252,7 +262,7 @@ impl Node {
                 let found = replica.ok_or(ErrorCode::UnknownTopicId);
                 let followed_since = self.lease.followed_since(cx.now.monotonic);
                 let found = found.and_then(|replica| replica.find(cx, asked, followed_since));
-                cx.send(from, Message::Found(call, found));
+                self.finish_find(cx, (from, call), asked, found);
             }
             other => self.receive_of_recovery(cx, from, other),
         }
@@ -343,6 +353,7 @@ impl Node {
         self.registry.shards.follow(cx, replicas);
         self.shares.follow(cx, &self.image, replicas, &mut self.groups);
         self.make_internal_topics(cx);
+        self.start_downloads(cx);
         for (partition, change) in std::mem::take(&mut cx.changes) {
             let ask = self.alteration(partition, &change);
             self.ask(cx, Why::Alter(partition, change), ask);

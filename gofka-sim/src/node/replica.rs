@@ -16,8 +16,10 @@ use gofka_core::record::{Batch, split};
 use gofka_core::replica::{
     Committed, IsrChange, LeaderRules, PartitionOwner, PartitionRunner, counts_unsynced,
 };
+use gofka_core::tiered::StoredLog;
 use gofka_raft::{MetadataImage, PartitionImage};
 use gofka_storage::{Log, LogDirs};
+use gofka_tiered::Block;
 
 use super::cx::{Cx, Timer};
 use super::following::Fetching;
@@ -41,6 +43,10 @@ pub(crate) struct Replica {
     pub(crate) log: Arc<Log>,
     /// The metadata that it has seen last.
     pub(crate) image: PartitionImage,
+    /// What that metadata says of the objects of a tiered partition.
+    pub(super) stored: Option<Arc<StoredLog>>,
+    /// The blocks that were downloaded last.
+    pub(super) blocks: Vec<Block>,
     pub(super) runner: PartitionRunner,
     pub(super) waiting: Waiting,
     pub(super) fetching: Fetching,
@@ -66,6 +72,8 @@ impl Replica {
             dirs: Rc::clone(dirs),
             log,
             image: PartitionImage { leader_epoch: LeaderEpoch::NONE, ..PartitionImage::default() },
+            stored: None,
+            blocks: Vec::new(),
             runner,
             waiting: Waiting::default(),
             fetching: Fetching::default(),
@@ -87,8 +95,10 @@ impl Replica {
         if (leader, epoch) != (self.image.leader, self.image.leader_epoch) {
             self.fetching = Fetching::default();
         }
-        self.image = partition.clone();
         let told = partition.appointment(&image.brokers);
+        self.set_stored(image);
+        self.prepare_to_lead(cx, &told);
+        self.image = partition.clone();
         let now = cx.now.monotonic;
         self.runner.set_leadership(&mut Owner { cx, replica: self }, &told, now);
         self.release(cx);
@@ -153,6 +163,7 @@ impl Replica {
         self.release(cx);
         self.tick_following(cx);
         self.compact_sometimes(cx);
+        self.apply_local_retention(cx);
     }
 
     /// The controller's answer to a change of the ISR.
