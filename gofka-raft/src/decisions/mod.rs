@@ -39,6 +39,8 @@ mod replication;
 mod restore;
 mod schema_store;
 mod tiering;
+#[cfg(test)]
+mod tiering_tests;
 mod tokens;
 mod topic_name;
 mod topics;

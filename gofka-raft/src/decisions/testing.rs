@@ -5,11 +5,11 @@ use std::collections::BTreeMap;
 
 use gofka_core::error::ApiError;
 
-use super::{Decision, Environment};
-use crate::image::{Endpoint, MetadataImage, PartitionImage};
+use super::{Decision, Environment, RECOVERY_FEATURE};
+use crate::image::{ConfigResource, Endpoint, MetadataImage, PartitionImage, TIERING_FEATURE};
 use crate::request_types::{
-    AlterPartitions, BrokerEpoch, BrokerHeartbeat, BrokerRegistration, ConfigAlteration,
-    CreatedTopic, HeartbeatAnswer, IsrChange, IsrMember, NewTopic, PartitionState,
+    AlterOp, AlterPartitions, BrokerEpoch, BrokerHeartbeat, BrokerRegistration, ConfigAlteration,
+    CreatedTopic, FeatureRange, HeartbeatAnswer, IsrChange, IsrMember, NewTopic, PartitionState,
 };
 use gofka_core::config::StaticConfig;
 use gofka_core::ids::{NodeId, PartitionIndex, Uuid};
@@ -60,6 +60,38 @@ impl Cluster {
             cluster.register(&registration).unwrap();
         }
         cluster
+    }
+
+    /// Brokers 0 to `count`, each with an object store.
+    pub(crate) fn with_object_store(count: i32) -> Self {
+        let mut cluster = Self::of_brokers(0);
+        for id in 0..count {
+            cluster.join_with_features(id, &[RECOVERY_FEATURE, TIERING_FEATURE]);
+        }
+        cluster.run(|image, _| super::raise_recovery_feature(image));
+        cluster
+    }
+
+    /// A new broker that supports level 1 of `features` is there, and has caught up.
+    pub(crate) fn join_with_features(&mut self, id: i32, features: &[&str]) {
+        let range = |name: &&str| ((*name).to_owned(), FeatureRange { min: 0, max: 1 });
+        let features = features.iter().map(range).collect();
+        self.register(&BrokerRegistration { features, ..registration(id, 1) }).unwrap();
+        self.catch_up(id);
+    }
+
+    /// Sets `settings` on `topic`, all or none.
+    pub(crate) fn configure(
+        &mut self,
+        topic: &str,
+        settings: &[(&str, &str)],
+    ) -> Result<(), ApiError> {
+        let set = |(name, value): &(&str, &str)| {
+            ((*name).to_owned(), AlterOp::Set, Some((*value).to_owned()))
+        };
+        let (resource, changes) =
+            (ConfigResource::topic(topic), settings.iter().map(set).collect());
+        self.alter(&[ConfigAlteration::Incremental { resource, changes }]).remove(0)
     }
 
     /// A new broker is there, and has caught up.

@@ -7,6 +7,8 @@ mod groups;
 #[cfg(test)]
 mod tests;
 mod tiering;
+#[cfg(test)]
+mod tiering_tests;
 mod topics;
 
 use std::collections::BTreeSet;
