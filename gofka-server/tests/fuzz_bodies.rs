@@ -42,6 +42,8 @@ mod request;
 mod schemas;
 #[path = "../../fuzz/bodies/settings.rs"]
 mod settings;
+#[path = "../../fuzz/bodies/stored_objects.rs"]
+mod stored_objects;
 #[path = "../../fuzz/bodies/tokens.rs"]
 mod tokens;
 #[path = "../../fuzz/bodies/topic_patterns.rs"]
@@ -188,6 +190,11 @@ fn the_registry_loads_any_records() {
 #[test]
 fn schemas_and_their_data_take_any_bytes() {
     feed(schemas::seeds(), 50, schemas::run);
+}
+
+#[test]
+fn objects_in_the_store_take_any_bytes() {
+    feed(stored_objects::seeds(), 300, stored_objects::run);
 }
 
 #[test]

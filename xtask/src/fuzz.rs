@@ -12,7 +12,7 @@ use crate::{root, step};
 const CARGO_FUZZ: &str = "0.13.1";
 
 /// Every target, and what it gets.
-const TARGETS: [&str; 22] = [
+const TARGETS: [&str; 23] = [
     "request",
     "handler",
     "records",
@@ -35,6 +35,7 @@ const TARGETS: [&str; 22] = [
     "registry_requests",
     "registry_records",
     "schemas",
+    "stored_objects",
 ];
 
 /// What an input may be at most; long ones are slow and find little.
