@@ -12,8 +12,8 @@ import (
 
 const (
 	transactionInterval = 50 * time.Millisecond
-	// A long transaction has so many rounds of records, and spans several uploads.
-	longRounds      = 20
+	// A long transaction stays open for this time, and spans several uploads.
+	longTransaction = time.Second
 	recordsPerRound = 6
 )
 
@@ -25,14 +25,14 @@ func transact(ctx context.Context, j *journal, o options, producer int, known *e
 	client := transactional(o, producer)
 	sequence := 0
 	pace(ctx, transactionInterval, func() {
-		rounds := 1
+		until := time.Now()
 		if random.IntN(16) == 0 {
-			rounds = longRounds
+			until = until.Add(longTransaction)
 		}
 		first := sequence
 		var records []*kgo.Record
 		err := client.BeginTransaction()
-		for round := 0; round < rounds && err == nil; round++ {
+		for round := 0; err == nil && (round == 0 || time.Now().Before(until)); round++ {
 			if round > 0 {
 				time.Sleep(transactionInterval)
 			}

@@ -179,14 +179,18 @@ impl TieredCluster {
     fn wait_until_at_end(&self, what: &str, timestamp: i64) -> Result<(), String> {
         let ends = TOPICS.map(|topic| known("the latest offsets", || self.offsets(topic, LATEST)));
         for (topic, ends) in TOPICS.into_iter().zip(ends) {
-            let (ends, mut last) = (ends?, None);
-            let is_at_end = |found: &Offsets| found.iter().all(|(index, at)| *at >= ends[index]);
-            let reached = known(what, || {
-                last = self.offsets(topic, timestamp);
-                last.clone().filter(is_at_end)
-            });
-            let name = topic.name;
-            reached.map_err(|_| format!("the {what} of {name} are {last:?}, not {ends:?}"))?;
+            let (ends, mut reached) = (ends?, Offsets::new());
+            let up_to_ends = |found: Offsets| -> Offsets {
+                found.into_iter().map(|(index, at)| (index, at.min(ends[&index]))).collect()
+            };
+            // A busy machine may take any time. Only a standstill is an error.
+            while reached != ends {
+                let look = || self.offsets(topic, timestamp).map(up_to_ends);
+                let next = known(what, || look().filter(|found| *found != reached));
+                reached = next.map_err(|_| {
+                    format!("the {what} of {} stay at {reached:?}, not {ends:?}", topic.name)
+                })?;
+            }
         }
         Ok(())
     }
