@@ -113,6 +113,8 @@ pub const KNOWN_DIFFERENCES: &[KnownDifference] = &[
         "log.cleaner.io.max.bytes.per.second/",
         NO_RATE,
     ),
+    known("incremental-alter-configs/borders", 1..=1, "remote.backup.", OURS),
+    known("incremental-alter-configs/borders", 1..=1, "remote.storage.", OURS),
     known("incremental-alter-configs/borders", 1..=1, "replica.balancing.", OURS),
     known("list-offsets/errors", 2..=11, "isolation level 7/", INTERNAL_ERROR),
     known("fetch/replica", 4..=18, "replica", "followers fetch on the internal listener only"),
