@@ -88,7 +88,7 @@ applies.
 To change a setting, run `gofka config set --topic orders retention.ms=86400000`. To return to the
 default, run `gofka config delete --topic orders retention.ms`.
 
-Gofka has no tiered storage, so topics refuse `remote.storage.enable=true`.
+The `local.` and `remote.` settings apply to [tiered storage](../guides/tiered-storage.md).
 ";
 
 const GROUPS: &str = "\
