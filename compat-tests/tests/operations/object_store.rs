@@ -123,7 +123,10 @@ fn commands_metrics_and_the_console_follow_a_store_that_works_and_fails() {
     for topic in TOPICS {
         shell.write_old_and_new(topic);
     }
-    let has_left_the_disk = |row: &Value| row["local_start_offset"] == 2;
+    // The broker updates the status of an upload after the segments have left the disk.
+    let has_left_the_disk = |row: &Value| {
+        row["local_start_offset"] == 2 && row["local_bytes"] == 0 && row["next_upload_offset"] == 2
+    };
     let rows = rows_when(&shell.broker, "storage status", |rows| {
         rows.len() == TOPICS.len() && rows.iter().all(has_left_the_disk)
     });

@@ -138,8 +138,10 @@ fn small_original(store: &Settings, more: &[(&str, &str)]) -> Broker {
     let node = Broker::start(Kind::Gofka, &[with_backups(store), more.to_vec()].concat());
     run(&node, &format!("topic create orders old {TIERED}"), "");
     run(&node, &format!("topic create prices {COMPACTED}"), "");
-    run(&node, "produce orders", &lines(0..100));
-    run(&node, "produce old", &lines(0..100));
+    // Tests count the objects. A backup between two batches would make two of them.
+    let one_batch = "-X linger.ms=10000 -X batch.num.messages=100";
+    run(&node, &format!("produce orders {one_batch}"), &lines(0..100));
+    run(&node, &format!("produce old {one_batch}"), &lines(0..100));
     run(&node, "produce prices -K :", "tea:3\n");
     wait_for_backup(&node, store, "orders old prices");
     node

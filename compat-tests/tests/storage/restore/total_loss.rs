@@ -173,9 +173,10 @@ fn fill(node: &Broker) -> User {
     run(node, "topic create plain", "");
     run(node, "produce prices -K :", "rice:1\nsalt:2\n");
     for (topic, group, queue) in [("jobs", "billing", "workers"), ("plain", "audit", "sweepers")] {
+        // This comes first, because it reaches the other brokers a little later.
+        run(node, &format!("config set --group {queue} share.auto.offset.reset=earliest"), "");
         run(node, &format!("produce {topic}"), &lines(0..5));
         assert_eq!(run(node, &format!("consume {topic} -g {group} -n 3"), ""), lines(0..3));
-        run(node, &format!("config set --group {queue} share.auto.offset.reset=earliest"), "");
         assert_eq!(work(node, queue, topic), "01234");
     }
     run(node, "produce jobs", "5\n");
