@@ -60,7 +60,13 @@ fn backup_and_owner(bucket: &Bucket) -> [(u8, Vec<u8>); 2] {
     let get = |key: &str| done(bucket.get(key, 1 << 20)).unwrap().unwrap().0;
     let (cluster_id, metadata_offset) = (CLUSTER.to_owned(), Offset(END));
     let records = vec![b"record".to_vec(), Vec::new()];
-    let backup = Backup { cluster_id, metadata_offset, taken_at: TimestampMs(1), records };
+    let backup = Backup {
+        cluster_id,
+        metadata_offset,
+        taken_at: TimestampMs(1),
+        has_authorizer: true,
+        records,
+    };
     let key = done(backup.write(bucket, 7)).unwrap();
     let mut backup = get(&key);
     backup.truncate(backup.len() - size_of::<u32>());

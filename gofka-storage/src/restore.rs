@@ -18,8 +18,10 @@ use crate::names::{self, Folder};
 
 /// The root of an empty ext4 file system has this directory.
 const LOST_AND_FOUND: &str = "lost+found";
-/// What a restore writes beside the partitions and the metadata log.
-const WRITTEN: [&str; 8] = [
+/// The directory of the node's keys.
+const KEYS: &str = "tls";
+/// What a restore writes beside the partitions, the keys and the metadata log.
+const WRITTEN: [&str; 7] = [
     names::CLEAN_SHUTDOWN,
     names::CLEANER_OFFSETS,
     names::HIGH_WATERMARKS,
@@ -27,7 +29,6 @@ const WRITTEN: [&str; 8] = [
     names::LOG_STARTS,
     names::META_PROPERTIES,
     names::RECOVERY_POINTS,
-    "tls",
 ];
 
 /// The marked directories of a running restore. Dropping it leaves the markers in place.
@@ -120,6 +121,15 @@ fn is_written_by_restore(entry: &DirEntry) -> bool {
     let name = entry.file_name().to_string_lossy().into_owned();
     if let Folder::Log(_) = names::parse_folder(&name) {
         let is_own = |file: DirEntry| names::is_own_file(&file.file_name().to_string_lossy());
+        return fs::read_dir(entry.path()).is_ok_and(|files| files.flatten().all(is_own));
+    }
+    if name == KEYS {
+        let is_own = |file: DirEntry| {
+            let name = file.file_name().to_string_lossy().into_owned();
+            let name = name.strip_suffix(".tmp").unwrap_or(&name);
+            ["node.key", "credentials.json"].contains(&name)
+                || (name.starts_with("authority-") && name.ends_with(".key"))
+        };
         return fs::read_dir(entry.path()).is_ok_and(|files| files.flatten().all(is_own));
     }
     names::is_metadata_log(&name) || WRITTEN.contains(&name.strip_suffix(".tmp").unwrap_or(&name))

@@ -26,6 +26,9 @@ pub struct Backup {
     pub metadata_offset: Offset,
     /// When the backup was made.
     pub taken_at: TimestampMs,
+    /// Whether the broker that wrote the backup had `authorizer.class.name`. The metadata does not
+    /// say that.
+    pub has_authorizer: bool,
     /// The metadata records, each as it is in the metadata log.
     pub records: Vec<Vec<u8>>,
 }

@@ -27,8 +27,14 @@ const BACKUP_SLACK_BYTES: u64 = 1 << 20;
 pub enum Backups {
     /// The cluster makes none.
     Off,
-    /// The records before this offset have to be uploaded now. Later ones may wait.
-    UpTo(Offset),
+    /// The records before `due` have to be uploaded now. Later ones may wait.
+    UpTo {
+        /// The high watermark when the backup became due.
+        due: Offset,
+        /// The last stable offset at that moment. A transaction that was open then is backed up as
+        /// unstable even if it has ended since, because its marker is not before `due`.
+        stable: Offset,
+    },
 }
 
 /// What a decision follows from.
@@ -211,7 +217,7 @@ impl Situation<'_> {
         // The local log starts later than that only if the metadata was rolled back.
         let (from, stable) = (base.end.max(self.log.log_start_offset()), self.stable_end());
         let mut end = self.closed_end(tiering);
-        if let Backups::UpTo(due) = self.backups {
+        if let Backups::UpTo { stable: due, .. } = self.backups {
             let is_full = self.log.bytes_in(&(from..stable))? >= self.object_bytes_max;
             end = if is_full { stable } else { end.max(due.min(stable)) };
         }
@@ -226,7 +232,7 @@ impl Situation<'_> {
             }
         }
         match self.backups {
-            Backups::UpTo(due) if base.unstable.len() < UNSTABLE_OBJECTS_MAX => {
+            Backups::UpTo { due, .. } if base.unstable.len() < UNSTABLE_OBJECTS_MAX => {
                 let offsets = base.backup_end().max(from)..due.min(self.high_watermark);
                 Ok(self.upload(offsets, &base.unstable, from)?.map(Step::AppendUnstable))
             }
@@ -235,7 +241,7 @@ impl Situation<'_> {
     }
 
     fn next_backup(&self, base: &StoredLog) -> Result<Option<Step>, StorageError> {
-        let Backups::UpTo(due) = self.backups else { return Ok(None) };
+        let Backups::UpTo { due, .. } = self.backups else { return Ok(None) };
         if self.has_lost_backed_up_records() {
             return Ok(None);
         }

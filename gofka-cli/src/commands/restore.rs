@@ -35,6 +35,10 @@ pub struct Request {
     /// The ID of the cluster to restore, if the store has backups of several
     #[arg(long, value_name = "ID")]
     pub cluster: Option<String>,
+    /// Restore this topic without its records, for example because one of its objects is lost; can
+    /// be repeated
+    #[arg(long, value_name = "NAME")]
+    pub skip_topic: Vec<String>,
     /// A settings file of a broker, for example with the store's endpoint and credentials
     #[arg(long, value_name = "FILE")]
     pub config: Option<PathBuf>,
@@ -220,8 +224,7 @@ fn describe(summary: &Summary, notes: &[String]) -> String {
     if !summary.empty_topics.is_empty() {
         let _ = writeln!(
             text,
-            "These topics are neither tiered nor compacted, so their records are NOT in the \
-             backup: {}",
+            "These topics will be EMPTY, because the backup has none of their records: {}",
             summary.empty_topics.join(", ")
         );
     }

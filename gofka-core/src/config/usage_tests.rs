@@ -59,7 +59,7 @@ fn read_code(dir: &Path, code: &mut Vec<String>) {
 fn used(modules: [&str; 3]) -> [BTreeSet<String>; 3] {
     let root = Path::new(env!("CARGO_MANIFEST_DIR")).join("..");
     let mut code = Vec::new();
-    for name in ["gofka-core", "gofka-groups", "gofka-raft", "gofka-server"] {
+    for name in ["gofka-core", "gofka-groups", "gofka-raft", "gofka-server", "gofka-tiered"] {
         read_code(&root.join(name).join("src"), &mut code);
     }
     let name = |rest: &str| {

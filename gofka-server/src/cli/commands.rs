@@ -52,7 +52,7 @@ fn find_backup(request: &restore::Request) -> Result<restore::Found, String> {
     }
     let (file, environment) = (request.config.clone(), super::environment());
     let inputs = Inputs { role: Role::Combined, file, environment, flags };
-    crate::restore::find(&inputs, request.cluster.as_deref())
+    crate::restore::find(&inputs, request)
 }
 
 /// The broker's flags, for manual pages and shells.

@@ -1,20 +1,20 @@
 //! Finds and reads the metadata backups in the object store, and summarizes them.
 
+use std::sync::Arc;
 use std::time::Duration;
 
+use futures_util::TryStreamExt;
 use gofka_auth::sasl::NOBODY;
 use gofka_cli::commands::restore::Summary;
-use gofka_core::ids::NodeId;
+use gofka_core::ids::Uuid;
 use gofka_core::tiered::StoredKind;
 use gofka_core::time::TimestampMs;
-use gofka_core::topic_name::is_internal;
+use gofka_core::topic_name::{is_internal, is_valid};
 use gofka_raft::record::MetadataRecord;
 use gofka_raft::{MetadataImage, TopicImage};
 use gofka_tiered::backup::Backup;
 use gofka_tiered::owner::Owner;
-use gofka_tiered::{Bucket, StoreError};
-
-use crate::config::ServerConfig;
+use gofka_tiered::{Bucket, StoreError, layout};
 
 /// The pauses before a failed or corrupt download is repeated.
 pub(super) const RETRY_PAUSES: [Duration; 3] =
@@ -27,6 +27,8 @@ pub(super) const REPAIR: &str = "Check the store and its credentials, then run t
 pub(super) struct Candidate {
     pub(super) image: MetadataImage,
     taken_at: TimestampMs,
+    /// Whether the original had `authorizer.class.name`.
+    pub(super) has_authorizer: bool,
     /// The restored cluster that now owns this cluster's objects.
     pub(super) taken_over_by: Option<String>,
 }
@@ -82,11 +84,28 @@ async fn read(
     cluster: &str,
     is_named: bool,
 ) -> Result<Option<(Owner, Backup)>, StoreError> {
-    let Some((owner, _)) = Owner::read(bucket, cluster).await? else { return Ok(None) };
+    let owner = match Owner::read(bucket, cluster).await {
+        Ok(None) | Err(StoreError::Corrupt { .. }) if is_named => listed(bucket, cluster).await?,
+        read => read?.map(|(owner, _)| owner),
+    };
+    let Some(owner) = owner else { return Ok(None) };
     let key = owner.backup.as_ref().filter(|_| is_named || owner.taken_over_by.is_none());
     let Some(key) = key else { return Ok(None) };
     let backup = Backup::read(bucket, key).await?;
     Ok(Some((owner, backup)))
+}
+
+/// Stands in for a lost `owner` object: it names the latest backup that the store lists.
+async fn listed(bucket: &Bucket, cluster: &str) -> Result<Option<Owner>, StoreError> {
+    let keys: Vec<String> = bucket.store().list(&layout::backups(cluster)).try_collect().await?;
+    let complete = keys.into_iter().filter(|key| key.ends_with(".backup"));
+    let latest = complete.filter_map(|key| Some((layout::parse_backup(&key)?, key))).max();
+    Ok(latest.map(|(metadata_offset, key)| Owner {
+        claim: Uuid::nil(),
+        metadata_offset,
+        backup: Some(key),
+        taken_over_by: None,
+    }))
 }
 
 fn decode(cluster: &str, owner: Owner, backup: &Backup) -> Result<Candidate, String> {
@@ -100,20 +119,36 @@ fn decode(cluster: &str, owner: Owner, backup: &Backup) -> Result<Candidate, Str
             .map_err(|error| format!("the object {key} may be from a newer release: {error}"))?;
         image.replay(&record).map_err(|error| format!("the object {key} is corrupt: {error}"))?;
     }
-    Ok(Candidate { image, taken_at: backup.taken_at, taken_over_by: owner.taken_over_by })
+    // Topic names and cluster ids become paths.
+    let is_plain = |id: &String| !["", ".", ".."].contains(&id.as_str()) && !id.contains('/');
+    if !image.topics.keys().all(|name| is_valid(name.as_str()))
+        || !image.bucket.origins.iter().all(is_plain)
+    {
+        return Err(format!(
+            "the object {key} is corrupt: it has an invalid topic name or cluster ID"
+        ));
+    }
+    let Backup { taken_at, has_authorizer, .. } = *backup;
+    Ok(Candidate { image, taken_at, has_authorizer, taken_over_by: owner.taken_over_by })
 }
 
 impl Candidate {
-    /// What a node with `config` would restore.
-    pub(super) fn summary(&self, config: &ServerConfig) -> Summary {
+    /// Leaves out the records of `topic`, which is then restored empty.
+    pub(super) fn skip_records(&mut self, topic: &str) -> Result<(), String> {
+        let id = self.image.topic(topic).map(|topic| topic.id);
+        let id =
+            id.ok_or_else(|| format!("--skip-topic names {topic:?}, which is not in the backup"))?;
+        Arc::make_mut(&mut self.image.stored_logs).remove(&id);
+        Ok(())
+    }
+
+    /// What would be restored.
+    pub(super) fn summary(&self) -> Summary {
         let image = &self.image;
         let topics = || image.topics.values().filter(|topic| !is_internal(topic.name.as_str()));
         let is_empty = |topic: &TopicImage| {
             let mut logs = image.stored_logs.get(&topic.id).into_iter().flat_map(|it| it.values());
-            let settings = image.topic_config(topic.name.as_str(), NodeId::NONE, &config.fixed);
-            logs.all(|log| log.kind == StoredKind::None)
-                && !image.is_tiered(topic.id)
-                && !settings.cleanup_policy.compact
+            logs.all(|log| log.record_bytes == 0 && log.unstable.is_empty())
         };
         let mut summary = Summary {
             cluster: image.cluster_id.to_string(),

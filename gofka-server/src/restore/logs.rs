@@ -30,6 +30,7 @@ use crate::partition::blocking;
 const DOWNLOADS_MAX: usize = 16;
 /// A segment's offsets must stay within 2^31 of its first one.
 const SEGMENT_OFFSETS_MAX: i64 = 1 << 30;
+const SKIP: &str = "If the object is lost, restore without the topic's records: --skip-topic NAME";
 
 /// All restored partitions.
 pub(super) type RestoredLogs = HashMap<TopicPartition, RestoredLog>;
@@ -160,7 +161,7 @@ impl Downloader<'_> {
                 Err(Failure::Log(why)) => return Err(why),
                 Err(Failure::Store(error)) => match pauses.next() {
                     Some(pause) => tokio::time::sleep(*pause).await,
-                    None => return Err(format!("{error}. {REPAIR}")),
+                    None => return Err(format!("{error}. {REPAIR}. {SKIP}")),
                 },
             }
         }

@@ -12,7 +12,7 @@ mod security;
 
 use std::path::PathBuf;
 
-use gofka_cli::commands::restore::{Found, Restore};
+use gofka_cli::commands::restore::{Found, Request, Restore};
 use gofka_core::config::{ConfigKey, key_of_broker_or_listener};
 use gofka_core::ids::NodeId;
 use gofka_core::secrets::holds_secret;
@@ -35,7 +35,7 @@ const CLOSING_THREADS: usize = 16;
 
 const STATIC_SETTINGS: &str = "The backup lacks the settings from the old nodes' flags, files and \
                                variables, such as log.retention.ms and remote.backup.interval.ms. \
-                               Give them to the new node too.";
+                               Give them to this command and to the new node.";
 
 /// Everything that a restore needs once the user has agreed.
 struct Job {
@@ -46,8 +46,8 @@ struct Job {
     access: Option<Access>,
 }
 
-/// Finds the backup of `cluster`, or else all backups, for a node with these `inputs`.
-pub(crate) fn find(inputs: &Inputs, cluster: Option<&str>) -> Result<Found, String> {
+/// Finds the backup that `request` names, or else all backups, for a node with these `inputs`.
+pub(crate) fn find(inputs: &Inputs, request: &Request) -> Result<Found, String> {
     let config = ServerConfig::load(inputs).map_err(|problems| problems.0.join("\n"))?;
     if config.role != Role::Combined {
         return Err("a restored cluster begins as one node that is both broker and controller. \
@@ -58,18 +58,24 @@ pub(crate) fn find(inputs: &Inputs, cluster: Option<&str>) -> Result<Found, Stri
     RestoreTarget::check(&directories(&config)).map_err(|error| error.to_string())?;
     let runtime = Runtime::new().map_err(|error| format!("cannot start threads: {error}"))?;
     let bucket = tiered::open_bucket(store)?;
-    let mut found = runtime.block_on(backups::find(&bucket, &store.url, cluster))?;
+    let mut found =
+        runtime.block_on(backups::find(&bucket, &store.url, request.cluster.as_deref()))?;
     if found.len() > 1 {
-        return Ok(Found::Several(found.iter().map(|it| it.summary(&config)).collect()));
+        return Ok(Found::Several(found.iter().map(Candidate::summary).collect()));
     }
-    let backup = found.remove(0);
-    let access = Access::of(&backup.image, &config);
+    let mut backup = found.remove(0);
+    request.skip_topic.iter().try_for_each(|topic| backup.skip_records(topic))?;
+    let access = Access::of(&backup, &config)?;
     let mut notes = vec![STATIC_SETTINGS.to_owned()];
     notes.extend(access.iter().flat_map(Access::notes));
     notes.extend(backup.taken_over_by.iter().map(|other| {
         format!("Cluster {other} has taken this cluster's objects over, and may have deleted some.")
     }));
-    let summary = backup.summary(&config);
+    let secrets = inputs.flags.iter().filter(|(name, value)| is_secret(name, value));
+    notes.extend(
+        secrets.map(|(name, _)| format!("The start command omits the secret {name}. Add it.")),
+    );
+    let summary = backup.summary();
     let job = Job { runtime, config, bucket, backup, access };
     Ok(Found::One(Box::new(Restore {
         summary,
@@ -142,14 +148,15 @@ fn check_online(dirs: &LogDirs) -> Result<(), String> {
     failed.map_or(Ok(()), |(dir, why)| Err(format!("{} has failed: {why}", dir.display())))
 }
 
+fn is_secret(name: &str, value: &str) -> bool {
+    key_of_broker_or_listener(name).is_some_and(ConfigKey::is_sensitive) || holds_secret(value)
+}
+
 /// The command line of a broker with the same file and flags. Secrets are left out.
 fn start_command(inputs: &Inputs) -> String {
     let file = inputs.file.iter().map(|file| ("config", file.display().to_string()));
-    let flags = inputs.flags.iter().map(|(name, value)| {
-        let is_sensitive = key_of_broker_or_listener(name).is_some_and(ConfigKey::is_sensitive);
-        let is_secret = is_sensitive || holds_secret(value);
-        (name.as_str(), if is_secret { "[hidden]".to_owned() } else { value.clone() })
-    });
+    let flags = inputs.flags.iter().filter(|(name, value)| !is_secret(name, value));
+    let flags = flags.map(|(name, value)| (name.as_str(), value.clone()));
     let words = file.chain(flags).map(|(name, value)| quoted(format!("--{name}={value}")));
     std::iter::once("gofka".to_owned()).chain(words).collect::<Vec<_>>().join(" ")
 }

@@ -9,9 +9,9 @@ use std::collections::BTreeMap;
 use gofka_core::ids::Uuid;
 use gofka_core::security::PlainAccess;
 use gofka_core::time::TimestampMs;
-use gofka_raft::MetadataImage;
 use gofka_raft::image::trust::{Encryption, Installed, NodeTrust, Trust, TrustPolicy};
 
+use super::backups::Candidate;
 use crate::config::{SecurityProtocol, ServerConfig};
 use crate::security::trust::certificates::PrivateKey;
 use crate::security::trust::keyring::{Credentials, Keyring};
@@ -22,6 +22,9 @@ const NEW_CA: &str = "The new cluster gets a new CA. Passwords stay valid, but T
 const CLOSED: &str = "The original's listener or authorizer settings restricted unauthenticated \
                       clients, and the given settings do not. The new cluster refuses such \
                       clients until you run gofka listener open.";
+const NEEDS_AUTHORIZER: &str = "the original had an authorizer and an SSL listener. Without the \
+                                authorizer, every client with a certificate could read and write \
+                                all topics. Give the old nodes' settings with --config";
 
 /// How clients reach a restored cluster that had a CA, users or ACLs.
 pub(super) struct Access {
@@ -32,29 +35,32 @@ pub(super) struct Access {
 }
 
 impl Access {
-    /// The access to a node with `config` that restores `backup`; `None` if it needs no CA.
-    pub(super) fn of(backup: &MetadataImage, config: &ServerConfig) -> Option<Self> {
-        let old = &backup.trust.policy;
-        if old.signer.is_none() && !backup.has_users() && backup.acls.is_empty() {
-            return None;
+    /// The access to a node with `config` that restores `candidate`; `None` if it needs no CA. An
+    /// error if the metadata cannot make up for the missing settings.
+    pub(super) fn of(candidate: &Candidate, config: &ServerConfig) -> Result<Option<Self>, String> {
+        let (backup, old) = (&candidate.image, &candidate.image.trust.policy);
+        let had = |protocol: SecurityProtocol| {
+            let mut endpoints = backup.brokers.values().flat_map(|broker| &broker.endpoints);
+            endpoints.any(|it| it.security_protocol == protocol as i16)
+        };
+        let lacks_authorizer = candidate.has_authorizer && config.authorizer.is_none();
+        if lacks_authorizer && had(SecurityProtocol::Ssl) {
+            return Err(NEEDS_AUTHORIZER.to_owned());
         }
-        // Without the built-in listener, only an authorizer lets a cluster have ACLs.
-        let had_authorizer = !backup.acls.is_empty() && !old.has_tls_listener;
-        let lacks_authorizer = had_authorizer && config.authorizer.is_none();
-        let mut endpoints = backup.brokers.values().flat_map(|broker| &broker.endpoints);
-        let had_plaintext =
-            endpoints.any(|it| it.security_protocol == SecurityProtocol::Plaintext as i16);
         let has_plaintext =
             config.listeners.iter().any(|it| it.protocol == SecurityProtocol::Plaintext);
         let is_tightened = old.plain != PlainAccess::Closed
-            && (lacks_authorizer || (has_plaintext && !had_plaintext));
-        let lacks_listener = backup.has_users() && !config.has_authenticating_listener();
-        Some(Self {
-            // This also makes ACLs apply to authenticated clients.
-            has_tls_listener: old.has_tls_listener || lacks_listener || lacks_authorizer,
+            && (lacks_authorizer || (has_plaintext && !had(SecurityProtocol::Plaintext)));
+        if !is_tightened && old.signer.is_none() && !backup.has_users() && backup.acls.is_empty() {
+            return Ok(None);
+        }
+        Ok(Some(Self {
+            // This also makes ACLs apply to authenticated clients, so it is not set for an original
+            // that let them do everything.
+            has_tls_listener: old.has_tls_listener || lacks_authorizer,
             plain: if is_tightened { PlainAccess::Closed } else { old.plain },
             is_tightened,
-        })
+        }))
     }
 
     /// What the user has to know.

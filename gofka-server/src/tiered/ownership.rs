@@ -163,6 +163,7 @@ async fn change(shared: &Shared, change: TieringChange) -> Result<(), String> {
 
 async fn write_backup(shared: &Shared, image: Arc<MetadataImage>) -> Result<String, String> {
     let taken_at = shared.options.clock.now().wall;
+    let has_authorizer = shared.options.config.authorizer.is_some();
     let backup = blocking(move || {
         // Delegation tokens depend on a secret that is not in the metadata, and end within days.
         let is_kept = |record: &MetadataRecord| {
@@ -174,6 +175,7 @@ async fn write_backup(shared: &Shared, image: Arc<MetadataImage>) -> Result<Stri
             cluster_id: image.cluster_id.to_string(),
             metadata_offset: image.offset,
             taken_at,
+            has_authorizer,
             records,
         }
     });
@@ -186,6 +188,11 @@ pub(super) async fn take_over(shared: &Shared) -> Result<(), String> {
     let _turn = shared.owner_turn.lock().await;
     let image = shared.options.controller.image();
     let (own, lineage, mut origins) = (&image.cluster_id, image.lineage(), Vec::new());
+    if !image.bucket.origins.is_empty() && shared.backup_interval().is_none() {
+        let why = "this cluster makes no backups, and a take-over deletes those of the original. \
+                   Set remote.backup.interval.ms first";
+        return Err(why.to_owned());
+    }
     for origin in &image.bucket.origins {
         let found = Found::read_to_take_over(shared, origin).await?;
         let other = found.owner.as_ref().and_then(|owner| owner.taken_over_by.as_ref());

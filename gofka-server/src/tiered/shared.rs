@@ -59,6 +59,8 @@ pub(super) struct Progress {
     pub(super) due_since: VecDeque<(Offset, MonotonicMs)>,
     /// The records before this offset are due for their backup.
     pub(super) backup_up_to: Offset,
+    /// The last stable offset when they became due.
+    pub(super) backup_stable: Offset,
     /// Whether a task is working on the partition.
     pub(super) is_running: bool,
 }

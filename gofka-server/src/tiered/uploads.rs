@@ -94,6 +94,7 @@ fn check_all(shared: &Shared, backs_up: bool) -> Vec<Arc<Partition>> {
         let progress = all.entry(id).or_insert_with(|| new_progress(partition));
         // A new leader does not wait for its turn, because the last one may have missed its own.
         if backs_up || (progress.backup_up_to == Offset::NONE && partition.is_established()) {
+            progress.backup_stable = partition.last_stable_offset();
             progress.backup_up_to = partition.high_watermark();
         }
         drop(all);
@@ -122,7 +123,13 @@ fn new_progress(partition: &Partition) -> Progress {
         lag: std::time::Duration::ZERO,
         error: None,
     };
-    Progress { status, due_since: VecDeque::new(), backup_up_to: Offset::NONE, is_running: false }
+    Progress {
+        status,
+        due_since: VecDeque::new(),
+        backup_up_to: Offset::NONE,
+        backup_stable: Offset::NONE,
+        is_running: false,
+    }
 }
 
 /// Updates the status of `partition` and finds its next step. Waits for the disk.
@@ -131,15 +138,19 @@ fn plan(shared: &Shared, partition: &Partition, expires: bool) -> Result<Option<
     let image = options.partitions.applied().borrow().clone();
     let here = image.partition_by_id(id).filter(|it| it.leader == Some(options.partitions.node()));
     let epoch = here.map(|it| it.leader_epoch).filter(|it| partition.check_leader(*it).is_ok());
-    let up_to = shared.progress.lock().get(&id).map(|progress| progress.backup_up_to);
-    let (Some(epoch), Some(up_to)) = (epoch, up_to) else { return Ok(None) };
+    let up_to = shared
+        .progress
+        .lock()
+        .get(&id)
+        .map(|progress| (progress.backup_up_to, progress.backup_stable));
+    let (Some(epoch), Some((due, stable))) = (epoch, up_to) else { return Ok(None) };
     let stored = image.stored_log(id).cloned().unwrap_or_default();
     let situation = Situation {
         log: partition.log(),
         config: &partition.config(),
         stored: &stored,
         high_watermark: partition.high_watermark(),
-        backups: shared.backup_interval().map_or(Backups::Off, |_| Backups::UpTo(up_to)),
+        backups: shared.backup_interval().map_or(Backups::Off, |_| Backups::UpTo { due, stable }),
         object_bytes_max: shared.object_bytes_max(),
         now: options.clock.now().wall,
     };

@@ -113,7 +113,11 @@ impl Node {
             config: &replica.log.config(),
             stored: &stored.cloned().unwrap_or_default(),
             high_watermark: replica.high_watermark(),
-            backups: if plan.has_backups { Backups::UpTo(due) } else { Backups::Off },
+            backups: if plan.has_backups {
+                Backups::UpTo { due, stable: due }
+            } else {
+                Backups::Off
+            },
             object_bytes_max,
             now,
         };

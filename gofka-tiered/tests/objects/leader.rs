@@ -149,7 +149,11 @@ impl Leader {
             config: &log.config(),
             stored: &self.stored,
             high_watermark: end,
-            backups: if self.has_backups { Backups::UpTo(end) } else { Backups::Off },
+            backups: if self.has_backups {
+                Backups::UpTo { due: end, stable: end }
+            } else {
+                Backups::Off
+            },
             object_bytes_max,
             now,
         };

@@ -32,6 +32,7 @@ fn backup(offset: i64) -> Backup {
         cluster_id: CLUSTER.to_owned(),
         metadata_offset: Offset(offset),
         taken_at: START_TIME,
+        has_authorizer: true,
         records: vec![b"first".to_vec(), Vec::new(), vec![0xff; 200]],
     }
 }

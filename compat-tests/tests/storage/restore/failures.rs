@@ -41,6 +41,20 @@ fn a_failed_restore_names_the_cause_and_can_be_repeated() {
     }
     assert!(node.start_in_vain().contains(UNFINISHED));
 
+    let lost = [store.remove(&prices), store.remove(&owner)];
+    let mut partial = Broker::prepare(Kind::Gofka, &borrowed(&settings));
+    let cluster = owner.trim_end_matches("/owner").rsplit('/').next().expect("a cluster id");
+    let flags = format!("--cluster={cluster} --skip-topic prices");
+    let (found, _) = restore_into(&partial, &settings, &flags);
+    assert!(fields(&found, &["empty_topics"])[0].to_string().contains("prices"), "{found}");
+    partial.resume();
+    assert_eq!(run(&partial, "consume prices --to end", ""), "");
+    assert_eq!(run(&partial, "consume orders --to end", ""), lines(0..100));
+    partial.kill();
+    for intact in &lost {
+        store.restore(intact);
+    }
+
     let proxy = store.proxy();
     let proxied = store.settings_through(&proxy);
     proxy.apply(Action::Hold, Operation::Get, ".records");
