@@ -88,6 +88,10 @@ impl Partition {
     pub(super) fn tell_cut(&self, to: Offset) {
         let (partition, end) = (self.name(), self.log.log_end_offset());
         let high_watermark = self.high_watermark();
+        if to > end {
+            return tracing::info!(%partition, %end, %to,
+                "restarting the log at a later offset, because the leader's disk starts there");
+        }
         tracing::info!(%partition, %end, %to, %high_watermark,
             "truncating the log because it has diverged from the leader's log");
     }

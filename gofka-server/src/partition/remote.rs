@@ -14,7 +14,7 @@ use gofka_core::ids::Offset;
 use gofka_core::replica::{Appointment, continues};
 use gofka_core::tiered::{StoredKind, StoredLog};
 use gofka_core::time::{Now, TimestampMs};
-use gofka_storage::{AppendError, LogDirs, LogInDirs, StorageError};
+use gofka_storage::{AppendError, Log, LogDirs, LogInDirs, StorageError};
 use gofka_tiered::{RemoteLog, Wake};
 
 use super::leadership::Owner;
@@ -86,6 +86,16 @@ impl Partition {
     /// What the metadata says of the objects of a tiered partition, once it has had any.
     pub fn stored(&self) -> Option<Arc<StoredLog>> {
         self.remote().map(|remote| remote.stored.clone())
+    }
+
+    /// The local log, for a search that must not find records below the log start offset. The
+    /// controller raises that offset a moment before the local log follows. Waits for the disk.
+    pub fn trimmed_log(&self) -> Result<&Log, StorageError> {
+        let start = self.log_start_offset();
+        if start > self.log.log_start_offset() && self.leads() {
+            self.trimming(|log| log.set_log_start_offset(start))?;
+        }
+        Ok(&self.log)
     }
 
     /// The first record at or after `timestamp` among those that are only in the object store.

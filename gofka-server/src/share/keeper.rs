@@ -187,9 +187,10 @@ impl Keeper<'_> {
         };
         let since = TimestampMs(self.share.clock.now().wall.0.saturating_sub(age).max(0));
         let end = partition.readable_end(isolation(settings));
-        let local = blocking(move || match partition.log().offset_for_timestamp(since, end) {
-            Ok(found) => Ok(found),
-            Err(error) => Err(partition.storage_failure(&error, "search")),
+        let local = blocking(move || {
+            let found =
+                partition.trimmed_log().and_then(|log| log.offset_for_timestamp(since, end));
+            found.map_err(|error| partition.storage_failure(&error, "search"))
         });
         let local = local.await?;
         let remote = self.share.partition.remote_offset_for_timestamp(since).await?;

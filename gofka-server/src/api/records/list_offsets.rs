@@ -28,6 +28,7 @@ use gofka_core::config::broker_setting;
 use gofka_core::error::ErrorCode;
 use gofka_core::ids::{LeaderEpoch, Offset, PartitionIndex};
 use gofka_core::time::TimestampMs;
+use gofka_storage::{Log, StorageError};
 use gofka_wire::ApiKey;
 use gofka_wire::messages::list_offsets::{
     ListOffsetsPartition, ListOffsetsPartitionResponse, ListOffsetsRequest, ListOffsetsResponse,
@@ -260,13 +261,14 @@ impl Query {
             }
             MAX_TIMESTAMP => {
                 let up_to = partition.readable_end(self.isolation);
-                let found = search(partition, partition.log().max_timestamp_offset(up_to))?;
+                let found = search(partition, |log| log.max_timestamp_offset(up_to))?;
                 if found.is_none() && !end_is_known { Err(self.not_yet()) } else { Ok(found) }
             }
             timestamp => {
                 let up_to = partition.readable_end(self.isolation);
-                let found = partition.log().offset_for_timestamp(TimestampMs(timestamp), up_to);
-                let found = search(partition, found)?;
+                let found = search(partition, |log| {
+                    log.offset_for_timestamp(TimestampMs(timestamp), up_to)
+                })?;
                 if found.is_none() && !end_is_known { Err(self.not_yet()) } else { Ok(found) }
             }
         }
@@ -303,8 +305,9 @@ fn told(index: i32, found: Result<Option<Found>, ErrorCode>) -> ListOffsetsParti
 
 fn search(
     partition: &Partition,
-    found: Result<Option<(Offset, TimestampMs)>, gofka_storage::StorageError>,
+    find: impl FnOnce(&Log) -> Result<Option<(Offset, TimestampMs)>, StorageError>,
 ) -> Result<Option<Found>, ErrorCode> {
+    let found = partition.trimmed_log().and_then(find);
     let found = found.map_err(|error| partition.storage_failure(&error, "search"))?;
     Ok(found.map(|found| Found::record(partition, found)))
 }
