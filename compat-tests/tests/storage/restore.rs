@@ -1,6 +1,7 @@
 //! `gofka restore`: a total loss, a rehearsal beside the original, a take-over, and a store or a
 //! directory that cannot be used.
 
+mod access;
 mod failures;
 mod log_shapes;
 mod rehearsal;
@@ -107,7 +108,7 @@ fn wait_for_backup(node: &Broker, store: &Settings, topics: &str) {
     let flags = format!("--yes --cluster {}", cluster_id(node));
     let mut last = None;
     let is_complete = eventually(HANG, || {
-        let dir = tempfile::tempdir().expect("a temporary folder");
+        let dir = tempfile::tempdir().expect("a temporary directory");
         last.insert(restore(store, dir.path(), &flags)).status.success()
             && ends.iter().all(|line| {
                 let (partition, end) = line.rsplit_once(' ').expect("three fields");

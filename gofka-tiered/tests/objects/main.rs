@@ -7,3 +7,4 @@ mod model_checks;
 mod owner_and_backup;
 mod random;
 mod reader;
+mod transactions;

@@ -25,7 +25,7 @@ fn a_rehearsal_changes_no_object_of_the_running_original() {
     let original = small_original(&direct, &[]);
     let (old_id, before) = (cluster_id(&original), store.list());
 
-    let dir = tempfile::tempdir().expect("a temporary folder");
+    let dir = tempfile::tempdir().expect("a temporary directory");
     let done = restore(&proxied, dir.path(), "--yes --output table");
     let secret = proxied.iter().find(|(name, _)| name.ends_with("secret.key")).expect("a key");
     assert!(done.status.success() && !done.out.contains(&secret.1), "{done:?}");

@@ -132,7 +132,7 @@ fn run_and_lose(store: &Settings) -> Original {
     producer.stdin(Stdio::piped()).stdout(Stdio::null()).stderr(Stdio::null());
     let mut producer = Process::spawn(&mut producer, None).expect("the binary starts");
     let mut input = producer.child().stdin.take().expect("a pipe");
-    let (is_over, dir) = (&AtomicBool::new(false), tempfile::tempdir().expect("a folder"));
+    let (is_over, dir) = (&AtomicBool::new(false), tempfile::tempdir().expect("a directory"));
     thread::scope(|scope| {
         let _stop = StopOnDrop(is_over);
         scope.spawn(move || {
