@@ -46,7 +46,7 @@ fn a_failed_restore_names_the_cause_and_can_be_repeated() {
     let cluster = owner.trim_end_matches("/owner").rsplit('/').next().expect("a cluster id");
     let flags = format!("--cluster={cluster} --skip-topic prices");
     let (found, _) = restore_into(&partial, &settings, &flags);
-    assert!(fields(&found, &["empty_topics"])[0].to_string().contains("prices"), "{found}");
+    assert!(fields(&found, &["empty_topics"])[0].contains("prices"), "{found}");
     partial.resume();
     assert_eq!(run(&partial, "consume prices --to end", ""), "");
     assert_eq!(run(&partial, "consume orders --to end", ""), lines(0..100));
