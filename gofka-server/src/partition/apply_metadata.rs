@@ -197,7 +197,7 @@ impl MetadataChange<'_> {
         let layers = self.new.broker_layers(options.node, &options.fixed);
         let skips = layers.is_on(broker_setting::FOLLOWER_FETCH_LAST_TIERED_OFFSET_ENABLE);
         for partition in partitions {
-            let log = self.new.stored_log((partition.topic_id(), partition.name().partition));
+            let log = self.new.stored_log(partition.id());
             let store = options.remote.as_ref();
             partition.set_stored(&Stored { log, store, lineage, followers_skip_uploaded: skips });
         }

@@ -45,7 +45,7 @@ impl Partitions {
         let map = self.snapshot();
         let ahead = map.here().filter_map(|partition| {
             let (seen, now) = (partition.log().latest_epoch(), partition.leader_epoch());
-            let place = (partition.topic_id(), partition.name().partition);
+            let place = partition.id();
             (seen > now).then_some((place.0, place.1, seen))
         });
         ahead.collect()

@@ -31,8 +31,7 @@ impl Partition {
         let remote = stored.log.filter(|log| log.kind == StoredKind::Tiered).map(|log| {
             let access = stored.store.map(|RemoteStore { bucket, reader }| {
                 let (bucket, lineage) = (bucket.clone(), stored.lineage.clone());
-                let partition = (self.topic_id(), self.name().partition);
-                (reader.clone(), RemoteLog { bucket, lineage, partition })
+                (reader.clone(), RemoteLog { bucket, lineage, partition: self.id() })
             });
             let wake = self.remote().map_or_else(|| self.waker(), |before| before.wake.clone());
             let followers_skip_uploaded = stored.followers_skip_uploaded;

@@ -12,7 +12,7 @@ use std::time::Duration;
 use arc_swap::ArcSwap;
 use gofka_core::config::{Durability, TopicConfig};
 use gofka_core::error::ErrorCode;
-use gofka_core::ids::{LeaderEpoch, NodeId, Offset, TopicId, TopicPartition};
+use gofka_core::ids::{LeaderEpoch, NodeId, Offset, PartitionIndex, TopicId, TopicPartition};
 use gofka_core::replica::counts_unsynced;
 use gofka_storage::{DirNumbers, Log, StorageError};
 
@@ -118,6 +118,11 @@ impl Partition {
     /// Its topic's id.
     pub fn topic_id(&self) -> TopicId {
         self.log.topic_id()
+    }
+
+    /// Its topic's id and its index, which identify it in the metadata.
+    pub fn id(&self) -> (TopicId, PartitionIndex) {
+        (self.topic_id(), self.name().partition)
     }
 
     /// Its log.
@@ -265,7 +270,7 @@ impl Partition {
         if matches!(error, StorageError::Full { .. } | StorageError::LowSpace { .. }) {
             // Logged once, not for every produce that it refuses.
             if self.is_replicated() {
-                let partition = (self.topic_id(), self.name().partition);
+                let partition = self.id();
                 self.shared.unavailable_replicas.no_room(partition);
             }
         } else {

@@ -60,7 +60,7 @@ fn assign(options: &ReplicationOptions) -> HashMap<Lane, Assigned> {
     let mut lanes: HashMap<Lane, Assigned> = HashMap::new();
     for partition in options.partitions.snapshot().here() {
         let Some(following) = partition.following() else { continue };
-        let key = (partition.topic_id(), partition.name().partition);
+        let key = partition.id();
         let lane = Lane {
             leader: following.leader,
             syncs: partition.config().durability == Durability::Fsync,

@@ -48,7 +48,7 @@ pub(super) struct Follower {
 
 impl Follower {
     pub(super) fn key(&self) -> Key {
-        (self.partition.topic_id(), self.partition.name().partition)
+        self.partition.id()
     }
 
     /// Whether it would only seem to catch up: it could not take the next records.

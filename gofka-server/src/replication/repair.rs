@@ -115,7 +115,7 @@ async fn copy(
     node: NodeId,
     from: Offset,
 ) -> Result<Vec<Batch>, String> {
-    let key = (partition.topic_id(), partition.name().partition);
+    let key = partition.id();
     let ReplicationSettings { partition_max_bytes, response_max_bytes, .. } = options.settings;
     let body = wire::encode_copy(key, from, partition_max_bytes, response_max_bytes, wire::ALL);
     let answer = options.links.call(node, wire::FETCH, body, ANSWER_LIMIT).await;

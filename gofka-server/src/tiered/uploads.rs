@@ -72,10 +72,6 @@ pub(super) async fn run(shared: Arc<Shared>) {
     }
 }
 
-fn id_of(partition: &Partition) -> PartitionId {
-    (partition.topic_id(), partition.name().partition)
-}
-
 /// Updates the status of all partitions, and returns those that need a task. With `backs_up`, their
 /// committed records become due. Waits for the disk.
 fn check_all(shared: &Shared, backs_up: bool) -> Vec<Arc<Partition>> {
@@ -83,7 +79,7 @@ fn check_all(shared: &Shared, backs_up: bool) -> Vec<Arc<Partition>> {
         (shared.options.controller.image(), shared.backup_interval().is_some());
     let (mut led, mut due) = (HashSet::new(), Vec::new());
     for partition in shared.options.partitions.snapshot().here().filter(|it| it.leads()) {
-        let (id, name) = (id_of(partition), partition.name());
+        let (id, name) = (partition.id(), partition.name());
         let kind = wanted_kind(name.topic.as_str(), &partition.config(), has_backups);
         let has_objects = image.stored_log(id).is_some_and(|it| it.kind != StoredKind::None);
         if kind == StoredKind::None && !has_objects {
@@ -134,7 +130,7 @@ fn new_progress(partition: &Partition) -> Progress {
 
 /// Updates the status of `partition` and finds its next step. Waits for the disk.
 fn plan(shared: &Shared, partition: &Partition, expires: bool) -> Result<Option<Plan>, PlanError> {
-    let (id, options) = (id_of(partition), &shared.options);
+    let (id, options) = (partition.id(), &shared.options);
     let image = options.partitions.applied().borrow().clone();
     let here = image.partition_by_id(id).filter(|it| it.leader == Some(options.partitions.node()));
     let epoch = here.map(|it| it.leader_epoch).filter(|it| partition.check_leader(*it).is_ok());
@@ -196,7 +192,7 @@ async fn work_on(shared: Arc<Shared>, partition: Arc<Partition>) {
         tracing::warn!(partition = %partition.name(),
             "cannot update the object store, so the records stay on the disk: {error}");
     }
-    if let Some(progress) = all.get_mut(&id_of(&partition)) {
+    if let Some(progress) = all.get_mut(&partition.id()) {
         (progress.is_running, progress.status.error) = (false, error);
     }
 }
@@ -221,7 +217,7 @@ async fn take_step(
     if writes && !ownership::confirm(shared).await? {
         return Ok(false);
     }
-    let (id, planned_at, now) = (id_of(partition), image.offset, shared.options.clock.now().wall);
+    let (id, planned_at, now) = (partition.id(), image.offset, shared.options.clock.now().wall);
     let uploader = Uploader {
         runtime: &**shared,
         remote: &RemoteLog {

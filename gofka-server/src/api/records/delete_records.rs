@@ -78,8 +78,7 @@ async fn raise_tiered_starts(
                 && start > partition.log_start_offset()
                 && context.may(Operation::Delete, ResourceType::Topic, name)
             {
-                let (id, epoch) =
-                    ((partition.topic_id(), PartitionIndex(index)), partition.leader_epoch());
+                let (id, epoch) = (partition.id(), partition.leader_epoch());
                 changes.push(TieringChange::RaiseStart { partition: id, epoch, start });
                 names.push((name.to_owned(), index));
             }
