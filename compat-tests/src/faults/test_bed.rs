@@ -27,7 +27,7 @@ const START: Duration = Duration::from_millis(120);
 #[derive(Debug)]
 pub(super) struct TestBed {
     // Fields are dropped in order. The store is on a disk, and the disks have to be unmounted
-    // before the folder of the broker is removed.
+    // before the directory of the broker is removed.
     pub(super) store: Option<TestStore>,
     disks: Vec<Disk>,
     pub(super) broker: Broker,

@@ -273,7 +273,7 @@ fn grafana_knows_all_that_the_dashboards_say() {
 fn every_panel_shows_a_lone_node() {
     Tool::Kcat.ensure();
     Tool::Prometheus.ensure();
-    let store = tempfile::tempdir().expect("a temporary folder");
+    let store = tempfile::tempdir().expect("a temporary directory");
     let mut node = Broker::prepare(Kind::Gofka, &[]);
     add_tls(&mut node);
     add_store(&mut node, store.path());
@@ -290,7 +290,7 @@ fn every_panel_shows_a_lone_node() {
 fn every_panel_shows_nodes_under_load_and_alerts_tell_a_healthy_one_from_a_dead_one() {
     Tool::Kcat.ensure();
     Tool::Prometheus.ensure();
-    let store = tempfile::tempdir().expect("a temporary folder");
+    let store = tempfile::tempdir().expect("a temporary directory");
     let mut cluster = Cluster::prepare(Kind::Gofka, &[], Environment::Loopback, &[]);
     for node in &mut cluster.nodes {
         add_tls(node);

@@ -1,8 +1,9 @@
-//! The part of a tiered partition that is in the object store: its start offset and leader epochs,
-//! reads of its records, and the removal of uploaded segments from the disk.
+//! The part of a tiered partition that is in the object store: its start offset, lookups by time,
+//! and the removal of uploaded segments from the disk. Reads of its records are in `read.rs`.
 //!
 //! The local log starts at the first record on the disk. Replication uses only that offset. Clients
-//! see [`Partition::log_start_offset`], which may be lower. Nothing here waits for the store.
+//! see [`Partition::log_start_offset`], which may be lower. Only a lookup by time waits for the
+//! store.
 
 use std::sync::Arc;
 use std::sync::atomic::Ordering;

@@ -3,7 +3,7 @@
 //! Each broker uploads the partitions that it leads (`uploads.rs`). The live broker with the lowest
 //! id is also the keeper, which writes the cluster's `owner` object and its metadata backups
 //! (`keeper.rs`) and deletes unused objects (`sweeper.rs`). [`Tiering`] owns all these tasks. Reads
-//! are in `partition/remote.rs`.
+//! are in `partition/read.rs`.
 
 mod commits;
 mod connect;
