@@ -233,5 +233,11 @@ pub(crate) fn read_with(bootstrap: &str, lines: &Path, flags: &[&str]) -> Result
     if output.status.success() {
         return Ok(());
     }
-    Err(format!("reading failed: {}", String::from_utf8_lossy(&output.stderr).trim()))
+    let journal = std::fs::read_to_string(lines).unwrap_or_default();
+    let last_error = journal.lines().rev().find_map(|line| line.strip_prefix("X "));
+    Err(format!(
+        "reading failed: {}; last fetch error: {}",
+        String::from_utf8_lossy(&output.stderr).trim(),
+        last_error.unwrap_or("none")
+    ))
 }

@@ -155,7 +155,7 @@ impl Shared {
             Action::Hold => self.hold(&request, releases),
             Action::Drop => return Ok(()),
             Action::Status(status) => return Message::error(status).write(client),
-            Action::CorruptRequest => corrupt(&mut message.body),
+            Action::CorruptRequest => flip_middle(&mut message.body, 1),
             _ => {}
         }
         let store = TcpStream::connect(self.store)?;
@@ -166,7 +166,7 @@ impl Shared {
         match action {
             Action::HoldResponse => self.hold(&request, releases),
             Action::DropResponse => return Ok(()),
-            Action::CorruptResponse => corrupt(&mut response.body),
+            Action::CorruptResponse => flip_middle(&mut response.body, 2),
             Action::CutResponse => response.body.truncate(response.length / 2),
             Action::CutListing if request.operation == Operation::List => cut(&mut response),
             _ => {}
@@ -185,9 +185,11 @@ impl Shared {
     }
 }
 
-fn corrupt(body: &mut [u8]) {
+/// Requests and responses get different `bits`. Otherwise a corrupt response could undo the damage
+/// of an upload while the broker reads it back, and the broker would commit a corrupt object.
+fn flip_middle(body: &mut [u8], bits: u8) {
     if let Some(byte) = body.get_mut(body.len() / 2) {
-        *byte ^= 1;
+        *byte ^= bits;
     }
 }
 

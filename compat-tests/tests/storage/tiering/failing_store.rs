@@ -45,6 +45,23 @@ fn records_stay_on_the_disk_until_their_upload_is_verified() {
 }
 
 #[test]
+fn a_corrupt_upload_is_noticed_although_its_download_is_corrupt_too() {
+    let bed = TestBed::with_proxy(&[]);
+    let (mut topic, proxy) = (bed.topic("orders", &[]), bed.proxy());
+    proxy.set_rule(|request| match (request.is(Put, RECORDS), request.is(Get, RECORDS)) {
+        (true, _) => CorruptRequest,
+        (_, true) => CorruptResponse,
+        _ => Pass,
+    });
+    topic.write_old(1);
+    let has_retried = || uploaded_keys(&bed).iter().collect::<BTreeSet<_>>().len() > 1;
+    wait_until(|| has_retried() || topic.offset(LATEST_TIERED) == 0);
+    proxy.heal();
+    topic.wait_for_local_start(topic.end);
+    topic.assert_records(0..topic.end);
+}
+
+#[test]
 fn uploads_continue_after_the_owner_object_was_written_badly() {
     let bed = TestBed::with_proxy(&[]);
     let (mut topic, proxy) = (bed.tiered_topic("orders", 1), bed.proxy());
