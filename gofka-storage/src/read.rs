@@ -57,6 +57,14 @@ impl Records {
         self.len() == 0
     }
 
+    /// Whether they can be sent without waiting for the disk.
+    pub fn is_warm(&self) -> bool {
+        match self {
+            Self::Loaded(_) => true,
+            Self::InFile(range) => range.is_warm(),
+        }
+    }
+
     /// Their bytes. Those that are in a file are read, and their checksums compared, which blocks.
     pub fn load(self) -> Result<Bytes, StorageError> {
         match self {

@@ -27,6 +27,9 @@ pub(crate) struct VerifiedRanges {
     end: AtomicU64,
     /// This process has written to the segment, and has not sealed it since.
     is_active: AtomicBool,
+    /// The kernel's own readahead has run in the file. It leaves marks on pages, at which a later
+    /// read continues it by an unknown amount.
+    has_streamed: AtomicBool,
     gaps: Mutex<Gaps>,
 }
 
@@ -48,6 +51,8 @@ struct Ranges(Vec<Range<u64>>);
 const PAGE_MAX: u64 = 64 << 10;
 /// With more gaps than this, the two that are closest to each other become one.
 const GAPS_MAX: usize = 64;
+/// Zeroing the buffer of a larger read costs more than looking at the gaps first.
+const UNZEROED_BYTES_MIN: usize = 32 << 10;
 /// The kernel is asked to read at most this many bytes ahead of a reader.
 pub(crate) const READ_AHEAD_MAX: u64 = 4 << 20;
 
@@ -55,7 +60,8 @@ impl VerifiedRanges {
     /// For a file that was found with `size` bytes, none of which is verified.
     pub(crate) fn new(size: u64) -> Self {
         let gaps = Gaps { unverified: Ranges::of(0..size), expiring: Ranges::default() };
-        Self { end: AtomicU64::new(size), is_active: false.into(), gaps: Mutex::new(gaps) }
+        let (is_active, has_streamed) = Default::default();
+        Self { end: AtomicU64::new(size), is_active, has_streamed, gaps: Mutex::new(gaps) }
     }
 
     /// Notes that the segment ends at `size` now: it was appended to, or cut.
@@ -129,7 +135,8 @@ impl VerifiedRanges {
         let before = disk::blocks_read();
         let result = read();
         if disk::blocks_read() != before {
-            self.mark_unverified(bytes);
+            let end = if self.has_streamed.load(Ordering::Acquire) { u64::MAX } else { bytes.end };
+            self.mark_unverified(bytes.start..end);
         }
         result
     }
@@ -154,6 +161,11 @@ impl VerifiedRanges {
 
     /// As [`disk::read_at`], marking bytes that come from the disk as unverified.
     pub(crate) fn read_at(&self, file: &File, position: u64, len: usize) -> io::Result<Vec<u8>> {
+        let range = position..position + len as u64;
+        if len > UNZEROED_BYTES_MIN && self.unverified_in(range.clone()) == [range.clone()] {
+            // There is nothing to mark, so the buffer need not be zeroed for a first attempt.
+            return self.watching_disk(range, || disk::read_at(file, position, len));
+        }
         let mut bytes = vec![0; len];
         let filled = self.fill_at(file, position, &mut bytes)?;
         bytes.truncate(filled);
@@ -163,6 +175,9 @@ impl VerifiedRanges {
     /// Asks the kernel to read ahead what a reader of `bytes` wants next: twice as much, for a read
     /// looks at the header after its end. Verified bytes are left out unless the last of them has
     /// left the page cache.
+    ///
+    /// A sequential reader of a sealed segment gets the kernel's own readahead, which takes much
+    /// less CPU time. Its reach is unknown, so the rest of the segment becomes unverified.
     pub(crate) fn read_ahead(&self, file: &File, bytes: &Range<u64>) {
         let len = (2 * (bytes.end - bytes.start)).min(READ_AHEAD_MAX);
         let ahead = bytes.end..(bytes.end + len).min(self.end.load(Ordering::Acquire));
@@ -173,7 +188,17 @@ impl VerifiedRanges {
         if self.covers(&last) && !self.is_warm(file, &last, &[last.start]) {
             self.mark_unverified(ahead.clone());
         }
-        for part in self.unverified_in(ahead) {
+        let parts = self.unverified_in(ahead.clone());
+        // The active segment's other readers must not lose their verified bytes.
+        let is_sequential = bytes.start > 0 && self.covers(&(bytes.start - 1..bytes.start));
+        if parts == [ahead.clone()] && is_sequential && !self.is_active.load(Ordering::Relaxed) {
+            self.has_streamed.store(true, Ordering::Release);
+            self.mark_unverified(ahead.start..u64::MAX);
+            if disk::stream_into_page_cache(file, ahead).is_ok() {
+                return;
+            }
+        }
+        for part in parts {
             self.mark_unverified(part.clone());
             disk::read_ahead(file, part);
         }

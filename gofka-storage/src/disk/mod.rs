@@ -24,6 +24,7 @@ use std::fs::{self, File, OpenOptions};
 use std::io::{self, IoSlice, IoSliceMut};
 use std::num::NonZeroU64;
 use std::ops::Range;
+use std::os::fd::AsRawFd;
 use std::os::unix::fs::FileExt;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
@@ -320,6 +321,23 @@ pub(crate) fn read_ahead(file: &File, bytes: Range<u64>) {
     if let Some(len) = NonZeroU64::new(bytes.end - bytes.start) {
         let _ = rustix::fs::fadvise(file, bytes.start, Some(len), Advice::WillNeed);
     }
+}
+
+/// Reads `bytes` into the page cache without copying them, through a descriptor that has the
+/// kernel's readahead on. Unlike [`read_ahead`], that allocates many pages at once, and goes on
+/// beyond `bytes`. Blocks.
+pub(crate) fn stream_into_page_cache(file: &File, mut bytes: Range<u64>) -> io::Result<()> {
+    // By now, the file's name may belong to another file.
+    let sequential = File::open(format!("/proc/self/fd/{}", file.as_raw_fd()))?;
+    rustix::fs::fadvise(&sequential, 0, None, Advice::Sequential)?;
+    let sink = OpenOptions::new().write(true).open("/dev/null")?;
+    while !bytes.is_empty() {
+        let len = (bytes.end - bytes.start) as usize;
+        if rustix::fs::sendfile(&sink, &sequential, Some(&mut bytes.start), len)? == 0 {
+            break;
+        }
+    }
+    Ok(())
 }
 
 /// Whether a file holds nothing but zeros in `position..end`. What was never written is not read.

@@ -86,10 +86,7 @@ impl Outcome {
 
     /// Whether the records can be sent without waiting for the disk.
     pub(super) fn is_warm(&self) -> bool {
-        match &self.records {
-            Records::Loaded(_) => true,
-            Records::InFile(range) => range.is_warm(),
-        }
+        self.records.is_warm()
     }
 
     /// Whether the records take no memory.
@@ -104,11 +101,16 @@ impl Outcome {
         self.is_urgent = true;
     }
 
-    /// Loads the records, read from offset `from`, into memory. Records that are corrupt on disk
+    /// Loads and verifies the records, read from offset `from`. Records that are corrupt on disk
     /// give an error, unless they are being repaired from another replica. Blocks.
     pub(super) fn load(&mut self, source: &Source, from: Offset) {
         let Source::Here(partition) = source else { return };
-        match partition.load(mem::take(&mut self.records), from) {
+        let in_file = mem::take(&mut self.records);
+        match partition.load(in_file.clone(), from) {
+            // They are verified now, and sending them from the page cache saves a copy.
+            Ok(records) if records.len() == in_file.len() && in_file.is_warm() => {
+                self.records = in_file;
+            }
             Ok(records) => self.records = Records::Loaded(records),
             Err(ErrorCode::CorruptMessage) if partition.is_being_repaired() => {
                 (self.record_count, self.has_more) = (0, false);

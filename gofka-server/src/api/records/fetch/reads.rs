@@ -3,7 +3,8 @@
 //!
 //! Records that are in the page cache and known to be valid stay there: the response refers to
 //! their position in the file. Records from the disk are loaded into memory that is reserved first,
-//! and their checksums are verified.
+//! and their checksums are verified. If they are still in the page cache then, they are sent from
+//! there too.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -43,15 +44,9 @@ struct ResponseBudget {
 }
 
 impl ResponseBudget {
-    /// Adds the results. Records without reserved memory wait for it in the connection's queue.
+    /// Adds the results.
     fn reads(self, all: Vec<Read>) -> Reads {
-        let loaded = all.iter().filter(|read| !read.is_in_file());
-        let bytes = loaded.map(|read| read.records.len()).sum();
-        let permit = self.permit.and_then(|mut permit| {
-            let held = bytes > 0 && permit.try_hold(bytes);
-            permit.release_to(bytes);
-            held.then_some(permit)
-        });
+        let permit = fit(self.permit, &all);
         Reads { all, permit, is_short: self.is_short, waits: Waits::all(Stage::Local) }
     }
 }
@@ -59,6 +54,14 @@ impl ResponseBudget {
 impl Reads {
     pub(super) fn is_downloading(&self) -> bool {
         self.all.iter().any(|read| read.downloading.is_some())
+    }
+
+    /// The memory that the records take once those at `cold` are loaded.
+    fn bytes_to_load(&self, cold: &[usize]) -> usize {
+        let all = self.all.iter().enumerate();
+        let in_memory =
+            all.filter(|(at, read)| !read.is_in_file() || cold.binary_search(at).is_ok());
+        in_memory.map(|(_, read)| read.records.len()).sum()
     }
 
     pub(super) fn bytes(&self) -> usize {
@@ -120,39 +123,56 @@ impl Fetch {
 
     async fn read_from_disk(self: &Arc<Self>) -> Reads {
         let fetch = self.clone();
-        let (reads, cold) = blocking(move || {
+        let (mut reads, cold) = blocking(move || {
             let funds = fetch.funds();
             let all = fetch.read_all(&funds.limits);
-            let cold: Vec<usize> = (0..all.len()).filter(|at| !all[*at].is_warm()).collect();
-            (funds.reads(all), cold)
+            let mut cold: Vec<usize> = (0..all.len()).filter(|at| !all[*at].is_warm()).collect();
+            let mut reads = funds.reads(all);
+            let bytes = reads.bytes_to_load(&cold);
+            if !cold.is_empty()
+                && reads.permit.get_or_insert_with(|| fetch.memory.permit()).try_hold(bytes)
+            {
+                fetch.load(&mut reads, &std::mem::take(&mut cold));
+            }
+            (reads, cold)
         })
         .await;
         if cold.is_empty() {
             return reads;
         }
-        let Reads { mut all, permit: held, is_short, waits } = reads;
-        let in_memory = all
-            .iter()
-            .enumerate()
-            .filter(|(at, read)| !read.is_in_file() || cold.binary_search(at).is_ok());
-        let bytes = in_memory.map(|(_, read)| read.records.len()).sum();
-        let has_some = held.is_some();
-        let mut permit = held.unwrap_or_else(|| self.memory.permit());
+        let bytes = reads.bytes_to_load(&cold);
+        let permit = reads.permit.get_or_insert_with(|| self.memory.permit());
         if timeout(MEMORY_WAIT_MAX, permit.hold(bytes)).await.is_err() {
             // The client retries, so that later responses do not hold their memory meanwhile.
             for at in cold {
-                all[at].leave_out();
+                reads.all[at].leave_out();
             }
-            return Reads { all, permit: has_some.then_some(permit), is_short, waits };
+            reads.permit = fit(reads.permit.take(), &reads.all);
+            return reads;
         }
         let fetch = self.clone();
-        let all = blocking(move || {
-            for at in cold {
-                all[at].load(&fetch.sources[at], fetch.plan.targets[at].1.offset);
-            }
-            all
+        blocking(move || {
+            fetch.load(&mut reads, &cold);
+            reads
         })
-        .await;
-        Reads { all, permit: Some(permit), is_short, waits }
+        .await
     }
+
+    /// Loads the reads at `cold`, for which `reads` has the memory. Blocks.
+    fn load(&self, reads: &mut Reads, cold: &[usize]) {
+        for &at in cold {
+            reads.all[at].load(&self.sources[at], self.plan.targets[at].1.offset);
+        }
+        reads.permit = fit(reads.permit.take(), &reads.all);
+    }
+}
+
+/// Makes `permit` as large as the records of `all` that are in memory; `None` if that fails, or if
+/// there are none. Records without reserved memory wait for it in the connection's queue.
+fn fit(permit: Option<MemoryPermit>, all: &[Read]) -> Option<MemoryPermit> {
+    let loaded = all.iter().filter(|read| !read.is_in_file());
+    let (mut permit, bytes) = (permit?, loaded.map(|read| read.records.len()).sum());
+    let held = bytes > 0 && permit.try_hold(bytes);
+    permit.release_to(bytes);
+    held.then_some(permit)
 }
