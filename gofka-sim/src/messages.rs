@@ -11,7 +11,7 @@ use gofka_core::ids::{
     TopicName, TopicPartition, TransactionalId,
 };
 use gofka_core::record::EndTransactionMarker;
-use gofka_core::replica::{Answer as FetchAnswer, LogSummary, Position};
+use gofka_core::replica::{self, Answer as FetchAnswer, Append, Following, LogSummary, Position};
 use gofka_core::time::TimestampMs;
 use gofka_core::txn;
 use gofka_groups::group::{self, MemberId};
@@ -77,6 +77,8 @@ pub(crate) enum Message {
     /// A follower's fetch.
     Fetch(Call, Fetch),
     Fetched(Call, Fetched),
+    /// A message of the subscription that its follower has given this number.
+    Streamed(Call, PartitionId, Streamed),
     Produce(Call, Produce),
     Produced(Call, Result<Produced, ErrorCode>),
     /// A consumer's fetch.
@@ -190,6 +192,17 @@ pub(crate) struct Fetched {
     pub(crate) partition: PartitionId,
     pub(crate) answer: FetchAnswer,
     pub(crate) records: Bytes,
+}
+
+/// What a leader and a follower say in a replication stream.
+#[derive(Clone, Debug)]
+pub(crate) enum Streamed {
+    Subscribe(BrokerEpoch, Following),
+    Append(Append, Bytes),
+    /// With the bytes of all records that have arrived.
+    Acknowledge(replica::Acknowledgement, u64),
+    /// From either side.
+    End,
 }
 
 #[derive(Clone, Debug)]

@@ -72,11 +72,15 @@ pub enum Mutation {
     SweepsKeepEverything,
     /// A leader removes segments as soon as it has uploaded them.
     SegmentsAreRemovedBeforeTheCommit,
+    /// A follower acknowledges streamed records before their sync, in `fsync` mode too.
+    StreamsAcknowledgeUnsynced,
+    /// A follower appends streamed records although earlier ones have not arrived.
+    GapsInStreamsAreIgnored,
 }
 
 impl Mutation {
     /// All of them.
-    pub const ALL: [Self; 34] = [
+    pub const ALL: [Self; 36] = [
         Self::EarlyHighWatermark,
         Self::AcknowledgedWhenAppended,
         Self::OldEpochIsWritten,
@@ -111,6 +115,8 @@ impl Mutation {
         Self::SweepsIgnoreUploads,
         Self::SweepsKeepEverything,
         Self::SegmentsAreRemovedBeforeTheCommit,
+        Self::StreamsAcknowledgeUnsynced,
+        Self::GapsInStreamsAreIgnored,
     ];
 
     /// Whether the fault is in the schema registry, so that its worlds must have one.
@@ -152,6 +158,12 @@ impl Mutation {
                 "what was acknowledged is kept",
                 "the ends are found where they are read",
             ],
+            Self::StreamsAcknowledgeUnsynced => {
+                &["in-sync replicas hold what is committed", "what was acknowledged is kept"]
+            }
+            Self::GapsInStreamsAreIgnored => {
+                &["replicas agree on what is committed", "in-sync replicas hold what is committed"]
+            }
             Self::UnsyncedIsSafe
             | Self::SnapshotsAreTrusted
             | Self::StoppedCopiesAreTrusted

@@ -213,6 +213,11 @@ impl Plan {
         plan
     }
 
+    /// Whether in-sync followers subscribe. Otherwise all of them fetch, as during an upgrade.
+    pub(crate) fn streams_appends(&self) -> bool {
+        self.is_upgraded && !self.seed.is_multiple_of(3)
+    }
+
     fn add_queue(&mut self) {
         for (name, partitions) in [(SHARE_GROUP_STATE, 2), (DEAD_LETTERS_TOPIC, 1)] {
             self.topics.push(TopicPlan { name: name.to_owned(), partitions, configs: Vec::new() });

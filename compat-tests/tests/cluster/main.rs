@@ -17,4 +17,5 @@ mod rollback;
 mod rollback_matrix;
 mod schema_registry;
 mod secret;
+mod streams;
 mod tiered_faults;

@@ -23,7 +23,7 @@ pub(super) const REPLICATION: &[ConfigKey] = &[
         "num.replica.fetchers",
         Kind::Int(1, i32::MAX),
         Some("1"),
-        "The number of fetcher tasks that replicate from each other broker.",
+        "The number of fetchers that replicate from each other broker. Each has its own stream.",
     )
     .dynamic(Dynamic::ClusterWide),
     ConfigKey::new(
@@ -37,21 +37,24 @@ pub(super) const REPLICATION: &[ConfigKey] = &[
         "replica.fetch.max.bytes",
         Kind::Int(0, i32::MAX),
         Some("1048576"),
-        "The maximum amount of data that a follower requests for one partition in a fetch.",
+        "The maximum amount of data of one partition in a fetch response to a follower, or in one \
+         message of a replication stream.",
     )
     .unit(Unit::Bytes),
     ConfigKey::new(
         "replica.fetch.min.bytes",
         Kind::Int(i32::MIN, i32::MAX),
         Some("1"),
-        "The amount of data that a follower's fetch waits for before the leader responds.",
+        "The amount of data that a follower's fetch waits for before the leader responds. A value \
+         above 1 turns replication streams off.",
     )
     .unit(Unit::Bytes),
     ConfigKey::new(
         "replica.fetch.response.max.bytes",
         Kind::Int(0, i32::MAX),
         Some("10485760"),
-        "The maximum size of one fetch response to a follower.",
+        "The maximum size of one fetch response to a follower, and of the records that a leader \
+         streams to it without an acknowledgement.",
     )
     .unit(Unit::Bytes),
     ConfigKey::new(
@@ -59,7 +62,7 @@ pub(super) const REPLICATION: &[ConfigKey] = &[
         Kind::Int(i32::MIN, i32::MAX),
         Some("500"),
         "How long a follower's fetch waits for data. It waits twice as long while nothing is being \
-         written.",
+         written. A replication stream without records has heartbeats at the same intervals.",
     )
     .unit(Unit::Milliseconds),
     ConfigKey::new(

@@ -4,11 +4,13 @@
 
 use std::ops::RangeInclusive;
 
+use serde::{Deserialize, Serialize};
+
 use crate::error::ErrorCode;
 use crate::ids::{LeaderEpoch, Offset};
 
 /// Where a log ends: what its follower fetches from.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Position {
     /// The offset of the next record.
     pub offset: Offset,

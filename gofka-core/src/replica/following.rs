@@ -4,6 +4,7 @@
 use std::sync::atomic::Ordering;
 
 use bytes::Bytes;
+use serde::{Deserialize, Serialize};
 
 use super::follower::{Act, Answer, OwnLog, Position, judge, taken};
 use super::partition_runner::{PartitionOwner, PartitionRunner};
@@ -13,7 +14,7 @@ use crate::ids::{LeaderEpoch, NodeId, Offset};
 use crate::record::{Batch, split};
 
 /// What a follower fetches next, and from which leader.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Following {
     /// The leader.
     pub leader: NodeId,

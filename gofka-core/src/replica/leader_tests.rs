@@ -105,6 +105,7 @@ fn fetch(replica: i32, offset: i64) -> FollowerFetch {
         broker_epoch: BrokerEpoch(i64::from(replica) * 100),
         offset: Offset(offset),
         log_start: Offset(0),
+        is_streamed: false,
     }
 }
 

@@ -29,6 +29,7 @@ mod replica_log;
 mod session_time;
 mod status;
 mod stored_records;
+mod stream;
 
 pub use durability::counts_unsynced;
 pub use follower::{Act, Answer, Position, compare_logs, diverging};
@@ -42,6 +43,7 @@ pub use replica_log::{FollowerLog, ReplicaLog};
 pub use session_time::SessionTime;
 pub use status::PartitionStatus;
 pub use stored_records::continues;
+pub use stream::{Acknowledgement, Append, Subscription, Unsent, Window};
 
 use crate::ids::{BrokerEpoch, NodeId, PartitionEpoch};
 

@@ -282,6 +282,7 @@ impl World {
             broker_epoch: broker.epoch,
             offset: asked.offset,
             log_start: Offset::ZERO,
+            is_streamed: false,
         };
         let epoch = broker.known.leader_epoch;
         self.network.push(Message::Fetch { to, epoch, asked, fetch });

@@ -188,6 +188,7 @@ impl Case {
             broker_epoch: BrokerEpoch(0),
             offset: Offset(offset),
             log_start: Offset::ZERO,
+            is_streamed: false,
         };
         self.runner.fetched(&mut Owner(self), NOW, LeaderEpoch(epoch), fetch)?;
         Ok(self.runner.high_watermark().0)

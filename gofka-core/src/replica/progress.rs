@@ -25,6 +25,8 @@ pub struct FollowerFetch {
     pub offset: Offset,
     /// Where its log begins.
     pub log_start: Offset,
+    /// It is an acknowledgement in a stream, where further records are on their way already.
+    pub is_streamed: bool,
 }
 
 /// One follower in one leader epoch.
@@ -36,8 +38,9 @@ pub(super) struct Progress {
     fetched_at: MonotonicMs,
     /// How often it was looked at since, while there was more for it.
     looks: u32,
-    /// Where the leader's log ended then.
-    end_at_fetch: Offset,
+    /// Where the leader's log ended at `marked_at`. The follower catches up by getting there.
+    mark: Offset,
+    marked_at: MonotonicMs,
     /// The last time at which it had everything that there was.
     caught_up_at: Option<MonotonicMs>,
     /// When the fetch came that has shown that.
@@ -57,7 +60,8 @@ impl Progress {
             fetch: None,
             fetched_at: now,
             looks: 0,
-            end_at_fetch: Offset::NONE,
+            mark: Offset::NONE,
+            marked_at: now,
             caught_up_at: replica.in_isr.then_some(now),
             shown_at: now,
             late_looks: 0,
@@ -86,7 +90,7 @@ impl Progress {
     pub(super) fn unpark(&mut self) {
         if self.session.is_some() {
             self.fetched_at = self.fetched_at();
-            self.shown_at = self.fetched_at;
+            (self.shown_at, self.marked_at) = (self.fetched_at, self.fetched_at);
             (self.caught_up_at, self.session) = (Some(self.fetched_at), None);
         }
     }
@@ -107,19 +111,24 @@ impl Progress {
             return Err(ErrorCode::NotLeaderOrFollower);
         }
         self.unpark();
+        let has_reached_mark = fetch.offset >= self.mark;
         if fetch.offset >= end {
             self.caught_up_at = Some(now);
             (self.shown_at, self.late_looks) = (now, 0);
-        } else if self.fetch.is_some() && fetch.offset >= self.end_at_fetch {
-            // It never has everything while records come all the time, but what there was when it
-            // fetched last.
-            self.caught_up_at = self.caught_up_at.max(Some(self.fetched_at));
+        } else if self.fetch.is_some() && has_reached_mark {
+            // It never has everything while records come all the time, but what there was at the
+            // mark.
+            self.caught_up_at = self.caught_up_at.max(Some(self.marked_at));
             (self.shown_at, self.late_looks) = (now, 0);
         }
         self.fetch = Some(fetch);
         self.fetched_at = now;
         self.looks = 0;
-        self.end_at_fetch = end;
+        // A stream has many acknowledgements in each round trip, and none would reach the mark of
+        // the one before it.
+        if has_reached_mark || !fetch.is_streamed {
+            (self.mark, self.marked_at) = (end, now);
+        }
         Ok(())
     }
 

@@ -350,14 +350,14 @@ impl Broker {
         let epoch = registration::register(&config, &controller, &dirs, endpoints).await?;
         let image = controller.image();
         let (partitions, tiering) = open_partitions(&common, &controller, dirs, &image).await?;
-        let links: Arc<dyn Links> =
-            Arc::new(ClusterLinks { controller: controller.clone(), calls, epoch });
+        let links = Arc::new(ClusterLinks { controller: controller.clone(), calls, epoch });
         let replication = Replication::start(ReplicationOptions {
             node,
             epoch,
             settings: options::replication(&config),
             partitions: partitions.clone(),
             links: links.clone(),
+            streamed_bytes: metrics.streamed_bytes.clone(),
             clock,
         });
         listen()?;

@@ -9,6 +9,7 @@ use gofka_core::leader_lease::QuorumContact;
 use gofka_raft::{AlterPartitions, Controller, IsrChange, PartitionState, PeerError};
 
 use super::internal::Calls;
+use crate::net::Duplex;
 use crate::replication::{Links, Reply};
 
 /// This broker as a member of its cluster.
@@ -22,6 +23,13 @@ pub struct ClusterLinks {
     pub epoch: BrokerEpoch,
 }
 
+impl ClusterLinks {
+    fn address_of(&self, node: NodeId) -> Result<String, PeerError> {
+        let unknown = || PeerError::Unreachable("the address of the node is unknown".to_owned());
+        self.controller.address_of(node).ok_or_else(unknown)
+    }
+}
+
 impl Links for ClusterLinks {
     fn call(
         &self,
@@ -30,13 +38,11 @@ impl Links for ClusterLinks {
         body: Vec<u8>,
         limit: Duration,
     ) -> Reply<'_, Bytes, PeerError> {
-        Box::pin(async move {
-            let address = self.controller.address_of(node);
-            let unknown =
-                || PeerError::Unreachable("the address of the node is unknown".to_owned());
-            let address = address.ok_or_else(unknown)?;
-            self.calls.call(&address, api, &body, limit).await
-        })
+        Box::pin(async move { self.calls.call(&self.address_of(node)?, api, &body, limit).await })
+    }
+
+    fn open_stream(&self, node: NodeId, opening: Vec<u8>) -> Reply<'_, Duplex, PeerError> {
+        Box::pin(async move { self.calls.open_stream(&self.address_of(node)?, &opening).await })
     }
 
     fn quorum_contact(&self) -> QuorumContact {

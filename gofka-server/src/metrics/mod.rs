@@ -83,6 +83,8 @@ pub struct Metrics {
     pub bytes_received: Counter,
     /// Bytes written to client connections.
     pub bytes_sent: Counter,
+    /// Bytes of records that leaders have streamed to this broker.
+    pub streamed_bytes: Counter,
     /// Connections open now.
     pub active_connections: Gauge,
     /// Connections accepted.
@@ -119,6 +121,8 @@ impl Metrics {
         let schemas = SchemaMetrics::register(gofka);
         let bytes_received = counter(gofka, "bytes_received", "Bytes read from clients");
         let bytes_sent = counter(gofka, "bytes_sent", "Bytes written to clients");
+        let help = "Bytes of record batches that leaders have streamed to this broker";
+        let streamed_bytes = counter(gofka, "replication_streamed_bytes", help);
         let connections_accepted = counter(gofka, "connections_accepted", "Connections accepted");
         let connections_closed = counter(gofka, "connections_closed", "Connections closed");
         let help = "Offsets committed by groups, counting one for each partition in a commit";
@@ -127,10 +131,8 @@ impl Metrics {
         let isr_shrinks = counter(gofka, "isr_shrinks", help);
         let help = "ISR expansions of partitions that this broker leads";
         let isr_expands = counter(gofka, "isr_expands", help);
-        let active_connections = Gauge::default();
-        gofka.register("active_connections", "Open connections", active_connections.clone());
-        let broker_up = Gauge::default();
-        gofka.register("broker_up", "1 while the broker is serving clients", broker_up.clone());
+        let active_connections = gauge(gofka, "active_connections", "Open connections");
+        let broker_up = gauge(gofka, "broker_up", "1 while the broker is serving clients");
         let message_size = AtomicHistogram::new(MESSAGE_SIZE_BOUNDS, 1.0);
         let help = "Stored size of a record in bytes, averaged over its batch";
         gofka.register("message_size_bytes", help, message_size.clone());
@@ -162,6 +164,7 @@ impl Metrics {
             schemas,
             bytes_received,
             bytes_sent,
+            streamed_bytes,
             active_connections,
             connections_accepted,
             connections_closed,
@@ -283,6 +286,12 @@ fn counter(registry: &mut Registry, name: &str, help: &str) -> Counter {
     let counter = Counter::default();
     registry.register(name, help, counter.clone());
     counter
+}
+
+fn gauge(registry: &mut Registry, name: &str, help: &str) -> Gauge {
+    let gauge = Gauge::default();
+    registry.register(name, help, gauge.clone());
+    gauge
 }
 
 /// Shows each result from the start: what begins with its first one has no rate for that.

@@ -32,6 +32,7 @@ fn moved() -> Metrics {
     metrics.access.denied(ResourceType::Topic);
     metrics.schemas.responded(409);
     metrics.bytes_received.inc_by(11);
+    metrics.streamed_bytes.inc_by(31);
     metrics.bytes_sent.inc_by(12);
     metrics.offset_commits.inc();
     metrics.active_connections.inc();
@@ -150,6 +151,7 @@ const PROMISED: &[&str] = &[
     "gofka_certificate_days_left{listener=\"SSL\"} 13.5",
     "gofka_bytes_received_total 11",
     "gofka_bytes_sent_total 12",
+    "gofka_replication_streamed_bytes_total 31",
     "gofka_raft_state 2",
     "gofka_raft_term 5",
     "gofka_raft_commit_index 6",

@@ -13,6 +13,7 @@ pub(crate) mod close_reason;
 mod connection;
 pub(crate) mod connection_context;
 mod connection_pool;
+mod duplex;
 pub(crate) mod frames;
 mod handshake_pace;
 mod handshake_threads;
@@ -41,6 +42,8 @@ mod tests;
 
 pub use bind::{BindError, Bound, ListenerSpec, Protection};
 pub(crate) use connection_pool::{ConnectionPool, FIRST_BYTES_GRACE, Slot};
+pub use duplex::Duplex;
+pub(crate) use duplex::MEMBER_FRAME_BYTES_MAX;
 pub use gofka_wire::grammar;
 pub(crate) use handshake_pace::HandshakePace;
 pub use listener::{ListenerControl, Listeners};

@@ -1,10 +1,11 @@
 //! A timer for short waits that follow each other, and mostly end early.
 //!
-//! One for each follower's fetch session. A new timer that is due before all others wakes the
-//! runtime's thread that sleeps; one that is only moved to a later time wakes nobody.
+//! One for each fetch session and stream of a follower. A new timer that is due before all others
+//! wakes the runtime's thread that sleeps; one that is only moved to a later time wakes nobody.
 
 use std::future::poll_fn;
 use std::pin::Pin;
+use std::task::{Context, Poll};
 
 use parking_lot::Mutex;
 use tokio::time::{Instant, Sleep, sleep_until};
@@ -16,15 +17,17 @@ pub struct KeptTimer(Mutex<Option<Pin<Box<Sleep>>>>);
 impl KeptTimer {
     /// Waits until `at`. For one task at a time.
     pub async fn until(&self, at: Instant) {
-        poll_fn(|cx| {
-            let mut kept = self.0.lock();
-            let sleep = kept.get_or_insert_with(|| Box::pin(sleep_until(at)));
-            if sleep.deadline() != at {
-                sleep.as_mut().reset(at);
-            }
-            sleep.as_mut().poll(cx)
-        })
-        .await;
+        poll_fn(|cx| self.poll_until(cx, at)).await;
+    }
+
+    /// One poll of [`KeptTimer::until`].
+    pub fn poll_until(&self, cx: &mut Context<'_>, at: Instant) -> Poll<()> {
+        let mut kept = self.0.lock();
+        let sleep = kept.get_or_insert_with(|| Box::pin(sleep_until(at)));
+        if sleep.deadline() != at {
+            sleep.as_mut().reset(at);
+        }
+        sleep.as_mut().poll(cx)
     }
 }
 

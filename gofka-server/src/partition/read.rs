@@ -7,6 +7,7 @@ use gofka_core::error::ErrorCode;
 use gofka_core::ids::Offset;
 use gofka_storage::{AbortedTransaction, Log, ReadError, Records, StorageError};
 use gofka_tiered::Batches;
+use gofka_wire::{FileRange, Part};
 
 use super::replica::Partition;
 
@@ -54,6 +55,17 @@ pub struct ReadRequest {
     pub isolation: Isolation,
     /// One batch comes even if it is larger.
     pub at_least_one_batch: bool,
+}
+
+/// Records as a part of a message, without copying them.
+pub(crate) fn part_of(records: &Records) -> Part {
+    match records {
+        Records::Loaded(bytes) => bytes.clone().into(),
+        Records::InFile(range) => {
+            let (file, position, len) = (range.file().clone(), range.position(), range.len());
+            Part::File(FileRange { file, position, len })
+        }
+    }
 }
 
 impl Partition {

@@ -52,6 +52,7 @@ pub(crate) async fn fetch(from: &Fixture, to: &Fixture) -> Followed {
                 broker_epoch: (i64::from(to.partitions.node().0) * 100).into(),
                 offset,
                 log_start: asked.log_start,
+                is_streamed: false,
             };
             leader.fetched(START, leader.leader_epoch(), fetch).unwrap();
             let read = leader.read(&ReadRequest {

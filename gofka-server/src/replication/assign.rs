@@ -8,10 +8,13 @@ use std::sync::Arc;
 use gofka_core::config::{Durability, broker_setting};
 use gofka_core::ids::NodeId;
 use tokio::sync::watch;
+use tokio_util::sync::CancellationToken;
 use tokio_util::task::TaskTracker;
 
 use super::ReplicationOptions;
-use super::fetcher::{Assigned, Fetcher, Follower};
+use super::assigned::{Assigned, Follower};
+use super::fetcher::Fetcher;
+use super::stream::{self, Handover};
 
 /// One fetcher. Partitions whose records are synced before more is fetched keep no others waiting.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
@@ -41,9 +44,7 @@ pub(super) async fn run(options: Arc<ReplicationOptions>, tasks: TaskTracker) {
                 Entry::Vacant(place) => {
                     let (sender, assigned) = watch::channel(partitions);
                     place.insert(sender);
-                    let options = options.clone();
-                    let Lane { leader, syncs, .. } = lane;
-                    tasks.spawn(Fetcher { options, leader, syncs, assigned }.run());
+                    start(options.clone(), lane, assigned, &tasks);
                 }
             }
         }
@@ -51,6 +52,22 @@ pub(super) async fn run(options: Arc<ReplicationOptions>, tasks: TaskTracker) {
             return;
         }
     }
+}
+
+/// Starts a fetcher, and the task of its stream, which ends with it.
+fn start(
+    options: Arc<ReplicationOptions>,
+    Lane { leader, syncs, .. }: Lane,
+    assigned: watch::Receiver<Assigned>,
+    tasks: &TaskTracker,
+) {
+    let (handover, ended) = (Arc::new(Handover::default()), CancellationToken::new());
+    let stream = stream::follow(options.clone(), leader, syncs, handover.clone());
+    tasks.spawn(ended.clone().run_until_cancelled_owned(stream));
+    tasks.spawn(async move {
+        Fetcher { options, leader, syncs, assigned, handover }.run().await;
+        ended.cancel();
+    });
 }
 
 fn assign(options: &ReplicationOptions) -> HashMap<Lane, Assigned> {

@@ -2,25 +2,30 @@
 //!
 //! A task each, started by `assign`, which tells it the partitions and ends it. A fetch waits at
 //! the leader until there is something; one that is under way when other partitions come is given
-//! up, for a new leader commits nothing before its followers have fetched.
+//! up, for a new leader commits nothing before its followers have fetched. An in-sync partition is
+//! handed over to the stream after a response without an error, and comes back if it leaves that.
 
-use std::collections::{BTreeSet, HashMap};
+use std::collections::{HashMap, HashSet};
 use std::sync::Arc;
 use std::time::Duration;
 
 use bytes::Bytes;
 use gofka_core::error::ErrorCode;
-use gofka_core::ids::{LeaderEpoch, NodeId};
+use gofka_core::ids::NodeId;
 use gofka_raft::PeerError;
 use tokio::sync::watch;
 use tokio::time::Instant;
 
 use super::ReplicationOptions;
+use super::apply::{Work, apply};
+use super::assigned::{Assigned, Follower};
 use super::catch_up::Round;
+use super::options::ANSWER_LIMIT;
 use super::session::{Key, Session};
+use super::stream::Handover;
 use super::wire::{self, Answered};
 use crate::clock::timer_now;
-use crate::partition::{CopyLimit, Followed, Following, Partition, blocking};
+use crate::partition::{CopyLimit, Followed, Following};
 
 /// The first pause after something has failed; it doubles up to `replica.fetch.backoff.ms`.
 const FAILURE_PAUSE: Duration = Duration::from_millis(20);
@@ -28,41 +33,6 @@ const FAILURE_PAUSE: Duration = Duration::from_millis(20);
 const CROWDED_PAUSE: Duration = Duration::from_secs(1);
 /// Before it is asked again how long copying has to wait: the limit may have been raised.
 const LIMITED_PAUSE: Duration = Duration::from_secs(1);
-/// What an answer may take beyond the time that it may wait for records.
-const ANSWER_LIMIT: Duration = Duration::from_secs(10);
-/// An answer that brings more than this is taken in on a blocking thread.
-const INLINE_BYTES_MAX: usize = 1 << 20;
-
-/// What a fetcher follows, in the order of the keys.
-pub(super) type Assigned = Vec<Follower>;
-
-/// A partition that follows its leader of one epoch.
-#[derive(Clone, Debug)]
-pub(super) struct Follower {
-    pub(super) partition: Arc<Partition>,
-    pub(super) epoch: LeaderEpoch,
-    pub(super) is_in_sync: bool,
-    /// What it is held to while it is not in sync.
-    pub(super) limit: Option<CopyLimit>,
-}
-
-impl Follower {
-    pub(super) fn key(&self) -> Key {
-        self.partition.id()
-    }
-
-    /// Whether it would only seem to catch up: it could not take the next records.
-    fn has_no_room(&self) -> bool {
-        !self.is_in_sync && self.partition.log().check_space(0).is_err()
-    }
-}
-
-impl PartialEq for Follower {
-    fn eq(&self, other: &Self) -> bool {
-        let state = |it: &Self| (it.epoch, it.is_in_sync, it.limit);
-        Arc::ptr_eq(&self.partition, &other.partition) && state(self) == state(other)
-    }
-}
 
 /// One leader's fetcher.
 pub(super) struct Fetcher {
@@ -72,6 +42,7 @@ pub(super) struct Fetcher {
     /// says that everything before it is safe.
     pub(super) syncs: bool,
     pub(super) assigned: watch::Receiver<Assigned>,
+    pub(super) handover: Arc<Handover>,
 }
 
 /// Its state between two fetches.
@@ -80,6 +51,8 @@ struct Course {
     session: Session,
     /// Partitions that may have moved since the last fetch.
     moved: Vec<Key>,
+    /// In-sync partitions whose last response had no error: the stream can take them over.
+    caught_up: HashSet<Key>,
     /// How far the copies are that partitions get besides those that they have.
     rounds: HashMap<Key, Round>,
     /// Partitions that rest, until when, and how often they have failed in a row.
@@ -93,7 +66,7 @@ struct Course {
 impl Fetcher {
     /// Fetches until nobody assigns anything any more.
     pub(super) async fn run(mut self) {
-        let mut course = Course::new(&self.assigned.borrow_and_update(), &HashMap::new());
+        let mut course = Course::new(&self.not_streamed(), &HashMap::new());
         loop {
             let fetched = self.fetch(&mut course);
             let changed = {
@@ -101,12 +74,13 @@ impl Fetcher {
                 tokio::select! {
                     () = fetched => None,
                     changed = assigned.changed() => Some(changed.is_ok()),
+                    () = self.handover.returned() => Some(true),
                 }
             };
             match changed {
                 None => {}
                 Some(true) => {
-                    let next = Course::new(&self.assigned.borrow_and_update(), &course.rounds);
+                    let next = Course::new(&self.not_streamed(), &course.rounds);
                     let mut session = course.session;
                     session.restart();
                     course = Course { session, ..next };
@@ -114,6 +88,10 @@ impl Fetcher {
                 Some(false) => return,
             }
         }
+    }
+
+    fn not_streamed(&mut self) -> Assigned {
+        self.handover.reassign(&self.assigned.borrow_and_update())
     }
 
     /// One fetch, or a pause where there is nothing to fetch.
@@ -127,9 +105,11 @@ impl Fetcher {
         let request = course.session.next(looked_at);
         let rests = course.resting.values().map(|(until, _)| *until).filter(|until| *until > now);
         let rest_over = rests.min();
-        if course.session.is_empty() {
-            // The leader is not told that they rest.
+        if course.session.is_empty() && request.forgotten.is_empty() {
             course.session.restart();
+            if course.followers.is_empty() {
+                return std::future::pending().await;
+            }
             let until = rest_over.unwrap_or(now + self.options.settings.wait_max);
             return tokio::time::sleep_until(until.max(now + FAILURE_PAUSE)).await;
         }
@@ -144,8 +124,23 @@ impl Fetcher {
                 self.take(course, body).await;
                 // Those that were tried again, and have not failed again.
                 course.resting.retain(|_, (until, _)| *until > now);
+                self.hand_over(course);
             }
             Err(error) => self.pause(course, &error).await,
+        }
+    }
+
+    /// Gives the partitions that have caught up to the stream, if the cluster has streams.
+    fn hand_over(&self, course: &mut Course) {
+        // Who sets a minimum wants the leader to wait for more records.
+        let may_stream = !course.caught_up.is_empty()
+            && self.options.settings.min_bytes <= 1
+            && self.options.partitions.applied().borrow().compares_logs()
+            && self.handover.is_open(timer_now());
+        if may_stream {
+            let Course { caught_up, followers, moved, .. } = course;
+            moved.extend(&*caught_up);
+            self.handover.offer(caught_up.drain().filter_map(|key| followers.remove(&key)));
         }
     }
 
@@ -217,7 +212,7 @@ impl Fetcher {
         course.failures = 0;
         course.session.answered(response.session_id);
         course.is_idle = response.partitions.is_empty();
-        let mut work = Vec::with_capacity(response.partitions.len());
+        let (mut work, mut keys) = (Vec::with_capacity(response.partitions.len()), Vec::new());
         for answered in response.partitions {
             let asked = course.session.asked(&answered.key);
             let follower = asked.and_then(|asked| course.follower(&answered, &asked));
@@ -229,55 +224,26 @@ impl Fetcher {
                 }
                 let may_have_holes =
                     !follower.is_in_sync && follower.partition.config().cleanup_policy.compact;
-                work.push(Work { partition: follower.partition, asked, answered, may_have_holes });
+                let Answered { key, answer, records, .. } = answered;
+                let is_plain = answer.error == ErrorCode::None && answer.diverging.is_none();
+                keys.push((key, follower.is_in_sync && is_plain));
+                let partition = follower.partition;
+                work.push(Work { partition, asked, answer, records, may_have_holes });
             }
         }
-        let outcomes = self.follow(work).await;
-        for (key, followed) in outcomes {
+        let outcomes = apply(&self.options, work).await;
+        for ((key, is_caught_up), followed) in keys.into_iter().zip(outcomes) {
             course.moved.push(key);
+            if is_caught_up && followed == Followed::Onward {
+                course.caught_up.insert(key);
+            } else {
+                course.caught_up.remove(&key);
+            }
             if followed == Followed::Later {
                 course.fail(key, self.options.settings.backoff_max);
             }
         }
     }
-
-    async fn follow(&self, work: Vec<Work>) -> Vec<(Key, Followed)> {
-        let bytes: usize = work.iter().map(|one| one.answered.records.len()).sum();
-        let blocks =
-            |one: &Work| one.may_have_holes || one.partition.follow_blocks(&one.answered.answer);
-        let blocks = bytes > INLINE_BYTES_MAX || work.iter().any(blocks);
-        let (dirs, now) = (self.options.partitions.dirs().clone(), self.options.clock.now().wall);
-        let follow = move || {
-            let mut rose = BTreeSet::new();
-            let each = work.into_iter().map(|Work { partition, asked, answered, .. }| {
-                let Answered { key, answer, records, .. } = answered;
-                let start = partition.log().log_start_offset();
-                let followed = partition.follow(&asked, &answer, records, &dirs, now);
-                if partition.log().log_start_offset() > start {
-                    rose.insert(dirs.number_of(partition.log()));
-                }
-                (key, followed)
-            });
-            let outcomes = each.collect();
-            // The next fetch tells where they begin, and who has deleted records relies on that.
-            for dir in rose {
-                if let Err(error) = dirs.checkpoint_log_starts(dir) {
-                    tracing::error!(%error, "could not write the log start offset checkpoint");
-                }
-            }
-            outcomes
-        };
-        if blocks { blocking(follow).await } else { follow() }
-    }
-}
-
-/// What one partition's answer leads to.
-struct Work {
-    partition: Arc<Partition>,
-    asked: Following,
-    answered: Answered,
-    /// Copying them waits for the disk.
-    may_have_holes: bool,
 }
 
 impl Course {
@@ -296,6 +262,7 @@ impl Course {
             moved: followers.keys().copied().collect(),
             followers,
             session: Session::new(),
+            caught_up: HashSet::new(),
             rounds,
             resting: HashMap::new(),
             failures: 0,

@@ -13,6 +13,8 @@ use gofka_core::leader_lease::QuorumContact;
 use gofka_raft::{IsrChange, PartitionState, PeerError};
 use kafka_protocol::protocol::Encodable;
 
+use crate::net::Duplex;
+
 /// An answer to come.
 pub type Reply<'a, T, E> = Pin<Box<dyn Future<Output = Result<T, E>> + Send + 'a>>;
 
@@ -35,6 +37,9 @@ pub trait Links: std::fmt::Debug + Send + Sync + 'static {
         body: Vec<u8>,
         limit: Duration,
     ) -> Reply<'_, Bytes, PeerError>;
+
+    /// Opens a replication stream to `node`, which gets `opening` first.
+    fn open_stream(&self, node: NodeId, opening: Vec<u8>) -> Reply<'_, Duplex, PeerError>;
 
     /// What this broker knows of the controllers.
     fn quorum_contact(&self) -> QuorumContact;

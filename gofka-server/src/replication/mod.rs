@@ -1,14 +1,16 @@
 //! Copies of partitions: this broker fetches what others lead, and has the controller change the
 //! in-sync replicas of what it leads itself.
 //!
-//! Owned by `broker.rs`. Tasks: one follows the metadata (`assign`), one for each leader and each
-//! of its fetchers fetches (`fetcher`), one asks the controller (`isr`), one has others give again
-//! what has changed on the disk (`repair`), one asks how far partitions go that are not held here
-//! (`peer_lag`), and one renews the lease by which this broker leads (`leader_lease`). They end
-//! with [`Replication::stop`], before the logs are closed. What they decide is decided in
-//! `gofka_core::replica`, through `partition/`.
+//! Owned by `broker.rs`. Tasks: one follows the metadata (`assign`), two for each leader and each
+//! of its fetchers copy records (`fetcher` and `stream`), one asks the controller (`isr`), one has
+//! others give again what has changed on the disk (`repair`), one asks how far partitions go that
+//! are not held here (`peer_lag`), and one renews the lease by which this broker leads
+//! (`leader_lease`). They end with [`Replication::stop`], before the logs are closed. What they
+//! decide is decided in `gofka_core::replica`, through `partition/`.
 
+mod apply;
 mod assign;
+mod assigned;
 mod catch_up;
 mod fetcher;
 mod isr;
@@ -18,6 +20,7 @@ mod options;
 mod peer_lag;
 mod repair;
 mod session;
+pub(crate) mod stream;
 mod wire;
 
 use std::sync::Arc;
@@ -26,6 +29,7 @@ use tokio_util::sync::CancellationToken;
 use tokio_util::task::TaskTracker;
 
 pub use links::{Links, Reply, call_body};
+pub(crate) use options::COMMIT_NEWS_WAIT;
 pub use options::{ReplicationOptions, ReplicationSettings};
 pub use peer_lag::{Oldest, PeerLag, Reader};
 

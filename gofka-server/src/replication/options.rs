@@ -6,10 +6,17 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use gofka_core::ids::{BrokerEpoch, NodeId};
+use prometheus_client::metrics::counter::Counter;
 
 use super::links::Links;
 use crate::clock::Clock;
 use crate::partition::Partitions;
+
+/// What a response may take beyond the time that it may wait for records.
+pub(super) const ANSWER_LIMIT: Duration = Duration::from_secs(10);
+
+/// How long a new high watermark waits for records that take it along to a follower.
+pub(crate) const COMMIT_NEWS_WAIT: Duration = Duration::from_millis(5);
 
 /// How followers fetch: Kafka's settings of the same names.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -39,6 +46,8 @@ pub struct ReplicationOptions {
     pub partitions: Partitions,
     /// The way to other brokers and to the controller.
     pub links: Arc<dyn Links>,
+    /// Counts the bytes of records that arrive in streams.
+    pub streamed_bytes: Counter,
     /// Reads both clocks.
     pub clock: Clock,
 }

@@ -30,6 +30,9 @@ impl Replica {
     /// Fetches from where the log ends, unless that is being done, or something is to be synced
     /// before.
     pub(super) fn fetch(&mut self, cx: &mut Cx<'_>) {
+        if self.continue_subscription(cx) {
+            return;
+        }
         let Some(following) = self.runner.following(&*self.log) else { return };
         if !self.counts_unsynced(cx) && self.log.synced_offset() < following.position.offset {
             return self.sync_soon(cx);
@@ -69,7 +72,10 @@ impl Replica {
         let (node, partition, start) = (self.node, self.id, self.log.log_start_offset());
         match self.runner.follow(&mut owner, &log, &asked, answer, records) {
             Ok(None) => {}
-            Ok(Some(Act::Append)) => self.tell_if_trimmed(cx, start),
+            Ok(Some(Act::Append)) => {
+                self.tell_if_trimmed(cx, start);
+                self.subscribe(cx);
+            }
             Ok(Some(Act::Truncate { .. })) => {
                 cx.tell(Fact::Cut { node, partition, end: self.log.log_end_offset() });
             }

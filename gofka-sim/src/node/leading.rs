@@ -68,6 +68,7 @@ impl Replica {
                 None => self.waiting.fetches.push(waiting),
             }
         }
+        self.send_appends(cx);
     }
 
     /// What a follower is told now, if anything.
@@ -174,6 +175,7 @@ impl Replica {
                 broker_epoch: BrokerEpoch(i64::MAX),
                 offset: self.log.log_end_offset(),
                 log_start: Offset::ZERO,
+                is_streamed: false,
             };
             // The leader is no follower, and that is an error.
             let _ = self.runner.fetched(&mut Owner { cx, replica: self }, now, epoch, heard);
@@ -203,6 +205,7 @@ impl Replica {
             broker_epoch: fetch.broker_epoch,
             offset: fetch.position.offset,
             log_start: fetch.log_start,
+            is_streamed: false,
         };
         let (now, epoch) = (cx.now.monotonic, self.runner.status().epoch());
         let noted = self.runner.fetched(&mut Owner { cx, replica: self }, now, epoch, heard);

@@ -17,6 +17,7 @@ mod registry;
 mod remote;
 mod replica;
 mod shares;
+mod streaming;
 mod streams;
 mod tasks;
 mod tiered;
@@ -231,15 +232,8 @@ impl Node {
                 self.transactions.marked(call, outcome.map(|_| ()));
                 self.shares.produced(cx, call, outcome.is_ok());
             }
-            Message::Fetch(call, fetch) => match self.broker.replicas.get_mut(&fetch.partition) {
-                Some(replica) => replica.serve(cx, from, call, fetch),
-                // The follower may have heard of its partition before its leader has.
-                None => cx.send(from, fetch.refused(call, ErrorCode::UnknownTopicId, Offset::NONE)),
-            },
-            Message::Fetched(call, fetched) => {
-                if let Some(replica) = self.broker.replicas.get_mut(&fetched.partition) {
-                    replica.fetched(cx, call, &fetched);
-                }
+            Message::Fetch(..) | Message::Fetched(..) | Message::Streamed(..) => {
+                self.replicate(cx, from, message);
             }
             Message::Produce(call, Produce { within: Some(within), partition, records }) => {
                 let writes = Writes::Produce(Produce { partition, records, within: None });
@@ -267,6 +261,29 @@ impl Node {
             other => self.receive_of_recovery(cx, from, other),
         }
         self.settle(cx);
+    }
+
+    /// Handles a message between a leader and its follower.
+    fn replicate(&mut self, cx: &mut Cx<'_>, from: Address, message: Message) {
+        let replicas = &mut self.broker.replicas;
+        match (message, from) {
+            (Message::Fetch(call, fetch), _) => match replicas.get_mut(&fetch.partition) {
+                Some(replica) => replica.serve(cx, from, call, fetch),
+                // The follower may have heard of its partition before its leader has.
+                None => cx.send(from, fetch.refused(call, ErrorCode::UnknownTopicId, Offset::NONE)),
+            },
+            (Message::Fetched(call, fetched), _) => {
+                if let Some(replica) = replicas.get_mut(&fetched.partition) {
+                    replica.fetched(cx, call, &fetched);
+                }
+            }
+            (Message::Streamed(call, partition, message), Address::Node(from)) => {
+                if let Some(replica) = replicas.get_mut(&partition) {
+                    replica.streamed(cx, from, call, message);
+                }
+            }
+            (other, _) => unreachable!("{other:?} from {from} is no part of replication"),
+        }
     }
 
     /// Handles what nodes tell each other after an outage.

@@ -1,10 +1,12 @@
 //! One partition on one node: its log, and the runner of the broker's `partition/`, which decides
 //! what is committed and what a follower does to its log.
 //!
-//! The rest of this file, `leading` and `following` stand for what the broker does around the
-//! runner, with sockets and threads: who waits, when the log is synced, and when to fetch.
+//! The rest of this file, `leading`, `following` and `streaming` stand for what the broker does
+//! around the runner, with sockets and threads: who waits, when the log is synced, and when to
+//! fetch.
 
 use std::cell::Cell;
+use std::collections::BTreeMap;
 use std::rc::Rc;
 use std::sync::Arc;
 use std::time::Duration;
@@ -24,6 +26,7 @@ use gofka_tiered::Block;
 use super::cx::{Cx, Timer};
 use super::following::Fetching;
 use super::leading::Waiting;
+use super::streaming::{Subscribed, Subscriber};
 use crate::Mutation;
 use crate::fact::{Fact, Written};
 use crate::messages::PartitionId;
@@ -50,6 +53,8 @@ pub(crate) struct Replica {
     pub(super) runner: PartitionRunner,
     pub(super) waiting: Waiting,
     pub(super) fetching: Fetching,
+    pub(super) subscribed: Option<Subscribed>,
+    pub(super) subscribers: BTreeMap<NodeId, Subscriber>,
     sync_is_due: bool,
     wants_time: Cell<bool>,
 }
@@ -77,6 +82,8 @@ impl Replica {
             runner,
             waiting: Waiting::default(),
             fetching: Fetching::default(),
+            subscribed: None,
+            subscribers: BTreeMap::new(),
             sync_is_due: false,
             wants_time: Cell::new(false),
         }

@@ -32,6 +32,23 @@ fn who_always_has_what_there_was_last_time_does_not_lag() {
 }
 
 #[test]
+fn a_stream_lags_by_time_and_not_by_the_appends_that_are_under_way() {
+    // A record is appended every 100 ms, and acknowledged so many records later.
+    for (under_way, leaves) in [(3, false), (50, true)] {
+        let mut case = Case::new(&[1, 2, 3]);
+        let has_left = (11..1_000).any(|end| {
+            case.own(end);
+            case.fetch(2, end);
+            let offset = (end - under_way).max(10);
+            let _ =
+                case.try_fetch(FollowerFetch { is_streamed: true, ..fetch(3, offset) }).unwrap();
+            case.tick(100).is_some()
+        });
+        assert_eq!(has_left, leaves, "{under_way}");
+    }
+}
+
+#[test]
 fn a_member_of_which_nothing_arrives_leaves_long_before_one_that_lags() {
     // Broker 3 lags, and 2 is not heard any more, or never was.
     for heard in [true, false] {

@@ -8,9 +8,8 @@ use std::pin::Pin;
 use bytes::{BufMut, BytesMut};
 use gofka_core::error::ErrorCode;
 use gofka_core::trace::Stage;
-use gofka_storage::Records;
 use gofka_wire::messages::answer_buffer;
-use gofka_wire::{ApiKey, FileRange, Part};
+use gofka_wire::{ApiKey, Part};
 use kafka_protocol::protocol::{Encodable, HeaderVersion};
 
 use crate::net::MemoryPermit;
@@ -41,17 +40,6 @@ impl Outcome {
     /// Stage two from a plain future.
     pub fn later(future: impl Future<Output = Reply> + Send + 'static) -> Self {
         Self::Later(Box::pin(future))
-    }
-}
-
-/// Records as a part of a response, without copying them.
-pub(crate) fn part_of(records: &Records) -> Part {
-    match records {
-        Records::Loaded(bytes) => bytes.clone().into(),
-        Records::InFile(range) => {
-            let (file, position, len) = (range.file().clone(), range.position(), range.len());
-            Part::File(FileRange { file, position, len })
-        }
     }
 }
 

@@ -13,9 +13,10 @@ use gofka_raft::{PeerApi, PeerError, PeerReply, Peers, RpcServer};
 use parking_lot::Mutex;
 
 use super::frame;
-use super::keys::{AUTHORITY_KEY, REGISTRY_DELETE};
+use super::keys::{AUTHORITY_KEY, REGISTRY_DELETE, REPLICATION_STREAM};
 use super::link::{Link, connect};
 use super::secret::ClusterSecret;
+use crate::net::Duplex;
 use crate::security::trust::certificates::PrivateKey;
 use crate::security::trust::keyring::Keyring;
 
@@ -118,6 +119,22 @@ impl Calls {
         answered.unwrap_or_else(|_| Err(PeerError::NoAnswer("the request timed out".to_owned())))
     }
 
+    /// Turns a connection to the member at `address` into a replication stream.
+    pub async fn open_stream(&self, address: &str, opening: &[u8]) -> Result<Duplex, PeerError> {
+        let mut connection = match self.take(address) {
+            Some(kept) => kept,
+            None => Connection { link: self.open(address).await?, calls: 0 },
+        };
+        let accepted = connection.call(REPLICATION_STREAM, 0, opening).await;
+        accepted.map_err(|error| PeerError::NoAnswer(error.to_string()))?;
+        let (link, calls) = (Arc::new(connection.link), self.clone());
+        Ok(Duplex::new(link.clone(), move || calls.may_use(&link)))
+    }
+
+    fn may_use(&self, link: &Link) -> bool {
+        link.is_trusted(&self.keyring, Encryption::Spoken) && !self.leads_to_stranger(link)
+    }
+
     async fn open(&self, address: &str) -> Result<Link, PeerError> {
         let socket = connect(address).await?;
         match self.keyring.tls().filter(|tls| tls.credentials.encryption >= Encryption::Spoken) {
@@ -143,9 +160,7 @@ impl Calls {
         let mut idle = self.idle.lock();
         let kept = idle.get_mut(address)?;
         while let Some(connection) = kept.pop() {
-            let link = &connection.link;
-            let is_trusted = link.is_trusted(&self.keyring, Encryption::Spoken);
-            if is_trusted && link.is_quiet() && !self.leads_to_stranger(link) {
+            if self.may_use(&connection.link) && connection.link.is_quiet() {
                 return Some(connection);
             }
         }

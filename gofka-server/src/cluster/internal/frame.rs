@@ -6,10 +6,8 @@ use std::io;
 use bytes::{Buf, BufMut, Bytes, BytesMut};
 use gofka_wire::Part;
 
-use crate::net::{Transport, send_parts};
+use crate::net::{MEMBER_FRAME_BYTES_MAX, Transport, send_parts};
 
-/// The largest frame: a fetch of several batches of the largest size, or a part of a snapshot.
-const FRAME_BYTES_MAX: usize = 256 << 20;
 /// More than anything that a caller says before it is known: strangers get no memory.
 pub(super) const HELLO_BYTES_MAX: usize = 64;
 /// A frame's buffer grows as its bytes arrive, not by what its length claims.
@@ -134,7 +132,7 @@ async fn read_lone_frame(stream: &impl Transport) -> io::Result<Option<Bytes>> {
     tokio::task::consume_budget().await;
     let mut received = BytesMut::new();
     receive(stream, &mut received, None).await?;
-    read_frame(stream, received, FRAME_BYTES_MAX).await
+    read_frame(stream, received, MEMBER_FRAME_BYTES_MAX).await
 }
 
 /// The frame that begins with `received`.

@@ -17,6 +17,8 @@ pub(crate) const DISK_REPORT: i16 = 21_005;
 pub(crate) const REGISTRY_QUESTION: i16 = 21_006;
 /// The same for a question that must not be sent twice.
 pub(crate) const REGISTRY_DELETE: i16 = 21_007;
+/// A follower turns the connection into a replication stream, see `replication/stream/`.
+pub(super) const REPLICATION_STREAM: i16 = 21_008;
 
 /// How the answer to [`HELLO`] in plain text begins where only TLS is spoken. The certificates of
 /// the authorities follow, as JSON. It is as long as the number that stands there otherwise.

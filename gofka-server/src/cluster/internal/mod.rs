@@ -3,8 +3,8 @@
 //!
 //! Each connection begins with the certificates of both ends (`link.rs`), or, until the cluster has
 //! an authority, with a proof that both know `cluster.secret` (`secret.rs`). Then Kafka's framing,
-//! one request at a time; a member that has more to ask opens another one (`calls.rs`). Started and
-//! stopped by `broker/start.rs`.
+//! one request at a time; a member that has more to ask opens another one (`calls.rs`). A follower
+//! can turn a connection into a replication stream. Started and stopped by `broker/start.rs`.
 
 mod calls;
 pub mod enrolment;
@@ -14,6 +14,7 @@ mod keys;
 mod link;
 mod secret;
 mod server;
+mod shared_tasks;
 #[cfg(test)]
 mod tests;
 

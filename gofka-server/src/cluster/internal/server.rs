@@ -7,6 +7,7 @@ use std::time::Duration;
 
 use gofka_auth::principal::Principal;
 use gofka_core::containment::contain_future;
+use gofka_core::ids::NodeId;
 use gofka_raft::image::trust::{Encryption, Fingerprint};
 use gofka_raft::{Controller, Ends, PeerApi, PeerConnection, RpcServer};
 use gofka_wire::{ApiKey, Part};
@@ -19,17 +20,21 @@ use tokio_util::task::TaskTracker;
 use super::frame::{self, Request};
 use super::keys::{
     AUTHORITY_KEY, DISK_REPORT, ENROL, LOG_SUMMARIES, REGISTRY_DELETE, REGISTRY_QUESTION,
+    REPLICATION_STREAM,
 };
 use super::link::{Link, key_of_peer};
 use super::secret::ClusterSecret;
+use super::shared_tasks::SharedTasks;
 use super::{enrolment, kafka_clients};
 use crate::api::{self, ConnectionInfo, ListenerInfo, ListenerKind, Outcome, RequestContext};
 use crate::broker::Broker;
 use crate::clock::Clock;
 use crate::cluster::{disk_report, log_comparison};
 use crate::net::{
-    ConnectionPool, HandshakePace, LogLimiter, MemoryBudget, Slot, TlsStream, grammar, send_parts,
+    ConnectionPool, Duplex, HandshakePace, LogLimiter, MemoryBudget, Slot, TlsStream, grammar,
+    send_parts,
 };
+use crate::replication::stream::{self, Opening};
 use crate::security::trust::keyring::Keyring;
 
 /// Members have a few connections each; more than this is no cluster.
@@ -40,6 +45,8 @@ const REPLY_BYTES: usize = 256 << 20;
 const INTRODUCTION_LIMIT: Duration = Duration::from_secs(5);
 /// In a full pool, a member counts as silent this long after its last request.
 const MEMBER_GRACE: Duration = Duration::from_secs(10);
+/// A replication stream keeps its place in a full pool. It ends by itself if it is silent.
+const STREAM_GRACE: Duration = Duration::from_secs(1 << 32);
 /// The first byte of TLS. That of a frame in plain text is 0.
 const TLS_HANDSHAKE: u8 = 0x16;
 /// The wait after a failure that is not the connection's own.
@@ -62,6 +69,18 @@ impl Served {
     /// Of a node that still starts.
     pub fn new(rpc_server: RpcServer, keyring: Keyring) -> Self {
         Self { rpc_server, broker: Arc::default(), controller: Arc::default(), keyring }
+    }
+
+    /// Whether `link` may still be used. The metadata has its say, too: this node may have lost its
+    /// credentials.
+    fn may_use(&self, link: &Link) -> bool {
+        let is_too_plain = matches!(link, Link::Plain(_)) && self.rpc_server.requires_tls();
+        !is_too_plain && link.is_trusted(&self.keyring, Encryption::Required)
+    }
+
+    /// Whether the other end of `link` may speak for `node`.
+    fn is_from(&self, link: &Link, node: NodeId) -> bool {
+        link.key().is_none_or(|key| self.rpc_server.member_with(key) == Some(node))
     }
 }
 
@@ -89,6 +108,7 @@ struct Shared {
     handshake_pace: HandshakePace,
     listener: Arc<ListenerInfo>,
     reply_memory: MemoryBudget,
+    streams: SharedTasks,
     stop: CancellationToken,
     tasks: TaskTracker,
 }
@@ -112,6 +132,7 @@ impl InternalServer {
             handshake_pace: HandshakePace::new(CONNECTIONS_MAX / 4),
             listener: Arc::new(info),
             reply_memory: MemoryBudget::new(REPLY_BYTES),
+            streams: SharedTasks::new(tasks.clone(), stop.clone()),
             stop: stop.clone(),
             tasks: tasks.clone(),
         });
@@ -234,11 +255,12 @@ async fn serve(stream: TcpStream, slot: &Slot, shared: &Shared) -> io::Result<()
     };
     while let Some(request) = frame::read_lone_request(&link).await? {
         slot.keep_for(MEMBER_GRACE);
-        // The metadata has its say, too: this node may have lost its credentials.
-        let is_too_plain =
-            matches!(link, Link::Plain(_)) && shared.served.rpc_server.requires_tls();
-        if is_too_plain || !link.is_trusted(&shared.served.keyring, Encryption::Required) {
+        if !shared.served.may_use(&link) {
             break;
+        }
+        if request.key == REPLICATION_STREAM {
+            slot.keep_for(STREAM_GRACE);
+            return Box::pin(lead_stream(link, request, shared)).await;
         }
         let id = request.correlation_id;
         let (mut parts, _permit) = match PeerApi::from_key(request.key) {
@@ -278,6 +300,21 @@ async fn serve(stream: TcpStream, slot: &Slot, shared: &Shared) -> io::Result<()
         send_parts(&link, parts).await?;
     }
     Ok(())
+}
+
+/// Streams records to the follower at `link` until the connection ends.
+async fn lead_stream(link: Link, request: Request, shared: &Shared) -> io::Result<()> {
+    let opening = Opening::decode(&request.body)?;
+    let (link, served) = (Arc::new(link), shared.served.clone());
+    let partitions =
+        served.broker.get().ok_or(io::ErrorKind::ConnectionAborted)?.partitions.clone();
+    frame::reply(&*link, request.correlation_id, &[]).await?;
+    let is_trusted = {
+        let link = link.clone();
+        move || served.may_use(&link) && served.is_from(&link, opening.replica)
+    };
+    let stream = stream::lead(Duplex::new(link, is_trusted), opening, partitions, shared.clock);
+    shared.streams.run(contain_future(stream)).await.unwrap_or(Ok(()))
 }
 
 type Answered = (Vec<Part>, Option<crate::net::MemoryPermit>);

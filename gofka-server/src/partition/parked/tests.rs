@@ -157,8 +157,13 @@ async fn retention_ends_the_parking_also_where_the_cleaner_does_it() {
 async fn a_late_fetch_outside_of_the_session_ends_the_parking() {
     let mut it = Followed::parked().await;
     let (partition, log_start) = (it.leader.partition(0), Offset(0));
-    let late =
-        FollowerFetch { replica: OTHER, broker_epoch: 200.into(), offset: Offset(2), log_start };
+    let late = FollowerFetch {
+        replica: OTHER,
+        broker_epoch: 200.into(),
+        offset: Offset(2),
+        log_start,
+        is_streamed: false,
+    };
     partition.fetched(MonotonicMs(0), partition.leader_epoch(), late).unwrap();
     assert_eq!(it.fetch(1).0, 1);
 }

@@ -6,11 +6,11 @@
 
 use gofka_core::fetch_session::{FetchTarget, PartitionKey};
 use gofka_core::ids::{BrokerEpoch, NodeId};
-use gofka_core::replica::{FollowerFetch, Position, compare_logs};
+use gofka_core::replica::{FollowerFetch, Position};
 use gofka_core::time::MonotonicMs;
 
 use super::plan::Source;
-use crate::partition::{Partition, Partitions};
+use crate::partition::Partitions;
 
 /// The indexes of the sources for which `follower` has exceeded the replication throttle. The
 /// session is not updated for them: the next fetch returns what this one does not.
@@ -43,12 +43,13 @@ pub(super) fn note(
         let Source::Here(partition) = source else { continue };
         let epoch = partition.leader_epoch();
         // The read reports a mismatch.
-        if !is_a_beginning(partition, target) {
+        let end = Position { offset: target.offset, last_epoch: target.last_fetched_epoch };
+        if !partition.continues_log(target.current_leader_epoch, end) {
             continue;
         }
         let (replica, broker_epoch) = follower;
         let (offset, log_start) = (target.offset, target.log_start);
-        let fetch = FollowerFetch { replica, broker_epoch, offset, log_start };
+        let fetch = FollowerFetch { replica, broker_epoch, offset, log_start, is_streamed: false };
         if let Err(code) = partition.fetched(now, epoch, fetch) {
             *source = Source::Unfollowed(code);
         }
@@ -63,15 +64,4 @@ pub(super) fn refuse_unknown(sources: &mut [Source]) {
             *source = Source::Unfollowed(*code);
         }
     }
-}
-
-/// Whether the follower's log is a prefix of the leader's.
-fn is_a_beginning(partition: &Partition, target: &FetchTarget) -> bool {
-    if partition.check_leader(target.current_leader_epoch).is_err() {
-        return false;
-    }
-    let asked = Position { offset: target.offset, last_epoch: target.last_fetched_epoch };
-    let ends = partition.end_offset_for_epoch(asked.last_epoch);
-    let log = partition.log();
-    compare_logs(asked, &(log.log_start_offset()..=log.log_end_offset()), ends) == Ok(None)
 }

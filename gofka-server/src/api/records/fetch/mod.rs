@@ -50,6 +50,7 @@ use crate::api::{Api, ListenerKind, Outcome, Reply, RequestContext, States};
 use crate::clock::timer_now;
 use crate::net::MemoryBudget;
 use crate::partition::{Delayed, DelayedGuard, FetchSessionTable, FollowerSession, Isolation};
+use crate::replication::COMMIT_NEWS_WAIT;
 use crate::trace::Waits;
 
 /// The row of the API table.
@@ -57,10 +58,6 @@ pub const API: Api =
     Api::new::<FetchRequest>(4, 18).sees(States::RECORDS.and(States::TRANSACTIONS));
 
 const LEADER_HINT_SINCE: i16 = 16;
-
-/// How long a follower's fetch waits for records when the only update is a new high watermark.
-/// Under steady traffic, the high watermark is then sent with the next records.
-const COMMIT_NEWS_WAIT: Duration = Duration::from_millis(5);
 
 /// Reads, and waits if that was too little.
 #[allow(clippy::unused_async, reason = "every handler has this signature")]

@@ -12,7 +12,7 @@ use gofka_wire::Part;
 
 use super::read::Outcome;
 use crate::api::common::leader_hint::LeaderEndpoint;
-use crate::api::common::reply::part_of;
+use crate::partition::part_of;
 
 const LOG_START_SINCE: i16 = 5;
 const SESSION_SINCE: i16 = 7;

@@ -1,0 +1,238 @@
+//! The follower's end of a replication stream: subscribes, appends what arrives, and acknowledges.
+//!
+//! One task for each fetcher. It has a connection only while it has partitions. Where records must
+//! be synced, it goes on appending while a sync runs, and acknowledges when the sync has ended.
+
+use std::collections::HashMap;
+use std::future::poll_fn;
+use std::io::{self, ErrorKind};
+use std::pin::pin;
+use std::sync::Arc;
+
+use bytes::Bytes;
+use futures_util::future::{AbortHandle, Abortable, BoxFuture, abortable};
+use futures_util::stream::FuturesUnordered;
+use futures_util::{FutureExt, StreamExt};
+use gofka_core::ids::{NodeId, Offset};
+use gofka_core::replica::Acknowledgement;
+use tokio::time::{sleep, timeout};
+
+use super::handover::{Changes, Handover};
+use super::messages::{self, FromFollower, FromLeader, Id, Opening};
+use crate::clock::timer_now;
+use crate::net::Duplex;
+use crate::partition::Followed;
+use crate::replication::apply::{Work, apply};
+use crate::replication::assigned::Follower;
+use crate::replication::options::{ANSWER_LIMIT, ReplicationOptions};
+
+/// Streams the partitions that `handover` offers, for ever. With `syncs`, only synced records are
+/// acknowledged.
+pub(crate) async fn follow(
+    options: Arc<ReplicationOptions>,
+    leader: NodeId,
+    syncs: bool,
+    handover: Arc<Handover>,
+) {
+    loop {
+        while !handover.has_offers() {
+            handover.changed().await;
+        }
+        if let Err(error) = Receiver::new(&options, syncs, &handover).run(leader).await {
+            // The fetcher logs it if it cannot reach the leader either.
+            tracing::debug!(%leader, %error, "the replication stream has failed; fetching instead");
+            handover.give_back_all();
+        }
+    }
+}
+
+async fn open(options: &ReplicationOptions, leader: NodeId) -> io::Result<Duplex> {
+    let ReplicationOptions { node, epoch, settings, links, .. } = options;
+    let opening = Opening {
+        replica: *node,
+        broker_epoch: *epoch,
+        wait_max: settings.wait_max,
+        window_bytes: u64::try_from(settings.response_max_bytes).unwrap_or(0),
+        partition_bytes: usize::try_from(settings.partition_max_bytes).unwrap_or(0),
+    };
+    let opened = timeout(ANSWER_LIMIT, links.open_stream(leader, messages::encode(&opening)));
+    opened.await?.map_err(io::Error::other)
+}
+
+/// The state of one connection.
+struct Receiver<'a> {
+    options: &'a ReplicationOptions,
+    syncs: bool,
+    handover: &'a Handover,
+    subscriptions: HashMap<Id, Subscribed>,
+    /// Each ends when a partition has synced the records that it had when the wait began.
+    syncing: FuturesUnordered<Abortable<BoxFuture<'static, Id>>>,
+    next: FromFollower,
+    /// Whether `next` has to be sent.
+    is_due: bool,
+}
+
+struct Subscribed {
+    follower: Follower,
+    /// The end of the records that the leader has compared or sent.
+    end: Offset,
+    acknowledged: Option<Acknowledgement>,
+    sync: Option<AbortHandle>,
+}
+
+impl<'a> Receiver<'a> {
+    fn new(options: &'a ReplicationOptions, syncs: bool, handover: &'a Handover) -> Self {
+        let (subscriptions, syncing, next) = Default::default();
+        Self { options, syncs, handover, subscriptions, syncing, next, is_due: false }
+    }
+
+    /// Runs until no partition is left.
+    async fn run(mut self, leader: NodeId) -> io::Result<()> {
+        let mut connection = open(self.options, leader).await?;
+        let silence_max = self.options.settings.wait_max * 2 + ANSWER_LIMIT;
+        let (mut heard_at, mut silence) = (timer_now(), pin!(sleep(silence_max)));
+        self.take_changes();
+        while !self.subscriptions.is_empty() {
+            // Frames that have arrived together share one acknowledgement.
+            if self.is_due && !connection.has_frame() {
+                connection.push(&self.take_message(), Vec::new())?;
+            }
+            let receive = poll_fn(|cx| {
+                let _ = connection.poll_flush(cx)?;
+                connection.poll_receive(cx)
+            });
+            tokio::select! {
+                biased;
+                () = self.handover.changed() => self.take_changes(),
+                Some(synced) = self.syncing.next() => {
+                    if let Ok(id) = synced {
+                        self.synced(id);
+                    }
+                }
+                frame = receive => {
+                    self.take_frame(&frame?).await?;
+                    heard_at = timer_now();
+                    tokio::task::consume_budget().await;
+                }
+                () = &mut silence => {
+                    if timer_now() >= heard_at + silence_max {
+                        return Err(ErrorKind::TimedOut.into());
+                    }
+                    silence.as_mut().reset(heard_at + silence_max);
+                }
+            }
+        }
+        Ok(())
+    }
+
+    fn take_message(&mut self) -> Vec<u8> {
+        let message = messages::encode(&self.next);
+        let received_bytes = self.next.received_bytes;
+        (self.next, self.is_due) = (FromFollower { received_bytes, ..Default::default() }, false);
+        message
+    }
+
+    fn take_changes(&mut self) {
+        let Changes { started, stopped } = self.handover.take_changes();
+        for id in stopped {
+            self.unsubscribe(id);
+        }
+        for (id, follower) in started {
+            let here = follower.partition.following().filter(|here| here.epoch == follower.epoch);
+            let Some(here) = here else {
+                self.handover.give_back(follower.key(), id);
+                continue;
+            };
+            self.next.subscribed.push((id, follower.key(), here));
+            let end = here.position.offset;
+            self.subscriptions
+                .insert(id, Subscribed { follower, end, acknowledged: None, sync: None });
+            self.acknowledge(id);
+        }
+    }
+
+    /// Ends a subscription, and has the partition fetched if it is still assigned.
+    fn unsubscribe(&mut self, id: Id) {
+        let Some(ended) = self.subscriptions.remove(&id) else { return };
+        ended.sync.inspect(AbortHandle::abort);
+        self.handover.give_back(ended.follower.key(), id);
+        self.next.subscribed.retain(|(unsent, ..)| *unsent != id);
+        self.next.unsubscribed.push(id);
+        self.is_due = true;
+    }
+
+    async fn take_frame(&mut self, frame: &Bytes) -> io::Result<()> {
+        let (message, mut rest): (FromLeader, _) = messages::decode(frame)?;
+        let (mut work, mut ends) = (Vec::new(), Vec::new());
+        self.is_due |= message.is_empty();
+        self.next.received_bytes += rest.len() as u64;
+        self.options.streamed_bytes.inc_by(rest.len() as u64);
+        for (id, append, bytes) in message.appends {
+            if bytes > rest.len() {
+                return Err(messages::invalid());
+            }
+            let records = rest.split_to(bytes);
+            let follower = self.subscriptions.get(&id).map(|subscribed| &subscribed.follower);
+            let found = follower.and_then(|Follower { partition, epoch, .. }| {
+                let here = partition.following().filter(|here| append.continues(here, *epoch))?;
+                Some((partition.clone(), here))
+            });
+            if let Some((partition, asked)) = found {
+                let answer = append.answer();
+                work.push(Work { partition, asked, answer, records, may_have_holes: false });
+                ends.push((id, append.next));
+            } else {
+                // The leader's window has to open for these records too.
+                self.is_due = true;
+                self.unsubscribe(id);
+            }
+        }
+        for ((id, end), followed) in ends.into_iter().zip(apply(self.options, work).await) {
+            match self.subscriptions.get_mut(&id).filter(|_| followed == Followed::Onward) {
+                Some(subscribed) => {
+                    subscribed.end = end;
+                    self.acknowledge(id);
+                }
+                None => self.unsubscribe(id),
+            }
+        }
+        for id in message.ended {
+            self.unsubscribe(id);
+        }
+        Ok(())
+    }
+
+    fn synced(&mut self, id: Id) {
+        if let Some(subscribed) = self.subscriptions.get_mut(&id) {
+            subscribed.sync = None;
+            self.acknowledge(id);
+        }
+    }
+
+    /// Reports what a partition has stored, if that has changed, and waits for the sync of the
+    /// rest.
+    fn acknowledge(&mut self, id: Id) {
+        let Some(subscribed) = self.subscriptions.get_mut(&id) else { return };
+        let (Follower { partition, epoch, .. }, end) = (&subscribed.follower, subscribed.end);
+        // In this order: in a later epoch, other records may be synced at the same offsets.
+        let offset = if self.syncs { partition.log().synced_offset().min(end) } else { end };
+        let here = partition.following();
+        let Some(here) = here.filter(|here| here.epoch == *epoch && here.position.offset == end)
+        else {
+            return self.unsubscribe(id);
+        };
+        if offset < end && subscribed.sync.is_none() {
+            let partition = partition.clone();
+            // A partition whose sync fails is closed, and the next call finds that.
+            let (wait, handle) =
+                abortable(async move { partition.synced(end).map(|_| id).await }.boxed());
+            self.syncing.push(wait);
+            subscribed.sync = Some(handle);
+        }
+        let acknowledgement = Acknowledgement { offset, log_start: here.log_start };
+        if subscribed.acknowledged.replace(acknowledgement) != Some(acknowledgement) {
+            self.next.acknowledged.push((id, acknowledgement));
+            self.is_due = true;
+        }
+    }
+}

@@ -1,0 +1,227 @@
+//! The leader's end of a replication stream: reads what was appended and sends it, while it takes
+//! in the follower's acknowledgements.
+//!
+//! Started by the internal listener. The next frame is read only when the socket has taken the last
+//! one and the window has room, so a slow follower costs at most one frame of memory.
+
+use std::future::poll_fn;
+use std::io::{self, ErrorKind};
+use std::sync::Arc;
+use std::task::{Context, Poll, ready};
+use std::time::Duration;
+
+use bytes::Bytes;
+use gofka_core::replica::{Unsent, Window};
+use gofka_storage::Records;
+use gofka_wire::Part;
+use tokio::time::Instant;
+
+use super::messages::{self, FromFollower, FromLeader, Id, Opening};
+use super::subscribed::Subscribed;
+use crate::clock::{Clock, timer_now};
+use crate::net::Duplex;
+use crate::partition::{
+    Isolation, KeptTimer, Partition, PartitionRead, Partitions, ReadRequest, blocking, part_of,
+};
+use crate::replication::apply::INLINE_BYTES_MAX;
+use crate::replication::options::COMMIT_NEWS_WAIT;
+
+/// A follower that says nothing for this long, beyond the time between heartbeats, is gone.
+const SILENCE_MAX: Duration = Duration::from_secs(60);
+/// Heartbeats are at least this far apart, whatever `replica.fetch.wait.max.ms` is.
+const HEARTBEAT_INTERVAL_MIN: Duration = Duration::from_millis(10);
+
+/// Serves a follower until the connection ends.
+pub(crate) async fn lead(
+    connection: Duplex,
+    opening: Opening,
+    partitions: Partitions,
+    clock: Clock,
+) -> io::Result<()> {
+    let now = timer_now();
+    let wait_max = opening.wait_max.max(HEARTBEAT_INTERVAL_MIN);
+    let mut sender = Sender {
+        connection,
+        opening: Opening { wait_max, ..opening },
+        subscribed: Subscribed::new((opening.replica, opening.broker_epoch), partitions),
+        window: Window::new(opening.window_bytes),
+        records_sent_at: now,
+        heartbeat_at: now + wait_max,
+        heard_at: now,
+        heartbeat_timer: KeptTimer::default(),
+        commit_timer: KeptTimer::default(),
+    };
+    loop {
+        match poll_fn(|cx| sender.poll_next(cx)).await? {
+            Next::Take(frame) => {
+                let (message, _): (FromFollower, _) = messages::decode(&frame)?;
+                let now = clock.stopwatch();
+                sender.heard_at = now.on_timer();
+                sender.window.received(message.received_bytes);
+                sender.subscribed.take(clock.monotonic_at(now), message);
+            }
+            Next::Send => sender.send().await?,
+            Next::Heartbeat => sender.send_heartbeat()?,
+        }
+        tokio::task::consume_budget().await;
+    }
+}
+
+struct Sender {
+    connection: Duplex,
+    opening: Opening,
+    subscribed: Subscribed,
+    window: Window,
+    records_sent_at: Instant,
+    heartbeat_at: Instant,
+    heard_at: Instant,
+    heartbeat_timer: KeptTimer,
+    commit_timer: KeptTimer,
+}
+
+enum Next {
+    Take(Bytes),
+    Send,
+    Heartbeat,
+}
+
+/// A message that is being put together.
+#[derive(Default)]
+struct Frame {
+    message: FromLeader,
+    records: Vec<Part>,
+    bytes: usize,
+}
+
+impl Sender {
+    fn poll_next(&mut self, cx: &mut Context<'_>) -> Poll<io::Result<Next>> {
+        let is_flushed = self.connection.poll_flush(cx)?.is_ready();
+        if let Poll::Ready(frame) = self.connection.poll_receive(cx) {
+            return Poll::Ready(frame.map(Next::Take));
+        }
+        let given_up_at = self.heard_at + self.opening.wait_max * 2 + SILENCE_MAX;
+        if is_flushed {
+            self.subscribed.answer_bell(cx);
+            let Subscribed { ready, committed, ended, .. } = &self.subscribed;
+            let is_urgent = !ended.is_empty() || (!ready.is_empty() && self.window.room() > 0);
+            // Under steady traffic, the next records take the high watermark along.
+            let commits_due_at = self.records_sent_at + COMMIT_NEWS_WAIT;
+            if is_urgent
+                || (!committed.is_empty()
+                    && self.commit_timer.poll_until(cx, commits_due_at).is_ready())
+            {
+                return Poll::Ready(Ok(Next::Send));
+            }
+        }
+        let due_at = if is_flushed { self.heartbeat_at.min(given_up_at) } else { given_up_at };
+        ready!(self.heartbeat_timer.poll_until(cx, due_at));
+        Poll::Ready(if due_at < given_up_at {
+            Ok(Next::Heartbeat)
+        } else {
+            Err(ErrorKind::TimedOut.into())
+        })
+    }
+
+    fn send_heartbeat(&mut self) -> io::Result<()> {
+        // An idle cluster may sleep longer, as it does between fetches.
+        self.heartbeat_at = timer_now() + self.opening.wait_max * 2;
+        self.connection.push(&messages::encode(&FromLeader::default()), Vec::new())
+    }
+
+    /// Queues one frame, in which the partitions take turns.
+    async fn send(&mut self) -> io::Result<()> {
+        let room = usize::try_from(self.window.room()).unwrap_or(usize::MAX).min(INLINE_BYTES_MAX);
+        let mut frame = Frame::default();
+        let mut served = Vec::new();
+        while frame.bytes < room
+            && let Some(&id) = self.subscribed.ready.front()
+            && self.add_records(&mut frame, id, room).await
+        {
+            served.extend(self.subscribed.ready.pop_front());
+        }
+        for id in std::mem::take(&mut self.subscribed.committed) {
+            self.add_high_watermark(&mut frame, id);
+        }
+        for id in served {
+            self.subscribed.list(id);
+        }
+        frame.message.ended = std::mem::take(&mut self.subscribed.ended);
+        if frame.bytes > 0 {
+            self.window.sent(frame.bytes as u64);
+            self.records_sent_at = timer_now();
+            self.heartbeat_at = self.records_sent_at + self.opening.wait_max;
+        }
+        if frame.message.is_empty() {
+            return Ok(());
+        }
+        self.connection.push(&messages::encode(&frame.message), frame.records)
+    }
+
+    /// Adds the next records of a partition. False if they have to wait for the next frame.
+    async fn add_records(&mut self, frame: &mut Frame, id: Id, room: usize) -> bool {
+        let Some(entry) = self.subscribed.get(id) else { return true };
+        let (partition, from) = (&entry.partition, entry.subscription.next_offset());
+        let request = ReadRequest {
+            from,
+            max_bytes: (room - frame.bytes).min(self.opening.partition_bytes),
+            isolation: Isolation::Everything,
+            at_least_one_batch: frame.bytes == 0,
+        };
+        // A broker that has lost the leadership meanwhile may have read another leader's records.
+        let may_send = |_: &PartitionRead| {
+            partition.check_leader(entry.subscription.epoch).is_ok()
+                && !partition.is_throttled_for(self.opening.replica)
+        };
+        match read(partition, request).await.filter(may_send) {
+            Some(read) if !read.records.is_empty() || from >= read.log_end_offset => {
+                let (next, bytes) = (read.next_offset.max(from), read.records.len());
+                let append =
+                    entry.subscription.send(read.log_start_offset, read.high_watermark, next);
+                entry.listed = Unsent::Nothing;
+                frame.message.appends.push((id, append, bytes));
+                frame.records.push(part_of(&read.records));
+                frame.bytes += bytes;
+            }
+            Some(_) if !request.at_least_one_batch => return false,
+            _ => self.subscribed.end(id),
+        }
+        true
+    }
+
+    fn add_high_watermark(&mut self, frame: &mut Frame, id: Id) {
+        let entry = self.subscribed.get(id).filter(|entry| entry.listed == Unsent::HighWatermark);
+        let Some(entry) = entry else { return };
+        let (partition, subscription) = (&entry.partition, &mut entry.subscription);
+        let (start, high_watermark) =
+            (partition.log().log_start_offset(), partition.high_watermark());
+        // In this order: the high watermark of a later epoch is for other records.
+        if partition.check_leader(subscription.epoch).is_err() {
+            return self.subscribed.end(id);
+        }
+        let append = subscription.send(start, high_watermark, subscription.next_offset());
+        entry.listed = Unsent::Nothing;
+        frame.message.appends.push((id, append, 0));
+    }
+}
+
+/// Reads records that can be sent without waiting for the disk. `None` after any error.
+async fn read(partition: &Arc<Partition>, request: ReadRequest) -> Option<PartitionRead> {
+    if partition.is_hot(request.from, request.isolation) {
+        let read = partition.read(&request).ok()?;
+        if read.records.is_warm() {
+            return Some(read);
+        }
+    }
+    let partition = partition.clone();
+    let load = move || {
+        let mut read = partition.read(&request).ok()?;
+        if !read.records.is_warm() {
+            let expected = read.records.len();
+            let bytes = partition.load(read.records, request.from).ok()?;
+            // There are fewer if a later batch is corrupt.
+            read.records = Records::Loaded(Some(bytes).filter(|bytes| bytes.len() == expected)?);
+        }
+        Some(read)
+    };
+    blocking(load).await
+}

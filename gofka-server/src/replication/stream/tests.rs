@@ -1,0 +1,228 @@
+//! The leader's end of a stream, with followers that the tests play over loopback.
+
+use std::future::poll_fn;
+use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
+use std::time::Duration;
+
+use gofka_core::ids::{BrokerEpoch, LeaderEpoch, NodeId, Offset};
+use gofka_core::replica::{Acknowledgement, Append, Following, Position};
+use gofka_core::time::MonotonicMs;
+use tokio::net::{TcpListener, TcpStream};
+use tokio::task::JoinHandle;
+
+use super::messages::{self, FromFollower, FromLeader, Id, Opening};
+use crate::clock::Clock;
+use crate::net::Duplex;
+use crate::partition::testing::{EPOCH, Fixture, NODE, NOW, batch};
+use crate::partition::{AppendOptions, Partition};
+
+const NODES: [NodeId; 3] = [NODE, NodeId(2), NodeId(3)];
+const ID: Id = Id(7);
+const EMPTY: Following = Following {
+    leader: NODE,
+    epoch: EPOCH,
+    position: Position { offset: Offset::ZERO, last_epoch: LeaderEpoch::NONE },
+    log_start: Offset::ZERO,
+    high_watermark: Offset::ZERO,
+};
+const WIDE: u64 = 1 << 30;
+const HANG: Duration = Duration::from_secs(60);
+
+/// The leader of one partition with three in-sync replicas.
+async fn leader() -> Fixture {
+    let mut leader = Fixture::start("page-cache").await;
+    leader.register(&NODES).await;
+    leader.create("t", 1, 1).await;
+    leader.change(0, |it| (it.replicas, it.isr) = (NODES.into(), NODES.into())).await;
+    leader
+}
+
+fn append(partition: &Arc<Partition>) {
+    partition.append(batch(1), AppendOptions::client(NOW, true)).unwrap();
+}
+
+struct Peer {
+    connection: Duplex,
+    received_bytes: u64,
+    is_trusted: Arc<AtomicBool>,
+    leader: JoinHandle<std::io::Result<()>>,
+}
+
+impl Peer {
+    /// Opens a stream as `node`, and subscribes at `here`.
+    async fn subscribe(leader: &Fixture, node: i32, window_bytes: u64, here: Following) -> Self {
+        let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
+        let socket = TcpStream::connect(listener.local_addr().unwrap()).await.unwrap();
+        let (accepted, _) = listener.accept().await.unwrap();
+        let opening = Opening {
+            replica: NodeId(node),
+            broker_epoch: BrokerEpoch(i64::from(node) * 100),
+            wait_max: Duration::from_millis(20),
+            window_bytes,
+            partition_bytes: 1 << 20,
+        };
+        let is_trusted = Arc::new(AtomicBool::new(true));
+        let trust = is_trusted.clone();
+        let served = Duplex::new(Arc::new(accepted), move || trust.load(Ordering::SeqCst));
+        let lead = super::lead(served, opening, leader.partitions.clone(), Clock::start());
+        let connection = Duplex::new(Arc::new(socket), || true);
+        let mut peer =
+            Self { connection, received_bytes: 0, is_trusted, leader: tokio::spawn(lead) };
+        let subscribed = vec![(ID, leader.partition(0).id(), here)];
+        peer.send(FromFollower { subscribed, ..FromFollower::default() }).await;
+        peer
+    }
+
+    async fn send(&mut self, message: FromFollower) {
+        let message = FromFollower { received_bytes: self.received_bytes, ..message };
+        self.connection.push(&messages::encode(&message), Vec::new()).unwrap();
+        poll_fn(|cx| self.connection.poll_flush(cx)).await.unwrap();
+    }
+
+    async fn acknowledge(&mut self, offset: i64) {
+        let acknowledgement = Acknowledgement { offset: Offset(offset), log_start: Offset::ZERO };
+        self.send(FromFollower { acknowledged: vec![(ID, acknowledgement)], ..Default::default() })
+            .await;
+    }
+
+    async fn receive(&mut self) -> FromLeader {
+        let frame = tokio::time::timeout(HANG, poll_fn(|cx| self.connection.poll_receive(cx)));
+        let (message, records) = messages::decode(&frame.await.unwrap().unwrap()).unwrap();
+        self.received_bytes += records.len() as u64;
+        message
+    }
+
+    /// The next message that is no heartbeat.
+    async fn news(&mut self) -> FromLeader {
+        let skip = async {
+            loop {
+                let message = self.receive().await;
+                if !message.is_empty() {
+                    return message;
+                }
+            }
+        };
+        tokio::time::timeout(HANG, skip).await.unwrap()
+    }
+
+    async fn next_append(&mut self) -> Append {
+        self.news().await.appends[0].1
+    }
+
+    /// Asserts that the leader sends only heartbeats.
+    async fn hears_nothing(&mut self) {
+        for _ in 0..3 {
+            assert!(self.receive().await.is_empty());
+        }
+    }
+}
+
+#[tokio::test]
+async fn appends_leave_without_acknowledgements_and_carry_the_high_watermark() {
+    let leader = leader().await;
+    let partition = leader.partition(0);
+    let mut one = Peer::subscribe(&leader, 2, WIDE, EMPTY).await;
+    let mut other = Peer::subscribe(&leader, 3, WIDE, EMPTY).await;
+    for offset in 0..10 {
+        append(&partition);
+        for peer in [&mut one, &mut other] {
+            let Append { from, next, high_watermark, .. } = peer.next_append().await;
+            assert_eq!((from.0, next.0, high_watermark.0), (offset, offset + 1, 0));
+        }
+    }
+    one.acknowledge(10).await;
+    other.acknowledge(4).await;
+    let told = one.next_append().await;
+    assert_eq!((told.from.0, told.next.0, told.high_watermark.0), (10, 10, 4));
+    assert_eq!(partition.high_watermark(), Offset(4));
+}
+
+#[tokio::test]
+async fn a_full_window_holds_up_only_its_own_follower() {
+    let leader = leader().await;
+    let partition = leader.partition(0);
+    let mut slow = Peer::subscribe(&leader, 2, 3 * batch(1).len() as u64, EMPTY).await;
+    let mut quick = Peer::subscribe(&leader, 3, WIDE, EMPTY).await;
+    for next in 1..=10 {
+        append(&partition);
+        assert_eq!(quick.next_append().await.next, Offset(next));
+    }
+    while slow.next_append().await.next < Offset(3) {}
+    slow.hears_nothing().await;
+    slow.acknowledge(3).await;
+    let Append { from, next, .. } = slow.next_append().await;
+    assert_eq!((from, next), (Offset(3), Offset(6)));
+}
+
+#[tokio::test]
+async fn a_log_that_is_no_prefix_of_the_leaders_gets_no_records() {
+    let leader = leader().await;
+    append(&leader.partition(0));
+    let at = |offset, last_epoch| Following {
+        position: Position { offset: Offset(offset), last_epoch },
+        ..EMPTY
+    };
+    let older = LeaderEpoch(EPOCH.0 - 1);
+    for here in [at(2, EPOCH), at(1, older), Following { epoch: older, ..EMPTY }] {
+        let refused = Peer::subscribe(&leader, 2, WIDE, here).await.news().await;
+        assert_eq!((refused.appends, refused.ended), (vec![], vec![ID]), "{here:?}");
+    }
+}
+
+#[tokio::test]
+async fn a_subscription_ends_with_its_epoch_or_with_a_false_acknowledgement() {
+    let mut leader = leader().await;
+    let mut liar = Peer::subscribe(&leader, 2, WIDE, EMPTY).await;
+    let mut stranger = Peer::subscribe(&leader, 9, WIDE, EMPTY).await;
+    let mut honest = Peer::subscribe(&leader, 3, WIDE, EMPTY).await;
+    liar.acknowledge(1).await;
+    stranger.acknowledge(0).await;
+    honest.acknowledge(0).await;
+    assert_eq!((liar.news().await.ended, stranger.news().await.ended), (vec![ID], vec![ID]));
+    honest.hears_nothing().await;
+    leader.change(0, |it| it.leader_epoch.0 += 1).await;
+    assert_eq!(honest.news().await.ended, [ID]);
+}
+
+#[tokio::test]
+async fn heartbeats_count_for_an_idle_partition_until_the_follower_unsubscribes() {
+    let leader = leader().await;
+    let partition = leader.partition(0);
+    let parked = || partition.ask_leader(gofka_core::replica::Leader::parked).unwrap();
+    let is_followed = |since| partition.ask_leader(|it| it.is_followed(since)).unwrap();
+    let mut peers = Vec::new();
+    for node in [2, 3] {
+        peers.push(Peer::subscribe(&leader, node, WIDE, EMPTY).await);
+        peers.last_mut().unwrap().acknowledge(0).await;
+    }
+    let beat = async {
+        while parked() < 2 || !is_followed(MonotonicMs(200)) {
+            for peer in &mut peers {
+                assert!(peer.receive().await.is_empty());
+                peer.send(FromFollower::default()).await;
+            }
+        }
+        peers[0].send(FromFollower { unsubscribed: vec![ID], ..Default::default() }).await;
+        while parked() == 2 {
+            peers[0].receive().await;
+        }
+    };
+    tokio::time::timeout(HANG, beat).await.unwrap();
+    append(&partition);
+    assert_eq!(peers[1].next_append().await.next, Offset(1));
+    peers[0].hears_nothing().await;
+}
+
+#[tokio::test]
+async fn a_follower_that_is_no_longer_trusted_gets_nothing_more() {
+    let leader = leader().await;
+    let mut peer = Peer::subscribe(&leader, 2, WIDE, EMPTY).await;
+    peer.hears_nothing().await;
+    peer.is_trusted.store(false, Ordering::SeqCst);
+    append(&leader.partition(0));
+    assert!(peer.leader.await.unwrap().is_err());
+    while let Ok(frame) = poll_fn(|cx| peer.connection.poll_receive(cx)).await {
+        assert!(messages::decode::<FromLeader>(&frame).unwrap().0.is_empty());
+    }
+}
