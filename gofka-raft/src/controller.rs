@@ -26,6 +26,7 @@ use crate::image::MetadataImage;
 use crate::leader_tasks::LeaderTasks;
 use crate::log::{RemovedTopics, finish_rebuild};
 use crate::membership::Locator;
+use crate::membership::slow_brokers;
 use crate::membership::{Announcer, DECOMMISSIONED, DeadBrokers, Members, Quorum, Voters};
 use crate::network::messages::NotAdmitted;
 use crate::node::Node;
@@ -370,6 +371,8 @@ impl Inner {
         let node = || self.node.clone();
         let feature = feature::finalize(node(), self.proposer.clone());
         self.tasks.spawn(stop().run_until_cancelled_owned(feature));
+        let slow_brokers = slow_brokers::run(node(), self.proposer.clone());
+        self.tasks.spawn(stop().run_until_cancelled_owned(slow_brokers));
         self.tasks.spawn(stop().run_until_cancelled_owned(witness::run(node())));
         self.tasks.spawn(stop().run_until_cancelled_owned(divergence::run(node())));
     }

@@ -206,7 +206,7 @@ requests! {
             let broker = (request.broker, request.epoch);
             decisions::lose_replicas(image, environment, broker, &request.partitions)
         };
-    /// A broker has no room for more records of some partitions.
+    /// A broker has no room for more records of some partitions, or its network is too slow.
     StepAside {
         broker: NodeId,
         epoch: BrokerEpoch,

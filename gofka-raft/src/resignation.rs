@@ -14,12 +14,10 @@ use futures_util::{StreamExt, future};
 use gofka_core::ids::NodeId;
 use openraft::ServerState;
 
-use crate::network::SLOW_ROUND_TRIP;
 use crate::network::peers::PeerApi;
+use crate::network::{QUICK_ROUND_TRIP, SLOW_ROUND_TRIP};
 use crate::node::Node;
 
-/// The longest round trip of a voter that would lead better.
-const QUICK_ROUND_TRIP: Duration = Duration::from_millis(SLOW_ROUND_TRIP.as_millis() as u64 / 2);
 /// A network that is slow for less costs less than an election.
 const SLOW_FOR: Duration = Duration::from_secs(2);
 /// For a voter to say whether it can lead, over a slow network and a new connection.

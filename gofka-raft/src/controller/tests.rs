@@ -3,6 +3,7 @@
 use std::sync::Arc;
 use std::time::Duration;
 
+use futures_util::future::BoxFuture;
 use gofka_auth::authorizer::{Acl, Operation, PatternType, Permission, ResourceType};
 use gofka_auth::sasl::{ScramCredential, ScramMechanism};
 use gofka_core::config::StaticConfig;
@@ -24,6 +25,10 @@ struct Nobody;
 impl Peers for Nobody {
     fn call<'a>(&'a self, _: &'a str, _: PeerApi, _: Vec<u8>, _: Duration) -> PeerReply<'a> {
         Box::pin(async { Err(PeerError::Gone) })
+    }
+
+    fn accepts<'a>(&'a self, _address: &'a str) -> BoxFuture<'a, bool> {
+        Box::pin(async { false })
     }
 }
 

@@ -9,6 +9,7 @@ mod locator;
 mod members;
 mod quorum_view;
 mod reachable_address;
+pub(crate) mod slow_brokers;
 mod voters;
 
 pub(crate) use announce::{Announcer, check_not_copied, is_copied};

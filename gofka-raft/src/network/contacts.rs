@@ -3,7 +3,7 @@
 //!
 //! Written by the way to the others (`mod.rs`) and by what they ask of this node.
 
-use std::collections::HashMap;
+use std::collections::{BTreeSet, HashMap};
 use std::sync::atomic::{AtomicU64, Ordering};
 
 use gofka_core::ids::NodeId;
@@ -28,6 +28,11 @@ pub(crate) struct Contacts {
     ends: Notify,
     /// Told when an answer was late, and no majority has answered a newer message.
     pub(crate) majority_late: Notify,
+    /// The members that have responded quickly at least once.
+    quick: Mutex<BTreeSet<NodeId>>,
+    /// The members whose response to raft was overdue since somebody asked last.
+    late: Mutex<BTreeSet<NodeId>>,
+    has_late: Notify,
 }
 
 impl Contacts {
@@ -79,6 +84,25 @@ impl Contacts {
     /// Done when a process has ended after this call.
     pub(crate) fn next_end(&self) -> impl Future<Output = ()> {
         self.ends.notified()
+    }
+
+    pub(crate) fn note_quick(&self, member: NodeId) {
+        self.quick.lock().insert(member);
+    }
+
+    pub(crate) fn was_quick(&self, member: NodeId) -> bool {
+        self.quick.lock().contains(&member)
+    }
+
+    pub(crate) fn note_late(&self, member: NodeId) {
+        self.late.lock().insert(member);
+        self.has_late.notify_one();
+    }
+
+    /// Waits until responses have been overdue, and returns whose they were.
+    pub(crate) async fn take_late(&self) -> BTreeSet<NodeId> {
+        self.has_late.notified().await;
+        std::mem::take(&mut self.late.lock())
     }
 
     /// The last that is known of `member`.

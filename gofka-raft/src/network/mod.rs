@@ -43,6 +43,9 @@ type RpcError<E = openraft::error::Infallible> = RPCError<u64, Member, RaftError
 const RETRY_PAUSE: Duration = Duration::from_millis(100);
 /// An answer that takes longer holds the next heartbeat back.
 pub(crate) const SLOW_ROUND_TRIP: Duration = HEARTBEAT;
+/// The longest round trip of a member whose network is clearly not slow.
+pub(crate) const QUICK_ROUND_TRIP: Duration =
+    Duration::from_millis(SLOW_ROUND_TRIP.as_millis() as u64 / 2);
 
 /// Stands behind the entries of a leader that does not hear a majority: another member may lead by
 /// now. Releases that do not know it do not read so far.
@@ -164,7 +167,11 @@ impl Caller {
         }
         let envelope = Envelope { from: raft_id(self.node), directory: member.directory };
         let body = postcard::to_stdvec(&(envelope, message)).expect("a message is plain data");
+        let sent = (self.clock)().monotonic;
         let answered = self.peers.call(&address, api, body, limit).await;
+        if answered.is_ok() && (self.clock)().monotonic.since(sent) <= QUICK_ROUND_TRIP {
+            self.contacts.note_quick(target);
+        }
         let answered: Result<Result<A, Refusal>, PeerError> = answered.and_then(|answer| {
             postcard::from_bytes(&answer)
                 .map_err(|_| PeerError::NoAnswer("the response could not be parsed".to_owned()))
@@ -243,10 +250,18 @@ impl RaftNetwork<Types> for Network {
             return Err(RPCError::Unreachable(Unreachable::new(&gone)));
         }
         let sent = (self.caller.clock)().monotonic;
-        let answer = if self.caller.silence_of_majority() < MAJORITY_TIMEOUT {
-            self.send(PeerApi::Append, &rpc).await?
+        let mut answer = std::pin::pin!(async {
+            if self.caller.silence_of_majority() < MAJORITY_TIMEOUT {
+                self.send(PeerApi::Append, &rpc).await
+            } else {
+                self.send(PeerApi::Append, &(&rpc, ALONE)).await
+            }
+        });
+        let answer = if let Ok(answer) = tokio::time::timeout(SLOW_ROUND_TRIP, &mut answer).await {
+            answer?
         } else {
-            self.send(PeerApi::Append, &(&rpc, ALONE)).await?
+            self.caller.contacts.note_late(self.target);
+            answer.await?
         };
         if !matches!(answer, AppendEntriesResponse::HigherVote(_)) {
             self.caller.contacts.followed(self.target, sent);

@@ -10,6 +10,7 @@ use std::pin::Pin;
 use std::time::Duration;
 
 use bytes::Bytes;
+use futures_util::future::BoxFuture;
 use gofka_core::time::MonotonicMs;
 
 /// What members ask of each other's metadata quorum: private keys of the internal listener, far
@@ -136,4 +137,8 @@ pub trait Peers: fmt::Debug + Send + Sync + 'static {
         body: Vec<u8>,
         limit: Duration,
     ) -> PeerReply<'a>;
+
+    /// Whether the machine at `address` accepts a connection, which takes one round trip and
+    /// nothing of the member's process.
+    fn accepts<'a>(&'a self, address: &'a str) -> BoxFuture<'a, bool>;
 }

@@ -8,6 +8,7 @@ use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use bytes::Bytes;
+use futures_util::future::BoxFuture;
 use gofka_core::config::StaticConfig;
 use gofka_core::ids::{NodeId, Uuid};
 use gofka_core::time::{MonotonicMs, Now, TimestampMs};
@@ -91,6 +92,19 @@ impl Peers for Port {
                 .await
                 .map_err(|_| PeerError::NoAnswer("late".to_owned()))?;
             Ok(Bytes::from(answer))
+        })
+    }
+
+    fn accepts<'a>(&'a self, address: &'a str) -> BoxFuture<'a, bool> {
+        Box::pin(async move {
+            let is_in = |set: &Mutex<HashSet<String>>| {
+                let set = set.lock();
+                set.contains(address) || set.contains(&self.own)
+            };
+            if is_in(&self.net.slow) {
+                tokio::time::sleep(SLOW).await;
+            }
+            !is_in(&self.net.cut) && self.net.servers.lock().contains_key(address)
         })
     }
 }

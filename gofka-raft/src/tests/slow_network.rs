@@ -5,6 +5,7 @@ use std::time::Duration;
 use gofka_core::ids::NodeId;
 
 use crate::MemberRole;
+use crate::membership::slow_brokers::is_slow;
 use crate::resignation::{resign, should_resign};
 use crate::tests::net::{Net, Node};
 use crate::tests::quorum::{eventually, leader};
@@ -41,6 +42,24 @@ async fn a_leader_stays_where_no_other_would_be_quicker() {
     net.take_down(&mut nodes, 2).await;
     net.slow.lock().insert(nodes[0].address.clone());
     assert!(!should_resign(&leads).await, "there is no majority without it");
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_member_is_slow_only_if_its_own_network_is() {
+    let net = Net::default();
+    let nodes = leader_first(&net).await;
+    let (leads, suspect) = (&nodes[0].controller.inner.node, nodes[1].controller.node());
+    eventually(|| leads.peers.contacts.was_quick(suspect)).await;
+    net.slow.lock().insert(nodes[1].address.clone());
+    let found = async { while !is_slow(leads, suspect).await {} };
+    tokio::time::timeout(Duration::from_secs(60), found).await.expect("it is slow");
+    for slow in [&nodes[..0], &nodes[1..], &nodes[..1]] {
+        *net.slow.lock() = slow.iter().map(|node| node.address.clone()).collect();
+        assert!(!is_slow(leads, suspect).await, "{:?} are slow", net.slow);
+    }
+    net.slow.lock().clear();
+    net.cut.lock().insert(nodes[1].address.clone());
+    assert!(!is_slow(leads, suspect).await, "it is cut off");
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]

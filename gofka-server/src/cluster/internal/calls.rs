@@ -8,6 +8,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use bytes::Bytes;
+use futures_util::future::BoxFuture;
 use gofka_raft::image::trust::{Encryption, Fingerprint};
 use gofka_raft::{PeerApi, PeerError, PeerReply, Peers, RpcServer};
 use parking_lot::Mutex;
@@ -192,5 +193,9 @@ impl Peers for Calls {
         limit: Duration,
     ) -> PeerReply<'a> {
         Box::pin(async move { self.call(address, (api as i16, 0), &body, limit).await })
+    }
+
+    fn accepts<'a>(&'a self, address: &'a str) -> BoxFuture<'a, bool> {
+        Box::pin(async move { connect(address).await.is_ok() })
     }
 }
