@@ -12,6 +12,7 @@ const END: &str = "<!-- end of the result -->\n";
 /// A generated section of the docs that holds a result.
 #[derive(Clone, Copy, Debug)]
 pub(crate) enum Place {
+    Headline,
     /// The benchmarks of one node and of three nodes.
     Compare,
     Security,
@@ -25,6 +26,7 @@ pub(crate) enum Place {
 impl Place {
     fn document(self) -> &'static str {
         match self {
+            Self::Headline => "docs/design/performance.md",
             Self::Compare => "docs/design/performance/results.md",
             Self::Security => "docs/design/performance/security.md",
             Self::Groups => "docs/design/performance/groups.md",
@@ -36,6 +38,7 @@ impl Place {
 
     fn begin(self) -> &'static str {
         match self {
+            Self::Headline => "<!-- result of `cargo xtask headline --write` -->\n",
             Self::Compare => "<!-- result of `cargo xtask compare --write` -->\n",
             Self::Security => "<!-- result of `cargo xtask compare --security --write` -->\n",
             Self::Groups => "<!-- result of `cargo xtask compare --groups --write` -->\n",
@@ -87,7 +90,8 @@ fn replaced(document: &str, begin: &str, change: impl FnOnce(&str) -> String) ->
 mod tests {
     use super::*;
 
-    const PLACES: [Place; 6] = [
+    const PLACES: [Place; 7] = [
+        Place::Headline,
         Place::Compare,
         Place::Security,
         Place::Groups,

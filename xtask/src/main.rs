@@ -73,6 +73,8 @@ enum Command {
         #[command(flatten)]
         options: bench::Options,
     },
+    /// Measure the published table and draw its chart, beside Apache Kafka (as root)
+    Headline(bench::headline::Options),
     /// Compare the CPU time of two or more builds of the broker
     Pair(bench::pair::Options),
     /// Measure the schema registry, optionally beside another registry
@@ -131,6 +133,7 @@ fn main() -> ExitCode {
         Command::Compare { cluster: true, options, .. } => {
             bench::run(&options, bench::Selection::Cluster)
         }
+        Command::Headline(options) => bench::headline::run(&options),
         Command::Pair(options) => bench::pair::run(&options),
         Command::Registry(options) => bench::registry::run(&options),
         Command::Tiering(options) => bench::tiering::run(&options),

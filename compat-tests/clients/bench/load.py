@@ -52,6 +52,8 @@ def first_ack(args, host, port):
         try:
             with socket.create_connection((host, port), timeout=120) as sock:
                 while first is None and time.monotonic() < deadline:
+                    if args.create:
+                        wire.call(sock, wire.create_topics(topics, args.partitions))
                     wire.call(sock, metadata)
                     if acknowledged(sock, {topics[0]: [0]}, batch):
                         first = now()
@@ -195,6 +197,7 @@ def main():
     parser.add_argument("--size", type=int, default=1000)
     parser.add_argument("--codec", default="none")
     parser.add_argument("--keyed", action="store_true")
+    parser.add_argument("--create", action="store_true", help="first-ack creates the topic")
     parser.add_argument("--topics", type=int, default=1)
     parser.add_argument("--partitions", type=int, default=1)
     parser.add_argument("--set", action="append", default=[])

@@ -97,6 +97,18 @@ impl Network {
         run(&format!("tc -n {name} qdisc add dev eth0 root tbf {LITTLE}"));
     }
 
+    /// Sends what `host` has for the other hosts through the TUN device `device`, which moves into
+    /// its namespace. Clients still reach it through the bridge.
+    pub fn route_through(&self, host: usize, device: &str) {
+        let (name, source) = (name(host), address(host));
+        run(&format!("ip link set {device} netns {name}"));
+        // Large packets keep the cost of the program behind the device low.
+        run(&format!("ip -n {name} link set {device} mtu 65000 txqueuelen 10000 up"));
+        for other in (0..self.hosts).filter(|other| *other != host).map(address) {
+            run(&format!("ip -n {name} route add {other} dev {device} src {source}"));
+        }
+    }
+
     /// Everybody reaches everybody again, as fast as before.
     pub fn heal(&self) {
         run("nft flush chain bridge cuts forward");

@@ -90,7 +90,8 @@ pub(super) const BENCHMARKS: &[Benchmark] = &[
         rows: &[
             row("p50", "one 1 kB record at a time: p50, ms", RatioMost(0.5)),
             row("p99", "one 1 kB record at a time: p99, ms", RatioMost(0.5)),
-            row("cpu", "one 1 kB record at a time: broker CPU, us each", Most(18.0)),
+            row("cpu", "one 1 kB record at a time: broker CPU, us each", Goal::None),
+            row("times", "the same : the floor", Most(2.0)),
             row("bare", "the same from a bare socket: p50, us", Goal::None),
         ],
     },
@@ -198,8 +199,9 @@ pub(super) const BENCHMARKS: &[Benchmark] = &[
             row(
                 "cpu",
                 "first read of a log that is half on disk only: broker CPU-s/GB",
-                RatioMost(0.33),
+                RatioMost(1.0),
             ),
+            row("times", "the same : the floor", Most(1.25)),
             row("client", "the same: client CPU-s/GB", Goal::None),
             row("rate", "the same: MB/s at the client", Goal::None),
             row("disk", "the same: % that came from the disk", Goal::None),

@@ -54,12 +54,17 @@ pub(super) fn catch_up(run: &mut Run<'_>) -> Result<(), String> {
 pub(super) fn first_read(run: &mut Run<'_>) -> Result<(), String> {
     let mut broker = run.warm(&[("num.partitions", "1")])?;
     let pid = pid(&broker)?;
-    let count = (run.options.first_read_megabytes * 1000).to_string();
+    let megabytes = run.options.first_read_megabytes;
+    let count = (megabytes * 1000).to_string();
     let words = ["--topic", "first", "--count", &count];
     Load::spawn("produce", &broker.bootstrap(), &words)?.seen()?;
     process::write_dirty_pages();
-    process::forget_log(&broker.data_dir().join("first-0"), 0.5)?;
-    process::touch_memory_for(run.options.first_read_megabytes as f64 * 0.5e6)?;
+    let log = broker.data_dir().join("first-0");
+    let evict = || {
+        process::forget_log(&log, 0.5)?;
+        process::touch_memory_for(megabytes as f64 * 0.5e6)
+    };
+    evict()?;
     let before = process::disk_read_bytes(pid)?;
     let warm = run.warm_records().to_string();
     let words = [&words[..], &["--warm", &warm]].concat();
@@ -70,6 +75,16 @@ pub(super) fn first_read(run: &mut Run<'_>) -> Result<(), String> {
     run.add("rate", bytes / 1e6 / seen.number("seconds")?);
     run.add("disk", (process::disk_read_bytes(pid)? - before) * 100.0 / bytes);
     broker.stop();
+    if run.takes_floors() {
+        evict()?;
+        let floor =
+            Load::spawn_go("floor-read", "", &["--file", &log.to_string_lossy()])?.seen()?;
+        run.add_floor_and_ratio(
+            "cpu",
+            floor.number("cpu_seconds")? * 1e9 / floor.number("bytes")?,
+            "times",
+        );
+    }
     Ok(())
 }
 

@@ -8,7 +8,7 @@ use super::run::{Run, Target};
 
 /// A load that has taken longer than its schedule, so that less than this share of its rate was
 /// acknowledged, has fallen behind.
-const KEPT_LEAST: f64 = 0.98;
+pub(super) const KEPT_LEAST: f64 = 0.98;
 /// More would be written to the disk, and be given back before the load comes to it.
 const TOUCHED_BYTES_MAX: u64 = 2_000_000_000;
 const ECHOES: u64 = 10_000;

@@ -1,10 +1,11 @@
 //! A client program under the clock: `bench/load.py`, `go/bench` or Java's `Bench`, in
 //! `compat-tests/clients`.
 
-use std::io::{BufRead, BufReader};
+use std::io::{BufRead, BufReader, Write};
 use std::process::{ChildStdout, Command, Stdio};
 use std::time::Duration;
 
+use compat_tests::broker::within;
 use compat_tests::process::Process;
 use compat_tests::setup::Release;
 use compat_tests::{paths, setup};
@@ -31,6 +32,16 @@ impl Load {
     /// A load in Go.
     pub(super) fn spawn_go(name: &str, bootstrap: &str, more: &[&str]) -> Result<Self, String> {
         Self::run(&mut Command::new(setup::go_bench()), name, bootstrap, more)
+    }
+
+    /// A load in Go, on the host with this network namespace.
+    pub(super) fn spawn_go_at(
+        namespace: &str,
+        name: &str,
+        bootstrap: &str,
+        more: &[&str],
+    ) -> Result<Self, String> {
+        Self::run(&mut within(namespace, &Command::new(setup::go_bench())), name, bootstrap, more)
     }
 
     /// A load of the Java client.
@@ -71,6 +82,12 @@ impl Load {
         }
         let fields = serde_json::from_str(&line).map_err(|cause| format!("{line}: {cause}"))?;
         Ok(Seen(fields))
+    }
+
+    /// Writes a line to its standard input.
+    pub(super) fn tell(&mut self, line: &str) -> Result<(), String> {
+        let input = self.process.child().stdin.as_mut().ok_or("the load has no input")?;
+        writeln!(input, "{line}").map_err(|cause| format!("load: {cause}"))
     }
 
     /// Tells a load that goes on until then to end.

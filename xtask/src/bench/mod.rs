@@ -17,6 +17,7 @@ mod disk;
 mod fixed_rate;
 mod groups;
 pub(crate) mod guard;
+pub(crate) mod headline;
 mod idle_node;
 mod lifecycle;
 mod load;
@@ -25,6 +26,7 @@ pub(crate) mod micro;
 mod open_messaging;
 mod options;
 pub(crate) mod pair;
+mod partition;
 mod plan;
 mod process;
 pub(crate) mod registry;
@@ -35,6 +37,7 @@ mod search;
 mod security;
 mod steady;
 pub(crate) mod tiering;
+mod warm;
 
 pub(crate) use options::Options;
 pub(crate) use process::total_memory_bytes;
@@ -254,7 +257,7 @@ fn measure(
         process::write_dirty_pages();
         if let Some(nodes) = &nodes {
             // Each of a series finds as much free memory.
-            nodes.forget(series[at - 1].name).map_err(named)?;
+            nodes.target.forget(series[at - 1].name).map_err(named)?;
         }
         let mut run = Run::new(kind, benchmark, options, &mut nodes);
         let before = process::Times::now()?;

@@ -46,6 +46,16 @@ impl CpuTimer {
     }
 }
 
+/// The CPU time that the JIT compilers of these processes have taken; 0 without a JVM.
+pub(super) fn compiler_seconds(pids: &[u32]) -> f64 {
+    let is_compiler = |thread: &Path| {
+        fs::read_to_string(thread.join("comm")).is_ok_and(|name| name.contains("CompilerThre"))
+    };
+    let threads = thread_times(pids).into_iter();
+    threads.filter(|(thread, _)| is_compiler(thread)).map(|(_, time)| time).sum::<u64>() as f64
+        / 1e9
+}
+
 /// The nanoseconds that each thread has run. The kernel's sum for a process is too coarse.
 fn thread_times(pids: &[u32]) -> BTreeMap<PathBuf, u64> {
     let threads = pids.iter().flat_map(|pid| fs::read_dir(format!("/proc/{pid}/task")));

@@ -218,7 +218,7 @@ fn ratio(ours: Option<f64>, theirs: Option<f64>) -> Option<f64> {
     ours.map(|ours| ours / theirs)
 }
 
-fn median(sorted: &[f64]) -> Option<f64> {
+pub(super) fn median(sorted: &[f64]) -> Option<f64> {
     let middle = sorted.len() / 2;
     let upper = sorted.get(middle)?;
     if sorted.len() % 2 == 1 {

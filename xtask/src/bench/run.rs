@@ -34,14 +34,14 @@ pub(super) struct Target {
 
 /// Nodes that run until this is dropped.
 pub(super) struct Nodes {
-    target: Target,
+    pub(super) target: Target,
     _owner: Box<dyn Any>,
 }
 
-impl Nodes {
+impl Target {
     /// Has the kernel forget every copy of a topic, none of whose pages is dirty.
     pub(super) fn forget(&self, topic: &str) -> Result<(), String> {
-        self.target.data_dirs.iter().try_for_each(|dir| {
+        self.data_dirs.iter().try_for_each(|dir| {
             let logs = (0..u32::MAX).map(|partition| dir.join(format!("{topic}-{partition}")));
             logs.take_while(|log| log.exists()).try_for_each(|log| process::forget_log(&log, 1.0))
         })
@@ -111,6 +111,19 @@ impl<'a> Run<'a> {
     pub(super) fn add_floor(&mut self, key: &'static str, value: f64) {
         eprintln!("floor {} {key} {value:.3}", self.benchmark.name);
         self.outcome.floors.push((key, value));
+    }
+
+    /// The same for a row that has its value already. The row `ratio` gets value : floor.
+    pub(super) fn add_floor_and_ratio(
+        &mut self,
+        key: &'static str,
+        floor: f64,
+        ratio: &'static str,
+    ) {
+        let value =
+            self.outcome.values.iter().rfind(|(of, _)| *of == key).expect("the row has a value").1;
+        self.add_floor(key, floor);
+        self.add(ratio, value / floor);
     }
 
     /// Only this share of a load's rate was acknowledged.

@@ -44,10 +44,10 @@ pub(super) fn batches(run: &mut Run<'_>, what: Batches) -> Result<(), String> {
         {
             run.add(key, value);
         }
-        Ok::<f64, String>(used * 1e3 / megabytes)
+        Ok::<(), String>(())
     };
     process::touch_memory_for(megabytes * 1e6)?;
-    let produce = once(run, "produce", "any", ["produce", "produce-client", "produce-rate"])?;
+    once(run, "produce", "any", ["produce", "produce-client", "produce-rate"])?;
     if what.consume {
         once(run, "consume", "any", ["consume", "consume-client", "consume-rate"])?;
         process::keep_on_core(pid, "0")?;
@@ -57,8 +57,7 @@ pub(super) fn batches(run: &mut Run<'_>, what: Batches) -> Result<(), String> {
     broker.stop();
     if run.takes_floors() && run.keys().any(|key| key == "produce-times") {
         let floor = floor_of_a_produce(run.options.megabytes * 1_000_000)?;
-        run.add_floor("produce", floor);
-        run.add("produce-times", produce / floor);
+        run.add_floor_and_ratio("produce", floor, "produce-times");
     }
     Ok(())
 }
@@ -87,7 +86,7 @@ pub(super) fn one_at_a_time(run: &mut Run<'_>) -> Result<(), String> {
     if run.takes_floors() {
         let echo = round_trip::of_echo(count)?;
         echo.add_as_floor(run);
-        run.add_floor("cpu", echo.cpu_micros);
+        run.add_floor_and_ratio("cpu", echo.cpu_micros, "times");
         run.add_floor("bare", echo.times.at(0.5));
     }
     broker.stop();

@@ -10,6 +10,7 @@
 // wide.go has the commands for very many partitions, and floor.go one without a broker. security.go
 // and handshakes.go have those of `cargo xtask compare --security`, and groups.go and queues.go
 // those of `--groups`. s3.go and tiered.go have those of `cargo xtask tiering`.
+// partition.go has loads from many connections, and delay.go links with delay.
 package main
 
 import (
@@ -35,7 +36,7 @@ type options struct {
 	ca, user, password               string
 	cores                            float64
 	consumers                        int
-	bucket, file                     string
+	bucket, file, config             string
 	every                            time.Duration
 }
 
@@ -61,6 +62,7 @@ func parse(words []string) options {
 	set.IntVar(&o.consumers, "consumers", 1, "how many read at once")
 	set.StringVar(&o.bucket, "bucket", "", "the S3 bucket")
 	set.StringVar(&o.file, "file", "", "upload this file, and compare checksums")
+	set.StringVar(&o.config, "config", "", "a setting of a new topic, as NAME=VALUE")
 	set.DurationVar(&o.every, "every", 0, "the time from the start of one upload to the next")
 	must(set.Parse(words))
 	return o
@@ -111,7 +113,9 @@ func main() {
 		must(fmt.Errorf("which command?"))
 	}
 	commands := map[string]func(options) map[string]float64{
-		"latency": latency, "paced": paced, "many": many, "floor": floor,
+		"latency": latency, "paced": paced, "many": many, "floor": floor, "floor-read": floorRead,
+		"create": create, "spread": spread, "large-batches": largeBatches,
+		"delay": delay, "echo": echo, "link": link,
 		"wide-topics": wideTopics, "wide": wide, "led-again": ledAgain,
 		"logins": logins, "quotas": quotas, "share": share, "acls": acls, "busy": busy,
 		"stall": stall, "renegotiate": renegotiate, "garbage": garbage, "hellos": hellos,
@@ -171,7 +175,7 @@ func percentiles(seen []time.Duration) map[string]float64 {
 		return float64(seen[int(share*float64(len(seen)-1))].Nanoseconds()) / 1e6
 	}
 	return map[string]float64{
-		"count": float64(len(seen)), "p50_ms": at(0.5), "p99_ms": at(0.99),
+		"count": float64(len(seen)), "p50_ms": at(0.5), "p90_ms": at(0.9), "p99_ms": at(0.99),
 		"p999_ms": at(0.999), "max_ms": at(1),
 	}
 }

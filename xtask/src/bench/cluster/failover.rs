@@ -299,7 +299,7 @@ pub(super) fn growth(run: &mut Run<'_>) -> Result<(), String> {
     if run.kind == Kind::Kafka {
         return Ok(());
     }
-    let mut cluster = super::prepare(run, Environment::Loopback);
+    let mut cluster = super::prepare(run.kind, Environment::Loopback);
     cluster.nodes[0].resume();
     let first = cluster.nodes[0].bootstrap();
     let warm = WARM.to_string();

@@ -4,12 +4,15 @@
 //! Both kinds keep a copy of each topic on every node, and acknowledge a record once all in-sync
 //! replicas, two at least, have it in memory: Gofka does so by itself, Kafka is told to.
 //! `steady.rs` measures a cluster without faults, `failover.rs` a cluster that loses or gains
-//! nodes, `balance.rs` one that moves replicas, and `wide.rs` one with very many partitions.
+//! nodes, `balance.rs` one that moves replicas, `wide.rs` one with very many partitions, and
+//! `distance.rs` one whose links have delay.
 
 mod balance;
+pub(super) mod delay;
+pub(super) mod distance;
 mod failover;
 mod floor;
-mod steady;
+pub(super) mod steady;
 mod wide;
 
 use compat_tests::broker::{Kind, SHIPPED_JVM};
@@ -104,11 +107,20 @@ pub(super) const BENCHMARKS: &[Benchmark] = &[
                 "3,000 records/s, each sent alone, 3 copies: CPU of all nodes, us each",
                 RatioMost(0.25),
             ),
+            row("times", "the same : the floor", Most(1.8)),
             row("records", "the same: records in a request", Goal::None),
             row("p50", "the same: p50, ms", Goal::None),
             row("p99", "the same: p99, ms", Most(2.0)),
             row("late_p99", "the same: until the producer had it, p99, ms", Goal::None),
         ],
+    },
+    Benchmark {
+        name: "distance",
+        short: false,
+        repeat: Twice,
+        mode: PageCache,
+        measure: distance::measure,
+        rows: distance::ROWS,
     },
     Benchmark {
         name: "java-5",
@@ -276,16 +288,16 @@ pub(super) const BENCHMARKS: &[Benchmark] = &[
 ];
 
 /// Nodes that do not run yet, with the flags of Kafka's own start script for its JVMs.
-fn prepare(run: &Run<'_>, environment: Environment) -> Cluster {
-    let more: &[(&str, &str)] = match run.kind {
+pub(super) fn prepare(kind: Kind, environment: Environment) -> Cluster {
+    let more: &[(&str, &str)] = match kind {
         Kind::Gofka => &[],
         Kind::Kafka => &SETTINGS_OF_KAFKA,
     };
-    Cluster::prepare(run.kind, &[&SETTINGS, more].concat(), environment, SHIPPED_JVM)
+    Cluster::prepare(kind, &[&SETTINGS, more].concat(), environment, SHIPPED_JVM)
 }
 
 fn start(run: &Run<'_>, environment: Environment) -> Cluster {
-    let mut cluster = prepare(run, environment);
+    let mut cluster = prepare(run.kind, environment);
     cluster.form();
     cluster
 }

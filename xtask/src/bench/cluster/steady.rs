@@ -17,7 +17,7 @@ fn pids(cluster: &Cluster) -> Vec<u32> {
     cluster.nodes.iter().filter_map(Broker::pid).collect()
 }
 
-pub(super) fn target(cluster: &Cluster) -> Target {
+pub(in crate::bench) fn target(cluster: &Cluster) -> Target {
     let data_dirs = cluster.nodes.iter().map(Broker::data_dir).collect();
     Target { bootstrap: cluster.bootstrap(), pids: pids(cluster), data_dirs }
 }
@@ -81,7 +81,11 @@ pub(super) fn singly(run: &mut Run<'_>) -> Result<(), String> {
     if run.takes_floors() {
         process::touch_memory_for((3 * rate * run.options.seconds * 1000) as f64)?;
         let floor = floor::of_three_copies(rate, rate * run.options.seconds);
-        run.add_floor("record", floor.map_err(|cause| format!("the floor: {cause}"))?);
+        run.add_floor_and_ratio(
+            "record",
+            floor.map_err(|cause| format!("the floor: {cause}"))?,
+            "times",
+        );
     }
     Ok(())
 }

@@ -1,0 +1,110 @@
+//! The loads of the headline table, for one node and for three.
+
+use compat_tests::cluster::Environment;
+
+use super::systems::System;
+use super::table::Row;
+use crate::bench::cluster::delay::DelayedLinks;
+use crate::bench::cluster::{self, distance, steady};
+use crate::bench::load::Load;
+use crate::bench::partition::{self, spread};
+use crate::bench::process::{self, cpu_seconds, sum};
+use crate::bench::run::Target;
+use crate::bench::warm::settled;
+
+/// The runs of each load in one round.
+const RUNS: usize = 3;
+const SECONDS: u64 = 4;
+const SMALL: &str = "small";
+const BULK: &str = "bulk";
+/// Together, the runs of one node fill more than a segment.
+const ONE_NODE_MEGABYTES: u64 = 600;
+const THREE_NODES_MEGABYTES: u64 = 250;
+/// Writes a second, which three Kafka nodes keep on two cores.
+const RATE: u64 = 500;
+
+/// Takes a value of a row.
+pub(super) type Add<'a> = &'a mut dyn FnMut(Row, f64);
+
+pub(super) fn one_node(system: &System, add: Add<'_>) -> Result<(), String> {
+    process::write_dirty_pages();
+    let mut node = system.prepare()?;
+    let mut first = Load::spawn("first-ack", &node.bootstrap(), &["--topic", SMALL, "--create"])?;
+    first.line()?;
+    let begin = process::monotonic_seconds();
+    let target = node.launch()?;
+    add(Row::Start, (first.seen()?.number("acknowledged_at")? - begin) * 1e3);
+    process::settle();
+    add(Row::IdleMemory, sum(&target.pids, process::resident_bytes)? / 1e6);
+
+    partition::warm_up(&target, SMALL)?;
+    small_writes(&target, [Row::Latency, Row::WriteCpu], add)?;
+    partition::create(&target, BULK, 1, "")?;
+    for (cpu, rate) in bulk(&target, "produce", ONE_NODE_MEGABYTES, true)? {
+        add(Row::ProduceCpu, cpu);
+        add(Row::ProduceRate, rate);
+    }
+    for (row, is_cold) in [(Row::ColdCpu, true), (Row::ConsumeCpu, false)] {
+        for (cpu, _) in bulk(&target, "consume", ONE_NODE_MEGABYTES, is_cold)? {
+            add(row, cpu);
+        }
+    }
+    add(Row::PeakMemory, sum(&target.pids, process::most_resident_bytes)? / 1e6);
+    Ok(())
+}
+
+pub(super) fn three_nodes(system: &System, add: Add<'_>) -> Result<(), String> {
+    let Some(kind) = system.kind() else { return Ok(()) };
+    process::write_dirty_pages();
+    let mut cluster = cluster::prepare(kind, Environment::Hosts);
+    cluster.form();
+    let target = steady::target(&cluster);
+    partition::create(&target, SMALL, 1, "")?;
+    partition::warm_up(&target, SMALL)?;
+    small_writes(&target, [Row::ReplicatedLatency, Row::ReplicatedWriteCpu], add)?;
+    partition::create(&target, BULK, 6, "")?;
+    for (cpu, _) in bulk(&target, "produce", THREE_NODES_MEGABYTES, true)? {
+        add(Row::ReplicatedProduceCpu, cpu);
+    }
+    process::write_dirty_pages();
+    let mut links = DelayedLinks::between(&cluster)?;
+    links.set_round_trip(20)?;
+    for (seen, _) in
+        settled(&target.pids, RUNS, || spread(&target, SMALL, distance::RATE, SECONDS))?
+    {
+        add(Row::DistantLatency, seen.number("p50_ms")?);
+    }
+    Ok(())
+}
+
+fn small_writes(target: &Target, [latency, cpu]: [Row; 2], add: Add<'_>) -> Result<(), String> {
+    for (seen, used) in settled(&target.pids, RUNS, || spread(target, SMALL, RATE, SECONDS))? {
+        add(latency, seen.number("p99_ms")?);
+        add(cpu, used * 1e6 / seen.number("count")?);
+    }
+    Ok(())
+}
+
+/// Has librdkafka produce or consume 1 kB records as fast as it can, with `evicts` on a topic that
+/// is not in the page cache. Returns the brokers' CPU seconds per GB and the MB/s of each run.
+fn bulk(
+    target: &Target,
+    load: &str,
+    megabytes: u64,
+    evicts: bool,
+) -> Result<Vec<(f64, f64)>, String> {
+    let (count, megabytes) = ((megabytes * 1000).to_string(), megabytes as f64);
+    let once = || {
+        if evicts {
+            process::write_dirty_pages();
+            target.forget(BULK)?;
+            process::touch_memory_for(megabytes * 1e6 * target.pids.len() as f64)?;
+        }
+        let before = sum(&target.pids, cpu_seconds)?;
+        let seen =
+            Load::spawn(load, &target.bootstrap, &["--topic", BULK, "--count", &count])?.seen()?;
+        let used = sum(&target.pids, cpu_seconds)? - before;
+        Ok(Some((used * 1e3 / megabytes, megabytes / seen.number("seconds")?)))
+    };
+    settled(&target.pids, RUNS, once)
+}
