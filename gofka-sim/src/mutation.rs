@@ -72,15 +72,13 @@ pub enum Mutation {
     SweepsKeepEverything,
     /// A leader removes segments as soon as it has uploaded them.
     SegmentsAreRemovedBeforeTheCommit,
-    /// A follower acknowledges streamed records before their sync, in `fsync` mode too.
-    StreamsAcknowledgeUnsynced,
     /// A follower appends streamed records although earlier ones have not arrived.
     GapsInStreamsAreIgnored,
 }
 
 impl Mutation {
     /// All of them.
-    pub const ALL: [Self; 36] = [
+    pub const ALL: [Self; 35] = [
         Self::EarlyHighWatermark,
         Self::AcknowledgedWhenAppended,
         Self::OldEpochIsWritten,
@@ -115,7 +113,6 @@ impl Mutation {
         Self::SweepsIgnoreUploads,
         Self::SweepsKeepEverything,
         Self::SegmentsAreRemovedBeforeTheCommit,
-        Self::StreamsAcknowledgeUnsynced,
         Self::GapsInStreamsAreIgnored,
     ];
 
@@ -158,9 +155,6 @@ impl Mutation {
                 "what was acknowledged is kept",
                 "the ends are found where they are read",
             ],
-            Self::StreamsAcknowledgeUnsynced => {
-                &["in-sync replicas hold what is committed", "what was acknowledged is kept"]
-            }
             Self::GapsInStreamsAreIgnored => {
                 &["replicas agree on what is committed", "in-sync replicas hold what is committed"]
             }

@@ -34,9 +34,10 @@ fn every_deliberate_fault_is_found_by_its_invariants() {
 /// simulator it may not, which costs time only; `--nocapture` prints the one that does.
 fn first_seed(mutation: Mutation) -> u64 {
     match mutation {
+        Mutation::EpochsAreNotChecked => 231,
         Mutation::HighestIdIsNotWritten => 12,
         Mutation::IsolatedLeadersAnswer => 207,
-        Mutation::IsolatedRegistriesAnswer => 7,
+        Mutation::IsolatedRegistriesAnswer => 45,
         Mutation::NobodyAsksForTransactions => 75,
         Mutation::UnknownEndIsTold => 27,
         _ => 0,

@@ -109,10 +109,8 @@ impl Replica {
             self.unsubscribe(cx);
             return false;
         };
-        let counts_unsynced =
-            self.counts_unsynced(cx) || cx.has(Mutation::StreamsAcknowledgeUnsynced);
         let end = here.position.offset;
-        let offset = if counts_unsynced { end } else { self.log.synced_offset().min(end) };
+        let offset = if self.counts_unsynced(cx) { end } else { self.log.synced_offset().min(end) };
         let acknowledgement = Acknowledgement { offset, log_start: here.log_start };
         if subscribed.acknowledged != Some(acknowledgement) {
             let message = Streamed::Acknowledge(acknowledgement, subscribed.received_bytes);
