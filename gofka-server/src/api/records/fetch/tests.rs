@@ -313,8 +313,9 @@ async fn what_an_earlier_process_wrote_is_looked_at_once_with_memory_taken_befor
     drop((all, beyond));
     let reads = reading.await;
     assert_eq!(count_records(&reads.all[0]), 10 * 500);
-    let held = (256 << 20) - fetch.memory.available_bytes();
-    assert!(!reads.all[0].is_in_file() && held >= reads.bytes(), "{held} bytes are held");
+    // The verified records are sent from the page cache, so their memory is free again.
+    assert!(reads.all[0].is_in_file() && reads.permit.is_none());
+    assert_eq!(fetch.memory.available_bytes(), 256 << 20);
 
     let again = fetch.read_at_once().expect("it is in memory, and good");
     assert!(again.all[0].is_in_file() && again.bytes() == reads.bytes());
