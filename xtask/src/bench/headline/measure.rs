@@ -2,7 +2,7 @@
 
 use compat_tests::cluster::Environment;
 
-use super::systems::System;
+use super::systems::{Node, System};
 use super::table::Row;
 use crate::bench::cluster::delay::DelayedLinks;
 use crate::bench::cluster::{self, distance, steady};
@@ -27,16 +27,12 @@ const RATE: u64 = 500;
 pub(super) type Add<'a> = &'a mut dyn FnMut(Row, f64);
 
 pub(super) fn one_node(system: &System, add: Add<'_>) -> Result<(), String> {
-    process::write_dirty_pages();
-    let mut node = system.prepare()?;
-    let mut first = Load::spawn("first-ack", &node.bootstrap(), &["--topic", SMALL, "--create"])?;
-    first.line()?;
-    let begin = process::monotonic_seconds();
-    let target = node.launch()?;
-    add(Row::Start, (first.seen()?.number("acknowledged_at")? - begin) * 1e3);
-    process::settle();
-    add(Row::IdleMemory, sum(&target.pids, process::resident_bytes)? / 1e6);
-
+    // The first start reads the program from disk, so it does not count.
+    start(system, &mut |_, _| {})?;
+    for _ in 1..RUNS {
+        start(system, add)?;
+    }
+    let (_node, target) = start(system, add)?;
     partition::warm_up(&target, SMALL)?;
     small_writes(&target, [Row::Latency, Row::WriteCpu], add)?;
     partition::create(&target, BULK, 1, "")?;
@@ -75,6 +71,20 @@ pub(super) fn three_nodes(system: &System, add: Add<'_>) -> Result<(), String> {
         add(Row::DistantLatency, seen.number("p50_ms")?);
     }
     Ok(())
+}
+
+/// Starts a new node while a client tries to write, and then lets it idle.
+fn start(system: &System, add: Add<'_>) -> Result<(Node, Target), String> {
+    let mut node = system.prepare()?;
+    let mut first = Load::spawn("first-ack", &node.bootstrap(), &["--topic", SMALL, "--create"])?;
+    first.line()?;
+    process::write_dirty_pages();
+    let begin = process::monotonic_seconds();
+    let target = node.launch()?;
+    add(Row::Start, (first.seen()?.number("acknowledged_at")? - begin) * 1e3);
+    process::settle();
+    add(Row::IdleMemory, sum(&target.pids, process::resident_bytes)? / 1e6);
+    Ok((node, target))
 }
 
 fn small_writes(target: &Target, [latency, cpu]: [Row; 2], add: Add<'_>) -> Result<(), String> {

@@ -98,6 +98,8 @@ impl Node {
             }
             Self::Krabka { process, program, dir } => {
                 let mut command = Command::new(&*program);
+                // By default it logs every request, which the other brokers do not.
+                command.env("RUST_LOG", "warn");
                 command
                     .arg("--log-dir")
                     .arg(dir.path())
