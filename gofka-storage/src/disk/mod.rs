@@ -324,7 +324,7 @@ pub(crate) fn read_ahead(file: &File, bytes: Range<u64>) {
 }
 
 /// Reads `bytes` into the page cache without copying them, through a descriptor that has the
-/// kernel's readahead on. Unlike [`read_ahead`], that allocates many pages at once, and goes on
+/// kernel's readahead on. Unlike [`read_ahead`], that allocates many pages at once, and continues
 /// beyond `bytes`. Blocks.
 pub(crate) fn stream_into_page_cache(file: &File, mut bytes: Range<u64>) -> io::Result<()> {
     // By now, the file's name may belong to another file.

@@ -1,7 +1,7 @@
 //! The follower's end of a replication stream: subscribes, appends what arrives, and acknowledges.
 //!
 //! One task for each fetcher. It has a connection only while it has partitions. Where records must
-//! be synced, it goes on appending while a sync runs, and acknowledges when the sync has ended.
+//! be synced, it continues to append during a sync, and acknowledges when the sync has ended.
 
 use std::collections::HashMap;
 use std::future::poll_fn;
