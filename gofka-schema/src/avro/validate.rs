@@ -1,65 +1,60 @@
-//! Lets `apache-avro` validate each definition, and interprets logical types.
-//!
-//! The library sees one definition at a time, without the types inside it. On a whole schema it
-//! refuses what Java accepts (`error` types, namespaces with hyphens, invalid defaults, references
-//! that are not named types), and its time for aliases and defaults is not linear.
+//! Checks the names in a definition, and interprets logical types.
 
-use std::fmt::Write;
-
-use apache_avro::Schema;
-use serde_json::{Value, json};
+use std::collections::HashSet;
 
 use super::decimal::Decimal;
-use super::json::{Json, shorten};
+use super::json::{Json, quote, shorten};
 use super::limits::DECIMAL_DIGITS_MAX;
 use super::model::{Kind, Logical};
 use super::name::Name;
 use super::time::Temporal;
 use crate::types::InvalidSchema;
 
-/// Checks the name of a named type, its field names or symbols, and the default of an enum.
+/// Checks the name of a named type, its field names or symbols, and the default of an enum. As in
+/// Java, a namespace may contain other characters than a name.
 pub(super) fn definition(name: &Name, kind: &Kind, json: &Json) -> Result<(), InvalidSchema> {
-    let name = ascii(name.short());
-    let outline = match kind {
-        Kind::Record(record) => {
-            let fields = record.fields.iter();
-            let fields = fields.map(|field| json!({"name": ascii(&field.name), "type": "null"}));
-            json!({"type": "record", "name": name, "fields": fields.collect::<Value>()})
-        }
+    names("type name", [name.short()])?;
+    match kind {
+        Kind::Record(record) => names("field name", record.fields.iter().map(|it| &*it.name)),
         Kind::Enum(definition) => {
-            let symbols: Value = definition.symbols.iter().map(|symbol| ascii(symbol)).collect();
-            let mut outline = json!({"type": "enum", "name": name, "symbols": symbols});
-            if let Some(default) = json.string("default") {
-                outline["default"] = ascii(default).into();
+            names("enum symbol", definition.symbols.iter().map(String::as_str))?;
+            match json.string("default") {
+                Some(default) if !definition.positions.contains_key(default) => {
+                    let why = format!("the default {} is not one of the symbols", quote(default));
+                    Err(InvalidSchema::Malformed(why))
+                }
+                _ => Ok(()),
             }
-            outline
         }
-        _ => json!({"type": "fixed", "name": name, "size": json.count("size")}),
-    };
-    match Schema::parse(outline) {
-        Ok(_) => Ok(()),
-        Err(error) => {
-            let why = shorten(&error.to_string(), 300).replace(char::is_control, " ");
-            Err(InvalidSchema::Malformed(why))
-        }
+        _ => Ok(()),
     }
 }
 
-/// Java allows letters and digits of every script in a name, and the library only those of ASCII.
-fn ascii(name: &str) -> String {
-    let mut out = String::with_capacity(name.len());
-    for character in name.chars() {
-        if character.is_ascii() || !character.is_alphanumeric() {
-            out.push(character);
-        } else {
-            _ = write!(out, "_u{:x}_", u32::from(character));
+/// Checks that each name is valid and occurs once. `what` says what they name.
+fn names<'a>(what: &str, names: impl IntoIterator<Item = &'a str>) -> Result<(), InvalidSchema> {
+    let mut seen = HashSet::new();
+    for name in names {
+        if !is_valid(name) {
+            return Err(InvalidSchema::Malformed(format!(
+                "the {what} {} is invalid. Use letters, digits and _, but no digit at the start",
+                quote(name)
+            )));
+        }
+        if !seen.insert(name) {
+            let why = format!("Duplicate {what} {}", shorten(name, 100));
+            return Err(InvalidSchema::Malformed(why));
         }
     }
-    out
+    Ok(())
 }
 
-/// The logical type of a primitive or fixed type. One that is unknown or invalid is ignored. The
-/// library is not asked, because it writes a warning to the log for each invalid one.
+/// Java allows the letters and digits of every script, and not only those of the specification.
+fn is_valid(name: &str) -> bool {
+    name.starts_with(|first: char| !first.is_ascii_digit())
+        && name.chars().all(|it| it.is_alphanumeric() || it == '_')
+}
+
+/// The logical type of a primitive or fixed type. One that is unknown or invalid is ignored.
 pub(super) fn logical_type(json: &Json) -> Option<Logical> {
     let (logical_type, base) = (json.string("logicalType")?, json.string("type")?);
     let size = json.count("size").filter(|_| base == "fixed");

@@ -2,7 +2,7 @@
 
 use apache_avro::reader::datum::GenericDatumReader;
 use gofka_schema::{Direction, Schema};
-use serde_json::Value;
+use serde_json::{Value, json};
 
 use super::generate::Generator;
 use super::{parse, try_parse};
@@ -67,6 +67,24 @@ fn apache_avro_reads_the_data_of_every_compatible_schema() {
     println!("{counts}");
     // The library resolves values and ignores names, so it reads some data that Java refuses.
     assert!(compatible > 400 && incompatible > 300 && unreadable > incompatible / 2, "{counts}");
+}
+
+#[test]
+fn apache_avro_accepts_the_same_ascii_names() {
+    let characters = (0..=127).map(char::from).filter(|it| *it != '.');
+    let names = characters.flat_map(|it| [format!("{it}a"), format!("a{it}"), it.to_string()]);
+    for name in names.chain([String::new()]) {
+        let fields = json!([{"name": "a", "type": "int"}, {"name": name, "type": "int"}]);
+        for schema in [
+            json!({"type": "fixed", "name": name, "size": 1}),
+            json!({"type": "record", "name": "R", "fields": fields}),
+            json!({"type": "enum", "name": "E", "symbols": ["a", name]}),
+            json!({"type": "enum", "name": "E", "symbols": ["a"], "default": name}),
+        ] {
+            let is_accepted = try_parse(&schema.to_string(), &[]).is_ok();
+            assert_eq!(is_accepted, apache_avro::Schema::parse(schema.clone()).is_ok(), "{schema}");
+        }
+    }
 }
 
 #[test]
