@@ -191,6 +191,8 @@ pub(crate) enum Fact {
     Removed { node: NodeId, partition: PartitionId },
     /// A log was synced: everything below `safe` is on the disk.
     Synced { node: NodeId, partition: PartitionId, safe: Offset },
+    /// In `fsync` mode, a follower on a stream acknowledges the records before `offset`.
+    FollowerAcknowledges { node: NodeId, partition: PartitionId, offset: Offset, synced: Offset },
     /// A node has begun to lead a partition, with a log that ends at `end`.
     Leads { node: NodeId, partition: PartitionId, epoch: LeaderEpoch, end: Offset },
     /// A high watermark has risen, and what is stable below it. With the in-sync replicas where the
@@ -299,6 +301,9 @@ impl fmt::Display for Fact {
             Self::Removed { node, partition } => write!(f, "node {node} removes {partition}"),
             Self::Synced { node, partition, safe } => {
                 write!(f, "node {node} has synced {partition} to {safe}")
+            }
+            Self::FollowerAcknowledges { node, partition, offset, .. } => {
+                write!(f, "node {node} acknowledges {partition} to {offset}")
             }
             Self::Leads { node, partition, epoch, end } => {
                 write!(f, "node {node} leads {partition} in epoch {epoch} from {end}")

@@ -72,13 +72,15 @@ pub enum Mutation {
     SweepsKeepEverything,
     /// A leader removes segments as soon as it has uploaded them.
     SegmentsAreRemovedBeforeTheCommit,
+    /// A follower acknowledges streamed records before their sync, in `fsync` mode too.
+    StreamsAcknowledgeUnsynced,
     /// A follower appends streamed records although earlier ones have not arrived.
     GapsInStreamsAreIgnored,
 }
 
 impl Mutation {
     /// All of them.
-    pub const ALL: [Self; 35] = [
+    pub const ALL: [Self; 36] = [
         Self::EarlyHighWatermark,
         Self::AcknowledgedWhenAppended,
         Self::OldEpochIsWritten,
@@ -113,6 +115,7 @@ impl Mutation {
         Self::SweepsIgnoreUploads,
         Self::SweepsKeepEverything,
         Self::SegmentsAreRemovedBeforeTheCommit,
+        Self::StreamsAcknowledgeUnsynced,
         Self::GapsInStreamsAreIgnored,
     ];
 
@@ -155,6 +158,7 @@ impl Mutation {
                 "what was acknowledged is kept",
                 "the ends are found where they are read",
             ],
+            Self::StreamsAcknowledgeUnsynced => &["followers acknowledge only synced records"],
             Self::GapsInStreamsAreIgnored => {
                 &["replicas agree on what is committed", "in-sync replicas hold what is committed"]
             }

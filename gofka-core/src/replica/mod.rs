@@ -25,6 +25,7 @@ mod partition_runner;
 #[cfg(test)]
 mod partition_runner_tests;
 mod progress;
+mod receiving;
 mod replica_log;
 mod session_time;
 mod status;
@@ -39,6 +40,7 @@ pub use leader::{Leader, LeaderRules, Step, Term};
 pub use log_summary::{LogOrder, LogSummary};
 pub use partition_runner::{Appointment, Committed, PartitionOwner, PartitionRunner};
 pub use progress::FollowerFetch;
+pub use receiving::{Receipt, Receiving};
 pub use replica_log::{FollowerLog, ReplicaLog};
 pub use session_time::SessionTime;
 pub use status::PartitionStatus;

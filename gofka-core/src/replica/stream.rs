@@ -4,7 +4,8 @@
 //! A follower subscribes at the end of its log, and the leader compares the logs as for a fetch.
 //! From then on, each [`Append`] begins where the last one ended. Anything else ends the
 //! subscription, and the follower fetches again: truncations and errors exist only in fetches.
-//! The server's `replication/stream/` and the simulator both run this.
+//! The server's `replication/stream/` and the simulator both run this. The follower's decisions are
+//! in `receiving.rs`.
 
 use serde::{Deserialize, Serialize};
 
@@ -65,11 +66,6 @@ pub struct Window {
 }
 
 impl Append {
-    /// Whether it belongs at the end of a log that is at `here`, for a subscription in `epoch`.
-    pub fn continues(&self, here: &Following, epoch: LeaderEpoch) -> bool {
-        here.epoch == epoch && here.position.offset == self.from
-    }
-
     /// The fetch response that says the same.
     pub fn answer(&self) -> Answer {
         let Self { high_watermark, log_start, .. } = *self;
@@ -188,14 +184,12 @@ mod tests {
     }
 
     #[test]
-    fn an_append_fits_only_after_the_one_before_it_and_in_its_epoch() {
+    fn an_append_begins_where_the_one_before_it_ended() {
         let mut subscription = Subscription::new(&HERE);
         let [first, second] =
             [12, 15].map(|next| subscription.send(Offset(2), Offset(8), Offset(next)));
         assert_eq!((second.from, subscription.next_offset()), (Offset(12), Offset(15)));
-        assert!(first.continues(&HERE, LeaderEpoch(3)));
-        assert!(!first.continues(&HERE, LeaderEpoch(2)));
-        assert!(!second.continues(&HERE, LeaderEpoch(3)));
+        assert_eq!(first.from, HERE.position.offset);
     }
 
     #[test]

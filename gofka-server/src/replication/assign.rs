@@ -62,7 +62,7 @@ fn start(
     tasks: &TaskTracker,
 ) {
     let (handover, ended) = (Arc::new(Handover::default()), CancellationToken::new());
-    let stream = stream::follow(options.clone(), leader, syncs, handover.clone());
+    let stream = stream::follow(options.clone(), leader, handover.clone());
     tasks.spawn(ended.clone().run_until_cancelled_owned(stream));
     tasks.spawn(async move {
         Fetcher { options, leader, syncs, assigned, handover }.run().await;

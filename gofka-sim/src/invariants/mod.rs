@@ -15,6 +15,7 @@ mod eligible_leaders;
 mod every_task_runs;
 mod everyone_reads_the_same;
 mod fenced_producers;
+mod followers_sync_first;
 mod found_at_the_ends;
 mod found_by_time;
 mod in_sync_replicas_hold;
@@ -76,6 +77,7 @@ pub(crate) fn all() -> Vec<Box<dyn Invariant>> {
         Box::new(every_task_runs::EveryTaskRuns::default()),
         Box::new(everyone_reads_the_same::EveryoneReadsTheSame),
         Box::new(fenced_producers::FencedProducers::default()),
+        Box::new(followers_sync_first::FollowersSyncFirst),
         Box::new(found_at_the_ends::FoundAtTheEnds::default()),
         Box::new(found_by_time::FoundByTime),
         Box::new(in_sync_replicas_hold::InSyncReplicasHold),

@@ -7,9 +7,10 @@
 use std::time::Duration;
 
 use bytes::Bytes;
-use gofka_core::ids::{BrokerEpoch, LeaderEpoch, NodeId, Offset};
+use gofka_core::config::Durability;
+use gofka_core::ids::{BrokerEpoch, NodeId, Offset};
 use gofka_core::replica::{
-    Acknowledgement, Act, Append, Following, Subscription, Unsent, Window, compare_logs,
+    Acknowledgement, Act, Append, Following, Receiving, Subscription, Unsent, Window, compare_logs,
 };
 use gofka_core::time::MonotonicMs;
 use gofka_storage::LogInDirs;
@@ -17,6 +18,7 @@ use gofka_storage::LogInDirs;
 use super::cx::Cx;
 use super::replica::{Owner, Replica};
 use crate::Mutation;
+use crate::fact::Fact;
 use crate::messages::{Address, Call, Message, Streamed};
 
 const HEARTBEAT_INTERVAL: Duration = Duration::from_millis(250);
@@ -30,8 +32,9 @@ const APPEND_BYTES: usize = 400;
 pub(super) struct Subscribed {
     call: Call,
     leader: NodeId,
-    epoch: LeaderEpoch,
-    acknowledged: Option<Acknowledgement>,
+    receiving: Receiving,
+    /// A heartbeat has arrived, and the last acknowledgement is the response.
+    repeats: bool,
     received_bytes: u64,
     heard_at: MonotonicMs,
 }
@@ -79,12 +82,12 @@ impl Replica {
         let may_stream = cx.plan.streams_appends() && self.image.isr.contains(&self.node);
         let here = self.runner.following(&*self.log).filter(|_| may_stream);
         let Some((here, broker_epoch)) = here.zip(cx.broker_epoch) else { return };
-        let (call, Following { leader, epoch, .. }, heard_at) = (cx.call(), here, cx.now.monotonic);
+        let (call, leader, heard_at) = (cx.call(), here.leader, cx.now.monotonic);
         self.subscribed = Some(Subscribed {
             call,
             leader,
-            epoch,
-            acknowledged: None,
+            receiving: Receiving::new(&here),
+            repeats: false,
             received_bytes: 0,
             heard_at,
         });
@@ -99,24 +102,31 @@ impl Replica {
 
     /// Acknowledges what is stored, if that has changed. False if the replica has to fetch.
     pub(super) fn continue_subscription(&mut self, cx: &mut Cx<'_>) -> bool {
-        let Some(subscribed) = &self.subscribed else { return false };
-        let here = self.runner.following(&*self.log).filter(|here| {
-            here.epoch == subscribed.epoch
-                && self.image.isr.contains(&self.node)
-                && cx.now.monotonic.since(subscribed.heard_at) < SILENCE_MAX
-        });
-        let Some(here) = here else {
+        let Some(subscribed) = &mut self.subscribed else { return false };
+        let (durability, synced) = (self.log.config().durability, self.log.synced_offset());
+        let ignores_syncs =
+            cx.has(Mutation::UnsyncedIsSafe) || cx.has(Mutation::StreamsAcknowledgeUnsynced);
+        let applied = if ignores_syncs { Durability::PageCache } else { durability };
+        let continues = self.image.isr.contains(&self.node)
+            && cx.now.monotonic.since(subscribed.heard_at) < SILENCE_MAX;
+        let here = self.runner.following(&*self.log).filter(|_| continues);
+        let Some(receipt) =
+            here.and_then(|it| subscribed.receiving.acknowledge(applied, synced, &it))
+        else {
             self.unsubscribe(cx);
             return false;
         };
-        let end = here.position.offset;
-        let offset = if self.counts_unsynced(cx) { end } else { self.log.synced_offset().min(end) };
-        let acknowledgement = Acknowledgement { offset, log_start: here.log_start };
-        if subscribed.acknowledged != Some(acknowledgement) {
-            let message = Streamed::Acknowledge(acknowledgement, subscribed.received_bytes);
-            self.send_streamed(cx, here.leader, subscribed.call, message);
+        if std::mem::take(&mut subscribed.repeats) || receipt.is_new {
+            let Subscribed { call, leader, received_bytes, .. } = *subscribed;
+            // That mutation is there to test the invariants about lost records.
+            if durability == Durability::Fsync && !cx.has(Mutation::UnsyncedIsSafe) {
+                let (node, partition, offset) =
+                    (self.node, self.id, receipt.acknowledgement.offset);
+                cx.tell(Fact::FollowerAcknowledges { node, partition, offset, synced });
+            }
+            let message = Streamed::Acknowledge(receipt.acknowledgement, received_bytes);
+            self.send_streamed(cx, leader, call, message);
         }
-        self.subscribed.iter_mut().for_each(|it| it.acknowledged = Some(acknowledgement));
         self.sync_soon(cx);
         true
     }
@@ -127,17 +137,15 @@ impl Replica {
         };
         subscribed.heard_at = cx.now.monotonic;
         subscribed.received_bytes += records.len() as u64;
-        if records.is_empty() && subscribed.acknowledged.is_some_and(|it| it.offset == append.next)
-        {
-            // A heartbeat counts only for a partition that waits for no sync.
-            subscribed.acknowledged = None;
-        }
+        // A heartbeat counts only for a partition that waits for no sync.
+        subscribed.repeats = records.is_empty() && subscribed.receiving.is_settled();
         let ignores_gaps = cx.has(Mutation::GapsInStreamsAreIgnored);
         let here = self.runner.following(&*self.log).filter(|here| {
-            append.continues(here, subscribed.epoch)
+            subscribed.receiving.accepts(append, here)
                 || (ignores_gaps && append.from > here.position.offset)
         });
         if let Some(here) = here {
+            subscribed.receiving.appended(append);
             let log = LogInDirs { dirs: &self.dirs, log: &self.log, now: cx.now.wall };
             let mut owner = Owner { cx, replica: self };
             let followed = self.runner.follow(&mut owner, &log, &here, &append.answer(), records);

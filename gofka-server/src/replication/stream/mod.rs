@@ -8,6 +8,8 @@
 mod handover;
 mod messages;
 mod receiver;
+#[cfg(test)]
+mod receiver_tests;
 mod sender;
 mod subscribed;
 #[cfg(test)]

@@ -2,6 +2,7 @@
 //!
 //! One task for each fetcher. It has a connection only while it has partitions. Where records must
 //! be synced, it continues to append during a sync, and acknowledges when the sync has ended.
+//! `gofka_core::replica::Receiving` decides what is appended and acknowledged.
 
 use std::collections::HashMap;
 use std::future::poll_fn;
@@ -13,8 +14,8 @@ use bytes::Bytes;
 use futures_util::future::{AbortHandle, Abortable, BoxFuture, abortable};
 use futures_util::stream::FuturesUnordered;
 use futures_util::{FutureExt, StreamExt};
-use gofka_core::ids::{NodeId, Offset};
-use gofka_core::replica::Acknowledgement;
+use gofka_core::ids::NodeId;
+use gofka_core::replica::Receiving;
 use tokio::time::{sleep, timeout};
 
 use super::handover::{Changes, Handover};
@@ -26,19 +27,17 @@ use crate::replication::apply::{Work, apply};
 use crate::replication::assigned::Follower;
 use crate::replication::options::{ANSWER_LIMIT, ReplicationOptions};
 
-/// Streams the partitions that `handover` offers, for ever. With `syncs`, only synced records are
-/// acknowledged.
+/// Streams the partitions that `handover` offers, for ever.
 pub(crate) async fn follow(
     options: Arc<ReplicationOptions>,
     leader: NodeId,
-    syncs: bool,
     handover: Arc<Handover>,
 ) {
     loop {
         while !handover.has_offers() {
             handover.changed().await;
         }
-        if let Err(error) = Receiver::new(&options, syncs, &handover).run(leader).await {
+        if let Err(error) = Receiver::new(&options, &handover).run(leader).await {
             // The fetcher logs it if it cannot reach the leader either.
             tracing::debug!(%leader, %error, "the replication stream has failed; fetching instead");
             handover.give_back_all();
@@ -62,7 +61,6 @@ async fn open(options: &ReplicationOptions, leader: NodeId) -> io::Result<Duplex
 /// The state of one connection.
 struct Receiver<'a> {
     options: &'a ReplicationOptions,
-    syncs: bool,
     handover: &'a Handover,
     subscriptions: HashMap<Id, Subscribed>,
     /// Each ends when a partition has synced the records that it had when the wait began.
@@ -74,16 +72,14 @@ struct Receiver<'a> {
 
 struct Subscribed {
     follower: Follower,
-    /// The end of the records that the leader has compared or sent.
-    end: Offset,
-    acknowledged: Option<Acknowledgement>,
+    receiving: Receiving,
     sync: Option<AbortHandle>,
 }
 
 impl<'a> Receiver<'a> {
-    fn new(options: &'a ReplicationOptions, syncs: bool, handover: &'a Handover) -> Self {
+    fn new(options: &'a ReplicationOptions, handover: &'a Handover) -> Self {
         let (subscriptions, syncing, next) = Default::default();
-        Self { options, syncs, handover, subscriptions, syncing, next, is_due: false }
+        Self { options, handover, subscriptions, syncing, next, is_due: false }
     }
 
     /// Runs until no partition is left.
@@ -144,9 +140,8 @@ impl<'a> Receiver<'a> {
                 continue;
             };
             self.next.subscribed.push((id, follower.key(), here));
-            let end = here.position.offset;
-            self.subscriptions
-                .insert(id, Subscribed { follower, end, acknowledged: None, sync: None });
+            let receiving = Receiving::new(&here);
+            self.subscriptions.insert(id, Subscribed { follower, receiving, sync: None });
             self.acknowledge(id);
         }
     }
@@ -163,7 +158,7 @@ impl<'a> Receiver<'a> {
 
     async fn take_frame(&mut self, frame: &Bytes) -> io::Result<()> {
         let (message, mut rest): (FromLeader, _) = messages::decode(frame)?;
-        let (mut work, mut ends) = (Vec::new(), Vec::new());
+        let (mut work, mut appends) = (Vec::new(), Vec::new());
         self.is_due |= message.is_empty();
         self.next.received_bytes += rest.len() as u64;
         self.options.streamed_bytes.inc_by(rest.len() as u64);
@@ -172,25 +167,25 @@ impl<'a> Receiver<'a> {
                 return Err(messages::invalid());
             }
             let records = rest.split_to(bytes);
-            let follower = self.subscriptions.get(&id).map(|subscribed| &subscribed.follower);
-            let found = follower.and_then(|Follower { partition, epoch, .. }| {
-                let here = partition.following().filter(|here| append.continues(here, *epoch))?;
-                Some((partition.clone(), here))
+            let found = self.subscriptions.get(&id).and_then(|subscribed| {
+                let partition = &subscribed.follower.partition;
+                let here = partition.following()?;
+                subscribed.receiving.accepts(&append, &here).then(|| (partition.clone(), here))
             });
             if let Some((partition, asked)) = found {
                 let answer = append.answer();
                 work.push(Work { partition, asked, answer, records, may_have_holes: false });
-                ends.push((id, append.next));
+                appends.push((id, append));
             } else {
                 // The leader's window has to open for these records too.
                 self.is_due = true;
                 self.unsubscribe(id);
             }
         }
-        for ((id, end), followed) in ends.into_iter().zip(apply(self.options, work).await) {
+        for ((id, append), followed) in appends.into_iter().zip(apply(self.options, work).await) {
             match self.subscriptions.get_mut(&id).filter(|_| followed == Followed::Onward) {
                 Some(subscribed) => {
-                    subscribed.end = end;
+                    subscribed.receiving.appended(&append);
                     self.acknowledge(id);
                 }
                 None => self.unsubscribe(id),
@@ -213,25 +208,23 @@ impl<'a> Receiver<'a> {
     /// rest.
     fn acknowledge(&mut self, id: Id) {
         let Some(subscribed) = self.subscriptions.get_mut(&id) else { return };
-        let (Follower { partition, epoch, .. }, end) = (&subscribed.follower, subscribed.end);
-        // In this order: in a later epoch, other records may be synced at the same offsets.
-        let offset = if self.syncs { partition.log().synced_offset().min(end) } else { end };
+        let Subscribed { follower: Follower { partition, .. }, receiving, sync } = subscribed;
+        let (durability, synced) = (partition.config().durability, partition.log().synced_offset());
         let here = partition.following();
-        let Some(here) = here.filter(|here| here.epoch == *epoch && here.position.offset == end)
+        let Some(receipt) = here.and_then(|here| receiving.acknowledge(durability, synced, &here))
         else {
             return self.unsubscribe(id);
         };
-        if offset < end && subscribed.sync.is_none() {
+        if let Some(end) = receipt.awaits_sync.filter(|_| sync.is_none()) {
             let partition = partition.clone();
             // A partition whose sync fails is closed, and the next call finds that.
             let (wait, handle) =
                 abortable(async move { partition.synced(end).map(|_| id).await }.boxed());
             self.syncing.push(wait);
-            subscribed.sync = Some(handle);
+            *sync = Some(handle);
         }
-        let acknowledgement = Acknowledgement { offset, log_start: here.log_start };
-        if subscribed.acknowledged.replace(acknowledgement) != Some(acknowledgement) {
-            self.next.acknowledged.push((id, acknowledgement));
+        if receipt.is_new {
+            self.next.acknowledged.push((id, receipt.acknowledgement));
             self.is_due = true;
         }
     }
