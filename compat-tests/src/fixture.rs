@@ -2,12 +2,14 @@
 //! for ever after: `NAME-clean.tar.gz`, `NAME-killed.tar.gz`, and `NAME.json` with what a client
 //! reads from either. Sets whose names end in `-cluster` are of three nodes that were stopped:
 //! `NAME-0.tar.gz` to `NAME-2.tar.gz`. Their nodes have to be where they were, on the hosts of a
-//! `cluster`. Sets whose names end in `-secured` are described in [`secured`].
+//! `cluster`. Sets whose names end in `-secured` or `-tiered` are described in [`secured`] and
+//! [`tiered`].
 //!
 //! `cargo run -p compat-tests --bin fixture NAME` makes a set with the binary that `GOFKA_BIN`
 //! names.
 
 pub mod secured;
+pub mod tiered;
 
 use std::fs;
 use std::path::{Path, PathBuf};
@@ -48,6 +50,11 @@ pub fn is_cluster(name: &str) -> bool {
 /// Whether a set has users and the newer group types.
 pub fn is_secured(name: &str) -> bool {
     name.ends_with("-secured")
+}
+
+/// Whether a set has schemas and a bucket.
+pub fn is_tiered(name: &str) -> bool {
+    name.ends_with("-tiered")
 }
 
 /// The names of the sets.
@@ -139,19 +146,25 @@ fn archive(name: &str, ending: &str) -> PathBuf {
 }
 
 fn unpack(broker: &Broker, name: &str, ending: &str) {
-    fs::create_dir_all(broker.data_dir()).expect("a folder");
-    let mut tar = Command::new("tar");
-    tar.arg("-xzf").arg(archive(name, ending)).arg("-C").arg(broker.data_dir());
-    assert!(tar.status().expect("tar runs").success(), "{name}-{ending} does not unpack");
+    extract(&archive(name, ending), &broker.data_dir());
+}
+
+fn extract(archive: &Path, dir: &Path) {
+    fs::create_dir_all(dir).expect("a directory");
+    let status = Command::new("tar").arg("-xzf").arg(archive).arg("-C").arg(dir).status();
+    assert!(status.expect("tar runs").success(), "{} does not unpack", archive.display());
 }
 
 fn pack(broker: &Broker, name: &str, ending: &str) {
+    assert!(pack_dir(&broker.data_dir(), &archive(name, ending)), "{name}-{ending} was not packed");
+}
+
+/// False if tar fails, as it does if the directory changes meanwhile.
+fn pack_dir(dir: &Path, archive: &Path) -> bool {
     let mut tar = Command::new("tar");
     // What is reserved for the metadata is zeros, and comes back with a start.
     tar.args(["--exclude=reserve", "--sort=name", "--owner=0", "--group=0", "-czf"]);
-    tar.arg(archive(name, ending));
-    let packed = tar.arg("-C").arg(broker.data_dir()).arg(".").status();
-    assert!(packed.expect("tar runs").success(), "{name}-{ending} was not packed");
+    tar.arg(archive).arg("-C").arg(dir).arg(".").status().expect("tar runs").success()
 }
 
 fn client(command: &str, bootstrap: &str, group: &str) -> String {

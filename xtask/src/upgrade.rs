@@ -37,7 +37,7 @@ pub(crate) fn run(options: &Options) -> Result<(), String> {
         release_build()?;
     }
     let later = named.unwrap_or_else(release_binary);
-    let programs = Programs { earlier: &earlier, later: &later };
+    let programs = Programs { release: &commit, earlier: &earlier, later: &later };
     let mut wrong = 0;
     for nodes in upgrade::SIZES.repeat(options.rounds) {
         let report = upgrade::run(programs, nodes);

@@ -14,6 +14,9 @@ fn main() {
     if fixture::is_secured(&name) {
         return fixture::secured::make(&name);
     }
+    if fixture::is_tiered(&name) {
+        return fixture::tiered::make(&name);
+    }
     if !fixture::is_cluster(&name) {
         return fixture::make(&name);
     }

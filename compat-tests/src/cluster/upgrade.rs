@@ -37,6 +37,8 @@ const FEATURES_LIMIT: Duration = Duration::from_secs(60);
 /// Two releases of Gofka.
 #[derive(Clone, Copy, Debug)]
 pub struct Programs<'a> {
+    /// The commit of the earlier one. Upgrades from different releases can run side by side.
+    pub release: &'a str,
     pub earlier: &'a Path,
     pub later: &'a Path,
 }
@@ -44,7 +46,7 @@ pub struct Programs<'a> {
 /// Upgrades so many nodes, and judges it by what clients were told.
 pub fn run(programs: Programs, nodes: usize) -> Result<Report, String> {
     assert!(SIZES.contains(&nodes), "{nodes}");
-    let title = format!("upgrade of {nodes}");
+    let title = format!("upgrade of {nodes} from {}", programs.release);
     let traces = traces(Kind::Gofka, &title).map_err(|error| error.to_string())?;
     let mut cluster = Cluster::prepare(Kind::Gofka, &fixture::MAKING, Environment::Loopback, &[]);
     for node in &mut cluster.nodes {

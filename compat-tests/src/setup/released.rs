@@ -11,9 +11,13 @@ use super::{SetupError, cargo, lock, run, system};
 use crate::paths;
 
 /// The commit of release 0.1.0.
-pub const FIRST_RELEASE: &str = "9071e25";
-/// The commit of the newest release, 0.2.0.
-pub const LAST_RELEASE: &str = "7b81ed69";
+pub const RELEASE_0_1: &str = "9071e25";
+/// The commit of release 0.2.0.
+pub const RELEASE_0_2: &str = "7b81ed69";
+/// The commit of release 0.3.0.
+pub const RELEASE_0_3: &str = "25a099fc";
+/// The commit of the newest release.
+pub const LAST_RELEASE: &str = RELEASE_0_3;
 
 /// Writes the content of the archive `$1` to `$2`, completely or not at all.
 const UNPACK: &str = r#"xz --decompress --stdout "$1" > "$2.part" && chmod +x "$2.part" &&
@@ -21,7 +25,8 @@ const UNPACK: &str = r#"xz --decompress --stdout "$1" > "$2.part" && chmod +x "$
 
 /// The `gofka` binary of a commit, which is given by its hash.
 pub fn released(commit: &str) -> Result<PathBuf, SetupError> {
-    let release = [FIRST_RELEASE, LAST_RELEASE].into_iter().find(|it| commit.starts_with(it));
+    let release =
+        [RELEASE_0_1, RELEASE_0_2, RELEASE_0_3].into_iter().find(|it| commit.starts_with(it));
     let commit = release.unwrap_or(commit);
     let kept = env::var_os("GOFKA_RELEASED").filter(|_| release.is_some());
     let kept = kept.map(|dir| paths::root().join(dir).join(commit));

@@ -7,10 +7,12 @@ use std::path::PathBuf;
 use compat_tests::broker::{Broker, Kind, NodeAddress, gofka_command};
 use compat_tests::cluster::upgrade::{self, Programs};
 use compat_tests::cluster::{Cluster, Environment, NODES};
+use compat_tests::fixture::tiered;
+use compat_tests::object_store::TestStore;
 use compat_tests::process::{eventually, passes};
 use compat_tests::queue_worker::{HOLDING, QueueWorker};
 use compat_tests::registry::{self, Client, avro};
-use compat_tests::setup::{FIRST_RELEASE, LAST_RELEASE, Tool, released};
+use compat_tests::setup::{RELEASE_0_1, RELEASE_0_2, RELEASE_0_3, Tool, released};
 use compat_tests::time_limits::HANG;
 use compat_tests::user::as_owner;
 use compat_tests::{paths, shell};
@@ -27,7 +29,7 @@ fn upgrade_under_load(commit: &str) {
     for tool in [Tool::Go, Tool::Python, Tool::Java] {
         tool.ensure();
     }
-    let programs = Programs { earlier: &binary(commit), later: &paths::gofka() };
+    let programs = Programs { release: commit, earlier: &binary(commit), later: &paths::gofka() };
     for nodes in upgrade::SIZES {
         let report = upgrade::run(programs, nodes).unwrap_or_else(|error| panic!("{error}"));
         println!("{report}");
@@ -36,18 +38,58 @@ fn upgrade_under_load(commit: &str) {
 }
 
 #[test]
-fn the_first_release_is_upgraded_under_load() {
-    upgrade_under_load(FIRST_RELEASE);
+fn upgrade_from_0_1_under_load() {
+    upgrade_under_load(RELEASE_0_1);
 }
 
 #[test]
-fn the_last_release_is_upgraded_under_load() {
-    upgrade_under_load(LAST_RELEASE);
+fn upgrade_from_0_2_under_load() {
+    upgrade_under_load(RELEASE_0_2);
+}
+
+#[test]
+fn upgrade_from_0_3_under_load() {
+    upgrade_under_load(RELEASE_0_3);
+}
+
+/// Each node in turn is upgraded. Meanwhile every node serves, and adds to, what format 3 stores.
+#[test]
+fn schemas_and_tiered_records_are_shared_with_0_3() {
+    let (earlier, store) = (binary(RELEASE_0_3), TestStore::directory());
+    let url = store.url();
+    let settings = [&[("remote.storage.url", url.as_str())], &tiered::BACKUPS[..]].concat();
+    let mut cluster = Cluster::prepare(Kind::Gofka, &settings, Environment::Loopback, &[]);
+    cluster.nodes.iter_mut().for_each(|node| node.run_program(&earlier));
+    cluster.form();
+    as_owner(&cluster.nodes[0], &format!("topic create orders {}", tiered::ONLY_IN_STORE));
+    let mut written = Vec::new();
+    for upgraded in 0..NODES {
+        cluster.nodes[upgraded].stop();
+        cluster.nodes[upgraded].run_program(&paths::gofka());
+        cluster.start_again();
+        for node in &cluster.nodes {
+            let name = format!("n{}", written.len());
+            let done = shell::run(&format!("produce orders -b {}", node.bootstrap()), &name);
+            assert!(done.status.success(), "{done:?}");
+            let id = Client::of(node).register(&name, &avro(&name));
+            written.push(name);
+            assert_eq!(id as usize, written.len());
+        }
+        // The last segment stays on the disks.
+        let segment = format!("orders-0/{:020}.log", written.len() - 2);
+        let is_uploaded = || cluster.nodes.iter().all(|it| !it.data_dir().join(&segment).exists());
+        assert!(eventually(HANG, is_uploaded), "{}", cluster.output());
+        for node in &cluster.nodes {
+            assert_eq!(as_owner(node, "consume orders --to end"), written.join("\n") + "\n");
+            assert_eq!(Client::of(node).get("/subjects").ok(), serde_json::json!(written));
+        }
+    }
+    assert!(!store.keys(".records").is_empty());
 }
 
 #[test]
 fn a_node_that_was_given_the_next_secret_works_with_the_first_release() {
-    let earlier = binary(FIRST_RELEASE);
+    let earlier = binary(RELEASE_0_1);
     let mut cluster = Cluster::prepare(Kind::Gofka, &[OLD], Environment::Loopback, &[]);
     cluster.nodes[0].run_program(&earlier);
     for node in &mut cluster.nodes[1..] {
@@ -70,7 +112,7 @@ fn a_node_that_was_given_the_next_secret_works_with_the_first_release() {
 
 #[test]
 fn there_are_no_users_beside_the_first_release() {
-    let earlier = binary(FIRST_RELEASE);
+    let earlier = binary(RELEASE_0_1);
     let mut cluster = Cluster::prepare(Kind::Gofka, &[], Environment::Loopback, &[]);
     cluster.nodes.iter_mut().for_each(|node| node.run_program(&earlier));
     cluster.form();
@@ -100,7 +142,7 @@ fn there_are_no_users_beside_the_first_release() {
 
 #[test]
 fn the_schema_registry_creates_no_topic_until_the_last_node_is_upgraded() {
-    let earlier = binary(LAST_RELEASE);
+    let earlier = binary(RELEASE_0_2);
     let mut cluster = Cluster::prepare(Kind::Gofka, &[], Environment::Loopback, &[]);
     cluster.nodes.iter_mut().for_each(|node| node.run_program(&earlier));
     cluster.form();
@@ -123,7 +165,7 @@ fn the_schema_registry_creates_no_topic_until_the_last_node_is_upgraded() {
 
 #[test]
 fn a_queue_keeps_its_state_within_one_record_until_the_last_node_is_upgraded() {
-    let earlier = binary(LAST_RELEASE);
+    let earlier = binary(RELEASE_0_2);
     let mut cluster = Cluster::prepare(Kind::Gofka, &queues::SETTINGS, Environment::Loopback, &[]);
     cluster.nodes.iter_mut().for_each(|node| node.run_program(&earlier));
     cluster.form();

@@ -4,7 +4,7 @@
 
 use compat_tests::cluster::damage::Damage;
 use compat_tests::cluster::outage::{Nodes, RECORDS, TOPIC};
-use compat_tests::setup::{LAST_RELEASE, released};
+use compat_tests::setup::{RELEASE_0_2, RELEASE_0_3, released};
 
 const MODES: [&str; 3] = ["auto", "fsync", "page-cache"];
 const RESTORES: [Damage; 2] = [Damage::RunningSnapshot, Damage::StoppedCopy];
@@ -85,8 +85,17 @@ fn a_dedicated_controller() {
 /// Logs are compared only after the last node is upgraded. Until then a damaged node is safe while
 /// the other nodes keep running.
 #[test]
-fn a_cluster_that_is_half_upgraded() {
-    let earlier = released(LAST_RELEASE).unwrap_or_else(|error| panic!("{error}"));
+fn a_cluster_that_is_half_upgraded_from_0_2() {
+    half_upgraded(RELEASE_0_2);
+}
+
+#[test]
+fn a_cluster_that_is_half_upgraded_from_0_3() {
+    half_upgraded(RELEASE_0_3);
+}
+
+fn half_upgraded(release: &str) {
+    let earlier = released(release).unwrap_or_else(|error| panic!("{error}"));
     for damage in Damage::ALL {
         let mut nodes = Nodes::prepare(0, 3, &[]);
         nodes.all[0].run_program(&earlier);

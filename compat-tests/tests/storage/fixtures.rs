@@ -2,14 +2,19 @@
 //! of three: today's binary opens each, and a client reads from it what it read then. Then it is
 //! written to, and closed.
 
+use std::thread;
 use std::time::Duration;
 
 use compat_tests::faults::namespace;
 use compat_tests::fixture::{
-    ENDINGS, broker_on, cluster_on, expected, go_on, is_cluster, is_secured, names, read, secured,
+    ENDINGS, broker_on, cluster_on, expected, go_on, is_cluster, is_secured, is_tiered, names,
+    read, secured, tiered,
 };
+use compat_tests::process::eventually;
+use compat_tests::registry::{Client, avro};
 use compat_tests::setup::Tool;
 use compat_tests::shell::{self, Shell};
+use compat_tests::time_limits::HANG;
 use serde_json::Value;
 
 /// For the nodes of all sets, which run in another process.
@@ -22,28 +27,67 @@ fn sets(is_wanted: fn(&str) -> bool) -> Vec<String> {
     names
 }
 
-/// An upgrade must not start to move data.
-fn assert_balancing_is_off(bootstrap: &str) {
+/// An upgrade must not start to move data. Only a cluster that 0.3.0 or a later release has founded
+/// balances when a node joins.
+fn assert_balancing_is_unchanged(name: &str, bootstrap: &str) {
+    let had_no_balancer = name.starts_with("0.1.") || name.starts_with("0.2.");
+    let expected = if had_no_balancer { "off\tidle\t" } else { "on-join\tidle\t" };
     let status = shell::run(&format!("cluster balance --status -b {bootstrap}"), "");
-    assert!(status.out.starts_with("off\tidle\t"), "{status:?}");
+    assert!(status.out.starts_with(expected), "{name}: {status:?}");
 }
 
 #[test]
 fn old_directories_are_read_as_they_were_written() {
-    for name in sets(|name| !is_cluster(name) && !is_secured(name)) {
+    let names = sets(|name| !is_cluster(name) && !is_secured(name) && !is_tiered(name));
+    // Each mostly waits for its client.
+    thread::scope(|scope| {
+        for (name, ending) in names.iter().flat_map(|name| ENDINGS.map(|ending| (name, ending))) {
+            scope.spawn(move || read_and_continue(name, ending));
+        }
+    });
+}
+
+fn read_and_continue(name: &str, ending: &str) {
+    let mut broker = broker_on(name, ending);
+    broker.resume();
+    assert_eq!(read(&broker.bootstrap()), expected(name), "{name}-{ending}");
+    assert_balancing_is_unchanged(name, &broker.bootstrap());
+    broker.stop();
+    broker.resume();
+    let seen = read(&broker.bootstrap());
+    assert_eq!(seen, expected(name), "{name}-{ending}, closed by this release");
+    broker.kill();
+    broker.resume();
+    assert_eq!(read(&broker.bootstrap()), expected(name), "{name}-{ending}, killed");
+    go_on(&broker.bootstrap());
+}
+
+#[test]
+fn old_directories_with_a_bucket_are_read_and_backed_up_further() {
+    for name in sets(is_tiered) {
+        let expected: Value = serde_json::from_str(&expected(&name)).expect("JSON");
         for ending in ENDINGS {
-            let mut broker = broker_on(&name, ending);
-            broker.resume();
-            assert_eq!(read(&broker.bootstrap()), expected(&name), "{name}-{ending}");
-            assert_balancing_is_off(&broker.bootstrap());
-            broker.stop();
-            broker.resume();
-            let seen = read(&broker.bootstrap());
-            assert_eq!(seen, expected(&name), "{name}-{ending}, closed by this release");
-            broker.kill();
-            broker.resume();
-            assert_eq!(read(&broker.bootstrap()), expected(&name), "{name}-{ending}, killed");
-            go_on(&broker.bootstrap());
+            let store = tiered::bucket(&name, ending);
+            let shell = tiered::open(&name, ending, &store);
+            assert_eq!(tiered::read(&shell), expected, "{name}-{ending}");
+            shell.output("produce orders", "new\n");
+            assert_eq!(Client::of(&shell.broker).register("c-value", &avro("c")), 3);
+            let seen = tiered::read(&shell);
+            assert_ne!(seen["orders"], expected["orders"]);
+            let is_backed_up = eventually(HANG, || tiered::is_backed_up(&store, &seen));
+            assert!(is_backed_up, "{name}-{ending}: {}", shell.broker.output());
+        }
+    }
+}
+
+#[test]
+fn old_buckets_are_restored() {
+    for name in sets(is_tiered) {
+        let expected: Value = serde_json::from_str(&expected(&name)).expect("JSON");
+        for ending in ENDINGS {
+            let store = tiered::bucket(&name, ending);
+            let restored = tiered::restore(&store).unwrap_or_else(|done| panic!("{done:?}"));
+            assert_eq!(tiered::read(&restored), expected, "{name}-{ending}");
         }
     }
 }
@@ -76,7 +120,7 @@ fn old_clusters_are_read_as_they_were_written() {
         let mut cluster = cluster_on(&name);
         cluster.start_again();
         assert_eq!(read(&cluster.bootstrap()), expected(&name), "{name}\n{}", cluster.output());
-        assert_balancing_is_off(&cluster.bootstrap());
+        assert_balancing_is_unchanged(&name, &cluster.bootstrap());
         go_on(&cluster.bootstrap());
         // What was written has come to the others.
         cluster.nodes[0].kill();

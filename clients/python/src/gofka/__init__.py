@@ -34,7 +34,7 @@ from .retry import RetryPolicy
 from .settings_file import read_settings
 from .worker import AsyncWorker, Worker
 
-__version__ = "0.3.0"
+__version__ = "0.4.0"
 
 __all__ = [
     "AdminClient",
