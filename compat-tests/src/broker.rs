@@ -7,6 +7,7 @@ mod node_address;
 use std::net::SocketAddr;
 use std::path::{Path, PathBuf};
 use std::process::{Command, ExitStatus};
+use std::sync::OnceLock;
 use std::time::Duration;
 use std::{env, fs};
 
@@ -331,6 +332,22 @@ impl Broker {
         }
         fs::write(self.properties_path(), text).expect("the folder takes files");
         kafka::format(&self.properties_path(), &self.members);
+    }
+}
+
+/// Calls `work` with the address of a running broker. A Gofka starts at once, so each call gets its
+/// own. An Apache Kafka takes seconds, so the tests of one process, as in `cargo xtask kafka`,
+/// share the one in `kafka`. Its guard ends it with the process.
+pub fn with_broker<T>(
+    kind: Kind,
+    settings: &[(&str, &str)],
+    kafka: &OnceLock<Broker>,
+    work: impl FnOnce(&str) -> T,
+) -> T {
+    let start = || Broker::start(kind, settings);
+    match kind {
+        Kind::Kafka => work(&kafka.get_or_init(start).bootstrap()),
+        Kind::Gofka => work(&start().bootstrap()),
     }
 }
 

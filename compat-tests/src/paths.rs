@@ -1,7 +1,7 @@
 //! Where things lie: the sources of the drivers, the installed tools, the binary under test.
 //!
-//! Everything that is installed goes below the target directory, so that the source tree stays
-//! as it was checked out.
+//! Everything that is installed goes below the target directory or into the user's cache, so that
+//! the source tree stays as it was checked out.
 
 use std::path::{Path, PathBuf};
 use std::{env, fs, io};
@@ -30,6 +30,13 @@ pub fn target() -> PathBuf {
 /// Installed tools: Python's environment, jars, compiled drivers.
 pub fn tools() -> PathBuf {
     target().join("compat")
+}
+
+/// Where other projects' crates are compiled for the CI tier. All checkouts of a user share it.
+pub fn cache() -> PathBuf {
+    let named = env::var_os("XDG_CACHE_HOME").map(PathBuf::from).filter(|it| it.is_absolute());
+    let cache = named.or_else(|| Some(env::home_dir()?.join(".cache")));
+    cache.map_or_else(tools, |cache| cache.join("gofka-tests"))
 }
 
 /// The `gofka` binary: `GOFKA_BIN`, else the release or the debug build, whichever is newer.

@@ -34,12 +34,19 @@ fn every_deliberate_fault_is_found_by_its_invariants() {
 /// simulator it may not, which costs time only; `--nocapture` prints the one that does.
 fn first_seed(mutation: Mutation) -> u64 {
     match mutation {
+        Mutation::AcknowledgedBeforeWritten | Mutation::LocksEndEarly => 4,
+        Mutation::CommitsIgnoreTheEpoch | Mutation::CommitsIgnoreTheVersion => 7,
+        Mutation::CoordinatorsAnswerEarly => 9,
+        Mutation::DeadLettersAreNotAwaited => 11,
         Mutation::EpochsAreNotChecked => 231,
         Mutation::HighestIdIsNotWritten => 12,
         Mutation::IsolatedLeadersAnswer => 207,
         Mutation::IsolatedRegistriesAnswer => 45,
         Mutation::NobodyAsksForTransactions => 75,
+        Mutation::OldEpochIsWritten => 14,
+        Mutation::RestoredVotersVote => 30,
         Mutation::UnknownEndIsTold => 27,
+        Mutation::UnsyncedIsSafe => 8,
         _ => 0,
     }
 }

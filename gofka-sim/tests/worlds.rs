@@ -1,26 +1,35 @@
 //! Worlds of the first seeds hold, and the same seed makes the same world.
 
-use std::thread;
+use std::ops::Range;
 
 use gofka_sim::{Options, run};
 
-const SEEDS: u64 = 200;
-
-#[test]
-fn two_hundred_worlds_hold() {
-    let workers = thread::available_parallelism().map_or(1, usize::from).min(8);
-    let failures = thread::scope(|scope| {
-        let runs: Vec<_> = (0..workers)
-            .map(|worker| {
-                let mut seeds = (worker as u64..SEEDS).step_by(workers);
-                scope.spawn(move || seeds.find_map(|seed| run(seed, Options::default()).err()))
-            })
-            .collect();
-        runs.into_iter().filter_map(|run| run.join().unwrap()).collect::<Vec<_>>()
-    });
-    if let Some(failure) = failures.first() {
+fn all_hold(seeds: Range<u64>) {
+    if let Some(failure) = seeds.into_iter().find_map(|seed| run(seed, Options::default()).err()) {
         panic!("{failure}\ncargo xtask sim --seed {} --trace shows all of it", failure.seed);
     }
+}
+
+#[test]
+fn seeds_0_to_20_hold() {
+    all_hold(0..20);
+}
+
+// The CI tier runs the tests whose names start with `more_`. There are several, so that they can
+// run side by side.
+#[test]
+fn more_seeds_20_to_80_hold() {
+    all_hold(20..80);
+}
+
+#[test]
+fn more_seeds_80_to_140_hold() {
+    all_hold(80..140);
+}
+
+#[test]
+fn more_seeds_140_to_200_hold() {
+    all_hold(140..200);
 }
 
 #[test]

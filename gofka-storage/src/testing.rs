@@ -121,6 +121,12 @@ pub(crate) fn texts(records: &[Record]) -> Vec<(i64, String)> {
     records.iter().map(text).collect()
 }
 
+/// A directory for a test that writes, syncs and opens files thousands of times. The faults of such
+/// a test are simulated, so a real disk would only add its time.
+pub(crate) fn memory_dir() -> tempfile::TempDir {
+    tempfile::tempdir_in("/dev/shm").or_else(|_| tempfile::tempdir()).unwrap()
+}
+
 /// A log directory with one log in it, that can be closed, left and opened again.
 pub(crate) struct Home {
     pub(crate) root: tempfile::TempDir,
@@ -130,6 +136,11 @@ pub(crate) struct Home {
 impl Home {
     pub(crate) fn new(config: TopicConfig) -> Self {
         Self { root: tempfile::tempdir().unwrap(), config: Arc::new(config) }
+    }
+
+    /// The same in a [`memory_dir`].
+    pub(crate) fn in_memory(config: TopicConfig) -> Self {
+        Self { root: memory_dir(), config: Arc::new(config) }
     }
 
     pub(crate) fn log_dir(&self) -> PathBuf {

@@ -3,7 +3,7 @@
 
 use std::sync::OnceLock;
 
-use compat_tests::broker::{Broker, Kind};
+use compat_tests::broker::{Broker, Kind, with_broker};
 use compat_tests::driver::driver;
 use compat_tests::judge::{chosen, complaints, live};
 use compat_tests::kafka_baseline::or_baseline;
@@ -27,11 +27,7 @@ const SETTINGS: [(&str, &str); 4] = [
     ("group.consumer.heartbeat.interval.ms", "500"),
 ];
 
-/// The broker of a kind that the tests of this process share; its guard ends it with the process.
-fn broker(kind: Kind) -> &'static Broker {
-    static BROKERS: [OnceLock<Broker>; 2] = [const { OnceLock::new() }; 2];
-    BROKERS[usize::from(kind == Kind::Kafka)].get_or_init(|| Broker::start(kind, &SETTINGS))
-}
+static KAFKA: OnceLock<Broker> = OnceLock::new();
 
 fn check(client: &str) {
     Tool::Kafka.ensure();
@@ -41,8 +37,9 @@ fn check(client: &str) {
     scenarios.retain(|scenario| (client, *scenario) != ("franz-go", "static-members"));
     let on = |kind: Kind| {
         live().contains(&kind).then(|| {
-            let bootstrap = broker(kind).bootstrap();
-            driver(client).run_in_consumer_groups(&bootstrap, client, &scenarios)
+            with_broker(kind, &SETTINGS, &KAFKA, |bootstrap| {
+                driver(client).run_in_consumer_groups(bootstrap, client, &scenarios)
+            })
         })
     };
     let kafka = or_baseline(&format!("{client}.consumer-groups"), on(Kind::Kafka));

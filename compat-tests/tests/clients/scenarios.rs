@@ -1,10 +1,9 @@
 //! Every client runs every scenario on Gofka, and must see what it saw on Apache Kafka.
-//! One broker serves all tests of a process; each client's topics have its own prefix.
 
 use std::sync::OnceLock;
 use std::thread;
 
-use compat_tests::broker::{Broker, Kind, kafka_command};
+use compat_tests::broker::{Broker, Kind, kafka_command, with_broker};
 use compat_tests::driver::driver;
 use compat_tests::judge::{Outcomes, chosen, complaints, live};
 use compat_tests::kafka_baseline::or_baseline;
@@ -20,26 +19,18 @@ const EAGER_CLEANER: [(&str, &str); 3] = [
 /// What Kafka's compaction tester writes to each of its two topics.
 const COMPACTED_RECORDS: usize = 200_000;
 
-/// The broker of a kind that the tests of this process share; its guard ends it with the process.
-fn broker(kind: Kind) -> &'static Broker {
-    static KAFKA: OnceLock<Broker> = OnceLock::new();
-    static GOFKA: OnceLock<Broker> = OnceLock::new();
-    let start = || Broker::start(kind, &[]);
-    match kind {
-        Kind::Kafka => KAFKA.get_or_init(start),
-        Kind::Gofka => GOFKA.get_or_init(start),
-    }
-}
-
 fn outcomes_on(kind: Kind, client: &str) -> Outcomes {
+    static KAFKA: OnceLock<Broker> = OnceLock::new();
     let scenarios = chosen(&of_client(client));
-    driver(client).run(&broker(kind).bootstrap(), client, &scenarios)
+    with_broker(kind, &[], &KAFKA, |bootstrap| driver(client).run(bootstrap, client, &scenarios))
 }
 
 fn check(client: &str) {
-    Tool::Kafka.ensure();
     driver(client).tool.ensure();
     let live = live();
+    if live.contains(&Kind::Kafka) {
+        Tool::Kafka.ensure();
+    }
     let on = |kind: Kind| live.contains(&kind).then(|| outcomes_on(kind, client));
     let (kafka, gofka) = thread::scope(|scope| {
         let kafka = scope.spawn(|| on(Kind::Kafka));

@@ -3,7 +3,6 @@
 //! `cargo xtask secured` sets, has all.
 
 use std::env;
-use std::sync::OnceLock;
 
 use compat_tests::broker::{Broker, Kind, NodeAddress};
 use compat_tests::driver::driver;
@@ -37,25 +36,20 @@ fn check(clients: &[&str], run: impl Fn(&str) -> Vec<String>) {
     assert!(found.is_empty(), "\n{}\n", found.join("\n"));
 }
 
-/// As the first user of a node with nothing set, which the clients of this process share.
+/// As the first user of a node with nothing set.
 fn check_with_scram(clients: &[&str]) {
-    static NODE: OnceLock<(Broker, User)> = OnceLock::new();
-    let (_, user) = NODE.get_or_init(|| {
-        let node = Broker::start(Kind::Gofka, &[]);
-        let mut user = User::add(&node, "root", "--admin");
-        // Its settings name the machine's address, and what was seen on Kafka has loopback.
-        let (_, port) = user.bootstrap.rsplit_once(':').expect("an address");
-        user.bootstrap = format!("{}:{port}", node.node_address().host);
-        (node, user)
-    });
-    check(clients, |client| run(client, user, client, &FEW));
+    let node = Broker::start(Kind::Gofka, &[]);
+    let mut user = User::add(&node, "root", "--admin");
+    // Its settings name the machine's address, and what was seen on Kafka has loopback.
+    let (_, port) = user.bootstrap.rsplit_once(':').expect("an address");
+    user.bootstrap = format!("{}:{port}", node.node_address().host);
+    check(clients, |client| run(client, &user, client, &FEW));
 }
 
 /// At a listener with Kafka's settings.
 fn check_with(credential: Credential) {
-    static NODE: OnceLock<Secured> = OnceLock::new();
     Tool::Kafka.ensure();
-    let node = NODE.get_or_init(|| Secured::start(Kind::Gofka, NodeAddress::on_loopback(0)));
+    let node = Secured::start(Kind::Gofka, NodeAddress::on_loopback(0));
     let user = node.user(credential);
     let prefix = |client: &str| format!("{client}-{credential:?}");
     check(&MAIN_CLIENTS, |client| run(client, &user, &prefix(client), &FEW[..1]));

@@ -58,8 +58,7 @@ struct Disks {
 impl Disks {
     /// The first one has a log of some segments, with the offsets 0 to 19.
     fn new(config: TopicConfig) -> Self {
-        // Hundreds of moves would wait for a real disk.
-        let root = tempfile::tempdir_in("/dev/shm").or_else(|_| tempfile::tempdir()).unwrap();
+        let root = crate::testing::memory_dir();
         let paths = ["a", "b"].map(|name| root.path().join(name));
         let config =
             Arc::new(TopicConfig { segment_bytes: 600, index_interval_bytes: 100, ..config });

@@ -102,7 +102,7 @@ fn name(index: i32) -> TopicPartition {
 
 impl Life {
     fn begin(seed: u64) -> Self {
-        let root = tempfile::tempdir().unwrap();
+        let root = crate::testing::memory_dir();
         let (dirs, power) = Self::open(&root.path().join("0"));
         dirs.load(|_, _| Claim::Unknown, NOW).unwrap();
         power.note_all(&root.path().join("0")).unwrap();

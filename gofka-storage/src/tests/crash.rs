@@ -80,7 +80,7 @@ fn at_every_call(
     check: impl Fn(&Log, i64),
 ) {
     for allowed in 0.. {
-        let dir = tempfile::tempdir().unwrap();
+        let dir = crate::testing::memory_dir();
         let faults = Arc::new(EndAfter { allowed, calls: AtomicUsize::new(0) });
         let (mut acknowledged, mut synced) = (0, Offset::ZERO);
         let ended = open(dir.path(), Disk::with_faults(faults), config).and_then(|log| {

@@ -49,7 +49,7 @@ fn found(home: &Home, leader_epoch: Option<i32>) -> Vec<i32> {
 }
 
 fn one_segment() -> Home {
-    Home::new(TopicConfig { segment_bytes: 1 << 20, ..config() })
+    Home::in_memory(TopicConfig { segment_bytes: 1 << 20, ..config() })
 }
 
 #[test]

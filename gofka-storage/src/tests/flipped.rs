@@ -246,7 +246,7 @@ fn a_flipped_bit_of_a_header_is_found_or_does_no_harm() {
 /// The same after a start, clean and unclean, which looks at headers too.
 #[test]
 fn a_bit_that_flipped_before_the_start_is_found_or_does_no_harm() {
-    let home = Home::new(settings(&TopicConfig::default()));
+    let home = Home::in_memory(settings(&TopicConfig::default()));
     let (dirs, log) = filled(&home);
     let known = Known::of(&log);
     dirs.close(no_watermark).unwrap();

@@ -136,7 +136,7 @@ fn nothing_above_the_recovery_point_is_compacted() {
 #[test]
 fn no_bit_of_any_batchs_offset_makes_a_hole() {
     for synced in [0, 4, 10] {
-        let home = Home::new(TopicConfig { segment_bytes: 1 << 20, ..config() });
+        let home = Home::in_memory(TopicConfig { segment_bytes: 1 << 20, ..config() });
         let (dirs, log) = home.open();
         for n in 0..10 {
             append(&log, &idempotent(7, 0, n, 1));

@@ -70,7 +70,7 @@ struct World {
 impl World {
     fn new() -> Self {
         let config = TopicConfig { segment_bytes: 1500, retention_ms: Some(0), ..config() };
-        let home = Home::new(config);
+        let home = Home::in_memory(config);
         let opened = Some(home.open());
         Self { home, opened, records: Vec::new(), start: 0, checkpointed_start: 0 }
     }

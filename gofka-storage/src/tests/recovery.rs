@@ -45,7 +45,7 @@ fn a_tail_torn_at_any_byte_is_cut_at_the_last_whole_batch() {
 
 #[test]
 fn a_bit_flipped_anywhere_in_the_last_batch_cuts_it() {
-    let home = Home::new(config());
+    let home = Home::in_memory(config());
     let (path, bytes) = left_behind(&home);
     let last = bytes.len() * 4 / 5;
     for bit in last * 8..bytes.len() * 8 {

@@ -20,7 +20,7 @@ fn closed() -> (Home, Vec<(String, Option<String>, i64)>) {
 }
 
 fn copied(home: &Home) -> Home {
-    let copy = Home { root: tempfile::tempdir().unwrap(), config: Arc::clone(&home.config) };
+    let copy = Home { root: crate::testing::memory_dir(), config: Arc::clone(&home.config) };
     copy_folder(home.root.path(), copy.root.path());
     copy
 }

@@ -176,7 +176,7 @@ fn restarted(
 
 fn live(steps: &[Step]) {
     let config = TopicConfig { segment_bytes: 4000, ..compacted() };
-    let home = Home::new(config);
+    let home = Home::in_memory(config);
     let (mut dirs, mut log) = home.open();
     // What was committed, or will be; and the open transactions' records.
     let mut model: Vec<Record> = Vec::new();

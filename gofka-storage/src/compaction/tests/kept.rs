@@ -180,7 +180,7 @@ proptest! {
         ),
         map_bytes in 100usize..2000,
     ) {
-        let home = Home::new(compacted());
+        let home = Home::in_memory(compacted());
         let (_dirs, log) = home.open();
         let mut model: BTreeMap<String, Option<String>> = BTreeMap::new();
         for (at, (key, value, event)) in steps.iter().enumerate() {
