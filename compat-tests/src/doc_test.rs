@@ -75,6 +75,11 @@ impl DocTest {
         Self { installs: true, ..Self::new(terminal) }
     }
 
+    /// A test that needs no root, because its blocks run on this machine and use its ports.
+    pub fn on_this_machine(terminal: Terminal) -> Self {
+        Self { lan: Some(Lan::this_machine(HERE, terminal.clone())), ..Self::new(terminal) }
+    }
+
     /// Tests the blocks of a document, and prints how long each block takes. The paths in the
     /// blocks are relative to the root of the repository.
     pub fn run(&mut self, document: &Path, text: &str) -> Result<(), String> {

@@ -90,8 +90,18 @@ impl Lan {
         let dir = tempfile::tempdir().expect("a folder");
         fs::copy("/etc/hosts", dir.path().join("hosts")).expect("a file");
         let mut lan = Self { machines: BTreeMap::new(), first: 0, made: 0, terminal, dir };
-        lan.first = lan.machine(first).process.id();
+        lan.first = lan.machine(first).process.as_ref().expect("it has namespaces").id();
         lan
+    }
+
+    /// This machine under `name`, with a temporary directory to work in. It needs no root, and
+    /// cannot be connected to other machines.
+    pub fn this_machine(name: &str, terminal: Terminal) -> Self {
+        let dir = tempfile::tempdir().expect("a temporary directory");
+        let (servers, work_dir) = (Vec::new(), dir.path().to_owned());
+        let machine = Machine { servers, process: None, terminal: terminal.clone(), dir: work_dir };
+        let machines = BTreeMap::from([(name.to_owned(), machine)]);
+        Self { machines, first: 0, made: 0, terminal, dir }
     }
 
     /// The machine of this name, which is made when it is first asked for.
@@ -126,8 +136,9 @@ impl Lan {
 #[derive(Debug)]
 pub struct Machine {
     pub servers: Vec<Process>,
-    /// Its namespaces are there while this runs, and all that was started in them.
-    process: Process,
+    /// Its namespaces are there while this runs, and all that was started in them. `None` for
+    /// this machine.
+    process: Option<Process>,
     terminal: Terminal,
     dir: PathBuf,
 }
@@ -144,7 +155,7 @@ impl Machine {
         let process = Process::spawn(&mut command, None).expect("unshare runs");
         let is_up = || dir.join("is-up").exists();
         assert!(eventually(LIMIT, is_up), "a machine of its own takes root");
-        Self { servers: Vec::new(), process, terminal, dir }
+        Self { servers: Vec::new(), process: Some(process), terminal, dir }
     }
 
     /// Where one types.
@@ -154,10 +165,11 @@ impl Machine {
 
     /// Starts a shell's commands at a terminal, which they end with; `log` is what they print.
     pub fn start(&self, commands: &str, log: &Path) -> Process {
-        let id = self.process.id();
+        let command = self.terminal.command(&self.dir, commands);
+        let Some(id) = self.process.as_ref().map(Process::id) else { return start(command, log) };
         let target = format!("--target={id}");
         let processes = format!("--pid=/proc/{id}/ns/pid_for_children");
         let inside = ["nsenter", &target, "--net", "--mount", &processes];
-        start(behind(&inside, &self.terminal.command(&self.dir, commands)), log)
+        start(behind(&inside, &command), log)
     }
 }

@@ -4,22 +4,27 @@
 use std::collections::BTreeMap;
 
 use crate::broker::Kind;
-use crate::driver::{DRIVERS, Running, driver};
+use crate::driver::{DRIVERS, Driver, Running};
 use crate::judge::{Outcomes, complaints};
 use crate::kafka_baseline::or_baseline;
 
 /// The outcomes of each client.
 pub type ByClient = BTreeMap<&'static str, Outcomes>;
 
-/// Every client, at work.
+/// Some clients, at work.
 #[derive(Debug)]
 pub struct RunningClients(Vec<(&'static str, Running)>);
 
 impl RunningClients {
     /// Starts every client on some phases.
     pub fn start(bootstrap: &str, phases: &[&str]) -> Self {
-        let start = |client| driver(client).start(bootstrap, client, phases);
-        Self(DRIVERS.iter().map(|driver| (driver.client, start(driver.client))).collect())
+        Self::start_of(DRIVERS, bootstrap, phases)
+    }
+
+    /// Starts the clients of `drivers` on some phases.
+    pub fn start_of(drivers: &[Driver], bootstrap: &str, phases: &[&str]) -> Self {
+        let start = |it: &Driver| (it.client, it.start(bootstrap, it.client, phases));
+        Self(drivers.iter().map(start).collect())
     }
 
     /// Waits until every client says that it can be disturbed.
@@ -46,10 +51,15 @@ pub fn ensure_tools() {
 
 /// Everything that is wrong with what the clients saw on each kind of broker.
 pub fn all_complaints(seen: &[(Kind, ByClient)]) -> Vec<String> {
+    complaints_of(DRIVERS, seen)
+}
+
+/// The same for the clients of `drivers`.
+pub fn complaints_of(drivers: &[Driver], seen: &[(Kind, ByClient)]) -> Vec<String> {
     let of = |kind, client| seen.iter().find(|(k, _)| *k == kind).and_then(|(_, c)| c.get(client));
     let found = |client| {
         let kafka = or_baseline(client, of(Kind::Kafka, client).cloned());
         complaints(client, Some(&kafka), of(Kind::Gofka, client))
     };
-    DRIVERS.iter().flat_map(|driver| found(driver.client)).collect()
+    drivers.iter().flat_map(|driver| found(driver.client)).collect()
 }

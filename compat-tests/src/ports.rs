@@ -1,6 +1,7 @@
 //! Hands out TCP ports that are free on loopback and lie below the kernel's ephemeral range, so
 //! that a broker can be restarted on the port it had without racing an outgoing connection.
 
+use std::io::ErrorKind;
 use std::net::{Ipv4Addr, Ipv6Addr, TcpListener};
 use std::os::linux::net::SocketAddrExt;
 use std::os::unix::net::{SocketAddr, UnixListener};
@@ -26,7 +27,8 @@ pub fn free() -> u16 {
         let Ok(claim) = claim(port) else { continue };
         let v4 = TcpListener::bind((Ipv4Addr::LOCALHOST, port));
         let v6 = TcpListener::bind((Ipv6Addr::LOCALHOST, port));
-        if v4.is_ok() && v6.is_ok() {
+        // A container often has no IPv6.
+        if v4.is_ok() && !v6.is_err_and(|error| error.kind() == ErrorKind::AddrInUse) {
             CLAIMS.lock().expect("no panic").push(claim);
             return port;
         }

@@ -10,8 +10,8 @@ use crate::{root, step};
 
 /// The environment of the test build.
 pub(crate) const TEST_BUILD: [(&str, &str); 2] = [
-    // Clippy compiles the project's own crates, so one pass gives both the lints and the tests.
-    ("RUSTC_WORKSPACE_WRAPPER", "clippy-driver"),
+    // Compiles the project's own crates with clippy, and their tests without optimization.
+    ("RUSTC_WORKSPACE_WRAPPER", ".cargo/test-build.sh"),
     // The system's OpenSSL saves minutes. The full tier tests the one that is shipped.
     ("OPENSSL_NO_VENDOR", "1"),
 ];
@@ -21,44 +21,21 @@ pub(crate) const TEST_BUILD: [(&str, &str); 2] = [
 pub(crate) const OWN_OPENSSL: &str =
     "--config=profile.dev.package.openssl-sys.debug-assertions=false";
 
-/// A part of the test build. Both parts select the whole workspace, so that every dependency is
-/// compiled once, with the features that are shipped.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Part {
-    /// The binaries, the examples, the micro-benchmarks, and the tests in `tests` directories.
-    Programs,
-    /// The tests beside the code.
-    UnitTests,
+/// Compiles all tests, and the binaries that they run.
+pub(crate) fn tests() -> Result<Built, String> {
+    test_build(&["test", "--no-run", "--lib", "--test", "*", "--bin", "xtask"])
 }
 
-impl Part {
-    /// The arguments of `cargo test` and of nextest that select the tests of this part.
-    pub(crate) fn tests(self) -> &'static [&'static str] {
-        match self {
-            Self::Programs => &["--workspace", OWN_OPENSSL, "--test", "*"],
-            // Unit tests compile their whole crate again, and would take longer to optimize than
-            // to run.
-            Self::UnitTests => &[
-                "--workspace",
-                OWN_OPENSSL,
-                "--lib",
-                "--bin",
-                "xtask",
-                "--config=profile.dev.opt-level=0",
-            ],
-        }
-    }
+/// Compiles the examples and the micro-benchmarks, which the first tier does not need.
+pub(crate) fn examples_and_benchmarks() -> Result<Built, String> {
+    test_build(&["build", "--examples", "--bench", "micro"])
+}
 
-    /// Compiles this part, with the lowest priority if `is_background`.
-    pub(crate) fn build(self, is_background: bool) -> Result<Built, String> {
-        let command: &[&str] = match self {
-            Self::Programs => &["build", "--bins", "--examples", "--bench", "micro"],
-            Self::UnitTests => &["test", "--no-run"],
-        };
-        let mut cargo = step::command(step::cargo_program(), is_background);
-        cargo.envs(TEST_BUILD).args(command).args(self.tests());
-        compile(cargo.args(is_background.then_some("--quiet")))
-    }
+/// Every test build selects the whole workspace, so that each dependency is compiled once, with the
+/// features that are shipped.
+fn test_build(arguments: &[&str]) -> Result<Built, String> {
+    let mut cargo = Command::new(step::cargo_program());
+    compile(cargo.envs(TEST_BUILD).args(arguments).args(["--workspace", OWN_OPENSSL]))
 }
 
 /// What a successful build has produced.

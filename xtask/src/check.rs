@@ -6,7 +6,7 @@ use std::process::Command;
 
 use compat_tests::setup::{self, Tool};
 
-use crate::builds::{self, OWN_OPENSSL, Part, TEST_BUILD};
+use crate::builds::{self, OWN_OPENSSL, TEST_BUILD};
 use crate::{root, step, tidy};
 
 /// The driver is not a member of the workspace, but is formatted with it.
@@ -58,6 +58,12 @@ pub(crate) fn format() -> Result<(), String> {
     checked.map_err(|changes| format!("{changes}the code is not formatted: run `cargo xtask fix`"))
 }
 
+/// Without clippy, the test build succeeds and has no lints to report.
+pub(crate) fn clippy_is_installed() -> Result<(), String> {
+    let found = step::quietly(Command::new("clippy-driver").arg("--version"));
+    found.map_err(|_| "clippy is missing: run `rustup component add clippy`".to_owned())
+}
+
 /// Checks the licences, duplicate versions and sources of the dependencies against `deny.toml`.
 ///
 /// cargo-deny would download the crates of every platform. So cargo lists and downloads those for
@@ -103,6 +109,6 @@ fn pages() -> Result<(), String> {
 }
 
 fn test_pages(environment: &[(&str, &str)]) -> Result<(), String> {
-    let arguments = [&["test", "--quiet"], Part::UnitTests.tests(), &["generated_"]].concat();
+    let arguments = ["test", "--quiet", "--workspace", OWN_OPENSSL, "--lib", "generated_"];
     step::cargo("generated pages", &arguments, &[&TEST_BUILD, environment].concat())
 }

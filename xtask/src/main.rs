@@ -22,7 +22,7 @@ use std::process::ExitCode;
 
 use clap::{Parser, Subcommand};
 
-use crate::test::own_commands;
+use crate::test::selections;
 
 #[derive(Parser)]
 #[command(name = "cargo xtask", about = "The habits of the project, as commands")]
@@ -35,10 +35,8 @@ struct Arguments {
 enum Command {
     /// Check formatting, lints, dependencies, the shape of the tree and the generated pages
     Check,
-    /// Install what the tests need, then run the checks and the tests
+    /// Install what the tests need, then run the first tier of tests, or another one
     Test(test::Options),
-    /// What continuous integration runs: the same as `test`
-    Ci,
     /// Run scenarios, raw requests and commands on Apache Kafka, and keep what they see there
     Kafka,
     /// Run the test suites of other projects' clients
@@ -83,7 +81,7 @@ enum Command {
     Tiering(bench::tiering::Options),
     /// Measure the parts of a request in this process: time, and instructions (needs valgrind)
     Micro(bench::micro::Options),
-    /// Hold the instructions of these parts to those that are recorded, as each test run does
+    /// Hold the instructions of these parts to those that are recorded, as the CI tier does
     Guard(bench::guard::Options),
     /// Take the power from brokers, kill them, fill their disks, judge what is left (as root)
     Faults(faults::Options),
@@ -110,14 +108,13 @@ fn main() -> ExitCode {
     let done = match Arguments::parse().command {
         Command::Check => check::run(),
         Command::Test(options) => return test::run(&options),
-        Command::Ci => return test::run(&test::Options::default()),
-        Command::Kafka => own_commands::kafka(),
-        Command::Suites => return own_commands::SUITES.command(),
-        Command::Streams => return own_commands::STREAMS.command(),
-        Command::Logins => return own_commands::logins_command(),
-        Command::ThreeNodes => own_commands::three_nodes(),
-        Command::Secured => return own_commands::SECURED.command(),
-        Command::TimeLimits => return own_commands::TIME_LIMITS.command(),
+        Command::Kafka => test::kafka::record(),
+        Command::Suites => return selections::SUITES.command(),
+        Command::Streams => return selections::STREAMS.command(),
+        Command::Logins => return selections::LOGINS.command(),
+        Command::ThreeNodes => selections::three_nodes(),
+        Command::Secured => return selections::SECURED.command(),
+        Command::TimeLimits => return selections::TIME_LIMITS.command(),
         Command::Tidy => tidy::run(&root()),
         Command::Fix => check::fix(),
         Command::Bench(options) => bench::run(&options, bench::Selection::Short),

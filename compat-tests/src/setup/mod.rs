@@ -4,7 +4,7 @@
 //! Called by the `setup` binary and by the tests themselves; a file lock keeps two of them apart.
 
 mod azurite;
-mod cargo_plugins;
+mod cargo_deny;
 mod chromium;
 mod conda;
 mod examples;
@@ -29,7 +29,7 @@ use std::process::Command;
 use std::{io, thread};
 
 pub use azurite::script as azurite;
-pub use cargo_plugins::{cargo_deny, nextest};
+pub use cargo_deny::program as cargo_deny;
 pub use chromium::PROGRAM as CHROMIUM;
 pub use conda::{minio, seaweedfs};
 pub use examples::folder as example;
@@ -46,15 +46,19 @@ pub use prometheus::program as prometheus;
 pub use python::interpreter as python;
 pub use python_package::{
     newest_interpreter as newest_python, oldest_interpreter as oldest_python,
-    source as package_source,
+    readme_interpreter as readme_python, source as package_source,
 };
 pub use released::{LAST_RELEASE, RELEASE_0_1, RELEASE_0_2, RELEASE_0_3, released};
 pub use rust::driver as rust_driver;
 pub use suites::{franz_source, franz_suite, node_suite, rust_suite, rust_suite_source};
-pub use system::ensure_system_packages;
+pub use system::{Packages, ensure_system_packages};
 
 use self::system::{apt_install, succeeds, system};
 use crate::paths;
+
+/// Set while the first tier runs. A test that asks for another tool than those of
+/// [`Tool::FIRST_TIER`] then fails, even on a machine that has the tool.
+pub const FIRST_TIER_VARIABLE: &str = "COMPAT_FIRST_TIER";
 
 /// Why a tool cannot be used.
 #[derive(Debug, thiserror::Error)]
@@ -67,6 +71,8 @@ pub enum SetupError {
     NoConda(&'static str),
     #[error("GOFKA_RELEASED is set, but neither {0} nor {0}.xz exists: add one, or unset it")]
     NoRelease(PathBuf),
+    #[error("the first tier may not need this tool: move the test in xtask/src/test/tiers.rs")]
+    NotInFirstTier,
     #[error("{command} failed:\n{output}")]
     Failed { command: String, output: String },
     #[error(transparent)]
@@ -76,8 +82,6 @@ pub enum SetupError {
 /// What a driver needs before it runs.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Tool {
-    /// The test runner.
-    Nextest,
     /// What checks the licences, versions and sources of the dependencies.
     CargoDeny,
     /// Apache Kafka's jars, of each release that is used.
@@ -86,6 +90,8 @@ pub enum Tool {
     Python,
     /// `clients/python`, installed for the oldest and the newest Python.
     PythonPackage,
+    /// `clients/python`, installed as the README says.
+    ReadmePython,
     /// `examples`, with the packages that they need.
     Examples,
     /// Debian's kcat.
@@ -135,19 +141,25 @@ pub enum Tool {
 }
 
 impl Tool {
+    /// What the first tier needs. The README's install line is enough to install these.
+    pub const FIRST_TIER: [Self; 2] = [Self::Python, Self::ReadmePython];
+
     /// What the scenarios need.
     pub const DRIVERS: [Self; 7] =
         [Self::Kafka, Self::Python, Self::Kcat, Self::Java, Self::Go, Self::Node, Self::Rust];
 
-    /// What the other tests of the test tier need below the target directory.
+    /// What the other tests of the CI tier need below the target directory.
     pub const OTHERS: [Self; 5] =
         [Self::Prometheus, Self::Linters, Self::PythonPackage, Self::Examples, Self::Minio];
 
     /// Installs the tool unless it is there already.
     pub fn install(self) -> Result<(), SetupError> {
+        if std::env::var_os(FIRST_TIER_VARIABLE).is_some() && !Self::FIRST_TIER.contains(&self) {
+            return Err(SetupError::NotInFirstTier);
+        }
         // What takes minutes to compile does not wait for each other.
         let _lock = lock(match self {
-            Self::Nextest | Self::CargoDeny => ".lock-cargo-plugins",
+            Self::CargoDeny => ".lock-cargo-deny",
             Self::Go => ".lock-go",
             Self::Rust => ".lock-rust",
             Self::SuitesRust => ".lock-suites-rust",
@@ -155,11 +167,11 @@ impl Tool {
             _ => ".lock",
         })?;
         match self {
-            Self::Nextest => cargo_plugins::NEXTEST.install(),
-            Self::CargoDeny => cargo_plugins::DENY.install(),
+            Self::CargoDeny => cargo_deny::install(),
             Self::Kafka => kafka::install(),
             Self::Python => python::install(),
             Self::PythonPackage => python_package::install(),
+            Self::ReadmePython => python_package::install_as_in_readme(),
             Self::Examples => examples::install(),
             Self::Kcat => kcat::install(),
             Self::Java => java::install(),

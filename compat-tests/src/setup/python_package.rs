@@ -28,6 +28,19 @@ pub fn newest_interpreter() -> PathBuf {
     interpreter(&environment(&newest().unwrap_or(OLDEST).to_string()))
 }
 
+/// The interpreter of the environment that the README's commands create.
+pub fn readme_interpreter() -> PathBuf {
+    interpreter(&environment("readme"))
+}
+
+/// Installs the package from the checkout, with the system's Python.
+pub(super) fn install_as_in_readme() -> Result<(), SetupError> {
+    let environment = environment("readme");
+    once(&environment, &sources()?, || {
+        create(Path::new("python3"), &environment, &source().display().to_string())
+    })
+}
+
 pub(super) fn install() -> Result<(), SetupError> {
     let newest = newest().unwrap_or(OLDEST);
     let wheel = build(newest)?;
@@ -35,7 +48,7 @@ pub(super) fn install() -> Result<(), SetupError> {
         let environment = environment(&minor.to_string());
         // Whenever the package has changed, its environments are made anew.
         once(&environment, std::slice::from_ref(&wheel), || {
-            create(&environment, minor, &format!("{}[test]", wheel.display()))
+            create(&required(minor)?, &environment, &format!("{}[test]", wheel.display()))
         })?;
     }
     Ok(())
@@ -45,12 +58,10 @@ pub(super) fn install() -> Result<(), SetupError> {
 fn build(minor: u32) -> Result<PathBuf, SetupError> {
     let builder = environment("builder");
     once(&builder, &[source().join("pyproject.toml")], || {
-        create(&builder, minor, "hatchling==1.33.0")
+        create(&required(minor)?, &builder, "hatchling==1.33.0")
     })?;
     let built = environment("dist");
-    let mut sources = paths::files(&source().join("src/gofka"), "py")?;
-    sources.extend(["pyproject.toml", "README.md"].map(|name| source().join(name)));
-    once(&built, &sources, || {
+    once(&built, &sources()?, || {
         let mut hatchling = Command::new(interpreter(&builder));
         hatchling.current_dir(source()).args(["-m", "hatchling", "build", "-t", "sdist", "-d"]);
         run(hatchling.arg(&built))?;
@@ -61,9 +72,19 @@ fn build(minor: u32) -> Result<PathBuf, SetupError> {
     Ok(paths::files(&built, "whl")?.remove(0))
 }
 
-/// Makes an environment of Python 3.`minor` with one package and what that needs.
-fn create(environment: &Path, minor: u32, package: &str) -> Result<(), SetupError> {
-    let python = python(minor).ok_or_else(|| SetupError::NoPython(format!("3.{minor}")))?;
+/// The files that the package is built from.
+fn sources() -> Result<Vec<PathBuf>, SetupError> {
+    let mut sources = paths::files(&source().join("src/gofka"), "py")?;
+    sources.extend(["pyproject.toml", "README.md"].map(|name| source().join(name)));
+    Ok(sources)
+}
+
+fn required(minor: u32) -> Result<PathBuf, SetupError> {
+    python(minor).ok_or_else(|| SetupError::NoPython(format!("3.{minor}")))
+}
+
+/// Makes an environment of `python` with one package and what that needs.
+fn create(python: &Path, environment: &Path, package: &str) -> Result<(), SetupError> {
     run(Command::new(python).args(["-m", "venv"]).arg(environment))?;
     let mut pip = Command::new(interpreter(environment));
     pip.args(["-m", "pip", "install", "-q", "--disable-pip-version-check", package]);

@@ -7,31 +7,40 @@ use std::process::Command;
 
 use super::{CHROMIUM, SetupError, run};
 
+/// The packages of a tier of tests.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Packages {
+    /// Those that the README's install line brings.
+    FirstTier,
+    /// Those, and the toolchains of the other clients.
+    CiTier,
+}
+
 /// Which test runs need a program.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum NeededBy {
-    /// The build, and the tests without other projects' clients.
+    /// The build, and the first tier.
     Everyone,
-    /// The tests with other projects' clients.
+    /// The CI tier.
     Clients,
     /// Only tests that need root use it.
     Root,
-    /// Only a command outside the test tier uses it.
+    /// Only the full tier or another command uses it.
     Other,
 }
 use NeededBy::{Clients, Everyone, Other, Root};
 
 /// A command that succeeds if the program is there, its package, and who needs it.
 const PROGRAMS: &[(&[&str], &str, NeededBy)] = &[
-    (&["g++", "--version"], "g++", Everyone),
-    (&["make", "--version"], "make", Everyone),
+    (&["g++", "--version"], "build-essential", Everyone),
+    (&["make", "--version"], "build-essential", Everyone),
     (&["pkg-config", "--version"], "pkg-config", Everyone),
     (&["pkg-config", "--exists", "openssl"], "libssl-dev", Everyone),
     (&["git", "--version"], "git", Everyone),
-    (&["curl", "--version"], "curl", Clients),
+    (&["curl", "--version"], "curl", Everyone),
     (&["openssl", "version"], "openssl", Clients),
     (&["kcat", "-V"], "kcat", Clients),
-    (&["python3", "-c", "import ensurepip"], "python3-venv", Clients),
+    (&["python3", "-c", "import ensurepip"], "python3-venv", Everyone),
     (&["go", "version"], "golang-go", Clients),
     (&["java", "-version"], "default-jdk-headless", Clients),
     (&["javac", "-version"], "default-jdk-headless", Clients),
@@ -39,7 +48,7 @@ const PROGRAMS: &[(&[&str], &str, NeededBy)] = &[
     (&["node", "--version"], "nodejs", Clients),
     (&["npm", "--version"], "npm", Clients),
     (&[CHROMIUM, "--version"], "chromium", Clients),
-    (&["valgrind", "--version"], "valgrind", Everyone),
+    (&["valgrind", "--version"], "valgrind", Clients),
     (&["fincore", "--version"], "util-linux-extra", Clients),
     (&["systemd-analyze", "--version"], "systemd", Clients),
     (&["strace", "-V"], "strace", Root),
@@ -50,8 +59,9 @@ const PROGRAMS: &[(&[&str], &str, NeededBy)] = &[
     (&["debootstrap", "--version"], "debootstrap", Other),
 ];
 
-/// Makes sure that all programs are there that this user's run of the test tier needs.
-pub fn ensure_system_packages(with_clients: bool) -> Result<(), SetupError> {
+/// Makes sure that all programs are there that this user's run of a tier needs.
+pub fn ensure_system_packages(packages: Packages) -> Result<(), SetupError> {
+    let with_clients = packages == Packages::CiTier;
     ensure(|_, needed_by| match needed_by {
         Everyone => true,
         Clients => with_clients,
@@ -99,4 +109,18 @@ pub(super) fn apt_install(packages: &[&str]) -> bool {
     // On a new machine, an installation needs a fresh index. Offline, an old one may do.
     let _stale = apt(&["update", "-qq"]);
     apt(&[&["install", "-y", "-qq"], packages].concat()).is_ok()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_readme_installs_every_package_that_the_first_tier_needs() {
+        let readme = std::fs::read_to_string(crate::paths::root().join("README.md")).unwrap();
+        let line = readme.lines().find(|line| line.contains("apt install")).unwrap();
+        for (_, package, _) in PROGRAMS.iter().filter(|(.., by)| *by == Everyone) {
+            assert!(line.split(' ').any(|word| word == *package), "{package}: {line}");
+        }
+    }
 }

@@ -4,7 +4,7 @@
 //! networks of their own, which takes root.
 
 use std::fs;
-use std::path::Path;
+use std::path::{Path, PathBuf};
 use std::process::Command;
 use std::time::Duration;
 
@@ -22,11 +22,14 @@ const LIMIT: Duration = Duration::from_secs(600);
 const CHECKS: [&str; 3] =
     ["mypy src", "mypy tests ../../examples/python", "pytest -q -p no:cacheprovider"];
 
-fn check(python: &Path) {
+const README_PROGRAMS: &str =
+    "pytest -q -p no:cacheprovider tests/test_programs.py::test_the_readme";
+
+fn check(python: &Path, checks: &[&str]) {
     skip::unless_root();
     Tool::Network.ensure();
     Tool::PythonPackage.ensure();
-    for arguments in CHECKS {
+    for arguments in checks {
         let mut command = Command::new(python);
         command.arg("-m").args(arguments.split(' '));
         command.env("GOFKA_BIN", paths::gofka()).env_remove("GOFKA_BOOTSTRAP");
@@ -50,17 +53,26 @@ fn passes(command: &mut Command) {
     assert!(passed, "{command:?}:\n{said}");
 }
 
+fn oldest_python() -> PathBuf {
+    setup::oldest_python().unwrap_or_else(|| {
+        skip::because("Python 3.9 is missing: `pyenv install 3.9` or `uv python install 3.9`")
+    })
+}
+
+/// This test is in the full tier. The CI tier has the next one instead.
 #[test]
 fn the_wheel_works_with_the_oldest_python() {
-    let Some(python) = setup::oldest_python() else {
-        skip::because("Python 3.9 is missing: `pyenv install 3.9` or `uv python install 3.9`");
-    };
-    check(&python);
+    check(&oldest_python(), &CHECKS);
+}
+
+#[test]
+fn the_programs_of_its_readme_work_with_the_oldest_python() {
+    check(&oldest_python(), &[README_PROGRAMS]);
 }
 
 #[test]
 fn the_wheel_works_with_the_newest_python() {
-    check(&setup::newest_python());
+    check(&setup::newest_python(), &CHECKS);
 }
 
 #[test]
@@ -83,6 +95,5 @@ fn meet_kafka() {
 
     let mut command = Command::new(&python);
     command.current_dir(setup::package_source()).env("GOFKA_BOOTSTRAP", "localhost:9092");
-    command.args(["-B", "-m", "pytest", "-q", "-p", "no:cacheprovider"]);
-    passes(command.arg("tests/test_programs.py::test_the_readme"));
+    passes(command.args(["-B", "-m"]).args(README_PROGRAMS.split(' ')));
 }

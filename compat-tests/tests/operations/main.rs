@@ -11,5 +11,6 @@ mod moving;
 mod object_store;
 mod packages;
 mod process;
+mod readme;
 mod startup;
 mod tour;

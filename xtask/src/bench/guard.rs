@@ -1,4 +1,4 @@
-//! `cargo xtask guard`, and a step of each test run: no operation of `gofka-server/benches/micro`
+//! `cargo xtask guard`, and a step of the CI tier: no operation of `gofka-server/benches/micro`
 //! takes more than 3 % more instructions than are recorded for it.
 //!
 //! What is counted is the build of the tests, for a release takes too long to build. Counts hold
@@ -15,7 +15,6 @@ use compat_tests::skip;
 use serde_json::Value;
 
 use super::micro;
-use crate::builds::Part;
 use crate::step::output;
 use crate::{builds, root};
 
@@ -35,7 +34,7 @@ pub(crate) struct Options {
 }
 
 pub(crate) fn run(options: &Options) -> Result<(), String> {
-    let built = Part::Programs.build(false)?.programs;
+    let built = builds::examples_and_benchmarks()?.programs;
     if options.write {
         return write(&root().join(RECORDED), &this_build()?, &count(&built)?);
     }

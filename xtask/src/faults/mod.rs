@@ -83,6 +83,9 @@ pub(crate) struct Options {
     /// Only runs with this in their title, such as "fsync kept"
     #[arg(long, default_value = "")]
     only: String,
+    /// Only every Nth run of the cluster faults, starting with the Kth
+    #[arg(long, value_name = "K/N", default_value = "1/1", value_parser = slice)]
+    slice: (usize, usize),
     /// Leave out Apache Kafka, which shows what the judge can find
     #[arg(long)]
     no_kafka: bool,
@@ -92,6 +95,11 @@ pub(crate) struct Options {
     /// Put what all of it came to into docs/design/durability.md
     #[arg(long)]
     write: bool,
+}
+
+fn slice(text: &str) -> Result<(usize, usize), String> {
+    let numbers = text.split_once('/').and_then(|(k, n)| k.parse().ok().zip(n.parse().ok()));
+    numbers.filter(|(k, n)| (1..=*n).contains(k)).ok_or("expected K/N, such as 2/3".to_owned())
 }
 
 /// Makes every fault that was asked for.
@@ -211,7 +219,7 @@ fn tiered_clusters(options: &Options, seed: u64, results: &mut Results) -> usize
 }
 
 fn clusters(options: &Options, seed: u64, results: &mut Results) -> usize {
-    let mut wrong = 0;
+    let mut runs = Vec::new();
     let kept = |durability: &Durability| !options.no_kafka || *durability != Durability::AsShipped;
     let all = [Durability::Auto, Durability::Fsync, Durability::AsShipped];
     for durability in all.into_iter().filter(kept) {
@@ -226,12 +234,15 @@ fn clusters(options: &Options, seed: u64, results: &mut Results) -> usize {
             }
             let has_users = durability != Durability::AsShipped && !options.no_users;
             let times = options.times;
-            let run = cluster::run::Run { durability, faults, times, seed, has_users };
-            if run.title().contains(&options.only) {
-                let report = cluster::run::run(&run);
-                wrong += usize::from(!results.passed(Fault::Cluster, durability, report));
-            }
+            runs.push(cluster::run::Run { durability, faults, times, seed, has_users });
         }
+    }
+    let (first, step) = options.slice;
+    let runs = runs.iter().skip(first - 1).step_by(step);
+    let mut wrong = 0;
+    for run in runs.filter(|run| run.title().contains(&options.only)) {
+        let report = cluster::run::run(run);
+        wrong += usize::from(!results.passed(Fault::Cluster, run.durability, report));
     }
     wrong
 }

@@ -1,43 +1,161 @@
-//! The full tier: what `cargo xtask test --full` runs after the test tier. It takes hours.
+//! `cargo xtask test --full`: all tiers, in named parts of under an hour each.
+//!
+//! A part that has passed is noted in `target/results/full-tier`, with a hash of the sources. A
+//! later run on the same sources continues with the other parts.
+
+use std::hash::{DefaultHasher, Hash as _, Hasher as _};
+use std::path::PathBuf;
+use std::process::{Command, ExitCode};
+use std::time::Instant;
+use std::{env, fs};
 
 use compat_tests::skip;
 
-use super::own_commands::{
-    self, MIXED_RELEASES, OTHER_STORES, ROLLBACKS, SECURED, SHIPPED_OPENSSL, STREAMS, SUITES,
+use super::selections::{
+    self, LOGINS, MIXED_RELEASES, OLDEST_PYTHON, OTHER_STORES, ROLLBACKS, SECURED, SHIPPED_OPENSSL,
+    STREAMS, SUITES,
 };
 use super::tally::Tally;
-use crate::{package, step};
+use crate::{builds, package, root, step};
 
-type Step = (&'static str, fn(&Tally) -> Result<(), String>);
+/// The seeds of the fault runs.
+const SEEDS: [u64; 3] = [1, 2, 3];
+/// The cluster faults of one seed are divided into so many parts.
+const CLUSTER_SLICES: usize = 3;
 
-const STEPS: [Step; 13] = [
-    ("clippy without default features", |_| clippy_without_default_features()),
-    (SHIPPED_OPENSSL.name, |tally| SHIPPED_OPENSSL.run(tally)),
-    (MIXED_RELEASES.name, |tally| MIXED_RELEASES.run(tally)),
-    (ROLLBACKS.name, |tally| ROLLBACKS.run(tally)),
-    (OTHER_STORES.name, |tally| OTHER_STORES.run(tally)),
-    (SECURED.name, |tally| SECURED.run(tally)),
-    (STREAMS.name, |tally| STREAMS.run(tally)),
-    (SUITES.name, |tally| SUITES.run(tally)),
-    ("all scenarios on three nodes", |_| own_commands::three_nodes()),
-    ("Kerberos and Keycloak", own_commands::logins),
-    ("more simulator seeds", |_| xtask(&["sim", "--seeds", "200..2200"])),
-    // Any user can build the package, but only root can try it.
-    ("the dist build and its package", |_| package::run().and_then(|()| as_root())),
-    ("all faults", |_| as_root().and_then(|()| xtask(&["faults"]))),
-];
+type Work = Box<dyn Fn(&Tally) -> Result<(), String>>;
 
-/// Runs the steps that have one of `names` in their name, or all steps if there are no names.
+struct Part {
+    name: String,
+    work: Work,
+}
+
+fn parts() -> Vec<Part> {
+    let part = |name: &str, work: Work| Part { name: name.to_owned(), work };
+    let tier = |tier: fn(&Tally)| -> Work {
+        Box::new(move |tally| {
+            tier(tally);
+            Ok(())
+        })
+    };
+    let mut parts = vec![
+        part("first", tier(super::first_tier)),
+        part("ci", tier(super::ci_tier)),
+        part("clippy-no-default-features", Box::new(|_| clippy_without_default_features())),
+    ];
+    let selections = [
+        SHIPPED_OPENSSL,
+        MIXED_RELEASES,
+        ROLLBACKS,
+        OTHER_STORES,
+        OLDEST_PYTHON,
+        SECURED,
+        STREAMS,
+        SUITES,
+        LOGINS,
+    ];
+    parts.extend(selections.map(|it| part(it.name, Box::new(move |tally| it.run(tally)))));
+    parts.extend([
+        part("three-nodes", Box::new(|_| selections::three_nodes())),
+        part("simulator", Box::new(|_| more_simulator_seeds())),
+        // Any user can build the package, but only root can try it.
+        part("package", Box::new(|_| package::run().and_then(|()| as_root()))),
+    ]);
+    for seed in SEEDS {
+        let faults = |name: &str, arguments: &str| {
+            let line = format!("xtask faults {arguments} --rounds 1 --seed {seed}");
+            part(&format!("faults-{seed}-{name}"), Box::new(move |_| faults(&line)))
+        };
+        parts.extend(["power", "kill", "full", "tiering"].map(|fault| faults(fault, fault)));
+        parts.extend((1..=CLUSTER_SLICES).map(|slice| {
+            faults(
+                &format!("cluster-{slice}"),
+                &format!("cluster --slice {slice}/{CLUSTER_SLICES}"),
+            )
+        }));
+    }
+    parts
+}
+
+/// Runs the parts whose names start with one of `names`. Without names, runs the parts that have
+/// not passed on these sources.
 pub(super) fn run(names: &[String], tally: &Tally) {
-    let is_named = |(step, _): &&Step| names.is_empty() || names.iter().any(|it| step.contains(it));
-    let steps: Vec<&Step> = STEPS.iter().filter(is_named).collect();
-    if steps.is_empty() {
-        let all = STEPS.map(|(name, _)| name).join("; ");
-        tally.step("the named steps", || Err::<(), _>(format!("no step matches; they are: {all}")));
+    let parts = parts();
+    let Some(sources) = tally.step("choice of the parts", || {
+        let is_known = |name: &&String| parts.iter().any(|part| part.name.starts_with(*name));
+        match names.iter().find(|name| !is_known(name)) {
+            Some(name) => Err(format!("no part starts with {name}: --full --list shows them")),
+            None => hash_of_sources(),
+        }
+    }) else {
+        return;
+    };
+    for Part { name, work } in &parts {
+        if !names.is_empty() && !names.iter().any(|it| name.starts_with(it)) {
+            continue;
+        }
+        if names.is_empty() && seconds_to_pass(name, &sources).is_some() {
+            tally.say(&format!("part {name} has already passed on these sources"));
+            continue;
+        }
+        tally.say(&format!("part {name}"));
+        let (begin, before) = (Instant::now(), tally.not_passed());
+        let _was_not_there = fs::remove_file(note(name));
+        tally.step(&format!("part {name}"), || {
+            work(tally)?;
+            // With `GOFKA_BIN`, the part has tested another binary than that of these sources.
+            if tally.not_passed() > before || env::var_os("GOFKA_BIN").is_some() {
+                return Ok(());
+            }
+            let text = format!("{sources} {}\n", begin.elapsed().as_secs());
+            let written = fs::create_dir_all(note("")).and_then(|()| fs::write(note(name), text));
+            written.map_err(|cause| format!("cannot write {}: {cause}", note(name).display()))
+        });
     }
-    for (name, step) in steps {
-        tally.step(name, || step(tally));
+}
+
+/// Prints each part, and whether it has passed on these sources.
+pub(super) fn list() -> ExitCode {
+    let sources = match hash_of_sources() {
+        Ok(sources) => sources,
+        Err(error) => {
+            eprintln!("xtask: {error}");
+            return ExitCode::FAILURE;
+        }
+    };
+    for Part { name, .. } in parts() {
+        match seconds_to_pass(&name, &sources) {
+            Some(seconds) => println!("{name:28}passed in {} min", seconds.div_ceil(60)),
+            None => println!("{name:28}has not passed on these sources"),
+        }
     }
+    ExitCode::SUCCESS
+}
+
+fn note(part: &str) -> PathBuf {
+    builds::target().join("results/full-tier").join(part)
+}
+
+/// How long a part took, if it has passed on these sources.
+fn seconds_to_pass(part: &str, sources: &str) -> Option<u64> {
+    fs::read_to_string(note(part)).ok()?.strip_prefix(sources)?.trim().parse().ok()
+}
+
+/// A hash of the names and contents of all files that git does not ignore.
+fn hash_of_sources() -> Result<String, String> {
+    let mut git = Command::new("git");
+    git.args(["ls-files", "-z", "--cached", "--others", "--exclude-standard"]);
+    let listed = step::output(&mut git)?;
+    let mut paths: Vec<&str> = listed.split_terminator('\0').collect();
+    paths.sort_unstable();
+    let mut hasher = DefaultHasher::new();
+    for path in paths {
+        // A file that was deleted, but is still in the index, has no content.
+        if let Ok(content) = fs::read(root().join(path)) {
+            (path, content).hash(&mut hasher);
+        }
+    }
+    Ok(format!("{:016x}", hasher.finish()))
 }
 
 /// Fuzz targets and micro-benchmarks build the broker without its commands.
@@ -46,12 +164,20 @@ fn clippy_without_default_features() -> Result<(), String> {
     step::cargo("clippy", &[&targets[..], &["--", "-D", "warnings"]].concat(), &[])
 }
 
-fn as_root() -> Result<(), String> {
-    let is_root = rustix::process::geteuid().is_root();
-    if is_root { Ok(()) } else { Err(format!("{}this step needs root", skip::PREFIX)) }
+/// The other tiers run the seeds before these.
+fn more_simulator_seeds() -> Result<(), String> {
+    builds::tests()?;
+    let program = builds::target().join("debug/gofka-sim").display().to_string();
+    step::run("simulation", &program, &["--seeds", "200..2200"], &[])
 }
 
-/// Runs a command in a process of its own, which may start itself again in namespaces.
-fn xtask(arguments: &[&str]) -> Result<(), String> {
-    step::cargo(arguments[0], &[&["xtask"], arguments].concat(), &[])
+fn as_root() -> Result<(), String> {
+    let is_root = rustix::process::geteuid().is_root();
+    if is_root { Ok(()) } else { Err(format!("{}this part needs root", skip::PREFIX)) }
+}
+
+/// The fault runs need a process of their own, which starts itself again in namespaces.
+fn faults(line: &str) -> Result<(), String> {
+    as_root()?;
+    step::cargo("faults", &line.split(' ').collect::<Vec<_>>(), &[])
 }

@@ -1,144 +1,163 @@
-//! `cargo xtask test`: the test tier, which the README's second command and `.ci/run` run.
+//! `cargo xtask test`: the three tiers of tests, which `docs/design/testing.md` describes.
 //!
-//! The black-box tests mostly wait, so they start as early as possible. The remaining builds and
-//! the simulator use the processor time that they leave. No failure stops the run, unless it leaves
-//! nothing to test.
+//! `listing` finds the tests of the build, `tiers` divides them, `schedule` decides which run side
+//! by side, `execute` runs one, and `tally` counts the results (ADR 28). No failure stops a run,
+//! unless it leaves nothing to test.
 
+mod execute;
 mod full;
-mod nextest;
-pub(crate) mod own_commands;
+pub(crate) mod kafka;
+mod listing;
+mod schedule;
+pub(crate) mod selections;
 mod tally;
+mod tiers;
 
 use std::process::ExitCode;
-use std::thread;
+use std::time::Duration;
+use std::{env, fs, thread};
 
 use clap::Args;
-use compat_tests::setup::{self, Tool};
+use compat_tests::setup::{self, Packages, Tool};
 
-use self::nextest::{Programs, Run};
+use self::execute::Conditions;
+use self::listing::Test;
 use self::tally::Tally;
+use self::tiers::Tier;
 use crate::bench::guard;
-use crate::builds::{Built, OWN_OPENSSL, Part, TEST_BUILD};
-use crate::{check, root, step, tidy};
+use crate::{builds, check, root, tidy};
 
-#[derive(Args, Default)]
+/// Only a test that hangs takes so long. One in the background may get little CPU time.
+const LIMIT: Duration = Duration::from_secs(30 * 60);
+
+#[derive(Args)]
 pub(crate) struct Options {
-    /// Run only the tests that have one of these texts in their name; with --full, only such
-    /// steps of the full tier
+    /// Run only the tests of the first and the CI tier that have one of these texts in their name;
+    /// with --full, only the parts whose names start with one
     #[arg(value_name = "NAME")]
     names: Vec<String>,
-    /// Also run the full tier: all faults, outside suites, Kerberos, earlier releases, the package
-    #[arg(long, conflicts_with = "no_compat")]
-    full: bool,
-    /// Leave out the tests with other projects' clients
+    /// Run the CI tier instead: the lints, the other clients, and the tests that need root
+    #[arg(long, conflicts_with_all = ["full", "names"])]
+    ci: bool,
+    /// Run all tiers, which takes hours, except for the parts that have passed on these sources
     #[arg(long)]
-    no_compat: bool,
+    full: bool,
+    /// List the parts of --full, and which of them have passed on these sources
+    #[arg(long, requires = "full")]
+    list: bool,
 }
 
 pub(crate) fn run(options: &Options) -> ExitCode {
-    // A test that is run by name installs what it needs.
-    let with_clients = !options.no_compat && options.names.is_empty();
-    if let Err(error) = setup::ensure_system_packages(with_clients) {
-        eprintln!("xtask: {error}");
-        return ExitCode::FAILURE;
+    match options {
+        Options { list: true, .. } => full::list(),
+        Options { full: true, names, .. } => summarized("full", |tally| full::run(names, tally)),
+        Options { ci: true, .. } => summarized("ci", ci_tier),
+        Options { names, .. } if names.is_empty() => summarized("first", first_tier),
+        Options { names, .. } => summarized("named", |tally| {
+            tally.step("the named tests", || named_tests(names, tally));
+        }),
     }
-    summarized(|tally| {
-        if options.names.is_empty() {
-            test_tier(options, tally);
-        } else if !options.full {
-            tally.step("the named tests", || named_tests(options, tally));
-        }
-        if options.full {
-            full::run(&options.names, tally);
-        }
-    })
 }
 
-/// Runs `work`, and ends with the line `N passed, N failed, N skipped`.
-fn summarized(work: impl FnOnce(&Tally)) -> ExitCode {
-    let tally = Tally::new(std::env::var("CI").is_ok_and(|ci| ci.eq_ignore_ascii_case("true")));
+/// Runs `work`, writes the times of its tests to `target/results`, and ends with the line
+/// `N passed, N failed, N skipped`.
+fn summarized(name: &str, work: impl FnOnce(&Tally)) -> ExitCode {
+    let tally = Tally::new(env::var("CI").is_ok_and(|ci| ci.eq_ignore_ascii_case("true")));
     work(&tally);
+    let results = builds::target().join("results");
+    let times = results.join(format!("test-times-{name}.tsv"));
+    match fs::create_dir_all(&results).and_then(|()| fs::write(&times, tally.times())) {
+        Ok(()) => tally.say(&format!("the CPU time of each test is in {}", times.display())),
+        Err(cause) => eprintln!("xtask: cannot write {}: {cause}", times.display()),
+    }
     let (has_failed, summary) = tally.summary();
     println!("{summary}");
     if has_failed { ExitCode::FAILURE } else { ExitCode::SUCCESS }
 }
 
-fn test_tier(options: &Options, tally: &Tally) {
+fn first_tier(tally: &Tally) {
+    if tally.step("system packages", || system_packages(Packages::FirstTier)).is_none() {
+        return;
+    }
+    tally.say("building the broker and the tests, and installing the Python clients");
+    let tests = thread::scope(|scope| {
+        scope.spawn(|| tally.step("installation of the clients", || install(&Tool::FIRST_TIER)));
+        tally.step("build", || listing::list(&builds::tests()?))
+    });
+    let Some(tests) = tests else { return };
+    tally.step("the tables of the tiers", || tiers::check(&tests));
+    let environment = &[(setup::FIRST_TIER_VARIABLE, "1")];
+    tally.step("the tests", || {
+        run_tests(&tests, |test| Tier::of(test) == Tier::First, environment, tally)
+    });
+}
+
+/// The lints are here and not in the first tier, because their verdicts depend on the toolchain.
+fn ci_tier(tally: &Tally) {
+    if tally.step("system packages", || system_packages(Packages::CiTier)).is_none() {
+        return;
+    }
     tally.step("format", check::format);
     tally.step("tidy", || tidy::run(&root()));
-    tally.say("building the broker and the tests, and installing the clients");
+    tally.say("building the examples and the benchmarks, and installing the clients");
     let built = thread::scope(|scope| {
         scope.spawn(|| {
-            install_tools(options, tally);
+            let tools = [&Tool::DRIVERS[..], &Tool::OTHERS, &[Tool::CargoDeny]].concat();
+            tally.step("installation of the clients and tools", || install(&tools));
             tally.step("cargo-deny", check::dependencies);
         });
-        tally.step("build", || Ok((Part::Programs.build(false)?, Programs::of(Part::Programs)?)))
+        tally.step("build", || Ok((builds::tests()?, builds::examples_and_benchmarks()?)))
     });
-    let Some((built, programs)) = built else { return };
-    tally.step("clippy", || no_warnings(&built));
-    let run = |name: &str, programs: &Programs, run: Run<'_>| {
-        tally.step(name, || programs.run(run, tally).and_then(some_tests));
-    };
-    let unit_tests = thread::scope(|scope| {
-        scope.spawn(|| {
-            let in_background = Run { profile: "simulator", is_background: true, ..Run::default() };
-            run("the simulator's tests", &programs, in_background);
-            tally.step("instruction counts", || guard::check(&built.programs));
+    let Some((tests, others)) = built else { return };
+    tally.step("clippy", || {
+        check::clippy_is_installed()?;
+        nothing(&tests.warnings).and_then(|()| nothing(&others.warnings))
+    });
+    thread::scope(|scope| {
+        scope.spawn(|| tally.step("instruction counts", || guard::check(&others.programs)));
+        tally.step("the tests", || {
+            run_tests(&listing::list(&tests)?, |test| Tier::of(test) == Tier::Ci, &[], tally)
         });
-        let unit_tests = scope.spawn(|| build_unit_tests(tally));
-        let without_clients: &[&str] = &["--filterset", "not package(compat-tests)"];
-        let arguments = if options.no_compat { without_clients } else { &[] };
-        run(
-            "the black-box tests",
-            &programs,
-            Run { profile: "black-box", arguments, ..Run::default() },
-        );
-        unit_tests.join().expect("no panic")
     });
-    if let Some(programs) = unit_tests {
-        run("the unit tests", &programs, Run { profile: "unit", ..Run::default() });
+}
+
+/// A test that is run by name installs what it needs.
+fn named_tests(names: &[String], tally: &Tally) -> Result<(), String> {
+    system_packages(Packages::FirstTier)?;
+    let tests = listing::list(&builds::tests()?)?;
+    let is_named = |test: &Test| {
+        Tier::of(test) != Tier::Full && names.iter().any(|name| test.id.contains(name))
+    };
+    if tests.iter().any(|test| is_named(test) && test.is_among(&["clients examples::"])) {
+        builds::examples_and_benchmarks()?;
     }
+    run_tests(&tests, is_named, &[], tally)
 }
 
-fn install_tools(options: &Options, tally: &Tally) {
-    let clients = Tool::DRIVERS.into_iter().chain(Tool::OTHERS).filter(|_| !options.no_compat);
-    let tools: Vec<Tool> = clients.chain([Tool::Nextest, Tool::CargoDeny]).collect();
-    tally.step("installation of the clients and tools", || {
-        let failed = Tool::install_all(&tools).into_iter();
-        let failed = failed.filter_map(|(tool, it)| Some(format!("{tool:?}: {}", it.err()?)));
-        nothing(&failed.collect::<Vec<_>>())
-    });
+fn run_tests(
+    all: &[Test],
+    is_wanted: impl Fn(&Test) -> bool,
+    environment: &[(&str, &str)],
+    tally: &Tally,
+) -> Result<(), String> {
+    let tests: Vec<&Test> = all.iter().filter(|test| is_wanted(test)).collect();
+    tally.say(&format!("running {} tests", tests.len()));
+    schedule::run(
+        &tests,
+        schedule::default_slots(),
+        Conditions { environment, limit: LIMIT },
+        tally,
+    )
 }
 
-fn build_unit_tests(tally: &Tally) -> Option<Programs> {
-    let part = Part::UnitTests;
-    let (built, programs) =
-        tally.step("build of the unit tests", || Ok((part.build(true)?, Programs::of(part)?)))?;
-    tally.step("clippy of the unit tests", || no_warnings(&built));
-    tally.step("examples in comments", || {
-        let mut cargo = step::command(step::cargo_program(), true);
-        step::quietly(cargo.envs(TEST_BUILD).args(["test", "--workspace", OWN_OPENSSL, "--doc"]))
-    });
-    Some(programs)
+fn system_packages(packages: Packages) -> Result<(), String> {
+    setup::ensure_system_packages(packages).map_err(|error| error.to_string())
 }
 
-fn named_tests(options: &Options, tally: &Tally) -> Result<(), String> {
-    let arguments: Vec<&str> = options.names.iter().map(String::as_str).collect();
-    let mut count = 0;
-    for part in [Part::Programs, Part::UnitTests] {
-        part.build(false)?;
-        let run = Run { profile: "default", arguments: &arguments, ..Run::default() };
-        count += Programs::of(part)?.run(run, tally)?;
-    }
-    some_tests(count)
-}
-
-fn some_tests(count: usize) -> Result<(), String> {
-    if count == 0 { Err("no test matches".to_owned()) } else { Ok(()) }
-}
-
-fn no_warnings(built: &Built) -> Result<(), String> {
-    nothing(&built.warnings)
+fn install(tools: &[Tool]) -> Result<(), String> {
+    let failed = Tool::install_all(tools).into_iter();
+    let failed = failed.filter_map(|(tool, it)| Some(format!("{tool:?}: {}", it.err()?)));
+    nothing(&failed.collect::<Vec<_>>())
 }
 
 /// Fails with these problems, if there are any.

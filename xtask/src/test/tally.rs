@@ -1,5 +1,7 @@
 //! Counts the tests and steps of a run, prints its progress, and prints the summary at its end.
 
+use std::cmp::Reverse;
+use std::fmt::Write as _;
 use std::sync::Mutex;
 use std::time::{Duration, Instant};
 
@@ -18,8 +20,20 @@ pub(super) struct Tally {
     results: Mutex<Results>,
 }
 
+/// How a test or a step has ended.
+#[derive(Default)]
+pub(super) struct Outcome {
+    pub(super) took: Duration,
+    /// The CPU time of a test, and of the processes that it has waited for.
+    pub(super) cpu: Option<Duration>,
+    /// The output of one that did not pass.
+    pub(super) failure: Option<String>,
+}
+
 #[derive(Default)]
 struct Results {
+    /// The CPU time, the duration and the name of each test.
+    times: Vec<(Duration, Duration, String)>,
     passed: usize,
     failed: Vec<String>,
     skipped: Vec<String>,
@@ -44,15 +58,17 @@ impl Tally {
     ) -> Option<T> {
         let begin = Instant::now();
         let result = step();
-        self.add(name, begin.elapsed(), result.as_ref().err().map(String::as_str));
+        let failure = result.as_ref().err().cloned();
+        self.add(name, &Outcome { took: begin.elapsed(), cpu: None, failure });
         result.ok()
     }
 
-    /// Counts a test. `failure` is the output of one that did not pass.
-    pub(super) fn add(&self, name: &str, took: Duration, failure: Option<&str>) {
+    /// Counts a test.
+    pub(super) fn add(&self, name: &str, outcome: &Outcome) {
         let mut results = self.results.lock().expect("no panic");
-        let seconds = took.as_secs_f32();
-        match failure.map(|output| (output, reason_to_skip(output))) {
+        let (took, seconds) = (outcome.took, outcome.took.as_secs_f32());
+        results.times.extend(outcome.cpu.map(|cpu| (cpu, took, name.to_owned())));
+        match outcome.failure.as_deref().map(|output| (output, reason_to_skip(output))) {
             None => {
                 results.passed += 1;
                 if took >= PROGRESS_FROM || results.passed.is_multiple_of(PROGRESS_EVERY) {
@@ -74,9 +90,26 @@ impl Tally {
         }
     }
 
+    /// How many tests and steps have failed or were skipped so far.
+    pub(super) fn not_passed(&self) -> usize {
+        let results = self.results.lock().expect("no panic");
+        results.failed.len() + results.skipped.len()
+    }
+
+    /// A table of the tests so far, with the one that took the most CPU time first.
+    pub(super) fn times(&self) -> String {
+        let mut results = self.results.lock().expect("no panic");
+        results.times.sort_by_key(|(cpu, ..)| Reverse(*cpu));
+        let mut table = "cpu_seconds\tseconds\ttest\n".to_owned();
+        for (cpu, took, name) in &results.times {
+            let _ = writeln!(table, "{:.2}\t{:.2}\t{name}", cpu.as_secs_f32(), took.as_secs_f32());
+        }
+        table
+    }
+
     /// Whether anything has failed, and the lines that end the run.
     pub(super) fn summary(self) -> (bool, String) {
-        let Results { passed, failed, skipped } = self.results.into_inner().expect("no panic");
+        let Results { passed, failed, skipped, .. } = self.results.into_inner().expect("no panic");
         let mut lines: Vec<String> = skipped.iter().map(|it| format!("skipped: {it}")).collect();
         lines.extend(failed.iter().map(|name| format!("failed: {name}")));
         lines.push(format!("{passed} passed, {} failed, {} skipped", failed.len(), skipped.len()));
@@ -101,7 +134,7 @@ mod tests {
     fn summary(skips_fail: bool, failures: &[(&str, &str)]) -> (bool, String) {
         let tally = Tally::new(skips_fail);
         for (name, output) in failures {
-            tally.add(name, Duration::ZERO, Some(output));
+            tally.add(name, &Outcome { failure: Some((*output).to_owned()), ..Outcome::default() });
         }
         tally.step("a", || Ok(()));
         tally.summary()
@@ -114,6 +147,18 @@ mod tests {
         assert_eq!(summary(false, &[("b", "SKIPPED: no root")]), (false, named.to_owned()));
         let failed = "failed: b\n1 passed, 1 failed, 0 skipped";
         assert_eq!(summary(true, &[("b", SKIP)]), (true, failed.to_owned()));
+    }
+
+    #[test]
+    fn the_times_list_the_costliest_test_first_and_no_step() {
+        let tally = Tally::new(false);
+        for (name, cpu_ms) in [("cheap", 10), ("costly", 2500)] {
+            let (took, cpu) = (Duration::from_secs(3), Some(Duration::from_millis(cpu_ms)));
+            tally.add(name, &Outcome { took, cpu, failure: None });
+        }
+        tally.step("build", || Ok(()));
+        let table = "cpu_seconds\tseconds\ttest\n2.50\t3.00\tcostly\n0.01\t3.00\tcheap\n";
+        assert_eq!(tally.times(), table);
     }
 
     #[test]
