@@ -14,6 +14,10 @@ use super::listing::Test;
 use super::tally::Outcome;
 use crate::{builds, step};
 
+/// A test in the background may get no CPU time until the others end, so its limit is this many
+/// times longer.
+const BACKGROUND_PATIENCE: u32 = 4;
+
 /// How the tests of one run are started.
 #[derive(Clone, Copy)]
 pub(super) struct Conditions<'a> {
@@ -51,14 +55,15 @@ fn run(
     let mut process = Process::spawn(&mut command, None)?;
     // The kernel keeps the times of an ended process only until it is reaped.
     let ended = pidfd_open(Pid::from_child(process.child()), PidfdFlags::empty())?;
-    let limit = Timespec::try_from(conditions.limit).map_err(io::Error::other)?;
-    retry_on_intr(|| poll(&mut [PollFd::new(&ended, PollFlags::IN)], Some(&limit)))?;
+    let limit = conditions.limit * if is_background { BACKGROUND_PATIENCE } else { 1 };
+    let timeout = Timespec::try_from(limit).map_err(io::Error::other)?;
+    retry_on_intr(|| poll(&mut [PollFd::new(&ended, PollFlags::IN)], Some(&timeout)))?;
     let stat = fs::read_to_string(format!("/proc/{}/stat", process.id())).unwrap_or_default();
     let cpu = cpu_time(&stat, rustix::param::clock_ticks_per_second());
     let end = match process.wait(Duration::ZERO) {
         Some(status) if status.success() => return Ok((cpu, None)),
         Some(status) => format!("the test ended with {status}"),
-        None => format!("the test hangs, and was killed after {} s", conditions.limit.as_secs()),
+        None => format!("the test hangs, and was killed after {} s", limit.as_secs()),
     };
     drop(process);
     let mut printed = Vec::new();

@@ -27,8 +27,8 @@ use self::tiers::Tier;
 use crate::bench::guard;
 use crate::{builds, check, root, tidy};
 
-/// Only a test that hangs takes so long. One in the background may get little CPU time.
-const LIMIT: Duration = Duration::from_secs(30 * 60);
+/// Only a test that hangs takes so long.
+const LIMIT: Duration = Duration::from_secs(15 * 60);
 
 #[derive(Args)]
 pub(crate) struct Options {

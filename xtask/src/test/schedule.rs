@@ -112,19 +112,14 @@ pub(super) fn run(
 /// The position of the waiting test that may start now.
 fn next(waiting: impl Iterator<Item = Load>, running: &[Load], slots: usize) -> Option<usize> {
     let used: usize = running.iter().map(|load| load.slots()).sum();
-    let waits_for_its_kind = |load: &Load| match load {
-        Load::Heavy => running.contains(load),
-        // When nothing else is left, they may have the machine.
-        Load::Background => running.contains(load) && (used > 0 || running.len() >= slots),
-        _ => false,
-    };
-    let mut candidates = waiting.enumerate().filter(|(_, load)| !waits_for_its_kind(load));
-    let mut first = candidates.next()?;
-    if first.1 == Load::Background && running.contains(&Load::Background) {
-        first = candidates.find(|(_, load)| *load != Load::Background).unwrap_or(first);
+    let waits_its_turn =
+        |load| matches!(load, Load::Heavy | Load::Background) && running.contains(&load);
+    match waiting.enumerate().find(|(_, load)| !waits_its_turn(*load)) {
+        // No later test overtakes one that waits for slots.
+        Some((at, load)) => (used == 0 || used + load.slots() <= slots).then_some(at),
+        // If only background tests are left, they may have the machine.
+        None => (used == 0 && running.len() < slots).then_some(0),
     }
-    // No later test overtakes one that waits for slots.
-    (used == 0 || used + first.1.slots() <= slots).then_some(first.0)
 }
 
 #[cfg(test)]
