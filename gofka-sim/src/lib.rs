@@ -56,6 +56,7 @@ pub struct Options {
 
 /// Runs the world of `seed` to its end.
 pub fn run(seed: u64, options: Options) -> Result<Summary, Failure> {
+    raise_open_files_limit();
     let dir = disk().expect("the simulator needs a place for its disks");
     let plan = Plan::new(seed, dir.path().to_owned(), options.mutation);
     let mut world = World::new(plan, Checker::new(seed, options.prints));
@@ -66,6 +67,14 @@ pub fn run(seed: u64, options: Options) -> Result<Summary, Failure> {
         let text = text.or_else(|| panic.downcast_ref::<&str>().copied());
         Err(world.checker.fail(world.now, format!("a panic: {}", text.unwrap_or("without words"))))
     })
+}
+
+/// All nodes share this process. Together they can need more than the usual limit of 1,024 files.
+fn raise_open_files_limit() {
+    use rustix::process::{Resource, Rlimit, getrlimit, setrlimit};
+    let maximum = getrlimit(Resource::Nofile).maximum;
+    // If the limit stays too low, the run fails and names the file that it could not open.
+    let _unchanged = setrlimit(Resource::Nofile, Rlimit { current: maximum, maximum });
 }
 
 /// Where the machines have their disks: in memory where that is possible, since they sync all the
