@@ -97,7 +97,7 @@ mod tests {
         let topic = resolved(&[], topic);
         assert_eq!((topic.partitions, topic.compression), (50, Compression::None));
         assert_eq!(topic.commit_timeout, Duration::from_secs(5));
-        assert_eq!(topic.expiry_interval, Duration::from_mins(10));
+        assert_eq!(topic.expiry_interval, Duration::from_secs(600));
     }
 
     #[test]

@@ -88,7 +88,8 @@ impl Run {
         let partitions = self.partitions();
         let world = &mut self.group.world;
         let (client, phase) = self.older[number].get_or_insert((Classic::new(""), Phase::Joins));
-        let error = match std::mem::replace(phase, Phase::Joins) {
+        let before = std::mem::replace(phase, Phase::Joins);
+        let error = match before {
             Phase::Joins => {
                 self.fresh += 1;
                 let fresh = Uuid::from_u128(self.fresh);
@@ -99,9 +100,9 @@ impl Run {
             Phase::Syncs(shares) => {
                 return *phase = Phase::AwaitsSync(world.send(client.sync(shares)));
             }
-            waits @ (Phase::AwaitsJoin(to) | Phase::AwaitsSync(to)) => {
+            Phase::AwaitsJoin(to) | Phase::AwaitsSync(to) => {
                 match world.replies.remove(&to) {
-                    None => return *phase = waits,
+                    None => return *phase = before,
                     Some(Reply::Join(reply)) if reply.error == ErrorCode::None => {
                         client.joined(&reply);
                         return *phase = Phase::Syncs(lead(&reply, &partitions));
