@@ -138,22 +138,21 @@ pub(crate) fn run(options: &Options) -> Result<(), String> {
             wrong += tiered_clusters(options, seed, &mut results);
         }
     }
-    let heading = document::describe(&command(options));
-    results.keep(&heading)?;
+    // Each selection of runs has its own file, so the parts of the full tier keep their results.
+    let words: Vec<String> = std::env::args().skip(1).filter(|it| it != "--write").collect();
+    let name = words.join(" ").replace(" --", "-").replace([' ', '/'], "-");
+    let heading = document::describe(&command(&words));
+    results.keep(&name, &heading)?;
     if wrong > 0 {
         return Err(format!("{wrong} runs are wrong"));
     }
     if options.write { results.write(&heading) } else { Ok(()) }
 }
 
-/// The command that does the same again.
-fn command(options: &Options) -> String {
-    let faults = options.faults.iter().filter_map(ValueEnum::to_possible_value);
-    let mut words = vec!["cargo xtask faults".to_owned()];
-    words.extend(faults.map(|fault| fault.get_name().to_owned()));
-    let Options { rounds, seed, kills, .. } = options;
-    words.push(format!("--rounds {rounds} --seed {seed} --kills {kills}"));
-    words.join(" ")
+/// The command line with these arguments.
+fn command(arguments: &[String]) -> String {
+    let quoted = |it: &String| if it.contains(' ') { format!("'{it}'") } else { it.clone() };
+    format!("cargo xtask {}", arguments.iter().map(quoted).collect::<Vec<_>>().join(" "))
 }
 
 /// How many runs are wrong.

@@ -46,10 +46,10 @@ impl Results {
             .any(|(_, durability, report)| *durability == Durability::AsShipped && report.lost > 0)
     }
 
-    /// Keeps the lines of all runs.
-    pub(super) fn keep(&self, heading: &str) -> Result<(), String> {
+    /// Stores the lines of all runs under `name`.
+    pub(super) fn keep(&self, name: &str, heading: &str) -> Result<(), String> {
         let lines: Vec<String> = self.0.iter().map(|(.., report)| report.to_string()).collect();
-        document::keep("faults", &format!("{heading}\n\n```text\n{}\n```\n", lines.join("\n")))
+        document::keep(name, &format!("{heading}\n\n```text\n{}\n```\n", lines.join("\n")))
     }
 
     /// Puts what they came to into the documents.

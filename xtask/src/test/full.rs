@@ -11,10 +11,7 @@ use std::{env, fs};
 
 use compat_tests::skip;
 
-use super::selections::{
-    self, LOGINS, MIXED_RELEASES, OLDEST_PYTHON, OTHER_STORES, ROLLBACKS, SECURED, SHIPPED_OPENSSL,
-    STREAMS, SUITES,
-};
+use super::selections;
 use super::tally::Tally;
 use crate::{builds, package, root, step};
 
@@ -43,37 +40,30 @@ fn parts() -> Vec<Part> {
         part("ci", tier(super::ci_tier)),
         part("clippy-no-default-features", Box::new(|_| clippy_without_default_features())),
     ];
-    let selections = [
-        SHIPPED_OPENSSL,
-        MIXED_RELEASES,
-        ROLLBACKS,
-        OTHER_STORES,
-        OLDEST_PYTHON,
-        SECURED,
-        STREAMS,
-        SUITES,
-        LOGINS,
-    ];
-    parts.extend(selections.map(|it| part(it.name, Box::new(move |tally| it.run(tally)))));
+    parts.extend(selections::PARTS.map(|it| part(it.name, Box::new(move |tally| it.run(tally)))));
     parts.extend([
         part("three-nodes", Box::new(|_| selections::three_nodes())),
         part("simulator", Box::new(|_| more_simulator_seeds())),
         // Any user can build the package, but only root can try it.
         part("package", Box::new(|_| package::run().and_then(|()| as_root()))),
     ]);
+    let faults = |name: String, arguments: String| {
+        part(&format!("faults-{name}"), Box::new(move |_| faults(&arguments)))
+    };
+    let slices = |name: String, arguments: String| {
+        (1..=CLUSTER_SLICES).map(move |k| {
+            let arguments = format!("cluster {arguments} --slice {k}/{CLUSTER_SLICES}");
+            faults(format!("{name}-{k}"), arguments)
+        })
+    };
     for seed in SEEDS {
-        let faults = |name: &str, arguments: &str| {
-            let line = format!("xtask faults {arguments} --rounds 1 --seed {seed}");
-            part(&format!("faults-{seed}-{name}"), Box::new(move |_| faults(&line)))
-        };
-        parts.extend(["power", "kill", "full", "tiering"].map(|fault| faults(fault, fault)));
-        parts.extend((1..=CLUSTER_SLICES).map(|slice| {
-            faults(
-                &format!("cluster-{slice}"),
-                &format!("cluster --slice {slice}/{CLUSTER_SLICES}"),
-            )
-        }));
+        for fault in ["power", "kill", "full", "tiering"] {
+            parts.push(faults(format!("{seed}-{fault}"), format!("{fault} --seed {seed}")));
+        }
+        parts.extend(slices(format!("{seed}-cluster"), format!("--no-kafka --seed {seed}")));
     }
+    // What Apache Kafka's clusters lose fails no run, so one seed shows that these runs work.
+    parts.extend(slices("kafka-cluster".to_owned(), "--only shipped".to_owned()));
     parts
 }
 
@@ -177,7 +167,8 @@ fn as_root() -> Result<(), String> {
 }
 
 /// The fault runs need a process of their own, which starts itself again in namespaces.
-fn faults(line: &str) -> Result<(), String> {
+fn faults(arguments: &str) -> Result<(), String> {
     as_root()?;
+    let line = format!("xtask faults {arguments} --rounds 1");
     step::cargo("faults", &line.split(' ').collect::<Vec<_>>(), &[])
 }

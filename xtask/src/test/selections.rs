@@ -1,6 +1,6 @@
 //! Selections of black-box tests that take long or need another broker than the test build.
 //!
-//! Each is a part of the full tier, except for `TIME_LIMITS`. Some have a command of their own.
+//! Most are parts of the full tier. Some have a command of their own.
 
 use std::process::ExitCode;
 use std::time::Duration;
@@ -31,17 +31,17 @@ pub(crate) struct Selection {
     broker: fn() -> Result<String, String>,
 }
 
-pub(super) const ALL: [Selection; 10] = [
-    SUITES,
-    STREAMS,
-    SECURED,
-    LOGINS,
+/// The selections that are parts of the full tier, in the order in which they run.
+pub(super) const PARTS: [Selection; 9] = [
+    SHIPPED_OPENSSL,
     MIXED_RELEASES,
     ROLLBACKS,
     OTHER_STORES,
     OLDEST_PYTHON,
-    SHIPPED_OPENSSL,
-    TIME_LIMITS,
+    SECURED,
+    STREAMS,
+    SUITES,
+    LOGINS,
 ];
 
 pub(crate) const SUITES: Selection = Selection::new("suites", &["clients suites::"]);
@@ -56,16 +56,15 @@ pub(crate) const LOGINS: Selection = Selection {
     broker: with_kerberos,
     ..Selection::new("logins", &["security logins::"])
 };
-pub(super) const MIXED_RELEASES: Selection =
+const MIXED_RELEASES: Selection =
     Selection { slots: 2, ..Selection::new("mixed-releases", &["cluster mixed_releases::"]) };
-pub(super) const ROLLBACKS: Selection =
+const ROLLBACKS: Selection =
     Selection { slots: 3, ..Selection::new("rollbacks", &["cluster rollback_matrix::"]) };
-pub(super) const OTHER_STORES: Selection =
-    Selection::new("other-stores", &["storage other_stores::"]);
-pub(super) const OLDEST_PYTHON: Selection =
+const OTHER_STORES: Selection = Selection::new("other-stores", &["storage other_stores::"]);
+const OLDEST_PYTHON: Selection =
     Selection::new("oldest-python", &["clients python_package::the_wheel_works_with_the_oldest_"]);
 /// The tests in which the commands use OpenSSL, or that look at the libraries of the binary.
-pub(super) const SHIPPED_OPENSSL: Selection = Selection {
+const SHIPPED_OPENSSL: Selection = Selection {
     slots: 3,
     ..Selection::new(
         "shipped-openssl",

@@ -78,12 +78,12 @@ impl Tier {
 /// Fails if a table names a test that does not exist, or if no part of the full tier runs one of
 /// its tests. A renamed test would otherwise change its tier without notice.
 pub(super) fn check(tests: &[Test]) -> Result<(), String> {
-    let tables = [FIRST, CI, FULL, HEAVY, LONG, BACKGROUND];
-    let prefixes = tables.into_iter().chain(selections::ALL.map(|it| it.tests)).flatten();
+    let tables = [FIRST, CI, FULL, HEAVY, LONG, BACKGROUND, selections::TIME_LIMITS.tests];
+    let prefixes = tables.into_iter().chain(selections::PARTS.map(|it| it.tests)).flatten();
     let unused = prefixes.filter(|prefix| !tests.iter().any(|test| test.is_among(&[prefix])));
     let mut problems: Vec<String> =
         unused.map(|prefix| format!("no test starts with \"{prefix}\"")).collect();
-    let is_run = |test: &Test| selections::ALL.iter().any(|it| test.is_among(it.tests));
+    let is_run = |test: &Test| selections::PARTS.iter().any(|it| test.is_among(it.tests));
     let left_out = tests.iter().filter(|test| Tier::of(test) == Tier::Full && !is_run(test));
     problems.extend(left_out.map(|test| format!("no part of the full tier runs {}", test.id)));
     super::nothing(&problems).map_err(|it| format!("{it}\nCorrect the tables in xtask/src/test"))
