@@ -65,7 +65,7 @@ pub enum Fault {
     SecondDiskFails(Role),
     /// It loses its power.
     LosesPower(Role),
-    /// The only replica in sync loses its power, and the others are back before it.
+    /// The only replica in sync loses its power, and the other replica is back before it.
     LastInSyncLosesPower,
     /// All nodes lose their power at once.
     AllLosePower,
@@ -187,11 +187,12 @@ impl Fault {
             | Self::Rejected(_)
             | Self::OneWayCut
             | Self::Slow(_) => Environment::Hosts,
-            Self::Full(_) | Self::DiskHangs(_) | Self::LosesPower(_) | Self::AllLosePower => {
-                Environment::Disks
-            }
+            Self::Full(_)
+            | Self::DiskHangs(_)
+            | Self::LosesPower(_)
+            | Self::LastInSyncLosesPower
+            | Self::AllLosePower => Environment::Disks,
             Self::SecondDiskFails(_) | Self::SecondDiskHangs(_) => Environment::TwoDisks,
-            Self::LastInSyncLosesPower => Environment::Machines,
             _ => Environment::Loopback,
         }
     }
@@ -262,7 +263,7 @@ impl Fault {
                 served(load)?;
                 test_bed.start_again();
             }
-            Self::LastInSyncLosesPower => lag::lose_the_last(test_bed, node)?,
+            Self::LastInSyncLosesPower => lag::lose_the_last(test_bed, load, node)?,
             Self::AllLosePower => {
                 test_bed.lose_power(&[0, 1, 2])?;
                 test_bed.start_again();

@@ -1,9 +1,9 @@
-//! Nodes that fall behind, since their cables take less than is written: until nobody counts on
-//! them, and, where that leaves one replica alone, until that one has lost its power.
+//! Replicas that fall out of sync, because their network is slow or their node is stopped.
 
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use super::admin_client::Partition;
+use super::fault::known;
 use super::test_bed::{PARTITIONS, TOPIC, TestBed, WORKLOAD};
 use super::{Cluster, NODES, partitions_at};
 use crate::faults::history::now;
@@ -12,8 +12,10 @@ use crate::process::eventually;
 
 /// Until a slow node is out of sync.
 const LIMIT: Duration = Duration::from_secs(90);
-/// How long a leader is alone, and how long clients are served beside a slow node.
+/// How long clients are served beside a slow node, or by a leader that is alone.
 const WHILE: Duration = Duration::from_secs(2);
+/// The records that each partition takes in that time.
+const RECORDS: usize = WHILE.as_secs() as usize * WORKLOAD.rate * WORKLOAD.producers / PARTITIONS;
 
 /// Slows a node's cable until nobody waits for the node, and heals it when clients have been served
 /// beside it for a while.
@@ -34,41 +36,52 @@ pub(super) fn fall_behind(
 
 /// Lets clients work for a while beside a slow node, and notes that period for the checks.
 pub(super) fn served_steadily(test_bed: &mut TestBed, load: &mut Load) -> Result<(), String> {
-    let records = WHILE.as_secs() as usize * WORKLOAD.rate * WORKLOAD.producers / PARTITIONS;
     // The records that queued up during the fault come first.
     let has_caught_up = load.catches_up(PARTITIONS);
     let from = now();
     let served =
-        has_caught_up && load.goes_on_in_each(PARTITIONS, records) && load.catches_up(PARTITIONS);
+        has_caught_up && load.goes_on_in_each(PARTITIONS, RECORDS) && load.catches_up(PARTITIONS);
     test_bed.steady.push((from, now()));
     if served { Ok(()) } else { Err("nothing is acknowledged beside a slow node".to_owned()) }
 }
 
-/// Leaves a leader alone with what it acknowledges, and takes its power. The others are back before
-/// it is, and may not lead what only it has.
-pub(super) fn lose_the_last(test_bed: &mut TestBed, node: usize) -> Result<(), String> {
-    for other in [(node + 1) % NODES, (node + 2) % NODES] {
-        test_bed.network().slow(other);
+/// Stops the only follower of a partition that `node` leads, and later cuts the power of `node`. The
+/// follower is back first, and must not lead without the records that it has missed.
+///
+/// The topic needs two replicas. With three, both other nodes would have to leave the in-sync
+/// replicas, and no quorum would be left to record that.
+pub(super) fn lose_the_last(
+    test_bed: &mut TestBed,
+    load: &mut Load,
+    node: usize,
+) -> Result<(), String> {
+    let id = node as i32;
+    let (index, follower) = known("a follower of the leader", || {
+        let mut partitions = test_bed.cluster.view(TOPIC)?.partitions.into_iter();
+        let led = partitions.find(|it| it.leader == id)?;
+        Some((led.index, *led.in_sync.iter().find(|it| **it != id)? as usize))
+    })?;
+    test_bed.cluster.nodes[follower].stop();
+    until(&test_bed.cluster, node, "the leader is not alone", |partitions| {
+        partitions.iter().any(|it| it.index == index && it.in_sync == [id])
+    })?;
+    if !load.goes_on_in_each(PARTITIONS, RECORDS) {
+        return Err("nothing is acknowledged by a leader that is alone".to_owned());
     }
-    // A controller behind a slow cable may fence the quick node: then a slow one is left alone.
-    let mut since = [None; NODES];
-    let mut last = node;
-    until(&test_bed.cluster, node, "no leader is alone", |partitions| {
-        (0..NODES).any(|one| {
-            let id = one as i32;
-            let is_alone = partitions.iter().any(|it| it.leader == id && it.in_sync == [id]);
-            since[one] = is_alone.then(|| since[one].unwrap_or_else(Instant::now));
-            last = one;
-            since[one].is_some_and(|since| since.elapsed() > WHILE)
-        })
-    })?;
-    test_bed.lose_power(&[last])?;
-    test_bed.network().heal();
-    test_bed.cluster.wait_until_missed(last);
-    // What others had as well goes on; the rest waits, whoever is there.
-    until(&test_bed.cluster, (last + 1) % NODES, "nothing waits for who has it", |partitions| {
-        partitions.iter().any(|it| it.leader < 0)
-    })?;
+    test_bed.lose_power(&[node])?;
+    test_bed.cluster.nodes[follower].resume();
+    test_bed.cluster.wait_until_missed(node);
+    until(
+        &test_bed.cluster,
+        follower,
+        "the partition does not wait for its leader",
+        |partitions| {
+            // The follower is active again, so the controller could have elected it.
+            let is_back = |it: &Partition| it.in_sync.len() == 2 && !it.in_sync.contains(&id);
+            partitions.iter().any(is_back)
+                && partitions.iter().any(|it| it.index == index && it.leader < 0)
+        },
+    )?;
     test_bed.start_again();
     Ok(())
 }

@@ -36,22 +36,33 @@ pub fn read(folder: &Path) -> Log {
 /// Where the replicas of a partition differ below `end`, the first place of each; or what one of
 /// them lacks. Their oldest records may be gone.
 pub fn differences(partition: &str, replicas: &[Log], end: i64) -> Vec<String> {
-    let start = replicas.iter().map(|log| log.start).max().unwrap_or(0);
+    let replicas: Vec<_> = replicas.iter().cloned().enumerate().collect();
+    differences_between(partition, &replicas, end)
+}
+
+/// The same for a partition that only some nodes have. Each log comes with the id of its node.
+pub(super) fn differences_between(
+    partition: &str,
+    replicas: &[(usize, Log)],
+    end: i64,
+) -> Vec<String> {
+    let start = replicas.iter().map(|(_, log)| log.start).max().unwrap_or(0);
     let below = |log: &Log| {
         let shared = log.batches.iter().filter(|batch| (start..end).contains(&batch.base_offset));
         shared.cloned().collect::<Vec<_>>()
     };
-    let logs: Vec<Vec<Batch>> = replicas.iter().map(below).collect();
+    let logs: Vec<_> = replicas.iter().map(|(node, log)| (node, below(log))).collect();
     let mut found = Vec::new();
-    for (node, log) in logs.iter().enumerate() {
+    for (node, log) in &logs {
         let reached = log.last().map_or(start, |batch| batch.next_offset);
         if reached < end {
             found.push(format!("{partition}: node {node} ends at {reached}, readers at {end}"));
         }
-        let pair = logs[0].iter().zip(log).find(|(first, other)| first != other);
+        let (first_node, first_log) = &logs[0];
+        let pair = first_log.iter().zip(log).find(|(first, other)| first != other);
         if let Some((first, other)) = pair {
             let (first, other) = (described(first), described(other));
-            found.push(format!("{partition}: node 0 has {first}, node {node} {other}"));
+            found.push(format!("{partition}: node {first_node} has {first}, node {node} {other}"));
         }
     }
     found

@@ -71,7 +71,8 @@ impl Run {
     /// What is written. Where one replica is to be left alone, that is enough.
     fn workload(&self) -> Workload {
         if self.faults.contains(&Fault::LastInSyncLosesPower) {
-            return Workload { configs: "segment.bytes=1048576,min.insync.replicas=1", ..WORKLOAD };
+            let configs = "segment.bytes=1048576,min.insync.replicas=1";
+            return Workload { configs, replicas: 2, ..WORKLOAD };
         }
         WORKLOAD
     }
@@ -99,7 +100,7 @@ pub fn run(run: &Run) -> Result<Report, String> {
     let outcome = inject_faults(&mut test_bed, run);
     test_bed.leave_traces();
     let (history, loss) = outcome.map_err(|error| format!("{kind:?} {title}: {error}"))?;
-    let differences = compare(&mut test_bed.cluster, &history)?;
+    let differences = compare(&mut test_bed.cluster, &history, run.workload().replicas)?;
     let (healed, steady) = (test_bed.healed, test_bed.steady);
     let guarantees = Guarantees { loss, healed, steady, ..Guarantees::default() };
     let mut report = Report::of(kind, &title, &history, &guarantees);
@@ -121,7 +122,7 @@ fn inject_faults(test_bed: &mut TestBed, run: &Run) -> Result<(History, Option<L
     let mut seed = Seed::new(run.seed);
     let mut load = test_bed.load(0);
     all_is_well(test_bed, &mut load)?;
-    let slows = |fault: &Fault| matches!(fault, Fault::Slow(_) | Fault::LastInSyncLosesPower);
+    let slows = |fault: &Fault| matches!(fault, Fault::Slow(_));
     let mut others = OTHERS.map(|other| test_bed.other(other, run.faults.iter().any(slows)));
     for (load, (client, _)) in others.iter_mut().zip(OTHERS) {
         if !load.goes_on(ENOUGH) {
@@ -202,15 +203,23 @@ fn all_lose_power(
 
 /// Ends all nodes. Where their replicas differ below what could be read, and their metadata below
 /// what is committed.
-pub(super) fn compare(cluster: &mut Cluster, history: &History) -> Result<Vec<String>, String> {
+pub(super) fn compare(
+    cluster: &mut Cluster,
+    history: &History,
+    replicas: usize,
+) -> Result<Vec<String>, String> {
     let metadata_end = cluster.metadata_end().ok_or("the nodes do not get the metadata")?;
     cluster.stop();
     let mut found = Vec::new();
     for (partition, (_, end)) in &history.last().bounds {
         let name = format!("{TOPIC}-{partition}");
-        let log = |node| logs::read(&cluster.folder(node, &name));
-        let replicas: Vec<_> = (0..NODES).map(log).collect();
-        found.extend(logs::differences(&name, &replicas, *end));
+        let folders = (0..NODES).map(|node| (node, cluster.folder(node, &name)));
+        let folders = folders.filter(|(_, folder)| folder.exists());
+        let logs: Vec<_> = folders.map(|(node, folder)| (node, logs::read(&folder))).collect();
+        if logs.len() != replicas {
+            found.push(format!("{name}: {} nodes have a replica, not {replicas}", logs.len()));
+        }
+        found.extend(logs::differences_between(&name, &logs, *end));
     }
     found.extend(metadata_log::compare(cluster, metadata_end));
     Ok(found)

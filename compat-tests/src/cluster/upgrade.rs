@@ -71,7 +71,7 @@ pub fn run(programs: Programs, nodes: usize) -> Result<Report, String> {
         report.complaints.push(format!("before the upgrade: {before}\nafter it: {after}"));
     }
     if nodes > 1 {
-        report.complaints.extend(compare(&mut test_bed.cluster, &history)?);
+        report.complaints.extend(compare(&mut test_bed.cluster, &history, NODES)?);
         report.complaints.extend(no_topic_was_made(&test_bed, &history));
     }
     let waits = waits(&test_bed, &history);
