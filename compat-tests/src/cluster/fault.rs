@@ -206,6 +206,18 @@ impl Fault {
         )
     }
 
+    /// Whether a run on Apache Kafka may end early. Kafka keeps a leader that is slow or whose disk
+    /// hangs. Its last in-sync replica loses unsynced records, which is fatal for librdkafka's
+    /// idempotent producer.
+    pub fn stops_kafkas_clients(self) -> bool {
+        matches!(
+            self,
+            Self::Slow(Role::Leader | Role::Controller)
+                | Self::DiskHangs(Role::Leader)
+                | Self::LastInSyncLosesPower
+        )
+    }
+
     /// Injects the fault and repairs it, while `load` writes.
     pub(super) fn inject(self, test_bed: &mut TestBed, load: &mut Load) -> Result<(), String> {
         let node = find(self.role(), test_bed)?;

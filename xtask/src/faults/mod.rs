@@ -241,7 +241,10 @@ fn clusters(options: &Options, seed: u64, results: &mut Results) -> usize {
     let mut wrong = 0;
     for run in runs.filter(|run| run.title().contains(&options.only)) {
         let report = cluster::run::run(run);
-        wrong += usize::from(!results.passed(Fault::Cluster, run.durability, report));
+        let may_end_early = run.durability == Durability::AsShipped
+            && run.faults.iter().any(|fault| fault.stops_kafkas_clients());
+        let has_passed = results.passed(Fault::Cluster, run.durability, report);
+        wrong += usize::from(!has_passed && !may_end_early);
     }
     wrong
 }
