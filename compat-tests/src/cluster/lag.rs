@@ -45,8 +45,8 @@ pub(super) fn served_steadily(test_bed: &mut TestBed, load: &mut Load) -> Result
     if served { Ok(()) } else { Err("nothing is acknowledged beside a slow node".to_owned()) }
 }
 
-/// Stops the only follower of a partition that `node` leads, and later cuts the power of `node`. The
-/// follower is back first, and must not lead without the records that it has missed.
+/// Stops the only follower of a partition that `node` leads, and later cuts the power of `node`.
+/// The follower is back first, and must not lead without the records that it has missed.
 ///
 /// The topic needs two replicas. With three, both other nodes would have to leave the in-sync
 /// replicas, and no quorum would be left to record that.
@@ -71,17 +71,12 @@ pub(super) fn lose_the_last(
     test_bed.lose_power(&[node])?;
     test_bed.cluster.nodes[follower].resume();
     test_bed.cluster.wait_until_missed(node);
-    until(
-        &test_bed.cluster,
-        follower,
-        "the partition does not wait for its leader",
-        |partitions| {
-            // The follower is active again, so the controller could have elected it.
-            let is_back = |it: &Partition| it.in_sync.len() == 2 && !it.in_sync.contains(&id);
-            partitions.iter().any(is_back)
-                && partitions.iter().any(|it| it.index == index && it.leader < 0)
-        },
-    )?;
+    until(&test_bed.cluster, follower, "the partition does not wait", |partitions| {
+        // The follower is active again, so the controller could have elected it.
+        let is_back = |it: &Partition| it.in_sync.len() == 2 && !it.in_sync.contains(&id);
+        partitions.iter().any(is_back)
+            && partitions.iter().any(|it| it.index == index && it.leader < 0)
+    })?;
     test_bed.start_again();
     Ok(())
 }

@@ -138,6 +138,9 @@ pub(crate) fn run(options: &Options) -> Result<(), String> {
             wrong += tiered_clusters(options, seed, &mut results);
         }
     }
+    if results.runs == 0 {
+        return Err("no run was selected: check --only, --slice and --rounds".to_owned());
+    }
     // Each selection of runs has its own file, so the parts of the full tier keep their results.
     let words: Vec<String> = std::env::args().skip(1).filter(|it| it != "--write").collect();
     let name = words.join(" ").replace(" --", "-").replace([' ', '/'], "-");

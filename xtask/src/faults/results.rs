@@ -12,9 +12,13 @@ use crate::document::{self, Place};
 /// The columns of the table, in its order.
 const FAULTS: [Fault; 3] = [Fault::Kill, Fault::Power, Fault::Full];
 
-/// The reports so far.
+/// The runs so far.
 #[derive(Default)]
-pub(super) struct Results(Vec<(Fault, Durability, Report)>);
+pub(super) struct Results {
+    /// Includes the runs that ended without a report.
+    pub(super) runs: usize,
+    reports: Vec<(Fault, Durability, Report)>,
+}
 
 impl Results {
     /// Prints a report and keeps it; whether the run was passed. What is found in Apache Kafka is
@@ -25,11 +29,12 @@ impl Results {
         durability: Durability,
         report: Result<Report, String>,
     ) -> bool {
+        self.runs += 1;
         match report {
             Ok(report) => {
                 println!("{report}");
                 let passed = durability == Durability::AsShipped || report.complaints.is_empty();
-                self.0.push((fault, durability, report));
+                self.reports.push((fault, durability, report));
                 passed
             }
             Err(error) => {
@@ -41,14 +46,15 @@ impl Results {
 
     /// Whether Apache Kafka has lost something: else the judge has not shown that it can find it.
     pub(super) fn are_calibrated(&self) -> bool {
-        self.0
+        self.reports
             .iter()
             .any(|(_, durability, report)| *durability == Durability::AsShipped && report.lost > 0)
     }
 
     /// Stores the lines of all runs under `name`.
     pub(super) fn keep(&self, name: &str, heading: &str) -> Result<(), String> {
-        let lines: Vec<String> = self.0.iter().map(|(.., report)| report.to_string()).collect();
+        let lines: Vec<String> =
+            self.reports.iter().map(|(.., report)| report.to_string()).collect();
         document::keep(name, &format!("{heading}\n\n```text\n{}\n```\n", lines.join("\n")))
     }
 
@@ -73,7 +79,7 @@ impl Results {
     }
 
     fn cell(&self, fault: Fault, modes: &[Durability]) -> String {
-        let seen = self.0.iter().filter(|(of, mode, _)| *of == fault && modes.contains(mode));
+        let seen = self.reports.iter().filter(|(of, mode, _)| *of == fault && modes.contains(mode));
         let reports: Vec<&Report> = seen.map(|(.., report)| report).collect();
         if reports.is_empty() {
             return "-".to_owned();
