@@ -1,16 +1,18 @@
 //! What becomes of records when most replicas of their partition halt, die and come back. The
 //! controller stands apart, so that all brokers but one can go.
 
+use std::collections::BTreeSet;
 use std::net::{Ipv4Addr, SocketAddr};
 use std::time::Duration;
 
+use compat_tests::batch::{self, Batch};
 use compat_tests::cluster::admin_client::{AdminClient, Partition};
 use compat_tests::cluster::logs;
+use compat_tests::ports;
 use compat_tests::process::eventually;
 use compat_tests::program::{Program, binary, start};
 use compat_tests::raw::{self, Client};
 use compat_tests::shell::{self, diagnosis};
-use compat_tests::{batch, ports};
 use rustix::process::Signal;
 use tempfile::TempDir;
 
@@ -126,19 +128,22 @@ impl Cluster {
         self.ask_leader(id, topic, |client| client.send(topic, 0, &[value])).0
     }
 
-    /// How many records of a topic readers get. Each was sent alone.
-    fn records(&self, id: usize, topic: &str) -> usize {
+    /// The records of a topic that readers get, each once. `send` is not idempotent, so it writes a
+    /// record twice if the leader changes between the append and the response.
+    fn records(&self, id: usize, topic: &str) -> BTreeSet<String> {
         let fetched = self.ask_leader(id, topic, |client| {
             let fetched = client.fetch(topic, 0, 0, 1 << 20);
             (fetched.error, fetched.records)
         });
         assert_eq!(fetched.0, raw::NONE, "{topic}");
-        batch::split(&fetched.1).len()
+        // Each batch has one record, and no two records of a topic have the same value.
+        let record = |batch: &Batch| batch.bytes[batch::HEADER..].escape_ascii().to_string();
+        batch::split(&fetched.1).iter().map(record).collect()
     }
 
     /// Waits until readers get so many: a leader hears from its followers what is committed.
     fn until_read(&self, id: usize, topic: &str, records: usize) {
-        assert!(eventually(LIMIT, || self.records(id, topic) == records), "{topic}");
+        assert!(eventually(LIMIT, || self.records(id, topic).len() == records), "{topic}");
     }
 }
 
@@ -196,7 +201,8 @@ fn halted_followers_are_waited_for(cluster: &Cluster) {
     signal_others(Signal::STOP);
     assert_eq!(cluster.send(leader, TWO, b"late"), raw::NOT_ENOUGH_REPLICAS_AFTER_APPEND);
     assert_eq!(cluster.send(leader, TWO, b"never"), raw::NOT_ENOUGH_REPLICAS);
-    assert_eq!(cluster.records(leader, TWO), 1, "readers get what is committed");
+    let read = cluster.records(leader, TWO);
+    assert_eq!(read.len(), 1, "readers get what is committed: {read:?}");
     signal_others(Signal::CONT);
     cluster.until(leader, TWO, all_in_sync);
     cluster.until_read(leader, TWO, 2);
