@@ -23,7 +23,7 @@ use gofka_core::config::broker_setting;
 use gofka_core::error::ErrorCode;
 use gofka_core::ids::{NodeId, PartitionIndex, TopicId};
 use gofka_core::topic_name;
-use gofka_raft::{MetadataImage, NewTopic, PartitionImage, TopicImage};
+use gofka_raft::{BrokerImage, MetadataImage, NewTopic, PartitionImage, TopicImage};
 use kafka_protocol::messages::metadata_response::{
     MetadataResponseBroker, MetadataResponsePartition, MetadataResponseTopic,
 };
@@ -67,8 +67,7 @@ pub async fn handle(context: &RequestContext, request: MetadataRequest) -> Outco
     }
     topics.extend(denied);
     let ways = Ways::of(context, &image);
-    let live = image.brokers.values().filter(|broker| !broker.fenced);
-    let brokers = live.filter_map(|broker| {
+    let brokers = listed_brokers(&image, context.broker.node).filter_map(|broker| {
         let address = ways.to(broker)?;
         let found = MetadataResponseBroker::default()
             .with_node_id(broker_id(Some(broker.id)))
@@ -87,6 +86,15 @@ pub async fn handle(context: &RequestContext, request: MetadataRequest) -> Outco
         ))
         .with_topics(topics);
     context.now(&response)
+}
+
+/// The brokers that are not fenced, or else `node`. After an outage all may be fenced for a moment.
+/// With an empty list, librdkafka forgets all brokers and its bootstrap servers, and stays
+/// disconnected.
+fn listed_brokers(image: &MetadataImage, node: NodeId) -> impl Iterator<Item = &BrokerImage> {
+    let are_all_fenced = image.brokers.values().all(|broker| broker.fenced);
+    let all = image.brokers.values().map(AsRef::as_ref);
+    all.filter(move |broker: &&BrokerImage| !broker.fenced || (are_all_fenced && broker.id == node))
 }
 
 /// What a request asks for.
@@ -336,6 +344,30 @@ mod tests {
         topics: Vec<MetadataRequestTopic>,
     ) -> Result<Wanted, Vec<MetadataResponseTopic>> {
         Wanted::of(&MetadataRequest::default().with_topics(Some(topics)), version)
+    }
+
+    #[test]
+    fn the_list_of_brokers_is_never_empty() {
+        for (fenced, expected) in [([true, true], [1]), ([false, true], [0])] {
+            let broker = |(id, fenced)| {
+                let broker = BrokerImage {
+                    id: NodeId(id),
+                    epoch: 0,
+                    incarnation: Uuid::nil(),
+                    endpoints: Vec::new(),
+                    rack: None,
+                    features: [].into(),
+                    log_dirs: Vec::new(),
+                    fenced,
+                    in_controlled_shutdown: false,
+                };
+                (broker.id, broker.into())
+            };
+            let brokers: std::collections::BTreeMap<_, _> = (0..).zip(fenced).map(broker).collect();
+            let image = MetadataImage { brokers: brokers.into(), ..MetadataImage::default() };
+            let listed: Vec<i32> = listed_brokers(&image, NodeId(1)).map(|it| it.id.0).collect();
+            assert_eq!(listed, expected);
+        }
     }
 
     #[test]
