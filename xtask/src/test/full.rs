@@ -113,12 +113,12 @@ pub(super) fn list() -> ExitCode {
             return ExitCode::FAILURE;
         }
     };
-    for Part { name, .. } in parts() {
-        match seconds_to_pass(&name, &sources) {
-            Some(seconds) => println!("{name:28}passed in {} min", seconds.div_ceil(60)),
-            None => println!("{name:28}has not passed on these sources"),
-        }
-    }
+    let line = |Part { name, .. }: Part| match seconds_to_pass(&name, &sources) {
+        Some(seconds) => format!("{name:28}passed in {} min\n", seconds.div_ceil(60)),
+        None => format!("{name:28}has not passed on these sources\n"),
+    };
+    // One write, so that `head` can close the pipe after it.
+    print!("{}", parts().into_iter().map(line).collect::<String>());
     ExitCode::SUCCESS
 }
 
