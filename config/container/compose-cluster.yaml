@@ -17,7 +17,9 @@ services:
   gofka-1:
     <<: *node
     command:
+      - --node.id=0
       - --raft.addr=gofka-1:19093
+      - --join=gofka-1:19093,gofka-2:19093,gofka-3:19093
       - --advertised.listeners=PLAINTEXT://localhost:9092
       - --tls.advertised.addr=localhost:9192
     ports:
@@ -29,7 +31,7 @@ services:
     <<: *node
     command:
       - --raft.addr=gofka-2:19093
-      - --join=gofka-1:19093
+      - --join=gofka-1:19093,gofka-2:19093,gofka-3:19093
       - --advertised.listeners=PLAINTEXT://localhost:9093
       - --tls.advertised.addr=localhost:9193
     ports:
@@ -41,7 +43,7 @@ services:
     <<: *node
     command:
       - --raft.addr=gofka-3:19093
-      - --join=gofka-1:19093
+      - --join=gofka-1:19093,gofka-2:19093,gofka-3:19093
       - --advertised.listeners=PLAINTEXT://localhost:9094
       - --tls.advertised.addr=localhost:9194
     ports:

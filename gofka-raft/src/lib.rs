@@ -15,6 +15,7 @@ mod log;
 mod membership;
 mod network;
 mod node;
+mod optional_field;
 mod options;
 mod propose;
 mod raft;

@@ -5,8 +5,9 @@
 //! server's internal listener hands the messages in.
 
 use std::fmt;
+use std::net::IpAddr;
 use std::sync::Arc;
-use std::time::Duration;
+use std::sync::atomic::{AtomicBool, Ordering};
 
 use arc_swap::ArcSwapOption;
 use bytes::Bytes;
@@ -18,7 +19,7 @@ use openraft::raft::{
 };
 use parking_lot::Mutex;
 use serde::de::DeserializeOwned;
-use tokio::sync::Notify;
+use tokio::sync::{Notify, watch};
 
 use crate::election::Election;
 use crate::image::trust::{Encryption, Fingerprint};
@@ -46,11 +47,13 @@ pub struct RpcServer {
     place: Option<Admission>,
     /// See [`Handshake::is_open`].
     is_open: bool,
+    /// See [`Handshake::is_founding`].
+    is_founding: Arc<AtomicBool>,
     /// The parts of the controller, once it runs.
     services: Arc<ArcSwapOption<Services>>,
     hang_ups: Arc<Notify>,
-    /// Told when another member looks here for a member that this node is not.
-    sought: Arc<Notify>,
+    /// The last caller that has looked here for a member that this node is not.
+    sought: watch::Sender<Option<IpAddr>>,
     /// The key of the last leader whose entries were taken.
     followed: Arc<Mutex<Option<Fingerprint>>>,
 }
@@ -78,9 +81,10 @@ impl RpcServer {
             process: Uuid::new_v4(),
             place: None,
             is_open: false,
+            is_founding: Arc::default(),
             services: Arc::default(),
             hang_ups: Arc::default(),
-            sought: Arc::default(),
+            sought: watch::Sender::default(),
             followed: Arc::default(),
         }
     }
@@ -93,6 +97,11 @@ impl RpcServer {
     /// For a node that other machines reach without a secret, if it `is_open`.
     pub fn with_openness(self, is_open: bool) -> Self {
         Self { is_open, ..self }
+    }
+
+    /// Sets what greetings say in [`Handshake::is_founding`].
+    pub fn set_founding(&self, is_founding: bool) {
+        self.is_founding.store(is_founding, Ordering::SeqCst);
     }
 
     pub(crate) fn is_open(&self) -> bool {
@@ -140,15 +149,22 @@ impl RpcServer {
         self.hang_ups.clone()
     }
 
-    /// To be called when another member looks here for a member that this node is not.
-    pub fn note_sought(&self) {
-        self.sought.notify_one();
+    /// To be called when the member at `caller` looks here for a member that this node is not.
+    pub fn note_sought(&self, caller: IpAddr) {
+        self.sought.send_replace(Some(caller));
     }
 
-    /// Waits for at most `time` until another member looks here for a member that this node is not;
-    /// whether one did.
-    pub async fn is_sought(&self, time: Duration) -> bool {
-        tokio::time::timeout(time, self.sought.notified()).await.is_ok()
+    /// Waits until a member looks here for a member that this node is not, and returns its address.
+    /// Only calls after the last return count.
+    pub async fn sought(&self) -> IpAddr {
+        loop {
+            let mut calls = self.sought.subscribe();
+            if let Some(caller) = self.sought.send_replace(None) {
+                return caller;
+            }
+            // This server keeps the sender.
+            let _ = calls.wait_for(Option::is_some).await;
+        }
     }
 
     /// The member whose key this is now, as far as the metadata here goes.
@@ -224,16 +240,17 @@ impl RpcServer {
         body: Bytes,
         connection: &mut PeerConnection,
     ) -> Vec<u8> {
+        if is_for_another(self.directory, &body) {
+            self.note_sought(connection.ends.peer.ip());
+        }
         if let Some(services) = self.services.load_full() {
             return services.answer(api, &body, connection).await;
-        }
-        if is_for_another(self.directory, &body) {
-            self.note_sought();
         }
         if api == PeerApi::Greet {
             let greeting =
                 Handshake::of(self.directory, self.process, self.place.clone(), self.is_open);
-            return answer(&Ok(greeting));
+            let is_founding = self.is_founding.load(Ordering::SeqCst);
+            return answer(&Ok(Handshake { is_founding, ..greeting }));
         }
         answer::<()>(&Err(Refusal::NotReady))
     }

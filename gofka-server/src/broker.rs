@@ -12,6 +12,7 @@ mod health;
 mod join;
 pub(crate) mod limits;
 mod options;
+mod other_cluster;
 mod panics;
 mod registration;
 mod remote_metrics;

@@ -3,6 +3,7 @@
 mod addresses;
 mod administration;
 mod balancing;
+mod emptied_founder;
 mod failover;
 mod faults;
 mod followers;

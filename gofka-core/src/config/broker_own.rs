@@ -117,8 +117,9 @@ pub(super) const OWN: &[ConfigKey] = &[
         "peers",
         Kind::List,
         None,
-        "The internal addresses (`raft.addr`) of running nodes, as `host:port` entries separated \
-         by commas. This node joins their cluster.",
+        "The internal addresses (`raft.addr`) of nodes, as `host:port` entries separated by \
+         commas. This node joins their cluster. All nodes can have the same list: the first node \
+         in it creates the cluster once a majority of them runs without one.",
     ),
     ConfigKey::new(
         "raft.addr",

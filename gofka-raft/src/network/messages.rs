@@ -7,8 +7,9 @@
 use gofka_core::error::ApiError;
 use gofka_core::ids::{NodeId, Offset, Uuid};
 use gofka_core::time::TimestampMs;
-use serde::{Deserialize, Deserializer, Serialize};
+use serde::{Deserialize, Serialize};
 
+use crate::optional_field::if_told;
 use crate::raft::{LogId, Member};
 use crate::rollback::Testimony;
 
@@ -90,6 +91,9 @@ pub struct Handshake {
     /// The addresses at which the node has found members that have moved.
     #[serde(deserialize_with = "if_told")]
     pub relocated: Vec<String>,
+    /// Whether the node is about to found a cluster.
+    #[serde(deserialize_with = "if_told")]
+    pub is_founding: bool,
 }
 
 impl Handshake {
@@ -102,14 +106,17 @@ impl Handshake {
     ) -> Self {
         let version = Some(env!("CARGO_PKG_VERSION").to_owned());
         let (testimony, relocated) = (Testimony::NotReady, Vec::new());
-        Self { directory, process, place, version, is_open, testimony, relocated }
+        Self {
+            directory,
+            process,
+            place,
+            version,
+            is_open,
+            testimony,
+            relocated,
+            is_founding: false,
+        }
     }
-}
-
-/// Reads the end of a message, which those of earlier releases have not.
-#[expect(clippy::unnecessary_wraps, reason = "serde wants this signature")]
-fn if_told<'a, D: Deserializer<'a>, T: Deserialize<'a> + Default>(end: D) -> Result<T, D::Error> {
-    Ok(T::deserialize(end).unwrap_or_default())
 }
 
 /// Asks a voter whether it would vote for the sender.

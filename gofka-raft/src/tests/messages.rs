@@ -477,12 +477,14 @@ fn members_and_newcomers() {
         version: Some(text("1.2")),
         is_open: true,
         testimony: Testimony::NotReady,
+        is_founding: false,
         relocated: Vec::new(),
     };
-    let bytes = b"\x10dddddddddddddddd\x10pppppppppppppppp\x01\x07cluster\x02\x01\x031.2\x01\x01\0";
+    let bytes =
+        b"\x10dddddddddddddddd\x10pppppppppppppppp\x01\x07cluster\x02\x01\x031.2\x01\x01\0\0";
     check(&greeting, bytes);
     // Commit 9071e25 ends before the version, and reads no further.
-    let earlier: Handshake = postcard::from_bytes(&bytes[..bytes.len() - 8]).unwrap();
+    let earlier: Handshake = postcard::from_bytes(&bytes[..bytes.len() - 9]).unwrap();
     assert_eq!(
         earlier,
         Handshake { version: None, is_open: false, testimony: Testimony::Unsupported, ..greeting }

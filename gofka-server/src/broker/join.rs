@@ -12,7 +12,7 @@ use gofka_raft::{
     PeerError, RpcServer,
 };
 
-use super::RunError;
+use super::{RunError, other_cluster};
 use crate::clock::Clock;
 use crate::cluster::internal::{Calls, enrolment};
 use crate::config::{Address, NodeName, Role, ServerConfig, is_same_node};
@@ -23,9 +23,6 @@ use crate::security::trust::token::Token;
 const JOIN_TIMEOUT: Duration = Duration::from_secs(10);
 /// For a member to greet back.
 const GREET_TIMEOUT: Duration = Duration::from_millis(500);
-/// For members to look at this address for a member that has lost its disk. Members without a
-/// leader greet each other all the time.
-const SOUGHT_TIMEOUT: Duration = Duration::from_secs(1);
 /// Before members that did not admit this node are asked again.
 const RETRY_PAUSE: Duration = Duration::from_millis(300);
 
@@ -58,6 +55,7 @@ impl JoiningNode<'_> {
     pub(super) async fn find_membership(&self) -> Result<Membership, RunError> {
         let config = self.config;
         let others = self.others();
+        other_cluster::check_not_marked(&config.raft_dir)?;
         let known = gofka_raft::identity(&config.raft_dir).map_err(RunError::new)?;
         if let Some(known) = known {
             let doubt = self.other_cluster(&known.cluster_id, &others).await?;
@@ -69,7 +67,10 @@ impl JoiningNode<'_> {
             return Ok(Membership { doubt, ..self.by_directory(Some(known.cluster_id))? });
         }
         if others.is_empty() {
-            self.check_not_sought().await?;
+            // On loopback, a start must not wait. `other_cluster::detect` stops the node later.
+            if !self.address.is_loopback() {
+                other_cluster::check_not_sought(self.rpc_server).await?;
+            }
             self.check_not_forgotten()?;
             return if config.peers.is_empty() || config.bootstrap || config.raft.asked_for {
                 self.by_directory(None)
@@ -112,21 +113,6 @@ impl JoiningNode<'_> {
         )))
     }
 
-    /// Refuses to found a cluster where members of another cluster look for this node. The first
-    /// node of a cluster would do that when its disk is not mounted, and clients would write to the
-    /// new cluster.
-    async fn check_not_sought(&self) -> Result<(), RunError> {
-        if self.address.is_loopback() || !self.rpc_server.is_sought(SOUGHT_TIMEOUT).await {
-            return Ok(());
-        }
-        Err(RunError::new(
-            "this node's address is already registered in an existing cluster, but this node's \
-             directories are empty. Check that its disk is mounted. If the data is lost, start \
-             this node with its previous --node.id (0 for the first node) and --join=HOST:PORT, \
-             where HOST:PORT is the --raft.addr of another node",
-        ))
-    }
-
     fn others(&self) -> Vec<String> {
         let peers = self.config.peers.iter();
         peers.filter(|peer| !is_same_node(peer, self.address)).map(ToString::to_string).collect()
@@ -161,32 +147,52 @@ impl JoiningNode<'_> {
         Ok(None)
     }
 
-    /// Whether this node founds the cluster. The first of `controller.quorum.voters` may have lost
-    /// its disk: the node waits until a majority of the voters, itself included, knows no cluster.
+    /// Whether this node is the first of several peers, and so founds their cluster.
+    async fn is_first_peer(&self) -> bool {
+        let [first, _, ..] = &self.config.peers[..] else { return false };
+        let is_own = |greeting: Handshake| greeting.process == self.rpc_server.process();
+        self.config.role != Role::Broker
+            && (is_same_node(first, self.address)
+                || self.greet(&first.to_string()).await.is_ok_and(is_own))
+    }
+
+    /// Whether this node founds the cluster. The first of the peers or voters may have lost its
+    /// disk: the node waits until a majority of them, itself included, knows no cluster. Of
+    /// several nodes that are about to found one, the one with the lowest process id does.
     async fn forms_the_cluster(&self, others: &[String]) -> bool {
+        self.rpc_server.set_founding(true);
+        let founds = self.is_founder(others).await;
+        self.rpc_server.set_founding(founds);
+        founds
+    }
+
+    async fn is_founder(&self, others: &[String]) -> bool {
         let is_told_to = self.config.is_on(broker_setting::BOOTSTRAP);
-        let needed = if is_told_to { 0 } else { others.len().div_ceil(2) };
-        let mut told = false;
+        let (own, mut told) = (self.rpc_server.process(), false);
         loop {
-            let mut newcomers = 0;
+            let (mut newcomers, mut has_rival) = (0, false);
             let mut missed = Vec::new();
             for peer in others {
                 match self.greet(peer).await {
                     Ok(Handshake { place: Some(_), .. }) | Err(PeerError::Encrypted) => {
                         return false;
                     }
-                    Ok(Handshake { place: None, .. }) => newcomers += 1,
+                    Ok(Handshake { process, .. }) if process == own => {}
+                    Ok(Handshake { is_founding: true, process, .. }) if process < own => {
+                        return false;
+                    }
+                    // That node either yields, or has decided before this one was there.
+                    Ok(Handshake { is_founding: true, .. }) => has_rival = true,
+                    Ok(_) => newcomers += 1,
                     Err(why) => missed.push(format!("{peer}: {why}")),
                 }
             }
-            if newcomers >= needed {
+            if !has_rival && (is_told_to || newcomers >= missed.len()) {
                 return true;
             }
-            if !std::mem::replace(&mut told, true) {
+            if !has_rival && !std::mem::replace(&mut told, true) {
                 let missed = missed.join(", ");
-                tracing::info!(
-                    "waiting for a majority of controller.quorum.voters to form a cluster: {missed}"
-                );
+                tracing::info!("waiting for a majority of the peers to form a cluster: {missed}");
             }
             tokio::time::sleep(RETRY_PAUSE).await;
         }
@@ -195,6 +201,12 @@ impl JoiningNode<'_> {
     async fn join(&self, others: &[String]) -> Result<Membership, RunError> {
         let (token, mut told) = (self.token()?, false);
         loop {
+            // This is asked in each round, because the node's own name may not resolve at first.
+            if token.is_none() && self.is_first_peer().await && self.forms_the_cluster(others).await
+            {
+                self.check_not_forgotten()?;
+                return self.by_directory(None);
+            }
             let mut problem = String::new();
             for peer in others {
                 match self.ask(peer, token.as_ref()).await {

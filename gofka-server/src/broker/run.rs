@@ -8,7 +8,7 @@ use std::time::Duration;
 
 use super::start::Running;
 use super::stop_signal::StopSignal;
-use super::{RunError, panics, systemd};
+use super::{RunError, other_cluster, panics, systemd};
 use crate::config::ServerConfig;
 use crate::logging::Logging;
 
@@ -25,6 +25,7 @@ pub fn run(config: ServerConfig, logging: &Logging) -> Result<(), RunError> {
         .map_err(|error| RunError(format!("cannot start threads: {error}")))?;
     let ended = runtime.block_on(async {
         let mut signal = StopSignal::listen().map_err(RunError::new)?;
+        let raft_dir = config.raft_dir.clone();
         let running = tokio::select! {
             running = Running::start(config, logging.clone()) => running?,
             () = signal.wait() => return Ok(()),
@@ -33,7 +34,12 @@ pub fn run(config: ServerConfig, logging: &Logging) -> Result<(), RunError> {
         systemd::tell(&format!("READY=1\nSTATUS={}", running.ready_line()));
         let failed = tokio::select! {
             () = signal.wait() => None,
-            why = running.controller().failed() => Some(why),
+            why = running.controller().failed() => {
+                Some(RunError(format!("the metadata log failed: {why}")))
+            }
+            error = other_cluster::detect(&running.rpc_server, running.controller(), &raft_dir) => {
+                Some(error)
+            }
             () = running.controller().decommissioned() => {
                 tracing::warn!(
                     "this node has been decommissioned and is stopping; its data directories can \
@@ -44,10 +50,7 @@ pub fn run(config: ServerConfig, logging: &Logging) -> Result<(), RunError> {
         };
         systemd::tell("STOPPING=1");
         let stopped = signal.or_exit(running.stop()).await;
-        match failed {
-            Some(why) => Err(RunError(format!("the metadata log failed: {why}"))),
-            None => stopped,
-        }
+        failed.map_or(stopped, Err)
     });
     // Questions of the console may wait for other nodes; everything else has ended.
     runtime.shutdown_timeout(LEFTOVERS_MAX);

@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use gofka_core::config::broker_setting;
 use gofka_core::ids::BrokerEpoch;
-use gofka_raft::Controller;
+use gofka_raft::{Controller, RpcServer};
 use gofka_tls::settings::ClientAuth;
 
 use super::assemble::{Common, InternalPort, Metadata};
@@ -30,6 +30,7 @@ pub(super) struct Running {
     side_servers: SideServers,
     serving: Serving,
     ready_line: String,
+    pub(super) rpc_server: RpcServer,
 }
 
 enum Serving {
@@ -120,11 +121,8 @@ impl Running {
         );
         let cluster = &broker.controller.image().cluster_id;
         tracing::debug!(node = %broker.node, %cluster, "serving");
-        Ok(Self {
-            side_servers,
-            serving: Serving::Broker { broker, listeners, settings, sampler },
-            ready_line,
-        })
+        let serving = Serving::Broker { broker, listeners, settings, sampler };
+        Ok(Self { side_servers, serving, ready_line, rpc_server: port.served.rpc_server })
     }
 
     async fn start_controller(common: Common) -> Result<Self, RunError> {
@@ -157,7 +155,8 @@ impl Running {
             absolute(&config.raft_dir),
             side_servers.where_pages_are(),
         );
-        Ok(Self { side_servers, serving: Serving::Controller { controller, metadata }, ready_line })
+        let serving = Serving::Controller { controller, metadata };
+        Ok(Self { side_servers, serving, ready_line, rpc_server: port.served.rpc_server })
     }
 
     /// What a person wants to know once it serves.

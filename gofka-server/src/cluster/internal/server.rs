@@ -35,6 +35,7 @@ use crate::net::{
     send_parts,
 };
 use crate::replication::stream::{self, Opening};
+use crate::security::trust::certificates::MEMBER_NAME;
 use crate::security::trust::keyring::Keyring;
 
 /// Members have a few connections each; more than this is no cluster.
@@ -194,7 +195,11 @@ async fn identify(socket: TcpStream, shared: &Shared) -> io::Result<Caller> {
             caller.inspect_err(|_| pace.failed(address, shared.clock.monotonic()))
         }
         (true, None) => {
-            rpc_server.note_sought();
+            // The caller is not authenticated. It must not stop a node that a secret protects.
+            let may_stop = shared.secret.admits_all() || shared.served.controller.get().is_none();
+            if may_stop && asks_for_member(&socket).await? {
+                rpc_server.note_sought(socket.peer_addr()?.ip());
+            }
             let why = "the remote side uses TLS, but this node has no certificate";
             Err(io::Error::new(io::ErrorKind::InvalidData, why))
         }
@@ -211,6 +216,14 @@ async fn identify(socket: TcpStream, shared: &Shared) -> io::Result<Caller> {
             Ok(Caller::Member(Link::Plain(socket)))
         }
     }
+}
+
+/// Whether the TLS handshake that begins at `socket` is that of a Gofka node.
+async fn asks_for_member(socket: &TcpStream) -> io::Result<bool> {
+    const HELLO_BYTES_MAX: usize = 4096;
+    let mut hello = vec![0; HELLO_BYTES_MAX];
+    let length = socket.peek(&mut hello).await?;
+    Ok(hello[..length].windows(MEMBER_NAME.len()).any(|name| name == MEMBER_NAME.as_bytes()))
 }
 
 async fn identify_by_tls(
