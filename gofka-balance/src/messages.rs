@@ -2,11 +2,11 @@
 //!
 //! These messages travel as JSON in a tagged field of AlterPartitionReassignments.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use serde::{Deserialize, Serialize};
 
-use crate::cluster::{Cluster, Obstacle, Plan};
+use crate::cluster::{Cluster, NodeState, Obstacle, Plan};
 
 /// How many partitions one sentence names.
 const NAMES_SHOWN: usize = 10;
@@ -102,6 +102,9 @@ pub struct Preview {
     pub moves: Vec<PlannedMove>,
     /// One sentence for each reason why replicas cannot move.
     pub blocked: Vec<String>,
+    /// One sentence for each way in which the cluster will tolerate fewer failures.
+    #[serde(default)]
+    pub warnings: Vec<String>,
 }
 
 /// The load of one node. Each pair has the values before and after the moves.
@@ -167,8 +170,8 @@ impl Plan {
                 bytes: one.bytes(cluster),
             }
         });
-        let blocked = self.obstacles(cluster);
-        Preview { nodes: nodes.into_values().collect(), moves: moves.collect(), blocked }
+        let (blocked, warnings) = (self.obstacles(cluster), cluster.lost_racks());
+        Preview { nodes: nodes.into_values().collect(), moves: moves.collect(), blocked, warnings }
     }
 
     /// One sentence for each kind of obstacle, which names the partitions and says what to do.
@@ -203,6 +206,24 @@ impl Plan {
 }
 
 impl Cluster {
+    /// One sentence for each rack whose last nodes are being decommissioned.
+    fn lost_racks(&self) -> Vec<String> {
+        let racks = |is_leaving: bool| -> BTreeSet<&str> {
+            let nodes = self.nodes.iter();
+            let nodes = nodes.filter(|node| (node.state == NodeState::Draining) == is_leaving);
+            nodes.filter_map(|node| node.rack.as_deref()).collect()
+        };
+        let staying = racks(false);
+        let sentence = |rack| {
+            format!(
+                "no node will be left in rack {rack}, so more replicas will share a rack; racks \
+                 that remain: {}",
+                staying.len()
+            )
+        };
+        racks(true).difference(&staying).map(sentence).collect()
+    }
+
     /// Names `partitions`. Many of one topic are only counted, so that they hide no other topic.
     pub fn names(&self, partitions: &[usize]) -> String {
         let topic = |partition: &usize| &self.topics[self.partitions[*partition].topic];

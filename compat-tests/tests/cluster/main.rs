@@ -13,6 +13,7 @@ mod mixed_releases;
 mod new_addresses;
 mod queues;
 mod quiet_partitions;
+mod racks;
 mod replicas;
 mod rollback;
 mod rollback_matrix;

@@ -124,6 +124,9 @@ pub(super) struct Status {
     cluster: String,
     nodes: List,
     gone: Vec<i32>,
+    /// The rack of each broker that has one.
+    pub(super) racks: BTreeMap<i32, String>,
+    pub(super) voters: BTreeSet<i32>,
     partitions: Partitions,
     waiting: Vec<WaitingPartition>,
     /// The settings that determine the durability of records in new topics.
@@ -165,7 +168,10 @@ impl Status {
             let moves = moves::reassignments(nodes).unwrap_or_default();
             partitions = Partitions::of(&metadata, &moves);
         }
-        let columns = &["node", "address", "state", "metadata", "leads", "copies", "version"];
+        let columns =
+            &["node", "address", "state", "metadata", "leads", "copies", "version", "rack"];
+        let racks = brokers.iter().filter_map(|it| Some((it.broker_id.0, it.rack.as_ref()?)));
+        let racks: BTreeMap<i32, String> = racks.map(|(id, it)| (id, it.to_string())).collect();
         let mut list = List::new(columns);
         let gone = brokers.iter().filter(|broker| broker.is_fenced).map(|it| it.broker_id.0);
         let gone = gone.collect();
@@ -182,13 +188,17 @@ impl Status {
                 count(&partitions.leads).into(),
                 count(&partitions.copies).into(),
                 quorum.version_of(id),
+                json!(racks.get(&id)),
             ]);
         }
         for id in quorum.voters.difference(&ids) {
             let none = || Value::Null;
             let part = quorum.part_of(*id).into();
-            let version = quorum.version_of(*id);
-            list.push([(*id).into(), none(), "controller".into(), part, none(), none(), version]);
+            let (state, version) = ("controller".into(), quorum.version_of(*id));
+            list.push([(*id).into(), none(), state, part, none(), none(), version, none()]);
+        }
+        if racks.is_empty() {
+            list.leave_out(&["rack"]);
         }
         let cluster = metadata.cluster_id.as_ref().map_or("", |id| id.as_str()).to_owned();
         let warning =
@@ -198,7 +208,8 @@ impl Status {
         let is_led = partitions.leaderless.is_empty();
         let waiting = if is_led { None } else { recover::waiting_partitions(nodes)? };
         let waiting = waiting.unwrap_or_default();
-        Ok(Self { cluster, nodes: list, gone, partitions, waiting, new_topics, warning })
+        let (nodes, voters) = (list, quorum.voters);
+        Ok(Self { cluster, nodes, gone, racks, voters, partitions, waiting, new_topics, warning })
     }
 
     /// One sentence for each node that offline partitions are waiting for.
@@ -362,7 +373,7 @@ fn risk(brokers: usize, voters: &BTreeSet<i32>) -> Option<String> {
 }
 
 /// The first names of a list that may be long.
-fn first_of(names: &[String]) -> String {
+pub(super) fn first_of(names: &[String]) -> String {
     const SHOWN: usize = 10;
     let first = names.iter().take(SHOWN).map(String::as_str).collect::<Vec<_>>().join(", ");
     if names.len() > SHOWN { format!("{first}, ...") } else { first }

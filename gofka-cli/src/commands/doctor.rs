@@ -22,7 +22,9 @@ use super::findings::Findings;
 use super::nodes::{Nodes, name_of};
 use super::output::Output;
 use super::storage::request::Reports;
-use super::{Reach, Stop, cluster, doctor_balance, doctor_storage, progress, security, slow};
+use super::{
+    Reach, Stop, cluster, doctor_balance, doctor_racks, doctor_storage, progress, security, slow,
+};
 use crate::clock;
 
 /// Retention and offset lookups use timestamps, so the clocks of the nodes should agree.
@@ -275,6 +277,7 @@ fn look_at_copies(nodes: &mut Nodes, findings: &mut Findings) -> Result<(), Stri
     }
     let topics = nodes.topics(None)?;
     let wanted = copies_wanted(nodes, &topics)?;
+    doctor_racks::check(&status, &topics, &wanted, findings);
     let copies = |topic: &MetadataResponseTopic| {
         topic.partitions.iter().map(|it| it.replica_nodes.len()).min().unwrap_or(0)
     };

@@ -25,6 +25,7 @@ mod consume_decode;
 mod delegation_tokens;
 mod doctor;
 mod doctor_balance;
+mod doctor_racks;
 mod doctor_storage;
 #[cfg(test)]
 mod documents;

@@ -59,6 +59,7 @@ const nodeTable = (page, nodes) => table(page, 'node', {
   node: ({ node, state }) =>
     state === 'in service' ? link(`Node ${node}`, ['cluster', node]) : `Node ${node}`,
   address: null,
+  ...(nodes.some(({ rack }) => rack) && { rack: null }),
   state: nodeBadge,
   metadata: ({ metadata }) => ROLES[metadata],
   leads: ({ leads }) => number(leads),

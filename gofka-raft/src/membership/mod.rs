@@ -10,6 +10,7 @@ mod members;
 mod quorum_view;
 mod reachable_address;
 pub(crate) mod slow_brokers;
+mod voter_racks;
 mod voters;
 
 pub(crate) use announce::{Announcer, check_not_copied, is_copied};

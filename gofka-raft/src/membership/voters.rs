@@ -1,5 +1,5 @@
 //! Changes of the members of the quorum, one at a time, and which members vote: members that have
-//! caught up, as many as survive the loss of one.
+//! caught up, as many as survive the loss of one, in different racks.
 //!
 //! Used where the leading controller is, by `members.rs`, `leader_tasks.rs` and `quorum_view.rs`.
 
@@ -12,6 +12,7 @@ use openraft::ChangeMembers;
 use openraft::error::{ChangeMembershipError, ClientWriteError};
 use tokio::sync::Mutex;
 
+use super::voter_racks;
 use crate::network::messages::NotAdmitted;
 use crate::node::Node;
 use crate::raft::{Member, MemberRole, node_of, raft_id};
@@ -86,21 +87,39 @@ impl Voters {
             let ids = members.iter().filter(move |(_, member)| would(member));
             let ids = ids.map(|(id, _)| *id);
             let ids = ids.filter(|id| !voters.contains(id) && caught_up.contains(id));
-            ids.map(raft_id).collect::<Vec<_>>()
+            ids.collect::<Vec<_>>()
         };
+        let rack_of = |node: NodeId| image.brokers.get(&node)?.rack.as_deref();
         let mut chosen = ready(MemberRole::Controller);
         let missing = VOTERS.saturating_sub(voters.len() + chosen.len());
         let combined = ready(MemberRole::Combined);
         if missing > 0 && combined.len() >= missing {
-            chosen.extend(combined.into_iter().take(missing));
+            chosen.extend(voter_racks::choose(&voters, &combined, missing, rack_of));
         }
         if chosen.is_empty() {
+            let is_settled = voters.len() == VOTERS && voters.is_subset(&caught_up);
+            let swap = voter_racks::improvement(&voters, self.node.id, &combined, rack_of);
+            if let Some(swap) = swap.filter(|_| is_settled) {
+                self.move_vote(&voters, swap).await;
+            }
             return;
         }
+        let chosen: BTreeSet<u64> = chosen.into_iter().map(raft_id).collect();
         tracing::info!(nodes = ?chosen, "adding nodes as voters of the metadata quorum");
-        let change = ChangeMembers::AddVoterIds(chosen.into_iter().collect());
+        let change = ChangeMembers::AddVoterIds(chosen);
         if let Err(error) = self.change(change).await {
             tracing::warn!(%error, "failed to add voters to the metadata quorum");
+        }
+    }
+
+    /// Moves the vote of the node `from` to the node `to`, unless another change is under way.
+    async fn move_vote(&self, voters: &BTreeSet<NodeId>, (from, to): (NodeId, NodeId)) {
+        let Ok(_alone) = self.changing.try_lock() else { return };
+        tracing::info!(%from, %to, "moving a vote of the quorum to a rack that has no voter");
+        let next = voters.iter().copied().filter(|node| *node != from).chain([to]);
+        let change = ChangeMembers::ReplaceAllVoters(next.map(raft_id).collect());
+        if let Err(error) = self.change_members(change, true).await {
+            tracing::warn!(%error, "failed to change the voters of the metadata quorum");
         }
     }
 

@@ -25,6 +25,9 @@ pub(super) fn plan(preview: &Preview, output: Output) -> Result<(), Stop> {
     for sentence in &preview.blocked {
         say(&format!("gofka: {sentence}"));
     }
+    for sentence in &preview.warnings {
+        say(&format!("gofka: warning: {sentence}"));
+    }
     // A closed pipe, as in `gofka cluster balance | head`, must not keep the plan from starting.
     if matches!(printed, Err(Stop::ReaderGone)) { Ok(()) } else { printed }
 }
