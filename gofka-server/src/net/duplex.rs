@@ -68,6 +68,11 @@ impl Duplex {
         self.frame_end().is_some_and(|end| self.received.len() >= end)
     }
 
+    /// How many bytes have arrived that were not taken yet.
+    pub(crate) fn received_bytes(&self) -> usize {
+        self.received.len()
+    }
+
     fn frame_end(&self) -> Option<usize> {
         let size = u32::from_be_bytes(*self.received.first_chunk()?);
         Some(SIZE_BYTES.saturating_add(size as usize))

@@ -9,6 +9,7 @@ use std::future::poll_fn;
 use std::io::{self, ErrorKind};
 use std::pin::pin;
 use std::sync::Arc;
+use std::time::Duration;
 
 use bytes::Bytes;
 use futures_util::future::{AbortHandle, Abortable, BoxFuture, abortable};
@@ -26,6 +27,15 @@ use crate::partition::Followed;
 use crate::replication::apply::{Work, apply};
 use crate::replication::assigned::Follower;
 use crate::replication::options::{ANSWER_LIMIT, ReplicationOptions};
+
+/// A stream whose heartbeat is this late is given up. By default that happens before the leader
+/// removes the follower from the ISR, so the follower never subscribes again on a dead connection.
+const HEARTBEAT_DELAY_MAX: Duration = Duration::from_secs(1);
+
+/// How long a leader may send nothing, by `replica.fetch.wait.max.ms`.
+pub(super) fn silence_max(wait_max: Duration) -> Duration {
+    wait_max * 2 + HEARTBEAT_DELAY_MAX
+}
 
 /// Streams the partitions that `handover` offers, for ever.
 pub(crate) async fn follow(
@@ -85,8 +95,9 @@ impl<'a> Receiver<'a> {
     /// Runs until no partition is left.
     async fn run(mut self, leader: NodeId) -> io::Result<()> {
         let mut connection = open(self.options, leader).await?;
-        let silence_max = self.options.settings.wait_max * 2 + ANSWER_LIMIT;
+        let silence_max = silence_max(self.options.settings.wait_max);
         let (mut heard_at, mut silence) = (timer_now(), pin!(sleep(silence_max)));
+        let mut partial_bytes = 0;
         self.take_changes();
         while !self.subscriptions.is_empty() {
             // Frames that have arrived together share one acknowledgement.
@@ -107,10 +118,14 @@ impl<'a> Receiver<'a> {
                 }
                 frame = receive => {
                     self.take_frame(&frame?).await?;
-                    heard_at = timer_now();
+                    (heard_at, partial_bytes) = (timer_now(), 0);
                     tokio::task::consume_budget().await;
                 }
                 () = &mut silence => {
+                    // A large frame on a slow link is no silence.
+                    if connection.received_bytes() > partial_bytes {
+                        (heard_at, partial_bytes) = (timer_now(), connection.received_bytes());
+                    }
                     if timer_now() >= heard_at + silence_max {
                         return Err(ErrorKind::TimedOut.into());
                     }

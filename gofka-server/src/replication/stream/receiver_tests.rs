@@ -75,6 +75,10 @@ struct Stream {
 
 impl Stream {
     async fn open(durability: &'static str) -> Self {
+        Self::with_wait(durability, HANG).await
+    }
+
+    async fn with_wait(durability: &'static str, wait_max: Duration) -> Self {
         let mut follower = Fixture::start(durability).await;
         let nodes = vec![LEADER, NODE];
         follower.register(&nodes).await;
@@ -91,7 +95,7 @@ impl Stream {
             node: NODE,
             epoch: BrokerEpoch(100),
             settings: ReplicationSettings {
-                wait_max: HANG,
+                wait_max,
                 min_bytes: 1,
                 response_max_bytes: 1 << 20,
                 partition_max_bytes: 1 << 20,
@@ -158,4 +162,14 @@ async fn a_topic_that_changes_to_fsync_is_synced_on_the_same_stream() {
     for end in 2..=20 {
         assert_eq!(stream.replicate().await, Offset(end));
     }
+}
+
+#[tokio::test]
+async fn a_silent_stream_is_given_up_before_the_follower_leaves_the_isr() {
+    // By default a leader removes a follower after an eighth of `replica.lag.time.max.ms`.
+    let silence_max = super::receiver::silence_max(Duration::from_millis(500));
+    assert!(silence_max < Duration::from_secs(30) / 8);
+    let mut stream = Stream::with_wait("page-cache", Duration::from_millis(1)).await;
+    let closed = tokio::time::timeout(HANG, poll_fn(|cx| stream.connection.poll_receive(cx))).await;
+    assert!(matches!(closed, Ok(Err(_))), "{closed:?}");
 }
