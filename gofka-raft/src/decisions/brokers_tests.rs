@@ -226,10 +226,10 @@ fn the_only_one_who_kept_everything_leads_before_who_has_lost_it() {
     cluster.fence(0);
     come_back(&mut cluster, 1, 2, false);
     cluster.catch_up(1);
-    assert_eq!(cluster.state("a"), "nobody in 2, elr 0, last 1", "1 has lost its memory");
+    assert_eq!(cluster.state("a"), "nobody in 3, elr 0, last 1", "1 has lost its memory");
     come_back(&mut cluster, 0, 2, true);
     cluster.catch_up(0);
-    assert_eq!(cluster.state("a"), "0 in 3, isr 0");
+    assert_eq!(cluster.state("a"), "0 in 4, isr 0");
 }
 
 #[test]
@@ -245,9 +245,9 @@ fn who_has_synced_what_it_kept_in_memory_may_lead() {
     cluster.register(&synced).unwrap();
     come_back(&mut cluster, 1, 2, false);
     cluster.catch_up(1);
-    assert_eq!(cluster.state("a"), "nobody in 2, elr 0, last 1", "1 has lost its memory");
+    assert_eq!(cluster.state("a"), "nobody in 3, elr 0, last 1", "1 has lost its memory");
     cluster.catch_up(0);
-    assert_eq!(cluster.state("a"), "0 in 3, isr 0");
+    assert_eq!(cluster.state("a"), "0 in 4, isr 0");
 }
 
 #[test]

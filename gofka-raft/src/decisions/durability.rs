@@ -3,11 +3,11 @@
 //! machine, whatever the settings say by then.
 
 use gofka_core::config::{Durability, TopicConfig};
-use gofka_core::ids::{Offset, TopicName};
+use gofka_core::ids::{Offset, PartitionIndex, TopicName};
 
 use super::{Draft, Environment};
 use crate::image::{ConfigMap, ConfigResource, MetadataImage};
-use crate::record::MetadataRecord;
+use crate::record::{MetadataRecord, PartitionChange};
 
 /// This setting of a topic says from which offset of the metadata on it is synced, where that was
 /// not so from its beginning. It is shown to nobody.
@@ -54,5 +54,37 @@ impl Draft {
         };
         let notes = synced.map(note).collect();
         self.add(notes);
+    }
+
+    /// Begins a new leader epoch in the replicated partitions of the topics that were `cached` and
+    /// are synced by now. A leader then counts only followers that know the new setting.
+    pub(super) fn begin_synced_epochs(&mut self, environment: Environment<'_>, cached: &[String]) {
+        let synced = cached.iter().filter(|topic| self.cached(environment, Some(topic)).is_empty());
+        let mut records = Vec::new();
+        for topic in synced.filter_map(|name| self.image.topic(name)) {
+            let partitions = (0..).map(PartitionIndex).zip(&topic.partitions);
+            for (index, now) in partitions.filter(|(_, now)| now.isr.len() > 1) {
+                let change = PartitionChange { leader: Some(now.leader), ..Default::default() };
+                records.push(MetadataRecord::PartitionChange { topic: topic.id, index, change });
+            }
+        }
+        self.add(records);
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use crate::decisions::testing::Cluster;
+
+    #[test]
+    fn a_switch_to_fsync_begins_a_leader_epoch_where_followers_have_to_sync() {
+        let mut cluster = Cluster::of_brokers(3);
+        for (topic, replicas, epoch) in [("replicated", &[0, 1, 2][..], 1), ("single", &[0], 0)] {
+            cluster.place(topic, replicas);
+            for durability in ["page-cache", "fsync", "fsync", "page-cache"] {
+                cluster.configure(topic, &[("durability", durability)]).unwrap();
+            }
+            assert_eq!(cluster.partition(topic).leader_epoch.0, epoch, "{topic}");
+        }
     }
 }

@@ -66,11 +66,11 @@ fn only_where_it_is_allowed_a_leader_may_miss_records() {
     set(&mut cluster, ConfigResource::topic("a"), "min.insync.replicas", "1");
     cluster.alter_isr("a", &[0]).unwrap();
     cluster.fence(0);
-    assert_eq!(cluster.state("a"), "nobody in 1, elr 0, last 0");
+    assert_eq!(cluster.state("a"), "nobody in 2, elr 0, last 0");
     set(&mut cluster, ConfigResource::topic("a"), "unclean.leader.election.enable", "true");
-    assert_eq!(cluster.state("a"), "1 in 2, isr 1");
+    assert_eq!(cluster.state("a"), "1 in 3, isr 1");
     cluster.fence(1);
-    assert_eq!(cluster.state("a"), "2 in 3, isr 2");
+    assert_eq!(cluster.state("a"), "2 in 4, isr 2");
 }
 
 /// Elects, and gives back the answer for the only partition that is answered for.

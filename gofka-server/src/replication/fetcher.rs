@@ -10,6 +10,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use bytes::Bytes;
+use gofka_core::config::Durability;
 use gofka_core::error::ErrorCode;
 use gofka_core::ids::NodeId;
 use gofka_raft::PeerError;
@@ -170,8 +171,9 @@ impl Fetcher {
         let is_safe = || follower.partition.log().synced_offset() >= following.position.offset;
         if follower.has_no_room() {
             CROWDED_PAUSE
-        } else if self.syncs && !is_safe() {
-            // An answer that was given up is still being written.
+        } else if follower.partition.config().durability == Durability::Fsync && !is_safe() {
+            // An answer that was given up is still being written, or the setting is new, and the
+            // partition is about to move to a fetcher that syncs.
             FAILURE_PAUSE
         } else {
             let owed = |limit| self.options.partitions.take(0, limit);
