@@ -2,14 +2,14 @@
 //!
 //! The plan is only in memory. A broker that takes over plans again from what has moved so far.
 
-use std::collections::{BTreeSet, VecDeque};
+use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::time::Duration;
 
 use gofka_core::ids::NodeId;
 use gofka_core::time::MonotonicMs;
 
 use super::settings::{Mode, Settings};
-use super::survey::{Situation, Survey};
+use super::survey::{DiskReport, Situation, Survey};
 use crate::decisions::{copying, is_over};
 use crate::image::BrokerImage;
 use crate::request_types::{BalancerChange, BalancerMove};
@@ -107,6 +107,19 @@ impl Driver {
         } else {
             Step::Wait(pause)
         }
+    }
+
+    /// The change that reverts the moves whose target has a full disk, by the `reports` of
+    /// [`Situation::targets`]. The next plan chooses other targets.
+    pub fn avoid_full_disks(
+        &mut self,
+        situation: &Situation<'_>,
+        reports: &BTreeMap<NodeId, DiskReport>,
+    ) -> Option<BalancerChange> {
+        let moves = Some(situation.reversals(reports)).filter(|moves| !moves.is_empty())?;
+        *self = Self::default();
+        let (generation, limit) = (situation.state.generation, situation.settings.concurrent_moves);
+        Some(BalancerChange::Advance { generation, moves, limit })
     }
 
     fn longer_pause(&mut self) -> Duration {

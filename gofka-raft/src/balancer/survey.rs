@@ -10,7 +10,7 @@ use serde::{Deserialize, Serialize};
 
 use super::settings::{Mode, Settings};
 use crate::decisions::is_cordoned;
-use crate::image::{BalancerState, BrokerImage, MetadataImage};
+use crate::image::{BalancerState, BrokerImage, MetadataImage, PartitionId, PartitionImage};
 use crate::request_types::BalancerMove;
 
 /// What one broker has on its disks.
@@ -20,6 +20,9 @@ pub struct DiskReport {
     pub space: DiskSpace,
     /// The partition and the size of each replica, by topic.
     pub sizes: BTreeMap<String, Vec<(i32, u64)>>,
+    /// The partitions, by topic, whose log directory is too full to take more records.
+    #[serde(default)]
+    pub without_space: BTreeMap<String, BTreeSet<i32>>,
 }
 
 /// What a plan is made for.
@@ -60,6 +63,8 @@ pub struct Survey {
     pub waits: Vec<String>,
     /// The partitions whose reassignments cannot proceed.
     stalled: Vec<usize>,
+    /// The partitions that cannot be copied to a node, because its disk is full.
+    without_space: BTreeMap<NodeId, Vec<usize>>,
     /// The ID of each topic of `cluster`.
     topics: Vec<TopicId>,
 }
@@ -94,7 +99,35 @@ impl Situation<'_> {
         let all = self.image.topics.values().flat_map(|topic| &topic.partitions).enumerate();
         let stalled = all.filter(|(_, it)| it.is_reassigning() && !self.image.is_copying(it));
         let stalled = stalled.map(|(position, _)| position).collect();
-        Survey { cluster, plan, waits, stalled, topics }
+        let mut without_space: BTreeMap<NodeId, Vec<usize>> = BTreeMap::new();
+        let all = self.image.topics.values().flat_map(|topic| {
+            (0..).zip(&topic.partitions).map(move |(index, now)| (topic, index, now))
+        });
+        for (position, (topic, index, now)) in all.enumerate() {
+            if let Some(node) = full_target(now, (topic.name.as_str(), index), reports) {
+                without_space.entry(node).or_default().push(position);
+            }
+        }
+        Survey { cluster, plan, waits, stalled, without_space, topics }
+    }
+
+    /// The nodes that the balancer's moves copy to.
+    pub fn targets(&self) -> BTreeSet<NodeId> {
+        let moving = self.state.moving.iter().filter_map(|id| self.image.partition_by_id(*id));
+        moving.flat_map(|now| &now.adding).copied().collect()
+    }
+
+    /// The reversal of each of the balancer's moves whose target has a full disk.
+    pub(super) fn reversals(&self, reports: &BTreeMap<NodeId, DiskReport>) -> Vec<BalancerMove> {
+        let reversal = |partition: &PartitionId| {
+            let topic = self.image.topic_by_id(partition.0)?;
+            let now = self.image.partition_by_id(*partition)?;
+            full_target(now, (topic.name.as_str(), partition.1.0), reports)?;
+            let to = now.replicas.iter().copied().filter(|node| !now.adding.contains(node));
+            let from = now.target_replicas().collect();
+            Some(BalancerMove { partition: *partition, from, to: to.collect() })
+        };
+        self.state.moving.iter().filter_map(reversal).collect()
     }
 
     fn node(&self, broker: &BrokerImage, goal: Goal, report: Option<&DiskReport>) -> Node {
@@ -169,6 +202,19 @@ impl Situation<'_> {
     }
 }
 
+/// A node that a reassignment of `partition` still copies to, although its disk is full.
+fn full_target(
+    partition: &PartitionImage,
+    (topic, index): (&str, i32),
+    reports: &BTreeMap<NodeId, DiskReport>,
+) -> Option<NodeId> {
+    let is_full = |node: &NodeId| {
+        let full = reports.get(node).and_then(|report| report.without_space.get(topic));
+        full.is_some_and(|full| full.contains(&index))
+    };
+    partition.adding.iter().copied().filter(|node| !partition.isr.contains(node)).find(is_full)
+}
+
 /// The size of each partition, by topic. The largest replica is the one that a copy will reach.
 fn sizes<'a>(
     image: &MetadataImage,
@@ -211,6 +257,13 @@ impl Survey {
                 "the moves of {} wait for replicas that are offline or out of sync: start or \
                  decommission their nodes",
                 self.cluster.names(&self.stalled)
+            ));
+        }
+        for (node, partitions) in &self.without_space {
+            sentences.push(format!(
+                "the moves of {} cannot proceed, because the disk of node {node} is full: free \
+                 space on that node, or move them to another one",
+                self.cluster.names(partitions)
             ));
         }
         sentences

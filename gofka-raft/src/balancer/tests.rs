@@ -18,6 +18,7 @@ struct Bed {
     driver: Driver,
     absences: Absences,
     now: MonotonicMs,
+    full: Option<NodeId>,
 }
 
 impl Bed {
@@ -30,11 +31,23 @@ impl Bed {
         assert!(!cluster.image.balancer().is_running, "there is nothing to balance yet");
         cluster.create(&[NewTopic { partitions: Some(12), ..topic("orders") }]).remove(0).unwrap();
         let (driver, absences) = (Driver::default(), Absences::default());
-        Self { cluster, driver, absences, now: MonotonicMs(0) }
+        Self { cluster, driver, absences, now: MonotonicMs(0), full: None }
     }
 
     fn change(&mut self, change: &BalancerChange) -> usize {
         self.cluster.run(|image, environment| change_balancer(image, environment, change)).unwrap()
+    }
+
+    fn reports(&self) -> BTreeMap<NodeId, DiskReport> {
+        let report = |node| {
+            if self.full == Some(node) {
+                let without_space = [("orders".to_owned(), (0..12).collect())].into();
+                DiskReport { without_space, ..DiskReport::default() }
+            } else {
+                DiskReport { space: DiskSpace::UNLIMITED, ..DiskReport::default() }
+            }
+        };
+        self.cluster.image.live_brokers().map(|it| (it.id, report(it.id))).collect()
     }
 
     /// Lets the driver work until it waits.
@@ -45,12 +58,17 @@ impl Bed {
             let settings = Settings::of(&image.broker_layers(NodeId(0), &self.cluster.fixed));
             let lost = self.absences.lost(&settings, self.now);
             let situation = Situation { image: &image, state: image.balancer(), settings, lost };
+            let reports = self.reports();
             let change = match self.driver.next(&situation, self.now) {
-                Step::Idle | Step::Wait(_) => return,
+                Step::Idle | Step::Wait(_) => {
+                    let reversal = self.driver.avoid_full_disks(&situation, &reports);
+                    if reversal.is_none() {
+                        return;
+                    }
+                    reversal
+                }
                 Step::Change(change) => Some(change),
                 Step::Survey => {
-                    let report = DiskReport { space: DiskSpace::UNLIMITED, sizes: BTreeMap::new() };
-                    let reports = image.live_brokers().map(|it| (it.id, report.clone())).collect();
                     let survey = situation.survey(Goal::Current, &reports);
                     self.driver.take_plan(&situation, &survey, self.now)
                 }
@@ -235,4 +253,25 @@ fn a_move_keeps_its_old_replica_while_min_insync_replicas_needs_it() {
     assert_eq!(cluster.partition("orders").isr, nodes(&[0, 3]));
     set_isr(&mut cluster, PartitionIndex(0), &nodes(&[0, 1, 3]));
     assert_eq!(cluster.partition("orders").replicas, nodes(&[3, 1, 2]));
+}
+
+#[test]
+fn a_decommission_names_a_full_target_and_chooses_another_one() {
+    let mut bed = Bed::new(&[("replica.balancing", "off")]);
+    (3..5).for_each(|id| bed.cluster.join(id));
+    bed.change(&BalancerChange::Drain(NodeId(0)));
+    bed.drive();
+    assert!(bed.partitions().iter().any(|it| it.adding == [NodeId(3)]));
+    bed.full = Some(NodeId(3));
+
+    let image = bed.cluster.image.clone();
+    let settings = Settings::of(&image.broker_layers(NodeId(0), &bed.cluster.fixed));
+    let situation =
+        Situation { image: &image, state: image.balancer(), settings, lost: BTreeSet::new() };
+    let blocked = situation.survey(Goal::Current, &bed.reports()).blocked();
+    assert!(blocked.concat().contains("the disk of node 3 is full"), "{blocked:?}");
+
+    bed.settle();
+    let replicas: Vec<usize> = bed.loads().into_iter().map(|(replicas, _)| replicas).collect();
+    assert_eq!(replicas, [0, 12, 12, 0, 12]);
 }

@@ -25,6 +25,11 @@ pub(super) fn start(
     }
     let (mut started, mut copying) = (0, copying(&draft.image, state));
     for one in moves {
+        if state.moving.contains(&one.partition) && is_reversal(&draft.image, one) {
+            revert_one(draft, environment, one.partition);
+            started += 1;
+            continue;
+        }
         let copies = one.added().next().is_some();
         if (copies && copying >= limit) || !fits(&draft.image, one) {
             continue;
@@ -57,6 +62,14 @@ pub(crate) fn copying(image: &MetadataImage, state: &BalancerState) -> usize {
 fn is_growing(image: &MetadataImage, environment: Environment<'_>, state: &BalancerState) -> bool {
     state.draining.is_empty()
         && !replication::raise_replication(image, environment, usize::MAX).records.is_empty()
+}
+
+/// Whether `one` leads back to the replicas from before the move that is in progress.
+fn is_reversal(image: &MetadataImage, one: &BalancerMove) -> bool {
+    image.partition_by_id(one.partition).is_some_and(|now| {
+        let before = now.replicas.iter().filter(|node| !now.adding.contains(node));
+        !now.adding.is_empty() && before.eq(&one.to)
+    })
 }
 
 fn fits(image: &MetadataImage, one: &BalancerMove) -> bool {

@@ -28,6 +28,8 @@ use crate::replication::Links;
 const REPORT_TIMEOUT: Duration = Duration::from_secs(10);
 /// How often a draining node is checked, and a failed request is sent again.
 const TICK: Duration = Duration::from_millis(500);
+/// How often the disks are checked that replicas are being copied to.
+const TARGET_CHECK: Duration = Duration::from_secs(5);
 
 /// How long a drained broker keeps running, so that it can tell clients where its partitions went.
 const LINGER: Duration = Duration::from_secs(3);
@@ -40,6 +42,7 @@ struct Memory {
     logged: BTreeSet<String>,
     /// Since when each draining node has had no replicas.
     drained: BTreeMap<NodeId, MonotonicMs>,
+    targets_checked_at: MonotonicMs,
 }
 
 /// This broker's part of the balancer.
@@ -79,10 +82,32 @@ impl Balancer {
     /// Asks the live brokers about their disks, and plans for `goal`.
     pub async fn survey(self: &Arc<Self>, image: Arc<MetadataImage>, goal: Goal) -> Survey {
         let _turn = self.planning.acquire().await;
-        let asked = image.live_brokers().map(|broker| self.report_of(broker.id));
-        let reports: BTreeMap<_, _> = join_all(asked).await.into_iter().flatten().collect();
+        let reports = self.reports(image.live_brokers().map(|broker| broker.id).collect()).await;
         let balancer = self.clone();
         blocking(move || balancer.situation(&image).survey(goal, &reports)).await
+    }
+
+    async fn reports(&self, nodes: BTreeSet<NodeId>) -> BTreeMap<NodeId, DiskReport> {
+        let asked = nodes.into_iter().map(|node| self.report_of(node));
+        join_all(asked).await.into_iter().flatten().collect()
+    }
+
+    /// Reverts the moves whose target has a full disk, if a check is due.
+    async fn check_targets(&self, memory: &mut Memory, image: &MetadataImage) {
+        let now = self.clock.monotonic();
+        if now.since(memory.targets_checked_at) < TARGET_CHECK {
+            return;
+        }
+        memory.targets_checked_at = now;
+        let situation = self.situation(image);
+        let reports = self.reports(situation.targets()).await;
+        let Some(change) = memory.driver.avoid_full_disks(&situation, &reports) else { return };
+        let full = reports.iter().filter(|(_, report)| !report.without_space.is_empty());
+        let nodes: Vec<i32> = full.map(|(node, _)| node.0).collect();
+        tracing::warn!(?nodes, "reverting moves of replicas, because their target's disk is full");
+        if let Err(error) = self.controller.change_balancer(change).await {
+            tracing::warn!(%error, "the controller did not revert the moves; retrying");
+        }
     }
 
     async fn report_of(&self, node: NodeId) -> Option<(NodeId, DiskReport)> {
@@ -103,7 +128,13 @@ impl Balancer {
             self.absences.lock().note(&image, self.clock.monotonic());
             let first = image.staying_brokers().next().map(|broker| broker.id);
             let pause = if first == Some(self.controller.node()) && image.can_balance() {
-                Box::pin(self.step(&mut memory, &image)).await
+                let pause = Box::pin(self.step(&mut memory, &image)).await;
+                if image.balancer().moving.is_empty() {
+                    pause
+                } else {
+                    Box::pin(self.check_targets(&mut memory, &image)).await;
+                    Some(pause.map_or(TARGET_CHECK, |pause| pause.min(TARGET_CHECK)))
+                }
             } else {
                 memory = Memory::default();
                 None
@@ -120,7 +151,7 @@ impl Balancer {
     /// of the metadata.
     async fn step(
         self: &Arc<Self>,
-        Memory { driver, logged, drained }: &mut Memory,
+        Memory { driver, logged, drained, .. }: &mut Memory,
         image: &Arc<MetadataImage>,
     ) -> Option<Duration> {
         let situation = self.situation(image);

@@ -25,6 +25,10 @@ fn describe(dirs: &[DirDescription]) -> DiskReport {
         for log in &dir.logs {
             let (name, bytes) = (log.partition(), log.size_bytes());
             report.sizes.entry(name.topic.to_string()).or_default().push((name.partition.0, bytes));
+            if dir.low_on_space {
+                let full = report.without_space.entry(name.topic.to_string()).or_default();
+                full.insert(name.partition.0);
+            }
             stored += bytes;
         }
         let space = DiskSpace::of_directory(stored, dir.usable_bytes);

@@ -65,7 +65,8 @@ fn reports(image: &MetadataImage) -> BTreeMap<NodeId, DiskReport> {
         let indexes = 0..topic.partitions.len() as i32;
         (topic.name.to_string(), indexes.map(|index| (index, size(index))).collect())
     });
-    let report = DiskReport { space: DiskSpace::UNLIMITED, sizes: sizes.collect() };
+    let report =
+        DiskReport { space: DiskSpace::UNLIMITED, sizes: sizes.collect(), ..DiskReport::default() };
     image.live_brokers().map(|broker| (broker.id, report.clone())).collect()
 }
 
