@@ -14,7 +14,7 @@ use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 
 use crate::decisions::{self, Decision, Environment};
-use crate::image::{Endpoint, MetadataImage};
+use crate::image::{Endpoint, MetadataImage, PartitionId};
 use crate::request_types::{
     AlterPartitions, BalancerChange, BrokerEpoch, BrokerHeartbeat, BrokerRegistration,
     ConfigAlteration, CreatedTopic, ElectionKind, FeatureUpdate, HeartbeatAnswer, LogComparison,
@@ -303,4 +303,11 @@ requests! {
     ChangeTiering { changes: Vec<TieringChange> } -> Vec<Result<(), ApiError>>,
         |request, image, _| decisions::change_tiering(image, &request.changes),
         repeats true;
+    /// Marks a broker as slow and takes it out of these ISRs, or removes the mark. Only the active
+    /// controller asks for this, so no member of an earlier release gets the request.
+    SetSlow { broker: NodeId, epoch: BrokerEpoch, partitions: Option<Vec<PartitionId>> } -> (),
+        |request, image, environment| {
+            let broker = (request.broker, request.epoch);
+            decisions::set_slow(image, environment, broker, request.partitions.as_deref())
+        };
 }

@@ -19,5 +19,6 @@ mod rollback;
 mod rollback_matrix;
 mod schema_registry;
 mod secret;
+mod slow_links;
 mod streams;
 mod tiered_faults;

@@ -73,6 +73,7 @@ impl Leader {
             in_isr: true,
             broker_epoch: BrokerEpoch::NONE,
             may_join: false,
+            is_slow: false,
         };
         let mut leader = Self {
             term,
@@ -319,7 +320,8 @@ impl Leader {
     fn keeps_up(&self, follower: &Progress) -> bool {
         let is_close =
             follower.safe() == self.end || follower.follows_closely(self.now, self.rules.lag_max);
-        self.is_caught_up(follower) && (self.needs_more() || is_close)
+        self.is_caught_up(follower)
+            && (self.needs_more() || (is_close && !follower.replica.is_slow))
     }
 
     /// Whether a follower outside of the ISR has everything committed, and everything from before

@@ -23,6 +23,7 @@ fn members(epoch: i32, isr: &[i32]) -> Members {
         in_isr: isr.contains(&id),
         broker_epoch: BrokerEpoch(i64::from(id) * 100),
         may_join: true,
+        is_slow: false,
     };
     Members {
         epoch: PartitionEpoch(epoch),
@@ -344,4 +345,20 @@ fn a_leader_knows_whether_all_in_sync_replicas_follow() {
     let members = Members { others_are_eligible: true, ..members(8, &[1]) };
     let _ = alone.leader.members_changed(MonotonicMs(0), &members);
     assert!(!is_followed(&alone, 0), "another may lead by now");
+}
+
+#[test]
+fn a_slow_follower_joins_only_an_isr_that_needs_it_and_delays_no_commit() {
+    let with_slow_third = |isr: &[i32]| {
+        let (mut case, mut members) = (Case::new(isr), members(7, isr));
+        members.replicas[2].is_slow = true;
+        let _ = case.leader.members_changed(MonotonicMs(0), &members);
+        case
+    };
+    let mut case = with_slow_third(&[1, 2]);
+    assert_eq!(case.fetch(2, 10), Some(10));
+    assert_eq!(case.join(3, 10), None);
+    case.own(12);
+    assert_eq!(case.fetch(2, 12), Some(12));
+    assert!(with_slow_third(&[1]).join(3, 10).is_some());
 }

@@ -75,4 +75,6 @@ pub struct Replica {
     pub broker_epoch: BrokerEpoch,
     /// Whether its broker may join an ISR: it is neither fenced nor on its way down (KIP-841).
     pub may_join: bool,
+    /// Whether its broker's network is too slow. It then joins only an ISR that needs it.
+    pub is_slow: bool,
 }

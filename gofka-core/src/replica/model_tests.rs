@@ -144,6 +144,7 @@ impl World {
             in_isr: true,
             broker_epoch: BrokerEpoch(0),
             may_join: true,
+            is_slow: false,
         };
         let replicas = (0..BROKERS).map(replica).collect();
         let members = Members {

@@ -158,6 +158,7 @@ impl Case {
             in_isr: true,
             broker_epoch: BrokerEpoch(0),
             may_join: true,
+            is_slow: false,
         };
         let members = Members {
             epoch: PartitionEpoch(epoch),

@@ -180,10 +180,19 @@ pub struct PartitionImage {
     pub partition_epoch: PartitionEpoch,
 }
 
+/// Marks a slow broker among the features of its registration. Earlier releases keep the mark and
+/// ignore it, and it ends with the broker's process.
+pub(crate) const SLOW_NETWORK: &str = "gofka.slow.network";
+
 impl BrokerImage {
     /// Whether it may lead: neither fenced nor on its way down.
     pub fn is_live(&self) -> bool {
         !self.fenced && !self.in_controlled_shutdown
+    }
+
+    /// Whether the controller has found its network too slow, and not quick again since.
+    pub fn is_slow(&self) -> bool {
+        self.features.contains_key(SLOW_NETWORK)
     }
 }
 

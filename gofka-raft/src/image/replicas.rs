@@ -30,6 +30,7 @@ impl PartitionImage {
                 in_isr: self.isr.contains(id),
                 broker_epoch: broker.map_or(BrokerEpoch::NONE, |broker| BrokerEpoch(broker.epoch)),
                 may_join: broker.is_some_and(|broker| broker.is_live()) && !self.is_lost(*id),
+                is_slow: broker.is_some_and(|broker| broker.is_slow()),
             }
         };
         Members {
@@ -77,7 +78,7 @@ mod tests {
         let members = partition.members(&brokers);
         let replica = |id: i32, in_isr: bool, epoch: i64, may_join: bool| {
             let (id, broker_epoch) = (NodeId(id), BrokerEpoch(epoch));
-            Replica { id, in_isr, broker_epoch, may_join }
+            Replica { id, in_isr, broker_epoch, may_join, is_slow: false }
         };
         let expected = [
             replica(1, true, 100, true),

@@ -167,6 +167,7 @@ requests! {
           ssssssssssss\x10nnnnnnnnnnnnnnnn\x03\
           \x04\x10tttttttttttttttt\x06\x00\x00\x00\x00\x00\x00\x00\x00\x00\x00\x00",
         vec![Ok(())] => b"\x00\x01\x00\x12";
+    SetSlow { broker: NODE, epoch: EPOCH, partitions: None } = b"#\x02\n\x00", () => b"\x00\x12";
 }
 
 fn tiering_changes() -> Vec<crate::TieringChange> {
