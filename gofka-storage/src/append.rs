@@ -210,18 +210,21 @@ impl Log {
     ) -> Result<Arc<Segment>, StorageError> {
         let (first, last) = (batches[0].header, batches[batches.len() - 1].header);
         let active = self.segments.read().last().cloned();
-        let Some(active) = active else {
-            return self.start_segment(writer, first.base_offset);
+        // The name of the first segment is the log start offset after a restart. A follower of a
+        // compacted log may get its first batch at a later offset.
+        let active = match active {
+            Some(active) => active,
+            None => self.start_segment(writer, self.log_end_offset())?,
         };
         let largest = batches.iter().map(|batch| batch.header.max_timestamp).max();
         let full = active.size() + size > u64::from(config.segment_bytes)
-            || index_is_full(&active, config)
-            || last.last_offset().0 - active.base.0 > i64::from(i32::MAX);
+            || index_is_full(&active, config);
         let old = match (writer.growth.first_timestamp, largest) {
             (Some(first), Some(largest)) => self.is_old(first, config, &active, largest),
             _ => false,
         };
-        if active.size() > 0 && (full || old) {
+        let is_out_of_range = last.last_offset() >= active.offsets_range().end;
+        if (active.size() > 0 && (full || old)) || is_out_of_range {
             return self.roll_to(writer, first.base_offset);
         }
         Ok(active)

@@ -40,12 +40,14 @@ impl Log {
         // A fetch may return more than fits into a segment. A single batch is never split.
         let config = self.config();
         let (mut pending, mut size) = (Vec::with_capacity(batches.len()), 0);
+        let mut base = batches.first().map_or(end, |first| first.header.base_offset);
         for batch in batches {
             let more = batch.header.size() as u64;
-            if size > 0 && size + more > u64::from(config.segment_bytes) {
+            let is_too_far = batch.header.last_offset().0 - base.0 > i64::from(i32::MAX);
+            if size > 0 && (size + more > u64::from(config.segment_bytes) || is_too_far) {
                 self.write(&mut writer, &config, &pending, now)?;
                 pending.clear();
-                size = 0;
+                (size, base) = (0, batch.header.base_offset);
             }
             pending.push(number(batch, batch.header));
             size += more;

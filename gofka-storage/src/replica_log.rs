@@ -81,6 +81,9 @@ impl FollowerLog for LogInDirs<'_> {
     }
 
     fn raise_start(&self, to: Offset) -> Result<(), AppendError> {
+        if self.log.is_only_compacted_before(to)? {
+            return Ok(());
+        }
         Ok(self.log.set_log_start_offset(to)?)
     }
 }

@@ -184,7 +184,8 @@ impl Nodes {
         }
     }
 
-    fn leader(&self, topic: &str, index: i32) -> Client {
+    /// A client of the broker that leads a partition, once there is one.
+    pub fn leader(&self, topic: &str, index: i32) -> Client {
         let mut leader = None;
         self.until("a partition has a leader", || {
             let leads = |node: &&Broker| {

@@ -1,17 +1,19 @@
 //! The cluster balances itself when a node joins, and `gofka cluster decommission` removes a node.
 
 use std::collections::BTreeSet;
+use std::fs;
 
 use compat_tests::broker::Kind;
 use compat_tests::cluster::admin_client::AdminClient;
 use compat_tests::cluster::outage::Nodes;
-use compat_tests::cluster::{Cluster, Environment, run};
+use compat_tests::cluster::{Cluster, Environment, network, run};
 use compat_tests::faults::load::{Load, Workload};
-use compat_tests::faults::verdict;
+use compat_tests::faults::{namespace, verdict};
 use compat_tests::process::eventually;
 use compat_tests::setup::Tool;
 use compat_tests::shell::{self, Done};
 use compat_tests::time_limits::HANG;
+use compat_tests::{batch, raw};
 use serde_json::{Value, json};
 
 const WORKLOAD: Workload = Workload { admin: false, partitions: 6, ..run::WORKLOAD };
@@ -282,4 +284,70 @@ fn the_commands_balance_and_drain_apache_kafka() {
     cluster.nodes[2].stop();
     assert!(eventually(HANG, || run("cluster decommission 2 --yes").status.success()));
     assert_eq!([0, 1].map(on_node), [3; 2]);
+}
+
+#[test]
+fn a_moved_replica_of_a_compacted_topic_keeps_the_log_start_offset_in_a_restart() {
+    let mut nodes = cluster(2, &[("log.cleaner.backoff.ms", "100"), ("replica.balancing", "off")]);
+    let configs = "-c cleanup.policy=compact -c segment.ms=1 -c min.cleanable.dirty.ratio=0";
+    gofka(&nodes, &format!("topic create keys --replication-factor 1 {configs}"));
+    let mut leader = nodes.leader("keys", 0);
+    let mut keys = (b'0'..=b'9').cycle();
+    nodes.until("the first records are compacted away", || {
+        let key = [keys.next().expect("a cycle")];
+        let record = batch::of(&[(Some(&key), Some(b"value"))], batch::now_ms());
+        leader.produce("keys", &[(0, record)]);
+        let first = batch::split(&leader.fetch("keys", 0, 0, 1).records);
+        first.first().is_some_and(|batch| batch.base_offset > 20)
+    });
+
+    let target = usize::from(loads(&nodes)[0][1] == 1);
+    assert_eq!(leader.reassign("keys", 0, &[target as i32]), raw::NONE);
+    nodes.until("the replica has moved", || loads(&nodes)[1 - target][1] == 0);
+    nodes.all[target].stop();
+    join(&mut nodes, target);
+    let read = nodes.command("consume keys --from 5 --to end");
+    assert!(read.out.lines().count() >= 10, "{read:?}");
+    let mut leader = nodes.leader("keys", 0);
+    assert_eq!((leader.offset("keys", 0, -2), leader.fetch("keys", 0, 5, 1).error), (0, raw::NONE));
+}
+
+#[test]
+fn a_decommission_chooses_another_target_when_a_disk_fills() {
+    if !namespace::is_private() {
+        return namespace::test_again(&[], 3 * HANG);
+    }
+    let settings = [("log.dir.min.free.bytes", "1048576"), ("replica.balancing", "off")];
+    let mut nodes = Nodes::prepare(0, 4, &settings);
+    for node in &mut nodes.all {
+        fs::create_dir(node.data_dir()).expect("a directory");
+        network::run(&format!("mount -t tmpfs -o size=64m none {}", node.data_dir().display()));
+        node.resume();
+    }
+    nodes.until_brokers_are_known();
+    nodes.until("the cluster can balance", || {
+        voters(&nodes, 0) == 3 && nodes.command("cluster balance --dry-run").status.success()
+    });
+    gofka(&nodes, "topic create orders --replication-factor 1");
+    assert_eq!(nodes.leader("orders", 0).reassign("orders", 0, &[3]), raw::NONE);
+    nodes.until("node 3 has the replica", || loads(&nodes)[3] == [3, 1, 1]);
+    // The partition needs several fetches, which the throttle keeps an hour apart.
+    let records = format!("{}\n", "x".repeat(500_000)).repeat(5);
+    let line = format!("produce orders -b {}", nodes.all[0].bootstrap());
+    assert!(shell::run(&line, &records).status.success());
+    gofka(&nodes, "config set --brokers replica.growth.bytes.per.second=1");
+
+    let plan = gofka(&nodes, "cluster decommission 3 --yes");
+    let full = plan[0]["to"][0].as_u64().expect("a target") as usize;
+    let dir = nodes.all[full].data_dir();
+    nodes.until("the copy has begun", || dir.join("orders-0").exists());
+    fs::write(dir.join("filler"), vec![0; 64 << 20]).expect_err("the disk is smaller");
+    nodes.until("the move has another target", || {
+        (0..3).any(|id| id != full && nodes.all[id].data_dir().join("orders-0").exists())
+    });
+    assert!(nodes.all[0].output().contains("because their target's disk is full"));
+    fs::remove_file(dir.join("filler")).expect("its own file");
+    gofka(&nodes, "config delete --brokers replica.growth.bytes.per.second");
+    assert!(nodes.all[3].wait_for_exit().success(), "{}", nodes.all[3].output());
+    assert_eq!(nodes.leader("orders", 0).offset("orders", 0, -1), 5);
 }

@@ -417,6 +417,7 @@ impl Inner {
             // Others have it.
             Some(_) if id != TopicId::NONE && !self.options.has_rebuilt_metadata => Claim::Deleted,
             _ if self.options.removed.contains(id) => Claim::Deleted,
+            _ if self.options.has_rebuilt_metadata => Claim::Lost,
             _ => Claim::Unknown,
         }
     }

@@ -287,9 +287,12 @@ fn store_lowered(
     Ok(())
 }
 
-/// Log start offsets that the first segment's name does not tell.
+/// Log start offsets that the first segment's name does not tell, or that `compacted_start` would
+/// take for a mistake.
 pub(super) fn log_starts(logs: &[Arc<Log>], which: fn(&Log) -> bool) -> Offsets {
-    let raised = logs.iter().filter(|log| log.start_is_inside_a_segment() && which(log));
+    let is_in_doubt = |log: &Log| log.was_compacted() && log.log_start_offset() > Offset::ZERO;
+    let is_needed = |log: &Log| log.start_is_inside_a_segment() || is_in_doubt(log);
+    let raised = logs.iter().filter(|log| is_needed(log) && which(log));
     raised.map(|log| (log.partition().clone(), log.log_start_offset())).collect()
 }
 

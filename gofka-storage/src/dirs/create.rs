@@ -2,7 +2,7 @@
 //!
 //! Called by the server's `partition/`, from any thread.
 
-use super::{Dir, LogDirs, is_unused_copy, load, meta};
+use super::{Dir, LogDirs, is_unused_copy, load, meta, strays};
 use crate::disk::{self, Disk};
 use crate::error::StorageError;
 use crate::log::{LoadedLog, Log, LogPlace};
@@ -67,7 +67,7 @@ fn make_log(place: LogPlace) -> Result<Log, StorageError> {
     let mut is_new = disk.create_new_dir(&place.dir)?;
     if !is_new && (is_unused_copy(&place.dir) || load::read_topic_id(&place.dir)? != place.topic_id)
     {
-        load::rename_to_stray(&health, &place.partition, &place.dir)?;
+        strays::rename_to_stray(&health, &place.partition, &place.dir)?;
         is_new = disk.create_new_dir(&place.dir)?;
     }
     let log = if is_new {

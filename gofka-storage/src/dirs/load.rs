@@ -4,11 +4,11 @@
 //! start that is interrupted is followed by a recovery.
 
 use super::checkpoints::{SYNCED_ONE_BY_ONE, remove_recovery_points, write};
-use super::{Dir, LogDirs, is_unused_copy, meta, moved};
+use super::strays::{has_records, keep_lost_log, rename_to_stray};
+use super::{Dir, LogDirs, compacted_start, is_unused_copy, meta, moved};
 use crate::checkpoint;
 use crate::disk;
 use crate::error::StorageError;
-use crate::health::DirHealth;
 use crate::log::{Log, LogPlace};
 use crate::names::{self, Folder};
 use crate::own_files::{is_foreign, remove_log_dir};
@@ -123,6 +123,9 @@ pub enum Claim {
     },
     /// Its topic was deleted; a crash has kept the log from following.
     Deleted,
+    /// The cluster has lost the metadata that placed it here, so it may have acknowledged records
+    /// that no replica has.
+    Lost,
     /// Nothing is known of it.
     Unknown,
 }
@@ -263,8 +266,10 @@ impl LogDirs {
                     self.rename_to_delete(&dir.health, &partition, &folder, due)?;
                     continue;
                 }
-                Claim::Deleted | Claim::Unknown => {
-                    unless_full(rename_to_stray(&dir.health, &partition, &folder))?;
+                other => {
+                    let is_lost = matches!(other, Claim::Lost) && has_records(&folder)?;
+                    let set_aside = if is_lost { keep_lost_log } else { rename_to_stray };
+                    unless_full(set_aside(&dir.health, &partition, &folder))?;
                     continue;
                 }
             };
@@ -285,8 +290,7 @@ impl LogDirs {
                 newest_epoch,
                 now,
             };
-            let first_dirty = at(&notes.first_dirty);
-            let health = Arc::clone(&dir.health);
+            let (first_dirty, health) = (at(&notes.first_dirty), Arc::clone(&dir.health));
             let place = LogPlace { partition, topic_id, dir: folder, health, config };
             pending.push(Pending { place, before, first_dirty });
         }
@@ -332,6 +336,10 @@ impl LogDirs {
 
 fn open_one(pending: &Pending) -> Result<Log, StorageError> {
     pending.place.health.check()?;
+    let LogPlace { config, health, dir, .. } = &pending.place;
+    if compacted_start::keeps_its_start(config) {
+        unless_full(compacted_start::repair(health.disk(), dir, &pending.before))?;
+    }
     let log = recovery::recover(pending.place.clone(), pending.before)?;
     log.set_first_dirty(pending.first_dirty);
     if pending.before.compacted {
@@ -400,17 +408,4 @@ fn name_topic(
     tracing::warn!(%partition, "partition.metadata cannot be read; rewriting it");
     let text = meta::partition_metadata(id);
     dir.health.disk().replace(&folder.join(names::PARTITION_METADATA), text.as_bytes(), true)
-}
-
-pub(super) fn rename_to_stray(
-    health: &DirHealth,
-    partition: &TopicPartition,
-    folder: &Path,
-) -> Result<(), StorageError> {
-    let to = health.path().join(names::renamed_folder(partition, "stray"));
-    tracing::warn!(
-        %partition, to = %to.display(),
-        "the partition is unknown to this broker; renaming its directory to mark it as stray"
-    );
-    health.disk().rename(folder, &to)
 }

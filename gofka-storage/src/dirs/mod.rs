@@ -7,6 +7,7 @@
 mod broker_epoch;
 mod checkpoints;
 mod close;
+mod compacted_start;
 mod create;
 mod delete;
 mod future_logs;
@@ -19,6 +20,7 @@ mod moves;
 mod numbers;
 mod open;
 mod preflight;
+mod strays;
 mod switch;
 
 use crate::health::DirHealth;

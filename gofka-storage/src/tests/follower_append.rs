@@ -138,3 +138,55 @@ fn a_batch_with_a_corrupt_offset_is_no_gap_of_compaction() {
     let (_dirs, log) = home.open();
     assert_eq!(log.log_end_offset(), Offset(4));
 }
+
+/// The log start offset, and the offsets that a read from there returns.
+fn start_and_offsets(home: &Home) -> (i64, Vec<i64>) {
+    let (_dirs, log) = home.open();
+    let records = texts(&read_all(&log, log.log_start_offset(), 1 << 20));
+    (log.log_start_offset().0, records.into_iter().map(|(offset, _)| offset).collect())
+}
+
+#[test]
+fn a_new_replica_of_a_compacted_log_keeps_its_start_in_a_restart() {
+    const FAR: i64 = 3 << 31;
+    for (offsets, is_clean) in [([90, 99], true), ([90, 99], false), ([FAR, 2 * FAR], false)] {
+        let home = Home::new(compacted());
+        let (dirs, log) = home.open();
+        dirs.append_as_follower(&log, &offsets.map(|at| numbered("v", 1, at, 0)), NOW).unwrap();
+        if is_clean {
+            dirs.close(no_watermark).unwrap();
+        }
+        drop((dirs, log));
+        assert_eq!(start_and_offsets(&home), (0, offsets.into()));
+    }
+}
+
+#[test]
+fn the_start_of_a_compacted_replica_of_an_earlier_release_is_repaired() {
+    for (is_in_checkpoint, start) in [(false, 0), (true, 90)] {
+        let home = Home::new(compacted());
+        let (dirs, log) = home.open();
+        dirs.truncate_fully_and_start_at(&log, Offset(90), NOW).unwrap();
+        dirs.append_as_follower(&log, &[90, 99].map(|at| numbered("v", 1, at, 0)), NOW).unwrap();
+        dirs.close(no_watermark).unwrap();
+        drop((dirs, log));
+        if !is_in_checkpoint {
+            fs::remove_file(home.root.path().join("log-start-offset-checkpoint")).unwrap();
+        }
+        for _ in 0..2 {
+            assert_eq!(start_and_offsets(&home), (start, vec![90, 99]));
+        }
+    }
+}
+
+#[test]
+fn a_compacted_follower_takes_over_a_log_start_only_if_that_deletes_a_record() {
+    for (config, start, is_ignored) in
+        [(compacted(), 90, true), (compacted(), 91, false), (config(), 90, false)]
+    {
+        let home = Home::new(config);
+        let (dirs, log) = home.open();
+        dirs.append_as_follower(&log, &[90, 99].map(|at| numbered("v", 1, at, 0)), NOW).unwrap();
+        assert_eq!(log.is_only_compacted_before(Offset(start)).unwrap(), is_ignored);
+    }
+}

@@ -1,0 +1,47 @@
+//! Sets aside the directories of logs that the metadata does not place on this broker.
+
+use std::path::Path;
+use std::sync::atomic::Ordering;
+
+use gofka_core::ids::TopicPartition;
+
+use crate::disk;
+use crate::error::StorageError;
+use crate::health::DirHealth;
+use crate::names;
+
+pub(super) fn rename_to_stray(
+    health: &DirHealth,
+    partition: &TopicPartition,
+    folder: &Path,
+) -> Result<(), StorageError> {
+    let to = health.path().join(names::renamed_folder(partition, "stray"));
+    tracing::warn!(
+        %partition, to = %to.display(),
+        "the partition is unknown to this broker; renaming its directory to mark it as stray"
+    );
+    health.disk().rename(folder, &to)
+}
+
+/// Whether a segment in `folder` is not empty.
+pub(super) fn has_records(folder: &Path) -> Result<bool, StorageError> {
+    let is_segment = |name: &&String| matches!(names::parse_file(name), Some((_, names::LOG)));
+    let is_empty = |name: &String| folder.join(name).metadata().is_ok_and(|it| it.len() == 0);
+    Ok(!disk::list(folder)?.iter().filter(is_segment).all(is_empty))
+}
+
+/// Sets aside a log whose records may have been acknowledged, and reports it like a truncation.
+pub(super) fn keep_lost_log(
+    health: &DirHealth,
+    partition: &TopicPartition,
+    folder: &Path,
+) -> Result<(), StorageError> {
+    let to = health.path().join(names::renamed_folder(partition, "stray"));
+    health.disk().rename(folder, &to)?;
+    health.disk().kept_truncations.fetch_add(1, Ordering::Relaxed);
+    tracing::error!(%partition, dir = %to.display(),
+        "the cluster continues from older metadata, in which this replica does not exist, so the \
+         partition may lack acknowledged records. They were saved in a directory: read it with \
+         `gofka log dump DIR --records`, and then delete it");
+    Ok(())
+}
