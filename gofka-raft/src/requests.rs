@@ -132,7 +132,9 @@ requests! {
         };
     /// Gives out producer ids.
     AllocateProducerIds { broker: NodeId } -> ProducerIdBlock,
-        |request, image, _| decisions::allocate_producer_ids(image, request.broker),
+        |request, image, environment| {
+            decisions::allocate_producer_ids(image, environment, request.broker)
+        },
         repeats true;
     /// Registers a broker.
     RegisterBroker { registration: BrokerRegistration } -> Result<BrokerEpoch, ApiError>,

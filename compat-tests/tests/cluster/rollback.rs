@@ -4,13 +4,15 @@
 
 use std::time::Duration;
 
+use compat_tests::batch;
 use compat_tests::broker::Kind;
+use compat_tests::cluster::admin_client::AdminClient;
 use compat_tests::cluster::damage::Damage;
 use compat_tests::cluster::outage::{Nodes, RECORDS, TOPIC};
 use compat_tests::cluster::{Cluster, Environment};
 use compat_tests::faults::namespace;
 use compat_tests::process::eventually;
-use compat_tests::raw::{self, Client};
+use compat_tests::raw::{self, Client, Producer};
 use compat_tests::shell::{self, diagnosis};
 use compat_tests::time_limits::HANG;
 
@@ -155,6 +157,81 @@ fn a_node_whose_committed_metadata_was_lost_rebuilds_it_and_restores_its_topics(
         output.contains("rebuilds its metadata from the leader") && !output.contains("panic"),
         "{output}"
     );
+}
+
+/// Nodes 1 and 2 continue from a snapshot of node 2, without evidence of the rollback. `meanwhile`
+/// runs after the snapshot, and `before_return` before node 0 comes back with the newer metadata.
+fn roll_back(nodes: &mut Nodes, meanwhile: impl Fn(&Nodes), before_return: impl Fn(&Nodes)) {
+    nodes.all[1].kill();
+    nodes.copy(Damage::RunningSnapshot, 2);
+    meanwhile(nodes);
+    nodes.kill_all();
+    Damage::RunningSnapshot.apply(&mut nodes.all[2], TOPIC);
+    nodes.start(&[1, 2]);
+    nodes.until_brokers_are_known();
+    before_return(nodes);
+    nodes.start(&[0]);
+    nodes.until_brokers_are_known();
+}
+
+#[test]
+fn new_producers_do_not_get_the_ids_of_producers_from_before_a_rollback() {
+    let mut nodes = three(&[]);
+    let producer = |nodes: &Nodes, node: usize| {
+        Producer::new(&mut Client::connect(nodes.all[node].address()), None)
+    };
+    let write = |nodes: &Nodes, offsets: std::ops::Range<i64>| {
+        nodes.until_in_sync(TOPIC);
+        let mut leader = nodes.leader(TOPIC, 0);
+        for offset in offsets {
+            let record = batch::of(&[(None, Some(b"new"))], batch::now_ms());
+            let sent = leader.produce(TOPIC, &[(0, producer(nodes, 2).sign(record))]);
+            assert_eq!(sent, [(0, raw::NONE, offset)], "it was taken for a retry");
+        }
+    };
+    let take_block = |nodes: &Nodes| {
+        producer(nodes, 2);
+    };
+    roll_back(&mut nodes, |nodes| write(nodes, RECORDS..RECORDS + 30), take_block);
+    write(&nodes, RECORDS + 30..RECORDS + 50);
+}
+
+#[test]
+fn the_log_of_a_replica_that_the_older_metadata_lacks_is_reported_and_can_be_read() {
+    let mut nodes = three(&[]);
+    assert!(nodes.command("topic create single --replication-factor 1").status.success());
+    let move_to = |nodes: &Nodes, node: usize| {
+        let mut client = Client::connect(nodes.all[node].address());
+        nodes
+            .until("the move starts", || client.reassign("single", 0, &[node as i32]) == raw::NONE);
+        nodes.until("the replica has moved", || {
+            let view = AdminClient::connect(nodes.all[node].address())
+                .and_then(|mut it| it.view(&["single"]));
+            view.is_ok_and(|view| view.partitions[0].in_sync == [node as i32])
+        });
+    };
+    let produce = |nodes: &Nodes, flags: &str, input: &str| {
+        let done =
+            shell::run(&format!("produce single{flags} -b {}", nodes.all[0].bootstrap()), input);
+        assert!(done.status.success(), "{done:?}");
+    };
+    move_to(&nodes, 2);
+    produce(&nodes, "", "before\n");
+    let move_and_write = |nodes: &Nodes| {
+        move_to(nodes, 0);
+        produce(nodes, "", "after\n");
+    };
+    roll_back(&mut nodes, move_and_write, |_| {});
+    assert_eq!(nodes.command("consume single --to end").out, "before\n");
+
+    assert!(nodes.page(0, "/metrics").contains("gofka_kept_truncations_total 1"));
+    let output = nodes.all[0].output();
+    let error = output.lines().find(|line| line.contains("ERROR") && line.contains("-stray"));
+    let (_, dir) = error.and_then(|line| line.split_once(" dir=")).expect("an error with the path");
+    let kept = shell::run(&format!("log dump {dir} --records"), "").out;
+    let missing = kept.lines().nth(1).expect("two records");
+    produce(&nodes, " --input json --partition 0", missing);
+    assert_eq!(nodes.command("consume single --to end").out, "before\nafter\n");
 }
 
 fn restore_the_only_voter() -> Nodes {

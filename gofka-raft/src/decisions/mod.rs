@@ -130,6 +130,14 @@ pub struct Environment<'a> {
     pub new_id: &'a dyn Fn() -> Uuid,
 }
 
+impl Environment<'_> {
+    /// A random number. A counter that skips it does not repeat itself after a rollback.
+    fn random(&self) -> u32 {
+        // The multiplier also spreads the consecutive ids of tests and of the simulator.
+        ((self.new_id)().as_u128() as u32).wrapping_mul(0x9e37_79b1)
+    }
+}
+
 /// Records to append, and what to answer once they are committed.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Decision<T> {

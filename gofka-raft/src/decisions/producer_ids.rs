@@ -1,8 +1,12 @@
-//! Producer ids, given out in blocks so that no id is ever given twice.
+//! Producer ids, given out in blocks so that no id is given twice.
+//!
+//! A broker takes the batches of a second producer with the same id for retries, and acknowledges
+//! them without writing them. A counter alone would repeat ids after a rollback of the metadata, so
+//! a random gap lies before each block (ADR 29).
 
 use gofka_core::ids::{NodeId, ProducerId};
 
-use super::Decision;
+use super::{Decision, Environment};
 use crate::image::MetadataImage;
 use crate::record::MetadataRecord;
 use crate::request_types::ProducerIdBlock;
@@ -25,9 +29,14 @@ pub(crate) fn skip_producer_ids(
 }
 
 /// The next block, for `broker`.
-pub fn allocate_producer_ids(image: &MetadataImage, broker: NodeId) -> Decision<ProducerIdBlock> {
-    let first = image.next_producer_id;
-    let next = ProducerId(first.0 + i64::from(BLOCK));
+pub fn allocate_producer_ids(
+    image: &MetadataImage,
+    environment: Environment<'_>,
+    broker: NodeId,
+) -> Decision<ProducerIdBlock> {
+    let gap = i64::from(environment.random());
+    let first = ProducerId(image.next_producer_id.0.saturating_add(gap));
+    let next = ProducerId(first.0.saturating_add(i64::from(BLOCK)));
     Decision {
         records: vec![go_on_from(image, broker, next)],
         answer: ProducerIdBlock { first, count: BLOCK },

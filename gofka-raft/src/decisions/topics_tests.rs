@@ -166,13 +166,22 @@ fn validating_changes_nothing() {
 #[test]
 fn producer_ids_are_given_once() {
     let mut cluster = Cluster::of_brokers(1);
-    let first = cluster.run(|image, _| allocate_producer_ids(image, NodeId(0)));
-    let second = cluster.run(|image, _| allocate_producer_ids(image, NodeId(0)));
-    assert_eq!((first.first.0, first.count), (0, 1000));
-    assert_eq!(second.first.0, 1000);
-    for (seen, next) in [(5, 2000), (3500, 3501), (9999, 10_000)] {
+    let allocate = |cluster: &mut Cluster| {
+        let block = cluster.run(|image, env| allocate_producer_ids(image, env, NodeId(0)));
+        assert_eq!(block.count, 1000);
+        block.first.0
+    };
+    let backup = cluster.image.clone();
+    let mut blocks: Vec<i64> = (0..100).map(|_| allocate(&mut cluster)).collect();
+    assert!(blocks.is_sorted());
+    cluster.image = backup;
+    blocks.extend((0..100).map(|_| allocate(&mut cluster)));
+    blocks.sort_unstable();
+    assert!(blocks.windows(2).all(|pair| pair[0] + 1000 <= pair[1]), "also after a rollback");
+
+    let next = cluster.image.next_producer_id.0;
+    for (seen, expected) in [(5, next), (1 << 50, (1 << 50) + 1)] {
         cluster.run(|image, _| skip_producer_ids(image, NodeId(0), ProducerId(seen)));
-        let given = cluster.run(|image, _| allocate_producer_ids(image, NodeId(0)));
-        assert_eq!(given.first.0, next, "a log knows {seen}");
+        assert_eq!(cluster.image.next_producer_id.0, expected, "a log knows {seen}");
     }
 }

@@ -176,7 +176,7 @@ fn decide(
             (decided.records, Answer::Altered(decided.answer))
         }
         Ask::ProducerIds(node) => {
-            let decided = decisions::allocate_producer_ids(image, node);
+            let decided = decisions::allocate_producer_ids(image, environment, node);
             (decided.records, Answer::ProducerIds(decided.answer))
         }
         Ask::CreateTopic(topic) => {
