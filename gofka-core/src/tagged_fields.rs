@@ -78,6 +78,9 @@ pub struct WaitingPartition {
     pub available: Vec<i32>,
     /// The highest log end offset of the available replicas, if any of them has reported one.
     pub end_offset: Option<i64>,
+    /// Whether the partition never had a record, by the log of one of its last in-sync replicas.
+    #[serde(default)]
+    pub is_empty: bool,
 }
 
 /// How many records of one partition fare how in a share group.

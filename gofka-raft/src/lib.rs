@@ -35,8 +35,8 @@ mod tests;
 pub use controller::Controller;
 pub use decisions::{
     AGREED_SETTINGS, GROUP_FEATURE, METADATA_VERSION_MAX, NODE_NAME_CONFIG, OWN_FEATURES,
-    RECOVERY_FEATURE, SECURITY_FEATURE, SHARE_FEATURE, STREAMS_FEATURE, began_to_sync,
-    list_reassignments,
+    RECOVERY_FEATURE, RECOVERY_LEVEL_MAX, SECURITY_FEATURE, SHARE_FEATURE, STREAMS_FEATURE,
+    began_to_sync, list_reassignments,
 };
 pub use image::{
     BrokerImage, ConfigResource, Endpoint, MetadataImage, PartitionImage, ResourceKind,

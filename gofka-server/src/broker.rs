@@ -127,7 +127,8 @@ impl Broker {
     /// Compares the logs of partitions that have no leader.
     pub fn log_collector(&self) -> LogCollector {
         let (controller, partitions) = (self.controller.clone(), self.partitions.clone());
-        LogCollector { controller, partitions, links: self.links.clone() }
+        let (links, fixed) = (self.links.clone(), self.config.fixed.clone());
+        LogCollector { controller, partitions, links, fixed, clock: self.clock }
     }
 }
 

@@ -173,6 +173,8 @@ pub(crate) enum Fact {
     Fault(String),
     /// A firewall begins to reject all packets between a node and the others; `None` when it ends.
     Rejects(Option<NodeId>),
+    /// The nodes that have started after an outage have had their time.
+    Deadline { expects_leaders: bool },
     /// A broker has checked its lease, which holds.
     HoldsLease { node: NodeId },
     /// A node was elected to lead the metadata quorum.
@@ -280,6 +282,9 @@ impl fmt::Display for Fact {
             Self::Began { node } => write!(f, "node {node} begins"),
             Self::Ended { node, how } => write!(f, "node {node} ends: {how:?}"),
             Self::Fault(what) => write!(f, "** {what}"),
+            Self::Deadline { expects_leaders } => {
+                write!(f, "** the partitions must have leaders by now: {expects_leaders}")
+            }
             Self::Rejects(node) => write!(f, "** a firewall rejects the packets of {node:?}"),
             Self::HoldsLease { node } => write!(f, "node {node} holds its lease"),
             Self::Elected { node, term } => write!(f, "node {node} is elected in term {term}"),

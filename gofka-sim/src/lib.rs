@@ -11,6 +11,7 @@
 //! **Invariant:** the same seed gives the same world, event by event: no clock, no thread, no hash
 //! map is asked what comes next.
 
+mod absence;
 mod checker;
 mod clients;
 mod converge;
@@ -34,6 +35,7 @@ mod tiering;
 mod time;
 mod world;
 
+pub use absence::Absence;
 pub use checker::Failure;
 pub use mutation::Mutation;
 pub use time::Moment;
@@ -50,6 +52,8 @@ use world::World;
 pub struct Options {
     /// A deliberate fault.
     pub mutation: Option<Mutation>,
+    /// This outage in place of random faults.
+    pub absence: Option<Absence>,
     /// Everything that happens is printed.
     pub prints: bool,
 }
@@ -58,7 +62,7 @@ pub struct Options {
 pub fn run(seed: u64, options: Options) -> Result<Summary, Failure> {
     raise_open_files_limit();
     let dir = disk().expect("the simulator needs a place for its disks");
-    let plan = Plan::new(seed, dir.path().to_owned(), options.mutation);
+    let plan = Plan::new(seed, dir.path().to_owned(), options.mutation, options.absence);
     let mut world = World::new(plan, Checker::new(seed, options.prints));
     // Production code asserts what it knows: that is a finding like any other.
     let run = panic::catch_unwind(AssertUnwindSafe(|| world.run()));

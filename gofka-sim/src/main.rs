@@ -3,7 +3,7 @@
 use std::process::ExitCode;
 
 use clap::Parser;
-use gofka_sim::{Mutation, Options, run};
+use gofka_sim::{Absence, Mutation, Options, run};
 
 #[derive(Parser)]
 #[command(about = "Runs simulated clusters and checks what must hold")]
@@ -23,6 +23,9 @@ struct Arguments {
     /// With this deliberate fault
     #[arg(long)]
     mutation: Option<Mutation>,
+    /// With this outage in place of random faults
+    #[arg(long)]
+    absence: Option<Absence>,
 }
 
 fn range(text: &str) -> Result<std::ops::Range<u64>, String> {
@@ -33,7 +36,11 @@ fn range(text: &str) -> Result<std::ops::Range<u64>, String> {
 
 fn main() -> ExitCode {
     let arguments = Arguments::parse();
-    let options = Options { prints: arguments.trace, mutation: arguments.mutation };
+    let options = Options {
+        prints: arguments.trace,
+        mutation: arguments.mutation,
+        absence: arguments.absence,
+    };
     let seeds = arguments.seed.map_or(arguments.seeds, |seed| seed..seed + 1);
     let (mut worlds, mut failed, mut acknowledged) = (0_u64, 0_u64, 0);
     for seed in seeds {

@@ -16,7 +16,7 @@ use gofka_core::time::TimestampMs;
 use gofka_core::txn;
 use gofka_groups::group::{self, MemberId};
 use gofka_groups::share::{self, Acknowledgement, Acquired};
-use gofka_raft::rollback::Testimony;
+use gofka_raft::rollback::{Due, Testimony};
 use gofka_raft::{
     AlterPartitions, BrokerHeartbeat, BrokerRegistration, ConfigAlteration, CreatedTopic,
     HeartbeatAnswer, LogComparison, MetadataImage, NewTopic, PartitionState, ProducerIdBlock,
@@ -139,7 +139,7 @@ pub(crate) enum Ask {
     AlterConfig(ConfigAlteration),
     Reassign(Reassignment),
     ElectPreferred(TopicPartition),
-    ElectByLogs(Vec<LogComparison>),
+    ElectByLogs(Vec<LogComparison>, Due),
     ChangeTiering(TieringChange),
 }
 

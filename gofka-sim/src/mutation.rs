@@ -76,11 +76,13 @@ pub enum Mutation {
     StreamsAcknowledgeUnsynced,
     /// A follower appends streamed records although earlier ones have not arrived.
     GapsInStreamsAreIgnored,
+    /// A partition waits for a node that stays down, although two in-sync replicas are back.
+    WaitsAreUnlimited,
 }
 
 impl Mutation {
     /// All of them.
-    pub const ALL: [Self; 36] = [
+    pub const ALL: [Self; 37] = [
         Self::EarlyHighWatermark,
         Self::AcknowledgedWhenAppended,
         Self::OldEpochIsWritten,
@@ -117,6 +119,7 @@ impl Mutation {
         Self::SegmentsAreRemovedBeforeTheCommit,
         Self::StreamsAcknowledgeUnsynced,
         Self::GapsInStreamsAreIgnored,
+        Self::WaitsAreUnlimited,
     ];
 
     /// Whether the fault is in the schema registry, so that its worlds must have one.
@@ -169,6 +172,7 @@ impl Mutation {
             Self::ForgottenVote | Self::RestoredVotersVote | Self::TheOnlyVoterIsTrusted => {
                 &["metadata is agreed upon"]
             }
+            Self::WaitsAreUnlimited => &["a partition waits only as long as it must"],
             Self::RefusalsExtendTheLease => &["a lease ends behind a firewall"],
             Self::CoordinatorsAnswerEarly => &["committed offsets do not go back"],
             Self::OldRegistration => {

@@ -120,7 +120,7 @@ impl World {
         !self.plan.is_voter(victim) || voters.all(|(_, other)| is_safe(other.stored()))
     }
 
-    fn machine(&mut self, node: NodeId) -> &mut Machine {
+    pub(crate) fn machine(&mut self, node: NodeId) -> &mut Machine {
         self.machines.get_mut(&node).expect("the plan names nodes that exist")
     }
 }

@@ -12,6 +12,7 @@ use gofka_core::topic_name::{
 use gofka_tiered::store::MemoryStore;
 
 use crate::Mutation;
+use crate::absence::{self, Absence};
 use crate::network::NetworkConditions;
 use crate::outage::{Damage, Outage};
 use crate::random::Random;
@@ -41,6 +42,7 @@ pub(crate) struct Plan {
     /// Whether all brokers support the comparison of logs. If not, the cluster is half upgraded.
     pub(crate) is_upgraded: bool,
     pub(crate) outage: Option<Outage>,
+    pub(crate) absence: Option<Absence>,
     pub(crate) topics: Vec<TopicPlan>,
     /// Settings of all brokers.
     pub(crate) fixed: StaticConfig,
@@ -152,7 +154,12 @@ impl FaultKind {
 }
 
 impl Plan {
-    pub(crate) fn new(seed: u64, dir: PathBuf, mutation: Option<Mutation>) -> Self {
+    pub(crate) fn new(
+        seed: u64,
+        dir: PathBuf,
+        mutation: Option<Mutation>,
+        absence: Option<Absence>,
+    ) -> Self {
         // Not the sequence of the world itself, so that one can change without the other.
         let mut random = Random::new(seed ^ 0x5eed);
         let in_memory = random.below(2) == 0;
@@ -174,6 +181,7 @@ impl Plan {
             layout: Layout::Combined,
             is_upgraded: true,
             outage: None,
+            absence: None,
             topics: topics(&mut random),
             fixed: StaticConfig(fixed),
             in_memory,
@@ -200,7 +208,17 @@ impl Plan {
         if seed % 4 == 3 {
             plan.add_streams(&mut random);
         }
+        let unlimited =
+            (mutation == Some(Mutation::WaitsAreUnlimited)).then_some(Absence::AllKilled);
+        if let Some(absence) = absence.or(unlimited) {
+            plan.add_absence(absence);
+            return plan;
+        }
         plan.add_rollbacks(&mut Random::new(seed ^ 0xbac));
+        if plan.outage.is_none() && !in_memory && mutation.is_none() {
+            // No disk loses a record here, so even a short wait must lose nothing.
+            plan.set("recovery.replica.wait.ms", "300");
+        }
         if seed % 4 == 1 && plan.is_upgraded && mutation.is_none() {
             plan.add_balancer();
         }
@@ -211,6 +229,24 @@ impl Plan {
             plan.add_tiering(&mut random);
         }
         plan
+    }
+
+    fn set(&mut self, name: &str, value: &str) {
+        self.fixed.0.insert(name.to_owned(), value.to_owned());
+    }
+
+    fn add_absence(&mut self, absence: Absence) {
+        (self.absence, self.node_count, self.fault_phase) = (Some(absence), 3, absence::DURATION);
+        (self.faults, self.network) =
+            (Vec::new(), NetworkConditions { lost: 0, doubled: 0, slow: 0 });
+        let is_unlimited = self.mutation == Some(Mutation::WaitsAreUnlimited);
+        self.set("recovery.replica.wait.ms", if is_unlimited { "-1" } else { absence::WAIT_MS });
+        self.set("min.insync.replicas", if absence == Absence::LastWriter { "1" } else { "2" });
+        match absence {
+            Absence::LastWriter => self.layout = Layout::OneVoter,
+            Absence::OnlyOneBackWithLimit => self.set("recovery.max.wait.ms", absence::WAIT_MS),
+            _ => {}
+        }
     }
 
     /// Whether in-sync followers subscribe. Otherwise all of them fetch, as during an upgrade.

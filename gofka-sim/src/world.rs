@@ -5,6 +5,7 @@ use std::time::Duration;
 
 use gofka_core::ids::NodeId;
 
+use crate::absence;
 use crate::checker::{Checker, Failure};
 use crate::clients::{
     Admin, Client, Consumer, Copier, LateReader, Member, Names, Producer, Registrar, ShortLived,
@@ -35,6 +36,8 @@ enum Event {
     InjectFault,
     /// The outage of the plan takes a step.
     Outage(Outage, Step),
+    /// The same for an outage after which a node stays down.
+    Absence(absence::Step),
     /// A fault ends.
     Repair(Fault),
     /// Everything is repaired, for good.
@@ -109,6 +112,10 @@ impl World {
             for (after, step) in outage::STEPS {
                 world.schedule(first_fault + after, Event::Outage(outage, step));
             }
+        }
+        let steps = world.plan.absence.map(|absence| absence.steps(&mut world.random));
+        for (millis, step) in steps.unwrap_or_default() {
+            world.schedule(first_fault + Duration::from_millis(millis), Event::Absence(step));
         }
         world.schedule(first_fault + world.plan.fault_phase, Event::Heal);
         world
@@ -190,6 +197,7 @@ impl World {
                     self.schedule(after, Event::Outage(outage, next));
                 }
             }
+            Event::Absence(step) => self.take_absence_step(step),
             Event::Repair(fault) => self.repair(fault),
             Event::Heal => {
                 self.plan.is_healed = true;

@@ -2,7 +2,7 @@
 
 use std::ops::Range;
 
-use gofka_sim::{Options, run};
+use gofka_sim::{Absence, Options, run};
 
 fn all_hold(seeds: Range<u64>) {
     if let Some(failure) = seeds.into_iter().find_map(|seed| run(seed, Options::default()).err()) {
@@ -30,6 +30,15 @@ fn more_seeds_80_to_140_hold() {
 #[test]
 fn more_seeds_140_to_200_hold() {
     all_hold(140..200);
+}
+
+#[test]
+fn more_outages_after_which_a_node_stays_down_end_in_time() {
+    for (absence, seed) in Absence::ALL.into_iter().flat_map(|it| [(it, 0), (it, 1), (it, 2)]) {
+        if let Err(failure) = run(seed, Options { absence: Some(absence), ..Options::default() }) {
+            panic!("{absence:?}: {failure}");
+        }
+    }
 }
 
 #[test]

@@ -6,7 +6,7 @@ use std::time::Duration;
 use super::damage::Damage;
 use super::test_bed::{PARTITIONS, TOPIC, TestBed};
 use super::{Environment, NODES, lag};
-use crate::broker::Kind;
+use crate::broker::{Broker, Kind};
 use crate::faults::load::Load;
 use crate::process::eventually;
 
@@ -49,6 +49,11 @@ pub enum Fault {
     /// All nodes are down, and the disk of one goes back in time. The only other node that has all
     /// records starts last.
     Outage(Damage, Role),
+    /// All nodes are killed while in sync. One gets corrupt ends of its logs, and another one stays
+    /// down until clients are served.
+    OutageWithoutOne,
+    /// All nodes are stopped one by one, and the last one stays down until clients are served.
+    ShutdownWithoutOne,
     /// A leader does not hear one follower, which hears it.
     OneWayCut,
     /// Its cable takes less than is written.
@@ -108,6 +113,8 @@ impl Fault {
         Self::LosesPower(Role::Leader),
         Self::LastInSyncLosesPower,
         Self::AllLosePower,
+        Self::OutageWithoutOne,
+        Self::ShutdownWithoutOne,
     ];
 
     /// Those that a mix is made of: they take nothing that was acknowledged, in any mode.
@@ -142,6 +149,8 @@ impl Fault {
             Self::Isolated(_) => format!("{role} isolated"),
             Self::Rejected(_) => format!("{role} rejected"),
             Self::Outage(damage, _) => format!("outage with {role}'s {}", damage.name()),
+            Self::OutageWithoutOne => "outage without one node".to_owned(),
+            Self::ShutdownWithoutOne => "shutdown without one node".to_owned(),
             Self::OneWayCut => "one-way cut".to_owned(),
             Self::Slow(_) => format!("{role} slow"),
             Self::Restarts => "restarts".to_owned(),
@@ -172,6 +181,8 @@ impl Fault {
             | Self::SecondDiskFails(role)
             | Self::LosesPower(role) => role,
             Self::TwoFailovers
+            | Self::OutageWithoutOne
+            | Self::ShutdownWithoutOne
             | Self::OneWayCut
             | Self::Restarts
             | Self::LastInSyncLosesPower
@@ -202,7 +213,12 @@ impl Fault {
     pub fn is_for_kafka(self) -> bool {
         !matches!(
             self,
-            Self::SecondDiskFails(_) | Self::SecondDiskHangs(_) | Self::Wiped(_) | Self::Outage(..)
+            Self::SecondDiskFails(_)
+                | Self::SecondDiskHangs(_)
+                | Self::Wiped(_)
+                | Self::Outage(..)
+                | Self::OutageWithoutOne
+                | Self::ShutdownWithoutOne
         )
     }
 
@@ -226,6 +242,9 @@ impl Fault {
             Self::CutOff(_) => return cut_off(test_bed, load, node),
             Self::Restarts => return restart_each(test_bed),
             Self::Outage(damage, _) => return outage(test_bed, load, damage, node),
+            Self::OutageWithoutOne | Self::ShutdownWithoutOne => {
+                return without_one(test_bed, load, node, self == Self::ShutdownWithoutOne);
+            }
             _ => test_bed.fault_begins(),
         }
         match self {
@@ -248,14 +267,7 @@ impl Fault {
             Self::OneWayCut => silence(test_bed, load, node)?,
             Self::Slow(_) => lag::fall_behind(test_bed, load, node)?,
             Self::Full(_) => fill(test_bed, load, node)?,
-            Self::DiskHangs(_) => {
-                let hanging = test_bed.cluster.disks[node].hang();
-                let hanging = hanging.map_err(|error| error.to_string())?;
-                let served = served(load);
-                drop(hanging);
-                served?;
-                test_bed.fault_ends();
-            }
+            Self::DiskHangs(_) => hang(test_bed, load, node)?,
             Self::SecondDiskHangs(_) => {
                 let hanging = test_bed.cluster.second_disks[node].hang();
                 let hanging = hanging.map_err(|error| error.to_string())?;
@@ -378,6 +390,36 @@ fn outage(
     Ok(())
 }
 
+/// All nodes end, and the clients must be served again while `absent` stays down.
+fn without_one(
+    test_bed: &mut TestBed,
+    load: &mut Load,
+    absent: usize,
+    is_clean: bool,
+) -> Result<(), String> {
+    let others = [1, 2].map(|turn| (absent + turn) % NODES);
+    test_bed.fault_begins();
+    let nodes = &mut test_bed.cluster.nodes;
+    if is_clean {
+        for node in others.into_iter().chain([absent]) {
+            nodes[node].stop();
+        }
+    } else {
+        nodes.iter().for_each(Broker::pause);
+        nodes.iter_mut().for_each(Broker::kill);
+        Damage::CorruptTail.apply(&mut nodes[others[0]], TOPIC);
+    }
+    for node in others {
+        if !is_clean {
+            nodes[node].set("recovery.replica.wait.ms", "3000");
+        }
+        nodes[node].launch();
+    }
+    served(load)?;
+    test_bed.start_again();
+    Ok(())
+}
+
 fn restart_each(test_bed: &mut TestBed) -> Result<(), String> {
     for node in 0..NODES {
         test_bed.fault_begins();
@@ -385,6 +427,16 @@ fn restart_each(test_bed: &mut TestBed) -> Result<(), String> {
         test_bed.start_again();
         test_bed.in_sync()?;
     }
+    Ok(())
+}
+
+/// The disk of `node` takes no write until other nodes serve the clients.
+fn hang(test_bed: &mut TestBed, load: &mut Load, node: usize) -> Result<(), String> {
+    let hanging = test_bed.cluster.disks[node].hang().map_err(|error| error.to_string())?;
+    let served = served(load);
+    drop(hanging);
+    served?;
+    test_bed.fault_ends();
     Ok(())
 }
 

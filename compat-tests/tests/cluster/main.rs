@@ -11,6 +11,7 @@ mod growth;
 mod idle_connections;
 mod mixed_releases;
 mod new_addresses;
+mod outages;
 mod queues;
 mod quiet_partitions;
 mod racks;

@@ -60,7 +60,15 @@ impl Recover {
             }
             return Ok(());
         }
-        output.print(&possible_losses(&waiting))?;
+        output.print_or(&possible_losses(&waiting), "the available replicas have no records")?;
+        let empty = waiting.iter().filter(|one| one.is_empty).count();
+        if empty > 0 {
+            user_messages::say(&format!(
+                "not listed: {} in which a replica that was in sync has no records. Those lose \
+                 records only if that replica's disk was restored or damaged",
+                partitions(empty)
+            ));
+        }
         waiting.retain(|one| !one.available.is_empty());
         if waiting.is_empty() {
             let why = "no replica of these partitions is available: start a node that has a \
@@ -134,7 +142,7 @@ fn partitions(count: usize) -> String {
 
 fn possible_losses(waiting: &[WaitingPartition]) -> List {
     let mut list = List::new(&["topic", "partition", "waiting_for", "available", "may_be_lost"]);
-    for one in waiting {
+    for one in waiting.iter().filter(|one| !one.is_empty) {
         let loss = match one.end_offset {
             _ if one.available.is_empty() => "nothing: no replica can be elected".to_owned(),
             Some(end) => format!("records from offset {end} on"),

@@ -135,6 +135,27 @@ pub(super) const OWN: &[ConfigKey] = &[
         "The directory of the metadata log. By default, it is inside the first log directory.",
     ),
     ConfigKey::new(
+        "recovery.max.wait.ms",
+        Kind::Long(-1, i64::MAX),
+        Some("-1"),
+        "How long a partition waits after an outage if only one of its last in-sync replicas is \
+         back, and that replica has crashed. Then the available replica with the longest log \
+         becomes the leader, which can lose acknowledged records. -1 means no limit. All nodes \
+         use the same value.",
+    )
+    .unit(Unit::Milliseconds)
+    .dynamic(Dynamic::ClusterWide),
+    ConfigKey::new(
+        "recovery.replica.wait.ms",
+        Kind::Long(-1, i64::MAX),
+        Some("30000"),
+        "How long a partition waits after an outage for its other replicas, if two of its last \
+         in-sync replicas are back. With -1, a partition waits for all of them, also after a \
+         clean shutdown and with `min.insync.replicas=1`. All nodes use the same value.",
+    )
+    .unit(Unit::Milliseconds)
+    .dynamic(Dynamic::ClusterWide),
+    ConfigKey::new(
         "registry.addr",
         Kind::Text,
         None,

@@ -274,6 +274,8 @@ fn holds_only_replicas(image: &MetadataImage, id: NodeId) -> Option<ApiError> {
 enum End {
     /// Nobody hears from it.
     Silent,
+    /// As `Whole`, after a clean shutdown.
+    Clean { epoch: i64 },
     /// It begins anew with everything that it had, and all that it acknowledged is on the disk but
     /// for topics that are synced since this offset or later.
     Whole { epoch: i64 },
@@ -290,7 +292,10 @@ impl End {
         let epoch = earlier.map_or(-1, |broker| broker.epoch);
         if registration.previous_epoch == earlier.map(|broker| BrokerEpoch(broker.epoch)) {
             let synced_at = registration.synced_at.unwrap_or_default();
-            Self::Whole { epoch: epoch.max(synced_at.0) }
+            let is_clean = earlier.is_some()
+                && registration.clean_shutdown_epoch == registration.previous_epoch;
+            let epoch = epoch.max(synced_at.0);
+            if is_clean { Self::Clean { epoch } } else { Self::Whole { epoch } }
         } else {
             Self::Unclean { epoch }
         }
@@ -349,6 +354,7 @@ impl Draft {
             },
             |revision| match end {
                 End::Silent => revision.take_out(id),
+                End::Clean { epoch } => revision.take_out_clean(id, epoch),
                 End::Whole { epoch } => revision.take_out_whole(id, epoch),
                 End::Unclean { epoch } => revision.take_out_unclean(id, epoch),
                 End::Gone => revision.bereave(id),
@@ -370,7 +376,7 @@ impl Draft {
             |partition| partition.isr.contains(&id) && partition.isr.len() > 1,
             |revision| {
                 revision.take_out(id);
-                revision.is_confirmed = true;
+                revision.confirmed_by = Some(id);
             },
         );
         let moved = !records.is_empty();

@@ -82,7 +82,7 @@ fn changed(
     let rules = Rules::of(image, environment, topic.name.as_str());
     let mut revision = rules.revise(partition);
     revision.next.isr = isr;
-    revision.is_confirmed = true;
+    revision.confirmed_by = Some(sender);
     Ok(revision.record(topic.id, wanted.index))
 }
 

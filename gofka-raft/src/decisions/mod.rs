@@ -91,9 +91,10 @@ pub use topics::{create_topics, delete_topics};
 pub(crate) use trust::{change_trust, review_trust};
 pub(crate) use users::alter_users;
 
-/// What is acknowledged, and who may lead after that, depends on these settings of topics: all
-/// nodes have the same.
-pub const AGREED_SETTINGS: [&str; 2] = ["min.insync.replicas", "durability"];
+/// What is acknowledged, and who may lead after that, depends on these settings: all nodes have the
+/// same.
+pub const AGREED_SETTINGS: [&str; 4] =
+    ["min.insync.replicas", "durability", "recovery.replica.wait.ms", "recovery.max.wait.ms"];
 
 /// Features as they are finalized once all brokers know them: Kafka 4.3's metadata records are what
 /// is written, and each end of a transaction raises its producer's epoch (KIP-890).
@@ -115,6 +116,9 @@ pub const SECURITY_FEATURE: &str = "gofka.security.version";
 /// Finalized once all members of a cluster can compare logs before an election, and can check each
 /// other's metadata (ADR 21). It keeps earlier releases out. Clients are not told of it.
 pub const RECOVERY_FEATURE: &str = "gofka.recovery.version";
+/// The level of [`RECOVERY_FEATURE`] that brokers support. Level 2 is not finalized, because it
+/// adds no record: its rules apply while all registered brokers support it.
+pub const RECOVERY_LEVEL_MAX: i16 = 2;
 
 /// ACLs or quotas that one request may change.
 const CHANGES_MAX: usize = 10_000;

@@ -4,11 +4,15 @@
 //! A caller says what a partition shall become. What follows from that is added here: the end of a
 //! reassignment, the eligible leaders outside the ISR (KIP-966), the leader, and its epoch.
 
+use std::ops::Range;
+
 use gofka_core::ids::{LeaderEpoch, NodeId, PartitionIndex, TopicId, Uuid};
 
 use super::durability::synced_since;
 use super::{Draft, Environment, placement};
-use crate::image::{ConfigMap, ConfigResource, LOST_DIRECTORY, MetadataImage, PartitionImage};
+use crate::image::{
+    ConfigMap, ConfigResource, LOST_DIRECTORY, MetadataImage, PartitionImage, RecoveryWaits,
+};
 use crate::record::{MetadataRecord, PartitionChange};
 
 /// How a leader is looked for.
@@ -28,17 +32,20 @@ pub(super) enum Election {
         leader: NodeId,
         /// Another replica may have acknowledged records that this one lacks.
         is_unclean: bool,
+        /// An operator has given up the replicas that are absent.
+        is_forced: bool,
     },
 }
 
-/// An election that an operator has forced skips so many leader epochs. If the metadata was rolled
-/// back, an absent replica may have records of epochs that the controller does not know it has
-/// used.
-const SKIPPED_EPOCHS: i32 = 1_000;
+/// An election without all replicas skips a random number of leader epochs in this range. If the
+/// metadata was rolled back, an absent replica may have records of epochs that the controller does
+/// not know it has used, also after a skip of its own.
+const SKIPPED_EPOCHS: Range<u32> = 1_000..10_000;
 
 /// What decides about the partitions of one topic.
 pub(super) struct Rules<'a> {
     image: &'a MetadataImage,
+    environment: Environment<'a>,
     min_insync: usize,
     unclean: bool,
     /// What brokers that registered later than this have acknowledged is on disk, whatever happens
@@ -49,10 +56,11 @@ pub(super) struct Rules<'a> {
 }
 
 impl<'a> Rules<'a> {
-    pub(super) fn of(image: &'a MetadataImage, environment: Environment<'_>, topic: &str) -> Self {
+    pub(super) fn of(image: &'a MetadataImage, environment: Environment<'a>, topic: &str) -> Self {
         let config = image.topic_config(topic, environment.node, environment.fixed);
         Self {
             image,
+            environment,
             min_insync: config.min_insync_replicas as usize,
             unclean: config.unclean_leader_election,
             synced_since: synced_since(&config, image.configs_of(&ConfigResource::topic(topic))),
@@ -63,6 +71,14 @@ impl<'a> Rules<'a> {
     /// Whether the topic rather loses records than has no leader.
     pub(super) fn allow_unclean(&self) -> bool {
         self.unclean
+    }
+
+    /// Whether a partition waits for all of its last in-sync replicas, by an operator's choice or
+    /// until an upgrade is complete.
+    pub(super) fn waits_for_all(&self) -> bool {
+        let Environment { node, fixed, .. } = self.environment;
+        !self.image.can_limit_waits()
+            || RecoveryWaits::of(&self.image.broker_layers(node, fixed)).for_replicas.is_none()
     }
 
     /// How many have to be in sync before anything is acknowledged.
@@ -80,7 +96,8 @@ impl<'a> Rules<'a> {
             election,
             lost: None,
             is_bare: false,
-            is_confirmed: false,
+            restarted: None,
+            confirmed_by: None,
         }
     }
 }
@@ -97,8 +114,11 @@ pub(super) struct Revision<'a> {
     lost: Option<NodeId>,
     /// It has none of them any more, nor ever will.
     is_bare: bool,
-    /// A running member of the ISR asks for it, so the ISR is not left over from before an outage.
-    pub(super) is_confirmed: bool,
+    /// Has restarted after a clean shutdown.
+    restarted: Option<NodeId>,
+    /// This running member of the ISR asks for it, so the ISR is not left over from before an
+    /// outage.
+    pub(super) confirmed_by: Option<NodeId>,
 }
 
 impl Revision<'_> {
@@ -150,6 +170,17 @@ impl Revision<'_> {
                 self.give_up(node);
             }
             _ => self.take_out(node),
+        }
+    }
+
+    /// Takes out `node`, which has restarted after a clean shutdown. It stays eligible, but leads
+    /// only after a comparison of the logs.
+    pub(super) fn take_out_clean(&mut self, node: NodeId, epoch: i64) {
+        if self.rules.image.can_limit_waits() && self.now.replicas.len() > 1 {
+            self.take_out(node);
+            self.restarted = Some(node);
+        } else {
+            self.take_out_whole(node, epoch);
         }
     }
 
@@ -244,8 +275,8 @@ impl Revision<'_> {
     }
 
     /// Notes the replicas that leave the ISR or the ELR, because they may have records that a
-    /// restarted replica has lost. They are forgotten when a running leader has an in-sync
-    /// follower.
+    /// restarted replica has lost. They are forgotten when a running leader confirms an ISR that
+    /// acknowledges records. A member of the ELR is noted too once it has restarted.
     fn find_last_known(&mut self) {
         let (now, next) = (self.now, &mut self.next);
         let was_eligible = |node: &NodeId| now.elr.contains(node) || now.isr.contains(node);
@@ -263,9 +294,17 @@ impl Revision<'_> {
             && next.isr.is_empty()
             && next.elr.is_empty()
             && self.rules.min_insync_of(next) <= 1;
-        if is_last_gone || (self.is_confirmed && next.isr.len() > 1) {
+        let rules = self.rules;
+        let is_confirmed = self.confirmed_by.is_some_and(|node| {
+            let writes_alone = next.isr == [node] && rules.min_insync_of(next) <= 1;
+            next.isr.len() > 1 || (writes_alone && !rules.waits_for_all())
+        });
+        if is_last_gone || is_confirmed {
             known.clear();
         }
+        let has_restarted =
+            |node: &&NodeId| self.restarted == Some(**node) || now.is_back_clean(**node);
+        known.extend(next.elr.iter().filter(has_restarted));
         next.last_known_elr = known;
     }
 
@@ -303,20 +342,29 @@ impl Revision<'_> {
         next.leader = leader;
     }
 
-    /// After an unclean election the other replicas are not waited for again, and they keep what
-    /// they truncate.
+    /// After an unclean election the other replicas keep what they truncate. They are waited for
+    /// again, unless an operator has given them up: the leader may lose records before one has
+    /// caught up.
     fn note_election_of_incomplete(&mut self, leader: NodeId) {
         if !self.rules.compares_logs {
             return;
         }
-        let next = &mut self.next;
+        let (next, rules) = (&mut self.next, self.rules);
         let skipped = match self.election {
             _ if next.replicas.len() == 1 => None,
             Election::Compared { is_unclean: false, .. } => None,
-            Election::Compared { .. } | Election::Forced => Some(SKIPPED_EPOCHS),
+            Election::Compared { .. } | Election::Forced => {
+                let Range { start, end } = SKIPPED_EPOCHS;
+                Some((start + rules.environment.random() % (end - start)).cast_signed())
+            }
             Election::Online | Election::Preferred | Election::Unclean => Some(0),
         };
-        next.last_known_elr.retain(|node| *node != leader && skipped.is_none());
+        let stays = |node: NodeId| match self.election {
+            Election::Compared { is_forced, .. } => !is_forced || rules.image.is_live(node),
+            _ => skipped.is_none(),
+        };
+        next.last_known_elr = next.last_in_sync();
+        next.last_known_elr.retain(|node| *node != leader && stays(*node));
         if let Some(skipped) = skipped {
             next.unclean_epoch = Some(LeaderEpoch(next.leader_epoch.0.saturating_add(1 + skipped)));
         }
@@ -326,7 +374,10 @@ impl Revision<'_> {
     fn complete_leader(&self) -> Option<NodeId> {
         let next = &self.next;
         let complete = if next.isr.is_empty() { &next.elr } else { &next.isr };
-        let may_lead = |node: &NodeId| complete.contains(node) && self.can_serve(*node);
+        let is_to_compare = |node: NodeId| self.rules.compares_logs && next.is_back_clean(node);
+        let may_lead = |node: &NodeId| {
+            complete.contains(node) && !is_to_compare(*node) && self.can_serve(*node)
+        };
         let stays = self.now.leader.filter(may_lead);
         let mut in_order = next.replicas.iter().copied();
         match self.election {

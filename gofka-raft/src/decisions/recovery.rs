@@ -1,4 +1,4 @@
-//! Elects a leader by comparing logs, when no replica is known to be complete (ADR 21, KIP-966).
+//! Elects a leader by comparing logs, when no replica is known to be complete (ADR 29, KIP-966).
 //!
 //! A replica is known to be complete only while the process runs that was in the ISR. A process
 //! that starts may run on a restored or damaged disk, and its own files cannot prove otherwise. One
@@ -9,7 +9,7 @@ use gofka_core::replica::{LogOrder, LogSummary};
 
 use super::partition_change::{self, Election, Rules};
 use super::{Decision, Draft, Environment, RECOVERY_FEATURE};
-use crate::image::{MetadataImage, PartitionImage};
+use crate::image::{MetadataImage, PartitionImage, Returned};
 use crate::record::MetadataRecord;
 use crate::request_types::{LogComparison, ReplicaSummary};
 
@@ -19,9 +19,9 @@ pub fn raise_recovery_feature(image: &MetadataImage) -> Decision<()> {
     super::finalize_features(image, &[(RECOVERY_FEATURE, 1)])
 }
 
-/// Elects the replica with the longest log in each partition. Without `is_forced`, a partition
-/// needs the summary of every replica that it waits for. Tells for each whether it has got a
-/// leader.
+/// Elects the replica with the longest log in each partition. Without `is_forced`, one of the
+/// compared logs must be known to be complete. The caller has given the other replicas their time
+/// to return. Tells for each partition whether it has got a leader.
 pub fn elect_by_logs(
     image: &MetadataImage,
     environment: Environment<'_>,
@@ -55,15 +55,23 @@ fn elect(
         comparison.logs.iter().find(|log| log.node == node && log.broker_epoch.0 == epoch)
     };
     let logs: Vec<&ReplicaSummary> = image.usable_replicas(partition).filter_map(current).collect();
-    let has_log = |node: &NodeId| logs.iter().any(|log| log.node == *node);
-    let known = &partition.last_known_elr;
-    let has_all = !known.is_empty() && partition.elr.iter().chain(known).all(has_log);
-    if !has_all && !is_forced {
+    let has_log = |node: NodeId| logs.iter().any(|log| log.node == node);
+    let rules = Rules::of(image, environment, topic.name.as_str());
+    let known = partition.last_in_sync();
+    // Each acknowledged record was on the replicas that left the ISR last.
+    let complete = rules.min_insync_of(partition).max(partition.elr.len());
+    let eligible = &known[known.len().saturating_sub(complete)..];
+    let returned = partition.returned(has_log);
+    let is_enough = match returned {
+        Returned::All => true,
+        Returned::Clean | Returned::Two => {
+            eligible.iter().copied().any(has_log) && !rules.waits_for_all()
+        }
+        Returned::One | Returned::Nobody => false,
+    };
+    if !is_enough && !is_forced {
         return None;
     }
-    let rules = Rules::of(image, environment, topic.name.as_str());
-    // Each acknowledged record was on the replicas that left the ISR last.
-    let eligible = &known[known.len().saturating_sub(rules.min_insync_of(partition))..];
     let is_better = |one, other| is_better((one, other), &logs, eligible);
     let all = logs.iter().copied();
     let best = all.reduce(|best, log| if is_better(log, best) { log } else { best })?;
@@ -72,8 +80,10 @@ fn elect(
         order => order == LogOrder::Longer,
     };
     let mut revision = rules.revise(partition);
-    let is_unclean = !has_all || logs.iter().any(may_lose);
-    revision.election = Election::Compared { leader: best.node, is_unclean };
+    // A replica that wrote alone has no witness. If it was restored, an absent replica has more.
+    let lacks_witness = known.len() == 1 && logs.len() < partition.replicas.len();
+    let is_unclean = returned != Returned::All || lacks_witness || logs.iter().any(may_lose);
+    revision.election = Election::Compared { leader: best.node, is_unclean, is_forced };
     revision.record(topic.id, comparison.index)
 }
 
@@ -101,11 +111,12 @@ fn is_better(
 }
 
 impl Draft {
-    /// Forgets the former ISR members of the partitions that `id` leads with an in-sync follower.
+    /// Forgets the former ISR members of the partitions that `id` leads, where their ISR is
+    /// enough.
     pub(super) fn confirm_leader(&mut self, environment: Environment<'_>, id: NodeId) {
         let concerned = |partition: &PartitionImage| partition.awaits_confirmation_by(id);
         let records = partition_change::revise(&self.image, environment, concerned, |revision| {
-            revision.is_confirmed = true;
+            revision.confirmed_by = Some(id);
         });
         self.add_changes(environment, records);
     }

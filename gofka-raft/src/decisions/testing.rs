@@ -47,6 +47,7 @@ pub(crate) fn registration(id: i32, incarnation: u128) -> BrokerRegistration {
         missing: Vec::new(),
         settings: BTreeMap::new(),
         unfenced: false,
+        clean_shutdown_epoch: None,
     }
 }
 

@@ -27,6 +27,7 @@ use gofka_core::quota::Quotas;
 use serde::{Deserialize, Serialize};
 
 pub use balancer::{BalancerState, PartitionId};
+pub use recovery::{RecoveryWaits, Returned};
 pub use replay::ReplayError;
 pub(crate) use schema_store::marks_schema_store;
 pub use tiering::{BucketState, StoredLogs, TIERING_FEATURE};

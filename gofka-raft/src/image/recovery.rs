@@ -2,15 +2,26 @@
 //!
 //! Asked by the controller's `decisions/recovery.rs`, and by the brokers that collect the logs.
 
+use std::time::Duration;
+
+use gofka_core::config::{ConfigLayers, broker_setting};
 use gofka_core::ids::{NodeId, PartitionIndex};
 
 use super::{MetadataImage, PartitionImage, TopicImage};
-use crate::decisions::RECOVERY_FEATURE;
+use crate::decisions::{RECOVERY_FEATURE, RECOVERY_LEVEL_MAX};
 
 impl MetadataImage {
     /// Whether all nodes run a release that compares logs before a restarted replica leads.
     pub fn compares_logs(&self) -> bool {
         self.features.contains_key(RECOVERY_FEATURE)
+    }
+
+    /// Whether all brokers run a release whose voters raise their generation each second. Only then
+    /// may a partition do without one of its last in-sync replicas (ADR 29).
+    pub fn can_limit_waits(&self) -> bool {
+        let supports = |range: &(i16, i16)| range.1 >= RECOVERY_LEVEL_MAX;
+        let mut all = self.brokers.values().map(|broker| broker.features.get(RECOVERY_FEATURE));
+        self.compares_logs() && all.all(|range| range.is_some_and(supports))
     }
 
     /// All partitions without a leader.
@@ -43,20 +54,82 @@ impl MetadataImage {
         awaited
     }
 
-    /// The broker that has to collect the logs of a partition without a leader, once the partition
-    /// waits for no replica.
+    /// The broker that collects the logs of a partition without a leader.
     pub fn collector_of(&self, partition: &PartitionImage) -> Option<NodeId> {
-        let is_ready = self.compares_logs()
-            && !partition.last_known_elr.is_empty()
-            && self.awaited_replicas(partition).is_empty();
-        self.usable_replicas(partition).next().filter(|_| is_ready)
+        self.usable_replicas(partition).next().filter(|_| self.compares_logs())
+    }
+}
+
+/// Which of the last in-sync replicas of a partition are back.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Returned {
+    /// All of them.
+    All,
+    /// One that was complete when it shut down cleanly.
+    Clean,
+    /// At least two. Only one disk is assumed to be restored or damaged.
+    Two,
+    /// Only one, which may have lost records.
+    One,
+    /// None of them.
+    Nobody,
+}
+
+/// How long a partition waits for its last in-sync replicas. `None` is no limit.
+#[derive(Clone, Copy, Debug)]
+pub struct RecoveryWaits {
+    /// `recovery.replica.wait.ms`
+    pub for_replicas: Option<Duration>,
+    /// `recovery.max.wait.ms`
+    pub at_most: Option<Duration>,
+}
+
+impl RecoveryWaits {
+    /// The values that apply on one node.
+    pub fn of(layers: &ConfigLayers<'_>) -> Self {
+        let limit = |setting| {
+            let millis: i64 = layers.number(setting)?;
+            u64::try_from(millis).ok().map(Duration::from_millis)
+        };
+        Self {
+            for_replicas: limit(broker_setting::RECOVERY_REPLICA_WAIT_MS),
+            at_most: limit(broker_setting::RECOVERY_MAX_WAIT_MS),
+        }
     }
 }
 
 impl PartitionImage {
-    /// Whether `node` has to confirm by a heartbeat that it leads with an in-sync follower. Until
-    /// then the ISR may consist of processes that have ended, and its former members are needed.
+    /// The replicas that were in the last confirmed ISR and have left it, the complete ones last.
+    pub fn last_in_sync(&self) -> Vec<NodeId> {
+        let incomplete = self.last_known_elr.iter().filter(|node| !self.elr.contains(node));
+        incomplete.chain(&self.elr).copied().collect()
+    }
+
+    /// Whether `node` is eligible, and has restarted after a clean shutdown. Such a replica is in
+    /// both the ELR and the last known ELR.
+    pub fn is_back_clean(&self, node: NodeId) -> bool {
+        self.elr.contains(&node) && self.last_known_elr.contains(&node)
+    }
+
+    /// Which of the last in-sync replicas are among those that are `present`.
+    pub fn returned(&self, present: impl Fn(NodeId) -> bool) -> Returned {
+        let mut known = self.last_in_sync();
+        let all = known.len();
+        known.retain(|node| present(*node));
+        match known.len() {
+            0 => Returned::Nobody,
+            count if count == all => Returned::All,
+            _ if known.iter().any(|node| self.is_back_clean(*node)) => Returned::Clean,
+            1 => Returned::One,
+            _ => Returned::Two,
+        }
+    }
+
+    /// Whether `node` has to confirm by a heartbeat that it leads. Until then the ISR may consist
+    /// of processes that have ended, and its former members are needed.
     pub fn awaits_confirmation_by(&self, node: NodeId) -> bool {
-        self.leader == Some(node) && self.isr.len() > 1 && !self.last_known_elr.is_empty()
+        self.leader == Some(node)
+            && (self.isr.len() > 1 || self.elr.is_empty())
+            && self.last_known_elr.iter().any(|former| !self.elr.contains(former))
     }
 }

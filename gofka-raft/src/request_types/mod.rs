@@ -184,6 +184,10 @@ pub struct BrokerRegistration {
     /// It may lead at once, and takes the place of an earlier process: for a node that is alone,
     /// whose controller is in the same process.
     pub unfenced: bool,
+    /// Its registration before this one, if that process shut down cleanly and its logs are
+    /// unchanged. The requests of earlier releases end before this field.
+    #[serde(deserialize_with = "crate::optional_field::if_told")]
+    pub clean_shutdown_epoch: Option<BrokerEpoch>,
 }
 
 /// A password of a user changes.

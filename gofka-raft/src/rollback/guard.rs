@@ -5,9 +5,14 @@
 //! vote could elect a leader that lacks them. There is no IO here; the simulator runs this too.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::time::Duration;
 
 use gofka_core::ids::{NodeId, Uuid};
+use gofka_core::time::MonotonicMs;
 use serde::{Deserialize, Serialize};
+
+/// How long a generation of a running voter lasts.
+pub(super) const GENERATION_INTERVAL: Duration = Duration::from_secs(1);
 
 /// A position in the metadata log, ordered as Raft orders logs in an election.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
@@ -21,7 +26,7 @@ pub struct LogPosition {
 /// Two numbers of a voter that only a restore can lower.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Progress {
-    /// Raised whenever the voter has caught up after a start.
+    /// Raised when the voter has caught up after a start, and each second from then on.
     pub generation: u64,
     /// The number of committed entries in its log.
     pub committed: u64,
@@ -70,6 +75,7 @@ pub struct RollbackGuard {
     stored: Evidence,
     evidence: Evidence,
     is_current: bool,
+    advanced_at: MonotonicMs,
     /// This member has dropped a diverged log, or an operator has accepted the loss.
     special: Option<Special>,
     /// The most that another member has seen of this one.
@@ -96,6 +102,7 @@ impl RollbackGuard {
             evidence: stored.clone(),
             stored,
             is_current: false,
+            advanced_at: MonotonicMs::default(),
             special: is_rebuilding.then_some(Special::Rebuilding),
             required: Progress::default(),
             committed: LogPosition::default(),
@@ -200,6 +207,15 @@ impl RollbackGuard {
         }
     }
 
+    /// Begins the next generation, if one is due. A snapshot that is older than that then shows,
+    /// even if the metadata has not changed since.
+    pub fn advance(&mut self, now: MonotonicMs) {
+        if self.is_current && now.since(self.advanced_at) >= GENERATION_INTERVAL {
+            self.advanced_at = now;
+            self.evidence.generation = self.evidence.generation.saturating_add(1);
+        }
+    }
+
     /// Whether this member has caught up since it started.
     pub fn is_current(&self) -> bool {
         self.is_current
@@ -293,6 +309,18 @@ mod tests {
         assert!(!votes(&guard));
         guard.hear(WITNESS, true, &Testimony::Unsupported);
         assert!(votes(&guard));
+    }
+
+    #[test]
+    fn a_voter_that_has_caught_up_begins_a_generation_each_second() {
+        let mut own = guard(OWN, 3);
+        own.advance(MonotonicMs(1_000));
+        assert_eq!(own.unstored(), None);
+        own.caught_up();
+        for (now, generation) in [(1_000, 5), (1_999, 5), (2_000, 6)] {
+            own.advance(MonotonicMs(now));
+            assert_eq!(own.unstored().unwrap().generation, generation);
+        }
     }
 
     #[test]

@@ -11,7 +11,9 @@ pub(crate) mod divergence;
 pub(crate) mod feature;
 mod guard;
 pub(crate) mod only_voter;
+mod outage_clock;
 pub(crate) mod rebuild;
 pub(crate) mod witness;
 
 pub use guard::{Evidence, LogPosition, Progress, Report, RollbackGuard, Testimony};
+pub use outage_clock::{Due, OutageClock};

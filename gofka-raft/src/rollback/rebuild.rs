@@ -74,11 +74,7 @@ fn lost_uploads(diverged: &MetadataImage, current: &MetadataImage) -> Vec<Tierin
 fn lost_topic(image: &MetadataImage, topic: &TopicImage) -> LostTopic {
     let partition = |partition: &PartitionImage| LostPartition {
         replicas: partition.replicas.clone(),
-        in_sync: [&partition.last_known_elr, &partition.elr, &partition.isr]
-            .into_iter()
-            .flatten()
-            .copied()
-            .collect(),
+        in_sync: [partition.last_in_sync(), partition.isr.clone()].concat(),
         leader_epoch: partition.leader_epoch,
     };
     LostTopic {

@@ -1,8 +1,8 @@
 //! Exchanges and stores the evidence of [`RollbackGuard`], and reports a voter that has to wait.
 //!
 //! One task, owned by the controller. Until this member has caught up, the task asks all members
-//! what they have seen of it. After that, a voter asks the other voters how far they are whenever
-//! the metadata has changed.
+//! what they have seen of it. After that, a voter asks the other voters how far they are each
+//! second, and whenever the metadata has changed.
 
 use std::collections::BTreeSet;
 use std::fs;
@@ -14,6 +14,7 @@ use futures_util::future::join_all;
 use gofka_core::ids::NodeId;
 use gofka_core::rollback_files::{ACCEPTED, WAITING};
 
+use super::guard::GENERATION_INTERVAL;
 use super::{Evidence, RollbackGuard, Testimony, divergence};
 use crate::log::replace_file;
 use crate::network::messages::Handshake;
@@ -25,8 +26,6 @@ const EVIDENCE: &str = "rollback-evidence";
 const GREET_TIMEOUT: Duration = Duration::from_millis(300);
 /// The shortest time between two rounds of greetings.
 const PAUSE: Duration = Duration::from_millis(200);
-/// The longest time between two rounds, in case one has missed a voter.
-const IDLE_PAUSE: Duration = Duration::from_secs(10);
 /// A restored voter reports its wait after so many rounds without a leader.
 const QUIET_ROUNDS: u32 = 5;
 
@@ -55,12 +54,13 @@ pub(crate) async fn run(node: Arc<Node>) {
         if is_witness && store(&node).await {
             // The first greeting asks the other voters to note the new generation at once.
             ask(&node, &node.other_voters(), !std::mem::replace(&mut has_announced, true)).await;
+            node.guard.lock().advance(node.now());
             store(&node).await;
         }
         tokio::select! {
             changed = images.changed() => if changed.is_err() { return },
             () = node.new_generation.notified() => continue,
-            () = tokio::time::sleep(IDLE_PAUSE), if is_witness => {}
+            () = tokio::time::sleep(GENERATION_INTERVAL), if is_witness => continue,
         }
         tokio::select! {
             () = tokio::time::sleep(PAUSE) => {}

@@ -92,7 +92,7 @@ requests! {
     RegisterBroker { registration: registration() }
         = b"\x05\x02\x10iiiiiiiiiiiiiiii\x01\x08listener\x04host\x02\x06\x01\x04rack\x01\x07\
           feature\x08\n\x01\x10dddddddddddddddd\x01\n\x01\x0c\x01\x10tttttttttttttttt\x06\x01\x03\
-          key\x05value\x01",
+          key\x05value\x01\x01\n",
         Ok(EPOCH) => b"\x00\x00\n\x12";
     Heartbeat { heartbeat: heartbeat() } = b"\x06\x02\n\x0c\x01\x00",
         Ok(HeartbeatAnswer { is_caught_up: true, is_fenced: false, should_shut_down: false })
@@ -271,7 +271,15 @@ fn registration() -> BrokerRegistration {
         missing: vec![(TOPIC, PARTITION)],
         settings: [(text("key"), text("value"))].into(),
         unfenced: true,
+        clean_shutdown_epoch: Some(EPOCH),
     }
+}
+
+#[test]
+fn a_registration_of_an_earlier_release_has_no_clean_shutdown() {
+    let bytes = postcard::to_stdvec(&registration()).unwrap();
+    let read: BrokerRegistration = postcard::from_bytes(&bytes[..bytes.len() - 2]).unwrap();
+    assert_eq!(read, BrokerRegistration { clean_shutdown_epoch: None, ..registration() });
 }
 
 fn heartbeat() -> BrokerHeartbeat {

@@ -8,7 +8,7 @@ use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
 use gofka_core::config::{Setting, broker_setting};
-use gofka_core::ids::NodeId;
+use gofka_core::ids::{BrokerEpoch, NodeId};
 use gofka_core::user_messages;
 use gofka_raft::image::trust::Encryption;
 use gofka_raft::{
@@ -284,6 +284,24 @@ fn unusable_raft_dir(dir: &Path, error: &std::io::Error) -> RunError {
     RunError::new(format!("metadata directory {dir} cannot be used: {why}"))
 }
 
+/// Registers the broker and opens its logs, on the metadata that is returned.
+async fn register_and_open(
+    common: &Common,
+    controller: &Controller,
+    dirs: &Arc<LogDirs>,
+    endpoints: Vec<Endpoint>,
+) -> Result<(BrokerEpoch, Arc<MetadataImage>, Partitions, Tiering), RunError> {
+    let register = || registration::register(&common.config, controller, dirs, endpoints.clone());
+    let mut epoch = register().await?;
+    let image = controller.image();
+    let (partitions, tiering) = open_partitions(common, controller, dirs.clone(), &image).await?;
+    if dirs.has_lost_synced_records() && image.compares_logs() {
+        // The first registration may have claimed a clean shutdown. This one does not.
+        epoch = register().await?;
+    }
+    Ok((epoch, image, partitions, tiering))
+}
+
 async fn open_partitions(
     Common { config, clock, metrics, store, .. }: &Common,
     controller: &Controller,
@@ -347,9 +365,8 @@ impl Broker {
     ) -> Result<Arc<Self>, RunError> {
         let Common { config, clock, metrics, logging, .. } = common.clone();
         let Metadata { node, dirs, raft_lock, controller, calls, trust } = metadata;
-        let epoch = registration::register(&config, &controller, &dirs, endpoints).await?;
-        let image = controller.image();
-        let (partitions, tiering) = open_partitions(&common, &controller, dirs, &image).await?;
+        let (epoch, image, partitions, tiering) =
+            Box::pin(register_and_open(&common, &controller, &dirs, endpoints)).await?;
         let links = Arc::new(ClusterLinks { controller: controller.clone(), calls, epoch });
         let replication = Replication::start(ReplicationOptions {
             node,

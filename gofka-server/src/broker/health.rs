@@ -2,7 +2,9 @@
 //!
 //! Read by `http/` for each request, also while the node still starts.
 
-use gofka_raft::{Controller, RaftState, RpcServer};
+use std::collections::BTreeSet;
+
+use gofka_raft::{Controller, MetadataImage, RaftState, RpcServer};
 
 use super::Broker;
 use crate::http::{Component, Health, Status};
@@ -21,6 +23,9 @@ pub(super) fn of_broker(broker: Option<&Broker>, rpc_server: &RpcServer) -> Heal
         _ if broker.trust.keyring().is_own_key_revoked() => {
             component("broker", Status::Unhealthy, "the cluster has revoked this node's key")
         }
+        _ if image.leaderless().next().is_some() => {
+            component("broker", Status::Degraded, &offline_partitions(&image))
+        }
         _ if awaited > 0 => {
             let detail =
                 format!("serving; replicas that have not caught up since startup: {awaited}");
@@ -28,9 +33,18 @@ pub(super) fn of_broker(broker: Option<&Broker>, rpc_server: &RpcServer) -> Heal
         }
         _ => component("broker", Status::Healthy, "serving"),
     };
-    let ready = serving.status == Status::Healthy && awaited == 0;
+    let ready = serving.status != Status::Unhealthy && awaited == 0;
     let components = vec![serving, raft(&broker.controller), storage(broker)];
     Health { components, ready }
+}
+
+/// How many partitions have no leader, and which nodes they wait for.
+fn offline_partitions(image: &MetadataImage) -> String {
+    let awaited = image.leaderless().flat_map(|(_, _, it)| image.awaited_replicas(it));
+    let awaited: BTreeSet<_> = awaited.collect();
+    let count = format!("serving; offline partitions: {}", image.leaderless().count());
+    let waits = awaited.iter().map(|node| format!("waiting for node {node}"));
+    [count].into_iter().chain(waits).collect::<Vec<_>>().join("; ")
 }
 
 /// The health of a controller without a broker; `None` while the controller still starts.

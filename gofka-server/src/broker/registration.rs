@@ -6,7 +6,8 @@ use gofka_core::ids::{NodeId, Offset, PartitionIndex, TopicId, TopicPartition, U
 use gofka_core::security::PlainAccess;
 use gofka_raft::{
     AGREED_SETTINGS, BrokerEpoch, BrokerRegistration, ConfigResource, Controller, Endpoint,
-    FeatureRange, MetadataImage, RECOVERY_FEATURE, TIERING_FEATURE, began_to_sync,
+    FeatureRange, MetadataImage, RECOVERY_FEATURE, RECOVERY_LEVEL_MAX, TIERING_FEATURE,
+    began_to_sync,
 };
 use gofka_storage::LogDirs;
 
@@ -58,7 +59,7 @@ fn of(
         rack: Some(config.text(broker_setting::BROKER_RACK)).filter(|rack| !rack.is_empty()),
         features: api_versions::SUPPORTED_FEATURES
             .iter()
-            .chain([&(RECOVERY_FEATURE, FeatureRange { min: 0, max: 1 })])
+            .chain([&(RECOVERY_FEATURE, FeatureRange { min: 0, max: RECOVERY_LEVEL_MAX })])
             .chain(
                 config
                     .object_store
@@ -73,6 +74,7 @@ fn of(
         missing: missing_logs(&image, controller.node(), dirs),
         settings: settings.collect(),
         unfenced: controller.is_alone(),
+        clean_shutdown_epoch: dirs.clean_shutdown_epoch().map(BrokerEpoch),
     }
 }
 

@@ -24,6 +24,8 @@ pub(super) const DIFFERENCES: &[(&str, &[&str])] = &[
             "broker peers: ours",
             "broker raft.addr: ours",
             "broker raft.dir: ours",
+            "broker recovery.max.wait.ms: ours",
+            "broker recovery.replica.wait.ms: ours",
             "broker registry.addr: ours",
             "broker registry.addr.only: ours",
             "broker registry.enable: ours",

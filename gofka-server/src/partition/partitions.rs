@@ -361,6 +361,14 @@ impl Partitions {
             partitions.inner.flushers.iter().for_each(Flusher::stop);
             let dirs = &partitions.inner.options.dirs;
             let closed = dirs.close(|name| partitions.high_watermark_of(name));
+            let is_in_cluster = partitions.applied().borrow().brokers.len() > 1;
+            if closed.is_ok()
+                && is_in_cluster
+                && let Err(error) = dirs.note_segment_sizes()
+            {
+                tracing::warn!(%error, "could not record the sizes of the segments, so the next \
+                                        start counts as one after a crash");
+            }
             for partition in partitions.snapshot().here() {
                 partition.close(ErrorCode::NotLeaderOrFollower);
             }

@@ -42,6 +42,7 @@ mod replicas_agree;
 mod schema_ids;
 mod topics_before_tasks;
 mod uploaded_before_removed;
+mod waits_end;
 
 use crate::fact::Fact;
 use crate::history::History;
@@ -104,6 +105,7 @@ pub(crate) fn all() -> Vec<Box<dyn Invariant>> {
         Box::new(schema_ids::SchemaIds::default()),
         Box::new(topics_before_tasks::TopicsBeforeTasks),
         Box::new(uploaded_before_removed::UploadedBeforeRemoved),
+        Box::new(waits_end::WaitsEnd::default()),
     ]
 }
 

@@ -12,7 +12,7 @@ use gofka_core::leader_lease::times::HEARTBEAT;
 use gofka_core::time::MonotonicMs;
 use gofka_raft::{
     BrokerHeartbeat, BrokerRegistration, FeatureRange, MetadataImage, RECOVERY_FEATURE,
-    TIERING_FEATURE, TopicImage,
+    RECOVERY_LEVEL_MAX, TIERING_FEATURE, TopicImage,
 };
 use gofka_storage::{Claim, LogDirs};
 
@@ -162,9 +162,11 @@ impl Broker {
             if !self.is_caught_up {
                 return Some(Ask::Nothing);
             }
-            let recovery = cx.plan.is_upgraded.then_some(RECOVERY_FEATURE);
-            let features = recovery.into_iter().chain(cx.plan.tiering.map(|_| TIERING_FEATURE));
-            let features = features.map(|name| (name.to_owned(), FeatureRange { min: 0, max: 1 }));
+            let recovery = cx.plan.is_upgraded.then_some((RECOVERY_FEATURE, RECOVERY_LEVEL_MAX));
+            let tiering = cx.plan.tiering.map(|_| (TIERING_FEATURE, 1));
+            let features = recovery.into_iter().chain(tiering);
+            let features =
+                features.map(|(name, max)| (name.to_owned(), FeatureRange { min: 0, max }));
             return cx.plan.is_broker(self.node).then(|| {
                 Ask::Register(BrokerRegistration {
                     id: self.node,
@@ -178,6 +180,7 @@ impl Broker {
                     missing: Vec::new(),
                     settings: BTreeMap::new(),
                     unfenced: false,
+                    clean_shutdown_epoch: self.dirs.clean_shutdown_epoch().map(BrokerEpoch),
                 })
             });
         };
@@ -195,7 +198,7 @@ impl Broker {
         if self.is_open {
             let its = |name: &TopicPartition| self.replicas.values().find(|it| it.name == *name);
             let closed = self.dirs.close(|name| its(name).map(Replica::high_watermark));
-            closed.expect("the disk works");
+            closed.and_then(|()| self.dirs.note_segment_sizes()).expect("the disk works");
         }
         self.is_open
     }

@@ -11,6 +11,7 @@ use gofka_core::leader_lease::BrokerLeases;
 use gofka_core::time::MonotonicMs;
 use gofka_raft::decisions::{self, Decision, Environment};
 use gofka_raft::record::MetadataRecord;
+use gofka_raft::rollback::Due;
 use gofka_raft::{ElectionKind, MetadataImage};
 
 use super::balancing::Balancing;
@@ -197,10 +198,11 @@ fn decide(
             let decided = decisions::elect_leaders(image, environment, kind, Some(&all));
             (decided.records, Answer::Done)
         }
-        Ask::ElectByLogs(comparisons) => (
-            decisions::elect_by_logs(image, environment, &comparisons, false).records,
-            Answer::Done,
-        ),
+        Ask::ElectByLogs(comparisons, due) => {
+            let is_forced = due == Due::ForcedElection;
+            let decided = decisions::elect_by_logs(image, environment, &comparisons, is_forced);
+            (decided.records, Answer::Done)
+        }
         Ask::ChangeTiering(change) => {
             (decisions::change_tiering(image, &[change]).records, Answer::Done)
         }

@@ -7,6 +7,8 @@ use std::time::Duration;
 use gofka_core::ids::{BrokerEpoch, LeaderEpoch, NodeId};
 use gofka_core::replica::LogSummary;
 use gofka_core::time::MonotonicMs;
+use gofka_raft::image::RecoveryWaits;
+use gofka_raft::rollback::Due;
 use gofka_raft::{LogComparison, ReplicaSummary};
 
 use super::Node;
@@ -28,13 +30,35 @@ pub(super) struct Round {
 impl Node {
     /// Begins a round for the partitions that are due, or ends the one that is complete.
     pub(super) fn compare_logs(&mut self, cx: &mut Cx<'_>) {
-        let is_over = |round: &mut Round| round.asked.is_empty() || round.until <= cx.now.monotonic;
+        let now = cx.now.monotonic;
+        self.outages.note(&self.image, now);
+        let is_over = |round: &mut Round| round.asked.is_empty() || round.until <= now;
         if let Some(round) = self.round.take_if(is_over) {
-            let comparisons = round.comparisons.into_values().collect();
-            self.ask(cx, Why::Comparison, Ask::ElectByLogs(comparisons));
+            for kind in [Due::Election, Due::ForcedElection] {
+                let is_due = |(id, comparison): &(&PartitionId, &LogComparison)| {
+                    let responded = |node| comparison.logs.iter().any(|log| log.node == node);
+                    self.due(**id, responded, now) == Some(kind)
+                };
+                let due = round.comparisons.iter().filter(is_due);
+                let due: Vec<_> = due.map(|(_, comparison)| comparison.clone()).collect();
+                if !due.is_empty() {
+                    self.ask(cx, Why::Comparison, Ask::ElectByLogs(due, kind));
+                }
+            }
         } else if self.round.is_none() && self.broker.epoch.is_some() {
             self.round = self.begin_round(cx);
         }
+    }
+
+    fn due(
+        &self,
+        PartitionId { topic, index }: PartitionId,
+        present: impl Fn(NodeId) -> bool,
+        now: MonotonicMs,
+    ) -> Option<Due> {
+        let partition = self.image.topic_by_id(topic)?.partitions.get(index.0 as usize)?;
+        let waits = RecoveryWaits::of(&self.image.broker_layers(self.id, &self.around.fixed));
+        Due::of(partition, present, self.outages.waited((topic, index), now), waits)
     }
 
     fn begin_round(&self, cx: &mut Cx<'_>) -> Option<Round> {
@@ -42,11 +66,14 @@ impl Node {
         let mut comparisons = BTreeMap::new();
         let mut queries: BTreeMap<NodeId, Vec<(PartitionId, LeaderEpoch)>> = BTreeMap::new();
         for (topic, index, partition) in image.leaderless() {
-            if image.collector_of(partition) != Some(self.id) {
-                continue;
-            }
             let (topic, leader_epoch) = (topic.id, partition.leader_epoch);
             let id = PartitionId { topic, index };
+            let is_usable = |node| image.usable_replicas(partition).any(|usable| usable == node);
+            if image.collector_of(partition) != Some(self.id)
+                || self.due(id, is_usable, cx.now.monotonic).is_none()
+            {
+                continue;
+            }
             comparisons.insert(id, LogComparison { topic, index, leader_epoch, logs: Vec::new() });
             for node in image.usable_replicas(partition) {
                 queries.entry(node).or_default().push((id, leader_epoch));

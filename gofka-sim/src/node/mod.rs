@@ -36,6 +36,7 @@ use gofka_core::txn;
 use gofka_groups::group;
 use gofka_groups::share;
 use gofka_raft::MetadataImage;
+use gofka_raft::rollback::OutageClock;
 use gofka_storage::LogDirs;
 
 use asking::{Asked, Why};
@@ -67,6 +68,7 @@ pub(crate) struct Node {
     member: Member,
     witness: Witness,
     round: Option<Round>,
+    outages: OutageClock,
     /// Entries of the metadata log that the image has.
     applied: usize,
     image: Rc<MetadataImage>,
@@ -100,6 +102,7 @@ impl Node {
             around: Surroundings { node: id, fixed: cx.plan.fixed.clone() },
             witness: Witness::new(cx, id, &stored),
             round: None,
+            outages: OutageClock::default(),
             member: Member::new(id, cx.plan, stored, now),
             applied: 0,
             image: Rc::default(),

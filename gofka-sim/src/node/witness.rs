@@ -56,6 +56,7 @@ impl Witness {
 
     /// Stores the evidence, and sends it to the voters from time to time.
     pub(super) fn tick(&mut self, cx: &mut Cx<'_>, stored: &mut Stored) {
+        self.guard.advance(cx.now.monotonic);
         if let Some(evidence) = self.guard.unstored() {
             stored.evidence = evidence.clone();
             self.guard.note_stored(evidence);

@@ -140,7 +140,7 @@ pub(super) fn marker(epoch: i64) -> String {
     format!("{{\"version\":0,\"brokerEpoch\":{epoch}}}")
 }
 
-fn parse_marker(text: &str) -> Option<i64> {
+pub(super) fn parse_marker(text: &str) -> Option<i64> {
     let (_, rest) = text.split_once("\"brokerEpoch\":")?;
     let number = rest.trim_start().split([',', '}']).next()?;
     number.trim_end().parse().ok().filter(|epoch| *epoch != UNREGISTERED)

@@ -313,7 +313,11 @@ impl LogDirs {
         let work = || {
             while let Some(one) = pending.get(next.fetch_add(1, Ordering::Relaxed)) {
                 match open_one(one) {
-                    Ok(log) => opened.lock().push((one.place.partition.clone(), Arc::new(log))),
+                    Ok(log) => {
+                        let is_shorter = log.log_end_offset() < one.before.recovery_point;
+                        self.has_lost_synced_records.fetch_or(is_shorter, Ordering::Relaxed);
+                        opened.lock().push((one.place.partition.clone(), Arc::new(log)));
+                    }
                     Err(error) if error.is_transient() => {
                         next.store(pending.len(), Ordering::Relaxed);
                         *refused.lock() = Some(error);

@@ -6,6 +6,7 @@
 
 mod broker_epoch;
 mod checkpoints;
+mod clean_shutdown;
 mod close;
 mod compacted_start;
 mod create;
@@ -40,7 +41,7 @@ pub use preflight::any_log;
 use std::collections::{BTreeMap, HashMap};
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
-use std::sync::atomic::{AtomicI64, AtomicUsize, Ordering};
+use std::sync::atomic::{AtomicBool, AtomicI64, AtomicUsize, Ordering};
 
 /// Whose directories they are to be.
 #[derive(Clone, Debug)]
@@ -87,6 +88,8 @@ pub struct LogDirs {
     cluster_id: String,
     /// This process's registration, once it has one.
     epoch: AtomicI64,
+    /// `load` has found a log that ends before its recovery point.
+    has_lost_synced_records: AtomicBool,
     threads: usize,
     logs: RwLock<BTreeMap<TopicPartition, Arc<Log>>>,
     high_watermarks: RwLock<HashMap<TopicPartition, Offset>>,

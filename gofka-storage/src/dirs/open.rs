@@ -86,6 +86,7 @@ impl LogDirs {
             dirs: opened,
             cluster_id,
             epoch: AtomicI64::new(UNREGISTERED),
+            has_lost_synced_records: false.into(),
             threads: options.recovery_threads.max(1),
             logs: RwLock::default(),
             high_watermarks: RwLock::new(HashMap::new()),

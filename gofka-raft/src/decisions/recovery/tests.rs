@@ -1,14 +1,14 @@
 //! Which replicas a partition waits for after an outage, and which one is elected.
 
 use gofka_core::error::ErrorCode;
-use gofka_core::ids::{LeaderEpoch, Offset, PartitionIndex};
+use gofka_core::ids::{BrokerEpoch, LeaderEpoch, Offset, PartitionIndex};
 
 use super::*;
 use crate::decisions::testing::{Cluster, nodes, registration};
 use crate::request_types::{BrokerRegistration, FeatureRange};
 
 fn upgraded(id: i32, incarnation: u128) -> BrokerRegistration {
-    let features = [(RECOVERY_FEATURE.to_owned(), FeatureRange { min: 0, max: 1 })].into();
+    let features = [(RECOVERY_FEATURE.to_owned(), FeatureRange { min: 0, max: 2 })].into();
     BrokerRegistration { features, ..registration(id, incarnation) }
 }
 
@@ -73,6 +73,140 @@ fn awaited(cluster: &Cluster) -> Vec<NodeId> {
 }
 
 const OLD: &[(i32, i64)] = &[(0, 0)];
+const WAITS_FOR_ALL: (&str, &str) = ("recovery.replica.wait.ms", "-1");
+
+/// The broker restarts after a clean shutdown of the process that had `epoch`.
+fn restart_clean(cluster: &mut Cluster, id: i32, epoch: BrokerEpoch) {
+    let registration = BrokerRegistration {
+        previous_epoch: Some(epoch),
+        clean_shutdown_epoch: Some(epoch),
+        ..upgraded(id, 2 + cluster.image.offset.0 as u128)
+    };
+    cluster.register(&registration).unwrap();
+    cluster.catch_up(id);
+}
+
+/// Brokers 0 and 1 hand over and stop. Broker 2 stops last, and stays down.
+fn stopped_one_by_one(settings: &[(&str, &str)]) -> Cluster {
+    let mut cluster = cluster(settings);
+    for id in [0, 0, 1, 1] {
+        cluster.end(id);
+    }
+    cluster.fence(2);
+    restart(&mut cluster, 0);
+    cluster
+}
+
+#[test]
+fn two_of_the_last_in_sync_replicas_are_enough_whichever_registers_first() {
+    for order in [[0, 1, 2], [0, 2, 1], [1, 0, 2], [1, 2, 0], [2, 0, 1], [2, 1, 0]] {
+        let mut cluster = cluster(&[]);
+        for id in order {
+            if id == 0 { cluster.fence(0) } else { restart(&mut cluster, id) }
+        }
+        assert_eq!(compare(&mut cluster, &[(2, OLD, 5, 0)], false), None, "{order:?}");
+        let logs = [(2, OLD, 5, 0), (1, OLD, 9, 0)];
+        assert_eq!(compare(&mut cluster, &logs, false), Some(1), "{order:?}");
+        assert!(cluster.partition("a").unclean_epoch.is_some(), "broker 0 keeps what it truncates");
+        assert_eq!(awaited(&cluster), nodes(&[0]), "until broker 2 has caught up");
+    }
+}
+
+#[test]
+fn two_replicas_are_not_enough_if_the_third_may_have_written_alone() {
+    let mut cluster = cluster(&[("min.insync.replicas", "1")]);
+    restart(&mut cluster, 0);
+    restart(&mut cluster, 1);
+    cluster.fence(2);
+    assert_eq!(compare(&mut cluster, &[(1, OLD, 5, 0), (0, OLD, 5, 0)], false), None);
+}
+
+#[test]
+fn a_clean_shutdown_counts_if_its_epoch_is_the_last_one() {
+    let logs = [(1, OLD, 9, 9), (0, OLD, 5, 5)];
+    for (settings, age, leader) in
+        [(&[][..], 0, Some(1)), (&[], 1, None), (&[WAITS_FOR_ALL], 0, None)]
+    {
+        let mut cluster = stopped_one_by_one(settings);
+        let epoch = BrokerEpoch(cluster.epoch(1).0 - age);
+        restart_clean(&mut cluster, 1, epoch);
+        assert_eq!(cluster.partition("a").leader, None, "the logs are compared first");
+        assert_eq!(compare(&mut cluster, &logs, false), leader, "{settings:?} {age}");
+    }
+}
+
+#[test]
+fn a_leader_that_crashes_before_a_follower_has_caught_up_waits_for_the_absent_replica() {
+    let mut cluster = stopped_one_by_one(&[]);
+    let epoch = cluster.epoch(1);
+    restart_clean(&mut cluster, 1, epoch);
+    assert_eq!(compare(&mut cluster, &[(1, OLD, 9, 9), (0, OLD, 5, 5)], false), Some(1));
+    cluster.beat(1, false);
+    restart(&mut cluster, 1);
+    assert_eq!(compare(&mut cluster, &[(1, OLD, 7, 7), (0, OLD, 5, 5)], false), None);
+    assert_eq!(awaited(&cluster), nodes(&[2]));
+}
+
+#[test]
+fn all_replicas_are_waited_for_until_the_last_broker_is_upgraded() {
+    let mut cluster = cluster(&[]);
+    cluster.fence(0);
+    restart(&mut cluster, 1);
+    let features = [(RECOVERY_FEATURE.to_owned(), FeatureRange { min: 0, max: 1 })].into();
+    cluster.register(&BrokerRegistration { features, ..registration(2, 99) }).unwrap();
+    cluster.catch_up(2);
+    let logs = [(2, OLD, 5, 0), (1, OLD, 9, 0)];
+    assert_eq!(compare(&mut cluster, &logs, false), None);
+    restart(&mut cluster, 2);
+    assert_eq!(compare(&mut cluster, &logs, false), Some(1));
+}
+
+#[test]
+fn a_clean_restart_does_not_make_up_for_an_earlier_crash() {
+    let mut cluster = stopped_one_by_one(&[]);
+    restart(&mut cluster, 1);
+    let epoch = cluster.epoch(1);
+    restart_clean(&mut cluster, 1, epoch);
+    assert_eq!(compare(&mut cluster, &[(1, OLD, 9, 9), (0, OLD, 5, 5)], false), None);
+}
+
+#[test]
+fn a_crash_after_a_clean_restart_ends_the_trust() {
+    let mut cluster = stopped_one_by_one(&[]);
+    let epoch = cluster.epoch(1);
+    restart_clean(&mut cluster, 1, epoch);
+    restart(&mut cluster, 1);
+    assert_eq!(compare(&mut cluster, &[(1, OLD, 9, 9), (0, OLD, 5, 5)], false), None);
+}
+
+#[test]
+fn a_replica_that_has_written_alone_leads_again_after_a_restart() {
+    const ALONE: (&str, &str) = ("min.insync.replicas", "1");
+    for (settings, leader) in [(&[ALONE][..], Some(2)), (&[ALONE, WAITS_FOR_ALL], None)] {
+        let mut cluster = cluster(settings);
+        cluster.fence(0);
+        cluster.fence(1);
+        cluster.beat(2, false);
+        restart(&mut cluster, 2);
+        assert_eq!(compare(&mut cluster, &[(2, OLD, 9, 0)], false), leader);
+        assert_eq!(cluster.partition("a").unclean_epoch.is_some(), leader.is_some());
+    }
+}
+
+#[test]
+fn the_same_election_skips_other_epochs_after_a_rollback() {
+    let mut cluster = cluster(&[]);
+    cluster.fence(0);
+    restart(&mut cluster, 1);
+    restart(&mut cluster, 2);
+    let backup = cluster.image.clone();
+    let epochs = [(); 2].map(|()| {
+        cluster.image = backup.clone();
+        compare(&mut cluster, &[(2, OLD, 5, 0), (1, OLD, 9, 0)], false);
+        cluster.partition("a").leader_epoch
+    });
+    assert_ne!(epochs[0], epochs[1]);
+}
 
 #[test]
 fn a_restarted_replica_waits_for_the_others_and_the_longest_log_wins() {
@@ -85,12 +219,11 @@ fn a_restarted_replica_waits_for_the_others_and_the_longest_log_wins() {
         cluster.fence(0);
         assert_eq!(cluster.partition("a").leader, None, "{durability}");
         assert_eq!(awaited(&cluster), nodes(&[0]));
-        assert_eq!(cluster.image.collector_of(cluster.partition("a")), None);
         let logs = [(2, OLD, 100, 100), (1, OLD, 100, 100), (0, OLD, 200, 0)];
         assert_eq!(compare(&mut cluster, &logs, false), None, "broker 0 is fenced");
         restart(&mut cluster, 0);
         assert_eq!(cluster.image.collector_of(cluster.partition("a")), Some(NodeId(2)));
-        assert_eq!(compare(&mut cluster, &logs[..2], false), None);
+        assert_eq!(compare(&mut cluster, &logs[..2], false), None, "broker 1 was out of sync");
         assert_eq!(compare(&mut cluster, &logs, false), Some(0));
         assert_eq!(cluster.partition("a").unclean_epoch, None);
     }
@@ -99,7 +232,7 @@ fn a_restarted_replica_waits_for_the_others_and_the_longest_log_wins() {
 #[test]
 fn a_replica_is_forgotten_only_when_a_running_leader_has_confirmed_its_isr() {
     for is_confirmed in [false, true] {
-        let mut cluster = cluster(&[]);
+        let mut cluster = cluster(&[WAITS_FOR_ALL]);
         cluster.fence(0);
         if is_confirmed {
             cluster.beat(2, false);
@@ -134,7 +267,7 @@ fn the_only_replica_needs_no_comparison() {
 
 #[test]
 fn a_summary_of_an_earlier_process_or_epoch_does_not_count() {
-    let mut cluster = cluster(&[]);
+    let mut cluster = cluster(&[WAITS_FOR_ALL]);
     for id in 0..3 {
         restart(&mut cluster, id);
     }
@@ -178,7 +311,7 @@ fn a_forced_election_takes_the_longest_log_and_waits_for_nobody_afterwards() {
     let before = cluster.partition("a").leader_epoch;
     assert_eq!(compare(&mut cluster, &[(2, OLD, 5, 0), (1, OLD, 9, 0)], true), Some(1));
     let after = cluster.partition("a");
-    assert_eq!(after.leader_epoch, LeaderEpoch(before.0 + 1_001));
+    assert!((1_001..=10_000).contains(&(after.leader_epoch.0 - before.0)), "{after:?}");
     assert_eq!(after.unclean_epoch, Some(after.leader_epoch));
     restart(&mut cluster, 1);
     assert_eq!(awaited(&cluster), []);
