@@ -222,16 +222,11 @@ impl Fault {
         )
     }
 
-    /// Whether a run on Apache Kafka may end early. Kafka keeps a leader that is slow or whose disk
-    /// hangs. Its last in-sync replica loses unsynced records, which is fatal for librdkafka's
-    /// idempotent producer.
+    /// Whether a run on Apache Kafka may end early. Kafka keeps a slow node in the ISR while it
+    /// catches up now and then, and keeps a leader whose disk hangs. Its last in-sync replica loses
+    /// unsynced records, which is fatal for librdkafka's idempotent producer.
     pub fn stops_kafkas_clients(self) -> bool {
-        matches!(
-            self,
-            Self::Slow(Role::Leader | Role::Controller)
-                | Self::DiskHangs(Role::Leader)
-                | Self::LastInSyncLosesPower
-        )
+        matches!(self, Self::Slow(_) | Self::DiskHangs(Role::Leader) | Self::LastInSyncLosesPower)
     }
 
     /// Injects the fault and repairs it, while `load` writes.
