@@ -327,7 +327,7 @@ fn what_one_node_syncs_before_it_acknowledges_all_do() {
     // The processes from before that have acknowledged what was in memory only.
     cluster.fence(0);
     come_back(&mut cluster, 0, 2, false);
-    assert_eq!(cluster.state("a"), "1 in 1, isr 1");
+    assert_eq!(cluster.state("a"), "1 in 2, isr 1");
 
     let mut cluster = Cluster::of_brokers(2);
     let settings = [("durability".to_owned(), "page-cache".to_owned())].into();

@@ -44,29 +44,24 @@ impl Draft {
         names.into_iter().map(str::to_owned).collect()
     }
 
-    /// Notes which of the topics that were `cached` are synced by now.
+    /// Notes which of the topics that were `cached` are synced by now. Their replicated partitions
+    /// begin a new leader epoch, so that a leader counts only followers that know the new setting.
     pub(super) fn note_synced(&mut self, environment: Environment<'_>, cached: &[String]) {
-        let synced = cached.iter().filter(|topic| self.cached(environment, Some(topic)).is_empty());
-        let note = |topic: &String| MetadataRecord::Config {
-            resource: ConfigResource::topic(topic),
-            name: SYNCED_SINCE.to_owned(),
-            value: Some(self.image.offset.to_string()),
-        };
-        let notes = synced.map(note).collect();
-        self.add(notes);
-    }
-
-    /// Begins a new leader epoch in the replicated partitions of the topics that were `cached` and
-    /// are synced by now. A leader then counts only followers that know the new setting.
-    pub(super) fn begin_synced_epochs(&mut self, environment: Environment<'_>, cached: &[String]) {
         let synced = cached.iter().filter(|topic| self.cached(environment, Some(topic)).is_empty());
         let mut records = Vec::new();
         for topic in synced.filter_map(|name| self.image.topic(name)) {
+            records.push(MetadataRecord::Config {
+                resource: ConfigResource::topic(topic.name.as_str()),
+                name: SYNCED_SINCE.to_owned(),
+                value: Some(self.image.offset.to_string()),
+            });
+            // A follower outside the ISR could join it before it knows the setting.
             let partitions = (0..).map(PartitionIndex).zip(&topic.partitions);
-            for (index, now) in partitions.filter(|(_, now)| now.isr.len() > 1) {
+            let led = partitions.filter(|(_, now)| now.leader.is_some() && now.replicas.len() > 1);
+            records.extend(led.map(|(index, now)| {
                 let change = PartitionChange { leader: Some(now.leader), ..Default::default() };
-                records.push(MetadataRecord::PartitionChange { topic: topic.id, index, change });
-            }
+                MetadataRecord::PartitionChange { topic: topic.id, index, change }
+            }));
         }
         self.add(records);
     }
@@ -86,5 +81,16 @@ mod tests {
             }
             assert_eq!(cluster.partition(topic).leader_epoch.0, epoch, "{topic}");
         }
+    }
+
+    #[test]
+    fn a_follower_outside_the_isr_needs_the_new_epoch_too() {
+        let mut cluster = Cluster::of_brokers(2);
+        cluster.place("a", &[0, 1]);
+        cluster.configure("a", &[("durability", "page-cache")]).unwrap();
+        cluster.fence(1);
+        assert_eq!(cluster.state("a").split(',').next(), Some("0 in 0"));
+        cluster.configure("a", &[("durability", "fsync")]).unwrap();
+        assert_eq!(cluster.state("a").split(',').next(), Some("0 in 1"));
     }
 }

@@ -57,7 +57,7 @@ fn a_setting_that_needs_fewer_in_sync_ends_the_eligibility_of_others() {
     cluster.alter_isr("a", &[0]).unwrap();
     assert_eq!(cluster.state("a"), "0 in 0, isr 0, elr 1 2");
     set(&mut cluster, ConfigResource::topic("a"), "min.insync.replicas", "1");
-    assert_eq!(cluster.state("a"), "0 in 0, isr 0");
+    assert_eq!(cluster.state("a"), "0 in 1, isr 0");
 }
 
 #[test]

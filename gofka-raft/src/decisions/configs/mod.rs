@@ -54,7 +54,6 @@ pub fn alter_configs(
             let cached = draft.cached(environment, only);
             draft.add(records);
             draft.note_synced(environment, &cached);
-            draft.begin_synced_epochs(environment, &cached);
             draft.review(environment);
         }));
     }
