@@ -30,12 +30,11 @@ pub(super) fn check(
     let mut partitions = Vec::new();
     for topic in topics {
         let needed = min_insync.get(name_of(topic)).copied().unwrap_or(1);
-        // Other checks report a partition that cannot lose any replica.
-        let replicated = topic.partitions.iter().filter(|it| it.replica_nodes.len() > needed);
+        let replicated = topic.partitions.iter().filter(|it| it.replica_nodes.len() > 1);
         partitions.extend(replicated.map(|partition| Placed {
             name: format!("{}-{}", name_of(topic), partition.partition_index),
             replicas: partition.replica_nodes.iter().map(|node| node.0).collect(),
-            needed,
+            needed: needed.min(partition.replica_nodes.len()),
         }));
     }
     let risks = risks(&status.racks, &status.voters, &partitions);
@@ -75,7 +74,8 @@ fn risks(
         if !stopped.is_empty() {
             risks.push(format!(
                 "without rack {rack}, these partitions have fewer replicas than \
-                 min.insync.replicas: {}; add nodes in other racks, or run gofka cluster balance",
+                 min.insync.replicas: {}; add replicas or nodes in other racks, or run gofka \
+                 cluster balance",
                 first_of(&stopped)
             ));
         }

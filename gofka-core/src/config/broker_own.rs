@@ -138,10 +138,10 @@ pub(super) const OWN: &[ConfigKey] = &[
         "recovery.max.wait.ms",
         Kind::Long(-1, i64::MAX),
         Some("-1"),
-        "How long a partition waits after an outage if only one of its last in-sync replicas is \
-         back, and that replica has crashed. Then the available replica with the longest log \
-         becomes the leader, which can lose acknowledged records. -1 means no limit. All nodes \
-         use the same value.",
+        "The longest time that a partition waits after an outage, once one of its last in-sync \
+         replicas is back. Then the available replica with the longest log becomes the leader, \
+         which can lose acknowledged records. This limit also overrides \
+         `recovery.replica.wait.ms`. -1 means no limit. All nodes use the same value.",
     )
     .unit(Unit::Milliseconds)
     .dynamic(Dynamic::ClusterWide),
