@@ -123,9 +123,8 @@ impl Situation<'_> {
             let topic = self.image.topic_by_id(partition.0)?;
             let now = self.image.partition_by_id(*partition)?;
             full_target(now, (topic.name.as_str(), partition.1.0), reports)?;
-            let to = now.replicas.iter().copied().filter(|node| !now.adding.contains(node));
-            let from = now.target_replicas().collect();
-            Some(BalancerMove { partition: *partition, from, to: to.collect() })
+            let (from, to) = (now.target_replicas().collect(), now.original_replicas().collect());
+            Some(BalancerMove { partition: *partition, from, to })
         };
         self.state.moving.iter().filter_map(reversal).collect()
     }

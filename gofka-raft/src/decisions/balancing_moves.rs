@@ -67,8 +67,7 @@ fn is_growing(image: &MetadataImage, environment: Environment<'_>, state: &Balan
 /// Whether `one` leads back to the replicas from before the move that is in progress.
 fn is_reversal(image: &MetadataImage, one: &BalancerMove) -> bool {
     image.partition_by_id(one.partition).is_some_and(|now| {
-        let before = now.replicas.iter().filter(|node| !now.adding.contains(node));
-        !now.adding.is_empty() && before.eq(&one.to)
+        !now.adding.is_empty() && now.original_replicas().eq(one.to.iter().copied())
     })
 }
 

@@ -4,9 +4,9 @@
 //! A caller says what a partition shall become. What follows from that is added here: the end of a
 //! reassignment, the eligible leaders outside the ISR (KIP-966), the leader, and its epoch.
 
-use std::ops::Range;
+mod election;
 
-use gofka_core::ids::{LeaderEpoch, NodeId, PartitionIndex, TopicId, Uuid};
+use gofka_core::ids::{NodeId, PartitionIndex, TopicId, Uuid};
 
 use super::durability::synced_since;
 use super::{Draft, Environment, placement};
@@ -14,33 +14,7 @@ use crate::image::{
     ConfigMap, ConfigResource, LOST_DIRECTORY, MetadataImage, PartitionImage, RecoveryWaits,
 };
 use crate::record::{MetadataRecord, PartitionChange};
-
-/// How a leader is looked for.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Election {
-    /// The present leader stays if it can; else any replica that misses nothing leads.
-    Online,
-    /// The first replica, if it misses nothing.
-    Preferred,
-    /// A leader that may miss records is better than no leader.
-    Unclean,
-    /// Even a replica whose copy is still being made may lead.
-    Forced,
-    /// The replica that a comparison of the logs has chosen.
-    Compared {
-        /// The replica.
-        leader: NodeId,
-        /// Another replica may have acknowledged records that this one lacks.
-        is_unclean: bool,
-        /// An operator has given up the replicas that are absent.
-        is_forced: bool,
-    },
-}
-
-/// An election without all replicas skips a random number of leader epochs in this range. If the
-/// metadata was rolled back, an absent replica may have records of epochs that the controller does
-/// not know it has used, also after a skip of its own.
-const SKIPPED_EPOCHS: Range<u32> = 1_000..10_000;
+pub(super) use election::Election;
 
 /// What decides about the partitions of one topic.
 pub(super) struct Rules<'a> {
@@ -306,117 +280,6 @@ impl Revision<'_> {
             |node: &&NodeId| self.restarted == Some(**node) || now.is_back_clean(**node);
         known.extend(next.elr.iter().filter(has_restarted));
         next.last_known_elr = known;
-    }
-
-    fn elect(&mut self) {
-        let complete = self.complete_leader();
-        let leader = complete.or_else(|| self.incomplete_leader());
-        let next = &mut self.next;
-        if let Some(leader) = leader {
-            if complete.is_none() {
-                self.note_election_of_incomplete(leader);
-                self.next.isr = vec![leader];
-                self.next.elr.clear();
-            } else if next.isr.is_empty() {
-                next.isr = vec![leader];
-                let enough = self.rules.min_insync_of(next) <= 1;
-                next.elr.retain(|node| *node != leader && !enough);
-            }
-        }
-        let next = &mut self.next;
-        if !self.rules.compares_logs {
-            next.last_known_elr = match (self.now.leader, leader) {
-                (_, Some(_)) => Vec::new(),
-                (Some(last), None) => vec![last],
-                (None, None) => self.now.last_known_elr.clone(),
-            };
-        }
-        if let Some(bare) = self.lost.filter(|_| self.is_bare && next.replicas.len() > 1) {
-            next.last_known_elr.retain(|node| *node != bare);
-            if leader.is_none() {
-                // Replicas with more records come first, in case an operator forces an election.
-                next.replicas.retain(|node| *node != bare);
-                next.replicas.push(bare);
-            }
-        }
-        next.leader = leader;
-    }
-
-    /// After an unclean election the other replicas keep what they truncate. They are waited for
-    /// again, unless an operator has given them up: the leader may lose records before one has
-    /// caught up.
-    fn note_election_of_incomplete(&mut self, leader: NodeId) {
-        if !self.rules.compares_logs {
-            return;
-        }
-        let (next, rules) = (&mut self.next, self.rules);
-        let skipped = match self.election {
-            _ if next.replicas.len() == 1 => None,
-            Election::Compared { is_unclean: false, .. } => None,
-            Election::Compared { .. } | Election::Forced => {
-                let Range { start, end } = SKIPPED_EPOCHS;
-                Some((start + rules.environment.random() % (end - start)).cast_signed())
-            }
-            Election::Online | Election::Preferred | Election::Unclean => Some(0),
-        };
-        let stays = |node: NodeId| match self.election {
-            Election::Compared { is_forced, .. } => !is_forced || rules.image.is_live(node),
-            _ => skipped.is_none(),
-        };
-        next.last_known_elr = next.last_in_sync();
-        next.last_known_elr.retain(|node| *node != leader && stays(*node));
-        if let Some(skipped) = skipped {
-            next.unclean_epoch = Some(LeaderEpoch(next.leader_epoch.0.saturating_add(1 + skipped)));
-        }
-    }
-
-    /// A replica that has everything that was acknowledged.
-    fn complete_leader(&self) -> Option<NodeId> {
-        let next = &self.next;
-        let complete = if next.isr.is_empty() { &next.elr } else { &next.isr };
-        let is_to_compare = |node: NodeId| self.rules.compares_logs && next.is_back_clean(node);
-        let may_lead = |node: &NodeId| {
-            complete.contains(node) && !is_to_compare(*node) && self.can_serve(*node)
-        };
-        let stays = self.now.leader.filter(may_lead);
-        let mut in_order = next.replicas.iter().copied();
-        match self.election {
-            Election::Preferred if next.replicas.first().is_some_and(may_lead) => in_order.next(),
-            _ => stays.or_else(|| in_order.find(may_lead)),
-        }
-    }
-
-    /// A replica that may miss records: the last leader when no replica with more is left, or any
-    /// replica, where that is allowed.
-    fn incomplete_leader(&self) -> Option<NodeId> {
-        let next = &self.next;
-        let may_lead = |node: &NodeId| self.rules.image.is_live(*node) && !self.has_lost(*node);
-        let mut live = next.replicas.iter().copied().filter(may_lead);
-        let needs_comparison = self.rules.compares_logs && next.replicas.len() > 1;
-        let nobody_knows_more = next.isr.is_empty() && next.elr.is_empty() && !needs_comparison;
-        let last = live.clone().find(|node| next.last_known_elr.contains(node));
-        let recent = next.last_known_elr.iter().rev().copied();
-        let recent = recent.filter(|node| needs_comparison && may_lead(node));
-        let mut settled = recent.chain(live.clone().filter(|node| !next.adding.contains(node)));
-        last.filter(|_| nobody_knows_more).or_else(|| match self.election {
-            Election::Online | Election::Preferred => None,
-            Election::Unclean => settled.next(),
-            Election::Compared { leader, .. } => Some(leader),
-            Election::Forced => settled.next().or_else(|| live.next()),
-        })
-    }
-
-    /// A broker on its way down leads for as long as nobody can take over.
-    fn can_serve(&self, node: NodeId) -> bool {
-        let image = self.rules.image;
-        let alone = self.next.isr == [node];
-        let ends = || alone && image.brokers.get(&node).is_some_and(|broker| !broker.fenced);
-        !self.has_lost(node) && (image.is_live(node) || ends())
-    }
-
-    /// Whether `node` has lost its copy with a log directory.
-    fn has_lost(&self, node: NodeId) -> bool {
-        self.directory_of(node) == Some(LOST_DIRECTORY)
     }
 
     fn directory_of(&self, node: NodeId) -> Option<Uuid> {

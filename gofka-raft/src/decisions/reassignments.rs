@@ -103,7 +103,7 @@ pub(super) fn call_off(
         return Err(ApiError::new(ErrorCode::NoReassignmentInProgress, text));
     }
     let next = &mut revision.next;
-    next.replicas = without(&now.replicas, &now.adding);
+    next.replicas = now.original_replicas().collect();
     next.isr = without(&now.isr, &now.adding);
     let complete =
         next.replicas.iter().any(|node| now.isr.contains(node) || now.elr.contains(node));

@@ -1,15 +1,16 @@
 //! Marks a broker whose network is too slow, so that leaders keep it out of ISRs that can do
 //! without it. Called by `membership/slow_brokers.rs`.
 
-use gofka_core::ids::{BrokerEpoch, NodeId};
+use gofka_core::config::StaticConfig;
+use gofka_core::ids::{BrokerEpoch, NodeId, PartitionIndex};
 
 use super::brokers::registered;
 use super::{Decision, Draft, Environment, step_aside};
-use crate::image::{MetadataImage, PartitionId, SLOW_NETWORK};
+use crate::image::{MetadataImage, PartitionId, PartitionImage, SLOW_NETWORK};
 use crate::record::MetadataRecord;
 
 /// Marks `broker` as slow and takes it out of the ISRs of `partitions`, or removes the mark.
-pub(crate) fn set_slow(
+pub fn set_slow(
     image: &MetadataImage,
     environment: Environment<'_>,
     broker: (NodeId, BrokerEpoch),
@@ -30,12 +31,33 @@ pub(crate) fn set_slow(
     draft.decide(false, ())
 }
 
+/// The partitions that have enough in-sync replicas without `broker`, by the controller's settings.
+pub fn partitions_without(
+    image: &MetadataImage,
+    broker: NodeId,
+    (node, fixed): (NodeId, &StaticConfig),
+) -> Vec<PartitionId> {
+    let mut partitions = Vec::new();
+    for topic in image.topics.values() {
+        let needed =
+            image.topic_config(topic.name.as_str(), node, fixed).min_insync_replicas.max(2);
+        let is_spared =
+            |it: &PartitionImage| it.isr.contains(&broker) && it.isr.len() > needed as usize;
+        let all = (0..).map(PartitionIndex).zip(&topic.partitions);
+        partitions.extend(all.filter(|(_, it)| is_spared(it)).map(|(index, _)| (topic.id, index)));
+    }
+    partitions
+}
+
 #[cfg(test)]
 mod tests {
-    use gofka_core::ids::PartitionIndex;
+    use std::collections::BTreeMap;
+
+    use gofka_core::ids::{TopicId, TopicName};
 
     use super::*;
     use crate::decisions::testing::{Cluster, registration};
+    use crate::image::TopicImage;
 
     #[test]
     fn the_mark_comes_with_the_removal_and_ends_on_request_or_with_the_process() {
@@ -57,6 +79,25 @@ mod tests {
                 cluster.run(|image, env| set_slow(image, env, slow, None));
             }
             assert!(!is_slow(&cluster));
+        }
+    }
+
+    #[test]
+    fn a_slow_broker_leaves_only_where_enough_in_sync_replicas_remain() {
+        let partition = |isr: &[i32]| PartitionImage {
+            replicas: [0, 1, 2].map(NodeId).into(),
+            isr: isr.iter().copied().map(NodeId).collect(),
+            ..PartitionImage::default()
+        };
+        let partitions = [&[2, 0][..], &[0, 1, 2], &[0, 1], &[2]].map(partition).into();
+        let topic = TopicImage { id: TopicId::NONE, name: TopicName::new("a"), partitions };
+        let topics = BTreeMap::from([(topic.name.clone(), topic.into())]).into();
+        let image = MetadataImage { topics, ..MetadataImage::default() };
+        for (min_insync, expected) in [("1", &[1][..]), ("2", &[1]), ("3", &[])] {
+            let fixed = StaticConfig([("min.insync.replicas".into(), min_insync.into())].into());
+            let found = partitions_without(&image, NodeId(2), (NodeId(0), &fixed));
+            let found: Vec<i32> = found.iter().map(|(_, index)| index.0).collect();
+            assert_eq!(found, expected, "{min_insync}");
         }
     }
 }

@@ -208,6 +208,11 @@ impl PartitionImage {
         self.replicas.iter().copied().filter(|node| !self.removing.contains(node))
     }
 
+    /// The replicas that it had before the reassignment that is in progress.
+    pub fn original_replicas(&self) -> impl Iterator<Item = NodeId> + '_ {
+        self.replicas.iter().copied().filter(|node| !self.adding.contains(node))
+    }
+
     /// Whether `node` has lost its copy with the log directory that it lay in.
     pub fn is_lost(&self, node: NodeId) -> bool {
         let position = self.replicas.iter().position(|replica| *replica == node);

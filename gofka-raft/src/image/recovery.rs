@@ -8,7 +8,10 @@ use gofka_core::config::{ConfigLayers, broker_setting};
 use gofka_core::ids::{NodeId, PartitionIndex};
 
 use super::{MetadataImage, PartitionImage, TopicImage};
-use crate::decisions::{RECOVERY_FEATURE, RECOVERY_LEVEL_MAX};
+use crate::decisions::RECOVERY_FEATURE;
+
+/// From this level of [`RECOVERY_FEATURE`] on, voters raise their generation each second.
+const LIMITED_WAITS_LEVEL: i16 = 2;
 
 impl MetadataImage {
     /// Whether all nodes run a release that compares logs before a restarted replica leads.
@@ -19,7 +22,7 @@ impl MetadataImage {
     /// Whether all brokers run a release whose voters raise their generation each second. Only then
     /// may a partition do without one of its last in-sync replicas (ADR 29).
     pub fn can_limit_waits(&self) -> bool {
-        let supports = |range: &(i16, i16)| range.1 >= RECOVERY_LEVEL_MAX;
+        let supports = |range: &(i16, i16)| range.1 >= LIMITED_WAITS_LEVEL;
         let mut all = self.brokers.values().map(|broker| broker.features.get(RECOVERY_FEATURE));
         self.compares_logs() && all.all(|range| range.is_some_and(supports))
     }

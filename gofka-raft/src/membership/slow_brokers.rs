@@ -13,11 +13,11 @@ use std::time::Duration;
 
 use futures_util::stream::FuturesUnordered;
 use futures_util::{StreamExt, future};
-use gofka_core::config::StaticConfig;
-use gofka_core::ids::{BrokerEpoch, NodeId, PartitionIndex};
+use gofka_core::ids::{BrokerEpoch, NodeId};
 use gofka_core::time::MonotonicMs;
 
-use crate::image::{MetadataImage, PartitionId, PartitionImage};
+use crate::decisions::partitions_without;
+use crate::image::MetadataImage;
 use crate::network::{QUICK_ROUND_TRIP, SLOW_ROUND_TRIP};
 use crate::node::Node;
 use crate::propose::Proposer;
@@ -100,7 +100,7 @@ async fn check(node: &Node, proposer: &Proposer, broker: NodeId) {
     if !is_slow(node, broker).await || node.leading_term().await.is_none() {
         return;
     }
-    let partitions = spared(&node.image(), broker, (node.id, &proposer.fixed));
+    let partitions = partitions_without(&node.image(), broker, (node.id, &proposer.fixed));
     if partitions.is_empty() {
         return;
     }
@@ -141,30 +141,9 @@ async fn first_handshake(node: &Node, members: impl Iterator<Item = NodeId>) -> 
     is_accepted.then(|| node.now().since(begun))
 }
 
-/// The partitions that have enough in-sync replicas without `broker`, by the controller's settings.
-fn spared(
-    image: &MetadataImage,
-    broker: NodeId,
-    (node, fixed): (NodeId, &StaticConfig),
-) -> Vec<PartitionId> {
-    let mut partitions = Vec::new();
-    for topic in image.topics.values() {
-        let needed =
-            image.topic_config(topic.name.as_str(), node, fixed).min_insync_replicas.max(2);
-        let is_spared =
-            |it: &PartitionImage| it.isr.contains(&broker) && it.isr.len() > needed as usize;
-        let all = (0..).map(PartitionIndex).zip(&topic.partitions);
-        partitions.extend(all.filter(|(_, it)| is_spared(it)).map(|(index, _)| (topic.id, index)));
-    }
-    partitions
-}
-
 #[cfg(test)]
 mod tests {
-    use gofka_core::ids::{TopicId, TopicName};
-
     use super::*;
-    use crate::image::TopicImage;
 
     #[test]
     fn a_broker_has_to_be_quick_for_longer_after_each_relapse() {
@@ -175,24 +154,5 @@ mod tests {
             (begin..begin + 1_000).find(is_over).unwrap()
         };
         assert_eq!([end(0), end(10), end(30), end(1_000)], [8, 23, 53, 1_008]);
-    }
-
-    #[test]
-    fn a_slow_broker_leaves_only_where_enough_in_sync_replicas_remain() {
-        let partition = |isr: &[i32]| PartitionImage {
-            replicas: [0, 1, 2].map(NodeId).into(),
-            isr: isr.iter().copied().map(NodeId).collect(),
-            ..PartitionImage::default()
-        };
-        let partitions = [&[2, 0][..], &[0, 1, 2], &[0, 1], &[2]].map(partition).into();
-        let topic = TopicImage { id: TopicId::NONE, name: TopicName::new("a"), partitions };
-        let topics = BTreeMap::from([(topic.name.clone(), topic.into())]).into();
-        let image = MetadataImage { topics, ..MetadataImage::default() };
-        for (min_insync, expected) in [("1", &[1][..]), ("2", &[1]), ("3", &[])] {
-            let fixed = StaticConfig([("min.insync.replicas".into(), min_insync.into())].into());
-            let found = spared(&image, NodeId(2), (NodeId(0), &fixed));
-            let found: Vec<i32> = found.iter().map(|(_, index)| index.0).collect();
-            assert_eq!(found, expected, "{min_insync}");
-        }
     }
 }

@@ -50,13 +50,13 @@ const FIELD: &str = "segmentSizes";
 fn marker(root: &Path, epoch: i64) -> Result<String, StorageError> {
     let mut checksum = 0_u32;
     for log in disk::list(root)? {
-        let folder = root.join(&log);
-        if !matches!(names::parse_folder(&log), Folder::Log(_)) || !folder.is_dir() {
+        let dir = root.join(&log);
+        if !matches!(names::parse_folder(&log), Folder::Log(_)) || !dir.is_dir() {
             continue;
         }
-        for name in disk::list(&folder)? {
+        for name in disk::list(&dir)? {
             if let Some((_, names::LOG)) = names::parse_file(&name) {
-                let path = folder.join(&name);
+                let path = dir.join(&name);
                 let size = path.metadata().map_err(|error| StorageError::io(&path, error))?.len();
                 let segment = crc32c::crc32c(format!("{log}/{name} {size}").as_bytes());
                 checksum = checksum.wrapping_add(segment);

@@ -13,31 +13,31 @@ use crate::names;
 pub(super) fn rename_to_stray(
     health: &DirHealth,
     partition: &TopicPartition,
-    folder: &Path,
+    log_dir: &Path,
 ) -> Result<(), StorageError> {
     let to = health.path().join(names::renamed_folder(partition, "stray"));
     tracing::warn!(
         %partition, to = %to.display(),
         "the partition is unknown to this broker; renaming its directory to mark it as stray"
     );
-    health.disk().rename(folder, &to)
+    health.disk().rename(log_dir, &to)
 }
 
-/// Whether a segment in `folder` is not empty.
-pub(super) fn has_records(folder: &Path) -> Result<bool, StorageError> {
+/// Whether a segment in `log_dir` is not empty.
+pub(super) fn has_records(log_dir: &Path) -> Result<bool, StorageError> {
     let is_segment = |name: &&String| matches!(names::parse_file(name), Some((_, names::LOG)));
-    let is_empty = |name: &String| folder.join(name).metadata().is_ok_and(|it| it.len() == 0);
-    Ok(!disk::list(folder)?.iter().filter(is_segment).all(is_empty))
+    let is_empty = |name: &String| log_dir.join(name).metadata().is_ok_and(|it| it.len() == 0);
+    Ok(!disk::list(log_dir)?.iter().filter(is_segment).all(is_empty))
 }
 
 /// Sets aside a log whose records may have been acknowledged, and reports it like a truncation.
 pub(super) fn keep_lost_log(
     health: &DirHealth,
     partition: &TopicPartition,
-    folder: &Path,
+    log_dir: &Path,
 ) -> Result<(), StorageError> {
     let to = health.path().join(names::renamed_folder(partition, "stray"));
-    health.disk().rename(folder, &to)?;
+    health.disk().rename(log_dir, &to)?;
     health.disk().kept_truncations.fetch_add(1, Ordering::Relaxed);
     tracing::error!(%partition, dir = %to.display(),
         "the cluster continues from older metadata, in which this replica does not exist, so the \
