@@ -207,6 +207,11 @@ pub(crate) enum Fact {
         stable: Offset,
         isr: Vec<NodeId>,
     },
+    /// A high watermark has risen above records from after a switch to `fsync`. The node learned of
+    /// that from metadata that ends at `known`. `isr` is empty unless the node leads.
+    CommitsAfterSwitch { partition: PartitionId, known: Offset, to: Offset, isr: Vec<NodeId> },
+    /// The balancer has heard from the node whose disk is `full`, and has decided on its moves.
+    TargetsChecked { full: NodeId, metadata: Metadata },
     /// A producer was given an id.
     Identified { client: u32, id: ProducerId },
     /// A producer has sent a record for the first time.
@@ -317,6 +322,10 @@ impl fmt::Display for Fact {
                 write!(f, "node {node} has {partition} committed to {to} in epoch {epoch}")?;
                 if isr.is_empty() { Ok(()) } else { write!(f, " by {isr:?}") }
             }
+            Self::CommitsAfterSwitch { partition, to, .. } => {
+                write!(f, "{partition} must be synced to {to}")
+            }
+            Self::TargetsChecked { full, .. } => write!(f, "the disk of node {full} is checked"),
             Self::Compacted { node, partition, batches, .. } => {
                 write!(f, "node {node} compacts {partition}{}", Span(batches))
             }

@@ -78,11 +78,21 @@ pub enum Mutation {
     GapsInStreamsAreIgnored,
     /// A partition waits for a node that stays down, although two in-sync replicas are back.
     WaitsAreUnlimited,
+    /// No gap lies before a block of producer ids, although the metadata may forget a block.
+    ProducerIdsHaveNoGaps,
+    /// A new replica of a compacted log takes its first batch for the log start offset.
+    CopiesStartAtTheirFirstBatch,
+    /// A leader ignores that the controller has marked a follower as slow.
+    SlowBrokersRejoin,
+    /// The balancer does not hear that the disk of a move's target is full.
+    FullDisksAreNotReported,
+    /// A topic switches to `fsync` without a new leader epoch.
+    SwitchesToFsyncKeepTheEpoch,
 }
 
 impl Mutation {
     /// All of them.
-    pub const ALL: [Self; 37] = [
+    pub const ALL: [Self; 42] = [
         Self::EarlyHighWatermark,
         Self::AcknowledgedWhenAppended,
         Self::OldEpochIsWritten,
@@ -120,6 +130,11 @@ impl Mutation {
         Self::StreamsAcknowledgeUnsynced,
         Self::GapsInStreamsAreIgnored,
         Self::WaitsAreUnlimited,
+        Self::ProducerIdsHaveNoGaps,
+        Self::CopiesStartAtTheirFirstBatch,
+        Self::SlowBrokersRejoin,
+        Self::FullDisksAreNotReported,
+        Self::SwitchesToFsyncKeepTheEpoch,
     ];
 
     /// Whether the fault is in the schema registry, so that its worlds must have one.
@@ -173,6 +188,11 @@ impl Mutation {
                 &["metadata is agreed upon"]
             }
             Self::WaitsAreUnlimited => &["a partition waits only as long as it must"],
+            Self::ProducerIdsHaveNoGaps => &["a producer id is given once"],
+            Self::CopiesStartAtTheirFirstBatch => &["only tiering raises a log start offset"],
+            Self::SlowBrokersRejoin => &["a slow broker stays out of the ISR"],
+            Self::FullDisksAreNotReported => &["no move waits for a full disk"],
+            Self::SwitchesToFsyncKeepTheEpoch => &["a switch to fsync applies to all replicas"],
             Self::RefusalsExtendTheLease => &["a lease ends behind a firewall"],
             Self::CoordinatorsAnswerEarly => &["committed offsets do not go back"],
             Self::OldRegistration => {

@@ -219,7 +219,7 @@ impl Plan {
             // No disk loses a record here, so even a short wait must lose nothing.
             plan.set("recovery.replica.wait.ms", "300");
         }
-        if seed % 4 == 1 && plan.is_upgraded && mutation.is_none() {
+        if plan.is_upgraded && plan.includes(Mutation::FullDisksAreNotReported, seed % 4 == 1) {
             plan.add_balancer();
         }
         if plan.is_upgraded && mutation.map_or(seed % 4 == 2, Mutation::is_in_registry) {
@@ -233,6 +233,33 @@ impl Plan {
 
     fn set(&mut self, name: &str, value: &str) {
         self.fixed.0.insert(name.to_owned(), value.to_owned());
+    }
+
+    /// Whether the world has the situation in which `mutation` shows. Without any mutation, the
+    /// seed decides.
+    fn includes(&self, mutation: Mutation, by_seed: bool) -> bool {
+        self.absence.is_none() && self.mutation.map_or(by_seed, |it| it == mutation)
+    }
+
+    /// Whether the metadata forgets some blocks of producer ids, as restored metadata does.
+    pub(crate) fn forgets_producer_ids(&self) -> bool {
+        self.includes(Mutation::ProducerIdsHaveNoGaps, self.outage.is_some())
+    }
+
+    /// Whether the admin switches a topic between `page-cache` and `fsync`.
+    pub(crate) fn switches_durability(&self) -> bool {
+        self.in_memory && self.includes(Mutation::SwitchesToFsyncKeepTheEpoch, self.seed % 7 < 3)
+    }
+
+    /// Whether the controller marks brokers as slow. `min.insync.replicas` stays 2 then.
+    pub(crate) fn has_slow_brokers(&self) -> bool {
+        self.in_memory && self.includes(Mutation::SlowBrokersRejoin, self.seed % 7 > 4)
+    }
+
+    /// The broker that has no space for new replicas until the faults end.
+    pub(crate) fn full_disk(&self) -> Option<NodeId> {
+        let fills = self.includes(Mutation::FullDisksAreNotReported, self.seed % 8 == 1);
+        (fills && !self.is_healed).then_some(NodeId(self.node_count - 1))
     }
 
     fn add_absence(&mut self, absence: Absence) {

@@ -9,7 +9,7 @@ use gofka_raft::{AlterOp, ConfigAlteration, ConfigResource, NewTopic, Reassignme
 use super::{ANSWER_LIMIT, Client, View, pause};
 use crate::messages::{Answer, Ask, Call, Message, Reply};
 use crate::node::Cx;
-use crate::plan::TopicPlan;
+use crate::plan::{SOURCE_TOPIC, TopicPlan};
 
 pub(crate) struct Admin {
     view: View,
@@ -33,6 +33,12 @@ impl Admin {
                 configs: topic.configs.clone(),
                 ..NewTopic::default()
             }));
+        }
+        if !self.is_finishing && cx.plan.switches_durability() && cx.random.permille(200) {
+            let value = ["fsync", "page-cache"][cx.random.below(2) as usize].to_owned();
+            let changes = vec![("durability".to_owned(), AlterOp::Set, Some(value))];
+            let resource = ConfigResource::topic(SOURCE_TOPIC);
+            return Some(Ask::AlterConfig(ConfigAlteration::Incremental { resource, changes }));
         }
         if self.is_finishing || !cx.random.permille(50) {
             return None;

@@ -25,11 +25,8 @@ impl Invariant for DisksKeepWhatIsSynced {
             // either.
             return Ok(());
         }
-        // A replica that has copied a compacted log starts at its first record, and once it leads
-        // the others do too.
         let is_tiered = history.is_tiered(*partition);
-        let may_start_later = is_tiered || history.compacted.contains(partition);
-        let is_gone = |last: Offset| may_start_later && last < *start;
+        let is_gone = |last: Offset| is_tiered && last < *start;
         let known = &log.batches[log.batches.partition_point(|batch| is_gone(batch.last))..];
         // Uploaded segments may be back if their removal was not synced.
         let known_from = log.batches.first().map_or(log.end, |first| first.first);

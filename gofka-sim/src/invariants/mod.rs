@@ -21,7 +21,9 @@ mod found_by_time;
 mod in_sync_replicas_hold;
 mod leases_end;
 mod linearizable_names;
+mod log_starts;
 mod metadata_is_agreed_upon;
+mod moves_avoid_full_disks;
 mod moves_keep_min_insync;
 mod no_cycles;
 mod no_orphans;
@@ -40,6 +42,8 @@ mod producer_ids;
 mod read_your_writes;
 mod replicas_agree;
 mod schema_ids;
+mod slow_brokers_stay_out;
+mod switches_to_fsync;
 mod topics_before_tasks;
 mod uploaded_before_removed;
 mod waits_end;
@@ -84,7 +88,9 @@ pub(crate) fn all() -> Vec<Box<dyn Invariant>> {
         Box::new(in_sync_replicas_hold::InSyncReplicasHold),
         Box::new(leases_end::LeasesEnd::default()),
         Box::new(linearizable_names::LinearizableNames::default()),
+        Box::new(log_starts::LogStarts),
         Box::new(metadata_is_agreed_upon::MetadataIsAgreedUpon::default()),
+        Box::new(moves_avoid_full_disks::MovesAvoidFullDisks),
         Box::new(moves_keep_min_insync::MovesKeepMinInsync),
         Box::new(no_cycles::NoCycles::default()),
         Box::new(no_orphans::NoOrphans),
@@ -103,6 +109,8 @@ pub(crate) fn all() -> Vec<Box<dyn Invariant>> {
         Box::new(read_your_writes::ReadYourWrites::default()),
         Box::new(replicas_agree::ReplicasAgree::default()),
         Box::new(schema_ids::SchemaIds::default()),
+        Box::new(slow_brokers_stay_out::SlowBrokersStayOut::default()),
+        Box::new(switches_to_fsync::SwitchesToFsync::default()),
         Box::new(topics_before_tasks::TopicsBeforeTasks),
         Box::new(uploaded_before_removed::UploadedBeforeRemoved),
         Box::new(waits_end::WaitsEnd::default()),

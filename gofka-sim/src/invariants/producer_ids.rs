@@ -1,4 +1,4 @@
-//! A producer id is given once, whoever leads the metadata.
+//! A producer id is given once, whoever leads the metadata, and also if that forgets a block.
 
 use std::collections::BTreeMap;
 
@@ -20,7 +20,10 @@ impl Invariant for ProducerIds {
 
     fn hear(&mut self, fact: &Fact, _history: &History) -> Held {
         let Fact::Identified { client, id } = fact else { return Ok(()) };
-        let other = self.given.insert(*id, *client);
-        holds(other.is_none(), || format!("{client} is given {id}, and {other:?} has it"))
+        // Each client takes the first id of a block of 1,000.
+        let overlapping = ProducerId(id.0 - 999)..=ProducerId(id.0 + 999);
+        let other = self.given.range(overlapping).next().map(|(_, other)| *other);
+        self.given.insert(*id, *client);
+        holds(other.is_none(), || format!("{client} is given {id}, and {other:?} has that block"))
     }
 }

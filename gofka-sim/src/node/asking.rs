@@ -78,7 +78,7 @@ impl Node {
         let numbers = cx.numbers;
         let new_id = || numbers.id();
         let environment = self.around.environment(&new_id);
-        let (records, answer) = controller.decide(environment, ask);
+        let (records, answer) = controller.decide(cx, environment, ask);
         let end = controller.end();
         let wait = if records.is_empty() {
             // What changes nothing is not agreed upon: the others have to confirm who leads.

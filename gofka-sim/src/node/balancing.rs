@@ -5,25 +5,55 @@
 //! operator removes every obstacle, and the cluster has to become balanced.
 
 use std::collections::BTreeMap;
+use std::time::Duration;
 
 use gofka_balance::DiskSpace;
 use gofka_core::config::StaticConfig;
 use gofka_core::ids::NodeId;
+use gofka_core::time::MonotonicMs;
 use gofka_raft::balancer::{Absences, DiskReport, Driver, Goal, Settings, Situation, Step};
 use gofka_raft::decisions::{self, Environment};
 use gofka_raft::record::MetadataRecord;
 use gofka_raft::{BalancerChange, MetadataImage, TopicImage};
 
 use super::cx::Cx;
+use crate::Mutation;
+
+/// Between two checks of the disks that replicas are being copied to.
+const TARGET_CHECK: Duration = Duration::from_secs(1);
 
 /// What the balancer keeps in memory.
 #[derive(Debug, Default)]
 pub(crate) struct Balancing {
     driver: Driver,
     absences: Absences,
+    check_targets_at: MonotonicMs,
 }
 
 impl Balancing {
+    /// The node whose disk is full, and the records that revert the moves to it, if a check is due.
+    /// Plans never hear of that disk, so they choose it again and again.
+    pub(crate) fn check_targets(
+        &mut self,
+        cx: &Cx<'_>,
+        image: &MetadataImage,
+        environment: Environment<'_>,
+    ) -> Option<(NodeId, Vec<MetadataRecord>)> {
+        let now = cx.now.monotonic;
+        let full = cx.plan.full_disk().filter(|_| now >= self.check_targets_at)?;
+        self.check_targets_at = now.after(TARGET_CHECK);
+        let mut reports = reports(image);
+        let report = reports.get_mut(&full)?;
+        if !cx.has(Mutation::FullDisksAreNotReported) {
+            for (topic, sizes) in &report.sizes {
+                report.without_space.insert(topic.clone(), sizes.iter().map(|it| it.0).collect());
+            }
+        }
+        let change = self.driver.avoid_full_disks(&situation(image, environment.fixed), &reports);
+        let decide = |change| decisions::change_balancer(image, environment, &change).records;
+        Some((full, change.map(decide).unwrap_or_default()))
+    }
+
     /// The records of the next step.
     pub(crate) fn tick(
         &mut self,

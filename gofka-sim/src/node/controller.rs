@@ -3,10 +3,11 @@
 //!
 //! As in `gofka-raft/src/propose.rs`, which does the same over openraft.
 
+use std::rc::Rc;
 use std::time::Duration;
 
 use gofka_core::config::StaticConfig;
-use gofka_core::ids::{NodeId, Offset, Uuid};
+use gofka_core::ids::{BrokerEpoch, NodeId, Offset, Uuid};
 use gofka_core::leader_lease::BrokerLeases;
 use gofka_core::time::MonotonicMs;
 use gofka_raft::decisions::{self, Decision, Environment};
@@ -16,6 +17,8 @@ use gofka_raft::{ElectionKind, MetadataImage};
 
 use super::balancing::Balancing;
 use super::cx::Cx;
+use crate::Mutation;
+use crate::fact::{Fact, Metadata};
 use crate::messages::{Address, Answer, Ask, Call};
 use crate::quorum::Member;
 
@@ -71,10 +74,23 @@ impl Controller {
     /// Decides one request. The records are to be proposed before the next one comes.
     pub(crate) fn decide(
         &mut self,
-        environment: Environment<'_>,
+        cx: &mut Cx<'_>,
+        mut environment: Environment<'_>,
         ask: Ask,
     ) -> (Vec<MetadataRecord>, Answer) {
-        let (records, answer) = decide(&self.image, environment, ask);
+        let is_for_ids = matches!(ask, Ask::ProducerIds(_));
+        if is_for_ids && cx.has(Mutation::ProducerIdsHaveNoGaps) {
+            environment.new_id = &|| Uuid::from_u128(0);
+        }
+        let keeps_epochs =
+            matches!(ask, Ask::AlterConfig(_)) && cx.has(Mutation::SwitchesToFsyncKeepTheEpoch);
+        let (mut records, answer) = decide(&self.image, environment, ask);
+        if keeps_epochs {
+            records.retain(|record| !matches!(record, MetadataRecord::PartitionChange { .. }));
+        }
+        if is_for_ids && cx.plan.forgets_producer_ids() && cx.random.below(2) == 0 {
+            records.clear();
+        }
         self.take(&records);
         (records, answer)
     }
@@ -114,7 +130,39 @@ impl Controller {
         cx: &mut Cx<'_>,
         environment: Environment<'_>,
     ) -> Vec<MetadataRecord> {
+        if let Some((full, records)) = self.balancing.check_targets(cx, &self.image, environment) {
+            self.take(&records);
+            let image = Rc::new(self.image.clone());
+            let metadata = Metadata { image, records: records.as_slice().into() };
+            cx.tell(Fact::TargetsChecked { full, metadata });
+            return records;
+        }
         let records = self.balancing.tick(cx, &self.image, environment);
+        self.take(&records);
+        records
+    }
+
+    /// Marks a broker as slow now and then, or removes its mark. Timed handshakes decide that in
+    /// production. No mark outlasts the faults.
+    pub(crate) fn mark_slow_broker(
+        &mut self,
+        cx: &mut Cx<'_>,
+        environment: Environment<'_>,
+    ) -> Vec<MetadataRecord> {
+        let image = &self.image;
+        let brokers: Vec<_> = image.live_brokers().collect();
+        let chosen = if cx.plan.is_healed {
+            brokers.iter().find(|broker| broker.is_slow())
+        } else {
+            cx.random.pick(&brokers).filter(|_| cx.random.permille(40))
+        };
+        let Some(broker) = chosen else { return Vec::new() };
+        let partitions = (!broker.is_slow()).then(|| {
+            decisions::partitions_without(image, broker.id, (environment.node, environment.fixed))
+        });
+        let broker = (broker.id, BrokerEpoch(broker.epoch));
+        let records =
+            decisions::set_slow(image, environment, broker, partitions.as_deref()).records;
         self.take(&records);
         records
     }

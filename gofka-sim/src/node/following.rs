@@ -9,6 +9,7 @@ use gofka_storage::LogInDirs;
 
 use super::cx::Cx;
 use super::replica::{Owner, Replica};
+use crate::Mutation;
 use crate::fact::Fact;
 use crate::messages::{Address, Call, Fetch, Fetched, Message};
 
@@ -36,6 +37,9 @@ impl Replica {
         let Some(following) = self.runner.following(&*self.log) else { return };
         if !self.counts_unsynced(cx) && self.log.synced_offset() < following.position.offset {
             return self.sync_soon(cx);
+        }
+        if cx.plan.full_disk() == Some(self.node) && self.image.adding.contains(&self.node) {
+            return;
         }
         let Some(broker_epoch) = cx.broker_epoch else { return };
         if self.fetching.asked.is_some() || cx.now.monotonic < self.fetching.rests_until {
@@ -70,9 +74,14 @@ impl Replica {
         let (answer, records) = (&fetched.answer, fetched.records.clone());
         let mut owner = Owner { cx, replica: self };
         let (node, partition, start) = (self.node, self.id, self.log.log_start_offset());
+        let was_empty = self.log.log_end_offset() == start;
         match self.runner.follow(&mut owner, &log, &asked, answer, records) {
             Ok(None) => {}
             Ok(Some(Act::Append)) => {
+                if was_empty && cx.has(Mutation::CopiesStartAtTheirFirstBatch) {
+                    let first = self.written().first().map_or(start, |batch| batch.first);
+                    self.log.set_log_start_offset(first).expect("the disk works");
+                }
                 self.tell_if_trimmed(cx, start);
                 self.subscribe(cx);
             }

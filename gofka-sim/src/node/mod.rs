@@ -176,6 +176,9 @@ impl Node {
             if records.is_empty() && cx.plan.has_balancer() {
                 records = controller.balance(cx, environment);
             }
+            if records.is_empty() && cx.plan.has_slow_brokers() {
+                records = controller.mark_slow_broker(cx, environment);
+            }
             if !records.is_empty() {
                 self.member.propose(records);
             }

@@ -11,7 +11,7 @@ use std::rc::Rc;
 use std::sync::Arc;
 use std::time::Duration;
 
-use gofka_core::config::TopicConfig;
+use gofka_core::config::{Durability, TopicConfig};
 use gofka_core::error::ErrorCode;
 use gofka_core::ids::{LeaderEpoch, NodeId, Offset, TopicPartition};
 use gofka_core::record::{Batch, split};
@@ -55,6 +55,8 @@ pub(crate) struct Replica {
     pub(super) fetching: Fetching,
     pub(super) subscribed: Option<Subscribed>,
     pub(super) subscribers: BTreeMap<NodeId, Subscriber>,
+    /// Where the metadata and the log ended when the topic last switched to `fsync`, while it lasts.
+    switched_at: Option<(Offset, Offset)>,
     sync_is_due: bool,
     wants_time: Cell<bool>,
 }
@@ -84,6 +86,7 @@ impl Replica {
             fetching: Fetching::default(),
             subscribed: None,
             subscribers: BTreeMap::new(),
+            switched_at: None,
             sync_is_due: false,
             wants_time: Cell::new(false),
         }
@@ -94,6 +97,10 @@ impl Replica {
         let Some(partition) = image.partition(self.name.topic.as_str(), self.name.partition) else {
             return;
         };
+        if self.log.config().durability != config.durability {
+            let ends = (image.offset, self.log.log_end_offset());
+            self.switched_at = (config.durability == Durability::Fsync).then_some(ends);
+        }
         if *self.log.config() != config {
             let change = || self.log.set_config(Arc::new(config));
             self.runner.change_rules(&mut Owner { cx, replica: self }, change);
@@ -102,7 +109,10 @@ impl Replica {
         if (leader, epoch) != (self.image.leader, self.image.leader_epoch) {
             self.fetching = Fetching::default();
         }
-        let told = partition.appointment(&image.brokers);
+        let mut told = partition.appointment(&image.brokers);
+        if cx.has(Mutation::SlowBrokersRejoin) {
+            told.members.replicas.iter_mut().for_each(|replica| replica.is_slow = false);
+        }
         self.set_stored(image);
         self.prepare_to_lead(cx, &told);
         self.image = partition.clone();
@@ -266,6 +276,9 @@ impl PartitionOwner for Owner<'_, '_> {
         let (to, epoch) = (committed.up_to, self.replica.image.leader_epoch);
         let stable = self.replica.log.last_stable_offset().min(to);
         let isr = if self.replica.leads() { self.replica.image.isr.clone() } else { Vec::new() };
+        if let Some((known, _)) = self.replica.switched_at.filter(|(_, end)| to > *end) {
+            self.cx.tell(Fact::CommitsAfterSwitch { partition, known, to, isr: isr.clone() });
+        }
         self.cx.tell(Fact::Committed { node, partition, epoch, to, stable, isr });
     }
 
