@@ -5,15 +5,13 @@ use std::time::Duration;
 
 use super::damage::Damage;
 use super::test_bed::{PARTITIONS, TOPIC, TestBed};
-use super::{Environment, NODES, lag};
-use crate::broker::{Broker, Kind};
+use super::{Environment, NODES, all_down, lag};
+use crate::broker::Kind;
 use crate::faults::load::Load;
 use crate::process::eventually;
 
 /// For one answer about the cluster.
 const ANSWER: Duration = Duration::from_secs(60);
-/// The time in which two nodes could elect a leader without the third one.
-const HEAD_START: Duration = Duration::from_secs(3);
 /// How many records are acknowledged of each partition before clients count as served.
 const SERVED: usize = 20;
 
@@ -74,6 +72,12 @@ pub enum Fault {
     LastInSyncLosesPower,
     /// All nodes lose their power at once.
     AllLosePower,
+    /// The same right after a switch to `durability=fsync`.
+    AllLosePowerAfterSwitch,
+    /// All nodes are killed. The first one starts early, with an empty disk and all peers.
+    FirstNodeEmptied,
+    /// The packets of one replication stream are dropped, as by a NAT.
+    SilentStream,
 }
 
 impl Fault {
@@ -115,6 +119,9 @@ impl Fault {
         Self::AllLosePower,
         Self::OutageWithoutOne,
         Self::ShutdownWithoutOne,
+        Self::AllLosePowerAfterSwitch,
+        Self::FirstNodeEmptied,
+        Self::SilentStream,
     ];
 
     /// Those that a mix is made of: they take nothing that was acknowledged, in any mode.
@@ -161,6 +168,9 @@ impl Fault {
             Self::LosesPower(_) => format!("{role} without power"),
             Self::LastInSyncLosesPower => "last in sync without power".to_owned(),
             Self::AllLosePower => "all without power".to_owned(),
+            Self::AllLosePowerAfterSwitch => "power loss after a switch to fsync".to_owned(),
+            Self::FirstNodeEmptied => "first node emptied".to_owned(),
+            Self::SilentStream => "silent stream".to_owned(),
         }
     }
 
@@ -180,13 +190,7 @@ impl Fault {
             | Self::SecondDiskHangs(role)
             | Self::SecondDiskFails(role)
             | Self::LosesPower(role) => role,
-            Self::TwoFailovers
-            | Self::OutageWithoutOne
-            | Self::ShutdownWithoutOne
-            | Self::OneWayCut
-            | Self::Restarts
-            | Self::LastInSyncLosesPower
-            | Self::AllLosePower => Role::Leader,
+            _ => Role::Leader,
         }
     }
 
@@ -197,19 +201,21 @@ impl Fault {
             | Self::Isolated(_)
             | Self::Rejected(_)
             | Self::OneWayCut
+            | Self::SilentStream
             | Self::Slow(_) => Environment::Hosts,
             Self::Full(_)
             | Self::DiskHangs(_)
             | Self::LosesPower(_)
             | Self::LastInSyncLosesPower
-            | Self::AllLosePower => Environment::Disks,
+            | Self::AllLosePower
+            | Self::AllLosePowerAfterSwitch => Environment::Disks,
             Self::SecondDiskFails(_) | Self::SecondDiskHangs(_) => Environment::TwoDisks,
             _ => Environment::Loopback,
         }
     }
 
     /// Whether it can be made of Apache Kafka's nodes: here they have one disk each, and an empty
-    /// one has to be formatted by hand.
+    /// one has to be formatted by hand. They have no streams and no `durability` setting.
     pub fn is_for_kafka(self) -> bool {
         !matches!(
             self,
@@ -219,6 +225,9 @@ impl Fault {
                 | Self::Outage(..)
                 | Self::OutageWithoutOne
                 | Self::ShutdownWithoutOne
+                | Self::AllLosePowerAfterSwitch
+                | Self::FirstNodeEmptied
+                | Self::SilentStream
         )
     }
 
@@ -236,9 +245,14 @@ impl Fault {
             Self::TwoFailovers => return fail_over_twice(test_bed, node),
             Self::CutOff(_) => return cut_off(test_bed, load, node),
             Self::Restarts => return restart_each(test_bed),
-            Self::Outage(damage, _) => return outage(test_bed, load, damage, node),
+            Self::Outage(damage, _) => return all_down::with_damage(test_bed, load, damage, node),
+            Self::AllLosePowerAfterSwitch => {
+                return all_down::after_switch_to_fsync(test_bed, load);
+            }
+            Self::FirstNodeEmptied => return all_down::empty_first_node(test_bed),
             Self::OutageWithoutOne | Self::ShutdownWithoutOne => {
-                return without_one(test_bed, load, node, self == Self::ShutdownWithoutOne);
+                let is_clean = self == Self::ShutdownWithoutOne;
+                return all_down::without_one(test_bed, load, node, is_clean);
             }
             _ => test_bed.fault_begins(),
         }
@@ -260,17 +274,15 @@ impl Fault {
                 test_bed.heal();
             }
             Self::OneWayCut => silence(test_bed, load, node)?,
+            Self::SilentStream => {
+                test_bed.network().drop_stream((node + 1) % NODES, node);
+                served(load)?;
+                test_bed.heal();
+            }
             Self::Slow(_) => lag::fall_behind(test_bed, load, node)?,
             Self::Full(_) => fill(test_bed, load, node)?,
             Self::DiskHangs(_) => hang(test_bed, load, node)?,
-            Self::SecondDiskHangs(_) => {
-                let hanging = test_bed.cluster.second_disks[node].hang();
-                let hanging = hanging.map_err(|error| error.to_string())?;
-                let served = served(load).and_then(|()| lag::served_steadily(test_bed, load));
-                drop(hanging);
-                served?;
-                test_bed.fault_ends();
-            }
+            Self::SecondDiskHangs(_) => hang_second_disk(test_bed, load, node)?,
             Self::SecondDiskFails(_) => {
                 test_bed.lose_second_disk(node)?;
                 // Others lead what was there, and the node itself the rest.
@@ -360,61 +372,6 @@ fn cut_off(test_bed: &mut TestBed, load: &mut Load, node: usize) -> Result<(), S
     Ok(())
 }
 
-fn outage(
-    test_bed: &mut TestBed,
-    load: &mut Load,
-    damage: Damage,
-    node: usize,
-) -> Result<(), String> {
-    let (bystander, last) = ((node + 1) % NODES, (node + 2) % NODES);
-    damage.prepare(&mut test_bed.cluster.nodes[node]);
-    test_bed.cluster.wait_until_whole();
-    test_bed.in_sync()?;
-    test_bed.fault_begins();
-    let nodes = &mut test_bed.cluster.nodes;
-    nodes[bystander].stop();
-    served(load)?;
-    nodes[last].pause();
-    nodes[node].kill();
-    nodes[last].kill();
-    damage.apply(&mut nodes[node], TOPIC);
-    nodes[node].launch();
-    nodes[bystander].launch();
-    eventually(HEAD_START, || false);
-    test_bed.start_again();
-    Ok(())
-}
-
-/// All nodes end, and the clients must be served again while `absent` stays down.
-fn without_one(
-    test_bed: &mut TestBed,
-    load: &mut Load,
-    absent: usize,
-    is_clean: bool,
-) -> Result<(), String> {
-    let others = [1, 2].map(|turn| (absent + turn) % NODES);
-    test_bed.fault_begins();
-    let nodes = &mut test_bed.cluster.nodes;
-    if is_clean {
-        for node in others.into_iter().chain([absent]) {
-            nodes[node].stop();
-        }
-    } else {
-        nodes.iter().for_each(Broker::pause);
-        nodes.iter_mut().for_each(Broker::kill);
-        Damage::CorruptTail.apply(&mut nodes[others[0]], TOPIC);
-    }
-    for node in others {
-        if !is_clean {
-            nodes[node].set("recovery.replica.wait.ms", "3000");
-        }
-        nodes[node].launch();
-    }
-    served(load)?;
-    test_bed.start_again();
-    Ok(())
-}
-
 fn restart_each(test_bed: &mut TestBed) -> Result<(), String> {
     for node in 0..NODES {
         test_bed.fault_begins();
@@ -429,6 +386,16 @@ fn restart_each(test_bed: &mut TestBed) -> Result<(), String> {
 fn hang(test_bed: &mut TestBed, load: &mut Load, node: usize) -> Result<(), String> {
     let hanging = test_bed.cluster.disks[node].hang().map_err(|error| error.to_string())?;
     let served = served(load);
+    drop(hanging);
+    served?;
+    test_bed.fault_ends();
+    Ok(())
+}
+
+/// The same for its second disk, beside which the clients must be served steadily.
+fn hang_second_disk(test_bed: &mut TestBed, load: &mut Load, node: usize) -> Result<(), String> {
+    let hanging = test_bed.cluster.second_disks[node].hang().map_err(|error| error.to_string())?;
+    let served = served(load).and_then(|()| lag::served_steadily(test_bed, load));
     drop(hanging);
     served?;
     test_bed.fault_ends();

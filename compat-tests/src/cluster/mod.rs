@@ -3,14 +3,16 @@
 //!
 //! Each node is a `broker`; `network` gives each a host of its own; `admin_client` and `watch` say
 //! what the nodes know of each other; `fault` is the table of faults, which a `run` injects into a
-//! `test_bed` with clients from `faults::load`, judged by `faults::checks`; `lag` has nodes fall
-//! behind; `logs` reads what the replicas have on disk, `metadata_log` what the controllers have;
+//! `test_bed` with clients from `faults::load`, judged by `faults::checks`; `lag` and `all_down`
+//! have the longer faults;
+//! `logs` reads what the replicas have on disk, `metadata_log` what the controllers have;
 //! `metadata` has topics changed at all nodes and judges the answers; `upgrade` has nodes go from
 //! one release to another; `users` says whether users and their rights have survived; `outage`
 //! takes a cluster through one outage in which a disk suffers `damage`; `tiering` has the runs
 //! with an object store.
 
 pub mod admin_client;
+mod all_down;
 pub mod damage;
 pub mod fault;
 pub mod gap;

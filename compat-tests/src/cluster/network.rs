@@ -66,6 +66,23 @@ impl Network {
         run(&format!("nft add rule bridge cuts forward ip saddr {source} ip daddr {target} drop"));
     }
 
+    /// Drops the packets of the replication stream from `leader` to `follower`, which is the
+    /// follower's connection to that node that has received most. Other connections work.
+    pub fn drop_stream(&self, follower: usize, leader: usize) {
+        let list =
+            format!("ip netns exec {} ss -HOtin dst {}:19093", name(follower), address(leader));
+        let sockets = String::from_utf8(attempt(&list).expect("ss runs").stdout).expect("text");
+        let received = |line: &&str| -> Option<u64> {
+            line.split_once("bytes_received:")?.1.split(' ').next()?.parse().ok()
+        };
+        let busiest = sockets.lines().max_by_key(received).expect("a connection");
+        let port = busiest.split_whitespace().nth(3).and_then(|local| local.rsplit(':').next());
+        for end in ["sport", "dport"] {
+            let port = port.expect("a local address");
+            run(&format!("nft add rule bridge cuts forward tcp {end} {port} drop"));
+        }
+    }
+
     /// Drops whatever goes between a host and the others, in both directions.
     pub fn isolate(&self, host: usize) {
         for other in (0..self.hosts).filter(|other| *other != host) {

@@ -28,6 +28,25 @@ fn a_founder_stops_when_the_old_cluster_calls_and_stays_stopped() {
     nodes.assert_records(TOPIC, RECORDS);
 }
 
+#[test]
+fn a_stopped_founder_keeps_its_cluster_if_the_operator_deletes_the_named_file() {
+    let mut nodes = Nodes::prepare(0, 3, &[]).form();
+    nodes.kill_all();
+    fs::remove_dir_all(nodes.all[0].data_dir()).expect("its own directory");
+    nodes.all[0].resume();
+    nodes.create("new");
+    nodes.write_to("new", 0);
+    nodes.start(&[1, 2]);
+    nodes.all[0].wait_for_exit();
+
+    nodes.kill_all();
+    let refused = nodes.all[0].start_in_vain();
+    let (_, file) = refused.rsplit_once("and delete ").expect("the advice");
+    fs::remove_file(file.lines().next().expect("a path")).expect("the named file");
+    nodes.all[0].resume();
+    nodes.assert_records("new", RECORDS);
+}
+
 /// Three nodes that have all three as peers, beginning with the node that `first` chooses.
 fn with_peers(first: impl Fn(usize) -> usize) -> Nodes {
     let mut all: Vec<Broker> = (0..3).map(|_| Broker::prepare(Kind::Gofka, &[])).collect();

@@ -129,3 +129,21 @@ fn a_snapshot_of_an_idle_voter_cannot_hide_that_a_replica_has_left_the_isr() {
     nodes.start(&[0]);
     nodes.assert_records(TOPIC, 2 * RECORDS);
 }
+
+/// The waits belong to the cluster, so a node that starts without them or with others changes
+/// nothing.
+#[test]
+fn a_restart_with_other_flags_does_not_shorten_a_wait() {
+    let mut nodes = Nodes::prepare(0, 3, &[]);
+    nodes.all[0].set("recovery.replica.wait.ms", "-1");
+    let mut nodes = nodes.form();
+    nodes.kill_all();
+    for id in [1, 2] {
+        nodes.all[id].set("recovery.replica.wait.ms", "0");
+    }
+    nodes.start(&[1, 2]);
+    until_waiting_for(&nodes, [1, 2], 0);
+    assert!(nodes.all[1].output().contains("recovery.replica.wait.ms"), "the conflict is logged");
+    nodes.start(&[0]);
+    nodes.assert_records(TOPIC, RECORDS);
+}

@@ -4,11 +4,12 @@ use std::io::{BufRead as _, BufReader, Write as _};
 use std::process::{Command, Stdio};
 use std::time::Duration;
 
-use compat_tests::broker::{Kind, within};
+use compat_tests::broker::Kind;
+use compat_tests::cluster::admin_client::AdminClient;
 use compat_tests::cluster::network::{self, Network};
 use compat_tests::cluster::{Cluster, Environment, NODES};
 use compat_tests::faults::namespace;
-use compat_tests::process::{Process, eventually, passes};
+use compat_tests::process::{Process, eventually};
 use compat_tests::raw::{Client, NONE};
 use compat_tests::setup::{self, Tool};
 use compat_tests::time_limits::HANG;
@@ -87,20 +88,34 @@ fn a_follower_replaces_a_silent_stream_and_stays_in_the_isr() {
     };
     stream(20_000_000);
 
-    // The stream is the follower's connection to the leader that has received most.
-    let mut sockets = Command::new("ss");
-    sockets.args(["-HOtin", "dst", &format!("{}:19093", Network::address(leader))]);
-    let sockets = passes(&mut within(&Network::namespace(follower), &sockets));
-    let received = |line: &&str| -> Option<u64> {
-        line.split_once("bytes_received:")?.1.split(' ').next()?.parse().ok()
-    };
-    let busiest = sockets.lines().max_by_key(received).expect("a connection");
-    let port = busiest.split_whitespace().nth(3).and_then(|local| local.rsplit(':').next());
-    for end in ["sport", "dport"] {
-        let port = port.expect("a local address");
-        network::run(&format!("nft add rule bridge cuts forward tcp {end} {port} drop"));
-    }
-
+    cluster.network.as_ref().expect("hosts").drop_stream(follower, leader);
     stream(streamed());
     assert_eq!(counter(&cluster, leader, "gofka_isr_shrinks_total"), 0, "{}", cluster.output());
+}
+
+#[test]
+fn a_follower_that_has_missed_a_switch_to_fsync_acknowledges_nothing() {
+    if !namespace::is_private() {
+        return namespace::test_again(&[], 3 * HANG);
+    }
+    let cluster = with_topic(&[]);
+    let controller = cluster.controller().expect("a controller");
+    let (leader, follower) = ((controller + 1) % NODES, (controller + 2) % NODES);
+    let mut client = Client::connect(cluster.nodes[leader].address());
+    let order = [leader, follower, controller].map(|node| node as i32);
+    let leads = eventually(HANG, || {
+        client.reassign(TOPIC, 0, &order);
+        client.elect_preferred(TOPIC, 0);
+        client.send(TOPIC, 0, &[b"before"]).0 == NONE
+    });
+    assert!(leads && cluster.is_in_sync(TOPIC), "{}", cluster.output());
+
+    // The follower still reaches its leader, and stays in the ISR until the controller fences it.
+    cluster.network.as_ref().expect("hosts").silence(controller, follower);
+    assert_eq!(client.alter(TOPIC, &[("durability", "fsync")]), NONE);
+    assert!(eventually(HANG, || client.send(TOPIC, 0, &[b"after"]).0 == NONE));
+    let view = AdminClient::connect(cluster.nodes[leader].address())
+        .and_then(|mut admin| admin.view(&[TOPIC]));
+    let in_sync = view.expect("the leader responds").partitions.remove(0).in_sync;
+    assert!(!in_sync.contains(&(follower as i32)), "it counted without a sync: {in_sync:?}");
 }
