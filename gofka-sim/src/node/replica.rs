@@ -55,7 +55,7 @@ pub(crate) struct Replica {
     pub(super) fetching: Fetching,
     pub(super) subscribed: Option<Subscribed>,
     pub(super) subscribers: BTreeMap<NodeId, Subscriber>,
-    /// Where the metadata and the log ended when the topic last switched to `fsync`, while it lasts.
+    /// Where the metadata and the log ended at the switch to `fsync`, while that setting lasts.
     switched_at: Option<(Offset, Offset)>,
     sync_is_due: bool,
     wants_time: Cell<bool>,
