@@ -209,7 +209,7 @@ impl Revision<'_> {
 
     /// Replicas on their way in are there once all of them are in sync; then the others go.
     fn finish_reassignment(&mut self) {
-        let next = &mut self.next;
+        let (now, next) = (self.now, &mut self.next);
         if !next.is_reassigning() {
             return;
         }
@@ -220,9 +220,11 @@ impl Revision<'_> {
         let in_sync = |nodes: &[NodeId]| nodes.iter().all(|node| isr.contains(node));
         // With fewer copies than before, those that remain have to be good ones.
         let fewer = next.adding.len() < next.removing.len();
-        // A replica that is in sync stays for as long as `min.insync.replicas` needs it.
-        let is_needed =
-            isr.len() < next.isr.len() && isr.len() < self.rules.min_insync.min(replicas.len());
+        // A replica that has all committed records stays for as long as `min.insync.replicas` needs
+        // it, even if this change takes it out of the ISR.
+        let mut complete = next.isr.iter().chain(&now.isr).chain(&now.elr);
+        let is_needed = isr.len() < self.rules.min_insync.min(replicas.len())
+            && complete.any(|node| next.removing.contains(node) && self.lost != Some(*node));
         if isr.is_empty() || !in_sync(&next.adding) || (fewer && !in_sync(&replicas)) || is_needed {
             return;
         }

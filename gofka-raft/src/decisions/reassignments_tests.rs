@@ -77,6 +77,28 @@ fn fewer_copies_than_before_have_to_be_good_ones() {
 }
 
 #[test]
+fn an_old_replica_that_leaves_the_isr_stays_while_min_insync_replicas_needs_its_records() {
+    for is_fenced in [false, true] {
+        let mut cluster = Cluster::of_brokers(4);
+        cluster.place("a", &[2, 1, 3]);
+        cluster.configure("a", &[("min.insync.replicas", "2")]).unwrap();
+        cluster.alter_isr("a", &[2]).unwrap();
+        reassign(&mut cluster, Some(&[0, 1, 3]), false);
+        cluster.alter_isr("a", &[2, 0]).unwrap();
+        cluster.fence(2);
+        if !is_fenced {
+            cluster.catch_up(2);
+            cluster.alter_isr("a", &[0, 2]).unwrap();
+            cluster.alter_isr("a", &[0]).unwrap();
+        }
+        assert_eq!(replicas(&cluster), "0 1 3 2, in 0, out 2");
+        assert_eq!(cluster.partition("a").elr, nodes(&[2]));
+        cluster.alter_isr("a", &[0, 1]).unwrap();
+        assert_eq!(replicas(&cluster), "0 1 3");
+    }
+}
+
+#[test]
 fn a_move_is_called_off_or_changed_on_the_way() {
     let mut cluster = cluster();
     assert_eq!(reassign(&mut cluster, None, false), Some(ErrorCode::NoReassignmentInProgress));
