@@ -74,8 +74,8 @@ fn risks(
         if !stopped.is_empty() {
             risks.push(format!(
                 "without rack {rack}, these partitions have fewer replicas than \
-                 min.insync.replicas: {}; add replicas or nodes in other racks, or run gofka \
-                 cluster balance",
+                 min.insync.replicas: {}; run gofka cluster balance. If they remain, add \
+                 replicas or nodes in other racks, or lower min.insync.replicas",
                 first_of(&stopped)
             ));
         }

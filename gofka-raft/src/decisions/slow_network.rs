@@ -32,7 +32,7 @@ pub fn set_slow(
 }
 
 /// The partitions that have enough in-sync replicas without `broker`, by the controller's settings.
-pub fn partitions_without(
+pub fn partitions_that_can_spare(
     image: &MetadataImage,
     broker: NodeId,
     (node, fixed): (NodeId, &StaticConfig),
@@ -95,7 +95,7 @@ mod tests {
         let image = MetadataImage { topics, ..MetadataImage::default() };
         for (min_insync, expected) in [("1", &[1][..]), ("2", &[1]), ("3", &[])] {
             let fixed = StaticConfig([("min.insync.replicas".into(), min_insync.into())].into());
-            let found = partitions_without(&image, NodeId(2), (NodeId(0), &fixed));
+            let found = partitions_that_can_spare(&image, NodeId(2), (NodeId(0), &fixed));
             let found: Vec<i32> = found.iter().map(|(_, index)| index.0).collect();
             assert_eq!(found, expected, "{min_insync}");
         }

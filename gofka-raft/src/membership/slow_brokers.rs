@@ -16,7 +16,7 @@ use futures_util::{StreamExt, future};
 use gofka_core::ids::{BrokerEpoch, NodeId};
 use gofka_core::time::MonotonicMs;
 
-use crate::decisions::partitions_without;
+use crate::decisions::partitions_that_can_spare;
 use crate::image::MetadataImage;
 use crate::network::{QUICK_ROUND_TRIP, SLOW_ROUND_TRIP};
 use crate::node::Node;
@@ -100,7 +100,7 @@ async fn check(node: &Node, proposer: &Proposer, broker: NodeId) {
     if !is_slow(node, broker).await || node.leading_term().await.is_none() {
         return;
     }
-    let partitions = partitions_without(&node.image(), broker, (node.id, &proposer.fixed));
+    let partitions = partitions_that_can_spare(&node.image(), broker, (node.id, &proposer.fixed));
     if partitions.is_empty() {
         return;
     }

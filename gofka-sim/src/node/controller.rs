@@ -158,7 +158,11 @@ impl Controller {
         };
         let Some(broker) = chosen else { return Vec::new() };
         let partitions = (!broker.is_slow()).then(|| {
-            decisions::partitions_without(image, broker.id, (environment.node, environment.fixed))
+            decisions::partitions_that_can_spare(
+                image,
+                broker.id,
+                (environment.node, environment.fixed),
+            )
         });
         let broker = (broker.id, BrokerEpoch(broker.epoch));
         let records =

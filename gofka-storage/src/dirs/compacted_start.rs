@@ -35,19 +35,19 @@ impl Log {
     }
 }
 
-/// Puts an empty segment at offset 0 before the first segment in `log_dir`, unless something shows
+/// Puts an empty segment at offset 0 before the partition's first segment, unless something shows
 /// that records before that segment were deleted: the checkpoint has a log start offset, or a roll
 /// has written a producer snapshot for the segment.
 pub(super) fn repair(
     disk: &Disk,
-    log_dir: &Path,
+    partition_dir: &Path,
     before: &RecoveryInput,
 ) -> Result<(), StorageError> {
     // Recovery accepts a gap only in a compacted log, and only below the recovery point.
     if before.start > Offset::ZERO || !before.compacted {
         return Ok(());
     }
-    let names = disk::list(log_dir)?;
+    let names = disk::list(partition_dir)?;
     let files = || names.iter().filter_map(|name| names::parse_file(name));
     let segments = files().filter(|(_, extension)| *extension == names::LOG);
     let Some((base, _)) = segments.min() else { return Ok(()) };
@@ -56,9 +56,9 @@ pub(super) fn repair(
     if base == Offset::ZERO || base >= before.recovery_point || was_rolled || is_swapping {
         return Ok(());
     }
-    tracing::info!(dir = %log_dir.display(), first_offset = %base,
+    tracing::info!(dir = %partition_dir.display(), first_offset = %base,
         "resetting the log start offset of a compacted replica to 0, because only compaction has \
          removed records before its first offset");
-    disk.write_new(&log_dir.join(names::file(Offset::ZERO, names::LOG)), &[])?;
-    disk.sync_dir(log_dir)
+    disk.write_new(&partition_dir.join(names::file(Offset::ZERO, names::LOG)), &[])?;
+    disk.sync_dir(partition_dir)
 }

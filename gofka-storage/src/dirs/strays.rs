@@ -1,6 +1,6 @@
 //! Sets aside the directories of logs that the metadata does not place on this broker.
 
-use std::path::Path;
+use std::path::{Path, PathBuf};
 use std::sync::atomic::Ordering;
 
 use gofka_core::ids::TopicPartition;
@@ -13,31 +13,42 @@ use crate::names;
 pub(super) fn rename_to_stray(
     health: &DirHealth,
     partition: &TopicPartition,
-    log_dir: &Path,
+    partition_dir: &Path,
 ) -> Result<(), StorageError> {
-    let to = health.path().join(names::renamed_folder(partition, "stray"));
+    let to = set_aside(health, partition, partition_dir)?;
     tracing::warn!(
         %partition, to = %to.display(),
         "the partition is unknown to this broker; renaming its directory to mark it as stray"
     );
-    health.disk().rename(log_dir, &to)
+    Ok(())
 }
 
-/// Whether a segment in `log_dir` is not empty.
-pub(super) fn has_records(log_dir: &Path) -> Result<bool, StorageError> {
+/// Returns the new path of the partition's directory.
+fn set_aside(
+    health: &DirHealth,
+    partition: &TopicPartition,
+    partition_dir: &Path,
+) -> Result<PathBuf, StorageError> {
+    let to = health.path().join(names::renamed_folder(partition, "stray"));
+    health.disk().rename(partition_dir, &to)?;
+    Ok(to)
+}
+
+/// Whether a segment in `partition_dir` is not empty.
+pub(super) fn has_records(partition_dir: &Path) -> Result<bool, StorageError> {
     let is_segment = |name: &&String| matches!(names::parse_file(name), Some((_, names::LOG)));
-    let is_empty = |name: &String| log_dir.join(name).metadata().is_ok_and(|it| it.len() == 0);
-    Ok(!disk::list(log_dir)?.iter().filter(is_segment).all(is_empty))
+    let is_empty =
+        |name: &String| partition_dir.join(name).metadata().is_ok_and(|it| it.len() == 0);
+    Ok(!disk::list(partition_dir)?.iter().filter(is_segment).all(is_empty))
 }
 
 /// Sets aside a log whose records may have been acknowledged, and reports it like a truncation.
 pub(super) fn keep_lost_log(
     health: &DirHealth,
     partition: &TopicPartition,
-    log_dir: &Path,
+    partition_dir: &Path,
 ) -> Result<(), StorageError> {
-    let to = health.path().join(names::renamed_folder(partition, "stray"));
-    health.disk().rename(log_dir, &to)?;
+    let to = set_aside(health, partition, partition_dir)?;
     health.disk().kept_truncations.fetch_add(1, Ordering::Relaxed);
     tracing::error!(%partition, dir = %to.display(),
         "the cluster continues from older metadata, in which this replica does not exist, so the \
