@@ -259,7 +259,7 @@ impl Plan {
     /// The broker that has no space for new replicas until the faults end.
     pub(crate) fn full_disk(&self) -> Option<NodeId> {
         let fills = self.includes(Mutation::FullDisksAreNotReported, self.seed % 8 == 1);
-        (fills && !self.is_healed).then_some(NodeId(self.node_count - 1))
+        (fills && self.has_balancer() && !self.is_healed).then_some(NodeId(self.node_count - 1))
     }
 
     fn add_absence(&mut self, absence: Absence) {

@@ -76,28 +76,36 @@ impl Simulated for share::Shard {
     }
 }
 
+/// One load of a shard. After a failed append, a shard is loaded again in the same leader epoch.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) struct ShardId {
+    pub(super) partition: PartitionId,
+    pub(super) epoch: LeaderEpoch,
+    load: u64,
+}
+
 /// Something that has happened on a shard, true once its log is committed up to `decided`.
 pub(super) struct Happened<Event> {
-    pub(super) shard: (PartitionId, LeaderEpoch),
+    pub(super) shard: ShardId,
     pub(super) event: Event,
     pub(super) decided: Offset,
 }
 
 pub(super) struct Coordinators<M: Simulated> {
     shards: BTreeMap<PartitionId, Shard<M>>,
+    loads: u64,
     /// Taken by the node.
     pub(super) events: Vec<Happened<M::Event>>,
 }
 
 impl<M: Simulated> Default for Coordinators<M> {
     fn default() -> Self {
-        Self { shards: BTreeMap::new(), events: Vec::new() }
+        Self { shards: BTreeMap::new(), loads: 0, events: Vec::new() }
     }
 }
 
-/// A shard in one leader epoch.
 struct Shard<M: Simulated> {
-    epoch: LeaderEpoch,
+    id: ShardId,
     /// `None` until everything up to `end` is committed and has been replayed.
     runner: Option<Runner<M, Caller>>,
     end: Offset,
@@ -138,15 +146,15 @@ impl<M: Simulated> Coordinators<M> {
         }
     }
 
-    /// Gives an order of the node's own, if the shard is still in this epoch.
+    /// Gives an order of the node's own, if this load of the shard is still in service.
     pub(super) fn command(
         &mut self,
         cx: &mut Cx<'_>,
         replicas: &mut Replicas,
-        (partition, epoch): (PartitionId, LeaderEpoch),
+        id @ ShardId { partition, .. }: ShardId,
         command: M::Command,
     ) {
-        let shard = self.shards.get_mut(&partition).filter(|shard| shard.epoch == epoch);
+        let shard = self.shards.get_mut(&partition).filter(|shard| shard.id == id);
         let (Some(shard), Some(replica)) = (shard, replicas.get_mut(&partition)) else { return };
         let Some(runner) = &mut shard.runner else { return };
         let now = cx.now;
@@ -164,8 +172,8 @@ impl<M: Simulated> Coordinators<M> {
         partition: PartitionId,
         command: M::Command,
     ) {
-        if let Some(epoch) = self.shards.get(&partition).map(|shard| shard.epoch) {
-            self.command(cx, replicas, (partition, epoch), command);
+        if let Some(id) = self.shards.get(&partition).map(|shard| shard.id) {
+            self.command(cx, replicas, id, command);
         }
     }
 
@@ -174,10 +182,10 @@ impl<M: Simulated> Coordinators<M> {
         Some(self.shards.get(&partition)?.runner.as_ref()?.machine())
     }
 
-    /// Whether a shard is in service in this epoch.
-    pub(super) fn is_here(&self, (partition, epoch): (PartitionId, LeaderEpoch)) -> bool {
-        let shard = self.shards.get(&partition);
-        shard.is_some_and(|shard| shard.epoch == epoch && shard.runner.is_some())
+    /// Whether this load of a shard is in service.
+    pub(super) fn is_here(&self, id: ShardId) -> bool {
+        let shard = self.shards.get(&id.partition);
+        shard.is_some_and(|shard| shard.id == id && shard.runner.is_some())
     }
 
     /// Writes the end of a transaction to the log of a shard.
@@ -200,7 +208,7 @@ impl<M: Simulated> Coordinators<M> {
             let replica = replicas.get(id);
             replica.is_some_and(|replica| replica.leads() && replica.image.leader_epoch == epoch)
         };
-        let over = self.shards.iter().filter(|(id, shard)| !leads(id, shard.epoch));
+        let over = self.shards.iter().filter(|(id, shard)| !leads(id, shard.id.epoch));
         for id in over.map(|(id, _)| *id).collect::<Vec<_>>() {
             self.stop(cx, id);
         }
@@ -208,7 +216,10 @@ impl<M: Simulated> Coordinators<M> {
             if !replica.leads() || replica.name.topic.as_str() != M::TOPIC {
                 continue;
             }
-            let shard = self.shards.entry(*id).or_insert_with(|| Shard::new(replica));
+            let shard = self.shards.entry(*id).or_insert_with(|| {
+                self.loads += 1;
+                Shard::new(replica, self.loads)
+            });
             if shard.follow(cx, replica, &mut self.events).is_err() {
                 self.stop(cx, *id);
             }
@@ -228,9 +239,9 @@ impl<M: Simulated> Coordinators<M> {
 }
 
 impl<M: Simulated> Shard<M> {
-    fn new(replica: &Replica) -> Self {
+    fn new(replica: &Replica, load: u64) -> Self {
         Self {
-            epoch: replica.image.leader_epoch,
+            id: ShardId { partition: replica.id, epoch: replica.image.leader_epoch, load },
             runner: None,
             end: replica.log.log_end_offset(),
             held: Vec::new(),
@@ -287,7 +298,7 @@ impl<M: Simulated> Shard<M> {
                 None => cx.send(to, M::answer(call, reply)),
             }
         }
-        let (shard, decided) = ((replica.id, self.epoch), runner.end());
+        let (shard, decided) = (self.id, runner.end());
         happened.extend(events.into_iter().map(|event| Happened { shard, event, decided }));
     }
 }

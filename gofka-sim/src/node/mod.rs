@@ -56,7 +56,7 @@ pub(crate) use witness::directory_of;
 use crate::Mutation;
 use crate::clients::cluster_view;
 use crate::fact::{Fact, Metadata};
-use crate::messages::{Address, Answer, Call, Message, Produce, Reply};
+use crate::messages::{Address, Answer, Call, Message, PartitionId, Produce, Reply};
 use crate::quorum::{Member, Message as QuorumMessage, Stored};
 
 /// Between two ticks.
@@ -213,12 +213,8 @@ impl Node {
             Message::Ask(call, ask) => self.asked_for(cx, from, call, ask),
             Message::Answer(call, reply) => self.answered(call, reply),
             Message::Look => cx.send(from, Message::Metadata(Rc::clone(&self.image))),
-            Message::Group(call, partition, mut command) => {
-                streams::mutate(cx, &mut command);
-                let replicas = &mut self.broker.replicas;
-                let cluster = group::Command::Cluster(cluster_view(&self.image, cx.plan));
-                self.groups.command_now(cx, replicas, partition, cluster);
-                self.groups.submit(cx, replicas, (from, call), partition, (*command, None));
+            Message::Group(call, partition, command) => {
+                self.ask_group(cx, (from, call), partition, *command);
             }
             Message::GroupWithin(call, partition, within, command) => {
                 let writes = Writes::Commit(partition, command);
@@ -267,6 +263,26 @@ impl Node {
             other => self.receive_of_recovery(cx, from, other),
         }
         self.settle(cx);
+    }
+
+    /// Passes a request to the group coordinator, unless another broker may coordinate by now.
+    fn ask_group(
+        &mut self,
+        cx: &mut Cx<'_>,
+        (from, call): (Address, Call),
+        partition: PartitionId,
+        mut command: group::Command,
+    ) {
+        let replicas = &mut self.broker.replicas;
+        let followed_since = self.lease.followed_since(cx.now.monotonic);
+        if replicas.get(&partition).is_some_and(|it| it.runner.may_be_outdated(|| followed_since)) {
+            let reply = group::Reply::Unavailable(ErrorCode::NotCoordinator);
+            return cx.send(from, Message::GroupReply(call, reply));
+        }
+        streams::mutate(cx, &mut command);
+        let cluster = group::Command::Cluster(cluster_view(&self.image, cx.plan));
+        self.groups.command_now(cx, replicas, partition, cluster);
+        self.groups.submit(cx, replicas, (from, call), partition, (command, None));
     }
 
     /// Handles a message between a leader and its follower.

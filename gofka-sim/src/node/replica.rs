@@ -104,6 +104,7 @@ impl Replica {
         if *self.log.config() != config {
             let change = || self.log.set_config(Arc::new(config));
             self.runner.change_rules(&mut Owner { cx, replica: self }, change);
+            self.sync_soon(cx);
         }
         let (leader, epoch) = (partition.leader, partition.leader_epoch);
         if (leader, epoch) != (self.image.leader, self.image.leader_epoch) {

@@ -19,7 +19,7 @@ use gofka_groups::share::{
 };
 use gofka_raft::MetadataImage;
 
-use super::coordinators::{Coordinators, Happened, Replicas};
+use super::coordinators::{Coordinators, Happened, Replicas, ShardId};
 use super::cx::Cx;
 use super::replica::Replica;
 use super::transactions::{ANSWER_LIMIT, home, partition};
@@ -66,7 +66,7 @@ struct Receipt {
 
 /// What the coordinator of a group wants of the share coordinators.
 struct Job {
-    shard: (PartitionId, LeaderEpoch),
+    shard: ShardId,
     decided: Offset,
     group: GroupId,
     left: Vec<(TopicIdPartition, Operation)>,
@@ -230,7 +230,7 @@ impl Shares {
         }
         self.jobs.retain(|job| groups.is_here(job.shard));
         for job in &mut self.jobs {
-            let committed = replicas.get(&job.shard.0).map(Replica::high_watermark);
+            let committed = replicas.get(&job.shard.partition).map(Replica::high_watermark);
             if let Some((partition, operation)) = job.left.last()
                 && committed >= Some(job.decided)
                 && job.asked.is_due(cx)

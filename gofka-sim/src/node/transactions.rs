@@ -15,7 +15,7 @@ use gofka_raft::{MetadataImage, PartitionImage};
 use gofka_storage::VerificationGuard;
 
 use super::Node;
-use super::coordinators::{Coordinators, Happened, Replicas};
+use super::coordinators::{Coordinators, Happened, Replicas, ShardId};
 use super::cx::Cx;
 use super::replica::Replica;
 use crate::Mutation;
@@ -137,7 +137,7 @@ pub(super) struct Transactions {
 
 /// A transaction whose partitions are being told that it has ended.
 struct Ending {
-    shard: (PartitionId, LeaderEpoch),
+    shard: ShardId,
     marker: Marker,
     decided: Offset,
     left: Vec<TopicPartition>,
@@ -234,7 +234,7 @@ impl Transactions {
         });
         self.endings.retain(|ending| shards.is_here(ending.shard));
         for ending in &mut self.endings {
-            let committed = replicas.get(&ending.shard.0).map(Replica::high_watermark);
+            let committed = replicas.get(&ending.shard.partition).map(Replica::high_watermark);
             if committed.is_some_and(|committed| committed >= ending.decided) {
                 ending.tell(cx, image);
             }
@@ -259,7 +259,7 @@ impl Ending {
         for name in &self.left {
             let is_asked = self.asked.values().any(|(asked, _)| asked == name);
             let Some((partition, Some(leader))) = of(name).filter(|_| !is_asked) else { continue };
-            let (commits, coordinator_epoch) = (self.marker.commits, self.shard.1.0);
+            let (commits, coordinator_epoch) = (self.marker.commits, self.shard.epoch.0);
             let marker = WriteMarker {
                 partition,
                 producer: self.marker.producer,
