@@ -1,19 +1,23 @@
 //! The faults in which all nodes of a cluster are down at the same time.
 
+use std::collections::BTreeSet;
 use std::fs;
 use std::time::Duration;
 
-use super::NODES;
 use super::damage::Damage;
-use super::fault::served;
+use super::fault::{known, served};
 use super::test_bed::{TOPIC, TestBed};
+use super::{NODES, kill_all};
 use crate::broker::Broker;
 use crate::faults::load::Load;
 use crate::process::eventually;
+use crate::raw::{self, Client, Producer};
 use crate::user::as_owner;
 
 /// The time in which two nodes could elect a leader without the third one.
 const HEAD_START: Duration = Duration::from_secs(3);
+/// How many producer ids a broker gets from the controller at once.
+const PRODUCER_ID_BLOCK: usize = 1_000;
 
 /// The disk of `node` is damaged, and the only other node that has all records starts last.
 pub(super) fn with_damage(
@@ -22,7 +26,7 @@ pub(super) fn with_damage(
     damage: Damage,
     node: usize,
 ) -> Result<(), String> {
-    let (bystander, last) = ((node + 1) % NODES, (node + 2) % NODES);
+    let bystander = (node + 1) % NODES;
     damage.prepare(&mut test_bed.cluster.nodes[node]);
     test_bed.cluster.wait_until_whole();
     test_bed.in_sync()?;
@@ -30,9 +34,7 @@ pub(super) fn with_damage(
     let nodes = &mut test_bed.cluster.nodes;
     nodes[bystander].stop();
     served(load)?;
-    nodes[last].pause();
-    nodes[node].kill();
-    nodes[last].kill();
+    kill_all(nodes);
     damage.apply(&mut nodes[node], TOPIC);
     nodes[node].launch();
     nodes[bystander].launch();
@@ -96,13 +98,50 @@ pub(super) fn empty_first_node(test_bed: &mut TestBed) -> Result<(), String> {
     Ok(())
 }
 
-/// No node gets the time to notice that another one is gone.
-fn kill_all(nodes: &mut [Broker]) {
-    let mut running: Vec<_> = nodes.iter_mut().filter(|node| node.pid().is_some()).collect();
-    for node in &running {
-        node.pause();
+/// Only `last` has the newest metadata. The others continue without it, from a snapshot that no
+/// running node knows to be old. The cluster forgets a block of producer ids and a reassignment.
+pub(super) fn roll_back(
+    test_bed: &mut TestBed,
+    load: &mut Load,
+    last: usize,
+) -> Result<(), String> {
+    let (bystander, restored) = ((last + 1) % NODES, (last + 2) % NODES);
+    let moved = format!("moved-{}", test_bed.faults.len());
+    let create = format!("topic create {moved} --partitions 1 --replication-factor 1");
+    as_owner(&test_bed.cluster.nodes[restored], &create);
+    move_and_write(&test_bed.cluster.nodes[restored], restored, &moved)?;
+
+    test_bed.fault_begins();
+    let cluster = &mut test_bed.cluster;
+    cluster.nodes[bystander].kill();
+    served(load)?;
+    Damage::RunningSnapshot.prepare(&mut cluster.nodes[restored]);
+    // At least one whole block of these is assigned after the snapshot.
+    let forgotten = producer_ids(&cluster.nodes[restored], 2 * PRODUCER_ID_BLOCK);
+    move_and_write(&cluster.nodes[last], last, &moved)?;
+    served(load)?;
+    kill_all(&mut cluster.nodes);
+    Damage::RunningSnapshot.apply(&mut cluster.nodes[restored], TOPIC);
+    cluster.nodes[bystander].launch();
+    cluster.nodes[restored].resume();
+    let new = producer_ids(&cluster.nodes[restored], PRODUCER_ID_BLOCK);
+    test_bed.start_again();
+    if let Some(id) = new.intersection(&forgotten).next() {
+        return Err(format!("the producer id {id} was given twice"));
     }
-    for node in &mut running {
-        node.kill();
-    }
+    let output = test_bed.cluster.nodes[last].output();
+    let is_reported = output.lines().any(|line| line.contains("ERROR") && line.contains(&moved));
+    if is_reported { Ok(()) } else { Err(format!("the lost record of {moved} is not reported")) }
+}
+
+fn producer_ids(node: &Broker, count: usize) -> BTreeSet<i64> {
+    let mut client = Client::connect(node.address());
+    (0..count).map(|_| Producer::new(&mut client, None).id).collect()
+}
+
+/// Moves the only replica of `topic` to `node`, and writes one record there.
+fn move_and_write(node: &Broker, id: usize, topic: &str) -> Result<(), String> {
+    as_owner(node, &format!("partition move {topic} --replicas {id} --wait"));
+    let mut client = Client::connect(node.address());
+    known("the moved leader", || (client.send(topic, 0, &[b"record"]).0 == raw::NONE).then_some(()))
 }

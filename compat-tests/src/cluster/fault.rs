@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use super::damage::Damage;
 use super::test_bed::{PARTITIONS, TOPIC, TestBed};
-use super::{Environment, NODES, all_down, lag};
+use super::{Environment, NODES, all_down, compacted_copy, lag};
 use crate::broker::Kind;
 use crate::faults::load::Load;
 use crate::process::eventually;
@@ -74,8 +74,12 @@ pub enum Fault {
     AllLosePower,
     /// The same right after a switch to `durability=fsync`.
     AllLosePowerAfterSwitch,
+    /// Two nodes continue from an old snapshot of the metadata, and the third returns later.
+    MetadataRolledBack,
     /// All nodes are killed. The first one starts early, with an empty disk and all peers.
     FirstNodeEmptied,
+    /// A wiped node copies a compacted log, restarts, and leads it.
+    CompactedCopy,
     /// The packets of one replication stream are dropped, as by a NAT.
     SilentStream,
 }
@@ -120,7 +124,9 @@ impl Fault {
         Self::OutageWithoutOne,
         Self::ShutdownWithoutOne,
         Self::AllLosePowerAfterSwitch,
+        Self::MetadataRolledBack,
         Self::FirstNodeEmptied,
+        Self::CompactedCopy,
         Self::SilentStream,
     ];
 
@@ -169,7 +175,9 @@ impl Fault {
             Self::LastInSyncLosesPower => "last in sync without power".to_owned(),
             Self::AllLosePower => "all without power".to_owned(),
             Self::AllLosePowerAfterSwitch => "power loss after a switch to fsync".to_owned(),
+            Self::MetadataRolledBack => "metadata rolled back".to_owned(),
             Self::FirstNodeEmptied => "first node emptied".to_owned(),
+            Self::CompactedCopy => "copy of a compacted log".to_owned(),
             Self::SilentStream => "silent stream".to_owned(),
         }
     }
@@ -190,7 +198,18 @@ impl Fault {
             | Self::SecondDiskHangs(role)
             | Self::SecondDiskFails(role)
             | Self::LosesPower(role) => role,
-            _ => Role::Leader,
+            Self::TwoFailovers
+            | Self::OutageWithoutOne
+            | Self::ShutdownWithoutOne
+            | Self::OneWayCut
+            | Self::Restarts
+            | Self::LastInSyncLosesPower
+            | Self::AllLosePower
+            | Self::AllLosePowerAfterSwitch
+            | Self::MetadataRolledBack
+            | Self::FirstNodeEmptied
+            | Self::CompactedCopy
+            | Self::SilentStream => Role::Leader,
         }
     }
 
@@ -226,7 +245,9 @@ impl Fault {
                 | Self::OutageWithoutOne
                 | Self::ShutdownWithoutOne
                 | Self::AllLosePowerAfterSwitch
+                | Self::MetadataRolledBack
                 | Self::FirstNodeEmptied
+                | Self::CompactedCopy
                 | Self::SilentStream
         )
     }
@@ -249,7 +270,9 @@ impl Fault {
             Self::AllLosePowerAfterSwitch => {
                 return all_down::after_switch_to_fsync(test_bed, load);
             }
+            Self::MetadataRolledBack => return all_down::roll_back(test_bed, load, node),
             Self::FirstNodeEmptied => return all_down::empty_first_node(test_bed),
+            Self::CompactedCopy => return compacted_copy::copy_and_lead(test_bed, node),
             Self::OutageWithoutOne | Self::ShutdownWithoutOne => {
                 let is_clean = self == Self::ShutdownWithoutOne;
                 return all_down::without_one(test_bed, load, node, is_clean);

@@ -3,16 +3,16 @@
 //!
 //! Each node is a `broker`; `network` gives each a host of its own; `admin_client` and `watch` say
 //! what the nodes know of each other; `fault` is the table of faults, which a `run` injects into a
-//! `test_bed` with clients from `faults::load`, judged by `faults::checks`; `lag` and `all_down`
-//! have the longer faults;
-//! `logs` reads what the replicas have on disk, `metadata_log` what the controllers have;
-//! `metadata` has topics changed at all nodes and judges the answers; `upgrade` has nodes go from
-//! one release to another; `users` says whether users and their rights have survived; `outage`
-//! takes a cluster through one outage in which a disk suffers `damage`; `tiering` has the runs
-//! with an object store.
+//! `test_bed` with clients from `faults::load`, judged by `faults::checks`; `lag`, `all_down` and
+//! `compacted_copy` have the longer faults; `logs` reads what the replicas have on disk,
+//! `metadata_log` what the controllers have; `metadata` has topics changed at all nodes and judges
+//! the answers; `upgrade` has nodes go from one release to another; `users` says whether users and
+//! their rights have survived; `outage` takes a cluster through one outage in which a disk suffers
+//! `damage`; `tiering` has the runs with an object store.
 
 pub mod admin_client;
 mod all_down;
+mod compacted_copy;
 pub mod damage;
 pub mod fault;
 pub mod gap;
@@ -295,6 +295,13 @@ fn node_address(id: usize, environment: Environment) -> NodeAddress {
     let [port, side_port, raft_port] = [9092, 8080, 19093];
     let (host, namespace) = (Network::address(id), Some(Network::namespace(id)));
     NodeAddress { id, host, port, side_port, raft_port, namespace }
+}
+
+/// Kills the running nodes. No node gets the time to notice that another one is gone.
+fn kill_all(nodes: &mut [Broker]) {
+    let is_running = |node: &Broker| node.pid().is_some();
+    nodes.iter().filter(|node| is_running(node)).for_each(Broker::pause);
+    nodes.iter_mut().filter(|node| is_running(node)).for_each(Broker::kill);
 }
 
 /// The partitions of `topic` as one node knows them; none where it does not answer.

@@ -71,7 +71,7 @@ impl Network {
     pub fn drop_stream(&self, follower: usize, leader: usize) {
         let list =
             format!("ip netns exec {} ss -HOtin dst {}:19093", name(follower), address(leader));
-        let sockets = String::from_utf8(attempt(&list).expect("ss runs").stdout).expect("text");
+        let sockets = output(&list);
         let received = |line: &&str| -> Option<u64> {
             line.split_once("bytes_received:")?.1.split(' ').next()?.parse().ok()
         };
@@ -170,8 +170,14 @@ fn address(host: usize) -> Ipv4Addr {
 
 /// Runs a command of words without spaces, which must succeed.
 pub fn run(line: &str) {
+    output(line);
+}
+
+/// What such a command prints.
+fn output(line: &str) -> String {
     let output = attempt(line).unwrap_or_else(|error| panic!("{line}: {error}"));
     assert!(output.status.success(), "{line}: {}", String::from_utf8_lossy(&output.stderr));
+    String::from_utf8_lossy(&output.stdout).into_owned()
 }
 
 fn attempt(line: &str) -> io::Result<Output> {

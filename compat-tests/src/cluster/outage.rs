@@ -7,7 +7,7 @@ use std::path::PathBuf;
 
 use super::admin_client::AdminClient;
 use super::damage::Damage;
-use super::{logs, partitions_at};
+use super::{kill_all, logs, partitions_at};
 use crate::broker::{Broker, Kind, NodeAddress};
 use crate::partition_files::has_extension;
 use crate::process::eventually;
@@ -82,9 +82,7 @@ impl Nodes {
     }
 
     pub fn kill_all(&mut self) {
-        // No node gets the time to notice that another one is gone.
-        self.running().for_each(Broker::pause);
-        self.all.iter_mut().filter(|node| node.pid().is_some()).for_each(Broker::kill);
+        kill_all(&mut self.all);
     }
 
     /// Launches the nodes without waiting for them.

@@ -99,7 +99,11 @@ pub fn run(run: &Run) -> Result<Report, String> {
     test_bed.users = users;
     let outcome = inject_faults(&mut test_bed, run);
     test_bed.leave_traces();
-    let (history, loss) = outcome.map_err(|error| format!("{kind:?} {title}: {error}"))?;
+    let (mut history, loss) = outcome.map_err(|error| format!("{kind:?} {title}: {error}"))?;
+    if run.faults.contains(&Fault::MetadataRolledBack) {
+        // The older metadata may lack the deletion of a topic (durability.md).
+        history.deleted.values_mut().for_each(|deletion| deletion.acknowledged = None);
+    }
     let differences = compare(&mut test_bed.cluster, &history, run.workload().replicas)?;
     let (healed, steady) = (test_bed.healed, test_bed.steady);
     let guarantees = Guarantees { loss, healed, steady, ..Guarantees::default() };

@@ -12,7 +12,7 @@ const IS_TRANSACTIONAL: u8 = 0x10;
 #[derive(Debug)]
 pub struct Producer {
     transactional_id: Option<&'static str>,
-    id: i64,
+    pub id: i64,
     epoch: i16,
     sequence: i32,
 }

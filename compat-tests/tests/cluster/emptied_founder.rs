@@ -7,12 +7,18 @@ use compat_tests::cluster::outage::{Nodes, RECORDS, TOPIC};
 
 const EXPLANATION: &str = "expects a member of another cluster at this address";
 
-#[test]
-fn a_founder_stops_when_the_old_cluster_calls_and_stays_stopped() {
+/// All nodes were killed, and the first one has started alone with an empty directory.
+fn with_second_cluster() -> Nodes {
     let mut nodes = Nodes::prepare(0, 3, &[]).form();
     nodes.kill_all();
     fs::remove_dir_all(nodes.all[0].data_dir()).expect("its own directory");
     nodes.all[0].resume();
+    nodes
+}
+
+#[test]
+fn a_founder_stops_when_the_old_cluster_calls_and_stays_stopped() {
+    let mut nodes = with_second_cluster();
     nodes.start(&[1, 2]);
     let status = nodes.all[0].wait_for_exit();
     let output = nodes.all[0].output();
@@ -30,10 +36,7 @@ fn a_founder_stops_when_the_old_cluster_calls_and_stays_stopped() {
 
 #[test]
 fn a_stopped_founder_keeps_its_cluster_if_the_operator_deletes_the_named_file() {
-    let mut nodes = Nodes::prepare(0, 3, &[]).form();
-    nodes.kill_all();
-    fs::remove_dir_all(nodes.all[0].data_dir()).expect("its own directory");
-    nodes.all[0].resume();
+    let mut nodes = with_second_cluster();
     nodes.create("new");
     nodes.write_to("new", 0);
     nodes.start(&[1, 2]);

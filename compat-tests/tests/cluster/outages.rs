@@ -143,7 +143,8 @@ fn a_restart_with_other_flags_does_not_shorten_a_wait() {
     }
     nodes.start(&[1, 2]);
     until_waiting_for(&nodes, [1, 2], 0);
-    assert!(nodes.all[1].output().contains("recovery.replica.wait.ms"), "the conflict is logged");
+    let conflict = "started with recovery.replica.wait.ms=0, but the cluster-wide value -1 applies";
+    nodes.until("the conflict is logged", || nodes.all[1].output().contains(conflict));
     nodes.start(&[0]);
     nodes.assert_records(TOPIC, RECORDS);
 }
