@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import asyncio
+import re
 import subprocess
 import sys
 
@@ -80,9 +81,10 @@ with AdminClient(bootstrap) as admin:
 """
 
 
-@pytest.mark.parametrize(
-    "setting", ["group.protocol=consumer", "partition.assignment.strategy=cooperative-sticky"]
-)
+INCREMENTAL = ["group.protocol=consumer", "partition.assignment.strategy=cooperative-sticky"]
+
+
+@pytest.mark.parametrize("setting", INCREMENTAL)
 def test_a_consumer_that_is_never_read_nor_closed_leaves(
     bootstrap: str, topic: str, setting: str
 ) -> None:
@@ -91,3 +93,20 @@ def test_a_consumer_that_is_never_read_nor_closed_leaves(
     with AdminClient(bootstrap) as admin:
         for group in (f"{topic}-collected", f"{topic}-to-the-end"):
             assert admin.describe_group(group).members == []
+
+
+@pytest.mark.parametrize("setting", INCREMENTAL)
+def test_no_assignment_is_queued_when_the_client_closes(
+    bootstrap: str, topic: str, setting: str, capfd: pytest.CaptureFixture[str]
+) -> None:
+    """librdkafka can hang in `close` with one. The hang is rare, so this reads the debug log."""
+    name, value = setting.split("=")
+    # Without a logger, librdkafka writes to stderr, also while nobody polls.
+    settings = {name: value, "debug": "cgrp", "log_level": 7, "logger": None}
+    with AdminClient(bootstrap) as admin:
+        admin.create_topic(topic)
+    with Consumer(bootstrap, topic, [topic], settings) as consumer:
+        eventually(lambda: "-> wait-assign-call" in capfd.readouterr().err, "an assignment")
+        assert consumer.assignment() == []
+    (state,) = re.findall(r"op TERMINATE .*join-state ([a-z-]+)", capfd.readouterr().err)
+    assert state != "wait-assign-call"

@@ -9,6 +9,7 @@ import os
 import threading
 import time
 from collections import deque
+from contextlib import suppress
 from typing import Deque, Dict, List, Optional, Sequence, Tuple
 
 import confluent_kafka
@@ -77,7 +78,9 @@ class Membership(Member[Message]):
         except (KafkaException, TypeError, ValueError) as cause:
             raise invalid(cause) from None
         strategy = str(config.get("partition.assignment.strategy"))
-        if str(config.get("group.protocol")).lower() == "consumer" or "cooperative" in strategy:
+        protocol = str(config.get("group.protocol")).lower()
+        self._polls_before_close = protocol == "consumer" or "cooperative" in strategy
+        if self._polls_before_close:
             self._closed_by = os.getpid()
         # A broker answers one request after the other, and a fetch may wait so long for records.
         self._fetch_limit = float(config.get("fetch.wait.max.ms", 500)) / 1000
@@ -106,7 +109,8 @@ class Membership(Member[Message]):
         """Kafka's client would end without being closed. Where partitions come one by one (KIP-848,
         `cooperative-sticky`), it then waits for ever that somebody takes those it was given."""
         if self._closed_by == os.getpid() and not self._leaving:
-            self._client.close()
+            self._leaving = True
+            self._close_client()
 
     def take(self) -> Optional[Message]:
         """The next record. The one before it counts as processed.
@@ -161,6 +165,20 @@ class Membership(Member[Message]):
         """With `enable.auto.commit`, after a last commit."""
         try:
             self._store()
+        finally:
+            self._close_client()
+
+    def _close_client(self) -> None:
+        """Takes an incremental assignment that is still queued, and then closes the client.
+
+        Otherwise librdkafka (2.16) runs two rebalance callbacks while it closes. The first one
+        ends the group, and the second one can wait for ever for that group's response.
+        """
+        try:
+            if self._polls_before_close:
+                self._polls_before_close = False
+                with suppress(KafkaException):  # A fatal error does not matter any more.
+                    self._client.poll(0)
         finally:
             self._client.close()
 
@@ -276,7 +294,7 @@ class Membership(Member[Message]):
 
     def _keep(self, _client: confluent_kafka.Consumer, assigned: List[TopicPartition]) -> None:
         log.info("assigned: %s", places(assigned))
-        if not assigned:
+        if not assigned or self._leaving:
             return
         try:
             begins = self._look_up_begins(assigned)
