@@ -4,6 +4,8 @@ use std::fs;
 
 use compat_tests::broker::{Broker, Kind};
 use compat_tests::cluster::outage::{Nodes, RECORDS, TOPIC};
+use compat_tests::ports;
+use compat_tests::user::User;
 
 const EXPLANATION: &str = "expects a member of another cluster at this address";
 
@@ -32,6 +34,23 @@ fn a_founder_stops_when_the_old_cluster_calls_and_stays_stopped() {
     nodes.all[0].wipe();
     nodes.start(&[0, 1, 2]);
     nodes.assert_records(TOPIC, RECORDS);
+}
+
+#[test]
+fn a_founder_with_a_secret_stops_when_the_old_cluster_calls_with_tls() {
+    let mut nodes = Nodes::prepare(0, 3, &[("cluster.secret", "heron")]);
+    for node in &mut nodes.all {
+        node.set("tls.addr", &format!("127.0.0.1:{}", ports::free()));
+    }
+    let mut nodes = nodes.form();
+    User::add(&nodes.all[0], "ann", "--admin");
+    nodes.kill_all();
+    fs::remove_dir_all(nodes.all[0].data_dir()).expect("its own directory");
+    nodes.all[0].resume();
+    nodes.start(&[1, 2]);
+    let status = nodes.all[0].wait_for_exit();
+    let output = nodes.all[0].output();
+    assert!(!status.success() && output.contains(EXPLANATION), "{status}: {output}");
 }
 
 #[test]

@@ -12,11 +12,13 @@ use futures_util::future::BoxFuture;
 use gofka_raft::image::trust::{Encryption, Fingerprint};
 use gofka_raft::{PeerApi, PeerError, PeerReply, Peers, RpcServer};
 use parking_lot::Mutex;
+use rustls::ClientConfig;
+use tokio::net::TcpStream;
 
 use super::frame;
 use super::keys::{AUTHORITY_KEY, REGISTRY_DELETE, REPLICATION_STREAM};
 use super::link::{Link, connect};
-use super::secret::ClusterSecret;
+use super::secret::{ClusterSecret, Purpose};
 use crate::net::Duplex;
 use crate::security::trust::certificates::PrivateKey;
 use crate::security::trust::keyring::Keyring;
@@ -139,17 +141,35 @@ impl Calls {
     async fn open(&self, address: &str) -> Result<Link, PeerError> {
         let socket = connect(address).await?;
         match self.keyring.tls().filter(|tls| tls.credentials.encryption >= Encryption::Spoken) {
-            Some(tls) => {
-                // It is rare, and its state is large.
-                let link = Box::pin(Link::call_with_tls(socket, tls.client.clone(), &self.keyring));
-                Some(link.await?).filter(|link| !self.leads_to_stranger(link)).ok_or_else(|| {
-                    PeerError::Unreachable(
-                        "the remote node's key does not belong to a cluster member".to_owned(),
-                    )
-                })
-            }
-            None => self.secret.introduce(&socket).await.map(|()| Link::Plain(socket)),
+            // It is rare, and its state is large.
+            Some(tls) => Box::pin(self.open_with_tls(address, socket, tls.client.clone())).await,
+            None => self
+                .secret
+                .introduce(&socket, Purpose::Requests)
+                .await
+                .map(|()| Link::Plain(socket)),
         }
+    }
+
+    async fn open_with_tls(
+        &self,
+        address: &str,
+        socket: TcpStream,
+        config: Arc<ClientConfig>,
+    ) -> Result<Link, PeerError> {
+        let agreed = Link::to_member(socket, config).await;
+        if agreed.is_err() && self.keyring.encryption() == Encryption::Required {
+            // A member that has lost its disk may have founded a cluster there. This stops it.
+            if let Ok(socket) = connect(address).await {
+                let _ = self.secret.introduce(&socket, Purpose::MemberMissed).await;
+            }
+        }
+        let link = agreed?.introduce(&self.keyring).await?;
+        Some(link).filter(|link| !self.leads_to_stranger(link)).ok_or_else(|| {
+            PeerError::Unreachable(
+                "the remote node's key does not belong to a cluster member".to_owned(),
+            )
+        })
     }
 
     fn leads_to_stranger(&self, link: &Link) -> bool {

@@ -19,6 +19,8 @@ pub(crate) const REGISTRY_QUESTION: i16 = 21_006;
 pub(crate) const REGISTRY_DELETE: i16 = 21_007;
 /// A follower turns the connection into a replication stream, see `replication/stream/`.
 pub(super) const REPLICATION_STREAM: i16 = 21_008;
+/// In place of [`HELLO`]: the caller expects a member with a certificate at this address.
+pub(super) const MEMBER_MISSED: i16 = 21_009;
 
 /// How the answer to [`HELLO`] in plain text begins where only TLS is spoken. The certificates of
 /// the authorities follow, as JSON. It is as long as the number that stands there otherwise.

@@ -41,19 +41,14 @@ pub(super) enum Link {
 }
 
 impl Link {
-    /// Opens TLS on `socket` as the member that calls.
-    pub(super) async fn call_with_tls(
-        socket: TcpStream,
-        config: Arc<ClientConfig>,
-        keyring: &Keyring,
-    ) -> Result<Self, PeerError> {
-        let link = Self::to_member(socket, config).await?;
-        if !link.is_trusted(keyring, Encryption::Spoken) {
+    /// Asks the member at the other end of a new TLS connection whether it accepts this node.
+    pub(super) async fn introduce(self, keyring: &Keyring) -> Result<Self, PeerError> {
+        if !self.is_trusted(keyring, Encryption::Spoken) {
             return Err(PeerError::Unreachable("the remote node has been unregistered".to_owned()));
         }
-        let refusal = frame::call(&link, (HELLO, 0), 0, &[]).await.map_err(|it| no_tls(&it))?;
+        let refusal = frame::call(&self, (HELLO, 0), 0, &[]).await.map_err(|it| no_tls(&it))?;
         if refusal.is_empty() {
-            return Ok(link);
+            return Ok(self);
         }
         if refusal == REVOKED.as_bytes() {
             keyring.note_own_key_revoked();

@@ -20,7 +20,7 @@ use sha2::Sha256;
 use tokio::net::TcpStream;
 
 use super::frame;
-use super::keys::{HELLO, PROOF, TLS_ONLY};
+use super::keys::{HELLO, MEMBER_MISSED, PROOF, TLS_ONLY};
 
 /// The version of `HELLO` from which on the caller reads more than one proof.
 const SEVERAL_PROOFS: i16 = 1;
@@ -35,6 +35,32 @@ const SECRETS_MAX: usize = 2;
 pub(super) enum Side {
     Calls,
     Answers,
+}
+
+/// Why a node proves that it knows the secret. A proof is valid for one purpose only.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum Purpose {
+    /// To send requests.
+    Requests,
+    /// To report that TLS has failed at the address of a member. Nothing follows.
+    MemberMissed,
+}
+
+impl Purpose {
+    const fn key(self) -> i16 {
+        match self {
+            Self::Requests => HELLO,
+            Self::MemberMissed => MEMBER_MISSED,
+        }
+    }
+
+    /// What the caller's proof begins with.
+    const fn label(self) -> &'static [u8] {
+        match self {
+            Self::Requests => b"calls",
+            Self::MemberMissed => b"misses",
+        }
+    }
 }
 
 /// `cluster.secret`, and the one before it for as long as that counts; cheap to clone, and never
@@ -100,10 +126,14 @@ impl ClusterSecret {
     }
 
     /// Opens a connection as the one who calls. Requests can follow at once.
-    pub(super) async fn introduce(&self, stream: &TcpStream) -> Result<(), PeerError> {
+    pub(super) async fn introduce(
+        &self,
+        stream: &TcpStream,
+        purpose: Purpose,
+    ) -> Result<(), PeerError> {
         let lost = |error: io::Error| PeerError::Unreachable(user_messages::plain(&error));
         let own = Uuid::new_v4().into_bytes();
-        let answer = frame::call(stream, (HELLO, SEVERAL_PROOFS), 0, &own).await;
+        let answer = frame::call(stream, (purpose.key(), SEVERAL_PROOFS), 0, &own).await;
         let answer = answer.map_err(|error| match error.kind() {
             ErrorKind::UnexpectedEof | ErrorKind::ConnectionReset | ErrorKind::InvalidData => {
                 PeerError::Unreachable(
@@ -125,18 +155,21 @@ impl ClusterSecret {
             let _ = frame::send(stream, frame::request(PROOF, 0, 0, &[])).await;
             return Err(PeerError::Stranger);
         };
-        let proof = hash(shared, b"calls", &own, theirs).finalize().into_bytes();
+        let proof = hash(shared, purpose.label(), &own, theirs).finalize().into_bytes();
         frame::send(stream, frame::request(PROOF, 0, 0, &proof)).await.map_err(lost)
     }
 
-    /// Opens a connection as the side that is called, after the caller's `hello`.
+    /// Opens a connection as the side that is called, after the caller's `hello`. Returns `None` if
+    /// the caller has left without a proof.
     pub(super) async fn examine(
         &self,
         stream: &TcpStream,
         hello: &frame::Request,
-    ) -> io::Result<()> {
+    ) -> io::Result<Option<Purpose>> {
         let stranger = |why| io::Error::new(io::ErrorKind::InvalidData, why);
-        if hello.key != HELLO || hello.body.len() != NUMBER_BYTES {
+        let purpose =
+            if hello.key == MEMBER_MISSED { Purpose::MemberMissed } else { Purpose::Requests };
+        if hello.key != purpose.key() || hello.body.len() != NUMBER_BYTES {
             return Err(stranger("the remote side is not a Gofka node"));
         }
         let own = Uuid::new_v4().into_bytes();
@@ -149,12 +182,13 @@ impl ClusterSecret {
         }
         frame::reply(stream, 0, &answer).await?;
         let Some(asked) = frame::read_request(stream, frame::HELLO_BYTES_MAX).await? else {
-            return Ok(());
+            return Ok(None);
         };
-        let proves =
-            |secret| hash(secret, b"calls", &hello.body, &own).verify_slice(&asked.body).is_ok();
+        let proves = |secret| {
+            hash(secret, purpose.label(), &hello.body, &own).verify_slice(&asked.body).is_ok()
+        };
         let why = "the two nodes do not have the same cluster.secret";
-        if self.all().any(proves) { Ok(()) } else { Err(stranger(why)) }
+        if self.all().any(proves) { Ok(Some(purpose)) } else { Err(stranger(why)) }
     }
 }
 

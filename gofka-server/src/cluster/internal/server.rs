@@ -23,7 +23,7 @@ use super::keys::{
     REPLICATION_STREAM,
 };
 use super::link::{Link, key_of_peer};
-use super::secret::ClusterSecret;
+use super::secret::{ClusterSecret, Purpose};
 use super::shared_tasks::SharedTasks;
 use super::{enrolment, kafka_clients};
 use crate::api::{self, ConnectionInfo, ListenerInfo, ListenerKind, Outcome, RequestContext};
@@ -90,7 +90,7 @@ enum Caller {
     Member(Link),
     /// A node that asks for a certificate.
     Newcomer(Box<(TlsStream, enrolment::Request)>),
-    /// It has been told to speak TLS, or has left.
+    /// It has been told to speak TLS, has nothing more to say, or has left.
     Nobody,
 }
 
@@ -212,8 +212,12 @@ async fn identify(socket: TcpStream, shared: &Shared) -> io::Result<Caller> {
                 enrolment::tell_authorities(&socket, &tls.credentials).await?;
                 return Ok(Caller::Nobody);
             }
-            shared.secret.examine(&socket, &hello).await?;
-            Ok(Caller::Member(Link::Plain(socket)))
+            match shared.secret.examine(&socket, &hello).await? {
+                Some(Purpose::Requests) => return Ok(Caller::Member(Link::Plain(socket))),
+                Some(Purpose::MemberMissed) => rpc_server.note_sought(socket.peer_addr()?.ip()),
+                None => {}
+            }
+            Ok(Caller::Nobody)
         }
     }
 }

@@ -3,6 +3,7 @@
 use std::net::TcpListener as StdListener;
 use std::time::Duration;
 
+use futures_util::FutureExt;
 use gofka_core::ids::Uuid;
 use gofka_core::time::TimestampMs;
 use gofka_raft::image::trust::{Encryption, TrustPolicy};
@@ -198,4 +199,29 @@ async fn with_tls_a_member_is_who_has_a_certificate_that_is_not_revoked() {
     let refused = greet(&member, &address).await.unwrap_err().to_string();
     assert!(refused.contains("has been unregistered"), "also on an open connection: {refused}");
     server.unwrap().stop().await;
+}
+
+#[tokio::test]
+async fn only_a_caller_with_the_secret_can_report_a_missing_member() {
+    for (secret, is_reported) in [("heron", true), ("egret", false)] {
+        let listener = StdListener::bind("127.0.0.1:0").unwrap();
+        listener.set_nonblocking(true).unwrap();
+        let address = listener.local_addr().unwrap().to_string();
+        let rpc_server = RpcServer::new(Uuid::from_u128(7));
+        let dir = tempfile::tempdir().unwrap();
+        // Its certificate is of its own new cluster, which still accepts plain text.
+        let mut own = authority();
+        own.1.encryption = Encryption::Accepted;
+        let served = Served::new(rpc_server.clone(), certified(&dir, "called", &own));
+        let server =
+            InternalServer::start(listener, ClusterSecret::new("heron"), served, Clock::start());
+        let keyring = certified(&dir, "caller", &authority());
+        let member = Calls::new(ClusterSecret::new(secret)).with_keyring(keyring);
+        assert!(greet(&member, &address).await.is_err());
+        if is_reported {
+            tokio::time::timeout(LIMIT, rpc_server.sought()).await.unwrap();
+        }
+        server.unwrap().stop().await;
+        assert_eq!(rpc_server.sought().now_or_never(), None);
+    }
 }
