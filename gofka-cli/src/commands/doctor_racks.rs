@@ -74,8 +74,8 @@ fn risks(
         if !stopped.is_empty() {
             risks.push(format!(
                 "without rack {rack}, these partitions have fewer replicas than \
-                 min.insync.replicas: {}; run gofka cluster balance. If they remain, add \
-                 replicas or nodes in other racks, or lower min.insync.replicas",
+                 min.insync.replicas: {}; run gofka cluster balance. If they remain, put \
+                 replicas in other racks with gofka partition move, or lower min.insync.replicas",
                 first_of(&stopped)
             ));
         }
