@@ -115,6 +115,7 @@ fn a_snapshot_of_an_idle_voter_cannot_hide_that_a_replica_has_left_the_isr() {
     let mut nodes = three(&[SHORT_WAIT]);
     nodes.copy(Damage::RunningSnapshot, 2);
     let evidence = nodes.all[1].data_dir().join("__cluster_metadata-0/rollback-evidence");
+    nodes.until("node 1 stores its first evidence", || evidence.exists());
     let read = || std::fs::read(&evidence).expect("node 1 stores the progress of the voters");
     for _ in 0..4 {
         let before = read();
