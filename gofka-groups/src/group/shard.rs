@@ -19,7 +19,7 @@ use super::streams::{LiveStreams, StreamsContext};
 use super::table::GroupTable;
 use super::table::any_group::{AnyGroup, GroupSummary};
 use super::types::cluster::ClusterView;
-use super::types::command::{Command, Join, Leave, ShareCommand, Sync};
+use super::types::command::{Command, Disruption, Join, Leave, ShareCommand, Sync};
 use super::types::effects::{Effects, PendingReply};
 use super::types::ids::{GroupId, InstanceId};
 use super::types::member::MemberOf;
@@ -163,6 +163,7 @@ impl StateMachine for Shard {
                 self.table.topics_deleted(&topics, to, &mut step);
             }
             Command::Expire => self.expire(now, to, &mut step),
+            Command::Disrupt(id, how) => self.disrupt(now, (&id, to), &how, &mut step),
         }
         step.into()
     }
@@ -295,6 +296,22 @@ impl Shard {
             reply: Reply::DeleteGroup(outcome),
             wait: Wait::Records,
         });
+    }
+
+    fn disrupt(
+        &mut self,
+        now: Now,
+        (id, to): (&GroupId, ReplyTo),
+        how: &Disruption,
+        step: &mut Effects,
+    ) {
+        let members = (self.table.with_group(now, id, step, |group, cx| group.disrupt(cx, how)))
+            .or_else(|| self.consumers().with_consumer_group(now, id, step, |it| it.disrupt(how)))
+            .or_else(|| self.streams().disrupt_streams_group(now, id, how, step))
+            .or_else(|| self.shares().disrupt_share_group(id, how, step));
+        let reply = Reply::Disrupted(members.unwrap_or_default());
+        step.answers.push(PendingReply { to, reply, wait: Wait::Records });
+        self.table.drop_if_unused(id, step);
     }
 
     fn expire(&mut self, now: Now, to: ReplyTo, step: &mut Effects) {

@@ -96,6 +96,15 @@ impl Log {
         &self,
         run: &CompactionRun<'_>,
     ) -> Result<Option<CompactionOutcome>, StorageError> {
+        self.compact_above(run, self.config().min_cleanable_dirty_ratio)
+    }
+
+    /// The same, with `dirty_ratio` in the place of `min.cleanable.dirty.ratio`.
+    pub(crate) fn compact_above(
+        &self,
+        run: &CompactionRun<'_>,
+        dirty_ratio: f64,
+    ) -> Result<Option<CompactionOutcome>, StorageError> {
         let CompactionRun { now, up_to, .. } = *run;
         let _alone = self.maintenance.lock();
         self.check_usable()?;
@@ -108,7 +117,7 @@ impl Log {
         self.remove_expired(&config, now, up_to)?;
         let segments = self.cleanable(&config, now, up_to)?;
         let first_dirty = self.first_dirty();
-        if !is_worth_it(&segments, first_dirty, &config, now)? {
+        if !is_worth_it(&segments, (first_dirty, dirty_ratio), &config, now)? {
             return Ok(None);
         }
         // A power loss must not take what replaces a record when the record is gone already.
@@ -245,7 +254,7 @@ fn batches_of(segment: &Segment, position: u64) -> Result<Batches, StorageError>
 /// (`max.compaction.lag.ms`).
 fn is_worth_it(
     segments: &[Arc<Segment>],
-    first_dirty: Offset,
+    (first_dirty, dirty_ratio): (Offset, f64),
     config: &TopicConfig,
     now: TimestampMs,
 ) -> Result<bool, StorageError> {
@@ -257,7 +266,7 @@ fn is_worth_it(
         return Ok(false);
     }
     let ratio = dirty_size as f64 / (clean + dirty_size) as f64;
-    if ratio > config.min_cleanable_dirty_ratio {
+    if ratio > dirty_ratio {
         return Ok(true);
     }
     let limit = i64::try_from(config.max_compaction_lag_ms).unwrap_or(i64::MAX);

@@ -20,6 +20,24 @@ impl LogDirs {
         log: &Log,
         run: &CompactionRun<'_>,
     ) -> Result<Option<CompactionOutcome>, StorageError> {
+        self.prepare_compaction(log, run)?.map_or(Ok(None), |run| log.compact(&run))
+    }
+
+    /// The same, however small the dirty part of the log is.
+    pub fn compact_any(
+        &self,
+        log: &Log,
+        run: &CompactionRun<'_>,
+    ) -> Result<Option<CompactionOutcome>, StorageError> {
+        self.prepare_compaction(log, run)?.map_or(Ok(None), |run| log.compact_above(&run, 0.0))
+    }
+
+    /// Limits `run` to the recovery point. `None` if nothing can be compacted.
+    fn prepare_compaction<'a>(
+        &self,
+        log: &Log,
+        run: &CompactionRun<'a>,
+    ) -> Result<Option<CompactionRun<'a>>, StorageError> {
         if !log.config().cleanup_policy.compact {
             return Ok(None);
         }
@@ -34,7 +52,7 @@ impl LogDirs {
         let noted = noted.and_then(|()| self.raise_recovery_point(dir, log, sealed_end));
         let point = noted.map_err(|error| dir.health.judge_write(error))?;
         drop(places);
-        log.compact(&CompactionRun { up_to: run.up_to.min(point), ..*run })
+        Ok(Some(CompactionRun { up_to: run.up_to.min(point), ..*run }))
     }
 
     /// Appends what the leader has numbered; see [`Log::append_as_follower`]. Where its log has

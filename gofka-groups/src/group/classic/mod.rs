@@ -8,6 +8,7 @@
 //! assignments) and `ClassicGroup` of Kafka's group coordinator.
 
 mod describe;
+mod disruption;
 mod heartbeat;
 mod join;
 mod leave;

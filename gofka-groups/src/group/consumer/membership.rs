@@ -11,7 +11,7 @@ use gofka_core::error::{ApiError, ErrorCode};
 use super::decider::{Decider, FollowUp};
 use crate::group::durable::consumer::{Member, Named};
 use crate::group::moves::who;
-use crate::group::types::command::Matched;
+use crate::group::types::command::{Disruption, Matched};
 use crate::group::types::ids::{Generation, InstanceId, MemberId};
 use crate::group::types::record::{
     ConsumerRecord, CurrentAssignment, MemberState, Subscription, TargetEpoch,
@@ -177,6 +177,20 @@ impl Decider<'_> {
             self.timers(id).resume_deadline((state, epoch), timeout_ms);
         }
         self.tidy();
+    }
+
+    /// Returns the members that are affected.
+    pub(in crate::group) fn disrupt(&mut self, disruption: &Disruption) -> Vec<MemberId> {
+        let all = self.group.members.iter().map(|(id, it)| (id, &*it.subscription.client_id));
+        let (members, reason) = (disruption.select(all), RebalanceReason::FaultInjected);
+        if *disruption != Disruption::Rebalance {
+            for id in &members {
+                self.remove_member(id, reason, String::new());
+            }
+        } else if !members.is_empty() {
+            self.raise_epoch(reason, String::new());
+        }
+        members
     }
 
     pub(in crate::group) fn on_timer(&mut self, timer: &Timer) {

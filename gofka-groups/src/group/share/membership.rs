@@ -17,7 +17,7 @@ use super::context::{FollowUp, Job, ShareContext, partitions_of, tell, write};
 use crate::group::durable::share::{ASSIGNOR, Member, ShareGroup};
 use crate::group::moves::{moves, who};
 use crate::group::types::cluster::duration;
-use crate::group::types::command::ShareHeartbeat;
+use crate::group::types::command::{Disruption, ShareHeartbeat};
 use crate::group::types::effects::Effects;
 use crate::group::types::ids::{Generation, GroupId, MemberId};
 use crate::group::types::record::{
@@ -241,6 +241,28 @@ impl ShareContext<'_> {
         if let Timer::Session(id, member) = timer {
             self.remove_share_member(id, member, RebalanceReason::SessionExpired, step);
         }
+    }
+
+    /// The affected members, if there is such a group.
+    pub(in crate::group) fn disrupt_share_group(
+        &mut self,
+        id: &GroupId,
+        disruption: &Disruption,
+        step: &mut Effects,
+    ) -> Option<Vec<MemberId>> {
+        let group = self.table.durable.share_group(id)?;
+        let all = group.members.iter().map(|(id, it)| (id, &*it.subscription.client_id));
+        let (members, reason) = (disruption.select(all), RebalanceReason::FaultInjected);
+        if *disruption != Disruption::Rebalance {
+            for member in &members {
+                self.remove_share_member(id, member, reason, step);
+            }
+        } else if !members.is_empty() {
+            tell(step, (id, group), reason, String::new());
+            write(step, id, group.next_epoch());
+            self.review_shares(id);
+        }
+        Some(members)
     }
 
     fn remove_share_member(

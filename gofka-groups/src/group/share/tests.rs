@@ -10,7 +10,7 @@ use gofka_core::ids::{Offset, TopicId, TopicName, Uuid};
 use gofka_core::record::{Batch, Compression};
 use gofka_core::time::Now;
 
-use crate::group::types::command::{Failures, ShareCommand, ShareHeartbeat};
+use crate::group::types::command::{Disruption, Failures, ShareCommand, ShareHeartbeat};
 use crate::group::types::ids::{Generation, GroupId, MemberId, TopicIdPartition};
 use crate::group::types::reply::{Event, Reply, ShareReply};
 use crate::group::{Command, FixedCluster, Shard, TopicShape};
@@ -205,6 +205,19 @@ fn the_partitions_of_a_silent_member_go_to_others_also_after_a_restart() {
     assert_eq!(world.beat("b", epoch), Ok((epoch, None)));
     world.pass(Duration::from_secs(1));
     assert_eq!(world.beat("b", epoch), Ok((epoch + 1, Some(vec![0, 1]))));
+    assert_eq!(world.beat("a", first), Err(ErrorCode::UnknownMemberId));
+}
+
+#[test]
+fn an_injected_rebalance_raises_the_epoch_and_an_expelled_member_is_gone() {
+    let mut world = World::left();
+    let (first, _) = world.beat("a", 0).unwrap();
+    let (epoch, _) = world.beat("b", 0).unwrap();
+    world.send(Command::Disrupt(GroupId::new("g"), Disruption::Rebalance));
+    assert_eq!(world.beat("b", epoch).unwrap().0, epoch + 1);
+    let expel = Command::Disrupt(GroupId::new("g"), Disruption::Expel(Some("a".into())));
+    assert_eq!(world.send(expel), Some(Reply::Disrupted(vec![MemberId::new("a")])));
+    assert_eq!(world.beat("b", epoch + 1), Ok((epoch + 2, Some(vec![0, 1]))));
     assert_eq!(world.beat("a", first), Err(ErrorCode::UnknownMemberId));
 }
 

@@ -6,6 +6,7 @@ use gofka_core::config::broker_setting;
 
 use super::decider::{Decider, FollowUp, Live};
 use crate::group::durable::streams::Named;
+use crate::group::types::command::Disruption;
 use crate::group::types::ids::{Generation, MemberId};
 use crate::group::types::record::{
     CurrentTasks, StreamsEpoch, StreamsProfile, StreamsRecord, TargetEpoch,
@@ -97,6 +98,20 @@ impl Decider<'_> {
             self.timers(id).resume_deadline((state, epoch), member.profile.rebalance_timeout_ms);
         }
         self.tidy();
+    }
+
+    /// Returns the members that are affected.
+    pub(super) fn disrupt(&mut self, disruption: &Disruption) -> Vec<MemberId> {
+        let all = self.group.members.iter().map(|(id, it)| (id, &*it.profile.client_id));
+        let (members, reason) = (disruption.select(all), RebalanceReason::FaultInjected);
+        if *disruption != Disruption::Rebalance {
+            for id in &members {
+                self.remove_member(id, reason);
+            }
+        } else if !members.is_empty() {
+            self.raise_epoch(self.group.epoch.clone(), reason, String::new());
+        }
+        members
     }
 
     pub(super) fn on_timer(&mut self, timer: &Timer) {

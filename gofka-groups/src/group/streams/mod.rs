@@ -29,9 +29,9 @@ use gofka_core::time::Now;
 
 use self::decider::FollowUp;
 use self::layout::Layout;
-use super::types::command::Join;
+use super::types::command::{Disruption, Join};
 use super::types::effects::{Effects, PendingReply};
-use super::types::ids::GroupId;
+use super::types::ids::{GroupId, MemberId};
 use super::types::reply::{JoinReply, Reply};
 use super::types::timer::Timer;
 
@@ -78,6 +78,18 @@ impl StreamsContext<'_> {
         if self.table.durable.streams_group(timer.group()).is_some() {
             self.streams_decider(now, timer.group(), step).on_timer(timer);
         }
+    }
+
+    /// The affected members, if there is such a group.
+    pub(super) fn disrupt_streams_group(
+        &mut self,
+        now: Now,
+        id: &GroupId,
+        disruption: &Disruption,
+        step: &mut Effects,
+    ) -> Option<Vec<MemberId>> {
+        self.table.durable.streams_group(id)?;
+        Some(self.streams_decider(now, id, step).disrupt(disruption))
     }
 
     /// Restarts the session timeouts of all members.

@@ -66,6 +66,8 @@ pub enum Command {
     TopicsDeleted(Vec<(TopicName, TopicId)>),
     /// Remove expired offsets, and groups that have nothing left.
     Expire,
+    /// A fault that a test has asked for.
+    Disrupt(GroupId, Disruption),
 }
 
 impl Command {
@@ -124,6 +126,29 @@ pub struct Sync {
     pub protocol_name: Option<Arc<str>>,
     /// The leader's assignments; empty for other members.
     pub assignments: Vec<(MemberId, Bytes)>,
+}
+
+/// What fault injection does to a group.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum Disruption {
+    /// Starts a rebalance.
+    Rebalance,
+    /// Removes the members with this member ID or client ID, or all members.
+    Expel(Option<String>),
+}
+
+impl Disruption {
+    /// The affected ones of `members`, which are given with their client IDs.
+    pub(in crate::group) fn select<'a>(
+        &self,
+        members: impl Iterator<Item = (&'a MemberId, &'a str)>,
+    ) -> Vec<MemberId> {
+        let is_affected = |(id, client_id): &(&MemberId, &str)| match self {
+            Self::Expel(Some(name)) => name == id.as_str() || name == client_id,
+            Self::Expel(None) | Self::Rebalance => true,
+        };
+        members.filter(is_affected).map(|(id, _)| id.clone()).collect()
+    }
 }
 
 /// A LeaveGroup request: members leave, or an administrator removes them.

@@ -56,6 +56,8 @@ pub enum Reply {
     Describe(Option<DescribedGroup>),
     /// For `DeleteGroups`.
     DeleteGroup(ErrorCode),
+    /// For `Disrupt`: the affected members.
+    Disrupted(Vec<MemberId>),
     /// For a command that has no result.
     Done,
     /// The shard stopped before it could reply.
@@ -347,6 +349,8 @@ pub enum RebalanceReason {
     OverCapacity,
     /// The assignment could not be stored.
     AssignmentTooLarge,
+    /// A test has asked for it.
+    FaultInjected,
 }
 
 impl RebalanceReason {
@@ -368,6 +372,7 @@ impl RebalanceReason {
             Self::StaticMemberReplaced => "static_member_replaced",
             Self::OverCapacity => "over_capacity",
             Self::AssignmentTooLarge => "assignment_too_large",
+            Self::FaultInjected => "fault_injected",
         }
     }
 }

@@ -8,6 +8,7 @@ use std::collections::BTreeSet;
 use proptest::prelude::*;
 
 use super::*;
+use crate::group::command::Disruption;
 use crate::group::streams::{
     Copartitioned, DescribedStreamsGroup, InternalTopic, Pairs, Role, Status, StreamsHeartbeat,
     StreamsHeartbeatReply, Subtopology, TaskOffsets, Tasks, Topology,
@@ -287,6 +288,20 @@ fn a_new_group_waits_for_more_members_and_a_changed_one_for_its_interval() {
     app.world.pass(1000);
     app.beat(&mut one);
     assert_eq!(shown(&one.owned), "a0 a1");
+}
+
+#[test]
+fn an_injected_rebalance_raises_the_epoch_and_expelled_members_are_gone() {
+    let (mut app, mut one, mut two) = (App::new("in", "in=2"), thread("a"), thread("b"));
+    app.settle(&mut [&mut one, &mut two]);
+    let (group, epoch) = (app.heartbeat_of(&one).member.group, one.epoch);
+    app.world.ask(Command::Disrupt(group.clone(), Disruption::Rebalance));
+    app.beat(&mut one);
+    assert_eq!(one.epoch, epoch + 1);
+    app.world.ask(Command::Disrupt(group, Disruption::Expel(None)));
+    for thread in [&mut one, &mut two] {
+        assert_eq!(app.try_beat(thread).err(), Some(ErrorCode::UnknownMemberId));
+    }
 }
 
 #[test]
