@@ -18,6 +18,8 @@ pub const NOBODY: &str = "";
 
 /// The iteration count, unless the client that creates the user chooses another.
 pub const ITERATIONS: i32 = 4096;
+/// The iteration counts that Kafka accepts. Fewer are too weak, and more are too slow for clients.
+pub const ALLOWED_ITERATIONS: std::ops::RangeInclusive<i32> = 4096..=16384;
 
 /// SCRAM's hash function, numbered as in Kafka's `ScramMechanism`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]

@@ -29,7 +29,8 @@ use crate::principal::Principal;
 
 pub use bearer::{Bearer, BearerToken};
 pub use credential::{
-    ITERATIONS, NOBODY, ScramCredential, ScramMechanism, ScramUsers, UsedPassword,
+    ALLOWED_ITERATIONS, ITERATIONS, NOBODY, ScramCredential, ScramMechanism, ScramUsers,
+    UsedPassword,
 };
 pub use decoy::{SALT_NUMBER_BYTES, salt_text};
 pub use delegation::{DelegationToken, DelegationTokens, KnownTokens, TokenKey};

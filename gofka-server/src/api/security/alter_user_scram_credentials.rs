@@ -10,9 +10,8 @@
 
 use std::collections::BTreeMap;
 use std::collections::btree_map::Entry;
-use std::ops::RangeInclusive;
 
-use gofka_auth::sasl::{ScramCredential, ScramMechanism};
+use gofka_auth::sasl::{ALLOWED_ITERATIONS, ScramCredential, ScramMechanism};
 use gofka_core::error::{ApiError, ErrorCode};
 use gofka_core::tagged_fields::SECURITY;
 use gofka_raft::UserChange;
@@ -31,9 +30,6 @@ use crate::api::{Api, Outcome, RequestContext};
 
 /// This API's entry in the API table.
 pub const API: Api = Api::new::<AlterUserScramCredentialsRequest>(0, 0);
-
-/// The allowed iteration counts. Fewer are too weak, and more are too slow for clients.
-const ITERATIONS: RangeInclusive<i32> = 4096..=16384;
 
 type Change = Result<UserChange, ApiError>;
 
@@ -128,8 +124,8 @@ fn deletion(deletion: &ScramCredentialDeletion) -> Change {
 fn upsertion(upsertion: &ScramCredentialUpsertion) -> Change {
     let (user, mechanism) = checked(&upsertion.name, upsertion.mechanism)?;
     let iterations = upsertion.iterations;
-    if !ITERATIONS.contains(&iterations) {
-        let few = iterations < *ITERATIONS.start();
+    if !ALLOWED_ITERATIONS.contains(&iterations) {
+        let few = iterations < *ALLOWED_ITERATIONS.start();
         let text = if few { "Too few iterations" } else { "Too many iterations" };
         return Err(ApiError::new(ErrorCode::UnacceptableCredential, text));
     }

@@ -4,20 +4,18 @@
 //! `broker/initial_users.rs` creates them.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::ops::RangeInclusive;
 
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
-use gofka_auth::sasl::{ITERATIONS, Mechanism, ScramCredential, ScramMechanism, salt_text};
+use gofka_auth::sasl::{
+    ALLOWED_ITERATIONS, ITERATIONS, Mechanism, ScramCredential, ScramMechanism, salt_text,
+};
 use uuid::Uuid;
 
 use super::given::Given;
 use super::jaas;
 use crate::config::environment::FORMATTED_USERS;
 use crate::config::sources::Layer;
-
-/// The iteration counts that Kafka accepts.
-const ALLOWED_ITERATIONS: RangeInclusive<i32> = 4096..=16384;
 
 /// A user that a new cluster starts with.
 #[derive(Clone, Debug)]
