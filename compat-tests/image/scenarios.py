@@ -97,6 +97,22 @@ def apache_cluster(engine):
             assert containers[name].stop() == 0, containers[name].output()
 
 
+def switch_for_kafkas_variables(engine):
+    """The node keeps its data and its cluster ID, however the switch is written."""
+    values = []
+    for switch in [" TRUE", "true", "false"]:
+        variables = {"GOFKA_KAFKA_ENV": switch, "CLUSTER_ID": "" if values else "abc"}
+        spec = Spec(
+            "kafka", environment=KRAFT | variables, mounts=[("/var/lib/kafka/data", "data")]
+        )
+        node = engine.start(spec)
+        node.wait_until_healthy()
+        values.append(round_trip("kafka:9092", "orders"))
+        assert read("kafka:9092", "orders") == values
+        assert output(node, "kafka-cluster cluster-id -b localhost:9092") == "Cluster ID: abc\n"
+        assert node.stop() == 0
+
+
 def bitnami_users(engine):
     services = described(engine, "bitnami-users.yaml")
     node = compose.up(engine, services)["kafka"]
@@ -206,6 +222,7 @@ def kafkas_tools(engine):
 SCENARIOS = [
     gofkas_own_arguments,
     apache_cluster,
+    switch_for_kafkas_variables,
     bitnami_users,
     confluent_tls,
     testcontainers,

@@ -18,11 +18,18 @@ mounted_settings() {
     done
 }
 
+# Whether the node reads the KAFKA_ variables. The broker accepts the same spellings.
+reads_kafka_variables() {
+    local value=${GOFKA_KAFKA_ENV:-}
+    [[ ${value,,} =~ ^[[:space:]]*true[[:space:]]*$ ]]
+}
+
 # Whether the container was configured for one of Kafka's images.
 replaces_kafka() {
-    [ "${GOFKA_KAFKA_ENV:-}" = true ] || return 1
+    reads_kafka_variables || return 1
     local name
-    for name in KAFKA_{,CFG_}{NODE_ID,BROKER_ID,PROCESS_ROLES,LISTENERS,ADVERTISED_LISTENERS}; do
+    for name in KAFKA_{,CFG_}{NODE_ID,BROKER_ID,PROCESS_ROLES,LISTENERS,ADVERTISED_LISTENERS} \
+        KAFKA_{,CFG_}{CONTROLLER_QUORUM_VOTERS,ZOOKEEPER_CONNECT}; do
         [ -z "${!name:-}" ] || return 0
     done
     [ -n "$(mounted_settings)" ]

@@ -5,13 +5,28 @@ set -euo pipefail
 # shellcheck source=common.sh
 . /usr/libexec/gofka/common.sh
 
-[ "${GOFKA_KAFKA_ENV:-}" = true ] || exec gofka "$@"
+# The volumes at the default data directories of those images, as MOUNT_POINT:DIRECTORY.
+volumes=(
+    /var/lib/kafka{/data,}:/var/lib/kafka/data /bitnami{/kafka/data,/kafka,}:/bitnami/kafka/data
+    /tmp/kafka-logs:/tmp/kafka-logs /tmp/kraft-combined-logs:/tmp/kraft-combined-logs
+)
 
-# The volume at a default data directory of those images, as MOUNT_POINT:DIRECTORY.
+if ! reads_kafka_variables; then
+    # A node that has run with those variables keeps its data.
+    for list in "${KAFKA_LOG_DIRS:-}" "${KAFKA_CFG_LOG_DIRS:-}" "${volumes[@]#*:}"; do
+        first=${list%%,*}
+        if [ ! -e /var/lib/gofka/meta.properties ] && [ -e "$first/meta.properties" ] &&
+            [ ! -e "$first/bootstrap.checkpoint" ]; then
+            echo "gofka: $first has this node's data, so it is the default log.dir" >&2
+            export GOFKA_IMAGE_LOG_DIR=$list
+            break
+        fi
+    done
+    exec gofka "$@"
+fi
+
 if [ ! -e /var/lib/gofka/meta.properties ]; then
-    for pair in /var/lib/kafka{/data,}:/var/lib/kafka/data \
-        /bitnami{/kafka/data,/kafka,}:/bitnami/kafka/data \
-        /tmp/kafka-logs:/tmp/kafka-logs /tmp/kraft-combined-logs:/tmp/kraft-combined-logs; do
+    for pair in "${volumes[@]}"; do
         if mountpoint --quiet "${pair%:*}"; then
             export GOFKA_IMAGE_LOG_DIR=${pair#*:}
             break

@@ -13,6 +13,15 @@ pub(super) const OWN: &[ConfigKey] = &[
          This is a short form of `listeners` with one plaintext listener.",
     ),
     ConfigKey::new(
+        "advertised.cluster.id",
+        Kind::Text,
+        None,
+        "The cluster ID that clients see instead of the cluster's own random one. The first broker \
+         that starts with this setting stores it for the whole cluster. The container image takes \
+         it from `CLUSTER_ID`.",
+    )
+    .dynamic(Dynamic::ClusterWide),
+    ConfigKey::new(
         "advertised.rules",
         Kind::List,
         None,

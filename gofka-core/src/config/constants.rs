@@ -183,6 +183,7 @@ settings! {
     ]
     String => [
         ADDR,
+        ADVERTISED_CLUSTER_ID,
         AUTHORIZER_CLASS_NAME,
         BROKER_RACK,
         CLUSTER_SECRET,

@@ -282,6 +282,14 @@ impl MetadataImage {
         self.topic_by_id(topic)?.partitions.get(usize::try_from(index.0).ok()?)
     }
 
+    /// The cluster ID that clients see. Many unrelated clusters share the ID from an example, so
+    /// nodes, directories and backups are matched by the random `cluster_id`.
+    pub fn advertised_cluster_id(&self) -> &str {
+        let name = gofka_core::config::broker_setting::ADVERTISED_CLUSTER_ID.name();
+        let given = self.configs_of(&ConfigResource::all_brokers()).get(name);
+        given.filter(|id| !id.is_empty()).map_or(&self.cluster_id, String::as_str)
+    }
+
     /// The settings of `resource`, which may be empty.
     pub fn configs_of(&self, resource: &ConfigResource) -> &ConfigMap {
         self.configs.get(resource).map_or(&NO_CONFIGS, |map| map)

@@ -19,7 +19,7 @@ use gofka_storage::{DirOptions, LogDirs, RestoreTarget};
 use tokio_util::sync::CancellationToken;
 
 use super::join::{self, JoiningNode, Membership};
-use super::{RunError, initial_users, limits, options, registration, systemd};
+use super::{RunError, cluster_id, initial_users, limits, options, registration, systemd};
 use crate::audit::Audit;
 use crate::client_quotas::ClientQuotas;
 use crate::clock::Clock;
@@ -312,6 +312,7 @@ async fn register_and_open(
 ) -> Result<(BrokerEpoch, Arc<MetadataImage>, Partitions), RunError> {
     let register = || registration::register(&common.config, controller, dirs, endpoints.clone());
     let mut epoch = register().await?;
+    cluster_id::store(&common.config, controller).await;
     let image = controller.image();
     let partitions = open_partitions(common, controller, dirs.clone(), &image).await?;
     if dirs.has_lost_synced_records() && image.compares_logs() {

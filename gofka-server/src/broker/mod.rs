@@ -4,6 +4,7 @@
 //! the parts that [`crate::state::Broker`] holds.
 
 mod assemble;
+mod cluster_id;
 #[cfg(feature = "commands")]
 mod console;
 mod dynamic_settings;

@@ -145,11 +145,6 @@ impl ServerConfig {
         self.tls.get(listener).is_some_and(|tls| tls.client_auth == ClientAuth::Required)
     }
 
-    /// The cluster ID for clients, in a cluster whose own ID is `own`.
-    pub fn cluster_id_for_clients<'a>(&'a self, own: &'a str) -> &'a str {
-        self.kafka_image.as_ref().and_then(|image| image.cluster_id.as_deref()).unwrap_or(own)
-    }
-
     /// Reads and checks all settings. Nothing is touched, whatever the outcome.
     pub fn load(inputs: &Inputs) -> Result<Self, ConfigErrors> {
         let config = Self::load_over(None, inputs)?;

@@ -124,7 +124,7 @@ impl Registry {
     /// The response has the form that Confluent documents for this path.
     fn name_cluster(&self) -> Result<gofka_registry::Response, Refusal> {
         let image = self.guard.image()?;
-        let id = self.guard.config.cluster_id_for_clients(&image.cluster_id);
+        let id = image.advertised_cluster_id();
         let clusters = json!({"kafka-cluster": id, "schema-registry-cluster": "gofka"});
         let body = json!({"scope": {"path": [], "clusters": clusters}, "id": ""});
         Ok(gofka_registry::Response { status: 200, body: body.to_string().into() })

@@ -33,6 +33,11 @@ fn a_cluster_for_apaches_image_keeps_its_users_and_records() {
 }
 
 #[test]
+fn the_switch_for_kafkas_variables_never_abandons_data() {
+    scenario("switch_for_kafkas_variables");
+}
+
+#[test]
 fn bitnamis_users_are_created_once() {
     scenario("bitnami_users");
 }

@@ -51,8 +51,8 @@ pub(crate) async fn change_voter(
     change: VoterChange,
 ) -> Result<(), ApiError> {
     permission::on_cluster(context, Operation::Alter)?;
-    let own = context.broker.controller.image().cluster_id.clone();
-    let own = context.broker.config.cluster_id_for_clients(&own);
+    let image = context.broker.controller.image();
+    let own = image.advertised_cluster_id();
     if let Some(other) = cluster.filter(|cluster| cluster.as_str() != own) {
         let text = format!("The request is for cluster {other}, but this is cluster {own}.");
         return Err(ApiError::new(ErrorCode::InconsistentClusterId, text));

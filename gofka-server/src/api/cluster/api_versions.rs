@@ -41,7 +41,7 @@ pub const SUPPORTED_FEATURES: &[(&str, FeatureRange)] = &[
 /// Responds immediately.
 pub async fn handle(context: &RequestContext, request: ApiVersionsRequest) -> Outcome {
     let (version, image) = (context.api_version, context.broker.controller.image());
-    let cluster_id = context.broker.config.cluster_id_for_clients(&image.cluster_id);
+    let cluster_id = image.advertised_cluster_id();
     if let Err(code) = check(&request, version, cluster_id, context.broker.node) {
         let throttle_time_ms = context.throttle_time_ms();
         let response = ApiVersionsResponse { throttle_time_ms, ..refusal(code) };

@@ -62,7 +62,7 @@ pub async fn handle(context: &RequestContext, request: DescribeClusterRequest) -
         Some(found)
     });
     let asked = request.include_cluster_authorized_operations;
-    let cluster_id = context.broker.config.cluster_id_for_clients(&image.cluster_id);
+    let cluster_id = image.advertised_cluster_id();
     let mut response = DescribeClusterResponse::default()
         .with_cluster_id(StrBytes::from_string(cluster_id.to_owned()))
         .with_controller_id(broker_id(Some(context.broker.node)))

@@ -76,7 +76,7 @@ pub async fn handle(context: &RequestContext, request: MetadataRequest) -> Outco
             .with_rack(broker.rack.clone().map(StrBytes::from_string));
         Some(found)
     });
-    let cluster_id = context.broker.config.cluster_id_for_clients(&image.cluster_id);
+    let cluster_id = image.advertised_cluster_id();
     let response = MetadataResponse::default()
         .with_brokers(brokers.collect())
         .with_cluster_id(Some(StrBytes::from_string(cluster_id.to_owned())))

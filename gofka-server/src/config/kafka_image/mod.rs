@@ -30,9 +30,6 @@ use variables::Variables;
 /// What a node that replaces Kafka's image needs beside its settings.
 #[derive(Clone, Debug, Default)]
 pub struct KafkaImage {
-    /// The cluster ID that clients see. Many unrelated clusters share the ID from an example, so
-    /// nodes, directories and backups are still matched by a random one.
-    pub cluster_id: Option<String>,
     /// The SCRAM users to create, if the cluster has never had users.
     pub users: Vec<InitialUser>,
 }
@@ -102,8 +99,10 @@ fn add(
         derived.settings.insert(console.to_owned(), "none".to_owned());
     }
     let users = scram_users::read(&given, &mut derived, problems);
+    let cluster_id = broker_setting::ADVERTISED_CLUSTER_ID.name().to_owned();
+    derived.settings.extend(variables.cluster_id().map(|id| (cluster_id, id.to_owned())));
     layers.insert(end, derived);
-    Some(KafkaImage { cluster_id: variables.cluster_id().map(str::to_owned), users })
+    Some(KafkaImage { users })
 }
 
 /// The defaults of those images for what `settings` lack.

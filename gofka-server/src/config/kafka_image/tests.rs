@@ -92,7 +92,7 @@ fn a_node_gets_its_settings_and_gofkas_variables_override_them() {
         [&config.fixed.0["num.partitions"], &config.fixed.0["log.retention.ms"]],
         ["3", "7"]
     );
-    assert_eq!(config.cluster_id_for_clients("own"), "abc");
+    assert_eq!(config.fixed.0["advertised.cluster.id"], "abc");
     assert!(config.http.unwrap().address.is_loopback());
 }
 
