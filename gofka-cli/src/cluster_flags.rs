@@ -46,6 +46,11 @@ impl ClusterFlags {
         self.as_a_client().map(ConnectionSettings::by_owner_socket)
     }
 
+    /// Whether the command line names a cluster.
+    pub(crate) const fn is_given(&self) -> bool {
+        self.servers.is_some() || self.command_config.is_some() || self.profile.is_some()
+    }
+
     /// Connection settings that never use a node's Unix socket.
     pub(crate) fn as_a_client(&self) -> Result<ConnectionSettings, String> {
         let Some((name, selector)) = self.profile()? else {

@@ -15,9 +15,9 @@ use gofka_core::user_messages;
 
 use crate::commands::log::{self, export};
 use crate::commands::{
-    acl, cert, cluster, completions, config, consume, doctor, feature, group, listener, logger,
-    man, partition, produce, profile, queue, quota, restore, schema, storage, telemetry, token,
-    topic, transaction, user, voter,
+    acl, cert, cluster, completions, config, consume, dev, doctor, fault, feature, group, listener,
+    logger, man, partition, produce, profile, queue, quota, restore, schema, storage, telemetry,
+    token, topic, transaction, user, voter,
 };
 use crate::stop::INTERRUPTED;
 use crate::{Stop, Subcommands, guesses, progress};
@@ -108,6 +108,8 @@ enum Command {
     Voter(Subcommands<voter::Action>),
     Restore(restore::RestoreArgs),
     Doctor(doctor::DoctorArgs),
+    Dev(dev::DevArgs),
+    Fault(fault::FaultArgs),
     /// Show and change the log levels of running brokers
     ///
     /// Example: gofka logger set debug --broker 0
@@ -150,6 +152,7 @@ const GROUPS: &[(&str, &[&str])] = &[
     ("Cluster", &["cluster", "config", "storage", "restore", "feature", "voter"]),
     ("Security", &["user", "acl", "quota", "token", "cert", "listener"]),
     ("Diagnosis", &["doctor", "log", "logger", "telemetry"]),
+    ("Testing", &["dev", "fault"]),
     ("Shell setup", &["profile", "completions", "man"]),
 ];
 
@@ -227,6 +230,11 @@ pub fn run(
         Command::Voter(args) => args.run(),
         Command::Restore(args) => args.run(find),
         Command::Doctor(args) => args.run(),
+        Command::Dev(args) => {
+            progress::end();
+            return args.run();
+        }
+        Command::Fault(args) => args.run(),
         Command::Logger(args) => args.run(),
         Command::Telemetry(args) => args.run(),
         Command::Profile(args) => args.run(),

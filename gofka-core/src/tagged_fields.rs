@@ -64,6 +64,10 @@ pub const SHARE_STATE_PAGE: i32 = 7_015;
 /// and the path. A node that does not serve it leaves the field out.
 pub const REGISTRY_ADDRESS: i32 = 7_016;
 
+/// In DescribeCluster: the bound address of the fault injector's HTTP API. A node without fault
+/// injection leaves the field out. (7017 is `gofka_wire::storage::STORAGE`.)
+pub const FAULTS_ADDRESS: i32 = 7_018;
+
 /// A partition without a leader.
 #[derive(Clone, Debug, PartialEq, Eq, serde::Serialize, serde::Deserialize)]
 pub struct WaitingPartition {

@@ -13,6 +13,7 @@ pub mod clock;
 pub mod cluster;
 pub mod config;
 pub mod coordinator;
+mod faults;
 #[cfg(test)]
 mod generated;
 pub mod http;

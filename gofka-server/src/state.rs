@@ -91,6 +91,8 @@ pub struct Broker {
     pub trust: TrustKeeper,
     /// Where programs on this machine reach the listener for users, once it is open.
     pub tls_address: OnceLock<String>,
+    /// Set before clients are served, if this node has fault injection.
+    pub faults: OnceLock<gofka_faults::NodeFaults>,
     /// The remote clients that use neither authentication nor TLS.
     pub plain_clients: PlainClients,
     /// Cancelled at shutdown; waiting requests then respond with what they have.

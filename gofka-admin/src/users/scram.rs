@@ -18,7 +18,7 @@ use kafka_protocol::messages::{
 use crate::{List, Result, all_done, check};
 
 /// A user gets the password for both, since clients and listeners may have only one.
-pub(crate) const MECHANISMS: [ScramMechanism; 2] = [ScramMechanism::Sha512, ScramMechanism::Sha256];
+pub const MECHANISMS: [ScramMechanism; 2] = [ScramMechanism::Sha512, ScramMechanism::Sha256];
 
 /// The order in which a user's credentials are changed. Gofka closes a connection when the
 /// credential that authenticated it changes. The user may be the caller, so that credential is

@@ -94,6 +94,13 @@ pub(super) const OWN: &[ConfigKey] = &[
          not set, the first of these listeners provides it.",
     ),
     ConfigKey::new(
+        "faults.addr",
+        Kind::Text,
+        None,
+        "For tests only: turns on fault injection for the clients of this broker, and serves its \
+         HTTP API at this `host:port`, without authentication. See `gofka fault`.",
+    ),
+    ConfigKey::new(
         "http.addr",
         Kind::Text,
         Some("127.0.0.1:8080"),

@@ -456,6 +456,7 @@ impl Broker {
             hints: LogLimiter::default(),
             trust,
             tls_address: OnceLock::new(),
+            faults: OnceLock::new(),
             plain_clients: PlainClients::default(),
             stopping: CancellationToken::new(),
             raft_lock,

@@ -9,6 +9,7 @@ mod cluster_id;
 mod console;
 mod dynamic_settings;
 mod endpoints;
+mod fault_injection;
 mod health;
 mod initial_users;
 mod join;

@@ -11,6 +11,7 @@ use gofka_tls::settings::ClientAuth;
 
 use super::assemble::{Common, InternalPort, Metadata};
 use super::dynamic_settings::{DynamicSettings, KnownLimits};
+use super::fault_injection::FaultInjection;
 use super::sampler::Sampler;
 use super::side_servers::{SideServers, SideSockets};
 use super::{RunError, endpoints, health, options, state_metrics};
@@ -32,6 +33,7 @@ pub(super) struct Running {
     serving: Serving,
     ready_line: String,
     pub(super) rpc_server: RpcServer,
+    _faults: Option<FaultInjection>,
 }
 
 enum Serving {
@@ -58,6 +60,7 @@ impl Running {
 
     async fn start_broker(common: Common) -> Result<Self, RunError> {
         let config = common.config.clone();
+        let mut faults = FaultInjection::open(&config)?;
         let mut net_options = options::net(&config, ConnectionLimits::default());
         net_options.providers = crate::security::oauth::Provider::all(&config).map_err(RunError)?;
         #[cfg(feature = "gssapi")]
@@ -107,23 +110,20 @@ impl Running {
         // A client that gets a response on the Kafka port may use the registry next.
         pages.open_registry(broker.schemas.router.clone());
         guard.serve(broker.controller.clone());
+        if let Some(faults) = &mut faults {
+            faults.attach(&broker);
+        }
         let listeners = bound.start(broker.clone(), net_options).map_err(RunError::new)?;
         let settings = DynamicSettings::follow(broker.clone(), listeners.control(), known);
         let sampler = Sampler::start(broker.clone());
         broker.metrics.broker_up.set(1);
         let _ = started.set(broker.clone());
-        let dirs: Vec<String> = config.log_dirs.iter().map(|dir| absolute(dir)).collect();
-        let ready_line = format!(
-            "gofka is listening on {}; data in {}; {}; {}; {hint}",
-            addresses.join(" and "),
-            dirs.join(" and "),
-            promise(&config, &broker),
-            side_servers.where_pages_are(),
-        );
+        let ready_line = broker_ready_line(&broker, &addresses, &side_servers, &hint);
         let cluster = &broker.controller.image().cluster_id;
         tracing::debug!(node = %broker.node, %cluster, "serving");
         let serving = Serving::Broker { broker, listeners, settings, sampler };
-        Ok(Self { side_servers, serving, ready_line, rpc_server: port.served.rpc_server })
+        let rpc_server = port.served.rpc_server;
+        Ok(Self { side_servers, serving, ready_line, rpc_server, _faults: faults })
     }
 
     async fn start_controller(common: Common) -> Result<Self, RunError> {
@@ -157,7 +157,8 @@ impl Running {
             side_servers.where_pages_are(),
         );
         let serving = Serving::Controller { controller, metadata };
-        Ok(Self { side_servers, serving, ready_line, rpc_server: port.served.rpc_server })
+        let rpc_server = port.served.rpc_server;
+        Ok(Self { side_servers, serving, ready_line, rpc_server, _faults: None })
     }
 
     /// What a person wants to know once it serves.
@@ -235,6 +236,22 @@ fn pages(
     let guard = Arc::new(Guard::new(config, clock, metrics.clone(), may_have_users));
     let registry = has_registry.then(|| Registry::new(guard.clone(), admitted, metrics.clone()));
     (Pages::new(metrics, guard.clone(), health, tls).with_registry(registry, has_path), guard)
+}
+
+fn broker_ready_line(
+    broker: &Broker,
+    addresses: &[String],
+    side_servers: &SideServers,
+    hint: &str,
+) -> String {
+    let dirs: Vec<String> = broker.config.log_dirs.iter().map(|dir| absolute(dir)).collect();
+    format!(
+        "gofka is listening on {}; data in {}; {}; {}; {hint}",
+        addresses.join(" and "),
+        dirs.join(" and "),
+        promise(&broker.config, broker),
+        side_servers.where_pages_are(),
+    )
 }
 
 /// What a record that was acknowledged survives. On one node there is one replica of everything, so

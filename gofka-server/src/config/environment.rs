@@ -4,6 +4,7 @@
 //! hyphen. A single `_` may stand for the other two wherever the setting is clear without them.
 
 use gofka_core::config::{SASL_MECHANISMS, all_broker_keys, key_of_broker_or_listener, nearest};
+use gofka_faults::{DEV_NODE_VARIABLE, DevNode};
 
 use super::sources::Layer;
 
@@ -13,8 +14,8 @@ const IMAGE_PREFIX: &str = "GOFKA_IMAGE_";
 const IMAGE_SETTINGS: [&str; 3] = ["addr", "http.addr", "log.dir"];
 /// The name of the layer with those defaults.
 pub(super) const IMAGE: &str = "the image's defaults";
-/// These select the cluster and the schema registry for commands, and mean nothing to a broker.
-const OF_COMMANDS: [&str; 2] = ["GOFKA_PROFILE", "GOFKA_REGISTRY"];
+/// These select the cluster and its services for commands, and mean nothing to a broker.
+const OF_COMMANDS: [&str; 3] = ["GOFKA_FAULTS_URL", "GOFKA_PROFILE", "GOFKA_REGISTRY"];
 /// Asks `kafka_image/` to read the variables of Kafka's container images.
 pub(super) const KAFKA_SWITCH: &str = "GOFKA_KAFKA_ENV";
 /// The name of the layer with those variables.
@@ -46,7 +47,9 @@ pub(super) const SECURITY_PREFIXES: [&str; 10] = [
 pub(super) fn layers(variables: &[(String, String)], problems: &mut Vec<String>) -> [Layer; 2] {
     let [mut image, mut layer] =
         [IMAGE, "environment"].map(|name| Layer { name: name.to_owned(), ..Layer::default() });
-    let is_read_elsewhere = |name| OF_COMMANDS.contains(&name) || OF_KAFKA_IMAGE.contains(&name);
+    let is_read_elsewhere = |name| {
+        OF_COMMANDS.contains(&name) || OF_KAFKA_IMAGE.contains(&name) || name == DEV_NODE_VARIABLE
+    };
     for (variable, value) in variables.iter().filter(|it| !is_read_elsewhere(it.0.as_str())) {
         let default = variable.strip_prefix(IMAGE_PREFIX).map(decoded);
         if let Some(name) = default.filter(|name| IMAGE_SETTINGS.contains(&name.as_str())) {
@@ -73,6 +76,12 @@ pub(super) fn layers(variables: &[(String, String)], problems: &mut Vec<String>)
         }
     }
     [image, layer]
+}
+
+/// What `gofka dev` has told this node, if it has started it.
+pub(super) fn dev_node(variables: &[(String, String)]) -> Option<DevNode> {
+    let (_, json) = variables.iter().find(|(name, _)| name == DEV_NODE_VARIABLE)?;
+    serde_json::from_str(json).ok()
 }
 
 pub(super) fn decoded(variable: &str) -> String {

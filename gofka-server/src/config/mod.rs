@@ -119,6 +119,10 @@ pub struct ServerConfig {
     pub http: Option<PortChoice>,
     /// The schema registry's own port, if it has one.
     pub registry: Option<PortChoice>,
+    /// The port of this node's own fault injector, if it has one.
+    pub faults: Option<PortChoice>,
+    /// Set if `gofka dev` has started this node.
+    pub dev_node: Option<gofka_faults::DevNode>,
     /// Other nodes.
     pub raft: PortChoice,
     /// The setting that has nodes speak TLS with each other from the start, if one does.
@@ -218,6 +222,7 @@ impl ServerConfig {
                 Ok(Self {
                     warnings,
                     kafka_image,
+                    dev_node: environment::dev_node(&inputs.environment),
                     overrides: overrides::describe(&layers),
                     ..config
                 })
@@ -253,9 +258,11 @@ impl ServerConfig {
         let raft = resolver.raft_address(controller, problems)?;
         let (peers, bootstrap) = resolver.peers(problems);
         let registry = resolver.registry(problems);
+        let faults = resolver.faults(role, problems);
         let ports = [
             ("http.addr", http.as_ref()),
             ("registry.addr", registry.as_ref()),
+            ("faults.addr", faults.as_ref()),
             ("raft.addr", Some(&raft)),
         ];
         resolve::check_ports(&listeners, &ports, problems);
@@ -289,6 +296,8 @@ impl ServerConfig {
             tls_listener,
             http,
             registry,
+            faults,
+            dev_node: None,
             raft,
             tls_between_nodes: resolver.tls_between_nodes(),
             log_dirs,

@@ -198,6 +198,18 @@ impl Resolver<'_> {
         self.port_choice(broker_setting::REGISTRY_ADDR, problems)
     }
 
+    /// The port of the node's own fault injector, if it has one.
+    pub(super) fn faults(&self, role: Role, problems: &mut Vec<String>) -> Option<PortChoice> {
+        if matches!(self.text(broker_setting::FAULTS_ADDR).trim(), "" | "none") {
+            return None;
+        }
+        if role == Role::Controller {
+            let why = "faults.addr is set, but a controller has no clients. Set it on the brokers";
+            problems.push(why.to_owned());
+        }
+        self.port_choice(broker_setting::FAULTS_ADDR, problems)
+    }
+
     pub(super) fn port_choice(
         &self,
         setting: Setting<String>,

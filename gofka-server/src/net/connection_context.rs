@@ -48,7 +48,7 @@ pub(crate) struct ConnectionContext {
     pub(crate) plain: PlainGate,
     /// The tasks of all listeners and connections. Shutdown waits for them.
     pub(crate) tasks: TaskTracker,
-    /// Finds the entry of an API key. Tests have a table of their own.
+    /// Finds the entry of an API key. Fault injection and tests have tables of their own.
     pub(crate) find: fn(i16) -> Option<&'static Entry>,
     connection_ids: AtomicU64,
 }
@@ -77,6 +77,7 @@ impl ConnectionContext {
             tasks.spawn(async move { stopping.run_until_cancelled(provider.follow()).await });
         }
         Self {
+            find: if broker.faults.get().is_some() { crate::faults::find } else { api::find },
             metrics: broker.metrics.clone(),
             clock: broker.clock,
             broker,
@@ -95,7 +96,6 @@ impl ConnectionContext {
             aborting,
             plain,
             tasks,
-            find: api::find,
             connection_ids: AtomicU64::new(1),
         }
     }

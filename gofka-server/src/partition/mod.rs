@@ -7,6 +7,7 @@
 
 mod append;
 mod apply_metadata;
+mod clean_now;
 mod corrupt_records;
 mod fetch_sessions;
 mod flusher;
@@ -40,6 +41,7 @@ mod unsynced;
 mod wait_conditions;
 
 pub use append::{AppendOptions, Appended, Ended};
+pub(crate) use clean_now::Cleanup;
 pub use corrupt_records::CorruptRecords;
 pub use fetch_sessions::{FetchSessionTable, FollowerSession};
 pub use follower::Followed;

@@ -36,7 +36,7 @@ const DELETING: [&str; 6] = [
 
 /// How the settings begin that name the original's machines, listeners, files, number of nodes or
 /// object store.
-const OF_THE_MACHINE: [&str; 24] = [
+const OF_THE_MACHINE: [&str; 25] = [
     "addr",
     "advertised.",
     "bootstrap",
@@ -46,6 +46,7 @@ const OF_THE_MACHINE: [&str; 24] = [
     "cordoned.",
     "default.replication.factor",
     "delegation.",
+    "faults.",
     "http.",
     "listener",
     "log.dir",

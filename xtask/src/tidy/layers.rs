@@ -21,6 +21,7 @@ const LAYERS: &[(&str, &[&str], &[&str])] = &[
     ("gofka-raft", &["core", "auth", "balance", "storage"], &["kafka-protocol", "axum"]),
     ("gofka-tls", &["core", "auth"], NETWORK),
     ("gofka-wire", &["core"], &["tokio", "openraft", "axum"]),
+    ("gofka-faults", &["core", "wire"], &["openraft", "kafka-protocol"]),
     ("gofka-client", &["core", "auth", "wire"], &["openraft", "axum", "openssl", "rdkafka"]),
     (
         "gofka-admin",
@@ -34,14 +35,14 @@ const LAYERS: &[(&str, &[&str], &[&str])] = &[
     ),
     (
         "gofka-cli",
-        &["core", "auth", "admin", "balance", "client", "schema", "tls", "wire"],
+        &["core", "auth", "admin", "balance", "client", "faults", "schema", "tls", "wire"],
         &["openraft"],
     ),
     (
         "gofka-server",
         &[
-            "core", "auth", "balance", "cli", "console", "groups", "raft", "registry", "schema",
-            "storage", "tiered", "tls", "wire",
+            "core", "auth", "balance", "cli", "console", "faults", "groups", "raft", "registry",
+            "schema", "storage", "tiered", "tls", "wire",
         ],
         &["openraft", "rdkafka", "openssl"],
     ),

@@ -14,6 +14,7 @@ const ORDER: &[&str] = &[
     "internal_listener",
     "http",
     "net",
+    "faults",
     "api",
     "state",
     "registry",

@@ -58,7 +58,27 @@ const COMMANDS: &[Row] = &[
     ("config list", "--topic orders --all", Output, "--topic nothing"),
     ("config set", "--topic orders retention.ms=-1", Nothing, "--topic nothing retention.ms=-1"),
     ("consume", "orders -n 1", Output, "nothing"),
+    ("dev", "--set addr=:1", Complaint, ""),
     ("doctor", "", Output, ""),
+    // This broker has no fault injection. `clients dev::` uses these commands.
+    ("fault activity", "", Complaint, ""),
+    ("fault add", "--disconnect", Complaint, ""),
+    ("fault compact", "orders", Complaint, ""),
+    ("fault expel", "readers", Complaint, ""),
+    ("fault fence", "pays", Complaint, ""),
+    ("fault kill", "1", Complaint, ""),
+    ("fault list", "", Complaint, ""),
+    ("fault move-coordinator", "--group readers", Complaint, ""),
+    ("fault move-leader", "orders", Complaint, ""),
+    ("fault pause", "1", Complaint, ""),
+    ("fault rebalance", "", Complaint, ""),
+    ("fault remove", "1", Complaint, ""),
+    ("fault restart", "1", Complaint, ""),
+    ("fault resume", "1", Complaint, ""),
+    ("fault retention", "orders", Complaint, ""),
+    ("fault start", "1", Complaint, ""),
+    ("fault stop", "1", Complaint, ""),
+    ("fault wait", "1", Complaint, ""),
     ("feature disable", "streams.version --dry-run", Output, "nothing"),
     ("feature downgrade", "transaction.version=1 --dry-run", Output, "nothing=1"),
     ("feature list", "", Output, ""),
@@ -146,7 +166,7 @@ const COMMANDS: &[Row] = &[
 
 /// Those that need no broker.
 fn is_alone(command: &str) -> bool {
-    ["completions", "log dump", "log export", "man", "restore"].contains(&command)
+    ["completions", "dev", "log dump", "log export", "man", "restore"].contains(&command)
         || command.starts_with("profile ")
 }
 

@@ -1,12 +1,14 @@
 //! `gofka group`: lists, describes and deletes groups of every type, shows their lag, and resets
 //! their offsets.
 
+mod caught_up;
 mod explain;
 mod offsets_file;
 mod topology;
 mod transfer;
 
 use std::collections::BTreeMap;
+use std::time::Duration;
 
 use clap::{Args, Subcommand};
 use gofka_admin::groups::lag::{self, Query};
@@ -65,6 +67,11 @@ pub(crate) enum Action {
         /// Also show the age of the oldest unread record; the command has to read that record
         #[arg(long)]
         seconds: bool,
+        /// Wait up to this long until the groups have committed all records, and fail if they have
+        /// not
+        #[arg(long, value_name = "DURATION", requires = "groups")]
+        #[arg(value_parser = humantime::parse_duration)]
+        wait: Option<Duration>,
     },
     /// Reset the offsets of an inactive group
     ///
@@ -147,14 +154,17 @@ impl Subcommands<Action> {
             Action::Explain { group, .. } => {
                 return explain::moves(&mut client, &group, self.output);
             }
-            Action::Lag { mut groups, seconds } => {
+            Action::Lag { mut groups, seconds, wait } => {
                 let are_named = !groups.is_empty();
                 let with_counts = are_named || self.output.is_table();
                 let asked = Query { are_named, in_seconds: seconds, with_counts };
                 if groups.is_empty() {
                     groups = all(&mut client)?.into_keys().collect();
                 }
-                lag(&mut client, &groups, asked)?
+                match wait {
+                    Some(timeout) => caught_up::wait(&mut client, &groups, asked, timeout)?,
+                    None => lag(&mut client, &groups, asked)?,
+                }
             }
             Action::Reset(Reset { group, topics, partitions, to, share, dry_run }) => {
                 reset::Reset { group, topics, partitions, to, share, dry_run }.run(&mut client)?

@@ -14,7 +14,9 @@
 
 use gofka_auth::authorizer::Operation;
 use gofka_core::error::{ApiError, ErrorCode};
-use gofka_core::tagged_fields::{HISTORY, REGISTRY_ADDRESS, SLOW_REQUESTS, WAITING_PARTITIONS};
+use gofka_core::tagged_fields::{
+    FAULTS_ADDRESS, HISTORY, REGISTRY_ADDRESS, SLOW_REQUESTS, WAITING_PARTITIONS,
+};
 use gofka_wire::storage::STORAGE;
 use kafka_protocol::messages::describe_cluster_response::DescribeClusterBroker;
 use kafka_protocol::messages::{DescribeClusterRequest, DescribeClusterResponse};
@@ -78,6 +80,11 @@ pub async fn handle(context: &RequestContext, request: DescribeClusterRequest) -
         && let Some(location) = context.broker.schemas.served_at.get()
     {
         response.unknown_tagged_fields.insert(REGISTRY_ADDRESS, json(location));
+    }
+    if request.unknown_tagged_fields.contains_key(&FAULTS_ADDRESS)
+        && let Some(faults) = context.broker.faults.get()
+    {
+        response.unknown_tagged_fields.insert(FAULTS_ADDRESS, json(&faults.address));
     }
     if !wants_slow && !wants_history {
         return context.now(&response);

@@ -28,7 +28,7 @@ const LOOK_INTERVAL: Duration = Duration::from_secs(5);
 pub struct Mute(AtomicU64);
 
 impl Mute {
-    fn until(&self, end: MonotonicMs) {
+    pub(crate) fn until(&self, end: MonotonicMs) {
         self.0.fetch_max(end.0, Relaxed);
     }
 
@@ -104,6 +104,12 @@ impl Cost {
     /// The initial cost of a request of `bytes`.
     pub fn new(bytes: usize) -> Self {
         Self { bytes, state: Mutex::default() }
+    }
+
+    /// The cost of a request whose response reports this throttle time, whatever the quotas are.
+    pub(crate) fn throttled(millis: u32) -> Self {
+        let told = Some(i32::try_from(millis).unwrap_or(i32::MAX));
+        Self { bytes: 0, state: Mutex::new(State { pause: None, told }) }
     }
 }
 

@@ -1,0 +1,196 @@
+//! `gofka dev`: a temporary cluster for development and tests.
+//!
+//! This process reserves the ports, runs each node as a child process (`nodes.rs`), and is the
+//! fault injector of all of them. It has one thread for all that.
+
+mod chaos;
+mod command;
+mod nodes;
+mod ports;
+mod report;
+mod seed_file;
+mod seeding;
+mod settings;
+mod stop_signals;
+
+use std::ffi::OsString;
+use std::net::Ipv4Addr;
+use std::path::{Path, PathBuf};
+use std::process::ExitCode;
+use std::sync::Arc;
+
+use clap::Parser;
+use gofka_admin::Result;
+use gofka_core::user_messages::{self, plain};
+use gofka_faults::{DEV_DIRECTORY_PREFIX, DevNode, Injector, KafkaRelease};
+use tokio::net::TcpListener;
+use tokio::sync::mpsc;
+use tokio::task::JoinSet;
+
+use super::config;
+use nodes::Nodes;
+use ports::NodePorts;
+use report::Report;
+use seed_file::Seed;
+use stop_signals::StopSignals;
+
+#[derive(Parser, Debug)]
+/// Start a temporary broker or cluster for tests, with faults on demand
+///
+/// The broker, the schema registry and the console listen on free loopback ports. When they are
+/// ready, the command prints their addresses: as one line of JSON, or as a summary on a terminal.
+/// The data is deleted when the command stops. See gofka fault for how to inject faults.
+///
+/// With a COMMAND, gofka dev runs it with the addresses in KAFKA_BOOTSTRAP_SERVERS,
+/// SCHEMA_REGISTRY_URL and GOFKA_FAULTS_URL, and exits with its exit status.
+///
+/// Example: gofka dev --nodes 3 -- pytest
+pub(crate) struct DevArgs {
+    /// The number of nodes, from 1 to 9; their IDs start at 1
+    #[arg(long, value_name = "N", default_value = "1")]
+    #[arg(value_parser = clap::value_parser!(u8).range(1..=9))]
+    nodes: u8,
+    /// The Kafka port of the first node; further nodes use the next ports [default: free ports]
+    #[arg(long, value_name = "PORT", value_parser = clap::value_parser!(u16).range(1..=65_500))]
+    port: Option<u16>,
+    /// A TOML or JSON file with the topics, schemas, users and records to create
+    #[arg(long, value_name = "FILE")]
+    seed: Option<PathBuf>,
+    /// Do not create a topic when a client first uses it
+    #[arg(long)]
+    no_auto_create: bool,
+    /// Accept only clients that use TLS and authenticate with SCRAM, and create the administrator
+    /// dev
+    #[arg(long)]
+    tls: bool,
+    /// Offer only the API versions of this Apache Kafka release, such as 3.6
+    #[arg(long, value_name = "RELEASE")]
+    kafka_version: Option<KafkaRelease>,
+    /// Keep injecting faults that a correct application survives, and print each one. The same seed
+    /// gives the same faults [default: a random seed]
+    #[arg(long, value_name = "SEED", num_args = 0..=1)]
+    #[expect(clippy::option_option, reason = "the flag and its value are both optional")]
+    chaos: Option<Option<u64>>,
+    /// Set a broker setting on all nodes; can be repeated
+    #[arg(long = "set", value_name = "KEY=VALUE", value_parser = config::pair)]
+    settings: Vec<(String, String)>,
+    /// Stop when standard input is closed, so that nothing is left if the parent process is killed
+    #[arg(long, conflicts_with = "command")]
+    stop_on_eof: bool,
+    /// The command to run against the cluster, with its arguments
+    #[arg(last = true, value_name = "COMMAND")]
+    command: Vec<OsString>,
+}
+
+impl DevArgs {
+    pub(crate) fn run(&self) -> ExitCode {
+        match self.in_temporary_directory() {
+            Ok(status) => ExitCode::from(status),
+            Err(error) => user_messages::fail(&[error.message]),
+        }
+    }
+
+    fn in_temporary_directory(&self) -> Result<u8> {
+        let seed = self.seed.as_deref().map(Seed::read).transpose()?.unwrap_or_default();
+        let settings = settings::of_all_nodes(self)?;
+        let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build();
+        let runtime = runtime.map_err(|error| format!("cannot start: {}", plain(&error)))?;
+        runtime.block_on(async {
+            // From here on, a signal must not end the process before it has cleaned up.
+            let mut signals = StopSignals::listen(self.stop_on_eof)?;
+            let directory = temporary_directory()?;
+            let status = self.with_nodes(directory.path(), settings, &seed, &mut signals).await;
+            let path = directory.path().display().to_string();
+            let removed = directory.close();
+            removed.map_err(|error| format!("cannot remove {path}: {}", plain(&error)))?;
+            status
+        })
+    }
+
+    async fn with_nodes(
+        &self,
+        directory: &Path,
+        settings: Vec<(String, String)>,
+        seed: &Seed,
+        signals: &mut StopSignals,
+    ) -> Result<u8> {
+        let (requests, process_requests) = mpsc::channel(16);
+        let (injector, mut tasks) = (Injector::new(Some(requests)), JoinSet::new());
+        let (listener, faults_port) = listen().await?;
+        let serving = gofka_faults::serve(listener, injector.clone());
+        tasks.spawn(async move { drop(serving.await) });
+
+        let ports = NodePorts::reserve(self.nodes, self.port, self.tls)?;
+        let mut http_port = ports[0].http.number;
+        if self.nodes > 1 {
+            let (listener, port) = listen().await?;
+            let targets = ports.iter().map(|it| it.http.number).collect();
+            tasks.spawn(ports::forward(listener, targets, injector.clone()));
+            http_port = port;
+        }
+        let report = Report::new(&ports, self.tls, http_port, faults_port, directory);
+        let admin = ports::address(ports[0].plaintext.number);
+        let dev_node = DevNode { faults_port, kafka_release: self.kafka_version };
+        let mut nodes = Nodes::new(ports, directory, settings, &dev_node, injector.clone())?;
+
+        let started = tokio::select! {
+            started = self.start(&mut nodes, &injector, (seed, &admin), report) => Ok(started),
+            signal = signals.next() => Err(signal),
+        };
+        let status = match started {
+            Ok(Ok(report)) => tokio::select! {
+                status = self.serve(&report, signals) => status,
+                never = nodes.serve(process_requests) => match never {},
+                never = chaos::run(self.chaos.map(chaos::seed), self.nodes, &injector) => match never {},
+            },
+            Ok(Err(error)) => Err(error),
+            // The command has not run, so it has not succeeded.
+            Err(signal) => Ok(if self.command.is_empty() { 0 } else { command::status_of(signal) }),
+        };
+        nodes.kill_all().await;
+        status
+    }
+
+    async fn start(
+        &self,
+        nodes: &mut Nodes,
+        injector: &Arc<Injector>,
+        (seed, admin): (&Seed, &str),
+        mut report: Report,
+    ) -> Result<Report> {
+        nodes.start_all().await?;
+        seeding::run(seed, admin, self.tls, &mut report).await?;
+        if self.nodes > 1 {
+            injector.spread_metadata().await;
+        }
+        Ok(report)
+    }
+
+    /// Until the command has ended, or this process is told to stop.
+    async fn serve(&self, report: &Report, signals: &mut StopSignals) -> Result<u8> {
+        if let Some((program, arguments)) = self.command.split_first() {
+            return Ok(command::run(program, arguments, report, signals).await);
+        }
+        report.print()?;
+        signals.next().await;
+        Ok(0)
+    }
+}
+
+/// Only its owner can read it.
+fn temporary_directory() -> Result<tempfile::TempDir> {
+    use std::os::unix::fs::PermissionsExt as _;
+    let mut builder = tempfile::Builder::new();
+    builder.prefix(DEV_DIRECTORY_PREFIX).permissions(std::fs::Permissions::from_mode(0o700));
+    Ok(builder.tempdir().map_err(|error| {
+        let (parent, why) = (std::env::temp_dir(), std::io::Error::from(error.kind()));
+        format!("cannot create a directory in {}: {why}; set TMPDIR", parent.display())
+    })?)
+}
+
+/// A listener on a free loopback port, and that port.
+async fn listen() -> Result<(TcpListener, u16)> {
+    let bound = TcpListener::bind((Ipv4Addr::LOCALHOST, 0)).await;
+    let bound = bound.and_then(|it| it.local_addr().map(|address| (it, address.port())));
+    Ok(bound.map_err(|error| format!("cannot listen on a loopback port: {}", plain(&error)))?)
+}

@@ -1,0 +1,30 @@
+//! Carries out the decisions of `gofka-faults` on this node.
+//!
+//! A node with fault injection gives its client listeners another API table, whose handlers all
+//! lead to `intercept.rs`. Other nodes never run this code, and no handler knows of it.
+
+mod actions;
+mod inspected;
+mod intercept;
+mod leader_moves;
+mod older_release;
+mod per_partition;
+mod per_request;
+mod per_topic;
+#[cfg(test)]
+mod tests;
+
+use std::sync::LazyLock;
+
+pub(crate) use actions::respond;
+
+use crate::api::{Entry, TABLE};
+
+static INTERCEPTED: LazyLock<Vec<Entry>> = LazyLock::new(|| {
+    TABLE.iter().map(|entry| Entry { api: entry.api, handler: intercept::handle }).collect()
+});
+
+/// Replaces [`crate::api::find`].
+pub(crate) fn find(key: i16) -> Option<&'static Entry> {
+    INTERCEPTED.binary_search_by_key(&key, |entry| entry.api.key()).ok().map(|at| &INTERCEPTED[at])
+}
