@@ -6,40 +6,14 @@
 const { spawn } = require('node:child_process')
 const fs = require('node:fs')
 const os = require('node:os')
-const path = require('node:path')
 
-const { version, optionalDependencies } = require('./package.json')
+const { findBinary } = require('./binary.js')
 
 const SIGNALS = ['SIGHUP', 'SIGINT', 'SIGQUIT', 'SIGTERM']
 
 function fail(message) {
   console.error(`gofka: ${message}`)
   process.exit(1)
-}
-
-function findBinary() {
-  const platform = `${process.platform}-${process.arch}`
-  const name = `@gofka/${platform}`
-  if (!(name in optionalDependencies)) {
-    const names = Object.keys(optionalDependencies).join(', ')
-    fail(`there is no binary for ${platform}. These packages exist: ${names}.`)
-  }
-  const advice = `Install the file gofka-${platform}-${version}.tgz with npm.`
-  let manifest
-  try {
-    manifest = require.resolve(`${name}/package.json`)
-  } catch {
-    fail(
-      `the package ${name}, which contains the binary, is not installed. ${advice}\n` +
-        'npm leaves it out with --omit=optional, with a lock file from another platform, ' +
-        'and on Linux without glibc.',
-    )
-  }
-  const found = require(manifest).version
-  if (found !== version) {
-    fail(`the package ${name} has version ${found}, but ${version} is needed. ${advice}`)
-  }
-  return path.join(path.dirname(manifest), 'gofka')
 }
 
 function cannotRun(binary, error) {
@@ -67,7 +41,12 @@ function runAsChild(binary, args) {
   })
 }
 
-const binary = findBinary()
+let binary
+try {
+  binary = findBinary()
+} catch (error) {
+  fail(error.message)
+}
 const args = process.argv.slice(2)
 try {
   fs.accessSync(binary, fs.constants.X_OK)

@@ -48,6 +48,11 @@ pub fn serializers() -> PathBuf {
     paths::tools().join("go/serializers")
 }
 
+/// franz-go, steered through standard input.
+pub fn agent() -> PathBuf {
+    paths::tools().join("go/agent")
+}
+
 pub(super) fn install() -> Result<(), SetupError> {
     let source = paths::clients().join("go");
     let mut inputs = paths::files(&source, "go")?;
@@ -56,10 +61,12 @@ pub(super) fn install() -> Result<(), SetupError> {
         inputs.extend(paths::files(&source.join(package), "go")?);
     }
     inputs.extend(paths::files(&source.join("login"), "go")?);
+    inputs.extend(paths::files(&source.join("agent"), "go")?);
     inputs.extend([source.join("go.mod"), source.join("go.sum")]);
     once(&paths::tools().join("go"), &inputs, || {
         let programs = [
             (driver(), "."),
+            (agent(), "./agent"),
             (requests(), "./requests"),
             (faults(), "./faults"),
             (bench(), "./bench"),

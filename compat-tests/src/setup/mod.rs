@@ -34,8 +34,9 @@ pub use chromium::PROGRAM as CHROMIUM;
 pub use conda::{actionlint, docker_compose, helm, minio, seaweedfs, shellcheck};
 pub use examples::folder as example;
 pub use go::{
-    bench as go_bench, dashboards, driver as go_driver, faults, oauth as go_oauth,
-    requests as go_requests, secured as go_secured, serializers as go_serializers,
+    agent as go_agent, bench as go_bench, dashboards, driver as go_driver, faults,
+    oauth as go_oauth, requests as go_requests, secured as go_secured,
+    serializers as go_serializers,
 };
 pub use java::class_path as java_class_path;
 pub use kafka::{Release, class_archive, streams_smoke_test};
@@ -122,6 +123,8 @@ pub enum Tool {
     Azurite,
     /// A browser.
     Chromium,
+    /// Lists processes.
+    Pgrep,
     /// Traces system calls.
     Strace,
     /// What runs the scripts of the container image.
@@ -193,6 +196,7 @@ impl Tool {
             Self::Network => network(),
             Self::Https => https(),
             Self::Strace => system("strace"),
+            Self::Pgrep => system("pgrep"),
             Self::Valgrind => system("valgrind"),
             Self::Debootstrap => system("debootstrap"),
             Self::Prometheus => prometheus::install(),

@@ -75,6 +75,7 @@ fn build(minor: u32) -> Result<PathBuf, SetupError> {
 /// The files that the package is built from.
 fn sources() -> Result<Vec<PathBuf>, SetupError> {
     let mut sources = paths::files(&source().join("src/gofka"), "py")?;
+    sources.extend(paths::files(&source().join("src/pytest_gofka"), "py")?);
     sources.extend(["pyproject.toml", "README.md"].map(|name| source().join(name)));
     Ok(sources)
 }

@@ -49,6 +49,7 @@ const PROGRAMS: &[(&[&str], &str, NeededBy)] = &[
     (&["npm", "--version"], "npm", Clients),
     (&[CHROMIUM, "--version"], "chromium", Clients),
     (&["valgrind", "--version"], "valgrind", Clients),
+    (&["pgrep", "--version"], "procps", Clients),
     (&["fincore", "--version"], "util-linux-extra", Clients),
     (&["systemd-analyze", "--version"], "systemd", Clients),
     (&["strace", "-V"], "strace", Root),

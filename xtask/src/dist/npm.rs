@@ -1,7 +1,7 @@
 //! The npm packages: the launcher `gofka`, and one package with the binary of each platform.
 //!
 //! These are optional dependencies of the launcher, and npm installs the one that suits the
-//! machine. No package has an install script. The launcher's code is `config/npm/gofka.js`.
+//! machine. No package has an install script. `config/npm` has the launcher and its test helper.
 
 use std::path::Path;
 use std::process::Command;
@@ -17,6 +17,9 @@ pub(super) fn make_launcher(output: &Path) -> Result<(), String> {
     let staging = files::staging_directory()?;
     let staged = |name| staging.path().join(name);
     files::copy_program(&root().join("config/npm/gofka.js"), &staged("gofka.js"))?;
+    for name in ["binary.js", "faults.js", "testing.js", "testing.d.ts"] {
+        files::copy(&root().join("config/npm").join(name), &staged(name))?;
+    }
     files::copy(&root().join("LICENSE"), &staged("LICENSE"))?;
     files::write(&staged("README.md"), &format!("# Gofka {VERSION}\n\n{SUMMARY}.\n\n{USAGE}"))?;
     pack(staging.path(), &launcher_manifest(), output)
@@ -49,6 +52,8 @@ fn launcher_manifest() -> Value {
         "description": SUMMARY,
         "license": LICENCE,
         "bin": { "gofka": "gofka.js" },
+        "main": "testing.js",
+        "types": "testing.d.ts",
         "engines": { "node": ">=18" },
         "optionalDependencies": platforms,
     })

@@ -1,0 +1,71 @@
+// A client for the fault API of `gofka dev`. `testing.d.ts` describes it.
+'use strict'
+
+const http = require('node:http')
+const { text } = require('node:stream/consumers')
+
+const TIMEOUT_MS = 30_000
+
+function renamed(object, rename) {
+  return Object.fromEntries(Object.entries(object).map(([name, value]) => [rename(name), value]))
+}
+
+const snakeCase = (name) => name.replace(/[A-Z]/g, (letter) => `_${letter.toLowerCase()}`)
+const camelCase = (name) => name.replace(/_[a-z]/g, (pair) => pair[1].toUpperCase())
+
+// Applications often mock `fetch` in their tests.
+async function call(url, method, body) {
+  const response = await new Promise((resolve, reject) => {
+    const request = http.request(url, { method, agent: false }, resolve).on('error', reject)
+    request.end(body && JSON.stringify(renamed(body, snakeCase)))
+  })
+  const result = JSON.parse(await text(response))
+  if (response.statusCode >= 400) {
+    throw new Error(result.error)
+  }
+  return result
+}
+
+function connectFaults(url) {
+  const act = async (action, fields) =>
+    (await call(`${url}/actions`, 'POST', { action, ...fields })).changes
+  const onNode = (action) => (node) => act(action, { node })
+  return {
+    url,
+    async add(spec) {
+      const { id } = await call(`${url}/rules`, 'POST', spec)
+      const rule = `${url}/rules/${id}`
+      return {
+        id,
+        hits: async () => (await call(rule, 'GET')).hits,
+        wait: async ({ hits = 1, timeoutMs = TIMEOUT_MS } = {}) => {
+          await call(`${rule}?hits=${hits}&timeout_ms=${timeoutMs}`, 'GET')
+        },
+        remove: async () => void (await call(rule, 'DELETE')),
+      }
+    },
+    clear: async () => void (await call(`${url}/rules`, 'DELETE')),
+    async activity() {
+      const { dropped, ...lists } = await call(`${url}/activity`, 'GET')
+      const converted = (name) => lists[name].map((entry) => renamed(entry, camelCase))
+      const [requests, commits, errors] = ['requests', 'commits', 'errors'].map(converted)
+      return { requests, commits, errors, dropped }
+    },
+    clearActivity: async () => void (await call(`${url}/activity`, 'DELETE')),
+    rebalance: (group) => act('rebalance', { group }),
+    expel: (group, member) => act('expel', { group, member }),
+    fence: (transactionalId) => act('fence', { transactionalId }),
+    moveLeader: (selection) => act('move-leader', selection),
+    moveCoordinator: (selection) => act('move-coordinator', selection),
+    kill: onNode('kill'),
+    stop: onNode('stop'),
+    start: onNode('start'),
+    restart: onNode('restart'),
+    pause: onNode('pause'),
+    resume: onNode('resume'),
+    runRetention: (topic) => act('retention', { topic }),
+    compact: (topic) => act('compact', { topic }),
+  }
+}
+
+module.exports = { connectFaults, TIMEOUT_MS }
