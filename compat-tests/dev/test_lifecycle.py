@@ -70,6 +70,19 @@ def test_nothing_is_left_however_it_ends(home, end):
     assert process.returncode == (-end if end == signal.SIGKILL else 0)
 
 
+def test_the_fault_command_finds_its_cluster_even_if_all_nodes_are_down(home):
+    def fault(*words):
+        return subprocess.run([GOFKA, "fault", *words], capture_output=True, text=True)
+
+    first, ready = dev("--stop-on-eof")
+    assert fault("kill", "1").stdout == "node 1 was killed\n"
+    second, _ = dev("--stop-on-eof")
+    assert "choose one with -b" in fault("list").stderr
+    assert fault("start", "1", "-b", ready["bootstrap_servers"]).stdout == "node 1 is ready\n"
+    first.communicate()
+    second.communicate()
+
+
 def test_a_killed_test_runner_leaves_nothing(home):
     program = "import os, pytest_gofka; broker = pytest_gofka.Broker(); os.killpg(0, 9)"
     assert subprocess.run([sys.executable, "-c", program], start_new_session=True).returncode == -9

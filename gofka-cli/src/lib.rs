@@ -7,6 +7,7 @@ mod cluster_flags;
 mod command_line;
 mod commands;
 mod confirm;
+mod dev_directory;
 #[cfg(test)]
 mod documents;
 mod elections;

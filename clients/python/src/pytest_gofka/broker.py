@@ -6,6 +6,7 @@ import json
 import os
 import shutil
 import subprocess
+import sys
 import sysconfig
 import tempfile
 from collections.abc import Mapping, Sequence
@@ -92,7 +93,7 @@ class Broker:
         flags += ["--tls"] * tls + ["--no-auto-create"] * (not auto_create)
         flags += [f"--set={name}={_text(value)}" for name, value in (settings or {}).items()]
         self._program = _find_program()
-        self._log = tempfile.TemporaryFile("a+", errors="replace")
+        self._log = tempfile.TemporaryFile()
         # In its own session, it survives a kill of this process group long enough to clean up.
         self._process = subprocess.Popen(
             [self._program, "dev", "--stop-on-eof", *flags],
@@ -138,13 +139,14 @@ class Broker:
         # A forked child process may hold the pipe open.
         self._process.terminate()
         self._process.communicate()
-        print(self.log(), end="")
+        sys.stderr.write(self.log())
         self._log.close()
 
     def log(self) -> str:
         """The warnings and errors of the nodes so far, and the faults of `chaos`."""
-        self._log.seek(0)
-        return self._log.read()
+        # A seek would also move the position at which the nodes write.
+        file = self._log.fileno()
+        return os.pread(file, os.fstat(file).st_size, 0).decode(errors="replace")
 
     def run(self, *arguments: str, input: str = "") -> str:
         """Runs a `gofka` command against this broker, and returns its output."""

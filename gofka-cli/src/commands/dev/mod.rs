@@ -22,12 +22,13 @@ use std::sync::Arc;
 use clap::Parser;
 use gofka_admin::Result;
 use gofka_core::user_messages::{self, plain};
-use gofka_faults::{DEV_DIRECTORY_PREFIX, DevNode, Injector, KafkaRelease};
+use gofka_faults::{DevNode, Injector, KafkaRelease};
 use tokio::net::TcpListener;
 use tokio::sync::mpsc;
 use tokio::task::JoinSet;
 
 use super::config;
+use crate::dev_directory;
 use nodes::Nodes;
 use ports::NodePorts;
 use report::Report;
@@ -98,7 +99,7 @@ impl DevArgs {
         runtime.block_on(async {
             // From here on, a signal must not end the process before it has cleaned up.
             let mut signals = StopSignals::listen(self.stop_on_eof)?;
-            let directory = temporary_directory()?;
+            let directory = dev_directory::create()?;
             let status = self.with_nodes(directory.path(), settings, &seed, &mut signals).await;
             let path = directory.path().display().to_string();
             let removed = directory.close();
@@ -129,6 +130,10 @@ impl DevArgs {
             http_port = port;
         }
         let report = Report::new(&ports, self.tls, http_port, faults_port, directory);
+        let _announced =
+            dev_directory::announce(directory, &report.addresses()).map_err(|error| {
+                format!("cannot write to {}: {}", directory.display(), plain(&error))
+            })?;
         let admin = ports::address(ports[0].plaintext.number);
         let dev_node = DevNode { faults_port, kafka_release: self.kafka_version };
         let mut nodes = Nodes::new(ports, directory, settings, &dev_node, injector.clone())?;
@@ -175,17 +180,6 @@ impl DevArgs {
         signals.next().await;
         Ok(0)
     }
-}
-
-/// Only its owner can read it.
-fn temporary_directory() -> Result<tempfile::TempDir> {
-    use std::os::unix::fs::PermissionsExt as _;
-    let mut builder = tempfile::Builder::new();
-    builder.prefix(DEV_DIRECTORY_PREFIX).permissions(std::fs::Permissions::from_mode(0o700));
-    Ok(builder.tempdir().map_err(|error| {
-        let (parent, why) = (std::env::temp_dir(), std::io::Error::from(error.kind()));
-        format!("cannot create a directory in {}: {why}; set TMPDIR", parent.display())
-    })?)
 }
 
 /// A listener on a free loopback port, and that port.

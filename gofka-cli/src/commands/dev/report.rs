@@ -12,6 +12,7 @@ use serde::Serialize;
 
 use super::ports::{NodePorts, address};
 use crate::commands::fault::URL_VARIABLE;
+use crate::dev_directory::Addresses;
 
 /// The addresses of a running cluster. Has no `Debug`, because it contains passwords.
 #[derive(Serialize)]
@@ -61,6 +62,11 @@ impl Report {
             directory: directory.to_owned(),
             users: BTreeMap::new(),
         }
+    }
+
+    pub(super) fn addresses(&self) -> Addresses {
+        let servers = self.nodes.iter().map(|node| node.address.clone()).collect();
+        Addresses { faults: self.faults.clone(), servers }
     }
 
     pub(super) fn add_user(&mut self, name: &str, password: String, settings: PathBuf) {

@@ -4,9 +4,10 @@ use std::net::SocketAddr;
 use std::sync::Arc;
 use std::time::Duration;
 
-use gofka_admin::{Result, fail};
+use gofka_admin::{ConnectionSettings, Result, fail};
 use gofka_client::blocking::{Client, wait};
 use gofka_core::tagged_fields::FAULTS_ADDRESS;
+use gofka_core::user_messages::short_list;
 use gofka_faults::DEV_CLIENT_ID;
 use kafka_protocol::messages::DescribeClusterRequest;
 use reqwest::Method;
@@ -15,8 +16,8 @@ use rustls::{ClientConfig, RootCertStore};
 use serde::de::DeserializeOwned;
 use serde_json::Value;
 
-use crate::ClusterFlags;
 use crate::registry_connection::host_of;
+use crate::{ClusterFlags, dev_directory, say};
 
 /// `gofka dev` sets this for its command.
 pub(crate) const URL_VARIABLE: &str = "GOFKA_FAULTS_URL";
@@ -29,9 +30,7 @@ pub(super) struct Api {
 
 impl Api {
     pub(super) fn find(url: Option<String>, cluster: &ClusterFlags) -> Result<Self> {
-        let of_variable = || std::env::var(URL_VARIABLE).ok().filter(|it| !it.trim().is_empty());
-        let url = url.or_else(|| of_variable().filter(|_| !cluster.is_given()));
-        let url = url.map_or_else(|| of_broker(cluster), Ok)?;
+        let url = url.map_or_else(|| locate(cluster), Ok)?;
         let url = url.trim().trim_end_matches('/');
         let url = if url.contains("://") { url.to_owned() } else { format!("http://{url}") };
         // The API has no TLS, but the library requires a configuration.
@@ -75,9 +74,36 @@ impl Api {
     }
 }
 
+/// The URL for the cluster that the flags name. Without flags, a `gofka dev` comes first.
+fn locate(cluster: &ClusterFlags) -> Result<String> {
+    if !cluster.is_given() {
+        if let Some(url) = std::env::var(URL_VARIABLE).ok().filter(|it| !it.trim().is_empty()) {
+            return Ok(url);
+        }
+        match &dev_directory::running()[..] {
+            [] => {}
+            [only] => {
+                say(&format!("gofka: using gofka dev at {}", only.servers.join(",")));
+                return Ok(only.faults.clone());
+            }
+            several => {
+                let firsts = short_list(several.iter().filter_map(|it| it.servers.first()), 5);
+                return fail!("gofka dev is running at {firsts}; choose one with -b HOST:PORT");
+            }
+        }
+    }
+    let access = cluster.access()?;
+    let first = access.servers.split(',').next().unwrap_or_default().trim();
+    let first = first.replace("localhost:", "127.0.0.1:");
+    match dev_directory::running().into_iter().find(|dev| dev.servers.contains(&first)) {
+        Some(dev) => Ok(dev.faults),
+        None => of_broker(&access),
+    }
+}
+
 /// The URL that the bootstrap broker reports.
-fn of_broker(cluster: &ClusterFlags) -> Result<String> {
-    let config = gofka_client::Config { client_id: DEV_CLIENT_ID, ..cluster.access()?.config() };
+fn of_broker(access: &ConnectionSettings) -> Result<String> {
+    let config = gofka_client::Config { client_id: DEV_CLIENT_ID, ..access.config() };
     let mut client = Client::connect(config)?;
     let broker = client.any();
     let mut address: Option<SocketAddr> = None;

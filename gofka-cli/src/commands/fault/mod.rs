@@ -26,8 +26,8 @@ pub(crate) use api::URL_VARIABLE;
 pub(crate) struct FaultArgs {
     #[command(subcommand)]
     command: Command,
-    /// The URL of the fault API [default: ask the broker; without -b, the environment variable
-    /// GOFKA_FAULTS_URL if it is set]
+    /// The URL of the fault API [default: that of the cluster in -b; without -b, GOFKA_FAULTS_URL,
+    /// or else that of your only running gofka dev]
     #[arg(long, value_name = "URL", global = true)]
     url: Option<String>,
     #[command(flatten)]
