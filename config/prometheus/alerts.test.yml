@@ -296,6 +296,43 @@ tests:
               summary: The uploads of two are 20m 0s behind.
               runbook: docs/guides/alerts.md#gofkauploadsbehind
 
+  - name: a mirror that keeps up, and then lags, fails and leaves records behind
+    interval: 1m
+    input_series:
+      - series: gofka_mirror_lag_seconds{job="gofka",instance="one",mirror="old",topic="orders"}
+        values: "0x10 600x20"
+      - series: gofka_mirror_topic_state{job="gofka",instance="one",mirror="old",topic="orders",state="MIRRORING"}
+        values: "1x30"
+      - series: gofka_mirror_topic_state{job="gofka",instance="one",mirror="old",topic="bills",state="FAILED"}
+        values: "_x10 1x20"
+      - series: gofka_mirror_left_behind_records{job="gofka",instance="one",mirror="old",topic="stock"}
+        values: "0x10 7x20"
+    alert_rule_test:
+      - {alertname: GofkaMirrorBehind, eval_time: 12m}
+      - {alertname: GofkaMirrorFailed, eval_time: 5m}
+      - {alertname: GofkaMirrorLeftBehind, eval_time: 5m}
+      - alertname: GofkaMirrorBehind
+        eval_time: 20m
+        exp_alerts:
+          - exp_labels: {severity: warning, job: gofka, mirror: old}
+            exp_annotations:
+              summary: The mirror old is 10m 0s behind its source.
+              runbook: docs/guides/alerts.md#gofkamirrorbehind
+      - alertname: GofkaMirrorFailed
+        eval_time: 20m
+        exp_alerts:
+          - exp_labels: {severity: critical, job: gofka, mirror: old, topic: bills}
+            exp_annotations:
+              summary: The mirror old does not copy bills any more.
+              runbook: docs/guides/alerts.md#gofkamirrorfailed
+      - alertname: GofkaMirrorLeftBehind
+        eval_time: 20m
+        exp_alerts:
+          - exp_labels: {severity: critical, job: gofka, mirror: old, topic: stock}
+            exp_annotations:
+              summary: The source of stock has 7 records past the cut-over.
+              runbook: docs/guides/alerts.md#gofkamirrorleftbehind
+
   - name: one read from the object store that fails, and reads that keep failing
     interval: 1m
     input_series:

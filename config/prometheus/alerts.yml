@@ -188,3 +188,25 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} has found that its cluster does not own its objects."
           runbook: docs/guides/alerts.md#gofkastoreownershiplost
+
+      - alert: GofkaMirrorBehind
+        expr: max by (job, mirror) (gofka_mirror_lag_seconds) > 300
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "The mirror {{ $labels.mirror }} is {{ $value | humanizeDuration }} behind its source."
+          runbook: docs/guides/alerts.md#gofkamirrorbehind
+
+      - alert: GofkaMirrorFailed
+        expr: max by (job, mirror, topic) (gofka_mirror_topic_state{state="FAILED"}) > 0
+        labels: {severity: critical}
+        annotations:
+          summary: "The mirror {{ $labels.mirror }} does not copy {{ $labels.topic }} any more."
+          runbook: docs/guides/alerts.md#gofkamirrorfailed
+
+      - alert: GofkaMirrorLeftBehind
+        expr: max by (job, mirror, topic) (gofka_mirror_left_behind_records) > 0
+        labels: {severity: critical}
+        annotations:
+          summary: "The source of {{ $labels.topic }} has {{ $value }} records past the cut-over."
+          runbook: docs/guides/alerts.md#gofkamirrorleftbehind

@@ -1,7 +1,8 @@
 //! Any bytes as the records of a produce: split, validated under every kind of rules, and opened.
 //!
 //! The first byte chooses the rules. The checksum is made to fit, or nothing would get past it.
-//! What validation lets through must be readable, and be what it says it is.
+//! What validation lets through must be readable, and be what it says it is. The same bytes are
+//! also the response of a mirror's source.
 
 use bytes::Bytes;
 use gofka_core::ids::Offset;
@@ -66,7 +67,12 @@ pub(crate) fn run(data: &[u8]) {
             bytes[CRC].copy_from_slice(&crc.to_be_bytes());
         }
     }
-    let Ok(batches) = split(Bytes::from(bytes)) else { return };
+    let bytes = Bytes::from(bytes);
+    for aborted in [None, Some(Vec::new())] {
+        let page = gofka_mirror::verify::Page::of(bytes.clone(), Offset::ZERO, aborted);
+        assert!(page.is_err() || page.is_ok_and(|page| page.next >= Offset::ZERO));
+    }
+    let Ok(batches) = split(bytes) else { return };
     let rules = rules(*choice);
     let Ok(stored) = validate(batches, &rules) else { return };
     for batch in stored {

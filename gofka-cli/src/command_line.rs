@@ -16,8 +16,8 @@ use gofka_core::user_messages;
 use crate::commands::log::{self, export};
 use crate::commands::{
     acl, cert, cluster, completions, config, consume, dev, doctor, fault, feature, group, listener,
-    logger, man, partition, produce, profile, queue, quota, restore, schema, storage, telemetry,
-    token, topic, transaction, user, voter,
+    logger, man, mirror, partition, produce, profile, queue, quota, restore, schema, storage,
+    telemetry, token, topic, transaction, user, voter,
 };
 use crate::stop::INTERRUPTED;
 use crate::{Stop, Subcommands, guesses, progress};
@@ -98,6 +98,10 @@ enum Command {
     ///
     /// Example: gofka storage status
     Storage(Subcommands<storage::Action>),
+    /// Copy topics from another cluster with the same offsets, and cut over to them
+    ///
+    /// Example: gofka mirror create old --source kafka1:9092 --topics 'orders*'
+    Mirror(Subcommands<mirror::Action>),
     /// Show and change the feature levels of the cluster
     ///
     /// Example: gofka feature list
@@ -149,7 +153,7 @@ enum Command {
 const GROUPS: &[(&str, &[&str])] = &[
     ("Records", &["produce", "consume", "schema", "transaction"]),
     ("Topics and groups", &["topic", "partition", "group", "queue"]),
-    ("Cluster", &["cluster", "config", "storage", "restore", "feature", "voter"]),
+    ("Cluster", &["cluster", "config", "storage", "restore", "mirror", "feature", "voter"]),
     ("Security", &["user", "acl", "quota", "token", "cert", "listener"]),
     ("Diagnosis", &["doctor", "log", "logger", "telemetry"]),
     ("Testing", &["dev", "fault"]),
@@ -226,6 +230,7 @@ pub fn run(
         Command::Listener(args) => args.run(),
         Command::Cluster(args) => args.run(),
         Command::Storage(args) => args.run(),
+        Command::Mirror(args) => args.run(),
         Command::Feature(args) => args.run(),
         Command::Voter(args) => args.run(),
         Command::Restore(args) => args.run(find),

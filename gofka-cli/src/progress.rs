@@ -69,6 +69,12 @@ pub(crate) fn count(length: Option<u64>) {
     }
 }
 
+/// Moves the bar of [`count`].
+pub(crate) fn set_count(done: u64, length: u64) {
+    LINE.set_length(length);
+    LINE.set_position(done);
+}
+
 /// One more record.
 pub(crate) fn advance() {
     LINE.inc(1);

@@ -24,6 +24,10 @@ pub struct Config {
     pub owner_socket: fn(&str, bool) -> Option<UnixStream>,
     /// Gets each address that the client begins to wait for.
     pub on_wait: fn(&str),
+    /// The flag for a file with TLS settings and credentials, which error messages name.
+    pub settings_flag: &'static str,
+    /// The limit for a response. Beyond it, a fetch fails with [`Error::TooLarge`].
+    pub response_bytes_max: usize,
 }
 
 impl Config {
@@ -36,6 +40,8 @@ impl Config {
             credentials: None,
             owner_socket: |_, _| None,
             on_wait: |_| {},
+            settings_flag: "--command-config",
+            response_bytes_max: 256 << 20,
         }
     }
 }

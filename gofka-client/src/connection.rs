@@ -24,7 +24,6 @@ use crate::{Config, Error, Mechanism, Stream, clock};
 const RESPONSE_TIMEOUT: Duration = Duration::from_secs(40);
 /// The limit of each step of connecting. It is short, so that other brokers can be tried.
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(5);
-const RESPONSE_BYTES_MAX: usize = 256 << 20;
 
 /// A connection to one broker.
 pub struct Connection {
@@ -80,8 +79,8 @@ impl Connection {
         } else {
             format!(
                 "the server at {address} does not respond to the Kafka protocol in plaintext \
-                 ({cause}); if it uses TLS, pass --command-config with a file that sets \
-                 security.protocol=SSL"
+                 ({cause}); if it uses TLS, pass {} with a file that sets security.protocol=SSL",
+                config.settings_flag
             )
         }))
     }
@@ -199,10 +198,15 @@ impl Connection {
                 ErrorKind::TimedOut => {
                     "the request timed out; check the broker's log for the cause"
                 }
-                ErrorKind::UnexpectedEof if may_need_credentials => {
+                ErrorKind::UnexpectedEof if may_need_credentials => &format!(
                     "the broker closed the connection, possibly because it requires \
-                     authentication; pass --command-config with a file that contains credentials"
+                     authentication; pass {} with a file that contains credentials",
+                    self.config.settings_flag
+                ),
+                ErrorKind::FileTooLarge if api == ApiKey::Fetch => {
+                    return Error::TooLarge(self.address.clone());
                 }
+                ErrorKind::FileTooLarge => "invalid data",
                 ErrorKind::UnexpectedEof => "the server closed the connection",
                 _ => &self
                     .config
@@ -222,8 +226,8 @@ impl Connection {
         }
         timeout(RESPONSE_TIMEOUT, self.stream.flush()).await??;
         let size = timeout(RESPONSE_TIMEOUT, self.stream.read_u32()).await?? as usize;
-        if size > RESPONSE_BYTES_MAX {
-            return Err(ErrorKind::InvalidData.into());
+        if size > self.config.response_bytes_max {
+            return Err(ErrorKind::FileTooLarge.into());
         }
         // The buffer grows with the bytes that arrive, not with the size that the broker claims.
         let (mut response, mut rest) = (Vec::new(), (&mut self.stream).take(size as u64));

@@ -31,6 +31,8 @@ pub enum Error {
     NoResponse { address: String, api: ApiKey, cause: String },
     #[error("the {api:?} request to {address} failed: {cause}")]
     Malformed { address: String, api: ApiKey, cause: MalformedResponse },
+    #[error("the Fetch response from {0} is larger than the limit")]
+    TooLarge(String),
     /// A broker has not responded in the time that the caller gave it.
     #[error("the broker at {0} does not respond")]
     Late(String),

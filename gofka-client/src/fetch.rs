@@ -4,13 +4,14 @@ use std::collections::BTreeMap;
 use std::ops::RangeInclusive;
 
 use bytes::Bytes;
+use gofka_core::ids::{Offset, ProducerId};
 use gofka_core::record::{Batch, BatchError, BatchHeader};
 use kafka_protocol::messages::fetch_request::{FetchPartition, FetchTopic};
 use kafka_protocol::messages::metadata_response::MetadataResponseTopic;
 use kafka_protocol::messages::{FetchRequest, FetchResponse};
 
-use crate::names::{Offsets, topic};
-use crate::{Client, Error};
+use crate::names::{Offsets, PartitionName, topic};
+use crate::{Client, Connection, Error};
 
 /// What one round of fetches asks for. The first batch of each leader arrives even if it is larger.
 #[derive(Clone)]
@@ -60,6 +61,41 @@ impl Client {
         };
         // Version 12 is the newest that names topics.
         self.send_to_leaders(topics, 12, request, codes).await
+    }
+}
+
+/// The records of one partition.
+pub struct Fetched {
+    pub records: Bytes,
+    /// With `read_committed`: the producer and the first offset of each aborted transaction.
+    pub aborted: Option<Vec<(ProducerId, Offset)>>,
+}
+
+impl Connection {
+    /// Fetches a few megabytes of one partition that this broker leads, and waits briefly for them.
+    pub async fn fetch_one(
+        &mut self,
+        (name, index): &PartitionName,
+        offset: i64,
+        is_committed: bool,
+    ) -> Result<Fetched, Error> {
+        let partition = FetchPartition::default().with_partition(*index).with_fetch_offset(offset);
+        let partitions = vec![partition.with_partition_max_bytes(4 << 20)];
+        let request = FetchRequest::default()
+            .with_min_bytes(1)
+            .with_max_wait_ms(500)
+            .with_isolation_level(i8::from(is_committed))
+            .with_topics(vec![
+                FetchTopic::default().with_topic(topic(name)).with_partitions(partitions),
+            ]);
+        let response = self.send(12, &request).await?;
+        let data =
+            response.responses.into_iter().flat_map(|it| it.partitions).next().unwrap_or_default();
+        Error::check(&format!("partition {name}-{index}"), data.error_code, None, None)?;
+        let aborted = data.aborted_transactions.iter().flatten();
+        let aborted = aborted.map(|it| (ProducerId(it.producer_id.0), Offset(it.first_offset)));
+        let aborted = is_committed.then(|| aborted.collect());
+        Ok(Fetched { records: data.records.unwrap_or_default(), aborted })
     }
 }
 

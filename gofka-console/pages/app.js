@@ -17,6 +17,7 @@ import { jobs } from './queues.js'
 import { Region } from './region.js'
 import { subjects, subjectsOfTopic } from './schemas.js'
 import { nodeSettings, topicSettings } from './settings.js'
+import { mirrors } from './mirrors.js'
 import { storage } from './storage.js'
 import { subject } from './subject.js'
 import { partitions, topics } from './topics.js'
@@ -52,6 +53,7 @@ function viewOf({ path: [section, name, part] }) {
   if (section === 'activity') return activity
   if (section === 'security') return name === 'acls' ? acls : users
   if (section === 'cluster' && name === 'balancing') return balancing
+  if (section === 'cluster' && name === 'mirrors') return mirrors
   if (section === 'cluster' && name === 'storage') return storage
   if (section === 'cluster') return name ? nodeSettings : cluster
   if (section === 'groups' && part === 'jobs') return jobs

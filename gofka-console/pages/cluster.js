@@ -39,6 +39,7 @@ export const clusterFrame = (page) => ({
     Nodes: ['cluster'],
     Balancing: ['cluster', 'balancing'],
     'Object store': ['cluster', 'storage'],
+    Mirrors: ['cluster', 'mirrors'],
   })],
 })
 

@@ -58,6 +58,7 @@ const FILES: &[(&str, &str, &str)] = files![
     "region.js": SCRIPT,
     "schemas.js": SCRIPT,
     "settings.js": SCRIPT,
+    "mirrors.js": SCRIPT,
     "storage.js": SCRIPT,
     "subject.js": SCRIPT,
     "table.js": SCRIPT,
@@ -82,6 +83,7 @@ pub fn router() -> Router {
         .route("/console/api/cluster", get(async |it: Visit| it.query(cluster::status).await))
         .route("/console/api/nodes", get(async |it: Visit| it.query(cluster::nodes).await))
         .route("/console/api/balancing", get(async |it: Visit| it.query(cluster::balancing).await))
+        .route("/console/api/mirrors", get(async |it: Visit| it.query(cluster::mirrors).await))
         .route("/console/api/storage", get(async |it: Visit| it.query(cluster::storage).await))
         .route("/console/api/groups", get(async |it: Visit| it.query(groups::list).await))
         .route("/console/api/users", get(async |it: Visit| it.query(users::list).await))

@@ -65,7 +65,8 @@ pub const SHARE_STATE_PAGE: i32 = 7_015;
 pub const REGISTRY_ADDRESS: i32 = 7_016;
 
 /// In DescribeCluster: the bound address of the fault injector's HTTP API. A node without fault
-/// injection leaves the field out. (7017 is `gofka_wire::storage::STORAGE`.)
+/// injection leaves the field out. (7017 is `gofka_wire::storage::STORAGE`, and 7019 is
+/// `gofka_mirror::api::MIRROR`.)
 pub const FAULTS_ADDRESS: i32 = 7_018;
 
 /// A partition without a leader.

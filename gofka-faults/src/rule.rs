@@ -151,8 +151,8 @@ fn api_named(name: &str) -> Result<ApiKey, InvalidRule> {
     match client_apis().find(|api| folded(&format!("{api:?}")) == folded(name)) {
         Some(api @ (ApiKey::SaslHandshake | ApiKey::SaslAuthenticate)) => {
             Err(InvalidRule(format!(
-                "rules do not apply to {api:?} requests. To test a failed authentication, use a wrong \
-             password"
+                "rules do not apply to {api:?} requests. To test a failed authentication, use a \
+             wrong password"
             )))
         }
         Some(api) => Ok(api),

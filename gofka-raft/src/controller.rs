@@ -4,6 +4,7 @@
 //! own. `controller/requests.rs` has the requests, which are decided here or sent to the leader.
 
 mod decommission;
+mod mirrors;
 mod requests;
 mod security;
 #[cfg(test)]

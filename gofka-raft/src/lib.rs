@@ -39,8 +39,8 @@ pub use decisions::{
     began_to_sync, list_reassignments,
 };
 pub use image::{
-    BACKUP_FEATURE, BrokerImage, ConfigResource, Endpoint, MetadataImage, PartitionImage,
-    ResourceKind, TIERING_FEATURE, TopicImage,
+    BACKUP_FEATURE, BrokerImage, ConfigResource, Endpoint, MIRROR_FEATURE, MetadataImage,
+    MirrorImage, PartitionImage, ResourceKind, TIERING_FEATURE, TopicImage,
 };
 pub use log::{RemovedTopics, read_stopped, replace_file};
 pub use membership::outward_address;

@@ -316,4 +316,10 @@ requests! {
             let broker = (request.broker, request.epoch);
             decisions::set_slow(image, environment, broker, request.partitions.as_deref())
         };
+    /// Changes a mirror.
+    ChangeMirror { name: String, change: gofka_mirror::Change } -> Result<Vec<String>, ApiError>,
+        |request, image, environment| {
+            decisions::change_mirror(image, environment, &request.name, &request.change)
+        },
+        grows |request| matches!(request.change, gofka_mirror::Change::Follow(..));
 }

@@ -20,6 +20,7 @@ pub mod http;
 pub mod internal_listener;
 pub mod logging;
 pub mod metrics;
+pub mod mirror;
 pub mod net;
 pub mod partition;
 mod platform;

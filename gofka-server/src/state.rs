@@ -22,6 +22,7 @@ use crate::config::ServerConfig;
 use crate::coordinator::{GroupCoordinator, TransactionCoordinator};
 use crate::logging::Logging;
 use crate::metrics::Metrics;
+use crate::mirror::Mirrors;
 use crate::partition::{FetchSessionTable, Partitions, ProducerIds};
 use crate::registry::Schemas;
 use crate::replication::{Links, Replication};
@@ -65,6 +66,8 @@ pub struct Broker {
     pub replication: Replication,
     /// Uploads to the object store, and backups.
     pub tiering: Tiering,
+    /// Copies the topics of other clusters.
+    pub mirrors: Mirrors,
     /// Plans and starts the moves that balance the cluster.
     pub balancer: Arc<Balancer>,
     /// Fetches the latest metadata for a producer that knows a new leader first.

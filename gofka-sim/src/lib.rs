@@ -20,6 +20,7 @@ mod inspector;
 mod invariants;
 mod machine;
 mod messages;
+mod mirror;
 mod mutation;
 mod nemesis;
 mod network;
@@ -37,6 +38,7 @@ mod world;
 
 pub use absence::Absence;
 pub use checker::Failure;
+pub use mirror::{MirrorShortcut, Mirrored, run_mirror};
 pub use mutation::Mutation;
 pub use operators::{Operated, Shortcut, run_operators};
 pub use time::Moment;

@@ -2,7 +2,9 @@
 
 use std::ops::Range;
 
-use gofka_sim::{Absence, Options, Shortcut, run, run_operators};
+use gofka_sim::{
+    Absence, MirrorShortcut, Mirrored, Options, Shortcut, run, run_mirror, run_operators,
+};
 
 fn all_hold(seeds: Range<u64>) {
     if let Some(failure) = seeds.into_iter().find_map(|seed| run(seed, Options::default()).err()) {
@@ -76,5 +78,24 @@ fn more_operators_find_every_shortcut() {
         Shortcut::StartsOverrideSettings,
     ] {
         assert!((0..100).any(|seed| run_operators(seed, Some(shortcut)).is_err()), "{shortcut:?}");
+    }
+}
+
+#[test]
+fn a_cut_over_keeps_what_the_source_has_acknowledged() {
+    let worlds: Vec<_> = (0..150).map(|seed| run_mirror(seed, None).unwrap()).collect();
+    assert!(worlds.contains(&Mirrored::Failed), "{worlds:?}");
+    assert!(worlds.iter().any(|it| matches!(it, Mirrored::Stopped(50..))), "{worlds:?}");
+    assert_eq!(run_mirror(4, None), Ok(worlds[4]));
+}
+
+#[test]
+fn more_mirrors_hold_and_find_every_shortcut() {
+    use MirrorShortcut::{AbortsAnyTransaction, IgnoresEpochs, OpensEarly};
+    for seed in 150..1_500 {
+        run_mirror(seed, None).unwrap();
+    }
+    for shortcut in [AbortsAnyTransaction, IgnoresEpochs, OpensEarly] {
+        assert!((0..3_000).any(|seed| run_mirror(seed, Some(shortcut)).is_err()), "{shortcut:?}");
     }
 }

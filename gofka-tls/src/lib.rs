@@ -8,6 +8,7 @@ pub mod certificate;
 pub mod certificate_choice;
 pub mod certificate_refusal;
 mod chain;
+pub mod client;
 pub mod listener;
 pub mod name;
 pub mod pem;

@@ -80,6 +80,12 @@ pub(super) fn install_streams_smoke_test() -> Result<(), SetupError> {
     once(&jars, std::slice::from_ref(&manifest), || fetch(&manifest, &jars))
 }
 
+pub(super) fn install_oldest() -> Result<(), SetupError> {
+    let manifest = paths::clients().join("apache-kafka/2.1/pom.xml");
+    let jars = paths::tools().join("apache-kafka-2.1");
+    once(&jars, std::slice::from_ref(&manifest), || fetch(&manifest, &jars))
+}
+
 /// Lets Maven put what `manifest` names into `dir`.
 pub(super) fn fetch(manifest: &Path, dir: &Path) -> Result<(), SetupError> {
     system("java")?;

@@ -141,6 +141,8 @@ pub enum Tool {
     Keycloak,
     /// The smoke test of Kafka Streams.
     StreamsSmokeTest,
+    /// The oldest Kafka broker that a mirror supports.
+    OldestKafka,
     /// franz-go's tests, compiled.
     SuiteFranz,
     /// The tests of rust-rdkafka and rskafka, compiled.
@@ -211,6 +213,7 @@ impl Tool {
             Self::Kerberos => logins::install_kerberos(),
             Self::Keycloak => logins::install_keycloak(),
             Self::StreamsSmokeTest => kafka::install_streams_smoke_test(),
+            Self::OldestKafka => kafka::install_oldest(),
             Self::SuiteFranz => suites::install_franz(),
             Self::SuitesRust => suites::install_rust(),
             Self::SuiteNode => suites::install_node(),

@@ -6,6 +6,7 @@ mod dev;
 mod end_to_end;
 mod examples;
 mod group_migration;
+mod mirror;
 mod python_package;
 mod queues;
 mod restarts;

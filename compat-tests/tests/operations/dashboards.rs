@@ -10,12 +10,13 @@ use std::process::{Command, Stdio};
 use std::slice;
 use std::time::Duration;
 
-use compat_tests::broker::{Broker, Kind};
+use compat_tests::broker::{Broker, Kind, gofka_command};
 use compat_tests::cluster::{Cluster, Environment};
 use compat_tests::first_user::Node;
 use compat_tests::process::{Process, eventually, kcat_command, log_file, passes};
 use compat_tests::raw::{Client, NONE};
 use compat_tests::setup::{self, Tool};
+use compat_tests::shell::Shell;
 use compat_tests::{paths, ports, wire};
 use serde_json::Value;
 use tempfile::TempDir;
@@ -202,6 +203,17 @@ fn add_store(node: &mut Broker, dir: &Path) {
     node.set("remote.backup.interval.ms", "10000");
 }
 
+/// Gives the cluster of `node` a mirror with one topic before its cut-over, and one after it.
+fn add_mirror(node: &Broker) -> Shell {
+    let source = Shell::start(Kind::Gofka);
+    source.output("topic create copied moved", "");
+    let create = format!("create old --wait --source {}", source.broker.bootstrap());
+    for line in [&create, "stop old --topics moved --yes --wait"] {
+        passes(gofka_command().arg("mirror").args(line.split(' ')).args(["-b", &node.bootstrap()]));
+    }
+    source
+}
+
 /// A producer, a group that keeps up, one that has read ten records and left, and a share group.
 fn load(node: &Broker, dir: &Path) -> [Process; 4] {
     Tool::Go.ensure();
@@ -299,6 +311,7 @@ fn every_panel_shows_nodes_under_load_and_alerts_tell_a_healthy_one_from_a_dead_
     cluster.form();
     let dir = tempfile::tempdir().expect("a temporary folder");
     let _load = load(&cluster.nodes[0], dir.path());
+    let _source = add_mirror(&cluster.nodes[0]);
     let prometheus = Prometheus::scraping(&cluster.nodes);
 
     let mut silent = panels(&prometheus);

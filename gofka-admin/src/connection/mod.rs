@@ -36,6 +36,8 @@ pub const CLIENT_FILES: [&str; 2] = ["java.properties", "librdkafka.conf"];
 pub struct ConnectionSettings {
     /// The bootstrap servers, as `HOST:PORT,...`.
     pub servers: String,
+    /// Whether a flag or a setting has given `servers`.
+    pub has_servers: bool,
     /// Set if the brokers use TLS.
     pub tls: Option<Tls>,
     /// Set if the brokers require authentication.
@@ -68,6 +70,7 @@ impl ConnectionSettings {
 
     pub fn of(servers: Option<&str>, settings: &mut Settings) -> Result<Self, String> {
         let named = settings.take(SERVERS).map(|setting| setting.value);
+        let has_servers = servers.is_some() || named.is_some();
         let servers =
             servers.map(str::to_owned).or(named).unwrap_or_else(|| DEFAULT_SERVERS.to_owned());
         let protocol = settings.take("security.protocol");
@@ -89,6 +92,7 @@ impl ConnectionSettings {
         let registry = settings.split_off(registry::short_name);
         Ok(Self {
             servers,
+            has_servers,
             tls,
             credentials,
             ca_file,

@@ -30,6 +30,8 @@ const OTHER_HOST: [i32; 2] = [62, 64];
 #[derive(Clone)]
 pub struct Tls {
     connector: SslConnector,
+    /// Whether the settings name the CA certificates, which are otherwise the system's.
+    pub has_own_trust_store: bool,
     /// Whether hostname verification is enabled.
     is_host_checked: bool,
     /// The equivalent librdkafka properties.
@@ -49,9 +51,17 @@ impl Tls {
                 return Err(host.map_or_else(String::new, |it| it.wrong("must be https or empty")));
             }
         };
-        let trusted = trusted(settings)?;
+        let own = trusted(settings)?;
+        let has_own_trust_store = !own.is_empty();
+        let of_file = |path| stores::certificates(&std::fs::read(path).ok()?, "").ok();
+        let trusted = if has_own_trust_store {
+            own
+        } else {
+            SYSTEMS.iter().find_map(of_file).unwrap_or_default()
+        };
         let identity = identity(settings)?;
         let made = Self::new(&trusted, identity.as_ref(), is_verified, is_host_checked);
+        let made = made.map(|tls| Self { has_own_trust_store, ..tls });
         made.map_err(|error| format!("cannot set up TLS: {}", reason(&error)))
     }
 
@@ -90,7 +100,12 @@ impl Tls {
             let key = String::from_utf8_lossy(&key.private_key_to_pem_pkcs8()?).into_owned();
             settings.extend([("ssl.certificate.pem", pem(certificates)?), ("ssl.key.pem", key)]);
         }
-        Ok(Self { connector: builder.build(), is_host_checked, settings })
+        Ok(Self {
+            connector: builder.build(),
+            has_own_trust_store: false,
+            is_host_checked,
+            settings,
+        })
     }
 
     pub fn librdkafka(&self) -> impl Iterator<Item = (&'static str, &str)> {
@@ -149,7 +164,7 @@ impl gofka_client::Tls for Tls {
     }
 }
 
-/// The trusted CA certificates: the configured ones, otherwise the system's.
+/// The CA certificates that the settings name.
 fn trusted(settings: &mut Settings) -> Result<Vec<X509>, String> {
     // The type of a store is detected from its contents.
     settings.take("ssl.truststore.type");
@@ -171,10 +186,6 @@ fn trusted(settings: &mut Settings) -> Result<Vec<X509>, String> {
             let found = stores::certificates(setting.value.as_bytes(), "");
             trusted.extend(found.map_err(|why| setting.wrong(why))?);
         }
-    }
-    if trusted.is_empty() {
-        let known = |path| stores::certificates(&std::fs::read(path).ok()?, "").ok();
-        trusted = SYSTEMS.iter().find_map(known).unwrap_or_default();
     }
     Ok(trusted)
 }

@@ -15,6 +15,7 @@ pub(crate) mod listener;
 pub(crate) mod log;
 pub(crate) mod logger;
 pub(crate) mod man;
+pub(crate) mod mirror;
 pub(crate) mod partition;
 pub(crate) mod produce;
 pub(crate) mod profile;

@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 
 use gofka_admin::cluster_status::Status;
 use gofka_admin::log_dirs::{LogDir, LogDirs, SHORT_WAIT};
+use gofka_admin::mirrors::{describe, mirror_list, topic_list};
 use gofka_admin::moves::{self, Move, MoveKind};
 use gofka_admin::storage::Reports;
 use gofka_admin::storage::lists::{node_list, partition_list};
@@ -126,6 +127,20 @@ pub(crate) fn storage(settings: &ClientSettings) -> Result<Value> {
         "stored_bytes": all().map(|it| it.stored_bytes).sum::<u64>(),
         "lag_bytes": all().map(|it| it.lag_bytes).sum::<u64>(),
         "lag_seconds": all().map(|it| it.lag_ms / 1_000).max().unwrap_or(0),
+    }))
+}
+
+/// The lists of `gofka mirror list` and `gofka mirror describe`.
+pub(crate) fn mirrors(settings: &ClientSettings) -> Result<Value> {
+    let mirrors = describe(settings.connect()?.any())?;
+    let topics: Vec<_> = mirrors.iter().flat_map(|it| it.topics.clone()).collect();
+    let problems =
+        mirrors.iter().filter_map(|it| Some(format!("{}: {}", it.name, it.problem.as_ref()?)));
+    Ok(json!({
+        "mirrors": mirror_list(&mirrors).to_json(),
+        "topics": topic_list(&topics).to_json(),
+        "problems": problems.collect::<Value>(),
+        "notes": mirrors.iter().flat_map(|it| it.notes.clone()).collect::<Value>(),
     }))
 }
 

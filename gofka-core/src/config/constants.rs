@@ -14,6 +14,9 @@ pub const TIERED_BY_DEFAULT: &str = "remote.storage.by.default";
 /// topic's ID in the backup, a space, and the key of the backup.
 pub const RESTORE_SOURCE: &str = "restore.source";
 
+/// The controller sets this on a mirrored topic until its cut-over; see [`super::ReadOnly`].
+pub const MIRROR_STATE: &str = "mirror.state";
+
 /// Declares a module with the constants of one scope, grouped by the type of their values.
 macro_rules! settings {
     ($(#[$doc:meta])* $module:ident: $scope:ident, $($value:ty => [$($name:ident,)*])*) => {

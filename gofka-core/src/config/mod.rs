@@ -32,6 +32,7 @@ mod lookup;
 mod offset_reset;
 mod parse;
 pub mod properties;
+mod read_only;
 mod run_time;
 mod setting;
 mod tiering;
@@ -43,7 +44,7 @@ mod usage_tests;
 mod validate;
 
 pub use constants::{
-    RESTORE_SOURCE, TIERED_BY_DEFAULT, broker_setting, group_setting, topic_setting,
+    MIRROR_STATE, RESTORE_SOURCE, TIERED_BY_DEFAULT, broker_setting, group_setting, topic_setting,
 };
 pub use cordoned::CordonedDirs;
 pub use effective::{ConfigLayers, ConfigSource, SourcedValue, StaticConfig};
@@ -56,6 +57,7 @@ pub use lookup::{
     listener_setting, nearest, run_time_keys, topic_key,
 };
 pub use offset_reset::{OffsetReset, iso_duration};
+pub use read_only::ReadOnly;
 pub use setting::{List, Numeric, OfBroker, OfGroup, OfTopic, Setting};
 pub use tiering::{BACKUP_SETTINGS, Retention, STORE_LOCATION, TopicTiering};
 pub use topic::{

@@ -2,11 +2,11 @@
 //!
 //! The partition and its log read [`TopicConfig`]; a change of any layer makes a new one.
 
-use super::constants::RESTORE_SOURCE;
 use super::constants::topic_setting;
 use super::effective::ConfigLayers;
 use super::key::ConfigValue;
 use super::lookup::topic_key;
+use super::read_only::ReadOnly;
 use super::setting::{List, OfTopic, Setting};
 use super::tiering::{Retention, TopicTiering};
 use crate::ids::{NodeId, PartitionIndex};
@@ -96,7 +96,6 @@ const RECORD_BYTES_MAX: u32 = 2_147_483_639;
 
 /// A topic's settings, ready to use.
 #[derive(Clone, Debug, PartialEq)]
-#[expect(clippy::struct_excessive_bools, reason = "the settings are independent of each other")]
 pub struct TopicConfig {
     /// `segment.bytes`
     pub segment_bytes: u32,
@@ -114,8 +113,8 @@ pub struct TopicConfig {
     pub retention_bytes: Option<u64>,
     /// `remote.storage.enable` and the settings that depend on it; `None` if it is off.
     pub tiering: Option<TopicTiering>,
-    /// Whether `gofka topic restore` is filling the topic, so that clients must not write to it.
-    pub is_restoring: bool,
+    /// Why clients must not write to the topic, if they must not.
+    pub read_only: Option<ReadOnly>,
     /// `cleanup.policy`
     pub cleanup_policy: CleanupPolicy,
     /// `max.message.bytes`: the largest batch.
@@ -237,7 +236,7 @@ impl TopicConfig {
             retention_ms: read.retention().ms,
             retention_bytes: read.retention().bytes,
             tiering: read.tiering(),
-            is_restoring: layers.own.contains_key(RESTORE_SOURCE),
+            read_only: ReadOnly::of(layers.own),
             cleanup_policy: read.cleanup_policy(),
             max_message_bytes: read.count(topic_setting::MAX_MESSAGE_BYTES) as u32,
             max_record_bytes:

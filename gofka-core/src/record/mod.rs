@@ -28,7 +28,7 @@ pub use header::{
     TimestampType,
 };
 pub use iterate::{Record, RecordView, RecordWalk, records};
-pub use marker::EndTransactionMarker;
+pub use marker::{EndTransactionMarker, PRODUCER_RESET};
 pub use old::OldMessage;
 pub use old_records::OldRecords;
 pub use stream::{KEY_BYTES_MAX, RecordHead, RecordStream};

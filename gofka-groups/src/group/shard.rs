@@ -151,6 +151,9 @@ impl StateMachine for Shard {
                 self.streams().store_description(now, sent, to, &mut step);
             }
             Command::Commit(commit) => self.table.commit(now, commit, to, &mut step),
+            Command::CopyOffsets(id, topics) => {
+                self.table.copy_offsets(now, (id, topics), to, &mut step);
+            }
             Command::Fetch(fetch) => self.table.fetch(&fetch, to, &mut step),
             Command::DeleteOffsets { group, topics } => {
                 self.table.delete_offsets(&group, &topics, to, &mut step);

@@ -11,7 +11,7 @@ const EPOCH_MAX: LeaderEpoch = LeaderEpoch(1 << 30);
 
 /// Raises the leader epochs of partitions above those `seen` in their logs. Otherwise clients that
 /// read such a record would reject the metadata as stale.
-pub(crate) fn skip_leader_epochs(
+pub fn skip_leader_epochs(
     image: &MetadataImage,
     seen: &[(TopicId, PartitionIndex, LeaderEpoch)],
 ) -> Decision<()> {

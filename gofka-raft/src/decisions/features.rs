@@ -8,7 +8,7 @@ use std::fmt::Display;
 use gofka_core::error::{ApiError, ErrorCode};
 
 use super::{Decision, FEATURES, RECOVERY_FEATURE};
-use crate::image::{BACKUP_FEATURE, BrokerImage, MetadataImage};
+use crate::image::{BACKUP_FEATURE, BrokerImage, MIRROR_FEATURE, MetadataImage};
 use crate::record::MetadataRecord;
 use crate::request_types::FeatureUpdate;
 
@@ -36,7 +36,9 @@ const OF_GROUPS: &[&str] = &[GROUP_FEATURE, SHARE_FEATURE, STREAMS_FEATURE];
 
 /// Whether a broker that does not even name the feature is kept out.
 pub(super) fn is_needed(name: &str, level: i16) -> bool {
-    level > 0 && (OF_GROUPS.contains(&name) || [RECOVERY_FEATURE, BACKUP_FEATURE].contains(&name))
+    level > 0
+        && (OF_GROUPS.contains(&name)
+            || [RECOVERY_FEATURE, BACKUP_FEATURE, MIRROR_FEATURE].contains(&name))
 }
 
 fn level_of(image: &MetadataImage, name: &str) -> i16 {

@@ -21,6 +21,7 @@ mod isr;
 mod isr_tests;
 mod leaders;
 mod lost_topics;
+mod mirrors;
 #[cfg(test)]
 mod model_tests;
 mod object_store;
@@ -71,7 +72,7 @@ pub use brokers::{NODE_NAME_CONFIG, fence_broker, heartbeat, register_broker};
 pub use configs::alter_configs;
 pub(crate) use directories::{lose_replicas, step_aside};
 pub use durability::began_to_sync;
-pub(crate) use epochs::skip_leader_epochs;
+pub use epochs::skip_leader_epochs;
 pub use features::{
     GROUP_FEATURE, METADATA_VERSION_MAX, OWN_FEATURES, SHARE_FEATURE, STREAMS_FEATURE,
 };
@@ -79,6 +80,7 @@ pub(crate) use features::{finalize_features, update_features};
 pub use isr::alter_partitions;
 pub use leaders::{balance_leaders, elect_leaders};
 pub(crate) use lost_topics::restore_topics;
+pub use mirrors::{change_mirror, no_such_mirror};
 pub use object_store::has_partitions_to_relieve;
 pub(crate) use partitions::create_partitions;
 pub(crate) use placement::is_cordoned;

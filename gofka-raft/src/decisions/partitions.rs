@@ -3,7 +3,7 @@
 use gofka_core::error::{ApiError, ErrorCode};
 use gofka_core::ids::{NodeId, PartitionIndex};
 
-use super::{Decision, Draft, balancer_state, placement, schema_store, topics};
+use super::{Decision, Draft, balancer_state, mirrors, placement, schema_store, topics};
 use crate::image::{MetadataImage, TopicImage};
 use crate::record::MetadataRecord;
 use crate::request_types::NewPartitions;
@@ -20,7 +20,9 @@ pub(crate) fn create_partitions(
     }
     let mut answer = Vec::with_capacity(wanted.len());
     for topic in wanted {
-        answer.push(grow(&draft.image, topic).map(|records| draft.add(records)));
+        let allowed = mirrors::check_is_not_mirrored(image, &topic.topic, "get more partitions");
+        let grown = allowed.and_then(|()| grow(&draft.image, topic));
+        answer.push(grown.map(|records| draft.add(records)));
     }
     draft.decide(validate_only, answer)
 }
@@ -35,7 +37,10 @@ fn added(image: &MetadataImage, wanted: &[NewPartitions]) -> usize {
 }
 
 /// The records that grow one topic.
-fn grow(image: &MetadataImage, wanted: &NewPartitions) -> Result<Vec<MetadataRecord>, ApiError> {
+pub(super) fn grow(
+    image: &MetadataImage,
+    wanted: &NewPartitions,
+) -> Result<Vec<MetadataRecord>, ApiError> {
     let topic = image.topic(&wanted.topic).ok_or(ErrorCode::UnknownTopicOrPartition)?;
     schema_store::check_is_not_store(image, topic.name.as_str(), "get more partitions")?;
     let current = topic.partitions.len();

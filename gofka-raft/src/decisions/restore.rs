@@ -4,7 +4,7 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use gofka_core::config::RESTORE_SOURCE;
+use gofka_core::config::{MIRROR_STATE, RESTORE_SOURCE};
 use gofka_core::ids::{LeaderEpoch, NodeId, Offset, ProducerId, TopicId, Uuid};
 use gofka_core::tiered::{StoredKind, StoredLog};
 
@@ -87,7 +87,8 @@ fn settings(
 
 /// Whether a setting still means the same after a restore.
 pub(super) fn is_restored(name: &str) -> bool {
-    ![SYNCED_SINCE, RESTORE_SOURCE].contains(&name) && !name.contains(".replication.throttled.")
+    ![SYNCED_SINCE, RESTORE_SOURCE, MIRROR_STATE].contains(&name)
+        && !name.contains(".replication.throttled.")
 }
 
 /// The objects that the new cluster keeps reading. The restore downloads all other objects.

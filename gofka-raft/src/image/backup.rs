@@ -33,10 +33,12 @@ impl MetadataImage {
     }
 
     /// The records of a backup. Delegation tokens are left out: they depend on a secret that is not
-    /// in the metadata, and end within days.
+    /// in the metadata, and end within days. So are mirrors, which have another cluster's
+    /// password.
     pub fn backup_records(&self) -> Vec<Vec<u8>> {
+        use MetadataRecord::{DelegationToken, Mirror, MirrorTopic, NodeTrust};
         let is_kept = |record: &MetadataRecord| {
-            !matches!(record, MetadataRecord::DelegationToken(_) | MetadataRecord::NodeTrust { .. })
+            !matches!(record, DelegationToken(_) | NodeTrust { .. } | Mirror(..) | MirrorTopic(..))
         };
         self.to_records().into_iter().filter(is_kept).map(|it| it.encode()).collect()
     }

@@ -4,6 +4,7 @@
 
 mod backup;
 mod balancer;
+mod mirrors;
 mod recovery;
 mod replay;
 mod replicas;
@@ -28,6 +29,7 @@ use gofka_core::quota::Quotas;
 use serde::{Deserialize, Serialize};
 
 pub use balancer::{BalancerState, PartitionId};
+pub use mirrors::MIRROR_FEATURE;
 pub use recovery::{RecoveryWaits, Returned};
 pub use replay::ReplayError;
 pub(crate) use schema_store::marks_schema_store;
@@ -75,6 +77,8 @@ pub struct MetadataImage {
     pub stored_logs: Arc<BTreeMap<TopicId, Arc<StoredLogs>>>,
     /// The cluster's relation to the directories in the object store.
     pub bucket: Arc<BucketState>,
+    /// The mirrors by name.
+    pub mirrors: Arc<BTreeMap<String, Arc<MirrorImage>>>,
 }
 
 /// The kind of resource that a setting belongs to.
@@ -100,6 +104,15 @@ pub struct ConfigResource {
     pub kind: ResourceKind,
     /// Its name; empty for the default of all brokers.
     pub name: String,
+}
+
+/// One mirror.
+#[derive(Clone, Debug, Default, PartialEq)]
+pub struct MirrorImage {
+    /// Its source and its state.
+    pub mirror: Arc<gofka_mirror::Mirror>,
+    /// Its topics by name, including those that have been deleted here.
+    pub topics: BTreeMap<String, Arc<gofka_mirror::MirrorTopic>>,
 }
 
 /// A registered broker.
@@ -360,11 +373,13 @@ impl MetadataImage {
         partition.replicas.iter().filter(offline).copied().collect()
     }
 
-    /// Whether the metadata has records of users or ACLs, which no outsider may see. Records of
-    /// users may stay in the log after the last user is deleted. The secret of [`NOBODY`] stays
-    /// too, and shows that.
+    /// Whether the metadata has records of users, ACLs or a mirror's credentials, which no outsider
+    /// may see. Records of users may stay in the log after the last user is deleted. The secret of
+    /// [`NOBODY`] stays too, and shows that.
     pub(crate) fn is_secured(&self) -> bool {
-        !self.users.is_empty() || !self.acls.is_empty()
+        !self.users.is_empty()
+            || !self.acls.is_empty()
+            || self.mirrors.values().any(|it| it.mirror.definition.source.has_secret())
     }
 
     /// Whether there are, or have been, users with a password.

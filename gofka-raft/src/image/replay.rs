@@ -43,9 +43,7 @@ impl MetadataImage {
             MetadataRecord::Config { resource, name, value } => {
                 self.replay_config(resource, name, value.as_deref());
             }
-            MetadataRecord::FeatureLevel { name, level } => {
-                self.replay_feature(name, *level);
-            }
+            MetadataRecord::FeatureLevel { name, level } => self.replay_feature(name, *level),
             MetadataRecord::ClientQuota(change) => self.replay_quota(change),
             MetadataRecord::ProducerIds { next, .. } => self.next_producer_id = *next,
             MetadataRecord::BrokerRegistrationChange {
@@ -88,6 +86,8 @@ impl MetadataImage {
             MetadataRecord::NodeTrust { key, node } => self.replay_node_trust(key, node.as_deref()),
             MetadataRecord::StoredLog(partition, log) => self.set_stored_log(*partition, log),
             MetadataRecord::Bucket(state) => self.bucket = state.clone(),
+            MetadataRecord::Mirror(name, mirror) => self.replay_mirror(name, mirror.as_ref()),
+            MetadataRecord::MirrorTopic(of, name, it) => self.replay_mirror_topic(of, name, it),
             MetadataRecord::NoOp => {}
         }
         Ok(())
@@ -299,7 +299,7 @@ impl MetadataImage {
             key: key.clone(),
             node: Some(Box::new(node.clone())),
         }));
-        records.extend(self.tiering_records());
+        records.extend(self.tiering_records().chain(self.mirror_records()));
         if self.next_producer_id.0 > 0 {
             records.push(MetadataRecord::ProducerIds {
                 broker: NodeId::NONE,
@@ -308,6 +308,16 @@ impl MetadataImage {
             });
         }
         records
+    }
+
+    fn mirror_records(&self) -> impl Iterator<Item = MetadataRecord> + '_ {
+        self.mirrors.iter().flat_map(|(mirror, image)| {
+            let topics = image.topics.iter().map(|(name, topic)| {
+                MetadataRecord::MirrorTopic(mirror.clone(), name.clone(), topic.clone())
+            });
+            let own = MetadataRecord::Mirror(mirror.clone(), Some(image.mirror.clone()));
+            std::iter::once(own).chain(topics)
+        })
     }
 
     fn tiering_records(&self) -> impl Iterator<Item = MetadataRecord> + '_ {

@@ -7,6 +7,7 @@ use gofka_auth::sasl::{DelegationToken, ScramCredential, ScramMechanism};
 use gofka_core::ids::{LeaderEpoch, NodeId, PartitionIndex, ProducerId, TopicId, TopicName};
 use gofka_core::quota::{QuotaEntity, QuotaKey};
 use gofka_core::tiered::StoredLog;
+use gofka_mirror::{Mirror, MirrorTopic};
 
 use crate::image::trust::{Fingerprint, NodeTrust, TrustPolicy};
 use crate::image::{BrokerImage, BucketState, ConfigResource, PartitionId, PartitionImage};
@@ -143,6 +144,10 @@ pub enum MetadataRecord {
     StoredLog(PartitionId, Arc<StoredLog>),
     /// Type 7003, Gofka's own: the cluster's relation to the directories in the object store.
     Bucket(Arc<BucketState>),
+    /// Type 7004, Gofka's own: the mirror of this name; `None` removes it, but not its topics.
+    Mirror(String, Option<Arc<Mirror>>),
+    /// Type 7005, Gofka's own: the names of a mirror and of one of its topics, and that topic.
+    MirrorTopic(String, String, Arc<MirrorTopic>),
 }
 
 /// The parts of a partition that change; `None` leaves one as it is.

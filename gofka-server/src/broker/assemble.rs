@@ -37,6 +37,7 @@ use crate::coordinator::{
 use crate::internal_listener::Served;
 use crate::logging::Logging;
 use crate::metrics::Metrics;
+use crate::mirror::{MirrorOptions, Mirrors};
 use crate::partition::{
     FetchSessionTable, Partitions, PartitionsOptions, ProducerIds, RemoteStore,
 };
@@ -364,6 +365,22 @@ fn start_tiering(
     })
 }
 
+fn start_mirrors(
+    common: &Common,
+    options: &CoordinatorOptions,
+    groups: &GroupCoordinator,
+    links: Arc<dyn Links>,
+) -> Mirrors {
+    Mirrors::start(MirrorOptions {
+        config: common.config.clone(),
+        controller: options.controller.clone(),
+        partitions: options.partitions.clone(),
+        groups: groups.clone(),
+        links,
+        clock: common.clock,
+    })
+}
+
 fn coordinators(
     options: CoordinatorOptions,
     links: Arc<dyn Links>,
@@ -420,7 +437,6 @@ impl Broker {
             clock,
             metrics: metrics.clone(),
         };
-        let balancer = Arc::new(Balancer::new(&options, links.clone()));
         let schemas = Schemas::start(options.clone(), config.clone(), links.clone(), &image);
         let (groups, transactions, shares) = coordinators(options.clone(), links.clone(), &image);
         let slots = partitions.settings().fetch_session_slots;
@@ -428,8 +444,9 @@ impl Broker {
         let announces = config.is_on(broker_setting::TELEMETRY_ALWAYS_ANNOUNCE);
         partitions.outrun(&controller).await;
         let broker = Arc::new(Self {
-            balancer,
+            balancer: Arc::new(Balancer::new(&options, links.clone())),
             tiering: start_tiering(&common, &options, &transactions, links.clone()),
+            mirrors: start_mirrors(&common, &options, &groups, links.clone()),
             catch_up: CatchUp::default(),
             client_quotas: ClientQuotas::new(&config, &image.quotas),
             telemetry: Telemetry::new(telemetry_bytes, announces),
@@ -466,9 +483,10 @@ impl Broker {
         Ok(broker)
     }
 
-    /// Stops the coordinators. To be called while answers to clients can still leave.
+    /// Stops the mirrors and the coordinators. To be called while responses can still be sent.
     pub async fn stop_coordinating(&self) {
         tokio::join!(
+            self.mirrors.stop(),
             self.transactions.stop(),
             self.groups.stop(),
             self.shares.stop(),

@@ -6,8 +6,8 @@ use gofka_core::ids::{NodeId, Offset, PartitionIndex, TopicId, TopicPartition, U
 use gofka_core::security::PlainAccess;
 use gofka_raft::{
     AGREED_SETTINGS, BACKUP_FEATURE, BrokerEpoch, BrokerRegistration, ConfigResource, Controller,
-    Endpoint, FeatureRange, MetadataImage, RECOVERY_FEATURE, RECOVERY_LEVEL_MAX, TIERING_FEATURE,
-    began_to_sync,
+    Endpoint, FeatureRange, MIRROR_FEATURE, MetadataImage, RECOVERY_FEATURE, RECOVERY_LEVEL_MAX,
+    TIERING_FEATURE, began_to_sync,
 };
 use gofka_storage::LogDirs;
 
@@ -61,6 +61,7 @@ fn of(
             .iter()
             .chain([&(RECOVERY_FEATURE, FeatureRange { min: 0, max: RECOVERY_LEVEL_MAX })])
             .chain([&(BACKUP_FEATURE, FeatureRange { min: 0, max: 1 })])
+            .chain([&(MIRROR_FEATURE, FeatureRange { min: 0, max: 1 })])
             .chain(
                 config
                     .object_store

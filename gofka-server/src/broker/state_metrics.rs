@@ -72,6 +72,7 @@ pub(super) fn of_broker(broker: &Broker, listeners: &[ListenerSpec]) -> StateMet
         pushed: broker.telemetry.shown(broker.clock.monotonic()),
         schemas: broker.schemas.leader.size(),
         remote: remote_metrics::of(&broker.tiering),
+        mirrors: broker.mirrors.metrics(),
     }
 }
 

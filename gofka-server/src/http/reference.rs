@@ -158,6 +158,11 @@ const ROUTES: &[(&[&str], &str, &str)] = &[
         "The state of tiered storage and backups, as in `gofka storage status`.",
         CONSOLE_AND_DESCRIBE,
     ),
+    (
+        &["/console/api/mirrors"],
+        "The state of mirrors, as in `gofka mirror list`.",
+        CONSOLE_AND_DESCRIBE,
+    ),
     (&["/console/api/users"], "The SCRAM users.", CONSOLE_AND_DESCRIBE),
     (&["/console/api/acls"], "All ACLs; null if authorization is disabled.", CONSOLE_AND_DESCRIBE),
     (

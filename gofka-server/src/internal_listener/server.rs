@@ -24,8 +24,8 @@ use crate::clock::Clock;
 use crate::cluster::internal::enrolment;
 use crate::cluster::internal::frame::{self, Request};
 use crate::cluster::internal::keys::{
-    AUTHORITY_KEY, BACKUP, DISK_REPORT, ENROL, LOG_SUMMARIES, REGISTRY_DELETE, REGISTRY_QUESTION,
-    REPLICATION_STREAM,
+    AUTHORITY_KEY, BACKUP, DISK_REPORT, ENROL, LOG_SUMMARIES, MIRROR, REGISTRY_DELETE,
+    REGISTRY_QUESTION, REPLICATION_STREAM,
 };
 use crate::cluster::internal::link::{Link, key_of_peer};
 use crate::cluster::internal::secret::{ClusterSecret, Purpose};
@@ -309,9 +309,9 @@ async fn serve(stream: TcpStream, slot: &Slot, shared: &Shared) -> io::Result<()
                         let Some(broker) = shared.served.broker.get() else { break };
                         json(Box::pin(broker.schemas.leader.respond(&request.body)).await)
                     }
-                    BACKUP => {
+                    BACKUP | MIRROR => {
                         let Some(broker) = shared.served.broker.get() else { break };
-                        json(Box::pin(broker.tiering.respond(&request.body)).await)
+                        json(Box::pin(keepers_request(broker, &request)).await)
                     }
                     _ => follower(request, shared, &info).await?,
                 }
@@ -322,6 +322,14 @@ async fn serve(stream: TcpStream, slot: &Slot, shared: &Shared) -> io::Result<()
         send_parts(&link, parts).await?;
     }
     Ok(())
+}
+
+async fn keepers_request(broker: &Broker, request: &Request) -> Vec<u8> {
+    if request.key == BACKUP {
+        broker.tiering.respond(&request.body).await
+    } else {
+        broker.mirrors.respond(&request.body).await
+    }
 }
 
 /// Streams records to the follower at `link` until the connection ends.

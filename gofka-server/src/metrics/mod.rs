@@ -8,6 +8,7 @@ mod access;
 mod gauges;
 mod histogram;
 mod labels;
+mod mirrors;
 mod process;
 mod pushed;
 mod remote;
@@ -31,6 +32,7 @@ use histogram::AtomicHistogram;
 use labels::{
     ConsumedLabels, PartitionLabels, RebalanceLabels, ResultLabels, TopicLabel, TopicLabels,
 };
+pub use mirrors::{MirrorMetrics, MirrorTopicMetrics};
 pub use pushed::{PushedByClient, PushedMetrics, PushedSeries};
 pub use remote::{RemoteMetrics, RemoteOperation, RemoteTopic};
 pub use requests::RequestMetrics;

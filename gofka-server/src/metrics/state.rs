@@ -18,6 +18,7 @@ use super::labels::{
     BuildLabels, GroupLabels, LagLabels, ListenerLabels, LogDirLabels, PartitionLabels,
     ReplicaLabels, StateLabels, TopicLabel, TopicLabels,
 };
+use super::mirrors::{self, MirrorMetrics};
 use super::pushed::{self, PushedMetrics};
 use super::remote::{self, RemoteMetrics};
 
@@ -183,6 +184,8 @@ pub struct StateMetrics {
     pub schemas: Option<gofka_registry::StoreSize>,
     /// Tiered storage and backups, if the broker has an object store.
     pub remote: Option<RemoteMetrics>,
+    /// What this broker knows of each mirror.
+    pub mirrors: Vec<MirrorMetrics>,
 }
 
 type Source = dyn Fn() -> StateMetrics + Send + Sync;
@@ -271,6 +274,7 @@ impl Collector for StateCollector {
         pushed::encode(&mut encoder, &state.pushed)?;
         super::schemas::encode(&mut encoder, state.schemas)?;
         state.remote.iter().try_for_each(|metrics| remote::encode(&mut encoder, metrics))?;
+        mirrors::encode(&mut encoder, &state.mirrors)?;
         let certificates = state.certificates.into_iter();
         let days = certificates.map(|(listener, days)| (Some(ListenerLabels { listener }), days));
         let help = "Days until a listener's certificate expires";

@@ -69,6 +69,7 @@ fn moved() -> Metrics {
         pushed: PushedMetrics::default(),
         schemas: Some(gofka_registry::StoreSize { subjects: 53, versions: 54, bytes: 55 }),
         remote: Some(remote()),
+        mirrors: vec![mirror()],
     });
     metrics
 }
@@ -101,6 +102,12 @@ fn remote() -> RemoteMetrics {
         has_lost_ownership: true,
         memory_bytes: 67,
     }
+}
+
+fn mirror() -> MirrorMetrics {
+    let (lag, state, left_behind) = (Some((68, 69_000)), Some("MIRRORING"), Some(71));
+    let orders = MirrorTopicMetrics { topic: "orders".into(), lag, missed: 70, state, left_behind };
+    MirrorMetrics { name: "old".into(), topics: vec![orders] }
 }
 
 fn shares() -> ShareMetrics {

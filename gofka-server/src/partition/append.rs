@@ -5,7 +5,7 @@
 use std::sync::Arc;
 
 use bytes::Bytes;
-use gofka_core::config::{Durability, SchemaRule};
+use gofka_core::config::{Durability, ReadOnly, SchemaRule};
 use gofka_core::error::ErrorCode;
 use gofka_core::ids::{LeaderEpoch, Offset, ProducerIdAndEpoch};
 use gofka_core::record::{
@@ -23,9 +23,6 @@ const ALL: i16 = -1;
 /// Why a client cannot append to `_schemas`.
 const REGISTRY_STORE: &str = "only Gofka's schema registry writes to this topic. To give the topic \
                               to another registry, set registry.store=false on it";
-
-/// Why a client cannot append to a topic that is being restored.
-const RESTORING: &str = "gofka topic restore is still filling this topic";
 
 /// Who appends, and when.
 #[derive(Clone, Copy, Debug)]
@@ -155,9 +152,8 @@ impl Partition {
         {
             return Err(BatchRejection::new(ErrorCode::InvalidTopicException, REGISTRY_STORE));
         }
-        if config.is_restoring {
-            // Producers retry after this code.
-            return Err(BatchRejection::new(ErrorCode::NotEnoughReplicas, RESTORING));
+        if let Some((code, why)) = config.read_only.map(ReadOnly::refusal) {
+            return Err(BatchRejection::new(code, why));
         }
         let batches = split(records)?;
         options.check(&batches)?;
@@ -196,6 +192,9 @@ impl Partition {
         epoch: Option<LeaderEpoch>,
         now: TimestampMs,
     ) -> Result<Appended, ErrorCode> {
+        if self.config.load().read_only.is_some_and(ReadOnly::is_mirror) {
+            return self.skip_marker(ended, epoch);
+        }
         let condition = Some(if ended.raises_epoch {
             Condition::RaisedEpoch
         } else {
@@ -206,26 +205,48 @@ impl Partition {
         appended.map_err(|rejection| rejection.error)
     }
 
-    /// Appends `batches` from a backup with their offsets, while this broker leads in `epoch`.
-    /// Returns the log end offset. Waits for the disk.
-    pub fn append_restored(
+    /// A transaction can include a mirrored partition, although it cannot write there. Its marker
+    /// would take an offset of the source.
+    fn skip_marker(
+        &self,
+        ended: &Ended,
+        epoch: Option<LeaderEpoch>,
+    ) -> Result<Appended, ErrorCode> {
+        let epoch = epoch.unwrap_or(self.leader_epoch());
+        self.check_leader(epoch)?;
+        let mut producers = self.log.active_producers().into_iter();
+        if producers.any(|it| it.producer_id == ended.producer.id && it.current_txn_start.is_some())
+        {
+            // This broker may be about to learn of the cut-over. The coordinator retries.
+            return Err(ErrorCode::NotEnoughReplicas);
+        }
+        let last = self.high_watermark().plus(-1);
+        Ok(Appended {
+            first_offset: last,
+            last_offset: last,
+            log_append_time: None,
+            log_start_offset: self.log_start_offset(),
+            epoch,
+            duplicate: true,
+        })
+    }
+
+    /// Appends `batches` of a backup or of a mirror's source with their offsets and epochs, while
+    /// this broker leads in `epoch`. Returns the log end offset. Waits for the disk.
+    pub fn append_numbered(
         self: &Arc<Self>,
         dirs: &LogDirs,
-        mut batches: Vec<Batch>,
+        batches: &[Batch],
         epoch: LeaderEpoch,
         now: TimestampMs,
     ) -> Result<Offset, BatchRejection> {
         let checked =
             self.check_leader(epoch).and(self.status().check_append(Origin::Internal, true));
         checked.map_err(|code| BatchRejection::new(code, code.to_string()))?;
-        let (mut bytes, mut records) = (0, 0);
-        for Batch { header, .. } in &mut batches {
-            header.leader_epoch = epoch;
-            (bytes, records) =
-                (bytes + header.size() as u64, records + i64::from(header.record_count));
-        }
+        let bytes = batches.iter().map(|batch| batch.header.size() as u64).sum();
+        let records = batches.iter().map(|batch| i64::from(batch.header.record_count)).sum();
         self.log.check_space(bytes).map_err(|error| self.refusal(&error.into()))?;
-        let appended = dirs.append_numbered(&self.log, &batches, Some(epoch), now);
+        let appended = dirs.append_numbered(&self.log, batches, Some(epoch), now);
         let end = appended.map_err(|error| self.refusal(&error))?;
         self.appended(bytes, records);
         Ok(end)

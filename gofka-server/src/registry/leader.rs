@@ -202,10 +202,17 @@ impl Leader {
     ) -> Decision {
         let image = &self.controller.image();
         let acls = Acls { config: &self.config, image, client };
-        match image.bucket.origins.len() {
+        let decision = match image.bucket.origins.len() {
             0 => call.decide(store, &acls, record_bytes_max),
             count => call.decide(&store.after_restores(count), &acls, record_bytes_max),
+        };
+        if decision.commit.records.is_empty() || !image.is_mirrored(SCHEMAS) {
+            return decision;
         }
+        let why = "The schemas are a read-only mirror. Change them in the source's registry, or \
+                   cut over with gofka mirror stop --topics _schemas";
+        let response = Response::error(42205, why);
+        Decision { response, commit: Commit::default(), denial: None, change: None }
     }
 
     fn submit(&self, shard: Option<&SchemaLeader>, decision: Decision) -> Decided {

@@ -123,11 +123,15 @@ impl Fill<'_> {
     }
 
     /// Appends `batches`, and waits until they are committed.
-    async fn append(&self, batches: Vec<Batch>) -> Result<(), String> {
+    async fn append(&self, mut batches: Vec<Batch>) -> Result<(), String> {
         let (partition, epoch) = (self.partition.clone(), self.epoch);
+        for batch in &mut batches {
+            batch.header.leader_epoch = epoch;
+        }
         let (dirs, now) =
             (self.shared.options.partitions.dirs().clone(), self.shared.options.clock.now());
-        let appended = blocking(move || partition.append_restored(&dirs, batches, epoch, now.wall));
+        let appended =
+            blocking(move || partition.append_numbered(&dirs, &batches, epoch, now.wall));
         let end = appended.await.map_err(|rejection| rejection.message)?;
         self.partition.committed(end, epoch).await.map_err(|code| code.to_string())
     }

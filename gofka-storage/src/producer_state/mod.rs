@@ -12,7 +12,7 @@ pub(crate) use entry::{BatchMetadata, ProducerEntry};
 use crate::error::AppendError;
 use gofka_core::error::ErrorCode;
 use gofka_core::ids::{Offset, ProducerEpoch, ProducerId, ProducerIdAndEpoch, Sequence};
-use gofka_core::record::{BatchHeader, EndTransactionMarker};
+use gofka_core::record::{BatchHeader, EndTransactionMarker, PRODUCER_RESET};
 use gofka_core::time::TimestampMs;
 use std::collections::{BTreeMap, HashMap};
 
@@ -230,6 +230,9 @@ impl ProducerState {
         if !self.awaited.is_empty() {
             self.awaited.remove(&header.producer_id);
         }
+        if marker.is_some() && header.producer_id == PRODUCER_RESET {
+            self.producers.retain(|_, entry| entry.current_txn_start.is_some());
+        }
         let before = self.producers.insert(header.producer_id, next);
         let first_before = before.and_then(|entry| entry.current_txn_start);
         if let (None, Some(first)) = (first_before, next.current_txn_start) {
@@ -321,8 +324,11 @@ impl ProducerState {
 
     /// Removes producers that were idle for `expiration_ms` and have no transaction.
     pub(crate) fn expire(&mut self, now: TimestampMs, expiration_ms: i64) {
-        self.producers.retain(|_, entry| {
-            entry.current_txn_start.is_some() || now.0 - entry.last_seen.0 < expiration_ms
+        self.producers.retain(|id, entry| {
+            // Compaction keeps the last marker of a known producer, and new replicas need it.
+            *id == PRODUCER_RESET
+                || entry.current_txn_start.is_some()
+                || now.0 - entry.last_seen.0 < expiration_ms
         });
     }
 
@@ -345,7 +351,8 @@ impl ProducerState {
     }
 
     pub(crate) fn describe(&self) -> Vec<ProducerStatus> {
-        let mut all: Vec<ProducerStatus> = self.producers.iter().map(status).collect();
+        let real = self.producers.iter().filter(|(id, _)| **id != PRODUCER_RESET);
+        let mut all: Vec<ProducerStatus> = real.map(status).collect();
         all.sort_unstable_by_key(|status| status.producer_id);
         all
     }

@@ -27,6 +27,7 @@ pub(super) const HEAVY: &[&str] = &[
 /// These take long. They start first, so that short tests fill the time at the end.
 pub(super) const LONG: &[&str] = &[
     "clients dev::",
+    "clients mirror::",
     "clients python_package::",
     "clients scenarios::",
     "gofka_server broker::cluster_tests::",

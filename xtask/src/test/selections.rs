@@ -32,7 +32,7 @@ pub(crate) struct Selection {
 }
 
 /// The selections that are parts of the full tier, in the order in which they run.
-pub(super) const PARTS: [Selection; 9] = [
+pub(super) const PARTS: [Selection; 10] = [
     SHIPPED_OPENSSL,
     MIXED_RELEASES,
     ROLLBACKS,
@@ -40,12 +40,14 @@ pub(super) const PARTS: [Selection; 9] = [
     OLDEST_PYTHON,
     SECURED,
     STREAMS,
+    MIRROR,
     SUITES,
     LOGINS,
 ];
 
 pub(crate) const SUITES: Selection = Selection::new("suites", &["clients suites::"]);
 pub(crate) const STREAMS: Selection = Selection::new("streams", &["clients streams_smoke::"]);
+const MIRROR: Selection = Selection::new("mirror", &["clients mirror::from_"]);
 pub(crate) const SECURED: Selection = Selection {
     slots: 3,
     environment: &[("COMPAT_SCENARIOS", "all")],

@@ -41,6 +41,7 @@ const CI: &[&str] = &[
 
 /// The tests that only the full tier runs.
 const FULL: &[&str] = &[
+    "clients mirror::from_",
     "clients python_package::the_wheel_works_with_the_oldest_",
     "clients streams_smoke::",
     "clients suites::",

@@ -17,6 +17,7 @@ const ORDER: &[&str] = &[
     "faults",
     "api",
     "state",
+    "mirror",
     "registry",
     "share",
     "tiered",

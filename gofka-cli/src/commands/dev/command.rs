@@ -49,8 +49,9 @@ pub(super) async fn run(
     loop {
         tokio::select! {
             status = child.wait() => {
-                let code = |it: std::process::ExitStatus| it.code().or(it.signal().map(|it| SIGNALLED + it));
-                return status.ok().and_then(code).unwrap_or(1) as u8;
+                let Ok(status) = status else { return 1 };
+                let of_signal = status.signal().map(|it| SIGNALLED + it);
+                return status.code().or(of_signal).unwrap_or(1) as u8;
             }
             signal = signals.next() => {
                 // A terminal sends Ctrl-C to the command too.

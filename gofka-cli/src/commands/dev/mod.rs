@@ -142,11 +142,12 @@ impl DevArgs {
             started = self.start(&mut nodes, &injector, (seed, &admin), report) => Ok(started),
             signal = signals.next() => Err(signal),
         };
+        let chaos_seed = self.chaos.map(chaos::seed);
         let status = match started {
             Ok(Ok(report)) => tokio::select! {
                 status = self.serve(&report, signals) => status,
                 never = nodes.serve(process_requests) => match never {},
-                never = chaos::run(self.chaos.map(chaos::seed), self.nodes, &injector) => match never {},
+                never = chaos::run(chaos_seed, self.nodes, &injector) => match never {},
             },
             Ok(Err(error)) => Err(error),
             // The command has not run, so it has not succeeded.

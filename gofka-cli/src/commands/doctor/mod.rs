@@ -6,6 +6,7 @@
 
 mod balance;
 mod findings;
+mod mirrors;
 mod racks;
 mod slow;
 mod storage;
@@ -95,6 +96,7 @@ impl DoctorArgs {
             None => {}
         }
         storage::check_cluster(&stores, &mut findings);
+        mirrors::check(client.any(), &mut findings);
         self.output.print(&findings.list)?;
         match findings.wrong {
             0 => Ok(()),

@@ -5,6 +5,7 @@
 
 mod admin;
 pub(super) mod any_group;
+mod copied_offsets;
 mod expiry;
 mod offsets;
 

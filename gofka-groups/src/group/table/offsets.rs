@@ -5,7 +5,7 @@
 
 use gofka_core::coordinator::{ReplyTo, Wait};
 use gofka_core::error::ErrorCode;
-use gofka_core::ids::{PartitionIndex, TopicId, TopicName};
+use gofka_core::ids::{LeaderEpoch, PartitionIndex, TopicId, TopicName};
 use gofka_core::time::{Now, TimestampMs};
 
 use super::GroupTable;
@@ -181,7 +181,11 @@ impl GroupTable {
             return FetchedOffset::Unstable;
         }
         match self.durable.offset(&fetch.group, topic, partition) {
-            Some(stored) => FetchedOffset::Committed(stored.committed.clone()),
+            Some(stored) => FetchedOffset::Committed(CommittedOffset {
+                // Hides the mark of a copied offset.
+                leader_epoch: stored.committed.leader_epoch.max(LeaderEpoch::NONE),
+                ..stored.committed.clone()
+            }),
             None => FetchedOffset::None,
         }
     }

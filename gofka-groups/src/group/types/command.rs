@@ -47,6 +47,8 @@ pub enum Command {
     StoreDescription(TopologyDescription),
     /// OffsetCommit, and TxnOffsetCommit.
     Commit(Commit),
+    /// The offsets that a mirror has read from another cluster. The reply is that of a commit.
+    CopyOffsets(GroupId, ByTopic<OffsetToCommit>),
     /// OffsetFetch, of one group.
     Fetch(Fetch),
     /// OffsetDelete.
@@ -77,6 +79,7 @@ impl Command {
         matches!(
             self,
             Self::Commit(_)
+                | Self::CopyOffsets(..)
                 | Self::DeleteOffsets { .. }
                 | Self::DeleteGroup(_)
                 | Self::StoreDescription(_)

@@ -14,8 +14,8 @@ mod topics;
 use std::collections::BTreeSet;
 
 use gofka_core::config::{
-    BACKUP_SETTINGS, ConfigKey, RESTORE_SOURCE, TIERED_BY_DEFAULT, any_broker_key, broker_setting,
-    group_key, topic_key, topic_setting,
+    BACKUP_SETTINGS, ConfigKey, MIRROR_STATE, RESTORE_SOURCE, TIERED_BY_DEFAULT, any_broker_key,
+    broker_setting, group_key, topic_key, topic_setting,
 };
 use gofka_core::error::{ApiError, ErrorCode};
 use gofka_core::topic_name;
@@ -24,13 +24,13 @@ use self::change::{Change, check_known, invalid_config, invalid_request};
 pub(super) use self::tiering::check_switch as check_tiering_switch;
 use super::durability::SYNCED_SINCE;
 use super::replication::CHOSEN_CONFIG;
-use super::{Decision, Draft, Environment, NODE_NAME_CONFIG, schema_store};
+use super::{Decision, Draft, Environment, NODE_NAME_CONFIG, mirrors, schema_store};
 use crate::image::{ConfigMap, ConfigResource, MetadataImage, ResourceKind, is_set_to_true};
 use crate::record::MetadataRecord;
 use crate::request_types::{AlterOp, ConfigAlteration};
 
 /// The controller's own entries among a topic's settings.
-const REMEMBERED: &[&str] = &[CHOSEN_CONFIG, SYNCED_SINCE, RESTORE_SOURCE];
+const REMEMBERED: &[&str] = &[CHOSEN_CONFIG, SYNCED_SINCE, RESTORE_SOURCE, MIRROR_STATE];
 
 const BALANCING_CONFIG: &str = broker_setting::REPLICA_BALANCING.name();
 const STORE_CONFIG: &str = topic_setting::REGISTRY_STORE.name();
@@ -273,7 +273,9 @@ fn replaced(
         // A script from before the upgrade does not know the setting that the upgrade has added.
         ResourceKind::Broker => &[NODE_NAME_CONFIG, BALANCING_CONFIG][..],
         // A script that replaces all settings must not take the schema registry's topic away.
-        ResourceKind::Topic => &[CHOSEN_CONFIG, SYNCED_SINCE, STORE_CONFIG, RESTORE_SOURCE],
+        ResourceKind::Topic => {
+            &[CHOSEN_CONFIG, SYNCED_SINCE, STORE_CONFIG, RESTORE_SOURCE, MIRROR_STATE]
+        }
         _ => &[],
     };
     // A script that replaces the brokers' settings must not end backups, or shorten their
@@ -296,6 +298,9 @@ fn check(change: &Change<'_>) -> Result<(), ApiError> {
                 let is_remembered = REMEMBERED.contains(&name.as_str());
                 name != TIERED_BY_DEFAULT && (!is_remembered || present.get(name) != Some(value))
             });
+            if !wanted.contains_key(MIRROR_STATE) {
+                mirrors::check_is_not_mirrored(image, &resource.name, "lose this setting")?;
+            }
             topics::check(image, &given, environment)?;
             tiering::check_switch(image, &resource.name, present, wanted)?;
             let partitions = image.topic(&resource.name).map_or(1, |it| it.partitions.len());

@@ -50,6 +50,8 @@ fn header_of(record: &MetadataRecord) -> (u32, u32) {
         MetadataRecord::NodeTrust { .. } => (7001, 0),
         MetadataRecord::StoredLog(..) => (7002, 0),
         MetadataRecord::Bucket(_) => (7003, 0),
+        MetadataRecord::Mirror(..) => (7004, 0),
+        MetadataRecord::MirrorTopic(..) => (7005, 0),
     }
 }
 
@@ -64,6 +66,7 @@ pub(super) fn encode(record: &MetadataRecord) -> Vec<u8> {
 }
 
 fn write_body(out: &mut Writer, record: &MetadataRecord) {
+    use MetadataRecord::RemoveUserCredential;
     match record {
         MetadataRecord::RegisterBroker(broker) => write_broker(out, broker),
         MetadataRecord::UnregisterBroker { id, epoch } => {
@@ -124,13 +127,13 @@ fn write_body(out: &mut Writer, record: &MetadataRecord) {
         MetadataRecord::UserCredential { user, mechanism, credential } => {
             write_credential(out, user, *mechanism, credential);
         }
-        MetadataRecord::RemoveUserCredential { user, mechanism } => {
-            write_removal(out, user, *mechanism);
-        }
+        RemoveUserCredential { user, mechanism } => write_removal(out, user, *mechanism),
         MetadataRecord::TrustPolicy(policy) => write_json(out, policy),
         MetadataRecord::NodeTrust { key, node } => write_json(out, &(key, node)),
         MetadataRecord::StoredLog(partition, log) => write_compact(out, &(partition, log)),
         MetadataRecord::Bucket(state) => write_json(out, state),
+        MetadataRecord::Mirror(name, mirror) => write_json(out, &(name, mirror)),
+        MetadataRecord::MirrorTopic(of, name, topic) => write_json(out, &(of, name, topic)),
         MetadataRecord::NoOp => out.no_tags(),
     }
 }
@@ -144,7 +147,7 @@ pub(super) fn decode(bytes: &[u8]) -> Result<MetadataRecord> {
     let version = input.uvarint()?;
     let highest = match kind {
         0 => 4,
-        1 | 2 | 4 | 9 | 10 | 11 | 12 | 14 | 15 | 18 | 19 | 20 | 22 | 26 | 7000..=7003 => 0,
+        1 | 2 | 4 | 9 | 10 | 11 | 12 | 14 | 15 | 18 | 19 | 20 | 22 | 26 | 7000..=7005 => 0,
         3 | 5 => 2,
         17 => 3,
         _ => return Err(DecodeError::UnknownType(kind)),
@@ -195,6 +198,8 @@ fn read_small(input: &mut Reader<'_>, kind: u32) -> Result<MetadataRecord> {
         7001 => read_json(input).map(|(key, node)| MetadataRecord::NodeTrust { key, node })?,
         7002 => read_compact(input).map(|(id, log)| MetadataRecord::StoredLog(id, log))?,
         7003 => MetadataRecord::Bucket(read_json(input)?),
+        7004 => read_json(input).map(|(name, it)| MetadataRecord::Mirror(name, it))?,
+        7005 => read_json(input).map(|(of, name, it)| MetadataRecord::MirrorTopic(of, name, it))?,
         _ => MetadataRecord::NoOp,
     };
     input.skip_tags()?;

@@ -181,7 +181,28 @@ fn records_come_back_as_written_and_cut_ones_are_refused() {
         Bucket(bucket().into())
             = b"\x01\xdb6\x00\x5c{\"claims\":[\"63636363-6363-6363-6363-636363636363\"],\"origin\
               s\":[\"old\"],\"has_taken_over\":true}\x00",
+        Mirror("old".to_owned(), Some(gofka_mirror::Mirror::default().into()))
+            = b"\x01\xdc\x36\x00\xb8\x02[\"old\",{\"definition\":{\"source\":{\"servers\":\"\",\
+              \"tls\":null,\"login\":null},\"source_id\":\"\",\"topics\":{\"include\":[],\"exc\
+              lude\":[]},\"groups\":{\"include\":[],\"exclude\":[]},\"copies_acls\":false,\"co\
+              pies_quotas\":false,\"copies_schemas\":false,\"topic_settings\":{},\"rate\":null\
+              ,\"memory\":0},\"state\":\"Mirroring\",\"acls\":[],\"quotas\":[]}]\x00",
+        MirrorTopic("old".to_owned(), "tea".to_owned(), mirror_topic().into())
+            = b"\x01\xdd\x36\x00\xbf\x01[\"old\",\"tea\",{\"id\":\"74747474-7474-7474-7474-74747\
+              4747474\",\"source_id\":\"74747474-7474-7474-7474-747474747474\",\"state\":{\"St\
+              opped\":[5]},\"settings\":{},\"created_at\":1,\"ignores_tombstones\":false}]\x00",
     });
+}
+
+fn mirror_topic() -> gofka_mirror::MirrorTopic {
+    gofka_mirror::MirrorTopic {
+        id: TopicId(id(b't')),
+        source_id: TopicId(id(b't')),
+        state: gofka_mirror::State::Stopped(vec![5.into()]),
+        settings: [].into(),
+        created_at: TimestampMs(1),
+        ignores_tombstones: false,
+    }
 }
 
 fn bucket() -> BucketState {

@@ -5,7 +5,8 @@
 //! have their own listener. With `tagged_fields::SLOW_REQUESTS` or `HISTORY`, the response includes
 //! this node's slow requests or history; with `WAITING_PARTITIONS`, the offline partitions; with
 //! `REGISTRY_ADDRESS`, where this node serves the schema registry. With `storage::STORAGE`, the
-//! request is one about the object store (`storage.rs`).
+//! request is one about the object store (`storage.rs`), and with `MIRROR`, about mirrors
+//! (`mirrors.rs`).
 //!
 //! ACLs: none, except Describe on the cluster for the authorized operations and for the first three
 //! tagged fields, which name clients, groups and topics.
@@ -17,12 +18,13 @@ use gofka_core::error::{ApiError, ErrorCode};
 use gofka_core::tagged_fields::{
     FAULTS_ADDRESS, HISTORY, REGISTRY_ADDRESS, SLOW_REQUESTS, WAITING_PARTITIONS,
 };
+use gofka_mirror::api::MIRROR;
 use gofka_wire::storage::STORAGE;
 use kafka_protocol::messages::describe_cluster_response::DescribeClusterBroker;
 use kafka_protocol::messages::{DescribeClusterRequest, DescribeClusterResponse};
 use kafka_protocol::protocol::StrBytes;
 
-use super::storage;
+use super::{mirrors, storage};
 use crate::api::common::addresses::AdvertisedAddresses;
 use crate::api::common::{operations, permission};
 use crate::api::{Api, Outcome, RequestContext, States};
@@ -39,8 +41,9 @@ pub async fn handle(context: &RequestContext, request: DescribeClusterRequest) -
     if context.api_version >= 1 && request.endpoint_type != BROKERS {
         return refuse(context, wrong_endpoint(request.endpoint_type));
     }
-    if let Some(field) = request.unknown_tagged_fields.get(&STORAGE) {
-        return about_storage(context.clone(), field.clone());
+    let mut fields = request.unknown_tagged_fields.iter();
+    if let Some((tag, field)) = fields.find(|(tag, _)| [STORAGE, MIRROR].contains(tag)) {
+        return own_request(context.clone(), *tag, field.clone());
     }
     let [wants_slow, wants_history] =
         [SLOW_REQUESTS, HISTORY].map(|tag| request.unknown_tagged_fields.contains_key(&tag));
@@ -105,11 +108,15 @@ pub async fn handle(context: &RequestContext, request: DescribeClusterRequest) -
     Outcome::Now(reply.await)
 }
 
-fn about_storage(context: RequestContext, field: bytes::Bytes) -> Outcome {
+fn own_request(context: RequestContext, tag: i32, field: bytes::Bytes) -> Outcome {
     Outcome::later(async move {
-        let json = Box::pin(storage::respond(&context, &field)).await;
+        let json = if tag == STORAGE {
+            Box::pin(storage::respond(&context, &field)).await
+        } else {
+            Box::pin(mirrors::respond(&context, &field)).await
+        };
         let response = DescribeClusterResponse::default();
-        context.reply(&response.with_unknown_tagged_field(STORAGE, json.into()))
+        context.reply(&response.with_unknown_tagged_field(tag, json.into()))
     })
 }
 

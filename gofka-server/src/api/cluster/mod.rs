@@ -8,6 +8,7 @@ pub mod describe_cluster;
 pub mod describe_log_dirs;
 pub mod describe_quorum;
 pub mod get_telemetry_subscriptions;
+pub(crate) mod mirrors;
 pub mod push_telemetry;
 pub mod remove_raft_voter;
 pub(crate) mod storage;

@@ -66,6 +66,13 @@ pub(crate) fn object_store_used(context: &RequestContext, what: &str) {
     tracing::info!(target: TARGET, principal, %peer, client, "object store {what}");
 }
 
+/// A mirror was changed, or a source was probed.
+pub(crate) fn mirror_used(context: &RequestContext, mirror: &str, what: &str) {
+    let (principal, peer, client) = who(context);
+    let what: String = what.chars().take(CHANGES_SHOWN_MAX).collect();
+    tracing::info!(target: TARGET, mirror, principal, %peer, client, "mirror {what}");
+}
+
 /// A topic was deleted.
 pub(crate) fn deleted(context: &RequestContext, topic: &TopicName, id: TopicId) {
     let (principal, peer, client) = who(context);

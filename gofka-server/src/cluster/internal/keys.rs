@@ -22,6 +22,8 @@ pub(crate) const REPLICATION_STREAM: i16 = 21_008;
 pub(super) const MEMBER_MISSED: i16 = 21_009;
 /// The keeper asks a broker about a backup, see `tiered/backup/messages.rs`.
 pub(crate) const BACKUP: i16 = 21_010;
+/// A broker asks another one about a mirror, see `mirror/peers.rs`.
+pub(crate) const MIRROR: i16 = 21_011;
 
 /// The start of the response to a plaintext [`HELLO`] if TLS is required. The CA certificates
 /// follow, as JSON. It has the length of the nonce that it replaces.

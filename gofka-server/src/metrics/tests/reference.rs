@@ -21,6 +21,7 @@ which MBean of Apache Kafka.
   Each attribute of a pushed metric becomes an additional label.
 - The `gofka_remote_` metrics exist only on brokers with `remote.storage.url`, and the
   `gofka_remote_backup_` metrics only while backups are on.
+- The `gofka_mirror_` metrics exist only while the cluster has a mirror.
 - The `process_` metrics exist only on systems that have `/proc`.
 ";
 
@@ -37,6 +38,7 @@ const LABELS: &str = "\
 | `listener` | The name of a listener. |
 | `log_dir` | The path of a log directory. |
 | `mechanism` | A SASL mechanism, or `certificate`, `http` or `unknown`. |
+| `mirror` | The name of a [mirror](../guides/mirrors.md). |
 | `name` | The name of a metric that a client pushed. |
 | `operation` | The purpose of a request to the object store: `upload`, `verify` (reading an \
 upload back), `download`, `list` or `delete`. |
@@ -47,7 +49,7 @@ upload back), `download`, `list` or `delete`. |
 | `result` | For authentication: `accepted`, `renewed` or `refused`. For transactions: \
 `committed`, `aborted` or `timed_out`. |
 | `stage` | A [stage of request processing](../guides/slow-requests.md), such as `sync`. |
-| `state` | The state of a transaction, such as `Ongoing`. |
+| `state` | The state of a transaction, such as `Ongoing`, or of a mirrored topic. |
 | `status` | The class of an HTTP status: `2xx`, `4xx` or `5xx`. |
 | `topic`, `partition` | The name of a topic, and the number of a partition. |
 | `version` | The version of Gofka. |

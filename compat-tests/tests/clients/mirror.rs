@@ -1,0 +1,45 @@
+//! `gofka mirror`. The tests are in `compat-tests/mirror`.
+
+use std::process::Command;
+
+use compat_tests::paths;
+use compat_tests::process::passes;
+use compat_tests::setup::{self, Tool};
+
+fn pytest(file: &str, tools: &[Tool]) {
+    Tool::PythonPackage.ensure();
+    for tool in tools {
+        tool.ensure();
+    }
+    let scratch = tempfile::tempdir().expect("a directory");
+    let mut python = Command::new(setup::newest_python());
+    python.env("GOFKA_BIN", paths::gofka()).env("COMPAT_TOOLS", paths::tools());
+    python.args(["-B", "-m", "pytest", "-q", "-p", "no:cacheprovider", "--basetemp"]);
+    python.arg(scratch.path().join("pytest"));
+    passes(python.arg(paths::root().join("compat-tests/mirror").join(file)));
+}
+
+#[test]
+fn commands_limits_and_failures() {
+    pytest("test_operators.py", &[]);
+}
+
+#[test]
+fn the_traps_of_other_mirrors_are_avoided() {
+    pytest("test_traps.py", &[Tool::Kafka]);
+}
+
+#[test]
+fn a_secured_source_is_copied() {
+    pytest("test_secured.py", &[Tool::Kafka, Tool::Https]);
+}
+
+#[test]
+fn from_the_oldest_kafka() {
+    pytest("test_oldest.py", &[Tool::OldestKafka]);
+}
+
+#[test]
+fn from_a_loaded_cluster_while_leaders_are_killed() {
+    pytest("test_move.py", &[Tool::Kafka]);
+}

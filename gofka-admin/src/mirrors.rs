@@ -1,0 +1,146 @@
+//! Sends Gofka's requests about mirrors, in a tagged field of DescribeCluster, and lists the
+//! responses.
+
+use gofka_auth::authorizer::Operation;
+use gofka_client::Connection;
+use gofka_core::error::ErrorCode;
+use gofka_mirror::State;
+use gofka_mirror::api::{MIRROR, Request, Response, Status, TopicStatus};
+use kafka_protocol::messages::DescribeClusterRequest;
+use serde::de::DeserializeOwned;
+use serde_json::Value;
+
+use crate::{Error, List, Result, check_operation};
+
+/// `None` if the broker is not Gofka 0.4.0 or later.
+pub fn try_request<T: DeserializeOwned>(
+    to: &mut Connection,
+    request: &Request,
+) -> Result<Option<T>> {
+    if !to.supports::<DescribeClusterRequest>(0) {
+        return Ok(None);
+    }
+    let json = serde_json::to_vec(request).expect("names and numbers");
+    let carrier = DescribeClusterRequest::default().with_unknown_tagged_field(MIRROR, json.into());
+    let response = to.call(0, &carrier)?;
+    let Some(json) = response.unknown_tagged_fields.get(&MIRROR) else { return Ok(None) };
+    let response: Response<T> = serde_json::from_slice(json)
+        .map_err(|_| format!("cannot parse the response from {}", to.address()))?;
+    let error = match response {
+        Ok(response) => return Ok(Some(response)),
+        Err(error) => error,
+    };
+    match error.message {
+        Some(message) if error.code != ErrorCode::ClusterAuthorizationFailed => {
+            // It may repeat what the source has sent.
+            let message = message.replace(char::is_control, " ");
+            Err(Error { code: Some(error.code), message })
+        }
+        _ => {
+            let only_reads = matches!(request, Request::Describe(_));
+            let operation = if only_reads { Operation::Describe } else { Operation::Alter };
+            check_operation(operation, "mirrors", error.code.code(), None).map(|()| None)
+        }
+    }
+}
+
+pub fn request<T: DeserializeOwned>(to: &mut Connection, request: &Request) -> Result<T> {
+    try_request(to, request)?.ok_or_else(|| {
+        let address = to.address();
+        format!("the broker at {address} has no mirrors; -b must be Gofka 0.4.0 or later").into()
+    })
+}
+
+/// The state of all mirrors.
+pub fn describe(to: &mut Connection) -> Result<Vec<Status>> {
+    request(to, &Request::Describe(None))
+}
+
+fn seconds(ms: Option<u64>) -> Value {
+    ms.map(|ms| ms / 1_000).into()
+}
+
+/// The first thing that an operator has to know about a mirror.
+pub fn problem(mirror: &Status) -> Option<String> {
+    let of_topic = |it: &TopicStatus| Some(format!("{}: {}", it.name, it.problem()?));
+    mirror.problem.clone().or_else(|| mirror.topics.iter().find_map(of_topic))
+}
+
+/// The records that only the source has, without the topics past their cut-over.
+pub fn lag(topics: &[TopicStatus]) -> Option<i64> {
+    let mut copies = topics.iter().filter(|topic| !topic.state.is_final());
+    copies.try_fold(0_i64, |sum, topic| Some(sum.saturating_add(topic.lag()?)))
+}
+
+pub fn mirror_list(mirrors: &[Status]) -> List {
+    let mut list = List::new(&[
+        "mirror",
+        "source",
+        "state",
+        "patterns",
+        "topics",
+        "lag",
+        "lag_seconds",
+        "error",
+    ]);
+    for it in mirrors {
+        list.push([
+            it.name.as_str().into(),
+            it.source.as_str().into(),
+            it.state.name().into(),
+            it.patterns.to_string().into(),
+            it.topics.len().into(),
+            lag(&it.topics).into(),
+            seconds(it.topics.iter().filter_map(TopicStatus::lag_ms).max()),
+            problem(it).into(),
+        ]);
+    }
+    list
+}
+
+pub fn topic_list(topics: &[TopicStatus]) -> List {
+    let mut list =
+        List::new(&["topic", "state", "partitions", "lag", "lag_seconds", "missed", "detail"]);
+    for it in topics {
+        let is_stopping = matches!(it.state, State::Draining(_) | State::Sealing(_));
+        list.push([
+            it.name.as_str().into(),
+            it.state.name().into(),
+            it.partitions.len().into(),
+            it.lag().into(),
+            seconds(it.lag_ms()),
+            it.partitions.iter().flatten().map(|report| report.missed).sum::<i64>().into(),
+            it.problem().or(it.seen.waits_for.clone().filter(|_| is_stopping)).into(),
+        ]);
+    }
+    list
+}
+
+pub fn partition_list(topics: &[TopicStatus]) -> List {
+    let mut list = List::new(&[
+        "topic",
+        "partition",
+        "state",
+        "source_end",
+        "end",
+        "lag",
+        "lag_seconds",
+        "error",
+    ]);
+    for topic in topics {
+        for (index, report) in topic.partitions.iter().enumerate() {
+            let (report, (end, source_end)) = (report.as_ref(), topic.ends(index));
+            list.push([
+                topic.name.as_str().into(),
+                index.into(),
+                topic.state.name().into(),
+                source_end.map(|offset| offset.0).into(),
+                end.map(|offset| offset.0).into(),
+                topic.lag_of(index).into(),
+                seconds(report.filter(|_| topic.state.follows()).map(|it| it.lag_ms)),
+                report.and_then(|it| it.problem.clone()).into(),
+            ]);
+        }
+    }
+    list
+}

@@ -1,0 +1,155 @@
+//! Gofka's own requests about mirrors, as JSON in a tagged field of DescribeCluster. No response
+//! has a secret.
+
+use gofka_core::error::ApiError;
+use gofka_core::ids::{Offset, ProducerId};
+use serde::{Deserialize, Serialize};
+
+use crate::{Command, Definition, MirrorState, Patterns, State};
+
+/// The tag of a [`Request`] and of its [`Response`]. `gofka_core::tagged_fields` has the others.
+pub const MIRROR: i32 = 7_019;
+
+/// Each variant names the type of its response.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub enum Request {
+    /// What a mirror would copy. A [`Survey`].
+    Survey(Box<Definition>),
+    /// Changes the mirror of this name. The names of the affected topics.
+    Command(String, Command),
+    /// A [`Status`] for the mirror of this name, or for each mirror.
+    Describe(Option<String>),
+    /// The offsets of a partition at the source. A `Range<Offset>`.
+    Offsets(SourcePartition),
+    /// A [`crate::verify::Page`] of a partition at the source.
+    Page(SourcePartition, Offset),
+}
+
+pub type Response<T> = Result<T, ApiError>;
+
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub struct SourcePartition {
+    pub mirror: String,
+    pub topic: String,
+    pub index: i32,
+    /// Reads only committed records, and returns a digest for each.
+    pub by_record: bool,
+}
+
+/// What a source has for a mirror.
+#[derive(Clone, Debug, Default, Serialize, Deserialize)]
+pub struct Survey {
+    pub cluster_id: String,
+    pub topics: Vec<SurveyedTopic>,
+    /// What will not be copied, and why.
+    pub notes: Vec<String>,
+}
+
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub struct SurveyedTopic {
+    pub name: String,
+    pub partitions: usize,
+    /// End offsets minus start offsets, if the source reports them.
+    pub records: Option<i64>,
+    /// The size of one replica, if the source reports it.
+    pub bytes: Option<i64>,
+}
+
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub struct Status {
+    pub name: String,
+    pub source: String,
+    pub state: MirrorState,
+    pub patterns: Patterns,
+    /// Whether `topics` has had all that the source had at some time.
+    pub has_followed: bool,
+    /// Why new topics, settings and groups do not follow the source at present.
+    pub problem: Option<String>,
+    /// What is not copied, and why.
+    pub notes: Vec<String>,
+    pub topics: Vec<TopicStatus>,
+}
+
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub struct TopicStatus {
+    pub name: String,
+    pub state: State,
+    /// `None` if no leader has responded, and after the cut-over.
+    pub partitions: Vec<Option<PartitionReport>>,
+    pub seen: SeenTopic,
+}
+
+/// What the broker that follows the source's metadata has seen of a topic.
+#[derive(Clone, Debug, Default, Serialize, Deserialize)]
+pub struct SeenTopic {
+    /// The source's end offsets, while no leader fetches them.
+    pub source_ends: Option<Vec<Offset>>,
+    /// The groups that have offsets for it and members at the source.
+    pub active_groups: Vec<String>,
+    /// What its cut-over is waiting for.
+    pub waits_for: Option<String>,
+}
+
+/// What the leader of a mirrored partition reports.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct PartitionReport {
+    pub high_watermark: Offset,
+    pub source_end: Option<Offset>,
+    pub lag_ms: u64,
+    /// See [`crate::copy::Progress::missed`].
+    pub missed: i64,
+    pub problem: Option<String>,
+    /// The source's last response fitted the log, which has reached the source's log start offset.
+    pub is_verified: bool,
+    /// Only during a cut-over.
+    pub open_transactions: Vec<ProducerId>,
+    /// Its [`crate::cut_over::seal`] is committed.
+    pub is_sealed: bool,
+}
+
+impl TopicStatus {
+    /// The end of the copied records of a partition, and the source's end.
+    pub fn ends(&self, index: usize) -> (Option<Offset>, Option<Offset>) {
+        let report = self.partitions.get(index).and_then(Option::as_ref);
+        let copied = match &self.state {
+            State::Sealing(ends) | State::Stopped(ends) => ends.get(index).copied(),
+            _ => report.map(|report| report.high_watermark),
+        };
+        let seen = self.seen.source_ends.as_ref().and_then(|ends| ends.get(index).copied());
+        (copied, report.and_then(|report| report.source_end).or(seen))
+    }
+
+    /// The offsets of a partition that only the source has.
+    pub fn lag_of(&self, index: usize) -> Option<i64> {
+        let (copied, source) = self.ends(index);
+        Some(source?.0.saturating_sub(copied?.0).max(0))
+    }
+
+    /// The same for all partitions. After the cut-over, those records stay behind.
+    pub fn lag(&self) -> Option<i64> {
+        let mut lags = (0..self.partitions.len()).map(|index| self.lag_of(index));
+        lags.try_fold(0_i64, |sum, lag| Some(sum.saturating_add(lag?)))
+    }
+
+    pub fn lag_ms(&self) -> Option<u64> {
+        let reports = self.partitions.iter().flatten().filter(|_| self.state.follows());
+        reports.map(|report| report.lag_ms).max()
+    }
+
+    /// What an operator has to know about the topic.
+    pub fn problem(&self) -> Option<String> {
+        match &self.state {
+            State::Failed(failure) => Some(failure.to_string()),
+            State::Stopped(_) => self.lag().filter(|lag| *lag > 0).map(|lag| {
+                format!(
+                    "the source has {lag} records past the cut-over, which are not copied. Point \
+                     its producers at this cluster"
+                )
+            }),
+            _ => self.partitions.iter().enumerate().find_map(|(index, report)| match report {
+                Some(report) => Some(format!("partition {index}: {}", report.problem.as_ref()?)),
+                None => Some(format!("partition {index} has no leader here")),
+            }),
+        }
+    }
+}

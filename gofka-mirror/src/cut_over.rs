@@ -1,0 +1,129 @@
+//! The steps of a cut-over, after which a topic accepts writes.
+//!
+//! 1. **Draining.** One broker waits with a [`Drain`], and then copies the groups once more.
+//! 2. **Sealing.** The controller raises the leader epochs, which ends all fetching. Each leader
+//!    appends its [`seal`].
+//! 3. The controller lets the topic accept writes when those batches are committed.
+//!
+//! The step is in the metadata, and each step can be repeated, so any broker can continue.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::time::Duration;
+
+use gofka_core::ids::{LeaderEpoch, Offset, ProducerEpoch, ProducerId, ProducerIdAndEpoch};
+use gofka_core::record::{Batch, EndTransactionMarker, PRODUCER_RESET};
+use gofka_core::time::{MonotonicMs, TimestampMs};
+
+use crate::CutOver;
+use crate::api::PartitionReport;
+
+/// The least time without records before a transaction counts as abandoned.
+const ABANDONED_AFTER: Duration = Duration::from_secs(5);
+
+/// An offset for each partition, by topic.
+pub type Ends = BTreeMap<String, Vec<Offset>>;
+/// What the leader of each partition reports, by topic. `None` if no leader has responded.
+pub type Reports = BTreeMap<String, Vec<Option<PartitionReport>>>;
+
+/// What a cut-over is waiting for.
+#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
+pub enum Wait {
+    #[error("the source still receives records for {0}; stop its producers")]
+    Growing(String),
+    #[error("the source must receive no records for {} s", .0.as_secs_f32())]
+    Quiet(Duration),
+    #[error("{0}-{1} has no leader here")]
+    Leader(String, usize),
+    #[error("{0}-{1} has not reached the end of the source")]
+    Lag(String, usize),
+    #[error("a transaction is open on the source")]
+    Transaction,
+}
+
+/// Waits until the source's end stands still and is reached.
+#[derive(Clone, Debug, Default)]
+pub struct Drain {
+    ends: Ends,
+    since: MonotonicMs,
+    growing: Option<String>,
+}
+
+impl Drain {
+    /// Takes in the high watermarks of the source. The result has the producers with an open
+    /// transaction. Those may be aborted only if the source's coordinators call them `Ongoing`: a
+    /// transaction that is being committed has been acknowledged.
+    pub fn observe(
+        &mut self,
+        cut_over: CutOver,
+        (ends, reports): (&Ends, &Reports),
+        now: MonotonicMs,
+    ) -> Result<BTreeSet<ProducerId>, Wait> {
+        if self.ends != *ends {
+            let has_grown =
+                |name: &&String| self.ends.get(*name).is_some_and(|it| *it != ends[*name]);
+            let growing = ends.keys().find(has_grown).cloned();
+            *self = Self { ends: ends.clone(), since: now, growing };
+        }
+        let (still, quiet) = (now.since(self.since), Duration::from_millis(cut_over.quiet_ms));
+        if still < quiet {
+            return Err(self.growing.clone().map_or(Wait::Quiet(quiet), Wait::Growing));
+        }
+        let mut open = BTreeSet::new();
+        for (topic, ends) in ends {
+            for (index, end) in ends.iter().enumerate() {
+                let report = reports.get(topic).and_then(|all| all.get(index)?.as_ref());
+                let report = report.ok_or_else(|| Wait::Leader(topic.clone(), index))?;
+                // The leader must have compared its log with the source's since that has this end.
+                let is_compared = report.is_verified && report.source_end == Some(*end);
+                if report.high_watermark != *end || !is_compared {
+                    return Err(Wait::Lag(topic.clone(), index));
+                }
+                open.extend(&report.open_transactions);
+            }
+        }
+        if open.is_empty() || still >= ABANDONED_AFTER { Ok(open) } else { Err(Wait::Transaction) }
+    }
+}
+
+/// The committed end offsets of the copy, at which a forced cut-over takes place.
+pub fn copied_ends(reports: &Reports) -> Result<Ends, Wait> {
+    let of_topic = |(topic, all): (&String, &Vec<Option<PartitionReport>>)| {
+        let end = |(index, report): (usize, &Option<PartitionReport>)| {
+            let end = report.as_ref().map(|report| report.high_watermark);
+            end.ok_or_else(|| Wait::Leader(topic.clone(), index))
+        };
+        Ok((topic.clone(), all.iter().enumerate().map(end).collect::<Result<_, _>>()?))
+    };
+    reports.iter().map(of_topic).collect()
+}
+
+/// The batches that follow a copied log at `end`. They abort the `open` transactions,
+/// which have no coordinator here, and make every replica forget the source's producers.
+pub fn seal(
+    end: Offset,
+    open: &[ProducerIdAndEpoch],
+    epoch: LeaderEpoch,
+    now: TimestampMs,
+) -> Vec<Batch> {
+    if end == Offset::ZERO {
+        return Vec::new();
+    }
+    let reset = ProducerIdAndEpoch { id: PRODUCER_RESET, epoch: ProducerEpoch(0) };
+    aborts(end, &[open, &[reset]].concat(), epoch, now)
+}
+
+/// An abort marker for each of `producers`, at the offsets from `first` on.
+pub(crate) fn aborts(
+    first: Offset,
+    producers: &[ProducerIdAndEpoch],
+    epoch: LeaderEpoch,
+    now: TimestampMs,
+) -> Vec<Batch> {
+    let marker = |(offset, producer): (i64, &ProducerIdAndEpoch)| {
+        let marker = EndTransactionMarker { commits: false, coordinator_epoch: 0 };
+        let mut batch = marker.batch(*producer, now);
+        (batch.header.base_offset, batch.header.leader_epoch) = (Offset(offset), epoch);
+        batch
+    };
+    (first.0..).zip(producers).map(marker).collect()
+}

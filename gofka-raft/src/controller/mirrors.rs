@@ -1,0 +1,48 @@
+//! The server's requests about mirrors.
+
+use gofka_core::error::{ApiError, ErrorCode};
+use gofka_mirror::{Change, Command, Source};
+
+use super::Controller;
+use crate::image::MIRROR_FEATURE;
+use crate::requests::ChangeMirror;
+
+/// The first release that can read the records of mirrors.
+const FIRST_RELEASE: [u32; 2] = [0, 4];
+
+impl Controller {
+    /// Changes the mirror `name`; see [`crate::decisions::change_mirror`].
+    pub async fn change_mirror(&self, name: &str, change: Change) -> Result<Vec<String>, ApiError> {
+        if !self.image().features.contains_key(MIRROR_FEATURE) {
+            self.check_mirror_support().await?;
+        }
+        let source = match &change {
+            Change::Command(Command::Create(definition)) => Some(&definition.source),
+            Change::Command(Command::Alter(alteration)) => alteration.security.as_ref(),
+            _ => None,
+        };
+        if source.is_some_and(Source::has_secret) {
+            self.check_for_security("Mirrors with credentials").await?;
+        }
+        match &change {
+            Change::Acls(_) => self.check_for_security("ACLs").await?,
+            Change::Quotas(_) => self.check_releases("Quotas").await?,
+            _ => {}
+        }
+        self.inner.proposer.request(ChangeMirror { name: name.to_owned(), change }).await?
+    }
+
+    /// Controllers without a broker register no features, so their versions are asked for.
+    async fn check_mirror_support(&self) -> Result<(), ApiError> {
+        let supports = |version: &&String| {
+            version.split('.').map_while(|part| part.parse::<u32>().ok()).ge(FIRST_RELEASE)
+        };
+        let versions = self.versions().await;
+        if versions.values().flatten().filter(supports).count() >= self.inner.node.members().len() {
+            return Ok(());
+        }
+        let why =
+            "the first mirror requires that all nodes are online and run release 0.4.0 or later";
+        Err(ApiError::new(ErrorCode::PolicyViolation, why))
+    }
+}

@@ -1,0 +1,165 @@
+//! What `gofka mirror` asks for.
+
+use std::sync::Arc;
+
+use gofka_core::error::{ApiError, ErrorCode};
+use gofka_core::topic_name;
+use gofka_mirror::{
+    Alteration, CutOver, Definition, Failure, MirrorState, MirrorTopic, Patterns, State,
+};
+
+use super::{Answer, Edit, refused};
+use crate::image::MIRROR_FEATURE;
+use crate::record::MetadataRecord;
+
+const MIRRORS_MAX: usize = 100;
+const PATTERNS_MAX: usize = 10_000;
+/// A batch of Kafka's default maximum size must fit into a response.
+const MEMORY_MIN: u64 = 2 << 20;
+
+fn check(definition: &Definition) -> Result<(), ApiError> {
+    let Definition { topics, groups, .. } = definition;
+    let counts = [topics, groups].map(|it| it.include.len() + it.exclude.len());
+    if counts.iter().any(|count| *count > PATTERNS_MAX) {
+        return Err(refused(format!("a mirror can have at most {PATTERNS_MAX} patterns")));
+    }
+    if definition.memory < MEMORY_MIN {
+        return Err(refused(format!("--memory must be at least {} MiB", MEMORY_MIN >> 20)));
+    }
+    Ok(())
+}
+
+impl Edit<'_> {
+    pub(super) fn create(&mut self, definition: &Definition) -> Answer {
+        let (image, name) = (&self.draft.image, self.name);
+        if !topic_name::is_valid(name) {
+            let why = "the name of a mirror must be 1 to 249 characters from a-z, A-Z, 0-9, '.', \
+                       '_' and '-'";
+            return Err(ApiError::new(ErrorCode::InvalidRequest, why));
+        }
+        if image.mirrors.contains_key(name) {
+            let why = format!("the mirror {name} exists; use gofka mirror alter to change it");
+            return Err(ApiError::new(ErrorCode::DuplicateResource, why));
+        }
+        if image.mirrors.len() >= MIRRORS_MAX {
+            return Err(refused(format!(
+                "the cluster has {MIRRORS_MAX} mirrors. Delete one first"
+            )));
+        }
+        let old = image.brokers.values().find(|it| !it.features.contains_key(MIRROR_FEATURE));
+        if let Some(old) = old {
+            return Err(refused(format!("node {} runs an earlier release. Upgrade it", old.id)));
+        }
+        check(definition)?;
+        let settings = definition.topic_settings.clone().into_iter();
+        let settings: Vec<_> = settings.map(|(name, value)| (name, Some(value))).collect();
+        crate::decisions::configs::of_new_topic(image, self.environment, &settings)?;
+        if !image.features.contains_key(MIRROR_FEATURE) {
+            let name = MIRROR_FEATURE.to_owned();
+            self.draft.add(vec![MetadataRecord::FeatureLevel { name, level: 1 }]);
+        }
+        self.change_mirror(|mirror| mirror.definition = definition.clone());
+        Ok(Vec::new())
+    }
+
+    pub(super) fn alter(&mut self, alteration: &Alteration) -> Answer {
+        let definition = alteration.applied_to(&self.before.mirror.definition);
+        check(&definition)?;
+        self.change_mirror(|mirror| mirror.definition = definition);
+        Ok(Vec::new())
+    }
+
+    /// The topics that a command applies to. Each pattern must match one, so that a typing error
+    /// does not leave a topic out of a cut-over.
+    fn selected(
+        &self,
+        patterns: Option<&Patterns>,
+    ) -> Result<Vec<(String, Arc<MirrorTopic>)>, ApiError> {
+        let mut topics = self.topics();
+        let Some(patterns) = patterns else { return Ok(topics) };
+        for pattern in &patterns.include {
+            let one = Patterns::of([pattern]);
+            if !topics.iter().any(|(name, _)| one.matches(name)) {
+                let why = format!(
+                    "no topic of the mirror matches {pattern}; gofka mirror describe {} lists them",
+                    self.name
+                );
+                return Err(ApiError::new(ErrorCode::ResourceNotFound, why));
+            }
+        }
+        topics.retain(|(name, _)| patterns.matches(name));
+        Ok(topics)
+    }
+
+    /// The same, without the topics that are past the first step of their cut-over.
+    fn changeable(
+        &self,
+        patterns: Option<&Patterns>,
+    ) -> Result<Vec<(String, Arc<MirrorTopic>)>, ApiError> {
+        let mut topics = self.selected(patterns)?;
+        topics.retain(|(_, topic)| !topic.state.is_final());
+        let is_stopped = self.before.mirror.state == MirrorState::Stopped;
+        if topics.is_empty() && (patterns.is_some() || is_stopped) {
+            let why = "the cut-over of these topics cannot be undone. To copy a topic again, \
+                       delete it here, and create a new mirror";
+            return Err(refused(why.to_owned()));
+        }
+        Ok(topics)
+    }
+
+    pub(super) fn pause(&mut self, patterns: Option<&Patterns>) -> Answer {
+        let mut topics = self.changeable(patterns)?;
+        topics.retain(|(_, topic)| !matches!(topic.state, State::Failed(_)));
+        for (name, topic) in &topics {
+            self.cancel_cut_over_of(topic);
+            self.set_state(name, topic, State::Paused);
+        }
+        if patterns.is_none() {
+            self.change_mirror(|mirror| mirror.state = MirrorState::Paused);
+        }
+        Ok(topics.into_iter().map(|(name, _)| name).collect())
+    }
+
+    pub(super) fn resume(&mut self, patterns: Option<&Patterns>) -> Answer {
+        let mut topics = self.changeable(patterns)?;
+        // Only an operator who names a failed topic accepts what may be wrong with it.
+        topics.retain(|(_, it)| patterns.is_some() || !matches!(it.state, State::Failed(_)));
+        for (name, topic) in &topics {
+            self.cancel_cut_over_of(topic);
+            let accepts = matches!(topic.state, State::Failed(Failure::MissedTombstones { .. }));
+            let ignores_tombstones = topic.ignores_tombstones || accepts;
+            let state = State::Mirroring;
+            self.set_topic(name, MirrorTopic { state, ignores_tombstones, ..(**topic).clone() });
+        }
+        if patterns.is_none() {
+            self.change_mirror(|mirror| mirror.state = MirrorState::Mirroring);
+        }
+        Ok(topics.into_iter().map(|(name, _)| name).collect())
+    }
+
+    pub(super) fn stop(&mut self, patterns: Option<&Patterns>, cut_over: CutOver) -> Answer {
+        let topics = self.selected(patterns)?;
+        for (name, topic) in topics.iter().filter(|(_, topic)| !topic.state.is_final()) {
+            if let (State::Failed(failure), false) = (&topic.state, cut_over.is_forced) {
+                return Err(refused(format!("the copy of {name} has failed: {failure}")));
+            }
+            self.set_state(name, topic, State::Draining(cut_over));
+        }
+        if patterns.is_none() && self.before.mirror.state != MirrorState::Stopped {
+            self.change_mirror(|mirror| mirror.state = MirrorState::Stopping(cut_over));
+        }
+        Ok(topics.into_iter().map(|(name, _)| name).collect())
+    }
+
+    pub(super) fn delete(&mut self, deletes_topics: bool) -> Answer {
+        let mut copies = self.topics();
+        copies.retain(|(_, topic)| !matches!(topic.state, State::Stopped(_)));
+        if let Some((name, _)) = copies.first().filter(|_| !deletes_topics) {
+            let why = format!("{name} is still a mirror. Stop it first, or pass --delete-topics");
+            return Err(refused(why));
+        }
+        let removals = copies.iter().map(|(_, it)| MetadataRecord::RemoveTopic { id: it.id });
+        self.draft.add(removals.chain([MetadataRecord::Mirror(self.name.into(), None)]).collect());
+        Ok(copies.into_iter().map(|(name, _)| name).collect())
+    }
+}

@@ -1,0 +1,68 @@
+//! The controller's steps of a cut-over; `gofka_mirror::cut_over` lists all of them.
+
+use gofka_core::ids::{LeaderEpoch, TopicId};
+use gofka_mirror::cut_over::Ends;
+use gofka_mirror::{CutOver, Failure, MirrorState, MirrorTopic, State};
+
+use super::{Answer, Edit, refused};
+
+impl Edit<'_> {
+    /// Refuses if the cut-over has other topics or partitions by now than `ends`.
+    pub(super) fn seal(&mut self, cut_over: CutOver, ends: &Ends) -> Answer {
+        let mut topics = self.topics();
+        topics.retain(|(_, topic)| topic.state == State::Draining(cut_over));
+        let count = |name: &str| self.draft.image.topic(name).map(|it| it.partitions.len());
+        if topics.iter().any(|(name, _)| ends.get(name).map(Vec::len) != count(name)) {
+            return Err(refused("the cut-over has got more partitions".to_owned()));
+        }
+        for (name, topic) in &topics {
+            self.set_state(name, topic, State::Sealing(ends[name].clone()));
+            // The log of each leader now refuses what is still being fetched.
+            self.raise_epochs(topic.id, |_, current| LeaderEpoch(current.0.saturating_add(1)));
+        }
+        if self.before.mirror.state == MirrorState::Stopping(cut_over) {
+            self.change_mirror(|mirror| mirror.state = MirrorState::Stopped);
+        }
+        Ok(Vec::new())
+    }
+
+    pub(super) fn open(&mut self, names: &[String]) -> Vec<String> {
+        for name in names {
+            let topic = self.before.topics.get(name);
+            if let Some(topic) = topic.filter(|it| self.draft.image.topic_by_id(it.id).is_some())
+                && let State::Sealing(ends) = &topic.state
+            {
+                self.set_state(name, topic, State::Stopped(ends.clone()));
+            }
+        }
+        Vec::new()
+    }
+
+    pub(super) fn fail(&mut self, id: TopicId, failure: &Failure) -> Vec<String> {
+        let name = self.draft.image.topic_names.get(&id).map(ToString::to_string);
+        let topics = &self.draft.image.mirrors[self.name].topics;
+        let found = name.and_then(|name| Some((topics.get(&name)?.clone(), name)));
+        if let Some((topic, name)) = found.filter(|(it, _)| it.id == id && it.state.follows())
+            && !matches!(topic.state, State::Draining(CutOver { is_forced: true, .. }))
+        {
+            self.cancel_cut_over_of(&topic);
+            self.set_state(&name, &topic, State::Failed(failure.clone()));
+        }
+        Vec::new()
+    }
+
+    /// The topics of one cut-over may belong to one application, so none moves without the others.
+    pub(super) fn cancel_cut_over_of(&mut self, topic: &MirrorTopic) {
+        let State::Draining(cut_over) = topic.state else { return };
+        let name = self.draft.image.topic_names[&topic.id].as_str();
+        if self.draft.image.mirrors[self.name].topics[name].state != topic.state {
+            return;
+        }
+        for (name, other) in self.topics().iter().filter(|(_, it)| it.state == topic.state) {
+            self.set_state(name, other, State::Mirroring);
+        }
+        if self.before.mirror.state == MirrorState::Stopping(cut_over) {
+            self.change_mirror(|mirror| mirror.state = MirrorState::Mirroring);
+        }
+    }
+}

@@ -1,0 +1,160 @@
+//! Mirrors: copies the topics of other clusters with their offsets (ADR 34).
+//!
+//! `gofka-mirror` makes the decisions. For each mirror, every broker runs a `copier` and its
+//! `fetcher`s for the partitions that it leads, and a `sealer` for their cut-over. One broker, the
+//! keeper, also follows the source's metadata (`keeper`) and leads cut-overs (`cut_over`).
+
+mod access;
+mod copier;
+mod copy;
+mod cut_over;
+mod fetch_request;
+mod fetcher;
+mod group_commits;
+mod group_offsets;
+mod group_store;
+mod keeper;
+mod options;
+mod peers;
+mod problem;
+mod reports;
+mod run;
+mod sealer;
+mod source;
+mod status;
+mod survey;
+mod tls;
+mod topics;
+mod verify;
+
+use std::collections::BTreeMap;
+use std::ops::Range;
+use std::sync::Arc;
+
+use gofka_core::error::{ApiError, ErrorCode};
+use gofka_core::ids::Offset;
+use gofka_mirror::Definition;
+use gofka_mirror::api::{SourcePartition, Status, Survey};
+use gofka_mirror::verify::Page;
+use gofka_raft::MetadataImage;
+use gofka_raft::decisions::no_such_mirror;
+use parking_lot::Mutex;
+use tokio_util::sync::CancellationToken;
+use tokio_util::task::TaskTracker;
+
+pub use self::options::MirrorOptions;
+use self::problem::Problem;
+use self::run::Run;
+use crate::metrics::MirrorMetrics;
+
+/// The mirrors of the cluster, on one broker.
+#[derive(Clone, Debug)]
+pub struct Mirrors {
+    options: Arc<MirrorOptions>,
+    runs: Arc<Mutex<BTreeMap<String, Arc<Run>>>>,
+    stop: CancellationToken,
+    tasks: TaskTracker,
+}
+
+impl Mirrors {
+    /// Starts and ends the tasks of each mirror as the metadata changes.
+    pub fn start(options: MirrorOptions) -> Self {
+        let (stop, tasks) = (CancellationToken::new(), TaskTracker::new());
+        let mirrors = Self { options: Arc::new(options), runs: Arc::default(), stop, tasks };
+        let (own, mut images) = (mirrors.clone(), mirrors.options.partitions.applied());
+        mirrors.tasks.spawn(mirrors.stop.clone().run_until_cancelled_owned(async move {
+            loop {
+                let image = images.borrow_and_update().clone();
+                own.follow(&image);
+                let has_changed =
+                    |new: &Arc<MetadataImage>| !Arc::ptr_eq(&new.mirrors, &image.mirrors);
+                if images.wait_for(has_changed).await.is_err() {
+                    return;
+                }
+            }
+        }));
+        mirrors
+    }
+
+    fn follow(&self, image: &MetadataImage) {
+        let mut runs = self.runs.lock();
+        runs.retain(|name, run| {
+            let stays =
+                image.mirrors.get(name).is_some_and(|it| it.mirror.definition == run.definition);
+            if !stays {
+                run.stop.cancel();
+            }
+            stays
+        });
+        for (name, it) in image.mirrors.iter() {
+            runs.entry(name.clone()).or_insert_with(|| {
+                let run = self.new_run(name, it.mirror.definition.clone());
+                run.spawn(&run.stop, copier::run(run.clone()));
+                run.spawn(&run.stop, sealer::run(run.clone()));
+                run.spawn(&run.stop, keeper::run(run.clone()));
+                run.spawn(&run.stop, cut_over::run(run.clone()));
+                run
+            });
+        }
+    }
+
+    fn new_run(&self, name: &str, definition: Definition) -> Arc<Run> {
+        let owner = (self.stop.child_token(), self.tasks.clone());
+        Arc::new(Run::new(self.options.clone(), name, definition, owner))
+    }
+
+    /// A mirror that has just been created may have no tasks here yet.
+    fn run(&self, name: &str) -> Result<Arc<Run>, ApiError> {
+        let running = self.runs.lock().get(name).cloned();
+        let image = self.options.controller.image();
+        let mirror = image.mirrors.get(name).ok_or_else(|| no_such_mirror(name))?;
+        Ok(running.unwrap_or_else(|| self.new_run(name, mirror.mirror.definition.clone())))
+    }
+
+    /// What a mirror with this `definition` would copy.
+    pub async fn survey(&self, definition: Definition) -> Result<Survey, ApiError> {
+        survey::survey(&self.new_run("", definition)).await.map_err(failed)
+    }
+
+    /// The state of the mirror `name`, or of all mirrors, as all brokers report it.
+    pub async fn describe(&self, name: Option<String>) -> Result<Vec<Status>, ApiError> {
+        let all = || self.options.controller.image().mirrors.keys().cloned().collect();
+        let mut statuses = Vec::new();
+        for name in name.map_or_else(all, |name| vec![name]) {
+            statuses.extend(status::describe(&*self.run(&name)?).await);
+        }
+        Ok(statuses)
+    }
+
+    /// The offsets that the source has of a partition.
+    pub async fn offsets(&self, partition: &SourcePartition) -> Result<Range<Offset>, ApiError> {
+        verify::offsets(&*self.run(&partition.mirror)?, partition).await.map_err(failed)
+    }
+
+    /// Checksums of the source's partition from an offset on.
+    pub async fn page(&self, partition: &SourcePartition, from: Offset) -> Result<Page, ApiError> {
+        verify::page(&*self.run(&partition.mirror)?, partition, from).await.map_err(failed)
+    }
+
+    /// Responds to the encoded request of another broker.
+    pub async fn respond(&self, request: &[u8]) -> Vec<u8> {
+        peers::respond(request, |name| self.run(name).ok()).await
+    }
+
+    /// What this broker knows, for a scrape.
+    pub fn metrics(&self) -> Vec<MirrorMetrics> {
+        let runs: Vec<_> = self.runs.lock().values().cloned().collect();
+        runs.iter().map(|run| status::metrics(run)).collect()
+    }
+
+    /// Ends every task and waits for it.
+    pub async fn stop(&self) {
+        self.stop.cancel();
+        self.tasks.close();
+        self.tasks.wait().await;
+    }
+}
+
+fn failed(problem: Problem) -> ApiError {
+    ApiError::new(ErrorCode::UnknownServerError, problem.0)
+}

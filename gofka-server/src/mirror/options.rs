@@ -1,0 +1,28 @@
+//! What the mirrors need of their broker.
+
+use std::sync::Arc;
+
+use gofka_raft::Controller;
+
+use crate::clock::Clock;
+use crate::config::ServerConfig;
+use crate::coordinator::GroupCoordinator;
+use crate::partition::Partitions;
+use crate::replication::Links;
+
+/// The parts of a broker.
+#[derive(Debug)]
+pub struct MirrorOptions {
+    /// The settings of the process.
+    pub config: Arc<ServerConfig>,
+    /// Stores the mirrors.
+    pub controller: Controller,
+    /// The partitions held here.
+    pub partitions: Partitions,
+    /// Stores the copied offsets.
+    pub groups: GroupCoordinator,
+    /// Connections to other brokers.
+    pub links: Arc<dyn Links>,
+    /// The process's clocks.
+    pub clock: Clock,
+}

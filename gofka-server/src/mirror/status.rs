@@ -1,0 +1,106 @@
+//! The state of a mirror, from the reports of all brokers.
+
+use std::collections::BTreeSet;
+
+use futures_util::future::join_all;
+use gofka_core::ids::PartitionIndex;
+use gofka_mirror::State;
+use gofka_mirror::api::{PartitionReport, Status, TopicStatus};
+use gofka_mirror::cut_over::Reports;
+
+use super::peers::{self, Ask};
+use super::reports::of_led;
+use super::run::{KeeperReport, Run, keeper_of};
+use crate::metrics::{MirrorMetrics, MirrorTopicMetrics};
+
+/// Asks the leaders of `topics`, and the keeper.
+pub(super) async fn collect(run: &Run, topics: &[String]) -> (Reports, Option<KeeperReport>) {
+    let image = run.image();
+    let found: Vec<_> = topics.iter().filter_map(|name| image.topic(name)).collect();
+    let leaders = found.iter().flat_map(|topic| &topic.partitions).filter_map(|it| it.leader);
+    let nodes: BTreeSet<_> = leaders.chain(keeper_of(&image)).collect();
+    let asks: Vec<_> =
+        nodes.iter().map(|node| peers::ask(run, *node, Ask::Report(topics.to_vec()))).collect();
+    let replies = join_all(asks).await;
+    let mut reports: Reports =
+        found.iter().map(|it| (it.name.to_string(), vec![None; it.partitions.len()])).collect();
+    let mut keeper = None;
+    for (node, reply) in nodes.into_iter().zip(replies) {
+        let Some(reply) = reply else { continue };
+        for (id @ (topic, PartitionIndex(index)), report) in reply.partitions {
+            let is_leader = image.partition_by_id(id).is_some_and(|it| it.leader == Some(node));
+            let name = image.topic_names.get(&topic).filter(|_| is_leader);
+            if let Some(all) = name.and_then(|name| reports.get_mut(name.as_str())) {
+                all[index as usize] = Some(report);
+            }
+        }
+        if keeper_of(&image) == Some(node) {
+            keeper = Some(reply.keeper);
+        }
+    }
+    (reports, keeper)
+}
+
+pub(super) async fn describe(run: &Run) -> Option<Status> {
+    let image = run.image();
+    let mirror = &image.mirrors.get(&run.name)?.mirror;
+    let copies =
+        image.mirrored_topics(&run.name).filter(|(_, it)| !matches!(it.state, State::Stopped(_)));
+    let names: Vec<_> = copies.map(|(topic, _)| topic.name.to_string()).collect();
+    let (mut reports, keeper) = collect(run, &names).await;
+    let mut keeper = keeper.unwrap_or_else(|| KeeperReport {
+        problem: Some("the broker that follows the source does not respond".to_owned()),
+        ..KeeperReport::default()
+    });
+    let topics = image.mirrored_topics(&run.name).map(|(topic, it)| {
+        let name = topic.name.to_string();
+        TopicStatus {
+            partitions: reports.remove(&name).unwrap_or_else(|| without_reports(&it.state)),
+            seen: keeper.topics.remove(&name).unwrap_or_default(),
+            state: it.state.clone(),
+            name,
+        }
+    });
+    Some(Status {
+        name: run.name.clone(),
+        source: mirror.definition.source.servers.clone(),
+        state: mirror.state,
+        patterns: mirror.definition.topics.clone(),
+        topics: topics.collect(),
+        // Its topics may be newer than this image.
+        has_followed: keeper.followed_at.is_some_and(|offset| offset <= image.offset),
+        problem: keeper.problem,
+        notes: keeper.notes,
+    })
+}
+
+fn without_reports(state: &State) -> Vec<Option<PartitionReport>> {
+    vec![None; if let State::Stopped(ends) = state { ends.len() } else { 0 }]
+}
+
+/// The leaders report the lag, and the keeper reports the rest.
+pub(super) fn metrics(run: &Run) -> MirrorMetrics {
+    let (image, kept) = (run.image(), run.kept.lock().clone());
+    let is_keeper = keeper_of(&image) == Some(run.node());
+    let mut topics = Vec::new();
+    for (topic, it) in image.mirrored_topics(&run.name) {
+        let name = topic.name.to_string();
+        let mut metrics = MirrorTopicMetrics::new(topic.name.clone());
+        metrics.state = is_keeper.then(|| it.state.name());
+        if it.state.follows() {
+            for (_, report) in of_led(run, &[name]) {
+                let behind = report.source_end.map_or(0, |end| end.0 - report.high_watermark.0);
+                let (records, ms) = metrics.lag.get_or_insert_default();
+                (*records, *ms) = (records.saturating_add(behind.max(0)), report.lag_ms.max(*ms));
+                metrics.missed += report.missed;
+            }
+        } else if let Some(seen) = kept.topics.get(&name).filter(|_| is_keeper).cloned() {
+            let partitions = without_reports(&it.state);
+            metrics.left_behind = TopicStatus { name, state: it.state.clone(), partitions, seen }
+                .lag()
+                .filter(|_| matches!(it.state, State::Stopped(_)));
+        }
+        topics.push(metrics);
+    }
+    MirrorMetrics { name: run.name.as_str().into(), topics }
+}
