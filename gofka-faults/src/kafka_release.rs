@@ -123,12 +123,14 @@ impl FromStr for KafkaRelease {
     /// Accepts `3.6` and `3.6.2`.
     fn from_str(text: &str) -> Result<Self, String> {
         let numbers: Result<Vec<u8>, _> = text.trim().split('.').map(str::parse).collect();
-        match numbers.as_deref() {
-            Ok([major @ 2..=4, minor @ 0..=9] | [major @ 2..=4, minor @ 0..=9, _]) if matches!(major * 10 + minor, 21..=28 | 30..=44) => {
-                Ok(Self(major * 10 + minor))
-            }
-            _ => Err(format!("give a Kafka release from 2.1 to {}, such as 3.6", Self::CURRENT)),
+        let number = match numbers.as_deref() {
+            Ok([major @ 2..=4, minor @ 0..=9, patch @ ..]) if patch.len() < 2 => major * 10 + minor,
+            _ => 0,
+        };
+        if matches!(number, 21..=28 | 30..=44) {
+            return Ok(Self(number));
         }
+        Err(format!("give a Kafka release from 2.1 to {}, such as 3.6", Self::CURRENT))
     }
 }
 

@@ -10,11 +10,20 @@ use crate::group::types::command::{ByTopic, Commit, OffsetToCommit};
 use crate::group::types::effects::{Effects, PendingReply};
 use crate::group::types::ids::{Generation, GroupId, MemberId};
 use crate::group::types::member::MemberOf;
+use crate::group::types::record::CommittedOffset;
 use crate::group::types::reply::Reply;
 
 /// Marks a stored offset as copied. Clients get -1: with the source's epoch, Java's consumer could
 /// wait for newer metadata without end.
 const COPIED: LeaderEpoch = LeaderEpoch(-2);
+
+/// The offset as clients see it.
+pub(super) fn without_mark(mut offset: CommittedOffset) -> CommittedOffset {
+    if offset.leader_epoch == COPIED {
+        offset.leader_epoch = LeaderEpoch::NONE;
+    }
+    offset
+}
 
 impl GroupTable {
     /// Fails with `NON_EMPTY_GROUP` if the group has had members here, or has committed an offset

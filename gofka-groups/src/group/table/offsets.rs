@@ -5,11 +5,12 @@
 
 use gofka_core::coordinator::{ReplyTo, Wait};
 use gofka_core::error::ErrorCode;
-use gofka_core::ids::{LeaderEpoch, PartitionIndex, TopicId, TopicName};
+use gofka_core::ids::{PartitionIndex, TopicId, TopicName};
 use gofka_core::time::{Now, TimestampMs};
 
 use super::GroupTable;
 use super::any_group::AnyGroup;
+use super::copied_offsets::without_mark;
 use crate::group::classic::ClassicGroup;
 use crate::group::types::command::{ByTopic, Commit, Fetch, OffsetToCommit};
 use crate::group::types::effects::{Effects, PendingReply};
@@ -181,11 +182,7 @@ impl GroupTable {
             return FetchedOffset::Unstable;
         }
         match self.durable.offset(&fetch.group, topic, partition) {
-            Some(stored) => FetchedOffset::Committed(CommittedOffset {
-                // Hides the mark of a copied offset.
-                leader_epoch: stored.committed.leader_epoch.max(LeaderEpoch::NONE),
-                ..stored.committed.clone()
-            }),
+            Some(stored) => FetchedOffset::Committed(without_mark(stored.committed.clone())),
             None => FetchedOffset::None,
         }
     }
