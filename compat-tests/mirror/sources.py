@@ -12,7 +12,7 @@ from confluent_kafka import Consumer, Producer, TopicPartition
 from crc32c import crc32c
 
 # Catches a hang.
-LIMIT = int(os.environ.get("MIRROR_TEST_LIMIT", "180"))
+LIMIT = 180
 TOOLS = Path(os.environ.get("COMPAT_TOOLS", Path(__file__).parents[2] / "target/compat"))
 QUICK = ["-Xmx512m", "-XX:+UseSerialGC", "-XX:TieredStopAtLevel=1"]
 

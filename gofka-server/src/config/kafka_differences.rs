@@ -7,6 +7,7 @@ pub(super) const DIFFERENCES: &[(&str, &[&str])] = &[
         "Gofka's own",
         &[
             "broker addr: ours",
+            "broker advertised.cluster.id: ours",
             "broker advertised.rules: ours",
             "broker bootstrap: ours",
             "broker cluster.secret: ours",
@@ -16,6 +17,7 @@ pub(super) const DIFFERENCES: &[(&str, &[&str])] = &[
             "broker console.access: ours",
             "broker console.changes: ours",
             "broker durability: ours",
+            "broker faults.addr: ours",
             "broker http.addr: ours",
             "broker metrics.access: ours",
             "broker log.dir.min.free.bytes: ours",
