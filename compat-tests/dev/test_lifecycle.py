@@ -63,6 +63,8 @@ def test_nothing_is_left_however_it_ends(home, end):
     process, ready = dev("--nodes=3", "--stop-on-eof")
     assert Path(ready["directory"]).parent == home and len(processes_in(home)) == 3
     subprocess.run([GOFKA, "fault", "pause", "2", "--url", ready["faults"]], check=True)
+    paused = subprocess.run(["pgrep", "-r", "T", "-f", ready["directory"]], capture_output=True)
+    assert len(paused.stdout.split()) == 1
     if end != "eof":
         process.send_signal(end)
         process.wait()

@@ -18,7 +18,7 @@ use gofka_faults::{
     ActionError, DEV_NODE_VARIABLE, DevNode, Injector, Link, NodeAction, NodeOutcome,
     ProcessChange, ProcessRequest,
 };
-use rustix::process::{Pid, Signal, kill_process};
+use rustix::process::{Pid, Signal, WaitId, WaitIdOptions, kill_process, waitid};
 use tokio::process::{Child, Command};
 use tokio::sync::mpsc;
 use tokio::task::JoinSet;
@@ -69,6 +69,17 @@ pub(super) fn send(child: &Child, signal: Signal) {
     if let Some(pid) = child.id().and_then(|id| Pid::from_raw(id as i32)) {
         let _ = kill_process(pid, signal);
     }
+}
+
+/// Returns when all threads have stopped. If this process is killed before that, the kernel does
+/// not wake the node, and it stays behind.
+async fn pause(child: &Child) {
+    let Some(pid) = child.id().and_then(|id| Pid::from_raw(id as i32)) else { return };
+    send(child, Signal::STOP);
+    let changes = WaitIdOptions::STOPPED | WaitIdOptions::EXITED | WaitIdOptions::NOWAIT;
+    let wait = move || rustix::io::retry_on_intr(|| waitid(WaitId::Pid(pid), changes).map(drop));
+    // The only other error means that the process has ended.
+    let _ = tokio::task::spawn_blocking(wait).await;
 }
 
 impl Nodes {
@@ -233,8 +244,8 @@ impl Nodes {
             }
             (ProcessChange::Pause, Some(process)) => {
                 self.injector.set_link(node, None);
-                send(&process.child, Signal::STOP);
                 process.is_paused = true;
+                pause(&process.child).await;
                 Ok("is paused")
             }
             (ProcessChange::Resume, Some(process)) if process.is_paused => {
