@@ -12,6 +12,7 @@ mod election;
 pub mod image;
 mod leader_tasks;
 mod log;
+pub mod long_work;
 mod membership;
 mod network;
 mod node;
@@ -40,7 +41,7 @@ pub use decisions::{
 };
 pub use image::{
     BACKUP_FEATURE, BrokerImage, ConfigResource, Endpoint, MIRROR_FEATURE, MetadataImage,
-    MirrorImage, PartitionImage, ResourceKind, TIERING_FEATURE, TopicImage,
+    MirrorImage, PartitionImage, PartitionList, ResourceKind, TIERING_FEATURE, TopicImage,
 };
 pub use log::{RemovedTopics, read_stopped, replace_file};
 pub use membership::outward_address;

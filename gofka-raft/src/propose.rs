@@ -17,11 +17,13 @@ use tokio::sync::Mutex;
 
 use crate::decisions::{Decision, Environment};
 use crate::image::MetadataImage;
+use crate::long_work;
 use crate::network::Refusal;
 use crate::network::messages::{Decided, NotDecided};
 use crate::network::peers::{PeerApi, PeerError};
 use crate::node::Node;
 use crate::raft::{Command, node_of};
+use crate::record::MetadataRecord;
 use crate::requests::{ControllerRequest, Request};
 
 /// How long a request waits for a leader, and for the response.
@@ -168,7 +170,7 @@ impl Proposer {
                     Latest::Applied => Box::new(MetadataImage::clone(&node.image())),
                     Latest::Unknown => self.latest_image().await.ok_or(NotDecided::NotLeader)?,
                 };
-                let Decision { records, answer } = request.decide(&image, self.environment());
+                let Decision { records, answer } = self.decide(request, &image);
                 if records.is_empty() {
                     let end = image.offset;
                     let is_certain = pending.in_flight == 0;
@@ -189,12 +191,9 @@ impl Proposer {
                     continue;
                 }
                 let decided_at = Some(image.offset);
-                let mut command = Command { records: Vec::new(), decided_at };
-                for record in &records {
-                    image.replay(record).expect("a decision fits the image it was made from");
-                    command.records.push(record.encode());
-                }
-                image.offset = image.offset.plus(records.len() as i64);
+                let items = records.len() + image.partition_count();
+                let records = long_work::run(items, || replay(&mut image, records));
+                let command = Command { records, decided_at };
                 let end = image.offset;
                 let proposed = node.raft.client_write_ff(command).await;
                 let proposed =
@@ -252,13 +251,29 @@ impl Proposer {
         let applied = tokio::time::timeout(APPLY_TIMEOUT, self.node.applied(end)).await;
         applied.map_err(|_| NotDecided::NotLeader)?;
         let image = self.node.image();
-        let Decision { records, answer } = request.decide(&image, self.environment());
+        let Decision { records, answer } = self.decide(request, &image);
         Ok(records.is_empty().then_some((answer, image.offset)))
     }
 
-    fn environment(&self) -> Environment<'_> {
-        Environment { fixed: &self.fixed, node: self.node.id, new_id: &*self.new_id }
+    fn decide<R: ControllerRequest>(
+        &self,
+        request: &R,
+        image: &MetadataImage,
+    ) -> Decision<R::Response> {
+        let environment =
+            Environment { fixed: &self.fixed, node: self.node.id, new_id: &*self.new_id };
+        long_work::run(image.partition_count(), || request.decide(image, environment))
     }
+}
+
+/// Applies the records of a decision to `image`, and returns them encoded.
+fn replay(image: &mut MetadataImage, records: Vec<MetadataRecord>) -> Vec<Vec<u8>> {
+    image.offset = image.offset.plus(records.len() as i64);
+    let encode = |record: MetadataRecord| {
+        image.replay(&record).expect("a decision fits the image it was made from");
+        record.encode()
+    };
+    records.into_iter().map(encode).collect()
 }
 
 /// Retriable for every client: Kafka's error for a request that was not forwarded in time.

@@ -24,6 +24,7 @@ pub mod mirror;
 pub mod net;
 pub mod partition;
 mod platform;
+mod quorum_runtime;
 pub mod registry;
 pub mod replication;
 #[cfg(feature = "commands")]

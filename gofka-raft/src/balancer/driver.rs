@@ -11,7 +11,7 @@ use gofka_core::time::MonotonicMs;
 use super::settings::{Mode, Settings};
 use super::survey::{DiskReport, Situation, Survey};
 use crate::decisions::{copying, is_over};
-use crate::image::BrokerImage;
+use crate::image::{BrokerImage, PartitionId};
 use crate::request_types::{BalancerChange, BalancerMove};
 
 /// After this time, a plan is recomputed with new sizes and disk space.
@@ -20,8 +20,13 @@ const PLAN_LIFETIME: Duration = Duration::from_secs(60);
 const RETRY_PAUSE: Duration = Duration::from_millis(250);
 /// How often continuous balancing checks whether a node that is down has timed out.
 const TIMEOUT_CHECK: Duration = Duration::from_secs(1);
-/// The most moves in one request. Only changes of leaders come in such numbers.
-const MOVES_PER_STEP: usize = 100;
+/// The most moves in one request. Only changes of leaders and small copies come in such numbers.
+const MOVES_PER_STEP: usize = 256;
+/// A copy of at least this size takes one of `replica.balancing.concurrent.moves`. A smaller one
+/// takes its share, because it ends in less time than a step takes.
+const FULL_COPY_BYTES: u64 = 1 << 20;
+/// The least that a copy counts for, which limits their number.
+const COPY_BYTES_MIN: u64 = FULL_COPY_BYTES / 64;
 
 /// What the caller does next.
 #[derive(Debug, PartialEq, Eq)]
@@ -63,6 +68,8 @@ struct Schedule {
     assumptions: Assumptions,
     /// The moves that have not been sent to the controller.
     moves: VecDeque<BalancerMove>,
+    /// What the copy of each planned partition counts for.
+    copy_bytes: BTreeMap<PartitionId, u64>,
     /// The cluster will have changed when all moves have finished, so a new plan is due then.
     has_work: bool,
     expires: MonotonicMs,
@@ -82,10 +89,13 @@ impl Driver {
     /// The next step.
     pub fn next(&mut self, situation: &Situation<'_>, now: MonotonicMs) -> Step {
         let Situation { image, state, settings, .. } = situation;
-        let (generation, limit) = (state.generation, settings.concurrent_moves);
+        let generation = state.generation;
         let has_completed = state.moving.iter().any(|id| is_over(image, *id));
         let moves = if state.is_paused { Vec::new() } else { self.next_moves(situation, now) };
         if has_completed || !moves.is_empty() {
+            // The controller starts fewer if others have started since this image.
+            let copies = moves.iter().filter(|one| one.added().next().is_some()).count();
+            let limit = copying(image, state).count() + copies;
             return Step::Change(BalancerChange::Advance { generation, moves, limit });
         }
         let is_continuous = settings.mode == Mode::Continuous;
@@ -139,10 +149,12 @@ impl Driver {
             is_done || has_changed || now >= it.expires
         });
         let Some(schedule) = &mut self.schedule else { return Vec::new() };
-        let mut slots = settings.concurrent_moves.saturating_sub(copying(image, state));
+        let bytes_of = |id| schedule.copy_bytes.get(&id).copied().unwrap_or(FULL_COPY_BYTES);
+        let used = copying(image, state).map(bytes_of).sum();
+        let mut free = (settings.concurrent_moves as u64 * FULL_COPY_BYTES).saturating_sub(used);
         let fits = |one: &&BalancerMove| {
-            let needed = usize::from(one.added().next().is_some());
-            slots.checked_sub(needed).inspect(|left| slots = *left).is_some()
+            let needed = one.added().next().map_or(0, |_| bytes_of(one.partition));
+            free.checked_sub(needed).inspect(|left| free = *left).is_some()
         };
         let count = schedule.moves.iter().take(MOVES_PER_STEP).take_while(fits).count();
         schedule.moves.drain(..count).collect()
@@ -156,11 +168,16 @@ impl Driver {
         now: MonotonicMs,
     ) -> Option<BalancerChange> {
         let Situation { image, state, settings, .. } = situation;
-        let moves: VecDeque<BalancerMove> = survey.moves().collect();
+        let counted = |(one, bytes): (BalancerMove, Option<u64>)| {
+            let bytes = bytes.unwrap_or(FULL_COPY_BYTES);
+            let counted = (one.partition, bytes.clamp(COPY_BYTES_MIN, FULL_COPY_BYTES));
+            (one, counted)
+        };
+        let (moves, copy_bytes): (VecDeque<_>, _) = survey.moves().map(counted).unzip();
         let has_work = !moves.is_empty() || !state.moving.is_empty();
         let expires = now.after(if has_work { PLAN_LIFETIME } else { self.longer_pause() });
         let assumptions = Assumptions::of(situation);
-        self.schedule = Some(Schedule { assumptions, moves, has_work, expires });
+        self.schedule = Some(Schedule { assumptions, moves, copy_bytes, has_work, expires });
         self.last_check = Some((now, situation.lost.clone()));
         let is_drained = || state.draining.iter().all(|node| !image.has_replicas_on(*node));
         let is_done = state.is_running && !has_work && survey.waits.is_empty() && is_drained();

@@ -67,12 +67,14 @@ pub struct Survey {
     without_space: BTreeMap<NodeId, Vec<usize>>,
     /// The ID of each topic of `cluster`.
     topics: Vec<TopicId>,
+    /// The brokers whose reports it has, and those that are down.
+    reporters: BTreeSet<NodeId>,
 }
 
 impl Situation<'_> {
     /// Whether reassignments are copying that the balancer has not started.
     pub(super) fn has_other_moves(&self) -> bool {
-        self.image.topics.values().any(|topic| {
+        self.image.unsteady_topics().any(|topic| {
             (0..).map(PartitionIndex).zip(&topic.partitions).any(|(index, partition)| {
                 self.image.is_copying(partition) && !self.state.moving.contains(&(topic.id, index))
             })
@@ -108,7 +110,9 @@ impl Situation<'_> {
                 without_space.entry(node).or_default().push(position);
             }
         }
-        Survey { cluster, plan, waits, stalled, without_space, topics }
+        let down = self.image.brokers.keys().filter(|node| !self.image.is_live(**node));
+        let reporters = reports.keys().chain(down).copied().collect();
+        Survey { cluster, plan, waits, stalled, without_space, topics, reporters }
     }
 
     /// The nodes that the balancer's moves copy to.
@@ -233,13 +237,21 @@ fn sizes<'a>(
 }
 
 impl Survey {
-    /// The moves of the plan, for the controller.
-    pub(super) fn moves(&self) -> impl Iterator<Item = BalancerMove> {
+    /// The moves of the plan, for the controller, each with the size of its partition if all its
+    /// live brokers have reported.
+    pub(super) fn moves(&self) -> impl Iterator<Item = (BalancerMove, Option<u64>)> {
         let ids = |nodes: &[i32]| nodes.iter().copied().map(NodeId).collect();
         self.plan.moves.iter().map(move |one| {
-            let Partition { topic, index, replicas, .. } = &self.cluster.partitions[one.partition];
+            let Partition { topic, index, replicas, bytes, .. } =
+                &self.cluster.partitions[one.partition];
             let partition = (self.topics[*topic], PartitionIndex(*index));
-            BalancerMove { partition, from: ids(replicas), to: ids(&one.to) }
+            (
+                BalancerMove { partition, from: ids(replicas), to: ids(&one.to) },
+                replicas
+                    .iter()
+                    .all(|node| self.reporters.contains(&NodeId(*node)))
+                    .then_some(*bytes),
+            )
         })
     }
 

@@ -19,6 +19,8 @@ struct TestBed {
     absences: Absences,
     now: MonotonicMs,
     full: Option<NodeId>,
+    /// The size of each partition.
+    bytes: u64,
 }
 
 impl TestBed {
@@ -31,7 +33,7 @@ impl TestBed {
         assert!(!cluster.image.balancer().is_running, "there is nothing to balance yet");
         cluster.create(&[NewTopic { partitions: Some(12), ..topic("orders") }]).remove(0).unwrap();
         let (driver, absences) = (Driver::default(), Absences::default());
-        Self { cluster, driver, absences, now: MonotonicMs(0), full: None }
+        Self { cluster, driver, absences, now: MonotonicMs(0), full: None, bytes: 1 << 20 }
     }
 
     fn change(&mut self, change: &BalancerChange) -> usize {
@@ -44,7 +46,12 @@ impl TestBed {
                 let without_space = [("orders".to_owned(), (0..12).collect())].into();
                 DiskReport { without_space, ..DiskReport::default() }
             } else {
-                DiskReport { space: DiskSpace::UNLIMITED, ..DiskReport::default() }
+                let sizes = [("orders".to_owned(), (0..12).map(|it| (it, self.bytes)).collect())];
+                DiskReport {
+                    space: DiskSpace::UNLIMITED,
+                    sizes: sizes.into(),
+                    ..DiskReport::default()
+                }
             }
         };
         self.cluster.image.live_brokers().map(|it| (it.id, report(it.id))).collect()
@@ -82,7 +89,7 @@ impl TestBed {
     }
 
     fn partitions(&self) -> Vec<PartitionImage> {
-        self.cluster.image.topic("orders").unwrap().partitions.clone()
+        self.cluster.image.topic("orders").unwrap().partitions.to_vec()
     }
 
     fn moving(&self) -> usize {
@@ -274,4 +281,15 @@ fn a_decommission_names_a_full_target_and_chooses_another_one() {
     bed.settle();
     let replicas: Vec<usize> = bed.loads().into_iter().map(|(replicas, _)| replicas).collect();
     assert_eq!(replicas, [0, 12, 12, 0, 12]);
+}
+
+#[test]
+fn small_partitions_share_a_move() {
+    for (bytes, moving) in [(5 << 20, 1), (1 << 20, 1), (300_000, 3), (0, 9)] {
+        let mut bed =
+            TestBed { bytes, ..TestBed::new(&[("replica.balancing.concurrent.moves", "1")]) };
+        bed.cluster.join(3);
+        bed.drive();
+        assert_eq!(bed.moving(), moving, "{bytes} bytes");
+    }
 }

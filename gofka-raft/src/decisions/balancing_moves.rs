@@ -23,7 +23,7 @@ pub(super) fn start(
     if moves.is_empty() || is_growing(&draft.image, environment, state) {
         return 0;
     }
-    let (mut started, mut copying) = (0, copying(&draft.image, state));
+    let (mut started, mut copying) = (0, copying(&draft.image, state).count());
     for one in moves {
         if state.moving.contains(&one.partition) && is_reversal(&draft.image, one) {
             revert_one(draft, environment, one.partition);
@@ -51,10 +51,13 @@ pub(super) fn start(
     started
 }
 
-/// How many of the balancer's moves are copying. A move that waits for a node holds up no other.
-pub(crate) fn copying(image: &MetadataImage, state: &BalancerState) -> usize {
-    let moving = state.moving.iter().filter_map(|id| image.partition_by_id(*id));
-    moving.filter(|partition| image.is_copying(partition)).count()
+/// The balancer's moves that are copying. A move that waits for a node holds up no other.
+pub(crate) fn copying(
+    image: &MetadataImage,
+    state: &BalancerState,
+) -> impl Iterator<Item = PartitionId> {
+    let moving = state.moving.iter().copied();
+    moving.filter(|id| image.partition_by_id(*id).is_some_and(|now| image.is_copying(now)))
 }
 
 /// Whether the controller is about to add replicas, which a plan cannot know of. Draining does not

@@ -93,9 +93,10 @@ pub fn balance_leaders(
     environment: Environment<'_>,
     most: usize,
 ) -> Decision<bool> {
-    let mut records = partition_change::revise(
+    let mut records = partition_change::revise_until(
         image,
         environment,
+        most.saturating_add(1),
         |partition| !prefers(partition),
         |revision| revision.election = Election::Preferred,
     );

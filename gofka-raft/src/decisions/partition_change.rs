@@ -313,10 +313,24 @@ pub(super) fn revise(
     concerned: impl Fn(&PartitionImage) -> bool,
     wish: impl Fn(&mut Revision<'_>),
 ) -> Vec<MetadataRecord> {
+    revise_until(image, environment, usize::MAX, concerned, wish)
+}
+
+/// The same, up to the topic with which there are `enough` records.
+pub(super) fn revise_until(
+    image: &MetadataImage,
+    environment: Environment<'_>,
+    enough: usize,
+    concerned: impl Fn(&PartitionImage) -> bool,
+    wish: impl Fn(&mut Revision<'_>),
+) -> Vec<MetadataRecord> {
     let mut records = Vec::new();
     // Most topics have the same settings, and there may be thousands of them.
     let mut latest: Option<((&ConfigMap, usize), Rules<'_>)> = None;
     for topic in image.topics.values() {
+        if records.len() >= enough {
+            break;
+        }
         if !topic.partitions.iter().any(&concerned) {
             continue;
         }

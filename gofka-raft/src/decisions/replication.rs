@@ -1,5 +1,6 @@
 //! The default replication factor of a topic, and raising it when brokers join.
 
+use std::cell::LazyCell;
 use std::collections::BTreeMap;
 
 use gofka_core::config::{ConfigSource, Setting, broker_key, broker_setting};
@@ -124,16 +125,21 @@ pub(crate) fn raise_replication(
     environment: Environment<'_>,
     most: usize,
 ) -> Decision<usize> {
-    let partitions = || image.topics.values().flat_map(|topic| &topic.partitions);
+    let partitions = || image.unsteady_topics().flat_map(|topic| &topic.partitions);
     let copied = |partition: &&PartitionImage| !partition.adding.is_empty();
     let is_there =
         |partition: &&PartitionImage| partition.adding.iter().all(|node| image.is_live(*node));
     let mut copying = partitions().filter(copied).filter(is_there).count();
     let mut records = Vec::new();
     let mut left = partitions().filter(copied).count();
-    let mut load = Load::of(image);
+    let mut load = LazyCell::new(|| Load::of(image));
     for topic in image.topics.values() {
         let Some(copies) = target(image, environment, topic.name.as_str()) else { continue };
+        let all = &topic.partitions;
+        let are_registered = all.brokers().all(|node| image.brokers.contains_key(&node));
+        if all.are_steady() && are_registered && all.fewest_copies() >= Some(copies) {
+            continue;
+        }
         for (index, now) in (0..).zip(&topic.partitions) {
             // With fewer replicas than before, the move also waits for those that stay.
             let fewer = now.adding.len() < now.removing.len();
@@ -326,7 +332,7 @@ mod tests {
         cluster.fence(2);
         raise(&mut cluster, 2);
         let partitions = |cluster: &Cluster| -> Vec<PartitionImage> {
-            cluster.image.topics.values().flat_map(|topic| topic.partitions.clone()).collect()
+            cluster.image.topics.values().flat_map(|topic| topic.partitions.to_vec()).collect()
         };
         let copied = partitions(&cluster).into_iter().filter(|it| !it.adding.is_empty());
         assert_eq!(copied.count(), 4, "two wait for it, and two others have begun");

@@ -89,7 +89,8 @@ mod tests {
             isr: isr.iter().copied().map(NodeId).collect(),
             ..PartitionImage::default()
         };
-        let partitions = [&[2, 0][..], &[0, 1, 2], &[0, 1], &[2]].map(partition).into();
+        let partitions =
+            [&[2, 0][..], &[0, 1, 2], &[0, 1], &[2]].into_iter().map(partition).collect();
         let topic = TopicImage { id: TopicId::NONE, name: TopicName::new("a"), partitions };
         let topics = BTreeMap::from([(topic.name.clone(), topic.into())]).into();
         let image = MetadataImage { topics, ..MetadataImage::default() };

@@ -149,7 +149,6 @@ impl MetadataImage {
 
     /// Whether any partition has a replica on `node`.
     pub fn has_replicas_on(&self, node: NodeId) -> bool {
-        let mut partitions = self.topics.values().flat_map(|topic| &topic.partitions);
-        partitions.any(|partition| partition.replicas.contains(&node))
+        self.topics.values().any(|topic| topic.partitions.brokers().any(|it| it == node))
     }
 }

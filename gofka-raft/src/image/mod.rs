@@ -5,11 +5,14 @@
 mod backup;
 mod balancer;
 mod mirrors;
+mod partition;
+mod partition_list;
 mod recovery;
 mod replay;
 mod replicas;
 mod schema_store;
 mod tiering;
+mod topic_changes;
 pub mod trust;
 
 use std::collections::BTreeMap;
@@ -20,20 +23,20 @@ use gofka_auth::sasl::{DelegationTokens, NOBODY, ScramUsers};
 use gofka_core::config::{
     ConfigLayers, OfTopic, Setting, StaticConfig, TopicConfig, broker_setting,
 };
-use gofka_core::ids::{
-    LeaderEpoch, NodeId, Offset, PartitionEpoch, PartitionIndex, ProducerId, TopicId, TopicName,
-    Uuid,
-};
+use gofka_core::ids::{NodeId, Offset, PartitionIndex, ProducerId, TopicId, TopicName, Uuid};
 use gofka_core::quota::Quotas;
 
 use serde::{Deserialize, Serialize};
 
 pub use balancer::{BalancerState, PartitionId};
 pub use mirrors::MIRROR_FEATURE;
+pub use partition::{LOST_DIRECTORY, PartitionImage};
+pub use partition_list::PartitionList;
 pub use recovery::{RecoveryWaits, Returned};
 pub use replay::ReplayError;
 pub(crate) use schema_store::marks_schema_store;
 pub use tiering::{BACKUP_FEATURE, BucketState, StoreAccess, StoredLogs, TIERING_FEATURE};
+pub use topic_changes::TopicChanges;
 use trust::Trust;
 
 /// Settings of one resource: Kafka's names, values as text.
@@ -159,40 +162,7 @@ pub struct TopicImage {
     /// Its name.
     pub name: TopicName,
     /// Its partitions, the index being the position.
-    pub partitions: Vec<PartitionImage>,
-}
-
-/// Stands for the directory of a replica that its broker has lost with it, as in Kafka.
-pub const LOST_DIRECTORY: Uuid = Uuid::from_u128(1);
-
-/// A partition.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-pub struct PartitionImage {
-    /// The assigned brokers, the preferred leader first.
-    pub replicas: Vec<NodeId>,
-    /// The replicas that have all committed records.
-    pub isr: Vec<NodeId>,
-    /// Eligible leaders outside the ISR (KIP-966): they have everything that was acknowledged, and
-    /// while there are any, nothing more is.
-    pub elr: Vec<NodeId>,
-    /// Former members of the ISR whose logs are compared if no replica is known to be complete
-    /// (KIP-966), in the order in which they left. Without [`crate::RECOVERY_FEATURE`] it is only
-    /// the last leader of a partition that has none.
-    pub last_known_elr: Vec<NodeId>,
-    /// Replicas on their way in.
-    pub adding: Vec<NodeId>,
-    /// Replicas on their way out.
-    pub removing: Vec<NodeId>,
-    /// The directory of each replica, in the order of `replicas`.
-    pub directories: Vec<Uuid>,
-    /// The leader, if there is one.
-    pub leader: Option<NodeId>,
-    /// Raised at each election.
-    pub leader_epoch: LeaderEpoch,
-    /// The epoch of the last election that may have lost acknowledged records.
-    pub unclean_epoch: Option<LeaderEpoch>,
-    /// Raised at each change.
-    pub partition_epoch: PartitionEpoch,
+    pub partitions: PartitionList,
 }
 
 /// Marks a slow broker among the features of its registration. Earlier releases keep the mark and
@@ -208,42 +178,6 @@ impl BrokerImage {
     /// Whether the controller has found its network too slow, and not quick again since.
     pub fn is_slow(&self) -> bool {
         self.features.contains_key(SLOW_NETWORK)
-    }
-}
-
-impl PartitionImage {
-    /// Whether replicas are on their way in or out.
-    pub fn is_reassigning(&self) -> bool {
-        !self.adding.is_empty() || !self.removing.is_empty()
-    }
-
-    /// The replicas that the partition has when its reassignment has finished.
-    pub fn target_replicas(&self) -> impl Iterator<Item = NodeId> + '_ {
-        self.replicas.iter().copied().filter(|node| !self.removing.contains(node))
-    }
-
-    /// The replicas that it had before the reassignment that is in progress.
-    pub fn original_replicas(&self) -> impl Iterator<Item = NodeId> + '_ {
-        self.replicas.iter().copied().filter(|node| !self.adding.contains(node))
-    }
-
-    /// Whether `node` has lost its copy with the log directory that it lay in.
-    pub fn is_lost(&self, node: NodeId) -> bool {
-        let position = self.replicas.iter().position(|replica| *replica == node);
-        position.and_then(|at| self.directories.get(at)) == Some(&LOST_DIRECTORY)
-    }
-
-    /// The replication factor, without the replicas that are still being added.
-    pub fn copies(&self) -> usize {
-        self.replicas.len().saturating_sub(self.adding.len())
-    }
-
-    /// How many replicas must be in sync before the leader may acknowledge anything, if the topic
-    /// requires `min_insync`. It exceeds the ISR's size while the controller relies on a replica
-    /// outside the ISR, which would miss those records (KIP-966).
-    pub fn insync_needed(&self, min_insync: usize) -> usize {
-        let counted_on = if self.elr.is_empty() { 0 } else { self.isr.len() + 1 };
-        min_insync.min(self.copies()).max(counted_on)
     }
 }
 
@@ -338,8 +272,12 @@ impl MetadataImage {
 
     /// The replication factor of `topic`; 1 if there is no such topic.
     pub fn replicas_of(&self, topic: &str) -> usize {
-        let partitions = self.topic(topic).map(|topic| topic.partitions.iter());
-        partitions.and_then(|all| all.map(PartitionImage::copies).min()).unwrap_or(1)
+        self.topic(topic).and_then(|topic| topic.partitions.fewest_copies()).unwrap_or(1)
+    }
+
+    /// The topics with a partition that is not [steady](PartitionImage::is_steady).
+    pub fn unsteady_topics(&self) -> impl Iterator<Item = &Arc<TopicImage>> {
+        self.topics.values().filter(|topic| !topic.partitions.are_steady())
     }
 
     /// The automatic replication factor: the number of live brokers, up to 3.

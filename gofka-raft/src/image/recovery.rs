@@ -31,7 +31,7 @@ impl MetadataImage {
     pub fn leaderless(
         &self,
     ) -> impl Iterator<Item = (&TopicImage, PartitionIndex, &PartitionImage)> {
-        self.topics.values().flat_map(|topic| {
+        self.unsteady_topics().flat_map(|topic| {
             let all = (0..).map(PartitionIndex).zip(&topic.partitions);
             let leaderless = all.filter(|(_, partition)| partition.leader.is_none());
             leaderless.map(move |(index, partition)| (&**topic, index, partition))

@@ -30,7 +30,7 @@ impl MetadataImage {
             }
             MetadataRecord::Topic { name, id } => {
                 Arc::make_mut(&mut self.topic_names).insert(*id, name.clone());
-                let topic = TopicImage { id: *id, name: name.clone(), partitions: Vec::new() };
+                let topic = TopicImage { id: *id, name: name.clone(), partitions: <_>::default() };
                 Arc::make_mut(&mut self.topics).insert(name.clone(), Arc::new(topic));
             }
             MetadataRecord::Partition { topic, index, partition } => {
@@ -122,7 +122,7 @@ impl MetadataImage {
         let partitions = &mut self.topic_to_change(topic)?.partitions;
         let position = usize::try_from(index.0).unwrap_or(usize::MAX);
         match position.cmp(&partitions.len()) {
-            Ordering::Less => partitions[position] = partition.clone(),
+            Ordering::Less => drop(partitions.change(position, |old| old.clone_from(partition))),
             Ordering::Equal => partitions.push(partition.clone()),
             Ordering::Greater => {
                 return Err(ReplayError(format!("partition {index} of topic id {topic}")));
@@ -138,35 +138,9 @@ impl MetadataImage {
         change: &PartitionChange,
     ) -> Result {
         let position = usize::try_from(index.0).unwrap_or(usize::MAX);
-        let partition = self
-            .topic_to_change(topic)?
-            .partitions
-            .get_mut(position)
-            .ok_or_else(|| ReplayError(format!("partition {index} of topic id {topic}")))?;
-        let set = |target: &mut Vec<_>, source: &Option<Vec<_>>| {
-            if let Some(source) = source {
-                target.clone_from(source);
-            }
-        };
-        set(&mut partition.isr, &change.isr);
-        set(&mut partition.replicas, &change.replicas);
-        set(&mut partition.removing, &change.removing);
-        set(&mut partition.adding, &change.adding);
-        set(&mut partition.elr, &change.elr);
-        set(&mut partition.last_known_elr, &change.last_known_elr);
-        if let Some(directories) = &change.directories {
-            partition.directories.clone_from(directories);
-        }
-        if let Some(leader) = change.leader {
-            partition.leader = leader;
-            partition.leader_epoch.0 += 1;
-        }
-        if let Some(epoch) = change.unclean_epoch {
-            partition.leader_epoch = partition.leader_epoch.max(epoch);
-            partition.unclean_epoch = Some(partition.leader_epoch);
-        }
-        partition.partition_epoch.0 += 1;
-        Ok(())
+        let partitions = &mut self.topic_to_change(topic)?.partitions;
+        let changed = partitions.change(position, |partition| partition.apply(change));
+        changed.ok_or_else(|| ReplayError(format!("partition {index} of topic id {topic}")))
     }
 
     fn replay_remove_topic(&mut self, id: TopicId) -> Result {
@@ -325,6 +299,34 @@ impl MetadataImage {
             self.all_stored_logs().map(|(id, log)| MetadataRecord::StoredLog(id, log.clone()));
         let is_used = self.bucket != Arc::default();
         logs.chain(is_used.then(|| MetadataRecord::Bucket(self.bucket.clone())))
+    }
+}
+
+impl PartitionImage {
+    fn apply(&mut self, change: &PartitionChange) {
+        let set = |target: &mut Vec<_>, source: &Option<Vec<_>>| {
+            if let Some(source) = source {
+                target.clone_from(source);
+            }
+        };
+        set(&mut self.isr, &change.isr);
+        set(&mut self.replicas, &change.replicas);
+        set(&mut self.removing, &change.removing);
+        set(&mut self.adding, &change.adding);
+        set(&mut self.elr, &change.elr);
+        set(&mut self.last_known_elr, &change.last_known_elr);
+        if let Some(directories) = &change.directories {
+            self.directories.clone_from(directories);
+        }
+        if let Some(leader) = change.leader {
+            self.leader = leader;
+            self.leader_epoch.0 += 1;
+        }
+        if let Some(epoch) = change.unclean_epoch {
+            self.leader_epoch = self.leader_epoch.max(epoch);
+            self.unclean_epoch = Some(self.leader_epoch);
+        }
+        self.partition_epoch.0 += 1;
     }
 }
 

@@ -26,6 +26,7 @@ use super::divergence::Divergence;
 use super::durable::{CommitMark, Committed, QuorumState, QuorumStateFile};
 use super::log_file::LogFile;
 use super::{recover, reserve};
+use crate::long_work;
 use crate::raft::{Entry, LogId, StorageError, Types, Vote};
 use crate::start_error::StartError;
 
@@ -186,7 +187,7 @@ impl LogStore {
             }
             Ok(())
         };
-        self.shared.disk_space.wait_for(purge).await
+        self.shared.disk_space.wait_for(|| long_work::blocking(purge)).await
     }
 
     /// The space on its disk.
@@ -287,8 +288,8 @@ impl RaftLogStorage<Types> for LogStore {
         // Raft has waited until the entries that it wrote before are synced.
         let mut changed = self.shared.quorum.lock().clone();
         changed.set_vote(vote);
-        let written =
-            self.shared.disk_space.wait_for(|| self.shared.quorum_file.write(&changed)).await;
+        let write = || long_work::blocking(|| self.shared.quorum_file.write(&changed));
+        let written = self.shared.disk_space.wait_for(write).await;
         written.map_err(|error| StorageIOError::write_vote(&error))?;
         *self.shared.quorum.lock() = changed;
         Ok(())
@@ -322,11 +323,14 @@ impl RaftLogStorage<Types> for LogStore {
         let leader = self.shared.quorum.lock().voted_id;
         // Each try writes the same bytes: the power may go between two of them.
         let now = (self.shared.clock)().wall;
-        let written = self.shared.disk_space.wait_for(|| {
+        let append = || {
             let mut log = self.shared.log.lock();
             log.append(&entries, leader, now)?;
             Ok(log.unsynced())
-        });
+        };
+        let records =
+            usize::try_from(entries.iter().map(super::entry::offsets_of).sum::<i64>()).unwrap_or(0);
+        let written = self.shared.disk_space.wait_for(|| long_work::run(records, append));
         let file = written.await.map_err(|error| StorageIOError::write_logs(&error))?;
         let job = SyncJob::Appended { file, done };
         self.shared.syncs.send(job).map_err(|_| {
@@ -343,8 +347,8 @@ impl RaftLogStorage<Types> for LogStore {
             ));
             return Err(StorageIOError::write_logs(&refused).into());
         }
-        let truncated =
-            self.shared.disk_space.wait_for(|| self.shared.log.lock().truncate(from.index)).await;
+        let truncate = || long_work::blocking(|| self.shared.log.lock().truncate(from.index));
+        let truncated = self.shared.disk_space.wait_for(truncate).await;
         truncated.map_err(|error| StorageIOError::write_logs(&error).into())
     }
 

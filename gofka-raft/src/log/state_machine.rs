@@ -19,6 +19,7 @@ use tokio::sync::watch;
 use super::snapshot::{self, Newest, Stored};
 use super::{LogStore, entry};
 use crate::image::MetadataImage;
+use crate::long_work;
 use crate::raft::{Applied, Entry, LogId, SnapshotMeta, StorageError, StoredMembership, Types};
 use crate::record::MetadataRecord;
 use crate::start_error::StartError;
@@ -160,13 +161,16 @@ impl RaftStateMachine<Types> for StateMachine {
         I: IntoIterator<Item = Entry> + OptionalSend,
         I::IntoIter: OptionalSend,
     {
-        let mut results = Vec::new();
-        for entry in entries {
-            let applied = self
-                .apply_one(&entry)
-                .map_err(|what| StorageIOError::apply(entry.log_id, &io::Error::other(what)))?;
-            results.push(applied);
-        }
+        let entries: Vec<Entry> = entries.into_iter().collect();
+        let records = usize::try_from(entries.iter().map(entry::offsets_of).sum::<i64>());
+        // A change of one partition copies its whole topic.
+        let items = records.unwrap_or(0) + self.image.partition_count();
+        let results = long_work::run(items, || {
+            let apply = |entry: &Entry| self.apply_one(entry).map_err(|what| (entry.log_id, what));
+            entries.iter().map(apply).collect::<Result<Vec<_>, _>>()
+        });
+        let results =
+            results.map_err(|(id, what)| StorageIOError::apply(id, &io::Error::other(what)))?;
         self.images.send_replace(Arc::new(self.image.clone()));
         Ok(results)
     }
@@ -196,13 +200,18 @@ impl RaftStateMachine<Types> for StateMachine {
             StorageError::from(StorageIOError::write_snapshot(Some(meta.signature()), error))
         };
         let bytes = Bytes::from(snapshot.into_inner());
-        let (inner, image) = snapshot::decode(bytes.clone(), &self.image.cluster_id)
+        let decode = || snapshot::decode(bytes.clone(), &self.image.cluster_id);
+        let (inner, image) = long_work::blocking(decode)
             .map_err(|what| failed(&io::Error::new(io::ErrorKind::InvalidData, what)))?;
         let store = || {
             let stored = snapshot::store(&self.dir, &bytes, &inner, image.offset)?;
             self.newest.replace(&self.dir, stored)
         };
-        self.log.disk_space().wait_for(store).await.map_err(|error| failed(&error))?;
+        self.log
+            .disk_space()
+            .wait_for(|| long_work::blocking(store))
+            .await
+            .map_err(|error| failed(&error))?;
         if let Some(id) = inner.last_log_id {
             self.log.note_snapshot(id.index, image.offset);
             self.log.purge_covered().await.map_err(|error| failed(&error))?;
@@ -215,8 +224,9 @@ impl RaftStateMachine<Types> for StateMachine {
     }
 
     async fn get_current_snapshot(&mut self) -> Result<Option<Snapshot<Types>>, StorageError> {
-        let read =
-            self.log.disk_space().wait_for(|| self.newest.read(&self.image.cluster_id)).await;
+        let read = || self.newest.read(&self.image.cluster_id);
+        let items = self.image.partition_count();
+        let read = self.log.disk_space().wait_for(|| long_work::run(items, read)).await;
         let read = match read {
             Err(error) if error.kind() == io::ErrorKind::InvalidData => {
                 tracing::warn!("{error}. Replacing it with a new snapshot");

@@ -100,7 +100,8 @@ async fn check(node: &Node, proposer: &Proposer, broker: NodeId) {
     if !is_slow(node, broker).await || node.leading_term().await.is_none() {
         return;
     }
-    let partitions = partitions_that_can_spare(&node.image(), broker, (node.id, &proposer.fixed));
+    let find = || partitions_that_can_spare(&node.image(), broker, (node.id, &proposer.fixed));
+    let partitions = crate::long_work::run(image.partition_count(), find);
     if partitions.is_empty() {
         return;
     }

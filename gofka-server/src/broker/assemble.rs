@@ -19,7 +19,9 @@ use gofka_storage::{DirOptions, LogDirs, RestoreTarget};
 use tokio_util::sync::CancellationToken;
 
 use super::join::{self, JoiningNode, Membership};
-use super::{RunError, cluster_id, initial_users, limits, options, registration, systemd};
+use super::{
+    RunError, cluster_id, initial_users, limits, options, recovery_threads, registration, systemd,
+};
 use crate::audit::Audit;
 use crate::client_quotas::ClientQuotas;
 use crate::clock::Clock;
@@ -41,6 +43,7 @@ use crate::mirror::{MirrorOptions, Mirrors};
 use crate::partition::{
     FetchSessionTable, Partitions, PartitionsOptions, ProducerIds, RemoteStore,
 };
+use crate::quorum_runtime::QuorumRuntime;
 use crate::registry::Schemas;
 use crate::replication::{Links, Replication, ReplicationOptions};
 use crate::security::plain_clients::PlainClients;
@@ -63,12 +66,17 @@ pub(super) struct Common {
     pub(super) clock: Clock,
     pub(super) metrics: Arc<Metrics>,
     pub(super) logging: Logging,
+    pub(super) quorum: QuorumRuntime,
     store: RemoteStore,
     store_connection: Arc<tiered::Connection>,
 }
 
 impl Common {
-    pub(super) fn new(config: ServerConfig, logging: Logging) -> Result<Self, RunError> {
+    pub(super) fn new(
+        config: ServerConfig,
+        logging: Logging,
+        quorum: QuorumRuntime,
+    ) -> Result<Self, RunError> {
         let dirs = config.log_dirs.iter().chain([&config.raft_dir]);
         RestoreTarget::check_finished(dirs).map_err(RunError::new)?;
         let clock = Clock::start();
@@ -78,6 +86,7 @@ impl Common {
             clock,
             metrics: Arc::new(Metrics::new()),
             logging,
+            quorum,
             store,
             store_connection,
         })
@@ -198,7 +207,7 @@ impl Metadata {
             clock: Arc::new(move || clock.now()),
             new_id: Arc::new(gofka_storage::new_id),
             // Connections that carry nothing else show at once which answers have arrived.
-            peers: Arc::new(port.calls.apart()),
+            peers: Arc::new(common.quorum.peers(port.calls.apart())),
             rpc_server: port.served.rpc_server.clone(),
             address: port.address.to_string(),
             role: join::role(config.role),
@@ -206,7 +215,7 @@ impl Metadata {
             seeds: config.peers.iter().map(ToString::to_string).collect(),
         });
         let controller = tokio::select! {
-            started = Box::pin(started(starting, doubt)) => started?,
+            started = Box::pin(started(common.quorum.within(starting), doubt)) => started?,
             refused = Box::pin(joining.regain_certificate()) => return Err(refused),
         };
         let calls = port.calls.clone();
@@ -230,13 +239,11 @@ fn lock_dirs(
     node: NodeId,
     cluster_id: Option<String>,
 ) -> Result<(LogDirs, Option<LogDirs>), RunError> {
-    let threads =
-        usize::try_from(config.integer(broker_setting::NUM_RECOVERY_THREADS_PER_DATA_DIR));
     let mut dir_options = DirOptions {
         node_id: node,
         cluster_id,
         max_open_files: limits::open_files_for_logs(),
-        recovery_threads: threads.unwrap_or(1) * log_dirs.len(),
+        recovery_threads: recovery_threads::count(config, log_dirs),
         min_free_bytes: u64::try_from(config.integer(broker_setting::LOG_DIR_MIN_FREE_BYTES))
             .unwrap_or(0),
     };
@@ -347,6 +354,24 @@ async fn open_partitions(
     Ok(partitions)
 }
 
+fn start_replication(
+    Common { config, clock, metrics, quorum, .. }: &Common,
+    epoch: BrokerEpoch,
+    partitions: &Partitions,
+    links: Arc<dyn Links>,
+) -> Replication {
+    let options = ReplicationOptions {
+        node: partitions.node(),
+        epoch,
+        settings: options::replication(config),
+        partitions: partitions.clone(),
+        links,
+        streamed_bytes: metrics.streamed_bytes.clone(),
+        clock: *clock,
+    };
+    Replication::start(quorum, options)
+}
+
 fn start_tiering(
     Common { config, clock, store, store_connection, .. }: &Common,
     options: &CoordinatorOptions,
@@ -398,7 +423,7 @@ impl Broker {
     /// A broker that no socket leads to, for tests and benchmarks, which call its handlers.
     /// [`Broker::stop_coordinating`] and [`Broker::close`] end it.
     pub async fn without_sockets(config: ServerConfig) -> Result<Arc<Self>, RunError> {
-        let common = Common::new(config, Logging::silent("info"))?;
+        let common = Common::new(config, Logging::silent("info"), QuorumRuntime::current())?;
         let config = common.config.clone();
         let port = InternalPort::closed(&config)?;
         let metadata = Metadata::open(&common, &config.log_dirs, &port).await?;
@@ -418,15 +443,7 @@ impl Broker {
         let (epoch, image, partitions) =
             Box::pin(register_and_open(&common, &controller, &dirs, endpoints)).await?;
         let links = Arc::new(ClusterLinks { controller: controller.clone(), calls, epoch });
-        let replication = Replication::start(ReplicationOptions {
-            node,
-            epoch,
-            settings: options::replication(&config),
-            partitions: partitions.clone(),
-            links: links.clone(),
-            streamed_bytes: metrics.streamed_bytes.clone(),
-            clock,
-        });
+        let replication = start_replication(&common, epoch, &partitions, links.clone());
         listen()?;
         let lifecycle = Lifecycle::serve(controller.clone(), epoch, partitions.clone());
         let options = CoordinatorOptions {

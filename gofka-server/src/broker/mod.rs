@@ -17,6 +17,7 @@ pub(crate) mod limits;
 mod options;
 mod other_cluster;
 mod panics;
+mod recovery_threads;
 mod registration;
 mod remote_metrics;
 mod run;

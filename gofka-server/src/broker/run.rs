@@ -6,11 +6,14 @@
 
 use std::time::Duration;
 
+use tokio::runtime::Builder;
+
 use super::start::Running;
 use super::stop_signal::StopSignal;
 use super::{RunError, other_cluster, panics, systemd};
 use crate::config::ServerConfig;
 use crate::logging::Logging;
+use crate::quorum_runtime::QuorumRuntime;
 
 /// What still runs when everything has been closed is not waited for longer.
 const LEFTOVERS_MAX: Duration = Duration::from_millis(500);
@@ -21,17 +24,19 @@ const KAFKA_READY_LINE: &str =
 /// Runs a broker until it is told to stop.
 pub fn run(config: ServerConfig, logging: &Logging) -> Result<(), RunError> {
     panics::exit_on_panic();
-    let runtime = tokio::runtime::Builder::new_multi_thread()
-        .enable_all()
-        .thread_name("gofka")
-        .build()
-        .map_err(|error| RunError(format!("cannot start threads: {error}")))?;
+    let start = |builder: &mut Builder| {
+        let runtime = builder.enable_all().build();
+        runtime.map_err(|error| RunError(format!("cannot start threads: {error}")))
+    };
+    let runtime = start(Builder::new_multi_thread().thread_name("gofka"))?;
+    let quorum = start(Builder::new_multi_thread().thread_name("quorum").worker_threads(1))?;
+    let quorum_runtime = QuorumRuntime::new(quorum.handle(), runtime.handle());
     let ended = runtime.block_on(async {
         let mut signal = StopSignal::listen().map_err(RunError::new)?;
         let raft_dir = config.raft_dir.clone();
         let replaces_kafka = config.kafka_image.is_some();
         let running = tokio::select! {
-            running = Running::start(config, logging.clone()) => running?,
+            running = Running::start(config, logging.clone(), quorum_runtime) => running?,
             () = signal.wait() => return Ok(()),
         };
         logging.announce(running.ready_line());
@@ -61,5 +66,6 @@ pub fn run(config: ServerConfig, logging: &Logging) -> Result<(), RunError> {
     });
     // Questions of the console may wait for other nodes; everything else has ended.
     runtime.shutdown_timeout(LEFTOVERS_MAX);
+    quorum.shutdown_timeout(LEFTOVERS_MAX);
     ended
 }

@@ -78,8 +78,8 @@ impl SideSockets {
         common.metrics.observe_state(move || state_metrics::of_starting(&rpc_server));
         let served = Served { broker, ..port.served.clone() };
         let listener = self.internal.take().expect("it is opened once");
-        let server =
-            InternalServer::start(listener, port.calls.secret().clone(), served, common.clock);
+        let secret = port.calls.secret().clone();
+        let server = InternalServer::start(listener, secret, served, common.clock, &common.quorum);
         Ok((port, server.map_err(RunError::new)?))
     }
 

@@ -21,6 +21,7 @@ use crate::http::{Guard, Health, KafkaListeners, Pages, Registry};
 use crate::logging::Logging;
 use crate::metrics::StateMetrics;
 use crate::net::{Bound, ConnectionLimits, ListenerSpec, Listeners};
+use crate::quorum_runtime::QuorumRuntime;
 use crate::registry::Router;
 use crate::state::Broker;
 
@@ -50,8 +51,12 @@ enum Serving {
 }
 
 impl Running {
-    pub(super) async fn start(config: ServerConfig, logging: Logging) -> Result<Self, RunError> {
-        let common = Common::new(config, logging)?;
+    pub(super) async fn start(
+        config: ServerConfig,
+        logging: Logging,
+        quorum: QuorumRuntime,
+    ) -> Result<Self, RunError> {
+        let common = Common::new(config, logging, quorum)?;
         match common.config.role {
             Role::Controller => Self::start_controller(common).await,
             Role::Combined | Role::Broker => Self::start_broker(common).await,

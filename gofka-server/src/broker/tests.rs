@@ -21,7 +21,9 @@ pub(super) fn config(role: Role, dir: &Path, more: &[(&str, String)]) -> ServerC
 }
 
 pub(super) async fn start(config: ServerConfig) -> Result<Running, String> {
-    Running::start(config, Logging::silent("info")).await.map_err(|error| error.to_string())
+    Running::start(config, Logging::silent("info"), crate::quorum_runtime::QuorumRuntime::current())
+        .await
+        .map_err(|error| error.to_string())
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]

@@ -177,7 +177,7 @@ async fn confirm(
     (node, epoch): (NodeId, BrokerEpoch),
     image: &MetadataImage,
 ) -> bool {
-    let mut partitions = image.topics.values().flat_map(|topic| &topic.partitions);
+    let mut partitions = image.unsteady_topics().flat_map(|topic| &topic.partitions);
     !partitions.any(|partition| partition.awaits_confirmation_by(node))
         || controller.heartbeat(heartbeat(node, epoch, image, false)).await.is_ok()
 }

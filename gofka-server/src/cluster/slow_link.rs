@@ -20,7 +20,7 @@ pub(super) fn is_left_behind(image: &MetadataImage, node: NodeId) -> bool {
             it.replicas.contains(&node) && !it.adding.contains(&node) && !it.is_lost(node);
         is_expected && !it.isr.contains(&node) && it.isr.len() > 1
     };
-    let all = image.topics.values().flat_map(|topic| &topic.partitions);
+    let all = image.unsteady_topics().flat_map(|topic| &topic.partitions);
     let leaders: BTreeSet<NodeId> = all.filter(has_dropped).filter_map(|it| it.leader).collect();
     leaders.len() >= LEADERS_MIN
 }

@@ -146,16 +146,8 @@ fn forget_deleted_topics<C: CoordinatorType>(
     old: &MetadataImage,
     new: &MetadataImage,
 ) {
-    if Arc::ptr_eq(&old.topics, &new.topics) {
-        return;
-    }
-    let is_gone = |id| new.topic_by_id(id).is_none();
-    let gone: Vec<(TopicName, TopicId)> = old
-        .topics
-        .values()
-        .filter(|topic| is_gone(topic.id))
-        .map(|topic| (topic.name.clone(), topic.id))
-        .collect();
+    let deleted = new.topic_changes(old).deleted.into_iter();
+    let gone: Vec<(TopicName, TopicId)> = deleted.map(|it| (it.name.clone(), it.id)).collect();
     if gone.is_empty() {
         return;
     }

@@ -1,10 +1,14 @@
 //! Serves the requests of other members, with one task that accepts and one per connection.
+//!
+//! A connection begins on the quorum's runtime, and moves to the runtime of requests with its first
+//! request that is not for the quorum.
 
 use std::io;
-use std::net::TcpListener as StdListener;
+use std::net::{SocketAddr, TcpListener as StdListener};
 use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
+use bytes::Bytes;
 use gofka_auth::principal::Principal;
 use gofka_core::containment::contain_future;
 use gofka_core::ids::NodeId;
@@ -14,6 +18,7 @@ use gofka_wire::{ApiKey, Part};
 use rustls::ServerConnection;
 use socket2::SockRef;
 use tokio::net::{TcpListener, TcpStream};
+use tokio::runtime::Handle;
 use tokio_util::sync::CancellationToken;
 use tokio_util::task::TaskTracker;
 
@@ -31,6 +36,7 @@ use crate::cluster::internal::link::{Link, key_of_peer};
 use crate::cluster::internal::secret::{ClusterSecret, Purpose};
 use crate::cluster::{disk_report, log_comparison};
 use crate::net::grammar;
+use crate::quorum_runtime::QuorumRuntime;
 use crate::replication::stream::{self, Opening};
 use crate::security::trust::certificates::MEMBER_NAME;
 use crate::security::trust::keyring::Keyring;
@@ -111,18 +117,23 @@ struct Shared {
     listener: Arc<ListenerInfo>,
     reply_memory: MemoryBudget,
     streams: SharedTasks,
+    /// The runtime of requests.
+    requests: Handle,
     stop: CancellationToken,
     tasks: TaskTracker,
 }
 
 impl InternalServer {
     /// Serves members that know `secret` and connect to `listener`. Needs a runtime.
-    pub fn start(
+    pub(crate) fn start(
         listener: StdListener,
         secret: ClusterSecret,
         served: Served,
         clock: Clock,
+        quorum: &QuorumRuntime,
     ) -> io::Result<Self> {
+        let requests = Handle::current();
+        let _entered = quorum.handle().enter();
         let listener = TcpListener::from_std(listener)?;
         let (stop, tasks) = (CancellationToken::new(), TaskTracker::new());
         let info = ListenerInfo { name: "INTERNAL".to_owned(), kind: ListenerKind::Internal };
@@ -135,6 +146,7 @@ impl InternalServer {
             listener: Arc::new(info),
             reply_memory: MemoryBudget::new(REPLY_BYTES),
             streams: SharedTasks::new(tasks.clone(), stop.clone()),
+            requests,
             stop: stop.clone(),
             tasks: tasks.clone(),
         });
@@ -162,21 +174,40 @@ async fn accept(listener: TcpListener, shared: Arc<Shared>) {
             continue;
         };
         let Some(slot) = shared.stop.run_until_cancelled(pool.enter()).await else { return };
-        let one = shared.clone();
-        shared.tasks.spawn(async move {
-            let served = tokio::select! {
-                () = one.stop.cancelled() => return,
-                () = slot.evicted().cancelled() => return,
-                served = contain_future(serve(stream, &slot, &one)) => served,
-            };
-            one.served.rpc_server.hung_up();
-            if let Err(error) = served
-                && error.kind() == io::ErrorKind::InvalidData
-            {
-                let problem = format_args!("internal connection closed: {error}");
-                one.log_limiter.warn(one.clock.monotonic(), peer, problem);
-            }
-        });
+        let slot = Arc::new(slot);
+        let serving = serve(stream, slot.clone(), shared.clone());
+        shared.tasks.spawn(supervise(serving, peer, slot, shared.clone()));
+    }
+}
+
+/// How a task has finished with its connection.
+enum Ending {
+    Closed,
+    /// A task on the runtime of requests continues.
+    Moved,
+}
+
+/// Runs `serving` until it ends or has to make room, and reports the end of its connection.
+async fn supervise(
+    serving: impl Future<Output = io::Result<Ending>>,
+    peer: SocketAddr,
+    slot: Arc<Slot>,
+    shared: Arc<Shared>,
+) {
+    let served = tokio::select! {
+        () = shared.stop.cancelled() => return,
+        () = slot.evicted().cancelled() => return,
+        served = contain_future(serving) => served,
+    };
+    if matches!(served, Ok(Ending::Moved)) {
+        return;
+    }
+    shared.served.rpc_server.hung_up();
+    if let Err(error) = served
+        && error.kind() == io::ErrorKind::InvalidData
+    {
+        let problem = format_args!("internal connection closed: {error}");
+        shared.log_limiter.warn(shared.clock.monotonic(), peer, problem);
     }
 }
 
@@ -252,14 +283,12 @@ fn authority_key(link: &Link, authority: &[u8], served: &Served) -> Option<Strin
     Some(served.keyring.authority_keys().get(&authority)?.to_pem())
 }
 
-async fn serve(stream: TcpStream, slot: &Slot, shared: &Shared) -> io::Result<()> {
+async fn serve(stream: TcpStream, slot: Arc<Slot>, shared: Arc<Shared>) -> io::Result<Ending> {
     // An error here means that the connection is closed.
     let _ = stream.set_nodelay(true);
     let _ = SockRef::from(&stream).set_keepalive(true);
     let ends = Ends { peer: stream.peer_addr()?, local: stream.local_addr()? };
-    let info = Arc::new(ConnectionInfo::new(0, ends.peer, ends.local, shared.listener.clone()));
-    let mut connection = PeerConnection::new(ends);
-    let identified = Box::pin(tokio::time::timeout(INTRODUCTION_LIMIT, identify(stream, shared)));
+    let identified = Box::pin(tokio::time::timeout(INTRODUCTION_LIMIT, identify(stream, &shared)));
     let caller = identified.await??;
     slot.keep_for(MEMBER_GRACE);
     let link = match caller {
@@ -267,29 +296,78 @@ async fn serve(stream: TcpStream, slot: &Slot, shared: &Shared) -> io::Result<()
         Caller::Newcomer(newcomer) => {
             let (stream, request) = *newcomer;
             let here = (shared.served.controller.get(), shared.clock.now().wall);
-            return Box::pin(enrolment::answer(&stream, request, &shared.secret, here)).await;
+            Box::pin(enrolment::answer(&stream, request, &shared.secret, here)).await?;
+            return Ok(Ending::Closed);
         }
-        Caller::Nobody => return Ok(()),
+        Caller::Nobody => return Ok(Ending::Closed),
     };
-    while let Some(request) = frame::read_lone_request(&link).await? {
-        slot.keep_for(MEMBER_GRACE);
-        if !shared.served.may_use(&link) {
-            break;
-        }
+    let mut connection = PeerConnection::new(ends);
+    while let Some(request) = next_request(&link, &slot, &shared).await? {
+        let Some(api) = PeerApi::from_key(request.key) else {
+            let (own_slot, own_shared) = (slot.clone(), shared.clone());
+            let serving = async move {
+                let (link, member) = (link.on_this_runtime()?, (ends, connection));
+                Box::pin(serve_broker(link, request, member, &own_slot, &own_shared)).await?;
+                Ok(Ending::Closed)
+            };
+            let supervised = supervise(serving, ends.peer, slot, shared.clone());
+            shared.tasks.spawn_on(supervised, &shared.requests);
+            return Ok(Ending::Moved);
+        };
+        let response = quorum_request(&link, (api, request.body), &mut connection, &shared).await;
+        respond(&link, request.correlation_id, vec![response]).await?;
+    }
+    Ok(Ending::Closed)
+}
+
+/// `None` if the connection has ended, or may no longer be used.
+async fn next_request(link: &Link, slot: &Slot, shared: &Shared) -> io::Result<Option<Request>> {
+    let request = frame::read_lone_request(link).await?;
+    slot.keep_for(MEMBER_GRACE);
+    Ok(request.filter(|_| shared.served.may_use(link)))
+}
+
+async fn respond(link: &Link, correlation_id: i32, mut parts: Vec<Part>) -> io::Result<()> {
+    let bytes = parts.iter().map(Part::len).sum();
+    parts.insert(0, Part::Bytes(frame::reply_header(correlation_id, bytes).to_vec().into()));
+    send_parts(link, parts).await
+}
+
+async fn quorum_request(
+    link: &Link,
+    (api, body): (PeerApi, Bytes),
+    connection: &mut PeerConnection,
+    shared: &Shared,
+) -> Part {
+    let server = &shared.served.rpc_server;
+    let response = match link.key() {
+        Some(key) => server.answer_certified(key, api, body, connection).await,
+        None => server.answer(api, body, connection).await,
+    };
+    Part::Bytes(response.into())
+}
+
+/// Serves the `first` request that is not for the quorum, and all later ones.
+async fn serve_broker(
+    link: Link,
+    first: Request,
+    (ends, mut connection): (Ends, PeerConnection),
+    slot: &Slot,
+    shared: &Shared,
+) -> io::Result<()> {
+    let info = Arc::new(ConnectionInfo::new(0, ends.peer, ends.local, shared.listener.clone()));
+    let mut next = Some(first);
+    while let Some(request) = next {
         if request.key == REPLICATION_STREAM {
             slot.keep_for(STREAM_GRACE);
             return Box::pin(lead_stream(link, request, shared)).await;
         }
         let id = request.correlation_id;
-        let (mut parts, _permit) = match PeerApi::from_key(request.key) {
-            Some(api) => {
-                let (server, body) = (&shared.served.rpc_server, request.body);
-                let answer = match link.key() {
-                    Some(key) => server.answer_certified(key, api, body, &mut connection).await,
-                    None => server.answer(api, body, &mut connection).await,
-                };
-                (vec![Part::Bytes(answer.into())], None)
-            }
+        let (parts, permit) = match PeerApi::from_key(request.key) {
+            Some(api) => (
+                vec![quorum_request(&link, (api, request.body), &mut connection, shared).await],
+                None,
+            ),
             None if request.key == AUTHORITY_KEY => {
                 let key = authority_key(&link, &request.body, &shared.served);
                 (vec![Part::Bytes(key.unwrap_or_default().into())], None)
@@ -317,9 +395,9 @@ async fn serve(stream: TcpStream, slot: &Slot, shared: &Shared) -> io::Result<()
                 }
             }
         };
-        let bytes = parts.iter().map(Part::len).sum();
-        parts.insert(0, Part::Bytes(frame::reply_header(id, bytes).to_vec().into()));
-        send_parts(&link, parts).await?;
+        respond(&link, id, parts).await?;
+        drop(permit);
+        next = next_request(&link, slot, shared).await?;
     }
     Ok(())
 }

@@ -16,6 +16,7 @@ use tokio::net::TcpStream;
 use super::{InternalServer, Served};
 use crate::clock::Clock;
 use crate::cluster::internal::{Calls, ClusterSecret, frame};
+use crate::quorum_runtime::QuorumRuntime;
 use crate::security::trust::certificates::PrivateKey;
 use crate::security::trust::keyring::{Credentials, Keyring};
 
@@ -31,7 +32,11 @@ fn serve_with(secret: ClusterSecret, directory: u128) -> (InternalServer, String
     let address = listener.local_addr().unwrap().to_string();
     let rpc_server = RpcServer::new(Uuid::from_u128(directory));
     let served = Served::new(rpc_server, Keyring::default());
-    (InternalServer::start(listener, secret, served, Clock::start()).unwrap(), address)
+    (
+        InternalServer::start(listener, secret, served, Clock::start(), &QuorumRuntime::current())
+            .unwrap(),
+        address,
+    )
 }
 
 async fn greet(calls: &Calls, address: &str) -> Result<Handshake, PeerError> {
@@ -52,6 +57,25 @@ async fn a_node_is_known_by_its_directory_before_it_is_a_member() {
     assert_eq!(greet(&calls, &address).await, Err(PeerError::Gone));
 }
 
+#[test]
+fn the_quorum_is_served_while_the_runtime_of_requests_stands_still() {
+    let runtime = |mut builder: tokio::runtime::Builder| builder.enable_all().build().unwrap();
+    // Nothing drives this one.
+    let requests = runtime(tokio::runtime::Builder::new_current_thread());
+    let quorum = runtime(tokio::runtime::Builder::new_multi_thread());
+    let listener = StdListener::bind("127.0.0.1:0").unwrap();
+    listener.set_nonblocking(true).unwrap();
+    let address = listener.local_addr().unwrap().to_string();
+    let served = Served::new(RpcServer::new(Uuid::from_u128(7)), Keyring::default());
+    let (secret, own) =
+        (ClusterSecret::default(), QuorumRuntime::new(quorum.handle(), requests.handle()));
+    let entered = requests.enter();
+    let _server = InternalServer::start(listener, secret, served, Clock::start(), &own).unwrap();
+    drop(entered);
+    let handshake = quorum.block_on(greet(&Calls::default(), &address)).unwrap();
+    assert_eq!(handshake.directory, Uuid::from_u128(7));
+}
+
 #[tokio::test]
 async fn a_call_reaches_a_restarted_node() {
     let (server, address) = serve(7);
@@ -61,8 +85,14 @@ async fn a_call_reaches_a_restarted_node() {
     let listener = StdListener::bind(&address).unwrap();
     listener.set_nonblocking(true).unwrap();
     let served = Served::new(RpcServer::new(Uuid::from_u128(8)), Keyring::default());
-    let server =
-        InternalServer::start(listener, ClusterSecret::default(), served, Clock::start()).unwrap();
+    let server = InternalServer::start(
+        listener,
+        ClusterSecret::default(),
+        served,
+        Clock::start(),
+        &QuorumRuntime::current(),
+    )
+    .unwrap();
     assert_eq!(greet(&calls, &address).await.unwrap().directory, Uuid::from_u128(8));
     server.stop().await;
 }
@@ -178,7 +208,13 @@ async fn with_tls_a_member_needs_an_unrevoked_certificate() {
     listener.set_nonblocking(true).unwrap();
     let address = listener.local_addr().unwrap().to_string();
     let served = Served::new(RpcServer::new(Uuid::from_u128(7)), called.clone());
-    let server = InternalServer::start(listener, ClusterSecret::default(), served, Clock::start());
+    let server = InternalServer::start(
+        listener,
+        ClusterSecret::default(),
+        served,
+        Clock::start(),
+        &QuorumRuntime::current(),
+    );
     let member = Calls::default().with_keyring(caller.clone());
     for _ in 0..2 {
         assert_eq!(greet(&member, &address).await.unwrap().directory, Uuid::from_u128(7));
@@ -214,8 +250,13 @@ async fn only_a_caller_with_the_secret_can_report_a_missing_member() {
         let mut own = authority();
         own.1.encryption = Encryption::Accepted;
         let served = Served::new(rpc_server.clone(), certified(&dir, "called", &own));
-        let server =
-            InternalServer::start(listener, ClusterSecret::new("heron"), served, Clock::start());
+        let server = InternalServer::start(
+            listener,
+            ClusterSecret::new("heron"),
+            served,
+            Clock::start(),
+            &QuorumRuntime::current(),
+        );
         let keyring = certified(&dir, "caller", &authority());
         let member = Calls::new(ClusterSecret::new(secret)).with_keyring(keyring);
         assert!(greet(&member, &address).await.is_err());

@@ -10,6 +10,7 @@ use std::sync::Arc;
 use gofka_core::config::{CordonedDirs, Durability, TopicConfig, broker_setting};
 use gofka_core::error::ErrorCode;
 use gofka_core::ids::{Offset, PartitionIndex, TopicPartition};
+use gofka_raft::image::TopicChanges;
 use gofka_raft::{ConfigResource, MetadataImage, PartitionImage, TopicImage};
 use gofka_storage::{Log, StorageError};
 
@@ -43,8 +44,8 @@ impl MetadataChange<'_> {
         let cordoned = layers.text(broker_setting::CORDONED_LOG_DIRS);
         options.dirs.cordon(CordonedDirs::parse(&cordoned));
         let mut map = current.clone();
-        let deleted: Vec<_> =
-            map.by_id.values().filter(|entry| self.is_deleted(entry)).cloned().collect();
+        let TopicChanges { deleted, changed } = self.new.topic_changes(self.old);
+        let deleted: Vec<_> = deleted.iter().filter_map(|it| current.by_id.get(&it.id)).collect();
         for entry in &deleted {
             map.remove(entry);
         }
@@ -56,17 +57,23 @@ impl MetadataChange<'_> {
         }
         let defaults_changed = self.defaults_changed();
         let brokers_changed = !Arc::ptr_eq(&self.old.brokers, &self.new.brokers);
-        for topic in self.new.topics.values() {
+        let may_concern_all = brokers_changed
+            || !Arc::ptr_eq(&self.old.configs, &self.new.configs)
+            || !Arc::ptr_eq(&self.old.stored_logs, &self.new.stored_logs)
+            || current.has_failed();
+        let topics = if may_concern_all { self.new.topics.values().collect() } else { changed };
+        for topic in topics {
             let same =
                 self.old.topic(topic.name.as_str()).is_some_and(|old| Arc::ptr_eq(old, topic));
             let entry = map.by_id.get(&topic.id).cloned();
             if defaults_changed || self.stored_changed(topic) {
                 self.set_stored(entry.iter().flat_map(|entry| entry.here()));
             }
-            let others_changed = brokers_changed && is_replicated(topic);
-            let moves = !same || others_changed || wants_retry(entry.as_deref());
-            let other_config =
-                defaults_changed || self.config_changed(topic) || self.copies_changed(topic);
+            let others_changed = brokers_changed && topic.partitions.may_be_replicated();
+            let moves = !same || others_changed || entry.as_ref().is_none_or(|it| it.has_failed);
+            let other_config = defaults_changed
+                || self.config_changed(topic)
+                || (!same && self.copies_changed(topic));
             if !moves && !other_config {
                 continue;
             }
@@ -97,10 +104,6 @@ impl MetadataChange<'_> {
         map
     }
 
-    fn is_deleted(&self, entry: &TopicEntry) -> bool {
-        self.new.topic_by_id(entry.id).is_none()
-    }
-
     fn delete(&self, entry: &TopicEntry) {
         for partition in entry.here() {
             self.remove(partition, ErrorCode::UnknownTopicOrPartition);
@@ -127,6 +130,9 @@ impl MetadataChange<'_> {
     }
 
     fn config_changed(&self, topic: &TopicImage) -> bool {
+        if Arc::ptr_eq(&self.old.configs, &self.new.configs) {
+            return false;
+        }
         let resource = ConfigResource::topic(topic.name.as_str());
         let (old, new) = (self.old.configs.get(&resource), self.new.configs.get(&resource));
         match (old, new) {
@@ -173,7 +179,7 @@ impl MetadataChange<'_> {
             };
             slots.push(slot);
         }
-        TopicEntry { name: topic.name.clone(), id: topic.id, slots }
+        TopicEntry::new(topic.name.clone(), topic.id, slots)
     }
 
     fn set_leadership(&self, partition: &Arc<Partition>, image: &PartitionImage) {
@@ -244,13 +250,4 @@ impl MetadataChange<'_> {
         self.set_leadership(&partition, &topic.partitions[index]);
         Ok(Slot::Here(partition))
     }
-}
-
-/// Whether the leaders of `topic` have to know which other brokers are alive.
-fn is_replicated(topic: &TopicImage) -> bool {
-    topic.partitions.iter().any(|partition| partition.replicas.len() > 1)
-}
-
-fn wants_retry(entry: Option<&TopicEntry>) -> bool {
-    entry.is_none_or(TopicEntry::has_failed)
 }

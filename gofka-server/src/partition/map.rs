@@ -31,9 +31,19 @@ pub struct TopicEntry {
     /// Its id.
     pub id: TopicId,
     pub(super) slots: Vec<Slot>,
+    /// A log could not be created, or not be prepared for its leader.
+    pub(super) has_failed: bool,
 }
 
 impl TopicEntry {
+    pub(super) fn new(name: TopicName, id: TopicId, slots: Vec<Slot>) -> Self {
+        let has_failed = slots.iter().any(|slot| match slot {
+            Slot::Here(partition) => partition.cannot_lead(),
+            other => matches!(other, Slot::Failed),
+        });
+        Self { name, id, slots, has_failed }
+    }
+
     /// The partition `index`, where it is held here.
     pub fn get(&self, index: PartitionIndex) -> Result<&Arc<Partition>, ErrorCode> {
         let slot = usize::try_from(index.0).ok().and_then(|index| self.slots.get(index));
@@ -43,13 +53,6 @@ impl TopicEntry {
             Some(Slot::Failed | Slot::Lost) => Err(ErrorCode::KafkaStorageError),
             None => Err(ErrorCode::UnknownTopicOrPartition),
         }
-    }
-
-    pub(super) fn has_failed(&self) -> bool {
-        self.slots.iter().any(|slot| match slot {
-            Slot::Here(partition) => partition.cannot_lead(),
-            other => matches!(other, Slot::Failed),
-        })
     }
 
     /// The partitions of it that are held here.
@@ -79,6 +82,11 @@ impl PartitionMap {
         self.by_id.get(&id).ok_or(ErrorCode::UnknownTopicId)
     }
 
+    /// All topics, in no order.
+    pub fn topics(&self) -> impl Iterator<Item = &Arc<TopicEntry>> {
+        self.by_id.values()
+    }
+
     /// Every partition that is held here.
     pub fn here(&self) -> impl Iterator<Item = &Arc<Partition>> {
         self.by_name.values().flat_map(|topic| topic.here())
@@ -92,7 +100,7 @@ impl PartitionMap {
 
     /// Whether a log could not be made, or not be prepared for its leader.
     pub(super) fn has_failed(&self) -> bool {
-        self.by_id.values().any(|topic| topic.has_failed())
+        self.by_id.values().any(|topic| topic.has_failed)
     }
 
     pub(super) fn insert(&mut self, entry: Arc<TopicEntry>) {

@@ -101,7 +101,8 @@ impl Fixture {
         };
         let name = TopicName::new(name);
         let id = TopicId(Uuid::from_u128(id));
-        let topic = TopicImage { id, name: name.clone(), partitions: vec![partition; count] };
+        let partitions = std::iter::repeat_n(partition, count).collect();
+        let topic = TopicImage { id, name: name.clone(), partitions };
         Arc::make_mut(&mut self.image.topics).insert(name.clone(), Arc::new(topic));
         Arc::make_mut(&mut self.image.topic_names).insert(id, name);
         self.apply().await;
@@ -110,9 +111,11 @@ impl Fixture {
     /// Changes a partition of topic `t` in the metadata.
     pub(crate) async fn change(&mut self, index: usize, change: impl FnOnce(&mut PartitionImage)) {
         let topic = Arc::make_mut(&mut self.image.topics).get_mut("t").unwrap();
-        let partition = &mut Arc::make_mut(topic).partitions[index];
-        change(partition);
-        partition.partition_epoch.0 += 1;
+        let changed = Arc::make_mut(topic).partitions.change(index, |partition| {
+            change(partition);
+            partition.partition_epoch.0 += 1;
+        });
+        changed.unwrap();
         self.apply().await;
     }
 

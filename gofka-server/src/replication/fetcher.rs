@@ -6,7 +6,9 @@
 //! error, and returns if it leaves the stream.
 
 use std::collections::{HashMap, HashSet};
+use std::pin::pin;
 use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
 use bytes::Bytes;
@@ -30,6 +32,8 @@ use crate::partition::{Followed, Following, ReplicationLimit};
 
 /// The first pause after something has failed; it doubles up to `replica.fetch.backoff.ms`.
 const FAILURE_PAUSE: Duration = Duration::from_millis(20);
+/// How long a change waits for the first fetch after the change before it.
+const FIRST_FETCH_WAIT: Duration = Duration::from_millis(250);
 /// Before a log directory without room is looked at again.
 const CROWDED_PAUSE: Duration = Duration::from_secs(1);
 /// Before it is asked again how long copying has to wait: the limit may have been raised.
@@ -62,6 +66,8 @@ struct FetcherState {
     failures: u32,
     /// Whether the last fetch has waited for nothing.
     is_idle: bool,
+    /// Nothing was fetched since the partitions were assigned.
+    is_new: bool,
 }
 
 impl Fetcher {
@@ -69,15 +75,7 @@ impl Fetcher {
     pub(super) async fn run(mut self) {
         let mut state = FetcherState::new(&self.not_streamed(), &HashMap::new());
         loop {
-            let fetched = self.fetch(&mut state);
-            let changed = {
-                let mut assigned = self.assigned.clone();
-                tokio::select! {
-                    () = fetched => None,
-                    changed = assigned.changed() => Some(changed.is_ok()),
-                    () = self.handover.returned() => Some(true),
-                }
-            };
+            let changed = self.fetch_until_change(&mut state).await;
             match changed {
                 None => {}
                 Some(true) => {
@@ -91,12 +89,31 @@ impl Fetcher {
         }
     }
 
-    fn not_streamed(&mut self) -> Assigned {
-        self.handover.reassign(&self.assigned.borrow_and_update())
+    /// `None` after a fetch, or else whether anything is still assigned.
+    async fn fetch_until_change(&self, state: &mut FetcherState) -> Option<bool> {
+        let (mut assigned, ends_soon) = (self.assigned.clone(), AtomicBool::new(false));
+        let mut fetched = pin!(self.fetch(state, &ends_soon));
+        let is_assigned = tokio::select! {
+            () = &mut fetched => return None,
+            changed = assigned.changed() => changed.is_ok(),
+            () = self.handover.returned() => true,
+        };
+        if is_assigned && ends_soon.load(Ordering::Relaxed) {
+            // Otherwise no partition would reach the stream while the metadata keeps changing, and
+            // each change would cost as much as all before it.
+            let _late = tokio::time::timeout(FIRST_FETCH_WAIT, fetched).await;
+        }
+        Some(is_assigned)
     }
 
-    /// One fetch, or a pause where there is nothing to fetch.
-    async fn fetch(&self, state: &mut FetcherState) {
+    fn not_streamed(&mut self) -> Vec<Follower> {
+        let assigned = self.assigned.borrow_and_update().clone();
+        self.handover.reassign(assigned)
+    }
+
+    /// One fetch, or a pause where there is nothing to fetch. Sets `ends_soon` while it waits for
+    /// a response that the leader sends at once.
+    async fn fetch(&self, state: &mut FetcherState, ends_soon: &AtomicBool) {
         let now = timer_now();
         state.wake(now);
         if self.syncs {
@@ -117,6 +134,9 @@ impl Fetcher {
         // What is written is answered at once, so that an idle cluster may sleep longer.
         let wait_max = self.options.settings.wait_max * if state.is_idle { 2 } else { 1 };
         let wait = rest_over.map_or(wait_max, |until| until.duration_since(now).min(wait_max));
+        let is_first = std::mem::take(&mut state.is_new);
+        let wait = if is_first { Duration::ZERO } else { wait };
+        ends_soon.store(is_first, Ordering::Relaxed);
         let body = wire::encode(&self.options, &request, wait);
         let limit = wait + ANSWER_LIMIT;
         let answer = self.options.links.call(self.leader, wire::FETCH, body, limit).await;
@@ -127,7 +147,10 @@ impl Fetcher {
                 state.resting.retain(|_, (until, _)| *until > now);
                 self.hand_over(state);
             }
-            Err(error) => self.pause(state, &error).await,
+            Err(error) => {
+                ends_soon.store(false, Ordering::Relaxed);
+                self.pause(state, &error).await;
+            }
         }
     }
 
@@ -250,7 +273,7 @@ impl Fetcher {
 
 impl FetcherState {
     /// `rounds` are those of the course before it.
-    fn new(assigned: &Assigned, rounds: &HashMap<Key, Round>) -> Self {
+    fn new(assigned: &[Follower], rounds: &HashMap<Key, Round>) -> Self {
         let grows = |one: &&Follower| one.limit == Some(ReplicationLimit::Growth);
         let round = |key| (key, rounds.get(&key).copied().unwrap_or_else(Round::new));
         let rounds: HashMap<Key, Round> =
@@ -269,6 +292,7 @@ impl FetcherState {
             resting: HashMap::new(),
             failures: 0,
             is_idle: false,
+            is_new: true,
         }
     }
 

@@ -1,7 +1,7 @@
 //! Renews the lease of this broker, by which it leads partitions. A broker that is cut off from the
 //! controllers stops leading on its own before other brokers take over.
 //!
-//! One task, started by [`super::Replication`]. `gofka_core::leader_lease` decides; the partitions
+//! One task on the quorum's runtime. `gofka_core::leader_lease` decides; the partitions
 //! are told, and answer requests by it.
 
 use std::pin::pin;
@@ -11,12 +11,13 @@ use std::time::Duration;
 use gofka_core::leader_lease::{LeaderLease, LeaseState};
 
 use super::ReplicationOptions;
+use crate::quorum_runtime::Watchdog;
 
 /// For the latest metadata to come, once a controller is heard again.
 const REFRESH_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// Renews the lease until the task is stopped.
-pub(super) async fn run(options: Arc<ReplicationOptions>) {
+pub(super) async fn run(options: Arc<ReplicationOptions>, mut watchdog: Watchdog) {
     let ReplicationOptions { partitions, links, clock, .. } = &*options;
     let mut images = partitions.applied();
     let mut lease = LeaderLease::new(clock.monotonic());
@@ -40,6 +41,7 @@ pub(super) async fn run(options: Arc<ReplicationOptions>) {
         let wait = lease.plan_check(clock.monotonic());
         partitions.renew_lease(&lease);
         tokio::time::sleep(wait).await;
+        watchdog.check();
         match lease.check(clock.monotonic(), links.quorum_contact()) {
             LeaseState::Renewed => {}
             LeaseState::CutOff => {

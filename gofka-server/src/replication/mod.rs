@@ -27,6 +27,8 @@ use std::sync::Arc;
 use tokio_util::sync::CancellationToken;
 use tokio_util::task::TaskTracker;
 
+use crate::quorum_runtime::QuorumRuntime;
+
 pub use links::{Links, Reply, call_body};
 pub(crate) use options::COMMIT_NEWS_WAIT;
 pub use options::{ReplicationOptions, ReplicationSettings};
@@ -43,15 +45,16 @@ pub struct Replication {
 
 impl Replication {
     /// Starts to follow. Needs a runtime.
-    pub fn start(options: ReplicationOptions) -> Self {
+    pub(crate) fn start(quorum: &QuorumRuntime, options: ReplicationOptions) -> Self {
         let (stop, tasks) = (CancellationToken::new(), TaskTracker::new());
         let options = Arc::new(options);
         let peer_lag: Arc<PeerLag> = Arc::default();
+        let lease = leader_lease::run(options.clone(), quorum.watchdog());
+        tasks.spawn_on(stop.clone().run_until_cancelled_owned(lease), quorum.handle());
         for task in [
             Box::pin(isr::run(options.clone()))
                 as std::pin::Pin<Box<dyn Future<Output = ()> + Send>>,
             Box::pin(repair::run(options.clone())),
-            Box::pin(leader_lease::run(options.clone())),
             Box::pin(peer_lag::run(options.clone(), peer_lag.clone())),
             Box::pin(assign::run(options, tasks.clone())),
         ] {

@@ -200,6 +200,11 @@ impl Handshake {
 }
 
 impl TlsStream {
+    /// Registers the socket with the runtime of the calling task.
+    pub(crate) fn on_this_runtime(self) -> io::Result<Self> {
+        Ok(Self { socket: TcpStream::from_std(self.socket.into_std()?)?, ..self })
+    }
+
     /// Performs the handshake as client or server, depending on `tls`.
     pub(crate) async fn agree(socket: TcpStream, tls: Connection) -> io::Result<Self> {
         Ok(Handshake::agree(&socket, tls, None).await?.into_stream(socket))

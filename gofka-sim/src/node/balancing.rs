@@ -93,7 +93,7 @@ fn reports(image: &MetadataImage) -> BTreeMap<NodeId, DiskReport> {
     let sizes = image.topics.values().map(|topic| {
         let size = |index: i32| (topic.name.as_str().len() as u64 + index as u64 * 7) % 10;
         let indexes = 0..topic.partitions.len() as i32;
-        (topic.name.to_string(), indexes.map(|index| (index, size(index))).collect())
+        (topic.name.to_string(), indexes.map(|index| (index, size(index) << 20)).collect())
     });
     let report =
         DiskReport { space: DiskSpace::UNLIMITED, sizes: sizes.collect(), ..DiskReport::default() };

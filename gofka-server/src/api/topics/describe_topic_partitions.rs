@@ -164,7 +164,7 @@ mod tests {
         let topic = TopicImage {
             id: TopicId::NONE,
             name: TopicName::new("a"),
-            partitions: vec![PartitionImage::default(); 2],
+            partitions: std::iter::repeat_n(PartitionImage::default(), 2).collect(),
         };
         Arc::make_mut(&mut image.topics).insert(topic.name.clone(), Arc::new(topic));
         let mut page = Page { left: 2, ..Page::default() };

@@ -88,6 +88,14 @@ impl Link {
         Ok(Self::Tls(Box::new(stream), key))
     }
 
+    /// Registers the socket with the runtime of the calling task.
+    pub(crate) fn on_this_runtime(self) -> io::Result<Self> {
+        Ok(match self {
+            Self::Plain(socket) => Self::Plain(TcpStream::from_std(socket.into_std()?)?),
+            Self::Tls(stream, key) => Self::Tls(Box::new(stream.on_this_runtime()?), key),
+        })
+    }
+
     /// The key that the other side has shown.
     pub(crate) const fn key(&self) -> Option<&Fingerprint> {
         match self {

@@ -1,6 +1,6 @@
 //! Moves partitions between a fetcher and its stream. Each partition is with exactly one of them.
 
-use std::collections::HashMap;
+use std::collections::{HashMap, HashSet};
 use std::time::Duration;
 
 use parking_lot::Mutex;
@@ -9,7 +9,7 @@ use tokio::time::Instant;
 
 use super::messages::Id;
 use crate::clock::timer_now;
-use crate::replication::assigned::{Assigned, Follower};
+use crate::replication::assigned::{Assigned, Follower, difference, find};
 use crate::replication::session::Key;
 
 /// After the stream has returned a partition, it takes none for this long. Each return interrupts
@@ -26,7 +26,9 @@ pub(crate) struct Handover {
 
 #[derive(Debug, Default)]
 struct State {
-    streamed: HashMap<Key, (Id, Follower)>,
+    assigned: Assigned,
+    streamed: HashMap<Key, Id>,
+    fetched: HashSet<Key>,
     changes: Changes,
     last_id: Id,
     closed_until: Option<Instant>,
@@ -50,7 +52,8 @@ impl Handover {
         let state = &mut *self.state.lock();
         for follower in followers {
             state.last_id.0 += 1;
-            state.streamed.insert(follower.key(), (state.last_id, follower.clone()));
+            state.fetched.remove(&follower.key());
+            state.streamed.insert(follower.key(), state.last_id);
             state.changes.started.insert(state.last_id, follower);
         }
         self.for_stream.notify_one();
@@ -58,20 +61,24 @@ impl Handover {
 
     /// Takes the partitions from the stream whose leader epoch or place in the ISR has changed, or
     /// that are no longer `assigned`. Returns those that have to be fetched.
-    pub(crate) fn reassign(&self, assigned: &Assigned) -> Assigned {
-        let State { streamed, changes, .. } = &mut *self.state.lock();
-        streamed.retain(|key, (id, follower)| {
-            let found = assigned.binary_search_by_key(key, Follower::key);
-            let stays = found.is_ok_and(|at| assigned[at] == *follower);
-            if !stays && changes.started.remove(id).is_none() {
-                changes.stopped.push(*id);
+    pub(crate) fn reassign(&self, next: Assigned) -> Vec<Follower> {
+        let State { assigned, streamed, fetched, changes, .. } = &mut *self.state.lock();
+        for key in difference(assigned, &next).map(Follower::key) {
+            fetched.remove(&key);
+            if let Some(id) = streamed.remove(&key)
+                && changes.started.remove(&id).is_none()
+            {
+                changes.stopped.push(id);
             }
-            stays
-        });
+        }
+        fetched.extend(difference(&next, assigned).map(Follower::key));
+        *assigned = next;
         if !changes.stopped.is_empty() {
             self.for_stream.notify_one();
         }
-        assigned.iter().filter(|one| !streamed.contains_key(&one.key())).cloned().collect()
+        // An empty table of the old size would still be scanned.
+        fetched.shrink_to(2 * fetched.len());
+        fetched.iter().filter_map(|key| find(assigned, *key)).cloned().collect()
     }
 
     /// Waits until the stream has returned a partition.
@@ -96,8 +103,9 @@ impl Handover {
     /// Returns the partition of subscription `id` to the fetcher.
     pub(super) fn give_back(&self, key: Key, id: Id) {
         let state = &mut *self.state.lock();
-        if state.streamed.get(&key).is_some_and(|(current, _)| *current == id) {
+        if state.streamed.get(&key) == Some(&id) {
             state.streamed.remove(&key);
+            state.fetched.insert(key);
             self.close(state);
         }
     }
@@ -105,12 +113,53 @@ impl Handover {
     /// Returns all partitions, because the connection has failed.
     pub(super) fn give_back_all(&self) {
         let state = &mut *self.state.lock();
-        (state.streamed, state.changes) = Default::default();
+        state.fetched.extend(std::mem::take(&mut state.streamed).into_keys());
+        state.changes = Changes::default();
         self.close(state);
     }
 
     fn close(&self, state: &mut State) {
         state.closed_until = Some(timer_now() + PAUSE);
         self.for_fetcher.notify_one();
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::sync::Arc;
+
+    use gofka_core::ids::LeaderEpoch;
+
+    use super::*;
+    use crate::partition::testing::Fixture;
+
+    #[tokio::test]
+    async fn only_changed_and_returned_partitions_are_fetched() {
+        let mut fixture = Fixture::start("page-cache").await;
+        fixture.create("t", 1, 3).await;
+        let assigned = |epochs: &[i32]| {
+            let followers = (0..).zip(epochs).map(|(index, epoch)| Follower {
+                partition: fixture.partition(index),
+                epoch: LeaderEpoch(*epoch),
+                is_in_sync: true,
+                limit: None,
+            });
+            Assigned::from([(fixture.partition(0).topic_id(), followers.collect::<Arc<[_]>>())])
+        };
+        let handover = Handover::default();
+        let fetched = |epochs: &[i32]| {
+            let mut fetched = handover.reassign(assigned(epochs));
+            fetched.sort_by_key(Follower::key);
+            fetched.iter().map(|it| (it.key().1.0, it.epoch.0)).collect::<Vec<_>>()
+        };
+        handover.offer(handover.reassign(assigned(&[1, 1])).into_iter());
+        let started = handover.take_changes().started;
+        assert_eq!(fetched(&[1, 1, 1]), [(2, 1)]);
+        assert_eq!(fetched(&[1, 2, 1]), [(1, 2), (2, 1)]);
+        let stopped = handover.take_changes().stopped;
+        assert_eq!(stopped.iter().map(|id| started[id].key().1.0).collect::<Vec<_>>(), [1]);
+        assert_eq!(fetched(&[1]), []);
+        handover.give_back_all();
+        assert_eq!(fetched(&[1]), [(0, 1)]);
     }
 }

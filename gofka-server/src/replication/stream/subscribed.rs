@@ -153,6 +153,9 @@ impl Subscribed {
             if let Some(progress) = subscription.progress(self.follower)
                 && subscription.is_settled()
             {
+                // It may have been woken while it was parked. If noting the message ended that,
+                // the partition would wake its streams again, at each heartbeat for ever.
+                partition.unpark(&self.time);
                 if !entry.note(now, self.follower) {
                     self.end(id);
                     continue;

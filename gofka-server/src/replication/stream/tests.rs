@@ -226,3 +226,34 @@ async fn a_follower_that_is_no_longer_trusted_gets_nothing_more() {
         assert!(messages::decode::<FromLeader>(&frame).unwrap().0.is_empty());
     }
 }
+
+#[tokio::test]
+async fn a_partition_that_is_woken_without_a_change_comes_to_rest_again() {
+    let leader = leader().await;
+    let (partition, now) = (leader.partition(0), MonotonicMs(1));
+    let mut streams = [2, 3].map(|node| {
+        let follower = (NodeId(node), BrokerEpoch(i64::from(node) * 100));
+        super::subscribed::Subscribed::new(follower, leader.partitions.clone())
+    });
+    let acknowledgement = Acknowledgement { offset: Offset::ZERO, log_start: Offset::ZERO };
+    let acknowledged =
+        || FromFollower { acknowledged: vec![(ID, acknowledgement)], ..Default::default() };
+    let heartbeats = |streams: &mut [super::subscribed::Subscribed]| {
+        for at in [0, 1, 0, 1] {
+            streams[at].handle_changes(&std::task::Context::from_waker(std::task::Waker::noop()));
+            streams[at].take(now, FromFollower::default());
+        }
+    };
+    for stream in &mut streams {
+        let subscribed = vec![(ID, partition.id(), EMPTY)];
+        stream.take(now, FromFollower { subscribed, ..acknowledged() });
+    }
+    heartbeats(&mut streams);
+    // A message that names a parked partition wakes both streams.
+    streams[0].take(now, acknowledged());
+    heartbeats(&mut streams);
+    let watch = partition.wake_at_change(std::task::Waker::noop().clone());
+    heartbeats(&mut streams);
+    assert!(!watch.0.is_done());
+    assert_eq!(partition.ask_leader(gofka_core::replica::Leader::parked), Some(2));
+}
