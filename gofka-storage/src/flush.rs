@@ -3,13 +3,13 @@
 //! Called by the server's flusher, when a log is closed, and by checkpoints. Appends and reads
 //! continue meanwhile: the writer's lock is held only to take the list of files.
 //!
-//! **Invariant:** the synced offset rises only after every file that holds something below it, and
+//! **Invariant:** the recovery point rises only after every file that holds something below it, and
 //! every directory that names such a file, was synced without an error, and no sync of the
-//! directory has failed by then.
+//! directory has failed by then. The synced offset rises with it, or earlier through the `journal`.
 
 use crate::disk::{self, FileSlot};
 use crate::error::StorageError;
-use crate::log::Log;
+use crate::log::{DurableEnd, Log};
 use crate::names;
 use gofka_core::ids::Offset;
 use std::io::IoSlice;
@@ -24,6 +24,8 @@ pub(crate) struct Unsynced {
     files: Vec<Arc<FileSlot>>,
     new_entries: bool,
     end: Offset,
+    /// Where that is in the active segment, unless it is empty.
+    durable: Option<DurableEnd>,
 }
 
 impl Unsynced {
@@ -49,6 +51,13 @@ impl Log {
         self.sync_alone()
     }
 
+    /// For a log that is closed, or about to be deleted.
+    pub(crate) fn sync_unless_deleted(&self) -> Result<(), StorageError> {
+        // A deletion renames the directory under this lock.
+        let _alone = self.syncing.lock();
+        if self.dir.exists() { self.sync_alone().map(drop) } else { Ok(()) }
+    }
+
     fn sync_alone(&self) -> Result<Offset, StorageError> {
         self.health.check()?;
         if let Some(unsynced) = self.take_unsynced() {
@@ -64,7 +73,7 @@ impl Log {
     /// Writes what is not known to be on the disk once more, as it reads: after a sync that has
     /// failed, the kernel may take pages for written that are not.
     pub(crate) fn write_again(&self) -> Result<(), StorageError> {
-        let (from, disk) = (self.synced_offset(), self.health.disk());
+        let (from, disk) = (self.recovery_point(), self.health.disk());
         for segment in self.all_segments() {
             let Some(place) = segment.locate(from.max(segment.base))? else { continue };
             let (file, path) = (segment.log.file()?, segment.log.path());
@@ -91,7 +100,11 @@ impl Log {
         writer.active_is_dirty = false;
         let new_entries = std::mem::take(&mut writer.new_entries);
         let files = std::mem::take(&mut writer.dirty);
-        Some(Unsynced { files, new_entries, end: self.log_end_offset() })
+        let (end, segments) = (self.log_end_offset(), self.segments.read());
+        let active = segments.last().filter(|active| active.size() > 0);
+        let durable =
+            active.map(|it| DurableEnd { base: it.base, position: it.size(), offset: end });
+        Some(Unsynced { files, new_entries, end, durable })
     }
 
     fn sync_each(&self, unsynced: &Unsynced) -> Result<(), StorageError> {
@@ -102,6 +115,7 @@ impl Log {
                 Err(error) if error.is_not_found() => {}
                 other => other?,
             }
+            self.health.check_closed_file(slot.closed_unsynced())?;
         }
         if unsynced.new_entries {
             disk.sync_dir(&self.dir)?;
@@ -114,11 +128,24 @@ impl Log {
 
     pub(crate) fn publish_synced(&self, unsynced: &Unsynced) {
         unsynced.files.iter().for_each(|slot| slot.unpin());
+        if let Some(durable) = unsynced.durable {
+            self.note_durable(durable);
+        }
         self.raise_synced(unsynced.end);
     }
 
+    /// Raises the synced offset, but not the recovery point.
+    pub(crate) fn note_durable(&self, end: DurableEnd) {
+        let durable = &mut self.writer.lock().durable;
+        if durable.is_none_or(|known| known.offset < end.offset) {
+            *durable = Some(end);
+        }
+        self.published.synced.fetch_max(end.offset.0, Ordering::AcqRel);
+    }
+
     fn raise_synced(&self, to: Offset) {
-        if self.published.synced.fetch_max(to.0, Ordering::AcqRel) < to.0 {
+        self.published.synced.fetch_max(to.0, Ordering::AcqRel);
+        if self.published.recovery_point.fetch_max(to.0, Ordering::AcqRel) < to.0 {
             self.health.note_synced_more();
         }
     }

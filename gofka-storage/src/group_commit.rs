@@ -15,8 +15,10 @@ use std::sync::Arc;
 /// are synced as well.
 pub fn sync_together(logs: &[&Log]) -> Vec<Result<Offset, StorageError>> {
     let Some(first) = logs.first() else { return Vec::new() };
-    // Only this function holds more than one of these at a time, and a log is in one round only.
-    let alone: Vec<_> = logs.iter().map(|log| log.syncing.lock()).collect();
+    // Only this function holds more than one of these, and all its callers take them in one order.
+    let mut ordered = logs.to_vec();
+    ordered.sort_unstable_by_key(|log| std::ptr::from_ref(*log));
+    let alone: Vec<_> = ordered.iter().map(|log| log.syncing.lock()).collect();
     let health: &Arc<_> = &first.health;
     // One may have moved since it was queued.
     let is_one_directory = logs.iter().all(|log| Arc::ptr_eq(&log.health, health));

@@ -22,6 +22,8 @@ pub(crate) struct DirHealth {
     /// Set if this kind of file system must be probed after each sync.
     file_system: OnceLock<FileSystem>,
     offline: OnceLock<Arc<str>>,
+    /// [`Disk::closed_unsynced`] at the start of the last sync of the file system.
+    closed_files_synced: AtomicU64,
     folders_made: AtomicU64,
     folders_synced: AtomicU64,
     /// A log is synced further than its recovery point may say.
@@ -31,6 +33,7 @@ pub(crate) struct DirHealth {
 impl DirHealth {
     pub(crate) fn new(path: PathBuf, disk: Arc<Disk>, min_free_bytes: u64) -> Arc<Self> {
         Arc::new(Self {
+            closed_files_synced: AtomicU64::new(0),
             path,
             disk,
             space: Space::new(min_free_bytes),
@@ -62,7 +65,7 @@ impl DirHealth {
         &self.removed
     }
 
-    /// Notes that the synced offset of one of its logs has risen.
+    /// Notes that the recovery point of one of its logs has risen.
     pub(crate) fn note_synced_more(&self) {
         self.synced_more.store(true, Ordering::Release);
     }
@@ -165,8 +168,21 @@ impl DirHealth {
     /// Waits until everything on `file_system`, which is this directory's, is on the disk. The
     /// kernel reports an error only once, to any caller, so every error is final.
     pub(crate) fn sync_file_system(&self, file_system: &FileSystem) -> Result<(), StorageError> {
+        let closed = self.disk.closed_unsynced.load(Ordering::Acquire);
         file_system.sync(&self.disk).map_err(|error| self.judge_sync(error))?;
+        self.closed_files_synced.fetch_max(closed, Ordering::AcqRel);
         self.check()
+    }
+
+    /// Fails if writing the file has failed that was closed with unsynced bytes as the `number`th.
+    /// Only its file system still knows that.
+    pub(crate) fn check_closed_file(&self, number: u64) -> Result<(), StorageError> {
+        match self.file_system() {
+            Some(whole) if number > self.closed_files_synced.load(Ordering::Acquire) => {
+                self.sync_file_system(whole)
+            }
+            _ => Ok(()),
+        }
     }
 
     /// Fails if a successful sync may have written nothing, because another one has failed

@@ -24,7 +24,9 @@ use gofka_core::time::TimestampMs;
 use parking_lot::{Mutex, RwLock};
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
-use std::sync::atomic::{AtomicBool, AtomicI64, AtomicU64, AtomicUsize, Ordering};
+use std::sync::atomic::{
+    AtomicBool, AtomicI64, AtomicU8, AtomicU32, AtomicU64, AtomicUsize, Ordering,
+};
 
 /// The result of an append.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -75,6 +77,10 @@ pub struct Log {
     /// How many callers wait for `maintenance` and want a running compaction to be aborted.
     pub(crate) compaction_aborts: AtomicUsize,
     pub(crate) syncing: Mutex<()>,
+    /// How many files of the journal may have entries of it.
+    pub(crate) journal_files: AtomicU8,
+    /// How many callers keep it out of the journal.
+    pub(crate) journal_bans: AtomicU32,
     pub(crate) writer: Mutex<Writer>,
     /// Sorted by base offset; the last one is the active segment. Empty before the first append.
     pub(crate) segments: RwLock<Vec<Arc<Segment>>>,
@@ -89,8 +95,10 @@ pub struct Log {
 pub(crate) struct Published {
     pub(crate) start: AtomicI64,
     pub(crate) end: AtomicI64,
-    /// Everything below is on the disk itself.
+    /// Everything below is on the disk itself, in the log's files or in the journal.
     pub(crate) synced: AtomicI64,
+    /// Everything below is synced in the log's files.
+    pub(crate) recovery_point: AtomicI64,
     /// `i64::MAX` when nothing is unstable.
     pub(crate) first_unstable: AtomicI64,
     /// The first offset that was never compacted.
@@ -116,6 +124,30 @@ pub(crate) struct Writer {
     pub(crate) new_entries: bool,
     /// Offset of the newest producer snapshot on disk.
     pub(crate) last_snapshot: Option<Offset>,
+    /// Unknown until the first sync.
+    pub(crate) durable: Option<DurableEnd>,
+    /// Those of the active segment.
+    pub(crate) index_files: IndexFiles,
+}
+
+/// Up to where a log survives a power loss, by its own files and the journal together.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) struct DurableEnd {
+    /// The base offset of a segment that has been synced at least once, with its name.
+    pub(crate) base: Offset,
+    pub(crate) position: u64,
+    pub(crate) offset: Offset,
+}
+
+/// What the index files of a segment that may grow are worth.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub(crate) enum IndexFiles {
+    /// They may exist, and lack entries.
+    #[default]
+    Unknown,
+    Missing,
+    /// They are complete while the log ends at this offset.
+    Complete(Offset),
 }
 
 /// What opening a log found out, handed to [`Log::assemble`].
@@ -148,6 +180,7 @@ impl Log {
             start: AtomicI64::new(opened.start.0),
             end: AtomicI64::new(opened.end.0),
             synced: AtomicI64::new(opened.synced.0),
+            recovery_point: AtomicI64::new(opened.synced.0),
             first_unstable: AtomicI64::new(unstable.map_or(i64::MAX, |offset| offset.0)),
             first_dirty: AtomicI64::new(opened.start.0),
             compacted: AtomicBool::new(false),
@@ -161,6 +194,8 @@ impl Log {
             maintenance: Mutex::default(),
             compaction_aborts: AtomicUsize::new(0),
             syncing: Mutex::default(),
+            journal_files: AtomicU8::new(0),
+            journal_bans: AtomicU32::new(0),
             writer: Mutex::new(opened.writer),
             segments: RwLock::new(opened.segments),
             epochs: RwLock::new(opened.epochs),
@@ -183,6 +218,11 @@ impl Log {
     /// Everything below is synced to disk.
     pub fn synced_offset(&self) -> Offset {
         Offset(self.published.synced.load(Ordering::Acquire))
+    }
+
+    /// Everything below is synced, and does not need the journal.
+    pub(crate) fn recovery_point(&self) -> Offset {
+        Offset(self.published.recovery_point.load(Ordering::Acquire))
     }
 
     /// Everything below belongs to no open transaction; at most the log end offset. The caller

@@ -37,6 +37,8 @@ pub(crate) const REGISTRATION: &str = ".gofka_registration";
 pub(crate) const INCARNATION: &str = ".gofka_incarnation";
 /// Not Kafka's: `gofka restore` has begun to fill the directory, and has not finished.
 pub(crate) const RESTORING: &str = ".gofka_restoring";
+/// Not Kafka's: the two files of the directory's journal.
+pub(crate) const JOURNAL: [&str; 2] = [".gofka_journal_0", ".gofka_journal_1"];
 pub(crate) const RECOVERY_POINTS: &str = "recovery-point-offset-checkpoint";
 pub(crate) const LOG_STARTS: &str = "log-start-offset-checkpoint";
 pub(crate) const HIGH_WATERMARKS: &str = "replication-offset-checkpoint";

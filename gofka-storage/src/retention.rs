@@ -166,6 +166,11 @@ impl Log {
         if self.segments.read().get(1).is_none_or(|second| second.base > start) {
             return Ok(0);
         }
+        // If a power loss brought a segment back without the end that only the journal has had,
+        // recovery would take all later records for those after a gap.
+        if self.recovery_point() < self.synced_offset().min(start) {
+            self.sync_files()?;
+        }
         let removed: Vec<Arc<Segment>> = {
             let mut segments = self.segments.write();
             let keep_from = segments.partition_point(|segment| segment.base <= start);

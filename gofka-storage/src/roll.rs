@@ -3,7 +3,7 @@
 //! Called by `append` under the writer lock, and by the partition's housekeeping for idle logs.
 
 use crate::error::StorageError;
-use crate::log::{Log, Writer};
+use crate::log::{IndexFiles, Log, Writer};
 use crate::segment::{Growth, Segment};
 use gofka_core::config::TopicConfig;
 use gofka_core::ids::Offset;
@@ -20,6 +20,7 @@ impl Log {
     ) -> Result<Arc<Segment>, StorageError> {
         let active = self.segments.read().last().cloned();
         if let Some(active) = &active {
+            writer.index_files = IndexFiles::Unknown;
             active.write_indexes(&writer.growth)?;
             active.give_back()?;
         }
@@ -42,6 +43,7 @@ impl Log {
     ) -> Result<Arc<Segment>, StorageError> {
         let segment = Arc::new(Segment::create(self.health.disk(), &self.dir, base)?);
         writer.growth = Growth::default();
+        writer.index_files = IndexFiles::Missing;
         writer.active_is_dirty = false;
         writer.new_entries = true;
         self.segments.write().push(Arc::clone(&segment));

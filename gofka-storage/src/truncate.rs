@@ -4,6 +4,7 @@
 //! the follower's log.
 
 use crate::error::StorageError;
+use crate::journal::JournaledBatches;
 use crate::log::{self, LoadedLog, Log, LogLocation, Writer};
 use crate::recovery::{self, RecoveryInput};
 use crate::retention::remove_snapshots_below;
@@ -15,7 +16,7 @@ use std::sync::Arc;
 use std::sync::atomic::Ordering;
 
 impl Log {
-    /// See `LogDirs::truncate`, which sees to the recovery point.
+    /// See `LogDirs::truncate`, which sees to the recovery point and the journal.
     pub(crate) fn truncate_to(&self, offset: Offset, now: TimestampMs) -> Result<(), StorageError> {
         let _alone = self.abort_compaction();
         let _no_sync = self.syncing.lock();
@@ -28,14 +29,14 @@ impl Log {
         // The remaining state is recovered as at a start, so that there is only one way to do it.
         let before = RecoveryInput {
             clean: false,
-            recovery_point: self.synced_offset().min(offset),
+            recovery_point: self.recovery_point().min(offset),
             start: self.log_start_offset().min(offset),
             compacted: self.was_compacted(),
             holes_are_synced: false,
             newest_epoch: None,
             now,
         };
-        let opened = recovery::load_files(&self.place(), before)
+        let opened = recovery::load_files(&self.place(), before, JournaledBatches::NONE)
             .map_err(|error| self.health.judge_write(error))?;
         self.take_over(&mut writer, opened);
         Ok(())
@@ -54,11 +55,12 @@ impl Log {
         self.drop_files(offset).map_err(|error| self.health.judge_write(error))?;
         let before =
             RecoveryInput { start: offset, recovery_point: offset, now, ..RecoveryInput::UNKNOWN };
-        let opened = recovery::load_files(&self.place(), before)
+        let opened = recovery::load_files(&self.place(), before, JournaledBatches::NONE)
             .map_err(|error| self.health.judge_write(error))?;
         self.epochs.write().truncate_from_end(Offset::ZERO);
         self.take_over(&mut writer, opened);
         self.published.synced.store(offset.0, Ordering::Release);
+        self.published.recovery_point.store(offset.0, Ordering::Release);
         self.health.note_synced_more();
         self.published.first_dirty.store(offset.0, Ordering::Release);
         drop(writer);
@@ -142,6 +144,7 @@ impl Log {
         self.publish_unstable(writer);
         self.published.size.store(size, Ordering::Relaxed);
         self.published.synced.fetch_min(opened.end.0, Ordering::AcqRel);
+        self.published.recovery_point.fetch_min(opened.end.0, Ordering::AcqRel);
         self.published.first_dirty.fetch_min(opened.end.0, Ordering::AcqRel);
         self.published.start.store(opened.start.0, Ordering::Release);
         self.published.end.store(opened.end.0, Ordering::Release);

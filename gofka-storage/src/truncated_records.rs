@@ -28,30 +28,40 @@ pub(crate) struct LogTail<'a> {
     pub(crate) position: u64,
 }
 
+/// Has `write` fill a new file in `dir` with batches from `offset` on, and syncs the file.
+pub(crate) fn keep(
+    disk: &Disk,
+    dir: &Path,
+    offset: Offset,
+    write: impl FnOnce(&File, &Path) -> Result<(), StorageError>,
+) -> Result<(), StorageError> {
+    let path = unused_path(dir, offset);
+    // Recovery removes a temporary file that a crash has left.
+    let temporary = path.with_extension("tmp");
+    disk.remove(&temporary)?;
+    let file = disk.open(&temporary, true)?;
+    if let Err(error) = write(&file, &temporary).and_then(|()| disk.sync_file(&file, &temporary)) {
+        disk.remove(&temporary)?;
+        return Err(error);
+    }
+    disk.rename(&temporary, &path)?;
+    disk.sync_dir(dir)?;
+    disk.kept_truncations.fetch_add(1, Ordering::Relaxed);
+    tracing::error!(file = %path.display(), %offset,
+        "this replica is truncating records that may have been acknowledged. They were saved to a \
+         file: read it with `gofka log dump FILE --records`, and then delete it");
+    Ok(())
+}
+
+fn unused_path(dir: &Path, offset: Offset) -> PathBuf {
+    let path = |number| dir.join(names::file(offset, &format!("{number}.truncated")));
+    (1..u32::MAX).map(path).find(|path| !path.exists()).unwrap_or_else(|| path(0))
+}
+
 impl LogTail<'_> {
     /// Copies the tail into a new file in `dir`, and syncs the file.
     pub(crate) fn keep(&self, disk: &Disk, dir: &Path) -> Result<(), StorageError> {
-        let path = self.unused_path(dir);
-        // Recovery removes a temporary file that a crash has left.
-        let temporary = path.with_extension("tmp");
-        disk.remove(&temporary)?;
-        let file = disk.open(&temporary, true)?;
-        if let Err(error) = self.copy(disk, &file, &temporary) {
-            disk.remove(&temporary)?;
-            return Err(error);
-        }
-        disk.rename(&temporary, &path)?;
-        disk.sync_dir(dir)?;
-        disk.kept_truncations.fetch_add(1, Ordering::Relaxed);
-        tracing::error!(file = %path.display(), offset = %self.offset,
-            "this replica is truncating records that may have been acknowledged. They were saved \
-             to a file: read it with `gofka log dump FILE --records`, and then delete it");
-        Ok(())
-    }
-
-    fn unused_path(&self, dir: &Path) -> PathBuf {
-        let path = |number| dir.join(names::file(self.offset, &format!("{number}.truncated")));
-        (1..u32::MAX).map(path).find(|path| !path.exists()).unwrap_or_else(|| path(0))
+        keep(disk, dir, self.offset, |file, path| self.copy(disk, file, path))
     }
 
     fn copy(&self, disk: &Disk, target: &File, path: &Path) -> Result<(), StorageError> {
@@ -68,7 +78,7 @@ impl LogTail<'_> {
             }
             position = 0;
         }
-        disk.sync_file(target, path)
+        Ok(())
     }
 }
 

@@ -29,6 +29,16 @@ pub(super) const LOG: &[ConfigKey] = &[
     )
     .dynamic(Dynamic::ClusterWide),
     ConfigKey::new(
+        "log.dir.journal.bytes",
+        Kind::Long(0, 1 << 30),
+        Some("67108864"),
+        "The most disk space for the journal of each log directory. With `fsync` durability, a \
+         busy broker copies small writes of all partitions into the journal, and needs only one \
+         sync for them. 0 turns the journal off, which helps on a disk that is limited by bytes \
+         per second rather than by syncs.",
+    )
+    .unit(Unit::Bytes),
+    ConfigKey::new(
         "log.dir.min.free.bytes",
         Kind::Long(0, i64::MAX),
         Some("67108864"),
@@ -352,8 +362,9 @@ pub(super) const LOG: &[ConfigKey] = &[
         "num.recovery.threads.per.data.dir",
         Kind::Int(1, i32::MAX),
         Some("2"),
-        "The number of threads that load the logs of one log directory at startup. A value that \
-         was set at run time is not yet known at that point.",
+        "The number of threads that load the logs of one log directory at startup. Unless it is \
+         set, a directory gets one thread for each 1,000 logs, from 2 to 16. A value that was set \
+         at run time is not yet known at that point.",
     )
     .dynamic(Dynamic::ClusterWide),
     ConfigKey::new(

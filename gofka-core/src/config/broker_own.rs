@@ -207,7 +207,8 @@ pub(super) const OWN: &[ConfigKey] = &[
         "replica.balancing.concurrent.moves",
         Kind::Int(1, 1_000),
         Some("4"),
-        "How many partitions the balancer copies at the same time, in the whole cluster.",
+        "How many partitions the balancer copies at the same time, in the whole cluster. A \
+         partition of less than 1 MiB counts by its size, and at least as 1/64.",
     )
     .dynamic(Dynamic::ClusterWide),
     ConfigKey::new(

@@ -139,6 +139,7 @@ pub(super) fn partitions(layers: &ConfigLayers<'_>) -> PartitionSettings {
         checkpoint_interval: millis(broker_setting::LOG_FLUSH_OFFSET_CHECKPOINT_INTERVAL_MS),
         cleaner_enabled: layers.is_on(broker_setting::LOG_CLEANER_ENABLE),
         producer_check_interval: millis(broker_setting::PRODUCER_ID_EXPIRATION_CHECK_INTERVAL_MS),
+        journal_bytes: size(broker_setting::LOG_DIR_JOURNAL_BYTES) as u64,
         fetch_max_bytes: size(broker_setting::FETCH_MAX_BYTES),
         fetch_session_slots: size(broker_setting::MAX_INCREMENTAL_FETCH_SESSION_CACHE_SLOTS),
         replica_lag_max: millis(broker_setting::REPLICA_LAG_TIME_MAX_MS),

@@ -20,6 +20,7 @@ pub(super) const DIFFERENCES: &[(&str, &[&str])] = &[
             "broker faults.addr: ours",
             "broker http.addr: ours",
             "broker metrics.access: ours",
+            "broker log.dir.journal.bytes: ours",
             "broker log.dir.min.free.bytes: ours",
             "broker log.encoding: ours",
             "broker log.level: ours",

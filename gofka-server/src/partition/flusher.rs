@@ -2,7 +2,8 @@
 //!
 //! A partition is queued by its first append after a sync began, and all appends until its turn
 //! share one sync. Partitions sync in parallel, up to a limit of threads. If very many are queued,
-//! one thread syncs their whole file system while the next round accumulates.
+//! one thread syncs their whole file system while the next round accumulates. In a busy directory,
+//! partitions in `fsync` mode try the journal first (`journal_threads`).
 //!
 //! `Partitions` owns one flusher per directory, so that a slow disk does not delay writes to
 //! another. At shutdown, the queued partitions are synced before the threads are joined.
@@ -11,10 +12,14 @@ use std::collections::VecDeque;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU8, Ordering};
 use std::thread::JoinHandle;
+use std::time::Duration;
 
+use gofka_core::config::Durability;
+use gofka_core::ids::Offset;
 use gofka_storage::{Log, sync_together};
 use parking_lot::{Condvar, Mutex};
 
+use super::journal_threads::{JournalThreads, Journaled};
 use super::replica::Partition;
 use super::sync_policy::SyncPolicy;
 use crate::clock::Clock;
@@ -60,6 +65,7 @@ pub(super) struct Flusher {
 struct Shared {
     threads_max: usize,
     clock: Clock,
+    journal: Arc<JournalThreads<Partition>>,
     queue: Mutex<Queue>,
     work: Condvar,
 }
@@ -84,7 +90,12 @@ enum Work {
 impl Flusher {
     /// No thread starts before there is work. `in_rounds` where the file system can be synced as a
     /// whole.
-    pub(super) fn new(threads_max: usize, in_rounds: bool, clock: Clock) -> Self {
+    pub(super) fn new(
+        threads_max: usize,
+        in_rounds: bool,
+        journal: Arc<JournalThreads<Partition>>,
+        clock: Clock,
+    ) -> Self {
         let queue = Queue {
             partitions: VecDeque::new(),
             policy: SyncPolicy::new(in_rounds),
@@ -94,17 +105,30 @@ impl Flusher {
             stopping: false,
         };
         let (queue, work) = (Mutex::new(queue), Condvar::new());
-        Self { shared: Arc::new(Shared { threads_max, clock, queue, work }) }
+        Self { shared: Arc::new(Shared { threads_max, clock, journal, queue, work }) }
     }
 
     /// Has `partition` synced soon. Whatever was appended to it before this call is covered.
     pub(super) fn request(&self, partition: &Arc<Partition>) {
         if partition.flush_state().note_append() {
-            self.push(partition.clone());
+            self.push(partition);
         }
     }
 
-    fn push(&self, partition: Arc<Partition>) {
+    /// Queues a partition whose state says so already.
+    fn push(&self, partition: &Arc<Partition>) {
+        if !self.push_to_journal(partition) {
+            self.push_to_threads(partition.clone());
+        }
+    }
+
+    fn push_to_journal(&self, partition: &Arc<Partition>) -> bool {
+        partition.config.load().durability == Durability::Fsync
+            && self.shared.journal.push(partition)
+    }
+
+    /// The same for a sync of the partition's own files.
+    fn push_to_threads(&self, partition: Arc<Partition>) {
         let mut queue = self.shared.queue.lock();
         queue.partitions.push_back(partition);
         if queue.idle >= queue.partitions.len() || queue.threads.len() >= self.shared.threads_max {
@@ -137,11 +161,11 @@ impl Flusher {
                     if !partition.flush_state().end() {
                         continue;
                     }
-                    if Arc::ptr_eq(&partition.flusher().shared, &self.shared) {
+                    if !Arc::ptr_eq(&partition.flusher().shared, &self.shared) {
+                        partition.flusher().push(&partition);
+                    } else if !self.push_to_journal(&partition) {
                         // Nobody is woken: this thread takes it next, or what waits before it.
                         self.shared.queue.lock().partitions.push_back(partition);
-                    } else {
-                        partition.flusher().push(partition.clone());
                     }
                 }
                 Work::Round(partitions) => self.round(partitions),
@@ -169,7 +193,7 @@ impl Flusher {
         for (partition, result) in partitions.into_iter().zip(results) {
             partition.note_sync(result);
             if partition.flush_state().end() {
-                partition.flusher().push(partition.clone());
+                partition.flusher().push(&partition);
             }
         }
     }
@@ -204,6 +228,7 @@ impl Flusher {
 
     /// Syncs what is queued, then ends the threads and waits for them. Blocks.
     pub(super) fn stop(&self) {
+        self.shared.journal.stop();
         loop {
             let threads = {
                 let mut queue = self.shared.queue.lock();
@@ -219,6 +244,25 @@ impl Flusher {
                     tracing::error!("a thread that syncs logs to disk panicked");
                 }
             }
+        }
+    }
+}
+
+impl Journaled for Partition {
+    fn begin(&self) -> &Arc<Log> {
+        self.flush_state().begin();
+        self.log()
+    }
+
+    fn count(&self, time: Duration) {
+        self.metrics().synced(time);
+    }
+
+    fn end(self: Arc<Self>, synced: Option<Offset>) {
+        let Some(synced) = synced else { return self.flusher().push_to_threads(self.clone()) };
+        self.note_sync(Ok(synced));
+        if self.flush_state().end() {
+            self.flusher().push(&self);
         }
     }
 }

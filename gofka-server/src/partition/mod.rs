@@ -15,6 +15,7 @@ mod follower;
 mod housekeeping;
 mod imported_logs;
 mod isr_changes;
+mod journal_threads;
 mod kept_timer;
 mod leadership;
 mod lease;

@@ -27,6 +27,7 @@ use super::corrupt_records::CorruptRecords;
 use super::flusher::Flusher;
 use super::housekeeping;
 use super::isr_changes::IsrChanges;
+use super::journal_threads::JournalThreads;
 use super::lease::BrokerLease;
 use super::map::PartitionMap;
 use super::replica::{Partition, PartitionShared};
@@ -111,8 +112,13 @@ impl Partitions {
         let look = options.fixed.0.get(broker_setting::LOG_FLUSH_SCHEDULER_INTERVAL_MS.name());
         let look_ms = look.and_then(|look| look.trim().parse().ok()).unwrap_or(-1);
         let threads = options.settings.sync_threads;
-        let flusher = |in_rounds| Flusher::new(threads, in_rounds, options.clock);
-        let flushers = options.dirs.can_sync_together().into_iter().map(flusher).collect();
+        let flusher = |(dir, in_rounds)| {
+            let (journal, bytes) = (options.dirs.journal(dir), options.settings.journal_bytes);
+            let journal = JournalThreads::new(journal, bytes, options.clock);
+            Flusher::new(threads, in_rounds, journal, options.clock)
+        };
+        let flushers = options.dirs.can_sync_together().into_iter().enumerate();
+        let flushers = flushers.map(flusher).collect();
         let unsynced = Arc::new(Unsynced::new(look_ms));
         let empty = Arc::new(MetadataImage::default());
         let lease = BrokerLease::new(options.clock);
@@ -232,9 +238,10 @@ impl Partitions {
             self.inner.lease.note_lapse();
             self.unavailable_replicas().wake();
         }
-        for partition in self.snapshot().here() {
-            partition.tell_lease(followed_since);
-        }
+        // A partition's lock may be held while its log waits for the disk.
+        gofka_raft::long_work::blocking(|| {
+            self.snapshot().here().for_each(|partition| partition.tell_lease(followed_since));
+        });
     }
 
     /// Whether the lease has been over at some moment of the last `time`.

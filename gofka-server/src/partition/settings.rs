@@ -16,6 +16,8 @@ pub struct PartitionSettings {
     pub producer_check_interval: Duration,
     /// Logs that are synced at the same time.
     pub sync_threads: usize,
+    /// `log.dir.journal.bytes`
+    pub journal_bytes: u64,
     /// `fetch.max.bytes`
     pub fetch_max_bytes: usize,
     /// `max.incremental.fetch.session.cache.slots`
@@ -32,6 +34,7 @@ impl Default for PartitionSettings {
             cleaner_enabled: true,
             producer_check_interval: Duration::from_secs(600),
             sync_threads: 8,
+            journal_bytes: 64 << 20,
             fetch_max_bytes: 55 << 20,
             fetch_session_slots: 1_000,
             replica_lag_max: Duration::from_secs(30),

@@ -224,3 +224,23 @@ async fn durability_of_the_cluster_is_that_of_topics_without_their_own() {
     assert_eq!(partition.committed(Offset(100), EPOCH).await, Err(closed));
     assert_eq!(safe(&partition), 7);
 }
+
+#[tokio::test]
+async fn a_busy_directory_syncs_through_its_journal_and_clears_it_when_the_load_ends() {
+    let mut fixture = Fixture::start("fsync").await;
+    fixture.create("t", 1, 200).await;
+    let journal = fixture.partitions.dirs().journal(0);
+    let all: Vec<_> = (0..200).map(|index| fixture.partition(index)).collect();
+    let load = async {
+        while journal.used_bytes() == 0 {
+            let ends: Vec<_> = all.iter().map(|it| append(it, 1).commit_offset()).collect();
+            for (partition, end) in all.iter().zip(ends) {
+                partition.committed(end, EPOCH).await.unwrap();
+                assert_eq!(safe(partition), end.0);
+            }
+        }
+    };
+    tokio::time::timeout(TEST_TIMEOUT, load).await.expect("the journal is used");
+    until(|| journal.used_bytes() == 0).await;
+    fixture.partitions.stop().await.unwrap();
+}

@@ -36,6 +36,8 @@ const LAG_MAX: Duration = Duration::from_secs(2);
 const SYNC_US_MIN: u64 = 200;
 /// A background sync comes this long after an append that does not wait for one.
 const FLUSH_MS: (u64, u64) = (200, 1_000);
+/// Small enough for the files of the journal to change places often.
+const JOURNAL_FILE_BYTES: u64 = 8 << 10;
 
 pub(crate) struct Replica {
     pub(crate) id: PartitionId,
@@ -57,6 +59,8 @@ pub(crate) struct Replica {
     /// Where the metadata and the log ended at the switch to `fsync`, while that setting lasts.
     switched_at: Option<(Offset, Offset)>,
     sync_is_due: bool,
+    /// The synced offset that the history knows, once the log has had entries in the journal.
+    journaled_to: Cell<Option<Offset>>,
     wants_time: Cell<bool>,
 }
 
@@ -87,6 +91,7 @@ impl Replica {
             subscribers: BTreeMap::new(),
             switched_at: None,
             sync_is_due: false,
+            journaled_to: Cell::new(None),
             wants_time: Cell::new(false),
         }
     }
@@ -164,12 +169,29 @@ impl Replica {
     /// The disk has done what it was asked for.
     pub(crate) fn sync(&mut self, cx: &mut Cx<'_>) {
         self.sync_is_due = false;
-        let safe = self.log.sync().expect("the disk works");
+        let journal = self.dirs.journal(self.dirs.number_of(&self.log));
+        if journal.used_bytes() > JOURNAL_FILE_BYTES / 2 {
+            journal.clear().expect("the disk works");
+        }
+        let is_awaited = self.log.config().durability == Durability::Fsync;
+        let commit = || journal.commit(&[&self.log], JOURNAL_FILE_BYTES, &mut Vec::new())[0];
+        let committed = is_awaited.then(commit).flatten();
+        let safe = committed.unwrap_or_else(|| self.log.sync().expect("the disk works"));
+        self.journaled_to.set(committed.or(self.journaled_to.get()).map(|_| safe));
         cx.tell(Fact::Synced { node: self.node, partition: self.id, safe });
         self.runner.raise_high_watermark(&mut Owner { cx, replica: self });
         self.release(cx);
         self.fetch(cx);
         self.sync_soon(cx);
+    }
+
+    /// Tells the history if another replica has cleared the journal, which has synced this log too.
+    pub(super) fn tell_shared_sync(&self, cx: &mut Cx<'_>) {
+        let safe = self.log.synced_offset();
+        if self.journaled_to.get().is_some_and(|told| told < safe) {
+            self.journaled_to.set(Some(safe));
+            cx.tell(Fact::Synced { node: self.node, partition: self.id, safe });
+        }
     }
 
     pub(crate) fn tick(&mut self, cx: &mut Cx<'_>) {
@@ -272,6 +294,7 @@ impl PartitionOwner for Owner<'_, '_> {
     }
 
     fn committed(&mut self, committed: &Committed) {
+        self.replica.tell_shared_sync(self.cx);
         let (node, partition) = (self.replica.node, self.replica.id);
         let (to, epoch) = (committed.up_to, self.replica.image.leader_epoch);
         let stable = self.replica.log.last_stable_offset().min(to);

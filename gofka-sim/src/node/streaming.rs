@@ -103,6 +103,7 @@ impl Replica {
 
     /// Acknowledges what is stored, if that has changed. False if the replica has to fetch.
     pub(super) fn continue_subscription(&mut self, cx: &mut Cx<'_>) -> bool {
+        self.tell_shared_sync(cx);
         let Some(subscribed) = &mut self.subscribed else { return false };
         let (durability, synced) = (self.log.config().durability, self.log.synced_offset());
         let ignores_syncs =

@@ -74,20 +74,27 @@ impl LogDirs {
         work: impl FnOnce() -> Result<(), StorageError>,
     ) -> Result<(), StorageError> {
         let _places = self.places.read_recursive();
+        let _outside = self.leave_journal(log)?;
         let dir = self.dir_of(log);
         let _alone = dir.recovery_points.lock();
         // Until the log is truncated, no other thread may write its old recovery point.
         let mut written = dir.written.lock();
-        for name in names {
-            let Some(points) = written.get_mut(name) else { continue };
-            let mut lowered = points.clone();
-            for (_, point) in lowered.iter_mut().filter(|(known, _)| *known == log.partition) {
-                *point = offset.min(*point);
+        let mut lower = |offset: Offset| {
+            for name in names {
+                let Some(points) = written.get_mut(name) else { continue };
+                let found = points.binary_search_by(|(known, _)| known.cmp(&log.partition));
+                let Some(at) = found.ok().filter(|at| points[*at].1 > offset) else { continue };
+                let mut lowered = points.clone();
+                lowered[at].1 = offset;
+                let stored = store_lowered(dir, name, points, lowered);
+                stored.map_err(|error| dir.health.judge_write(error))?;
             }
-            let stored = store_lowered(dir, name, points, lowered);
-            stored.map_err(|error| dir.health.judge_write(error))?;
-        }
-        work()
+            Ok(())
+        };
+        lower(offset)?;
+        work()?;
+        // The log ends earlier if `offset` was inside a batch, or in a gap of a compacted log.
+        lower(log.log_end_offset())
     }
 
     /// Writes the log start offsets of a directory, so that what DeleteRecords removed stays
@@ -138,18 +145,14 @@ impl LogDirs {
         })
     }
 
-    /// Writes something in each directory that works; an error of the last one that had one.
+    /// Writes something in each directory that works; one of the errors. A transient one comes
+    /// first, because the others have taken their directories offline.
     pub(super) fn each_online(
         &self,
         work: impl Fn(&Dir) -> Result<(), StorageError>,
     ) -> Result<(), StorageError> {
-        let mut result = Ok(());
-        for dir in &self.dirs {
-            if let Err(error) = if_online(dir, &work) {
-                result = Err(error);
-            }
-        }
-        result
+        let errors = self.dirs.iter().filter_map(|dir| if_online(dir, &work).err());
+        errors.max_by_key(StorageError::is_transient).map_or(Ok(()), Err)
     }
 
     /// High watermarks as they were last checkpointed before this start.
@@ -208,12 +211,12 @@ pub(super) fn write_recovery_points(
 ) -> Result<(), StorageError> {
     let _alone = dir.recovery_points.lock();
     // Taken before the epochs are stored, so the epochs of all earlier records are then on disk.
-    let points: Vec<Offset> = logs.iter().map(|log| log.synced_offset()).collect();
+    let points: Vec<Offset> = logs.iter().map(|log| log.recovery_point()).collect();
     store_epochs(dir, logs)?;
     write(dir, names::RECOVERY_POINTS, || {
         let all = logs.iter().zip(points).filter(|(log, _)| which(log));
         // One may have been cut since.
-        all.map(|(log, point)| (log.partition().clone(), point.min(log.synced_offset()))).collect()
+        all.map(|(log, point)| (log.partition().clone(), point.min(log.recovery_point()))).collect()
     })
 }
 

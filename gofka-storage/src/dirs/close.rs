@@ -3,13 +3,17 @@
 //! Called once, by the server when it stops, after everything else has ended.
 
 use super::checkpoints::{SYNCED_ONE_BY_ONE, checkpoint_dir, find, known};
-use super::{Dir, LogDirs, broker_epoch};
+use super::{Dir, LogDirs, broker_epoch, parallel};
+use crate::close::Indexed;
 use crate::error::StorageError;
 use crate::log::Log;
 use crate::names;
 use gofka_core::ids::{Offset, TopicPartition};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
+
+/// With more logs in a directory, creating three files for each would take seconds.
+const ALL_INDEXED_MAX: usize = 1_000;
 
 impl LogDirs {
     /// Closes every log, writes the checkpoints and the marker of a clean shutdown.
@@ -22,6 +26,7 @@ impl LogDirs {
             // Looked up while the logs are still open.
             let high_watermarks = known(&logs, &high_watermark, |_| true);
             self.close_all(dir, &logs)?;
+            dir.journal.remove()?;
             checkpoint_dir(dir, &logs, &|tp| find(&high_watermarks, tp), |_| true)?;
             let marker = broker_epoch::marker(self.epoch.load(Ordering::Acquire));
             let path = dir.health.path().join(names::CLEAN_SHUTDOWN);
@@ -33,9 +38,11 @@ impl LogDirs {
     /// files to sync, the whole file system at once.
     fn close_all(&self, dir: &Dir, logs: &[Arc<Log>]) -> Result<(), StorageError> {
         let (files, whole) = (AtomicUsize::new(0), dir.health.file_system());
+        let indexed =
+            if logs.len() > ALL_INDEXED_MAX { Indexed::AllButSmall } else { Indexed::All };
         let are_many = || files.load(Ordering::Relaxed) > SYNCED_ONE_BY_ONE;
         self.for_each(logs, |log| {
-            log.seal()?;
+            log.seal(indexed)?;
             files.fetch_add(log.unsynced_files(), Ordering::Relaxed);
             if whole.is_some() && are_many() {
                 // Left open, they would be synced one by one to make space for the next.
@@ -57,32 +64,12 @@ impl LogDirs {
         Ok(())
     }
 
-    /// Does something to every log, several at a time; the last error.
+    /// Does something to every log, several at a time; the first error.
     pub(super) fn for_each(
         &self,
         logs: &[Arc<Log>],
         work: impl Fn(&Log) -> Result<(), StorageError> + Sync,
     ) -> Result<(), StorageError> {
-        let next = AtomicUsize::new(0);
-        let run = || {
-            let mut result = Ok(());
-            while let Some(log) = logs.get(next.fetch_add(1, Ordering::Relaxed)) {
-                if let Err(error) = work(log) {
-                    result = Err(error);
-                }
-            }
-            result
-        };
-        std::thread::scope(|scope| {
-            let threads = 1..self.threads.min(logs.len());
-            let others: Vec<_> = threads.map(|_| scope.spawn(run)).collect();
-            let mut result = run();
-            for other in others {
-                result = result.and(other.join().unwrap_or_else(|panic| {
-                    std::panic::resume_unwind(panic);
-                }));
-            }
-            result
-        })
+        parallel::map(self.threads, logs, |log| work(log)).into_iter().collect()
     }
 }

@@ -2,7 +2,7 @@
 //!
 //! Called by the server's `partition/`, from any thread.
 
-use super::{Dir, LogDirs, is_unused_copy, load, meta, strays};
+use super::{Dir, LogDirs, inspect, is_unused_copy, meta, strays};
 use crate::disk::{self, Disk};
 use crate::error::StorageError;
 use crate::log::{LoadedLog, Log, LogLocation};
@@ -65,7 +65,8 @@ fn make_log(place: LogLocation) -> Result<Log, StorageError> {
     let text = meta::partition_metadata(place.topic_id);
     let health = Arc::clone(&place.health);
     let mut is_new = disk.create_new_dir(&place.dir)?;
-    if !is_new && (is_unused_copy(&place.dir) || load::read_topic_id(&place.dir)? != place.topic_id)
+    if !is_new
+        && (is_unused_copy(&place.dir) || inspect::read_topic_id(&place.dir)? != place.topic_id)
     {
         strays::rename_to_stray(&health, &place.partition, &place.dir)?;
         is_new = disk.create_new_dir(&place.dir)?;

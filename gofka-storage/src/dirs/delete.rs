@@ -32,6 +32,9 @@ impl LogDirs {
         let Some(log) = self.logs.write().remove(partition) else { return Ok(()) };
         // First, so that a compaction that is under way ends soon.
         log.refuse();
+        // An error must not keep the directory under its name. Entries that stay valid can only
+        // continue a later replica of the same partition, with the records that it had here.
+        let _outside = self.leave_journal(&log).ok();
         let _alone = log.maintenance.lock();
         let _no_sync = log.syncing.lock();
         let _no_append = log.writer.lock();

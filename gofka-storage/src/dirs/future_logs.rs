@@ -5,7 +5,8 @@
 //! move that fails is abandoned, and the log stays where it is. One that a stop interrupts begins
 //! again.
 
-use super::load::{Claim, read_topic_id};
+use super::inspect::read_topic_id;
+use super::load::Claim;
 use super::moves::Move;
 use super::{Dir, LogDirs, is_unused_copy, meta};
 use crate::disk;

@@ -1,17 +1,16 @@
 //! Loads the logs of all directories at start, several at a time.
-//!
-//! The marker of a clean shutdown is read first and removed before anything changes, so that a
-//! start that is interrupted is followed by a recovery.
 
-use super::checkpoints::{SYNCED_ONE_BY_ONE, remove_recovery_points, write};
+use super::checkpoints::SYNCED_ONE_BY_ONE;
+use super::inspect::{FoundLog, Subdirectory};
+use super::notes::read_notes;
 use super::strays::{has_records, keep_lost_log, rename_to_stray};
-use super::{Dir, LogDirs, compacted_start, is_unused_copy, meta, moved};
-use crate::checkpoint;
+use super::{Dir, LogDirs, compacted_start, meta};
 use crate::disk;
 use crate::error::StorageError;
+use crate::journal::{FoundJournal, JournaledBatches};
 use crate::log::{Log, LogLocation};
-use crate::names::{self, DirKind};
-use crate::own_files::{is_foreign, remove_log_dir};
+use crate::names;
+use crate::own_files::remove_log_dir;
 use crate::recovery::{self, RecoveryInput};
 use gofka_core::config::{Durability, TopicConfig};
 use gofka_core::ids::{LeaderEpoch, Offset, TopicId, TopicPartition};
@@ -21,89 +20,6 @@ use std::collections::{BTreeSet, HashMap};
 use std::path::Path;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
-
-/// The checkpoints and markers of a directory.
-struct Notes {
-    clean: bool,
-    recovery_points: Checkpoint,
-    starts: Checkpoint,
-    high_watermarks: Checkpoint,
-    first_dirty: Checkpoint,
-}
-
-/// The entries of a checkpoint; `None` if it is missing or corrupt.
-type Checkpoint = Option<HashMap<TopicPartition, Offset>>;
-
-impl Notes {
-    /// Remembers the checkpoints, to remove stale entries and to rewrite a corrupt file.
-    fn remember(&self, dir: &Dir) {
-        let mut written = dir.written.lock();
-        for (name, checkpoint) in [
-            (names::RECOVERY_POINTS, &self.recovery_points),
-            (names::LOG_STARTS, &self.starts),
-            (names::HIGH_WATERMARKS, &self.high_watermarks),
-            (names::CLEANER_OFFSETS, &self.first_dirty),
-        ] {
-            let Some(offsets) = checkpoint else { continue };
-            written.insert(name, sorted(offsets));
-        }
-    }
-
-    /// Names logs that were put into a closed directory, should this start be interrupted.
-    fn name_moved(&mut self, dir: &Dir) -> Result<(), StorageError> {
-        let Some(points) = &mut self.recovery_points else { return Ok(()) };
-        let moved = moved::find_moved(dir, points)?;
-        if moved.is_empty() {
-            return Ok(());
-        }
-        let named = self.first_dirty.get_or_insert_default();
-        for partition in moved {
-            points.remove(&partition);
-            named.entry(partition).or_insert(Offset::ZERO);
-        }
-        let stored = write(dir, names::CLEANER_OFFSETS, || sorted(named));
-        let stored = stored.and_then(|()| write(dir, names::RECOVERY_POINTS, || sorted(points)));
-        if let Err(StorageError::Full { .. }) = stored {
-            dir.written.lock().remove(names::RECOVERY_POINTS);
-            return remove_recovery_points(dir);
-        }
-        stored
-    }
-
-    /// Whether an operator has put a log here as a copy of another one. After a crash, the
-    /// checkpoint may lack a real log, so only a number such as the date in `orders-20261228`
-    /// proves that.
-    fn was_put_here(&self, partition: &TopicPartition) -> bool {
-        const DATES_FROM: i32 = 100_000;
-        let is_listed = self.recovery_points.as_ref().map(|it| it.contains_key(partition));
-        let is_dated = partition.partition.0 >= DATES_FROM;
-        (self.clean && is_listed == Some(false)) || (is_dated && is_listed != Some(true))
-    }
-
-    /// Whether compaction may have left holes in a log.
-    fn may_have_holes(&self, partition: &TopicPartition) -> bool {
-        let is_named = |logs: &HashMap<_, _>| logs.contains_key(partition);
-        self.recovery_points.is_none() || self.first_dirty.as_ref().is_some_and(is_named)
-    }
-
-    /// Whether all of its gaps are below its recovery point, so that any other gap is a loss. That
-    /// is true (see [`LogDirs::compact`]) except for logs that an operator has put here, which are
-    /// listed with nothing synced. A log that is not listed was put here after a kill, unless it is
-    /// new and the page cache was lost.
-    fn holes_are_synced(&self, partition: &TopicPartition, keeps_page_cache: bool) -> bool {
-        self.recovery_points.as_ref().is_some_and(|points| match points.get(partition) {
-            Some(point) if *point > Offset::ZERO => true,
-            Some(_) => !self.may_have_holes(partition),
-            None => !self.may_have_holes(partition) && !keeps_page_cache,
-        })
-    }
-}
-
-fn sorted(offsets: &HashMap<TopicPartition, Offset>) -> Vec<(TopicPartition, Offset)> {
-    let mut sorted: Vec<_> = offsets.iter().map(|(tp, at)| (tp.clone(), *at)).collect();
-    sorted.sort_unstable();
-    sorted
-}
 
 /// What the metadata says about a log that is found at start.
 #[derive(Clone, Debug)]
@@ -134,6 +50,7 @@ struct Pending {
     place: LogLocation,
     before: RecoveryInput,
     first_dirty: Offset,
+    journal: JournaledBatches,
 }
 
 impl LogDirs {
@@ -173,7 +90,9 @@ impl LogDirs {
         }
         let lowered = self.lower_recovery_points();
         let moved = unless_full(self.note_moved());
-        for done in [lowered, moved, self.sync_found()] {
+        let journaled = pending.iter().filter(|one| !one.journal.is_empty());
+        let journaled: BTreeSet<_> = journaled.map(|one| &one.place.partition).collect();
+        for done in [lowered, moved, self.sync_found(&journaled)] {
             // Anything else has taken its directory offline.
             done.or_else(|error| if error.is_transient() { Err(error) } else { Ok(()) })?;
         }
@@ -186,8 +105,9 @@ impl LogDirs {
     }
 
     /// Records found after a kill may be only in memory. If the topic promises durability, they are
-    /// synced before they are served; otherwise the next background flush syncs them.
-    fn sync_found(&self) -> Result<(), StorageError> {
+    /// synced before they are served; otherwise the next background flush syncs them. The journal
+    /// is removed once the logs that were `journaled` are synced.
+    fn sync_found(&self, journaled: &BTreeSet<&TopicPartition>) -> Result<(), StorageError> {
         self.each_online(|dir| {
             let mut logs = self.logs_in(dir);
             let mark = dir.health.path().join(names::SYNC_FAILED);
@@ -202,20 +122,19 @@ impl LogDirs {
             }
             logs.retain(|log| {
                 let promised = log.config().durability == Durability::Fsync;
-                promised && log.synced_offset() < log.log_end_offset()
+                (promised && log.synced_offset() < log.log_end_offset())
+                    || journaled.contains(&log.partition)
             });
-            if logs.is_empty() {
-                return Ok(());
+            match dir.health.file_system().filter(|_| logs.len() > SYNCED_ONE_BY_ONE) {
+                Some(file_system) => {
+                    dir.health.sync_file_system(file_system)?;
+                    for log in &logs {
+                        log.note_synced();
+                    }
+                }
+                None => self.for_each(&logs, |log| log.sync().map(drop))?,
             }
-            let many = logs.len() > SYNCED_ONE_BY_ONE;
-            let Some(file_system) = dir.health.file_system().filter(|_| many) else {
-                return self.for_each(&logs, |log| log.sync().map(|_| ()));
-            };
-            dir.health.sync_file_system(file_system)?;
-            for log in &logs {
-                log.note_synced();
-            }
-            Ok(())
+            dir.journal.remove()
         })
     }
 
@@ -228,27 +147,24 @@ impl LogDirs {
     ) -> Result<Vec<Pending>, StorageError> {
         let notes = read_notes(dir)?;
         let root = dir.health.path();
+        let mut journal = FoundJournal::read(root)?;
         let mut pending = Vec::new();
-        for name in disk::list(root)? {
-            let folder = root.join(&name);
-            let partition = match names::parse_folder(&name) {
-                DirKind::Log(_) if is_foreign(&folder) => {
+        for found in self.inspect(root)? {
+            let FoundLog { partition, folder, topic_id, is_unused_copy } = match found {
+                Subdirectory::Log(log) => log,
+                Subdirectory::Foreign(folder) => {
                     let dir = folder.display();
                     tracing::info!(%dir, "ignoring a directory that only looks like a partition");
                     continue;
                 }
-                DirKind::Log(partition) if folder.is_dir() => partition,
-                DirKind::Deleted if folder.is_dir() => {
+                Subdirectory::Deleted(folder) => {
                     self.remove_later(folder, &dir.health, MonotonicMs::default());
                     continue;
                 }
-                _ => continue,
             };
-            let was_copy = is_unused_copy(&folder);
-            if !self.is_the_log(dir, &partition, &folder, taken)? {
+            if is_unused_copy && !self.is_the_log(dir, &partition, &folder, taken)? {
                 continue;
             }
-            let topic_id = read_topic_id(&folder)?;
             if topic_id == TopicId::NONE && remove_if_empty(dir, &folder)? {
                 continue;
             }
@@ -266,32 +182,21 @@ impl LogDirs {
                     continue;
                 }
                 other => {
+                    journal
+                        .take(topic_id, partition.partition)
+                        .keep_missing(dir.health.disk(), &folder);
                     let is_lost = matches!(other, Claim::Lost) && has_records(&folder)?;
                     let set_aside = if is_lost { keep_lost_log } else { rename_to_stray };
                     unless_full(set_aside(&dir.health, &partition, &folder))?;
                     continue;
                 }
             };
-            let at = |offsets: &Checkpoint| {
-                let offset = offsets.as_ref().and_then(|offsets| offsets.get(&partition));
-                offset.copied().unwrap_or(Offset::ZERO)
-            };
-            let point = notes.recovery_points.as_ref().and_then(|points| points.get(&partition));
-            let holes_are_synced = notes.holes_are_synced(&partition, dir.keeps_page_cache);
-            // Checkpoints that were written since an interrupted move do not cover its gaps.
-            let is_untold = was_copy && point.is_none();
-            let before = RecoveryInput {
-                clean: notes.clean,
-                recovery_point: point.copied().unwrap_or(Offset::ZERO),
-                start: at(&notes.starts),
-                compacted: is_untold || notes.may_have_holes(&partition),
-                holes_are_synced: !notes.clean && !is_untold && holes_are_synced,
-                newest_epoch,
-                now,
-            };
-            let (first_dirty, health) = (at(&notes.first_dirty), Arc::clone(&dir.health));
+            let known = notes.recovery_input(dir, &partition, is_unused_copy);
+            let before = RecoveryInput { newest_epoch, now, ..known };
+            let (first_dirty, health) = (notes.first_dirty(&partition), Arc::clone(&dir.health));
+            let journal = journal.take(topic_id, partition.partition);
             let place = LogLocation { partition, topic_id, dir: folder, health, config };
-            pending.push(Pending { place, before, first_dirty });
+            pending.push(Pending { place, before, first_dirty, journal });
         }
         // Another log of that name may be in another directory by now.
         let mut known = notes.high_watermarks.unwrap_or_default();
@@ -342,39 +247,13 @@ fn open_one(pending: &Pending) -> Result<Log, StorageError> {
     if compacted_start::keeps_its_start(config) {
         unless_full(compacted_start::repair(health.disk(), dir, &pending.before))?;
     }
-    let log = recovery::recover(pending.place.clone(), pending.before)?;
+    let loaded = recovery::load_files(&pending.place, pending.before, &pending.journal)?;
+    let log = Log::assemble(pending.place.clone(), loaded);
     log.set_first_dirty(pending.first_dirty);
     if pending.before.compacted {
         log.note_compacted();
     }
     Ok(log)
-}
-
-fn read_notes(dir: &Dir) -> Result<Notes, StorageError> {
-    let root = dir.health.path();
-    let offsets = |name| checkpoint::read_offsets(&root.join(name));
-    let marker = root.join(names::CLEAN_SHUTDOWN);
-    let mut notes = Notes {
-        clean: disk::read_file(&marker)?.is_some(),
-        recovery_points: offsets(names::RECOVERY_POINTS)?,
-        starts: offsets(names::LOG_STARTS)?,
-        high_watermarks: offsets(names::HIGH_WATERMARKS)?,
-        first_dirty: offsets(names::CLEANER_OFFSETS)?,
-    };
-    notes.remember(dir);
-    if notes.clean {
-        notes.name_moved(dir)?;
-        dir.health.disk().remove(&marker)?;
-        dir.health.disk().sync_dir(root)?;
-    }
-    Ok(notes)
-}
-
-pub(super) fn read_topic_id(folder: &Path) -> Result<TopicId, StorageError> {
-    let bytes = disk::read_file(&folder.join(names::PARTITION_METADATA))?;
-    let text = bytes.map(|bytes| String::from_utf8_lossy(&bytes).into_owned());
-    let id = text.and_then(|text| meta::parse_partition_metadata(&text));
-    Ok(id.unwrap_or(TopicId::NONE))
 }
 
 /// A directory without a topic's id and without a log is what a power loss leaves of a new one.

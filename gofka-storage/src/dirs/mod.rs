@@ -13,18 +13,23 @@ mod create;
 mod delete;
 mod future_logs;
 mod holes;
+mod inspect;
 mod load;
 mod lock;
 mod meta;
 mod moved;
 mod moves;
+mod notes;
 mod numbers;
 mod open;
+mod parallel;
 mod preflight;
 mod strays;
 mod switch;
 
+use crate::error::StorageError;
 use crate::health::DirHealth;
+use crate::journal::{Journal, OutsideJournal};
 use crate::log::Log;
 use crate::names;
 use delete::DeletedDir;
@@ -105,6 +110,7 @@ pub struct LogDirs {
 #[derive(Debug)]
 struct Dir {
     health: Arc<DirHealth>,
+    journal: Arc<Journal>,
     id: Uuid,
     /// The number of its logs.
     log_count: AtomicUsize,
@@ -160,6 +166,17 @@ impl LogDirs {
     /// its logs.
     pub fn can_sync_together(&self) -> Vec<bool> {
         self.dirs.iter().map(|dir| dir.health.file_system().is_some()).collect()
+    }
+
+    /// The journal of a directory, counted from zero.
+    pub fn journal(&self, number: usize) -> Arc<Journal> {
+        Arc::clone(&self.dirs[number].journal)
+    }
+
+    /// Takes `log` out of its directory's journal, before its files are changed or replaced.
+    fn leave_journal<'a>(&self, log: &'a Log) -> Result<OutsideJournal<'a>, StorageError> {
+        let outside = OutsideJournal::of(log);
+        self.dir_of(log).journal.release(&outside).map(|()| outside)
     }
 
     /// How many directories there are, those that are offline included.

@@ -9,13 +9,14 @@ use crate::checkpoint;
 use crate::disk::{self, Disk, PowerLoss};
 use crate::error::{OpenError, StorageError};
 use crate::health::DirHealth;
+use crate::journal::Journal;
 use crate::names;
 use parking_lot::{Mutex, RwLock};
 use std::collections::HashMap;
 use std::io::ErrorKind;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
-use std::sync::atomic::{AtomicI64, AtomicUsize};
+use std::sync::atomic::{AtomicI64, AtomicUsize, Ordering};
 
 impl LogDirs {
     /// Locks and checks the directories, creating those that are missing. A directory that cannot
@@ -34,7 +35,7 @@ impl LogDirs {
         Self::open_on(&disk, &[dir.to_owned()], options)
     }
 
-    pub(super) fn open_on(
+    pub(crate) fn open_on(
         disk: &Arc<Disk>,
         dirs: &[PathBuf],
         options: &DirOptions,
@@ -42,7 +43,7 @@ impl LogDirs {
         let found: Vec<Option<MetaProperties>> =
             dirs.iter().map(|dir| look(dir, options)).collect::<Result<_, _>>()?;
         let cluster_id = agree(dirs, &found, options)?;
-        preflight(dirs, &found)?;
+        preflight(dirs, &found, options.recovery_threads)?;
         let locks = lock_existing(dirs)?;
         let mut opened = Vec::with_capacity(dirs.len());
         for ((path, meta), lock) in dirs.iter().zip(found).zip(locks) {
@@ -65,6 +66,7 @@ impl LogDirs {
             health.open_file_system();
             let id = meta.directory_id;
             opened.push(Dir {
+                journal: Journal::new(&health),
                 health,
                 id,
                 is_new,
@@ -82,6 +84,8 @@ impl LogDirs {
                 .map_or("no log directory is configured".to_owned(), |reason| reason.to_string());
             return Err(OpenError::Unusable { dir, problem });
         }
+        let reports_errors = opened.iter().all(|dir| dir.health.file_system().is_some());
+        disk.may_close_unsynced.store(reports_errors, Ordering::Relaxed);
         Ok(Self {
             dirs: opened,
             cluster_id,

@@ -122,8 +122,8 @@ impl Life {
         let index = self.random.below(3) as i32;
         let Some(model) = self.models.get_mut(&index) else { return self.create(index) };
         let log = self.dirs.get(&name(index)).unwrap();
-        match self.random.below(16) {
-            0..6 => {
+        match self.random.below(22) {
+            0..6 | 16 => {
                 let key = ["a", "b", "c"][self.random.below(3)];
                 let value = format!("{key} {} of {}", model.values.len(), model.id);
                 append(&log, &batch_of(&[(key, Some(&value), NOW.0)]));
@@ -167,6 +167,14 @@ impl Life {
                 assert!((end..offset).all(|at| model.gone.contains(&at)), "{end} of {model:?}");
                 model.end_at(end);
             }
+            17..21 => {
+                // A file has room for a few entries.
+                let committed = self.dirs.journal(0).commit(&[&log], 2000, &mut Vec::new());
+                let synced = committed[0].unwrap_or_else(|| log.sync().unwrap());
+                assert_eq!(synced, log.log_end_offset());
+                model.synced = model.values.len();
+            }
+            21 if self.random.below(3) == 0 => self.dirs.journal(0).clear().unwrap(),
             _ => {}
         }
     }
@@ -223,10 +231,23 @@ fn what_was_synced_survives_and_nothing_else_is_made_up() {
     for seed in 1..=LIVES {
         let mut life = Life::begin(seed);
         for _ in 0..OUTAGES {
-            (0..60).for_each(|_| life.step());
+            (0..90).for_each(|_| life.step());
             life.lose_power();
         }
     }
+}
+
+#[test]
+fn a_truncation_inside_a_batch_lowers_the_recovery_point_to_the_new_end() {
+    let home = Home::new(config());
+    let (dirs, log) = home.open();
+    append(&log, &batch("a", 2));
+    append(&log, &batch("b", 5));
+    log.sync().unwrap();
+    dirs.checkpoint_recovery_points(0).unwrap();
+    dirs.truncate(&log, Offset(5), NOW).unwrap();
+    let stored = fs::read_to_string(home.root.path().join(names::RECOVERY_POINTS)).unwrap();
+    assert_eq!(stored, checkpoint_of("orders 0 2\n"));
 }
 
 /// Recovery removes the records after a gap. The removal must be on disk before their replacements

@@ -4,8 +4,9 @@
 //! Called by `open`. Errors of reading a file are ignored here: opening that file meets them again,
 //! and handles them.
 
-use super::load::read_topic_id;
+use super::inspect::read_topic_id;
 use super::meta::MetaProperties;
+use super::parallel;
 use crate::error::OpenError;
 use crate::names::{self, DirKind};
 use crate::own_files::is_foreign;
@@ -21,49 +22,22 @@ use std::path::{Path, PathBuf};
 pub(super) fn preflight(
     dirs: &[PathBuf],
     found: &[Option<MetaProperties>],
+    threads: usize,
 ) -> Result<(), OpenError> {
     let mut seen: HashMap<TopicPartition, PathBuf> = HashMap::new();
     for (dir, meta) in dirs.iter().zip(found) {
         let foreign = |problem| OpenError::Foreign { dir: dir.clone(), problem };
         let closed = closed_at(dir);
         let mut old = Vec::new();
-        for entry in entries(dir) {
-            let name = entry.file_name().to_string_lossy().into_owned();
-            let is_metadata_log = names::is_metadata_log(&name);
-            let partition = match names::parse_folder(&name) {
-                DirKind::Log(_) if is_foreign(&entry.path()) => continue,
-                DirKind::Log(partition) => Some(partition),
-                _ if is_metadata_log => None,
-                _ => continue,
-            };
-            let folder = entry.path();
-            let files: Vec<DirEntry> = entries(&folder).collect();
-            if let Some(link) = link_in(&entry, &files) {
-                let link = link.strip_prefix(dir).unwrap_or(&link).display().to_string();
-                return Err(foreign(format!(
-                    "contains the symbolic link {link}, where a regular file or directory is \
-                     required: replace the link with the file or directory that it points to"
-                )));
-            }
-            if !folder.is_dir() {
-                continue;
-            }
-            if meta.is_none() && !dir.join(names::META_PROPERTIES).exists() {
-                return Err(foreign(format!(
-                    "contains {name} but no meta.properties, which identifies the node and \
-                     cluster: restore that file, or move the contents out of the directory"
-                )));
-            }
-            let Some(partition) = partition else { continue };
-            // Moving a directory here changes its own time, but not those of its files.
-            let is_older = |closed: &FileTime| {
-                entry.metadata().is_ok_and(|it| (it.ctime(), it.ctime_nsec()) < *closed)
-            };
-            if let Some(problem) = old_in(&files, closed.filter(is_older)) {
-                old.push(format!("{name}: {problem}"));
-            }
+        let is_marked = meta.is_some() || dir.join(names::META_PROPERTIES).exists();
+        let check = |entry: &DirEntry| check_entry(entry, is_marked, closed);
+        for checked in parallel::map(threads, &entries(dir).collect::<Vec<_>>(), check) {
+            let Some(log) = checked.map_err(foreign)? else { continue };
+            let (partition, name) = (log.partition.clone(), log.partition);
+            let folder = dir.join(name.to_string());
+            old.extend(log.old_format.map(|problem| format!("{name}: {problem}")));
             // `load` knows what to do with the copy that a move has left.
-            if dirs.len() == 1 || files.iter().any(|file| file.file_name() == names::UNUSED_COPY) {
+            if dirs.len() == 1 || log.is_unused_copy {
                 continue;
             }
             if let Some(other) = seen.insert(partition, folder.clone())
@@ -87,6 +61,59 @@ pub(super) fn preflight(
         }
     }
     Ok(())
+}
+
+/// A partition's directory that has passed [`check_entry`].
+struct CheckedLog {
+    partition: TopicPartition,
+    old_format: Option<String>,
+    is_unused_copy: bool,
+}
+
+/// Checks one entry of a log directory, which `is_marked` if it has a `meta.properties`. The error
+/// says what is wrong with that directory.
+fn check_entry(
+    entry: &DirEntry,
+    is_marked: bool,
+    closed: Option<FileTime>,
+) -> Result<Option<CheckedLog>, String> {
+    let (name, folder) = (entry.file_name().to_string_lossy().into_owned(), entry.path());
+    let partition = match names::parse_folder(&name) {
+        DirKind::Log(partition) => Some(partition),
+        _ if names::is_metadata_log(&name) => None,
+        _ => return Ok(None),
+    };
+    let files: Vec<DirEntry> = entries(&folder).collect();
+    let is_own = |file: &DirEntry| names::is_own_file(&file.file_name().to_string_lossy());
+    if partition.is_some() && !files.is_empty() && !files.iter().any(is_own) {
+        return Ok(None);
+    }
+    if let Some(link) = link_in(entry, &files) {
+        let link = folder.parent().and_then(|dir| link.strip_prefix(dir).ok()).unwrap_or(&link);
+        return Err(format!(
+            "contains the symbolic link {}, where a regular file or directory is required: replace \
+             the link with the file or directory that it points to",
+            link.display()
+        ));
+    }
+    if files.is_empty() && !folder.is_dir() {
+        return Ok(None);
+    }
+    if !is_marked {
+        return Err(format!(
+            "contains {name} but no meta.properties, which identifies the node and cluster: \
+             restore that file, or move the contents out of the directory"
+        ));
+    }
+    // Moving a directory here changes its own time, but not those of its files.
+    let is_older = |closed: &FileTime| {
+        entry.metadata().is_ok_and(|it| (it.ctime(), it.ctime_nsec()) < *closed)
+    };
+    Ok(partition.map(|partition| CheckedLog {
+        partition,
+        old_format: old_in(&files, closed.filter(is_older)),
+        is_unused_copy: files.iter().any(|file| file.file_name() == names::UNUSED_COPY),
+    }))
 }
 
 /// The directory of any partition in `dirs`, if there is one.

@@ -21,6 +21,7 @@ use super::{Dir, LogDirs, is_unused_copy};
 use crate::error::StorageError;
 use crate::future_copy::Failure;
 use crate::health::DirHealth;
+use crate::journal::JournaledBatches;
 use crate::log::{LoadedLog, Log, LogLocation, Writer, note_ends};
 use crate::names;
 use crate::recovery::{self, RecoveryInput};
@@ -47,6 +48,7 @@ impl LogDirs {
     ) -> Result<bool, Failure> {
         let Some(_places) = self.places.try_write_for(PLACES_WAIT) else { return Ok(false) };
         let (log, target) = (Arc::clone(&one.log), &self.dirs[one.to]);
+        let _outside = self.leave_journal(&log).map_err(Failure::Source)?;
         let _alone = log.abort_compaction();
         self.announce(target, &log)?;
         if !one.catch_up(budget)? {
@@ -104,7 +106,7 @@ impl LogDirs {
         Ok(write(target, names::LOG_STARTS, || log_starts(&logs, is_open))?)
     }
 
-    /// Whether a start may take `folder` for the log of `partition`, see above. Not while a
+    /// Whether a start takes the marked `folder` for the log of `partition`, see above. Not while a
     /// directory is offline, which may have the log. `taken` gathers the partitions whose copies
     /// this start has made their logs.
     pub(super) fn is_the_log(
@@ -114,9 +116,6 @@ impl LogDirs {
         folder: &Path,
         taken: &mut BTreeSet<TopicPartition>,
     ) -> Result<bool, StorageError> {
-        if !is_unused_copy(folder) {
-            return Ok(true);
-        }
         let others = || self.online().filter(|other| !Arc::ptr_eq(&other.health, &dir.health));
         let mut namesakes = others().map(|other| other.health.path().join(partition.to_string()));
         let began = |it: &Path| it.join(names::UNUSED_COPY).metadata().ok()?.modified().ok();
@@ -182,11 +181,14 @@ fn open_copy(
         now,
         ..RecoveryInput::UNKNOWN
     };
-    let opened = recovery::load_files(&place, before).map_err(|error| match error {
-        // It was copied as it is.
-        StorageError::Corrupt { .. } => Failure::Source(error),
-        other => Failure::Target(other),
-    })?;
+    let opened =
+        recovery::load_files(&place, before, JournaledBatches::NONE).map_err(
+            |error| match error {
+                // It was copied as it is.
+                StorageError::Corrupt { .. } => Failure::Source(error),
+                other => Failure::Target(other),
+            },
+        )?;
     let bytes: u64 = opened.segments.iter().map(|segment| segment.size()).sum();
     let own: u64 = log.all_segments().iter().map(|segment| segment.size()).sum();
     if (opened.end, bytes) != (log.log_end_offset(), own) {
@@ -206,4 +208,5 @@ fn take_files(writer: &mut Writer, opened: Writer) {
     writer.active_is_dirty = opened.active_is_dirty;
     writer.new_entries = opened.new_entries;
     writer.last_snapshot = opened.last_snapshot;
+    writer.index_files = opened.index_files;
 }

@@ -3,6 +3,8 @@
 //! A [`FileSlot`] is one file of a segment. The [`Handles`] of a disk keep a limited number open,
 //! and close those that were not used since the last sweep (the clock algorithm). A slot with bytes
 //! that are not synced is pinned: closing it could lose the kernel's report of a failed write.
+//! If all are pinned, the oldest is synced and closed. Where `syncfs` reports such errors, it is
+//! only closed, because the caller is usually serving a request.
 
 use super::Disk;
 use crate::error::StorageError;
@@ -11,7 +13,7 @@ use std::collections::VecDeque;
 use std::fs::File;
 use std::io;
 use std::path::{Path, PathBuf};
-use std::sync::atomic::{AtomicBool, AtomicU32, Ordering};
+use std::sync::atomic::{AtomicBool, AtomicU32, AtomicU64, Ordering};
 use std::sync::{Arc, OnceLock, Weak};
 
 /// One file, open or not.
@@ -25,6 +27,8 @@ pub(crate) struct FileSlot {
     /// The error of a sync that no caller had requested.
     failed: OnceLock<StorageError>,
     pins: AtomicU32,
+    /// [`Disk::closed_unsynced`] when this file was last closed in that way.
+    closed_unsynced: AtomicU64,
 }
 
 impl FileSlot {
@@ -38,6 +42,7 @@ impl FileSlot {
             retired: AtomicBool::new(false),
             failed: OnceLock::new(),
             pins: AtomicU32::new(0),
+            closed_unsynced: AtomicU64::new(0),
         })
     }
 
@@ -127,12 +132,19 @@ impl FileSlot {
         open.is_some_and(|mut open| open.take().is_some())
     }
 
-    /// Syncs a dirty file, and closes its handle. A failure is kept for the next sync.
+    /// The argument for `DirHealth::check_closed_file`, which has to follow a sync of this file.
+    pub(crate) fn closed_unsynced(&self) -> u64 {
+        self.closed_unsynced.load(Ordering::Acquire)
+    }
+
+    /// Closes the handle of a dirty file. The next sync still learns of a failed write.
     fn evict_dirty(&self) {
         let mut open = self.open.lock();
-        if let Some(file) = open.take()
-            && let Err(error) = self.disk.sync_file(&file, &self.path)
-        {
+        let Some(file) = open.take() else { return };
+        if self.disk.may_close_unsynced.load(Ordering::Relaxed) {
+            let number = self.disk.closed_unsynced.fetch_add(1, Ordering::AcqRel) + 1;
+            self.closed_unsynced.store(number, Ordering::Release);
+        } else if let Err(error) = self.disk.sync_file(&file, &self.path) {
             let _ = self.failed.set(error);
         }
     }

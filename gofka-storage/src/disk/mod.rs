@@ -26,7 +26,7 @@ use std::io::{self, IoSlice};
 use std::os::unix::fs::FileExt;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
-use std::sync::atomic::AtomicU64;
+use std::sync::atomic::{AtomicBool, AtomicU64};
 
 /// A kind of call, for [`Faults`].
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -55,24 +55,30 @@ pub(crate) struct Disk {
     handles: Handles,
     /// How many files `truncated_records` has written.
     pub(crate) kept_truncations: AtomicU64,
+    /// Whether the file systems of all directories report the write errors of closed files.
+    pub(crate) may_close_unsynced: AtomicBool,
+    /// How often a file with unsynced bytes was closed, to open another one.
+    pub(crate) closed_unsynced: AtomicU64,
 }
 
 impl Disk {
     /// The real file system.
     pub(crate) fn new(max_open_files: usize) -> Arc<Self> {
-        Arc::new(Self {
-            faults: None,
-            handles: Handles::new(max_open_files),
-            kept_truncations: AtomicU64::new(0),
-        })
+        Self::with(None, max_open_files)
     }
 
     /// The real file system, as far as `faults` lets calls through.
     pub(crate) fn with_faults(faults: Arc<dyn Faults>) -> Arc<Self> {
+        Self::with(Some(faults), 64)
+    }
+
+    fn with(faults: Option<Arc<dyn Faults>>, max_open_files: usize) -> Arc<Self> {
         Arc::new(Self {
-            faults: Some(faults),
-            handles: Handles::new(64),
+            faults,
+            handles: Handles::new(max_open_files),
             kept_truncations: AtomicU64::new(0),
+            may_close_unsynced: AtomicBool::new(false),
+            closed_unsynced: AtomicU64::new(0),
         })
     }
 

@@ -143,7 +143,9 @@ impl SyncedFiles {
             }
             let synced = self.files.get(&inode).map(|(_, bytes)| bytes.clone());
             let current = current.map(fs::read).transpose()?;
-            let left = survivor(synced.unwrap_or_default(), current, chance.of(&name));
+            let is_overwritten = crate::names::JOURNAL.contains(&name.as_str());
+            let survive = if is_overwritten { mixed_pages } else { survivor };
+            let left = survive(synced.unwrap_or_default(), current, chance.of(&name));
             fs::write(to.join(&name), left)?;
         }
         Ok(())
@@ -170,4 +172,18 @@ fn survivor(synced: Vec<u8>, current: Option<Vec<u8>>, mut chance: Survival) -> 
             bytes
         }
     }
+}
+
+/// The same for a file that is overwritten in place: each page has its old or its new bytes.
+fn mixed_pages(synced: Vec<u8>, current: Option<Vec<u8>>, mut chance: Survival) -> Vec<u8> {
+    let Some(current) = current else { return synced };
+    let mut bytes = synced;
+    bytes.resize(bytes.len().max(chance.below(current.len() + 1)), 0);
+    for (old, new) in bytes.chunks_mut(PAGE).zip(current.chunks(PAGE)) {
+        let length = old.len().min(new.len());
+        if chance.below(2) == 0 {
+            old[..length].copy_from_slice(&new[..length]);
+        }
+    }
+    bytes
 }

@@ -13,7 +13,8 @@ mod scan;
 use crate::disk::{self, Disk};
 use crate::epoch_cache::EpochCache;
 use crate::error::StorageError;
-use crate::log::{LoadedLog, Log, LogLocation, LogOptions, Writer};
+use crate::journal::JournaledBatches;
+use crate::log::{IndexFiles, LoadedLog, Log, LogLocation, LogOptions, Writer};
 use crate::names;
 use crate::producer_state::ProducerState;
 use crate::scan::{BatchPosition, Headers};
@@ -78,14 +79,15 @@ impl Log {
 
 /// Opens the log in an existing directory. Its records may still be unsynced.
 pub(crate) fn recover(place: LogLocation, before: RecoveryInput) -> Result<Log, StorageError> {
-    let opened = load_files(&place, before)?;
+    let opened = load_files(&place, before, JournaledBatches::NONE)?;
     Ok(Log::assemble(place, opened))
 }
 
-/// Loads the files of a log, and repairs what a crash has left.
+/// Loads the files of a log, and repairs what a crash has left, with its batches in the `journal`.
 pub(crate) fn load_files(
     place: &LogLocation,
     before: RecoveryInput,
+    journal: &JournaledBatches,
 ) -> Result<LoadedLog, StorageError> {
     let disk = Arc::clone(place.health.disk());
     let mut names = disk::list(&place.dir)?;
@@ -108,11 +110,14 @@ pub(crate) fn load_files(
         synced: before.recovery_point,
         now: before.now,
         segments,
+        names: &names,
+        journal,
         writer: Writer::default(),
         epochs: RecoveredEpochs::default(),
         end: before.start,
     };
     recovery.run(&before)?;
+    journal.keep_after(&recovery.disk, &place.dir, recovery.end);
     let first = recovery.segments.first().map(|segment| segment.base);
     let start = first.unwrap_or(Offset::ZERO).max(before.start);
     let synced = if before.clean { recovery.end } else { before.recovery_point.min(recovery.end) };
@@ -157,9 +162,12 @@ fn find_segments(
     Ok(segments)
 }
 
-struct Recovery {
+struct Recovery<'a> {
     disk: Arc<Disk>,
     dir: PathBuf,
+    /// The sorted names that were found in `dir`.
+    names: &'a [String],
+    journal: &'a JournaledBatches,
     /// Offsets of the producer snapshots that there are, sorted.
     snapshots: Vec<Offset>,
     index_interval: u64,
@@ -176,7 +184,15 @@ struct Recovery {
     end: Offset,
 }
 
-impl Recovery {
+impl Recovery<'_> {
+    fn has_file(&self, base: Offset, extension: &str) -> bool {
+        self.names.binary_search(&names::file(base, extension)).is_ok()
+    }
+
+    fn has_index_files(&self, base: Offset) -> bool {
+        self.has_file(base, names::INDEX) || self.has_file(base, names::TIME_INDEX)
+    }
+
     fn run(&mut self, before: &RecoveryInput) -> Result<(), StorageError> {
         let stored = EpochCache::load(&self.dir.join(names::LEADER_EPOCHS))?;
         let Some(last) = self.segments.last().cloned() else {
@@ -184,7 +200,8 @@ impl Recovery {
             return self.remove_snapshots(|_| true);
         };
         // A closed log whose end does not add up is treated as one that was not closed.
-        let reopened = if before.clean { self.reopen(&last).ok() } else { None };
+        let may_reopen = before.clean && self.has_index_files(last.base);
+        let reopened = if may_reopen { self.reopen(&last).ok() } else { None };
         let scan_from = match reopened {
             Some(()) => self.segments.len(),
             None => self.first_in_doubt(before.recovery_point),
@@ -201,6 +218,13 @@ impl Recovery {
             if !self.scan(at)? {
                 break;
             }
+        }
+        // A lookup above may have written them since the directory was listed.
+        let lacks_indexes = |active: &Arc<Segment>| {
+            !self.has_index_files(active.base) && !active.offsets.slot().path().exists()
+        };
+        if self.segments.last().is_some_and(lacks_indexes) {
+            self.writer.index_files = IndexFiles::Missing;
         }
         self.begin_after_lost_records(before.start)?;
         // As many snapshots as segments, and the one that was loaded.
@@ -272,6 +296,7 @@ impl Recovery {
             first_timestamp: first.map(|placed| placed.header.max_timestamp),
             largest,
         };
+        self.writer.index_files = IndexFiles::Complete(end);
         self.end = end;
         Ok(())
     }

@@ -17,7 +17,7 @@ const ENTRIES: usize = 256;
 /// Headers are read from this many segments at most, where these have few index entries.
 const SEGMENTS: usize = 16;
 
-impl Recovery {
+impl Recovery<'_> {
     /// Reads the headers before `snapshot`, where a snapshot with producers was loaded.
     pub(super) fn restore_recent_batches(&mut self, snapshot: Offset) -> Result<(), StorageError> {
         if self.writer.producers.is_empty() {

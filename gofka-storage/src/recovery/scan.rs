@@ -2,10 +2,12 @@
 //!
 //! Batches below the recovery point were synced before the stop, so only their headers are read, to
 //! rebuild the indexes and the producer state. Batches above it are read completely. If the headers
-//! do not lead to the recovery point, all batches are read completely.
+//! do not lead to the recovery point, all batches are read completely. Where the valid
+//! batches end, the journal may have the next ones.
 
 use super::{Recovery, read_marker};
 use crate::error::StorageError;
+use crate::names;
 use crate::scan::{BadBatch, BatchPosition, Batches, Found, Headers};
 use crate::segment::{Growth, Segment};
 use crate::timestamps::corrected_header;
@@ -25,7 +27,7 @@ enum End {
     Bad(BadBatch),
 }
 
-impl Recovery {
+impl Recovery<'_> {
     /// Reads a segment in doubt, batch by batch; false when it was cut and the log ends here.
     pub(super) fn scan(&mut self, at: usize) -> Result<bool, StorageError> {
         let segment = Arc::clone(&self.segments[at]);
@@ -35,7 +37,14 @@ impl Recovery {
             self.begin(&segment)?;
             0
         };
-        let (size, end) = self.check_from(at, &segment, walked)?;
+        let (mut size, mut end) = self.check_from(at, &segment, walked)?;
+        // A batch that is invalid in the journal too must not be written again and again.
+        let mut continued_at = None;
+        while continued_at.replace(size) != Some(size)
+            && self.journal.continue_segment(&segment, size, self.end)?
+        {
+            (size, end) = self.check_from(at, &segment, size)?;
+        }
         segment.verified.mark_verified(walked..size);
         if size > 0 {
             self.writer.growth.first_append = Some(self.now);
@@ -43,7 +52,7 @@ impl Recovery {
         let goes_on = self.close_end(at, size, &end)?;
         segment.set_largest(self.writer.growth.largest);
         let is_last = at + 1 == self.segments.len();
-        if self.end > self.synced || !matches!(end, End::Whole) {
+        if self.end > self.synced || !matches!(end, End::Whole) || !self.journal.is_empty() {
             self.writer.note_dirty(&segment.log);
             self.writer.active_is_dirty = is_last;
             self.writer.new_entries = true;
@@ -60,7 +69,10 @@ impl Recovery {
     fn begin(&mut self, segment: &Segment) -> Result<(), StorageError> {
         segment.offsets.restart(Vec::new());
         segment.times.restart(Vec::new());
-        segment.txns.reset()?;
+        // An earlier walk may have written the file, and has listed it then.
+        if self.has_file(segment.base, names::TXN_INDEX) || !self.writer.dirty.is_empty() {
+            segment.txns.reset()?;
+        }
         self.writer.growth = Growth::default();
         self.end = segment.base;
         Ok(())

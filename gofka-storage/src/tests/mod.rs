@@ -7,6 +7,7 @@ mod flipped;
 mod follower_append;
 mod holes;
 mod imported_files;
+mod many_logs;
 mod model;
 pub(crate) mod old_formats;
 mod read;

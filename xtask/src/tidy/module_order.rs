@@ -35,6 +35,7 @@ const ORDER: &[&str] = &[
     "config",
     "logging",
     "wire",
+    "quorum_runtime",
     "platform",
     "clock",
     "generated",

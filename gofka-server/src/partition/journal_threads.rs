@@ -1,0 +1,209 @@
+//! Syncs the partitions of a busy log directory through its journal (ADR 36).
+//!
+//! Part of that directory's flusher. One thread commits all partitions that wait, while the next
+//! round accumulates. A second thread clears the journal, which syncs the segments. Neither starts
+//! before the directory has been busy.
+
+use std::sync::Arc;
+use std::thread::JoinHandle;
+use std::time::Duration;
+
+use gofka_core::ids::Offset;
+use gofka_core::time::MonotonicMs;
+use gofka_storage::{Journal, Log};
+use parking_lot::{Condvar, Mutex};
+
+use crate::clock::Clock;
+
+/// The longest time between a commit and the start of the syncs of its segments.
+const CLEAR_DELAY: Duration = Duration::from_secs(1);
+/// With fewer requests in [`CLEAR_DELAY`], the journal would add more syncs than it saves.
+const BUSY_REQUESTS: u32 = 100;
+
+/// What the threads need of a partition.
+pub(super) trait Journaled: Send + Sync + 'static {
+    /// Notes that a commit begins, and returns the log for it.
+    fn begin(&self) -> &Arc<Log>;
+
+    /// Counts a commit that has taken `time`.
+    fn count(&self, time: Duration);
+
+    /// Takes the synced offset, or `None` if the log needs a sync of its own files.
+    fn end(self: Arc<Self>, synced: Option<Offset>);
+}
+
+/// The queue of the journal, and its threads.
+#[derive(Debug)]
+pub(super) struct JournalThreads<P> {
+    journal: Arc<Journal>,
+    /// For each of the journal's two files; 0 turns the journal off.
+    file_bytes_max: u64,
+    clock: Clock,
+    state: Mutex<State<P>>,
+    has_partitions: Condvar,
+    has_entries: Condvar,
+}
+
+#[derive(Debug)]
+struct State<P> {
+    partitions: Vec<Arc<P>>,
+    activity: Activity,
+    clearing: Clearing,
+    threads: Vec<JoinHandle<()>>,
+    is_stopping: bool,
+}
+
+/// When the journal has to be cleared.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
+enum Clearing {
+    #[default]
+    Never,
+    Later,
+    Now,
+}
+
+/// Counts the requests for a sync.
+#[derive(Debug, Default)]
+struct Activity {
+    since: MonotonicMs,
+    requests: u32,
+    busy_until: MonotonicMs,
+}
+
+impl Activity {
+    /// Counts a request, and returns whether the directory is busy.
+    fn note(&mut self, now: MonotonicMs) -> bool {
+        if now.since(self.since) >= CLEAR_DELAY {
+            (self.since, self.requests) = (now, 0);
+        }
+        self.requests = self.requests.saturating_add(1);
+        if self.requests >= BUSY_REQUESTS {
+            self.busy_until = now.after(CLEAR_DELAY);
+        }
+        now < self.busy_until
+    }
+}
+
+impl<P: Journaled> JournalThreads<P> {
+    pub(super) fn new(journal: Arc<Journal>, bytes_max: u64, clock: Clock) -> Arc<Self> {
+        let (partitions, activity, clearing, threads) = Default::default();
+        let state =
+            Mutex::new(State { partitions, activity, clearing, threads, is_stopping: false });
+        let (has_partitions, has_entries) = Default::default();
+        let file_bytes_max = bytes_max / 2;
+        Arc::new(Self { journal, file_bytes_max, clock, state, has_partitions, has_entries })
+    }
+
+    /// Queues `partition`, unless the journal is not in use.
+    pub(super) fn push(self: &Arc<Self>, partition: &Arc<P>) -> bool {
+        if self.file_bytes_max == 0 {
+            return false;
+        }
+        let now = self.clock.monotonic();
+        let mut state = self.state.lock();
+        if state.is_stopping || !state.activity.note(now) || !self.start(&mut state) {
+            return false;
+        }
+        state.partitions.push(partition.clone());
+        drop(state);
+        self.has_partitions.notify_one();
+        true
+    }
+
+    /// Returns whether both threads run.
+    fn start(self: &Arc<Self>, state: &mut State<P>) -> bool {
+        let threads: [(_, fn(&Self)); 2] =
+            [("journal-clear", Self::clear), ("journal", Self::commit)];
+        for (name, run) in threads.into_iter().skip(state.threads.len()) {
+            let own = self.clone();
+            match std::thread::Builder::new().name(name.to_owned()).spawn(move || run(&own)) {
+                Ok(thread) => state.threads.push(thread),
+                Err(_) => return false,
+            }
+        }
+        true
+    }
+
+    fn commit(&self) {
+        let mut buffer = Vec::new();
+        while let Some(partitions) = self.next_round() {
+            let watch = self.clock.stopwatch();
+            let logs: Vec<&Arc<Log>> = partitions.iter().map(|it| it.begin()).collect();
+            let results = self.journal.commit(&logs, self.file_bytes_max, &mut buffer);
+            if results.iter().any(Option::is_some) {
+                partitions[0].count(watch.elapsed());
+            }
+            for (partition, synced) in partitions.into_iter().zip(results) {
+                partition.end(synced);
+            }
+            // The rest of the file is for the commits until the files have changed places.
+            let is_filled = self.journal.used_bytes() >= self.file_bytes_max / 4 * 3;
+            self.want_clearing(if is_filled { Clearing::Now } else { Clearing::Later });
+        }
+    }
+
+    fn next_round(&self) -> Option<Vec<Arc<P>>> {
+        let mut state = self.state.lock();
+        let is_idle = |it: &mut State<P>| it.partitions.is_empty() && !it.is_stopping;
+        self.has_partitions.wait_while(&mut state, is_idle);
+        Some(std::mem::take(&mut state.partitions)).filter(|partitions| !partitions.is_empty())
+    }
+
+    fn want_clearing(&self, when: Clearing) {
+        let mut state = self.state.lock();
+        if when > state.clearing {
+            state.clearing = when;
+            self.has_entries.notify_one();
+        }
+    }
+
+    fn clear(&self) {
+        loop {
+            let mut state = self.state.lock();
+            let is_before = |when| move |it: &mut State<P>| it.clearing < when && !it.is_stopping;
+            self.has_entries.wait_while(&mut state, is_before(Clearing::Later));
+            self.has_entries.wait_while_for(&mut state, is_before(Clearing::Now), CLEAR_DELAY);
+            if state.is_stopping {
+                return;
+            }
+            state.clearing = Clearing::Never;
+            drop(state);
+            // Any other error has taken the directory offline, and was logged.
+            if self.journal.clear().is_err_and(|error| error.is_transient()) {
+                self.want_clearing(Clearing::Later);
+            }
+        }
+    }
+
+    /// Commits what is queued, and waits for the threads. Closing the logs syncs their segments.
+    pub(super) fn stop(&self) {
+        let threads = {
+            let mut state = self.state.lock();
+            state.is_stopping = true;
+            std::mem::take(&mut state.threads)
+        };
+        self.has_partitions.notify_all();
+        self.has_entries.notify_all();
+        for thread in threads {
+            if thread.join().is_err() {
+                tracing::error!("a thread of a log directory's journal panicked");
+            }
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_directory_is_busy_from_a_hundred_requests_a_second_on() {
+        let is_busy = |pause_ms: u64| {
+            let mut activity = Activity::default();
+            let busy: Vec<_> = (0..500).map(|n| activity.note(MonotonicMs(n * pause_ms))).collect();
+            assert!(!activity.note(MonotonicMs(500 * pause_ms + 1000)), "the load has ended");
+            busy.iter().filter(|is_busy| **is_busy).count()
+        };
+        assert_eq!((is_busy(11), is_busy(10), is_busy(5)), (0, 401, 401));
+    }
+}

@@ -1,0 +1,69 @@
+//! Looks into the subdirectories of a log directory at a start, several at a time.
+//!
+//! Called by `load`, which then decides about them one by one. Nothing is changed here.
+
+use std::io::ErrorKind;
+use std::path::{Path, PathBuf};
+
+use gofka_core::ids::{TopicId, TopicPartition};
+
+use super::{LogDirs, meta, parallel};
+use crate::disk;
+use crate::error::StorageError;
+use crate::names::{self, DirKind};
+use crate::own_files::is_foreign;
+
+/// A subdirectory that belongs to the broker, by its name.
+pub(super) enum Subdirectory {
+    Log(FoundLog),
+    Deleted(PathBuf),
+    /// It only looks like a partition's.
+    Foreign(PathBuf),
+}
+
+pub(super) struct FoundLog {
+    pub(super) partition: TopicPartition,
+    pub(super) folder: PathBuf,
+    /// [`TopicId::NONE`] if it cannot be read.
+    pub(super) topic_id: TopicId,
+    /// A move has created it, and nothing was appended to it since.
+    pub(super) is_unused_copy: bool,
+}
+
+impl LogDirs {
+    /// The subdirectories of `root`, sorted by name.
+    pub(super) fn inspect(&self, root: &Path) -> Result<Vec<Subdirectory>, StorageError> {
+        let inspect = |name: &String| inspect_one(root.join(name), name).transpose();
+        parallel::map(self.threads, &disk::list(root)?, inspect).into_iter().flatten().collect()
+    }
+}
+
+fn inspect_one(folder: PathBuf, name: &str) -> Result<Option<Subdirectory>, StorageError> {
+    let partition = match names::parse_folder(name) {
+        DirKind::Log(partition) => partition,
+        DirKind::Deleted if folder.is_dir() => return Ok(Some(Subdirectory::Deleted(folder))),
+        _ => return Ok(None),
+    };
+    let files = match disk::list(&folder) {
+        Ok(files) => files,
+        Err(StorageError::Io { source, .. })
+            if matches!(source.kind(), ErrorKind::NotFound | ErrorKind::NotADirectory) =>
+        {
+            return Ok(None);
+        }
+        Err(error) => return Err(error),
+    };
+    if !files.iter().any(|name| names::is_own_file(name)) && is_foreign(&folder) {
+        return Ok(Some(Subdirectory::Foreign(folder)));
+    }
+    let is_unused_copy = files.iter().any(|name| name == names::UNUSED_COPY);
+    let topic_id = read_topic_id(&folder)?;
+    Ok(Some(Subdirectory::Log(FoundLog { partition, folder, topic_id, is_unused_copy })))
+}
+
+pub(super) fn read_topic_id(folder: &Path) -> Result<TopicId, StorageError> {
+    let bytes = disk::read_file(&folder.join(names::PARTITION_METADATA))?;
+    let text = bytes.map(|bytes| String::from_utf8_lossy(&bytes).into_owned());
+    let id = text.and_then(|text| meta::parse_partition_metadata(&text));
+    Ok(id.unwrap_or(TopicId::NONE))
+}

@@ -1,0 +1,110 @@
+//! The format of a journal file: entries, each with a copy of batches of one segment.
+//!
+//! ```text
+//! 0 CRC-32C of the rest u32 | 4 generation u64 | 12 length of the batches u32 | 16 topic id
+//! 32 partition i32 | 36 segment base offset i64 | 44 position u64 | 52 end offset i64 | 60 batches
+//! ```
+//! A file is overwritten from its start, each time with a new random generation. It ends before the
+//! first entry that has a wrong checksum, or another generation than the first entry.
+
+use bytes::{Buf, BufMut, Bytes};
+use gofka_core::ids::{Offset, PartitionIndex, TopicId, Uuid};
+
+pub(super) const HEADER_BYTES: usize = 60;
+
+/// Where the batches of an entry belong.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) struct Header {
+    pub(super) partition: (TopicId, PartitionIndex),
+    /// The base offset of the segment.
+    pub(super) base: Offset,
+    /// Of the first batch in the segment.
+    pub(super) position: u64,
+    /// The offset after the last batch.
+    pub(super) end: Offset,
+}
+
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(super) struct Entry {
+    pub(super) header: Header,
+    pub(super) batches: Bytes,
+}
+
+impl Header {
+    /// Completes `entry`, whose batches follow [`HEADER_BYTES`] free bytes.
+    pub(super) fn write(&self, generation: u64, entry: &mut [u8]) {
+        let length = (entry.len() - HEADER_BYTES) as u32;
+        let (checksum, rest) = entry.split_at_mut(4);
+        let mut fields = &mut *rest;
+        fields.put_u64(generation);
+        fields.put_u32(length);
+        fields.put_u128(self.partition.0.0.as_u128());
+        fields.put_i32(self.partition.1.0);
+        fields.put_i64(self.base.0);
+        fields.put_u64(self.position);
+        fields.put_i64(self.end.0);
+        checksum.copy_from_slice(&crc32c::crc32c(rest).to_be_bytes());
+    }
+}
+
+/// The entries of a file.
+pub(super) fn parse(mut file: Bytes) -> Vec<Entry> {
+    let (mut entries, mut first) = (Vec::new(), None);
+    while let Some((generation, entry)) = next(&mut file)
+        && *first.get_or_insert(generation) == generation
+    {
+        entries.push(entry);
+    }
+    entries
+}
+
+fn next(file: &mut Bytes) -> Option<(u64, Entry)> {
+    let mut fields = file.get(..HEADER_BYTES)?;
+    let (checksum, generation) = (fields.get_u32(), fields.get_u64());
+    let size = HEADER_BYTES.checked_add(fields.get_u32() as usize)?;
+    let header = Header {
+        partition: (TopicId(Uuid::from_u128(fields.get_u128())), PartitionIndex(fields.get_i32())),
+        base: Offset(fields.get_i64()),
+        position: fields.get_u64(),
+        end: Offset(fields.get_i64()),
+    };
+    let is_valid = crc32c::crc32c(file.get(4..size)?) == checksum
+        && header.position.checked_add(size as u64).is_some();
+    let batches = file.split_to(size).slice(HEADER_BYTES..);
+    is_valid.then_some((generation, Entry { header, batches }))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::testing::TOPIC_ID;
+
+    fn entry(generation: u64, position: u64) -> (Entry, Vec<u8>) {
+        let partition = (TOPIC_ID, PartitionIndex(2));
+        let header = Header { partition, base: Offset(7), position, end: Offset(9) };
+        let mut bytes = [&[0; HEADER_BYTES][..], b"batches"].concat();
+        header.write(generation, &mut bytes);
+        (Entry { header, batches: Bytes::from_static(b"batches") }, bytes)
+    }
+
+    #[test]
+    fn a_file_ends_before_an_older_generation() {
+        let [first, second, old] = [entry(5, 0), entry(5, 7), entry(4, 14)];
+        assert_eq!(parse([first.1, second.1, old.1].concat().into()), [first.0, second.0]);
+        assert_eq!(parse(vec![0; 3 * HEADER_BYTES].into()), []);
+    }
+
+    #[test]
+    fn a_file_ends_before_any_changed_or_missing_byte() {
+        let [first, second] = [entry(5, 0), entry(5, 7)];
+        let whole = [first.1.clone(), second.1].concat();
+        for at in first.1.len()..whole.len() {
+            assert_eq!(parse(whole[..at].to_vec().into()), std::slice::from_ref(&first.0));
+            for bit in 0..8 {
+                let mut changed = whole.clone();
+                changed[at] ^= 1 << bit;
+                assert_eq!(parse(changed.into()), std::slice::from_ref(&first.0), "{at} {bit}");
+            }
+        }
+    }
+}

@@ -1,0 +1,108 @@
+//! The journal of a log directory: one sync makes new batches of many logs durable (ADR 36).
+//!
+//! A commit copies the batches from their segments into a journal file, and syncs only that file.
+//! The segments are synced later, when the file is cleared; meanwhile commits use the other file.
+//! After a power loss, recovery completes the segments from the journal (`replay`).
+//!
+//! **Invariants:** a log's recovery point covers only what is synced in its own files. No entry of
+//! a log is valid while the log is truncated, moved or deleted ([`OutsideJournal`]).
+//!
+//! Locks, in order: `spare`, `current`, then those of a log.
+
+mod commit;
+mod entry;
+mod file;
+mod replay;
+#[cfg(test)]
+mod tests;
+
+use std::sync::Arc;
+use std::sync::atomic::Ordering;
+
+use parking_lot::Mutex;
+
+use file::JournalFile;
+pub(crate) use replay::{FoundJournal, JournaledBatches};
+
+use crate::error::StorageError;
+use crate::health::DirHealth;
+use crate::log::Log;
+use crate::names;
+
+/// The journal of one log directory. It has no file before its first commit.
+#[derive(Debug)]
+pub struct Journal {
+    health: Arc<DirHealth>,
+    /// Held during a commit.
+    current: Mutex<JournalFile>,
+    /// Held while it is cleared.
+    spare: Mutex<JournalFile>,
+}
+
+impl Journal {
+    pub(crate) fn new(health: &Arc<DirHealth>) -> Arc<Self> {
+        let file = |name| Mutex::new(JournalFile::new(health.path().join(name)));
+        let [current, spare] = names::JOURNAL.map(file);
+        Arc::new(Self { health: Arc::clone(health), current, spare })
+    }
+
+    /// The bytes in the file that the next commit appends to.
+    pub fn used_bytes(&self) -> u64 {
+        self.current.lock().used
+    }
+
+    /// Syncs the segments of all logs that have entries, and discards the entries. Commits continue
+    /// meanwhile. After an error that leaves the directory online, the call has to be repeated.
+    pub fn clear(&self) -> Result<(), StorageError> {
+        let mut spare = self.spare.lock();
+        // The last call may have failed.
+        spare.clear(&self.health)?;
+        {
+            let mut current = self.current.lock();
+            if current.is_empty() {
+                return Ok(());
+            }
+            std::mem::swap(&mut *spare, &mut *current);
+        }
+        spare.clear(&self.health)
+    }
+
+    /// Returns when no entry of the log is valid on the disk. The caller holds no lock of any log.
+    pub(crate) fn release(&self, outside: &OutsideJournal<'_>) -> Result<(), StorageError> {
+        // A commit that has not seen the ban ends first.
+        drop(self.current.lock());
+        if outside.0.journal_files.load(Ordering::Acquire) > 0 { self.clear() } else { Ok(()) }
+    }
+
+    /// Removes the files. All logs that they have entries of must be synced, and no commit may run.
+    pub(crate) fn remove(&self) -> Result<(), StorageError> {
+        let (disk, root) = (self.health.disk(), self.health.path());
+        self.spare.lock().close();
+        self.current.lock().close();
+        let paths = names::JOURNAL.map(|name| root.join(name));
+        if !paths.iter().any(|path| path.exists()) {
+            return Ok(());
+        }
+        paths.iter().try_for_each(|path| disk.remove(path))?;
+        disk.sync_dir(root).map_err(|error| self.health.judge_sync(error))
+    }
+}
+
+/// Keeps new batches of a log out of all journals. It has to be dropped after the log's locks.
+#[derive(Debug)]
+pub(crate) struct OutsideJournal<'a>(&'a Log);
+
+impl<'a> OutsideJournal<'a> {
+    pub(crate) fn of(log: &'a Log) -> Self {
+        log.journal_bans.fetch_add(1, Ordering::AcqRel);
+        Self(log)
+    }
+}
+
+impl Drop for OutsideJournal<'_> {
+    fn drop(&mut self) {
+        // Its files may be other ones now.
+        self.0.writer.lock().durable = None;
+        self.0.journal_bans.fetch_sub(1, Ordering::AcqRel);
+    }
+}

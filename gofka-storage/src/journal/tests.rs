@@ -1,0 +1,221 @@
+//! Commits through the journal, followed by power losses, failures and operators' copies.
+
+use std::fs;
+use std::io;
+use std::path::{Path, PathBuf};
+use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
+
+use gofka_core::config::TopicConfig;
+use gofka_core::ids::{Offset, TopicPartition};
+use gofka_core::time::MonotonicMs;
+
+use crate::dirs::{Claim, LogDirs};
+use crate::disk::{Disk, Faults, Operation, PowerLoss};
+use crate::log::Log;
+use crate::names;
+use crate::testing::*;
+
+const FILE_BYTES: u64 = 1 << 20;
+
+fn settings() -> Arc<TopicConfig> {
+    Arc::default()
+}
+
+fn commit(dirs: &LogDirs, logs: &[&Arc<Log>]) -> Vec<Option<Offset>> {
+    dirs.journal(0).commit(logs, FILE_BYTES, &mut Vec::new())
+}
+
+/// A log whose first record is synced in its own files.
+fn create(dirs: &LogDirs, index: i32) -> Arc<Log> {
+    let log = dirs.create(&TopicPartition::new("t", index), TOPIC_ID, settings()).unwrap();
+    append(&log, &batch("synced", 1));
+    log.sync().unwrap();
+    log
+}
+
+fn add(dirs: &LogDirs, log: &Arc<Log>, value: &str) {
+    append(log, &batch(value, 1));
+    assert_eq!(commit(dirs, &[log]), [Some(log.log_end_offset())]);
+}
+
+fn values(dirs: &LogDirs, index: i32) -> Vec<String> {
+    let log = dirs.get(&TopicPartition::new("t", index)).unwrap();
+    texts(&read_all(&log, Offset::ZERO, 1000)).into_iter().map(|(_, value)| value).collect()
+}
+
+fn reopen(root: &Path) -> LogDirs {
+    let dirs = open_dirs(root);
+    dirs.load(claim(&settings()), NOW).unwrap();
+    dirs
+}
+
+fn segment(root: &Path) -> PathBuf {
+    root.join("t-0").join(names::file(Offset::ZERO, names::LOG))
+}
+
+fn has_journal(root: &Path) -> bool {
+    names::JOURNAL.iter().any(|name| root.join(name).exists())
+}
+
+/// Runs `work` on a directory, and `check` on what each of many power losses leaves of it.
+fn after_power_losses(work: impl Fn(&LogDirs), check: impl Fn(&LogDirs)) {
+    let (root, power) = (memory_dir(), Arc::new(PowerLoss::default()));
+    let live = root.path().join("live");
+    let dirs = LogDirs::open_with_power_loss(&live, &dir_options(), &power).unwrap();
+    work(&dirs);
+    for seed in 0..60 {
+        let [first, second] = ["first", "second"].map(|it| root.path().join(format!("{it}{seed}")));
+        power.lose(&live, &first, seed).unwrap();
+        let again = Arc::new(PowerLoss::default());
+        again.note_all(&first).unwrap();
+        let dirs = LogDirs::open_with_power_loss(&first, &dir_options(), &again).unwrap();
+        dirs.load(claim(&settings()), NOW).unwrap();
+        check(&dirs);
+        assert!(!has_journal(&first));
+        again.lose(&first, &second, seed).unwrap();
+        check(&reopen(&second));
+    }
+}
+
+#[test]
+fn committed_records_survive_two_power_losses_without_a_report_of_lost_ones() {
+    let work = |dirs: &LogDirs| {
+        let logs = [create(dirs, 0), create(dirs, 1)];
+        for (end, value) in (2..).zip(["a", "b", "c"]) {
+            for log in &logs {
+                append(log, &batch(value, 1));
+            }
+            assert_eq!(commit(dirs, &[&logs[0], &logs[1]]), [Some(Offset(end)); 2]);
+            if value == "a" {
+                dirs.journal(0).clear().unwrap();
+            }
+        }
+        assert_eq!(logs[0].recovery_point(), Offset(2));
+        logs[1].roll().unwrap();
+        dirs.checkpoint_recovery_points(0).unwrap();
+    };
+    after_power_losses(work, |dirs| {
+        assert_eq!([values(dirs, 0), values(dirs, 1)], [["synced", "a", "b", "c"]; 2]);
+        assert!(dirs.kept_truncations() == 0 && !dirs.has_lost_synced_records());
+    });
+}
+
+#[test]
+fn truncated_and_deleted_records_do_not_come_back() {
+    let work = |dirs: &LogDirs| {
+        let logs = [create(dirs, 0), create(dirs, 1), create(dirs, 2)];
+        add(dirs, &logs[0], "truncated");
+        dirs.truncate(&logs[0], Offset(1), NOW).unwrap();
+        add(dirs, &logs[1], "deleted");
+        dirs.delete(logs[1].partition(), MonotonicMs(0)).unwrap();
+        create(dirs, 1);
+        add(dirs, &logs[2], "kept");
+    };
+    after_power_losses(work, |dirs| {
+        assert_eq!([values(dirs, 0), values(dirs, 1)], [["synced"]; 2]);
+        assert_eq!(values(dirs, 2), ["synced", "kept"]);
+    });
+}
+
+#[test]
+fn a_segment_is_synced_before_it_is_removed() {
+    let root = memory_dir();
+    let dirs = open_dirs(root.path());
+    let log = create(&dirs, 0);
+    add(&dirs, &log, "a");
+    log.roll().unwrap();
+    log.set_log_start_offset(Offset(2)).unwrap();
+    assert_eq!((log.segment_count(), log.recovery_point()), (1, Offset(2)));
+}
+
+#[test]
+fn a_new_segment_many_bytes_and_a_full_journal_need_a_sync_of_the_log() {
+    let root = memory_dir();
+    let dirs = open_dirs(root.path());
+    let log = dirs.create(&partition(), TOPIC_ID, settings()).unwrap();
+    let refused = |value: &str, file_bytes| {
+        append(&log, &batch(value, 1));
+        assert_eq!(dirs.journal(0).commit(&[&log], file_bytes, &mut Vec::new()), [None]);
+        assert!(log.synced_offset() < log.log_end_offset());
+        log.sync().unwrap();
+        add(&dirs, &log, "next");
+    };
+    refused("first", FILE_BYTES);
+    log.roll().unwrap();
+    refused("rolled", FILE_BYTES);
+    refused(&"x".repeat(300_000), FILE_BYTES);
+    refused("full", dirs.journal(0).used_bytes() + 100);
+    dirs.close(no_watermark).unwrap();
+    assert!(!has_journal(root.path()), "Kafka and earlier releases can use the directory");
+}
+
+/// A killed directory whose segment has lost its last two records, and the bytes of the first.
+fn with_lost_tail() -> (tempfile::TempDir, Vec<u8>) {
+    let root = memory_dir();
+    let dirs = open_dirs(root.path());
+    let log = create(&dirs, 0);
+    let first = fs::read(segment(root.path())).unwrap();
+    add(&dirs, &log, "a");
+    add(&dirs, &log, "b");
+    fs::write(segment(root.path()), &first).unwrap();
+    (root, first)
+}
+
+#[test]
+fn records_that_do_not_continue_the_log_are_saved_and_overwrite_nothing() {
+    let (root, first) = with_lost_tail();
+    // Another broker has run in between, and has written a record of another size.
+    let mut other = batch("written by another broker", 1);
+    other.header.base_offset = Offset(1);
+    let bytes = [&first, &other.header.to_bytes()[..], other.payload()].concat();
+    fs::write(segment(root.path()), bytes).unwrap();
+    let dirs = reopen(root.path());
+    assert_eq!(values(&dirs, 0), ["synced", "written by another broker"]);
+    assert!(root.path().join("t-0").join(names::file(Offset(2), "1.truncated")).exists());
+}
+
+#[test]
+fn a_log_that_is_set_aside_takes_its_records_along() {
+    let (root, _) = with_lost_tail();
+    open_dirs(root.path()).load(|_, _| Claim::Unknown, NOW).unwrap();
+    let names = crate::disk::list(root.path()).unwrap();
+    let stray = root.path().join(names.iter().find(|name| name.ends_with("-stray")).unwrap());
+    let saved = fs::read(stray.join(names::file(Offset(1), "1.truncated"))).unwrap();
+    assert_eq!(gofka_core::record::split(saved.into()).unwrap().len(), 2);
+}
+
+/// Fails one kind of call on the journal's files.
+#[derive(Debug)]
+struct FailingJournal(Operation, i32, AtomicBool);
+
+impl Faults for FailingJournal {
+    fn check(&self, operation: Operation, path: &Path, len: usize) -> io::Result<usize> {
+        let is_journal = names::JOURNAL.iter().any(|name| path.ends_with(name));
+        if is_journal && operation == self.0 && self.2.swap(false, Ordering::Relaxed) {
+            return Err(io::Error::from_raw_os_error(self.1));
+        }
+        Ok(len)
+    }
+}
+
+#[test]
+fn a_failed_commit_acknowledges_nothing_and_a_failed_sync_is_final() {
+    const EIO: i32 = 5;
+    const EMFILE: i32 = 24;
+    const ENOSPC: i32 = 28;
+    for (operation, errno, is_final) in [
+        (Operation::Create, EMFILE, false),
+        (Operation::Write, ENOSPC, false),
+        (Operation::Write, EIO, true),
+        (Operation::Sync, EIO, true),
+    ] {
+        let root = memory_dir();
+        let disk = Disk::with_faults(Arc::new(FailingJournal(operation, errno, true.into())));
+        let dirs = LogDirs::open_on(&disk, &[root.path().to_owned()], &dir_options()).unwrap();
+        let log = create(&dirs, 0);
+        append(&log, &batch("a", 1));
+        assert_eq!((commit(&dirs, &[&log]), log.synced_offset()), (vec![None], Offset(1)));
+        assert_eq!((log.is_offline(), log.sync().is_err()), (is_final, is_final), "{operation:?}");
+    }
+}
