@@ -192,9 +192,11 @@ impl VerifiedRanges {
         // The active segment's other readers must not lose their verified bytes.
         let is_sequential = bytes.start > 0 && self.covers(&(bytes.start - 1..bytes.start));
         if parts == [ahead.clone()] && is_sequential && !self.is_active.load(Ordering::Relaxed) {
-            self.has_streamed.store(true, Ordering::Release);
+            // The previous read has loaded the first half.
+            let has_streamed = self.has_streamed.swap(true, Ordering::AcqRel);
+            let start = if has_streamed { ahead.start.midpoint(ahead.end) } else { ahead.start };
             self.mark_unverified(ahead.start..u64::MAX);
-            if disk::stream_into_page_cache(file, ahead).is_ok() {
+            if disk::stream_into_page_cache(file, start..ahead.end).is_ok() {
                 return;
             }
         }

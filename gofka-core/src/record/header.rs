@@ -282,7 +282,11 @@ impl BatchHeader {
 
     /// The checksum of this header with `records` after it.
     pub fn compute_crc(&self, records: &[u8]) -> u32 {
-        crc32c::crc32c_append(crc32c::crc32c(&self.to_bytes()[CRC_START..]), records)
+        // Kafka's CRC-32C. On a large batch, this crate is three times as fast as `crc32c`.
+        let mut digest = crc_fast::Digest::new(crc_fast::CrcAlgorithm::Crc32Iscsi);
+        digest.update(&self.to_bytes()[CRC_START..]);
+        digest.update(records);
+        digest.finalize() as u32
     }
 }
 

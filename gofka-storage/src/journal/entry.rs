@@ -43,7 +43,7 @@ impl Header {
         fields.put_i64(self.base.0);
         fields.put_u64(self.position);
         fields.put_i64(self.end.0);
-        checksum.copy_from_slice(&crc32c::crc32c(rest).to_be_bytes());
+        checksum.copy_from_slice(&crc_fast::crc32_iscsi(rest).to_be_bytes());
     }
 }
 
@@ -68,7 +68,7 @@ fn next(file: &mut Bytes) -> Option<(u64, Entry)> {
         position: fields.get_u64(),
         end: Offset(fields.get_i64()),
     };
-    let is_valid = crc32c::crc32c(file.get(4..size)?) == checksum
+    let is_valid = crc_fast::crc32_iscsi(file.get(4..size)?) == checksum
         && header.position.checked_add(size as u64).is_some();
     let batches = file.split_to(size).slice(HEADER_BYTES..);
     is_valid.then_some((generation, Entry { header, batches }))
