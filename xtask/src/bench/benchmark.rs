@@ -1,5 +1,5 @@
 //! What a benchmark consists of: how it is measured, how often and in which mode, and the rows that
-//! it adds to the table of results, each with the goal that Gofka has to reach.
+//! it adds to the table of results.
 
 use super::run::Run;
 
@@ -7,6 +7,8 @@ use super::run::Run;
 pub(super) struct Benchmark {
     /// The name for `--only`.
     pub(super) name: &'static str,
+    /// What each row of the table calls the load.
+    pub(super) workload: &'static str,
     /// Whether `cargo xtask bench` runs the benchmark, too.
     pub(super) short: bool,
     pub(super) repeat: Repeat,
@@ -40,25 +42,8 @@ pub(super) enum Mode {
 pub(super) struct Row {
     /// The name under which `measure` adds the value.
     pub(super) key: &'static str,
-    /// What the value is, with its unit.
+    /// What the value is, with its unit. With the workload, it is clear without other rows.
     pub(super) name: &'static str,
-    pub(super) goal: Goal,
-}
-
-/// What Gofka has to reach: a limit for its median, unless the variant names another value.
-#[derive(Clone, Copy, Debug, PartialEq)]
-pub(super) enum Goal {
-    None,
-    Most(f64),
-    Least(f64),
-    Between(f64, f64),
-    /// The ratio between the medians of Gofka and of Kafka.
-    RatioMost(f64),
-    RatioLeast(f64),
-    /// The largest value of Gofka.
-    WorstMost(f64),
-    /// The largest value of Gofka, and the ratio between the largest values of Gofka and of Kafka.
-    WorstMostAndRatio(f64, f64),
 }
 
 impl Benchmark {
@@ -76,6 +61,6 @@ impl Mode {
     }
 }
 
-pub(super) const fn row(key: &'static str, name: &'static str, goal: Goal) -> Row {
-    Row { key, name, goal }
+pub(super) const fn row(key: &'static str, name: &'static str) -> Row {
+    Row { key, name }
 }

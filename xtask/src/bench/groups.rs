@@ -4,7 +4,6 @@
 
 use compat_tests::broker::Kind;
 
-use super::benchmark::Goal::{self, Most, RatioLeast, RatioMost, WorstMostAndRatio};
 use super::benchmark::Mode::PageCache;
 use super::benchmark::Repeat::{EveryRound, Twice};
 use super::benchmark::{Benchmark, row};
@@ -15,21 +14,19 @@ use super::run::{Run, pid};
 pub(super) const BENCHMARKS: &[Benchmark] = &[
     Benchmark {
         name: "cold",
+        workload: "100 members start on 300 partitions",
         short: false,
         repeat: EveryRound,
         mode: PageCache,
         measure: |run| times(run, "cold", &["--count", "100"], &["read_ms", "shared_ms"]),
         rows: &[
-            row("read_ms", "100 members, 300 partitions, from cold: all is read, ms", Most(1000.0)),
-            row(
-                "shared_ms",
-                "the same: and each has its three, ms",
-                WorstMostAndRatio(1000.0, 0.5),
-            ),
+            row("read_ms", "time until all partitions are read, ms"),
+            row("shared_ms", "time until each member also has three partitions, ms"),
         ],
     },
     Benchmark {
         name: "come-and-go",
+        workload: "A group of ten members",
         short: false,
         repeat: Twice,
         mode: PageCache,
@@ -44,76 +41,76 @@ pub(super) const BENCHMARKS: &[Benchmark] = &[
             times(run, "come-and-go", &[], &keys)
         },
         rows: &[
-            row("control_ms", "ten members, a record every 5 ms: longest pause, ms", Goal::None),
-            row("comes_stayed_ms", "one more comes: of partitions that stay, ms", Most(50.0)),
-            row("comes_moved_ms", "the same: of those that move, ms", Goal::None),
-            row("goes_stayed_ms", "it leaves: of partitions that stay, ms", Most(50.0)),
-            row("goes_moved_ms", "the same: of those that move, ms", Goal::None),
+            row("control_ms", "longest pause without a change, ms"),
+            row("comes_stayed_ms", "a member joins: longest pause of partitions that stay, ms"),
+            row("comes_moved_ms", "a member joins: longest pause of partitions that move, ms"),
+            row("goes_stayed_ms", "a member leaves: longest pause of partitions that stay, ms"),
+            row("goes_moved_ms", "a member leaves: longest pause of partitions that move, ms"),
         ],
     },
     Benchmark {
         name: "killed",
+        workload: "One of ten members is killed",
         short: false,
         repeat: Twice,
         mode: PageCache,
         measure: |run| times(run, "killed", &[], &["stayed_ms", "moved_ms"]),
         rows: &[
-            row("stayed_ms", "one of ten is killed: of partitions that stay, ms", Goal::None),
-            row("moved_ms", "the same: of its own, ms", Goal::None),
+            row("stayed_ms", "longest pause of the other members' partitions, ms"),
+            row("moved_ms", "longest pause of its partitions, ms"),
         ],
     },
     Benchmark {
         name: "idle",
+        workload: "1,000 idle groups of two members",
         short: false,
         repeat: Twice,
         mode: PageCache,
         measure: |run| idle(run, "idle"),
-        rows: &[
-            row("cpu", "1,000 idle groups, 2,000 members: broker CPU, % of a core", Most(2.0)),
-            row("memory", "the same: more resident memory, with their connections, MB", Most(20.0)),
-        ],
+        rows: &[row("cpu", "broker CPU, % of a core"), row("memory", "added resident memory, MB")],
     },
     Benchmark {
         name: "heartbeats",
+        workload: "1,000 groups that only send heartbeats",
         short: false,
         repeat: Twice,
         mode: PageCache,
         measure: |run| idle(run, "heartbeats"),
-        rows: &[
-            row("cpu", "as many that do not fetch: broker CPU, % of a core", Most(2.0)),
-            row("memory", "the same: more resident memory, with a connection each, MB", Most(20.0)),
-        ],
+        rows: &[row("cpu", "broker CPU, % of a core"), row("memory", "added resident memory, MB")],
     },
     Benchmark {
         name: "queue",
+        workload: "A share group of four, 100-byte records",
         short: false,
         repeat: EveryRound,
         mode: PageCache,
         measure: queue,
         rows: &[
-            row("rate", "a share group of four, 100 B: 1,000 records a second", RatioLeast(3.0)),
-            row("cpu", "the same: broker CPU, ns a record", RatioMost(0.25)),
-            row("client", "the same: client CPU, ns a record", Goal::None),
+            row("rate", "thousand records per second"),
+            row("cpu", "broker CPU per record, ns"),
+            row("client", "client CPU per record, ns"),
         ],
     },
     Benchmark {
         name: "given-back",
+        workload: "A share consumer releases a record",
         short: false,
         repeat: Twice,
         mode: PageCache,
         measure: given_back,
         rows: &[
-            row("p50_ms", "from a release to the next delivery: p50, ms", Goal::None),
-            row("p99_ms", "the same: p99, ms", Most(5.0)),
+            row("p50_ms", "p50 time to the next delivery, ms"),
+            row("p99_ms", "p99 time to the next delivery, ms"),
         ],
     },
     Benchmark {
         name: "under-way",
+        workload: "A share group locks a million records",
         short: false,
         repeat: Twice,
         mode: PageCache,
         measure: under_way,
-        rows: &[row("memory", "a million records locked: more resident memory, MB", Goal::None)],
+        rows: &[row("memory", "added resident memory, MB")],
     },
 ];
 

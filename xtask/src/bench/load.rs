@@ -14,7 +14,8 @@ use compat_tests::{paths, setup};
 const END_LIMIT: Duration = Duration::from_secs(10);
 /// A producer fills so large a young generation in about a minute, and finds its pages touched:
 /// the client's own pauses are few.
-const JVM: [&str; 5] = ["-Xms1g", "-Xmx1g", "-Xmn768m", "-XX:+UseSerialGC", "-XX:+AlwaysPreTouch"];
+pub(super) const JVM: [&str; 5] =
+    ["-Xms1g", "-Xmx1g", "-Xmn768m", "-XX:+UseSerialGC", "-XX:+AlwaysPreTouch"];
 
 /// A running load; its process ends with it.
 pub(super) struct Load {

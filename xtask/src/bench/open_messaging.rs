@@ -22,60 +22,45 @@ pub(super) const fn at_most(partitions: u64, size: u64) -> Java {
     Java { rate: Rate::Most, batch_bytes: 1 << 20, ..at_its_rate(partitions, size) }
 }
 
-/// The benchmark of a work at its rate, which `$on` measures; with goals for p99 and memory.
+/// The benchmark of a work at its rate, which `$on` measures.
 macro_rules! tail {
     ($name:literal, $on:path, $partitions:literal, $size:literal) => {
-        tail!($name, $on, $partitions, $size, Goal::None, Goal::None)
-    };
-    ($name:literal, $on:path, $partitions:literal, $size:literal, $p99:expr, $memory:expr) => {
         Benchmark {
             name: $name,
+            workload: concat!("OpenMessaging at a fixed rate, ", $partitions, " x ", $size, " B"),
             short: false,
             repeat: InSeries("tail"),
             mode: PageCache,
             measure: |run| $on(run, crate::bench::open_messaging::at_its_rate($partitions, $size)),
             rows: &[
-                row(
-                    "rate",
-                    concat!("OpenMessaging, ", $partitions, " x ", $size, " B: 1000 records/s"),
-                    Goal::None,
-                ),
-                row("p50", "the same: p50, ms", Goal::None),
-                row("p99", "the same: p99, ms", $p99),
-                row("p999", "the same: p99.9, ms", Goal::None),
-                row("late_p99", "the same: until the producer had it, p99, ms", Goal::None),
-                row("read_p99", "the same: until the consumer had it, p99, ms", Goal::None),
-                row("cpu", "the same: CPU-s/GB of all nodes", Goal::None),
-                row("client", "the same: client CPU-s/GB", Goal::None),
-                row("memory", "the same: most resident memory of a node, MB", $memory),
+                row("rate", "thousand records per second"),
+                row("p50", "p50 write latency, ms"),
+                row("p99", "p99 write latency, ms"),
+                row("p999", "p99.9 write latency, ms"),
+                row("late_p99", "p99 delay of the load generator itself, ms"),
+                row("read_p99", "p99 end-to-end latency, ms"),
+                row("cpu", "CPU of all nodes, s per GB"),
+                row("client", "client CPU, s per GB"),
+                row("memory", "peak resident memory of a node, MB"),
             ],
         }
     };
 }
 
-/// The same as fast as it goes.
+/// The benchmark of a work at the highest possible rate.
 macro_rules! most {
     ($name:literal, $on:path, $partitions:literal, $size:literal) => {
         Benchmark {
             name: $name,
+            workload: concat!("OpenMessaging at full speed, ", $partitions, " x ", $size, " B"),
             short: false,
             repeat: InSeries("most"),
             mode: PageCache,
             measure: |run| $on(run, crate::bench::open_messaging::at_most($partitions, $size)),
             rows: &[
-                row(
-                    "rate",
-                    concat!(
-                        "OpenMessaging, ",
-                        $partitions,
-                        " x ",
-                        $size,
-                        " B, as fast as it goes: 1000 records/s"
-                    ),
-                    Goal::None,
-                ),
-                row("cpu", "the same: CPU-s/GB of all nodes", Goal::None),
-                row("client", "the same: client CPU-s/GB", Goal::None),
+                row("rate", "thousand records per second"),
+                row("cpu", "CPU of all nodes, s per GB"),
+                row("client", "client CPU, s per GB"),
             ],
         }
     };

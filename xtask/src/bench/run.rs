@@ -138,6 +138,14 @@ impl<'a> Run<'a> {
         self.outcome.left_out = Some(why);
     }
 
+    /// For a benchmark that compares Gofka with itself. Returns whether this run is Kafka's.
+    pub(super) fn leaves_kafka_out(&mut self) -> bool {
+        if self.kind == Kind::Kafka {
+            self.left_out("Gofka is compared with itself".to_owned());
+        }
+        self.kind == Kind::Kafka
+    }
+
     /// Stops the broker for good and leaves its directory, with very many files, until all is
     /// measured: for minutes ext4 without a journal walks over the inodes of removed files
     /// whenever it makes one.

@@ -5,7 +5,7 @@ use super::SourceFile;
 const README: &str = "README.md";
 const HEADLINES: &str = "docs/design/performance.md";
 /// How the table of figures begins, in both files.
-const HEAD: &str = "| | Gofka |";
+const HEAD: &str = "| | Gofka";
 
 pub(super) fn check(files: &[SourceFile]) -> Vec<String> {
     let text = |path| files.iter().find(|file| file.path == path).map_or("", |file| &file.text);

@@ -7,8 +7,8 @@
 //	                             --seconds have passed or the standard input is closed
 //	bench many --producers N     N producers as fast as they can for --seconds
 //
-// wide.go has the commands for very many partitions, and floor.go one without a broker. security.go
-// and handshakes.go have those of `cargo xtask compare --security`, and groups.go and queues.go
+// wide.go and scale.go have the commands for very many partitions, and floor.go one without a broker.
+// security.go and handshakes.go have those of `cargo xtask compare --security`, and groups.go and queues.go
 // those of `--groups`. s3.go and tiered.go have those of `cargo xtask tiering`.
 // partition.go has loads from many connections, and delay.go links with delay.
 package main
@@ -117,6 +117,8 @@ func main() {
 		"create": create, "spread": spread, "large-batches": largeBatches,
 		"delay": delay, "echo": echo, "link": link,
 		"wide-topics": wideTopics, "wide": wide, "led-again": ledAgain,
+		"scale-create": scaleCreate, "scale-write": scaleWrite,
+		"scale-in-sync": scaleInSync, "scale-topic": scaleTopic,
 		"logins": logins, "quotas": quotas, "share": share, "acls": acls, "busy": busy,
 		"stall": stall, "renegotiate": renegotiate, "garbage": garbage, "hellos": hellos,
 		"unanswered": unanswered, "sink": sink,

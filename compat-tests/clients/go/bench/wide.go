@@ -42,20 +42,25 @@ func persist(what string, done func() bool) {
 	}
 }
 
-func wideTopics(o options) map[string]float64 {
-	w := newWriter(o)
-	defer w.Close()
+// createTopics creates topics of `each` partitions, with o.partitions in all.
+func (w *writer) createTopics(o options, each int) {
 	admin := kadm.NewClient(w.Client)
 	admin.SetTimeoutMillis(int32(wideLimit.Milliseconds()))
-	for made := 0; made < o.partitions; made += partitionsOfATopic {
-		name := fmt.Sprintf("%s-%d", o.topic, made/partitionsOfATopic)
-		count := int32(min(partitionsOfATopic, o.partitions-made))
+	for made := 0; made < o.partitions; made += each {
+		name := fmt.Sprintf("%s-%d", o.topic, made/each)
+		count := int32(min(each, o.partitions-made))
 		_, err := admin.CreateTopic(context.Background(), count, -1, nil, name)
 		// A busy controller answers late, and the client has asked again.
 		if err != kerr.TopicAlreadyExists {
 			must(err)
 		}
 	}
+}
+
+func wideTopics(o options) map[string]float64 {
+	w := newWriter(o)
+	defer w.Close()
+	w.createTopics(o, partitionsOfATopic)
 	var known layout
 	isWhole := func() bool {
 		known = w.layout()

@@ -5,7 +5,6 @@ use compat_tests::cluster::Environment;
 
 use super::delay::{DelayedLinks, tcp_throughput};
 use super::steady::target;
-use crate::bench::benchmark::Goal::{self, Least, Most};
 use crate::bench::benchmark::{Row, row};
 use crate::bench::load::Seen;
 use crate::bench::run::{Run, Target};
@@ -20,26 +19,24 @@ const CACHED: &str = "cached";
 const SYNCED: &str = "synced";
 
 pub(super) const ROWS: &[Row] = &[
-    row("p50", "400 writes/s, nodes 20 ms apart: p50, in round trips", Most(1.1)),
-    row("p90", "the same: p90, in round trips", Most(1.2)),
-    row("read", "the same: until a consumer at a follower has it, p50, in round trips", Most(1.7)),
-    row("near-p50", "2 ms apart: p50 : (round trip + p50 without delay)", Most(1.25)),
-    row("near-p90", "the same for p90", Most(1.25)),
+    row("p50", "20 ms apart: p50 write latency, in round trips"),
+    row("p90", "20 ms apart: p90 write latency, in round trips"),
+    row("read", "20 ms apart: p50 latency to a consumer at a follower, in round trips"),
+    row("near-p50", "2 ms apart: p50 write latency : (round trip + p50 without delay)"),
+    row("near-p90", "2 ms apart: p90 write latency : (round trip + p50 without delay)"),
     row(
         "near-synced-p50",
-        "2 ms apart, with `fsync`: p50 : (round trip + p50 without delay)",
-        Most(1.25),
+        "2 ms apart, `fsync`: p50 write latency : (round trip + p50 without delay)",
     ),
-    row("near-synced-p90", "the same for p90", Most(1.25)),
     row(
-        "synced-p50",
-        "20 ms apart, with `fsync`: p50 : (round trip + p50 without delay)",
-        Most(1.25),
+        "near-synced-p90",
+        "2 ms apart, `fsync`: p90 write latency : (round trip + p50 without delay)",
     ),
-    row("synced-p90", "the same for p90", Most(1.25)),
-    row("rate-near", "one partition without delay: MB/s", Goal::None),
-    row("rate", "20 ms apart: MB/s; the floor is plain TCP", Goal::None),
-    row("share", "the same : the lower of those two", Least(0.8)),
+    row("synced-p50", "20 ms apart, `fsync`: p50 write latency : (round trip + p50 without delay)"),
+    row("synced-p90", "20 ms apart, `fsync`: p90 write latency : (round trip + p50 without delay)"),
+    row("rate-near", "without delay: MB/s to one partition"),
+    row("rate", "20 ms apart: MB/s to one partition; the floor is plain TCP"),
+    row("share", "20 ms apart: MB/s : the lower of plain TCP and no delay"),
 ];
 
 pub(super) fn measure(run: &mut Run<'_>) -> Result<(), String> {

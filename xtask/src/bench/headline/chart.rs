@@ -4,18 +4,12 @@
 use super::table::{Figures, ROWS, Row, rounded};
 
 /// In all of them, less is better.
-const DRAWN: [Row; 6] = [
-    Row::Start,
-    Row::PeakMemory,
-    Row::ProduceCpu,
-    Row::ColdCpu,
-    Row::ReplicatedProduceCpu,
-    Row::DistantLatency,
-];
-const COLORS: [&str; 3] = ["#0b7285", "#868e96", "#ced4da"];
+const DRAWN: [Row; 6] =
+    [Row::Start, Row::PeakMemory, Row::JsonCpu, Row::ProduceCpu, Row::ColdCpu, Row::DistantLatency];
+const COLORS: [&str; 4] = ["#0b7285", "#3bc9db", "#868e96", "#ced4da"];
 const COLUMNS: usize = 2;
 const PANEL_WIDTH: usize = 420;
-const PANEL_HEIGHT: usize = 105;
+const PANEL_HEIGHT: usize = 127;
 const MARGIN: usize = 15;
 const HEAD_HEIGHT: usize = 55;
 const NAME_WIDTH: usize = 125;

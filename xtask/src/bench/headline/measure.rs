@@ -1,15 +1,17 @@
 //! The loads of the headline table, for one node and for three.
 
 use compat_tests::cluster::Environment;
+use compat_tests::secured::Secured;
 
 use super::systems::{Node, System};
 use super::table::Row;
 use crate::bench::cluster::delay::DelayedLinks;
 use crate::bench::cluster::{self, distance, steady};
+use crate::bench::json_records::Producer;
 use crate::bench::load::Load;
 use crate::bench::partition::{self, spread};
 use crate::bench::process::{self, cpu_seconds, sum};
-use crate::bench::run::Target;
+use crate::bench::run::{Target, pid};
 use crate::bench::warm::settled;
 
 /// The runs of each load in one round.
@@ -20,6 +22,10 @@ const BULK: &str = "bulk";
 /// Together, the runs of one node fill more than a segment.
 const ONE_NODE_MEGABYTES: u64 = 600;
 const THREE_NODES_MEGABYTES: u64 = 250;
+const JSON_PARTITIONS: u32 = 12;
+/// Each run starts a JVM, and takes longer than those of the other loads.
+const JSON_RUNS: usize = 2;
+const JSON_MEGABYTES: u64 = 750;
 /// Writes a second, which three Kafka nodes keep on two cores.
 const RATE: u64 = 500;
 
@@ -45,8 +51,21 @@ pub(super) fn one_node(system: &System, add: Add<'_>) -> Result<(), String> {
             add(row, cpu);
         }
     }
+    let producer = Producer::new(&target, JSON_PARTITIONS, JSON_MEGABYTES)?;
+    json(&producer, "none", [Row::JsonCpu, Row::JsonRate], add)?;
+    json(&producer, "lz4", [Row::Lz4Cpu, Row::Lz4Rate], add)?;
+    json(&producer, "zstd", [Row::ZstdCpu, Row::ZstdRate], add)?;
     add(Row::PeakMemory, sum(&target.pids, process::most_resident_bytes)? / 1e6);
     Ok(())
+}
+
+pub(super) fn over_tls(system: &System, add: Add<'_>) -> Result<(), String> {
+    let Node::Known(broker) = system.prepare()? else { return Ok(()) };
+    let secured = Secured::start_prepared(*broker, false);
+    let (pids, data_dirs) = (vec![pid(&secured.broker)?], vec![secured.broker.data_dir()]);
+    let target = Target { bootstrap: secured.broker.bootstrap(), pids, data_dirs };
+    let producer = Producer::new(&target, JSON_PARTITIONS, JSON_MEGABYTES)?.over_tls(&secured);
+    json(&producer, "none", [Row::TlsCpu, Row::TlsRate], add)
 }
 
 pub(super) fn three_nodes(system: &System, add: Add<'_>) -> Result<(), String> {
@@ -62,6 +81,8 @@ pub(super) fn three_nodes(system: &System, add: Add<'_>) -> Result<(), String> {
     for (cpu, _) in bulk(&target, "produce", THREE_NODES_MEGABYTES, true)? {
         add(Row::ReplicatedProduceCpu, cpu);
     }
+    let producer = Producer::new(&target, JSON_PARTITIONS, JSON_MEGABYTES / 2)?;
+    json(&producer, "none", [Row::ReplicatedJsonCpu, Row::ReplicatedJsonRate], add)?;
     process::write_dirty_pages();
     let mut links = DelayedLinks::between(&cluster)?;
     links.set_round_trip(20)?;
@@ -91,6 +112,13 @@ fn small_writes(target: &Target, [latency, cpu]: [Row; 2], add: Add<'_>) -> Resu
     for (seen, used) in settled(&target.pids, RUNS, || spread(target, SMALL, RATE, SECONDS))? {
         add(latency, seen.number("p99_ms")?);
         add(cpu, used * 1e6 / seen.number("count")?);
+    }
+    Ok(())
+}
+
+fn json(producer: &Producer<'_>, codec: &str, rows: [Row; 2], add: Add<'_>) -> Result<(), String> {
+    for values in settled(&producer.target.pids, JSON_RUNS, || producer.once(codec).map(Some))? {
+        rows.into_iter().zip(values).for_each(|(row, value)| add(row, value));
     }
     Ok(())
 }

@@ -38,7 +38,7 @@ pub(crate) struct Options {
 }
 
 pub(crate) fn run(options: &Options) -> Result<(), String> {
-    let mut systems = vec![System::Gofka, System::Kafka];
+    let mut systems = vec![System::Gofka, System::GofkaPageCache, System::Kafka];
     systems.extend(options.krabka.as_deref().map(System::krabka).transpose()?);
     if !namespace::is_private() {
         super::prepare()?;
@@ -50,6 +50,7 @@ pub(crate) fn run(options: &Options) -> Result<(), String> {
         for system in &systems {
             let mut add = |row, value| figures.add(system.name(), row, value);
             let measured = measure::one_node(system, &mut add)
+                .and_then(|()| measure::over_tls(system, &mut add))
                 .and_then(|()| measure::three_nodes(system, &mut add));
             measured.map_err(|cause| format!("{}: {cause}", system.name()))?;
         }

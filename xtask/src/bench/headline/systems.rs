@@ -1,7 +1,8 @@
 //! The brokers of the headline table, and how one node of each is started.
 //!
-//! All acknowledge a record once it is in the page cache. Krabka is in no package registry, so the
-//! user builds it. It listens on its default ports, in the benchmark's own network namespace.
+//! Only a single Gofka node with default settings syncs a record before it acknowledges it. Krabka
+//! is in no package registry, so the user builds it. It listens on its default ports, in the
+//! benchmark's own network namespace.
 
 use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
@@ -18,6 +19,7 @@ const KRABKA_PROGRAMS: [&str; 2] = ["crabka-format", "crabka-broker"];
 
 pub(super) enum System {
     Gofka,
+    GofkaPageCache,
     Kafka,
     /// With the paths of [`KRABKA_PROGRAMS`].
     Krabka([PathBuf; 2]),
@@ -44,7 +46,8 @@ impl System {
 
     pub(super) fn name(&self) -> &'static str {
         match self {
-            Self::Gofka => "Gofka",
+            Self::Gofka => "Gofka, default",
+            Self::GofkaPageCache => "Gofka, page-cache",
             Self::Kafka => "Apache Kafka 4.4.0",
             Self::Krabka(_) => "Krabka",
         }
@@ -55,13 +58,15 @@ impl System {
         match self {
             Self::Gofka => Some(Kind::Gofka),
             Self::Kafka => Some(Kind::Kafka),
-            Self::Krabka(_) => None,
+            // By default, a cluster already acknowledges from the page cache.
+            Self::GofkaPageCache | Self::Krabka(_) => None,
         }
     }
 
     pub(super) fn prepare(&self) -> Result<Node, String> {
         let broker = match self {
-            Self::Gofka => Broker::prepare(Kind::Gofka, &SETTINGS),
+            Self::Gofka => Broker::prepare(Kind::Gofka, &[]),
+            Self::GofkaPageCache => Broker::prepare(Kind::Gofka, &SETTINGS),
             Self::Kafka => Broker::prepare(Kind::Kafka, &[]).in_jvm(SHIPPED_JVM),
             Self::Krabka([format, broker]) => {
                 let dir = TempDir::new().map_err(|cause| cause.to_string())?;

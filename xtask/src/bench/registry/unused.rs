@@ -10,7 +10,7 @@ use crate::bench::idle_node::start;
 const ROWS: [&str; 3] = [
     "unused: start until the first Kafka response, ms",
     "unused: resident memory, MB",
-    "unused: the same without the pages of files, MB",
+    "unused: resident memory without the pages of files, MB",
 ];
 
 pub(super) fn measure(options: &Options, table: &mut Table) -> Result<(), String> {

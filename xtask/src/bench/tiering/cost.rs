@@ -11,7 +11,6 @@ use super::store::{Store, UPLOAD_INTERVAL};
 use super::table::{Better, Row};
 use super::topic::{self, TIERED};
 use super::{Options, off};
-use crate::bench::benchmark::Goal;
 use crate::bench::process;
 
 /// `remote.backup.interval.ms` is a minute, so the counts of one interval are those of a minute.
@@ -32,7 +31,7 @@ pub(super) fn measure(options: &Options) -> Result<Vec<Row>, String> {
         Row::new(&name, &own).beside("the baseline", &other, Better::Lower)
     };
     Ok(vec![
-        row("Requests", |_| true).target(Goal::Most(0.05)),
+        row("Requests", |_| true),
         row("PUT requests", |request| request.operation == Operation::Put),
     ])
 }

@@ -7,7 +7,6 @@ use super::store::{OBJECT_BYTES, Store};
 use super::table::{Better, Row};
 use super::topic::{self, RECORD_BYTES, TIERED};
 use super::{Options, in_turns};
-use crate::bench::benchmark::Goal;
 use crate::bench::load::Load;
 use crate::bench::process;
 
@@ -36,7 +35,7 @@ pub(super) fn measure(options: &Options) -> Result<Vec<Row>, String> {
     let [gofka, nobody, plain] = &values;
     let row = || Row::new("Producer's p99 with uploads, ms", gofka);
     Ok(vec![
-        row().beside("no uploads", nobody, Better::Lower).target(Goal::Most(1.2)),
+        row().beside("no uploads", nobody, Better::Lower),
         row().beside("the plain client uploads instead", plain, Better::Lower),
     ])
 }

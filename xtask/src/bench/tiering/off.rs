@@ -16,7 +16,7 @@ const ROWS: [&str; 5] = [
     "Consume, CPU s per GB",
     "Start until the first Kafka response, ms",
     "Resident memory of an idle node, MB",
-    "The same without the pages of files, MB",
+    "Memory of an idle node without the pages of files, MB",
 ];
 
 /// The binary of `--baseline`.

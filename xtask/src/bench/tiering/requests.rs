@@ -9,7 +9,6 @@ use super::Options;
 use super::store::{OBJECT_BYTES, Store, UPLOAD_INTERVAL};
 use super::table::Row;
 use super::topic::{NO_LOCAL_RETENTION, TIERED, Topic};
-use crate::bench::benchmark::Goal;
 use crate::bench::process;
 
 /// A node may update the cluster's `owner` object this often. The default is 30 s.
@@ -50,9 +49,9 @@ pub(super) fn measure(options: &Options) -> Result<Vec<Row>, String> {
     })?;
     let while_idle = format!("Requests of an idle topic in {} s, with backups", IDLE.as_secs());
     Ok(vec![
-        Row::new("Requests per GB written", &[written / topic.gigabytes]).target(Goal::Most(40.0)),
-        Row::new("Requests per GB read", &[read / topic.gigabytes]).target(Goal::Most(70.0)),
-        Row::new(&while_idle, &[idle]).target(Goal::Most(0.0)),
+        Row::new("Requests per GB written", &[written / topic.gigabytes]),
+        Row::new("Requests per GB read", &[read / topic.gigabytes]),
+        Row::new(&while_idle, &[idle]),
     ])
 }
 

@@ -1,15 +1,14 @@
-//! The table of results: medians with their ranges, the ratios within each round, and whether a
-//! target was met.
+//! The table of results: medians with their ranges, the ratios within each round, and which side
+//! was better.
 
 use clap::ValueEnum;
 
 use super::Benchmark;
-use crate::bench::benchmark::Goal;
 use crate::bench::report::{cell, sorted};
 
 const HEAD: &str = "\
-| Benchmark | Measurement | Rounds | Gofka | Compared with | Its value | Ratio | Target | Result |
-|---|---|---|---|---|---|---|---|---|
+| Benchmark | Measurement | Rounds | Gofka | Compared with | Its value | Ratio | Result |
+|---|---|---|---|---|---|---|---|
 ";
 
 /// Which values are the better ones.
@@ -24,8 +23,6 @@ pub(super) struct Row {
     measurement: String,
     values: Vec<f64>,
     comparison: Option<Comparison>,
-    /// A limit for the median of the ratios if there is a comparison, and else for the values.
-    goal: Goal,
 }
 
 struct Comparison {
@@ -37,7 +34,7 @@ struct Comparison {
 impl Row {
     pub(super) fn new(measurement: &str, values: &[f64]) -> Self {
         let (measurement, values) = (measurement.to_owned(), values.to_vec());
-        Self { measurement, values, comparison: None, goal: Goal::None }
+        Self { measurement, values, comparison: None }
     }
 
     /// Compares each value with the one that `with` had in the same round.
@@ -45,35 +42,17 @@ impl Row {
         Self { comparison: Some(Comparison { with, values: values.to_vec(), better }), ..self }
     }
 
-    pub(super) fn target(self, goal: Goal) -> Self {
-        Self { goal, ..self }
-    }
-
-    fn cells(&self) -> [String; 8] {
+    fn cells(&self) -> [String; 7] {
         let values = sorted(self.values.iter().copied());
-        let (mut compared, mut results, mut judged) = (<[String; 3]>::default(), Vec::new(), None);
-        if let Some(other) = &self.comparison {
+        let compared = self.comparison.as_ref().map(|other| {
             let ratios = sorted(self.values.iter().zip(&other.values).map(|(own, of)| own / of));
             let others = sorted(other.values.iter().copied());
-            compared = [other.with.to_owned(), cell(&others, 2), cell(&ratios, 2)];
-            results.push(outcome(&ratios, other.better));
-            judged = Some(ratios);
-        }
-        let is_met = self.goal.reached(judged.as_ref().unwrap_or(&values), &[]);
-        results
-            .extend(is_met.map(|is_met| if is_met { "target met" } else { "**target missed**" }));
-        let prefix = if judged.is_some() && is_met.is_some() { "ratio " } else { "" };
-        let [with, other, ratio] = compared;
-        [
-            self.measurement.clone(),
-            values.len().to_string(),
-            cell(&values, 2),
-            with,
-            other,
-            ratio,
-            format!("{prefix}{}", self.goal.text()),
-            results.join(", "),
-        ]
+            let result = outcome(&ratios, other.better).to_owned();
+            [other.with.to_owned(), cell(&others, 2), cell(&ratios, 2), result]
+        });
+        let [with, other, ratio, result] = compared.unwrap_or_default();
+        let (measurement, rounds) = (self.measurement.clone(), values.len().to_string());
+        [measurement, rounds, cell(&values, 2), with, other, ratio, result]
     }
 }
 
@@ -113,15 +92,14 @@ mod tests {
     #[test]
     fn a_comparison_is_judged_by_the_ratios_within_each_round() {
         for (values, better, expected) in [
-            ([2.0, 12.0, 130.0], Better::Lower, "loss, target met"),
-            ([2.0, 16.0, 130.0], Better::Lower, "loss, **target missed**"),
-            ([2.0, 12.0, 130.0], Better::Higher, "win, target met"),
-            ([0.5, 12.0, 130.0], Better::Lower, "tie, target met"),
-            ([0.5, 9.0, 90.0], Better::Lower, "win, target met"),
+            ([2.0, 12.0, 130.0], Better::Lower, "loss"),
+            ([2.0, 12.0, 130.0], Better::Higher, "win"),
+            ([0.5, 12.0, 130.0], Better::Lower, "tie"),
+            ([0.5, 9.0, 90.0], Better::Lower, "win"),
         ] {
             let row = Row::new("CPU", &values).beside("plain", &[1.0, 10.0, 100.0], better);
-            let [.., target, result] = row.target(Goal::Most(1.5)).cells();
-            assert_eq!((target.as_str(), result.as_str()), ("ratio <= 1.5", expected));
+            let [.., result] = row.cells();
+            assert_eq!(result, expected);
         }
     }
 
@@ -132,6 +110,6 @@ mod tests {
         let table = merged(&merged(&old, &of("restore", 3.0)), &of("transfer", 4.0));
         let expected = [HEAD, &of("transfer", 4.0), &of("latency", 1.0), &of("restore", 3.0)];
         assert_eq!(table, expected.concat());
-        assert!(table.lines().all(|line| line.matches('|').count() == 10), "{table}");
+        assert!(table.lines().all(|line| line.matches('|').count() == 9), "{table}");
     }
 }

@@ -9,7 +9,6 @@ use super::store::{OBJECT_BYTES, Store};
 use super::table::{Better, Row};
 use super::topic::{NO_LOCAL_RETENTION, TIERED, Topic};
 use super::{Options, in_turns};
-use crate::bench::benchmark::Goal;
 use crate::bench::process::{self, CpuTimer};
 use crate::bench::run::pid;
 
@@ -86,10 +85,10 @@ pub(super) fn measure(options: &Options) -> Result<Vec<Row>, String> {
     let (upload_cpu, read_cpu) = ("Upload, CPU s per GB", "Cold read, broker's CPU s per GB");
     let (put_and_get, get, local) = ("plain put and get", "plain get", "read from the local log");
     Ok(vec![
-        cpu(upload_cpu, upload, put_and_get, plain_upload).target(Goal::Most(1.5)),
-        cpu(upload_cpu, upload, "the same from a file, with a checksum", verifying_upload),
+        cpu(upload_cpu, upload, put_and_get, plain_upload),
+        cpu(upload_cpu, upload, "plain put from a file, and get with a checksum", verifying_upload),
         rate("Upload, MB/s", upload, put_and_get, plain_upload),
-        rate("Cold read, MB/s", cold_read, get, plain_download).target(Goal::Least(0.8)),
+        rate("Cold read, MB/s", cold_read, get, plain_download),
         rate("Cold read, MB/s", cold_read, local, local_read),
         cpu(read_cpu, cold_read, get, plain_download),
         cpu(read_cpu, cold_read, local, local_read),

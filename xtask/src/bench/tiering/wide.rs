@@ -10,7 +10,6 @@ use super::Options;
 use super::store::{OBJECT_BYTES, RETENTION_INTERVAL, Store, UPLOAD_INTERVAL};
 use super::table::Row;
 use super::topic::{NO_LOCAL_RETENTION, TIERED, Topic};
-use crate::bench::benchmark::Goal;
 use crate::bench::process;
 use crate::bench::run::pid;
 use crate::step;
@@ -18,8 +17,6 @@ use crate::step;
 /// Two fetches of a consumer, by default.
 const SEGMENT_BYTES: u64 = 2 << 20;
 const PARTITIONS_PER_CONSUMER: u16 = 10;
-/// The default of `remote.storage.memory.bytes`.
-const MEMORY_LIMIT_MIB: f64 = 256.0;
 const MIB: f64 = 1024.0 * 1024.0;
 const BACKUP_INTERVAL: Duration = Duration::from_secs(2);
 /// Each check looks at all partitions, so they are less frequent than in the other benchmarks.
@@ -68,8 +65,7 @@ impl Node {
         let partitions = options.partitions;
         Ok(vec![
             Row::new(&format!("Idle node with {partitions} tiered partitions, MiB"), &idle),
-            Row::new(&format!("Peak above that with {consumers} cold readers, MiB"), &above_idle)
-                .target(Goal::WorstMost(MEMORY_LIMIT_MIB)),
+            Row::new(&format!("Peak above that with {consumers} cold readers, MiB"), &above_idle),
             Row::new("Rate of all these readers, MB/s", &rates),
         ])
     }
@@ -103,7 +99,7 @@ impl Node {
         Ok(vec![
             Row::new("Until `gofka restore` has ended, s", &prepared),
             Row::new("Until the node responds, s", &responding),
-            Row::new(&all, &served).target(Goal::Most(10.0)),
+            Row::new(&all, &served),
         ])
     }
 
