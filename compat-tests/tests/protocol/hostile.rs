@@ -105,6 +105,8 @@ fn who_takes_itself_for_a_node_is_told_so(broker: &Broker) {
     }
     let lines = keys.map(|key| format!("API key {key}"));
     for words in lines.iter().map(String::as_str).chain(["claims to be replica 7"]) {
+        // Another thread writes the log.
+        assert!(eventually(LIMIT, || broker.output().contains(words)), "{}", broker.output());
         let output = broker.output();
         let told: Vec<&str> = output.lines().filter(|line| line.contains(words)).collect();
         let is_clear = |line: &&str| line.contains("raft.addr") && line.contains("127.0.0.1:");
