@@ -67,10 +67,18 @@ def end(cluster, topic):
     return sum(it["high_watermark"] for it in found) if found else -1
 
 
+def touch_memory():
+    """On a virtual machine, the first use of a page costs several times as much as later uses."""
+    with tempfile.TemporaryFile() as file:
+        for _ in range(int(GIGABYTES * 6000)):
+            file.write(bytes(1_000_000))
+
+
 def cpu_per_gigabyte(source, target, processes):
     """The first round warms the JVMs up, and does not count."""
     figures, value = [], os.urandom(1000)
     for _ in range(ROUNDS + 1):
+        touch_memory()
         before, sender = cpu(processes), producer(source, linger_ms=20)
         for _ in range(int(GIGABYTES * 20)):
             for number in range(50_000):
