@@ -1,8 +1,9 @@
 //! `gofka COMMAND` as a person or a script runs it, against a broker of its own.
 
-use std::io::{Read as _, Write as _};
+use std::io::{self, Read, Write as _};
 use std::net::SocketAddr;
 use std::process::{ExitStatus, Stdio};
+use std::thread::{self, JoinHandle};
 use std::time::Duration;
 
 use crate::batch::now_ms;
@@ -97,12 +98,17 @@ pub fn diagnosis(broker: SocketAddr) -> String {
     wrong.join("\n")
 }
 
-/// Waits for the end of a command whose output fits into a pipe.
+/// Reads the output of a command until the command has ended.
 pub fn end(mut process: Process, line: &str) -> CommandOutput {
-    let status = process.wait(LIMIT).unwrap_or_else(|| panic!("{line}: still running"));
-    let (mut out, mut complaint) = (String::new(), String::new());
     let child = process.child();
-    child.stdout.take().expect("a pipe").read_to_string(&mut out).expect("text");
-    child.stderr.take().expect("a pipe").read_to_string(&mut complaint).expect("text");
+    let readers = [read_all(child.stdout.take()), read_all(child.stderr.take())];
+    let status = process.wait(LIMIT).unwrap_or_else(|| panic!("{line}: still running"));
+    let [out, complaint] = readers.map(|reader| reader.join().expect("the output is text"));
     CommandOutput { status, out, complaint }
+}
+
+/// Reads on another thread, because a command blocks when one of its pipes is full.
+fn read_all(pipe: Option<impl Read + Send + 'static>) -> JoinHandle<String> {
+    let pipe = pipe.expect("a pipe");
+    thread::spawn(move || io::read_to_string(pipe).expect("text"))
 }
