@@ -5,11 +5,12 @@
 //! CLUSTER/backups/METADATA_OFFSET-RANDOM-TIME.backup
 //! CLUSTER/tails/PLANNED_AT-RANDOM.tails
 //! CLUSTER/logs/TOPIC_ID/PARTITION/START-END-PLANNED_AT-EPOCH-RANDOM.records (or .manifest)
+//! CLUSTER/probe/NODE/RANDOM-c
 //! ```
 
 use std::ops::Range;
 
-use gofka_core::ids::{LeaderEpoch, Offset, PartitionIndex, TopicId};
+use gofka_core::ids::{LeaderEpoch, NodeId, Offset, PartitionIndex, TopicId};
 use gofka_core::tiered::{Extent, ObjectId};
 use gofka_core::time::TimestampMs;
 
@@ -112,6 +113,26 @@ pub fn parse_extent(key: &str) -> Option<ExtentName> {
     })
 }
 
+/// The directory of the objects with which a cluster's nodes test the store.
+pub fn probes(cluster: &str) -> String {
+    format!("{cluster}/probe")
+}
+
+/// The object that `node` writes and deletes after the store has failed.
+pub fn write_test(cluster: &str, node: NodeId, random: u64) -> String {
+    format!("{}/{node}/{random:016x}-c", probes(cluster))
+}
+
+/// Whether `key` has the name of a [`write_test`].
+pub fn is_write_test(key: &str) -> bool {
+    let [.., "probe", node, name] = without_upload_suffix(key).split('/').collect::<Vec<_>>()[..]
+    else {
+        return false;
+    };
+    let is_random = |digits: &str| digits.len() == 16 && u64::from_str_radix(digits, 16).is_ok();
+    node.parse::<i32>().is_ok() && name.strip_suffix("-c").is_some_and(is_random)
+}
+
 /// Whether `key` is a complete object that Gofka keeps.
 pub fn is_stored(key: &str) -> bool {
     let is_named = parse_extent(key).is_some() || parse_backup(key).or(parse_tail(key)).is_some();
@@ -124,5 +145,20 @@ fn without_upload_suffix(key: &str) -> &str {
     match key.rsplit_once('#') {
         Some((name, number)) if number.parse::<u32>().is_ok() => name,
         _ => key,
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_the_name_of_a_write_test_is_taken_for_one() {
+        let key = write_test("c", NodeId(12), 7);
+        assert!(is_write_test(&key) && is_write_test(&format!("{key}#1")));
+        // `gofka doctor` reads the first one.
+        for other in ["c/probe/1/0000000000000007-a", "c/probe/1/plan-c", "c/probe/notes.txt"] {
+            assert!(!is_write_test(other), "{other}");
+        }
     }
 }

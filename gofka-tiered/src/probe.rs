@@ -11,6 +11,7 @@ use futures_util::TryStreamExt;
 use gofka_core::ids::NodeId;
 
 use crate::error::StoreError;
+use crate::layout;
 use crate::store::{Condition, Store, Version};
 
 /// The name of the operation that a directory store cannot do.
@@ -49,16 +50,16 @@ pub struct Probe<'a> {
     pub random: u64,
 }
 
-/// Writes and deletes one small object, where a probe of `node` would.
+/// Writes and deletes one small object. After a failure the object may remain, until a call with
+/// the same `random` succeeds or a sweep finds it.
 pub async fn write_one(
     store: &dyn Store,
     cluster: &str,
     node: NodeId,
     random: u64,
 ) -> Result<(), StoreError> {
-    let probe = Probe { store, cluster, node, other_nodes: &[], random };
-    let key = format!("{}{random:016x}-c", probe.directory_of(node));
-    probe.put(&key, 1, Condition::None).await?;
+    let key = layout::write_test(cluster, node, random);
+    store.put(&key, vec![content(1)], Condition::None).await?;
     store.delete(vec![key]).await
 }
 
@@ -83,7 +84,7 @@ impl Probe<'_> {
     }
 
     fn directory(&self) -> String {
-        format!("{}/probe", self.cluster)
+        layout::probes(self.cluster)
     }
 
     fn directory_of(&self, node: NodeId) -> String {

@@ -54,7 +54,8 @@ impl Sweep<'_> {
     ) -> Result<usize, StoreError> {
         // A backup goes before its objects, so that every listed backup is complete.
         let backups = self.backups(cluster, oldest).await?;
-        Ok(backups + self.tails(cluster, oldest, cut).await? + self.logs(cluster).await?)
+        let records = self.tails(cluster, oldest, cut).await? + self.logs(cluster).await?;
+        Ok(backups + records + self.write_tests(cluster).await?)
     }
 
     /// Sweeps the records in the directory of `cluster`: this cluster, or one that it has taken
@@ -111,6 +112,14 @@ impl Sweep<'_> {
             layout::parse_tail(it).is_some_and(|at| at <= up_to) && !used.contains(it)
         });
         keys.sort_unstable();
+        self.bucket.delete(&keys).await.map(|()| keys.len())
+    }
+
+    /// Deletes the objects of interrupted write tests. A running test never reads its object.
+    async fn write_tests(&self, cluster: &str) -> Result<usize, StoreError> {
+        let mut keys: Vec<String> =
+            self.bucket.list(&layout::probes(cluster)).try_collect().await?;
+        keys.retain(|key| layout::is_write_test(key));
         self.bucket.delete(&keys).await.map(|()| keys.len())
     }
 

@@ -33,13 +33,15 @@ struct Access {
     checked_at: Option<MonotonicMs>,
     told_ignored: bool,
     has_offered_location: bool,
+    /// All write tests use one name, so one that succeeds deletes the object of a failed one.
+    test_name: u64,
 }
 
 pub(super) async fn run(shared: Arc<Shared>) {
     let (controller, node) = (&shared.options.controller, shared.options.partitions.node());
     let mut images = controller.subscribe();
     let problem = controller.image().bucket.brokers.get(&node).and_then(|it| it.problem.clone());
-    let mut access = Access { problem, ..Access::default() };
+    let mut access = Access { problem, test_name: shared.random(), ..Access::default() };
     loop {
         images.mark_unchanged();
         let now = shared.options.clock.monotonic();
@@ -150,7 +152,7 @@ impl Access {
             return;
         }
         let is_certain = opened.is_err();
-        match opened.and(test(shared, has_failed).await) {
+        match opened.and(test(shared, has_failed, self.test_name).await) {
             Ok(()) => {
                 if self.problem.take().is_some() {
                     tracing::info!("this node can use the object store again");
@@ -196,15 +198,15 @@ impl Access {
     }
 }
 
-/// Reads the `owner` object. If `writes`, it also writes and deletes a small object.
-async fn test(shared: &Shared, writes: bool) -> Result<(), String> {
+/// Reads the `owner` object. If `writes`, it also writes and deletes the small object `name`.
+async fn test(shared: &Shared, writes: bool, name: u64) -> Result<(), String> {
     match ownership::check_now(shared).await {
         Err(Denied::Unusable(why)) => Err(why),
         Ok(_) if writes => {
             let (image, node) =
                 (shared.options.controller.image(), shared.options.partitions.node());
             let store = shared.bucket().store();
-            let written = probe::write_one(store, &image.cluster_id, node, shared.random()).await;
+            let written = probe::write_one(store, &image.cluster_id, node, name).await;
             written.map_err(|error| error.to_string())
         }
         Ok(_) | Err(Denied::NotOwner(_)) => Ok(()),

@@ -4,12 +4,14 @@ use std::fs::{self, Permissions};
 use std::os::unix::fs::PermissionsExt;
 use std::path::Path;
 
-use compat_tests::object_store::Action::{Drop, Hold};
-use compat_tests::object_store::Operation::Put;
+use compat_tests::object_store::Action::{Drop, Hold, Pass, Status};
+use compat_tests::object_store::Operation::{Delete, Put};
 use compat_tests::object_store::TestStore;
 
 use super::test_bed::{RECORDS, TestBed, wait_for, wait_until};
 use super::topic::{BATCH_BYTES, EARLIEST_LOCAL, Topic};
+
+const PROBE: &str = "/probe/";
 
 #[test]
 fn other_users_cannot_read_a_directory_store() {
@@ -103,4 +105,35 @@ fn retention_frees_the_disk_while_uploads_hang_and_while_the_store_is_down_after
     bed.proxy().heal();
     topic.wait_for_uploads(89);
     topic.assert_records(55..90);
+}
+
+/// A failed upload makes the node test the store with a small object, which it cannot delete.
+fn bed_whose_write_tests_fail(settings: &[(&str, &str)]) -> TestBed {
+    let bed = TestBed::with_proxy(settings);
+    let mut topic = bed.tiered_topic("orders", 1);
+    bed.proxy().set_rule(|it| {
+        if it.operation == Delete || it.is(Put, RECORDS) { Status(403) } else { Pass }
+    });
+    topic.write_old(1);
+    wait_until(|| bed.proxy().count(Put, PROBE) >= 3);
+    assert!(!bed.store.keys(PROBE).is_empty());
+    bed
+}
+
+#[test]
+fn a_write_test_that_succeeds_deletes_the_object_of_the_failed_ones() {
+    let without_sweeps = ("remote.storage.delete.delay.ms", "3600000");
+    let bed = bed_whose_write_tests_fail(&[without_sweeps]);
+    assert_eq!(bed.store.keys(PROBE).len(), 1);
+    bed.proxy().heal();
+    wait_for(&Vec::new(), || bed.store.keys(PROBE));
+}
+
+#[test]
+fn a_sweep_deletes_the_object_of_a_write_test_that_a_crash_has_interrupted() {
+    let mut bed = bed_whose_write_tests_fail(&[]);
+    bed.node.kill();
+    bed.proxy().heal();
+    bed.node.resume();
+    wait_for(&Vec::new(), || bed.store.keys(PROBE));
 }
