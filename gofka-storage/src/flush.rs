@@ -70,10 +70,10 @@ impl Log {
         Ok(self.synced_offset())
     }
 
-    /// Writes what is not known to be on the disk once more, as it reads: after a sync that has
-    /// failed, the kernel may take pages for written that are not.
-    pub(crate) fn write_again(&self) -> Result<(), StorageError> {
-        let (from, disk) = (self.recovery_point(), self.health.disk());
+    /// Writes what is not known to be on the disk once more, from the offset `from` on, as it reads:
+    /// after a sync that has failed, the kernel may take pages for written that are not.
+    pub(crate) fn write_again(&self, from: Offset) -> Result<(), StorageError> {
+        let (from, disk) = (from.max(self.recovery_point()), self.health.disk());
         for segment in self.all_segments() {
             let Some(place) = segment.locate(from.max(segment.base))? else { continue };
             let (file, path) = (segment.log.file()?, segment.log.path());

@@ -3,7 +3,7 @@
 use super::checkpoints::SYNCED_ONE_BY_ONE;
 use super::inspect::{FoundLog, Subdirectory};
 use super::notes::read_notes;
-use super::strays::{has_records, keep_lost_log, rename_to_stray};
+use super::strays::{has_records, keep_journaled, keep_lost_log, rename_to_stray};
 use super::{Dir, LogDirs, compacted_start, meta};
 use crate::disk;
 use crate::error::StorageError;
@@ -64,9 +64,13 @@ impl LogDirs {
         now: TimestampMs,
     ) -> Result<Vec<(TopicPartition, Arc<Log>)>, StorageError> {
         let mut pending: HashMap<TopicPartition, Pending> = HashMap::new();
-        let mut taken = BTreeSet::new();
+        let (mut taken, mut unclaimed) = (BTreeSet::new(), Vec::new());
         for dir in self.online() {
-            let found = self.find_logs(dir, &claim, &mut taken, now);
+            let found = FoundJournal::read(dir.health.path()).and_then(|mut journal| {
+                let logs = self.find_logs(dir, &claim, &mut journal, &mut taken, now)?;
+                unclaimed.push((dir, journal));
+                Ok(logs)
+            });
             for log in found.unwrap_or_else(|error| {
                 dir.health.fail(&error);
                 Vec::new()
@@ -81,6 +85,9 @@ impl LogDirs {
         }
         let pending: Vec<Pending> = pending.into_values().collect();
         let opened = self.open_all(&pending)?;
+        for (dir, journal) in unclaimed {
+            keep_journaled(&dir.health, journal, pending.iter().map(|one| &one.place));
+        }
         for (_, log) in &opened {
             self.dir_of(log).log_count.fetch_add(1, Ordering::Relaxed);
         }
@@ -90,8 +97,10 @@ impl LogDirs {
         }
         let lowered = self.lower_recovery_points();
         let moved = unless_full(self.note_moved());
-        let journaled = pending.iter().filter(|one| !one.journal.is_empty());
-        let journaled: BTreeSet<_> = journaled.map(|one| &one.place.partition).collect();
+        let journaled: HashMap<_, _> = pending
+            .iter()
+            .filter_map(|one| Some((&one.place.partition, one.journal.first_offset()?)))
+            .collect();
         for done in [lowered, moved, self.sync_found(&journaled)] {
             // Anything else has taken its directory offline.
             done.or_else(|error| if error.is_transient() { Err(error) } else { Ok(()) })?;
@@ -106,8 +115,8 @@ impl LogDirs {
 
     /// Records found after a kill may be only in memory. If the topic promises durability, they are
     /// synced before they are served; otherwise the next background flush syncs them. The journal
-    /// is removed once the logs that were `journaled` are synced.
-    fn sync_found(&self, journaled: &BTreeSet<&TopicPartition>) -> Result<(), StorageError> {
+    /// is removed once the logs that were `journaled`, from these offsets on, are synced.
+    fn sync_found(&self, journaled: &HashMap<&TopicPartition, Offset>) -> Result<(), StorageError> {
         self.each_online(|dir| {
             let mut logs = self.logs_in(dir);
             let mark = dir.health.path().join(names::SYNC_FAILED);
@@ -117,14 +126,21 @@ impl LogDirs {
                     "a sync to disk failed before this start; rewriting the data that was not \
                      synced"
                 );
-                self.for_each(&logs, |log| log.write_again().and_then(|()| log.sync().map(drop)))?;
+                self.for_each(&logs, |log| {
+                    log.write_again(Offset::ZERO).and_then(|()| log.sync().map(drop))
+                })?;
                 dir.health.disk().remove(&mark)?;
             }
             logs.retain(|log| {
                 let promised = log.config().durability == Durability::Fsync;
                 (promised && log.synced_offset() < log.log_end_offset())
-                    || journaled.contains(&log.partition)
+                    || journaled.contains_key(&log.partition)
             });
+            // A sync may have failed without leaving its marker. The journal then has the only
+            // copy on the disk, although the segments look complete in the page cache.
+            self.for_each(&logs, |log| {
+                journaled.get(&log.partition).map_or(Ok(()), |from| log.write_again(*from))
+            })?;
             match dir.health.file_system().filter(|_| logs.len() > SYNCED_ONE_BY_ONE) {
                 Some(file_system) => {
                     dir.health.sync_file_system(file_system)?;
@@ -138,18 +154,18 @@ impl LogDirs {
         })
     }
 
+    /// Takes the entries of these logs out of `journal`.
     fn find_logs(
         &self,
         dir: &Dir,
         claim: &impl Fn(&TopicPartition, TopicId) -> Claim,
+        journal: &mut FoundJournal,
         taken: &mut BTreeSet<TopicPartition>,
         now: TimestampMs,
     ) -> Result<Vec<Pending>, StorageError> {
         let notes = read_notes(dir)?;
-        let root = dir.health.path();
-        let mut journal = FoundJournal::read(root)?;
         let mut pending = Vec::new();
-        for found in self.inspect(root)? {
+        for found in self.inspect(dir.health.path())? {
             let FoundLog { partition, folder, topic_id, is_unused_copy } = match found {
                 Subdirectory::Log(log) => log,
                 Subdirectory::Foreign(folder) => {
@@ -177,6 +193,7 @@ impl LogDirs {
                 }
                 Claim::Deleted if !notes.was_put_here(&partition) => {
                     tracing::info!(%partition, "deleting the log of a deleted or moved replica");
+                    journal.take(topic_id, partition.partition);
                     let due = MonotonicMs::default();
                     self.rename_to_delete(&dir.health, &partition, &folder, due)?;
                     continue;

@@ -1,4 +1,5 @@
-//! Sets aside the directories of logs that the metadata does not place on this broker.
+//! Sets aside the directories of logs that the metadata does not place on this broker, and the
+//! entries of a journal whose logs have left its directory.
 
 use std::path::{Path, PathBuf};
 use std::sync::atomic::Ordering;
@@ -8,6 +9,8 @@ use gofka_core::ids::TopicPartition;
 use crate::disk;
 use crate::error::StorageError;
 use crate::health::DirHealth;
+use crate::journal::FoundJournal;
+use crate::log::LogLocation;
 use crate::names;
 
 pub(super) fn rename_to_stray(
@@ -55,4 +58,28 @@ pub(super) fn keep_lost_log(
          partition may lack acknowledged records. They were saved in a directory: read it with \
          `gofka log dump DIR --records`, and then delete it");
     Ok(())
+}
+
+/// Saves the records of `journal`, whose logs are not in the directory of `health`. If one of `logs`
+/// is such a log, it gets the records that it lacks. The others get a stray directory.
+pub(super) fn keep_journaled<'a>(
+    health: &DirHealth,
+    mut journal: FoundJournal,
+    logs: impl Iterator<Item = &'a LogLocation>,
+) {
+    let disk = health.disk();
+    for log in logs {
+        journal.take(log.topic_id, log.partition.partition).keep_missing(disk, &log.dir);
+    }
+    for ((topic_id, index), batches) in journal {
+        // The journal does not have the topic's name.
+        let partition = TopicPartition::new(topic_id.to_string().as_str(), index.0);
+        let to = health.path().join(names::renamed_folder(&partition, "stray"));
+        match disk.create_dir(&to).and_then(|()| disk.sync_dir(health.path())) {
+            Ok(()) => batches.keep_missing(disk, &to),
+            Err(error) => tracing::error!(%topic_id, partition = %index, %error,
+                "the journal has records of a partition whose directory is missing, and they \
+                 could not be saved"),
+        }
+    }
 }

@@ -4,7 +4,7 @@
 //! batches end, and only with the next offset. So a journal that does not belong to the segments,
 //! for example after a copy of a running node, overwrites no record.
 
-use std::collections::HashMap;
+use std::collections::{HashMap, hash_map};
 use std::io::IoSlice;
 use std::path::Path;
 
@@ -46,11 +46,24 @@ impl FoundJournal {
     }
 }
 
+impl IntoIterator for FoundJournal {
+    type Item = ((TopicId, PartitionIndex), JournaledBatches);
+    type IntoIter = hash_map::IntoIter<(TopicId, PartitionIndex), JournaledBatches>;
+
+    fn into_iter(self) -> Self::IntoIter {
+        self.0.into_iter()
+    }
+}
+
 impl JournaledBatches {
     pub(crate) const NONE: &Self = &Self(Vec::new());
 
     pub(crate) const fn is_empty(&self) -> bool {
         self.0.is_empty()
+    }
+
+    pub(crate) fn first_offset(&self) -> Option<Offset> {
+        Some(BatchHeader::parse(&self.0.first()?.batches).ok()?.base_offset)
     }
 
     /// Writes the batches that follow the valid ones of `segment`, which end at `position` and

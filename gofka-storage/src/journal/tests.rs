@@ -4,7 +4,7 @@ use std::fs;
 use std::io;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
-use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
 
 use gofka_core::config::TopicConfig;
 use gofka_core::ids::{Offset, TopicPartition};
@@ -150,21 +150,23 @@ fn a_new_segment_many_bytes_and_a_full_journal_need_a_sync_of_the_log() {
     assert!(!has_journal(root.path()), "Kafka and earlier releases can use the directory");
 }
 
-/// A killed directory whose segment has lost its last two records, and the bytes of the first.
-fn with_lost_tail() -> (tempfile::TempDir, Vec<u8>) {
+/// A killed directory with two records in its journal, and the bytes of the record before them.
+fn with_tail(is_lost: bool) -> (tempfile::TempDir, Vec<u8>) {
     let root = memory_dir();
     let dirs = open_dirs(root.path());
     let log = create(&dirs, 0);
     let first = fs::read(segment(root.path())).unwrap();
     add(&dirs, &log, "a");
     add(&dirs, &log, "b");
-    fs::write(segment(root.path()), &first).unwrap();
+    if is_lost {
+        fs::write(segment(root.path()), &first).unwrap();
+    }
     (root, first)
 }
 
 #[test]
 fn records_that_do_not_continue_the_log_are_saved_and_overwrite_nothing() {
-    let (root, first) = with_lost_tail();
+    let (root, first) = with_tail(true);
     // Another broker has run in between, and has written a record of another size.
     let mut other = batch("written by another broker", 1);
     other.header.base_offset = Offset(1);
@@ -177,12 +179,74 @@ fn records_that_do_not_continue_the_log_are_saved_and_overwrite_nothing() {
 
 #[test]
 fn a_log_that_is_set_aside_takes_its_records_along() {
-    let (root, _) = with_lost_tail();
+    let (root, _) = with_tail(true);
     open_dirs(root.path()).load(|_, _| Claim::Unknown, NOW).unwrap();
-    let names = crate::disk::list(root.path()).unwrap();
-    let stray = root.path().join(names.iter().find(|name| name.ends_with("-stray")).unwrap());
-    let saved = fs::read(stray.join(names::file(Offset(1), "1.truncated"))).unwrap();
+    assert_has_saved_tail(&stray(root.path()));
+}
+
+fn stray(root: &Path) -> PathBuf {
+    let names = crate::disk::list(root).unwrap();
+    root.join(names.iter().find(|name| name.ends_with("-stray")).unwrap())
+}
+
+fn assert_has_saved_tail(dir: &Path) {
+    let saved = fs::read(dir.join(names::file(Offset(1), "1.truncated"))).unwrap();
     assert_eq!(gofka_core::record::split(saved.into()).unwrap().len(), 2);
+}
+
+#[test]
+fn the_records_of_a_missing_log_are_saved_unless_its_topic_was_deleted() {
+    let (root, _) = with_tail(true);
+    fs::remove_dir_all(root.path().join("t-0")).unwrap();
+    assert_eq!(reopen(root.path()).kept_truncations(), 1);
+    assert_has_saved_tail(&stray(root.path()));
+
+    let (root, _) = with_tail(true);
+    let dirs = open_dirs(root.path());
+    dirs.load(|_, _| Claim::Deleted, NOW).unwrap();
+    assert_eq!(dirs.kept_truncations(), 0);
+}
+
+#[test]
+fn a_log_that_was_moved_after_a_crash_gets_a_file_with_the_records_that_it_lacks() {
+    for has_lost_tail in [true, false] {
+        let ((root, _), other) = (with_tail(has_lost_tail), memory_dir());
+        let moved = other.path().join("t-0");
+        let both = [root.path().to_owned(), other.path().to_owned()];
+        drop(LogDirs::open(&both, &dir_options()).unwrap());
+        fs::rename(root.path().join("t-0"), &moved).unwrap();
+        let dirs = LogDirs::open(&both, &dir_options()).unwrap();
+        dirs.load(claim(&settings()), NOW).unwrap();
+        assert_eq!(dirs.kept_truncations(), u64::from(has_lost_tail));
+        if has_lost_tail {
+            assert_has_saved_tail(&moved);
+        }
+    }
+}
+
+/// Counts the bytes that are written to segments.
+#[derive(Debug, Default)]
+struct SegmentWrites(AtomicUsize);
+
+impl Faults for SegmentWrites {
+    fn check(&self, operation: Operation, path: &Path, len: usize) -> io::Result<usize> {
+        if operation == Operation::Write && path.extension().is_some_and(|it| it == names::LOG) {
+            self.0.fetch_add(len, Ordering::Relaxed);
+        }
+        Ok(len)
+    }
+}
+
+/// After a failed sync, a segment can be complete in the page cache, and never reach the disk.
+#[test]
+fn a_start_writes_the_journaled_records_again_although_the_segment_has_them() {
+    let ((root, first), writes) = (with_tail(false), Arc::new(SegmentWrites::default()));
+    let disk = Disk::with_faults(writes.clone());
+    let dirs = LogDirs::open_on(&disk, &[root.path().to_owned()], &dir_options()).unwrap();
+    dirs.load(claim(&settings()), NOW).unwrap();
+    let journaled = fs::read(segment(root.path())).unwrap().len() - first.len();
+    assert_eq!(writes.0.load(Ordering::Relaxed), journaled);
+    assert_eq!(values(&dirs, 0), ["synced", "a", "b"]);
 }
 
 /// Fails one kind of call on the journal's files.
