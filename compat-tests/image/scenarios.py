@@ -174,9 +174,9 @@ def testcontainers(engine):
     }
     wait = "while [ ! -f /start.sh ]; do sleep 0.1; done; /start.sh"
     for port, entrypoint, start, variables, client in [
-        (40001, None, "/etc/kafka/docker/run", {}, None),
-        (40002, ["sh"], f"{scripts}/run", {}, None),
-        (40003, ["sh"], by_steps, with_scram, sasl("SCRAM-SHA-512", "ann", "tea")),
+        (30001, None, "/etc/kafka/docker/run", {}, None),
+        (30002, ["sh"], f"{scripts}/run", {}, None),
+        (30003, ["sh"], by_steps, with_scram, sasl("SCRAM-SHA-512", "ann", "tea")),
     ]:
         spec = Spec("kafka", environment=KRAFT | variables, ports={port: 9093})
         spec.entrypoint, spec.command = entrypoint, ["sh", "-c", wait][len(entrypoint or []) :]

@@ -1,6 +1,7 @@
 """Writes and reads records with kcat, from outside the containers."""
 
 import subprocess
+import time
 import uuid
 
 from engine import LIMIT
@@ -38,6 +39,11 @@ def round_trip(address, topic, settings=None):
 
 def is_refused(address, settings=None):
     """Whether the broker ends the connection, or rejects the credentials."""
-    done = kcat(address, settings, "-L", "-m", "2", "-d", "broker")
     reasons = ("Disconnected", "Authentication failed", "alert", "SSL handshake failed")
-    return done.returncode != 0 and any(reason in done.stderr for reason in reasons)
+    deadline = time.monotonic() + LIMIT
+    while time.monotonic() < deadline:
+        done = kcat(address, settings, "-L", "-m", "2", "-d", "broker")
+        # kcat can give up before a busy broker has responded.
+        if done.returncode == 0 or any(reason in done.stderr for reason in reasons):
+            return done.returncode != 0
+    return False

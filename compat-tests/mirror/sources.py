@@ -8,13 +8,18 @@ import subprocess
 import time
 from pathlib import Path
 
-from confluent_kafka import Consumer, Producer, TopicPartition
+from confluent_kafka import Consumer, KafkaError, KafkaException, Producer, TopicPartition
 from crc32c import crc32c
 
 # Catches a hang.
 LIMIT = 180
 TOOLS = Path(os.environ.get("COMPAT_TOOLS", Path(__file__).parents[2] / "target/compat"))
 QUICK = ["-Xmx512m", "-XX:+UseSerialGC", "-XX:TieredStopAtLevel=1"]
+NO_COORDINATOR = {
+    KafkaError.NOT_COORDINATOR,
+    KafkaError.COORDINATOR_NOT_AVAILABLE,
+    KafkaError.COORDINATOR_LOAD_IN_PROGRESS,
+}
 
 
 def java(*words, jars="apache-kafka", flags=QUICK):
@@ -208,21 +213,31 @@ def values(cluster, topic):
     return [it[3] for it in read(cluster, topic)]
 
 
-def _consumer(cluster, group):
-    return Consumer({"bootstrap.servers": cluster.bootstrap_servers, "group.id": group})
+def _at_coordinator(cluster, group, call):
+    """librdkafka gives up on a coordinator that is still being elected, or is loading."""
+    deadline = time.monotonic() + LIMIT
+    while True:
+        consumer = Consumer({"bootstrap.servers": cluster.bootstrap_servers, "group.id": group})
+        try:
+            return call(consumer)
+        except KafkaException as error:
+            if error.args[0].code() not in NO_COORDINATOR or time.monotonic() > deadline:
+                raise
+        finally:
+            consumer.close()
 
 
 def commit(cluster, group, topic, offset, **fields):
-    consumer = _consumer(cluster, group)
-    consumer.list_topics(topic, timeout=LIMIT)
-    consumer.commit(offsets=[TopicPartition(topic, 0, offset, **fields)], asynchronous=False)
-    consumer.close()
+    def call(consumer):
+        consumer.list_topics(topic, timeout=LIMIT)
+        consumer.commit(offsets=[TopicPartition(topic, 0, offset, **fields)], asynchronous=False)
+
+    _at_coordinator(cluster, group, call)
 
 
 def committed(cluster, group, topic):
-    consumer = _consumer(cluster, group)
-    [found] = consumer.committed([TopicPartition(topic, 0)], timeout=LIMIT)
-    consumer.close()
+    partitions = [TopicPartition(topic, 0)]
+    [found] = _at_coordinator(cluster, group, lambda it: it.committed(partitions, timeout=LIMIT))
     return found
 
 

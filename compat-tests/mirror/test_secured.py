@@ -89,7 +89,9 @@ def test_a_dry_run_lists_what_is_missing(kafka, gofka):
 
 
 def test_12_acls_and_quotas_follow_and_passwords_do_not(kafka):
+    before = len(rows(kafka, "acl", "list"))
     kafka.run("acl", "add", "link", "--allow=describe,describe-configs", "--cluster")
+    eventually(lambda: len(rows(kafka, "acl", "list")) == before + 2)
     settings = {
         "authorizer.class.name": "org.apache.kafka.metadata.authorizer.StandardAuthorizer",
         "super.users": "User:ANONYMOUS",

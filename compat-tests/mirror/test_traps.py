@@ -39,6 +39,8 @@ def kafka(tmp_path_factory):
 
 def create(kafka, topic, *settings):
     kafka.run("topic", "create", topic, "--partitions=1", *(f"-c{it}" for it in settings))
+    # Kafka responds before its broker has applied the change.
+    eventually(lambda: kafka.attempt("topic", "describe", topic).returncode == 0)
 
 
 def test_batches_keep_their_bytes_and_topics_their_settings(kafka, gofka):
@@ -119,10 +121,10 @@ def test_3_4_7_epochs_and_a_source_that_truncates(kafka, gofka):
     eventually(lambda: state(gofka, "lost")["state"] == "FAILED")
     assert "partition 0 has records below offset 5" in state(gofka, "lost")["detail"]
     assert values(gofka, "lost") == list("abcde")
-    assert rows(gofka, "mirror", "list")[0]["error"].startswith("lost: ")
+    eventually(lambda: rows(gofka, "mirror", "list")[0]["error"].startswith("lost: "))
     assert attempt(gofka, "mirror", "verify", "old", "--topics=lost").returncode == 1
     assert "has failed" in attempt(gofka, "mirror", "stop", "old", "--yes").stderr
-    assert "lost: partition 0" in attempt(gofka, "doctor").stdout
+    eventually(lambda: "lost: partition 0" in attempt(gofka, "doctor").stdout)
     gofka.run("topic", "delete", "lost", "--yes")
     eventually(lambda: state(gofka, "lost")["state"] == "MIRRORING")
     eventually(lambda: committed(gofka, "readers", "epochs").metadata == "note")

@@ -231,8 +231,14 @@ async fn a_busy_directory_syncs_through_its_journal_and_clears_it_when_the_load_
     fixture.create("t", 1, 200).await;
     let journal = fixture.partitions.dirs().journal(0);
     let all: Vec<_> = (0..200).map(|index| fixture.partition(index)).collect();
+    // The journal may be cleared again before all partitions of a round are committed.
+    let was_used = std::cell::Cell::new(false);
+    let watch = async {
+        until(|| journal.used_bytes() > 0).await;
+        was_used.set(true);
+    };
     let load = async {
-        while journal.used_bytes() == 0 {
+        while !was_used.get() {
             let ends: Vec<_> = all.iter().map(|it| append(it, 1).commit_offset()).collect();
             for (partition, end) in all.iter().zip(ends) {
                 partition.committed(end, EPOCH).await.unwrap();
@@ -240,7 +246,7 @@ async fn a_busy_directory_syncs_through_its_journal_and_clears_it_when_the_load_
             }
         }
     };
-    tokio::time::timeout(TEST_TIMEOUT, load).await.expect("the journal is used");
+    tokio::join!(load, watch);
     until(|| journal.used_bytes() == 0).await;
     fixture.partitions.stop().await.unwrap();
 }

@@ -386,6 +386,8 @@ fn a_cluster_with_users_scales_down_as_its_administrator_and_up_again() {
         // A member keeps its files when its pod is replaced.
         kubernetes.delete_pod(3);
         kubernetes.reconcile();
+        let has_served = ["test", "-e", "/tmp/has-served"];
+        assert!(eventually(LIMIT, || kubernetes.pod(3).exec(has_served).status.success()));
         let release = Release::render(&three.to_string());
         kubernetes.run_hook(&release).unwrap_or_else(|log| panic!("{log}"));
         // The kubelet restarts the decommissioned node before Helm removes its pod.
