@@ -70,8 +70,8 @@ impl Log {
         Ok(self.synced_offset())
     }
 
-    /// Writes what is not known to be on the disk once more, from the offset `from` on, as it reads:
-    /// after a sync that has failed, the kernel may take pages for written that are not.
+    /// Writes what is not known to be on the disk once more, from the offset `from` on. After a
+    /// failed sync, the kernel may treat pages as written that are not.
     pub(crate) fn write_again(&self, from: Offset) -> Result<(), StorageError> {
         let (from, disk) = (from.max(self.recovery_point()), self.health.disk());
         for segment in self.all_segments() {

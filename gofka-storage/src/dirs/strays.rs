@@ -60,8 +60,8 @@ pub(super) fn keep_lost_log(
     Ok(())
 }
 
-/// Saves the records of `journal`, whose logs are not in the directory of `health`. If one of `logs`
-/// is such a log, it gets the records that it lacks. The others get a stray directory.
+/// Saves the records of `journal`, whose logs are not in the directory of `health`. If one of
+/// `logs` is such a log, it gets the records that it lacks. The others get a stray directory.
 pub(super) fn keep_journaled<'a>(
     health: &DirHealth,
     mut journal: FoundJournal,
