@@ -8,3 +8,10 @@ from pytest_gofka import Broker
 def gofka():
     with Broker(auto_create=False) as broker:
         yield broker
+
+
+@pytest.fixture
+def source():
+    with Broker() as broker:
+        broker.produce("orders", ["a", "b", "c"])
+        yield broker

@@ -1,14 +1,12 @@
 """Commands, limits and failures, with another Gofka as the source."""
 
 import json
-import socket
-import struct
-import threading
 import time
 import urllib.request
 
 import pytest
 from confluent_kafka import KafkaException
+from proxy import Proxy
 from pytest_gofka import Broker, GofkaDevError
 from sources import (
     LIMIT,
@@ -27,13 +25,6 @@ from sources import (
     state,
     values,
 )
-
-
-@pytest.fixture
-def source():
-    with Broker() as broker:
-        broker.produce("orders", ["a", "b", "c"])
-        yield broker
 
 
 def get(broker, path):
@@ -127,34 +118,6 @@ def test_the_rate_and_the_memory_are_limited(source, gofka):
     eventually(lambda: "--memory" in (state(gofka, "large")["detail"] or ""))
     gofka.run("mirror", "alter", "old", "--memory=8MiB")
     eventually(lambda: len(read(gofka, "large")) == 101)
-
-
-class Proxy:
-    """Stands at the source's address, and can change the Fetch responses."""
-
-    def __init__(self, source):
-        self.server = socket.create_server(("127.0.0.1", 0))
-        self.port, self.change = self.server.getsockname()[1], lambda response: response
-        self.bootstrap_servers = f"127.0.0.1:{self.port}"
-        self.target = int(source.bootstrap_servers.split(":")[1])
-        threading.Thread(target=self.accept, daemon=True).start()
-
-    def accept(self):
-        while True:
-            threading.Thread(target=self.serve, args=[self.server.accept()[0]], daemon=True).start()
-
-    def serve(self, client):
-        def frame(stream):
-            size = stream.read(4)
-            return size + stream.read(int.from_bytes(size, "big"))
-
-        with client, socket.create_connection(("127.0.0.1", self.target)) as broker:
-            requests, responses = client.makefile("rb"), broker.makefile("rb")
-            while request := frame(requests):
-                broker.sendall(request)
-                address = [b"127.0.0.1" + struct.pack(">i", it) for it in (self.target, self.port)]
-                response = frame(responses).replace(*address)
-                client.sendall(self.change(response) if request[4:6] == b"\0\1" else response)
 
 
 @pytest.mark.filterwarnings("ignore::pytest.PytestUnhandledThreadExceptionWarning")

@@ -1,6 +1,8 @@
 //! Gofka's own requests about mirrors, as JSON in a tagged field of DescribeCluster. No response
 //! has a secret.
 
+use std::collections::BTreeSet;
+
 use gofka_core::error::ApiError;
 use gofka_core::ids::{Offset, ProducerId};
 use serde::{Deserialize, Serialize};
@@ -86,6 +88,8 @@ pub struct SeenTopic {
     pub source_ends: Option<Vec<Offset>>,
     /// The groups that have offsets for it and members at the source.
     pub active_groups: Vec<String>,
+    /// The groups whose offsets for it were not copied, because they have run on this cluster.
+    pub left_out_groups: BTreeSet<String>,
     /// What its cut-over is waiting for.
     pub waits_for: Option<String>,
 }
@@ -93,6 +97,7 @@ pub struct SeenTopic {
 /// What the leader of a mirrored partition reports.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct PartitionReport {
+    /// Without the markers of a cut-over.
     pub high_watermark: Offset,
     pub source_end: Option<Offset>,
     pub lag_ms: u64,
@@ -108,11 +113,19 @@ pub struct PartitionReport {
 }
 
 impl TopicStatus {
+    /// A topic that no leader reports. After the cut-over, it has the partitions of the source.
+    pub fn without_reports(name: String, state: State, seen: SeenTopic) -> Self {
+        let at_source = seen.source_ends.as_ref().map_or(0, Vec::len);
+        let count = if let State::Stopped(ends) = &state { ends.len().max(at_source) } else { 0 };
+        Self { name, state, partitions: vec![None; count], seen }
+    }
+
     /// The end of the copied records of a partition, and the source's end.
     pub fn ends(&self, index: usize) -> (Option<Offset>, Option<Offset>) {
         let report = self.partitions.get(index).and_then(Option::as_ref);
         let copied = match &self.state {
-            State::Sealing(ends) | State::Stopped(ends) => ends.get(index).copied(),
+            // The source may have got more partitions since.
+            State::Stopped(ends) => Some(ends.get(index).copied().unwrap_or(Offset::ZERO)),
             _ => report.map(|report| report.high_watermark),
         };
         let seen = self.seen.source_ends.as_ref().and_then(|ends| ends.get(index).copied());

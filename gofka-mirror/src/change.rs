@@ -3,10 +3,11 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use gofka_auth::authorizer::Acl;
-use gofka_core::ids::{LeaderEpoch, Offset, TopicId};
+use gofka_core::ids::{LeaderEpoch, TopicId};
 use gofka_core::time::TimestampMs;
 use serde::{Deserialize, Serialize};
 
+use crate::cut_over::Ends;
 use crate::{CutOver, Definition, Failure, Patterns, Quota, Source};
 
 #[derive(Clone, Debug, Serialize, Deserialize)]
@@ -20,9 +21,9 @@ pub enum Change {
     Quotas(Vec<Quota>),
     Fail(TopicId, Failure),
     /// Ends the first step of a cut-over, with the end offsets of all its topics.
-    Seal(CutOver, BTreeMap<String, Vec<Offset>>),
-    /// Lets these sealed topics accept writes.
-    Open(Vec<String>),
+    Seal(CutOver, Ends),
+    /// Lets these sealed topics accept writes, with the end offsets of their copies.
+    Open(Ends),
 }
 
 /// What an operator asks for. Without patterns, a command applies to the whole mirror.

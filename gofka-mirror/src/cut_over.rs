@@ -1,6 +1,7 @@
 //! The steps of a cut-over, after which a topic accepts writes.
 //!
-//! 1. **Draining.** One broker waits with a [`Drain`], and then copies the groups once more.
+//! 1. **Draining.** One broker waits with a [`Drain`], and then copies the groups once more. A
+//!    forced cut-over of a paused or failed topic skips this step.
 //! 2. **Sealing.** The controller raises the leader epochs, which ends all fetching. Each leader
 //!    appends its [`seal`].
 //! 3. The controller lets the topic accept writes when those batches are committed.
@@ -85,7 +86,7 @@ impl Drain {
     }
 }
 
-/// The committed end offsets of the copy, at which a forced cut-over takes place.
+/// The committed end offsets of the copy.
 pub fn copied_ends(reports: &Reports) -> Result<Ends, Wait> {
     let of_topic = |(topic, all): (&String, &Vec<Option<PartitionReport>>)| {
         let end = |(index, report): (usize, &Option<PartitionReport>)| {
@@ -95,6 +96,12 @@ pub fn copied_ends(reports: &Reports) -> Result<Ends, Wait> {
         Ok((topic.clone(), all.iter().enumerate().map(end).collect::<Result<_, _>>()?))
     };
     reports.iter().map(of_topic).collect()
+}
+
+/// Where the committed copy ends in a log that may have its [`seal`]. `epoch_end` is the end of the
+/// epoch in [`crate::State::Sealing`], or [`Offset::NONE`] if the log has no later epoch.
+pub fn end_before_seal(epoch_end: Offset, high_watermark: Offset) -> Offset {
+    if epoch_end == Offset::NONE { high_watermark } else { epoch_end.min(high_watermark) }
 }
 
 /// The batches that follow a copied log at `end`. They abort the `open` transactions,

@@ -88,12 +88,17 @@ pub enum MirrorState {
     #[default]
     Mirroring,
     Paused,
-    /// All topics are in this cut-over, which new topics join.
+    /// All topics are in this cut-over, which new topics join unless it is forced.
     Stopping(crate::CutOver),
     Stopped,
 }
 
 impl MirrorState {
+    /// Whether ACLs and quotas follow the source.
+    pub fn follows(self) -> bool {
+        matches!(self, Self::Mirroring | Self::Stopping(crate::CutOver { is_forced: false, .. }))
+    }
+
     /// The name in KIP-1279.
     pub fn name(self) -> &'static str {
         match self {

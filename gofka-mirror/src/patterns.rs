@@ -22,6 +22,21 @@ impl Patterns {
         any(&self.include) && !any(&self.exclude)
     }
 
+    /// Fails if an included pattern matches none of the `topics` of `mirror`.
+    pub fn check_matches<'a>(
+        &self,
+        mirror: &str,
+        topics: &(impl Iterator<Item = &'a str> + Clone),
+    ) -> Result<(), String> {
+        let is_unused = |pattern: &&String| !topics.clone().any(|name| matches(pattern, name));
+        self.include.iter().find(is_unused).map_or(Ok(()), |pattern| {
+            Err(format!(
+                "no topic of the mirror matches {pattern}; gofka mirror describe {mirror} \
+                 lists them"
+            ))
+        })
+    }
+
     /// The included patterns that have no `*`.
     pub fn literals(&self) -> impl Iterator<Item = &str> {
         self.include.iter().map(String::as_str).filter(|pattern| !pattern.contains('*'))

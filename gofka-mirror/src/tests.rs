@@ -152,10 +152,16 @@ fn compaction_is_no_difference_but_a_missed_tombstone_is() {
             Ok::<_, Malformed>(Page { next: Offset(5), ..page })
         }
     };
-    let first = |source, copy, by_record| {
-        let outcome = compare(Offset(0)..Offset(5), side(source, by_record), side(copy, by_record));
+    let first_below = |end, source, copy, by_record| {
+        let [source, copy] = [source, copy].map(|kept| (side(kept, by_record), Offset(5)));
+        let outcome = compare(Offset(0)..Offset(end), source, copy);
         outcome.unwrap().first_difference.map(|offset| offset.0)
     };
+    // A record past the compared offsets explains only what its own side lacks.
+    assert_eq!(first_below(2, &[0, 1], &[1, 2], true), None);
+    assert_eq!(first_below(2, &[1, 2], &[0, 1], true), None);
+    assert_eq!(first_below(2, &[0, 1, 2], &[1], true), Some(0));
+    let first = |source, copy, by_record| first_below(5, source, copy, by_record);
     assert_eq!(first(&[0, 1, 2, 3, 4], &[0, 1, 2, 3, 4], false), None);
     assert_eq!(first(&[0, 1, 2, 3, 4], &[0, 1, 3, 4], false), Some(2));
     assert_eq!(first(&[2, 4], &[0, 1, 2, 3, 4], true), None);

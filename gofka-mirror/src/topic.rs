@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use gofka_core::ids::{Offset, TopicId};
+use gofka_core::ids::{LeaderEpoch, Offset, TopicId};
 use gofka_core::time::TimestampMs;
 use serde::{Deserialize, Serialize};
 
@@ -20,6 +20,14 @@ pub struct MirrorTopic {
     pub ignores_tombstones: bool,
 }
 
+impl MirrorTopic {
+    /// Whether the source's topic with this ID is another one than was copied, if both have IDs.
+    pub fn is_replaced_by(&self, source_id: TopicId) -> Option<bool> {
+        let has_ids = ![source_id, self.source_id].contains(&TopicId::NONE);
+        has_ids.then_some(source_id != self.source_id)
+    }
+}
+
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum State {
     Mirroring,
@@ -27,8 +35,9 @@ pub enum State {
     Failed(Failure),
     /// The first step of a cut-over: the leaders still fetch.
     Draining(CutOver),
-    /// The second step: the leaders abort open transactions. Has the copied end offsets.
-    Sealing(Vec<Offset>),
+    /// The second step: the leaders abort open transactions. Has the last leader epoch in
+    /// which each partition was copied.
+    Sealing(Vec<LeaderEpoch>),
     /// The topic accepts writes. Has the copied end offsets.
     Stopped(Vec<Offset>),
 }

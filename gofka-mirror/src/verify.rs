@@ -108,6 +108,27 @@ struct Side<F> {
 }
 
 impl<E, F: FnMut(Offset) -> Result<Page, E>> Side<F> {
+    fn new(read: F, rest: Range<Offset>) -> Self {
+        Self { read, digests: Vec::new().into_iter(), rest }
+    }
+
+    /// Removes the keys that have a record in `offsets` from `missing`.
+    fn remove_compacted(
+        self,
+        offsets: Range<Offset>,
+        missing: &mut HashMap<u64, Offset>,
+    ) -> Result<(), E> {
+        let mut side = Self::new(self.read, offsets);
+        while !missing.is_empty()
+            && let Some(digest) = side.next()?
+        {
+            if let Some((key, _)) = digest.key {
+                missing.remove(&key);
+            }
+        }
+        Ok(())
+    }
+
     fn next(&mut self) -> Result<Option<Digest>, E> {
         while self.digests.len() == 0 && !self.rest.is_empty() {
             let page = (self.read)(self.rest.start)?;
@@ -117,15 +138,17 @@ impl<E, F: FnMut(Offset) -> Result<Page, E>> Side<F> {
     }
 }
 
-/// Compares these `offsets`. Both functions return the page at an offset, and must advance.
+/// Compares these `offsets`. Each side has a function that returns the page at an offset and must
+/// advance, and the end of its log. Its records past `offsets` may have replaced earlier ones.
 pub fn compare<E>(
     offsets: Range<Offset>,
-    source: impl FnMut(Offset) -> Result<Page, E>,
-    copy: impl FnMut(Offset) -> Result<Page, E>,
+    (source, source_end): (impl FnMut(Offset) -> Result<Page, E>, Offset),
+    (copy, copy_end): (impl FnMut(Offset) -> Result<Page, E>, Offset),
 ) -> Result<Outcome, E> {
-    let mut source = Side { read: source, digests: Vec::new().into_iter(), rest: offsets.clone() };
-    let mut copy = Side { read: copy, digests: Vec::new().into_iter(), rest: offsets };
-    let (mut outcome, mut unmatched) = (Outcome::default(), HashMap::new());
+    let mut source = Side::new(source, offsets.clone());
+    let mut copy = Side::new(copy, offsets.clone());
+    let mut outcome = Outcome::default();
+    let (mut not_in_source, mut not_in_copy) = (HashMap::new(), HashMap::new());
     let (mut theirs, mut ours) = (source.next()?, copy.next()?);
     loop {
         let (order, digest) = match (theirs, ours) {
@@ -137,12 +160,14 @@ pub fn compare<E>(
             (None, None) => break,
         };
         if let Some((key, _)) = digest.key {
-            unmatched.remove(&key);
+            not_in_source.remove(&key);
+            not_in_copy.remove(&key);
         }
         match digest.key {
             _ if theirs == ours => outcome.equal += 1,
             Some((_, true)) if order.is_ne() => {}
-            Some((key, false)) if order.is_ne() => drop(unmatched.insert(key, digest.offset)),
+            Some((key, false)) if order.is_lt() => drop(not_in_copy.insert(key, digest.offset)),
+            Some((key, false)) if order.is_gt() => drop(not_in_source.insert(key, digest.offset)),
             _ => outcome.differs(digest.offset),
         }
         if order.is_le() {
@@ -152,7 +177,9 @@ pub fn compare<E>(
             ours = copy.next()?;
         }
     }
-    for offset in unmatched.into_values() {
+    source.remove_compacted(offsets.end..source_end, &mut not_in_source)?;
+    copy.remove_compacted(offsets.end..copy_end, &mut not_in_copy)?;
+    for offset in not_in_source.into_values().chain(not_in_copy.into_values()) {
         outcome.differs(offset);
     }
     Ok(outcome)

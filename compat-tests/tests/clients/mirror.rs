@@ -25,6 +25,11 @@ fn commands_limits_and_failures() {
 }
 
 #[test]
+fn forced_and_repeated_cut_overs() {
+    pytest("test_cut_over.py", &[]);
+}
+
+#[test]
 fn the_traps_of_other_mirrors_are_avoided() {
     pytest("test_traps.py", &[Tool::Kafka]);
 }

@@ -175,6 +175,27 @@ fn the_schema_registry_creates_no_topic_until_the_last_node_is_upgraded() {
 }
 
 #[test]
+fn there_is_no_mirror_until_the_last_node_is_upgraded() {
+    let (earlier, source) = (binary(RELEASE_0_3), shell::Shell::start(Kind::Gofka));
+    source.output("produce orders", "a\n");
+    let mut cluster = Cluster::prepare(Kind::Gofka, &[], Environment::Loopback, &[]);
+    cluster.nodes.iter_mut().for_each(|node| node.run_program(&earlier));
+    cluster.form();
+    let create = format!("mirror create old --source {} --wait", source.broker.bootstrap());
+    for node in [1, 0, 2] {
+        if node != 1 {
+            let refused = shell::run(&format!("{create} -b {}", cluster.nodes[1].bootstrap()), "");
+            assert!(refused.complaint.contains("run release 0.4.0 or later"), "{refused:?}");
+        }
+        cluster.nodes[node].stop();
+        cluster.nodes[node].run_program(&paths::gofka());
+        cluster.start_again();
+    }
+    as_owner(&cluster.nodes[2], &create);
+    assert_eq!(as_owner(&cluster.nodes[2], "consume orders --to end"), "a\n");
+}
+
+#[test]
 fn a_queue_keeps_its_state_within_one_record_until_the_last_node_is_upgraded() {
     let earlier = binary(RELEASE_0_2);
     let mut cluster = Cluster::prepare(Kind::Gofka, &queues::SETTINGS, Environment::Loopback, &[]);

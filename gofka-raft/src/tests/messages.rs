@@ -170,8 +170,10 @@ requests! {
           \x0a\x10tttttttttttttttt\x06\x08",
         vec![Ok(())] => b"\x00\x01\x00\x12";
     SetSlow { broker: NODE, epoch: EPOCH, partitions: None } = b"#\x02\n\x00", () => b"\x00\x12";
-    ChangeMirror { name: text("old"), change: gofka_mirror::Change::Open(vec![text("tea")]) }
-        = b"$\x03old\x06\x01\x03tea",
+    ChangeMirror {
+        name: text("old"),
+        change: gofka_mirror::Change::Open([(text("tea"), vec![])].into()),
+    } = b"$\x03old\x06\x01\x03tea\x00",
         Ok(vec![text("why")]) => b"\x00\x00\x01\x03why\x12";
 }
 

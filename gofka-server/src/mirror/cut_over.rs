@@ -82,8 +82,9 @@ async fn open(run: &Run, sealing: &[String]) {
     set_wait(run, sealing, Some("the replicas here have not committed the end of the copy yet"));
     let (mut reports, _) = status::collect(run, sealing).await;
     reports.retain(|_, all| all.iter().all(|it| it.as_ref().is_some_and(|it| it.is_sealed)));
+    let ends = copied_ends(&reports).expect("each partition has a report");
     let sealed: Vec<_> = reports.into_keys().collect();
-    if !sealed.is_empty() && run.change(Change::Open(sealed.clone())).await.is_ok() {
+    if !sealed.is_empty() && run.change(Change::Open(ends)).await.is_ok() {
         set_wait(run, &sealed, None);
         for topic in sealed {
             tracing::info!(mirror = run.name, topic, "the cut-over has finished; accepting writes");
@@ -129,17 +130,16 @@ impl Attempt<'_> {
     }
 
     async fn force(&mut self) -> Result<Result<(), Wait>, Problem> {
-        let (run, topics) = (self.run, self.topics());
-        let names = topics.iter().cloned().collect();
+        let (run, names) = (self.run, self.topics().into_iter().collect::<BTreeSet<_>>());
         let wanted = Wanted { topics: &names, is_stable: false, has_share_groups: true };
         let copy = async { group_commits::copy(run, &mut run.connect(None).await?, &wanted).await };
-        if !matches!(timeout(FORCED_GROUPS_TIMEOUT, copy).await, Ok(Ok(_))) {
+        if !names.is_empty() && !matches!(timeout(FORCED_GROUPS_TIMEOUT, copy).await, Ok(Ok(_))) {
             tracing::warn!(
                 mirror = run.name,
                 "a forced cut-over keeps the groups of the last copy"
             );
         }
-        match copied_ends(&status::collect(run, &topics).await.0) {
+        match copied_ends(&status::collect(run, &self.topics()).await.0) {
             Ok(ends) => run.change(Change::Seal(self.cut_over, ends)).await.map(|_| Ok(())),
             Err(wait) => Ok(Err(wait)),
         }

@@ -7,7 +7,7 @@ use std::time::Duration;
 use gofka_client::explanations::explained;
 use gofka_client::{Config, Connection, topic};
 use gofka_core::error::ErrorCode;
-use gofka_core::ids::{LeaderEpoch, Offset};
+use gofka_core::ids::{LeaderEpoch, Offset, TopicName};
 use gofka_mirror::Change;
 use gofka_mirror::copy::Refusal;
 use kafka_protocol::messages::fetch_response::PartitionData;
@@ -188,8 +188,14 @@ impl Fetcher<'_> {
             return Err(Problem(refusal(response.error_code)));
         }
         let (mut parts, mut bytes) = (Vec::new(), 0);
+        // A topic that was paused during the request may still be assigned to this fetcher.
+        let image = self.run.image();
+        let copies = image.mirrors.get(&self.run.name).map(|it| &it.topics);
+        let follows = |name: &TopicName| {
+            copies.and_then(|copies| copies.get(name.as_str())).is_some_and(|it| it.state.follows())
+        };
         for topic in response.responses {
-            let Some(name) = self.session.name_of(&topic) else { continue };
+            let Some(name) = self.session.name_of(&topic).filter(follows) else { continue };
             for data in topic.partitions {
                 let key = (name.clone(), data.partition_index);
                 let Some(it) = self.session.assignment.partitions.get(&key) else { continue };

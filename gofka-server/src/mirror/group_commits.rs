@@ -1,10 +1,11 @@
 //! Sends the source's group offsets to the coordinators of this cluster.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
-use gofka_client::Client;
+use gofka_client::{Client, name_of};
 use gofka_core::error::ErrorCode;
-use gofka_core::ids::NodeId;
+use gofka_core::ids::{NodeId, TopicId};
+use kafka_protocol::messages::metadata_response::MetadataResponseTopic;
 
 use super::group_offsets::{self, Found, GroupOffsets, Wanted};
 use super::peers::{self, Ask};
@@ -14,7 +15,7 @@ use super::status;
 
 const GROUPS_AT_ONCE: usize = 100;
 
-/// Copies the groups once, on the keeper. Returns notes about those that it has left out.
+/// Copies the groups once, on the keeper. Returns notes about those that it cannot read.
 pub(super) async fn copy(
     run: &Run,
     client: &mut Client,
@@ -24,8 +25,9 @@ pub(super) async fn copy(
         return Ok(Vec::new());
     }
     let mut known = run.groups.lock().await;
-    let Found { mut groups, active, mut notes } =
+    let Found { mut groups, active, notes } =
         group_offsets::read(run, client, wanted, &mut known).await?;
+    remove_replaced(run, client, &mut groups).await?;
     let mut readers: BTreeMap<String, Vec<String>> = BTreeMap::new();
     for group in &groups {
         for (topic, ..) in &group.offsets {
@@ -41,7 +43,8 @@ pub(super) async fn copy(
     }
     let mut problem = limit_to_copies(run, &mut groups, readers.into_keys().collect()).await.err();
     let mut by_node: BTreeMap<NodeId, Vec<GroupOffsets>> = BTreeMap::new();
-    for group in groups {
+    for mut group in groups {
+        group.replaces = run.share_groups.lock().get(&group.group).cloned().unwrap_or_default();
         match run.options.groups.find(&group.group).await {
             Ok(node) => by_node.entry(node).or_default().push(group),
             Err(code) => problem = Some(not_stored(&group.group, code)),
@@ -51,20 +54,73 @@ pub(super) async fn copy(
         for chunk in groups.chunks(GROUPS_AT_ONCE) {
             let reply = peers::ask(run, node, Ask::Commit(run.node(), chunk.to_vec())).await;
             let codes = reply.map_or(vec![ErrorCode::RequestTimedOut], |reply| reply.commits);
-            for (GroupOffsets { group, is_share, .. }, code) in chunk.iter().zip(codes) {
+            for (group, code) in chunk.iter().zip(codes) {
                 match code {
-                    ErrorCode::None => {}
-                    ErrorCode::NonEmptyGroup if *is_share => {}
-                    ErrorCode::NonEmptyGroup | ErrorCode::GroupIdNotFound => notes.push(format!(
-                        "group {group}: it has run on this cluster, so its offsets are not copied. \
-                         To copy them again, run gofka group delete"
-                    )),
-                    code => problem = Some(not_stored(group, code)),
+                    ErrorCode::None => note_copied(run, group),
+                    ErrorCode::NonEmptyGroup | ErrorCode::GroupIdNotFound => {
+                        note_left_out(run, group);
+                    }
+                    code => problem = Some(not_stored(&group.group, code)),
                 }
             }
         }
     }
     problem.map_or(Ok(notes), Err)
+}
+
+/// Removes the offsets of topics that the source has created again, which refer to other records.
+/// Offsets are read by name, so the topic IDs must be read after them.
+async fn remove_replaced(
+    run: &Run,
+    client: &mut Client,
+    groups: &mut Vec<GroupOffsets>,
+) -> Result<(), Problem> {
+    let offsets = groups.iter().flat_map(|group| &group.offsets);
+    let names: BTreeSet<_> = offsets.map(|(topic, ..)| topic.clone()).collect();
+    if names.is_empty() {
+        return Ok(());
+    }
+    let topics = run.metadata(client, Some(names.into_iter().collect())).await?.topics;
+    let image = run.image();
+    let is_replaced = |topic: &&MetadataResponseTopic| {
+        let copy = image.mirrors.get(&run.name).and_then(|it| it.topics.get(name_of(topic)));
+        copy.is_some_and(|copy| copy.is_replaced_by(TopicId(topic.topic_id)) == Some(true))
+    };
+    let replaced: BTreeSet<_> = topics.iter().filter(is_replaced).map(name_of).collect();
+    groups.retain_mut(|group| {
+        group.offsets.retain(|(topic, ..)| !replaced.contains(topic.as_str()));
+        !group.offsets.is_empty()
+    });
+    Ok(())
+}
+
+fn note_copied(run: &Run, GroupOffsets { group, is_share, offsets, .. }: &GroupOffsets) {
+    let topics = offsets.iter().map(|(topic, ..)| topic);
+    if *is_share {
+        run.share_groups.lock().entry(group.clone()).or_default().extend(topics.clone().cloned());
+    }
+    let mut kept = run.kept.lock();
+    for topic in topics {
+        if let Some(seen) = kept.topics.get_mut(topic) {
+            seen.left_out_groups.remove(group);
+        }
+    }
+}
+
+fn note_left_out(run: &Run, GroupOffsets { group, offsets, .. }: &GroupOffsets) {
+    // The group may now have state of its own.
+    run.share_groups.lock().remove(group);
+    let mut kept = run.kept.lock();
+    for (topic, ..) in offsets {
+        if kept.topics.entry(topic.clone()).or_default().left_out_groups.insert(group.clone()) {
+            tracing::warn!(
+                mirror = run.name,
+                group,
+                topic,
+                "the group has run on this cluster, so the mirror does not copy its offsets"
+            );
+        }
+    }
 }
 
 fn not_stored(group: &str, code: ErrorCode) -> Problem {

@@ -26,6 +26,8 @@ pub(super) struct GroupOffsets {
     pub(super) is_share: bool,
     /// Topic, partition, offset and metadata.
     pub(super) offsets: Vec<(String, i32, Offset, String)>,
+    /// For a share group: the topics whose state here is an earlier copy, which this one replaces.
+    pub(super) replaces: BTreeSet<String>,
 }
 
 /// What to read.
@@ -181,7 +183,12 @@ impl Found {
                 }
             }
             if !offsets.is_empty() {
-                self.groups.push(GroupOffsets { group, is_share, offsets });
+                self.groups.push(GroupOffsets {
+                    group,
+                    is_share,
+                    offsets,
+                    replaces: BTreeSet::new(),
+                });
             }
         }
         Ok(())

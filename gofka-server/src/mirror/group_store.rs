@@ -50,28 +50,30 @@ async fn store_one(run: &Run, image: &MetadataImage, group: GroupOffsets) -> Res
             other => Err(code_of(&other)),
         };
     }
-    // A share group keeps the state that it has here.
+    // A share group keeps the state that it has here, unless that is an earlier copy.
     let has_state = match submit(Command::Share(id.clone(), ShareCommand::Partitions)).reply().await
     {
         Reply::Share(Ok(ShareReply::Partitions(partitions))) => partitions,
         other if code_of(&other) == ErrorCode::GroupIdNotFound => BTreeSet::new(),
         other => return Err(code_of(&other)),
     };
-    let mut starts = Vec::new();
+    let (mut starts, mut outcome) = (Vec::new(), Ok(()));
     for (name, partitions) in topics {
         for (index, it) in partitions {
             let partition = TopicIdPartition { topic: it.topic_id, index };
-            starts.extend(
-                (!has_state.contains(&partition)).then(|| (name.clone(), partition, it.offset)),
-            );
+            if has_state.contains(&partition) && !group.replaces.contains(name.as_str()) {
+                outcome = Err(ErrorCode::NonEmptyGroup);
+            } else {
+                starts.push((name.clone(), partition, it.offset));
+            }
         }
     }
     if starts.is_empty() {
-        return Ok(());
+        return outcome;
     }
     match submit(Command::Share(id, ShareCommand::Reset(starts))).reply().await {
         Reply::Share(Ok(ShareReply::Reset(failures))) => {
-            failures.into_values().next().map_or(Ok(()), Err)
+            failures.into_values().next().map_or(outcome, Err)
         }
         other => Err(code_of(&other)),
     }

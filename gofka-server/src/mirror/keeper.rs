@@ -5,7 +5,6 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use gofka_client::{Client, name_of};
-use gofka_mirror::MirrorState;
 use gofka_raft::MetadataImage;
 use kafka_protocol::messages::metadata_response::MetadataResponseTopic;
 use tokio::time::timeout;
@@ -17,7 +16,7 @@ use super::source::{LATEST, offsets};
 use super::{access, group_commits, topics};
 
 const INTERVAL: Duration = Duration::from_secs(5);
-const NOTES_MAX: usize = 200;
+pub(super) const NOTES_MAX: usize = 200;
 
 pub(super) async fn run(run: Arc<Run>) {
     let (mut images, mut client) = (run.options.controller.subscribe(), None);
@@ -99,8 +98,7 @@ pub(super) async fn follow_metadata(
 ) -> Result<Vec<MetadataResponseTopic>, Problem> {
     let topics = topics::list(run, client, notes).await?;
     topics::follow(run, client, &topics, notes).await?;
-    let state = run.image().mirrors.get(&run.name).map(|it| it.mirror.state);
-    if matches!(state, Some(MirrorState::Mirroring | MirrorState::Stopping(_))) {
+    if run.image().mirrors.get(&run.name).is_some_and(|it| it.mirror.state.follows()) {
         access::follow(run, client, notes).await?;
     }
     Ok(topics)

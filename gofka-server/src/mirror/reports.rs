@@ -2,6 +2,7 @@
 
 use gofka_mirror::State;
 use gofka_mirror::api::PartitionReport;
+use gofka_mirror::cut_over::end_before_seal;
 use gofka_raft::image::PartitionId;
 
 use super::copy::open_transactions;
@@ -27,6 +28,12 @@ fn report(run: &Run, partition: &Partition, state: &State) -> PartitionReport {
     let sealed = run.sealed.lock().get(&partition.id()).copied();
     report.is_sealed = sealed
         .is_some_and(|(epoch, end)| epoch == partition.leader_epoch() && end <= high_watermark);
+    if let State::Sealing(epochs) = state
+        && let Some(epoch) = epochs.get(partition.id().1.0 as usize)
+    {
+        let (_, epoch_end) = partition.log().end_offset_for_epoch(*epoch);
+        report.high_watermark = end_before_seal(epoch_end, high_watermark);
+    }
     if matches!(state, State::Draining(_)) {
         report.open_transactions = open_transactions(partition).iter().map(|it| it.id).collect();
     }

@@ -5,9 +5,10 @@ use std::collections::BTreeSet;
 use futures_util::future::join_all;
 use gofka_core::ids::PartitionIndex;
 use gofka_mirror::State;
-use gofka_mirror::api::{PartitionReport, Status, TopicStatus};
+use gofka_mirror::api::{Status, TopicStatus};
 use gofka_mirror::cut_over::Reports;
 
+use super::keeper::NOTES_MAX;
 use super::peers::{self, Ask};
 use super::reports::of_led;
 use super::run::{KeeperReport, Run, keeper_of};
@@ -54,19 +55,20 @@ pub(super) async fn describe(run: &Run) -> Option<Status> {
     });
     let topics = image.mirrored_topics(&run.name).map(|(topic, it)| {
         let name = topic.name.to_string();
-        TopicStatus {
-            partitions: reports.remove(&name).unwrap_or_else(|| without_reports(&it.state)),
-            seen: keeper.topics.remove(&name).unwrap_or_default(),
-            state: it.state.clone(),
-            name,
+        let (state, seen) = (it.state.clone(), keeper.topics.remove(&name).unwrap_or_default());
+        match reports.remove(&name) {
+            Some(partitions) => TopicStatus { name, state, partitions, seen },
+            None => TopicStatus::without_reports(name, state, seen),
         }
     });
+    let topics: Vec<_> = topics.collect();
+    keeper.notes.extend(left_out_groups(&topics));
     Some(Status {
         name: run.name.clone(),
         source: mirror.definition.source.servers.clone(),
         state: mirror.state,
         patterns: mirror.definition.topics.clone(),
-        topics: topics.collect(),
+        topics,
         // Its topics may be newer than this image.
         has_followed: keeper.followed_at.is_some_and(|offset| offset <= image.offset),
         problem: keeper.problem,
@@ -74,8 +76,20 @@ pub(super) async fn describe(run: &Run) -> Option<Status> {
     })
 }
 
-fn without_reports(state: &State) -> Vec<Option<PartitionReport>> {
-    vec![None; if let State::Stopped(ends) = state { ends.len() } else { 0 }]
+/// A note for each group whose offsets are not copied.
+fn left_out_groups(topics: &[TopicStatus]) -> impl Iterator<Item = String> {
+    let mut groups = BTreeSet::new();
+    for topic in topics {
+        groups.extend(topic.seen.left_out_groups.iter().map(|it| (it, topic.state.is_final())));
+    }
+    groups.into_iter().take(NOTES_MAX).map(|(group, is_final)| {
+        let outcome = if is_final {
+            "the cut-over has not copied its offsets. Check them with gofka group lag"
+        } else {
+            "its offsets are not copied. To copy them again, run gofka group delete"
+        };
+        format!("group {group}: it has run on this cluster, so {outcome}")
+    })
 }
 
 /// The leaders report the lag, and the keeper reports the rest.
@@ -95,8 +109,7 @@ pub(super) fn metrics(run: &Run) -> MirrorMetrics {
                 metrics.missed += report.missed;
             }
         } else if let Some(seen) = kept.topics.get(&name).filter(|_| is_keeper).cloned() {
-            let partitions = without_reports(&it.state);
-            metrics.left_behind = TopicStatus { name, state: it.state.clone(), partitions, seen }
+            metrics.left_behind = TopicStatus::without_reports(name, it.state.clone(), seen)
                 .lag()
                 .filter(|_| matches!(it.state, State::Stopped(_)));
         }

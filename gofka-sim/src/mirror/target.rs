@@ -7,7 +7,7 @@ use gofka_core::ids::{
 use gofka_core::time::MonotonicMs;
 use gofka_mirror::api::PartitionReport;
 use gofka_mirror::copy::{Fetched, OwnLog, Progress, Step};
-use gofka_mirror::cut_over::{Drain, seal};
+use gofka_mirror::cut_over::{Drain, end_before_seal, seal};
 use gofka_mirror::{Change, Command, Definition, Failure, Patterns, SourceTopic, State};
 use gofka_raft::decisions::{self, Decision, Environment};
 use gofka_raft::record::MetadataRecord;
@@ -203,8 +203,10 @@ impl Target {
             let is_early = self.shortcut == Some(MirrorShortcut::OpensEarly);
             epoch == self.epoch() && (end <= self.high_watermark || is_early)
         });
-        if is_sealed {
-            self.change(&Change::Open(vec![TOPIC.to_owned()]));
+        if let (State::Sealing(epochs), true) = (state, is_sealed) {
+            let (_, epoch_end) = self.disk.log.end_offset_for_epoch(epochs[0]);
+            let end = end_before_seal(epoch_end, self.high_watermark);
+            self.change(&Change::Open([(TOPIC.to_owned(), vec![end])].into()));
         }
         let State::Draining(cut_over) = *state else { return };
         let start = self.disk.log.log_start_offset();

@@ -4,7 +4,7 @@ use clap::Args;
 use gofka_admin::Result;
 use gofka_admin::mirrors::{request, topic_list};
 use gofka_client::blocking::Client;
-use gofka_mirror::api::{Request, Status};
+use gofka_mirror::api::{Request, Status, TopicStatus};
 use gofka_mirror::{Command, Patterns};
 
 use crate::{Output, Stop, say};
@@ -44,6 +44,12 @@ impl Selection {
             status.topics.retain(|topic| patterns.matches(&topic.name));
         }
         Ok(status)
+    }
+
+    /// Fails if a pattern matches none of `topics`, so that a typing error passes no check.
+    pub(super) fn check_matches(&self, topics: &[TopicStatus]) -> Result<()> {
+        let names = topics.iter().map(|topic| topic.name.as_str());
+        Ok(Patterns::of(&self.topics).check_matches(&self.name, &names)?)
     }
 
     /// Returns the affected topics.

@@ -77,7 +77,11 @@ impl CutOver {
         };
         let topics =
             self.selection.send(client, Command::Stop(self.selection.patterns(), cut_over))?;
-        if self.wait { Ok(self.wait_for_writes(client, &topics)?) } else { Ok(()) }
+        if self.wait {
+            let status = self.wait_for_writes(client, &topics)?;
+            say_notes(status.notes.iter().filter(|note| !notes.contains(note)));
+        }
+        Ok(())
     }
 
     fn confirm(&self, topics: &[TopicStatus]) -> Result<(), Stop> {
@@ -106,7 +110,7 @@ impl CutOver {
         confirm::data_loss(self.yes, &format!("Let {} accept writes now?", names(topics)))
     }
 
-    fn wait_for_writes(&self, client: &mut Client, topics: &[String]) -> Result<()> {
+    fn wait_for_writes(&self, client: &mut Client, topics: &[String]) -> Result<Status> {
         let (started, mut told) = (clock::timer_now(), Vec::new());
         let check = |status: &Status| {
             let mut is_done =
@@ -137,7 +141,7 @@ impl CutOver {
             }
             Ok(is_done)
         };
-        poll(&self.selection, client, check).map(drop)
+        poll(&self.selection, client, check)
     }
 }
 
@@ -183,6 +187,9 @@ pub(super) fn wait_for_copy(selection: &Selection, client: &mut Client) -> Resul
                 }
                 is_done &= reached.contains(&key);
             }
+        }
+        if is_done {
+            selection.check_matches(&status.topics)?;
         }
         match problem(status).filter(|_| !is_done) {
             Some(why) if healthy_at.elapsed() > PATIENCE => {

@@ -12,13 +12,14 @@ use gofka_mirror::api::{Request, SourcePartition, TopicStatus};
 use gofka_mirror::verify::{Outcome, Page, compare};
 
 use super::selection::Selection;
-use crate::{Output, Stop, progress};
+use crate::{Output, Stop, progress, say};
 
 /// Each attempt waits for half a second, as for a download from tiered storage.
 const ATTEMPTS_MAX: usize = 60;
 
 pub(super) fn run(client: &mut Client, selection: &Selection, output: Output) -> Result<(), Stop> {
     let topics = selection.status(client)?.topics;
+    selection.check_matches(&topics)?;
     if topics.is_empty() {
         return Err("there is no topic to verify; gofka mirror describe lists the topics".into());
     }
@@ -64,7 +65,11 @@ fn verify_topic(
     for it in metadata.iter().flat_map(|it| &it.partitions) {
         let (name, index) = ((topic.name.clone(), it.partition_index), it.partition_index);
         let end = match &topic.state {
-            State::Sealing(ends) | State::Stopped(ends) => ends.get(index as usize).copied(),
+            State::Stopped(ends) => ends.get(index as usize).copied(),
+            State::Sealing(_) => {
+                let end = topic.ends(index as usize).0;
+                Some(end.ok_or_else(|| format!("{}-{index} has no leader here", topic.name))?)
+            }
             _ => Some(Offset(ends[&name])),
         };
         let Some(end) = end else { continue };
@@ -73,7 +78,16 @@ fn verify_topic(
         let source: Range<Offset> = request(client.any(), &Request::Offsets(partition.clone()))?;
         let start = source.start.max(Offset(starts[&name]));
         let offsets = start..end.min(source.end).min(Offset(stable[&name])).max(start);
-        let mut outcome = compare_partition(client, (&partition, it.leader_id.0), offsets.clone())?;
+        if start > source.start {
+            say(&format!(
+                "gofka: {}-{index} is not compared from offset {} to {start}, because retention or \
+                 gofka topic trim has deleted those records here",
+                topic.name, source.start
+            ));
+        }
+        let log_ends = (source.end, Offset(stable[&name]));
+        let mut outcome =
+            compare_partition(client, (&partition, it.leader_id.0), offsets.clone(), log_ends)?;
         if end > source.end {
             outcome.different += 1;
             outcome.first_difference.get_or_insert(source.end);
@@ -90,13 +104,25 @@ fn verify_topic(
             (source.end.0 - end.0).max(0).into(),
         ]);
     }
+    list_uncopied(topic, list);
     Ok(differing)
+}
+
+/// Adds the partitions that the source has got after the cut-over.
+fn list_uncopied(topic: &TopicStatus, list: &mut List) {
+    let State::Stopped(ends) = &topic.state else { return };
+    for index in ends.len()..topic.partitions.len() {
+        let (name, lag) = (topic.name.as_str().into(), topic.lag_of(index).into());
+        let no_difference = None::<i64>.into();
+        list.push([name, index.into(), 0.into(), 0.into(), 0.into(), 0.into(), no_difference, lag]);
+    }
 }
 
 fn compare_partition(
     client: &mut Client,
     (partition, leader): (&SourcePartition, i32),
     offsets: Range<Offset>,
+    (source_end, copy_end): (Offset, Offset),
 ) -> Result<Outcome> {
     let (client, name) = (RefCell::new(client), (partition.topic.clone(), partition.index));
     let source = |from| request(client.borrow_mut().any(), &Request::Page(partition.clone(), from));
@@ -106,7 +132,11 @@ fn compare_partition(
         Page::of(fetched.records, from, fetched.aborted)
             .map_err(|why| format!("offset {from}: {why}").into())
     };
-    let outcome = compare(offsets, |from| advance(from, source), |from| advance(from, copy));
+    let outcome = compare(
+        offsets,
+        (|from| advance(from, source), source_end),
+        (|from| advance(from, copy), copy_end),
+    );
     outcome.map_err(|why| why.after(format_args!("cannot verify {}-{}: ", name.0, name.1)))
 }
 

@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use gofka_auth::authorizer::Acl;
-use gofka_mirror::{MirrorState, Quota};
+use gofka_mirror::Quota;
 
 use super::Edit;
 use crate::decisions::{CHANGES_MAX, alter_quotas, create_acls};
@@ -11,13 +11,9 @@ use crate::record::MetadataRecord;
 use crate::request_types::QuotaAlteration;
 
 impl Edit<'_> {
-    fn follows_access(&self) -> bool {
-        matches!(self.before.mirror.state, MirrorState::Mirroring | MirrorState::Stopping(_))
-    }
-
     /// An ACL that this cluster had before stays when the source deletes it.
     pub(super) fn copy_acls(&mut self, source: &BTreeSet<Acl>) -> Vec<String> {
-        if !self.follows_access() {
+        if !self.before.mirror.state.follows() {
             return Vec::new();
         }
         let (copied, acls) = (&self.before.mirror.acls, self.draft.image.acls.clone());
@@ -28,6 +24,14 @@ impl Edit<'_> {
         let decision = create_acls(&self.draft.image, self.environment, &new);
         self.draft.add(decision.records);
         let (mut copied, mut notes): (BTreeSet<Acl>, _) = (source & copied, Vec::new());
+        let own = source.difference(&copied).filter(|acl| acls.contains(acl));
+        let own: BTreeSet<_> = own.map(|acl| acl.principal.clone()).collect();
+        notes.extend(own.into_iter().map(|principal| {
+            format!(
+                "ACLs of {principal} existed here before this mirror copied them, so they stay if \
+                 the source deletes them. To let them follow the source, remove them here"
+            )
+        }));
         for (acl, result) in new.into_iter().zip(decision.answer) {
             match result {
                 Ok(_) => drop(copied.insert(acl)),
@@ -41,7 +45,7 @@ impl Edit<'_> {
     }
 
     pub(super) fn copy_quotas(&mut self, source: &[Quota]) -> Vec<String> {
-        if !self.follows_access() {
+        if !self.before.mirror.state.follows() {
             return Vec::new();
         }
         let by_name = |quotas: &[Quota]| -> BTreeMap<_, _> {

@@ -77,16 +77,9 @@ impl Edit<'_> {
     ) -> Result<Vec<(String, Arc<MirrorTopic>)>, ApiError> {
         let mut topics = self.topics();
         let Some(patterns) = patterns else { return Ok(topics) };
-        for pattern in &patterns.include {
-            let one = Patterns::of([pattern]);
-            if !topics.iter().any(|(name, _)| one.matches(name)) {
-                let why = format!(
-                    "no topic of the mirror matches {pattern}; gofka mirror describe {} lists them",
-                    self.name
-                );
-                return Err(ApiError::new(ErrorCode::ResourceNotFound, why));
-            }
-        }
+        patterns
+            .check_matches(self.name, &topics.iter().map(|(name, _)| name.as_str()))
+            .map_err(|why| ApiError::new(ErrorCode::ResourceNotFound, why))?;
         topics.retain(|(name, _)| patterns.matches(name));
         Ok(topics)
     }
@@ -140,10 +133,14 @@ impl Edit<'_> {
     pub(super) fn stop(&mut self, patterns: Option<&Patterns>, cut_over: CutOver) -> Answer {
         let topics = self.selected(patterns)?;
         for (name, topic) in topics.iter().filter(|(_, topic)| !topic.state.is_final()) {
-            if let (State::Failed(failure), false) = (&topic.state, cut_over.is_forced) {
-                return Err(refused(format!("the copy of {name} has failed: {failure}")));
+            match (&topic.state, cut_over.is_forced) {
+                (State::Failed(failure), false) => {
+                    return Err(refused(format!("the copy of {name} has failed: {failure}")));
+                }
+                // The source's records and group offsets may not continue this copy any more.
+                (State::Failed(_) | State::Paused, true) => self.begin_sealing(name, topic),
+                _ => self.set_state(name, topic, State::Draining(cut_over)),
             }
-            self.set_state(name, topic, State::Draining(cut_over));
         }
         if patterns.is_none() && self.before.mirror.state != MirrorState::Stopped {
             self.change_mirror(|mirror| mirror.state = MirrorState::Stopping(cut_over));

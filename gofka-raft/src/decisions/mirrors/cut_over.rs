@@ -16,9 +16,7 @@ impl Edit<'_> {
             return Err(refused("the cut-over has got more partitions".to_owned()));
         }
         for (name, topic) in &topics {
-            self.set_state(name, topic, State::Sealing(ends[name].clone()));
-            // The log of each leader now refuses what is still being fetched.
-            self.raise_epochs(topic.id, |_, current| LeaderEpoch(current.0.saturating_add(1)));
+            self.begin_sealing(name, topic);
         }
         if self.before.mirror.state == MirrorState::Stopping(cut_over) {
             self.change_mirror(|mirror| mirror.state = MirrorState::Stopped);
@@ -26,11 +24,19 @@ impl Edit<'_> {
         Ok(Vec::new())
     }
 
-    pub(super) fn open(&mut self, names: &[String]) -> Vec<String> {
-        for name in names {
+    pub(super) fn begin_sealing(&mut self, name: &str, topic: &MirrorTopic) {
+        let partitions = self.draft.image.topic_by_id(topic.id).into_iter();
+        let epochs = partitions.flat_map(|it| &it.partitions).map(|it| it.leader_epoch).collect();
+        self.set_state(name, topic, State::Sealing(epochs));
+        // The log of each leader now refuses what is still being fetched.
+        self.raise_epochs(topic.id, |_, current| LeaderEpoch(current.0.saturating_add(1)));
+    }
+
+    pub(super) fn open(&mut self, ends: &Ends) -> Vec<String> {
+        for (name, ends) in ends {
             let topic = self.before.topics.get(name);
             if let Some(topic) = topic.filter(|it| self.draft.image.topic_by_id(it.id).is_some())
-                && let State::Sealing(ends) = &topic.state
+                && matches!(topic.state, State::Sealing(_))
             {
                 self.set_state(name, topic, State::Stopped(ends.clone()));
             }
@@ -42,9 +48,13 @@ impl Edit<'_> {
         let name = self.draft.image.topic_names.get(&id).map(ToString::to_string);
         let topics = &self.draft.image.mirrors[self.name].topics;
         let found = name.and_then(|name| Some((topics.get(&name)?.clone(), name)));
-        if let Some((topic, name)) = found.filter(|(it, _)| it.id == id && it.state.follows())
-            && !matches!(topic.state, State::Draining(CutOver { is_forced: true, .. }))
-        {
+        let Some((topic, name)) = found.filter(|(it, _)| it.id == id && it.state.follows()) else {
+            return Vec::new();
+        };
+        if matches!(topic.state, State::Draining(CutOver { is_forced: true, .. })) {
+            // The offsets of the source's groups may refer to other records.
+            self.begin_sealing(&name, &topic);
+        } else {
             self.cancel_cut_over_of(&topic);
             self.set_state(&name, &topic, State::Failed(failure.clone()));
         }

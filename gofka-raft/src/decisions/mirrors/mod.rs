@@ -42,7 +42,7 @@ pub fn change_mirror(
         Change::Quotas(quotas) => Ok(edit.copy_quotas(quotas)),
         Change::Fail(topic, failure) => Ok(edit.fail(*topic, failure)),
         Change::Seal(cut_over, ends) => edit.seal(*cut_over, ends),
-        Change::Open(topics) => Ok(edit.open(topics)),
+        Change::Open(ends) => Ok(edit.open(ends)),
     };
     edit.draft.decide(answer.is_err(), answer)
 }

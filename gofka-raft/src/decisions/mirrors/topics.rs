@@ -37,8 +37,8 @@ impl Edit<'_> {
         let state = match self.before.mirror.state {
             _ if !self.before.mirror.definition.selects(&source.name) => return Ok(()),
             MirrorState::Mirroring => State::Mirroring,
-            MirrorState::Stopping(cut_over) => State::Draining(cut_over),
-            MirrorState::Paused | MirrorState::Stopped => return Ok(()),
+            MirrorState::Stopping(cut_over) if !cut_over.is_forced => State::Draining(cut_over),
+            _ => return Ok(()),
         };
         if self.draft.image.topic(&source.name).is_some() {
             let why = "it is not copied, because this cluster has a topic of that name";
@@ -91,10 +91,7 @@ impl Edit<'_> {
             return Ok(());
         }
         let count = self.draft.image.topic_by_id(copy.id).map_or(0, |it| it.partitions.len());
-        let has_ids = ![source.id, copy.source_id].contains(&TopicId::NONE);
-        let is_replaced =
-            if has_ids { source.id != copy.source_id } else { source.epochs.len() < count };
-        if is_replaced {
+        if copy.is_replaced_by(source.id).unwrap_or(source.epochs.len() < count) {
             self.fail(copy.id, &Failure::Replaced);
             return Ok(());
         }

@@ -7,6 +7,7 @@
 use std::time::Duration;
 
 use gofka_auth::authorizer::Operation;
+use gofka_core::config::broker_setting::DELETE_TOPIC_ENABLE;
 use gofka_core::error::{ApiError, ErrorCode};
 use gofka_mirror::api::{Request, Response};
 use gofka_mirror::{Change, Command, Definition, Patterns};
@@ -43,7 +44,11 @@ async fn run(context: &RequestContext, field: &[u8]) -> Result<Vec<u8>, ApiError
     )?;
     let mirrors = &context.broker.mirrors;
     Ok(match request {
-        Request::Describe(name) => json(&mirrors.describe(name).await),
+        Request::Describe(name) => {
+            let statuses = mirrors.describe(name).await;
+            apply_metadata(context).await;
+            json(&statuses)
+        }
         Request::Offsets(partition) => json(&mirrors.offsets(&partition).await),
         Request::Page(partition, from) => json(&mirrors.page(&partition, from).await),
         Request::Survey(definition) => {
@@ -56,6 +61,11 @@ async fn run(context: &RequestContext, field: &[u8]) -> Result<Vec<u8>, ApiError
         }
         Request::Command(name, command) => json(&change(context, &name, command).await),
     })
+}
+
+/// Makes this broker's partitions accept or refuse writes as a response says they do.
+async fn apply_metadata(context: &RequestContext) {
+    context.broker.partitions.apply(context.broker.controller.image()).await;
 }
 
 async fn change(context: &RequestContext, name: &str, command: Command) -> Response<Vec<String>> {
@@ -75,9 +85,18 @@ async fn change(context: &RequestContext, name: &str, command: Command) -> Respo
         let changed = Definition { topics, copies_schemas, ..alteration.applied_to(before) };
         broker.mirrors.survey(changed).await?;
     }
+    if matches!(command, Command::Delete { deletes_topics: true }) {
+        let image = broker.controller.image();
+        if !image.broker_layers(broker.node, &broker.config.fixed).is_on(DELETE_TOPIC_ENABLE) {
+            let why = "no topic can be deleted while delete.topic.enable is false. To keep the \
+                       topics, leave out --delete-topics";
+            return Err(ApiError::new(ErrorCode::TopicDeletionDisabled, why));
+        }
+    }
     // `Debug` omits the secrets.
     let shown = format!("changed: {command:?}");
     let topics = broker.controller.change_mirror(name, Change::Command(command)).await?;
     audit_events::mirror_used(context, name, &shown);
+    apply_metadata(context).await;
     Ok(topics)
 }
