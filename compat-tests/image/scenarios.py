@@ -113,6 +113,47 @@ def switch_for_kafkas_variables(engine):
         assert node.stop() == 0
 
 
+def mounted_settings(engine):
+    """Settings that cannot be read stop the start, and their data directory is kept."""
+    config = engine.home / "config"
+    config.mkdir(mode=0o700)
+    (config / "server.properties").write_text("log.dirs = /var/lib/kafka/data/own \r\n")
+    (config / "server.properties").chmod(0o644)
+    mounts = [("/mnt/shared/config", config), ("/var/lib/kafka/data", "data")]
+
+    def start(*command, **variables):
+        spec = Spec("kafka", environment=KRAFT | variables, mounts=mounts, command=list(command))
+        return engine.start(spec)
+
+    def assert_fails(node, cause):
+        assert node.wait() == 1 and cause in node.output(), node.output()
+
+    assert_fails(start(), "cannot enter /mnt/shared/config")
+    config.chmod(0o755)
+    missing, present = "/etc/kafka/secrets/sasl.properties", "/mnt/shared/config/server.properties"
+    assert_fails(start("kafka-server-start.sh", missing), missing)
+    assert_fails(start("kafka-server-start.sh", present, GOFKA_KAFKA_ENV="false"), "is read only")
+    values = []
+    for switch in ["true", "false"]:
+        node = start(GOFKA_KAFKA_ENV=switch)
+        node.wait_until_healthy()
+        values.append(round_trip("kafka:9092", "orders"))
+        assert read("kafka:9092", "orders") == values
+        assert node.stop() == 0
+
+
+def bitnamis_default_password(engine):
+    """The warning stays for as long as the password works."""
+    service = described(engine, "bitnami-users.yaml")["kafka"]
+    for password in ["bitnami", "a-strong-one"]:
+        users = {"KAFKA_CLIENT_USERS": "user", "KAFKA_CLIENT_PASSWORDS": password}
+        service["environment"] |= users
+        node = compose.up(engine, {"kafka": service})["kafka"]
+        node.wait_until(lambda node=node: "gofka user passwd user" in node.output())
+        node.wait_until_healthy()
+        assert node.stop() == 0
+
+
 def bitnami_users(engine):
     services = described(engine, "bitnami-users.yaml")
     node = compose.up(engine, services)["kafka"]
@@ -223,6 +264,8 @@ SCENARIOS = [
     gofkas_own_arguments,
     apache_cluster,
     switch_for_kafkas_variables,
+    mounted_settings,
+    bitnamis_default_password,
     bitnami_users,
     confluent_tls,
     testcontainers,

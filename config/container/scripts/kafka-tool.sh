@@ -80,7 +80,11 @@ case $tool in
     kafka-server-start)
         [[ $# -gt 0 && $1 != -* ]] || unsupported "${1:-}" "gofka FILE"
         # Kafka's images write their variables into the default files, which do not exist here.
-        if [[ -e $1 || ! $1 =~ ^/(etc|opt|opt/bitnami)/kafka/ ]]; then
+        default='^/(etc|opt|opt/bitnami)/kafka/(config/|docker/)?(kraft/)?'
+        default+='(server|kafka|broker|controller)\.properties$'
+        if [[ -e $1 || ! $1 =~ $default ]]; then
+            reads_kafka_variables ||
+                fail "$1 is read only if GOFKA_KAFKA_ENV is true. Set that, or run: gofka $1"
             export GOFKA_IMAGE_KAFKA_FILE=$1
         fi
         exec /usr/libexec/gofka/launch.sh "${@:2}"

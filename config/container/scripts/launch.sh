@@ -13,7 +13,14 @@ volumes=(
 
 if ! reads_kafka_variables; then
     # A node that has run with those variables keeps its data.
-    for list in "${KAFKA_LOG_DIRS:-}" "${KAFKA_CFG_LOG_DIRS:-}" "${volumes[@]#*:}"; do
+    lists=("${KAFKA_LOG_DIRS:-}" "${KAFKA_CFG_LOG_DIRS:-}" "${KAFKA_LOG_DIR:-}"
+        "${KAFKA_CFG_LOG_DIR:-}")
+    file=$(mounted_settings)
+    if [ -r "$file" ]; then
+        setting='s/^\s*log\.dirs?\s*[=: ]\s*(\S(.*\S)?)\s*$/\1/p'
+        mapfile -t -O ${#lists[@]} lists < <(sed -nE "$setting" "$file")
+    fi
+    for list in "${lists[@]}" "${volumes[@]#*:}"; do
         first=${list%%,*}
         if [ ! -e /var/lib/gofka/meta.properties ] && [ -e "$first/meta.properties" ] &&
             [ ! -e "$first/bootstrap.checkpoint" ]; then
@@ -24,6 +31,15 @@ if ! reads_kafka_variables; then
     done
     exec gofka "$@"
 fi
+
+# The security settings in such a directory would look as if they did not exist.
+for directory in /mnt/shared{,/config} /etc/kafka{,/docker} /opt/kafka{,/config{,/kraft}} \
+    {,/opt}/bitnami{,/kafka{,/config{,/certs}}}; do
+    if [ -d "$directory" ] && [ ! -x "$directory" ]; then
+        fail "user $(id -u) cannot enter $directory, which may have settings. Run the container" \
+            "as the owner of that directory, or change its permissions"
+    fi
+done
 
 if [ ! -e /var/lib/gofka/meta.properties ]; then
     for pair in "${volumes[@]}"; do

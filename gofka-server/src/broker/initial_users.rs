@@ -6,11 +6,12 @@
 use std::collections::BTreeSet;
 use std::time::Duration;
 
+use gofka_auth::sasl::{ScramCredential, ScramMechanism};
 use gofka_core::error::ApiError;
-use gofka_raft::{Controller, UserChange};
+use gofka_raft::{Controller, MetadataImage, UserChange};
 
 use crate::cluster::trust_keeper::TrustKeeper;
-use crate::config::InitialUser;
+use crate::config::{BITNAMI_DEFAULT, InitialUser};
 
 /// Before the controller is asked again.
 const RETRY_PAUSE: Duration = Duration::from_millis(300);
@@ -20,7 +21,7 @@ pub(super) async fn create(users: &[InitialUser], controller: &Controller, trust
     let mut logged = None;
     while !users.is_empty() && controller.image().users.is_empty() {
         match try_to_create(users, controller, trust).await {
-            Ok(()) => return,
+            Ok(()) => return warn_about_default_password(&controller.image()),
             Err(error) if logged.as_ref() == Some(&error) => {}
             Err(error) => {
                 let why = logged.insert(error);
@@ -38,6 +39,24 @@ pub(super) async fn create(users: &[InitialUser], controller: &Controller, trust
         tracing::warn!(
             "these SCRAM users do not exist, and are not created because the cluster has had users \
              before: {missing:?}. Create them with gofka user add"
+        );
+    }
+    if !users.is_empty() {
+        warn_about_default_password(&image);
+    }
+}
+
+/// Other variables at a later start do not change a stored password.
+fn warn_about_default_password(image: &MetadataImage) {
+    let (name, password) = BITNAMI_DEFAULT;
+    let is_default = |(mechanism, stored): (&ScramMechanism, &ScramCredential)| {
+        let salted = mechanism.salted(password, &stored.salt, stored.iterations);
+        *stored == ScramCredential::new(*mechanism, &salted, stored.salt.clone(), stored.iterations)
+    };
+    if image.users.get(name).is_some_and(|credentials| credentials.iter().any(is_default)) {
+        tracing::warn!(
+            "the SCRAM user {name} was created with the password of Bitnami's image, which \
+             everyone knows. No variable changes it later. Run: gofka user passwd {name}"
         );
     }
 }

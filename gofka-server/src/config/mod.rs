@@ -40,6 +40,7 @@ use gofka_storage::RESTORED_SETTINGS;
 use gofka_tiered::store::StoreSettings;
 use gofka_tls::settings::{ClientAuth, TlsSettings};
 
+pub(crate) use kafka_image::BITNAMI_DEFAULT;
 pub use kafka_image::{InitialUser, KafkaImage};
 pub use kerberos::KerberosSettings;
 pub use limits::connection_overrides;

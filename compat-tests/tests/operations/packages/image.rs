@@ -38,6 +38,16 @@ fn the_switch_for_kafkas_variables_never_abandons_data() {
 }
 
 #[test]
+fn mounted_settings_are_never_ignored_silently() {
+    scenario("mounted_settings");
+}
+
+#[test]
+fn bitnamis_default_password_is_reported_while_it_works() {
+    scenario("bitnamis_default_password");
+}
+
+#[test]
 fn bitnamis_users_are_created_once() {
     scenario("bitnami_users");
 }

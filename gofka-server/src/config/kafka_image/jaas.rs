@@ -12,7 +12,7 @@ use crate::config::sources::Layer;
 
 const OPTION: &str = "-Djava.security.auth.login.config=";
 /// The user and the password of Bitnami's image, if nothing else is given.
-const BITNAMI_DEFAULT: (&str, &str) = ("user", "bitnami");
+pub(crate) const BITNAMI_DEFAULT: (&str, &str) = ("user", "bitnami");
 
 /// The enabled mechanisms of a listener, or none if it does not use SASL.
 pub(super) fn mechanisms(given: &Given<'_>, listener: &Listener) -> Vec<Mechanism> {
@@ -110,12 +110,20 @@ pub(super) fn bitnami_users(
     });
     let has_modules =
         path(given).is_some() || given.settings.keys().any(|it| it.ends_with(".sasl.jaas.config"));
-    if names.is_none() && passwords.is_none() && has_modules {
-        return Vec::new();
+    if names.is_none() && passwords.is_none() {
+        if has_modules {
+            return Vec::new();
+        }
+        if let Some(broker) = broker.clone().filter(|(name, _)| name == BITNAMI_DEFAULT.0) {
+            return vec![broker];
+        }
     }
     let split = |list: Option<String>, default: &str| -> Vec<String> {
         let list = list.unwrap_or_else(|| default.to_owned());
-        list.split([',', ';', ' ']).filter(|it| !it.is_empty()).map(str::to_owned).collect()
+        list.split([',', ';', ' ', '\t', '\r', '\n'])
+            .filter(|it| !it.is_empty())
+            .map(str::to_owned)
+            .collect()
     };
     let (names, passwords) = (split(names, BITNAMI_DEFAULT.0), split(passwords, BITNAMI_DEFAULT.1));
     if names.len() != passwords.len() {

@@ -24,6 +24,7 @@ use super::resolve::Resolver;
 use super::sources::{self, Layer};
 use super::{Role, ServerConfig, overrides};
 use given::Given;
+pub(crate) use jaas::BITNAMI_DEFAULT;
 pub use scram_users::InitialUser;
 use variables::Variables;
 

@@ -51,7 +51,7 @@ pub(super) fn read(
     let enabled: BTreeSet<ScramMechanism> = enabled.filter_map(scram).collect();
     // `jaas::derive` has reported the problems of these variables.
     for (name, password) in jaas::bitnami_users(given, &mut Vec::new()) {
-        if password == "bitnami" {
+        if password == jaas::BITNAMI_DEFAULT.1 {
             derived.warnings.push(format!(
                 "the user {name} has the default password of Bitnami's image, which everyone \
                  knows. Set KAFKA_CLIENT_USERS and KAFKA_CLIENT_PASSWORDS"

@@ -215,6 +215,33 @@ fn bitnamis_users_get_every_enabled_mechanism() {
     let own =
         "KAFKA_CFG_LISTENER_NAME_IN_PLAIN_SASL_JAAS_CONFIG=PlainLoginModule required user_a=b;";
     assert_eq!(users(own), ("{\"a\"}".to_owned(), 0, 0));
+    assert_eq!(users("KAFKA_INTER_BROKER_PASSWORD=tea"), ("{\"user\"}".to_owned(), 2, 0));
+}
+
+#[test]
+fn bitnamis_users_can_have_a_line_each() {
+    let files = [("run/users", "ann\r\nbob\r\n"), ("run/passwords", "a\r\n\r\nb\r\n")];
+    let users = "KAFKA_CLIENT_USERS_FILE=/run/users\nKAFKA_CLIENT_PASSWORDS_FILE=/run/passwords";
+    let settings = with_files(&[&bitnami(NODE), &bitnami(SASL), users], &files).unwrap();
+    let module = &settings["listener.name.in.plain.sasl.jaas.config"];
+    assert!(module.ends_with(r#" "user_ann"="a" "user_bob"="b";"#), "{module}");
+}
+
+#[test]
+fn bitnamis_variables_beside_plain_ones_are_not_dropped_silently() {
+    let closed = "KAFKA_ALLOW_EVERYONE_IF_NO_ACL_FOUND=false";
+    let refusal = load(&[NODE, &bitnami(closed)]).unwrap_err();
+    assert!(refusal.contains("Rename it to KAFKA_ALLOW_EVERYONE_IF_NO_ACL_FOUND"), "{refusal}");
+    let config = load(&[NODE, &bitnami(closed), closed, "KAFKA_CLIENT_USERS=ann"]).unwrap();
+    assert_eq!(warnings(&config, "KAFKA_CLIENT_USERS"), 1);
+}
+
+#[test]
+fn an_empty_directory_leaves_the_data_on_the_volume() {
+    for empty in ["KAFKA_LOG_DIRS=", "KAFKA_LOG_DIR="] {
+        let config = load(&[NODE, "GOFKA_IMAGE_LOG_DIR=/volume", empty]).unwrap();
+        assert_eq!(config.log_dirs, [PathBuf::from("/volume")]);
+    }
 }
 
 #[test]

@@ -121,18 +121,22 @@ impl Variables {
             let Some(rest) = cfg.or_else(|| variable.strip_prefix(PREFIX)) else { continue };
             let written = environment::decoded(rest);
             if let Some(name) = environment::setting_of(&written).or_else(|| other_name(&written)) {
-                // For one listener, an empty value means the same as none.
-                if !(name.starts_with("listener.name.") && value.trim().is_empty()) {
+                // For one listener, an empty value means the same as none. An empty directory would
+                // replace the image's volume.
+                let needs_value =
+                    name.starts_with("listener.name.") || ["log.dir", "log.dirs"].contains(&&*name);
+                if !(needs_value && value.trim().is_empty()) {
                     layer.settings.insert(name, as_property(value));
                 }
             } else if is_for_jvm(rest) {
                 of_jvm.push(variable.as_str());
             } else if let Some(meant) = misspelt_security_setting(&written) {
                 problems.push(format!("{variable} is not a known setting. Did you mean {meant}?"));
-            } else if !is_of_the_image(rest) {
+            } else if !is_of_the_image(rest) || (is_for_users(rest) && !self.is_bitnami()) {
                 unknown.push(variable.as_str());
             }
         }
+        problems.extend(unknown.iter().filter_map(|it| self.ignored_security_setting(it, &layer)));
         if !of_jvm.is_empty() {
             let names = of_jvm.join(", ");
             layer.warnings.push(format!(
@@ -147,6 +151,24 @@ impl Variables {
         }
         layer
     }
+
+    /// Bitnami's image also reads `KAFKA_CFG_` variables beside plain ones, and Apache's does not.
+    fn ignored_security_setting(&self, variable: &str, layer: &Layer) -> Option<String> {
+        let rest =
+            variable.strip_prefix(BITNAMI_PREFIX).filter(|_| self.raw(variable).is_some())?;
+        let name = environment::setting_of(&environment::decoded(rest))?;
+        let is_security = SECURITY_PREFIXES.iter().any(|prefix| name.starts_with(prefix));
+        (is_security && !layer.settings.contains_key(&name)).then(|| {
+            format!(
+                "{variable} would be ignored, because the node's other variables lack CFG_. Rename \
+                 it to {PREFIX}{rest}, or remove it"
+            )
+        })
+    }
+}
+
+fn is_for_users(name: &str) -> bool {
+    name.starts_with("CLIENT_USERS") || name.starts_with("CLIENT_PASSWORDS")
 }
 
 /// A setting of Kafka's that `environment::setting_of` does not know, because it has no effect.
