@@ -72,6 +72,13 @@ def test_nothing_is_left_however_it_ends(home, end):
     assert process.returncode == (-end if end == signal.SIGKILL else 0)
 
 
+def test_a_single_paused_node_cleans_up_after_a_kill(home):
+    process, ready = dev("--stop-on-eof")
+    subprocess.run([GOFKA, "fault", "pause", "1", "--url", ready["faults"]], check=True)
+    process.kill()
+    assert process.communicate()[0] == b""
+
+
 def test_the_fault_command_finds_its_cluster_even_if_all_nodes_are_down(home):
     def fault(*words):
         return subprocess.run([GOFKA, "fault", *words], capture_output=True, text=True)

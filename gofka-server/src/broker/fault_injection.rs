@@ -14,6 +14,7 @@ use gofka_faults::{
 };
 use serde_json::json;
 use tokio::net::{TcpListener, UnixStream};
+use tokio::signal::unix::{SignalKind, signal};
 use tokio::sync::watch;
 use tokio::task::JoinSet;
 
@@ -54,6 +55,8 @@ impl FaultInjection {
         let address = SocketAddr::from((Ipv4Addr::LOCALHOST, node.faults_port));
         let carrying = self.link(UnixStream::from_std(stream)?, address, Some(node));
         let directory = config.raft_dir.parent().filter(|it| is_of_dev(it)).map(PathBuf::from);
+        // The kernel sends SIGHUP to a paused node whose parent dies, which would end it at once.
+        drop(signal(SignalKind::hangup())?);
         self.tasks.spawn(async move {
             carrying.await;
             // `gofka dev` has been killed, and cannot clean up.

@@ -8,7 +8,8 @@ use std::path::{Path, PathBuf};
 use gofka_admin::Result;
 use gofka_core::config::encoding;
 use gofka_core::user_messages::plain;
-use serde::Deserialize;
+use serde::de::Error as _;
+use serde::{Deserialize, Deserializer};
 use serde_json::{Map, Value};
 
 /// More records belong in a `records_file`, which has no limit.
@@ -60,6 +61,7 @@ pub(super) struct Schema {
 #[serde(default, deny_unknown_fields)]
 pub(super) struct User {
     pub(super) name: String,
+    #[serde(deserialize_with = "password")]
     pub(super) password: Option<String>,
     pub(super) topics: Vec<String>,
     pub(super) groups: Vec<String>,
@@ -67,6 +69,12 @@ pub(super) struct User {
     pub(super) read: bool,
     pub(super) write: bool,
     pub(super) admin: bool,
+}
+
+/// The library's own message about another type would show the value.
+fn password<'de, D: Deserializer<'de>>(from: D) -> Result<Option<String>, D::Error> {
+    serde_json::from_value(Value::deserialize(from)?)
+        .map_err(|_| D::Error::custom("a password must be in quotes"))
 }
 
 impl Seed {
@@ -164,5 +172,9 @@ mod tests {
         let error = Seed::parse("[[users]]\nname = 'ann'\npasword = 'secret'").err().unwrap();
         assert!(error.starts_with("line 3: unknown field `pasword`"), "{error}");
         assert!(!error.contains("secret"), "{error}");
+        for text in ["[[users]]\npassword = 918273", r#"{"users": [{"password": 918273}]}"#] {
+            let error = Seed::parse(text).err().unwrap();
+            assert!(error.contains("must be in quotes") && !error.contains("918273"), "{error}");
+        }
     }
 }
