@@ -121,9 +121,15 @@ impl LeaderLease {
         wait
     }
 
+    /// Takes note that no thread has served requests for a while. The messages of followers that
+    /// are read next may be old, and so prove nothing.
+    pub fn note_stall(&mut self, now: MonotonicMs) {
+        self.awake_since = now.after(LEASE_CHECK);
+    }
+
     fn note_standstill(&mut self, now: MonotonicMs) {
         if self.is_late(now) {
-            self.awake_since = now.after(LEASE_CHECK);
+            self.note_stall(now);
         }
         self.check_at = now;
     }

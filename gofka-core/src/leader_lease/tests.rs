@@ -120,6 +120,17 @@ fn an_answer_that_comes_after_another_standstill_ends_no_doubt() {
 }
 
 #[test]
+fn fetches_that_are_read_right_after_a_stall_do_not_count() {
+    let mut lease = LeaderLease::new(at(0));
+    for now in (250..=2_000).step_by(250) {
+        let _ = lease.check(at(now), silent_for(now));
+    }
+    assert_eq!(lease.followed_since(at(2_000)), Some(at(750)));
+    lease.note_stall(at(2_000));
+    assert_eq!(lease.followed_since(at(2_100)), Some(at(2_250)));
+}
+
+#[test]
 fn nothing_renews_a_lease_while_no_controller_is_reachable() {
     let mut lease = LeaderLease::new(at(0));
     for now in (1_500..20_000).step_by(250) {

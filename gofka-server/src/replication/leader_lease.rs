@@ -8,17 +8,18 @@ use std::pin::pin;
 use std::sync::Arc;
 use std::time::Duration;
 
+use gofka_core::leader_lease::times::BROKER_STANDSTILL;
 use gofka_core::leader_lease::{LeaderLease, LeaseState};
 
 use super::ReplicationOptions;
-use crate::quorum_runtime::Watchdog;
+use super::stalls::Probe;
 
 /// For the latest metadata to come, once a controller is heard again.
 const REFRESH_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// Renews the lease until the task is stopped.
-pub(super) async fn run(options: Arc<ReplicationOptions>, mut watchdog: Watchdog) {
-    let ReplicationOptions { partitions, links, clock, .. } = &*options;
+pub(super) async fn run(options: Arc<ReplicationOptions>, mut probe: Probe) {
+    let ReplicationOptions { partitions, clock, .. } = &*options;
     let mut images = partitions.applied();
     let mut lease = LeaderLease::new(clock.monotonic());
     let mut was_cut_off = false;
@@ -41,8 +42,7 @@ pub(super) async fn run(options: Arc<ReplicationOptions>, mut watchdog: Watchdog
         let wait = lease.plan_check(clock.monotonic());
         partitions.renew_lease(&lease);
         tokio::time::sleep(wait).await;
-        watchdog.check();
-        match lease.check(clock.monotonic(), links.quorum_contact()) {
+        match check(&options, &mut lease, &mut probe) {
             LeaseState::Renewed => {}
             LeaseState::CutOff => {
                 if !std::mem::replace(&mut was_cut_off, true) {
@@ -52,7 +52,9 @@ pub(super) async fn run(options: Arc<ReplicationOptions>, mut watchdog: Watchdog
             }
             LeaseState::Doubtful => {
                 partitions.change_lease(&lease);
-                if refresh(&options, &mut lease).await && std::mem::take(&mut was_cut_off) {
+                if refresh(&options, &mut lease, &mut probe).await
+                    && std::mem::take(&mut was_cut_off)
+                {
                     tracing::info!("regained contact with the controller quorum");
                 }
             }
@@ -60,9 +62,17 @@ pub(super) async fn run(options: Arc<ReplicationOptions>, mut watchdog: Watchdog
     }
 }
 
+fn check(options: &ReplicationOptions, lease: &mut LeaderLease, probe: &mut Probe) -> LeaseState {
+    let now = options.clock.monotonic();
+    if probe.delay() > BROKER_STANDSTILL {
+        lease.note_stall(now);
+    }
+    lease.check(now, options.links.quorum_contact())
+}
+
 /// Waits until the partitions here follow the latest metadata: a controller may be heard again
 /// before it has told who has led in the meantime. False where the metadata did not come.
-async fn refresh(options: &ReplicationOptions, lease: &mut LeaderLease) -> bool {
+async fn refresh(options: &ReplicationOptions, lease: &mut LeaderLease, probe: &mut Probe) -> bool {
     let ReplicationOptions { partitions, links, clock, .. } = options;
     let asked_at = clock.monotonic();
     let mut images = partitions.applied();
@@ -85,7 +95,7 @@ async fn refresh(options: &ReplicationOptions, lease: &mut LeaderLease) -> bool 
             }
             // The followers of a partition may be heard by now, which tells as much.
             () = tokio::time::sleep(wait) => {
-                let _ = lease.check(clock.monotonic(), links.quorum_contact());
+                let _ = check(options, lease, probe);
                 partitions.change_lease(lease);
             }
         }

@@ -19,6 +19,7 @@ mod options;
 mod peer_lag;
 mod repair;
 mod session;
+mod stalls;
 pub(crate) mod stream;
 mod wire;
 
@@ -49,8 +50,11 @@ impl Replication {
         let (stop, tasks) = (CancellationToken::new(), TaskTracker::new());
         let options = Arc::new(options);
         let peer_lag: Arc<PeerLag> = Arc::default();
-        let lease = leader_lease::run(options.clone(), quorum.watchdog());
+        let probe = || stalls::Probe::new(quorum.requests());
+        let lease = leader_lease::run(options.clone(), probe());
         tasks.spawn_on(stop.clone().run_until_cancelled_owned(lease), quorum.handle());
+        let watchdog = stalls::watch(probe(), options.partitions.applied());
+        tasks.spawn_on(stop.clone().run_until_cancelled_owned(watchdog), quorum.handle());
         for task in [
             Box::pin(isr::run(options.clone()))
                 as std::pin::Pin<Box<dyn Future<Output = ()> + Send>>,
