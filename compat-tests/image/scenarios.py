@@ -129,6 +129,10 @@ def mounted_settings(engine):
         assert node.wait() == 1 and cause in node.output(), node.output()
 
     assert_fails(start(), "cannot enter /mnt/shared/config")
+    mounts[0] = ("/etc/kafka/kraft", config)
+    node = start("kafka-server-start.sh", "/etc/kafka/kraft/server.properties")
+    assert_fails(node, "cannot enter /etc/kafka/kraft")
+    mounts[0] = ("/mnt/shared/config", config)
     config.chmod(0o755)
     missing, present = "/etc/kafka/secrets/sasl.properties", "/mnt/shared/config/server.properties"
     assert_fails(start("kafka-server-start.sh", missing), missing)

@@ -18,6 +18,21 @@ mounted_settings() {
     done
 }
 
+# Fails if this user cannot enter one of the directories in "$@", or one above it. The security
+# settings in there would look as if they did not exist.
+require_access() {
+    local directory
+    for directory; do
+        while [[ $directory = /*/* || $directory = /bitnami ]]; do
+            if [ -d "$directory" ] && [ ! -x "$directory" ]; then
+                fail "user $(id -u) cannot enter $directory, which may have settings. Run the" \
+                    "container as the owner of that directory, or change its permissions"
+            fi
+            directory=${directory%/*}
+        done
+    done
+}
+
 # Whether the node reads the KAFKA_ variables. The broker accepts the same spellings.
 reads_kafka_variables() {
     local value=${GOFKA_KAFKA_ENV:-}

@@ -79,6 +79,7 @@ case $tool in
         ;;
     kafka-server-start)
         [[ $# -gt 0 && $1 != -* ]] || unsupported "${1:-}" "gofka FILE"
+        require_access "${1%/*}"
         # Kafka's images write their variables into the default files, which do not exist here.
         default='^/(etc|opt|opt/bitnami)/kafka/(config/|docker/)?(kraft/)?'
         default+='(server|kafka|broker|controller)\.properties$'

@@ -32,14 +32,8 @@ if ! reads_kafka_variables; then
     exec gofka "$@"
 fi
 
-# The security settings in such a directory would look as if they did not exist.
-for directory in /mnt/shared{,/config} /etc/kafka{,/docker} /opt/kafka{,/config{,/kraft}} \
-    {,/opt}/bitnami{,/kafka{,/config{,/certs}}}; do
-    if [ -d "$directory" ] && [ ! -x "$directory" ]; then
-        fail "user $(id -u) cannot enter $directory, which may have settings. Run the container" \
-            "as the owner of that directory, or change its permissions"
-    fi
-done
+require_access /mnt/shared/config /etc/kafka/docker /opt/kafka/config/kraft \
+    {,/opt}/bitnami/kafka/config/certs
 
 if [ ! -e /var/lib/gofka/meta.properties ]; then
     for pair in "${volumes[@]}"; do
