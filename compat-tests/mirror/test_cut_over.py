@@ -82,6 +82,18 @@ def test_a_group_that_is_left_out_is_named_after_a_pause_and_a_cut_over(source, 
     assert committed(gofka, "billing", "orders").offset == 1
 
 
+def test_a_group_that_the_source_has_deleted_is_not_named_any_more(source, gofka):
+    def is_named():
+        return "group billing" in attempt(gofka, "mirror", "describe", "old").stderr
+
+    mirror(gofka, source, "orders")
+    commit(gofka, "billing", "orders", 1)
+    commit(source, "billing", "orders", 3)
+    eventually(is_named)
+    source.run("group", "delete", "billing")
+    eventually(lambda: not is_named())
+
+
 def test_a_share_group_gets_the_offset_of_the_last_attempt(source, gofka):
     def reset(offset):
         source.run("group", "reset", "jobs", "--share", "--topic=orders", f"--to={offset}")

@@ -191,7 +191,9 @@ fn there_is_no_mirror_until_the_last_node_is_upgraded() {
         cluster.nodes[node].run_program(&paths::gofka());
         cluster.start_again();
     }
-    as_owner(&cluster.nodes[2], &create);
+    // It is refused until every node has greeted this one in time.
+    let create = format!("{create} -b {}", cluster.nodes[2].bootstrap());
+    assert!(eventually(HANG, || shell::run(&create, "").status.success()), "{}", cluster.output());
     assert_eq!(as_owner(&cluster.nodes[2], "consume orders --to end"), "a\n");
 }
 

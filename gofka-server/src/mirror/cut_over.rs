@@ -13,7 +13,7 @@ use kafka_protocol::messages::ListTransactionsRequest;
 use tokio::time::{sleep, timeout};
 use tokio_util::sync::DropGuard;
 
-use super::group_offsets::Wanted;
+use super::group_offsets::{CopiedShareGroups, Wanted};
 use super::problem::Problem;
 use super::run::{Run, keeper_of};
 use super::source::{LATEST, offsets};
@@ -94,7 +94,13 @@ async fn open(run: &Run, sealing: &[String]) {
 
 /// Ends when the cut-over leaves its first step.
 async fn drain(run: Arc<Run>, cut_over: CutOver) {
-    let mut attempt = Attempt { run: &run, cut_over, drain: Drain::default(), client: None };
+    let mut attempt = Attempt {
+        run: &run,
+        cut_over,
+        drain: Drain::default(),
+        client: None,
+        share_groups: CopiedShareGroups::default(),
+    };
     loop {
         let result = if cut_over.is_forced { attempt.force().await } else { attempt.drain().await };
         let (why, pause) = match result {
@@ -117,6 +123,7 @@ struct Attempt<'a> {
     cut_over: CutOver,
     drain: Drain,
     client: Option<Client>,
+    share_groups: CopiedShareGroups,
 }
 
 /// The topics of `cut_over`.
@@ -131,7 +138,8 @@ impl Attempt<'_> {
 
     async fn force(&mut self) -> Result<Result<(), Wait>, Problem> {
         let (run, names) = (self.run, self.topics().into_iter().collect::<BTreeSet<_>>());
-        let wanted = Wanted { topics: &names, is_stable: false, has_share_groups: true };
+        let wanted =
+            Wanted { topics: &names, is_stable: false, share_groups: Some(&self.share_groups) };
         let copy = async { group_commits::copy(run, &mut run.connect(None).await?, &wanted).await };
         if !names.is_empty() && !matches!(timeout(FORCED_GROUPS_TIMEOUT, copy).await, Ok(Ok(_))) {
             tracing::warn!(
@@ -160,7 +168,8 @@ impl Attempt<'_> {
         if result.is_ok() {
             keeper::follow_metadata(run, &mut client, &mut Vec::new()).await?;
             let names = topics.iter().cloned().collect();
-            let wanted = Wanted { topics: &names, is_stable: true, has_share_groups: true };
+            let wanted =
+                Wanted { topics: &names, is_stable: true, share_groups: Some(&self.share_groups) };
             group_commits::copy(run, &mut client, &wanted).await?;
             if source_ends(run, &mut client, &self.topics()).await? == ends {
                 return run.change(Change::Seal(self.cut_over, ends)).await.map(|_| Ok(()));

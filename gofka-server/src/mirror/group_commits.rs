@@ -5,6 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use gofka_client::{Client, name_of};
 use gofka_core::error::ErrorCode;
 use gofka_core::ids::{NodeId, TopicId};
+use gofka_mirror::State;
 use kafka_protocol::messages::metadata_response::MetadataResponseTopic;
 
 use super::group_offsets::{self, Found, GroupOffsets, Wanted};
@@ -37,14 +38,12 @@ pub(super) async fn copy(
             }
         }
     }
-    for topic in wanted.topics {
-        let active = readers.get(topic).cloned().unwrap_or_default();
-        run.kept.lock().topics.entry(topic.clone()).or_default().active_groups = active;
-    }
+    note_source_groups(run, wanted, &groups, &readers);
     let mut problem = limit_to_copies(run, &mut groups, readers.into_keys().collect()).await.err();
     let mut by_node: BTreeMap<NodeId, Vec<GroupOffsets>> = BTreeMap::new();
     for mut group in groups {
-        group.replaces = run.share_groups.lock().get(&group.group).cloned().unwrap_or_default();
+        let copied = wanted.share_groups.and_then(|all| all.lock().get(&group.group).cloned());
+        group.replaces = copied.unwrap_or_default();
         match run.options.groups.find(&group.group).await {
             Ok(node) => by_node.entry(node).or_default().push(group),
             Err(code) => problem = Some(not_stored(&group.group, code)),
@@ -56,9 +55,9 @@ pub(super) async fn copy(
             let codes = reply.map_or(vec![ErrorCode::RequestTimedOut], |reply| reply.commits);
             for (group, code) in chunk.iter().zip(codes) {
                 match code {
-                    ErrorCode::None => note_copied(run, group),
+                    ErrorCode::None => note_copied(run, wanted, group),
                     ErrorCode::NonEmptyGroup | ErrorCode::GroupIdNotFound => {
-                        note_left_out(run, group);
+                        note_left_out(run, wanted, group);
                     }
                     code => problem = Some(not_stored(&group.group, code)),
                 }
@@ -94,10 +93,31 @@ async fn remove_replaced(
     Ok(())
 }
 
-fn note_copied(run: &Run, GroupOffsets { group, is_share, offsets, .. }: &GroupOffsets) {
+/// Stores the active `readers` of each topic, and forgets the groups that the source has deleted.
+fn note_source_groups(
+    run: &Run,
+    wanted: &Wanted<'_>,
+    groups: &[GroupOffsets],
+    readers: &BTreeMap<String, Vec<String>>,
+) {
+    let names: BTreeSet<_> = groups.iter().map(|it| &it.group).collect();
+    let (image, mut kept) = (run.image(), run.kept.lock());
+    for topic in wanted.topics {
+        let seen = kept.topics.entry(topic.clone()).or_default();
+        seen.active_groups = readers.get(topic).cloned().unwrap_or_default();
+        // A cut-over may have left out share groups, which the other copies do not read.
+        let copy = image.mirrors.get(&run.name).and_then(|it| it.topics.get(topic));
+        if copy.is_some_and(|it| it.state == State::Mirroring) {
+            seen.left_out_groups.retain(|group| names.contains(group));
+        }
+    }
+}
+
+fn note_copied(run: &Run, wanted: &Wanted<'_>, copied: &GroupOffsets) {
+    let GroupOffsets { group, is_share, offsets, .. } = copied;
     let topics = offsets.iter().map(|(topic, ..)| topic);
-    if *is_share {
-        run.share_groups.lock().entry(group.clone()).or_default().extend(topics.clone().cloned());
+    if let Some(share_groups) = wanted.share_groups.filter(|_| *is_share) {
+        share_groups.lock().entry(group.clone()).or_default().extend(topics.clone().cloned());
     }
     let mut kept = run.kept.lock();
     for topic in topics {
@@ -107,9 +127,12 @@ fn note_copied(run: &Run, GroupOffsets { group, is_share, offsets, .. }: &GroupO
     }
 }
 
-fn note_left_out(run: &Run, GroupOffsets { group, offsets, .. }: &GroupOffsets) {
-    // The group may now have state of its own.
-    run.share_groups.lock().remove(group);
+fn note_left_out(run: &Run, wanted: &Wanted<'_>, left_out: &GroupOffsets) {
+    let GroupOffsets { group, offsets, .. } = left_out;
+    if let Some(share_groups) = wanted.share_groups {
+        // The group may now have state of its own.
+        share_groups.lock().remove(group);
+    }
     let mut kept = run.kept.lock();
     for (topic, ..) in offsets {
         if kept.topics.entry(topic.clone()).or_default().left_out_groups.insert(group.clone()) {

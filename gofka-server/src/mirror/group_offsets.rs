@@ -1,6 +1,6 @@
 //! Reads the offsets that the source's groups have committed.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 use gofka_client::{Client, Connection, Error, Target, group_id};
 use gofka_core::error::ErrorCode;
@@ -10,6 +10,7 @@ use gofka_wire::messages::describe_share_group_offsets::{
 };
 use kafka_protocol::messages::offset_fetch_request::OffsetFetchRequestGroup;
 use kafka_protocol::messages::{ListGroupsRequest, OffsetFetchRequest, OffsetFetchResponse};
+use parking_lot::Mutex;
 use serde::{Deserialize, Serialize};
 
 use super::problem::Problem;
@@ -35,8 +36,12 @@ pub(super) struct Wanted<'a> {
     pub(super) topics: &'a BTreeSet<String>,
     /// Fails while a transaction has offsets that are not committed yet.
     pub(super) is_stable: bool,
-    pub(super) has_share_groups: bool,
+    /// `None` leaves share groups out.
+    pub(super) share_groups: Option<&'a CopiedShareGroups>,
 }
+
+/// The topics for which the earlier attempts of one cut-over have copied each share group.
+pub(super) type CopiedShareGroups = Mutex<BTreeMap<String, BTreeSet<String>>>;
 
 #[derive(Default)]
 pub(super) struct Found {
@@ -85,7 +90,8 @@ pub(super) async fn read(
                 flatten(&names[0], connection.send(MANY_SINCE, &request).await?),
             )?;
         }
-        for name in shares.into_iter().filter(|_| wanted.has_share_groups).collect::<Vec<_>>() {
+        for name in shares.into_iter().filter(|_| wanted.share_groups.is_some()).collect::<Vec<_>>()
+        {
             found.add(wanted, true, share_offsets(connection, name).await?)?;
         }
     }

@@ -73,7 +73,7 @@ async fn round(
     run.kept.lock().followed_at.get_or_insert(image.offset);
     let followed = image.mirrored_topics(&run.name).filter(|(_, it)| it.state.follows());
     let followed: BTreeSet<_> = followed.map(|(topic, _)| topic.name.to_string()).collect();
-    let wanted = Wanted { topics: &followed, is_stable: false, has_share_groups: false };
+    let wanted = Wanted { topics: &followed, is_stable: false, share_groups: None };
     notes.extend(group_commits::copy(run, &mut client, &wanted).await?);
     let Some(mirror) = image.mirrors.get(&run.name) else { return Ok(client) };
     topics.retain(|it| mirror.topics.contains_key(name_of(it)) && !followed.contains(name_of(it)));

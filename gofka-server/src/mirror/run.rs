@@ -47,9 +47,6 @@ pub(super) struct Run {
     pub(super) kept: Mutex<KeeperReport>,
     /// The source's groups in the last copy. The lock keeps an older copy from following a newer.
     pub(super) groups: tokio::sync::Mutex<BTreeSet<String>>,
-    /// The topics for which this keeper has copied each share group. A cut-over may not have ended
-    /// after that.
-    pub(super) share_groups: Mutex<BTreeMap<String, BTreeSet<String>>>,
     /// The connections of `gofka mirror verify` between its requests.
     pub(super) idle_client: Mutex<Option<Client>>,
     pub(super) stop: CancellationToken,
@@ -86,7 +83,6 @@ impl Run {
             sealed,
             kept,
             groups,
-            share_groups: Mutex::default(),
             idle_client,
             stop,
             tasks,

@@ -73,7 +73,7 @@ async fn inspect(
         topic.bytes = each.try_fold(0_i64, |sum, size| Some(sum.saturating_add(*size?)));
     }
     let names = topics.iter().map(|topic| topic.name.clone()).collect();
-    let wanted = Wanted { topics: &names, is_stable: false, has_share_groups: false };
+    let wanted = Wanted { topics: &names, is_stable: false, share_groups: None };
     notes.extend(group_offsets::read(run, client, &wanted, &mut BTreeSet::new()).await?.notes);
     Ok(())
 }

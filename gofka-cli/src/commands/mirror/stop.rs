@@ -113,8 +113,8 @@ impl CutOver {
     fn wait_for_writes(&self, client: &mut Client, topics: &[String]) -> Result<Status> {
         let (started, mut told) = (clock::timer_now(), Vec::new());
         let check = |status: &Status| {
-            let mut is_done =
-                !self.selection.topics.is_empty() || status.state == MirrorState::Stopped;
+            let mut is_done = !self.selection.topics.is_empty()
+                || !matches!(status.state, MirrorState::Stopping(_));
             for topic in &status.topics {
                 match &topic.state {
                     State::Stopped(_) => continue,

@@ -46,7 +46,9 @@ async fn run(context: &RequestContext, field: &[u8]) -> Result<Vec<u8>, ApiError
     Ok(match request {
         Request::Describe(name) => {
             let statuses = mirrors.describe(name).await;
-            apply_metadata(context).await;
+            if statuses.as_ref().is_ok_and(|all| !all.is_empty()) {
+                apply_metadata(context).await;
+            }
             json(&statuses)
         }
         Request::Offsets(partition) => json(&mirrors.offsets(&partition).await),
