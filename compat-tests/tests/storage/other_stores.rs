@@ -10,11 +10,12 @@ use compat_tests::shell::Shell;
 use compat_tests::time_limits::HANG;
 use serde_json::{Deserializer, Value};
 
-const SETTINGS: [(&str, &str); 4] = [
+const SETTINGS: [(&str, &str); 5] = [
     ("remote.log.manager.task.interval.ms", "100"),
     ("log.retention.check.interval.ms", "100"),
     ("remote.storage.delete.delay.ms", "0"),
     ("remote.backup.interval.ms", "500"),
+    ("remote.backup.retention.ms", "0"),
 ];
 const TOPIC_SETTINGS: [(&str, &str); 3] = [
     ("remote.storage.enable", "true"),
