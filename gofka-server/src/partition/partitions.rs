@@ -163,7 +163,8 @@ impl Partitions {
     }
 
     /// Brings the partitions into line with `image`: on return its topics can be used and deleted
-    /// ones are gone. An image older than the last one changes nothing.
+    /// ones are gone. An image older than the last one changes nothing, and neither does one
+    /// after [`Partitions::stop`].
     pub async fn apply(&self, image: Arc<MetadataImage>) {
         self.apply_with(image, None).await;
     }
@@ -174,7 +175,7 @@ impl Partitions {
         loaded: Option<Vec<(TopicPartition, Arc<Log>)>>,
     ) {
         let mut applied = self.inner.applied.clone().lock_owned().await;
-        if image.offset < applied.offset {
+        if image.offset < applied.offset || self.inner.stop.is_cancelled() {
             return;
         }
         let inner = self.inner.clone();
@@ -362,6 +363,8 @@ impl Partitions {
         self.inner.cleaner_throttle.stop();
         self.inner.tasks.close();
         self.inner.tasks.wait().await;
+        // An image whose caller was cancelled may still be creating or deleting logs.
+        drop(self.inner.applied.lock().await);
         let partitions = self.clone();
         blocking(move || {
             partitions.unsynced().flush(Partition::background_flush);

@@ -259,3 +259,12 @@ async fn the_cleaner_gets_each_partition_of_a_compacted_topic_and_no_other() {
         assert_eq!(names, expected, "{policy}");
     }
 }
+
+#[tokio::test]
+async fn no_log_is_deleted_once_the_logs_are_being_closed() {
+    let mut fixture = Fixture::with_topic(1).await;
+    let partition = fixture.partition(0);
+    fixture.partitions.stop().await.unwrap();
+    fixture.remove("t").await;
+    assert!(fixture.partitions.dirs().get(partition.name()).is_some());
+}
