@@ -59,8 +59,14 @@ fn read_code(dir: &Path, code: &mut Vec<String>) {
 fn used(modules: [&str; 3]) -> [BTreeSet<String>; 3] {
     let root = Path::new(env!("CARGO_MANIFEST_DIR")).join("..");
     let mut code = Vec::new();
-    for name in ["gofka-core", "gofka-groups", "gofka-raft", "gofka-server", "gofka-tiered"] {
-        read_code(&root.join(name).join("src"), &mut code);
+    for directory in [
+        "gofka-core/src",
+        "gofka-groups/src",
+        "gofka-raft/src",
+        "gofka-server/src",
+        "gofka-tiered/src",
+    ] {
+        read_code(&root.join(directory), &mut code);
     }
     let name = |rest: &str| {
         let constant = rest.chars().take_while(|c| c.is_ascii_alphanumeric() || *c == '_');

@@ -55,7 +55,7 @@ pub(super) fn check(files: &[SourceFile]) -> Vec<String> {
 /// The module that a file defines; `None` if the file is not checked.
 pub(super) fn module_path(file: &str) -> Option<ModulePath<'_>> {
     let (name, inside) = file.strip_suffix(".rs")?.split_once("/src/")?;
-    let is_checked = name.starts_with("gofka-") && name != "gofka-sim" && !name.contains('/');
+    let is_checked = super::is_in_product(file);
     let is_test =
         |part: &str| part == "testing" || matches!(part.rsplit('_').next(), Some("test" | "tests"));
     if !is_checked || inside.starts_with("bin/") || inside.split('/').any(is_test) {

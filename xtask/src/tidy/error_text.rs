@@ -46,8 +46,8 @@ pub(super) fn check(files: &[SourceFile]) -> Vec<String> {
 
 fn is_product(file: &SourceFile) -> bool {
     let path = &file.path;
-    let is_test = file.is_test() || path.contains("_tests/") || path.starts_with("gofka-sim/");
-    file.has_extension("rs") && path.starts_with("gofka-") && !is_test
+    let is_test = file.is_test() || path.contains("_tests/");
+    file.has_extension("rs") && super::is_in_product(path) && !is_test
 }
 
 /// The numbered lines before the module of unit tests. A chain of calls is one line.

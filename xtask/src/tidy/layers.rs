@@ -61,11 +61,11 @@ const LAYERS: &[(&str, &[&str], &[&str])] = &[
 pub(super) fn check(files: &[SourceFile]) -> Vec<String> {
     let mut complaints = Vec::new();
     for (name, allowed, banned) in LAYERS {
-        let path = format!("{name}/Cargo.toml");
-        let Some(manifest) = files.iter().find(|file| file.path == path) else {
-            complaints.push(format!("{path}: missing"));
+        let Some(manifest) = files.iter().find(|file| file.package_name() == Some(name)) else {
+            complaints.push(format!("tidy/layers.rs: the crate {name} does not exist"));
             continue;
         };
+        let path = &manifest.path;
         for dependency in dependencies(&manifest.text) {
             let ours = dependency.strip_prefix("gofka-").is_some_and(|it| !allowed.contains(&it));
             if ours || banned.contains(&dependency) {
@@ -96,7 +96,8 @@ mod tests {
 
     #[test]
     fn a_dependency_through_a_wall_is_found() {
-        let manifest = "[dependencies]\nbytes.workspace = true\ntokio = \"1\"\n";
+        let manifest =
+            "name = \"gofka-core\"\n[dependencies]\nbytes.workspace = true\ntokio = \"1\"\n";
         let file = SourceFile { path: "gofka-core/Cargo.toml".into(), text: manifest.into() };
         let complaints = check(&[file]);
         assert!(

@@ -28,6 +28,14 @@ impl SourceFile {
         Path::new(&self.path).extension().is_some_and(|found| found == extension)
     }
 
+    /// The name of the package, if this file is a manifest.
+    fn package_name(&self) -> Option<&str> {
+        if !self.path.ends_with("/Cargo.toml") {
+            return None;
+        }
+        self.text.lines().find_map(|line| line.strip_prefix("name = \"")?.strip_suffix('"'))
+    }
+
     /// The lines before the file's own unit tests.
     fn lines_without_tests(&self) -> impl Iterator<Item = &str> {
         self.text.lines().take_while(|line| *line != "#[cfg(test)]")
@@ -38,6 +46,12 @@ impl SourceFile {
         let folder = |name: &str| self.path.split('/').any(|part| part == name);
         folder("tests") || folder("benches") || folder("fuzz") || self.path.ends_with("tests.rs")
     }
+}
+
+/// Whether `path` is in one of the crates that are linked into `gofka`.
+fn is_in_product(path: &str) -> bool {
+    let is_for_development = path.starts_with("crates/dev/") || path.starts_with("gofka-sim/");
+    (path.starts_with("gofka-") || path.starts_with("crates/")) && !is_for_development
 }
 
 /// Runs every check and prints every complaint.
