@@ -22,7 +22,7 @@ const PAGES_AND_SOURCES: &[&str] = &[
     "docs/reference",
     "gofka-server/src/generated.rs",
     // Settings.
-    "gofka-core/src/config",
+    "crates/logic/core/src/config",
     "gofka-server/src/config/reference.rs",
     "gofka-server/src/config/reference",
     "gofka-server/src/config/unsupported.rs",

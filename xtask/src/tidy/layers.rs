@@ -98,7 +98,8 @@ mod tests {
     fn a_dependency_through_a_wall_is_found() {
         let manifest =
             "name = \"gofka-core\"\n[dependencies]\nbytes.workspace = true\ntokio = \"1\"\n";
-        let file = SourceFile { path: "gofka-core/Cargo.toml".into(), text: manifest.into() };
+        let file =
+            SourceFile { path: "crates/logic/core/Cargo.toml".into(), text: manifest.into() };
         let complaints = check(&[file]);
         assert!(
             complaints.iter().any(|c| c.contains("must not depend on tokio")),

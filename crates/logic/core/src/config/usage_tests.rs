@@ -57,11 +57,11 @@ fn read_code(dir: &Path, code: &mut Vec<String>) {
 
 /// The names of the settings whose constants production code uses, for each of the modules.
 fn used(modules: [&str; 3]) -> [BTreeSet<String>; 3] {
-    let root = Path::new(env!("CARGO_MANIFEST_DIR")).join("..");
+    let root = Path::new(env!("CARGO_MANIFEST_DIR")).join("../../..");
     let mut code = Vec::new();
     for directory in [
-        "gofka-core/src",
-        "gofka-groups/src",
+        "crates/logic/core/src",
+        "crates/logic/groups/src",
         "gofka-raft/src",
         "gofka-server/src",
         "gofka-tiered/src",

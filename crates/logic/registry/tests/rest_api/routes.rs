@@ -11,7 +11,7 @@ use crate::harness::{NONE, Registry, User, avro, call, named};
 
 #[test]
 fn the_reference_page_lists_exactly_the_routes() {
-    let page = include_str!("../../../docs/reference/schema-registry.md");
+    let page = include_str!("../../../../../docs/reference/schema-registry.md");
     let section = page.split("\n## ").find(|it| it.starts_with("Routes")).unwrap();
     let mut listed = BTreeSet::new();
     for row in section.lines().filter(|line| line.contains("| `/")) {
