@@ -16,14 +16,14 @@ const OF_KEY: (u8, &str) = (2, "opensesame");
 
 pub(crate) fn seeds() -> impl Iterator<Item = Vec<u8>> {
     let stores: [(u8, &[u8]); 8] = [
-        (1, include_bytes!("../../gofka-tls/fixtures/quick.p12")),
-        (1, include_bytes!("../../gofka-tls/fixtures/quick_old.p12")),
-        (1, include_bytes!("../../gofka-tls/fixtures/openssl3.p12")),
-        (0, include_bytes!("../../gofka-tls/fixtures/open.p12")),
-        (2, include_bytes!("../../gofka-tls/fixtures/key.jks")),
-        (0, include_bytes!("../../gofka-tls/fixtures/trust.jks")),
-        (1, include_bytes!("../../gofka-tls/fixtures/encrypted.pem")),
-        (0, include_bytes!("../../gofka-tls/fixtures/localhost.pem")),
+        (1, include_bytes!("../../crates/broker/tls/fixtures/quick.p12")),
+        (1, include_bytes!("../../crates/broker/tls/fixtures/quick_old.p12")),
+        (1, include_bytes!("../../crates/broker/tls/fixtures/openssl3.p12")),
+        (0, include_bytes!("../../crates/broker/tls/fixtures/open.p12")),
+        (2, include_bytes!("../../crates/broker/tls/fixtures/key.jks")),
+        (0, include_bytes!("../../crates/broker/tls/fixtures/trust.jks")),
+        (1, include_bytes!("../../crates/broker/tls/fixtures/encrypted.pem")),
+        (0, include_bytes!("../../crates/broker/tls/fixtures/localhost.pem")),
     ];
     stores.into_iter().map(|(passwords, store)| [&[passwords], store].concat())
 }

@@ -193,7 +193,7 @@ fn all_give_data(prometheus: &Prometheus, mut silent: Vec<Query>) {
 fn add_tls(node: &mut Broker) {
     let tls = SocketAddr::from((Ipv4Addr::LOCALHOST, ports::free()));
     node.set("listeners", &format!("PLAINTEXT://{},SSL://{tls}", node.address()));
-    let key = paths::root().join("gofka-tls/fixtures/localhost.pem");
+    let key = paths::root().join("crates/broker/tls/fixtures/localhost.pem");
     node.set("ssl.keystore.location", &key.display().to_string());
 }
 

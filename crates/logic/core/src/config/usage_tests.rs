@@ -64,7 +64,7 @@ fn used(modules: [&str; 3]) -> [BTreeSet<String>; 3] {
         "crates/logic/groups/src",
         "gofka-raft/src",
         "gofka-server/src",
-        "gofka-tiered/src",
+        "crates/broker",
     ] {
         read_code(&root.join(directory), &mut code);
     }
