@@ -18,7 +18,7 @@ const BEFORE = [
   'examples/node/producer.js',
 ]
 
-const CONSOLE = 'gofka-console/pages/'
+const CONSOLE = 'crates/tools/console/pages/'
 
 module.exports = [
   { ignores: ['**/target/', '**/.venv/', ...BEFORE] },

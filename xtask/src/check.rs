@@ -30,12 +30,12 @@ const PAGES_AND_SOURCES: &[&str] = &[
     "gofka-server/src/api/table.rs",
     "gofka-server/src/api/support.rs",
     // Commands.
-    "gofka-cli/src",
+    "crates/tools/cli/src",
     "gofka-server/src/cli",
     // Metrics.
     "gofka-server/src/metrics",
     // HTTP routes.
-    "gofka-console/src/lib.rs",
+    "crates/tools/console/src/lib.rs",
     "gofka-server/src/http",
 ];
 

@@ -80,7 +80,7 @@ fn names(shell: &Shell, line: &str) -> Vec<String> {
 
 /// What stands for all that the pictures show: the page, and the text that the broker gave for it.
 fn shown_by(root: &Path, pictures: &Path) -> String {
-    let console = fs::read_dir(root.join("gofka-console/pages")).expect("a folder");
+    let console = fs::read_dir(root.join("crates/tools/console/pages")).expect("a folder");
     let mut files: Vec<_> = console.map(|entry| entry.expect("an entry").path()).collect();
     files.retain(|path| path.extension().is_some_and(|extension| extension != "rs"));
     files.sort();

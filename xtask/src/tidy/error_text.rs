@@ -93,7 +93,7 @@ mod tests {
     }
 
     fn lines(text: &str) -> Vec<String> {
-        found("gofka-cli/src/a.rs", text)
+        found("crates/tools/cli/src/a.rs", text)
     }
 
     #[test]
@@ -138,8 +138,11 @@ mod tests {
         let code = "why.contains(\"a\");\n";
         assert!(lines(&format!("#[cfg(test)]\nmod tests {{\n{code}")).is_empty());
         assert_eq!(lines(&format!("#[cfg(test)]\nmod tests;\n{code}")), ["3"]);
-        for path in ["gofka-cli/tests/a.rs", "gofka-cli/src/a_tests/b.rs", "compat-tests/src/a.rs"]
-        {
+        for path in [
+            "crates/tools/cli/tests/a.rs",
+            "crates/tools/cli/src/a_tests/b.rs",
+            "compat-tests/src/a.rs",
+        ] {
             assert!(found(path, code).is_empty(), "{path}");
         }
     }

@@ -111,7 +111,7 @@ mod tests {
             ("gofka-server/src/clock.rs", "#[cfg(test)]\nmod tests {\n    use crate::net::A;\n}"),
             ("gofka-server/src/security/tests.rs", "use crate::net::A;"),
             ("gofka-server/src/lib.rs", "pub use crate::net::A;"),
-            ("gofka-cli/src/security/a.rs", "use crate::net::A;"),
+            ("crates/tools/cli/src/security/a.rs", "use crate::net::A;"),
         ] {
             assert!(complaints(path, text).is_empty(), "{path}: {text}");
         }

@@ -16,7 +16,7 @@ fn commands_in(document: &str) -> Vec<Vec<String>> {
 
 #[test]
 fn the_commands_in_the_docs_parse() {
-    let root = Path::new(env!("CARGO_MANIFEST_DIR")).join("..");
+    let root = Path::new(env!("CARGO_MANIFEST_DIR")).join("../../..");
     let mut understood = 0;
     for folder in ["docs/getting-started", "docs/guides", "docs/reference", "docs/design"] {
         for entry in fs::read_dir(root.join(folder)).unwrap() {
