@@ -263,7 +263,7 @@ mod tests {
     #[test]
     fn the_simulator_tools_and_test_files_are_not_checked() {
         for file in [
-            "gofka-sim/src/a.rs",
+            "crates/dev/sim/src/a.rs",
             "xtask/src/a.rs",
             "gofka-x/src/a_tests.rs",
             "gofka-x/src/testing/a.rs",

@@ -50,8 +50,7 @@ impl SourceFile {
 
 /// Whether `path` is in one of the crates that are linked into `gofka`.
 fn is_in_product(path: &str) -> bool {
-    let is_for_development = path.starts_with("crates/dev/") || path.starts_with("gofka-sim/");
-    (path.starts_with("gofka-") || path.starts_with("crates/")) && !is_for_development
+    (path.starts_with("gofka-") || path.starts_with("crates/")) && !path.starts_with("crates/dev/")
 }
 
 /// Runs every check and prints every complaint.
