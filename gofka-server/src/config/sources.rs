@@ -7,7 +7,7 @@
 use std::collections::BTreeMap;
 use std::path::Path;
 
-use figment::providers::{Format, Toml};
+use figment::providers::Format;
 use figment::value::{Dict, Map, Value};
 use figment::{Figment, Metadata, Profile, Provider};
 use gofka_core::config::{any_broker_key, encoding, properties, units};
@@ -133,6 +133,19 @@ fn in_one_line(text: &str, error: &toml::de::Error) -> String {
     match error.span().and_then(|span| text.get(..span.start)) {
         Some(before) => format!(", line {}: {why}", before.matches('\n').count() + 1),
         None => format!(": {why}"),
+    }
+}
+
+/// TOML for figment, whose own format would compile a second, older parser.
+struct Toml;
+
+impl Format for Toml {
+    type Error = toml::de::Error;
+
+    const NAME: &'static str = "TOML";
+
+    fn from_str<'de, T: serde::de::DeserializeOwned>(text: &'de str) -> Result<T, Self::Error> {
+        toml::from_str(text)
     }
 }
 
