@@ -26,8 +26,6 @@ mod step;
 #[cfg(target_os = "linux")]
 mod sync_cost;
 #[cfg(target_os = "linux")]
-mod sync_designs;
-#[cfg(target_os = "linux")]
 mod test;
 #[cfg(target_os = "linux")]
 mod tidy;

@@ -28,9 +28,6 @@ pub(crate) struct Options {
     /// Numbers of files
     #[arg(long, value_delimiter = ',', default_value = "1,6,50,100,200,1000")]
     files: Vec<usize>,
-    /// Instead, compare whole designs under fixed loads, by time and CPU time
-    #[arg(long, conflicts_with_all = ["bytes", "rounds", "files"])]
-    designs: bool,
 }
 
 /// How the files look before they are appended to.
@@ -66,8 +63,7 @@ const METHODS: [Method; 6] = [
 
 pub(crate) fn run(options: &Options) -> Result<(), String> {
     let dir = options.dir.join(format!("sync-cost-{}", std::process::id()));
-    let measured =
-        if options.designs { crate::sync_designs::table(&dir) } else { table(options, &dir) };
+    let measured = table(options, &dir);
     fs::remove_dir_all(&dir).ok();
     measured.map_err(|cause| format!("{}: {cause}", dir.display()))
 }
