@@ -21,7 +21,7 @@ pub(crate) const TEST_BUILD: [(&str, &str); 2] = [
 pub(crate) const OWN_OPENSSL: &str =
     "--config=profile.dev.package.openssl-sys.debug-assertions=false";
 
-const ALL_TESTS: [&str; 7] = ["test", "--no-run", "--lib", "--test", "*", "--bin", "xtask"];
+const ALL_TESTS: [&str; 6] = ["test", "--no-run", "--lib", "--test", "*", "--exclude=gofka-bench"];
 
 /// Compiles all tests, and the binaries that they run.
 pub(crate) fn tests() -> Result<Built, String> {
@@ -38,6 +38,11 @@ pub(crate) fn examples_and_benchmarks() -> Result<Built, String> {
     test_build(&["build", "--examples", "--bench", "micro"])
 }
 
+/// Compiles the unit tests of the benchmarks, which belong to the CI tier.
+pub(crate) fn benchmark_tests() -> Result<Built, String> {
+    test_build(&["test", "--no-run", "--bin", "gofka-bench"])
+}
+
 /// Every test build selects the whole workspace, so that each dependency is compiled once, with the
 /// features that are shipped.
 fn test_build(arguments: &[&str]) -> Result<Built, String> {
@@ -46,15 +51,15 @@ fn test_build(arguments: &[&str]) -> Result<Built, String> {
 }
 
 /// What a successful build has produced.
-pub(crate) struct Built {
+pub struct Built {
     /// Cargo's message about each executable.
-    pub(crate) programs: Vec<Value>,
+    pub programs: Vec<Value>,
     /// The warnings of the compiler and of clippy, as they are shown to people.
     pub(crate) warnings: Vec<String>,
 }
 
 /// Runs a command of cargo's that builds something.
-pub(crate) fn compile(cargo: &mut Command) -> Result<Built, String> {
+pub fn compile(cargo: &mut Command) -> Result<Built, String> {
     cargo.arg("--message-format=json").current_dir(root()).stdout(Stdio::piped());
     let mut child = cargo.spawn().map_err(|cause| format!("cannot start cargo: {cause}"))?;
     let mut built = Built { programs: Vec::new(), warnings: Vec::new() };
@@ -74,7 +79,7 @@ pub(crate) fn compile(cargo: &mut Command) -> Result<Built, String> {
 }
 
 /// Builds the broker as the README's first command does.
-pub(crate) fn release_build() -> Result<(), String> {
+pub fn release_build() -> Result<(), String> {
     step::cargo("release build", &["build", "--release", "--bin", "gofka"], &[])
 }
 
@@ -84,7 +89,7 @@ pub(crate) fn debug_binary() -> PathBuf {
 }
 
 /// Where the release build leaves the broker.
-pub(crate) fn release_binary() -> PathBuf {
+pub fn release_binary() -> PathBuf {
     target().join("release/gofka")
 }
 

@@ -2,6 +2,7 @@
 //! its result below the target directory. With `--write`, the result also goes into the docs.
 
 use std::fs;
+use std::path::PathBuf;
 
 use compat_tests::paths;
 
@@ -11,7 +12,7 @@ const END: &str = "<!-- end of the result -->\n";
 
 /// A generated section of the docs that holds a result.
 #[derive(Clone, Copy, Debug)]
-pub(crate) enum Place {
+pub enum Place {
     Headline,
     /// The benchmarks of one node and of three nodes.
     Compare,
@@ -50,14 +51,15 @@ impl Place {
 }
 
 /// One line about the machine and the command.
-pub(crate) fn describe(command: &str) -> String {
+pub fn describe(command: &str) -> String {
     let cores = std::thread::available_parallelism().map_or(0, usize::from);
-    let memory = super::bench::total_memory_bytes().unwrap_or_default() / f64::from(1 << 30);
+    let system = rustix::system::sysinfo();
+    let memory = system.totalram as f64 * f64::from(system.mem_unit) / f64::from(1 << 30);
     format!("{cores} cores, {memory:.0} GiB, `release` profile: `{command}`")
 }
 
 /// Stores the result of `command` as `target/results/COMMAND.md`, until its next run.
-pub(crate) fn keep(command: &str, text: &str) -> Result<(), String> {
+pub fn keep(command: &str, text: &str) -> Result<(), String> {
     let folder = paths::target().join("results");
     let path = folder.join(format!("{}.md", command.replace(" --", "-")));
     let kept = fs::create_dir_all(&folder).and_then(|()| fs::write(&path, text));
@@ -65,12 +67,12 @@ pub(crate) fn keep(command: &str, text: &str) -> Result<(), String> {
 }
 
 /// Puts `text` between the two markers of the section.
-pub(crate) fn write(place: Place, text: &str) -> Result<(), String> {
+pub fn write(place: Place, text: &str) -> Result<(), String> {
     change(place, |_| text.to_owned())
 }
 
 /// Replaces the text between the two markers with the result of `change`.
-pub(crate) fn change(place: Place, change: impl FnOnce(&str) -> String) -> Result<(), String> {
+pub fn change(place: Place, change: impl FnOnce(&str) -> String) -> Result<(), String> {
     let name = place.document();
     let path = root().join(name);
     let failed = |cause: std::io::Error| format!("{}: {cause}", path.display());
@@ -78,6 +80,20 @@ pub(crate) fn change(place: Place, change: impl FnOnce(&str) -> String) -> Resul
     let document =
         replaced(&document, place.begin(), change).ok_or_else(|| format!("{name}: no markers"))?;
     fs::write(&path, document).map_err(failed)
+}
+
+/// Each `cargo xtask` command in the docs, with its page. The first word is the program.
+pub fn xtask_commands() -> Vec<(PathBuf, Vec<String>)> {
+    let mut commands = Vec::new();
+    for (page, text) in compat_tests::document::all() {
+        for rest in text.split("cargo xtask ").skip(1) {
+            // Up to the end of the code, a comment, or an optional part.
+            let line = rest.split(['`', '#', '[', '\n']).next().unwrap_or_default();
+            let words = ["cargo xtask"].into_iter().chain(line.split_whitespace());
+            commands.push((page.clone(), words.map(str::to_owned).collect()));
+        }
+    }
+    commands
 }
 
 fn replaced(document: &str, begin: &str, change: impl FnOnce(&str) -> String) -> Option<String> {

@@ -5,9 +5,7 @@ use std::process::ExitCode;
 use clap::Subcommand;
 
 use crate::test::selections;
-use crate::{
-    bench, check, dist, faults, fuzz, newcomer, root, sim, step, sync_cost, test, tidy, upgrade,
-};
+use crate::{check, dist, faults, fuzz, guard, newcomer, root, sim, step, test, tidy, upgrade};
 
 #[derive(Subcommand)]
 pub(crate) enum Command {
@@ -33,34 +31,8 @@ pub(crate) enum Command {
     Tidy,
     /// Format the code and rewrite the generated documents
     Fix,
-    /// Measure one node, beside Apache Kafka doing the same work: what changes most often
-    Bench(bench::Options),
-    /// Measure one node, beside Apache Kafka doing the same work: everything
-    Compare {
-        /// Measure three nodes instead, beside three of Apache Kafka (as root)
-        #[arg(long)]
-        cluster: bool,
-        /// Measure TLS, logins, rights and quotas instead (needs valgrind)
-        #[arg(long, conflicts_with = "cluster")]
-        security: bool,
-        /// Measure consumer groups (KIP-848) and share groups instead
-        #[arg(long, conflicts_with_all = ["cluster", "security"])]
-        groups: bool,
-        #[command(flatten)]
-        options: bench::Options,
-    },
-    /// Measure the published table and draw its chart, beside Apache Kafka (as root)
-    Headline(bench::headline::Options),
-    /// Compare the CPU time of two or more builds of the broker
-    Pair(bench::pair::Options),
-    /// Measure the schema registry, optionally beside another registry
-    Registry(bench::registry::Options),
-    /// Measure tiered storage and restores, beside a plain S3 client on the same store
-    Tiering(bench::tiering::Options),
-    /// Measure the parts of a request in this process: time, and instructions (needs valgrind)
-    Micro(bench::micro::Options),
-    /// Hold the instructions of these parts to those that are recorded, as the CI tier does
-    Guard(bench::guard::Options),
+    /// Hold the instructions of the micro-benchmarks to the recorded ones, as the CI tier does
+    Guard(guard::Options),
     /// Take the power from brokers, kill them, fill their disks, judge what is left (as root)
     Faults(faults::Options),
     /// Have clusters go from an earlier release to today's program under load
@@ -71,8 +43,6 @@ pub(crate) enum Command {
     Newcomer,
     /// Build a Debian package
     Package,
-    /// Measure what syncing many files costs on a disk
-    SyncCost(sync_cost::Options),
     /// Fuzz everything that reads bytes from clients or from disk (needs a nightly toolchain)
     Fuzz(fuzz::Options),
 }
@@ -90,31 +60,12 @@ pub(crate) fn run(command: Command) -> ExitCode {
         Command::TimeLimits => return selections::TIME_LIMITS.command(),
         Command::Tidy => tidy::run(&root()),
         Command::Fix => check::fix(),
-        Command::Bench(options) => bench::run(&options, bench::Selection::Short),
-        Command::Compare { groups: true, options, .. } => {
-            bench::run(&options, bench::Selection::Groups)
-        }
-        Command::Compare { security: true, options, .. } => {
-            bench::run(&options, bench::Selection::Security)
-        }
-        Command::Compare { cluster: false, options, .. } => {
-            bench::run(&options, bench::Selection::Whole)
-        }
-        Command::Compare { cluster: true, options, .. } => {
-            bench::run(&options, bench::Selection::Cluster)
-        }
-        Command::Headline(options) => bench::headline::run(&options),
-        Command::Pair(options) => bench::pair::run(&options),
-        Command::Registry(options) => bench::registry::run(&options),
-        Command::Tiering(options) => bench::tiering::run(&options),
-        Command::Micro(options) => bench::micro::run(&options),
-        Command::Guard(options) => bench::guard::run(&options),
+        Command::Guard(options) => guard::run(&options),
         Command::Faults(options) => faults::run(&options),
         Command::Upgrade(options) => upgrade::run(&options),
         Command::Sim(options) => sim::run(&options),
         Command::Newcomer => newcomer::run(),
         Command::Package => dist::debian::run(),
-        Command::SyncCost(options) => sync_cost::run(&options),
         Command::Fuzz(options) => fuzz::run(&options),
     };
     step::exit_code(done)

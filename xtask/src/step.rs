@@ -7,7 +7,7 @@ use std::time::Instant;
 use crate::root;
 
 /// Runs `program` in the root of the workspace and says how long it took.
-pub(crate) fn run(
+pub fn run(
     name: &str,
     program: &str,
     arguments: &[&str],
@@ -26,11 +26,7 @@ pub(crate) fn run(
 }
 
 /// Runs this toolchain's cargo, or the one that a leading `+toolchain` names.
-pub(crate) fn cargo(
-    name: &str,
-    arguments: &[&str],
-    environment: &[(&str, &str)],
-) -> Result<(), String> {
+pub fn cargo(name: &str, arguments: &[&str], environment: &[(&str, &str)]) -> Result<(), String> {
     // A `+toolchain` is understood by the rustup proxy only, not by the cargo that started us.
     let named = arguments.first().is_some_and(|first| first.starts_with('+'));
     let program = if named { "cargo".to_owned() } else { cargo_program() };
@@ -38,7 +34,7 @@ pub(crate) fn cargo(
 }
 
 /// What `command` prints in the root of the workspace; what it complains of is seen.
-pub(crate) fn output(command: &mut Command) -> Result<String, String> {
+pub fn output(command: &mut Command) -> Result<String, String> {
     let output = command.current_dir(root()).stderr(Stdio::inherit()).output();
     let output = output.map_err(|cause| format!("{}: {cause}", command.get_program().display()))?;
     if !output.status.success() {
@@ -48,20 +44,20 @@ pub(crate) fn output(command: &mut Command) -> Result<String, String> {
 }
 
 /// The cargo that has started this program.
-pub(crate) fn cargo_program() -> String {
+pub fn cargo_program() -> String {
     std::env::var("CARGO").unwrap_or_else(|_| "cargo".to_owned())
 }
 
 /// A command in the root of the workspace. One in the background gets only the processor time that
 /// others leave.
-pub(crate) fn command(program: impl AsRef<OsStr>, is_background: bool) -> Command {
+pub fn command(program: impl AsRef<OsStr>, is_background: bool) -> Command {
     let mut command = Command::new("nice");
     command.args(["-n", if is_background { "19" } else { "0" }]).arg(program).current_dir(root());
     command
 }
 
 /// Runs `command` quietly. If it fails, the error has all that it has printed.
-pub(crate) fn quietly(command: &mut Command) -> Result<(), String> {
+pub fn quietly(command: &mut Command) -> Result<(), String> {
     let output = command.output().map_err(|cause| format!("cannot start {command:?}: {cause}"))?;
     if output.status.success() {
         return Ok(());
@@ -70,7 +66,7 @@ pub(crate) fn quietly(command: &mut Command) -> Result<(), String> {
 }
 
 /// Prints the error of a command that has failed.
-pub(crate) fn exit_code(done: Result<(), String>) -> ExitCode {
+pub fn exit_code(done: Result<(), String>) -> ExitCode {
     match done {
         Ok(()) => ExitCode::SUCCESS,
         Err(message) => {

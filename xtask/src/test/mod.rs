@@ -25,8 +25,7 @@ use self::execute::Conditions;
 use self::listing::Test;
 use self::tally::Tally;
 use self::tiers::Tier;
-use crate::bench::guard;
-use crate::{builds, check, root, tidy};
+use crate::{builds, check, guard, root, tidy};
 
 /// Only a test that hangs takes so long.
 const LIMIT: Duration = Duration::from_secs(15 * 60);
@@ -117,7 +116,10 @@ fn ci_tier(tally: &Tally) {
     thread::scope(|scope| {
         scope.spawn(|| tally.step("instruction counts", || guard::check(&others.programs)));
         tally.step("the tests", || {
-            run_tests(&listing::list(&tests)?, |test| Tier::of(test) == Tier::Ci, &[], tally)
+            let mut tests = listing::list(&tests)?;
+            tests.retain(|test| Tier::of(test) == Tier::Ci);
+            tests.extend(listing::list(&builds::benchmark_tests()?)?);
+            run_tests(&tests, |_| true, &[], tally)
         });
     });
 }

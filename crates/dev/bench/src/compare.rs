@@ -1,0 +1,243 @@
+//! `cargo xtask compare` and its short form `cargo xtask bench`: the numbers of one node, beside
+//! Apache Kafka doing the same work.
+//!
+//! What is compared is the broker's own CPU time and memory, from `/proc`; wall-clock rates on a
+//! small machine are the client's. One broker is alive at a time, in rounds of A B and B A; between
+//! two, its directory is gone and all dirty pages are written. Kafka runs as it is shipped, in a
+//! JVM with the flags of its start script. `docs/design/performance.md` says how to read the
+//! result. `benchmarks.rs` is the list of what is measured, `benchmark.rs` says what an entry has,
+//! and the other files do it. With `--cluster` there are three nodes of each kind, and other
+//! benchmarks: `cluster/`. Those of `--security` are in `security/`, and those of `--groups` in
+//! `groups.rs`.
+
+use std::ffi::OsString;
+use std::panic::{AssertUnwindSafe, catch_unwind};
+use std::time::Duration;
+
+use compat_tests::broker::Kind;
+use compat_tests::faults::namespace;
+use compat_tests::setup::Tool;
+use tempfile::TempDir;
+use xtask::builds;
+use xtask::document::{self, Place};
+
+use crate::benchmark::{Benchmark, Repeat};
+use crate::benchmarks::BENCHMARKS;
+use crate::report::Report;
+use crate::run::{Nodes, Outcome, Run};
+use crate::{Options, cluster, groups, merge, process, security};
+
+/// For one round of all that is measured of a cluster.
+const CLUSTER_LIMIT: Duration = Duration::from_secs(4 * 3600);
+
+/// What is measured unless benchmarks are named.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Selection {
+    Short,
+    Whole,
+    /// Other benchmarks, with three nodes.
+    Cluster,
+    /// Other benchmarks, of TLS, logins, rights and quotas.
+    Security,
+    /// Other benchmarks, of consumer groups.
+    Groups,
+}
+
+pub(crate) fn run(options: &Options, selection: Selection) -> Result<(), String> {
+    if options.only.iter().any(|name| name == "list") {
+        for benchmark in selection.benchmarks() {
+            println!("{}", benchmark.name);
+        }
+        return Ok(());
+    }
+    let place = selection.place();
+    if options.write && place.is_none() {
+        return Err("the documents have what `cargo xtask compare --write` measures".to_owned());
+    }
+    let benchmarks = selected(options, selection)?;
+    let rounds = options.rounds.unwrap_or(if options.quick { 1 } else { selection.rounds() });
+    if !namespace::is_private() {
+        prepare()?;
+        if selection == Selection::Cluster {
+            return in_a_network(CLUSTER_LIMIT * rounds.max(1));
+        }
+    }
+    process::allow_many_files()?;
+    // These touch what they need right before they write, or write little.
+    if !options.quick && !matches!(selection, Selection::Security | Selection::Groups) {
+        process::touch_free_memory()?;
+    }
+    let mut report = Report::new(selection.flag(), options.changed());
+    let heading = document::describe(&format!("cargo xtask {}", selection.command()));
+    // Removed at the end.
+    let mut kept = Vec::new();
+    // Not counted: who runs first would still find pages that nobody has touched.
+    let first = benchmarks.iter().find(|benchmark| benchmark.repeat != Repeat::Twice);
+    if let Some(first) = first.filter(|_| !options.quick) {
+        measure(&[first], Kind::Gofka, options, &mut kept)?;
+    }
+    let mut failed = Vec::new();
+    for series in benchmarks.chunk_by(|one, next| one.leaves_nodes_to(next)) {
+        // What others have shown in an hour is not lost to one that fails.
+        match (every_round(series, rounds, options, &mut report, &mut kept), place) {
+            (Err(cause), _) => {
+                eprintln!("{cause}");
+                failed.push(cause);
+            }
+            (Ok(()), Some(place)) if options.write => {
+                let new = format!("{heading}\n\n{}", report.table_of(series));
+                document::change(place, |old| merge::merged(old, &new, &selection.order()))?;
+            }
+            (Ok(()), _) => {}
+        }
+    }
+    let text = format!("{heading}\n\n{}", report.table_of(&benchmarks));
+    println!("{text}");
+    document::keep(selection.name(), &text)?;
+    if failed.is_empty() { Ok(()) } else { Err(failed.join("; ")) }
+}
+
+pub(crate) fn prepare() -> Result<(), String> {
+    // `GOFKA_BIN` names one that is there.
+    if std::env::var_os("GOFKA_BIN").is_none() {
+        builds::release_build()?;
+    }
+    for tool in [Tool::Kafka, Tool::Python, Tool::Go, Tool::Java] {
+        tool.ensure();
+    }
+    Ok(())
+}
+
+/// Runs this command again where it has a network of its own, in which nodes can be cut off.
+pub(crate) fn in_a_network(limit: Duration) -> Result<(), String> {
+    Tool::Network.ensure();
+    let arguments: Vec<OsString> = std::env::args_os().skip(1).collect();
+    let status = namespace::rerun_with_network(&arguments, limit);
+    let status = status.map_err(|error| error.to_string())?;
+    if status.success() { Ok(()) } else { Err("the cluster: see above".to_owned()) }
+}
+
+impl Selection {
+    fn benchmarks(self) -> &'static [Benchmark] {
+        match self {
+            Self::Short | Self::Whole => BENCHMARKS,
+            Self::Cluster => cluster::BENCHMARKS,
+            Self::Security => security::BENCHMARKS,
+            Self::Groups => groups::BENCHMARKS,
+        }
+    }
+
+    fn rounds(self) -> u32 {
+        match self {
+            Self::Short | Self::Security | Self::Groups => 6,
+            Self::Whole | Self::Cluster => 5,
+        }
+    }
+
+    /// The command above the table.
+    fn command(self) -> &'static str {
+        if self == Self::Cluster { Self::Whole.name() } else { self.name() }
+    }
+
+    /// What each benchmark in that table needs beside it.
+    fn flag(self) -> &'static str {
+        if self == Self::Cluster { "--cluster " } else { "" }
+    }
+
+    /// All benchmarks of that table.
+    fn order(self) -> Vec<merge::Key<'static>> {
+        let parts: &[Self] = match self {
+            Self::Whole | Self::Cluster => &[Self::Whole, Self::Cluster],
+            _ => &[self],
+        };
+        let keys = |part: &Self| {
+            let is_cluster = *part == Self::Cluster;
+            part.benchmarks().iter().map(move |benchmark| (is_cluster, benchmark.name))
+        };
+        parts.iter().flat_map(keys).collect()
+    }
+
+    fn name(self) -> &'static str {
+        match self {
+            Self::Short => "bench",
+            Self::Whole => "compare",
+            Self::Cluster => "compare --cluster",
+            Self::Security => "compare --security",
+            Self::Groups => "compare --groups",
+        }
+    }
+
+    /// Where the documents have the result. That of the short form is in the whole one.
+    fn place(self) -> Option<Place> {
+        match self {
+            Self::Short => None,
+            Self::Whole | Self::Cluster => Some(Place::Compare),
+            Self::Security => Some(Place::Security),
+            Self::Groups => Some(Place::Groups),
+        }
+    }
+}
+
+fn selected(options: &Options, selection: Selection) -> Result<Vec<&'static Benchmark>, String> {
+    let benchmarks = selection.benchmarks();
+    let known = |name: &String| benchmarks.iter().any(|benchmark| benchmark.name == name);
+    if let Some(name) = options.only.iter().find(|name| !known(name)) {
+        return Err(format!("there is no benchmark {name}; `--only list` prints the names"));
+    }
+    let wanted = |benchmark: &&Benchmark| match options.only.as_slice() {
+        [] => benchmark.short || selection != Selection::Short,
+        only => only.iter().any(|name| benchmark.name == name),
+    };
+    Ok(benchmarks.iter().filter(wanted).collect())
+}
+
+/// A benchmark or a series, as many times as it is repeated. The brokers take turns to be first.
+fn every_round(
+    series: &[&'static Benchmark],
+    rounds: u32,
+    options: &Options,
+    report: &mut Report,
+    kept: &mut Vec<TempDir>,
+) -> Result<(), String> {
+    let mut order = if options.alone { vec![Kind::Gofka] } else { vec![Kind::Gofka, Kind::Kafka] };
+    let times = if series[0].repeat == Repeat::Twice { rounds.min(2) } else { rounds };
+    for _ in 0..times {
+        for kind in &order {
+            for (benchmark, outcome) in series.iter().zip(measure(series, *kind, options, kept)?) {
+                report.add(*kind, benchmark, outcome);
+            }
+        }
+        order.reverse();
+    }
+    Ok(())
+}
+
+/// A run of each on one broker. Nothing of it is alive afterwards, nor on disk but what is kept.
+fn measure(
+    series: &[&Benchmark],
+    kind: Kind,
+    options: &Options,
+    kept: &mut Vec<TempDir>,
+) -> Result<Vec<Outcome>, String> {
+    let mut nodes: Option<Nodes> = None;
+    let once = |(at, benchmark): (usize, &&Benchmark)| {
+        let named = |cause| format!("{kind:?} {}: {cause}", benchmark.name);
+        process::write_dirty_pages();
+        if let Some(nodes) = &nodes {
+            // Each of a series finds as much free memory.
+            nodes.target.forget(series[at - 1].name).map_err(named)?;
+        }
+        let mut run = Run::new(kind, benchmark, options, &mut nodes);
+        let before = process::Times::now()?;
+        // A broker that does not start panics, and has said why.
+        let done = catch_unwind(AssertUnwindSafe(|| (benchmark.measure)(&mut run)));
+        let done = done.unwrap_or_else(|_| Err("it was given up".to_owned()));
+        done.map_err(named)?;
+        let (mut outcome, mut left) = run.end();
+        let stolen = process::Times::now()?.stolen_since(&before);
+        outcome.stolen = outcome.left_out.is_none().then_some(stolen);
+        kept.append(&mut left);
+        Ok(outcome)
+    };
+    series.iter().enumerate().map(once).collect()
+}
