@@ -1,7 +1,7 @@
-//! Provides the text of `gofka --version`: the version, and the commit when it is known.
+//! Tells the program its version and its commit.
 //!
-//! The commit comes from `SOURCE_COMMIT`, or else from git. A debug build does not ask git, because
-//! every commit would then recompile this crate and its tests.
+//! The commit comes from `SOURCE_COMMIT`, which the builds of packages and images set. A build in a
+//! checkout does not ask git, because every commit would then compile and link the program again.
 
 use std::env;
 use std::path::Path;
@@ -13,8 +13,7 @@ const DIGITS: usize = 8;
 fn main() {
     println!("cargo::rerun-if-env-changed=SOURCE_COMMIT");
     let given = env::var("SOURCE_COMMIT").ok().filter(|commit| !commit.trim().is_empty());
-    let is_release = env::var("PROFILE").is_ok_and(|profile| profile == "release");
-    let commit = given.or_else(|| is_release.then(checked_out_commit).flatten());
+    let commit = given.or_else(commit_of_cargo_install);
     let version = env!("CARGO_PKG_VERSION");
     let text = match commit.as_deref().map(str::trim) {
         None => version.to_owned(),
@@ -27,23 +26,11 @@ fn main() {
     println!("cargo::rustc-env=VERSION_WITH_COMMIT={text}");
 }
 
-fn checked_out_commit() -> Option<String> {
-    // Sources that were unpacked inside another repository must not get its commit.
-    if !Path::new("../.git").exists() {
+/// `cargo install --git` builds in a directory that always has the same commit, and marks it.
+fn commit_of_cargo_install() -> Option<String> {
+    if !Path::new("../.cargo-ok").exists() {
         return None;
     }
-    let branch = git(&["symbolic-ref", "--quiet", "HEAD"]);
-    for name in ["HEAD", "logs/HEAD"].into_iter().chain(branch.as_deref()) {
-        let path = git(&["rev-parse", "--git-path", name])?;
-        // Cargo would run this script at every build for a path that does not exist.
-        if Path::new(&path).exists() {
-            println!("cargo::rerun-if-changed={path}");
-        }
-    }
-    git(&["rev-parse", "HEAD"])
-}
-
-fn git(arguments: &[&str]) -> Option<String> {
-    let output = Command::new("git").args(arguments).output().ok()?;
-    output.status.success().then(|| String::from_utf8_lossy(&output.stdout).trim().to_owned())
+    let output = Command::new("git").args(["rev-parse", "HEAD"]).output().ok()?;
+    output.status.success().then(|| String::from_utf8_lossy(&output.stdout).into_owned())
 }

@@ -83,6 +83,28 @@ pub fn release_build() -> Result<(), String> {
     step::cargo("release build", &["build", "--release", "--bin", "gofka"], &[])
 }
 
+/// The commit that a package names in `gofka --version`. Empty if it is unknown.
+pub(crate) fn source_commit() -> Result<String, String> {
+    match std::env::var("SOURCE_COMMIT") {
+        Ok(commit) if !commit.trim().is_empty() => Ok(commit),
+        // Sources that were unpacked inside another repository must not get its commit.
+        _ if !root().join(".git").exists() => Ok(String::new()),
+        _ => Ok(step::output(Command::new("git").args(["rev-parse", "HEAD"]))?.trim().to_owned()),
+    }
+}
+
+/// The environment of a build for other machines: it has its own OpenSSL, and names its commit.
+pub(crate) fn package_environment(commit: &str) -> Vec<(&str, &str)> {
+    vec![("OPENSSL_NO_VENDOR", "0"), ("SOURCE_COMMIT", commit)]
+}
+
+/// Builds the broker as it is packaged, with this machine's C compiler, and returns its path.
+pub(crate) fn dist_build() -> Result<PathBuf, String> {
+    let arguments = ["build", "--profile", "dist", "--bin", "gofka"];
+    step::cargo("dist build", &arguments, &package_environment(&source_commit()?))?;
+    Ok(target().join("dist/gofka"))
+}
+
 /// Where the test build leaves the broker.
 pub(crate) fn debug_binary() -> PathBuf {
     target().join("debug/gofka")

@@ -41,8 +41,8 @@ pub(super) fn install_target(platform: &Platform) -> Result<(), String> {
 pub(super) fn compile(platform: &Platform) -> Result<PathBuf, String> {
     let name = format!("build for {}", platform.name);
     let flags = ["--locked", "--profile", "dist", "--bin", "gofka", "--target"];
-    // The binary must not need the OpenSSL of this machine.
-    let own_openssl = ("OPENSSL_NO_VENDOR", "0");
+    let commit = builds::source_commit()?;
+    let environment = builds::package_environment(&commit);
     match platform.system {
         System::Linux => {
             let [major, minor] = GLIBC;
@@ -53,12 +53,13 @@ pub(super) fn compile(platform: &Platform) -> Result<PathBuf, String> {
             let compiler = root().join(".cargo/target-cc.sh").display().to_string();
             let zigbuild = tools::program("cargo-zigbuild").display().to_string();
             let arguments = [&["zigbuild"], &flags[..], &[&target]].concat();
-            let environment = [own_openssl, ("PATH", &path), ("CC", &compiler)];
+            let environment = [environment, vec![("PATH", &path), ("CC", &compiler)]].concat();
             step::run(&name, &zigbuild, &arguments, &environment)?;
         }
         System::Mac => {
             let arguments = [&["build"], &flags[..], &[platform.target]].concat();
-            step::cargo(&name, &arguments, &[own_openssl, ("MACOSX_DEPLOYMENT_TARGET", MACOS)])?;
+            let environment = [environment, vec![("MACOSX_DEPLOYMENT_TARGET", MACOS)]].concat();
+            step::cargo(&name, &arguments, &environment)?;
         }
     }
     Ok(builds::target().join(platform.target).join("dist/gofka"))

@@ -56,8 +56,7 @@ test -e var/lib/gofka/greetings-0
 pub(crate) fn run() -> Result<(), String> {
     let platform = Platform::host().ok_or("Gofka has no packages for this machine's processor")?;
     install_cargo_deb()?;
-    step::cargo("dist build", &["build", "--profile", "dist", "--bin", "gofka"], &[])?;
-    let binary = builds::target().join("dist/gofka");
+    let binary = builds::dist_build()?;
     let contents = Contents { platform, binary, licences: licences::text(platform)? };
     let output = builds::target().join("debian");
     files::empty_directory(&output)?;
