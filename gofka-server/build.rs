@@ -1,4 +1,4 @@
-//! Tells the program its version and its commit.
+//! Tells the program its version, its commit and its build profile.
 //!
 //! The commit comes from `SOURCE_COMMIT`, which the builds of packages and images set. A build in a
 //! checkout does not ask git, because every commit would then compile and link the program again.
@@ -24,6 +24,7 @@ fn main() {
     };
     // `cargo run` passes this variable on, and the broker takes any `GOFKA_*` for a setting.
     println!("cargo::rustc-env=VERSION_WITH_COMMIT={text}");
+    println!("cargo::rustc-env=BUILD_PROFILE={}", env::var("PROFILE").unwrap_or_default());
 }
 
 /// `cargo install --git` builds in a directory that always has the same commit, and marks it.

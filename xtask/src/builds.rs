@@ -8,19 +8,6 @@ use serde_json::Value;
 
 use crate::{root, step};
 
-/// The environment of the test build.
-pub(crate) const TEST_BUILD: [(&str, &str); 2] = [
-    // Compiles the project's own crates with clippy, and their tests without optimization.
-    ("RUSTC_WORKSPACE_WRAPPER", ".cargo/test-build.sh"),
-    // The system's OpenSSL saves minutes. The full tier tests the one that is shipped.
-    ("OPENSSL_NO_VENDOR", "1"),
-];
-
-/// Gives the test build an `openssl-sys` of its own. Otherwise it and a plain `cargo build`, which
-/// compiles OpenSSL, would replace each other's again and again.
-pub(crate) const OWN_OPENSSL: &str =
-    "--config=profile.dev.package.openssl-sys.debug-assertions=false";
-
 const ALL_TESTS: [&str; 6] = ["test", "--no-run", "--lib", "--test", "*", "--exclude=gofka-bench"];
 
 /// Compiles all tests, and the binaries that they run.
@@ -47,30 +34,30 @@ pub(crate) fn benchmark_tests() -> Result<Built, String> {
 /// features that are shipped.
 fn test_build(arguments: &[&str]) -> Result<Built, String> {
     let mut cargo = Command::new(step::cargo_program());
-    compile(cargo.envs(TEST_BUILD).args(arguments).args(["--workspace", OWN_OPENSSL]))
+    compile(cargo.args(arguments).arg("--workspace"))
 }
 
 /// What a successful build has produced.
 pub struct Built {
     /// Cargo's message about each executable.
     pub programs: Vec<Value>,
-    /// The warnings of the compiler and of clippy, as they are shown to people.
-    pub(crate) warnings: Vec<String>,
+    /// Cargo's message about each library, whether it was compiled now or earlier.
+    pub(crate) libraries: Vec<Value>,
 }
 
 /// Runs a command of cargo's that builds something.
 pub fn compile(cargo: &mut Command) -> Result<Built, String> {
     cargo.arg("--message-format=json").current_dir(root()).stdout(Stdio::piped());
     let mut child = cargo.spawn().map_err(|cause| format!("cannot start cargo: {cause}"))?;
-    let mut built = Built { programs: Vec::new(), warnings: Vec::new() };
+    let mut built = Built { programs: Vec::new(), libraries: Vec::new() };
     for line in BufReader::new(child.stdout.take().expect("a pipe")).lines().map_while(Result::ok) {
         let message: Value = serde_json::from_str(&line).unwrap_or_default();
         match message["message"]["rendered"].as_str() {
-            Some(text) if message["message"]["level"] == "warning" => {
-                built.warnings.push(text.to_owned());
-            }
             Some(text) => eprint!("{text}"),
             None if message["executable"].is_string() => built.programs.push(message),
+            None if matches!(message["target"]["kind"][0].as_str(), Some("lib" | "proc-macro")) => {
+                built.libraries.push(message);
+            }
             None => {}
         }
     }
@@ -78,7 +65,7 @@ pub fn compile(cargo: &mut Command) -> Result<Built, String> {
     if status.success() { Ok(built) } else { Err(format!("the build failed ({status})")) }
 }
 
-/// Builds the broker as the README's first command does.
+/// Builds the broker for production.
 pub fn release_build() -> Result<(), String> {
     step::cargo("release build", &["build", "--release", "--bin", "gofka"], &[])
 }

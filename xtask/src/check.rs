@@ -6,8 +6,7 @@ use std::process::Command;
 
 use compat_tests::setup::{self, Tool};
 
-use crate::builds::{self, OWN_OPENSSL, TEST_BUILD};
-use crate::{root, step, tidy};
+use crate::{builds, root, step, tidy};
 
 /// The driver is not a member of the workspace, but is formatted with it.
 const RUST_DRIVER: &str = "compat-tests/clients/rust/src/main.rs";
@@ -41,14 +40,7 @@ const PAGES_AND_SOURCES: &[&str] = &[
 
 /// Runs every check, even after one has failed.
 pub(crate) fn run() -> Result<(), String> {
-    let clippy = ["clippy", "--workspace", OWN_OPENSSL, "--all-targets", "--", "-D", "warnings"];
-    let results = [
-        format(),
-        tidy::run(&root()),
-        dependencies(),
-        step::cargo("clippy", &clippy, &TEST_BUILD),
-        pages(),
-    ];
+    let results = [format(), tidy::run(&root()), dependencies(), clippy(&[]), pages()];
     let failures: Vec<String> = results.into_iter().filter_map(Result::err).collect();
     if failures.is_empty() { Ok(()) } else { Err(failures.join("\n")) }
 }
@@ -59,10 +51,10 @@ pub(crate) fn format() -> Result<(), String> {
     checked.map_err(|changes| format!("{changes}the code is not formatted: run `cargo xtask fix`"))
 }
 
-/// Without clippy, the test build succeeds and has no lints to report.
-pub(crate) fn clippy_is_installed() -> Result<(), String> {
-    let found = step::quietly(Command::new("clippy-driver").arg("--version"));
-    found.map_err(|_| "clippy is missing: run `rustup component add clippy`".to_owned())
+/// Lints all code, tests included. `flags` can select features.
+pub(crate) fn clippy(flags: &[&str]) -> Result<(), String> {
+    let all = ["clippy", "--quiet", "--workspace", "--all-targets"];
+    step::cargo("clippy", &[&all, flags, &["--", "-D", "warnings"]].concat(), &[])
 }
 
 /// Checks the licences, duplicate versions and sources of the dependencies against `deny.toml`.
@@ -110,6 +102,6 @@ fn pages() -> Result<(), String> {
 }
 
 fn test_pages(environment: &[(&str, &str)]) -> Result<(), String> {
-    let arguments = ["test", "--quiet", "--workspace", OWN_OPENSSL, "--lib", "generated_"];
-    step::cargo("generated pages", &arguments, &[&TEST_BUILD, environment].concat())
+    let arguments = ["test", "--quiet", "--workspace", "--lib", "generated_"];
+    step::cargo("generated pages", &arguments, environment)
 }

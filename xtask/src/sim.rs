@@ -4,7 +4,7 @@
 
 use clap::Args;
 
-use crate::step;
+use crate::{builds, step};
 
 #[derive(Args)]
 #[command(disable_help_flag = true)]
@@ -15,7 +15,9 @@ pub(crate) struct Options {
 }
 
 pub(crate) fn run(options: &Options) -> Result<(), String> {
-    let mut arguments = vec!["run", "-q", "-p", "gofka-sim", "--"];
-    arguments.extend(options.arguments.iter().map(String::as_str));
-    step::cargo("simulation", &arguments, &[])
+    // With the whole workspace selected, the libraries are those of `cargo run`.
+    step::cargo("build", &["build", "--quiet", "--workspace", "--bin", "gofka-sim"], &[])?;
+    let program = builds::target().join("debug/gofka-sim").display().to_string();
+    let arguments: Vec<&str> = options.arguments.iter().map(String::as_str).collect();
+    step::run("simulation", &program, &arguments, &[])
 }

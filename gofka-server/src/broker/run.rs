@@ -39,6 +39,12 @@ pub fn run(config: ServerConfig, logging: &Logging) -> Result<(), RunError> {
             running = Running::start(config, logging.clone(), quorum_runtime) => running?,
             () = signal.wait() => return Ok(()),
         };
+        if env!("BUILD_PROFILE") == "debug" {
+            tracing::info!(
+                "this is a development build: use `cargo run --release` for production and \
+                 measurements"
+            );
+        }
         logging.announce(running.ready_line());
         if replaces_kafka {
             logging.announce(KAFKA_READY_LINE);

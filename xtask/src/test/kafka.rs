@@ -1,7 +1,6 @@
 //! `cargo xtask kafka`: records what each client sees on Apache Kafka.
 
-use crate::builds::{self, OWN_OPENSSL, TEST_BUILD};
-use crate::step;
+use crate::{builds, step};
 
 /// The tests of a module share one Apache Kafka, so `cargo test` runs them in one process.
 pub(crate) fn record() -> Result<(), String> {
@@ -9,7 +8,6 @@ pub(crate) fn record() -> Result<(), String> {
     builds::tests()?;
     let binary = builds::debug_binary().display().to_string();
     let environment = [("COMPAT_BROKERS", "kafka"), ("UPDATE", "1"), ("GOFKA_BIN", &binary)];
-    let environment = [&TEST_BUILD[..], &environment].concat();
     // All clients go through restarts together, and each test of them writes about all.
     let modules = [
         ("clients", "scenarios::", "2"),
@@ -23,7 +21,7 @@ pub(crate) fn record() -> Result<(), String> {
         ("operations", "command_line::", "2"),
     ];
     for (program, module, threads) in modules {
-        let select = ["test", "--workspace", OWN_OPENSSL, "--test", program];
+        let select = ["test", "--workspace", "--test", program];
         let arguments = [&select[..], &["--", module, "--test-threads", threads]].concat();
         step::cargo(module, &arguments, &environment)?;
     }

@@ -11,6 +11,7 @@ mod listing;
 mod portable;
 mod schedule;
 pub(crate) mod selections;
+mod shared_build;
 mod tally;
 mod tiers;
 
@@ -106,13 +107,11 @@ fn ci_tier(tally: &Tally) {
             tally.step("installation of the clients and tools", || install(&tools));
             tally.step("cargo-deny", check::dependencies);
         });
+        tally.step("clippy", || check::clippy(&[]));
         tally.step("build", || Ok((builds::tests()?, builds::examples_and_benchmarks()?)))
     });
     let Some((tests, others)) = built else { return };
-    tally.step("clippy", || {
-        check::clippy_is_installed()?;
-        nothing(&tests.warnings).and_then(|()| nothing(&others.warnings))
-    });
+    tally.step("one build for all commands", || shared_build::check(&tests));
     thread::scope(|scope| {
         scope.spawn(|| tally.step("instruction counts", || guard::check(&others.programs)));
         tally.step("the tests", || {

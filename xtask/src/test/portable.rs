@@ -54,7 +54,7 @@ pub(super) fn run(tally: &Tally) -> Result<(), String> {
 /// The test build with the feature, which clippy must accept, and the path of its broker.
 pub(super) fn build() -> Result<(Built, String), String> {
     let built = builds::portable_tests()?;
-    super::nothing(&built.warnings)?;
+    crate::check::clippy(&["--features", "gofka-server/portable"])?;
     // The next build puts the usual broker back in its place.
     let binary = builds::target().join("gofka-portable");
     let copied = std::fs::copy(builds::debug_binary(), &binary);

@@ -12,8 +12,8 @@ use super::execute::Conditions;
 use super::listing::{self, Test};
 use super::tally::Tally;
 use super::{schedule, summarized};
-use crate::builds::{self, OWN_OPENSSL, TEST_BUILD, release_binary, release_build};
-use crate::step;
+use crate::builds::{self, release_binary, release_build};
+use crate::{check, step};
 
 /// Catches a test that hangs. The first test of a selection may also have to compile its tools.
 const LIMIT: Duration = Duration::from_secs(60 * 60);
@@ -68,6 +68,7 @@ const OLDEST_PYTHON: Selection =
 /// The tests in which the commands use OpenSSL, or that look at the libraries of the binary.
 const SHIPPED_OPENSSL: Selection = Selection {
     slots: 3,
+    broker: packaged,
     ..Selection::new(
         "shipped-openssl",
         &[
@@ -120,12 +121,17 @@ fn release() -> Result<String, String> {
         .or_else(|_| release_build().map(|()| release_binary().display().to_string()))
 }
 
+/// The binary that `GOFKA_BIN` names, or else a build with its own OpenSSL.
+fn packaged() -> Result<String, String> {
+    std::env::var("GOFKA_BIN").or_else(|_| Ok(builds::dist_build()?.display().to_string()))
+}
+
 /// The test build of the broker with the feature `gssapi`.
 fn with_kerberos() -> Result<String, String> {
     Tool::Kerberos.install().map_err(|error| error.to_string())?;
-    let mut cargo = step::command(step::cargo_program(), false);
-    cargo.envs(TEST_BUILD).args(["build", "--workspace", OWN_OPENSSL, "--test", "hostile_bodies"]);
-    super::nothing(&builds::compile(cargo.args(["--features", "gofka-server/gssapi"]))?.warnings)?;
+    let features = "--features=gofka-server/gssapi";
+    step::cargo("build with Kerberos", &["build", "--bin", "gofka", features], &[])?;
+    check::clippy(&[features])?;
     // The next build puts the usual broker back in its place.
     let binary = builds::target().join("gofka-gssapi");
     let copied = std::fs::copy(builds::debug_binary(), &binary);

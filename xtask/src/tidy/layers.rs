@@ -10,7 +10,7 @@ const NETWORK: &[&str] = &["tokio", "openraft", "kafka-protocol", "axum"];
 /// A crate, the crates of ours that it may depend on without their prefix `gofka-`, and the other
 /// crates that it must not depend on.
 const LAYERS: &[(&str, &[&str], &[&str])] = &[
-    ("gofka-core", &[], IO),
+    ("gofka-core", &["build-setup"], IO),
     ("gofka-balance", &[], IO),
     ("gofka-groups", &["core"], IO),
     ("gofka-auth", &["core"], IO),
@@ -26,7 +26,7 @@ const LAYERS: &[(&str, &[&str], &[&str])] = &[
     ("gofka-client", &["core", "auth", "wire"], &["openraft", "axum", "openssl", "rdkafka"]),
     (
         "gofka-admin",
-        &["core", "auth", "balance", "client", "mirror", "schema", "tls", "wire"],
+        &["core", "auth", "balance", "build-setup", "client", "mirror", "schema", "tls", "wire"],
         &["openraft", "axum", "rdkafka", "indicatif"],
     ),
     (
