@@ -9,7 +9,11 @@ const ITEMS_MIN: usize = 2_000;
 pub fn blocking<T>(work: impl FnOnce() -> T) -> T {
     let has_workers = |runtime: Handle| runtime.runtime_flavor() == RuntimeFlavor::MultiThread;
     if Handle::try_current().is_ok_and(has_workers) {
-        tokio::task::block_in_place(work)
+        // With a box, tokio's code for this is compiled once, and not for each caller.
+        let mut result = None;
+        let boxed: Box<dyn FnOnce() + '_> = Box::new(|| result = Some(work()));
+        tokio::task::block_in_place(boxed);
+        result.expect("the work has run")
     } else {
         work()
     }

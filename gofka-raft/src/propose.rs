@@ -9,6 +9,7 @@
 use std::sync::Arc;
 use std::time::Duration;
 
+use futures_util::future::BoxFuture;
 use gofka_core::config::StaticConfig;
 use gofka_core::error::{ApiError, ErrorCode};
 use gofka_core::ids::{NodeId, Offset, Uuid};
@@ -24,7 +25,7 @@ use crate::network::peers::{PeerApi, PeerError};
 use crate::node::Node;
 use crate::raft::{Command, node_of};
 use crate::record::MetadataRecord;
-use crate::requests::{ControllerRequest, Request};
+use crate::requests::{ControllerRequest, Request, Response};
 
 /// How long a request waits for a leader, and for the response.
 pub(crate) const REQUEST_TIMEOUT: Duration = Duration::from_secs(10);
@@ -82,19 +83,23 @@ impl Proposer {
         &self,
         request: R,
     ) -> Result<R::Response, ApiError> {
-        match tokio::time::timeout(REQUEST_TIMEOUT, self.request_until_answered(request)).await {
-            Ok(answer) => answer,
-            Err(_) if self.node.log.disk_space().is_waited_for() => {
-                Err(no_answer("the disk of this node is full"))
-            }
-            Err(_) => Err(no_answer("there is no active controller")),
-        }
+        self.request_any(request.into()).await.map(R::response)
     }
 
-    async fn request_until_answered<R: ControllerRequest>(
-        &self,
-        request: R,
-    ) -> Result<R::Response, ApiError> {
+    fn request_any(&self, request: Request) -> BoxFuture<'_, Result<Response, ApiError>> {
+        Box::pin(async move {
+            match tokio::time::timeout(REQUEST_TIMEOUT, self.request_until_answered(request)).await
+            {
+                Ok(answer) => answer,
+                Err(_) if self.node.log.disk_space().is_waited_for() => {
+                    Err(no_answer("the disk of this node is full"))
+                }
+                Err(_) => Err(no_answer("there is no active controller")),
+            }
+        })
+    }
+
+    async fn request_until_answered(&self, request: Request) -> Result<Response, ApiError> {
         loop {
             let decided = match self.propose(&request).await {
                 Err(NotDecided::NotLeader) => self.forward(&request).await,
@@ -129,17 +134,23 @@ impl Proposer {
         }
     }
 
-    async fn forward<R: ControllerRequest>(&self, request: &R) -> Decided<R::Response> {
+    async fn forward(&self, request: &Request) -> Decided<Response> {
         let Some((id, member)) = self.node.leader() else { return Err(NotDecided::NotLeader) };
-        let request: Request = request.clone().into();
-        let peers = &self.node.peers;
+        let call = self.node.peers.call_and_parse(
+            id,
+            &member,
+            PeerApi::Request,
+            request,
+            REQUEST_TIMEOUT,
+            |bytes| request.parse_response(bytes),
+        );
         let called = tokio::select! {
             biased;
-            called = peers.call(id, &member, PeerApi::Request, &request, REQUEST_TIMEOUT) => called,
+            called = call => called,
             // A leader that is cut off does not respond.
             () = self.replaced(id) => return Err(NotDecided::Unknown),
         };
-        let decided: Result<Decided<R::Response>, Refusal> = match called {
+        let decided: Result<Decided<Response>, Refusal> = match called {
             Ok(answer) => answer,
             Err(PeerError::NoAnswer(_)) => return Err(NotDecided::Unknown),
             // Nothing was asked.
@@ -149,7 +160,7 @@ impl Proposer {
     }
 
     /// Decides `request` here, proposes the decision, and waits until it is committed and applied.
-    pub(crate) async fn propose<R: ControllerRequest>(&self, request: &R) -> Decided<R::Response> {
+    pub(crate) async fn propose(&self, request: &Request) -> Decided<Response> {
         let node = &self.node;
         let is_too_much = request.grows() && node.log.disk_space().is_short();
         loop {
@@ -243,11 +254,11 @@ impl Proposer {
     /// The response to `request` where the proposals up to `end` leave nothing to change. A
     /// proposal may still be lost, so that the request is decided again on what is applied. `None`
     /// where there is something to change then.
-    async fn decide_on_applied<R: ControllerRequest>(
+    async fn decide_on_applied(
         &self,
-        request: &R,
+        request: &Request,
         end: Offset,
-    ) -> Result<Option<(R::Response, Offset)>, NotDecided> {
+    ) -> Result<Option<(Response, Offset)>, NotDecided> {
         let applied = tokio::time::timeout(APPLY_TIMEOUT, self.node.applied(end)).await;
         applied.map_err(|_| NotDecided::NotLeader)?;
         let image = self.node.image();
@@ -255,11 +266,7 @@ impl Proposer {
         Ok(records.is_empty().then_some((answer, image.offset)))
     }
 
-    fn decide<R: ControllerRequest>(
-        &self,
-        request: &R,
-        image: &MetadataImage,
-    ) -> Decision<R::Response> {
+    fn decide(&self, request: &Request, image: &MetadataImage) -> Decision<Response> {
         let environment =
             Environment { fixed: &self.fixed, node: self.node.id, new_id: &*self.new_id };
         long_work::run(image.partition_count(), || request.decide(image, environment))

@@ -15,6 +15,8 @@ use serde::{Deserialize, Serialize};
 
 use crate::decisions::{self, Decision, Environment};
 use crate::image::{Endpoint, MetadataImage, PartitionId};
+use crate::network::messages::Decided;
+use crate::network::{Parsed, Refusal};
 use crate::request_types::{
     AlterPartitions, BalancerChange, BrokerEpoch, BrokerHeartbeat, BrokerHeartbeatResult,
     BrokerRegistration, ConfigAlteration, CreatedTopic, ElectionKind, FeatureUpdate, LogComparison,
@@ -22,27 +24,23 @@ use crate::request_types::{
     Reassignment, TieringChange, TokenChange, TopicRef, TrustChange, UserChange,
 };
 
+type Decide<R, T> = fn(&R, &MetadataImage, Environment<'_>) -> Decision<T>;
+
+fn parse_response<T: DeserializeOwned>(
+    bytes: &[u8],
+    wrap: fn(T) -> Response,
+) -> Parsed<Decided<Response>> {
+    let parsed: Result<Decided<T>, Refusal> = postcard::from_bytes(bytes)?;
+    Ok(parsed.map(|decided| decided.map(|(response, end)| (wrap(response), end))))
+}
+
 /// One kind of request.
-pub(crate) trait ControllerRequest: Clone + Into<Request> + Send + Sync {
+pub(crate) trait ControllerRequest: Into<Request> {
     /// The response once the decision is committed.
-    type Response: Serialize + DeserializeOwned + Send;
+    type Response;
 
-    /// Decides the request. That may happen again where another decision came first.
-    fn decide(
-        &self,
-        image: &MetadataImage,
-        environment: Environment<'_>,
-    ) -> Decision<Self::Response>;
-
-    /// Whether the decision makes the metadata larger. Then it is refused where the disk is full.
-    fn grows(&self) -> bool {
-        false
-    }
-
-    /// Whether the request may be decided twice, and so be retried after the leader was lost.
-    fn repeats(&self) -> bool {
-        false
-    }
+    /// Unwraps the response to a request of this kind.
+    fn response(response: Response) -> Self::Response;
 }
 
 macro_rules! requests {
@@ -61,24 +59,12 @@ macro_rules! requests {
             impl ControllerRequest for $name {
                 type Response = $answer;
 
-                fn decide(
-                    &self,
-                    image: &MetadataImage,
-                    environment: Environment<'_>,
-                ) -> Decision<$answer> {
-                    let decide: fn(&Self, &MetadataImage, Environment<'_>) -> Decision<$answer> =
-                        $decide;
-                    decide(self, image, environment)
+                fn response(response: Response) -> $answer {
+                    match response {
+                        Response::$name(response) => response,
+                        _ => unreachable!("a response is of the same kind as its request"),
+                    }
                 }
-
-                $(fn grows(&self) -> bool {
-                    let grows: fn(&Self) -> bool = $grows;
-                    grows(self)
-                })?
-
-                $(fn repeats(&self) -> bool {
-                    $repeats
-                })?
             }
 
             impl From<$name> for Request {
@@ -95,15 +81,56 @@ macro_rules! requests {
             $($(#[$doc])* $name($name),)*
         }
 
-        /// Runs `$run` with the request itself, of whatever kind.
-        macro_rules! with_request {
-            ($request:expr, $one:ident => $run:expr) => {
-                match $request {
-                    $($crate::requests::Request::$name($one) => $run,)*
-                }
-            };
+        /// The response to any request, so that the code that proposes and forwards requests is
+        /// compiled only once. Between members it has no number: the request determines its kind.
+        #[derive(Serialize)]
+        #[serde(untagged)]
+        pub(crate) enum Response {
+            $($name($answer),)*
         }
-        pub(crate) use with_request;
+
+        impl Request {
+            /// Decides the request. That may happen again where another decision came first.
+            pub(crate) fn decide(
+                &self,
+                image: &MetadataImage,
+                environment: Environment<'_>,
+            ) -> Decision<Response> {
+                match self {
+                    $(Self::$name(request) => {
+                        let decide: Decide<$name, $answer> = $decide;
+                        let Decision { records, answer } = decide(request, image, environment);
+                        Decision { records, answer: Response::$name(answer) }
+                    })*
+                }
+            }
+
+            /// Whether the decision makes the metadata larger. A full disk then refuses it.
+            pub(crate) fn grows(&self) -> bool {
+                match self {
+                    $($(Self::$name(request) => {
+                        let grows: fn(&$name) -> bool = $grows;
+                        grows(request)
+                    })?)*
+                    _ => false,
+                }
+            }
+
+            /// Whether the request may be decided twice, and so be retried after a lost leader.
+            pub(crate) fn repeats(&self) -> bool {
+                match self {
+                    $($(Self::$name(_) => $repeats,)?)*
+                    _ => false,
+                }
+            }
+
+            /// Parses what the leader has sent back for this request.
+            pub(crate) fn parse_response(&self, bytes: &[u8]) -> Parsed<Decided<Response>> {
+                match self {
+                    $(Self::$name(_) => parse_response(bytes, Response::$name),)*
+                }
+            }
+        }
     };
 }
 

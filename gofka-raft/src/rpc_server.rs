@@ -32,7 +32,7 @@ use crate::network::{Envelope, Refusal, answer, unpack};
 use crate::node::Node;
 use crate::propose::{Proposer, REQUEST_TIMEOUT};
 use crate::raft::{Types, node_of};
-use crate::requests::{ControllerRequest, Request, with_request};
+use crate::requests::Request;
 use crate::resignation;
 use crate::rollback::divergence::{self, DigestRequest};
 use crate::rollback::only_voter::{self, EntryDigest};
@@ -288,7 +288,7 @@ impl Services {
                 answer(&asked.map(|(from, asked)| self.election.would_vote(from, &asked)))
             }
             PeerApi::Request => match self.open::<Request>(body) {
-                Ok((_, request)) => with_request!(request, one => self.decided(&one).await),
+                Ok((_, request)) => self.decided(&request).await,
                 Err(refusal) => answer::<()>(&Err(refusal)),
             },
             PeerApi::Join => match self.open::<JoinRequest>(body) {
@@ -321,7 +321,7 @@ impl Services {
         }
     }
 
-    async fn decided<R: ControllerRequest>(&self, request: &R) -> Vec<u8> {
+    async fn decided(&self, request: &Request) -> Vec<u8> {
         // If this member is deposed, raft may never report the outcome of its proposals.
         let decided = tokio::time::timeout(REQUEST_TIMEOUT, self.proposer.propose(request)).await;
         answer(&Ok(decided.unwrap_or(Err(NotDecided::Unknown))))

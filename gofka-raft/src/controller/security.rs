@@ -36,7 +36,7 @@ impl Controller {
         if decisions::review_trust(&image, &members, now).records.is_empty() {
             return true;
         }
-        self.inner.proposer.propose(&ReviewTrust { members, now, seen }).await.is_ok()
+        self.inner.proposer.propose(&ReviewTrust { members, now, seen }.into()).await.is_ok()
     }
 
     /// An error if the member with this directory runs with another key than `key`. The node that

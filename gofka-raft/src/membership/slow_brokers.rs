@@ -87,7 +87,7 @@ async fn readmit(node: &Node, proposer: &Proposer) {
                 tracing::info!(%broker, "the network of a broker is quick again, so it may rejoin \
                                          the in-sync replicas");
                 // If this fails, the broker is still marked, and is measured again.
-                let _ = proposer.propose(&SetSlow { broker, epoch, partitions: None }).await;
+                let _ = proposer.propose(&SetSlow { broker, epoch, partitions: None }.into()).await;
             }
         }
         tokio::time::sleep(CHECK_PAUSE).await;
@@ -109,7 +109,7 @@ async fn check(node: &Node, proposer: &Proposer, broker: NodeId) {
         "the network of a broker has become too slow: removing it from the in-sync replicas, and \
          moving its leaderships to other brokers");
     let (epoch, partitions) = (BrokerEpoch(registered.epoch), Some(partitions));
-    if let Err(error) = proposer.propose(&SetSlow { broker, epoch, partitions }).await {
+    if let Err(error) = proposer.propose(&SetSlow { broker, epoch, partitions }.into()).await {
         tracing::warn!(%broker, ?error, "could not remove the slow broker from the ISRs");
     }
 }

@@ -39,6 +39,9 @@ pub(crate) use relocations::Relocations;
 
 type RpcError<E = openraft::error::Infallible> = RPCError<u64, Member, RaftError<u64, E>>;
 
+/// The result of parsing a response.
+pub(crate) type Parsed<T> = postcard::Result<Result<T, Refusal>>;
+
 /// Before raft tries again to reach a member that cannot be reached.
 const RETRY_PAUSE: Duration = Duration::from_millis(100);
 /// A response that takes longer holds the next heartbeat back.
@@ -174,6 +177,22 @@ impl Caller {
         message: &Q,
         limit: Duration,
     ) -> Result<Result<A, Refusal>, PeerError> {
+        self.call_and_parse(target, member, api, message, limit, |bytes| {
+            postcard::from_bytes(bytes)
+        })
+        .await
+    }
+
+    /// The same for a response whose type depends on the message.
+    pub(crate) async fn call_and_parse<Q: Serialize, A>(
+        &self,
+        target: NodeId,
+        member: &Member,
+        api: PeerApi,
+        message: &Q,
+        limit: Duration,
+        parse: impl FnOnce(&[u8]) -> Parsed<A>,
+    ) -> Result<Result<A, Refusal>, PeerError> {
         let address = self.relocations.address_of(member);
         if address.is_empty() {
             return Err(PeerError::Unreachable(format!("node {target} has no address")));
@@ -186,7 +205,7 @@ impl Caller {
             self.contacts.note_quick(target);
         }
         let answered: Result<Result<A, Refusal>, PeerError> = answered.and_then(|answer| {
-            postcard::from_bytes(&answer)
+            parse(&answer)
                 .map_err(|_| PeerError::NoAnswer("the response could not be parsed".to_owned()))
         });
         match &answered {
