@@ -13,6 +13,8 @@ mod tests;
 use std::sync::Arc;
 use std::time::Duration;
 
+use futures_util::FutureExt as _;
+use futures_util::future::BoxFuture;
 use gofka_core::config::broker_setting;
 use gofka_core::error::{ApiError, ErrorCode};
 use gofka_core::ids::NodeId;
@@ -80,12 +82,14 @@ impl std::fmt::Debug for Controller {
 
 impl Controller {
     /// Starts the member of the quorum on this node; done when its image is up to date.
-    pub async fn start(options: ControllerOptions) -> Result<Self, StartError> {
-        match Box::pin(Self::start_once(&options)).await {
-            // The next start drops the diverged log, and copies the leader's.
-            Err(StartError::Diverged(_)) => Box::pin(Self::start_once(&options)).await,
-            started => started,
-        }
+    pub fn start(options: ControllerOptions) -> BoxFuture<'static, Result<Self, StartError>> {
+        Box::pin(async move {
+            match Box::pin(Self::start_once(&options)).await {
+                // The next start drops the diverged log, and copies the leader's.
+                Err(StartError::Diverged(_)) => Box::pin(Self::start_once(&options)).await,
+                started => started,
+            }
+        })
     }
 
     async fn start_once(options: &ControllerOptions) -> Result<Self, StartError> {
@@ -268,40 +272,44 @@ impl Controller {
     }
 
     /// Returns the reason when raft has failed. The process should then end.
-    pub async fn failed(&self) -> String {
-        // Raft's core has the sender, and publishes these metrics only when they change.
-        let mut lives = self.inner.node.raft.server_metrics();
-        let divergence = self.inner.node.log.divergence();
-        tokio::select! {
-            () = async { while lives.changed().await.is_ok() {} } => {}
-            () = divergence.reported() => {}
-        }
-        if let Some(why) = divergence.reason() {
-            return why;
-        }
-        match &self.inner.node.raft.metrics().borrow().running_state {
-            Err(fatal) => fatal.to_string(),
-            Ok(()) => "Raft has stopped".to_owned(),
-        }
+    pub fn failed(&self) -> BoxFuture<'_, String> {
+        Box::pin(async move {
+            // Raft's core has the sender, and publishes these metrics only when they change.
+            let mut lives = self.inner.node.raft.server_metrics();
+            let divergence = self.inner.node.log.divergence();
+            tokio::select! {
+                () = async { while lives.changed().await.is_ok() {} } => {}
+                () = divergence.reported() => {}
+            }
+            if let Some(why) = divergence.reason() {
+                return why;
+            }
+            match &self.inner.node.raft.metrics().borrow().running_state {
+                Err(fatal) => fatal.to_string(),
+                Ok(()) => "Raft has stopped".to_owned(),
+            }
+        })
     }
 
     /// Stops; what was acknowledged is on disk already.
-    pub async fn shutdown(&self) {
-        self.inner.stop.cancel();
-        self.inner.tasks.close();
-        self.inner.tasks.wait().await;
-        let noted = witness::note_last_progress(&self.inner.node);
-        let _late = tokio::time::timeout(EVIDENCE_TIMEOUT, noted).await;
-        let Node { raft, log, .. } = &*self.inner.node;
-        log.disk_space().give_up();
-        if let Err(error) = raft.shutdown().await {
-            tracing::warn!(%error, "Raft did not stop cleanly");
-        }
-        let log = log.clone();
-        let stopped = tokio::task::spawn_blocking(move || log.stop());
-        if let Err(error) = stopped.await {
-            tracing::warn!(%error, "the metadata log did not stop cleanly");
-        }
+    pub fn shutdown(&self) -> BoxFuture<'_, ()> {
+        Box::pin(async move {
+            self.inner.stop.cancel();
+            self.inner.tasks.close();
+            self.inner.tasks.wait().await;
+            let noted = witness::note_last_progress(&self.inner.node);
+            let _late = tokio::time::timeout(EVIDENCE_TIMEOUT, noted).await;
+            let Node { raft, log, .. } = &*self.inner.node;
+            log.disk_space().give_up();
+            if let Err(error) = raft.shutdown().await {
+                tracing::warn!(%error, "Raft did not stop cleanly");
+            }
+            let log = log.clone();
+            let stopped = tokio::task::spawn_blocking(move || log.stop());
+            if let Err(error) = stopped.await {
+                tracing::warn!(%error, "the metadata log did not stop cleanly");
+            }
+        })
     }
 }
 
@@ -344,6 +352,12 @@ impl Inner {
         }
     }
 
+    fn spawn(&self, task: impl Future + Send + 'static) {
+        // With a box, tokio's task code is compiled once.
+        let task = task.map(drop).boxed();
+        self.tasks.spawn(self.stop.clone().run_until_cancelled_owned(task));
+    }
+
     /// Starts the tasks that run until [`Controller::shutdown`].
     fn run_tasks(&self, options: &ControllerOptions) {
         let leader_tasks = LeaderTasks {
@@ -359,23 +373,22 @@ impl Inner {
             .number(broker_setting::METADATA_LOG_MAX_RECORD_BYTES_BETWEEN_SNAPSHOTS)
             .unwrap_or(u64::MAX);
         let snapshots = snapshots::run(self.node.clone(), snapshot_bytes);
-        let stop = || self.stop.clone();
         let announcer = || self.announcer.clone();
-        self.tasks.spawn(stop().run_until_cancelled_owned(self.election.clone().run()));
-        self.tasks.spawn(stop().run_until_cancelled_owned(leader_tasks.run()));
-        self.tasks.spawn(stop().run_until_cancelled_owned(resignation::run(self.node.clone())));
-        self.tasks.spawn(stop().run_until_cancelled_owned(announcer().announce_leader()));
-        self.tasks.spawn(stop().run_until_cancelled_owned(announcer().search_members()));
+        self.spawn(self.election.clone().run());
+        self.spawn(leader_tasks.run());
+        self.spawn(resignation::run(self.node.clone()));
+        self.spawn(announcer().announce_leader());
+        self.spawn(announcer().search_members());
         let (voters, seeds) = (self.quorum.voters.clone(), options.seeds.clone());
         let locator = Locator { node: self.node.clone(), voters, announcer: announcer(), seeds };
-        self.tasks.spawn(stop().run_until_cancelled_owned(locator.run()));
-        self.tasks.spawn(stop().run_until_cancelled_owned(snapshots));
+        self.spawn(locator.run());
+        self.spawn(snapshots);
         let node = || self.node.clone();
         let feature = feature::finalize(node(), self.proposer.clone());
-        self.tasks.spawn(stop().run_until_cancelled_owned(feature));
+        self.spawn(feature);
         let slow_brokers = slow_brokers::run(node(), self.proposer.clone());
-        self.tasks.spawn(stop().run_until_cancelled_owned(slow_brokers));
-        self.tasks.spawn(stop().run_until_cancelled_owned(witness::run(node())));
-        self.tasks.spawn(stop().run_until_cancelled_owned(divergence::run(node())));
+        self.spawn(slow_brokers);
+        self.spawn(witness::run(node()));
+        self.spawn(divergence::run(node()));
     }
 }

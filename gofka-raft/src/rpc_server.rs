@@ -11,6 +11,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 
 use arc_swap::ArcSwapOption;
 use bytes::Bytes;
+use futures_util::future::BoxFuture;
 use gofka_core::ids::{NodeId, Uuid};
 use openraft::error::{InstallSnapshotError, RaftError};
 use openraft::raft::{
@@ -250,25 +251,27 @@ impl RpcServer {
     }
 
     /// The response to the next message on `connection`.
-    pub async fn answer(
-        &self,
+    pub fn answer<'a>(
+        &'a self,
         api: PeerApi,
         body: Bytes,
-        connection: &mut PeerConnection,
-    ) -> Vec<u8> {
-        if is_for_another(self.directory, &body) {
-            self.note_sought(connection.ends.peer.ip());
-        }
-        if let Some(services) = self.services.load_full() {
-            return services.answer(api, &body, connection).await;
-        }
-        if api == PeerApi::Greet {
-            let greeting =
-                Handshake::of(self.directory, self.process, self.place.clone(), self.is_open);
-            let is_founding = self.is_founding.load(Ordering::SeqCst);
-            return answer(&Ok(Handshake { is_founding, ..greeting }));
-        }
-        answer::<()>(&Err(Refusal::NotReady))
+        connection: &'a mut PeerConnection,
+    ) -> BoxFuture<'a, Vec<u8>> {
+        Box::pin(async move {
+            if is_for_another(self.directory, &body) {
+                self.note_sought(connection.ends.peer.ip());
+            }
+            if let Some(services) = self.services.load_full() {
+                return services.answer(api, &body, connection).await;
+            }
+            if api == PeerApi::Greet {
+                let greeting =
+                    Handshake::of(self.directory, self.process, self.place.clone(), self.is_open);
+                let is_founding = self.is_founding.load(Ordering::SeqCst);
+                return answer(&Ok(Handshake { is_founding, ..greeting }));
+            }
+            answer::<()>(&Err(Refusal::NotReady))
+        })
     }
 }
 

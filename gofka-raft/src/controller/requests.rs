@@ -1,6 +1,7 @@
 //! The server's requests to the metadata quorum, one method each. The active controller decides. On
 //! return, this member's image includes the result.
 
+use futures_util::future::BoxFuture;
 use gofka_auth::authorizer::{Acl, AclFilter};
 use gofka_core::error::{ApiError, ErrorCode};
 use gofka_core::ids::{
@@ -147,21 +148,23 @@ impl Controller {
     }
 
     /// Registers this node's broker, once its clock is right.
-    pub async fn register_broker(
+    pub fn register_broker(
         &self,
         registration: BrokerRegistration,
-    ) -> Result<BrokerEpoch, ApiError> {
-        wait_for_right_clock(&self.inner.node).await;
-        match self.request(RegisterBroker { registration: registration.clone() }).await? {
-            // The quorum admits one process for each id, so the other broker is this node's earlier
-            // process, whose log directories are gone. A new controller would never fence it,
-            // because this process responds in its place.
-            Err(ApiError { code: ErrorCode::DuplicateBrokerRegistration, .. }) => {
-                self.request(FenceBroker { broker: registration.id }).await?;
-                self.request(RegisterBroker { registration }).await?
+    ) -> BoxFuture<'_, Result<BrokerEpoch, ApiError>> {
+        Box::pin(async move {
+            wait_for_right_clock(&self.inner.node).await;
+            match self.request(RegisterBroker { registration: registration.clone() }).await? {
+                // The quorum admits one process for each id, so the other broker is this node's earlier
+                // process, whose log directories are gone. A new controller would never fence it,
+                // because this process responds in its place.
+                Err(ApiError { code: ErrorCode::DuplicateBrokerRegistration, .. }) => {
+                    self.request(FenceBroker { broker: registration.id }).await?;
+                    self.request(RegisterBroker { registration }).await?
+                }
+                registered => registered,
             }
-            registered => registered,
-        }
+        })
     }
 
     /// Changes where this node's broker is reached.
@@ -255,9 +258,14 @@ impl Controller {
     }
 
     /// Whether [`Controller::update_features`] would accept `updates`, as the cluster is now.
-    pub async fn check_features(&self, updates: &[FeatureUpdate]) -> Result<(), ApiError> {
-        self.refresh().await?;
-        decisions::update_features(&self.image(), updates).answer
+    pub fn check_features<'a>(
+        &'a self,
+        updates: &'a [FeatureUpdate],
+    ) -> BoxFuture<'a, Result<(), ApiError>> {
+        Box::pin(async move {
+            self.refresh().await?;
+            decisions::update_features(&self.image(), updates).answer
+        })
     }
 
     /// Sets levels of features, all or none. Each is named once.
@@ -270,27 +278,31 @@ impl Controller {
     }
 
     /// How the quorum stands.
-    pub async fn quorum(&self) -> Result<QuorumView, ApiError> {
-        self.inner.quorum.request(QuorumRequest::Describe).await
+    pub fn quorum(&self) -> BoxFuture<'_, Result<QuorumView, ApiError>> {
+        Box::pin(async move { self.inner.quorum.request(QuorumRequest::Describe).await })
     }
 
     /// Adds or removes a voter.
-    pub async fn change_voter(&self, change: VoterChange) -> Result<(), ApiError> {
-        self.inner.quorum.request(QuorumRequest::Change(change)).await.map(|_| ())
+    pub fn change_voter(&self, change: VoterChange) -> BoxFuture<'_, Result<(), ApiError>> {
+        Box::pin(async move {
+            self.inner.quorum.request(QuorumRequest::Change(change)).await.map(|_| ())
+        })
     }
 
     /// Unregisters a broker permanently. If its process has ended, it also stops being a voter: its
     /// vote would count forever, and no other member could replace it.
-    pub async fn unregister_broker(&self, broker: NodeId) -> Result<(), ApiError> {
-        let is_member = |member: Member| member.role != MemberRole::Controller;
-        match self.request(UnregisterBroker { broker }).await? {
-            // The vote may still be there after an earlier try.
-            Err(error)
-                if error.code == ErrorCode::BrokerIdNotRegistered
-                    && self.inner.node.member(broker).is_some_and(is_member) => {}
-            unregistered => unregistered?,
-        }
-        self.inner.quorum.request(QuorumRequest::Forget(broker)).await.map(|_| ())
+    pub fn unregister_broker(&self, broker: NodeId) -> BoxFuture<'_, Result<(), ApiError>> {
+        Box::pin(async move {
+            let is_member = |member: Member| member.role != MemberRole::Controller;
+            match self.request(UnregisterBroker { broker }).await? {
+                // The vote may still be there after an earlier try.
+                Err(error)
+                    if error.code == ErrorCode::BrokerIdNotRegistered
+                        && self.inner.node.member(broker).is_some_and(is_member) => {}
+                unregistered => unregistered?,
+            }
+            self.inner.quorum.request(QuorumRequest::Forget(broker)).await.map(|_| ())
+        })
     }
 
     /// Forgets a controller whose process has ended, with its vote.
@@ -318,8 +330,10 @@ impl Controller {
 
     /// Waits until the image here names no broker as serving whose process has just ended, if
     /// another broker takes over soon.
-    pub async fn notice_dead_brokers(&self) {
-        self.inner.dead_brokers.wait_until_replaced().await;
+    pub fn notice_dead_brokers(&self) -> BoxFuture<'_, ()> {
+        Box::pin(async move {
+            self.inner.dead_brokers.wait_until_replaced().await;
+        })
     }
 }
 

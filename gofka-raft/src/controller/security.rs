@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 
+use futures_util::future::BoxFuture;
 use gofka_core::error::{ApiError, ErrorCode};
 use gofka_core::ids::{NodeId, Uuid};
 use openraft::ServerState;
@@ -24,38 +25,43 @@ impl Controller {
 
     /// If this member leads: revokes nodes that are no longer members, and takes the next step
     /// towards TLS. Returns whether nothing is left to do for now.
-    pub async fn review_trust(&self) -> bool {
-        let node = &self.inner.node;
-        if node.raft.server_metrics().borrow().state != ServerState::Leader {
-            return true;
-        }
-        // The image comes first: a node that it knows as a member is among the members then.
-        let image = node.image();
-        let members: Vec<Uuid> = self.directories().into_values().collect();
-        let (now, seen) = ((node.clock)().wall, image.offset);
-        if decisions::review_trust(&image, &members, now).records.is_empty() {
-            return true;
-        }
-        self.inner.proposer.propose(&ReviewTrust { members, now, seen }.into()).await.is_ok()
+    pub fn review_trust(&self) -> BoxFuture<'_, bool> {
+        Box::pin(async move {
+            let node = &self.inner.node;
+            if node.raft.server_metrics().borrow().state != ServerState::Leader {
+                return true;
+            }
+            // The image comes first: a node that it knows as a member is among the members then.
+            let image = node.image();
+            let members: Vec<Uuid> = self.directories().into_values().collect();
+            let (now, seen) = ((node.clock)().wall, image.offset);
+            if decisions::review_trust(&image, &members, now).records.is_empty() {
+                return true;
+            }
+            self.inner.proposer.propose(&ReviewTrust { members, now, seen }.into()).await.is_ok()
+        })
     }
 
     /// An error if the member with this directory runs with another key than `key`. The node that
     /// asks for a certificate for `key` then runs on a copy of that directory.
-    pub async fn check_not_running(
-        &self,
+    pub fn check_not_running<'a>(
+        &'a self,
         directory: Uuid,
-        key: &Fingerprint,
-    ) -> Result<(), NotAdmitted> {
-        let node = &self.inner.node;
-        let has_other_key = node.image().trust.node_of(directory).is_some_and(|(it, _)| it != key);
-        let member = node.members().into_iter().find(|(_, it)| it.directory == directory);
-        match member.filter(|_| has_other_key) {
-            // A node that has lost its key cannot respond, because the call uses TLS.
-            Some((id, member)) if id == node.id || node.is_alive(id, &member).await => {
-                Err(is_copied(&member.address))
+        key: &'a Fingerprint,
+    ) -> BoxFuture<'a, Result<(), NotAdmitted>> {
+        Box::pin(async move {
+            let node = &self.inner.node;
+            let has_other_key =
+                node.image().trust.node_of(directory).is_some_and(|(it, _)| it != key);
+            let member = node.members().into_iter().find(|(_, it)| it.directory == directory);
+            match member.filter(|_| has_other_key) {
+                // A node that has lost its key cannot respond, because the call uses TLS.
+                Some((id, member)) if id == node.id || node.is_alive(id, &member).await => {
+                    Err(is_copied(&member.address))
+                }
+                _ => Ok(()),
             }
-            _ => Ok(()),
-        }
+        })
     }
 
     /// The id of each member's directory.

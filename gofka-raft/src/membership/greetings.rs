@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
+use futures_util::future::BoxFuture;
 use futures_util::future::join_all;
 use gofka_core::ids::NodeId;
 
@@ -14,13 +15,26 @@ const LIMIT: Duration = Duration::from_secs(1);
 
 impl Controller {
     /// The version of each member that responds; `None` if its release does not report it.
-    pub async fn versions(&self) -> BTreeMap<NodeId, Option<String>> {
-        self.greetings().await.into_iter().map(|(id, greeting)| (id, greeting.version)).collect()
+    pub fn versions(&self) -> BoxFuture<'_, BTreeMap<NodeId, Option<String>>> {
+        Box::pin(async move {
+            self.greetings()
+                .await
+                .into_iter()
+                .map(|(id, greeting)| (id, greeting.version))
+                .collect()
+        })
     }
 
     /// The members that respond, and that other machines reach without a secret.
-    pub async fn open_members(&self) -> Vec<NodeId> {
-        self.greetings().await.into_iter().filter(|(_, it)| it.is_open).map(|(id, _)| id).collect()
+    pub fn open_members(&self) -> BoxFuture<'_, Vec<NodeId>> {
+        Box::pin(async move {
+            self.greetings()
+                .await
+                .into_iter()
+                .filter(|(_, it)| it.is_open)
+                .map(|(id, _)| id)
+                .collect()
+        })
     }
 
     async fn greetings(&self) -> BTreeMap<NodeId, Handshake> {
