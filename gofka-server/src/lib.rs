@@ -32,6 +32,7 @@ mod restore;
 pub mod security;
 pub mod share;
 pub mod state;
+pub mod tasks;
 pub mod telemetry;
 pub mod tiered;
 pub mod trace;

@@ -12,8 +12,8 @@ use tokio::task::JoinHandle;
 use super::options::ConnectionTexts;
 use super::tls_listener;
 use crate::net::{ConnectionLimits, ListenerControl};
-use crate::partition::blocking;
 use crate::state::Broker;
+use crate::tasks::blocking;
 
 /// The limits of connections in force, and the settings that they were made from.
 #[derive(Debug)]

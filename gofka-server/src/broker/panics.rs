@@ -29,7 +29,7 @@ mod tests {
     use std::process::Command;
 
     use super::*;
-    use crate::partition::blocking;
+    use crate::tasks::blocking;
 
     const CASE: &str = "PANIC_CASE";
 

@@ -8,8 +8,8 @@ use std::sync::Arc;
 use tokio::task::JoinHandle;
 
 use super::state_metrics;
-use crate::partition::blocking;
 use crate::state::Broker;
+use crate::tasks::blocking;
 use crate::trace::History;
 
 /// For every so many offsets that groups have here, their lag is found one sample less often.

@@ -22,8 +22,9 @@ use super::disk_report;
 use super::internal::keys::DISK_REPORT;
 use crate::clock::Clock;
 use crate::coordinator::CoordinatorOptions;
-use crate::partition::{Partitions, blocking};
+use crate::partition::Partitions;
 use crate::replication::Links;
+use crate::tasks::blocking;
 
 const REPORT_TIMEOUT: Duration = Duration::from_secs(10);
 /// How often a draining node is checked, and a failed request is sent again.

@@ -4,7 +4,8 @@ use gofka_balance::DiskSpace;
 use gofka_raft::balancer::DiskReport;
 use gofka_storage::DirDescription;
 
-use crate::partition::{Partitions, blocking};
+use crate::partition::Partitions;
+use crate::tasks::blocking;
 
 /// The report of this broker. The sizes come from the file system, on a blocking thread.
 pub(super) async fn of(partitions: &Partitions) -> DiskReport {

@@ -14,12 +14,12 @@ use gofka_core::ids::NodeId;
 use gofka_raft::{BrokerEpoch, BrokerHeartbeat, BrokerHeartbeatResult, Controller, MetadataImage};
 use tokio::sync::watch;
 use tokio_util::sync::CancellationToken;
-use tokio_util::task::TaskTracker;
 
 use super::balancer::Balancer;
 use super::log_comparison::LogCollector;
 use super::slow_link;
 use crate::partition::Partitions;
+use crate::tasks::Tasks;
 
 /// For others to take over what this broker leads.
 const LEAVE_LIMIT: Duration = Duration::from_secs(10);
@@ -39,13 +39,13 @@ pub struct Lifecycle {
     node: NodeId,
     epoch: BrokerEpoch,
     stop: CancellationToken,
-    tasks: TaskTracker,
+    tasks: Tasks,
 }
 
 impl Lifecycle {
     /// Goes into service with `partitions`, and sees to it that it stays.
     pub fn serve(controller: Controller, epoch: BrokerEpoch, partitions: Partitions) -> Self {
-        let (stop, tasks) = (CancellationToken::new(), TaskTracker::new());
+        let (stop, tasks) = (CancellationToken::new(), Tasks::new());
         let node = controller.node();
         let lifecycle = Self { controller, node, epoch, stop, tasks };
         let asked = lifecycle.controller.clone();

@@ -14,16 +14,15 @@ use gofka_core::security::EXPOSED_CA_KEY;
 use gofka_raft::image::trust::{CertificateAuthority, Encryption, Fingerprint, Installed, Trust};
 use gofka_raft::{Controller, MetadataImage, TrustChange};
 use tokio_util::sync::CancellationToken;
-use tokio_util::task::TaskTracker;
 
 use super::internal::Calls;
 use crate::clock::Clock;
 use crate::config::ServerConfig;
-use crate::partition::blocking;
 use crate::security::trust::certificates::{PrivateKey, RENEW_AHEAD_MS};
 use crate::security::trust::keyring::{Credentials, Keyring};
 use crate::security::trust::names;
 use crate::security::trust::server_certificate::ServerCertificate;
+use crate::tasks::{Tasks, blocking};
 
 /// Operators set the level of these lines with the logger `gofka_server.security`.
 const TARGET: &str = "gofka_server::security::trust::keeper";
@@ -49,7 +48,7 @@ struct Shared {
     /// Looked up once there is a CA.
     names: OnceLock<Vec<String>>,
     stop: CancellationToken,
-    tasks: TaskTracker,
+    tasks: Tasks,
 }
 
 impl TrustKeeper {
@@ -61,7 +60,7 @@ impl TrustKeeper {
         config: Arc<ServerConfig>,
         clock: Clock,
     ) -> Self {
-        let (stop, tasks, names) = (CancellationToken::new(), TaskTracker::new(), OnceLock::new());
+        let (stop, tasks, names) = (CancellationToken::new(), Tasks::new(), OnceLock::new());
         tasks.spawn(certificate.clone().follow(clock, stop.clone()));
         let shared =
             Arc::new(Shared { controller, calls, certificate, config, clock, names, stop, tasks });

@@ -12,7 +12,8 @@ use gofka_core::ids::Offset;
 use gofka_core::record::{Batch, split};
 
 use super::coordinator_type::CoordinatorType;
-use crate::partition::{Isolation, Partition, ReadRequest, blocking};
+use crate::partition::{Isolation, Partition, ReadRequest};
+use crate::tasks::blocking;
 
 const READ_BYTES: usize = 4 << 20;
 /// The pause before a log that is being repaired is read again.

@@ -30,28 +30,27 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicI32, Ordering};
 
+use coordinator_type::CoordinatorType;
 use gofka_core::config::StaticConfig;
 use gofka_core::error::ErrorCode;
 use gofka_core::ids::{NodeId, Offset, PartitionIndex};
 use gofka_core::time::Now;
 use gofka_raft::{Controller, MetadataImage};
-use parking_lot::RwLock;
-use tokio::sync::Notify;
-use tokio_util::sync::CancellationToken;
-use tokio_util::task::TaskTracker;
-
-use coordinator_type::CoordinatorType;
 pub use groups::{Change, GroupCoordinator, GroupMetrics, PendingGroupReply, View, Watch};
+use parking_lot::RwLock;
 pub use pending::Pending;
 pub use schemas::{SchemaCoordinator, SchemaLeader};
 use shard::{ShardRuntime, Shared};
 use shard_timers::ShardTimers;
 pub use shares::ShareCoordinator;
+use tokio::sync::Notify;
+use tokio_util::sync::CancellationToken;
 pub use transactions::{Excluded, TransactionCoordinator};
 
 use crate::clock::Clock;
 use crate::metrics::Metrics;
 use crate::partition::Partitions;
+use crate::tasks::Tasks;
 
 /// What a coordinator is started with.
 #[derive(Clone, Debug)]
@@ -113,7 +112,7 @@ impl<C: CoordinatorType> Coordinator<C> {
             timers: ShardTimers::default(),
             reload: Notify::new(),
             stop: CancellationToken::new(),
-            tasks: TaskTracker::new(),
+            tasks: Tasks::new(),
         };
         let coordinator = Self {
             inner: Arc::new(Inner {

@@ -14,7 +14,6 @@ use gofka_storage::VerificationGuard;
 use parking_lot::Mutex;
 use tokio::sync::{Notify, oneshot};
 use tokio_util::sync::CancellationToken;
-use tokio_util::task::TaskTracker;
 
 use super::coordinator_type::CoordinatorType;
 use super::partition_log::PartitionLog;
@@ -22,6 +21,7 @@ use super::pending::{Pending, coordinator_error};
 use super::settings::TopicSettings;
 use super::shard_timers::ShardTimers;
 use crate::partition::{Appended, Ended, Partition};
+use crate::tasks::Tasks;
 
 /// What shards share with their coordinator.
 #[derive(Debug)]
@@ -32,7 +32,7 @@ pub(super) struct Shared<C: CoordinatorType> {
     /// A shard failed and has to be loaded again.
     pub(super) reload: Notify,
     pub(super) stop: CancellationToken,
-    pub(super) tasks: TaskTracker,
+    pub(super) tasks: Tasks,
 }
 
 /// A shard: one partition of the coordinator's topic, in one term of its leader.

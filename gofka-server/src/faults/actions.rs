@@ -12,8 +12,9 @@ use gofka_groups::group::command::Disruption;
 use gofka_groups::group::{self, GroupId};
 
 use super::leader_moves;
-use crate::partition::{Cleanup, blocking};
+use crate::partition::Cleanup;
 use crate::state::Broker;
+use crate::tasks::blocking;
 
 /// How often a starting node checks whether it is ready.
 const READY_INTERVAL: Duration = Duration::from_millis(2);

@@ -34,11 +34,6 @@ use axum::routing::get;
 use gofka_core::containment::contain_future;
 use gofka_core::user_messages;
 use gofka_tls::listener::TlsConfig;
-
-use crate::audit::SUM_UP_EVERY;
-use crate::config::PortChoice;
-use crate::metrics::Metrics;
-use crate::partition::blocking;
 pub use guard::Guard;
 pub use health::{Component, Health, Status};
 pub use kafka_listeners::KafkaListeners;
@@ -47,6 +42,11 @@ pub(crate) use registry::PREFIX as REGISTRY_PREFIX;
 pub use registry::Registry;
 pub use tls::Peer;
 use tls::{Accepted, CurrentTls, PortTls, WithTls};
+
+use crate::audit::SUM_UP_EVERY;
+use crate::config::PortChoice;
+use crate::metrics::Metrics;
+use crate::tasks::blocking;
 
 /// How many ports after a default one are tried.
 const PORTS_TRIED: u16 = 100;

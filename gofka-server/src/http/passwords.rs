@@ -14,7 +14,7 @@ use parking_lot::RwLock;
 use tokio::sync::Semaphore;
 use uuid::Uuid;
 
-use crate::partition::blocking;
+use crate::tasks::blocking;
 
 /// The verified passwords of one node, at most one for each user.
 pub(super) struct Passwords {

@@ -20,7 +20,6 @@ use socket2::SockRef;
 use tokio::net::{TcpListener, TcpStream};
 use tokio::runtime::Handle;
 use tokio_util::sync::CancellationToken;
-use tokio_util::task::TaskTracker;
 
 use super::kafka_clients;
 use super::shared_tasks::SharedTasks;
@@ -41,6 +40,7 @@ use crate::replication::stream::{self, Opening};
 use crate::security::trust::certificates::MEMBER_NAME;
 use crate::security::trust::keyring::Keyring;
 use crate::state::Broker;
+use crate::tasks::Tasks;
 use crate::transport::{
     ConnectionPool, Duplex, HandshakePace, LogLimiter, MemoryBudget, Slot, TlsStream, send_parts,
 };
@@ -105,7 +105,7 @@ enum Caller {
 #[derive(Debug)]
 pub struct InternalServer {
     stop: CancellationToken,
-    tasks: TaskTracker,
+    tasks: Tasks,
 }
 
 struct Shared {
@@ -120,7 +120,7 @@ struct Shared {
     /// The runtime of requests.
     requests: Handle,
     stop: CancellationToken,
-    tasks: TaskTracker,
+    tasks: Tasks,
 }
 
 impl InternalServer {
@@ -135,7 +135,7 @@ impl InternalServer {
         let requests = Handle::current();
         let _entered = quorum.handle().enter();
         let listener = TcpListener::from_std(listener)?;
-        let (stop, tasks) = (CancellationToken::new(), TaskTracker::new());
+        let (stop, tasks) = (CancellationToken::new(), Tasks::new());
         let info = ListenerInfo { name: "INTERNAL".to_owned(), kind: ListenerKind::Internal };
         let shared = Arc::new(Shared {
             secret,

@@ -18,7 +18,8 @@ use futures_util::{FutureExt, StreamExt};
 use parking_lot::Mutex;
 use tokio::sync::{mpsc, oneshot};
 use tokio_util::sync::CancellationToken;
-use tokio_util::task::TaskTracker;
+
+use crate::tasks::Tasks;
 
 /// How often a task polls its futures before it lets other tasks run.
 const ROUNDS_MAX: usize = 8;
@@ -27,14 +28,14 @@ type Job = BoxFuture<'static, ()>;
 
 /// The tasks. They end when `stop` is cancelled.
 pub(super) struct SharedTasks {
-    tracker: TaskTracker,
+    tracker: Tasks,
     stop: CancellationToken,
     /// The way to each task. Each of its futures holds a clone, so the clones count them.
     tasks: Mutex<Vec<mpsc::Sender<Job>>>,
 }
 
 impl SharedTasks {
-    pub(super) fn new(tracker: TaskTracker, stop: CancellationToken) -> Self {
+    pub(super) fn new(tracker: Tasks, stop: CancellationToken) -> Self {
         Self { tracker, stop, tasks: Mutex::default() }
     }
 
@@ -117,14 +118,14 @@ mod tests {
 
     #[tokio::test]
     async fn futures_on_one_task_wait_for_each_other_and_end_separately() {
-        let (tracker, stop) = (TaskTracker::new(), CancellationToken::new());
+        let (tracker, stop) = (Tasks::new(), CancellationToken::new());
         let tasks = SharedTasks::new(tracker.clone(), stop.clone());
         let (sender, receiver) = oneshot::channel();
         let panics = tasks.run(async { std::panic::resume_unwind(Box::new(())) });
         let results: (_, Option<()>, _) =
             tokio::join!(tasks.run(receiver), panics, tasks.run(async { sender.send(7) }));
         assert_eq!(results, (Some(Ok(7)), None, Some(Ok(()))));
-        assert_eq!(tracker.len(), 1);
+        assert_eq!(tracker.count(), 1);
 
         let (sender, receiver) = oneshot::channel::<()>();
         let abandoned = tasks.run(async move {

@@ -22,7 +22,8 @@ use super::fetch_request::{Assigned, Assignment, Partitions};
 use super::fetcher::{self, Backoff};
 use super::problem::Problem;
 use super::run::Run;
-use crate::partition::{Partition, blocking};
+use crate::partition::Partition;
+use crate::tasks::blocking;
 
 /// The least time between two Metadata requests.
 const REFRESH_GAP: Duration = Duration::from_millis(100);

@@ -13,7 +13,8 @@ use gofka_raft::{Controller, TieringChange};
 use gofka_storage::LogDirs;
 use parking_lot::Mutex;
 
-use crate::partition::{Partition, blocking};
+use crate::partition::Partition;
+use crate::tasks::blocking;
 
 /// A partition in one leader epoch.
 #[derive(Debug)]

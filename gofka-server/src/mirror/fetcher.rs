@@ -24,7 +24,7 @@ use super::problem::Problem;
 use super::run::Run;
 use super::source::{EARLIEST, LATEST, list_offsets};
 use crate::clock::timer_now;
-use crate::partition::blocking;
+use crate::tasks::blocking;
 
 const SHORT_DELAY: Duration = Duration::from_millis(100);
 const LONG_DELAY: Duration = Duration::from_secs(1);

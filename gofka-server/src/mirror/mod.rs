@@ -40,12 +40,12 @@ use gofka_raft::MetadataImage;
 use gofka_raft::decisions::no_such_mirror;
 use parking_lot::Mutex;
 use tokio_util::sync::CancellationToken;
-use tokio_util::task::TaskTracker;
 
 pub use self::options::MirrorOptions;
 use self::problem::Problem;
 use self::run::Run;
 use crate::metrics::MirrorMetrics;
+use crate::tasks::Tasks;
 
 /// The mirrors of the cluster, on one broker.
 #[derive(Clone, Debug)]
@@ -53,13 +53,13 @@ pub struct Mirrors {
     options: Arc<MirrorOptions>,
     runs: Arc<Mutex<BTreeMap<String, Arc<Run>>>>,
     stop: CancellationToken,
-    tasks: TaskTracker,
+    tasks: Tasks,
 }
 
 impl Mirrors {
     /// Starts and ends the tasks of each mirror as the metadata changes.
     pub fn start(options: MirrorOptions) -> Self {
-        let (stop, tasks) = (CancellationToken::new(), TaskTracker::new());
+        let (stop, tasks) = (CancellationToken::new(), Tasks::new());
         let mirrors = Self { options: Arc::new(options), runs: Arc::default(), stop, tasks };
         let (own, mut images) = (mirrors.clone(), mirrors.options.partitions.applied());
         mirrors.tasks.spawn(mirrors.stop.clone().run_until_cancelled_owned(async move {

@@ -16,11 +16,11 @@ use gofka_raft::image::PartitionId;
 use parking_lot::Mutex;
 use serde::{Deserialize, Serialize};
 use tokio_util::sync::CancellationToken;
-use tokio_util::task::TaskTracker;
 
 use super::copy::PartitionCopy;
 use super::options::MirrorOptions;
 use super::problem::Problem;
+use crate::tasks::Tasks;
 
 /// What the keeper has seen of the source.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
@@ -50,7 +50,7 @@ pub(super) struct Run {
     /// The connections of `gofka mirror verify` between its requests.
     pub(super) idle_client: Mutex<Option<Client>>,
     pub(super) stop: CancellationToken,
-    tasks: TaskTracker,
+    tasks: Tasks,
 }
 
 impl fmt::Debug for Run {
@@ -69,7 +69,7 @@ impl Run {
         options: Arc<MirrorOptions>,
         name: &str,
         definition: Definition,
-        (stop, tasks): (CancellationToken, TaskTracker),
+        (stop, tasks): (CancellationToken, Tasks),
     ) -> Self {
         let (known_brokers, rate, copies, sealed, kept, groups, idle_client) = Default::default();
         let name = name.to_owned();

@@ -10,7 +10,7 @@ use gofka_mirror::cut_over::seal;
 use super::copier::{Led, led};
 use super::copy::open_transactions;
 use super::run::Run;
-use crate::partition::blocking;
+use crate::tasks::blocking;
 
 const RETRY_PAUSE: Duration = Duration::from_millis(100);
 

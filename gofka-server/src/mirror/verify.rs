@@ -11,7 +11,7 @@ use gofka_mirror::verify::Page;
 use super::problem::Problem;
 use super::run::Run;
 use super::source::{EARLIEST, LATEST, list_offsets};
-use crate::partition::blocking;
+use crate::tasks::blocking;
 
 /// The client of the last request, if it still works, and the leader of `partition`.
 async fn locate(run: &Run, partition: &SourcePartition) -> Result<(Client, i32), Problem> {

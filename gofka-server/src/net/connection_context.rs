@@ -7,7 +7,6 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering::Relaxed};
 
 use tokio_util::sync::CancellationToken;
-use tokio_util::task::TaskTracker;
 
 use super::options::NetOptions;
 use super::quota::ConnectionQuota;
@@ -19,6 +18,7 @@ use crate::security::handshake_budget::HandshakeBudget;
 use crate::security::plain_access::PlainGate;
 use crate::security::policy;
 use crate::state::Broker;
+use crate::tasks::Tasks;
 use crate::transport::handshake_threads::HandshakeThreads;
 use crate::transport::{HandshakePace, LogLimiter, MemoryBudget};
 
@@ -47,7 +47,7 @@ pub(crate) struct ConnectionContext {
     pub(crate) aborting: CancellationToken,
     pub(crate) plain: PlainGate,
     /// The tasks of all listeners and connections. Shutdown waits for them.
-    pub(crate) tasks: TaskTracker,
+    pub(crate) tasks: Tasks,
     /// Finds the entry of an API key. Fault injection and tests have tables of their own.
     pub(crate) find: fn(i16) -> Option<&'static Entry>,
     connection_ids: AtomicU64,
@@ -71,7 +71,7 @@ impl ConnectionContext {
         let plain = PlainGate::new(&aborting);
         let image = broker.controller.image();
         plain.set(|is_local| policy::admits_anonymous(&broker.config, &image, is_local));
-        let (stopping, tasks) = (CancellationToken::new(), TaskTracker::new());
+        let (stopping, tasks) = (CancellationToken::new(), Tasks::new());
         for provider in options.providers.values() {
             let (provider, stopping) = (provider.clone(), stopping.clone());
             tasks.spawn(async move { stopping.run_until_cancelled(provider.follow()).await });

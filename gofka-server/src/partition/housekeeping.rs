@@ -11,10 +11,11 @@ use gofka_core::config::broker_setting;
 use gofka_storage::{CompactionRun, StorageError};
 use tokio::time::Instant;
 
-use super::partitions::{Partitions, blocking};
+use super::partitions::Partitions;
 use super::read::Isolation;
 use super::replica::Partition;
 use crate::clock::timer_now;
+use crate::tasks::blocking;
 
 /// How often free space is looked at beside the looks of appends: a producer that waits for room
 /// hears of it, and so does who watches the log.

@@ -50,7 +50,6 @@ pub use gofka_core::replica::Following;
 pub use isr_changes::{IsrChanges, Wanted};
 pub use kept_timer::KeptTimer;
 pub use map::{PartitionMap, TopicEntry};
-pub(crate) use partitions::blocking;
 pub use partitions::{Partitions, PartitionsOptions};
 pub use producer_ids::ProducerIds;
 pub use purgatory::{Delayed, DelayedGuard};

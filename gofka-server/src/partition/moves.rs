@@ -10,8 +10,9 @@ use gofka_core::error::ErrorCode;
 use gofka_core::ids::TopicPartition;
 use kafka_protocol::protocol::StrBytes;
 
-use super::partitions::{Partitions, blocking};
+use super::partitions::Partitions;
 use crate::clock::timer_now;
+use crate::tasks::blocking;
 
 const RATE: Setting<i64> = broker_setting::REPLICA_ALTER_LOG_DIRS_IO_MAX_BYTES_PER_SECOND;
 /// A stop and a new wish wait for a step.

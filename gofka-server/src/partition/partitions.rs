@@ -10,7 +10,6 @@ use std::time::Duration;
 
 use arc_swap::ArcSwap;
 use gofka_core::config::{Numeric, Setting, StaticConfig, broker_setting};
-use gofka_core::containment;
 use gofka_core::error::ErrorCode;
 use gofka_core::ids::{NodeId, Offset, PartitionIndex, ProducerId, TopicId, TopicPartition};
 use gofka_core::leader_lease::LeaderLease;
@@ -20,7 +19,6 @@ use gofka_raft::{MetadataImage, RemovedTopics, TopicImage};
 use gofka_storage::{Claim, DirNumbers, Log, LogDirs, StorageError};
 use tokio::sync::{Mutex, Notify, watch};
 use tokio_util::sync::CancellationToken;
-use tokio_util::task::TaskTracker;
 
 use super::apply_metadata::MetadataChange;
 use super::corrupt_records::CorruptRecords;
@@ -39,6 +37,7 @@ use super::unsettled::Unsettled;
 use super::unsynced::Unsynced;
 use crate::clock::Clock;
 use crate::metrics::Metrics;
+use crate::tasks::{Tasks, blocking};
 
 /// What the partitions are started with.
 #[derive(Clone, Debug)]
@@ -87,7 +86,7 @@ pub(super) struct Inner {
     /// By which this broker leads.
     lease: Arc<BrokerLease>,
     stop: CancellationToken,
-    tasks: TaskTracker,
+    tasks: Tasks,
     cleaner_throttle: Throttle,
     copied: ReplicationRates,
     /// Told when a log is to move to another directory.
@@ -136,7 +135,7 @@ impl Partitions {
             applied_images: watch::Sender::new(empty),
             lease: Arc::new(lease),
             stop: CancellationToken::new(),
-            tasks: TaskTracker::new(),
+            tasks: Tasks::new(),
             cleaner_throttle: Throttle::default(),
             copied: ReplicationRates::default(),
             moves: Notify::new(),
@@ -347,7 +346,7 @@ impl Partitions {
         &self.inner.unsynced
     }
 
-    pub(super) fn tasks(&self) -> (&TaskTracker, &CancellationToken) {
+    pub(super) fn tasks(&self) -> (&Tasks, &CancellationToken) {
         (&self.inner.tasks, &self.inner.stop)
     }
 
@@ -447,15 +446,5 @@ impl Inner {
     ) -> Arc<gofka_core::config::TopicConfig> {
         let options = &self.options;
         Arc::new(image.topic_config(topic.name.as_str(), options.node, &options.fixed))
-    }
-}
-
-/// Runs `work`, which blocks, on a thread for such work.
-pub(crate) async fn blocking<T: Send + 'static>(work: impl FnOnce() -> T + Send + 'static) -> T {
-    let is_contained = containment::is_contained();
-    let work = move || if is_contained { containment::contain(work) } else { work() };
-    match tokio::task::spawn_blocking(work).await {
-        Ok(result) => result,
-        Err(error) => std::panic::resume_unwind(error.into_panic()),
     }
 }

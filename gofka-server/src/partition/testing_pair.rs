@@ -8,7 +8,8 @@ use gofka_core::time::MonotonicMs;
 use gofka_raft::PartitionImage;
 
 use super::testing::{Fixture, NODE, NOW};
-use super::{Followed, Isolation, ReadRequest, blocking};
+use super::{Followed, Isolation, ReadRequest};
+use crate::tasks::blocking;
 
 pub(crate) const OTHER: NodeId = NodeId(2);
 pub(crate) const BOTH: [NodeId; 2] = [NODE, OTHER];

@@ -24,8 +24,8 @@ use crate::audit;
 use crate::clock::Clock;
 use crate::config::ServerConfig;
 use crate::coordinator::{Pending, SchemaCoordinator, SchemaLeader};
-use crate::partition::blocking;
 use crate::security::policy;
+use crate::tasks::blocking;
 
 /// The requests that parse or list schemas at the same time, beside one change.
 const COMPUTING_MAX: usize = 2;

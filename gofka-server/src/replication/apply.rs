@@ -7,7 +7,8 @@ use bytes::Bytes;
 use gofka_core::replica::LeaderResponse;
 
 use super::options::ReplicationOptions;
-use crate::partition::{Followed, Following, Partition, blocking};
+use crate::partition::{Followed, Following, Partition};
+use crate::tasks::blocking;
 
 /// More records than this are appended on a blocking thread.
 pub(super) const INLINE_BYTES_MAX: usize = 1 << 20;

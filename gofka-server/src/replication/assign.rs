@@ -11,13 +11,13 @@ use gofka_core::ids::{NodeId, TopicId};
 use gofka_raft::{ConfigResource, MetadataImage};
 use tokio::sync::watch;
 use tokio_util::sync::CancellationToken;
-use tokio_util::task::TaskTracker;
 
 use super::ReplicationOptions;
 use super::assigned::{Assigned, Follower, difference};
 use super::fetcher::Fetcher;
 use super::stream::{self, Handover};
 use crate::partition::TopicEntry;
+use crate::tasks::Tasks;
 
 /// One fetcher. Partitions whose records are synced before more is fetched keep no others waiting.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
@@ -28,7 +28,7 @@ struct Lane {
 }
 
 /// Assigns until it is stopped; the fetchers end with it.
-pub(super) async fn run(options: Arc<ReplicationOptions>, tasks: TaskTracker) {
+pub(super) async fn run(options: Arc<ReplicationOptions>, tasks: Tasks) {
     let mut images = options.partitions.applied();
     let mut lanes: HashMap<Lane, watch::Sender<Assigned>> = HashMap::new();
     let mut assignments = Assignments::default();
@@ -68,7 +68,7 @@ fn start(
     options: Arc<ReplicationOptions>,
     Lane { leader, syncs, .. }: Lane,
     assigned: watch::Receiver<Assigned>,
-    tasks: &TaskTracker,
+    tasks: &Tasks,
 ) {
     let (handover, ended) = (Arc::new(Handover::default()), CancellationToken::new());
     let stream = stream::follow(options.clone(), leader, handover.clone());

@@ -25,15 +25,14 @@ mod wire;
 
 use std::sync::Arc;
 
-use tokio_util::sync::CancellationToken;
-use tokio_util::task::TaskTracker;
-
-use crate::quorum_runtime::QuorumRuntime;
-
 pub use links::{Links, Reply, call_body};
 pub(crate) use options::COMMIT_NEWS_WAIT;
 pub use options::{ReplicationOptions, ReplicationSettings};
 pub use peer_lag::{Oldest, PeerLag, Reader};
+use tokio_util::sync::CancellationToken;
+
+use crate::quorum_runtime::QuorumRuntime;
+use crate::tasks::Tasks;
 
 /// The running tasks.
 #[derive(Debug)]
@@ -41,13 +40,13 @@ pub struct Replication {
     /// The lag of groups on partitions that only other brokers hold.
     pub peer_lag: Arc<PeerLag>,
     stop: CancellationToken,
-    tasks: TaskTracker,
+    tasks: Tasks,
 }
 
 impl Replication {
     /// Starts to follow. Needs a runtime.
     pub(crate) fn start(quorum: &QuorumRuntime, options: ReplicationOptions) -> Self {
-        let (stop, tasks) = (CancellationToken::new(), TaskTracker::new());
+        let (stop, tasks) = (CancellationToken::new(), Tasks::new());
         let options = Arc::new(options);
         let peer_lag: Arc<PeerLag> = Arc::default();
         let probe = || stalls::Probe::new(quorum.requests());

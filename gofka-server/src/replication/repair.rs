@@ -12,7 +12,8 @@ use gofka_core::record::{Batch, split};
 use gofka_storage::CorruptRange;
 
 use super::{ReplicationOptions, ReplicationSettings, wire};
-use crate::partition::{Partition, blocking};
+use crate::partition::Partition;
+use crate::tasks::blocking;
 
 /// The longest wait for the answer of another replica.
 const ANSWER_LIMIT: Duration = Duration::from_secs(10);

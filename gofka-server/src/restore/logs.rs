@@ -22,7 +22,7 @@ use gofka_tiered::tail::Tail;
 use gofka_tiered::{Block, Bucket, RemoteLog, StoreError};
 
 use super::backups::{REPAIR, RETRY_PAUSES};
-use crate::partition::blocking;
+use crate::tasks::blocking;
 use crate::tiered::{Snapshot, abort_markers, empty_batch};
 
 /// The partitions that are restored at the same time.

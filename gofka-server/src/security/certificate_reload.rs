@@ -13,7 +13,7 @@ use gofka_tls::listener::{Files, TlsConfig};
 use tokio_util::sync::CancellationToken;
 
 use crate::clock::Clock;
-use crate::partition::blocking;
+use crate::tasks::blocking;
 
 const LOOK_EVERY: Duration = Duration::from_secs(5);
 /// Files that could not be used are read again after this time, if they do not change before. The

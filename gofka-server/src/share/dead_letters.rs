@@ -21,8 +21,9 @@ use kafka_protocol::protocol::{Decodable, Request, StrBytes};
 use super::read::stored;
 use super::{LedShare, Shares};
 use crate::cluster::auto_creation;
-use crate::partition::{AppendOptions, Isolation, Partition, ReadRequest, blocking};
+use crate::partition::{AppendOptions, Isolation, Partition, ReadRequest};
 use crate::replication::call_body;
+use crate::tasks::blocking;
 
 /// Letters in one batch.
 const LETTERS_MAX: usize = 2_000;

@@ -15,7 +15,7 @@ use gofka_groups::share::{Operation, SharePartition, ShareSettings, ShareState, 
 
 use super::read::isolation;
 use super::{LedShare, Shares, dead_letters};
-use crate::partition::blocking;
+use crate::tasks::blocking;
 
 /// Before a load is tried again.
 const LOAD_PAUSE: Duration = Duration::from_millis(50);

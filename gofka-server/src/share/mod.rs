@@ -15,6 +15,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
+pub use delivery::Delivery;
 use gofka_core::config::{ConfigLayers, broker_setting};
 use gofka_core::error::{ApiError, ErrorCode};
 use gofka_core::ids::{LeaderEpoch, Offset, PartitionIndex, TopicId};
@@ -24,18 +25,16 @@ use gofka_groups::share::{
     ShareSessions, ShareSettings, ShareState, UNFINISHED_IN_ONE_RECORD,
 };
 use gofka_raft::{ConfigResource, MetadataImage, SHARE_FEATURE};
+pub use led::{LedShare, Receipt};
 use parking_lot::{MappedMutexGuard, Mutex, MutexGuard};
+pub use read::ShareFetchBudget;
 use tokio::sync::Semaphore;
 use tokio_util::sync::CancellationToken;
-use tokio_util::task::TaskTracker;
-
-pub use delivery::Delivery;
-pub use led::{LedShare, Receipt};
-pub use read::ShareFetchBudget;
 
 use crate::coordinator::{CoordinatorOptions, ShareCoordinator};
 use crate::partition::Partition;
 use crate::replication::Links;
+use crate::tasks::Tasks;
 
 /// Partitions in all sessions of a broker.
 const SESSION_PARTITIONS_MAX: usize = 1_000_000;
@@ -60,7 +59,7 @@ struct Inner {
     letter_writers: Semaphore,
     table: Mutex<Table>,
     stop: CancellationToken,
-    tasks: TaskTracker,
+    tasks: Tasks,
 }
 
 #[derive(Debug)]
@@ -96,7 +95,7 @@ impl Shares {
             options.partitions.number_now(broker_setting::GROUP_SHARE_MAX_SHARE_SESSIONS);
         let sessions = ShareSessions::new(sessions_max.unwrap_or(0), SESSION_PARTITIONS_MAX);
         let table = Mutex::new(Table { sessions, partitions: BTreeMap::new() });
-        let (stop, tasks) = (CancellationToken::new(), TaskTracker::new());
+        let (stop, tasks) = (CancellationToken::new(), Tasks::new());
         let letter_writers = Semaphore::new(LETTER_WRITERS_MAX);
         let inner = Inner { options, coordinator, links, letter_writers, table, stop, tasks };
         Self { inner: Arc::new(inner) }

@@ -18,7 +18,8 @@ use gofka_groups::share::{DueTimes, LogBatch, ShareSettings, Wanted};
 use gofka_storage::{AbortedTransaction, Records};
 
 use super::{Delivery, LedShare};
-use crate::partition::{Isolation, PartitionRead, ReadRequest, blocking};
+use crate::partition::{Isolation, PartitionRead, ReadRequest};
+use crate::tasks::blocking;
 use crate::transport::MemoryPermit;
 
 /// What is read at a time. Between these, as much as the wanted records took the last time.

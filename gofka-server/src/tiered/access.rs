@@ -18,7 +18,7 @@ use gofka_tiered::upload::Runtime;
 use super::connection::{Settings, location_in, url_of};
 use super::ownership::{self, Denied};
 use super::shared::Shared;
-use crate::partition::blocking;
+use crate::tasks::blocking;
 
 /// How often files with credentials are read, and a store that has failed is tried.
 const CHECK_INTERVAL: Duration = Duration::from_secs(5);

@@ -15,7 +15,8 @@ use gofka_tiered::layout::PartitionId;
 use super::commits;
 use super::shared::Shared;
 use super::snapshot::{Snapshot, abort_markers, empty_batch};
-use crate::partition::{Partition, blocking};
+use crate::partition::Partition;
+use crate::tasks::blocking;
 
 /// The partitions that one broker fills at the same time.
 const FILLS_MAX: usize = 4;

@@ -21,15 +21,15 @@ use parking_lot::Mutex;
 use sha2::{Digest, Sha256};
 use tokio::sync::{Semaphore, mpsc, oneshot, watch};
 use tokio_util::sync::CancellationToken;
-use tokio_util::task::TaskTracker;
 
 use super::connection::Connection;
 use super::state::{Jobs, Keeping, Latest, OpenCut, Ownership, Progress, Scrubbed};
 use crate::clock::Clock;
 use crate::config::ServerConfig;
 use crate::coordinator::TransactionCoordinator;
-use crate::partition::{Partitions, RemoteStore, blocking};
+use crate::partition::{Partitions, RemoteStore};
 use crate::replication::Links;
+use crate::tasks::{Tasks, blocking};
 
 const OBJECT_BYTES_MAX: u64 = 64 << 20;
 /// The partitions that may use the store at the same time.
@@ -97,7 +97,7 @@ pub(super) struct Shared {
     upload_kib_max: u64,
     upload_quota: Quota,
     fetch_wait_ms: AtomicU64,
-    tasks: TaskTracker,
+    tasks: Tasks,
     stop: CancellationToken,
 }
 
@@ -130,7 +130,7 @@ impl Shared {
             upload_kib_max,
             upload_quota: Quota::new(Arc::new(move || clock.monotonic())),
             fetch_wait_ms: AtomicU64::new(0),
-            tasks: TaskTracker::new(),
+            tasks: Tasks::new(),
             stop: CancellationToken::new(),
         };
         shared.apply_settings();

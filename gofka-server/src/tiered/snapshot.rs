@@ -16,7 +16,7 @@ use gofka_tiered::tail::restored_end;
 use gofka_tiered::verify::Verifier;
 use gofka_tiered::{Block, Bucket, RemoteLog, StoreError};
 
-use crate::partition::blocking;
+use crate::tasks::blocking;
 
 /// A backup that was read or written.
 #[derive(Clone, Debug)]

@@ -21,7 +21,8 @@ use gofka_tiered::upload::{UploadError, Uploader};
 use super::planning::{PlanError, Seen, look, plan, track};
 use super::shared::Shared;
 use super::{commits, ownership, scrubber};
-use crate::partition::{Partition, blocking};
+use crate::partition::Partition;
+use crate::tasks::blocking;
 
 /// A record waits for its upload at most this part of the backup interval. The rest is left for the
 /// upload and for the backup of the metadata.

@@ -4,6 +4,7 @@
 
 use std::collections::BTreeMap;
 use std::ops::{Deref, DerefMut};
+use std::pin::{Pin, pin};
 use std::sync::LazyLock;
 
 use kafka_protocol::messages::metadata_response::MetadataResponseTopic;
@@ -18,7 +19,14 @@ static RUNTIME: LazyLock<Runtime> = LazyLock::new(|| {
 
 /// Runs a future of this crate. It must not be called from async code.
 pub fn wait<T>(future: impl Future<Output = T>) -> T {
-    RUNTIME.block_on(future)
+    let mut output = None;
+    block_on(pin!(async { output = Some(future.await) }));
+    output.expect("the future has finished")
+}
+
+/// tokio's scheduler would be compiled again for each type of future.
+fn block_on(future: Pin<&mut dyn Future<Output = ()>>) {
+    RUNTIME.block_on(future);
 }
 
 impl Connection {

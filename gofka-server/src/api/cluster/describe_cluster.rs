@@ -28,7 +28,7 @@ use super::{mirrors, storage};
 use crate::api::common::addresses::AdvertisedAddresses;
 use crate::api::common::{operations, permission};
 use crate::api::{Api, Outcome, RequestContext, States};
-use crate::partition::blocking;
+use crate::tasks::blocking;
 use crate::wire::{broker_id, error_parts};
 
 /// This API's entry in the API table.

@@ -26,8 +26,8 @@ use kafka_protocol::protocol::StrBytes;
 use rustix::process::{Resource, getrlimit};
 
 use crate::api::{Api, Outcome, RequestContext};
-use crate::partition::blocking;
 use crate::platform;
+use crate::tasks::blocking;
 
 /// This API's entry in the API table.
 pub const API: Api = Api::new::<DescribeLogDirsRequest>(1, 5);

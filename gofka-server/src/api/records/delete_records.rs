@@ -25,12 +25,12 @@ use kafka_protocol::messages::delete_records_response::{
     DeleteRecordsPartitionResult, DeleteRecordsTopicResult,
 };
 use kafka_protocol::messages::{DeleteRecordsRequest, DeleteRecordsResponse};
-
 use tokio::time::timeout_at;
 
 use crate::api::{Api, Outcome, RequestContext, States};
 use crate::clock::timer_now;
-use crate::partition::{Partition, PartitionMap, Partitions, blocking};
+use crate::partition::{Partition, PartitionMap, Partitions};
+use crate::tasks::blocking;
 
 /// The row of the API table.
 pub const API: Api = Api::new::<DeleteRecordsRequest>(0, 2)

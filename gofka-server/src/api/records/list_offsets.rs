@@ -38,7 +38,8 @@ use tokio::time::timeout;
 
 use crate::api::common::older_clients::known;
 use crate::api::{Api, Outcome, RequestContext, States};
-use crate::partition::{Isolation, Partition, PartitionMap, blocking};
+use crate::partition::{Isolation, Partition, PartitionMap};
+use crate::tasks::blocking;
 
 /// The row of the API table.
 pub const API: Api =

@@ -26,8 +26,8 @@ use super::coordinator_type::{CoordinatorType, DeletedTopics};
 use super::settings::TopicSettings;
 use super::shard::ShardRuntime;
 use super::{Coordinator, CoordinatorOptions, Pending};
-use crate::partition::blocking;
 use crate::replication::Links;
+use crate::tasks::blocking;
 
 /// For an answer, with all attempts: long enough for another coordinator to take over, and shorter
 /// than clients wait.

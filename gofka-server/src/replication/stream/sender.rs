@@ -19,10 +19,11 @@ use super::messages::{self, FromFollower, FromLeader, Id, Opening};
 use super::subscribed::Subscribed;
 use crate::clock::{Clock, timer_now};
 use crate::partition::{
-    Isolation, KeptTimer, Partition, PartitionRead, Partitions, ReadRequest, blocking, part_of,
+    Isolation, KeptTimer, Partition, PartitionRead, Partitions, ReadRequest, part_of,
 };
 use crate::replication::apply::INLINE_BYTES_MAX;
 use crate::replication::options::COMMIT_NEWS_WAIT;
+use crate::tasks::blocking;
 use crate::transport::Duplex;
 
 /// A follower that says nothing for this long, beyond the time between heartbeats, is gone.

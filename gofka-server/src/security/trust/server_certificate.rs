@@ -19,8 +19,8 @@ use super::certificates::to_pem;
 use super::keyring::Keyring;
 use crate::clock::Clock;
 use crate::config::ServerConfig;
-use crate::partition::blocking;
 use crate::security::certificate_reload;
+use crate::tasks::blocking;
 
 /// The setting that names the files, for messages.
 const SETTING: &str = "tls.files";

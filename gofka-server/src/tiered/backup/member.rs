@@ -13,7 +13,8 @@ use gofka_tiered::plan::{erases_in_time, wanted_kind};
 use gofka_tiered::tail::{Source, Tail, TailWriter};
 
 use super::messages::{BackupRequest, Part, Reply, Stage, Write};
-use crate::partition::{Partition, blocking};
+use crate::partition::Partition;
+use crate::tasks::blocking;
 use crate::tiered::shared::Shared;
 use crate::tiered::state::{Mark, OpenCut};
 use crate::tiered::{other_store, ownership, planning, scrubber, uploads};

@@ -31,7 +31,7 @@ use super::ownership::{self, Claim, Found};
 use super::shared::Shared;
 use super::snapshot::{Snapshot, name_of};
 use super::state::Latest;
-use crate::partition::blocking;
+use crate::tasks::blocking;
 
 /// How long leaders may upload for one backup, unless half the interval is longer.
 const PATIENCE_MIN: Duration = Duration::from_secs(10);

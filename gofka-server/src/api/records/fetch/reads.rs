@@ -16,7 +16,7 @@ use tokio::time::timeout;
 use super::Fetch;
 use super::plan::{Limits, Source};
 use super::read::{Outcome as Read, read_all};
-use crate::partition::blocking;
+use crate::tasks::blocking;
 use crate::trace::Waits;
 use crate::transport::MemoryPermit;
 
