@@ -47,6 +47,7 @@ pub(super) fn net(config: &ServerConfig, limits: ConnectionLimits) -> NetOptions
         acceptors: defaults.acceptors,
         // Known once HTTP is served.
         pages: None,
+        find_api: defaults.find_api,
     }
 }
 

@@ -118,6 +118,9 @@ impl Running {
         if let Some(faults) = &mut faults {
             faults.attach(&broker);
         }
+        if broker.faults.get().is_some() {
+            net_options.find_api = crate::faults::find;
+        }
         let listeners = bound.start(broker.clone(), net_options).map_err(RunError::new)?;
         let settings = DynamicSettings::follow(broker.clone(), listeners.control(), known);
         let sampler = Sampler::start(broker.clone());

@@ -77,7 +77,7 @@ impl ConnectionContext {
             tasks.spawn(async move { stopping.run_until_cancelled(provider.follow()).await });
         }
         Self {
-            find: if broker.faults.get().is_some() { crate::faults::find } else { api::find },
+            find: options.find_api,
             metrics: broker.metrics.clone(),
             clock: broker.clock,
             broker,

@@ -7,6 +7,7 @@ use std::net::IpAddr;
 use std::sync::Arc;
 use std::time::Duration;
 
+use crate::api::{Entry, find};
 use crate::security::oauth::Provider;
 
 const MIB: usize = 1 << 20;
@@ -67,6 +68,8 @@ pub struct NetOptions {
     pub acceptors: BTreeMap<String, Arc<crate::security::kerberos::Acceptor>>,
     /// The HTTP address, reported to clients that send HTTP to a Kafka port.
     pub pages: Option<String>,
+    /// Looks an API up by its key. A node with fault injection has another table.
+    pub find_api: fn(i16) -> Option<&'static Entry>,
 }
 
 impl Default for NetOptions {
@@ -86,6 +89,7 @@ impl Default for NetOptions {
             #[cfg(feature = "gssapi")]
             acceptors: BTreeMap::new(),
             pages: None,
+            find_api: find,
         }
     }
 }
