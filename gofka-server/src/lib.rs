@@ -5,6 +5,7 @@
 
 mod allocator;
 pub mod api;
+pub mod assembly;
 pub mod audit;
 pub mod broker;
 pub mod cli;
@@ -31,7 +32,6 @@ pub mod replication;
 mod restore;
 pub mod security;
 pub mod share;
-pub mod state;
 pub mod tasks;
 pub mod telemetry;
 pub mod tiered;

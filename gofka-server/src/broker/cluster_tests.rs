@@ -23,10 +23,10 @@ use super::start::Running;
 use super::tests::{config, start};
 use super::{health, state_metrics};
 use crate::api::common::topics;
+use crate::assembly::Broker;
 use crate::config::Role;
 use crate::metrics::Lag;
 use crate::partition::{AppendOptions, Ended, Isolation, Partition, ReadRequest};
-use crate::state::Broker;
 
 mod certified;
 mod new_leader;

@@ -14,13 +14,13 @@ use gofka_raft::MetadataImage;
 use gofka_tls::listener::TlsConfig;
 
 use super::{endpoints, tls_listener};
+use crate::assembly::Broker;
 use crate::config::{SecurityProtocol, ServerConfig};
 use crate::http::console::{self, Console, Listeners, UserLogin};
 use crate::http::{Pages, Peer};
 use crate::net::{ListenerSpec, Protection};
 use crate::security::policy;
 use crate::security::trust::certificates::to_pem;
-use crate::state::Broker;
 
 /// The listeners of this node.
 struct LocalListeners {

@@ -11,8 +11,8 @@ use tokio::task::JoinHandle;
 
 use super::options::ConnectionTexts;
 use super::tls_listener;
+use crate::assembly::Broker;
 use crate::net::{ConnectionLimits, ListenerControl};
-use crate::state::Broker;
 use crate::tasks::blocking;
 
 /// The limits of connections in force, and the settings that they were made from.

@@ -8,7 +8,7 @@ use gofka_raft::{Endpoint, outward_address};
 use if_addrs::IfAddr;
 use ipnet::{IpNet, Ipv6Net};
 
-use crate::api::common::addresses::{BY_INTERFACE, BY_RULE};
+use crate::assembly::endpoint_names::{BY_INTERFACE, BY_RULE};
 use crate::config::{Address, Listener, Rule, SecurityProtocol, ServerConfig};
 
 /// A name that takes longer to look up is not worth holding up the start.

@@ -18,9 +18,8 @@ use tokio::signal::unix::{SignalKind, signal};
 use tokio::sync::watch;
 use tokio::task::JoinSet;
 
-use super::RunError;
+use crate::assembly::{Broker, RunError};
 use crate::config::{PortChoice, ServerConfig};
-use crate::state::Broker;
 use crate::{faults, http};
 
 /// Other threads and nodes may still create files while a directory is removed.

@@ -6,8 +6,8 @@ use std::collections::BTreeSet;
 
 use gofka_raft::{Controller, MetadataImage, RaftState, RpcServer};
 
+use crate::assembly::Broker;
 use crate::http::{Component, Health, Status};
-use crate::state::Broker;
 
 /// The health of a broker; `None` while it still starts.
 pub(super) fn of_broker(broker: Option<&Broker>, rpc_server: &RpcServer) -> Health {

@@ -1,16 +1,14 @@
-//! Converts the settings of the process to the options of its parts.
+//! Converts the settings of the process to the options of its listeners.
 
 use std::time::Duration;
 
 use gofka_core::config::{ConfigLayers, Setting, broker_setting};
 use gofka_tls::listener::TlsConfig;
 
-use super::{RunError, limits};
 use crate::api::{ListenerInfo, ListenerKind};
+use crate::assembly::{RunError, limits};
 use crate::config::{Address, Listener, ServerConfig, connection_overrides};
 use crate::net::{ConnectionLimits, ListenerSpec, NetOptions, Protection};
-use crate::partition::PartitionSettings;
-use crate::replication::ReplicationSettings;
 
 /// Requests and replies may each take one of so many parts of the memory that there is.
 const MEMORY_PARTS: usize = 4;
@@ -108,43 +106,6 @@ pub(super) fn listener(name: &str, address: &Address, protection: Protection) ->
         host: address.host.clone().filter(|_| !address.is_wildcard_v6()).unwrap_or_default(),
         port: address.port,
         protection,
-    }
-}
-
-/// How this broker fetches what others lead.
-pub(super) fn replication(config: &ServerConfig) -> ReplicationSettings {
-    let millis = |setting: Setting<i64>| {
-        Duration::from_millis(u64::try_from(config.integer(setting)).unwrap_or(0))
-    };
-    let bytes = |setting: Setting<i64>| i32::try_from(config.integer(setting)).unwrap_or(i32::MAX);
-    ReplicationSettings {
-        wait_max: millis(broker_setting::REPLICA_FETCH_WAIT_MAX_MS),
-        min_bytes: bytes(broker_setting::REPLICA_FETCH_MIN_BYTES),
-        response_max_bytes: bytes(broker_setting::REPLICA_FETCH_RESPONSE_MAX_BYTES),
-        partition_max_bytes: bytes(broker_setting::REPLICA_FETCH_MAX_BYTES),
-        backoff_max: millis(broker_setting::REPLICA_FETCH_BACKOFF_MS),
-    }
-}
-
-/// Intervals and limits of the partitions' background work.
-pub(super) fn partitions(layers: &ConfigLayers<'_>) -> PartitionSettings {
-    let number = |setting: Setting<i64>| -> i64 {
-        let value = layers.number(setting);
-        value.unwrap_or_else(|| panic!("{setting} is a number with a default"))
-    };
-    let size = |setting: Setting<i64>| usize::try_from(number(setting)).unwrap_or(0);
-    let millis =
-        |setting: Setting<i64>| Duration::from_millis(u64::try_from(number(setting)).unwrap_or(0));
-    PartitionSettings {
-        retention_interval: millis(broker_setting::LOG_RETENTION_CHECK_INTERVAL_MS),
-        checkpoint_interval: millis(broker_setting::LOG_FLUSH_OFFSET_CHECKPOINT_INTERVAL_MS),
-        cleaner_enabled: layers.is_on(broker_setting::LOG_CLEANER_ENABLE),
-        producer_check_interval: millis(broker_setting::PRODUCER_ID_EXPIRATION_CHECK_INTERVAL_MS),
-        journal_bytes: size(broker_setting::LOG_DIR_JOURNAL_BYTES) as u64,
-        fetch_max_bytes: size(broker_setting::FETCH_MAX_BYTES),
-        fetch_session_slots: size(broker_setting::MAX_INCREMENTAL_FETCH_SESSION_CACHE_SLOTS),
-        replica_lag_max: millis(broker_setting::REPLICA_LAG_TIME_MAX_MS),
-        ..PartitionSettings::default()
     }
 }
 

@@ -8,9 +8,10 @@ use std::time::Duration;
 
 use tokio::runtime::Builder;
 
+use super::panics;
 use super::start::Running;
 use super::stop_signal::StopSignal;
-use super::{RunError, other_cluster, panics, systemd};
+use crate::assembly::{RunError, other_cluster, systemd};
 use crate::config::ServerConfig;
 use crate::logging::Logging;
 use crate::quorum_runtime::QuorumRuntime;

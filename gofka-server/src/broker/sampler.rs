@@ -8,7 +8,7 @@ use std::sync::Arc;
 use tokio::task::JoinHandle;
 
 use super::state_metrics;
-use crate::state::Broker;
+use crate::assembly::Broker;
 use crate::tasks::blocking;
 use crate::trace::History;
 

@@ -11,12 +11,11 @@ use gofka_raft::image::trust::Encryption;
 use tokio::task::JoinHandle;
 use tokio_util::sync::{CancellationToken, DropGuard};
 
-use super::assemble::{Common, InternalPort};
-use super::{RunError, endpoints, state_metrics};
+use super::{endpoints, state_metrics};
+use crate::assembly::{Broker, Common, InternalPort, RunError, Served};
 use crate::config::{Address, PortChoice, ServerConfig};
 use crate::http::{self, BoundPort, Pages, Port};
-use crate::internal_listener::{InternalServer, Served};
-use crate::state::Broker;
+use crate::internal_listener::InternalServer;
 
 /// How long pages may take to leave.
 const HTTP_DRAIN_MAX: Duration = Duration::from_secs(1);

@@ -9,12 +9,12 @@ use gofka_core::ids::BrokerEpoch;
 use gofka_raft::{Controller, RpcServer};
 use gofka_tls::settings::ClientAuth;
 
-use super::assemble::{Common, InternalPort, Metadata};
 use super::dynamic_settings::{DynamicSettings, KnownLimits};
 use super::fault_injection::FaultInjection;
 use super::sampler::Sampler;
 use super::side_servers::{SideServers, SideSockets};
-use super::{RunError, endpoints, health, options, state_metrics};
+use super::{endpoints, health, options, state_metrics};
+use crate::assembly::{Broker, Common, InternalPort, Metadata, RunError};
 use crate::cluster::links::ClusterLinks;
 use crate::config::{Role, ServerConfig};
 use crate::http::{Guard, Health, KafkaListeners, Pages, Registry};
@@ -23,7 +23,6 @@ use crate::metrics::StateMetrics;
 use crate::net::{Bound, ConnectionLimits, ListenerSpec, Listeners};
 use crate::quorum_runtime::QuorumRuntime;
 use crate::registry::Router;
-use crate::state::Broker;
 
 /// How long answers in flight may take to leave when the broker stops.
 const DRAIN_MAX: Duration = Duration::from_secs(5);
@@ -98,7 +97,7 @@ impl Running {
         let side_servers = SideServers::new(http, &port, internal);
         let endpoints = endpoints::advertised(&config, &ports).await;
         let hint = endpoints::first_command(&endpoints);
-        let broker = Broker::open(common, metadata, endpoints, listen).await?;
+        let broker = crate::assembly::open_broker(common, metadata, endpoints, listen).await?;
         let weak = Arc::downgrade(&broker);
         broker.metrics.observe_state(move || {
             let broker = weak.upgrade();

@@ -16,6 +16,7 @@ use gofka_raft::{Controller, RaftState, RaftStatus, RpcServer};
 use gofka_storage::DirDescription;
 
 use super::remote_metrics;
+use crate::assembly::Broker;
 use crate::clock::timer_now;
 use crate::coordinator::GroupMetrics;
 use crate::metrics::{
@@ -24,7 +25,6 @@ use crate::metrics::{
 };
 use crate::net::ListenerSpec;
 use crate::replication::{Oldest, Reader};
-use crate::state::Broker;
 
 const DAY_MS: f64 = 24.0 * 60.0 * 60.0 * 1_000.0;
 

@@ -13,10 +13,10 @@ use gofka_core::security::TLS_LISTENER;
 use gofka_tls::listener::TlsConfig;
 
 use super::{endpoints, options};
-use crate::api::common::addresses::is_of_tls_listener;
+use crate::assembly::Broker;
+use crate::assembly::endpoint_names::is_of_tls_listener;
 use crate::config::{Address, ServerConfig};
 use crate::net::{Bound, ListenerControl, Protection};
-use crate::state::Broker;
 
 /// How many ports after the default one are tried.
 const PORTS_TRIED: u16 = 100;

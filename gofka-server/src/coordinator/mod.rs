@@ -21,8 +21,6 @@ mod settings;
 mod shard;
 mod shard_timers;
 mod shares;
-#[cfg(test)]
-mod tests;
 mod timers;
 mod transactions;
 
@@ -146,7 +144,7 @@ impl<C: CoordinatorType> Coordinator<C> {
         shards.iter().map(|shard| shard.submit(now, command.clone())).collect()
     }
 
-    fn shard_of(&self, key: &str) -> Result<Arc<ShardRuntime<C>>, ErrorCode> {
+    pub(crate) fn shard_of(&self, key: &str) -> Result<Arc<ShardRuntime<C>>, ErrorCode> {
         if self.inner.shared.stop.is_cancelled() {
             return Err(ErrorCode::CoordinatorNotAvailable);
         }

@@ -12,8 +12,8 @@ use gofka_groups::group::command::Disruption;
 use gofka_groups::group::{self, GroupId};
 
 use super::leader_moves;
+use crate::assembly::Broker;
 use crate::partition::Cleanup;
-use crate::state::Broker;
 use crate::tasks::blocking;
 
 /// How often a starting node checks whether it is ready.

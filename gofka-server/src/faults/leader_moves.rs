@@ -5,7 +5,7 @@ use gofka_core::ids::{NodeId, TopicPartition};
 use gofka_raft::{ElectionKind, MetadataImage, Reassignment};
 
 use super::actions::{Changes, Obstacle, apply_metadata};
-use crate::state::Broker;
+use crate::assembly::Broker;
 
 pub(super) fn unknown_topic(topic: &str) -> Obstacle {
     Obstacle::Refused(format!("topic {topic} does not exist. Run gofka topic list to see all"))

@@ -11,7 +11,6 @@ use gofka_wire::grammar::sample_body;
 use super::inspected::Failure;
 use super::intercept::inspect;
 use crate::api::{ConnectionInfo, ListenerInfo, ListenerKind, RequestContext, TABLE};
-use crate::state::Broker;
 use crate::transport::MemoryBudget;
 
 #[test]
@@ -28,7 +27,7 @@ fn the_current_release_has_the_versions_of_the_api_table() {
 #[tokio::test(flavor = "multi_thread")]
 async fn an_error_can_be_encoded_in_every_version_of_every_api_that_has_errors() {
     let directory = tempfile::tempdir().unwrap();
-    let broker = Broker::for_tests(directory.path()).await;
+    let broker = crate::assembly::broker_for_tests(directory.path()).await;
     let address = SocketAddr::from(([127, 0, 0, 1], 1));
     let listener = ListenerInfo { name: "PLAINTEXT".to_owned(), kind: ListenerKind::Client };
     let connection = Arc::new(ConnectionInfo::new(1, address, address, Arc::new(listener)));

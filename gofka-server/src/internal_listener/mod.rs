@@ -9,4 +9,4 @@ mod shared_tasks;
 #[cfg(test)]
 mod tests;
 
-pub use server::{InternalServer, Served};
+pub use server::InternalServer;

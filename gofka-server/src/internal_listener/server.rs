@@ -5,15 +5,14 @@
 
 use std::io;
 use std::net::{SocketAddr, TcpListener as StdListener};
-use std::sync::{Arc, OnceLock};
+use std::sync::Arc;
 use std::time::Duration;
 
 use bytes::Bytes;
 use gofka_auth::principal::Principal;
 use gofka_core::containment::contain_future;
-use gofka_core::ids::NodeId;
 use gofka_raft::image::trust::{Encryption, Fingerprint};
-use gofka_raft::{Controller, Ends, PeerApi, PeerConnection, RpcServer};
+use gofka_raft::{Ends, PeerApi, PeerConnection};
 use gofka_wire::{ApiKey, Part};
 use rustls::ServerConnection;
 use socket2::SockRef;
@@ -24,6 +23,8 @@ use tokio_util::sync::CancellationToken;
 use super::kafka_clients;
 use super::shared_tasks::SharedTasks;
 use crate::api::{self, ConnectionInfo, ListenerInfo, ListenerKind, Outcome, RequestContext};
+use crate::assembly::Broker;
+use crate::assembly::Served;
 use crate::clock::Clock;
 use crate::cluster::internal::enrolment;
 use crate::cluster::internal::frame::{self, Request};
@@ -39,7 +40,6 @@ use crate::quorum_runtime::QuorumRuntime;
 use crate::replication::stream::{self, Opening};
 use crate::security::trust::certificates::MEMBER_NAME;
 use crate::security::trust::keyring::Keyring;
-use crate::state::Broker;
 use crate::tasks::Tasks;
 use crate::transport::{
     ConnectionPool, Duplex, HandshakePace, LogLimiter, MemoryBudget, Slot, TlsStream, send_parts,
@@ -59,38 +59,6 @@ const STREAM_GRACE: Duration = Duration::from_secs(1 << 32);
 const TLS_HANDSHAKE: u8 = 0x16;
 /// The wait after a failure that is not the connection's own.
 const ACCEPT_PAUSE: Duration = Duration::from_millis(100);
-
-/// The parts that serve requests. Each is set once it is running.
-#[derive(Clone, Debug)]
-pub struct Served {
-    /// The metadata quorum.
-    pub rpc_server: RpcServer,
-    /// Serves the fetches of followers.
-    pub broker: Arc<OnceLock<Arc<Broker>>>,
-    /// Issues certificates to new nodes.
-    pub controller: Arc<OnceLock<Controller>>,
-    /// This node's keys and certificates.
-    pub keyring: Keyring,
-}
-
-impl Served {
-    /// The parts of a node that is still starting.
-    pub fn new(rpc_server: RpcServer, keyring: Keyring) -> Self {
-        Self { rpc_server, broker: Arc::default(), controller: Arc::default(), keyring }
-    }
-
-    /// Whether `link` may still be used. This also checks the metadata, because this node may have
-    /// lost its credentials.
-    fn may_use(&self, link: &Link) -> bool {
-        let is_too_plain = matches!(link, Link::Plain(_)) && self.rpc_server.requires_tls();
-        !is_too_plain && link.is_trusted(&self.keyring, Encryption::Required)
-    }
-
-    /// Whether the other end of `link` may speak for `node`.
-    fn is_from(&self, link: &Link, node: NodeId) -> bool {
-        link.key().is_none_or(|key| self.rpc_server.member_with(key) == Some(node))
-    }
-}
 
 /// The kind of peer on a new connection.
 enum Caller {

@@ -13,7 +13,8 @@ use sha2::Sha256;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::TcpStream;
 
-use super::{InternalServer, Served};
+use super::InternalServer;
+use crate::assembly::Served;
 use crate::clock::Clock;
 use crate::cluster::internal::{Calls, ClusterSecret, frame};
 use crate::quorum_runtime::QuorumRuntime;

@@ -25,10 +25,10 @@ use super::options::NetOptions;
 use super::owner_socket::OwnerSocket;
 use super::quota::{ConnectionQuota, ConnectionSlot};
 use crate::api::{ConnectionInfo, ListenerInfo, ListenerKind};
+use crate::assembly::Broker;
 use crate::audit::SUM_UP_EVERY;
 use crate::security::handshake_budget::HandshakeSlot;
 use crate::security::{certificate_reload, policy};
-use crate::state::Broker;
 
 /// The wait before accepting again when the process or the machine is out of descriptors.
 const ACCEPT_PAUSE: Duration = Duration::from_millis(100);

@@ -28,7 +28,7 @@ use self::backups::Candidate;
 use self::logs::Downloader;
 use self::security::Access;
 use self::settings::Settings;
-use crate::broker::limits;
+use crate::assembly::limits;
 use crate::clock::Clock;
 use crate::config::{Inputs, Role, ServerConfig};
 use crate::tiered;

@@ -17,7 +17,6 @@ const ORDER: &[&str] = &[
     "net",
     "api",
     "assembly",
-    "state",
     "mirror",
     "registry",
     "share",

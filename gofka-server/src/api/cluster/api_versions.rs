@@ -12,9 +12,7 @@ use std::collections::BTreeMap;
 
 use gofka_core::error::ErrorCode;
 use gofka_core::ids::NodeId;
-use gofka_raft::{
-    FeatureRange, GROUP_FEATURE, METADATA_VERSION_MAX, OWN_FEATURES, SHARE_FEATURE, STREAMS_FEATURE,
-};
+use gofka_raft::{FeatureRange, OWN_FEATURES};
 use gofka_wire::ApiKey;
 use gofka_wire::messages::api_versions::{
     ApiVersion, ApiVersionsRequest, ApiVersionsResponse, FinalizedFeatureKey, SupportedFeatureKey,
@@ -22,21 +20,11 @@ use gofka_wire::messages::api_versions::{
 use kafka_protocol::protocol::StrBytes;
 
 use crate::api::{Api, Outcome, Reply, RequestContext, TABLE};
+use crate::assembly::SUPPORTED_FEATURES;
 use crate::telemetry::is_subscribed;
 
 /// This API's entry in the API table.
 pub const API: Api = Api::new::<ApiVersionsRequest>(0, 5);
-
-/// The feature levels that this broker supports. It also registers with these levels.
-pub const SUPPORTED_FEATURES: &[(&str, FeatureRange)] = &[
-    ("eligible.leader.replicas.version", FeatureRange { min: 0, max: 1 }),
-    (GROUP_FEATURE, FeatureRange { min: 0, max: 1 }),
-    ("kraft.version", FeatureRange { min: 0, max: 1 }),
-    ("metadata.version", FeatureRange { min: 7, max: METADATA_VERSION_MAX }),
-    (SHARE_FEATURE, FeatureRange { min: 0, max: 2 }),
-    (STREAMS_FEATURE, FeatureRange { min: 0, max: 1 }),
-    ("transaction.version", FeatureRange { min: 0, max: 2 }),
-];
 
 /// Responds immediately.
 pub async fn handle(context: &RequestContext, request: ApiVersionsRequest) -> Outcome {

@@ -14,7 +14,7 @@ use gofka_raft::balancer::Goal;
 
 use crate::api::RequestContext;
 use crate::api::common::{audit_events, permission};
-use crate::state::Broker;
+use crate::assembly::Broker;
 
 /// Runs the JSON request in `field`. Returns the JSON response, or the error code and message.
 pub(crate) async fn respond(context: &RequestContext, field: &[u8]) -> Vec<u8> {

@@ -21,7 +21,7 @@ use serde::Serialize;
 
 use crate::api::RequestContext;
 use crate::api::common::{audit_events, permission};
-use crate::state::Broker;
+use crate::assembly::Broker;
 use crate::tiered::{PartitionStatus, TieringStatus};
 
 /// How long a request waits for the store. The commands wait 40 s for a response.

@@ -10,22 +10,12 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::net::{IpAddr, SocketAddr};
 
 use gofka_core::ids::NodeId;
-use gofka_core::security::TLS_LISTENER;
 use gofka_core::tagged_fields::CONSOLE;
 use gofka_raft::{BrokerImage, Endpoint, MetadataImage};
 use ipnet::IpNet;
 
 use crate::api::RequestContext;
-
-/// Separates a listener name from a network of `advertised.rules`.
-pub(crate) const BY_RULE: char = '@';
-/// Separates a listener name from a network that the broker is in.
-pub(crate) const BY_INTERFACE: char = '~';
-
-/// Whether `endpoint` belongs to the listener that `gofka user add` opens.
-pub(crate) fn is_of_tls_listener(endpoint: &Endpoint) -> bool {
-    endpoint.listener.split(BY_INTERFACE).next() == Some(TLS_LISTENER)
-}
+use crate::assembly::endpoint_names::{BY_INTERFACE, BY_RULE};
 
 /// Host and port of a broker.
 #[derive(Clone, Debug, PartialEq, Eq)]

@@ -144,8 +144,8 @@ mod tests {
     use super::*;
     use crate::api::common::operations;
     use crate::api::{ConnectionInfo, ListenerInfo};
+    use crate::assembly::Broker;
     use crate::config::{Inputs, Role, ServerConfig};
-    use crate::state::Broker;
     use crate::transport::MemoryBudget;
 
     async fn start(dir: &Path, settings: &[(&str, &str)]) -> Arc<Broker> {
@@ -154,7 +154,7 @@ mod tests {
         let flags = flags.map(|(name, value)| (name.to_owned(), value.to_owned())).collect();
         let inputs = Inputs { role: Role::Combined, file: None, environment: Vec::new(), flags };
         let config = ServerConfig::load(&inputs).expect("the settings are valid");
-        Broker::without_sockets(config).await.expect("opens")
+        crate::assembly::broker_without_sockets(config).await.expect("opens")
     }
 
     /// A request of `user` at a listener of this kind.

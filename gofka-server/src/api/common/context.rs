@@ -14,9 +14,9 @@ use gofka_wire::messages::Body;
 use kafka_protocol::protocol::{Encodable, HeaderVersion};
 
 use crate::api::{AllowedTopics, Cost, Mute, Outcome, Reply, UnacknowledgedWrites, WorkTime};
+use crate::assembly::Broker;
 use crate::audit;
 use crate::share::SessionOwner;
-use crate::state::Broker;
 use crate::transport::MemoryBudget;
 
 /// Who may connect to a listener, and so which APIs it serves.

@@ -17,8 +17,8 @@ use kafka_protocol::messages::{ListGroupsRequest, ListGroupsResponse};
 use kafka_protocol::protocol::Decodable;
 
 use super::group_wire::{text, unavailable};
+use crate::assembly::Broker;
 use crate::replication::call_body;
-use crate::state::Broker;
 
 /// The first version of ListGroups that supports group types.
 const VERSION: i16 = 5;

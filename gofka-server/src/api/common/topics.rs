@@ -8,7 +8,7 @@ use gofka_core::ids::{TopicId, TopicName};
 use gofka_core::topic_name;
 use gofka_raft::{CreatedTopic, NewPartitions, NewTopic, TopicRef};
 
-use crate::state::Broker;
+use crate::assembly::Broker;
 
 /// The error code for a missing topic, which depends on whether its name is valid.
 pub(crate) fn unknown_topic(name: &str) -> ErrorCode {

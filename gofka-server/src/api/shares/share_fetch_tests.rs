@@ -22,10 +22,10 @@ use kafka_protocol::protocol::{Decodable, StrBytes};
 
 use super::*;
 use crate::api::{ConnectionInfo, ListenerInfo, ListenerKind};
+use crate::assembly::Broker;
 use crate::config::{Inputs, Role, ServerConfig};
 use crate::partition::testing::batch;
 use crate::partition::{AppendOptions, Ended, Isolation, Partition, ReadRequest};
-use crate::state::Broker;
 use crate::transport::{MemoryBudget, MemoryPermit};
 
 const ACCEPT: i8 = 1;
@@ -58,7 +58,9 @@ impl World {
         ];
         let flags = flags.map(|(name, value)| (name.to_owned(), value.to_owned())).into();
         let inputs = Inputs { role: Role::Combined, file: None, environment: Vec::new(), flags };
-        let broker = Broker::without_sockets(ServerConfig::load(&inputs).unwrap()).await.unwrap();
+        let broker = crate::assembly::broker_without_sockets(ServerConfig::load(&inputs).unwrap())
+            .await
+            .unwrap();
         let topic = NewTopic { name: "t".to_owned(), partitions: Some(1), ..NewTopic::default() };
         broker.controller.create_topics(vec![topic], false).await.remove(0).unwrap();
         broker.partitions.apply(broker.controller.image()).await;

@@ -8,8 +8,6 @@ mod commit_gate;
 mod markers;
 mod settings;
 mod state_metrics;
-#[cfg(test)]
-mod tests;
 mod verification;
 mod wire;
 

@@ -12,10 +12,10 @@ use gofka_raft::NewTopic;
 use gofka_server::api::{
     self, ConnectionInfo, ListenerInfo, ListenerKind, Outcome, Reply, RequestContext,
 };
+use gofka_server::assembly::Broker;
 use gofka_server::config::{Inputs, Role, ServerConfig};
 use gofka_server::net::grammar;
 use gofka_server::partition::{AppendOptions, Partition};
-use gofka_server::state::Broker;
 use gofka_server::transport::MemoryBudget;
 use gofka_wire::ApiKey;
 use tempfile::TempDir;
@@ -121,7 +121,7 @@ async fn start(dir: &TempDir) -> Arc<Broker> {
         flags: flags.map(|(name, value)| (name.to_owned(), value)).into(),
     };
     let config = ServerConfig::load(&inputs).expect("the settings are valid");
-    let broker = Broker::without_sockets(config).await.expect("a broker");
+    let broker = gofka_server::assembly::broker_without_sockets(config).await.expect("a broker");
     let topic = NewTopic { name: TOPIC.to_owned(), ..NewTopic::default() };
     let made = broker.controller.create_topics(vec![topic], false).await;
     assert!(made.iter().all(Result::is_ok), "{made:?}");

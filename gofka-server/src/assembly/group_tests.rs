@@ -1,22 +1,23 @@
-//! The coordinator over real logs in a directory of its own.
+//! The group coordinator over real logs in a directory of its own.
 
 use std::path::Path;
+use std::sync::Arc;
 use std::time::Duration;
 
-use gofka_core::ids::{LeaderEpoch, TopicId, TopicName, Uuid};
+use gofka_core::error::ErrorCode;
+use gofka_core::ids::{LeaderEpoch, Offset, PartitionIndex, TopicId, TopicName, Uuid};
 use gofka_groups::group::command::{Commit, Fetch, Join, MemberOf, OffsetToCommit, Protocol};
 use gofka_groups::group::reply::FetchedOffset;
 use gofka_groups::group::{Command, Generation, GroupId, MemberId, Reply};
 use gofka_raft::{NewTopic, TopicRef};
 
-use super::*;
-use crate::state::Broker;
+use crate::assembly::Broker;
 
 const GROUP: &str = "g";
 const TEST_TIMEOUT: Duration = Duration::from_secs(60);
 
 async fn start(dir: &Path) -> Arc<Broker> {
-    let broker = Broker::for_tests(dir).await;
+    let broker = crate::assembly::broker_for_tests(dir).await;
     broker.groups.find(GROUP).await.expect("the topic is made");
     broker
 }
@@ -84,7 +85,7 @@ fn committed(reply: Reply) -> Vec<i64> {
 #[tokio::test]
 async fn without_the_topic_there_is_no_coordinator() {
     let dir = tempfile::tempdir().unwrap();
-    let broker = Broker::for_tests(dir.path()).await;
+    let broker = crate::assembly::broker_for_tests(dir.path()).await;
     assert_eq!(ask(&broker, fetch()).await, Reply::Unavailable(ErrorCode::NotCoordinator));
     assert_eq!(broker.groups.find(GROUP).await, Ok(broker.node));
     assert_eq!(committed(ask(&broker, fetch()).await), [0; 0]);

@@ -26,8 +26,13 @@ fn by_logs(dir: &Path) -> usize {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::broker::tests::config;
-    use crate::config::Role;
+    use crate::config::{Inputs, Role};
+
+    fn config(flags: &[(&str, String)]) -> ServerConfig {
+        let flags = flags.iter().map(|(name, value)| ((*name).to_owned(), value.clone())).collect();
+        let inputs = Inputs { role: Role::Combined, file: None, environment: Vec::new(), flags };
+        ServerConfig::load(&inputs).unwrap()
+    }
 
     #[test]
     fn many_logs_get_more_threads_unless_the_setting_is_given() {
@@ -37,7 +42,7 @@ mod tests {
             std::fs::hard_link(file.path(), many.path().join(format!("t-{index}"))).unwrap();
         }
         let dirs = [few.path().to_owned(), many.path().to_owned()];
-        let threads = |more: &[_]| count(&config(Role::Combined, few.path(), more), &dirs);
+        let threads = |more: &[_]| count(&config(more), &dirs);
         assert_eq!((threads(&[]), threads(&[(SETTING.name(), "1".to_owned())])), (2 + 3, 2));
     }
 }

@@ -22,7 +22,7 @@ const HOW_TO_REJOIN: &str = "start this node with its previous --node.id (0 for 
                              node";
 
 /// Refuses to found a cluster if members of another cluster look for this node within a moment.
-pub(super) async fn check_not_sought(rpc_server: &RpcServer) -> Result<(), RunError> {
+pub(crate) async fn check_not_sought(rpc_server: &RpcServer) -> Result<(), RunError> {
     if tokio::time::timeout(SOUGHT_TIMEOUT, rpc_server.sought()).await.is_err() {
         return Ok(());
     }
@@ -34,7 +34,7 @@ pub(super) async fn check_not_sought(rpc_server: &RpcServer) -> Result<(), RunEr
 }
 
 /// Refuses to start from a directory whose node has stopped because another cluster called.
-pub(super) fn check_not_marked(raft_dir: &Path) -> Result<(), RunError> {
+pub(crate) fn check_not_marked(raft_dir: &Path) -> Result<(), RunError> {
     match std::fs::read_to_string(raft_dir.join(MARKER)) {
         Ok(caller) => Err(explain(raft_dir, caller.trim())),
         Err(_) => Ok(()),
@@ -42,7 +42,7 @@ pub(super) fn check_not_marked(raft_dir: &Path) -> Result<(), RunError> {
 }
 
 /// Returns when a member of another cluster calls this node while it is alone in its own.
-pub(super) async fn detect(
+pub(crate) async fn detect(
     rpc_server: &RpcServer,
     controller: &Controller,
     raft_dir: &Path,

@@ -6,16 +6,27 @@ use gofka_core::ids::{NodeId, Offset, PartitionIndex, TopicId, TopicPartition, U
 use gofka_core::security::PlainAccess;
 use gofka_raft::{
     AGREED_SETTINGS, BACKUP_FEATURE, BrokerEpoch, BrokerRegistration, ConfigResource, Controller,
-    Endpoint, FeatureRange, MIRROR_FEATURE, MetadataImage, RECOVERY_FEATURE, RECOVERY_LEVEL_MAX,
-    TIERING_FEATURE, began_to_sync,
+    Endpoint, FeatureRange, GROUP_FEATURE, METADATA_VERSION_MAX, MIRROR_FEATURE, MetadataImage,
+    RECOVERY_FEATURE, RECOVERY_LEVEL_MAX, SHARE_FEATURE, STREAMS_FEATURE, TIERING_FEATURE,
+    began_to_sync,
 };
 use gofka_storage::LogDirs;
 
 use super::RunError;
-use crate::api::cluster::api_versions;
-use crate::api::common::addresses::is_of_tls_listener;
+use crate::assembly::endpoint_names::is_of_tls_listener;
 use crate::config::ServerConfig;
 use crate::security::policy::{of_cluster, of_node};
+
+/// The feature levels that this broker supports. It also registers with these levels.
+pub const SUPPORTED_FEATURES: &[(&str, FeatureRange)] = &[
+    ("eligible.leader.replicas.version", FeatureRange { min: 0, max: 1 }),
+    (GROUP_FEATURE, FeatureRange { min: 0, max: 1 }),
+    ("kraft.version", FeatureRange { min: 0, max: 1 }),
+    ("metadata.version", FeatureRange { min: 7, max: METADATA_VERSION_MAX }),
+    (SHARE_FEATURE, FeatureRange { min: 0, max: 2 }),
+    (STREAMS_FEATURE, FeatureRange { min: 0, max: 1 }),
+    ("transaction.version", FeatureRange { min: 0, max: 2 }),
+];
 
 /// Registers this broker, and tells a person where its settings do not fit the cluster's.
 pub(super) async fn register(
@@ -57,7 +68,7 @@ fn of(
         incarnation: if image.compares_logs() { fresh } else { dirs.incarnation(fresh) },
         endpoints,
         rack: Some(config.text(broker_setting::BROKER_RACK)).filter(|rack| !rack.is_empty()),
-        features: api_versions::SUPPORTED_FEATURES
+        features: SUPPORTED_FEATURES
             .iter()
             .chain([&(RECOVERY_FEATURE, FeatureRange { min: 0, max: RECOVERY_LEVEL_MAX })])
             .chain([&(BACKUP_FEATURE, FeatureRange { min: 0, max: 1 })])

@@ -18,7 +18,7 @@ const PEERS_TIMEOUT: Duration = Duration::from_secs(5);
 /// Reports the service as started if the node has to wait for other nodes. Otherwise `systemctl
 /// start`, a package upgrade and the machine's boot would wait for other machines without a limit,
 /// and a script that starts one node after the other would never reach the second.
-pub(super) async fn report_wait_for_peers(rpc_server: &RpcServer) -> Infallible {
+pub(crate) async fn report_wait_for_peers(rpc_server: &RpcServer) -> Infallible {
     loop {
         tokio::time::sleep(PEERS_TIMEOUT).await;
         if rpc_server.awaits_peers() {
@@ -31,7 +31,7 @@ pub(super) async fn report_wait_for_peers(rpc_server: &RpcServer) -> Infallible 
 use crate::platform::abstract_address;
 
 /// Says `state`, if somebody listens.
-pub(super) fn tell(state: &str) {
+pub(crate) fn tell(state: &str) {
     let Some(socket) = std::env::var_os("NOTIFY_SOCKET") else { return };
     if let Err(error) = send(&socket, state) {
         tracing::warn!(%error, "could not send a status notification to systemd");

@@ -4,21 +4,24 @@ use std::path::Path;
 use std::sync::Arc;
 use std::time::Duration;
 
-use gofka_core::ids::{Offset, ProducerId, ProducerIdAndEpoch, Sequence, TransactionalId};
+use gofka_core::error::ErrorCode;
+use gofka_core::ids::{
+    Offset, ProducerId, ProducerIdAndEpoch, Sequence, TopicPartition, TransactionalId,
+};
 use gofka_core::record::{BatchBuilder, Compression, NewRecord, TimestampType};
 use gofka_core::time::TimestampMs;
-use gofka_core::txn::{Add, End, Init, Reply, State};
+use gofka_core::txn::{Add, Command, End, Init, Reply, State};
 use gofka_raft::NewTopic;
 
-use super::*;
+use crate::assembly::Broker;
+use crate::coordinator::Excluded;
 use crate::partition::{AppendOptions, Partition};
-use crate::state::Broker;
 
 const ID: &str = "pays";
 const TEST_TIMEOUT: Duration = Duration::from_secs(60);
 
 async fn start(dir: &Path) -> Arc<Broker> {
-    let broker = Broker::for_tests(dir).await;
+    let broker = crate::assembly::broker_for_tests(dir).await;
     broker.transactions.find(ID).await.expect("the topic is made");
     broker
 }

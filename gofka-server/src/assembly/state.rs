@@ -1,14 +1,16 @@
 //! The state that all request handlers share: the parts of a running broker.
 //!
-//! `broker/` starts and stops these parts.
+//! `open.rs` starts these parts. They are stopped in the opposite order.
 
 use std::sync::{Arc, OnceLock};
 
+use futures_util::future::BoxFuture;
 use gofka_core::ids::NodeId;
 use gofka_raft::Controller;
 use gofka_storage::LogDirs;
 use tokio_util::sync::CancellationToken;
 
+use super::RunError;
 use crate::audit::Audit;
 use crate::client_quotas::ClientQuotas;
 use crate::clock::Clock;
@@ -111,19 +113,33 @@ impl Broker {
         let (links, fixed) = (self.links.clone(), self.config.fixed.clone());
         LogCollector { controller, partitions, links, fixed, clock: self.clock }
     }
-}
 
-#[cfg(test)]
-impl Broker {
-    /// A broker without sockets, with its data in `dir`.
-    pub(crate) async fn for_tests(dir: &std::path::Path) -> Arc<Self> {
-        let inputs = crate::config::Inputs {
-            role: crate::config::Role::Combined,
-            file: None,
-            environment: Vec::new(),
-            flags: [("log.dir".to_owned(), dir.display().to_string())].into(),
-        };
-        let config = ServerConfig::load(&inputs).expect("the settings are valid");
-        Self::without_sockets(config).await.expect("opens")
+    /// Stops the mirrors and the coordinators. To be called while responses can still be sent.
+    pub fn stop_coordinating(&self) -> BoxFuture<'_, ()> {
+        Box::pin(async move {
+            tokio::join!(
+                self.mirrors.stop(),
+                self.transactions.stop(),
+                self.groups.stop(),
+                self.shares.stop(),
+                self.schemas.leader.stop()
+            );
+        })
+    }
+
+    /// Flushes and closes everything else, after [`Broker::stop_coordinating`].
+    pub fn close(&self) -> BoxFuture<'_, Result<(), RunError>> {
+        Box::pin(async move {
+            self.lifecycle.stop().await;
+            self.tiering.stop().await;
+            self.replication.stop().await;
+            let closed = self.partitions.stop().await;
+            self.trust.stop().await;
+            self.controller.shutdown().await;
+            if let Some(lock) = &self.raft_lock {
+                lock.close(|_| None).map_err(RunError::new)?;
+            }
+            closed.map_err(RunError::new)
+        })
     }
 }

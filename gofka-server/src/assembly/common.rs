@@ -1,0 +1,48 @@
+//! The settings, clock, metrics and object store that all parts of a node share.
+
+use std::sync::Arc;
+
+use gofka_storage::RestoreTarget;
+
+use super::RunError;
+use crate::clock::Clock;
+use crate::config::ServerConfig;
+use crate::logging::Logging;
+use crate::metrics::Metrics;
+use crate::partition::RemoteStore;
+use crate::quorum_runtime::QuorumRuntime;
+use crate::tiered;
+
+/// What every part of a node gets.
+#[derive(Clone, Debug)]
+pub(crate) struct Common {
+    pub(crate) config: Arc<ServerConfig>,
+    pub(crate) clock: Clock,
+    pub(crate) metrics: Arc<Metrics>,
+    pub(crate) logging: Logging,
+    pub(crate) quorum: QuorumRuntime,
+    pub(super) store: RemoteStore,
+    pub(super) store_connection: Arc<tiered::Connection>,
+}
+
+impl Common {
+    pub(crate) fn new(
+        config: ServerConfig,
+        logging: Logging,
+        quorum: QuorumRuntime,
+    ) -> Result<Self, RunError> {
+        let dirs = config.log_dirs.iter().chain([&config.raft_dir]);
+        RestoreTarget::check_finished(dirs).map_err(RunError::new)?;
+        let clock = Clock::start();
+        let (store, store_connection) = tiered::open_store(&config, clock).map_err(RunError)?;
+        Ok(Self {
+            config: Arc::new(config),
+            clock,
+            metrics: Arc::new(Metrics::new()),
+            logging,
+            quorum,
+            store,
+            store_connection,
+        })
+    }
+}

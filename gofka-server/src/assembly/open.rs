@@ -1,0 +1,245 @@
+//! The second step of a start: opens the partitions, replication and the coordinators, in this
+//! order, on the metadata that `metadata.rs` has opened.
+
+use std::path::Path;
+use std::sync::{Arc, OnceLock};
+
+use futures_util::future::BoxFuture;
+use gofka_core::config::broker_setting;
+use gofka_core::ids::BrokerEpoch;
+use gofka_raft::{Controller, Endpoint, MetadataImage};
+use gofka_storage::LogDirs;
+use tokio_util::sync::CancellationToken;
+
+use super::common::Common;
+use super::internal_port::InternalPort;
+use super::metadata::Metadata;
+use super::state::Broker;
+use super::{RunError, cluster_id, options, registration};
+use crate::audit::Audit;
+use crate::client_quotas::ClientQuotas;
+use crate::cluster::balancer::Balancer;
+use crate::cluster::catch_up::CatchUp;
+use crate::cluster::lifecycle::Lifecycle;
+use crate::cluster::links::ClusterLinks;
+use crate::cluster::readiness::Readiness;
+use crate::config::{Inputs, Role, ServerConfig};
+use crate::coordinator::{
+    CoordinatorOptions, GroupCoordinator, ShareCoordinator, TransactionCoordinator, Watch,
+};
+use crate::logging::Logging;
+use crate::mirror::{MirrorOptions, Mirrors};
+use crate::partition::{FetchSessionTable, Partitions, PartitionsOptions, ProducerIds};
+use crate::quorum_runtime::QuorumRuntime;
+use crate::registry::Schemas;
+use crate::replication::{Links, Replication, ReplicationOptions};
+use crate::security::plain_clients::PlainClients;
+use crate::share::Shares;
+use crate::telemetry::Telemetry;
+use crate::tiered::{Tiering, TieringOptions};
+use crate::trace::Trace;
+use crate::transport::LogLimiter;
+
+/// Registers the broker and opens its logs, on the metadata that is returned.
+async fn register_and_open(
+    common: &Common,
+    controller: &Controller,
+    dirs: &Arc<LogDirs>,
+    endpoints: Vec<Endpoint>,
+) -> Result<(BrokerEpoch, Arc<MetadataImage>, Partitions), RunError> {
+    let register = || registration::register(&common.config, controller, dirs, endpoints.clone());
+    let mut epoch = register().await?;
+    cluster_id::store(&common.config, controller).await;
+    let image = controller.image();
+    let partitions = open_partitions(common, controller, dirs.clone(), &image).await?;
+    if dirs.has_lost_synced_records() && image.compares_logs() {
+        // The first registration may have claimed a clean shutdown. This one does not.
+        epoch = register().await?;
+    }
+    Ok((epoch, image, partitions))
+}
+
+async fn open_partitions(
+    Common { config, clock, metrics, store, .. }: &Common,
+    controller: &Controller,
+    dirs: Arc<LogDirs>,
+    image: &Arc<MetadataImage>,
+) -> Result<Partitions, RunError> {
+    let node = controller.node();
+    let options = PartitionsOptions {
+        node,
+        dirs,
+        fixed: config.fixed.clone(),
+        settings: options::partitions(&image.broker_layers(node, &config.fixed)),
+        clock: *clock,
+        metrics: metrics.clone(),
+        removed: controller.removed_topics(),
+        has_rebuilt_metadata: controller.has_rebuilt(),
+        remote: Some(store.clone()),
+    };
+    let partitions = Partitions::start(options, image.clone()).await.map_err(RunError::new)?;
+    controller.finish_rebuild().map_err(RunError::new)?;
+    partitions.follow(controller.subscribe());
+    Ok(partitions)
+}
+
+fn start_replication(
+    Common { config, clock, metrics, quorum, .. }: &Common,
+    epoch: BrokerEpoch,
+    partitions: &Partitions,
+    links: Arc<dyn Links>,
+) -> Replication {
+    let options = ReplicationOptions {
+        node: partitions.node(),
+        epoch,
+        settings: options::replication(config),
+        partitions: partitions.clone(),
+        links,
+        streamed_bytes: metrics.streamed_bytes.clone(),
+        clock: *clock,
+    };
+    Replication::start(quorum, options)
+}
+
+fn start_tiering(
+    Common { config, clock, store, store_connection, .. }: &Common,
+    options: &CoordinatorOptions,
+    transactions: &TransactionCoordinator,
+    links: Arc<dyn Links>,
+) -> Tiering {
+    Tiering::start(TieringOptions {
+        config: config.clone(),
+        store: store.clone(),
+        connection: store_connection.clone(),
+        controller: options.controller.clone(),
+        partitions: options.partitions.clone(),
+        transactions: transactions.clone(),
+        links,
+        clock: *clock,
+    })
+}
+
+fn start_mirrors(
+    common: &Common,
+    options: &CoordinatorOptions,
+    groups: &GroupCoordinator,
+    links: Arc<dyn Links>,
+) -> Mirrors {
+    Mirrors::start(MirrorOptions {
+        config: common.config.clone(),
+        controller: options.controller.clone(),
+        partitions: options.partitions.clone(),
+        groups: groups.clone(),
+        links,
+        clock: common.clock,
+    })
+}
+
+fn coordinators(
+    options: CoordinatorOptions,
+    links: Arc<dyn Links>,
+    image: &Arc<MetadataImage>,
+) -> (GroupCoordinator, TransactionCoordinator, Shares) {
+    let keeper = ShareCoordinator::start_with(options.clone(), links.clone(), image);
+    let shares = Shares::new(options.clone(), keeper, links.clone());
+    let watch = Watch::new(&options, shares.coordinator().clone());
+    let groups = GroupCoordinator::start(options.clone(), watch, image);
+    let transactions = TransactionCoordinator::start_beside(groups.clone(), options, links, image);
+    (groups, transactions, shares)
+}
+
+/// A broker that no socket leads to, for tests and benchmarks, which call its handlers.
+/// [`Broker::stop_coordinating`] and [`Broker::close`] end it.
+pub fn broker_without_sockets(
+    config: ServerConfig,
+) -> BoxFuture<'static, Result<Arc<Broker>, RunError>> {
+    Box::pin(async move {
+        let common = Common::new(config, Logging::silent("info"), QuorumRuntime::current())?;
+        let config = common.config.clone();
+        let port = InternalPort::closed(&config)?;
+        let metadata = Metadata::open(&common, &config.log_dirs, &port).await?;
+        open_broker(common, metadata, Vec::new(), || Ok(())).await
+    })
+}
+
+/// Registers the broker, and loads its partitions and its groups. `listen` is called before the
+/// broker may lead partitions: from then on, other brokers send clients here.
+pub(crate) async fn open_broker(
+    common: Common,
+    metadata: Metadata,
+    endpoints: Vec<Endpoint>,
+    listen: impl FnOnce() -> Result<(), RunError>,
+) -> Result<Arc<Broker>, RunError> {
+    let Common { config, clock, metrics, logging, .. } = common.clone();
+    let Metadata { node, dirs, raft_lock, controller, calls, trust } = metadata;
+    let (epoch, image, partitions) =
+        Box::pin(register_and_open(&common, &controller, &dirs, endpoints)).await?;
+    let links = Arc::new(ClusterLinks { controller: controller.clone(), calls, epoch });
+    let replication = start_replication(&common, epoch, &partitions, links.clone());
+    listen()?;
+    let lifecycle = Lifecycle::serve(controller.clone(), epoch, partitions.clone());
+    let options = CoordinatorOptions {
+        node,
+        fixed: config.fixed.clone(),
+        partitions: partitions.clone(),
+        controller: controller.clone(),
+        clock,
+        metrics: metrics.clone(),
+    };
+    let schemas = Schemas::start(options.clone(), config.clone(), links.clone(), &image);
+    let (groups, transactions, shares) = coordinators(options.clone(), links.clone(), &image);
+    let slots = partitions.settings().fetch_session_slots;
+    let telemetry_bytes = config.integer(broker_setting::TELEMETRY_MAX_BYTES) as usize;
+    let announces = config.is_on(broker_setting::TELEMETRY_ALWAYS_ANNOUNCE);
+    partitions.outrun(&controller).await;
+    let broker = Arc::new(Broker {
+        balancer: Arc::new(Balancer::new(&options, links.clone())),
+        tiering: start_tiering(&common, &options, &transactions, links.clone()),
+        mirrors: start_mirrors(&common, &options, &groups, links.clone()),
+        catch_up: CatchUp::default(),
+        client_quotas: ClientQuotas::new(&config, &image.quotas),
+        telemetry: Telemetry::new(telemetry_bytes, announces),
+        producer_ids: ProducerIds::new(controller.clone(), node),
+        audit: Audit::new(metrics.clone()),
+        config,
+        clock,
+        metrics,
+        logging,
+        node,
+        controller,
+        partitions,
+        groups,
+        transactions,
+        shares,
+        schemas,
+        lifecycle,
+        readiness: Readiness::begin(clock.now().monotonic),
+        replication,
+        links,
+        fetch_sessions: FetchSessionTable::new(slots),
+        follower_sessions: FetchSessionTable::new(slots),
+        trace: Trace::default(),
+        hints: LogLimiter::default(),
+        trust,
+        tls_address: OnceLock::new(),
+        faults: OnceLock::new(),
+        plain_clients: PlainClients::default(),
+        stopping: CancellationToken::new(),
+        raft_lock,
+    });
+    broker.lifecycle.collect_logs(broker.log_collector());
+    broker.lifecycle.balance(broker.balancer.clone());
+    Ok(broker)
+}
+
+/// A broker without sockets and with default settings, whose data is in `dir`.
+pub async fn broker_for_tests(dir: &Path) -> Arc<Broker> {
+    let inputs = Inputs {
+        role: Role::Combined,
+        file: None,
+        environment: Vec::new(),
+        flags: [("log.dir".to_owned(), dir.display().to_string())].into(),
+    };
+    let config = ServerConfig::load(&inputs).expect("the settings are valid");
+    broker_without_sockets(config).await.expect("opens")
+}
