@@ -1,6 +1,6 @@
 //! The settings of Kafka's `StandardAuthorizer`: whether ACLs apply, and the rules besides them.
 //!
-//! Called by `config/mod.rs`. `unsupported.rs` rejects every other authorizer class.
+//! Called by `load.rs`. `unsupported.rs` rejects every other authorizer class.
 
 use std::collections::{BTreeMap, BTreeSet};
 

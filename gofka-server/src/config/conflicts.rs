@@ -1,6 +1,6 @@
 //! Warns about settings that are given, but that another setting overrides or that have no effect.
 //!
-//! Called by `config/mod.rs`. A conflict that decides who is trusted stops the start instead; see
+//! Called by `load.rs`. A conflict that decides who is trusted stops the start instead; see
 //! `security.rs`.
 
 use gofka_auth::sasl::Mechanism;

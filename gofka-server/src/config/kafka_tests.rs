@@ -7,7 +7,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use gofka_core::config::{
-    CLIENT_METRICS_CONFIGS, ConfigKey, Dynamic, GROUP_CONFIGS, Kind, TOPIC_CONFIGS,
+    CLIENT_METRICS_CONFIGS, ConfigKey, Dynamic, GROUP_CONFIGS, Kind, StaticConfig, TOPIC_CONFIGS,
     all_broker_keys, any_broker_key, run_time_keys,
 };
 use gofka_core::error::ErrorCode;

@@ -1,7 +1,7 @@
 //! A listener's Kerberos (GSSAPI) settings: its principal, its keytab, and the mapping of client
 //! names.
 //!
-//! Called by `config/mod.rs`. `security/kerberos/` reads the keytab.
+//! Called by `load.rs`. `security/kerberos/` reads the keytab.
 
 use std::collections::BTreeMap;
 use std::path::PathBuf;

@@ -1,6 +1,6 @@
 //! Addresses: `listeners`, `advertised.listeners`, the protocol map, and `host:port`.
 //!
-//! Called by `config/mod.rs`. Only texts are looked at here; sockets are bound by `net/`.
+//! Called by `load.rs`. Only texts are looked at here; sockets are bound by `net/`.
 
 use std::collections::BTreeMap;
 use std::fmt;

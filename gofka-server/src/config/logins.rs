@@ -1,6 +1,6 @@
 //! Kafka's SASL settings, for each listener that requires authentication.
 //!
-//! Called by `config/mod.rs`. SCRAM users are stored in the metadata, not in settings.
+//! Called by `load.rs`. SCRAM users are stored in the metadata, not in settings.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;

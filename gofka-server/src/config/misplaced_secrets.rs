@@ -1,6 +1,6 @@
 //! Finds secrets that are in the wrong place, before any other check can repeat them in a message.
 //!
-//! Called by `sources.rs` and `config/mod.rs`. Messages name the setting and the line, never the
+//! Called by `sources.rs` and `load.rs`. Messages name the setting and the line, never the
 //! text.
 
 use gofka_core::config::{BrokerName, ConfigKey, broker_name, key_of_broker_or_listener};

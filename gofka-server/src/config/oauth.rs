@@ -1,6 +1,6 @@
 //! A listener's OAUTHBEARER settings: which tokens it accepts, and where their signing keys are.
 //!
-//! Called by `config/mod.rs`. `security/oauth/` reads the files and URLs.
+//! Called by `load.rs`. `security/oauth/` reads the files and URLs.
 
 use std::collections::BTreeMap;
 use std::path::PathBuf;

@@ -1,4 +1,4 @@
-//! Checks the settings of the object store. Called by `config/mod.rs`.
+//! Checks the settings of the object store. Called by `load.rs`.
 
 use std::collections::BTreeMap;
 

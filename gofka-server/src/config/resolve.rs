@@ -1,7 +1,7 @@
 //! Resolves the merged layers of settings to typed values, with every check that looks at more than
 //! one setting.
 //!
-//! Called by `config/mod.rs` alone.
+//! Called by `load.rs` alone.
 
 use std::collections::BTreeMap;
 use std::path::PathBuf;

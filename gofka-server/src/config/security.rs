@@ -1,7 +1,7 @@
 //! The security settings of listeners: Kafka's general ones, and those for a single listener
 //! (`listener.name.NAME.SETTING`), which take precedence.
 //!
-//! Called by `config/mod.rs`. `gofka-tls` reads the files that they name.
+//! Called by `load.rs`. `gofka-tls` reads the files that they name.
 
 use std::collections::BTreeMap;
 

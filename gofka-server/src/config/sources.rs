@@ -1,7 +1,7 @@
 //! Reads the layers of settings, lowest precedence first: file, environment (`environment.rs`),
 //! flags.
 //!
-//! Called once by `config/mod.rs`. Each layer is a flat map of Kafka's dotted keys, with a name for
+//! Called once by `load.rs`. Each layer is a flat map of Kafka's dotted keys, with a name for
 //! error messages.
 
 use std::collections::BTreeMap;

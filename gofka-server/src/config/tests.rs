@@ -1,5 +1,7 @@
 //! Tests the loading of settings, and each error message.
 
+use std::path::PathBuf;
+
 use super::*;
 
 fn inputs(flags: &[(&str, &str)]) -> Inputs {

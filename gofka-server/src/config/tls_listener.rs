@@ -1,6 +1,6 @@
 //! The settings of the listener that a broker opens by itself for the first user.
 //!
-//! Called by `config/mod.rs`. `broker/tls_listener.rs` opens the listener.
+//! Called by `load.rs`. `broker/tls_listener.rs` opens the listener.
 
 use std::path::PathBuf;
 

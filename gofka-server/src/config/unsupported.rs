@@ -1,7 +1,7 @@
 //! Rejects Kafka's settings for unsupported features: custom classes and config providers. If they
 //! were ignored, an administrator would assume that they apply.
 //!
-//! Called by `config/mod.rs` for each layer.
+//! Called by `load.rs` for each layer.
 
 /// A setting, the values that do not ask for the feature, and why any other value is refused.
 const UNSUPPORTED: &[(&str, &[&str], &str)] = &[

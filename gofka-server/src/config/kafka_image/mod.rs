@@ -1,7 +1,7 @@
 //! Reads the variables and files that configure the container images of Apache Kafka, Confluent and
 //! Bitnami, so that Gofka's image can replace them.
 //!
-//! Called by `config/mod.rs`. Clients use names that begin with `KAFKA_` too, so all this needs
+//! Called by `load.rs`. Clients use names that begin with `KAFKA_` too, so all this needs
 //! `GOFKA_KAFKA_ENV=true`, which the image sets. The result is up to three layers: a mounted
 //! `server.properties`, the variables, and what those images derive from both. Gofka's own file,
 //! variables and flags override them.
