@@ -6,8 +6,9 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use gofka_auth::authorizer::AuthorizerRules;
 use gofka_auth::principal::Principal;
-use gofka_core::config::broker_setting;
+use gofka_core::config::{SettingError, broker_setting};
 
+use super::problems::Problems;
 use super::resolve::Resolver;
 
 const CLASS: &str = broker_setting::AUTHORIZER_CLASS_NAME.name();
@@ -17,7 +18,7 @@ const ALLOW_EVERYONE: &str = broker_setting::ALLOW_EVERYONE_IF_NO_ACL_FOUND.name
 /// The rules of the authorizer; `None` where there is none, and everybody may do everything.
 pub(super) fn rules(
     settings: &BTreeMap<String, String>,
-    problems: &mut Vec<String>,
+    problems: &mut Problems,
 ) -> Option<AuthorizerRules> {
     let resolver = Resolver(settings);
     if resolver.text(broker_setting::AUTHORIZER_CLASS_NAME).is_empty() {
@@ -32,8 +33,10 @@ pub(super) fn rules(
             }
             // As in Kafka, which also knows principals that no client here can have.
             Some(_) => {}
-            None => problems
-                .push(format!("{SUPER_USERS}: {principal} must be written as User:{principal}")),
+            None => problems.push(SettingError::prefixed(
+                SUPER_USERS,
+                format!("{principal} must be written as User:{principal}"),
+            )),
         }
     }
     let allow_everyone_if_no_acl_found =

@@ -6,6 +6,7 @@
 use gofka_auth::sasl::Mechanism;
 use gofka_core::config::LoginModule;
 
+use super::problems::Problems;
 use super::security::ListenerSettings;
 use super::{Role, ServerConfig, kerberos, oauth, resolve::Resolver};
 
@@ -25,7 +26,7 @@ pub(super) fn warnings(config: &ServerConfig) -> Vec<String> {
             warnings.push(format!("{ignored} is ignored because {used} is also set"));
         }
     }
-    let listeners = Resolver(settings).listeners(Role::Controller, &mut Vec::new());
+    let listeners = Resolver(settings).listeners(Role::Controller, &mut Problems::default());
     if let Some((_, Some(address))) = listeners
         && address != config.raft.address
     {

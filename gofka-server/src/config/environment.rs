@@ -6,6 +6,7 @@
 use gofka_core::config::{SASL_MECHANISMS, all_broker_keys, key_of_broker_or_listener, nearest};
 use gofka_faults::{DEV_NODE_VARIABLE, DevNode};
 
+use super::problems::Problems;
 use super::sources::Layer;
 
 const PREFIX: &str = "GOFKA_";
@@ -44,7 +45,7 @@ pub(super) const SECURITY_PREFIXES: [&str; 10] = [
 ///
 /// An unknown variable is a problem if it looks like a setting. Others only cause a warning,
 /// because orchestrators put `GOFKA_PORT` and the like into every process beside a service.
-pub(super) fn layers(variables: &[(String, String)], problems: &mut Vec<String>) -> [Layer; 2] {
+pub(super) fn layers(variables: &[(String, String)], problems: &mut Problems) -> [Layer; 2] {
     let [mut image, mut layer] =
         [IMAGE, "environment"].map(|name| Layer { name: name.to_owned(), ..Layer::default() });
     let is_read_elsewhere = |name| {
@@ -124,9 +125,10 @@ mod tests {
 
     /// The setting that `GOFKA_{variable}` gives, or the kind of message about it.
     fn outcome(variable: &str, value: &str) -> String {
-        let mut problems = Vec::new();
+        let mut problems = Problems::default();
         let [_, layer] = layers(&[(format!("GOFKA_{variable}"), value.to_owned())], &mut problems);
         let warnings = layer.warnings.iter().map(|_| "ignored".to_owned());
+        let problems = problems.0.into_iter().map(|problem| problem.message);
         layer.settings.keys().cloned().chain(warnings).chain(problems).collect()
     }
 

@@ -8,9 +8,10 @@ use std::path::PathBuf;
 
 use gofka_auth::kerberos_name::{KerberosName, ShortNames};
 use gofka_auth::sasl::Mechanism;
-use gofka_core::config::{ConfigValue, LoginModule, broker_key, broker_setting};
+use gofka_core::config::{ConfigValue, LoginModule, SettingError, broker_key, broker_setting};
 
 use super::listeners::Listener;
+use super::problems::Problems;
 use super::security::ListenerSettings;
 
 const JAAS: &str = "gssapi.sasl.jaas.config";
@@ -55,7 +56,7 @@ pub struct KerberosSettings {
 pub(super) fn kerberos(
     settings: &BTreeMap<String, String>,
     listeners: &[Listener],
-    problems: &mut Vec<String>,
+    problems: &mut Problems,
 ) -> BTreeMap<String, KerberosSettings> {
     let mut all = BTreeMap::new();
     for listener in listeners {
@@ -67,26 +68,32 @@ pub(super) fn kerberos(
             let found = read(&own).map_err(|why| problems.push(why));
             all.extend(found.map(|found| (listener.name.clone(), found)));
         } else {
-            problems.push(format!(
-                "listeners: {listener} uses the SASL mechanism GSSAPI, but this binary was built \
+            problems.push(SettingError::prefixed(
+                "listeners",
+                format!(
+                    "{listener} uses the SASL mechanism GSSAPI, but this binary was built \
                  without GSSAPI. Build it with --features gssapi, or set sasl.enabled.mechanisms \
                  to any of SCRAM-SHA-512, SCRAM-SHA-256, PLAIN and OAUTHBEARER"
+                ),
             ));
         }
     }
     all
 }
 
-fn read(own: &ListenerSettings<'_>) -> Result<KerberosSettings, String> {
+fn read(own: &ListenerSettings<'_>) -> Result<KerberosSettings, SettingError> {
     let listener = own.listener;
     let (setting, text) = own.own(JAAS).ok_or_else(|| {
-        format!(
-            "listeners: {listener} uses the SASL mechanism GSSAPI (sasl.enabled.mechanisms), so \
+        SettingError::prefixed(
+            "listeners",
+            format!(
+                "{listener} uses the SASL mechanism GSSAPI (sasl.enabled.mechanisms), so \
              listener.name.{}.{JAAS} must be set to {MODULE}",
-            listener.name.to_ascii_lowercase()
+                listener.name.to_ascii_lowercase()
+            ),
         )
     })?;
-    let wrong = || format!("{setting} must have the form {MODULE}");
+    let wrong = || SettingError::new(&setting, format!("{setting} must have the form {MODULE}"));
     let module = LoginModule::parse(text).filter(|module| module.class == "Krb5LoginModule");
     let mut options = module.ok_or_else(wrong)?.options;
     let [uses_keytab, keytab, principal, named] =
@@ -98,25 +105,29 @@ fn read(own: &ListenerSettings<'_>) -> Result<KerberosSettings, String> {
     let named = named.as_deref().map(|name| (format!("serviceName in {setting}"), name));
     let mut names = named.into_iter().chain(own.of_mechanism(Mechanism::Gssapi, SERVICE));
     if let Some((place, name)) = names.find(|(_, name)| *name != service) {
-        return Err(format!(
-            "{place} = {name}: the service name must be {service}, to match the principal \
+        return Err(SettingError::new(
+            &place,
+            format!(
+                "{place} = {name}: the service name must be {service}, to match the principal \
              {principal}"
+            ),
         ));
     }
     let short_names = short_names(own)?;
     Ok(KerberosSettings { setting, principal, keytab: keytab.into(), service, short_names })
 }
 
-fn short_names(own: &ListenerSettings<'_>) -> Result<ShortNames, String> {
+fn short_names(own: &ListenerSettings<'_>) -> Result<ShortNames, SettingError> {
     let key = broker_key(RULES).expect("a setting of Kafka's that is used here");
     let given = own.of_mechanism(Mechanism::Gssapi, RULES);
     let (setting, text) = given.unwrap_or((RULES.to_owned(), key.default.unwrap_or_default()));
     let rules = match key.parse(text) {
         Ok(ConfigValue::List(rules)) => rules,
         Ok(_) => Vec::new(),
-        Err(why) => return Err(format!("{}: {why}", own.listener)),
+        Err(why) => return Err(format!("{}: {why}", own.listener).into()),
     };
-    ShortNames::parse(rules.iter().map(String::as_str)).map_err(|why| format!("{setting}: {why}"))
+    ShortNames::parse(rules.iter().map(String::as_str))
+        .map_err(|why| SettingError::prefixed(&setting, why))
 }
 
 #[cfg(test)]
@@ -136,6 +147,7 @@ mod tests {
         let inputs = Inputs { role: Role::Combined, file: None, environment: Vec::new(), flags };
         let config = ServerConfig::load(&inputs).unwrap();
         read(&ListenerSettings { settings: &config.fixed.0, listener: &config.listeners[0] })
+            .map_err(|error| error.message)
     }
 
     #[test]

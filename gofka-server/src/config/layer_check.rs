@@ -2,6 +2,7 @@
 
 use gofka_core::config::{BrokerName, broker_name, listener_setting};
 
+use super::problems::Problems;
 use super::resolve::Resolver;
 use super::sources::Layer;
 use super::unsupported;
@@ -13,7 +14,7 @@ const NAMES_OF_NODES: &[&str] =
 /// Checks each setting of a layer by itself. What has no effect is one warning, by name, and so is
 /// what Kafka does not know: it has retired it, or hands it to a plug-in. A name that is almost
 /// that of a setting is most often a slip, which would go unnoticed.
-pub(super) fn check(layer: &Layer, problems: &mut Vec<String>, warnings: &mut Vec<String>) {
+pub(super) fn check(layer: &Layer, problems: &mut Problems, warnings: &mut Vec<String>) {
     let Layer { name: source, settings, .. } = layer;
     warnings.extend(layer.warnings.iter().cloned());
     let (mut ignored, mut later, mut unknown): (Vec<&str>, Vec<&str>, Vec<&str>) =

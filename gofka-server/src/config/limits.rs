@@ -5,12 +5,14 @@
 use std::collections::HashMap;
 use std::net::{IpAddr, ToSocketAddrs};
 
+use gofka_core::config::SettingError;
+
 /// The setting's name.
 const NAME: &str = "max.connections.per.ip.overrides";
 
 /// Reads `address:limit` pairs; names are looked up, and mean all of their addresses. What is
 /// wrong with some is said beside the others, which hold all the same.
-pub fn connection_overrides(text: &str) -> (HashMap<IpAddr, usize>, Vec<String>) {
+pub fn connection_overrides(text: &str) -> (HashMap<IpAddr, usize>, Vec<SettingError>) {
     let mut limits = HashMap::new();
     let mut problems = Vec::new();
     for entry in text.split(',').map(str::trim).filter(|entry| !entry.is_empty()) {
@@ -18,8 +20,9 @@ pub fn connection_overrides(text: &str) -> (HashMap<IpAddr, usize>, Vec<String>)
             Some((addresses, limit)) => {
                 limits.extend(addresses.into_iter().map(|address| (address, limit)));
             }
-            None => problems.push(format!(
-                "{NAME}: {entry} must have the form host:limit, with a host that can be resolved"
+            None => problems.push(SettingError::prefixed(
+                NAME,
+                format!("{entry} must have the form host:limit, with a host that can be resolved"),
             )),
         }
     }
@@ -51,6 +54,9 @@ mod tests {
         let (limits, problems) = connection_overrides("no/host:1,, a:1:x, 127.0.0.1:2");
         assert_eq!(limits, [("127.0.0.1".parse().unwrap(), 2)].into());
         assert_eq!(problems.len(), 2, "{problems:?}");
-        assert!(problems[0].contains("no/host:1 must have the form host:limit"), "{problems:?}");
+        assert!(
+            problems[0].message.contains("no/host:1 must have the form host:limit"),
+            "{problems:?}"
+        );
     }
 }

@@ -5,6 +5,7 @@
 use std::collections::BTreeMap;
 use std::fmt;
 
+use gofka_core::config::SettingError;
 use ipnet::IpNet;
 
 /// A host, absent for "all addresses", and a port.
@@ -148,23 +149,24 @@ impl fmt::Display for Listener {
 }
 
 /// Reads a list of `NAME://host:port`. Each name once; `setting` is what a complaint names.
-pub(super) fn parse_list(setting: &str, text: &str) -> Result<Vec<Listener>, Vec<String>> {
+pub(super) fn parse_list(setting: &str, text: &str) -> Result<Vec<Listener>, Vec<SettingError>> {
     let mut listeners: Vec<Listener> = Vec::new();
     let mut problems = Vec::new();
     for entry in text.split(',').map(str::trim).filter(|entry| !entry.is_empty()) {
         match parse_one(entry) {
             Ok(new) if listeners.iter().any(|known| known.name == new.name) => {
-                problems.push(format!(
-                    "{setting}: the listener name {} is used more than once",
-                    new.name
+                problems.push(SettingError::prefixed(
+                    setting,
+                    format!("the listener name {} is used more than once", new.name),
                 ));
             }
             Ok(new) => listeners.push(new),
-            Err(why) => problems.push(format!("{setting}: {why}")),
+            Err(why) => problems.push(SettingError::prefixed(setting, why)),
         }
     }
     if listeners.is_empty() && problems.is_empty() {
-        problems.push(format!("{setting}: at least one listener is required"));
+        problems
+            .push(SettingError::prefixed(setting, format!("at least one listener is required")));
     }
     if problems.is_empty() { Ok(listeners) } else { Err(problems) }
 }
@@ -201,13 +203,13 @@ pub struct Rule {
 }
 
 /// Reads a list of `NETWORK=NAME://host:port`.
-pub(super) fn parse_rules(text: &str) -> Result<Vec<Rule>, Vec<String>> {
+pub(super) fn parse_rules(text: &str) -> Result<Vec<Rule>, Vec<SettingError>> {
     let entries = text.split(',').map(str::trim).filter(|entry| !entry.is_empty());
     let (mut rules, mut problems) = (Vec::new(), Vec::new());
     for entry in entries {
         match parse_rule(entry) {
             Ok(rule) => rules.push(rule),
-            Err(why) => problems.push(format!("advertised.rules: {why}")),
+            Err(why) => problems.push(SettingError::prefixed("advertised.rules", why)),
         }
     }
     if problems.is_empty() { Ok(rules) } else { Err(problems) }
@@ -230,7 +232,7 @@ fn parse_rule(entry: &str) -> Result<Rule, String> {
 }
 
 /// Reads `listener.security.protocol.map`.
-pub(super) fn parse_protocols(text: &str) -> Result<BTreeMap<String, String>, Vec<String>> {
+pub(super) fn parse_protocols(text: &str) -> Result<BTreeMap<String, String>, Vec<SettingError>> {
     let mut protocols = BTreeMap::new();
     let mut problems = Vec::new();
     for entry in text.split(',').map(str::trim).filter(|entry| !entry.is_empty()) {
@@ -239,8 +241,9 @@ pub(super) fn parse_protocols(text: &str) -> Result<BTreeMap<String, String>, Ve
                 let [name, protocol] = [name, protocol].map(|it| it.trim().to_ascii_uppercase());
                 protocols.insert(name, protocol);
             }
-            None => problems.push(format!(
-                "listener.security.protocol.map: \"{entry}\" must have the form NAME:PROTOCOL"
+            None => problems.push(SettingError::prefixed(
+                "listener.security.protocol.map",
+                format!("\"{entry}\" must have the form NAME:PROTOCOL"),
             )),
         }
     }
@@ -251,20 +254,26 @@ pub(super) fn parse_protocols(text: &str) -> Result<BTreeMap<String, String>, Ve
 pub(super) fn protocol_of(
     listener: &Listener,
     protocols: &BTreeMap<String, String>,
-) -> Result<SecurityProtocol, String> {
+) -> Result<SecurityProtocol, SettingError> {
     let Some(given) = protocols.get(&listener.name) else {
-        return Err(format!(
-            "listeners: {} has no security protocol. Add the listener to \
+        return Err(SettingError::prefixed(
+            "listeners",
+            format!(
+                "{} has no security protocol. Add the listener to \
              listener.security.protocol.map",
-            listener.name
+                listener.name
+            ),
         ));
     };
     let known = SecurityProtocol::NAMES.into_iter().find(|(name, _)| name == given);
     let Some((_, protocol)) = known else {
-        return Err(format!(
-            "listener.security.protocol.map: {given} (for listener {}) is not a security protocol. \
+        return Err(SettingError::prefixed(
+            "listener.security.protocol.map",
+            format!(
+                "{given} (for listener {}) is not a security protocol. \
              Use PLAINTEXT, SSL, SASL_PLAINTEXT or SASL_SSL",
-            listener.name
+                listener.name
+            ),
         ));
     };
     Ok(protocol)
@@ -339,7 +348,8 @@ mod tests {
             "listeners: \"b\" must have the form NAME://host:port",
             "listeners: \"x\" must have the form host:port",
         ];
-        assert_eq!(problems, expected);
+        let messages: Vec<String> = problems.into_iter().map(|problem| problem.message).collect();
+        assert_eq!(messages, expected);
         assert!(parse_list("listeners", " ").is_err());
     }
 
@@ -361,8 +371,8 @@ mod tests {
             |text: &str| protocol_of(&parse_list("listeners", text).unwrap()[0], &protocols);
         assert_eq!(protocol("A://:1"), Ok(SecurityProtocol::Plaintext));
         assert_eq!(protocol("B://:1"), Ok(SecurityProtocol::Ssl));
-        assert!(protocol("C://:1").unwrap_err().contains("is not a security protocol"));
-        assert!(protocol("D://:1").unwrap_err().contains("has no security protocol"));
+        assert!(protocol("C://:1").unwrap_err().message.contains("is not a security protocol"));
+        assert!(protocol("D://:1").unwrap_err().message.contains("has no security protocol"));
         assert_eq!(protocol("E://:1"), Ok(SecurityProtocol::SaslSsl));
     }
 }

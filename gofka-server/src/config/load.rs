@@ -5,9 +5,10 @@ use std::fmt;
 use std::path::PathBuf;
 use std::sync::Arc;
 
-use gofka_core::config::{ConfigLayers, CordonedDirs, StaticConfig, broker_setting};
+use gofka_core::config::{ConfigLayers, CordonedDirs, SettingError, StaticConfig, broker_setting};
 use gofka_storage::RESTORED_SETTINGS;
 
+use super::problems::Problems;
 use super::resolve::{self, Resolver};
 use super::sources::{self, Layer};
 use super::{
@@ -62,7 +63,7 @@ impl ServerConfig {
     }
 
     fn load_over(restored: Option<Layer>, inputs: &Inputs) -> Result<Self, ConfigErrors> {
-        let mut problems = Vec::new();
+        let mut problems = Problems::default();
         let mut warnings = Vec::new();
         let [image, variables] = environment::layers(&inputs.environment, &mut problems);
         let mut layers: Vec<Layer> = [image].into_iter().chain(restored).collect();
@@ -120,7 +121,7 @@ impl ServerConfig {
             _ => {
                 // A line that was left out may be the cause.
                 let left_out = layers.iter().flat_map(|layer| layer.warnings.clone());
-                let problems = problems.into_iter().map(|it| with_line(it, &layers));
+                let problems = problems.0.into_iter().map(|problem| with_line(problem, &layers));
                 Err(ConfigErrors(problems.chain(left_out).collect()))
             }
         }
@@ -129,7 +130,7 @@ impl ServerConfig {
     fn typed(
         settings: BTreeMap<String, String>,
         role: Role,
-        problems: &mut Vec<String>,
+        problems: &mut Problems,
     ) -> Option<Self> {
         let resolver = Resolver(&settings);
         let role = resolver.role(role);
@@ -202,18 +203,19 @@ impl ServerConfig {
     }
 
     /// The settings of the start over `nothing` that was set while it ran.
-    fn layers<'a>(&'a self, nothing: &'a BTreeMap<String, String>) -> ConfigLayers<'a> {
+    pub(super) fn layers<'a>(&'a self, nothing: &'a BTreeMap<String, String>) -> ConfigLayers<'a> {
         let fixed = &self.fixed;
         ConfigLayers { own: nothing, broker: nothing, cluster: nothing, fixed, replicas: 1 }
     }
 }
 
-/// Adds the file and the line to a problem that begins with the name of a setting in that file.
-fn with_line(problem: String, layers: &[Layer]) -> String {
-    let name = problem.split([' ', ':']).next().unwrap_or_default();
-    let strongest = layers.iter().rev().find(|layer| layer.settings.contains_key(name));
-    match strongest.filter(|layer| layer.lines.contains_key(name)) {
-        Some(layer) => format!("{}: {problem}", layer.place(name)),
-        None => problem,
+/// The message of a problem, after the file and the line if a file gives its setting.
+fn with_line(problem: SettingError, layers: &[Layer]) -> String {
+    let SettingError { setting, message } = problem;
+    let Some(name) = setting else { return message };
+    let strongest = layers.iter().rev().find(|layer| layer.settings.contains_key(&name));
+    match strongest.filter(|layer| layer.lines.contains_key(&name)) {
+        Some(layer) => format!("{}: {message}", layer.place(&name)),
+        None => message,
     }
 }

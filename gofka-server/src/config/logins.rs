@@ -7,9 +7,10 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use gofka_auth::sasl::{LoginRules, Mechanism, PlainUsers, TokenKey};
-use gofka_core::config::{LoginModule, broker_setting};
+use gofka_core::config::{LoginModule, SettingError, broker_setting};
 
 use super::listeners::Listener;
+use super::problems::Problems;
 use super::security::{LOGIN_LIFETIME, ListenerSettings, MECHANISMS};
 
 const JAAS: &str = broker_setting::SASL_JAAS_CONFIG.name();
@@ -31,7 +32,7 @@ const UNSUPPORTED: &[(&str, &[&str], &str)] = &[(
 pub(super) fn logins(
     settings: &BTreeMap<String, String>,
     listeners: &[Listener],
-    problems: &mut Vec<String>,
+    problems: &mut Problems,
 ) -> BTreeMap<String, Arc<LoginRules>> {
     let mut all = BTreeMap::new();
     for listener in listeners.iter().filter(|listener| listener.protocol.has_login()) {
@@ -51,17 +52,20 @@ pub(super) fn token_key(settings: &BTreeMap<String, String>) -> Option<Arc<Token
     (!secret.is_empty()).then(|| Arc::new(TokenKey::new(secret)))
 }
 
-fn rules(settings: &ListenerSettings<'_>) -> Result<LoginRules, Vec<String>> {
+fn rules(settings: &ListenerSettings<'_>) -> Result<LoginRules, Vec<SettingError>> {
     let mut problems = settings.unsupported(UNSUPPORTED);
     let mut rules = LoginRules::default();
     for name in settings.names(MECHANISMS) {
         match Mechanism::of(&name) {
             Some(mechanism) => rules.mechanisms.push(mechanism),
-            None => problems.push(format!(
-                "listeners: {} uses the SASL mechanism {name}, which is not supported. Set \
+            None => problems.push(SettingError::prefixed(
+                "listeners",
+                format!(
+                    "{} uses the SASL mechanism {name}, which is not supported. Set \
                  {MECHANISMS} to any of SCRAM-SHA-512, SCRAM-SHA-256, PLAIN, OAUTHBEARER and \
                  GSSAPI",
-                settings.listener
+                    settings.listener
+                ),
             )),
         }
     }
@@ -84,24 +88,28 @@ fn rules(settings: &ListenerSettings<'_>) -> Result<LoginRules, Vec<String>> {
 fn lifetime(
     settings: &ListenerSettings<'_>,
     mechanism: Mechanism,
-) -> Result<Option<Duration>, String> {
+) -> Result<Option<Duration>, SettingError> {
     let Some((setting, text)) = settings.of_mechanism(mechanism, LOGIN_LIFETIME) else {
         return Ok(None);
     };
-    let ms: i64 =
-        text.parse().map_err(|_| format!("{setting} = {text}: the value must be an integer"))?;
+    let ms: i64 = text.parse().map_err(|_| {
+        SettingError::new(&setting, format!("{setting} = {text}: the value must be an integer"))
+    })?;
     Ok((ms > 0).then(|| Duration::from_millis(ms.unsigned_abs())))
 }
 
 /// The users of `...PlainLoginModule required user_NAME="PASSWORD";`.
-fn plain_users(settings: &ListenerSettings<'_>) -> Result<PlainUsers, String> {
+fn plain_users(settings: &ListenerSettings<'_>) -> Result<PlainUsers, SettingError> {
     let name = format!("plain.{JAAS}");
     let Some((setting, text)) = settings.own(&name) else {
-        return Err(format!(
-            "listeners: {} uses the SASL mechanism PLAIN, so listener.name.{}.{name} must list the \
+        return Err(SettingError::prefixed(
+            "listeners",
+            format!(
+                "{} uses the SASL mechanism PLAIN, so listener.name.{}.{name} must list the \
              users",
-            settings.listener,
-            settings.listener.name.to_ascii_lowercase()
+                settings.listener,
+                settings.listener.name.to_ascii_lowercase()
+            ),
         ));
     };
     let module = LoginModule::parse(text).filter(|module| module.class == "PlainLoginModule");
@@ -111,9 +119,12 @@ fn plain_users(settings: &ListenerSettings<'_>) -> Result<PlainUsers, String> {
     });
     let users: PlainUsers = users.collect();
     if users.is_empty() {
-        return Err(format!(
-            "{setting} must have the form org.apache.kafka.common.security.plain.PlainLoginModule \
+        return Err(SettingError::new(
+            &setting,
+            format!(
+                "{setting} must have the form org.apache.kafka.common.security.plain.PlainLoginModule \
              required user_NAME=\"PASSWORD\";"
+            ),
         ));
     }
     Ok(users)

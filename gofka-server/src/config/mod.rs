@@ -18,6 +18,7 @@ mod node_id;
 mod oauth;
 mod object_store;
 mod overrides;
+mod problems;
 mod reference;
 mod resolve;
 mod role;

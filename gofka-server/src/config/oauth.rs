@@ -7,11 +7,14 @@ use std::path::PathBuf;
 use std::time::Duration;
 
 use gofka_auth::sasl::Mechanism;
-use gofka_core::config::{ConfigValue, LoginModule, Setting, broker_key, broker_setting};
+use gofka_core::config::{
+    ConfigValue, LoginModule, Setting, SettingError, broker_key, broker_setting,
+};
 use gofka_tls::settings::StoreSettings;
 use reqwest::Url;
 
 use super::listeners::Listener;
+use super::problems::Problems;
 use super::security::ListenerSettings;
 
 const URL: Setting<String> = broker_setting::SASL_OAUTHBEARER_JWKS_ENDPOINT_URL;
@@ -89,7 +92,7 @@ pub struct ClaimRules {
 pub(super) fn oauth(
     settings: &BTreeMap<String, String>,
     listeners: &[Listener],
-    problems: &mut Vec<String>,
+    problems: &mut Problems,
 ) -> BTreeMap<String, OAuthSettings> {
     let mut all = BTreeMap::new();
     for listener in listeners {
@@ -106,7 +109,7 @@ pub(super) fn oauth(
 /// Reads the settings of one listener.
 struct Reader<'a> {
     own: ListenerSettings<'a>,
-    problems: &'a mut Vec<String>,
+    problems: &'a mut Problems,
 }
 
 impl Reader<'_> {
@@ -166,29 +169,36 @@ impl Reader<'_> {
         let place = place(&url);
         if place.is_none() {
             // The address is not repeated: it may have a password.
-            self.problems.push(format!(
-                "{URL} must have the form https://HOST/PATH, http://HOST/PATH or \
+            self.problems.push(SettingError::new(
+                URL,
+                format!(
+                    "{URL} must have the form https://HOST/PATH, http://HOST/PATH or \
                  file:/PATH, without a user name or a password"
+                ),
             ));
         }
         place
     }
 
     /// As in Kafka, the stores are named among the options of the mechanism's login module.
-    fn tls(&self) -> Result<KeyServerTls, String> {
+    fn tls(&self) -> Result<KeyServerTls, SettingError> {
         let Some((jaas, text)) = self.own.own("oauthbearer.sasl.jaas.config") else {
             return Ok(KeyServerTls::default());
         };
-        let module = LoginModule::parse(text)
-            .ok_or_else(|| format!("{jaas} must have the form MODULE required NAME=\"VALUE\";"))?;
+        let module = LoginModule::parse(text).ok_or_else(|| {
+            SettingError::new(
+                &jaas,
+                format!("{jaas} must have the form MODULE required NAME=\"VALUE\";"),
+            )
+        })?;
         let options = ListenerSettings { settings: &module.options, listener: self.own.listener };
         let has_identity = ["location", "key", "certificate.chain"]
             .iter()
             .any(|name| options.given(&format!("ssl.keystore.{name}")).is_some());
-        let in_module = |store: Result<Option<StoreSettings>, String>| match store {
+        let in_module = |store: Result<Option<StoreSettings>, SettingError>| match store {
             Ok(store) => Ok(store
                 .map(|it| StoreSettings { setting: format!("{} in {jaas}", it.setting), ..it })),
-            Err(why) => Err(format!("{jaas}: {why}")),
+            Err(why) => Err(SettingError::prefixed(&jaas, why)),
         };
         let identity = in_module(has_identity.then(|| options.identity()).transpose())?;
         Ok(KeyServerTls { trusted: in_module(options.trusted())?, identity })
@@ -196,9 +206,12 @@ impl Reader<'_> {
 
     fn lacks(&mut self, name: &str, what: &str) {
         let listener = self.own.listener;
-        self.problems.push(format!(
-            "listeners: {listener} uses the SASL mechanism OAUTHBEARER, so {name} must be \
+        self.problems.push(SettingError::prefixed(
+            "listeners",
+            format!(
+                "{listener} uses the SASL mechanism OAUTHBEARER, so {name} must be \
              set to {what}"
+            ),
         ));
     }
 

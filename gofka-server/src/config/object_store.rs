@@ -2,16 +2,17 @@
 
 use std::collections::BTreeMap;
 
-use gofka_core::config::{ConfigLayers, StaticConfig, broker_setting};
+use gofka_core::config::{ConfigLayers, SettingError, StaticConfig, broker_setting};
 use gofka_tiered::store::StoreSettings;
 
 use super::Role;
+use super::problems::Problems;
 
 /// The object store of a broker, if it has one. A dedicated controller never uses the store.
 pub(super) fn settings(
     settings: &BTreeMap<String, String>,
     role: Role,
-    problems: &mut Vec<String>,
+    problems: &mut Problems,
 ) -> Option<StoreSettings> {
     if role == Role::Controller {
         return None;
@@ -25,7 +26,10 @@ pub(super) fn settings(
     let has_backups = layers.number::<u64>(backups).is_some_and(|ms| ms > 0);
     for (name, is_on) in [(backups.name(), has_backups), (default.name(), layers.is_on(default))] {
         if is_on && store.is_none() {
-            problems.push(format!("{name} requires an object store. Set remote.storage.url"));
+            problems.push(SettingError::new(
+                name,
+                format!("{name} requires an object store. Set remote.storage.url"),
+            ));
         }
     }
     store

@@ -7,6 +7,7 @@ use std::path::{Path, PathBuf};
 use gofka_core::config::broker_setting;
 
 use super::environment::{IMAGE, KAFKA_VARIABLES};
+use super::problems::Problems;
 use super::sources::{self, Layer};
 
 const LISTENERS: [&str; 2] = ["addr", "listeners"];
@@ -15,10 +16,7 @@ const DIRECTORIES: [&str; 2] = ["log.dir", "log.dirs"];
 const ALTERNATIVES: [[&str; 2]; 3] = [LISTENERS, DIRECTORIES, ["node.id", "broker.id"]];
 
 /// One map of all layers, the stronger ones winning also where they use the other name.
-pub(super) fn merge(
-    mut layers: Vec<Layer>,
-    problems: &mut Vec<String>,
-) -> BTreeMap<String, String> {
+pub(super) fn merge(mut layers: Vec<Layer>, problems: &mut Problems) -> BTreeMap<String, String> {
     for strong in (0..layers.len()).rev() {
         for names in ALTERNATIVES {
             let [first, second] = names.map(|name| layers[strong].settings.contains_key(name));

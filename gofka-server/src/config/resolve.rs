@@ -6,10 +6,11 @@
 use std::collections::BTreeMap;
 use std::path::PathBuf;
 
-use gofka_core::config::{ConfigValue, List, Setting, broker_key, broker_setting};
+use gofka_core::config::{ConfigValue, List, Setting, SettingError, broker_key, broker_setting};
 
 use super::listeners::{self, Address, Listener, Rule};
 use super::node_id::NodeName;
+use super::problems::Problems;
 use super::{PortChoice, Role};
 
 /// Settings of Kafka's that say how brokers speak with each other.
@@ -56,7 +57,7 @@ impl Resolver<'_> {
     }
 
     /// The security protocol for each listener name.
-    pub(super) fn protocols(&self, problems: &mut Vec<String>) -> Option<BTreeMap<String, String>> {
+    pub(super) fn protocols(&self, problems: &mut Problems) -> Option<BTreeMap<String, String>> {
         let protocols = self.text(broker_setting::LISTENER_SECURITY_PROTOCOL_MAP);
         let mut protocols = collect(listeners::parse_protocols(&protocols), problems)?;
         if !self.0.contains_key(broker_setting::LISTENER_SECURITY_PROTOCOL_MAP.name()) {
@@ -68,7 +69,7 @@ impl Resolver<'_> {
     }
 
     /// The listeners for clients and for controllers.
-    pub(super) fn all_listeners(&self, problems: &mut Vec<String>) -> Option<Vec<Listener>> {
+    pub(super) fn all_listeners(&self, problems: &mut Problems) -> Option<Vec<Listener>> {
         let parsed = listeners::parse_list("listeners", &self.text(broker_setting::LISTENERS));
         let mut all = collect(parsed, problems)?;
         let protocols = self.protocols(problems)?;
@@ -86,7 +87,7 @@ impl Resolver<'_> {
     pub(super) fn listeners(
         &self,
         role: Role,
-        problems: &mut Vec<String>,
+        problems: &mut Problems,
     ) -> Option<(Vec<Listener>, Option<Address>)> {
         let all = self.all_listeners(problems)?;
         let internal = self.names(broker_setting::CONTROLLER_LISTENER_NAMES);
@@ -97,16 +98,20 @@ impl Resolver<'_> {
         }
         let (controllers, clients): (Vec<_>, Vec<_>) = all.into_iter().partition(is_internal);
         if clients.is_empty() && role != Role::Controller {
-            problems
-                .push("listeners: a broker requires at least one listener for clients".to_owned());
+            problems.push(SettingError::prefixed(
+                "listeners",
+                "a broker requires at least one listener for clients",
+            ));
         }
         Some((clients, controllers.into_iter().next().map(|listener| listener.address)))
     }
 
-    fn check_listener_between_brokers(&self, all: &[Listener]) -> Option<String> {
+    fn check_listener_between_brokers(&self, all: &[Listener]) -> Option<SettingError> {
         let between = self.ignored(BETWEEN_BROKERS)?.next()?;
         let is_there = all.iter().any(|listener| listener.name.eq_ignore_ascii_case(between));
-        (!is_there).then(|| format!("{BETWEEN_BROKERS}: {between} is not in listeners"))
+        (!is_there).then(|| {
+            SettingError::prefixed(BETWEEN_BROKERS, format!("{between} is not in listeners"))
+        })
     }
 
     /// The setting of Kafka's that wants TLS or a login between nodes, if one does. Nodes talk at
@@ -128,7 +133,7 @@ impl Resolver<'_> {
     pub(super) fn advertised(
         &self,
         listeners: &[Listener],
-        problems: &mut Vec<String>,
+        problems: &mut Problems,
     ) -> Vec<Listener> {
         if !self.0.contains_key(broker_setting::ADVERTISED_LISTENERS.name()) {
             return Vec::new();
@@ -140,12 +145,16 @@ impl Resolver<'_> {
         advertised.retain(|entry| !internal.iter().any(|i| i.eq_ignore_ascii_case(&entry.name)));
         for entry in &advertised {
             if !listeners.iter().any(|listener| listener.name == entry.name) {
-                problems.push(format!("advertised.listeners: {} is not in listeners", entry.name));
+                problems.push(SettingError::prefixed(
+                    "advertised.listeners",
+                    format!("{} is not in listeners", entry.name),
+                ));
             }
             // As in Kafka, an empty host stands for the name of this machine.
             if entry.address.host.as_deref() == Some("0.0.0.0") {
-                problems.push(format!(
-                    "advertised.listeners: {entry} must have a host that clients can connect to"
+                problems.push(SettingError::prefixed(
+                    "advertised.listeners",
+                    format!("{entry} must have a host that clients can connect to"),
                 ));
             }
         }
@@ -153,19 +162,22 @@ impl Resolver<'_> {
     }
 
     /// What clients of certain networks are told to connect to.
-    pub(super) fn rules(&self, listeners: &[Listener], problems: &mut Vec<String>) -> Vec<Rule> {
+    pub(super) fn rules(&self, listeners: &[Listener], problems: &mut Problems) -> Vec<Rule> {
         let parsed = listeners::parse_rules(&self.text(broker_setting::ADVERTISED_RULES));
         let rules = collect(parsed, problems).unwrap_or_default();
         for Rule { listener, .. } in &rules {
             if !listeners.iter().any(|known| known.name == listener.name) {
-                problems.push(format!("advertised.rules: {} is not in listeners", listener.name));
+                problems.push(SettingError::prefixed(
+                    "advertised.rules",
+                    format!("{} is not in listeners", listener.name),
+                ));
             }
         }
         rules
     }
 
     /// Where metrics and health are served; `None` where they are turned off.
-    pub(super) fn http(&self, role: Role, problems: &mut Vec<String>) -> Option<PortChoice> {
+    pub(super) fn http(&self, role: Role, problems: &mut Problems) -> Option<PortChoice> {
         /// The default port of a controller on its own: a broker may run beside it.
         const CONTROLLER_PORT: u16 = 8081;
         let text = self.text(broker_setting::HTTP_ADDR);
@@ -180,32 +192,32 @@ impl Resolver<'_> {
     }
 
     /// The schema registry's own port, if it has one.
-    pub(super) fn registry(&self, problems: &mut Vec<String>) -> Option<PortChoice> {
+    pub(super) fn registry(&self, problems: &mut Problems) -> Option<PortChoice> {
         let is_on = |setting| self.text(setting).trim().eq_ignore_ascii_case("true");
         if matches!(self.text(broker_setting::REGISTRY_ADDR).trim(), "" | "none") {
             if is_on(broker_setting::REGISTRY_ADDR_ONLY) {
                 let why = "registry.addr.only is true, but registry.addr is not set. Set it, or \
                            turn the registry off with registry.enable=false";
-                problems.push(why.to_owned());
+                problems.push(SettingError::new("registry.addr.only", why));
             }
             return None;
         }
         if !is_on(broker_setting::REGISTRY_ENABLE) {
             let why = "registry.addr is set, but registry.enable is false. To serve the registry \
                        only on that address, set registry.addr.only=true instead";
-            problems.push(why.to_owned());
+            problems.push(SettingError::new("registry.addr", why));
         }
         self.port_choice(broker_setting::REGISTRY_ADDR, problems)
     }
 
     /// The port of the node's own fault injector, if it has one.
-    pub(super) fn faults(&self, role: Role, problems: &mut Vec<String>) -> Option<PortChoice> {
+    pub(super) fn faults(&self, role: Role, problems: &mut Problems) -> Option<PortChoice> {
         if matches!(self.text(broker_setting::FAULTS_ADDR).trim(), "" | "none") {
             return None;
         }
         if role == Role::Controller {
             let why = "faults.addr is set, but a controller has no clients. Set it on the brokers";
-            problems.push(why.to_owned());
+            problems.push(SettingError::new("faults.addr", why));
         }
         self.port_choice(broker_setting::FAULTS_ADDR, problems)
     }
@@ -213,10 +225,10 @@ impl Resolver<'_> {
     pub(super) fn port_choice(
         &self,
         setting: Setting<String>,
-        problems: &mut Vec<String>,
+        problems: &mut Problems,
     ) -> Option<PortChoice> {
-        let parsed =
-            Address::parse(&self.text(setting)).map_err(|why| vec![format!("{setting}: {why}")]);
+        let parsed = Address::parse(&self.text(setting))
+            .map_err(|why| vec![SettingError::prefixed(setting, why)]);
         let address = collect(parsed, problems)?;
         Some(PortChoice { address, asked_for: self.0.contains_key(setting.name()) })
     }
@@ -224,7 +236,7 @@ impl Resolver<'_> {
     pub(super) fn raft_address(
         &self,
         controller: Option<Address>,
-        problems: &mut Vec<String>,
+        problems: &mut Problems,
     ) -> Option<PortChoice> {
         match controller {
             Some(address) if !self.0.contains_key(broker_setting::RAFT_ADDR.name()) => {
@@ -236,7 +248,7 @@ impl Resolver<'_> {
 
     /// The other nodes, as `peers` or Kafka's own settings name them, and whether this node founds
     /// the cluster where there is none yet. Of `controller.quorum.voters`, the first node does.
-    pub(super) fn peers(&self, problems: &mut Vec<String>) -> (Vec<Address>, bool) {
+    pub(super) fn peers(&self, problems: &mut Problems) -> (Vec<Address>, bool) {
         const VOTERS: &str = "controller.quorum.voters";
         let mut bootstrap = self.is_on(broker_setting::BOOTSTRAP);
         let mut peers: Vec<(&str, String)> =
@@ -246,7 +258,10 @@ impl Resolver<'_> {
         peers.extend(servers);
         for (place, voter) in self.ignored(VOTERS).into_iter().flatten().enumerate() {
             let Some((id, address)) = voter.split_once('@') else {
-                problems.push(format!("{VOTERS}: \"{voter}\" must have the form ID@HOST:PORT"));
+                problems.push(SettingError::prefixed(
+                    VOTERS,
+                    format!("\"{voter}\" must have the form ID@HOST:PORT"),
+                ));
                 continue;
             };
             bootstrap |= place == 0 && self.text(broker_setting::NODE_ID) == id;
@@ -256,11 +271,14 @@ impl Resolver<'_> {
         for (name, peer) in peers {
             match Address::parse(&peer) {
                 Ok(peer) if peer.host.is_none() => {
-                    problems.push(format!("{name}: the address {peer} must include a host"));
+                    problems.push(SettingError::prefixed(
+                        name,
+                        format!("the address {peer} must include a host"),
+                    ));
                 }
                 Ok(peer) if addresses.contains(&peer) => {}
                 Ok(peer) => addresses.push(peer),
-                Err(why) => problems.push(format!("{name}: {why}")),
+                Err(why) => problems.push(SettingError::prefixed(name, why)),
             }
         }
         (addresses, bootstrap)
@@ -273,7 +291,7 @@ impl Resolver<'_> {
         const NAME: Setting<i64> = broker_setting::DEFAULT_REPLICATION_FACTOR;
         let Some(ConfigValue::Integer(replicas)) = self.value(NAME) else { return None };
         let nodes = 1;
-        let alone = self.peers(&mut Vec::new()).0.is_empty();
+        let alone = self.peers(&mut Problems::default()).0.is_empty();
         (alone && role != Role::Controller && replicas > nodes).then(|| {
             format!(
                 "{NAME} is {replicas}, but this cluster has {nodes} node. Topics cannot be created \
@@ -288,12 +306,12 @@ impl Resolver<'_> {
         Some(text.split(',').map(str::trim).filter(|entry| !entry.is_empty()))
     }
 
-    pub(super) fn check_limits(&self, problems: &mut Vec<String>) {
+    pub(super) fn check_limits(&self, problems: &mut Problems) {
         let overrides = self.text(broker_setting::MAX_CONNECTIONS_PER_IP_OVERRIDES);
         problems.extend(super::limits::connection_overrides(&overrides).1);
     }
 
-    pub(super) fn log_dirs(&self, problems: &mut Vec<String>) -> Vec<PathBuf> {
+    pub(super) fn log_dirs(&self, problems: &mut Problems) -> Vec<PathBuf> {
         let listed = self.names(broker_setting::LOG_DIRS);
         let dirs = if listed.is_empty() { self.names(broker_setting::LOG_DIR) } else { listed };
         let mut unique: Vec<PathBuf> = Vec::new();
@@ -304,12 +322,12 @@ impl Resolver<'_> {
             }
         }
         if unique.is_empty() {
-            problems.push("log.dirs: at least one directory is required".to_owned());
+            problems.push(SettingError::prefixed("log.dirs", "at least one directory is required"));
         }
         unique
     }
 
-    pub(super) fn node(&self, problems: &mut Vec<String>) -> Option<NodeName> {
+    pub(super) fn node(&self, problems: &mut Problems) -> Option<NodeName> {
         let broker_id = self.0.get(broker_setting::BROKER_ID.name()).filter(|id| id.trim() != "-1");
         let text = match (self.0.get(broker_setting::NODE_ID.name()), broker_id) {
             (None, Some(id)) => id.clone(),
@@ -318,13 +336,16 @@ impl Resolver<'_> {
         if let (Some(new), Some(old)) = (self.0.get(broker_setting::NODE_ID.name()), broker_id)
             && new.trim() != old.trim()
         {
-            problems.push(format!(
-                "node.id is {new}, but its older name broker.id is {old}. Set only one of them"
+            problems.push(SettingError::new(
+                "node.id",
+                format!(
+                    "node.id is {new}, but its older name broker.id is {old}. Set only one of them"
+                ),
             ));
         }
         // The check of the single setting has refused an empty text.
         let parsed = NodeName::parse(if text.is_empty() { "0" } else { &text })
-            .map_err(|why| vec![format!("node.id: {why}")]);
+            .map_err(|why| vec![SettingError::prefixed("node.id", why)]);
         collect(parsed, problems)
     }
 }
@@ -334,7 +355,7 @@ impl Resolver<'_> {
 pub(super) fn check_ports(
     listeners: &[Listener],
     ports: &[(&str, Option<&PortChoice>)],
-    problems: &mut Vec<String>,
+    problems: &mut Problems,
 ) {
     let listeners = listeners.iter().map(|l| (format!("listener {}", l.name), &l.address));
     let others = ports.iter().filter_map(|(name, choice)| Some((*name, (*choice)?)));
@@ -343,12 +364,15 @@ pub(super) fn check_ports(
     let sockets: Vec<(String, &Address)> = listeners.chain(others).collect();
     for (index, (name, address)) in sockets.iter().enumerate() {
         for (other, _) in sockets[..index].iter().filter(|(_, a)| address.clashes(a)) {
-            problems.push(format!("{name} and {other} cannot both listen on {address}"));
+            problems.push(SettingError::new(
+                name,
+                format!("{name} and {other} cannot both listen on {address}"),
+            ));
         }
     }
 }
 
-fn collect<T>(result: Result<T, Vec<String>>, problems: &mut Vec<String>) -> Option<T> {
+fn collect<T>(result: Result<T, Vec<SettingError>>, problems: &mut Problems) -> Option<T> {
     result.map_err(|found| problems.extend(found)).ok()
 }
 

@@ -8,11 +8,13 @@ use std::collections::BTreeMap;
 use gofka_auth::principal_mapping::PrincipalMapping;
 use gofka_auth::sasl::Mechanism;
 use gofka_core::config::{
-    BrokerName, ConfigValue, broker_key, broker_name, broker_setting, listener_setting,
+    BrokerName, ConfigValue, SettingError, broker_key, broker_name, broker_setting,
+    listener_setting,
 };
 use gofka_tls::settings::{ClientAuth, Password, StorePlace, StoreSettings, TlsSettings};
 
 use super::listeners::{Listener, SecurityProtocol, parse_protocols};
+use super::problems::Problems;
 
 /// What begins the names of settings about TLS, and about logins.
 const TLS_PREFIX: &str = "ssl.";
@@ -114,7 +116,7 @@ impl<'a> ListenerSettings<'a> {
         Some(self.store(kind, setting, StorePlace::File(path.into())))
     }
 
-    pub(super) fn identity(&self) -> Result<StoreSettings, String> {
+    pub(super) fn identity(&self) -> Result<StoreSettings, SettingError> {
         let file = self.store_in_file(KEY_STORE);
         let chain = self.given(broker_setting::SSL_KEYSTORE_CERTIFICATE_CHAIN.name());
         let key = self.given(broker_setting::SSL_KEYSTORE_KEY.name());
@@ -125,31 +127,42 @@ impl<'a> ListenerSettings<'a> {
                 let setting = format!("{chain} together with {key}");
                 Ok(self.store(KEY_STORE, setting, StorePlace::Setting(text)))
             }
-            (None, None, None) => Err(format!(
-                "listeners: {} uses TLS, so ssl.keystore.location must be set to a file with the \
+            (None, None, None) => Err(SettingError::prefixed(
+                "listeners",
+                format!(
+                    "{} uses TLS, so ssl.keystore.location must be set to a file with the \
                  listener's private key and certificates",
-                self.listener
+                    self.listener
+                ),
             )),
-            (Some(file), ..) => Err(format!(
-                "{} cannot be combined with ssl.keystore.key or ssl.keystore.certificate.chain. \
+            (Some(file), ..) => Err(SettingError::new(
+                &file.setting,
+                format!(
+                    "{} cannot be combined with ssl.keystore.key or ssl.keystore.certificate.chain. \
                  Use either the file or the PEM text",
-                file.setting
+                    file.setting
+                ),
             )),
-            _ => Err("ssl.keystore.key and ssl.keystore.certificate.chain must be set together"
-                .to_owned()),
+            _ => Err(SettingError::new(
+                "ssl.keystore.key",
+                "ssl.keystore.key and ssl.keystore.certificate.chain must be set together",
+            )),
         }
     }
 
     /// As in Kafka, a file and PEM text exclude each other, even if one is for this listener only.
-    pub(super) fn trusted(&self) -> Result<Option<StoreSettings>, String> {
+    pub(super) fn trusted(&self) -> Result<Option<StoreSettings>, SettingError> {
         match (
             self.store_in_file(TRUST_STORE),
             self.given(broker_setting::SSL_TRUSTSTORE_CERTIFICATES.name()),
         ) {
-            (Some(file), Some((text, _))) => Err(format!(
-                "{text} and {} both set the trust store of {}. Remove one of them, or set it only \
+            (Some(file), Some((text, _))) => Err(SettingError::new(
+                &text,
+                format!(
+                    "{text} and {} both set the trust store of {}. Remove one of them, or set it only \
                  for the listeners that need it",
-                file.setting, self.listener
+                    file.setting, self.listener
+                ),
             )),
             (None, Some((setting, text))) => {
                 Ok(Some(self.store(TRUST_STORE, setting, StorePlace::Setting(text.to_owned()))))
@@ -159,17 +172,17 @@ impl<'a> ListenerSettings<'a> {
     }
 
     /// Who logs in is known by the name of that login, whatever its certificate says.
-    fn principal_mapping(&self) -> Result<PrincipalMapping, String> {
+    fn principal_mapping(&self) -> Result<PrincipalMapping, SettingError> {
         match self.given(broker_setting::SSL_PRINCIPAL_MAPPING_RULES.name()) {
             Some((setting, rules)) if !self.listener.protocol.has_login() => {
-                PrincipalMapping::parse(rules).map_err(|why| format!("{setting}: {why}"))
+                PrincipalMapping::parse(rules).map_err(|why| SettingError::prefixed(&setting, why))
             }
             _ => Ok(PrincipalMapping::default()),
         }
     }
 
     /// As in Kafka, who logs in shows a certificate only where that is set for the listener itself.
-    fn client_auth(&self) -> Result<ClientAuth, String> {
+    fn client_auth(&self) -> Result<ClientAuth, SettingError> {
         let has_login = self.listener.protocol.has_login();
         let given = if has_login { self.own(CLIENT_AUTH) } else { self.given(CLIENT_AUTH) };
         let Some((name, value)) = given else { return Ok(ClientAuth::None) };
@@ -177,11 +190,14 @@ impl<'a> ListenerSettings<'a> {
             "none" => Ok(ClientAuth::None),
             "requested" => Ok(ClientAuth::Requested),
             "required" => Ok(ClientAuth::Required),
-            _ => Err(format!("{name} = {value}: the value must be required, requested or none")),
+            _ => Err(SettingError::new(
+                &name,
+                format!("{name} = {value}: the value must be required, requested or none"),
+            )),
         }
     }
 
-    fn tls(&self) -> Result<TlsSettings, Vec<String>> {
+    fn tls(&self) -> Result<TlsSettings, Vec<SettingError>> {
         let mut problems = self.unsupported(UNSUPPORTED_IN_TLS);
         let trusted = self.trusted().map_err(|why| problems.push(why));
         let client_auth = self.client_auth().unwrap_or_else(|why| {
@@ -189,10 +205,13 @@ impl<'a> ListenerSettings<'a> {
             ClientAuth::None
         });
         if client_auth != ClientAuth::None && trusted == Ok(None) {
-            problems.push(format!(
-                "listeners: {} asks clients for certificates, so ssl.truststore.location must be \
+            problems.push(SettingError::prefixed(
+                "listeners",
+                format!(
+                    "{} asks clients for certificates, so ssl.truststore.location must be \
                  set to a file with the trusted CA certificates",
-                self.listener
+                    self.listener
+                ),
             ));
         }
         let principal_mapping = self.principal_mapping().map_err(|why| problems.push(why));
@@ -214,7 +233,7 @@ impl<'a> ListenerSettings<'a> {
 
     /// A problem for each of `settings` that has another value than those that ask for nothing,
     /// also where that holds for a single mechanism.
-    pub(super) fn unsupported(&self, settings: &[(&str, &[&str], &str)]) -> Vec<String> {
+    pub(super) fn unsupported(&self, settings: &[(&str, &[&str], &str)]) -> Vec<SettingError> {
         let mut problems = Vec::new();
         for (name, harmless, why) in settings {
             let of_mechanism = |mechanism: &Mechanism| {
@@ -223,7 +242,8 @@ impl<'a> ListenerSettings<'a> {
             let given = self.given(name).into_iter();
             for (setting, value) in given.chain(Mechanism::ALL.iter().filter_map(of_mechanism)) {
                 if !harmless.iter().any(|it| it.eq_ignore_ascii_case(value)) {
-                    problems.push(format!("{setting} = {value}: {why}"));
+                    problems
+                        .push(SettingError::new(&setting, format!("{setting} = {value}: {why}")));
                 }
             }
         }
@@ -235,7 +255,7 @@ impl<'a> ListenerSettings<'a> {
 pub(super) fn tls(
     settings: &BTreeMap<String, String>,
     listeners: &[Listener],
-    problems: &mut Vec<String>,
+    problems: &mut Problems,
 ) -> BTreeMap<String, TlsSettings> {
     let mut all = BTreeMap::new();
     for listener in listeners.iter().filter(|listener| listener.protocol.has_tls()) {
@@ -255,7 +275,7 @@ pub(super) fn misspelt(
     settings: &BTreeMap<String, String>,
     listeners: &[Listener],
     protocols: &str,
-) -> Vec<String> {
+) -> Vec<SettingError> {
     if listeners.iter().all(|it| it.protocol == SecurityProtocol::Plaintext) {
         return Vec::new();
     }
@@ -267,11 +287,14 @@ pub(super) fn misspelt(
             &rest[[TLS_PREFIX, LOGIN_PREFIX].iter().filter_map(|it| rest.find(it)).min()?..];
         if !known.keys().any(|known| known.to_ascii_lowercase() == listener) {
             let why = "is not the lowercase name of a listener in listener.security.protocol.map";
-            return Some(format!("{name}: {listener} {why}"));
+            return Some(SettingError::prefixed(name, format!("{listener} {why}")));
         }
         let BrokerName::Unknown(meant) = broker_name(base) else { return None };
         let hint = meant.map(|meant| format!(". Did you mean {meant}?"));
-        Some(format!("{name}: {base} is not a known setting{}", hint.unwrap_or_default()))
+        Some(SettingError::prefixed(
+            name,
+            format!("{base} is not a known setting{}", hint.unwrap_or_default()),
+        ))
     };
     settings.keys().filter_map(problem).collect()
 }

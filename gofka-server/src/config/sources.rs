@@ -15,6 +15,7 @@ use gofka_core::secrets::shown_path;
 use toml::de::{DeTable, DeValue};
 
 use super::misplaced_secrets;
+use super::problems::Problems;
 
 /// One layer.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -40,7 +41,7 @@ impl Layer {
 
     /// Converts values such as `7d` and `1GiB` to plain numbers. A value with a wrong unit is
     /// removed, and is a problem.
-    pub(super) fn convert_units(&mut self, problems: &mut Vec<String>) {
+    pub(super) fn convert_units(&mut self, problems: &mut Problems) {
         for (name, value) in std::mem::take(&mut self.settings) {
             let is_known = any_broker_key(&name).is_some();
             match if is_known { units::plain_value(&name, &value) } else { Ok(value) } {

@@ -284,3 +284,29 @@ fn a_file_overrides_the_defaults_of_the_image_unless_that_abandons_data() {
     let refused = ServerConfig::load(&inputs).unwrap_err().to_string();
     assert!(refused.contains("line 2: log.dirs is /mounted, which has no data"), "{refused}");
 }
+
+#[test]
+fn an_error_names_the_line_of_its_setting() {
+    let directory = tempfile::tempdir().unwrap();
+    let file = directory.path().join("a.properties");
+    for line in [
+        "advertised.listeners=OTHER://a:1",
+        "controller.quorum.voters=a:1",
+        "http.addr=nonsense",
+        "listeners=SSL://:1",
+        "listeners=nonsense",
+        "log.retention.ms=0",
+        "max.connections.per.ip=0",
+        "registry.addr.only=true",
+        "remote.backup.interval.ms=60000",
+        "tls.names=a b",
+        // The messages of these two do not begin with the setting's name and a space.
+        "remote.log.storage.system.enable=true",
+        "remote.storage.url=s3://a?b",
+    ] {
+        std::fs::write(&file, format!("# comment\r\n\r\n{line}\r\n")).unwrap();
+        let inputs = Inputs { file: Some(file.clone()), ..inputs(&[]) };
+        let errors = ServerConfig::load(&inputs).expect_err(line).0;
+        assert_eq!(errors[0].matches("a.properties, line 3: ").count(), 1, "{line}: {errors:?}");
+    }
+}

@@ -4,12 +4,13 @@
 
 use std::path::PathBuf;
 
-use gofka_core::config::{Setting, broker_setting};
+use gofka_core::config::{Setting, SettingError, broker_setting};
 use gofka_core::security::TLS_LISTENER;
 use rustls::pki_types::ServerName;
 
 use super::PortChoice;
 use super::listeners::{Address, Listener};
+use super::problems::Problems;
 use super::resolve::Resolver;
 
 /// Where the listener is, and what it is called.
@@ -31,13 +32,16 @@ pub(super) fn settings(
     resolver: &Resolver<'_>,
     listeners: &[Listener],
     advertised: &[Listener],
-    problems: &mut Vec<String>,
+    problems: &mut Problems,
 ) -> Option<TlsListenerSettings> {
     const ADVERTISED: Setting<String> = broker_setting::TLS_ADVERTISED_ADDR;
     if listeners.iter().any(|listener| listener.name == TLS_LISTENER) {
-        problems.push(format!(
-            "listeners: the name {TLS_LISTENER} is reserved for the listener at tls.addr. Choose \
+        problems.push(SettingError::prefixed(
+            "listeners",
+            format!(
+                "the name {TLS_LISTENER} is reserved for the listener at tls.addr. Choose \
              another name"
+            ),
         ));
     }
     let mut port = resolver.port_choice(broker_setting::TLS_ADDR, problems)?;
@@ -54,12 +58,18 @@ pub(super) fn settings(
     if advertised.as_ref().is_some_and(Address::is_wildcard)
         && resolver.0.contains_key(ADVERTISED.name())
     {
-        problems.push(format!("{ADVERTISED} must have a host that clients can connect to"));
+        problems.push(SettingError::new(
+            ADVERTISED,
+            format!("{ADVERTISED} must have a host that clients can connect to"),
+        ));
     }
     let names = resolver.names(broker_setting::TLS_NAMES);
     for name in &names {
         if ServerName::try_from(name.strip_prefix("*.").unwrap_or(name)).is_err() {
-            problems.push(format!("tls.names: {name} is not a valid host name or IP address"));
+            problems.push(SettingError::prefixed(
+                "tls.names",
+                format!("{name} is not a valid host name or IP address"),
+            ));
         }
     }
     let files = resolver.names(broker_setting::TLS_FILES).into_iter().map(PathBuf::from).collect();

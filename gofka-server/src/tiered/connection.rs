@@ -80,7 +80,7 @@ pub(super) fn settings_at(
 
 /// Checks `settings`, which must have a URL. Reads the file with credentials.
 pub(super) fn read_settings(settings: Settings) -> Result<StoreSettings, String> {
-    StoreSettings::read(settings)?.ok_or_else(|| NO_STORE.to_owned())
+    StoreSettings::read(settings).map_err(|error| error.message)?.ok_or_else(|| NO_STORE.to_owned())
 }
 
 fn with_file_time(settings: Result<StoreSettings, String>) -> Inputs {

@@ -4,10 +4,11 @@
 use std::fmt::Write as _;
 
 use gofka_auth::sasl::Mechanism;
-use gofka_core::config::{LoginModule, jaas_file};
+use gofka_core::config::{LoginModule, SettingError, jaas_file};
 
 use super::given::{Given, listener_setting};
 use crate::config::listeners::Listener;
+use crate::config::problems::Problems;
 use crate::config::sources::Layer;
 
 const OPTION: &str = "-Djava.security.auth.login.config=";
@@ -31,7 +32,7 @@ pub(super) fn setting(listener: &Listener, mechanism: Mechanism) -> String {
     listener_setting(listener, &format!("{mechanism}.sasl.jaas.config"))
 }
 
-pub(super) fn derive(given: &Given<'_>, derived: &mut Layer, problems: &mut Vec<String>) {
+pub(super) fn derive(given: &Given<'_>, derived: &mut Layer, problems: &mut Problems) {
     let users = bitnami_users(given, problems);
     for listener in given.listeners.iter().filter(|it| !given.is_for_controllers(it)) {
         for mechanism in mechanisms(given, listener) {
@@ -71,12 +72,13 @@ pub(super) fn in_file(
     given: &Given<'_>,
     listener: &Listener,
     mechanism: Mechanism,
-    problems: &mut Vec<String>,
+    problems: &mut Problems,
 ) -> Option<String> {
     let modules = match read_file(given, path(given)?) {
         Ok(modules) => modules,
         Err(why) => {
-            problems.extend((!problems.contains(&why)).then_some(why));
+            let why = SettingError::from(why);
+            problems.extend((!problems.0.contains(&why)).then_some(why));
             return None;
         }
     };
@@ -95,10 +97,7 @@ pub(super) fn in_file(
 
 /// The names and passwords in Bitnami's variables. Its default user exists only if nothing else
 /// defines users.
-pub(super) fn bitnami_users(
-    given: &Given<'_>,
-    problems: &mut Vec<String>,
-) -> Vec<(String, String)> {
+pub(super) fn bitnami_users(given: &Given<'_>, problems: &mut Problems) -> Vec<(String, String)> {
     let variables = given.variables;
     if !variables.is_bitnami() || !given.listeners.iter().any(|it| it.protocol.has_login()) {
         return Vec::new();

@@ -1,13 +1,14 @@
 //! Finds the key store, the trust store and their passwords where Kafka's images look for them.
 
 use super::given::{Given, listener_setting};
+use crate::config::problems::Problems;
 use crate::config::sources::Layer;
 
 const SECRETS: &str = "/etc/kafka/secrets";
 const BITNAMI_CERTIFICATES: [&str; 2] =
     ["/bitnami/kafka/config/certs", "/opt/bitnami/kafka/config/certs"];
 
-pub(super) fn derive(given: &Given<'_>, derived: &mut Layer, problems: &mut Vec<String>) {
+pub(super) fn derive(given: &Given<'_>, derived: &mut Layer, problems: &mut Problems) {
     if !given.listeners.iter().any(|listener| listener.protocol.has_tls()) {
         return;
     }
@@ -21,7 +22,7 @@ pub(super) fn derive(given: &Given<'_>, derived: &mut Layer, problems: &mut Vec<
 }
 
 /// For the images of Apache and Confluent, variables name files in one directory.
-fn in_secrets(given: &Given<'_>, problems: &mut Vec<String>) -> Vec<(String, String)> {
+fn in_secrets(given: &Given<'_>, problems: &mut Problems) -> Vec<(String, String)> {
     let variables = given.variables;
     let asks_clients = |listener| {
         let value = given.of_listener(listener, "ssl.client.auth");
@@ -59,7 +60,7 @@ fn in_secrets(given: &Given<'_>, problems: &mut Vec<String>) -> Vec<(String, Str
 }
 
 /// For Bitnami's image, the files have fixed names, and clients need certificates by default.
-fn bitnami(given: &Given<'_>, problems: &mut Vec<String>) -> Vec<(String, String)> {
+fn bitnami(given: &Given<'_>, problems: &mut Problems) -> Vec<(String, String)> {
     let variables = given.variables;
     let find = |name: &str| {
         let mut paths = BITNAMI_CERTIFICATES.iter().map(|dir| format!("{dir}/{name}"));

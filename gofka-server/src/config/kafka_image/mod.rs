@@ -16,17 +16,18 @@ mod variables;
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 
+use given::Given;
 use gofka_core::config::broker_setting;
+pub(crate) use jaas::BITNAMI_DEFAULT;
+pub use scram_users::InitialUser;
+use variables::Variables;
 
 use super::environment::{KAFKA_FILE, KAFKA_SWITCH};
 use super::listeners::{self, Listener};
 use super::resolve::Resolver;
 use super::sources::{self, Layer};
 use super::{Role, ServerConfig, overrides};
-use given::Given;
-pub(crate) use jaas::BITNAMI_DEFAULT;
-pub use scram_users::InitialUser;
-use variables::Variables;
+use crate::config::problems::Problems;
 
 /// What a node that replaces Kafka's image needs beside its settings.
 #[derive(Clone, Debug, Default)]
@@ -41,7 +42,7 @@ pub(super) fn add_layers(
     environment: &[(String, String)],
     layers: &mut Vec<Layer>,
     position: usize,
-    problems: &mut Vec<String>,
+    problems: &mut Problems,
 ) -> Option<KafkaImage> {
     let variables = Variables::new(environment, PathBuf::from("/"));
     match variables.raw(KAFKA_SWITCH).map(|it| it.trim().to_ascii_lowercase()).as_deref() {
@@ -67,7 +68,7 @@ fn add(
     variables: &Variables,
     layers: &mut Vec<Layer>,
     position: usize,
-    problems: &mut Vec<String>,
+    problems: &mut Problems,
 ) -> Option<KafkaImage> {
     let file = variables.raw(KAFKA_FILE).map(|path| sources::file(Path::new(path)));
     let file = file.and_then(|file| file.map_err(|problem| problems.push(problem)).ok());
@@ -83,11 +84,11 @@ fn add(
 
     let name = "the settings that follow from the KAFKA_ variables".to_owned();
     let mut derived = Layer { name, ..Layer::default() };
-    let mut settings = overrides::merge(layers[1..].to_vec(), &mut Vec::new());
+    let mut settings = overrides::merge(layers[1..].to_vec(), &mut Problems::default());
     derived.settings.extend(defaults(variables, &settings));
     settings.extend(derived.settings.clone());
     // The usual checks report the problems of the listeners.
-    let listeners = Resolver(&settings).all_listeners(&mut Vec::new()).unwrap_or_default();
+    let listeners = Resolver(&settings).all_listeners(&mut Problems::default()).unwrap_or_default();
     let given = Given { variables, settings, listeners };
 
     key_stores::derive(&given, &mut derived, problems);
@@ -110,7 +111,8 @@ fn add(
 fn defaults(variables: &Variables, settings: &BTreeMap<String, String>) -> Vec<(String, String)> {
     let mut defaults = Vec::new();
     if variables.is_bitnami() {
-        let listeners = Resolver(settings).all_listeners(&mut Vec::new()).unwrap_or_default();
+        let listeners =
+            Resolver(settings).all_listeners(&mut Problems::default()).unwrap_or_default();
         if listeners.iter().any(|listener| listener.protocol.has_login()) {
             let mechanisms = "PLAIN,SCRAM-SHA-256,SCRAM-SHA-512";
             defaults.push(("sasl.enabled.mechanisms", mechanisms.to_owned()));

@@ -1,11 +1,12 @@
 //! Derives how Gofka's nodes form and protect their cluster from Kafka's controller settings.
 
-use gofka_core::config::{LoginModule, broker_setting};
+use gofka_core::config::{LoginModule, SettingError, broker_setting};
 use uuid::Uuid;
 
 use super::given::Given;
 use super::jaas;
 use crate::config::listeners::{self, Address, Listener, SecurityProtocol};
+use crate::config::problems::Problems;
 use crate::config::resolve::Resolver;
 use crate::config::sources::Layer;
 
@@ -16,18 +17,18 @@ const PUBLIC_SECRET: &str = "the controller listener is PLAINTEXT";
 const OWN_SETTINGS: [&str; 5] =
     ["cluster.secret", "cluster.token", "cluster.token.file", "peers", "raft.addr"];
 
-pub(super) fn derive(given: &Given<'_>, derived: &mut Layer, problems: &mut Vec<String>) {
+pub(super) fn derive(given: &Given<'_>, derived: &mut Layer, problems: &mut Problems) {
     let has_zookeeper = given.get("zookeeper.connect").is_some()
         || ["KAFKA_ZOOKEEPER_CONNECT", "KAFKA_CFG_ZOOKEEPER_CONNECT"]
             .iter()
             .any(|name| given.variables.raw(name).is_some());
     if has_zookeeper && given.get("process.roles").is_none() {
-        problems.push(
+        problems.push(SettingError::new(
+            "zookeeper.connect",
             "zookeeper.connect is set, but Gofka does not use ZooKeeper. Use Kafka's KRaft mode: \
              set process.roles, controller.quorum.voters and controller.listener.names. For a \
-             single node, it is enough to remove zookeeper.connect"
-                .to_owned(),
-        );
+             single node, it is enough to remove zookeeper.connect",
+        ));
     }
     let Some(listener) = controller_listener(given) else { return };
     if is_only_bootstrap_server(given) && given.get("bootstrap").is_none() {
@@ -69,13 +70,13 @@ fn controller_listener(given: &Given<'_>) -> Option<Listener> {
         address: Address { host: None, port: 0 },
         protocol: SecurityProtocol::Plaintext,
     };
-    let protocols = resolver.protocols(&mut Vec::new())?;
+    let protocols = resolver.protocols(&mut Problems::default())?;
     listener.protocol = listeners::protocol_of(&listener, &protocols).ok()?;
     Some(listener)
 }
 
 /// The password with which Kafka's nodes authenticate at their controllers.
-fn password(given: &Given<'_>, listener: &Listener, problems: &mut Vec<String>) -> Option<String> {
+fn password(given: &Given<'_>, listener: &Listener, problems: &mut Problems) -> Option<String> {
     let mechanism = jaas::mechanisms(given, listener).into_iter().next()?;
     let module = given.get(&jaas::setting(listener, mechanism)).map(str::to_owned);
     let module = module.or_else(|| jaas::in_file(given, listener, mechanism, problems));
@@ -91,7 +92,7 @@ fn has_role(given: &Given<'_>, role: &str) -> bool {
 
 /// Whether this node is a broker and the only controller.
 fn is_only_node(given: &Given<'_>) -> bool {
-    let (peers, _) = Resolver(&given.settings).peers(&mut Vec::new());
+    let (peers, _) = Resolver(&given.settings).peers(&mut Problems::default());
     peers.len() == 1 && has_role(given, "broker") && has_role(given, "controller")
 }
 

@@ -15,6 +15,7 @@ use uuid::Uuid;
 use super::given::Given;
 use super::jaas;
 use crate::config::environment::FORMATTED_USERS;
+use crate::config::problems::Problems;
 use crate::config::sources::Layer;
 
 /// A user that a new cluster starts with.
@@ -31,7 +32,7 @@ pub struct InitialUser {
 pub(super) fn read(
     given: &Given<'_>,
     derived: &mut Layer,
-    problems: &mut Vec<String>,
+    problems: &mut Problems,
 ) -> Vec<InitialUser> {
     let mut users = Vec::new();
     let lines = given.variables.raw(FORMATTED_USERS).unwrap_or_default().lines();
@@ -50,7 +51,7 @@ pub(super) fn read(
     let scram = |it| if let Mechanism::Scram(scram) = it { Some(scram) } else { None };
     let enabled: BTreeSet<ScramMechanism> = enabled.filter_map(scram).collect();
     // `jaas::derive` has reported the problems of these variables.
-    for (name, password) in jaas::bitnami_users(given, &mut Vec::new()) {
+    for (name, password) in jaas::bitnami_users(given, &mut Problems::default()) {
         if password == jaas::BITNAMI_DEFAULT.1 {
             derived.warnings.push(format!(
                 "the user {name} has the default password of Bitnami's image, which everyone \

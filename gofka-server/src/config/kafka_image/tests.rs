@@ -49,12 +49,13 @@ fn with_files(parts: &[&str], files: &[(&str, &str)]) -> Result<BTreeMap<String,
         fs::write(path, text).unwrap();
     }
     let variables = Variables::new(&environment(parts), root.path().to_owned());
-    let (mut layers, mut problems) = (vec![Layer::default()], Vec::new());
+    let (mut layers, mut problems) = (vec![Layer::default()], Problems::default());
     add(&variables, &mut layers, 1, &mut problems);
     let mut settings = overrides::merge(layers, &mut problems);
     for value in settings.values_mut() {
         *value = value.replace(root.path().to_str().unwrap(), "");
     }
+    let problems: Vec<String> = problems.0.into_iter().map(|problem| problem.message).collect();
     if problems.is_empty() { Ok(settings) } else { Err(problems.join("; ")) }
 }
 

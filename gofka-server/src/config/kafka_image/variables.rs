@@ -7,6 +7,7 @@ use gofka_core::config::{BrokerName, broker_name, encoding, properties};
 use gofka_core::secrets::shown_path;
 
 use crate::config::environment::{self, KAFKA_VARIABLES, SECURITY_PREFIXES};
+use crate::config::problems::Problems;
 use crate::config::sources::Layer;
 
 const PREFIX: &str = "KAFKA_";
@@ -60,7 +61,7 @@ impl Variables {
     }
 
     /// The value of `name`, or the content of the file that `name` with `_FILE` names.
-    pub(super) fn secret(&self, name: &str, problems: &mut Vec<String>) -> Option<String> {
+    pub(super) fn secret(&self, name: &str, problems: &mut Problems) -> Option<String> {
         let variable = format!("{name}_FILE");
         match self.raw(&variable) {
             Some(path) => self.read(&variable, path).map_err(|why| problems.push(why)).ok(),
@@ -106,7 +107,7 @@ impl Variables {
     }
 
     /// The variables that are settings.
-    pub(super) fn layer(&self, problems: &mut Vec<String>) -> Layer {
+    pub(super) fn layer(&self, problems: &mut Problems) -> Layer {
         let mut layer = Layer { name: KAFKA_VARIABLES.to_owned(), ..Layer::default() };
         let (mut of_jvm, mut unknown) = (Vec::new(), Vec::new());
         let has_cfg = self.is_bitnami() || self.of_a_node().is_none();

@@ -10,7 +10,7 @@ use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use gofka_core::config::{
-    ConfigLayers, Setting, StaticConfig, broker_setting, encoding, properties,
+    ConfigLayers, Setting, SettingError, StaticConfig, broker_setting, encoding, properties,
 };
 use gofka_core::secrets::shown_path;
 use gofka_core::user_messages::plain;
@@ -100,31 +100,40 @@ const URL_FORMS: &str =
 impl StoreSettings {
     /// Reads the settings, and `remote.storage.credentials.file` if they name one. `None` if there
     /// is no `remote.storage.url`.
-    pub fn read(mut settings: BTreeMap<String, String>) -> Result<Option<Self>, String> {
+    pub fn read(mut settings: BTreeMap<String, String>) -> Result<Option<Self>, SettingError> {
         let file = settings.get(broker_setting::REMOTE_STORAGE_CREDENTIALS_FILE.name());
         if let Some(file) = file.map(|it| PathBuf::from(it.trim())).filter(|it| it != "") {
             add_credentials(&file, &mut settings).map_err(|why| {
                 let file = shown_path(&file);
-                format!("remote.storage.credentials.file {file} cannot be used: {why}")
+                SettingError::new(
+                    "remote.storage.credentials.file",
+                    format!("remote.storage.credentials.file {file} cannot be used: {why}"),
+                )
             })?;
         }
         let (none, fixed) = (&BTreeMap::new(), &StaticConfig(settings));
         Self::of(&ConfigLayers { own: none, broker: none, cluster: none, fixed, replicas: 1 })
     }
 
-    fn of(layers: &ConfigLayers<'_>) -> Result<Option<Self>, String> {
+    fn of(layers: &ConfigLayers<'_>) -> Result<Option<Self>, SettingError> {
         let url = text(layers, broker_setting::REMOTE_STORAGE_URL);
         let enable = broker_setting::REMOTE_LOG_STORAGE_SYSTEM_ENABLE;
         let url = match (url, layers.is_on(enable)) {
             (None, false) => return Ok(None),
             (Some(url), true) => url,
             (None, true) => {
-                return Err(format!(
-                    "{enable}=true requires an object store. Set remote.storage.url to {URL_FORMS}"
+                return Err(SettingError::new(
+                    enable,
+                    format!(
+                        "{enable}=true requires an object store. Set remote.storage.url to {URL_FORMS}"
+                    ),
                 ));
             }
             (Some(_), false) => {
-                return Err(format!("{enable}=false contradicts remote.storage.url. Remove one"));
+                return Err(SettingError::new(
+                    enable,
+                    format!("{enable}=false contradicts remote.storage.url. Remove one"),
+                ));
             }
         };
         let timeout_ms = layers.number(broker_setting::REMOTE_STORAGE_TIMEOUT_MS);
@@ -148,18 +157,18 @@ impl StoreSettings {
         settings.check_s3_options().map(|()| Some(settings))
     }
 
-    fn check_s3_options(&self) -> Result<(), String> {
+    fn check_s3_options(&self) -> Result<(), SettingError> {
         let is_s3 = matches!(self.location, Location::Cloud { provider: Provider::S3, .. });
         if !is_s3 && (self.is_virtual_hosted || self.checksum.is_some() || self.kms_key.is_some()) {
             let why = "remote.storage.checksum, remote.storage.kms.key.id and \
                        remote.storage.virtual.hosted apply only to an s3:// URL. Remove them";
-            return Err(why.to_owned());
+            return Err(SettingError::new("remote.storage.checksum", why));
         }
         if self.is_virtual_hosted && self.endpoint.as_ref().is_some_and(|it| it.domain().is_none())
         {
             let why = "remote.storage.virtual.hosted=true needs a host name in \
                        remote.storage.endpoint, not an IP address";
-            return Err(why.to_owned());
+            return Err(SettingError::new("remote.storage.virtual.hosted", why));
         }
         Ok(())
     }
@@ -202,19 +211,25 @@ fn word(
     layers: &ConfigLayers<'_>,
     setting: Setting<String>,
     punctuation: &str,
-) -> Result<Option<String>, String> {
+) -> Result<Option<String>, SettingError> {
     let is_allowed = |letter: char| letter.is_ascii_alphanumeric() || punctuation.contains(letter);
     match text(layers, setting) {
-        Some(text) if !text.chars().all(is_allowed) => Err(format!(
-            "{setting} may contain only letters, digits and the characters {punctuation}"
+        Some(text) if !text.chars().all(is_allowed) => Err(SettingError::new(
+            setting,
+            format!("{setting} may contain only letters, digits and the characters {punctuation}"),
         )),
         text => Ok(text),
     }
 }
 
 /// No error quotes the URL, because a wrong one may contain a key.
-fn location(url: &str, layers: &ConfigLayers<'_>) -> Result<Location, String> {
-    let wrong_form = || format!("remote.storage.url must have the form {URL_FORMS}");
+fn location(url: &str, layers: &ConfigLayers<'_>) -> Result<Location, SettingError> {
+    let wrong_form = || {
+        SettingError::new(
+            "remote.storage.url",
+            format!("remote.storage.url must have the form {URL_FORMS}"),
+        )
+    };
     let (scheme, rest) = url.split_once("://").ok_or_else(wrong_form)?;
     let provider = match scheme.to_ascii_lowercase().as_str() {
         "file" => return directory(rest).ok_or_else(wrong_form),
@@ -229,7 +244,7 @@ fn location(url: &str, layers: &ConfigLayers<'_>) -> Result<Location, String> {
         let why = "the bucket and the prefix in remote.storage.url may contain only letters, \
                    digits and the characters / - _ . =. Give credentials and the endpoint in \
                    their own remote.storage.* settings";
-        return Err(why.to_owned());
+        return Err(SettingError::new("remote.storage.url", why));
     }
     let named = parts.split_first().filter(|_| !rest.starts_with('/'));
     let (bucket, prefix) = named.ok_or_else(wrong_form)?;
@@ -248,7 +263,7 @@ fn directory(path: &str) -> Option<Location> {
     is_plain.then(|| Location::Directory(PathBuf::from(path).components().collect()))
 }
 
-fn credentials(provider: Provider, layers: &ConfigLayers<'_>) -> Result<Credentials, String> {
+fn credentials(provider: Provider, layers: &ConfigLayers<'_>) -> Result<Credentials, SettingError> {
     let id = text(layers, broker_setting::REMOTE_STORAGE_ACCESS_KEY);
     let secret = text(layers, broker_setting::REMOTE_STORAGE_SECRET_KEY);
     let file = text(layers, broker_setting::REMOTE_STORAGE_SERVICE_ACCOUNT_FILE);
@@ -269,20 +284,26 @@ fn credentials(provider: Provider, layers: &ConfigLayers<'_>) -> Result<Credenti
             "the account name in remote.storage.access.key, and either remote.storage.secret.key"
         }
     };
-    Err(format!(
-        "remote.storage.url requires exactly one kind of credentials. Set {needed}, or \
+    Err(SettingError::new(
+        "remote.storage.url",
+        format!(
+            "remote.storage.url requires exactly one kind of credentials. Set {needed}, or \
          remote.storage.instance.role=true"
+        ),
     ))
 }
 
-fn parse_endpoint(text: &str) -> Result<Url, String> {
+fn parse_endpoint(text: &str) -> Result<Url, SettingError> {
     let is_plain = |url: &Url| {
         let has_secret = !url.username().is_empty() || url.password().is_some();
         ["http", "https"].contains(&url.scheme()) && !has_secret && url.query().is_none()
     };
     let why = "remote.storage.endpoint must be an http:// or https:// URL without a user name or a \
                query, such as https://minio.example.com:9000";
-    Url::parse(text).ok().filter(is_plain).ok_or_else(|| why.to_owned())
+    Url::parse(text)
+        .ok()
+        .filter(is_plain)
+        .ok_or_else(|| SettingError::new("remote.storage.endpoint", why))
 }
 
 #[cfg(test)]
@@ -294,7 +315,9 @@ mod tests {
     fn settings(url: &str, more: &[(&str, &str)]) -> Result<StoreSettings, String> {
         let all = more.iter().copied().chain([("url", url)]);
         let all = all.map(|(name, value)| (format!("remote.storage.{name}"), value.to_owned()));
-        Ok(StoreSettings::read(all.collect())?.expect("there is a URL"))
+        Ok(StoreSettings::read(all.collect())
+            .map_err(|error| error.message)?
+            .expect("there is a URL"))
     }
 
     fn read(url: &str, more: &[(&str, &str)]) -> Result<Location, String> {

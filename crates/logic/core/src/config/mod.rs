@@ -35,6 +35,7 @@ pub mod properties;
 mod read_only;
 mod run_time;
 mod setting;
+mod setting_error;
 mod tiering;
 mod topic;
 mod topic_keys;
@@ -59,6 +60,7 @@ pub use lookup::{
 pub use offset_reset::{OffsetReset, iso_duration};
 pub use read_only::ReadOnly;
 pub use setting::{List, Numeric, OfBroker, OfGroup, OfTopic, Setting};
+pub use setting_error::SettingError;
 pub use tiering::{BACKUP_SETTINGS, Retention, STORE_LOCATION, TopicTiering};
 pub use topic::{
     CleanupPolicy, Durability, SchemaRule, ThrottledReplicas, TimestampType, TopicCompression,

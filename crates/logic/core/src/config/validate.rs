@@ -3,6 +3,7 @@
 //!
 //! Called by the server's loader at the start, and by the controller for each change.
 
+use super::SettingError;
 use super::effective::ConfigLayers;
 use super::key::ConfigKey;
 use super::lookup::{TOPIC_CONFIGS, topic_key};
@@ -35,7 +36,7 @@ impl ConfigLayers<'_> {
     /// An error for each value that no broker can work with: a default that no topic could have,
     /// and limits that admit no connection.
     #[must_use]
-    pub fn unusable(&self) -> Vec<String> {
+    pub fn unusable(&self) -> Vec<SettingError> {
         let defaults = TOPIC_CONFIGS.iter().filter_map(|key| self.misfit_of_topics(key));
         defaults.chain(self.nobody_let_in()).collect()
     }
@@ -70,7 +71,8 @@ impl ConfigLayers<'_> {
     /// limits that would admit no connection to revert them.
     #[must_use]
     pub fn misfits_at_run_time(&self) -> Vec<String> {
-        let mut found = self.unusable();
+        let mut found: Vec<String> =
+            self.unusable().into_iter().map(|error| error.message).collect();
         found.extend(self.misfits());
         for limit in ["max.connections", "max.connection.creation.rate"] {
             if self.number_named(limit) == Some(0) {
@@ -101,16 +103,19 @@ impl ConfigLayers<'_> {
         found
     }
 
-    fn misfit_of_topics(&self, key: &ConfigKey) -> Option<String> {
+    fn misfit_of_topics(&self, key: &ConfigKey) -> Option<SettingError> {
         let (name, value) = self.inherited(key)?;
         if key.name == "retention.ms" && value.trim() == "0" {
-            return Some(format!(
-                "{name} is 0, which would delete all records immediately. Use -1 to keep them \
+            return Some(SettingError::new(
+                name,
+                format!(
+                    "{name} is 0, which would delete all records immediately. Use -1 to keep them \
                  forever"
+                ),
             ));
         }
         let why = key.kind.parse(&value).err()?;
-        Some(format!("Invalid value {} for configuration {name}: {why}", value.trim()))
+        Some(format!("Invalid value {} for configuration {name}: {why}", value.trim()).into())
     }
 
     fn misfit_of_compaction(&self) -> Option<String> {
@@ -123,11 +128,16 @@ impl ConfigLayers<'_> {
     }
 
     /// A limit of 0 for every address would admit no connection, not even one to revert it.
-    fn nobody_let_in(&self) -> Option<String> {
+    fn nobody_let_in(&self) -> Option<SettingError> {
         let (limit, others) = ("max.connections.per.ip", "max.connections.per.ip.overrides");
         let is_shut = self.number_named(limit) == Some(0)
             && self.broker_value(others).is_none_or(|others| others.is_empty());
-        is_shut.then(|| format!("{limit} is 0 and {others} is empty, so no client could connect"))
+        is_shut.then(|| {
+            SettingError::new(
+                limit,
+                format!("{limit} is 0 and {others} is empty, so no client could connect"),
+            )
+        })
     }
 
     fn exceeds(&self, small: &str, large: &str) -> Option<String> {
@@ -171,7 +181,7 @@ mod tests {
         if at_run_time {
             return layers.misfits_at_run_time();
         }
-        [layers.unusable(), layers.misfits()].concat()
+        layers.unusable().into_iter().map(|error| error.message).chain(layers.misfits()).collect()
     }
 
     #[test]
