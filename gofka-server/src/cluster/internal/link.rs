@@ -17,6 +17,7 @@ use rustls::{ClientConfig, ClientConnection};
 use tokio::net::TcpStream;
 
 use super::frame;
+use super::hello::{self, HelloResponse};
 use super::keys::HELLO;
 use crate::security::trust::certificates::{MEMBER_NAME, key_of_certificate};
 use crate::security::trust::keyring::Keyring;
@@ -24,10 +25,7 @@ use crate::transport::{TlsStream, Transport};
 
 /// A machine that does not answer in this time is taken for cut off.
 const CONNECT_LIMIT: Duration = Duration::from_secs(1);
-/// The refusal for a node whose key is revoked. Nodes compare these bytes, so they must not change.
-const REVOKED: &str = "this node has been unregistered, and its certificate is refused; it joins \
-                       again with empty directories and a token of gofka cluster invite";
-/// What the refused node reports when it receives [`REVOKED`].
+/// What a node reports when it receives [`HelloResponse::Revoked`].
 const REVOKED_MESSAGE: &str = "this node has been unregistered, so the other nodes refuse its \
                                certificate. To add the node again, create a token with gofka \
                                cluster invite, and start the node with that token and empty \
@@ -46,15 +44,15 @@ impl Link {
         if !self.is_trusted(keyring, Encryption::Spoken) {
             return Err(PeerError::Unreachable("the remote node has been unregistered".to_owned()));
         }
-        let refusal = frame::call(&self, (HELLO, 0), 0, &[]).await.map_err(|it| no_tls(&it))?;
-        if refusal.is_empty() {
-            return Ok(self);
+        let response = frame::call(&self, (HELLO, hello::VERSION), 0, &[]).await;
+        match HelloResponse::decode(&response.map_err(|error| no_tls(&error))?) {
+            HelloResponse::Accepted => Ok(self),
+            HelloResponse::Revoked => {
+                keyring.note_own_key_revoked();
+                Err(PeerError::Unreachable(REVOKED_MESSAGE.to_owned()))
+            }
+            HelloResponse::Refused(why) => Err(PeerError::Unreachable(why)),
         }
-        if refusal == REVOKED.as_bytes() {
-            keyring.note_own_key_revoked();
-            return Err(PeerError::Unreachable(REVOKED_MESSAGE.to_owned()));
-        }
-        Err(PeerError::Unreachable(String::from_utf8_lossy(&refusal).into_owned()))
     }
 
     /// Agrees on TLS with a member for which an authority of `config` has signed.
@@ -78,13 +76,14 @@ impl Link {
         key: Fingerprint,
         keyring: &Keyring,
     ) -> io::Result<Self> {
-        frame::read_request(&stream, frame::HELLO_BYTES_MAX).await?;
+        let request = frame::read_request(&stream, frame::HELLO_BYTES_MAX).await?;
+        let version = request.map_or(0, |request| request.version);
         if keyring.is_revoked(&key) {
-            frame::reply(&stream, 0, REVOKED.as_bytes()).await?;
+            frame::reply(&stream, 0, HelloResponse::Revoked.encode(version)).await?;
             let why = "the remote node presented the certificate of an unregistered node";
             return Err(io::Error::new(ErrorKind::InvalidData, why));
         }
-        frame::reply(&stream, 0, &[]).await?;
+        frame::reply(&stream, 0, HelloResponse::Accepted.encode(version)).await?;
         Ok(Self::Tls(Box::new(stream), key))
     }
 

@@ -8,6 +8,7 @@
 mod calls;
 pub mod enrolment;
 pub(crate) mod frame;
+mod hello;
 pub(crate) mod keys;
 pub(crate) mod link;
 pub(crate) mod secret;
