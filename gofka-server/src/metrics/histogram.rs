@@ -26,7 +26,7 @@ pub(super) struct AtomicHistogram {
 impl AtomicHistogram {
     /// Buckets up to each of `bounds`; shown divided by `per_unit`.
     pub(super) fn new(bounds: &'static [u64], per_unit: f64) -> Self {
-        debug_assert!(bounds.is_sorted());
+        assert!(bounds.is_sorted());
         let counts = (0..bounds.len() + 2).map(|_| AtomicU64::new(0)).collect();
         Self { bounds, counts, per_unit }
     }

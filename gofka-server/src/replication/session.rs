@@ -97,7 +97,7 @@ impl Session {
         }
         self.id = id;
         self.epoch = if self.epoch == i32::MAX { 1 } else { self.epoch + 1 };
-        debug_assert_ne!(self.epoch, FINAL_EPOCH);
+        assert_ne!(self.epoch, FINAL_EPOCH);
     }
 
     /// Begins anew with the next fetch, which ends the session that was.

@@ -154,7 +154,7 @@ pub fn split(records: Bytes) -> Result<Vec<Batch>, BatchError> {
         if size > rest.len() {
             return Err(BatchError::Truncated { needed: size, available: rest.len() });
         }
-        debug_assert!(size > LENGTH_PREFIX_SIZE);
+        assert!(size > LENGTH_PREFIX_SIZE);
         batches.push(Batch { header, bytes: rest.split_to(size) });
     }
     Ok(batches)

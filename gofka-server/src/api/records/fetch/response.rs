@@ -90,7 +90,7 @@ impl Writer {
     fn topic(&mut self, topic: &TopicKey) {
         match topic {
             TopicKey::Id(id) => {
-                debug_assert!(self.version >= TOPIC_ID_SINCE);
+                assert!(self.version >= TOPIC_ID_SINCE);
                 self.buffer.put_slice(id.0.as_bytes());
             }
             TopicKey::Name(name) => self.string(name.as_str()),
