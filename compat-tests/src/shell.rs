@@ -87,6 +87,13 @@ pub fn run(line: &str, input: &str) -> CommandOutput {
     end(process, line)
 }
 
+/// The standard output of `gofka LINE` against `broker`. It must succeed, and may print notes.
+pub fn output_at(broker: &Broker, line: &str) -> String {
+    let done = run(&format!("{line} -b {}", broker.bootstrap()), "");
+    assert!(done.status.success(), "{line}: {done:?}\n{}", broker.output());
+    done.out
+}
+
 /// What `gofka doctor` finds wrong when it begins at this broker, a line each.
 pub fn diagnosis(broker: SocketAddr) -> String {
     let mut doctor = gofka_command();
