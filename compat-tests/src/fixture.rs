@@ -2,12 +2,14 @@
 //! forever after: `NAME-clean.tar.gz`, `NAME-killed.tar.gz`, and `NAME.json` with what a client
 //! reads from either. Sets whose names end in `-cluster` are of three nodes that were stopped:
 //! `NAME-0.tar.gz` to `NAME-2.tar.gz`. Their nodes have to be where they were, on the hosts of a
-//! `cluster`. Sets whose names end in `-secured` or `-tiered` are described in [`secured`] and
-//! [`tiered`].
+//! `cluster`. Sets with other suffixes are described in [`secured`], [`tiered`], [`journal`] and
+//! [`mirror`].
 //!
 //! `cargo run -p compat-tests --bin fixture NAME` makes a set with the binary that `GOFKA_BIN`
 //! names.
 
+pub mod journal;
+pub mod mirror;
 pub mod secured;
 pub mod tiered;
 
@@ -55,6 +57,25 @@ pub fn is_secured(name: &str) -> bool {
 /// Whether a set has schemas and a bucket.
 pub fn is_tiered(name: &str) -> bool {
     name.ends_with("-tiered")
+}
+
+/// Whether a set has records that exist only in its journal.
+pub fn is_journal(name: &str) -> bool {
+    name.ends_with("-journal")
+}
+
+/// Whether a set has a mirror.
+pub fn is_mirror(name: &str) -> bool {
+    name.ends_with("-mirror")
+}
+
+/// Whether a set is of none of the kinds above.
+pub fn is_plain(name: &str) -> bool {
+    !(is_cluster(name)
+        || is_secured(name)
+        || is_tiered(name)
+        || is_journal(name)
+        || is_mirror(name))
 }
 
 /// The names of the sets.

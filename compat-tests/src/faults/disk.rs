@@ -131,6 +131,21 @@ impl Disk {
     /// Unmounts and mounts again: after a power loss, what a machine finds when it starts.
     /// Nothing may run on the disk.
     pub fn remount(&self) -> Result<(), DiskError> {
+        self.unmount_when_unused()?;
+        self.mount()
+    }
+
+    /// A power loss of a disk on which nothing runs any more: it comes back with only what its
+    /// image has now. A disk that is being written to needs a [`PowerSwitch`].
+    pub fn lose_unsynced_data(&self) -> Result<(), DiskError> {
+        let copy = self.image.with_extension("copy");
+        run(Command::new("cp").arg("--sparse=always").arg(&self.image).arg(&copy))?;
+        self.unmount_when_unused()?;
+        fs::rename(&copy, &self.image).expect("its own files");
+        self.mount()
+    }
+
+    fn unmount_when_unused(&self) -> Result<(), DiskError> {
         let mut unmounted = self.unmount();
         eventually(UNMOUNT_LIMIT, || {
             if unmounted.is_err() {
@@ -138,8 +153,7 @@ impl Disk {
             }
             unmounted.is_ok()
         });
-        unmounted?;
-        self.mount()
+        unmounted
     }
 }
 

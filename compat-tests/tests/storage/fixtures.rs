@@ -7,10 +7,11 @@ use std::time::Duration;
 
 use compat_tests::faults::namespace;
 use compat_tests::fixture::{
-    ENDINGS, broker_on, cluster_on, expected, go_on, is_cluster, is_secured, is_tiered, names,
-    read, secured, tiered,
+    ENDINGS, broker_on, cluster_on, expected, go_on, is_cluster, is_journal, is_mirror, is_plain,
+    is_secured, is_tiered, journal, mirror, names, read, secured, tiered,
 };
 use compat_tests::process::eventually;
+use compat_tests::raw::{self, NONE, POLICY_VIOLATION};
 use compat_tests::registry::{Client, avro};
 use compat_tests::setup::Tool;
 use compat_tests::shell::{self, Shell};
@@ -38,7 +39,7 @@ fn assert_balancing_is_unchanged(name: &str, bootstrap: &str) {
 
 #[test]
 fn old_directories_are_read_as_they_were_written() {
-    let names = sets(|name| !is_cluster(name) && !is_secured(name) && !is_tiered(name));
+    let names = sets(is_plain);
     // Each mostly waits for its client.
     thread::scope(|scope| {
         for (name, ending) in names.iter().flat_map(|name| ENDINGS.map(|ending| (name, ending))) {
@@ -60,6 +61,25 @@ fn read_and_continue(name: &str, ending: &str) {
     broker.resume();
     assert_eq!(read(&broker.bootstrap()), expected(name), "{name}-{ending}, killed");
     go_on(&broker.bootstrap());
+}
+
+#[test]
+fn old_directories_recover_records_from_their_journal() {
+    for name in sets(is_journal) {
+        let acknowledged = serde_json::from_str(&expected(&name)).expect("JSON");
+        journal::assert_journal_is_needed(&name, &acknowledged);
+        let mut broker = broker_on(&name, journal::ENDING);
+        broker.resume();
+        assert_eq!(journal::read(&broker), acknowledged, "{name}\n{}", broker.output());
+        // The first start has removed the journal, so the records must be in the segments now.
+        broker.kill();
+        broker.resume();
+        assert_eq!(journal::read(&broker), acknowledged, "{name}, killed");
+        let mut client = raw::Client::connect(broker.address());
+        for ((topic, partition), content) in journal::PARTITIONS.into_iter().zip(acknowledged) {
+            assert_eq!(client.send(topic, partition, &[b"new"]), (NONE, content.end_offset));
+        }
+    }
 }
 
 #[test]
@@ -109,6 +129,41 @@ fn old_users_permissions_and_groups_are_read_as_they_were_written() {
             assert!(!denied.status.success() && denied.out.is_empty(), "{denied:?}");
         }
     }
+}
+
+#[test]
+fn old_mirrors_continue_to_copy_and_cut_over() {
+    if !namespace::is_private() {
+        return namespace::test_again(&[], LIMIT);
+    }
+    for name in sets(is_mirror) {
+        for ending in ENDINGS {
+            println!("{name}-{ending}");
+            continue_mirror(&name, ending);
+        }
+    }
+}
+
+fn continue_mirror(name: &str, ending: &str) {
+    let expected: Value = serde_json::from_str(&expected(name)).expect("JSON");
+    // The source is still down, so nothing of this can have been copied again.
+    let target = mirror::open(name, ending);
+    assert_eq!(mirror::read(&target), expected);
+    let mut client = raw::Client::connect(target.address());
+    assert_eq!(client.send("orders", 0, &[b"too early"]).0, POLICY_VIOLATION);
+    assert_eq!(client.send("payments", 0, &[b"new"]).0, NONE);
+
+    let source = mirror::open_source(name);
+    mirror::wait_for_records(&source, &target, "orders");
+    mirror::wait_for_offsets(&source, &target, "billing");
+    let seen = mirror::read(&target);
+    assert_ne!(seen["orders"], expected["orders"]);
+    assert_ne!(seen["billing"], expected["billing"]);
+
+    shell::output_at(&target, "mirror stop old --yes --wait");
+    assert_eq!(mirror::topic_states(&target), ["orders STOPPED", "payments STOPPED"]);
+    assert_eq!(client.send("orders", 0, &[b"new"]).0, NONE);
+    shell::output_at(&target, "mirror verify old");
 }
 
 #[test]
