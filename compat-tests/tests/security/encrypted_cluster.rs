@@ -5,7 +5,7 @@ use std::fs;
 use std::time::Duration;
 
 use compat_tests::broker::{Broker, Kind, NodeAddress, kafka_command};
-use compat_tests::cluster::{Cluster, Environment, NODES, run};
+use compat_tests::cluster::{Cluster, Environment, NODES, revocation, run};
 use compat_tests::faults::load::{Load, Workload};
 use compat_tests::faults::verdict;
 use compat_tests::ports;
@@ -86,7 +86,6 @@ fn certificates_come_and_change_under_load() {
 
 #[test]
 fn a_token_lets_one_node_in_until_it_is_unregistered() {
-    Tool::Kafka.ensure();
     let [first, other] = [(); 2].map(|()| Broker::start(Kind::Gofka, &SETTINGS));
     let invite =
         |node: &Broker, valid: &str| gofka(node, &format!("cluster invite --valid {valid}"));
@@ -111,17 +110,7 @@ fn a_token_lets_one_node_in_until_it_is_unregistered() {
     drop(file);
     second.stop();
     second.resume();
-    second.stop();
-    let mut forget = kafka_command("org.apache.kafka.tools.ClusterTool");
-    passes(forget.args(["unregister", "--id", "1", "--bootstrap-server", &first.bootstrap()]));
-    let is_revoked = || {
-        let credentials = fs::read_to_string(first.data_dir().join("tls/credentials.json"));
-        credentials.is_ok_and(|credentials| !credentials.contains("\"revoked\": []"))
-    };
-    assert!(eventually(LIMIT, is_revoked), "{}", first.output());
-    second.launch();
-    let is_told = || second.output().contains("this node has been unregistered");
-    assert!(eventually(LIMIT, is_told), "{}", second.output());
+    revocation::assert_unregistered_node_is_refused(&first, &mut second);
 }
 
 #[test]
