@@ -16,8 +16,12 @@ pub const RELEASE_0_1: &str = "9071e25";
 pub const RELEASE_0_2: &str = "7b81ed69";
 /// The commit of release 0.3.0.
 pub const RELEASE_0_3: &str = "25a099fc";
+/// The commit of release 0.4.0.
+pub const RELEASE_0_4: &str = "8bbccbd1";
 /// The commit of the newest release.
-pub const LAST_RELEASE: &str = RELEASE_0_3;
+pub const LAST_RELEASE: &str = RELEASE_0_4;
+
+const RELEASES: [&str; 4] = [RELEASE_0_1, RELEASE_0_2, RELEASE_0_3, RELEASE_0_4];
 
 /// Writes the content of the archive `$1` to `$2`, completely or not at all.
 const UNPACK: &str = r#"xz --decompress --stdout "$1" > "$2.part" && chmod +x "$2.part" &&
@@ -25,12 +29,11 @@ const UNPACK: &str = r#"xz --decompress --stdout "$1" > "$2.part" && chmod +x "$
 
 /// The `gofka` binary of a commit, which is given by its hash.
 pub fn released(commit: &str) -> Result<PathBuf, SetupError> {
-    let release =
-        [RELEASE_0_1, RELEASE_0_2, RELEASE_0_3].into_iter().find(|it| commit.starts_with(it));
+    let release = RELEASES.into_iter().find(|release| commit.starts_with(release));
     let commit = release.unwrap_or(commit);
     let kept = env::var_os("GOFKA_RELEASED").filter(|_| release.is_some());
     let kept = kept.map(|dir| paths::root().join(dir).join(commit));
-    if let Some(binary) = kept.iter().map(|dir| dir.join("gofka")).find(|it| it.exists()) {
+    if let Some(binary) = kept.iter().map(|dir| dir.join("gofka")).find(|path| path.exists()) {
         return Ok(binary);
     }
     let _lock = lock(".lock-released")?;

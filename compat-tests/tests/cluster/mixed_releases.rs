@@ -2,20 +2,20 @@
 //!
 //! These tests are in the full tier, because they build the earlier releases first.
 
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 
 use compat_tests::broker::{Broker, Kind, NodeAddress, gofka_command};
 use compat_tests::cluster::upgrade::{self, Programs};
-use compat_tests::cluster::{Cluster, Environment, NODES};
-use compat_tests::fixture::tiered;
+use compat_tests::cluster::{Cluster, Environment, NODES, revocation};
+use compat_tests::fixture::{mirror, tiered};
 use compat_tests::object_store::TestStore;
 use compat_tests::process::{eventually, passes};
 use compat_tests::queue_worker::{HOLDING, QueueWorker};
 use compat_tests::registry::{self, Client, avro};
-use compat_tests::setup::{RELEASE_0_1, RELEASE_0_2, RELEASE_0_3, Tool, released};
+use compat_tests::setup::{RELEASE_0_1, RELEASE_0_2, RELEASE_0_3, RELEASE_0_4, Tool, released};
 use compat_tests::time_limits::HANG;
 use compat_tests::user::as_owner;
-use compat_tests::{paths, shell};
+use compat_tests::{paths, raw, shell};
 
 use super::queues;
 use super::secret::{NEW, OLD, PREVIOUS};
@@ -50,6 +50,124 @@ fn upgrade_from_0_2_under_load() {
 #[test]
 fn upgrade_from_0_3_under_load() {
     upgrade_under_load(RELEASE_0_3);
+}
+
+#[test]
+fn upgrade_from_0_4_under_load() {
+    upgrade_under_load(RELEASE_0_4);
+}
+
+/// Each node in turn is upgraded. After each step, new records and group offsets of the source must
+/// reach the cluster, and from there a backup.
+#[test]
+fn a_mirror_and_backups_continue_during_an_upgrade_from_0_4() {
+    let earlier = binary(RELEASE_0_4);
+    let source = shell::Shell::start(Kind::Gofka);
+    source.output(&format!("topic create orders --partitions {NODES}"), "");
+    let store = TestStore::directory();
+    let mut cluster = Cluster::prepare(Kind::Gofka, &tiered::BACKUPS, Environment::Loopback, &[]);
+    for node in &mut cluster.nodes {
+        node.set("remote.storage.url", &store.url());
+        node.set("offsets.topic.num.partitions", "3");
+        node.run_program(&earlier);
+    }
+    cluster.form();
+    let create = format!(
+        "mirror create old --source {} --config remote.storage.enable=true --wait -b {}",
+        source.broker.bootstrap(),
+        cluster.nodes[0].bootstrap()
+    );
+    // It is refused until every node has greeted this one in time.
+    assert!(eventually(HANG, || shell::run(&create, "").status.success()), "{}", cluster.output());
+    assert_new_data_is_copied_and_backed_up(&source, &cluster, &store);
+    // Node 0 copies the group offsets. In this order, each release does so beside the other.
+    for node in [1, 0, 2] {
+        cluster.nodes[node].stop();
+        cluster.nodes[node].run_program(&paths::gofka());
+        cluster.start_again();
+        assert_new_data_is_copied_and_backed_up(&source, &cluster, &store);
+    }
+    let node = &cluster.nodes[0];
+    shell::output_at(node, "mirror stop old --yes --wait");
+    shell::output_at(node, "mirror verify old");
+    let done = shell::run(&format!("produce orders -b {}", node.bootstrap()), "new\n");
+    assert!(done.status.success(), "{done:?}");
+    assert_is_backed_up(&cluster, &store);
+    as_owner(node, "storage verify --content");
+}
+
+fn assert_new_data_is_copied_and_backed_up(
+    source: &shell::Shell,
+    cluster: &Cluster,
+    store: &TestStore,
+) {
+    // Leaders fetch from the source and upload, so every node has to lead a partition.
+    assert!(cluster.is_in_sync("orders"), "{}", cluster.output());
+    let mut client = raw::Client::connect(cluster.nodes[0].address());
+    let all_lead = eventually(HANG, || {
+        for partition in 0..NODES {
+            client.elect_preferred("orders", partition as i32);
+        }
+        let partitions = cluster.view("orders").map(|view| view.partitions).unwrap_or_default();
+        (0..NODES as i32).all(|node| partitions.iter().any(|partition| partition.leader == node))
+    });
+    assert!(all_lead, "{}", cluster.output());
+    for partition in 0..NODES {
+        source.output(&format!("produce orders --partition {partition}"), "a\n");
+    }
+    source.output(&format!("consume orders --group billing --count {NODES}"), "");
+    mirror::wait_for_records(&source.broker, &cluster.nodes[0], "orders");
+    mirror::wait_for_offsets(&source.broker, &cluster.nodes[0], "billing");
+    for node in &cluster.nodes {
+        // The node asks the others how far they are.
+        shell::output_at(node, "mirror describe old --wait");
+    }
+    assert_is_backed_up(cluster, store);
+}
+
+/// Waits until a restore gives the records of `orders` and the offsets of `billing`.
+fn assert_is_backed_up(cluster: &Cluster, store: &TestStore) {
+    let records = mirror::records(&cluster.nodes[0], "orders");
+    let offsets = mirror::offsets(&cluster.nodes[0], "billing");
+    let is_backed_up = eventually(HANG, || {
+        tiered::check_restored_copy(store, |restored| {
+            mirror::offsets(&restored.broker, "billing") == offsets
+                && mirror::records(&restored.broker, "orders") == records
+        })
+    });
+    assert!(is_backed_up, "{}", cluster.output());
+}
+
+#[test]
+fn a_node_learns_from_0_4_that_its_certificate_is_revoked() {
+    join_and_unregister(&binary(RELEASE_0_4), &paths::gofka());
+}
+
+#[test]
+fn a_node_of_0_4_learns_that_its_certificate_is_revoked() {
+    join_and_unregister(&paths::gofka(), &binary(RELEASE_0_4));
+}
+
+/// Both nodes begin with 0.4.0, because a cluster that a later release founds may refuse that one.
+fn join_and_unregister(member_program: &Path, revoked_program: &Path) {
+    let earlier = binary(RELEASE_0_4);
+    let settings = [("tls.addr", "127.0.0.1:0")];
+    let addresses = [0, 1].map(NodeAddress::on_loopback);
+    let mut member = Broker::in_cluster(Kind::Gofka, &settings, &addresses, 0);
+    member.run_program(&earlier);
+    member.resume();
+    let mut revoked = Broker::in_cluster(Kind::Gofka, &settings, &addresses, 1);
+    revoked.set("cluster.token", as_owner(&member, "cluster invite").trim());
+    revoked.run_program(&earlier);
+    revoked.resume();
+
+    revoked.stop();
+    member.stop();
+    member.run_program(member_program);
+    member.resume();
+    revoked.run_program(revoked_program);
+    revoked.resume();
+    revocation::assert_unregistered_node_is_refused(&member, &mut revoked);
 }
 
 /// Each node in turn is upgraded. Meanwhile every node serves, and adds to, what format 3 stores.
