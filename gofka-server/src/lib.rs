@@ -15,8 +15,6 @@ pub mod cluster;
 pub mod config;
 pub mod coordinator;
 mod faults;
-#[cfg(test)]
-mod generated;
 pub mod http;
 pub mod internal_listener;
 pub mod logging;

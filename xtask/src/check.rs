@@ -19,7 +19,7 @@ const TARGETS: [&str; 3] =
 const PAGES_AND_SOURCES: &[&str] = &[
     "config/gofka.toml",
     "docs/reference",
-    "gofka-server/src/generated.rs",
+    "crates/dev/pages/src",
     // Settings.
     "crates/logic/core/src/config",
     "gofka-server/src/config/reference.rs",

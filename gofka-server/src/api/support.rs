@@ -1,7 +1,8 @@
 //! Generates `docs/reference/protocol-support.md` from the table of APIs.
 
+use gofka_pages::{assert_current, page, table};
+
 use super::{Api, TABLE};
-use crate::generated::{assert_current, page, table};
 
 const INTRODUCTION: &str = "\
 # Protocol support

@@ -3,9 +3,9 @@
 use std::collections::BTreeSet;
 
 use clap::{Arg, Command, CommandFactory as _};
+use gofka_pages::{assert_current, page, prose, table};
 
 use super::CombinedCommand;
-use crate::generated::{assert_current, page, prose, table};
 
 const INTRODUCTION: &str = "\
 # Commands

@@ -128,7 +128,7 @@ mod tests {
 
     #[test]
     fn the_generated_reference_is_current() {
-        crate::generated::assert_current("config/gofka.toml", &reference());
+        gofka_pages::assert_current("config/gofka.toml", &reference());
     }
 
     #[test]

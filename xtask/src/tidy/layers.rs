@@ -6,6 +6,8 @@ use super::SourceFile;
 const IO: &[&str] = &["tokio", "rustix", "openraft", "kafka-protocol", "tracing"];
 /// The dependencies that a crate without sockets must not have.
 const NETWORK: &[&str] = &["tokio", "openraft", "kafka-protocol", "axum"];
+/// The helpers that the tests of any crate may use.
+const FOR_TESTS: &str = "pages";
 
 /// A crate, the crates of ours that it may depend on without their prefix `gofka-`, and the other
 /// crates that it must not depend on.
@@ -45,7 +47,7 @@ const LAYERS: &[(&str, &[&str], &[&str])] = &[
     (
         "gofka-server",
         &[
-            "core", "auth", "balance", "cli", "client", "console", "faults", "groups", "mirror",
+            "auth", "balance", "cli", "client", "console", "core", "faults", "groups", "mirror",
             "raft", "registry", "schema", "storage", "tiered", "tls", "wire",
         ],
         &["openraft", "rdkafka", "openssl"],
@@ -67,7 +69,9 @@ pub(super) fn check(files: &[SourceFile]) -> Vec<String> {
         };
         let path = &manifest.path;
         for dependency in dependencies(&manifest.text) {
-            let ours = dependency.strip_prefix("gofka-").is_some_and(|it| !allowed.contains(&it));
+            let ours = dependency
+                .strip_prefix("gofka-")
+                .is_some_and(|name| name != FOR_TESTS && !allowed.contains(&name));
             if ours || banned.contains(&dependency) {
                 complaints.push(format!("{path}: {name} must not depend on {dependency}"));
             }

@@ -4,10 +4,10 @@ use gofka_core::config::{
     BROKER_CONFIGS, CLIENT_METRICS_CONFIGS, ConfigKey, Dynamic, GROUP_CONFIGS, TOPIC_CONFIGS,
     any_broker_key, ignored_broker_names, run_time_keys,
 };
+use gofka_pages::{assert_current, page, prose, table};
 
 use super::allowed_values;
 use crate::config::unsupported::refusal;
-use crate::generated::{assert_current, page, prose, table};
 
 /// The heading for each table of `BROKER_CONFIGS`, and one setting that identifies the table.
 const SECTIONS: &[(&str, &str)] = &[

@@ -3,8 +3,9 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
+use gofka_pages::{assert_current, page, prose, table};
+
 use super::moved;
-use crate::generated::{assert_current, page, prose, table};
 use crate::metrics::{Metrics, PushedByClient, PushedMetrics, PushedSeries, StateMetrics};
 
 const INTRODUCTION: &str = "\

@@ -8,8 +8,8 @@ use std::fs;
 use std::path::Path;
 
 /// Fails unless the file at `path`, relative to the repository root, contains exactly `expected`.
-pub(crate) fn assert_current(path: &str, expected: &str) {
-    let file = Path::new(env!("CARGO_MANIFEST_DIR")).join("..").join(path);
+pub fn assert_current(path: &str, expected: &str) {
+    let file = Path::new(env!("CARGO_MANIFEST_DIR")).join("../../..").join(path);
     if std::env::var_os("UPDATE").is_some() {
         fs::write(&file, expected).expect("the file can be written");
     }
@@ -18,14 +18,14 @@ pub(crate) fn assert_current(path: &str, expected: &str) {
 }
 
 /// A Markdown page of these headings, paragraphs and tables.
-pub(crate) fn page(blocks: &[String]) -> String {
+pub fn page(blocks: &[String]) -> String {
     let mut blocks: Vec<&str> = blocks.iter().map(|block| block.trim_end()).collect();
     blocks.push("This page is generated from the source code by `cargo xtask fix`.\n");
     blocks.join("\n\n")
 }
 
 /// A Markdown table. The cells are Markdown already.
-pub(crate) fn table<const N: usize>(
+pub fn table<const N: usize>(
     headings: [&str; N],
     rows: impl Iterator<Item = [String; N]>,
 ) -> String {
@@ -42,7 +42,7 @@ pub(crate) fn table<const N: usize>(
 ///
 /// Text in backticks stays code. The name of a `gofka` command becomes a link, because other tests
 /// require such code in the docs to be a complete command line.
-pub(crate) fn prose(text: &str) -> String {
+pub fn prose(text: &str) -> String {
     let mut line = text.split_whitespace().collect::<Vec<_>>().join(" ");
     if !line.is_empty() && !line.ends_with(['.', ':', '?']) {
         line.push('.');
