@@ -10,8 +10,8 @@ use std::path::Path;
 use std::sync::OnceLock;
 use std::time::Duration;
 
+use gofka_config::{Inputs, Role, ServerConfig};
 use gofka_server::api::TABLE;
-use gofka_server::config::{Inputs, Role, ServerConfig};
 use gofka_server::logging::Logging;
 use gofka_server::net::grammar;
 

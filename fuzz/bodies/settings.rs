@@ -4,7 +4,7 @@
 
 use std::path::Path;
 
-use gofka_server::config::{Inputs, Role, ServerConfig};
+use gofka_config::{Inputs, Role, ServerConfig};
 
 pub(crate) fn seeds() -> impl Iterator<Item = Vec<u8>> {
     let properties = concat!(

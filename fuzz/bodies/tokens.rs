@@ -7,8 +7,8 @@ use std::sync::{Arc, LazyLock};
 use std::time::Duration;
 
 use gofka_auth::sasl::{Login, LoginRules, Mechanism, ScramUsers, Step};
+use gofka_config::ClaimRules;
 use gofka_core::time::TimestampMs;
-use gofka_server::config::ClaimRules;
 use gofka_server::security::oauth::{KeySet, check};
 
 const KEYS: &str = r#"{"keys":[

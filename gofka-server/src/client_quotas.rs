@@ -8,6 +8,7 @@ use std::sync::atomic::{AtomicBool, Ordering::Relaxed};
 use std::time::Duration;
 
 use arc_swap::ArcSwap;
+use gofka_config::ServerConfig;
 use gofka_core::config::{Setting, broker_setting};
 use gofka_core::quota::{
     AddressLimiter, Client, MutationLimiter, Precedence, QuotaEntity, QuotaKey, QuotaWindow,
@@ -15,8 +16,6 @@ use gofka_core::quota::{
 };
 use gofka_core::time::MonotonicMs;
 use parking_lot::{Mutex, MutexGuard};
-
-use crate::config::ServerConfig;
 
 /// The quotas in force, and what clients have done lately.
 #[derive(Debug)]

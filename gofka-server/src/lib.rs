@@ -12,7 +12,6 @@ pub mod cli;
 pub mod client_quotas;
 pub mod clock;
 pub mod cluster;
-pub mod config;
 pub mod coordinator;
 mod faults;
 pub mod http;

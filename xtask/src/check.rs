@@ -22,9 +22,9 @@ const PAGES_AND_SOURCES: &[&str] = &[
     "crates/dev/pages/src",
     // Settings.
     "crates/logic/core/src/config",
-    "gofka-server/src/config/reference.rs",
-    "gofka-server/src/config/reference",
-    "gofka-server/src/config/unsupported.rs",
+    "crates/broker/config/src/reference.rs",
+    "crates/broker/config/src/reference",
+    "crates/broker/config/src/unsupported.rs",
     // Protocol support.
     "gofka-server/src/api/table.rs",
     "gofka-server/src/api/support.rs",

@@ -2,10 +2,9 @@
 //!
 //! Called by `assemble.rs` after the broker has registered, and before it serves clients.
 
+use gofka_config::ServerConfig;
 use gofka_core::config::broker_setting::ADVERTISED_CLUSTER_ID;
 use gofka_raft::{AlterOp, ConfigAlteration, ConfigResource, Controller};
-
-use crate::config::ServerConfig;
 
 pub(super) async fn store(config: &ServerConfig, controller: &Controller) {
     let (wanted, image) = (config.text(ADVERTISED_CLUSTER_ID), controller.image());

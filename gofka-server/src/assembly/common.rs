@@ -2,11 +2,11 @@
 
 use std::sync::Arc;
 
+use gofka_config::ServerConfig;
 use gofka_storage::RestoreTarget;
 
 use super::RunError;
 use crate::clock::Clock;
-use crate::config::ServerConfig;
 use crate::logging::Logging;
 use crate::metrics::Metrics;
 use crate::partition::RemoteStore;

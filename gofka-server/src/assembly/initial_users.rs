@@ -7,11 +7,11 @@ use std::collections::BTreeSet;
 use std::time::Duration;
 
 use gofka_auth::sasl::{ScramCredential, ScramMechanism};
+use gofka_config::{BITNAMI_DEFAULT, InitialUser};
 use gofka_core::error::ApiError;
 use gofka_raft::{Controller, MetadataImage, UserChange};
 
 use crate::cluster::trust_keeper::TrustKeeper;
-use crate::config::{BITNAMI_DEFAULT, InitialUser};
 
 /// Before the controller is asked again.
 const RETRY_PAUSE: Duration = Duration::from_millis(300);

@@ -2,6 +2,7 @@
 
 use std::sync::{Arc, OnceLock};
 
+use gofka_config::{Address, ServerConfig};
 use gofka_core::config::{Setting, broker_setting};
 use gofka_core::ids::NodeId;
 use gofka_raft::image::trust::Encryption;
@@ -11,7 +12,6 @@ use super::RunError;
 use super::state::Broker;
 use crate::cluster::internal::link::Link;
 use crate::cluster::internal::{Calls, ClusterSecret};
-use crate::config::{Address, ServerConfig};
 use crate::security::trust::keyring::Keyring;
 use crate::security::trust::server_certificate::ServerCertificate;
 

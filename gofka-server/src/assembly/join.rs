@@ -3,6 +3,7 @@
 
 use std::time::Duration;
 
+use gofka_config::{Address, NodeName, Role, ServerConfig, is_same_node};
 use gofka_core::config::broker_setting;
 use gofka_core::ids::{NodeId, Uuid};
 use gofka_raft::{
@@ -13,7 +14,6 @@ use gofka_raft::{
 use super::{RunError, other_cluster};
 use crate::clock::Clock;
 use crate::cluster::internal::{Calls, enrolment};
-use crate::config::{Address, NodeName, Role, ServerConfig, is_same_node};
 use crate::security::trust::names;
 use crate::security::trust::token::Token;
 

@@ -5,6 +5,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use futures_util::future::BoxFuture;
+use gofka_config::ServerConfig;
 use gofka_core::config::broker_setting;
 use gofka_core::ids::NodeId;
 use gofka_core::user_messages;
@@ -17,7 +18,6 @@ use super::join::{self, JoiningNode, Membership};
 use super::{RunError, initial_users, limits, recovery_threads, systemd};
 use crate::cluster::internal::Calls;
 use crate::cluster::trust_keeper::TrustKeeper;
-use crate::config::ServerConfig;
 
 /// A node that is the only member of its cluster starts within less.
 const ALONE_START_TIMEOUT: Duration = Duration::from_secs(3);

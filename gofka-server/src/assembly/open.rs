@@ -5,6 +5,7 @@ use std::path::Path;
 use std::sync::{Arc, OnceLock};
 
 use futures_util::future::BoxFuture;
+use gofka_config::{Inputs, Role, ServerConfig};
 use gofka_core::config::broker_setting;
 use gofka_core::ids::BrokerEpoch;
 use gofka_raft::{Controller, Endpoint, MetadataImage};
@@ -23,7 +24,6 @@ use crate::cluster::catch_up::CatchUp;
 use crate::cluster::lifecycle::Lifecycle;
 use crate::cluster::links::ClusterLinks;
 use crate::cluster::readiness::Readiness;
-use crate::config::{Inputs, Role, ServerConfig};
 use crate::coordinator::{
     CoordinatorOptions, GroupCoordinator, ShareCoordinator, TransactionCoordinator, Watch,
 };

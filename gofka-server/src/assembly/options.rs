@@ -2,9 +2,9 @@
 
 use std::time::Duration;
 
+use gofka_config::ServerConfig;
 use gofka_core::config::{ConfigLayers, Setting, broker_setting};
 
-use crate::config::ServerConfig;
 use crate::partition::PartitionSettings;
 use crate::replication::ReplicationSettings;
 

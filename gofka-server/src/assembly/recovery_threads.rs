@@ -2,9 +2,8 @@
 
 use std::path::{Path, PathBuf};
 
+use gofka_config::ServerConfig;
 use gofka_core::config::broker_setting::NUM_RECOVERY_THREADS_PER_DATA_DIR as SETTING;
-
-use crate::config::ServerConfig;
 
 /// The threads mostly wait for small reads, of which a disk serves many at once.
 const LOGS_PER_THREAD: usize = 1_000;
@@ -25,8 +24,9 @@ fn by_logs(dir: &Path) -> usize {
 
 #[cfg(test)]
 mod tests {
+    use gofka_config::{Inputs, Role};
+
     use super::*;
-    use crate::config::{Inputs, Role};
 
     fn config(flags: &[(&str, String)]) -> ServerConfig {
         let flags = flags.iter().map(|(name, value)| ((*name).to_owned(), value.clone())).collect();

@@ -1,6 +1,7 @@
 //! Registers this broker with the controller: its endpoints, its features, and the data that
 //! remains from its previous run.
 
+use gofka_config::ServerConfig;
 use gofka_core::config::broker_setting;
 use gofka_core::ids::{NodeId, Offset, PartitionIndex, TopicId, TopicPartition, Uuid};
 use gofka_core::security::PlainAccess;
@@ -14,7 +15,6 @@ use gofka_storage::LogDirs;
 
 use super::RunError;
 use crate::assembly::endpoint_names::is_of_tls_listener;
-use crate::config::ServerConfig;
 use crate::security::policy::{of_cluster, of_node};
 
 /// The feature levels that this broker supports. It also registers with these levels.

@@ -5,6 +5,7 @@
 use std::sync::{Arc, OnceLock};
 
 use futures_util::future::BoxFuture;
+use gofka_config::ServerConfig;
 use gofka_core::ids::NodeId;
 use gofka_raft::Controller;
 use gofka_storage::LogDirs;
@@ -20,7 +21,6 @@ use crate::cluster::lifecycle::Lifecycle;
 use crate::cluster::log_comparison::LogCollector;
 use crate::cluster::readiness::Readiness;
 use crate::cluster::trust_keeper::TrustKeeper;
-use crate::config::ServerConfig;
 use crate::coordinator::{GroupCoordinator, TransactionCoordinator};
 use crate::logging::Logging;
 use crate::metrics::Metrics;

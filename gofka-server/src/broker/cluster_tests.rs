@@ -4,6 +4,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use bytes::Bytes;
+use gofka_config::Role;
 use gofka_core::error::ErrorCode;
 use gofka_core::ids::{
     LeaderEpoch, NodeId, Offset, ProducerEpoch, ProducerId, ProducerIdAndEpoch, TopicId, TopicName,
@@ -24,7 +25,6 @@ use super::tests::{config, start};
 use super::{health, state_metrics};
 use crate::api::common::topics;
 use crate::assembly::Broker;
-use crate::config::Role;
 use crate::metrics::Lag;
 use crate::partition::{AppendOptions, Ended, Isolation, Partition, ReadRequest};
 

@@ -7,6 +7,7 @@ use std::net::SocketAddr;
 use std::sync::{Arc, OnceLock};
 
 use gofka_auth::principal::Principal;
+use gofka_config::{SecurityProtocol, ServerConfig};
 use gofka_console::ClientSettings;
 use gofka_core::config::broker_setting;
 use gofka_core::security::TLS_LISTENER;
@@ -15,7 +16,6 @@ use gofka_tls::listener::TlsConfig;
 
 use super::{endpoints, tls_listener};
 use crate::assembly::Broker;
-use crate::config::{SecurityProtocol, ServerConfig};
 use crate::http::console::{self, Console, Listeners, UserLogin};
 use crate::http::{Pages, Peer};
 use crate::net::{ListenerSpec, Protection};

@@ -8,6 +8,7 @@ use std::os::fd::AsFd as _;
 use std::path::{Path, PathBuf};
 use std::sync::{Arc, Weak};
 
+use gofka_config::{PortChoice, ServerConfig};
 use gofka_faults::{
     DEV_DIRECTORY_PREFIX, DevNode, Injector, Link, NodeAction, NodeFaults, NodeOutcome,
     RefusedBatches,
@@ -19,7 +20,6 @@ use tokio::sync::watch;
 use tokio::task::JoinSet;
 
 use crate::assembly::{Broker, RunError};
-use crate::config::{PortChoice, ServerConfig};
 use crate::{faults, http};
 
 /// Other threads and nodes may still create files while a directory is removed.

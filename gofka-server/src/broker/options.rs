@@ -2,12 +2,12 @@
 
 use std::time::Duration;
 
+use gofka_config::{Address, Listener, ServerConfig, connection_overrides};
 use gofka_core::config::{ConfigLayers, Setting, broker_setting};
 use gofka_tls::listener::TlsConfig;
 
 use crate::api::{ListenerInfo, ListenerKind};
 use crate::assembly::{RunError, limits};
-use crate::config::{Address, Listener, ServerConfig, connection_overrides};
 use crate::net::{ConnectionLimits, ListenerSpec, NetOptions, Protection};
 
 /// Requests and replies may each take one of so many parts of the memory that there is.
@@ -111,8 +111,9 @@ pub(super) fn listener(name: &str, address: &Address, protection: Protection) ->
 
 #[cfg(test)]
 mod tests {
+    use gofka_config::{Inputs, Role};
+
     use super::*;
-    use crate::config::{Inputs, Role};
 
     fn config(flags: &[(&str, &str)]) -> ServerConfig {
         let flags = flags.iter().map(|(k, v)| ((*k).to_owned(), (*v).to_owned())).collect();

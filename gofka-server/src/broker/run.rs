@@ -6,13 +6,13 @@
 
 use std::time::Duration;
 
+use gofka_config::ServerConfig;
 use tokio::runtime::Builder;
 
 use super::panics;
 use super::start::Running;
 use super::stop_signal::StopSignal;
 use crate::assembly::{RunError, other_cluster, systemd};
-use crate::config::ServerConfig;
 use crate::logging::Logging;
 use crate::quorum_runtime::QuorumRuntime;
 

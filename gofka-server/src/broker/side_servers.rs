@@ -6,6 +6,7 @@ use std::net::{SocketAddr, TcpListener};
 use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
+use gofka_config::{Address, PortChoice, ServerConfig};
 use gofka_core::config::broker_setting;
 use gofka_raft::image::trust::Encryption;
 use tokio::task::JoinHandle;
@@ -13,7 +14,6 @@ use tokio_util::sync::{CancellationToken, DropGuard};
 
 use super::{endpoints, state_metrics};
 use crate::assembly::{Broker, Common, InternalPort, RunError, Served};
-use crate::config::{Address, PortChoice, ServerConfig};
 use crate::http::{self, BoundPort, Pages, Port};
 use crate::internal_listener::InternalServer;
 

@@ -4,6 +4,7 @@ use std::path::Path;
 use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
+use gofka_config::{Role, ServerConfig};
 use gofka_core::config::broker_setting;
 use gofka_core::ids::BrokerEpoch;
 use gofka_raft::{Controller, RpcServer};
@@ -16,7 +17,6 @@ use super::side_servers::{SideServers, SideSockets};
 use super::{endpoints, health, options, state_metrics};
 use crate::assembly::{Broker, Common, InternalPort, Metadata, RunError};
 use crate::cluster::links::ClusterLinks;
-use crate::config::{Role, ServerConfig};
 use crate::http::{Guard, Health, KafkaListeners, Pages, Registry};
 use crate::logging::Logging;
 use crate::metrics::StateMetrics;

@@ -3,9 +3,10 @@
 use std::collections::BTreeMap;
 use std::path::Path;
 
+use gofka_config::{Address, Inputs, PortChoice, Role, ServerConfig};
+
 use super::side_servers::internal_choice;
 use super::start::Running;
-use crate::config::{Address, Inputs, PortChoice, Role, ServerConfig};
 use crate::logging::Logging;
 
 pub(super) fn config(role: Role, dir: &Path, more: &[(&str, String)]) -> ServerConfig {

@@ -8,6 +8,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use gofka_auth::sasl::{LoginRules, Mechanism, ScramMechanism};
+use gofka_config::{Address, ServerConfig};
 use gofka_core::config::broker_setting;
 use gofka_core::security::TLS_LISTENER;
 use gofka_tls::listener::TlsConfig;
@@ -15,7 +16,6 @@ use gofka_tls::listener::TlsConfig;
 use super::{endpoints, options};
 use crate::assembly::Broker;
 use crate::assembly::endpoint_names::is_of_tls_listener;
-use crate::config::{Address, ServerConfig};
 use crate::net::{Bound, ListenerControl, Protection};
 
 /// How many ports after the default one are tried.
@@ -130,8 +130,9 @@ fn ports(broker: &Broker) -> Vec<u16> {
 
 #[cfg(test)]
 mod tests {
+    use gofka_config::{Inputs, Role};
+
     use super::*;
-    use crate::config::{Inputs, Role};
 
     #[test]
     fn logins_end_as_at_all_listeners() {

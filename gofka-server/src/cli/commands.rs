@@ -9,15 +9,14 @@ use std::process::ExitCode;
 
 use clap::CommandFactory as _;
 use gofka_cli::{Export, restore};
+pub(super) use gofka_cli::{overview, unknown};
+use gofka_config::{Inputs, Role};
 use gofka_core::config::broker_setting;
 use gofka_core::ids::{Offset, TopicPartition};
 use gofka_core::tiered::StoredKind;
 use gofka_core::user_messages::fail;
 
 use super::args;
-use crate::config::{Inputs, Role};
-
-pub(super) use gofka_cli::{overview, unknown};
 
 /// Runs the command that the arguments of this process name, if they do.
 pub(super) fn run() -> Option<ExitCode> {

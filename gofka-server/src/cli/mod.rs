@@ -18,13 +18,12 @@ use std::process::ExitCode;
 
 use clap::error::{ContextKind, ContextValue};
 use clap::{Args, CommandFactory, FromArgMatches};
-
+use gofka_config::{Inputs, Role, ServerConfig};
 use gofka_core::config::{BrokerName, broker_name, broker_setting};
 use gofka_core::secrets::looks_like_setting;
 use gofka_core::user_messages::{fail, say};
 
 use crate::broker;
-use crate::config::{Inputs, Role, ServerConfig};
 use crate::logging::Logging;
 
 /// Flags that are taken in every role.

@@ -8,6 +8,7 @@ use std::collections::BTreeSet;
 use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
+use gofka_config::ServerConfig;
 use gofka_core::error::{ApiError, ErrorCode};
 use gofka_core::ids::NodeId;
 use gofka_core::security::EXPOSED_CA_KEY;
@@ -17,7 +18,6 @@ use tokio_util::sync::CancellationToken;
 
 use super::internal::Calls;
 use crate::clock::Clock;
-use crate::config::ServerConfig;
 use crate::security::trust::certificates::{PrivateKey, RENEW_AHEAD_MS};
 use crate::security::trust::keyring::{Credentials, Keyring};
 use crate::security::trust::names;

@@ -15,6 +15,7 @@ use gofka_auth::access::{self, Action, Caller, ClusterPolicy, Identity, MetricsA
 use gofka_auth::authorizer::{Operation, ResourceType};
 use gofka_auth::principal::Principal;
 use gofka_auth::sasl::http::check_metrics_token;
+use gofka_config::{Address, Role, SecurityProtocol, ServerConfig};
 use gofka_core::config::broker_setting;
 use gofka_raft::{Controller, MetadataImage};
 
@@ -23,7 +24,6 @@ use super::passwords::Passwords;
 use super::tls::Peer;
 use crate::audit::{self, Audit, Authenticated, Denied, Refused};
 use crate::clock::Clock;
-use crate::config::{Address, Role, SecurityProtocol, ServerConfig};
 use crate::metrics::{HTTP_LOGIN, Metrics};
 use crate::security::policy;
 

@@ -6,12 +6,12 @@ use std::collections::BTreeMap;
 use std::net::{IpAddr, SocketAddr};
 use std::sync::Arc;
 
+use gofka_config::ServerConfig;
 use gofka_tls::listener::TlsConfig;
 use gofka_tls::settings::ClientAuth;
 
 use super::tls::Peer;
 use crate::clock::Clock;
-use crate::config::ServerConfig;
 use crate::net::ListenerSpec;
 use crate::security::oauth::Provider;
 

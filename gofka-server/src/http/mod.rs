@@ -31,6 +31,7 @@ use axum::http::{HeaderMap, StatusCode, header};
 use axum::middleware::{self, Next};
 use axum::response::{IntoResponse, Response};
 use axum::routing::get;
+use gofka_config::PortChoice;
 use gofka_core::containment::contain_future;
 use gofka_core::user_messages;
 use gofka_tls::listener::TlsConfig;
@@ -44,7 +45,6 @@ pub use tls::Peer;
 use tls::{Accepted, CurrentTls, PortTls, WithTls};
 
 use crate::audit::SUM_UP_EVERY;
-use crate::config::PortChoice;
 use crate::metrics::Metrics;
 use crate::tasks::blocking;
 

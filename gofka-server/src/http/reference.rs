@@ -6,13 +6,13 @@ use std::sync::Arc;
 
 use gofka_auth::access::{ConsoleAccess, ConsoleChanges};
 use gofka_auth::principal::Principal;
+use gofka_config::{Inputs, Role, ServerConfig};
 use gofka_console::ClientSettings;
 use gofka_pages::{assert_current, page, table};
 
 use super::console::{Console, Listeners, UserLogin};
 use super::{Guard, Health, Pages, Peer, router};
 use crate::clock::Clock;
-use crate::config::{Inputs, Role, ServerConfig};
 use crate::metrics::Metrics;
 
 const INTRODUCTION: &str = "\

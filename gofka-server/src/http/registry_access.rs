@@ -9,13 +9,13 @@ use axum::http::{HeaderMap, StatusCode, header};
 use gofka_auth::access::{Action, Identity};
 use gofka_auth::authorizer::Operation;
 use gofka_auth::principal::Principal;
+use gofka_config::{Address, Role, SecurityProtocol};
 use gofka_raft::MetadataImage;
 
 use super::guard::{Credentials, Guard, Refusal};
 use super::kafka_listeners::KafkaListeners;
 use super::origin::{host_name, may_be_proxied, names_address};
 use super::tls::{Accepted, Peer};
-use crate::config::{Address, Role, SecurityProtocol};
 use crate::metrics::{CERTIFICATE_LOGIN, HTTP_LOGIN};
 use crate::registry::Client;
 

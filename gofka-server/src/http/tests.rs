@@ -1,9 +1,11 @@
 //! The pages, asked for over a real socket.
 
+use std::io::{Read, Write};
+
+use gofka_config::{Address, Inputs, Role, ServerConfig};
+
 use super::*;
 use crate::clock::Clock;
-use crate::config::{Address, Inputs, Role, ServerConfig};
-use std::io::{Read, Write};
 
 fn choice(port: u16, asked_for: bool) -> PortChoice {
     PortChoice { address: Address { host: Some("127.0.0.1".into()), port }, asked_for }

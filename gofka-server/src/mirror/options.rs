@@ -2,10 +2,10 @@
 
 use std::sync::Arc;
 
+use gofka_config::ServerConfig;
 use gofka_raft::Controller;
 
 use crate::clock::Clock;
-use crate::config::ServerConfig;
 use crate::coordinator::GroupCoordinator;
 use crate::partition::Partitions;
 use crate::replication::Links;

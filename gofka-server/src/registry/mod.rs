@@ -12,15 +12,15 @@ mod validation;
 use std::net::SocketAddr;
 use std::sync::{Arc, OnceLock};
 
+use gofka_config::ServerConfig;
 use gofka_raft::MetadataImage;
-
-use crate::config::ServerConfig;
-use crate::coordinator::{CoordinatorOptions, SchemaCoordinator};
-use crate::replication::Links;
 pub use leader::Leader;
 pub use messages::{Client, Reply};
 pub use router::Router;
 pub use validation::Validator;
+
+use crate::coordinator::{CoordinatorOptions, SchemaCoordinator};
+use crate::replication::Links;
 
 /// The parts of the registry on one broker.
 #[derive(Debug)]

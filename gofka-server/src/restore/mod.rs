@@ -15,6 +15,7 @@ mod settings;
 use std::path::PathBuf;
 
 use gofka_cli::restore::{Found, Request, Restore};
+use gofka_config::{Inputs, Role, ServerConfig};
 use gofka_core::config::{ConfigKey, key_of_broker_or_listener};
 use gofka_core::ids::NodeId;
 use gofka_core::secrets::holds_secret;
@@ -30,7 +31,6 @@ use self::security::Access;
 use self::settings::Settings;
 use crate::assembly::limits;
 use crate::clock::Clock;
-use crate::config::{Inputs, Role, ServerConfig};
 use crate::tiered;
 
 /// The threads that close the logs. They mostly wait for the disk.

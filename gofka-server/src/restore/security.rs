@@ -6,13 +6,13 @@
 
 use std::collections::BTreeMap;
 
+use gofka_config::{SecurityProtocol, ServerConfig};
 use gofka_core::ids::Uuid;
 use gofka_core::security::PlainAccess;
 use gofka_core::time::TimestampMs;
 use gofka_raft::image::trust::{Encryption, Installed, NodeTrust, Trust, TrustPolicy};
 
 use super::backups::Candidate;
-use crate::config::{SecurityProtocol, ServerConfig};
 use crate::security::trust::certificates::PrivateKey;
 use crate::security::trust::keyring::{Credentials, Keyring};
 use crate::security::trust::names;

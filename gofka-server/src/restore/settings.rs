@@ -11,13 +11,13 @@ use std::io::Write as _;
 use std::path::Path;
 use std::sync::Arc;
 
+use gofka_config::ServerConfig;
 use gofka_core::config::{
     BACKUP_SETTINGS, ConfigLayers, StaticConfig, broker_key, broker_setting, topic_key,
 };
 use gofka_raft::{BACKUP_FEATURE, ConfigResource, MetadataImage};
 use gofka_storage::RESTORED_SETTINGS;
 
-use crate::config::ServerConfig;
 use crate::tiered::{Snapshot, location_in};
 
 type Map = BTreeMap<String, String>;

@@ -138,12 +138,12 @@ mod tests {
     use std::fs;
     use std::path::Path;
 
+    use gofka_config::{Inputs, Role, ServerConfig};
     use gofka_tls::certificate::validity;
     use rustix::fs::{CWD, Mode, mkfifoat};
     use tokio::net::unix::pipe;
 
     use super::*;
-    use crate::config::{Inputs, Role, ServerConfig};
 
     const LIMIT: Duration = Duration::from_secs(30);
     /// Two certificates for localhost: from 2020 until 2120, and from 2026 until 2126.

@@ -3,9 +3,8 @@
 use std::net::Ipv4Addr;
 
 use gofka_auth::access::{Action, Caller, ClusterPolicy, Identity, Policy, decide};
+use gofka_config::{Role, ServerConfig};
 use gofka_raft::MetadataImage;
-
-use crate::config::{Role, ServerConfig};
 
 /// The policy of a node with these settings. `cluster` is called only where the metadata matters.
 #[inline]

@@ -3,6 +3,7 @@
 
 use std::sync::Arc;
 
+use gofka_config::{Address, ServerConfig};
 use gofka_core::config::broker_setting;
 use gofka_core::user_messages::plain;
 use gofka_tiered::store::{Client, StoreSettings};
@@ -14,7 +15,6 @@ use rustls::{ClientConfig, RootCertStore};
 
 use super::connection::Connection;
 use crate::clock::Clock;
-use crate::config::{Address, ServerConfig};
 use crate::partition::RemoteStore;
 
 /// Idle connections that are kept for later requests.

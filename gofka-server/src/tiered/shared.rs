@@ -8,6 +8,7 @@ use std::sync::atomic::{AtomicBool, AtomicU64, Ordering::Relaxed};
 use std::sync::{Arc, OnceLock};
 use std::time::{Duration, UNIX_EPOCH};
 
+use gofka_config::ServerConfig;
 use gofka_core::config::{ConfigLayers, Setting, broker_setting};
 use gofka_core::error::ApiError;
 use gofka_core::ids::{TopicName, Uuid};
@@ -25,7 +26,6 @@ use tokio_util::sync::CancellationToken;
 use super::connection::Connection;
 use super::state::{Jobs, Keeping, Latest, OpenCut, Ownership, Progress, Scrubbed};
 use crate::clock::Clock;
-use crate::config::ServerConfig;
 use crate::coordinator::TransactionCoordinator;
 use crate::partition::{Partitions, RemoteStore};
 use crate::replication::Links;

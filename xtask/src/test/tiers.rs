@@ -28,7 +28,7 @@ const CI: &[&str] = &[
     "gofka_groups share::tests::many_waiting::a_million_",
     "gofka_groups share::tests::many_waiting::waiting_records_between_",
     "gofka_groups share::tests::random::no_record_is_lost_",
-    "gofka_server config::kafka_tests::settings_match_kafkas_",
+    "gofka_config kafka_tests::settings_match_kafkas_",
     "gofka_storage tests::flipped::a_flipped_bit_",
     "gofka_tls tests::cas_that_sign_each_other_",
     "hostile_bodies no_body_harms",

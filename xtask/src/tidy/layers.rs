@@ -6,6 +6,8 @@ use super::SourceFile;
 const IO: &[&str] = &["tokio", "rustix", "openraft", "kafka-protocol", "tracing"];
 /// The dependencies that a crate without sockets must not have.
 const NETWORK: &[&str] = &["tokio", "openraft", "kafka-protocol", "axum"];
+/// The dependencies that the parts of the broker must not have.
+const ABOVE_THE_BROKER: &[&str] = &["openraft", "axum", "clap", "rdkafka", "openssl"];
 /// The helpers that the tests of any crate may use.
 const FOR_TESTS: &str = "pages";
 
@@ -45,10 +47,15 @@ const LAYERS: &[(&str, &[&str], &[&str])] = &[
         &["openraft"],
     ),
     (
+        "gofka-config",
+        &["auth", "core", "faults", "raft", "storage", "tiered", "tls"],
+        ABOVE_THE_BROKER,
+    ),
+    (
         "gofka-server",
         &[
-            "auth", "balance", "cli", "client", "console", "core", "faults", "groups", "mirror",
-            "raft", "registry", "schema", "storage", "tiered", "tls", "wire",
+            "auth", "balance", "cli", "client", "config", "console", "core", "faults", "groups",
+            "mirror", "raft", "registry", "schema", "storage", "tiered", "tls", "wire",
         ],
         &["openraft", "rdkafka", "openssl"],
     ),

@@ -139,13 +139,13 @@ mod tests {
 
     use gofka_auth::authorizer::{Acl, PatternType, Permission};
     use gofka_auth::principal::Principal;
+    use gofka_config::{Inputs, Role, ServerConfig};
     use gofka_wire::ApiKey;
 
     use super::*;
     use crate::api::common::operations;
     use crate::api::{ConnectionInfo, ListenerInfo};
     use crate::assembly::Broker;
-    use crate::config::{Inputs, Role, ServerConfig};
     use crate::transport::MemoryBudget;
 
     async fn start(dir: &Path, settings: &[(&str, &str)]) -> Arc<Broker> {

@@ -10,6 +10,7 @@ use std::path::PathBuf;
 
 use gofka_auth::authorizer::Operation;
 use gofka_auth::sasl::http::metrics_token;
+use gofka_config::{Address, SecurityProtocol};
 use gofka_core::error::{ApiError, ErrorCode};
 use gofka_core::security::{
     CaStatus, CertificateStatus, PlainAccess, SecurityRequest, SecurityStatus, TLS_LISTENER,
@@ -22,7 +23,6 @@ use crate::api::common::{audit_events, permission};
 use crate::api::{ListenerKind, RequestContext};
 use crate::assembly::Broker;
 use crate::assembly::endpoint_names::is_of_tls_listener;
-use crate::config::{Address, SecurityProtocol};
 use crate::security::policy::{of_cluster, of_node};
 use crate::security::trust::certificates::fingerprint;
 use crate::security::trust::token::Token;

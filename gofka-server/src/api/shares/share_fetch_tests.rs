@@ -5,6 +5,7 @@ use std::pin::pin;
 
 use bytes::Bytes;
 use futures_util::FutureExt;
+use gofka_config::{Inputs, Role, ServerConfig};
 use gofka_core::ids::{Offset, ProducerEpoch, ProducerId, ProducerIdAndEpoch, TopicPartition};
 use gofka_core::record::{
     self, BatchBuilder, Compression, EndTransactionMarker, NewRecord, Record, TimestampType,
@@ -23,7 +24,6 @@ use kafka_protocol::protocol::{Decodable, StrBytes};
 use super::*;
 use crate::api::{ConnectionInfo, ListenerInfo, ListenerKind};
 use crate::assembly::Broker;
-use crate::config::{Inputs, Role, ServerConfig};
 use crate::partition::testing::batch;
 use crate::partition::{AppendOptions, Ended, Isolation, Partition, ReadRequest};
 use crate::transport::{MemoryBudget, MemoryPermit};

@@ -4,6 +4,7 @@
 use std::io::{Read, Write};
 use std::net::SocketAddr;
 
+use gofka_config::{Inputs, Role, ServerConfig};
 use gofka_tls::listener::TlsConfig;
 use rustls::crypto::aws_lc_rs;
 use rustls::pki_types::pem::PemObject;
@@ -11,7 +12,6 @@ use rustls::pki_types::{CertificateDer, PrivateKeyDer};
 use rustls::{ClientConfig, ClientConnection, RootCertStore, StreamOwned};
 
 use super::*;
-use crate::config::{Inputs, Role, ServerConfig};
 
 /// A key with a self-signed certificate for localhost, which expires in 2120.
 const PEM: &[u8] = include_bytes!("../../../../crates/broker/tls/fixtures/localhost.pem");

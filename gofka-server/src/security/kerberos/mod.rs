@@ -10,12 +10,11 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use gofka_auth::sasl::{Negotiation, Refusal, Step, TicketRules};
+use gofka_config::{KerberosSettings, ServerConfig};
 use gofka_core::containment::contain;
+use library::{Context, Keys};
 use parking_lot::Mutex;
 use tokio::sync::Semaphore;
-
-use crate::config::{KerberosSettings, ServerConfig};
-use library::{Context, Keys};
 
 /// Blocking threads that unauthenticated clients can occupy per listener. Disk IO needs the rest.
 const THREADS_MAX: usize = 4;

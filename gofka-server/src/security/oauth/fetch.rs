@@ -10,6 +10,7 @@ use std::io::Read;
 use std::path::Path;
 use std::sync::Arc;
 
+use gofka_config::{Address, KeyServerTls};
 use gofka_core::user_messages::plain;
 use gofka_tls::certificate_choice::CertificateChoice;
 use gofka_tls::{ServerVerifier, TrustStore, stores};
@@ -19,8 +20,6 @@ use reqwest::{Client, StatusCode, Url};
 use rustls::ClientConfig;
 use rustls::crypto::aws_lc_rs;
 use rustls::sign::SingleCertAndKey;
-
-use crate::config::{Address, KeyServerTls};
 
 const BYTES_MAX: usize = 1 << 20;
 const TOO_LARGE: &str = "the key set is larger than 1 MiB";

@@ -11,6 +11,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use gofka_auth::sasl::Bearer;
+use gofka_config::{KeySource, OAuthSettings, ServerConfig};
 use gofka_core::secrets::shown_path;
 use tokio::sync::{Notify, watch};
 use tokio::time::{sleep, timeout};
@@ -18,7 +19,6 @@ use tokio::time::{sleep, timeout};
 use super::keys::KeySet;
 use super::{fetch, token};
 use crate::clock::Clock;
-use crate::config::{KeySource, OAuthSettings, ServerConfig};
 
 /// The minimum interval between fetches once keys are loaded. Files are read at this interval.
 const FETCH_GAP: Duration = Duration::from_secs(2);

@@ -9,13 +9,13 @@ use aws_lc_rs::rsa::{KeyPair as RsaKeyPair, KeySize};
 use aws_lc_rs::signature::{self, EcdsaKeyPair, Ed25519KeyPair, KeyPair};
 use base64::Engine;
 use base64::prelude::BASE64_URL_SAFE_NO_PAD;
+use gofka_config::{ClaimRules, KeyServerTls, KeySource, OAuthSettings};
 use gofka_core::time::TimestampMs;
 use parking_lot::Mutex;
 use serde_json::{Value, json};
 
 use super::*;
 use crate::clock::Clock;
-use crate::config::{ClaimRules, KeyServerTls, KeySource, OAuthSettings};
 
 const NOW: TimestampMs = TimestampMs(1_000_000);
 

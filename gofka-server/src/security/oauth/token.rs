@@ -11,12 +11,12 @@ use base64::Engine;
 use base64::prelude::BASE64_URL_SAFE_NO_PAD;
 use gofka_auth::principal::Principal;
 use gofka_auth::sasl::Bearer;
+use gofka_config::ClaimRules;
 use gofka_core::time::TimestampMs;
 use serde_json::Value;
 
 use super::keys::KeySet;
 use crate::audit::shown;
-use crate::config::ClaimRules;
 
 /// The maximum length of a header, which is parsed unverified. It may contain certificates.
 const HEADER_MAX: usize = 16 << 10;

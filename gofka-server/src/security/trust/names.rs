@@ -5,9 +5,8 @@
 use std::collections::BTreeSet;
 use std::net::IpAddr;
 
+use gofka_config::{Address, ServerConfig};
 use rustls::pki_types::ServerName;
-
-use crate::config::{Address, ServerConfig};
 
 /// The configured names, the host name, and the addresses of the network interfaces.
 pub fn of_node(config: &ServerConfig) -> Vec<String> {
@@ -31,8 +30,9 @@ pub fn of_node(config: &ServerConfig) -> Vec<String> {
 
 #[cfg(test)]
 mod tests {
+    use gofka_config::{Inputs, Role};
+
     use super::*;
-    use crate::config::{Inputs, Role};
 
     #[test]
     fn a_certificate_holds_every_name_that_is_set() {

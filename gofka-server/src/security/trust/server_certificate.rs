@@ -7,6 +7,7 @@
 use std::path::PathBuf;
 use std::sync::Arc;
 
+use gofka_config::ServerConfig;
 use gofka_core::security::CertificateFiles;
 use gofka_core::time::TimestampMs;
 use gofka_tls::listener::TlsConfig;
@@ -18,7 +19,6 @@ use tokio_util::sync::CancellationToken;
 use super::certificates::to_pem;
 use super::keyring::Keyring;
 use crate::clock::Clock;
-use crate::config::ServerConfig;
 use crate::security::certificate_reload;
 use crate::tasks::blocking;
 

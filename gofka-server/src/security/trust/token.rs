@@ -6,13 +6,12 @@
 use std::fmt;
 use std::path::Path;
 
+use gofka_config::ServerConfig;
 use gofka_core::config::{broker_setting, encoding};
 use gofka_core::ids::Uuid;
 use gofka_core::secrets::shown_path;
 use gofka_core::user_messages::plain;
 use gofka_raft::image::trust::{Fingerprint, TrustPolicy};
-
-use crate::config::ServerConfig;
 
 const PREFIX: &str = "gofka-token-1";
 const SECRET_DIGITS: usize = 32;

@@ -7,13 +7,13 @@ use std::sync::Arc;
 
 use bytes::Bytes;
 use futures_util::FutureExt;
+use gofka_config::{Inputs, Role, ServerConfig};
 use gofka_core::ids::{Offset, TopicPartition};
 use gofka_raft::NewTopic;
 use gofka_server::api::{
     self, ConnectionInfo, ListenerInfo, ListenerKind, Outcome, Reply, RequestContext,
 };
 use gofka_server::assembly::Broker;
-use gofka_server::config::{Inputs, Role, ServerConfig};
 use gofka_server::net::grammar;
 use gofka_server::partition::{AppendOptions, Partition};
 use gofka_server::transport::MemoryBudget;

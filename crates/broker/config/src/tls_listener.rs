@@ -78,7 +78,7 @@ pub(super) fn settings(
 
 #[cfg(test)]
 mod tests {
-    use crate::config::{Inputs, Role, ServerConfig};
+    use crate::{Inputs, Role, ServerConfig};
 
     fn load(flags: &str) -> Result<String, String> {
         let pairs = flags.split_whitespace().filter_map(|flag| flag.split_once('='));

@@ -68,7 +68,7 @@ pub(super) fn in_values(layer: &Layer) -> Vec<String> {
 
 #[cfg(test)]
 mod tests {
-    use crate::config::{Inputs, Role, ServerConfig};
+    use crate::{Inputs, Role, ServerConfig};
 
     /// All problems and warnings about a file with this text.
     fn messages(name: &str, text: &str) -> String {

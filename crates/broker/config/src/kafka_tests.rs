@@ -36,7 +36,7 @@ struct Defined {
 
 fn defined() -> Vec<Defined> {
     let path =
-        concat!(env!("CARGO_MANIFEST_DIR"), "/../compat-tests/kafka_baseline/settings.jsonl");
+        concat!(env!("CARGO_MANIFEST_DIR"), "/../../../compat-tests/kafka_baseline/settings.jsonl");
     let text = std::fs::read_to_string(path).unwrap();
     text.lines().map(|line| serde_json::from_str(line).unwrap()).collect()
 }

@@ -18,7 +18,7 @@ use std::path::{Path, PathBuf};
 
 use given::Given;
 use gofka_core::config::broker_setting;
-pub(crate) use jaas::BITNAMI_DEFAULT;
+pub use jaas::BITNAMI_DEFAULT;
 pub use scram_users::InitialUser;
 use variables::Variables;
 
@@ -27,7 +27,7 @@ use super::listeners::{self, Listener};
 use super::resolve::Resolver;
 use super::sources::{self, Layer};
 use super::{Role, ServerConfig, overrides};
-use crate::config::problems::Problems;
+use crate::problems::Problems;
 
 /// What a node that replaces Kafka's image needs beside its settings.
 #[derive(Clone, Debug, Default)]

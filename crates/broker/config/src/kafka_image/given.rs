@@ -5,8 +5,8 @@ use std::collections::BTreeMap;
 use gofka_core::config::broker_setting;
 
 use super::variables::Variables;
-use crate::config::listeners::Listener;
-use crate::config::resolve::Resolver;
+use crate::listeners::Listener;
+use crate::resolve::Resolver;
 
 /// The variables, and the merged settings of all layers.
 pub(super) struct Given<'a> {

@@ -5,10 +5,10 @@ use uuid::Uuid;
 
 use super::given::Given;
 use super::jaas;
-use crate::config::listeners::{self, Address, Listener, SecurityProtocol};
-use crate::config::problems::Problems;
-use crate::config::resolve::Resolver;
-use crate::config::sources::Layer;
+use crate::listeners::{self, Address, Listener, SecurityProtocol};
+use crate::problems::Problems;
+use crate::resolve::Resolver;
+use crate::sources::Layer;
 
 /// The `cluster.secret` for a PLAINTEXT controller listener. Such a Kafka cluster accepts any node,
 /// and still has users and ACLs. Gofka stores those only if nodes have a secret.

@@ -6,9 +6,9 @@ use std::path::PathBuf;
 use gofka_core::config::{BrokerName, broker_name, encoding, properties};
 use gofka_core::secrets::shown_path;
 
-use crate::config::environment::{self, KAFKA_VARIABLES, SECURITY_PREFIXES};
-use crate::config::problems::Problems;
-use crate::config::sources::Layer;
+use crate::environment::{self, KAFKA_VARIABLES, SECURITY_PREFIXES};
+use crate::problems::Problems;
+use crate::sources::Layer;
 
 const PREFIX: &str = "KAFKA_";
 const BITNAMI_PREFIX: &str = "KAFKA_CFG_";

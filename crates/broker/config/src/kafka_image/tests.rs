@@ -3,7 +3,7 @@
 use std::fs;
 
 use super::*;
-use crate::config::{Inputs, SecurityProtocol};
+use crate::{Inputs, SecurityProtocol};
 
 /// A single node, as Apache's image wants it.
 const NODE: &str = "KAFKA_NODE_ID=1

@@ -28,7 +28,7 @@ mod sources;
 mod tls_listener;
 mod unsupported;
 
-pub(crate) use kafka_image::BITNAMI_DEFAULT;
+pub use kafka_image::BITNAMI_DEFAULT;
 pub use kafka_image::{InitialUser, KafkaImage};
 pub use kerberos::KerberosSettings;
 pub use limits::connection_overrides;
@@ -37,7 +37,7 @@ pub use load::{ConfigErrors, Inputs};
 pub use node_id::NodeName;
 pub use oauth::{ClaimRules, KeyServerTls, KeySource, OAuthSettings};
 pub use reference::reference;
-pub(crate) use resolve::is_same_node;
+pub use resolve::is_same_node;
 pub use role::Role;
 pub use server_config::ServerConfig;
 pub use tls_listener::TlsListenerSettings;

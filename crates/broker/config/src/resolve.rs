@@ -377,7 +377,7 @@ fn collect<T>(result: Result<T, Vec<SettingError>>, problems: &mut Problems) -> 
 }
 
 /// Whether `peer` names the internal listener of the node that is bound to `own`.
-pub(crate) fn is_same_node(peer: &Address, own: &Address) -> bool {
+pub fn is_same_node(peer: &Address, own: &Address) -> bool {
     let is_loopback = |address: &Address| {
         matches!(address.host.as_deref(), Some("localhost" | "127.0.0.1" | "::1"))
     };

@@ -336,7 +336,7 @@ mod tests {
     use std::path::Path;
 
     use super::*;
-    use crate::config::{Inputs, Role, ServerConfig};
+    use crate::{Inputs, Role, ServerConfig};
 
     fn load(flags: &[(&str, &str)]) -> Result<ServerConfig, Vec<String>> {
         let flags = flags.iter().map(|(k, v)| ((*k).to_owned(), (*v).to_owned())).collect();

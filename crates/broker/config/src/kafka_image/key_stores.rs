@@ -1,8 +1,8 @@
 //! Finds the key store, the trust store and their passwords where Kafka's images look for them.
 
 use super::given::{Given, listener_setting};
-use crate::config::problems::Problems;
-use crate::config::sources::Layer;
+use crate::problems::Problems;
+use crate::sources::Layer;
 
 const SECRETS: &str = "/etc/kafka/secrets";
 const BITNAMI_CERTIFICATES: [&str; 2] =

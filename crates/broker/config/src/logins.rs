@@ -133,7 +133,7 @@ fn plain_users(settings: &ListenerSettings<'_>) -> Result<PlainUsers, SettingErr
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::config::{Inputs, Role, ServerConfig};
+    use crate::{Inputs, Role, ServerConfig};
 
     fn load(flags: &[(&str, &str)]) -> Result<ServerConfig, Vec<String>> {
         let all = [&[("listeners", "SASL_PLAINTEXT://:1")][..], flags].concat();

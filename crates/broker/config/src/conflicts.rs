@@ -65,7 +65,7 @@ fn ignored_options(
 
 #[cfg(test)]
 mod tests {
-    use crate::config::{Inputs, Role, ServerConfig};
+    use crate::{Inputs, Role, ServerConfig};
 
     #[test]
     fn a_setting_that_loses_is_named() {

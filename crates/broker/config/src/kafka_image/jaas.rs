@@ -7,13 +7,13 @@ use gofka_auth::sasl::Mechanism;
 use gofka_core::config::{LoginModule, SettingError, jaas_file};
 
 use super::given::{Given, listener_setting};
-use crate::config::listeners::Listener;
-use crate::config::problems::Problems;
-use crate::config::sources::Layer;
+use crate::listeners::Listener;
+use crate::problems::Problems;
+use crate::sources::Layer;
 
 const OPTION: &str = "-Djava.security.auth.login.config=";
 /// The user and the password of Bitnami's image, if nothing else is given.
-pub(crate) const BITNAMI_DEFAULT: (&str, &str) = ("user", "bitnami");
+pub const BITNAMI_DEFAULT: (&str, &str) = ("user", "bitnami");
 
 /// The enabled mechanisms of a listener, or none if it does not use SASL.
 pub(super) fn mechanisms(given: &Given<'_>, listener: &Listener) -> Vec<Mechanism> {

@@ -255,7 +255,7 @@ fn place(text: &str) -> Option<KeySource> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::config::{Inputs, Role, ServerConfig};
+    use crate::{Inputs, Role, ServerConfig};
 
     const KEYS: (&str, &str) = ("sasl.oauthbearer.jwks.endpoint.url", "file:///keys.json");
     const ISSUER: (&str, &str) = ("sasl.oauthbearer.expected.issuer", "https://login.example");

@@ -14,9 +14,9 @@ use uuid::Uuid;
 
 use super::given::Given;
 use super::jaas;
-use crate::config::environment::FORMATTED_USERS;
-use crate::config::problems::Problems;
-use crate::config::sources::Layer;
+use crate::environment::FORMATTED_USERS;
+use crate::problems::Problems;
+use crate::sources::Layer;
 
 /// A user that a new cluster starts with.
 #[derive(Clone, Debug)]

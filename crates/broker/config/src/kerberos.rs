@@ -133,7 +133,7 @@ fn short_names(own: &ListenerSettings<'_>) -> Result<ShortNames, SettingError> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::config::{Inputs, Role, ServerConfig};
+    use crate::{Inputs, Role, ServerConfig};
 
     const OWN_JAAS: &str = "listener.name.plaintext.gssapi.sasl.jaas.config";
     const KEYS: &str = "useKeyTab=true keyTab=\"/k\" principal=\"kafka/node1@TEA\"";

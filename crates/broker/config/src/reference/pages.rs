@@ -7,7 +7,7 @@ use gofka_core::config::{
 use gofka_pages::{assert_current, page, prose, table};
 
 use super::allowed_values;
-use crate::config::unsupported::refusal;
+use crate::unsupported::refusal;
 
 /// The heading for each table of `BROKER_CONFIGS`, and one setting that identifies the table.
 const SECTIONS: &[(&str, &str)] = &[

@@ -59,7 +59,7 @@ pub(super) fn without_effect(settings: &BTreeMap<String, String>) -> Option<Stri
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::config::{Inputs, Role, ServerConfig};
+    use crate::{Inputs, Role, ServerConfig};
 
     const STANDARD: (&str, &str) =
         (CLASS, "org.apache.kafka.metadata.authorizer.StandardAuthorizer");
