@@ -14,12 +14,13 @@ use std::time::Duration;
 use gofka_auth::authorizer::{Operation, ResourceType};
 use gofka_auth::principal::Principal;
 use gofka_core::time::MonotonicMs;
-
-use crate::metrics::Metrics;
 use tally::{Event, Tally, WINDOW};
 
+use crate::log;
+use crate::metrics::Metrics;
+
 /// The target of these lines: `gofka_server::audit`.
-pub const TARGET: &str = module_path!();
+pub const TARGET: &str = "gofka_server::audit";
 
 /// How often [`Audit::sum_up`] is called.
 pub const SUM_UP_EVERY: Duration = Duration::from_secs(10);
@@ -143,7 +144,7 @@ impl Event for Authenticated {
 
     fn tell(&self, peer: &dyn Display, again: Option<u64>) {
         let Self { principal, mechanism, tls, listener } = self;
-        tracing::info!(principal, mechanism, tls, listener, %peer, again, "logged in");
+        log::info!(principal, mechanism, tls, listener, %peer, again, "logged in");
     }
 }
 
@@ -152,7 +153,7 @@ impl Event for SessionEnded {
 
     fn tell(&self, peer: &dyn Display, again: Option<u64>) {
         let Self { principal, why, listener } = self;
-        tracing::info!(principal, listener, %peer, again, "logged out: {why}");
+        log::info!(principal, listener, %peer, again, "logged out: {why}");
     }
 }
 
@@ -161,7 +162,7 @@ impl Event for Refused {
 
     fn tell(&self, peer: &dyn Display, again: Option<u64>) {
         let Self { why, mechanism, listener } = self;
-        tracing::warn!(mechanism, listener, %peer, again, "{why}");
+        log::warn!(mechanism, listener, %peer, again, "{why}");
     }
 }
 
@@ -170,7 +171,7 @@ impl Event for Denied {
 
     fn tell(&self, peer: &dyn Display, again: Option<u64>) {
         let Self { principal, operation, resource, name } = self;
-        tracing::info!(principal, ?operation, ?resource, name, %peer, again, "denied");
+        log::info!(principal, ?operation, ?resource, name, %peer, again, "denied");
     }
 }
 

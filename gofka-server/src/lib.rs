@@ -16,6 +16,7 @@ pub mod coordinator;
 mod faults;
 pub mod http;
 pub mod internal_listener;
+pub mod log;
 pub mod logging;
 pub mod metrics;
 pub mod mirror;

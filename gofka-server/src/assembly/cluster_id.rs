@@ -6,6 +6,8 @@ use gofka_config::ServerConfig;
 use gofka_core::config::broker_setting::ADVERTISED_CLUSTER_ID;
 use gofka_raft::{AlterOp, ConfigAlteration, ConfigResource, Controller};
 
+use crate::log;
+
 pub(super) async fn store(config: &ServerConfig, controller: &Controller) {
     let (wanted, image) = (config.text(ADVERTISED_CLUSTER_ID), controller.image());
     let current = image.advertised_cluster_id();
@@ -14,7 +16,7 @@ pub(super) async fn store(config: &ServerConfig, controller: &Controller) {
     }
     let advice = format!("run gofka config set --brokers {ADVERTISED_CLUSTER_ID}=ID");
     if current != &*image.cluster_id {
-        tracing::warn!(
+        log::warn!(
             "this node's cluster ID {wanted} is ignored, because the cluster already reports \
              {current}. To change that, {advice}"
         );
@@ -23,6 +25,6 @@ pub(super) async fn store(config: &ServerConfig, controller: &Controller) {
     let changes = vec![(ADVERTISED_CLUSTER_ID.name().to_owned(), AlterOp::Set, Some(wanted))];
     let change = ConfigAlteration::Incremental { resource: ConfigResource::all_brokers(), changes };
     if let Some(Err(error)) = controller.alter_configs(vec![change], false).await.pop() {
-        tracing::warn!("cannot store the cluster ID for clients: {error}. To set it, {advice}");
+        log::warn!("cannot store the cluster ID for clients: {error}. To set it, {advice}");
     }
 }

@@ -12,6 +12,7 @@ use gofka_core::error::ApiError;
 use gofka_raft::{Controller, MetadataImage, UserChange};
 
 use crate::cluster::trust_keeper::TrustKeeper;
+use crate::log;
 
 /// Before the controller is asked again.
 const RETRY_PAUSE: Duration = Duration::from_millis(300);
@@ -25,9 +26,7 @@ pub(super) async fn create(users: &[InitialUser], controller: &Controller, trust
             Err(error) if logged.as_ref() == Some(&error) => {}
             Err(error) => {
                 let why = logged.insert(error);
-                tracing::warn!(
-                    "this node accepts no clients until it has created its users: {why}"
-                );
+                log::warn!("this node accepts no clients until it has created its users: {why}");
             }
         }
         tokio::time::sleep(RETRY_PAUSE).await;
@@ -36,7 +35,7 @@ pub(super) async fn create(users: &[InitialUser], controller: &Controller, trust
     let missing = users.iter().filter(|user| !image.users.contains_key(&user.name));
     let missing: BTreeSet<&str> = missing.map(|user| user.name.as_str()).collect();
     if !missing.is_empty() {
-        tracing::warn!(
+        log::warn!(
             "these SCRAM users do not exist, and are not created because the cluster has had users \
              before: {missing:?}. Create them with gofka user add"
         );
@@ -54,7 +53,7 @@ fn warn_about_default_password(image: &MetadataImage) {
         *stored == ScramCredential::new(*mechanism, &salted, stored.salt.clone(), stored.iterations)
     };
     if image.users.get(name).is_some_and(|credentials| credentials.iter().any(is_default)) {
-        tracing::warn!(
+        log::warn!(
             "the SCRAM user {name} was created with the password of Bitnami's image, which \
              everyone knows. No variable changes it later. Run: gofka user passwd {name}"
         );
@@ -80,6 +79,6 @@ async fn try_to_create(
     let results = controller.alter_users(users.iter().map(change).collect()).await;
     results.into_iter().collect::<Result<(), _>>()?;
     let names: BTreeSet<&str> = users.iter().map(|user| user.name.as_str()).collect();
-    tracing::info!("created the SCRAM users {names:?}");
+    log::info!("created the SCRAM users {names:?}");
     Ok(())
 }

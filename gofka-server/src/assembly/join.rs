@@ -14,6 +14,7 @@ use gofka_raft::{
 use super::{RunError, other_cluster};
 use crate::clock::Clock;
 use crate::cluster::internal::{Calls, enrolment};
+use crate::log;
 use crate::security::trust::names;
 use crate::security::trust::token::Token;
 
@@ -190,7 +191,7 @@ impl JoiningNode<'_> {
             }
             if !has_rival && !std::mem::replace(&mut told, true) {
                 let missed = missed.join(", ");
-                tracing::info!("waiting for a majority of the peers to form a cluster: {missed}");
+                log::info!("waiting for a majority of the peers to form a cluster: {missed}");
             }
             tokio::time::sleep(RETRY_PAUSE).await;
         }
@@ -227,7 +228,7 @@ impl JoiningNode<'_> {
                 }
             }
             if !std::mem::replace(&mut told, true) {
-                tracing::warn!(
+                log::warn!(
                     "waiting to join a cluster: {problem}; --join must be the --raft.addr of a \
                      node (port 19093 by default)"
                 );

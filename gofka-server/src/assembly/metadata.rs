@@ -18,6 +18,7 @@ use super::join::{self, JoiningNode, Membership};
 use super::{RunError, initial_users, limits, recovery_threads, systemd};
 use crate::cluster::internal::Calls;
 use crate::cluster::trust_keeper::TrustKeeper;
+use crate::log;
 
 /// A node that is the only member of its cluster starts within less.
 const ALONE_START_TIMEOUT: Duration = Duration::from_secs(3);
@@ -127,7 +128,7 @@ fn lock_dirs(
     }
     let dirs = LogDirs::open(log_dirs, &dir_options).map_err(|error| {
         if made && let Err(error) = std::fs::remove_dir(&config.raft_dir) {
-            tracing::debug!(%error, "could not remove the empty metadata directory");
+            log::debug!(%error, "could not remove the empty metadata directory");
         }
         RunError::new(error)
     })?;
@@ -151,7 +152,7 @@ async fn started(
     // A node with other members may wait for them, and a person has to know the doubt by then.
     let in_time = tokio::time::timeout(ALONE_START_TIMEOUT, &mut starting).await;
     let go_on = || {
-        tracing::warn!(
+        log::warn!(
             "{why}. Check whether that node has lost its disk. This node is waiting for the other \
              members of its own cluster"
         );

@@ -11,6 +11,7 @@ use std::time::Duration;
 use gofka_raft::{Controller, RpcServer};
 
 use super::RunError;
+use crate::log;
 
 /// In the metadata directory. It contains the address that has called.
 const MARKER: &str = "called-by-another-cluster";
@@ -55,7 +56,7 @@ pub(crate) async fn detect(
     };
     let text = format!("{caller}\n");
     if let Err(error) = gofka_raft::replace_file(&raft_dir.join(MARKER), text.as_bytes()) {
-        tracing::warn!(%error, "could not write the file that keeps this node from starting again");
+        log::warn!(%error, "could not write the file that keeps this node from starting again");
     }
     explain(raft_dir, text.trim())
 }

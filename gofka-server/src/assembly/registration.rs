@@ -15,6 +15,7 @@ use gofka_storage::LogDirs;
 
 use super::RunError;
 use crate::assembly::endpoint_names::is_of_tls_listener;
+use crate::log;
 use crate::security::policy::{of_cluster, of_node};
 
 /// The feature levels that this broker supports. It also registers with these levels.
@@ -106,7 +107,7 @@ fn missing_logs(
         return Vec::new();
     }
     if !dirs.is_any_offline() {
-        tracing::error!(
+        log::error!(
             "{gone} of the log directories from the previous start are missing, so partitions \
              that were stored only there are recreated empty. If a disk is not mounted, stop the \
              node, mount the disk, and start the node again"
@@ -133,13 +134,13 @@ fn tell_unguarded(image: &MetadataImage, config: &ServerConfig) {
     if config.authorizer.is_none() && !exposed.is_empty() && policy.plain == PlainAccess::Open {
         let has_users = of_node(config, &|| Some(of_cluster(image))).can_authenticate();
         let helps = if has_users { "gofka listener close" } else { "gofka user add" };
-        tracing::warn!(
+        log::warn!(
             "anyone who can reach {exposed} can read, write and delete all topics without \
              authenticating: run {helps} to restrict access"
         );
     }
     if config.authorizer.is_none() && !policy.has_tls_listener && !image.acls.is_empty() {
-        tracing::warn!(
+        log::warn!(
             "this node does not enforce the cluster's ACLs, so its clients have all permissions: \
              set authorizer.class.name and super.users to the same values as on the other nodes"
         );
@@ -151,7 +152,7 @@ fn tell_agreed(image: &MetadataImage, config: &ServerConfig) {
     for name in AGREED_SETTINGS {
         let agreed = image.configs_of(&ConfigResource::all_brokers()).get(name);
         match (agreed, config.fixed.0.get(name)) {
-            (Some(agreed), Some(own)) if agreed != own => tracing::warn!(
+            (Some(agreed), Some(own)) if agreed != own => log::warn!(
                 "this node was started with {name}={own}, but the cluster-wide value {agreed} \
                  applies; to change it on all nodes, run: gofka config set --brokers {name}={own}"
             ),

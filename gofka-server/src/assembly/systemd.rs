@@ -12,6 +12,8 @@ use std::time::Duration;
 
 use gofka_raft::RpcServer;
 
+use crate::log;
+
 /// A node whose peers are running finds them within this time.
 const PEERS_TIMEOUT: Duration = Duration::from_secs(5);
 
@@ -34,7 +36,7 @@ use crate::platform::abstract_address;
 pub(crate) fn tell(state: &str) {
     let Some(socket) = std::env::var_os("NOTIFY_SOCKET") else { return };
     if let Err(error) = send(&socket, state) {
-        tracing::warn!(%error, "could not send a status notification to systemd");
+        log::warn!(%error, "could not send a status notification to systemd");
     }
 }
 

@@ -11,6 +11,8 @@ use std::time::Duration;
 use gofka_core::time::MonotonicMs;
 use parking_lot::Mutex;
 
+use crate::log;
+
 /// How long what is the same counts into one line.
 pub(super) const WINDOW: Duration = Duration::from_secs(60);
 
@@ -70,7 +72,7 @@ impl<E: Event> Tally<E> {
         }
         if left_out > 0 {
             let many = E::PLURAL;
-            tracing::warn!(
+            log::warn!(
                 target: super::TARGET,
                 left_out,
                 "there were too many {many} to log each one, so some were left out of the audit log"

@@ -20,6 +20,7 @@ use tokio::sync::watch;
 use tokio::task::JoinSet;
 
 use crate::assembly::{Broker, RunError};
+use crate::log;
 use crate::{faults, http};
 
 /// Other threads and nodes may still create files while a directory is removed.
@@ -81,7 +82,7 @@ impl FaultInjection {
             let _ = tokio::join!(responding, carrying, serving);
         });
         self.own = Some((injector, link));
-        tracing::warn!(
+        log::warn!(
             "fault injection is on: anyone who can connect to http://{address} can make this \
              node's clients fail. Do not set faults.addr in production"
         );

@@ -8,6 +8,7 @@ use gofka_tls::listener::TlsConfig;
 
 use crate::api::{ListenerInfo, ListenerKind};
 use crate::assembly::{RunError, limits};
+use crate::log;
 use crate::net::{ConnectionLimits, ListenerSpec, NetOptions, Protection};
 
 /// Requests and replies may each take one of so many parts of the memory that there is.
@@ -77,7 +78,7 @@ impl ConnectionTexts {
         let number = |text: &str| text.parse::<u32>().unwrap_or(i32::MAX as u32);
         let (per_ip_overrides, problems) = connection_overrides(&self.overrides);
         for problem in problems {
-            tracing::warn!("{problem}");
+            log::warn!("{problem}");
         }
         let files = limits::open_files_for_connections();
         ConnectionLimits {

@@ -13,6 +13,7 @@ use super::panics;
 use super::start::Running;
 use super::stop_signal::StopSignal;
 use crate::assembly::{RunError, other_cluster, systemd};
+use crate::log;
 use crate::logging::Logging;
 use crate::quorum_runtime::QuorumRuntime;
 
@@ -41,7 +42,7 @@ pub fn run(config: ServerConfig, logging: &Logging) -> Result<(), RunError> {
             () = signal.wait() => return Ok(()),
         };
         if env!("BUILD_PROFILE") == "debug" {
-            tracing::info!(
+            log::info!(
                 "this is a development build: use `cargo run --release` for production and \
                  measurements"
             );
@@ -60,7 +61,7 @@ pub fn run(config: ServerConfig, logging: &Logging) -> Result<(), RunError> {
                 Some(error)
             }
             () = running.controller().decommissioned() => {
-                tracing::warn!(
+                log::warn!(
                     "this node has been decommissioned and is stopping; its data directories can \
                      be deleted"
                 );

@@ -9,6 +9,7 @@ use tokio::task::JoinHandle;
 
 use super::state_metrics;
 use crate::assembly::Broker;
+use crate::log;
 use crate::tasks::blocking;
 use crate::trace::History;
 
@@ -31,7 +32,7 @@ impl Sampler {
     /// Waits for its end, once the broker is stopping.
     pub(super) async fn join(self) {
         if self.0.await.is_err() {
-            tracing::error!("the task that samples the metrics history panicked");
+            log::error!("the task that samples the metrics history panicked");
         }
     }
 }

@@ -16,6 +16,7 @@ use super::{endpoints, state_metrics};
 use crate::assembly::{Broker, Common, InternalPort, RunError, Served};
 use crate::http::{self, BoundPort, Pages, Port};
 use crate::internal_listener::InternalServer;
+use crate::log;
 
 /// How long pages may take to leave.
 const HTTP_DRAIN_MAX: Duration = Duration::from_secs(1);
@@ -85,13 +86,13 @@ impl SideSockets {
     /// What is worth a line, now that the start can hardly fail any more.
     pub(super) fn warn(&self, config: &ServerConfig, port: &InternalPort) {
         for warning in self.notices.iter().chain(&config.warnings) {
-            tracing::warn!("{warning}");
+            log::warn!("{warning}");
         }
         for sentence in &config.overrides {
-            tracing::info!("{sentence}");
+            log::info!("{sentence}");
         }
         if let Some(file) = &config.restored_file {
-            tracing::info!(file = %file.display(), "using the settings from gofka restore");
+            log::info!(file = %file.display(), "using the settings from gofka restore");
         }
         let is_encrypted = port.served.keyring.encryption() == Encryption::Required;
         if is_encrypted || !port.calls.secret().admits_all() {
@@ -112,7 +113,7 @@ impl SideSockets {
             "remove cluster.secret.previous once all nodes have the new cluster.secret"
         };
         let address = &self.internal_address;
-        tracing::warn!(
+        log::warn!(
             "{who} has full access to the cluster through the internal address {address}: {helps}"
         );
     }

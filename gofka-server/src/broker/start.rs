@@ -18,6 +18,7 @@ use super::{endpoints, health, options, state_metrics};
 use crate::assembly::{Broker, Common, InternalPort, Metadata, RunError};
 use crate::cluster::links::ClusterLinks;
 use crate::http::{Guard, Health, KafkaListeners, Pages, Registry};
+use crate::log;
 use crate::logging::Logging;
 use crate::metrics::StateMetrics;
 use crate::net::{Bound, ConnectionLimits, ListenerSpec, Listeners};
@@ -127,7 +128,7 @@ impl Running {
         let _ = started.set(broker.clone());
         let ready_line = broker_ready_line(&broker, &addresses, &side_servers, &hint);
         let cluster = &broker.controller.image().cluster_id;
-        tracing::debug!(node = %broker.node, %cluster, "serving");
+        log::debug!(node = %broker.node, %cluster, "serving");
         let serving = Serving::Broker { broker, listeners, settings, sampler };
         let rpc_server = port.served.rpc_server;
         Ok(Self { side_servers, serving, ready_line, rpc_server, _faults: faults })
@@ -197,7 +198,7 @@ impl Running {
     /// No new connections; answers in flight leave, while waiting members are told to come back;
     /// then everything is flushed and closed. Groups keep their members for the next start.
     pub(super) async fn stop(self) -> Result<(), RunError> {
-        tracing::info!("stopping");
+        log::info!("stopping");
         let closed = match self.serving {
             Serving::Broker { broker, listeners, settings, sampler } => {
                 broker.metrics.broker_up.set(0);
@@ -216,7 +217,7 @@ impl Running {
         };
         let stopped = self.side_servers.stop().await.and(closed);
         if stopped.is_ok() {
-            tracing::info!("stopped");
+            log::info!("stopped");
         }
         stopped
     }

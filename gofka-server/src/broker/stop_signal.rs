@@ -4,6 +4,8 @@ use std::time::Duration;
 
 use tokio::signal::unix::{Signal, SignalKind, signal};
 
+use crate::log;
+
 /// What a shell expects of a process that a signal ended: 128 and the signal's number.
 const INTERRUPTED: i32 = 130;
 
@@ -46,7 +48,7 @@ impl StopSignal {
         tokio::select! {
             done = stopping => done,
             () = again => {
-                tracing::warn!("received a second stop signal; exiting without a clean shutdown");
+                log::warn!("received a second stop signal; exiting without a clean shutdown");
                 std::process::exit(INTERRUPTED);
             }
         }

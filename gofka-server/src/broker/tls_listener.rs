@@ -16,6 +16,7 @@ use gofka_tls::listener::TlsConfig;
 use super::{endpoints, options};
 use crate::assembly::Broker;
 use crate::assembly::endpoint_names::is_of_tls_listener;
+use crate::log;
 use crate::net::{Bound, ListenerControl, Protection};
 
 /// How many ports after the default one are tried.
@@ -33,7 +34,7 @@ pub(super) async fn run(broker: Arc<Broker>, listeners: ListenerControl) {
     }
     let certificate = broker.trust.certificate();
     if tokio::time::timeout(CERTIFICATE_TIMEOUT, certificate.wait()).await.is_err() {
-        tracing::warn!(
+        log::warn!(
             "the TLS listener cannot open until this node has a certificate; run gofka cert show \
              for details"
         );
@@ -44,19 +45,19 @@ pub(super) async fn run(broker: Arc<Broker>, listeners: ListenerControl) {
         match open(&broker, &listeners, &tls).await {
             Ok(port) => break port,
             Err(why) if logged.as_ref() == Some(&why) => {}
-            Err(why) => tracing::error!("{}", logged.insert(why)),
+            Err(why) => log::error!("{}", logged.insert(why)),
         }
         tokio::time::sleep(RETRY_PAUSE).await;
     };
     let endpoints = endpoints::of_tls_listener(&broker.config, port).await;
-    tracing::info!(
+    log::info!(
         "the TLS listener for authenticated users is open on {}",
         endpoints::address(&endpoints[0])
     );
     let hosts: Vec<String> = endpoints.iter().map(|endpoint| endpoint.host.clone()).collect();
     if let Some(Err(why)) = certificate.files().map(|_| tls.check(&hosts, broker.clock.now().wall))
     {
-        tracing::error!("{why}");
+        log::error!("{why}");
     }
     tls.keep_for(hosts);
     loop {
@@ -66,7 +67,7 @@ pub(super) async fn run(broker: Arc<Broker>, listeners: ListenerControl) {
         let all = others.chain(&endpoints).cloned().collect();
         match broker.controller.set_endpoints(broker.lifecycle.epoch(), all).await {
             Ok(()) => break,
-            Err(error) => tracing::debug!(
+            Err(error) => log::debug!(
                 %error,
                 "could not register the TLS listener with the controller; retrying"
             ),

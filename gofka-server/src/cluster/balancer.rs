@@ -22,6 +22,7 @@ use super::disk_report;
 use super::internal::keys::DISK_REPORT;
 use crate::clock::Clock;
 use crate::coordinator::CoordinatorOptions;
+use crate::log;
 use crate::partition::Partitions;
 use crate::replication::Links;
 use crate::tasks::blocking;
@@ -105,9 +106,9 @@ impl Balancer {
         let Some(change) = memory.driver.avoid_full_disks(&situation, &reports) else { return };
         let full = reports.iter().filter(|(_, report)| !report.without_space.is_empty());
         let nodes: Vec<i32> = full.map(|(node, _)| node.0).collect();
-        tracing::warn!(?nodes, "reverting moves of replicas, because their target's disk is full");
+        log::warn!(?nodes, "reverting moves of replicas, because their target's disk is full");
         if let Err(error) = self.controller.change_balancer(change).await {
-            tracing::warn!(%error, "the controller did not revert the moves; retrying");
+            log::warn!(%error, "the controller did not revert the moves; retrying");
         }
     }
 
@@ -183,12 +184,12 @@ impl Balancer {
         let result = self.controller.change_balancer(change.clone()).await;
         driver.note_result(&change, *result.as_ref().unwrap_or(&0), self.clock.monotonic());
         if let Err(error) = result {
-            tracing::warn!(%error, "the controller did not take a step of balancing; retrying");
+            log::warn!(%error, "the controller did not take a step of balancing; retrying");
             tokio::time::sleep(TICK).await;
         } else if matches!(change, BalancerChange::Finish { .. })
             && !self.controller.image().balancer().is_running
         {
-            tracing::info!("balancing has finished");
+            log::info!("balancing has finished");
         }
         Some(Duration::ZERO)
     }
@@ -212,9 +213,9 @@ impl Balancer {
         };
         match result {
             Ok(()) if self.controller.image().is_draining(node) => {}
-            Ok(()) => tracing::info!(%node, "a node has been decommissioned"),
+            Ok(()) => log::info!(%node, "a node has been decommissioned"),
             Err(error) if logged.insert(error.to_string()) => {
-                tracing::warn!(%node, %error, "cannot proceed with a draining node; retrying");
+                log::warn!(%node, %error, "cannot proceed with a draining node; retrying");
             }
             Err(_) => {}
         }
@@ -226,11 +227,11 @@ fn log_plan(survey: &Survey, logged: &mut BTreeSet<String>) {
     let Survey { cluster, plan, .. } = survey;
     if !plan.moves.is_empty() {
         let (partitions, bytes) = (plan.moves.len(), plan.bytes(cluster));
-        tracing::info!(partitions, bytes, "balancing is moving replicas and leaders");
+        log::info!(partitions, bytes, "balancing is moving replicas and leaders");
     }
     let obstacles: BTreeSet<String> = plan.obstacles(cluster).into_iter().collect();
     for obstacle in obstacles.difference(logged) {
-        tracing::warn!("replicas cannot leave a node, because {obstacle}");
+        log::warn!("replicas cannot leave a node, because {obstacle}");
     }
     *logged = obstacles;
 }

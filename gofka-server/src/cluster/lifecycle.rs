@@ -18,6 +18,7 @@ use tokio_util::sync::CancellationToken;
 use super::balancer::Balancer;
 use super::log_comparison::LogCollector;
 use super::slow_link;
+use crate::log;
 use crate::partition::Partitions;
 use crate::tasks::Tasks;
 
@@ -103,14 +104,14 @@ impl Lifecycle {
                     Ok(Ok(BrokerHeartbeatResult { should_shut_down: true, .. })) => return,
                     Ok(Ok(_)) => tokio::time::sleep(RETRY_PAUSE).await,
                     Ok(Err(error)) => {
-                        tracing::warn!(
+                        log::warn!(
                             %error,
                             "stopping without transferring partition leadership"
                         );
                         return;
                     }
                     Err(_) => {
-                        tracing::warn!(
+                        log::warn!(
                             "stopping without transferring partition leadership: no controller \
                              responded"
                         );
@@ -120,7 +121,7 @@ impl Lifecycle {
             }
         };
         if tokio::time::timeout(LEAVE_LIMIT, left).await.is_err() {
-            tracing::warn!(
+            log::warn!(
                 "stopping while still the leader of partitions that no other broker can take over"
             );
         }
@@ -156,7 +157,7 @@ async fn keep_up<Answer: Future<Output = Result<BrokerHeartbeatResult, ApiError>
         if !is_behind || !image.brokers.values().any(|other| other.id != node && !other.fenced) {
             continue;
         }
-        tracing::error!(
+        log::error!(
             "this broker is not applying metadata updates, possibly because a disk hangs; asking \
              the controller to move leadership to other brokers"
         );
@@ -164,7 +165,7 @@ async fn keep_up<Answer: Future<Output = Result<BrokerHeartbeatResult, ApiError>
             let asked = heartbeat(node, epoch, &image, false);
             let asked = ask(BrokerHeartbeat { wants_fence: true, ..asked });
             let Err(error) = asked.await else { break };
-            tracing::warn!(%error, "the request to fence this broker failed; retrying");
+            log::warn!(%error, "the request to fence this broker failed; retrying");
             tokio::time::sleep(RETRY_PAUSE).await;
         }
     }
@@ -193,12 +194,12 @@ async fn stay(controller: Controller, node: NodeId, epoch: BrokerEpoch, partitio
             // Before it may lead anything.
             Some(own) if own.epoch == epoch.0 && !lost.is_empty() => {
                 let count = lost.len();
-                tracing::warn!(
+                log::warn!(
                     partitions = count,
                     "replicas were lost together with their log directory"
                 );
                 if let Err(error) = controller.lose_replicas(node, epoch, lost).await {
-                    tracing::warn!(%error, "could not report the lost replicas to the controller");
+                    log::warn!(%error, "could not report the lost replicas to the controller");
                 }
                 tokio::time::sleep(RETRY_PAUSE).await;
                 continue;
@@ -206,7 +207,7 @@ async fn stay(controller: Controller, node: NodeId, epoch: BrokerEpoch, partitio
             Some(own) if own.epoch == epoch.0 && own.fenced => {
                 let asked = heartbeat(node, epoch, &image, false);
                 if let Err(error) = controller.heartbeat(asked).await {
-                    tracing::warn!(
+                    log::warn!(
                         %error,
                         "this broker is fenced, and the request to unfence it failed; retrying"
                     );
@@ -215,7 +216,7 @@ async fn stay(controller: Controller, node: NodeId, epoch: BrokerEpoch, partitio
                 continue;
             }
             Some(own) if own.epoch > epoch.0 => {
-                tracing::error!("another process has registered as broker {node}");
+                log::error!("another process has registered as broker {node}");
                 return;
             }
             Some(own) if own.epoch == epoch.0 => {
@@ -223,12 +224,12 @@ async fn stay(controller: Controller, node: NodeId, epoch: BrokerEpoch, partitio
                     if given_up.is_empty() {
                         return;
                     }
-                    tracing::warn!(
+                    log::warn!(
                         partitions = given_up.len(),
                         "{why}: moving partition leadership to other brokers"
                     );
                     if let Err(error) = controller.step_aside(node, epoch, given_up).await {
-                        tracing::warn!(%error, "could not move partition leadership");
+                        log::warn!(%error, "could not move partition leadership");
                     }
                 };
                 step_aside(partitions.without_room(), "the disk is full").await;

@@ -25,6 +25,7 @@ use gofka_raft::{
 
 use super::internal::keys::LOG_SUMMARIES;
 use crate::clock::Clock;
+use crate::log;
 use crate::partition::Partitions;
 use crate::replication::Links;
 
@@ -75,7 +76,7 @@ impl LogCollector {
             }
             self.log_wait(&image, &own, &outages, &mut logged);
             if let Err(error) = self.elect_due(&image, own, &outages).await {
-                tracing::warn!(
+                log::warn!(
                     %error,
                     "the controller could not elect leaders by comparing the replicas' logs"
                 );
@@ -107,7 +108,7 @@ impl LogCollector {
             return;
         }
         let names: Vec<String> = nodes.iter().map(|node| format!("node {node}")).collect();
-        tracing::warn!(
+        log::warn!(
             partitions = awaited.iter().filter(|nodes| !nodes.is_empty()).count(),
             "partitions have no leader, and are waiting for {}, which may have records that no \
              available replica has. Start the missing nodes, or run `gofka cluster recover` if \
@@ -194,7 +195,7 @@ impl LogCollector {
         let elected: Vec<_> = elected.map(|(partition, _)| name(partition)).collect();
         if !elected.is_empty() {
             let partitions = elected.len();
-            tracing::info!(
+            log::info!(
                 partitions,
                 is_forced,
                 "elected the replicas with the longest logs as leaders"

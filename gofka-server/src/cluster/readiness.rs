@@ -12,6 +12,7 @@ use gofka_core::time::MonotonicMs;
 use gofka_raft::{MetadataImage, PartitionImage};
 use parking_lot::Mutex;
 
+use crate::log;
 use crate::partition::Partitions;
 
 /// How long copies may get no nearer to what their leaders have.
@@ -66,7 +67,7 @@ impl Readiness {
             *nearest = Some(SmallestBacklog { left, since: now });
         } else if now.since(before.since) >= STANDSTILL_MAX {
             let copies = left.copies;
-            tracing::warn!(
+            log::warn!(
                 copies,
                 "some replicas are not catching up; this node reports ready without waiting for \
                  them"

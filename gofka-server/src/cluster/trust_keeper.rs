@@ -18,6 +18,7 @@ use tokio_util::sync::CancellationToken;
 
 use super::internal::Calls;
 use crate::clock::Clock;
+use crate::log;
 use crate::security::trust::certificates::{PrivateKey, RENEW_AHEAD_MS};
 use crate::security::trust::keyring::{Credentials, Keyring};
 use crate::security::trust::names;
@@ -123,7 +124,7 @@ impl TrustKeeper {
         while self.keyring().encryption() != Encryption::Required {
             let problem = self.encrypt().await.err().and_then(|error| error.message);
             if let Some(why) = problem.as_ref().filter(|_| problem != logged) {
-                tracing::warn!(
+                log::warn!(
                     target: TARGET,
                     "because of {setting}, this node accepts no clients until the nodes use TLS \
                      with each other; {why}"
@@ -226,7 +227,7 @@ impl Shared {
             let trust = images.borrow_and_update().trust.clone();
             let is_exposed = trust.policy.authorities().any(|it| trust.policy.is_key_exposed(it));
             if is_exposed && !was_exposed {
-                tracing::warn!(target: TARGET, "{EXPOSED_CA_KEY}");
+                log::warn!(target: TARGET, "{EXPOSED_CA_KEY}");
             }
             was_exposed = is_exposed;
             let mut pause = Duration::MAX;
@@ -234,7 +235,7 @@ impl Shared {
                 pause = ROUND_INTERVAL;
                 let problem = self.round(&trust).await.err();
                 if let Some(why) = problem.as_ref().filter(|_| problem != logged) {
-                    tracing::warn!(
+                    log::warn!(
                         target: TARGET,
                         "the certificates are not up to date yet: {why}"
                     );
@@ -276,7 +277,7 @@ impl Shared {
         let names = wanted.certificate.names.join(", ");
         self.write(|keyring| keyring.install(wanted)).await?;
         if is_new {
-            tracing::info!(target: TARGET, "installed a new certificate on this node for {names}");
+            log::info!(target: TARGET, "installed a new certificate on this node for {names}");
         }
         Ok(())
     }

@@ -13,6 +13,7 @@ use tokio::sync::watch;
 
 use super::shard::ShardRuntime;
 use super::{CoordinatorType, Inner, load};
+use crate::log;
 
 /// The pause before a shard that failed is loaded again, so that a lasting failure costs little.
 const RELOAD_PAUSE: Duration = Duration::from_millis(200);
@@ -120,10 +121,10 @@ fn begin<C: CoordinatorType>(
             loaded = load::load(partition, limits) => match loaded {
                 Ok(loaded) => {
                     loading.activate(loaded, inner.options.clock.now());
-                    tracing::debug!(partition = %name, "loaded the coordinator state");
+                    log::debug!(partition = %name, "loaded the coordinator state");
                 }
                 Err(error) => {
-                    tracing::error!(
+                    log::error!(
                         partition = %name, %error,
                         "could not load the coordinator state; retrying"
                     );

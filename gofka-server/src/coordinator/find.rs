@@ -7,6 +7,7 @@ use gofka_core::ids::{NodeId, PartitionIndex, TopicName, TopicPartition};
 use gofka_raft::NewTopic;
 
 use super::{Coordinator, CoordinatorType, apply_metadata, routing};
+use crate::log;
 
 impl<C: CoordinatorType> Coordinator<C> {
     /// The broker that coordinates `key`. The first call of a cluster's life makes the topic.
@@ -51,11 +52,11 @@ impl<C: CoordinatorType> Coordinator<C> {
             match result {
                 Ok(topic) => {
                     let partitions = topic.partitions;
-                    tracing::info!(topic = C::TOPIC, partitions, "topic created on demand");
+                    log::info!(topic = C::TOPIC, partitions, "topic created on demand");
                 }
                 Err(ApiError { code: ErrorCode::TopicAlreadyExists, .. }) => {}
                 Err(error) => {
-                    tracing::warn!(topic = C::TOPIC, %error, "could not create the internal topic");
+                    log::warn!(topic = C::TOPIC, %error, "could not create the internal topic");
                     return Err(ErrorCode::CoordinatorNotAvailable);
                 }
             }

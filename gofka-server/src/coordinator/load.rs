@@ -12,6 +12,7 @@ use gofka_core::ids::Offset;
 use gofka_core::record::{Batch, split};
 
 use super::coordinator_type::CoordinatorType;
+use crate::log;
 use crate::partition::{Isolation, Partition, ReadRequest};
 use crate::tasks::blocking;
 
@@ -76,10 +77,10 @@ fn replay<C: CoordinatorType>(
     let partition = partition.name();
     let replayed = replay_batch(machine, batch, |offset, why| match why {
         Skipped::OtherType(record_type) => {
-            tracing::debug!(%partition, %offset, record_type, "skipped a record of another type");
+            log::debug!(%partition, %offset, record_type, "skipped a record of another type");
         }
         Skipped::Unreadable(error) => {
-            tracing::error!(
+            log::error!(
                 %partition, %offset, %error,
                 "skipped a coordinator record that cannot be decoded"
             );
@@ -87,7 +88,7 @@ fn replay<C: CoordinatorType>(
     });
     replayed.map_err(|error| {
         let offset = batch.header.base_offset;
-        tracing::error!(
+        log::error!(
             %partition, %offset, %error,
             "could not decode a batch in the coordinator's log"
         );

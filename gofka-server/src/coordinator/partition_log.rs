@@ -12,6 +12,7 @@ use gofka_core::ids::{LeaderEpoch, Offset};
 use gofka_core::record::{Batch, Compression};
 use gofka_core::time::TimestampMs;
 
+use crate::log;
 use crate::partition::{AppendOptions, Partition};
 
 /// The `acks` of a producer that does not ask how many replicas are in sync.
@@ -42,7 +43,7 @@ impl ShardLog for PartitionLog<'_> {
             Ok(appended) => Ok(appended.first_offset),
             Err(rejection) => {
                 let (name, message) = (self.partition.name(), &rejection.message);
-                tracing::warn!(
+                log::warn!(
                     %name, code = %rejection.error, message,
                     "could not append the coordinator's records to the log"
                 );

@@ -19,6 +19,7 @@ use super::coordinator_type::{CoordinatorType, DeletedTopics};
 use super::settings::{TopicSettings, number};
 use super::shard::ShardRuntime;
 use super::{Coordinator, Pending};
+use crate::log;
 
 const COMMIT_TIMEOUT: Duration = Duration::from_secs(5);
 /// Compaction skips the newest segment, so a small one keeps the time to load short.
@@ -61,7 +62,7 @@ impl CoordinatorType for SchemaShard {
 
     fn report(_: &Arc<ShardRuntime<Self>>, _: Now, events: Vec<UnsupportedSchemas>, _: Offset) {
         for UnsupportedSchemas(count) in events {
-            tracing::warn!(
+            log::warn!(
                 count,
                 "_schemas has schemas that are not Avro, Protobuf or JSON Schema. The registry \
                  does not serve them, and does not reuse their ids"

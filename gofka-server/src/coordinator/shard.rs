@@ -20,6 +20,7 @@ use super::partition_log::PartitionLog;
 use super::pending::{Pending, coordinator_error};
 use super::settings::TopicSettings;
 use super::shard_timers::ShardTimers;
+use crate::log;
 use crate::partition::{Appended, Ended, Partition};
 use crate::tasks::Tasks;
 
@@ -292,7 +293,7 @@ impl<C: CoordinatorType> ShardRuntime<C> {
 
     fn stop_locked(&self, state: &mut State<C>, error: ErrorCode) {
         let State::Active(active) = std::mem::replace(state, State::Stopped) else { return };
-        tracing::debug!(
+        log::debug!(
             partition = %self.partition.name(), %error,
             "stopped coordinating this partition"
         );

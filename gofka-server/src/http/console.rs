@@ -26,6 +26,7 @@ use super::guard::{Credentials, Guard, Refusal};
 use super::origin::{is_local, may_be_proxied, names_address};
 use super::{Pages, Peer, Registry};
 use crate::audit;
+use crate::log;
 
 /// How long the console waits for the schema registry. Records can be shown without it.
 const REGISTRY_TIMEOUT: Duration = Duration::from_secs(5);
@@ -246,7 +247,7 @@ fn record(guard: &Guard, principal: &Principal, peer: Peer, event: AuditEvent<'_
         AuditEvent::Finished { change, error } => {
             let (principal, peer) = (audit::who(principal), peer.address);
             let outcome = if error.is_some() { "failed" } else { "made" };
-            tracing::info!(
+            log::info!(
                 target: audit::TARGET, change, error, principal, %peer, "console change {outcome}"
             );
         }

@@ -20,6 +20,7 @@ use tokio_util::either::Either;
 
 use super::limits::{CONNECTIONS_MIN, Connection, Limited};
 use crate::clock::Clock;
+use crate::log;
 use crate::transport::HandshakePace;
 
 /// The type of the record with which TLS begins (RFC 8446).
@@ -91,8 +92,8 @@ impl Listener for WithTls {
                 biased;
                 Some(opened) = self.opening.join_next() => match opened {
                     Ok(Ok(open)) => return open,
-                    Ok(Err(error)) => tracing::debug!(%error, "an HTTPS handshake failed"),
-                    Err(error) => tracing::error!(%error, "an HTTP connection failed"),
+                    Ok(Err(error)) => log::debug!(%error, "an HTTPS handshake failed"),
+                    Err(error) => log::error!(%error, "an HTTP connection failed"),
                 },
                 (connection, address) = self.listener.accept() => {
                     let (tls, pace) = (self.tls.clone(), self.pace.clone());

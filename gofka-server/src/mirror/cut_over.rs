@@ -18,6 +18,7 @@ use super::problem::Problem;
 use super::run::{Run, keeper_of};
 use super::source::{LATEST, offsets};
 use super::{group_commits, keeper, status};
+use crate::log;
 
 const POLL: Duration = Duration::from_millis(50);
 /// The pause while the source is not ready, or fails.
@@ -87,7 +88,7 @@ async fn open(run: &Run, sealing: &[String]) {
     if !sealed.is_empty() && run.change(Change::Open(ends)).await.is_ok() {
         set_wait(run, &sealed, None);
         for topic in sealed {
-            tracing::info!(mirror = run.name, topic, "the cut-over has finished; accepting writes");
+            log::info!(mirror = run.name, topic, "the cut-over has finished; accepting writes");
         }
     }
 }
@@ -142,10 +143,7 @@ impl Attempt<'_> {
             Wanted { topics: &names, is_stable: false, share_groups: Some(&self.share_groups) };
         let copy = async { group_commits::copy(run, &mut run.connect(None).await?, &wanted).await };
         if !names.is_empty() && !matches!(timeout(FORCED_GROUPS_TIMEOUT, copy).await, Ok(Ok(_))) {
-            tracing::warn!(
-                mirror = run.name,
-                "a forced cut-over keeps the groups of the last copy"
-            );
+            log::warn!(mirror = run.name, "a forced cut-over keeps the groups of the last copy");
         }
         match copied_ends(&status::collect(run, &self.topics()).await.0) {
             Ok(ends) => run.change(Change::Seal(self.cut_over, ends)).await.map(|_| Ok(())),

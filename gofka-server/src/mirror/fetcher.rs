@@ -24,6 +24,7 @@ use super::problem::Problem;
 use super::run::Run;
 use super::source::{EARLIEST, LATEST, list_offsets};
 use crate::clock::timer_now;
+use crate::log;
 use crate::tasks::blocking;
 
 const SHORT_DELAY: Duration = Duration::from_millis(100);
@@ -245,7 +246,7 @@ impl Fetcher<'_> {
                     self.session.delay(key, LONG_DELAY);
                 }
                 Outcome::Failed(failure) => {
-                    tracing::error!(mirror = run.name, topic = %key.0,
+                    log::error!(mirror = run.name, topic = %key.0,
                         "the copy has failed: {failure}");
                     run.change(Change::Fail(copy.topic.id, failure)).await?;
                     self.session.delay(key, LONG_DELAY);
@@ -285,7 +286,7 @@ impl Fetcher<'_> {
             } else if it.copy.position() == before {
                 *outcome = Outcome::Retry(format!("the source refuses offset {}", before.0));
             } else if (Offset(1)..*start).contains(&before.0) {
-                tracing::warn!(mirror = self.run.name, partition = %it.copy.partition.name(),
+                log::warn!(mirror = self.run.name, partition = %it.copy.partition.name(),
                     from = %before.0, to = %start,
                     "the source has deleted records before their copy");
             }

@@ -13,6 +13,7 @@ use super::peers::{self, Ask};
 use super::problem::Problem;
 use super::run::Run;
 use super::status;
+use crate::log;
 
 const GROUPS_AT_ONCE: usize = 100;
 
@@ -136,7 +137,7 @@ fn note_left_out(run: &Run, wanted: &Wanted<'_>, left_out: &GroupOffsets) {
     let mut kept = run.kept.lock();
     for (topic, ..) in offsets {
         if kept.topics.entry(topic.clone()).or_default().left_out_groups.insert(group.clone()) {
-            tracing::warn!(
+            log::warn!(
                 mirror = run.name,
                 group,
                 topic,

@@ -14,6 +14,7 @@ use super::problem::Problem;
 use super::run::{KeeperReport, Run, keeper_of};
 use super::source::{LATEST, offsets};
 use super::{access, group_commits, topics};
+use crate::log;
 
 const INTERVAL: Duration = Duration::from_secs(5);
 pub(super) const NOTES_MAX: usize = 200;
@@ -47,16 +48,16 @@ fn record(run: &Run, problem: Option<&Problem>, mut notes: Vec<String>) {
     let (mut kept, mirror) = (run.kept.lock(), &run.name);
     match (problem, &kept.problem) {
         (Some(why), None) => {
-            tracing::warn!(mirror, why = why.0, "cannot follow the source; retrying");
+            log::warn!(mirror, why = why.0, "cannot follow the source; retrying");
         }
-        (None, Some(_)) => tracing::info!(mirror, "following the source again"),
+        (None, Some(_)) => log::info!(mirror, "following the source again"),
         _ => {}
     }
     kept.problem = problem.map(|why| why.0.clone());
     if problem.is_none() || !notes.is_empty() {
         notes.truncate(NOTES_MAX);
         for note in notes.iter().filter(|note| !kept.notes.contains(note)) {
-            tracing::info!(mirror, note, "the mirror leaves something out");
+            log::info!(mirror, note, "the mirror leaves something out");
         }
         kept.notes = notes;
     }

@@ -16,6 +16,7 @@ use socket2::{Domain, Protocol, Socket, Type};
 use super::options::NetOptions;
 use super::owner_socket::OwnerSocket;
 use crate::api::ListenerInfo;
+use crate::log;
 
 /// What a listener requires of clients before it serves their requests.
 #[derive(Clone, Debug, Default)]
@@ -148,7 +149,7 @@ impl Bound {
                 })?;
                 match owner {
                     Ok(owner) => listener.owner_sockets.extend(owner.into_iter().flatten()),
-                    Err(error) => tracing::warn!(
+                    Err(error) => log::warn!(
                         "commands on this machine must authenticate at {address}, because the Unix \
                          socket for that listener cannot be created: {}",
                         plain(&error)

@@ -10,6 +10,7 @@ use super::frames::FrameError;
 use super::grammar::Refusal;
 use crate::api::{ConnectionInfo, UndecodableBody};
 use crate::audit::{self, Refused, SessionEnded};
+use crate::log;
 use crate::metrics::CERTIFICATE_LOGIN;
 use crate::transport::tls::HandshakeError;
 
@@ -104,7 +105,7 @@ impl CloseReason {
             _ => false,
         };
         if is_everyday {
-            tracing::debug!(peer = %info.peer, "{self}");
+            log::debug!(peer = %info.peer, "{self}");
         } else {
             shared.log_limiter.warn(now, info.peer, self);
         }

@@ -27,6 +27,7 @@ use super::quota::{ConnectionQuota, ConnectionSlot};
 use crate::api::{ConnectionInfo, ListenerInfo, ListenerKind};
 use crate::assembly::Broker;
 use crate::audit::SUM_UP_EVERY;
+use crate::log;
 use crate::security::handshake_budget::HandshakeSlot;
 use crate::security::{certificate_reload, policy};
 
@@ -201,7 +202,7 @@ async fn accept_one(
         Err(error) if is_of_one_connection(&error) => None,
         Err(error) => {
             if !std::mem::replace(pauses, true) {
-                tracing::warn!(%error, "new connections cannot be accepted at the moment");
+                log::warn!(%error, "new connections cannot be accepted at the moment");
             }
             tokio::time::sleep(ACCEPT_PAUSE).await;
             None

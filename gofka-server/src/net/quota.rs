@@ -13,6 +13,7 @@ use tokio::sync::Notify;
 use tokio::time::Instant;
 
 use super::options::ConnectionLimits;
+use crate::log;
 
 /// Above this rate, the pause is shorter than the timer's resolution.
 const RATE_MAX: u32 = 1_000_000;
@@ -81,7 +82,7 @@ impl ConnectionQuota {
         if state.limits == limits {
             return;
         }
-        tracing::info!(?limits, "connection limits changed");
+        log::info!(?limits, "connection limits changed");
         state.limits = limits;
         state.next_at = None;
         drop(state);
@@ -154,8 +155,9 @@ impl ConnectionQuota {
 
 #[cfg(test)]
 mod tests {
-    use super::*;
     use futures_util::FutureExt;
+
+    use super::*;
 
     fn admit(quota: &ConnectionQuota, address: &str) -> Option<ConnectionSlot> {
         let slot = quota.admit(address.parse().unwrap()).now_or_never();

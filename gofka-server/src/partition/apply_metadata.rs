@@ -18,6 +18,7 @@ use super::map::{PartitionMap, Slot, TopicEntry};
 use super::partitions::Inner;
 use super::replica::Partition;
 use super::tier::Stored;
+use crate::log;
 
 /// The change from one image to the next.
 pub(super) struct MetadataChange<'a> {
@@ -116,7 +117,7 @@ impl MetadataChange<'_> {
         let now = self.inner.options.clock.now().monotonic;
         partition.close(code);
         if let Err(error) = self.inner.options.dirs.delete(partition.name(), now) {
-            tracing::error!(
+            log::error!(
                 partition = %partition.name(), %error,
                 "could not delete the partition's log"
             );
@@ -173,7 +174,7 @@ impl MetadataChange<'_> {
                 Some(Slot::Failed) => self.open(topic, index, config).unwrap_or(Slot::Failed),
                 _ => self.open(topic, index, config).unwrap_or_else(|error| {
                     let topic = &topic.name;
-                    tracing::error!(%topic, index, %error, "could not create the partition's log");
+                    log::error!(%topic, index, %error, "could not create the partition's log");
                     Slot::Failed
                 }),
             };

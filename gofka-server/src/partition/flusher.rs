@@ -23,6 +23,7 @@ use super::journal_threads::{JournalThreads, Journaled};
 use super::replica::Partition;
 use super::sync_policy::SyncPolicy;
 use crate::clock::Clock;
+use crate::log;
 
 const IDLE: u8 = 0;
 const QUEUED: u8 = 1;
@@ -141,7 +142,7 @@ impl Flusher {
             Ok(thread) => queue.threads.push(thread),
             Err(error) if queue.threads.is_empty() => {
                 // Nobody would ever sync, and every producer would wait for its time-out.
-                tracing::error!(%error, "could not start a thread to sync logs to disk");
+                log::error!(%error, "could not start a thread to sync logs to disk");
             }
             Err(_) => {
                 self.shared.work.notify_one();
@@ -241,7 +242,7 @@ impl Flusher {
             }
             for thread in threads {
                 if thread.join().is_err() {
-                    tracing::error!("a thread that syncs logs to disk panicked");
+                    log::error!("a thread that syncs logs to disk panicked");
                 }
             }
         }

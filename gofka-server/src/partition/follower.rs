@@ -16,6 +16,7 @@ use gofka_storage::{AppendError, LogDirs, LogInDirs};
 
 use super::leadership::Owner;
 use super::replica::Partition;
+use crate::log;
 
 /// When to fetch again after an answer of the leader.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -89,10 +90,10 @@ impl Partition {
         let (partition, end) = (self.name(), self.log.log_end_offset());
         let high_watermark = self.high_watermark();
         if to > end {
-            return tracing::info!(%partition, %end, %to,
+            return log::info!(%partition, %end, %to,
                 "restarting the log at a later offset, because the leader's disk starts there");
         }
-        tracing::info!(%partition, %end, %to, %high_watermark,
+        log::info!(%partition, %end, %to, %high_watermark,
             "truncating the log because it has diverged from the leader's log");
     }
 
@@ -105,7 +106,7 @@ impl Partition {
             FollowerError::Log(error) => error.to_string(),
             FollowerError::Records(reason) => reason,
         };
-        tracing::error!(
+        log::error!(
             partition = %self.name(), %error,
             "could not append the records fetched from the leader"
         );

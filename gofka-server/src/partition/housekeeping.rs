@@ -15,6 +15,7 @@ use super::partitions::Partitions;
 use super::read::Isolation;
 use super::replica::Partition;
 use crate::clock::timer_now;
+use crate::log;
 use crate::tasks::blocking;
 
 /// How often free space is looked at beside the looks of appends: a producer that waits for room
@@ -157,7 +158,7 @@ pub(super) fn apply_retention(partitions: &Partitions) {
                 // The log tells what it removes, or was deleted since it was looked up.
                 Ok(()) | Err(StorageError::Closed) => {}
                 Err(error) => {
-                    tracing::error!(
+                    log::error!(
                         partition = %partition.name(), %error,
                         "could not apply log retention"
                     );
@@ -170,14 +171,14 @@ pub(super) fn apply_retention(partitions: &Partitions) {
 fn checkpoint(partitions: &Partitions, dir: usize) {
     let dirs = partitions.dirs();
     if let Err(error) = dirs.checkpoint(dir, |name| partitions.high_watermark_of(name)) {
-        tracing::error!(%error, "could not write the checkpoint files");
+        log::error!(%error, "could not write the checkpoint files");
     }
 }
 
 fn checkpoint_recovery_points(partitions: &Partitions, dir: usize) {
     match partitions.dirs().checkpoint_recovery_points(dir) {
         Err(error) if !error.is_transient() => {
-            tracing::error!(%error, "could not write the recovery point checkpoint");
+            log::error!(%error, "could not write the recovery point checkpoint");
         }
         // A full disk was logged when it was met.
         _ => {}
@@ -244,14 +245,14 @@ fn compact_one(partitions: &Partitions, partition: &Partition) {
     match partition.trimming(|log| partitions.dirs().compact(log, &run)) {
         // Deleted since it was looked up.
         Ok(None) | Err(StorageError::Closed) => {}
-        Ok(Some(outcome)) => tracing::info!(
+        Ok(Some(outcome)) => log::info!(
             partition = %partition.name(),
             before = outcome.bytes_before,
             after = outcome.bytes_after,
             "compacted"
         ),
         Err(error) => {
-            tracing::error!(partition = %partition.name(), %error, "compaction failed");
+            log::error!(partition = %partition.name(), %error, "compaction failed");
         }
     }
 }

@@ -7,6 +7,7 @@ use gofka_core::ids::{LeaderEpoch, PartitionIndex, TopicId};
 use gofka_raft::Controller;
 
 use super::partitions::Partitions;
+use crate::log;
 
 impl Partitions {
     /// Has the controller continue leader epochs and producer ids above those in the logs of this
@@ -15,7 +16,7 @@ impl Partitions {
         if let Some(known) = self.highest_producer_id()
             && let Err(error) = controller.skip_producer_ids(known).await
         {
-            tracing::warn!(
+            log::warn!(
                 "could not reserve the producer IDs that imported logs contain, so new producers \
                  may get the same IDs: {error}"
             );
@@ -24,7 +25,7 @@ impl Partitions {
         if ahead.is_empty() {
             return;
         }
-        tracing::info!(
+        log::info!(
             partitions = ahead.len(),
             "imported logs contain higher leader epochs; raising the partitions' leader epochs \
              above them"
@@ -32,7 +33,7 @@ impl Partitions {
         match controller.skip_leader_epochs(ahead).await {
             Ok(()) => self.apply(controller.image()).await,
             Err(error) => {
-                tracing::warn!(
+                log::warn!(
                     "could not raise the leader epochs above those in imported logs, so clients \
                      may have to wait: {error}"
                 );

@@ -14,6 +14,7 @@ use gofka_storage::{Journal, Log};
 use parking_lot::{Condvar, Mutex};
 
 use crate::clock::Clock;
+use crate::log;
 
 /// The longest time between a commit and the start of the syncs of its segments.
 const CLEAR_DELAY: Duration = Duration::from_secs(1);
@@ -186,7 +187,7 @@ impl<P: Journaled> JournalThreads<P> {
         self.has_entries.notify_all();
         for thread in threads {
             if thread.join().is_err() {
-                tracing::error!("a thread of a log directory's journal panicked");
+                log::error!("a thread of a log directory's journal panicked");
             }
         }
     }

@@ -36,6 +36,7 @@ use super::tier::RemoteStore;
 use super::unsettled::Unsettled;
 use super::unsynced::Unsynced;
 use crate::clock::Clock;
+use crate::log;
 use crate::metrics::Metrics;
 use crate::tasks::{Tasks, blocking};
 
@@ -375,7 +376,7 @@ impl Partitions {
                 && is_in_cluster
                 && let Err(error) = dirs.note_segment_sizes()
             {
-                tracing::warn!(%error, "could not record the sizes of the segments, so the next \
+                log::warn!(%error, "could not record the sizes of the segments, so the next \
                                         start counts as one after a crash");
             }
             for partition in partitions.snapshot().here() {

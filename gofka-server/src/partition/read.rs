@@ -10,6 +10,7 @@ use gofka_tiered::Batches;
 use gofka_wire::{FileRange, Part};
 
 use super::replica::Partition;
+use crate::log;
 
 /// Which records a reader may see.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -255,7 +256,7 @@ impl Partition {
         if let ReadError::Storage(storage) = error
             && !matches!(storage, StorageError::Closed)
         {
-            tracing::error!(partition = %self.name(), %error, "storage failed during read");
+            log::error!(partition = %self.name(), %error, "storage failed during read");
         }
         if matches!(error, ReadError::Storage(StorageError::Corrupt { .. })) && self.is_replicated()
         {

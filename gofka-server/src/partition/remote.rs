@@ -21,6 +21,7 @@ use gofka_tiered::{RemoteLog, Wake};
 use super::leadership::Owner;
 use super::replica::Partition;
 use super::tier::{Remote, RemoteStore, Stored};
+use crate::log;
 
 impl Partition {
     pub(super) fn remote(&self) -> Option<Arc<Remote>> {
@@ -104,7 +105,7 @@ impl Partition {
         let (reader, remote) = tier.access.as_ref().ok_or(ErrorCode::UnknownServerError)?;
         let found = reader.offset_for_timestamp(remote, &tier.stored, timestamp, local_start).await;
         found.map_err(|error| {
-            tracing::error!(partition = %self.name(), "cannot look up a timestamp: {error}");
+            log::error!(partition = %self.name(), "cannot look up a timestamp: {error}");
             ErrorCode::UnknownServerError
         })
     }
@@ -176,7 +177,7 @@ impl Partition {
         };
         let (start, local_start) = (remote.stored.start, self.log.log_start_offset());
         if remote.stored.has_records() && local_start > remote.stored.end {
-            tracing::error!(partition = %self.name(), from = %remote.stored.end, to = %local_start,
+            log::error!(partition = %self.name(), from = %remote.stored.end, to = %local_start,
                 "records have left the disk, but the metadata has lost their upload, so consumers \
                  skip them. They may still be in a backup: see `gofka restore`");
         }
@@ -190,7 +191,7 @@ impl Partition {
         };
         let has_failed_before = self.tier.cannot_lead.swap(prepared.is_err(), Ordering::Relaxed);
         if let (Err(error), false) = (&prepared, has_failed_before) {
-            tracing::error!(partition = %self.name(), %error,
+            log::error!(partition = %self.name(), %error,
                 "cannot lead, because the log cannot be moved past the uploaded records; retrying");
         }
         prepared.is_ok()
@@ -210,7 +211,7 @@ impl Partition {
     ) -> Result<(), AppendError> {
         let (end, uploaded) = (self.log.log_end_offset(), stored.end);
         if end > self.log.log_start_offset() {
-            tracing::warn!(partition = %self.name(), %end, %uploaded,
+            log::warn!(partition = %self.name(), %end, %uploaded,
                 "this replica was elected without all of the uploaded records. It drops its own \
                  log, and continues after the records in the object store");
         }

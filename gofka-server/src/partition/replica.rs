@@ -15,8 +15,6 @@ use gofka_core::ids::{LeaderEpoch, NodeId, Offset, PartitionIndex, TopicId, Topi
 use gofka_core::replica::counts_unsynced;
 use gofka_storage::{DirNumbers, Log, StorageError};
 
-use crate::metrics::PartitionMetrics;
-
 use super::corrupt_records::CorruptRecords;
 use super::flusher::{FlushState, Flusher};
 use super::isr_changes::IsrChanges;
@@ -26,6 +24,8 @@ use super::replica_reports::UnavailableReplicas;
 use super::tier::Tier;
 use super::unsettled::Unsettled;
 use super::unsynced::Unsynced;
+use crate::log;
+use crate::metrics::PartitionMetrics;
 
 /// The wait after a sync that could not begin, for want of open files.
 const RETRY: Duration = Duration::from_secs(1);
@@ -273,7 +273,7 @@ impl Partition {
                 self.shared.unavailable_replicas.no_room(partition);
             }
         } else {
-            tracing::error!(partition = %self.name(), %error, "storage failed during {doing}");
+            log::error!(partition = %self.name(), %error, "storage failed during {doing}");
         }
         // What passes by itself, a full disk above all, leaves the partition in service.
         if matches!(error, StorageError::Offline { .. }) {

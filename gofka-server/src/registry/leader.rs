@@ -24,6 +24,7 @@ use super::messages::{self, Answer, Client, NoReply, Query, Registration, Reply}
 use crate::audit;
 use crate::clock::Clock;
 use crate::coordinator::{Pending, SchemaCoordinator, SchemaLeader};
+use crate::log;
 use crate::security::policy;
 use crate::tasks::blocking;
 
@@ -242,7 +243,7 @@ async fn finish(decided: Decided, client: &Client) -> Answer {
     }
     let (principal, peer) = (audit::who(&client.principal()), client.address);
     let outcome = if committed.is_ok() { "made" } else { "not confirmed" };
-    tracing::info!(target: audit::TARGET, change, principal, %peer, "schema change {outcome}");
+    log::info!(target: audit::TARGET, change, principal, %peer, "schema change {outcome}");
     committed.map(|()| reply).map_err(|_| NoReply::Uncertain)
 }
 

@@ -7,6 +7,7 @@ use bytes::Bytes;
 use gofka_core::replica::LeaderResponse;
 
 use super::options::ReplicationOptions;
+use crate::log;
 use crate::partition::{Followed, Following, Partition};
 use crate::tasks::blocking;
 
@@ -44,7 +45,7 @@ pub(super) async fn apply(options: &ReplicationOptions, work: Vec<Work>) -> Vec<
         // The leader hears next where the logs start, and DeleteRecords relies on that.
         for dir in rose {
             if let Err(error) = dirs.checkpoint_log_starts(dir) {
-                tracing::error!(%error, "could not write the log start offset checkpoint");
+                log::error!(%error, "could not write the log start offset checkpoint");
             }
         }
         outcomes

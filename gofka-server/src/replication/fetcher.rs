@@ -28,6 +28,7 @@ use super::session::{Key, Session};
 use super::stream::Handover;
 use super::wire::{self, FetchedPartition};
 use crate::clock::timer_now;
+use crate::log;
 use crate::partition::{Followed, Following, ReplicationLimit};
 
 /// The first pause after something has failed; it doubles up to `replica.fetch.backoff.ms`.
@@ -207,7 +208,7 @@ impl Fetcher {
     async fn pause(&self, state: &mut FetcherState, error: &PeerError) {
         let leader = self.leader;
         if state.failures == 0 {
-            tracing::info!(%leader, %error, "cannot fetch from the leader; retrying");
+            log::info!(%leader, %error, "cannot fetch from the leader; retrying");
         }
         state.session.restart();
         let pause = pause_after(state.failures, self.options.settings.backoff_max);
@@ -222,7 +223,7 @@ impl Fetcher {
             Some(response) => {
                 // Mostly, the leader has forgotten the session.
                 let error = PeerError::NoAnswer(response.error.to_string());
-                tracing::debug!(leader = %self.leader, %error, "starting a new fetch session");
+                log::debug!(leader = %self.leader, %error, "starting a new fetch session");
                 state.session.restart();
                 if response.error != ErrorCode::FetchSessionIdNotFound {
                     self.pause(state, &error).await;

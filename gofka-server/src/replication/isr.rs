@@ -5,6 +5,7 @@ use std::sync::Arc;
 use gofka_raft::{IsrChange, IsrMember};
 
 use super::ReplicationOptions;
+use crate::log;
 use crate::partition::{Partition, Wanted};
 
 /// Asks until it is stopped.
@@ -15,7 +16,7 @@ pub(super) async fn run(options: Arc<ReplicationOptions>) {
         match options.links.alter_isr(changes).await {
             Ok(answers) => {
                 for ((partition, change), answer) in wanted.iter().zip(answers) {
-                    tracing::debug!(
+                    log::debug!(
                         partition = %partition.name(), ?answer,
                         "the controller responded to an ISR change"
                     );
@@ -24,7 +25,7 @@ pub(super) async fn run(options: Arc<ReplicationOptions>) {
             }
             Err(error) => {
                 let partitions = wanted.len();
-                tracing::warn!(%error, partitions, "could not change the in-sync replicas");
+                log::warn!(%error, partitions, "could not change the in-sync replicas");
                 for (partition, change) in &wanted {
                     partition.isr_altered(change, Err(error.code));
                 }

@@ -13,6 +13,7 @@ use gofka_core::leader_lease::{LeaderLease, LeaseState};
 
 use super::ReplicationOptions;
 use super::stalls::Probe;
+use crate::log;
 
 /// For the latest metadata to come, once a controller is heard again.
 const REFRESH_TIMEOUT: Duration = Duration::from_secs(5);
@@ -46,7 +47,7 @@ pub(super) async fn run(options: Arc<ReplicationOptions>, mut probe: Probe) {
             LeaseState::Renewed => {}
             LeaseState::CutOff => {
                 if !std::mem::replace(&mut was_cut_off, true) {
-                    tracing::warn!("lost contact with the controller quorum");
+                    log::warn!("lost contact with the controller quorum");
                 }
                 partitions.change_lease(&lease);
             }
@@ -55,7 +56,7 @@ pub(super) async fn run(options: Arc<ReplicationOptions>, mut probe: Probe) {
                 if refresh(&options, &mut lease, &mut probe).await
                     && std::mem::take(&mut was_cut_off)
                 {
-                    tracing::info!("regained contact with the controller quorum");
+                    log::info!("regained contact with the controller quorum");
                 }
             }
         }

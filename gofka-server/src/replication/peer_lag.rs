@@ -18,6 +18,7 @@ use tokio::time::Instant;
 
 use super::{ReplicationOptions, wire};
 use crate::clock::timer_now;
+use crate::log;
 
 /// For a leader to answer. A leader that does not answer is not asked again in the same round.
 const ANSWER_LIMIT: Duration = Duration::from_secs(2);
@@ -109,7 +110,7 @@ pub(super) async fn run(options: Arc<ReplicationOptions>, lag: Arc<PeerLag>) {
                 // The last answer stays until there is another one.
                 Ok(told) => told.into_iter().for_each(|told| lag.answer(&reader, told)),
                 Err(problem) => {
-                    tracing::debug!(
+                    log::debug!(
                         leader = %asked.leader, problem,
                         "could not refresh consumer group lag from the leader"
                     );

@@ -12,6 +12,7 @@ use gofka_core::record::{Batch, split};
 use gofka_storage::CorruptRange;
 
 use super::{ReplicationOptions, ReplicationSettings, wire};
+use crate::log;
 use crate::partition::Partition;
 use crate::tasks::blocking;
 
@@ -28,7 +29,7 @@ pub(super) async fn run(options: Arc<ReplicationOptions>) {
             continue;
         };
         let give_up = |problem: &str| {
-            tracing::error!(
+            log::error!(
                 partition = %name, problem,
                 "could not use another replica's data to repair unreadable records"
             );
@@ -85,7 +86,7 @@ async fn fill(
         let (log, place) = (partition.log().clone(), corrupt.clone());
         let fits = blocking(move || log.repair(&place, &copy)).await;
         if fits.map_err(|error| error.to_string())? {
-            tracing::warn!(
+            log::warn!(
                 partition = %partition.name(), damage = %corrupt, from = %node,
                 "repaired corrupt records on disk by copying them from another replica"
             );

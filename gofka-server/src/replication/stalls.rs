@@ -10,6 +10,7 @@ use tokio::sync::watch;
 use tokio::time::Instant;
 
 use crate::clock::timer_now;
+use crate::log;
 
 const CHECK_INTERVAL: Duration = Duration::from_millis(500);
 /// A busy runtime runs a new task after a few others, which takes much less time.
@@ -52,7 +53,7 @@ impl Probe {
         if let Some((_, ended)) = &self.last
             && ended.recv_timeout(STALL_MAX) == Err(RecvTimeoutError::Timeout)
         {
-            tracing::warn!(
+            log::warn!(
                 "no thread of this broker is serving requests, possibly because a disk hangs; its \
                  heartbeats are paused, so that other brokers can take over"
             );

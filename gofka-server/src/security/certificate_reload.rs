@@ -13,6 +13,7 @@ use gofka_tls::listener::{Files, TlsConfig};
 use tokio_util::sync::CancellationToken;
 
 use crate::clock::Clock;
+use crate::log;
 use crate::tasks::blocking;
 
 const LOOK_EVERY: Duration = Duration::from_secs(5);
@@ -42,8 +43,8 @@ pub(crate) async fn run(listeners: Vec<TlsConfig>, clock: Clock, stopping: Cance
         renewals = back;
         for line in lines {
             match line {
-                Ok(news) => tracing::info!("{news}"),
-                Err(problem) => tracing::warn!("{problem}"),
+                Ok(news) => log::info!("{news}"),
+                Err(problem) => log::warn!("{problem}"),
             }
         }
         tokio::select! {

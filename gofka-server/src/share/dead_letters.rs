@@ -21,6 +21,7 @@ use kafka_protocol::protocol::{Decodable, Request, StrBytes};
 use super::read::stored;
 use super::{LedShare, Shares};
 use crate::cluster::auto_creation;
+use crate::log;
 use crate::partition::{AppendOptions, Isolation, Partition, ReadRequest};
 use crate::replication::call_body;
 use crate::tasks::blocking;
@@ -58,7 +59,7 @@ pub(super) async fn write_all(shares: &Shares, share: &Arc<LedShare>) -> Infalli
                 if failures % FAILURES_PER_LINE == QUIET_FAILURES {
                     let (group, partition) = (&share.key.group, share.partition.name());
                     let topic = &*topic.name;
-                    tracing::warn!(
+                    log::warn!(
                         %group, %partition, topic,
                         "cannot write to the dead-letter topic: {why}"
                     );
@@ -110,7 +111,7 @@ async fn write(
     produced.map_err(|error| format!("producing to {partition} failed with {error}"))?;
     if let Some(offset) = too_large {
         let (partition, topic) = (share.partition.name(), &*topic.name);
-        tracing::warn!(
+        log::warn!(
             group, %partition, %offset, topic,
             "a dead letter was written without all of the original record, which is too large: \
              check max.message.bytes of the dead-letter topic"

@@ -15,6 +15,7 @@ use gofka_groups::share::{Operation, SharePartition, ShareSettings, ShareState, 
 
 use super::read::isolation;
 use super::{LedShare, Shares, dead_letters};
+use crate::log;
 use crate::tasks::blocking;
 
 /// Before a load is tried again.
@@ -107,7 +108,7 @@ impl Keeper<'_> {
         });
         if let Some(records @ 1..) = removed {
             let (group, partition) = (&share.key.group, share.partition.name());
-            tracing::warn!(
+            log::warn!(
                 %group, %partition, records,
                 "delayed or unread records were deleted from the log before the share group could \
                  process them, so the group skips them. Set the topic's retention longer than the \
@@ -130,7 +131,7 @@ impl Keeper<'_> {
     async fn ask(&self, operation: Operation) -> Result<ShareState, ErrorCode> {
         let key = &self.share.key;
         self.shares.coordinator().ask(key, &operation).await.map_err(|error| {
-            tracing::debug!(
+            log::debug!(
                 share_partition = %key, %error,
                 "the share coordinator rejected a request"
             );
@@ -162,7 +163,7 @@ impl Keeper<'_> {
         let end = self.share.partition.log().log_end_offset();
         if known > end {
             let share_partition = &self.share.key;
-            tracing::warn!(
+            log::warn!(
                 %share_partition, %known, %end,
                 "a share group's offset is beyond the log end offset, so the group may skip new \
                  records: reset its offsets"
@@ -240,7 +241,7 @@ impl Keeper<'_> {
         }
         if is_passing {
             let share_partition = &self.share.key;
-            tracing::warn!(%share_partition, "acknowledgements could not be written");
+            log::warn!(%share_partition, "acknowledgements could not be written");
             tokio::time::sleep(WRITE_PAUSE).await;
         }
         true

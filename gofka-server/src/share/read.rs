@@ -18,6 +18,7 @@ use gofka_groups::share::{DueTimes, LogBatch, ShareSettings, Wanted};
 use gofka_storage::{AbortedTransaction, Records};
 
 use super::{Delivery, LedShare};
+use crate::log;
 use crate::partition::{Isolation, PartitionRead, ReadRequest};
 use crate::tasks::blocking;
 use crate::transport::MemoryPermit;
@@ -192,7 +193,7 @@ impl LedShare {
             && !self.has_told_of_header.swap(true, Relaxed)
         {
             let (group, partition) = (&self.key.group, self.partition.name());
-            tracing::warn!(
+            log::warn!(
                 %group, %partition, %offset, header = &*header,
                 "delivering a record immediately because its due time cannot be parsed: use \
                  milliseconds or seconds since 1970, a time such as 2026-01-31T12:00:00Z, or a \

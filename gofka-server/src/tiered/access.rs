@@ -18,6 +18,7 @@ use gofka_tiered::upload::Runtime;
 use super::connection::{Settings, location_in, url_of};
 use super::ownership::{self, Denied};
 use super::shared::Shared;
+use crate::log;
 use crate::tasks::blocking;
 
 /// How often files with credentials are read, and a store that has failed is tried.
@@ -124,7 +125,7 @@ impl Access {
         }
         match shared.change(TieringChange::Adopt { location, settings }).await {
             Ok(()) => self.has_offered_location = true,
-            Err(error) => tracing::debug!("the object store is not in the metadata: {error}"),
+            Err(error) => log::debug!("the object store is not in the metadata: {error}"),
         }
     }
 
@@ -132,7 +133,7 @@ impl Access {
         let image = shared.options.controller.image();
         if image.bucket.has_location() && !std::mem::replace(&mut self.told_ignored, true) {
             for sentence in ignored_settings(shared, &image) {
-                tracing::warn!("{sentence}");
+                log::warn!("{sentence}");
             }
         }
         let files = [
@@ -155,7 +156,7 @@ impl Access {
         match opened.and(test(shared, has_failed, self.test_name).await) {
             Ok(()) => {
                 if self.problem.take().is_some() {
-                    tracing::info!("this node can use the object store again");
+                    log::info!("this node can use the object store again");
                 }
                 self.failures = 0;
             }
@@ -171,7 +172,7 @@ impl Access {
             return;
         }
         if self.problem.is_none() {
-            tracing::error!(
+            log::error!(
                 "this node cannot use the object store, so other replicas lead its tiered and \
                  backed-up partitions where they can: {why}"
             );
@@ -192,7 +193,7 @@ impl Access {
         if bucket.has_location() && (is_wanted || !is_known || can_accept) {
             let change = TieringChange::Access { node, directory, problem: self.problem.clone() };
             if let Err(error) = shared.change(change).await {
-                tracing::debug!("cannot report the access to the object store: {error}");
+                log::debug!("cannot report the access to the object store: {error}");
             }
         }
     }

@@ -15,6 +15,7 @@ use gofka_tiered::layout::PartitionId;
 use super::commits;
 use super::shared::Shared;
 use super::snapshot::{Snapshot, abort_markers, empty_batch};
+use crate::log;
 use crate::partition::Partition;
 use crate::tasks::blocking;
 
@@ -36,7 +37,7 @@ pub(super) async fn run(shared: Arc<Shared>) {
             is_restoring |= image.restore_source(name.as_str()).is_some();
             if let Err(why) = fill_topic(&shared, &image, name).await {
                 if !shared.fill_errors.lock().contains_key(name) {
-                    tracing::error!(topic = %name, "cannot restore the topic; retrying: {why}");
+                    log::error!(topic = %name, "cannot restore the topic; retrying: {why}");
                 }
                 errors.insert(name.clone(), why);
             }

@@ -17,6 +17,7 @@ use super::backup;
 use super::ownership::{self, Claim, DirectoryStatus};
 use super::shared::Shared;
 use super::state::{Keeping, Latest};
+use crate::log;
 
 /// The keeper looks for changes at least this many times in a backup interval.
 pub(super) const BACKUP_INTERVAL_PARTS: u32 = 4;
@@ -65,10 +66,10 @@ fn note_result(shared: &Shared, published: &Result<(), backup::Failure>) -> bool
     let Some(Keeping { status, .. }) = &mut *keeping else { return true };
     match published {
         Ok(()) => status.error = None,
-        Err(backup::Failure::Unsettled(why)) => tracing::debug!("a backup is repeated: {why}"),
+        Err(backup::Failure::Unsettled(why)) => log::debug!("a backup is repeated: {why}"),
         Err(backup::Failure::Failed(why)) => {
             if status.error.replace(why.clone()).is_none() {
-                tracing::warn!("cannot write the cluster's metadata to the object store: {why}");
+                log::warn!("cannot write the cluster's metadata to the object store: {why}");
             }
         }
     }
@@ -166,6 +167,6 @@ async fn opt_in_topics(shared: &Shared, image: &MetadataImage) {
     let mut failures = names.iter().zip(results).filter_map(|(name, it)| Some((name, it.err()?)));
     if let Some((topic, error)) = failures.next() {
         let others = failures.count();
-        tracing::warn!(topic, others, "cannot apply log.remote.storage.enable to a topic: {error}");
+        log::warn!(topic, others, "cannot apply log.remote.storage.enable to a topic: {error}");
     }
 }

@@ -16,6 +16,7 @@ use gofka_tiered::{Bucket, StoreError};
 
 use super::shared::Shared;
 use super::state::Ownership;
+use crate::log;
 
 /// How long a look at the `owner` object is valid.
 const VALID_FOR: Duration = Duration::from_secs(10);
@@ -166,7 +167,7 @@ async fn check(shared: &Shared) -> Result<Found, Denied> {
     let known = std::mem::replace(&mut *shared.ownership.lock(), ownership).problem;
     let Some(problem) = problem else { return Ok(found) };
     if known != Some(problem.to_string()) {
-        tracing::error!("{problem}");
+        log::error!("{problem}");
     }
     shared.has_store_failed.fetch_or(matches!(problem, Denied::Unusable(_)), Relaxed);
     Err(problem)

@@ -28,6 +28,7 @@ use gofka_tiered::{Bucket, Quota, StoreError};
 use super::ownership;
 use super::shared::Shared;
 use super::state::Scrubbed;
+use crate::log;
 use crate::partition::Partition;
 
 /// What a request counts as against `remote.storage.scrub.max.bytes.per.second`, at least.
@@ -92,7 +93,7 @@ pub(super) async fn run(shared: Arc<Shared>) {
         let started = clock.monotonic();
         if let Err(error) = scrubber.round(started).await {
             let why = scrubber.shared.store_failure(&error);
-            tracing::debug!("cannot check the objects in the store: {why}");
+            log::debug!("cannot check the objects in the store: {why}");
         }
         scrubber.shared.pause(started, 1).await;
     }
@@ -160,7 +161,7 @@ impl Scrubber {
         let mut all = shared.scrubbed.lock();
         let known = all.entry(id).or_default();
         if let Some(first) = damage.iter().find(|it| !known.damage.contains(it)) {
-            tracing::error!(partition = %partition.name(), objects = damage.len(),
+            log::error!(partition = %partition.name(), objects = damage.len(),
                 "{}. What the disk still has is uploaded again. `gofka storage verify` lists the \
                  offsets that are lost", first.error);
         }
@@ -230,7 +231,7 @@ pub(super) fn note_backup_damage(shared: &Shared, key: &str, is_lost: bool, dama
     if is_lost || !damage.is_empty() {
         let why =
             damage.first().map_or(StoreError::NotFound(key.to_owned()), |it| it.error.clone());
-        tracing::error!("the latest backup is damaged, so a new one is written: {why}");
+        log::error!("the latest backup is damaged, so a new one is written: {why}");
         (latest.is_lost, latest.damage) = (is_lost, damage);
     }
 }

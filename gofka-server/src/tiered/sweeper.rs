@@ -20,6 +20,7 @@ use gofka_tiered::{StoreError, layout};
 use super::ownership::{self, DirectoryStatus};
 use super::shared::Shared;
 use super::snapshot::image_of;
+use crate::log;
 
 /// After a sweep has deleted something, it is repeated until this many in a row find nothing. A
 /// store may have omitted objects from a listing, or ignored a deletion.
@@ -65,8 +66,8 @@ fn horizon(shared: &Shared) -> TimestampMs {
 fn report(shared: &Shared, deleted: Result<usize, String>) {
     match &deleted {
         Ok(0) => {}
-        Ok(objects) => tracing::info!(objects, "deleted unused objects from the object store"),
-        Err(error) => tracing::warn!("cannot delete unused objects from the object store: {error}"),
+        Ok(objects) => log::info!(objects, "deleted unused objects from the object store"),
+        Err(error) => log::warn!("cannot delete unused objects from the object store: {error}"),
     }
     if let Some(keeping) = &mut *shared.keeping.lock() {
         keeping.status.sweep_error = deleted.err();

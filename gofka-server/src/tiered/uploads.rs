@@ -21,6 +21,7 @@ use gofka_tiered::upload::{UploadError, Uploader};
 use super::planning::{PlanError, Seen, look, plan, track};
 use super::shared::Shared;
 use super::{commits, ownership, scrubber};
+use crate::log;
 use crate::partition::Partition;
 use crate::tasks::blocking;
 
@@ -127,7 +128,7 @@ async fn work_on(shared: Arc<Shared>, partition: Arc<Partition>) {
     // A store that is down would otherwise log a line for every partition.
     let is_first = all.values().all(|progress| progress.status.error.is_none());
     if let Some(error) = error.as_ref().filter(|_| is_first) {
-        tracing::warn!(partition = %partition.name(),
+        log::warn!(partition = %partition.name(),
             "cannot update the object store, so the records stay on the disk: {error}");
     }
     if let Some(progress) = all.get_mut(&partition.id()) {

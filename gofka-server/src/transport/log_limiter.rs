@@ -11,6 +11,8 @@ use std::net::{IpAddr, SocketAddr};
 use gofka_core::time::MonotonicMs;
 use parking_lot::Mutex;
 
+use crate::log;
+
 /// Operators set the level of these warnings with the logger `gofka_server.net`.
 const TARGET: &str = "gofka_server::net::log_limiter";
 const WINDOW_MS: u64 = 1_000;
@@ -41,13 +43,13 @@ impl LogLimiter {
         let problem = problem.to_string();
         let Some(left_out) = self.admit(now, peer.ip(), &problem) else { return };
         if left_out > 0 {
-            tracing::warn!(
+            log::warn!(
                 target: TARGET,
                 left_out,
                 "there were too many warnings about clients, so some were left out of the log"
             );
         }
-        tracing::warn!(target: TARGET, %peer, "{problem}");
+        log::warn!(target: TARGET, %peer, "{problem}");
     }
 
     /// The number of lines suppressed before this one, or `None` if this one is suppressed too.

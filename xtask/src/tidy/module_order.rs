@@ -38,6 +38,7 @@ const ORDER: &[&str] = &[
     "quorum_runtime",
     "platform",
     "tasks",
+    "log",
     "clock",
     "generated",
     "allocator",

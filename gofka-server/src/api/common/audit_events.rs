@@ -19,6 +19,7 @@ use gofka_raft::{
 
 use crate::api::RequestContext;
 use crate::audit::{self, TARGET};
+use crate::log;
 
 /// The most characters that one line uses to describe changes: a value may be 32 KiB.
 const CHANGES_SHOWN_MAX: usize = 1_000;
@@ -31,7 +32,7 @@ fn who(context: &RequestContext) -> (String, SocketAddr, &str) {
 /// A topic was created; `why` says whether that was requested explicitly.
 pub(crate) fn created(context: &RequestContext, topic: &CreatedTopic, why: &str) {
     let (principal, peer, client) = who(context);
-    tracing::info!(
+    log::info!(
         target: TARGET,
         topic = %topic.name,
         id = %topic.id,
@@ -48,41 +49,41 @@ pub(crate) fn created(context: &RequestContext, topic: &CreatedTopic, why: &str)
 pub(crate) fn security_changed(context: &RequestContext, request: &SecurityRequest) {
     let (principal, peer, client) = who(context);
     if let SecurityRequest::MetricsToken(user) = request {
-        tracing::info!(target: TARGET, user, principal, %peer, client, "token for metrics shown");
+        log::info!(target: TARGET, user, principal, %peer, client, "token for metrics shown");
     } else {
-        tracing::info!(target: TARGET, ?request, principal, %peer, client, "security changed");
+        log::info!(target: TARGET, ?request, principal, %peer, client, "security changed");
     }
 }
 
 /// Balancing or decommissioning was started, paused, resumed or cancelled.
 pub(crate) fn balancing_changed(context: &RequestContext, request: gofka_balance::Request) {
     let (principal, peer, client) = who(context);
-    tracing::info!(target: TARGET, ?request, principal, %peer, client, "balancing changed");
+    log::info!(target: TARGET, ?request, principal, %peer, client, "balancing changed");
 }
 
 /// The broker writes to the object store on a client's request; `what` says why.
 pub(crate) fn object_store_used(context: &RequestContext, what: &str) {
     let (principal, peer, client) = who(context);
-    tracing::info!(target: TARGET, principal, %peer, client, "object store {what}");
+    log::info!(target: TARGET, principal, %peer, client, "object store {what}");
 }
 
 /// A mirror was changed, or a source was probed.
 pub(crate) fn mirror_used(context: &RequestContext, mirror: &str, what: &str) {
     let (principal, peer, client) = who(context);
     let what: String = what.chars().take(CHANGES_SHOWN_MAX).collect();
-    tracing::info!(target: TARGET, mirror, principal, %peer, client, "mirror {what}");
+    log::info!(target: TARGET, mirror, principal, %peer, client, "mirror {what}");
 }
 
 /// A topic was deleted.
 pub(crate) fn deleted(context: &RequestContext, topic: &TopicName, id: TopicId) {
     let (principal, peer, client) = who(context);
-    tracing::info!(target: TARGET, %topic, %id, principal, %peer, client, "topic deleted");
+    log::info!(target: TARGET, %topic, %id, principal, %peer, client, "topic deleted");
 }
 
 /// A topic has `count` partitions from now on.
 pub(crate) fn grown(context: &RequestContext, topic: &str, count: i32) {
     let (principal, peer, client) = who(context);
-    tracing::info!(
+    log::info!(
         target: TARGET,
         topic,
         partitions = count,
@@ -96,13 +97,13 @@ pub(crate) fn grown(context: &RequestContext, topic: &str, count: i32) {
 /// Settings have changed; `changes` is their description from [`changes`].
 pub(crate) fn altered(context: &RequestContext, changes: &str) {
     let (principal, peer, client) = who(context);
-    tracing::info!(target: TARGET, principal, %peer, client, "settings changed: {changes}");
+    log::info!(target: TARGET, principal, %peer, client, "settings changed: {changes}");
 }
 
 /// A user's password was set or deleted.
 pub(crate) fn password_changed(context: &RequestContext, user: &str) {
     let (principal, peer, client) = who(context);
-    tracing::info!(target: TARGET, user, principal, %peer, client, "a password was changed");
+    log::info!(target: TARGET, user, principal, %peer, client, "a password was changed");
 }
 
 /// A delegation token is valid until `expiry`; `what` says what happened to it.
@@ -114,7 +115,7 @@ pub(crate) fn token_changed(
 ) {
     let (principal, peer, client) = who(context);
     let (id, owner) = (&token.id, audit::shown(&token.owner));
-    tracing::info!(
+    log::info!(
         target: TARGET, id, owner, %expiry, principal, %peer, client, "a delegation token {what}"
     );
 }
@@ -123,28 +124,28 @@ pub(crate) fn token_changed(
 pub(crate) fn acl_added(context: &RequestContext, acl: &Acl) {
     let (principal, peer, client) = who(context);
     let acl = shortened(acl.to_string());
-    tracing::info!(target: TARGET, principal, %peer, client, "ACL added: {acl}");
+    log::info!(target: TARGET, principal, %peer, client, "ACL added: {acl}");
 }
 
 /// An ACL was removed.
 pub(crate) fn acl_removed(context: &RequestContext, acl: &Acl) {
     let (principal, peer, client) = who(context);
     let acl = shortened(acl.to_string());
-    tracing::info!(target: TARGET, principal, %peer, client, "ACL removed: {acl}");
+    log::info!(target: TARGET, principal, %peer, client, "ACL removed: {acl}");
 }
 
 /// A feature has this level from now on.
 pub(crate) fn feature_set(context: &RequestContext, update: &FeatureUpdate) {
     let (principal, peer, client) = who(context);
     let FeatureUpdate { name, level, .. } = update;
-    tracing::info!(target: TARGET, principal, %peer, client, "feature set: {name}={level}");
+    log::info!(target: TARGET, principal, %peer, client, "feature set: {name}={level}");
 }
 
 /// Quotas of an entity have changed.
 pub(crate) fn quotas_changed(context: &RequestContext, alteration: &QuotaAlteration) {
     let (principal, peer, client) = who(context);
     let changes = quotas(alteration);
-    tracing::info!(target: TARGET, principal, %peer, client, "quotas changed: {changes}");
+    log::info!(target: TARGET, principal, %peer, client, "quotas changed: {changes}");
 }
 
 fn quotas(alteration: &QuotaAlteration) -> String {

@@ -19,6 +19,7 @@ use kafka_protocol::protocol::StrBytes;
 use super::budget::{ResponseLimit, TOO_MUCH};
 use crate::api::RequestContext;
 use crate::coordinator::PendingGroupReply;
+use crate::log;
 
 /// A string for a response.
 pub(crate) fn text(value: &str) -> StrBytes {
@@ -72,7 +73,7 @@ pub(crate) fn unavailable(reply: &Reply) -> ErrorCode {
     match reply {
         Reply::Unavailable(error) => *error,
         other => {
-            tracing::error!(
+            log::error!(
                 reply = ?other,
                 "internal error: the group coordinator returned the wrong type of response"
             );

@@ -12,6 +12,7 @@ use gofka_wire::messages::answer_buffer;
 use gofka_wire::{ApiKey, Part};
 use kafka_protocol::protocol::{Encodable, HeaderVersion};
 
+use crate::log;
 use crate::trace::Waits;
 use crate::transport::MemoryPermit;
 
@@ -60,7 +61,7 @@ impl Reply {
         match response.encode(&mut buffer, version) {
             Ok(()) => Self::parts([buffer.freeze()]),
             Err(error) => {
-                tracing::error!(api = ?key, version, %error, "could not encode a response");
+                log::error!(api = ?key, version, %error, "could not encode a response");
                 Self::close()
             }
         }

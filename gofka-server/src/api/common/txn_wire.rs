@@ -11,6 +11,7 @@ use gofka_core::txn::{Command, Reply};
 use kafka_protocol::messages;
 
 use crate::api::RequestContext;
+use crate::log;
 
 pub(crate) fn transactional_id(id: &messages::TransactionalId) -> TransactionalId {
     TransactionalId::new(id.as_str())
@@ -94,7 +95,7 @@ pub(crate) fn unavailable(reply: &Reply) -> ErrorCode {
     match reply {
         Reply::Unavailable(error) => *error,
         other => {
-            tracing::error!(
+            log::error!(
                 reply = ?other,
                 "internal error: the transaction coordinator returned the wrong type of response"
             );

@@ -29,6 +29,7 @@ use tokio::time::timeout_at;
 
 use crate::api::{Api, Outcome, RequestContext, States};
 use crate::clock::timer_now;
+use crate::log;
 use crate::partition::{Partition, PartitionMap, Partitions};
 use crate::tasks::blocking;
 
@@ -163,7 +164,7 @@ fn make_sure(partitions: &Partitions, map: &PartitionMap, topics: &mut [DeleteRe
             let code = *checkpointed.entry(dir).or_insert_with(|| {
                 dirs.checkpoint_log_starts(dir).map_or_else(
                     |error| {
-                        tracing::error!(%error, "could not write the log start offset checkpoint");
+                        log::error!(%error, "could not write the log start offset checkpoint");
                         error.code()
                     },
                     |()| ErrorCode::None,

@@ -5,6 +5,7 @@ use gofka_groups::group::{Event, Generation, GroupId, RebalanceReason};
 
 use super::Watch;
 use super::recorder::Change;
+use crate::log;
 
 /// Counts, logs and remembers; on the thread that made it happen.
 pub(super) fn report(watch: &Watch, now: TimestampMs, events: Vec<Event>) {
@@ -21,15 +22,15 @@ pub(super) fn report(watch: &Watch, now: TimestampMs, events: Vec<Event>) {
         match event {
             Event::Rebalance { group, generation, reason, detail } => {
                 let reason = reason.label();
-                tracing::info!(%group, %generation, reason, detail, "group is rebalancing");
+                log::info!(%group, %generation, reason, detail, "group is rebalancing");
                 metrics.rebalanced(group.as_str(), reason);
                 note(&group, generation, reason, detail);
             }
             Event::Joined { group, generation, members } => {
-                tracing::info!(%group, %generation, members, "group started a new generation");
+                log::info!(%group, %generation, members, "group started a new generation");
             }
             Event::Assigned { group, epoch, assignor, moved, moves } => {
-                tracing::info!(
+                log::info!(
                     %group, %epoch, assignor, moved,
                     "group has a new target assignment"
                 );
@@ -37,7 +38,7 @@ pub(super) fn report(watch: &Watch, now: TimestampMs, events: Vec<Event>) {
             }
             Event::MemberRemoved { group, member, reason, detail } => {
                 let reason = reason.label();
-                tracing::info!(%group, %member, reason, detail, "member left the group");
+                log::info!(%group, %member, reason, detail, "member left the group");
                 if !begins {
                     let detail = format!("{member} {detail}").trim().to_owned();
                     let change = Change::new(now, Generation(0), reason, detail);
@@ -56,7 +57,7 @@ pub(super) fn report(watch: &Watch, now: TimestampMs, events: Vec<Event>) {
             }
             Event::Replaced { group, generation, detail } => {
                 let reason = RebalanceReason::StaticMemberReplaced.label();
-                tracing::info!(%group, %generation, detail, "a static member was replaced");
+                log::info!(%group, %generation, detail, "a static member was replaced");
                 metrics.rebalanced(group.as_str(), reason);
                 note(&group, generation, reason, detail);
             }
@@ -64,13 +65,13 @@ pub(super) fn report(watch: &Watch, now: TimestampMs, events: Vec<Event>) {
             Event::GroupRemoved(group) => {
                 metrics.remove_group(group.as_str());
                 recorder.forget(&group);
-                tracing::info!(%group, "group removed");
+                log::info!(%group, "group removed");
             }
             Event::OffsetsCommitted(count) => {
                 metrics.offset_commits.inc_by(count as u64);
             }
             Event::OffsetsExpired(count) => {
-                tracing::info!(count, "offsets expired");
+                log::info!(count, "offsets expired");
             }
         }
     }

@@ -8,6 +8,7 @@ use gofka_groups::group::assignor::Assignor;
 use gofka_groups::group::{GroupSettings, MigrationPolicy};
 
 use crate::coordinator::settings::{TopicSettings, millis, number};
+use crate::log;
 
 const ASSIGNORS: Setting<List> = broker_setting::GROUP_CONSUMER_ASSIGNORS;
 const MIGRATION: Setting<String> = broker_setting::GROUP_CONSUMER_MIGRATION_POLICY;
@@ -55,14 +56,14 @@ pub(super) fn limits(layers: &ConfigLayers<'_>, record_bytes_max: usize) -> Grou
 /// Names the values that [`limits`] passes over. They end no start, as they never did.
 pub(super) fn warn_of_unknown(layers: &ConfigLayers<'_>) {
     for name in names(&layers.text(ASSIGNORS)).filter(|name| Assignor::named(name).is_none()) {
-        tracing::warn!(
+        log::warn!(
             "{ASSIGNORS}: ignoring the unknown assignor {name}; the supported assignors are \
              uniform and range"
         );
     }
     let policy = layers.text(MIGRATION);
     if MigrationPolicy::named(&policy).is_none() {
-        tracing::warn!(
+        log::warn!(
             "{MIGRATION}: {policy} is not one of bidirectional, upgrade, downgrade or disabled; \
              using bidirectional"
         );

@@ -13,6 +13,7 @@ use gofka_groups::share::{Operation, Reply, ShareKey};
 
 use super::{ANSWER_LIMIT, ShareCoordinator, wire};
 use crate::coordinator::shard::ShardRuntime;
+use crate::log;
 
 /// Share partitions that are asked about at a time.
 const AT_ONCE: usize = 64;
@@ -74,7 +75,7 @@ impl ShareCoordinator {
         }
         if let Some(error) = failures.values().next() {
             let partitions = failures.len();
-            tracing::warn!(%group, partitions, %error, "share state could not be changed");
+            log::warn!(%group, partitions, %error, "share state could not be changed");
         }
         let outcome = Command::Share(group, ShareCommand::StateChanged(failures));
         shard.command(self.inner.options.clock.now(), outcome);

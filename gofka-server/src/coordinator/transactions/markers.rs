@@ -17,6 +17,7 @@ use gofka_core::txn::{Command, Marker, Shard};
 use super::commit_gate::CommitPermit;
 use super::{TransactionReporter, wire};
 use crate::coordinator::shard::ShardRuntime;
+use crate::log;
 use crate::partition::{Appended, Ended, Partition};
 
 /// How long the replicas of a partition may take to have its marker.
@@ -99,14 +100,14 @@ impl TransactionReporter {
         partitions.retain(|name| match outcomes.get(name) {
             Some(ErrorCode::None) => true,
             Some(code) if Marker::is_late(*code) => {
-                tracing::info!(
+                log::info!(
                     partition = %name, %code,
                     "a transaction marker was rejected because its epoch is outdated"
                 );
                 true
             }
             code => {
-                tracing::debug!(
+                log::debug!(
                     partition = %name, ?code,
                     "could not write a transaction marker; retrying"
                 );

@@ -20,7 +20,6 @@ use gofka_core::ids::{LeaderEpoch, Offset, PartitionIndex, TopicPartition};
 use gofka_core::time::Now;
 use gofka_core::txn::{Command, Event, Shard, TransactionSettings};
 use gofka_raft::MetadataImage;
-
 pub use verification::Excluded;
 
 use self::commit_gate::CommitGate;
@@ -29,6 +28,7 @@ use super::settings::{TopicSettings, millis};
 use super::shard::ShardRuntime;
 use super::{Coordinator, CoordinatorOptions, GroupCoordinator};
 use crate::clock::timer_now;
+use crate::log;
 use crate::partition::Ended;
 use crate::replication::Links;
 
@@ -60,9 +60,9 @@ impl CoordinatorType for Shard {
                 }
                 Event::TimedOut(id) => {
                     metrics.transaction_ended("timed_out");
-                    tracing::warn!(%id, "aborting a transaction that exceeded its timeout");
+                    log::warn!(%id, "aborting a transaction that exceeded its timeout");
                 }
-                Event::Expired(count) => tracing::info!(count, "transactional ids expired"),
+                Event::Expired(count) => log::info!(count, "transactional ids expired"),
             }
         }
     }

@@ -22,6 +22,7 @@ use tokio::time::{sleep, timeout};
 use super::handover::{Changes, Handover};
 use super::messages::{self, FromFollower, FromLeader, Id, Opening};
 use crate::clock::timer_now;
+use crate::log;
 use crate::partition::Followed;
 use crate::replication::apply::{Work, apply};
 use crate::replication::assigned::Follower;
@@ -49,7 +50,7 @@ pub(crate) async fn follow(
         }
         if let Err(error) = Receiver::new(&options, &handover).run(leader).await {
             // The fetcher logs it if it cannot reach the leader either.
-            tracing::debug!(%leader, %error, "the replication stream has failed; fetching instead");
+            log::debug!(%leader, %error, "the replication stream has failed; fetching instead");
             handover.give_back_all();
         }
     }

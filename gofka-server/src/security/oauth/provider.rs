@@ -19,6 +19,7 @@ use tokio::time::{sleep, timeout};
 use super::keys::KeySet;
 use super::{fetch, token};
 use crate::clock::Clock;
+use crate::log;
 
 /// The minimum interval between fetches once keys are loaded. Files are read at this interval.
 const FETCH_GAP: Duration = Duration::from_secs(2);
@@ -71,7 +72,7 @@ impl Provider {
             KeySource::Web(url) if url.scheme() == "https" => {
                 fetch::client(url, &settings.tls)?;
             }
-            KeySource::Web(_) => tracing::warn!(
+            KeySource::Web(_) => log::warn!(
                 "sasl.oauthbearer.jwks.endpoint.url does not use HTTPS. Anyone who can modify the \
                  responses from that URL can authenticate as any user"
             ),
@@ -151,14 +152,14 @@ impl Provider {
                 Ok(keys) => {
                     let ids = keys.ids();
                     if known.problem.take().is_some() || ids != known.keys.ids() {
-                        tracing::info!(from = ?self, ?ids, "loaded these OAuth signing keys");
+                        log::info!(from = ?self, ?ids, "loaded these OAuth signing keys");
                     }
                     known.keys = Arc::new(keys);
                 }
                 Err(why) if known.problem.as_ref() == Some(&why) => {}
                 Err(why) => {
                     let kept = known.keys.0.len();
-                    tracing::warn!(from = ?self, kept, "cannot fetch the OAuth key set: {why}");
+                    log::warn!(from = ?self, kept, "cannot fetch the OAuth key set: {why}");
                     known.problem = Some(why);
                 }
             }

@@ -25,6 +25,7 @@ use serde::{Deserialize, Serialize};
 use tokio::sync::watch;
 
 use super::certificates::{self, BEGIN, PrivateKey};
+use crate::log;
 
 const FOLDER: &str = "tls";
 const NODE_KEY: &str = "node.key";
@@ -225,7 +226,7 @@ impl Keyring {
         let path = self.0.folder.join(name);
         match fs::read(&path) {
             Ok(bytes) => Ok(parse(&bytes).or_else(|| {
-                tracing::warn!("ignoring {} because it is corrupt", path.display());
+                log::warn!("ignoring {} because it is corrupt", path.display());
                 None
             })),
             Err(error) if is_absent(&error) => Ok(None),

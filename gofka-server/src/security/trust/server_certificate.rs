@@ -19,6 +19,7 @@ use tokio_util::sync::CancellationToken;
 use super::certificates::to_pem;
 use super::keyring::Keyring;
 use crate::clock::Clock;
+use crate::log;
 use crate::security::certificate_reload;
 use crate::tasks::blocking;
 
@@ -124,7 +125,7 @@ impl ServerCertificate {
             loop {
                 let shared = self.0.clone();
                 if let Err(why) = blocking(move || shared.show_own()).await {
-                    tracing::warn!("{why}. The previous certificate stays in use");
+                    log::warn!("{why}. The previous certificate stays in use");
                 }
                 installed.changed().await.expect("the keyring is here");
             }
