@@ -3,7 +3,7 @@
 
 use std::collections::BTreeSet;
 
-use gofka_server::telemetry::series;
+use gofka_node::telemetry::series;
 
 const ROOM: usize = 4;
 

@@ -11,8 +11,8 @@ use std::sync::OnceLock;
 use std::time::Duration;
 
 use gofka_config::{Inputs, Role, ServerConfig};
+use gofka_node::logging::Logging;
 use gofka_server::api::TABLE;
-use gofka_server::logging::Logging;
 use gofka_server::net::grammar;
 
 /// Requests may rightly wait for records or members; the next input does not wait with them.

@@ -2,7 +2,7 @@
 //! nothing but what stands in the file, and names an authority.
 
 use gofka_core::config::encoding;
-use gofka_server::security::trust::token::Token;
+use gofka_node::security::trust::token::Token;
 
 pub(crate) fn seeds() -> Vec<Vec<u8>> {
     let (secret, authority) = ("0123456789abcdef".repeat(2), "fedcba9876543210".repeat(4));

@@ -9,7 +9,7 @@ use std::time::Duration;
 use gofka_auth::sasl::{Login, LoginRules, Mechanism, ScramUsers, Step};
 use gofka_config::ClaimRules;
 use gofka_core::time::TimestampMs;
-use gofka_server::security::oauth::{KeySet, check};
+use gofka_node::security::oauth::{KeySet, check};
 
 const KEYS: &str = r#"{"keys":[
     {"kty":"OKP","crv":"Ed25519","kid":"a","x":"O2onvM62pC1io6jQKm8Nc2UyFXcd4kOmOsBIoYtZ2ik"},

@@ -32,7 +32,7 @@ const PAGES_AND_SOURCES: &[&str] = &[
     "crates/tools/cli/src",
     "gofka-server/src/cli",
     // Metrics.
-    "gofka-server/src/metrics",
+    "crates/broker/node/src/metrics",
     // HTTP routes.
     "crates/tools/console/src/lib.rs",
     "gofka-server/src/http",

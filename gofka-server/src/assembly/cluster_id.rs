@@ -4,9 +4,8 @@
 
 use gofka_config::ServerConfig;
 use gofka_core::config::broker_setting::ADVERTISED_CLUSTER_ID;
+use gofka_node::log;
 use gofka_raft::{AlterOp, ConfigAlteration, ConfigResource, Controller};
-
-use crate::log;
 
 pub(super) async fn store(config: &ServerConfig, controller: &Controller) {
     let (wanted, image) = (config.text(ADVERTISED_CLUSTER_ID), controller.image());

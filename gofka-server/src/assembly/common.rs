@@ -3,14 +3,14 @@
 use std::sync::Arc;
 
 use gofka_config::ServerConfig;
+use gofka_node::clock::Clock;
+use gofka_node::logging::Logging;
+use gofka_node::metrics::Metrics;
+use gofka_node::quorum_runtime::QuorumRuntime;
 use gofka_storage::RestoreTarget;
 
 use super::RunError;
-use crate::clock::Clock;
-use crate::logging::Logging;
-use crate::metrics::Metrics;
 use crate::partition::RemoteStore;
-use crate::quorum_runtime::QuorumRuntime;
 use crate::tiered;
 
 /// What every part of a node gets.

@@ -5,6 +5,8 @@ use std::sync::{Arc, OnceLock};
 use gofka_config::{Address, ServerConfig};
 use gofka_core::config::{Setting, broker_setting};
 use gofka_core::ids::NodeId;
+use gofka_node::security::trust::keyring::Keyring;
+use gofka_node::security::trust::server_certificate::ServerCertificate;
 use gofka_raft::image::trust::Encryption;
 use gofka_raft::{Admission, Controller, Identity, RpcServer};
 
@@ -12,8 +14,6 @@ use super::RunError;
 use super::state::Broker;
 use crate::cluster::internal::link::Link;
 use crate::cluster::internal::{Calls, ClusterSecret};
-use crate::security::trust::keyring::Keyring;
-use crate::security::trust::server_certificate::ServerCertificate;
 
 /// The internal port: other members of the cluster call this node here, and this node calls them.
 #[derive(Clone, Debug)]

@@ -6,17 +6,17 @@ use std::time::Duration;
 use gofka_config::{Address, NodeName, Role, ServerConfig, is_same_node};
 use gofka_core::config::broker_setting;
 use gofka_core::ids::{NodeId, Uuid};
+use gofka_node::clock::Clock;
+use gofka_node::log;
+use gofka_node::security::trust::names;
+use gofka_node::security::trust::token::Token;
 use gofka_raft::{
     Admission, Handshake, JoinRequest, Member, MemberRole, NotAdmitted, PeerApi, PeerError,
     RequestedNodeId, RpcServer,
 };
 
 use super::{RunError, other_cluster};
-use crate::clock::Clock;
 use crate::cluster::internal::{Calls, enrolment};
-use crate::log;
-use crate::security::trust::names;
-use crate::security::trust::token::Token;
 
 /// For a member to admit this node, with all that the member has to ask other members for.
 const JOIN_TIMEOUT: Duration = Duration::from_secs(10);

@@ -9,6 +9,7 @@ use gofka_config::ServerConfig;
 use gofka_core::config::broker_setting;
 use gofka_core::ids::NodeId;
 use gofka_core::user_messages;
+use gofka_node::log;
 use gofka_raft::{Controller, ControllerOptions, StartError};
 use gofka_storage::{DirOptions, LogDirs};
 
@@ -18,7 +19,6 @@ use super::join::{self, JoiningNode, Membership};
 use super::{RunError, initial_users, limits, recovery_threads, systemd};
 use crate::cluster::internal::Calls;
 use crate::cluster::trust_keeper::TrustKeeper;
-use crate::log;
 
 /// A node that is the only member of its cluster starts within less.
 const ALONE_START_TIMEOUT: Duration = Duration::from_secs(3);

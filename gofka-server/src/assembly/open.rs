@@ -8,6 +8,14 @@ use futures_util::future::BoxFuture;
 use gofka_config::{Inputs, Role, ServerConfig};
 use gofka_core::config::broker_setting;
 use gofka_core::ids::BrokerEpoch;
+use gofka_node::audit::Audit;
+use gofka_node::client_quotas::ClientQuotas;
+use gofka_node::logging::Logging;
+use gofka_node::quorum_runtime::QuorumRuntime;
+use gofka_node::security::plain_clients::PlainClients;
+use gofka_node::telemetry::Telemetry;
+use gofka_node::trace::Trace;
+use gofka_node::transport::LogLimiter;
 use gofka_raft::{Controller, Endpoint, MetadataImage};
 use gofka_storage::LogDirs;
 use tokio_util::sync::CancellationToken;
@@ -17,8 +25,6 @@ use super::internal_port::InternalPort;
 use super::metadata::Metadata;
 use super::state::Broker;
 use super::{RunError, cluster_id, options, registration};
-use crate::audit::Audit;
-use crate::client_quotas::ClientQuotas;
 use crate::cluster::balancer::Balancer;
 use crate::cluster::catch_up::CatchUp;
 use crate::cluster::lifecycle::Lifecycle;
@@ -27,18 +33,12 @@ use crate::cluster::readiness::Readiness;
 use crate::coordinator::{
     CoordinatorOptions, GroupCoordinator, ShareCoordinator, TransactionCoordinator, Watch,
 };
-use crate::logging::Logging;
 use crate::mirror::{MirrorOptions, Mirrors};
 use crate::partition::{FetchSessionTable, Partitions, PartitionsOptions, ProducerIds};
-use crate::quorum_runtime::QuorumRuntime;
 use crate::registry::Schemas;
 use crate::replication::{Links, Replication, ReplicationOptions};
-use crate::security::plain_clients::PlainClients;
 use crate::share::Shares;
-use crate::telemetry::Telemetry;
 use crate::tiered::{Tiering, TieringOptions};
-use crate::trace::Trace;
-use crate::transport::LogLimiter;
 
 /// Registers the broker and opens its logs, on the metadata that is returned.
 async fn register_and_open(

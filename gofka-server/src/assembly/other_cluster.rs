@@ -8,10 +8,10 @@ use std::net::IpAddr;
 use std::path::Path;
 use std::time::Duration;
 
+use gofka_node::log;
 use gofka_raft::{Controller, RpcServer};
 
 use super::RunError;
-use crate::log;
 
 /// In the metadata directory. It contains the address that has called.
 const MARKER: &str = "called-by-another-cluster";

@@ -5,6 +5,8 @@ use gofka_config::ServerConfig;
 use gofka_core::config::broker_setting;
 use gofka_core::ids::{NodeId, Offset, PartitionIndex, TopicId, TopicPartition, Uuid};
 use gofka_core::security::PlainAccess;
+use gofka_node::log;
+use gofka_node::security::policy::{of_cluster, of_node};
 use gofka_raft::{
     AGREED_SETTINGS, BACKUP_FEATURE, BrokerEpoch, BrokerRegistration, ConfigResource, Controller,
     Endpoint, FeatureRange, GROUP_FEATURE, METADATA_VERSION_MAX, MIRROR_FEATURE, MetadataImage,
@@ -15,8 +17,6 @@ use gofka_storage::LogDirs;
 
 use super::RunError;
 use crate::assembly::endpoint_names::is_of_tls_listener;
-use crate::log;
-use crate::security::policy::{of_cluster, of_node};
 
 /// The feature levels that this broker supports. It also registers with these levels.
 pub const SUPPORTED_FEATURES: &[(&str, FeatureRange)] = &[

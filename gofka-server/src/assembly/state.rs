@@ -7,14 +7,20 @@ use std::sync::{Arc, OnceLock};
 use futures_util::future::BoxFuture;
 use gofka_config::ServerConfig;
 use gofka_core::ids::NodeId;
+use gofka_node::audit::Audit;
+use gofka_node::client_quotas::ClientQuotas;
+use gofka_node::clock::Clock;
+use gofka_node::logging::Logging;
+use gofka_node::metrics::Metrics;
+use gofka_node::security::plain_clients::PlainClients;
+use gofka_node::telemetry::Telemetry;
+use gofka_node::trace::Trace;
+use gofka_node::transport::LogLimiter;
 use gofka_raft::Controller;
 use gofka_storage::LogDirs;
 use tokio_util::sync::CancellationToken;
 
 use super::RunError;
-use crate::audit::Audit;
-use crate::client_quotas::ClientQuotas;
-use crate::clock::Clock;
 use crate::cluster::balancer::Balancer;
 use crate::cluster::catch_up::CatchUp;
 use crate::cluster::lifecycle::Lifecycle;
@@ -22,18 +28,12 @@ use crate::cluster::log_comparison::LogCollector;
 use crate::cluster::readiness::Readiness;
 use crate::cluster::trust_keeper::TrustKeeper;
 use crate::coordinator::{GroupCoordinator, TransactionCoordinator};
-use crate::logging::Logging;
-use crate::metrics::Metrics;
 use crate::mirror::Mirrors;
 use crate::partition::{FetchSessionTable, Partitions, ProducerIds};
 use crate::registry::Schemas;
 use crate::replication::{Links, Replication};
-use crate::security::plain_clients::PlainClients;
 use crate::share::Shares;
-use crate::telemetry::Telemetry;
 use crate::tiered::Tiering;
-use crate::trace::Trace;
-use crate::transport::LogLimiter;
 
 /// All parts of one running broker.
 #[derive(Debug)]

@@ -10,9 +10,8 @@ use std::os::unix::ffi::OsStrExt as _;
 use std::os::unix::net::{SocketAddr, UnixDatagram};
 use std::time::Duration;
 
+use gofka_node::log;
 use gofka_raft::RpcServer;
-
-use crate::log;
 
 /// A node whose peers are running finds them within this time.
 const PEERS_TIMEOUT: Duration = Duration::from_secs(5);
@@ -30,7 +29,7 @@ pub(crate) async fn report_wait_for_peers(rpc_server: &RpcServer) -> Infallible 
     }
 }
 
-use crate::platform::abstract_address;
+use gofka_node::platform::abstract_address;
 
 /// Says `state`, if somebody listens.
 pub(crate) fn tell(state: &str) {

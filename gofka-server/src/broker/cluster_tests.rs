@@ -17,6 +17,7 @@ use gofka_core::time::TimestampMs;
 use gofka_groups::group::command::{Commit, Fetch, MemberOf, OffsetToCommit};
 use gofka_groups::group::reply::FetchedOffset;
 use gofka_groups::group::{Command, Generation, GroupId, MemberId, Reply};
+use gofka_node::metrics::Lag;
 use gofka_raft::{AlterOp, ConfigAlteration, ConfigResource, NewTopic, PartitionImage};
 use tempfile::TempDir;
 
@@ -25,7 +26,6 @@ use super::tests::{config, start};
 use super::{health, state_metrics};
 use crate::api::common::topics;
 use crate::assembly::Broker;
-use crate::metrics::Lag;
 use crate::partition::{AppendOptions, Ended, Isolation, Partition, ReadRequest};
 
 mod certified;

@@ -11,6 +11,8 @@ use gofka_config::{SecurityProtocol, ServerConfig};
 use gofka_console::ClientSettings;
 use gofka_core::config::broker_setting;
 use gofka_core::security::TLS_LISTENER;
+use gofka_node::security::policy;
+use gofka_node::security::trust::certificates::to_pem;
 use gofka_raft::MetadataImage;
 use gofka_tls::listener::TlsConfig;
 
@@ -19,8 +21,6 @@ use crate::assembly::Broker;
 use crate::http::console::{self, Console, Listeners, UserLogin};
 use crate::http::{Pages, Peer};
 use crate::net::{ListenerSpec, Protection};
-use crate::security::policy;
-use crate::security::trust::certificates::to_pem;
 
 /// The listeners of this node.
 struct LocalListeners {

@@ -5,6 +5,7 @@
 
 use std::sync::Arc;
 
+use gofka_node::tasks::blocking;
 use gofka_raft::MetadataImage;
 use tokio::sync::watch;
 use tokio::task::JoinHandle;
@@ -13,7 +14,6 @@ use super::options::ConnectionTexts;
 use super::tls_listener;
 use crate::assembly::Broker;
 use crate::net::{ConnectionLimits, ListenerControl};
-use crate::tasks::blocking;
 
 /// The limits of connections in force, and the settings that they were made from.
 #[derive(Debug)]

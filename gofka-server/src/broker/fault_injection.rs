@@ -13,6 +13,7 @@ use gofka_faults::{
     DEV_DIRECTORY_PREFIX, DevNode, Injector, Link, NodeAction, NodeFaults, NodeOutcome,
     RefusedBatches,
 };
+use gofka_node::log;
 use serde_json::json;
 use tokio::net::{TcpListener, UnixStream};
 use tokio::signal::unix::{SignalKind, signal};
@@ -20,7 +21,6 @@ use tokio::sync::watch;
 use tokio::task::JoinSet;
 
 use crate::assembly::{Broker, RunError};
-use crate::log;
 use crate::{faults, http};
 
 /// Other threads and nodes may still create files while a directory is removed.

@@ -28,8 +28,9 @@ pub(super) fn exit_on_panic() {
 mod tests {
     use std::process::Command;
 
+    use gofka_node::tasks::blocking;
+
     use super::*;
-    use crate::tasks::blocking;
 
     const CASE: &str = "PANIC_CASE";
 

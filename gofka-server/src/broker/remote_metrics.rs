@@ -3,9 +3,9 @@
 
 use gofka_core::ids::Offset;
 use gofka_core::time::TimestampMs;
+use gofka_node::metrics::{RemoteMetrics, RemoteOperation};
 use gofka_tiered::Operation;
 
-use crate::metrics::{RemoteMetrics, RemoteOperation};
 use crate::partition::Partition;
 use crate::tiered::Tiering;
 

@@ -7,15 +7,15 @@
 use std::time::Duration;
 
 use gofka_config::ServerConfig;
+use gofka_node::log;
+use gofka_node::logging::Logging;
+use gofka_node::quorum_runtime::QuorumRuntime;
 use tokio::runtime::Builder;
 
 use super::panics;
 use super::start::Running;
 use super::stop_signal::StopSignal;
 use crate::assembly::{RunError, other_cluster, systemd};
-use crate::log;
-use crate::logging::Logging;
-use crate::quorum_runtime::QuorumRuntime;
 
 /// What still runs when everything has been closed is not waited for longer.
 const LEFTOVERS_MAX: Duration = Duration::from_millis(500);

@@ -8,6 +8,7 @@ use std::time::Duration;
 
 use gofka_config::{Address, PortChoice, ServerConfig};
 use gofka_core::config::broker_setting;
+use gofka_node::log;
 use gofka_raft::image::trust::Encryption;
 use tokio::task::JoinHandle;
 use tokio_util::sync::{CancellationToken, DropGuard};
@@ -16,7 +17,6 @@ use super::{endpoints, state_metrics};
 use crate::assembly::{Broker, Common, InternalPort, RunError, Served};
 use crate::http::{self, BoundPort, Pages, Port};
 use crate::internal_listener::InternalServer;
-use crate::log;
 
 /// How long pages may take to leave.
 const HTTP_DRAIN_MAX: Duration = Duration::from_secs(1);

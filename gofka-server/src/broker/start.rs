@@ -7,6 +7,10 @@ use std::time::Duration;
 use gofka_config::{Role, ServerConfig};
 use gofka_core::config::broker_setting;
 use gofka_core::ids::BrokerEpoch;
+use gofka_node::log;
+use gofka_node::logging::Logging;
+use gofka_node::metrics::StateMetrics;
+use gofka_node::quorum_runtime::QuorumRuntime;
 use gofka_raft::{Controller, RpcServer};
 use gofka_tls::settings::ClientAuth;
 
@@ -18,11 +22,7 @@ use super::{endpoints, health, options, state_metrics};
 use crate::assembly::{Broker, Common, InternalPort, Metadata, RunError};
 use crate::cluster::links::ClusterLinks;
 use crate::http::{Guard, Health, KafkaListeners, Pages, Registry};
-use crate::log;
-use crate::logging::Logging;
-use crate::metrics::StateMetrics;
 use crate::net::{Bound, ConnectionLimits, ListenerSpec, Listeners};
-use crate::quorum_runtime::QuorumRuntime;
 use crate::registry::Router;
 
 /// How long answers in flight may take to leave when the broker stops.
@@ -67,11 +67,12 @@ impl Running {
         let config = common.config.clone();
         let mut faults = FaultInjection::open(&config)?;
         let mut net_options = options::net(&config, ConnectionLimits::default());
-        net_options.providers = crate::security::oauth::Provider::all(&config).map_err(RunError)?;
+        net_options.providers =
+            gofka_node::security::oauth::Provider::all(&config).map_err(RunError)?;
         #[cfg(feature = "gssapi")]
         {
             net_options.acceptors =
-                crate::security::kerberos::Acceptor::all(&config).map_err(RunError)?;
+                gofka_node::security::kerberos::Acceptor::all(&config).map_err(RunError)?;
         }
         let specs = options::listeners(&config)?;
         let mut bound = Bound::bind(&specs, &net_options).await.map_err(RunError::new)?;

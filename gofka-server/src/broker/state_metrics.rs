@@ -12,17 +12,17 @@ use gofka_core::security::TLS_LISTENER;
 use gofka_core::time::TimestampMs;
 use gofka_core::trace::GroupLag;
 use gofka_groups::share::ShareKey;
+use gofka_node::clock::timer_now;
+use gofka_node::metrics::{
+    GROUPS_SHOWN_MAX, Lag, LogDirSpace, PARTITIONS_SHOWN_MAX, PartitionSize, RaftMetrics, RaftRole,
+    ReplicationMetrics, ShareMetrics, ShareRecords, StateMetrics,
+};
 use gofka_raft::{Controller, RaftState, RaftStatus, RpcServer};
 use gofka_storage::DirDescription;
 
 use super::remote_metrics;
 use crate::assembly::Broker;
-use crate::clock::timer_now;
 use crate::coordinator::GroupMetrics;
-use crate::metrics::{
-    GROUPS_SHOWN_MAX, Lag, LogDirSpace, PARTITIONS_SHOWN_MAX, PartitionSize, RaftMetrics, RaftRole,
-    ReplicationMetrics, ShareMetrics, ShareRecords, StateMetrics,
-};
 use crate::net::ListenerSpec;
 use crate::replication::{Oldest, Reader};
 

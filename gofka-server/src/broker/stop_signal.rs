@@ -2,9 +2,8 @@
 
 use std::time::Duration;
 
+use gofka_node::log;
 use tokio::signal::unix::{Signal, SignalKind, signal};
-
-use crate::log;
 
 /// What a shell expects of a process that a signal ended: 128 and the signal's number.
 const INTERRUPTED: i32 = 130;
@@ -36,7 +35,7 @@ impl StopSignal {
     /// Runs `stopping` to its end, unless Ctrl-C is pressed again. SIGTERM is no hurry: who sends
     /// it twice still wants a clean end, and who does not has SIGKILL.
     pub(super) async fn or_exit<T>(mut self, stopping: impl Future<Output = T>) -> T {
-        let since = crate::clock::timer_now();
+        let since = gofka_node::clock::timer_now();
         let again = async {
             loop {
                 self.interrupt.recv().await;

@@ -4,10 +4,10 @@ use std::collections::BTreeMap;
 use std::path::Path;
 
 use gofka_config::{Address, Inputs, PortChoice, Role, ServerConfig};
+use gofka_node::logging::Logging;
 
 use super::side_servers::internal_choice;
 use super::start::Running;
-use crate::logging::Logging;
 
 pub(super) fn config(role: Role, dir: &Path, more: &[(&str, String)]) -> ServerConfig {
     let mut flags = BTreeMap::from([
@@ -22,9 +22,13 @@ pub(super) fn config(role: Role, dir: &Path, more: &[(&str, String)]) -> ServerC
 }
 
 pub(super) async fn start(config: ServerConfig) -> Result<Running, String> {
-    Running::start(config, Logging::silent("info"), crate::quorum_runtime::QuorumRuntime::current())
-        .await
-        .map_err(|error| error.to_string())
+    Running::start(
+        config,
+        Logging::silent("info"),
+        gofka_node::quorum_runtime::QuorumRuntime::current(),
+    )
+    .await
+    .map_err(|error| error.to_string())
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]

@@ -11,12 +11,12 @@ use gofka_auth::sasl::{LoginRules, Mechanism, ScramMechanism};
 use gofka_config::{Address, ServerConfig};
 use gofka_core::config::broker_setting;
 use gofka_core::security::TLS_LISTENER;
+use gofka_node::log;
 use gofka_tls::listener::TlsConfig;
 
 use super::{endpoints, options};
 use crate::assembly::Broker;
 use crate::assembly::endpoint_names::is_of_tls_listener;
-use crate::log;
 use crate::net::{Bound, ListenerControl, Protection};
 
 /// How many ports after the default one are tried.

@@ -22,9 +22,9 @@ use gofka_config::{Inputs, Role, ServerConfig};
 use gofka_core::config::{BrokerName, broker_name, broker_setting};
 use gofka_core::secrets::looks_like_setting;
 use gofka_core::user_messages::{fail, say};
+use gofka_node::logging::Logging;
 
 use crate::broker;
-use crate::logging::Logging;
 
 /// Flags that are taken in every role.
 #[derive(Args, Debug)]

@@ -13,6 +13,9 @@ use futures_util::future::join_all;
 use gofka_core::config::StaticConfig;
 use gofka_core::ids::NodeId;
 use gofka_core::time::MonotonicMs;
+use gofka_node::clock::Clock;
+use gofka_node::log;
+use gofka_node::tasks::blocking;
 use gofka_raft::balancer::{Absences, DiskReport, Driver, Goal, Settings, Situation, Step, Survey};
 use gofka_raft::{BalancerChange, Controller, MetadataImage};
 use parking_lot::Mutex;
@@ -20,12 +23,9 @@ use tokio::sync::Semaphore;
 
 use super::disk_report;
 use super::internal::keys::DISK_REPORT;
-use crate::clock::Clock;
 use crate::coordinator::CoordinatorOptions;
-use crate::log;
 use crate::partition::Partitions;
 use crate::replication::Links;
-use crate::tasks::blocking;
 
 const REPORT_TIMEOUT: Duration = Duration::from_secs(10);
 /// How often a draining node is checked, and a failed request is sent again.

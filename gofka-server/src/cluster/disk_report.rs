@@ -1,11 +1,11 @@
 //! Reports the sizes of this broker's replicas and its disk space to the balancer.
 
 use gofka_balance::DiskSpace;
+use gofka_node::tasks::blocking;
 use gofka_raft::balancer::DiskReport;
 use gofka_storage::DirDescription;
 
 use crate::partition::Partitions;
-use crate::tasks::blocking;
 
 /// The report of this broker. The sizes come from the file system, on a blocking thread.
 pub(super) async fn of(partitions: &Partitions) -> DiskReport {

@@ -11,6 +11,8 @@ use std::time::Duration;
 
 use gofka_core::error::ApiError;
 use gofka_core::ids::NodeId;
+use gofka_node::log;
+use gofka_node::tasks::Tasks;
 use gofka_raft::{BrokerEpoch, BrokerHeartbeat, BrokerHeartbeatResult, Controller, MetadataImage};
 use tokio::sync::watch;
 use tokio_util::sync::CancellationToken;
@@ -18,9 +20,7 @@ use tokio_util::sync::CancellationToken;
 use super::balancer::Balancer;
 use super::log_comparison::LogCollector;
 use super::slow_link;
-use crate::log;
 use crate::partition::Partitions;
-use crate::tasks::Tasks;
 
 /// For others to take over what this broker leads.
 const LEAVE_LIMIT: Duration = Duration::from_secs(10);

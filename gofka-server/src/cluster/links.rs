@@ -6,11 +6,11 @@ use bytes::Bytes;
 use gofka_core::error::ApiError;
 use gofka_core::ids::{BrokerEpoch, NodeId, Offset};
 use gofka_core::leader_lease::QuorumContact;
+use gofka_node::transport::Duplex;
 use gofka_raft::{AlterPartitions, Controller, IsrChange, PartitionState, PeerError};
 
 use super::internal::Calls;
 use crate::replication::{Links, Reply};
-use crate::transport::Duplex;
 
 /// This broker as a member of its cluster.
 #[derive(Clone, Debug)]

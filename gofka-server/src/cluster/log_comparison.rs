@@ -17,6 +17,8 @@ use gofka_core::ids::{
 };
 use gofka_core::replica::LogSummary;
 use gofka_core::tagged_fields::WaitingPartition;
+use gofka_node::clock::Clock;
+use gofka_node::log;
 use gofka_raft::image::RecoveryWaits;
 use gofka_raft::rollback::{Due, OutageClock};
 use gofka_raft::{
@@ -24,8 +26,6 @@ use gofka_raft::{
 };
 
 use super::internal::keys::LOG_SUMMARIES;
-use crate::clock::Clock;
-use crate::log;
 use crate::partition::Partitions;
 use crate::replication::Links;
 

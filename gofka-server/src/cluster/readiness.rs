@@ -9,10 +9,10 @@ use std::time::Duration;
 
 use gofka_core::ids::{NodeId, PartitionIndex};
 use gofka_core::time::MonotonicMs;
+use gofka_node::log;
 use gofka_raft::{MetadataImage, PartitionImage};
 use parking_lot::Mutex;
 
-use crate::log;
 use crate::partition::Partitions;
 
 /// How long copies may get no nearer to what their leaders have.

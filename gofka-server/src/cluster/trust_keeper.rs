@@ -12,18 +12,18 @@ use gofka_config::ServerConfig;
 use gofka_core::error::{ApiError, ErrorCode};
 use gofka_core::ids::NodeId;
 use gofka_core::security::EXPOSED_CA_KEY;
+use gofka_node::clock::Clock;
+use gofka_node::log;
+use gofka_node::security::trust::certificates::{PrivateKey, RENEW_AHEAD_MS};
+use gofka_node::security::trust::keyring::{Credentials, Keyring};
+use gofka_node::security::trust::names;
+use gofka_node::security::trust::server_certificate::ServerCertificate;
+use gofka_node::tasks::{Tasks, blocking};
 use gofka_raft::image::trust::{CertificateAuthority, Encryption, Fingerprint, Installed, Trust};
 use gofka_raft::{Controller, MetadataImage, TrustChange};
 use tokio_util::sync::CancellationToken;
 
 use super::internal::Calls;
-use crate::clock::Clock;
-use crate::log;
-use crate::security::trust::certificates::{PrivateKey, RENEW_AHEAD_MS};
-use crate::security::trust::keyring::{Credentials, Keyring};
-use crate::security::trust::names;
-use crate::security::trust::server_certificate::ServerCertificate;
-use crate::tasks::{Tasks, blocking};
 
 /// Operators set the level of these lines with the logger `gofka_server.security`.
 const TARGET: &str = "gofka_server::security::trust::keeper";

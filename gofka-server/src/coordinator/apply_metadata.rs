@@ -8,12 +8,12 @@ use std::sync::atomic::Ordering;
 use std::time::Duration;
 
 use gofka_core::ids::{LeaderEpoch, PartitionIndex, TopicId, TopicName, TopicPartition};
+use gofka_node::log;
 use gofka_raft::MetadataImage;
 use tokio::sync::watch;
 
 use super::shard::ShardRuntime;
 use super::{CoordinatorType, Inner, load};
-use crate::log;
 
 /// The pause before a shard that failed is loaded again, so that a lasting failure costs little.
 const RELOAD_PAUSE: Duration = Duration::from_millis(200);

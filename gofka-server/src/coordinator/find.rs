@@ -4,10 +4,10 @@ use std::sync::atomic::Ordering;
 
 use gofka_core::error::{ApiError, ErrorCode};
 use gofka_core::ids::{NodeId, PartitionIndex, TopicName, TopicPartition};
+use gofka_node::log;
 use gofka_raft::NewTopic;
 
 use super::{Coordinator, CoordinatorType, apply_metadata, routing};
-use crate::log;
 
 impl<C: CoordinatorType> Coordinator<C> {
     /// The broker that coordinates `key`. The first call of a cluster's life makes the topic.

@@ -10,11 +10,11 @@ use gofka_core::coordinator::{Skipped, replay_batch};
 use gofka_core::error::ErrorCode;
 use gofka_core::ids::Offset;
 use gofka_core::record::{Batch, split};
+use gofka_node::log;
+use gofka_node::tasks::blocking;
 
 use super::coordinator_type::CoordinatorType;
-use crate::log;
 use crate::partition::{Isolation, Partition, ReadRequest};
-use crate::tasks::blocking;
 
 const READ_BYTES: usize = 4 << 20;
 /// The pause before a log that is being repaired is read again.

@@ -33,6 +33,9 @@ use gofka_core::config::StaticConfig;
 use gofka_core::error::ErrorCode;
 use gofka_core::ids::{NodeId, Offset, PartitionIndex};
 use gofka_core::time::Now;
+use gofka_node::clock::Clock;
+use gofka_node::metrics::Metrics;
+use gofka_node::tasks::Tasks;
 use gofka_raft::{Controller, MetadataImage};
 pub use groups::{Change, GroupCoordinator, GroupMetrics, PendingGroupReply, View, Watch};
 use parking_lot::RwLock;
@@ -45,10 +48,7 @@ use tokio::sync::Notify;
 use tokio_util::sync::CancellationToken;
 pub use transactions::{Excluded, TransactionCoordinator};
 
-use crate::clock::Clock;
-use crate::metrics::Metrics;
 use crate::partition::Partitions;
-use crate::tasks::Tasks;
 
 /// What a coordinator is started with.
 #[derive(Clone, Debug)]

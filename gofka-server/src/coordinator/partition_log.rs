@@ -11,8 +11,8 @@ use gofka_core::error::ErrorCode;
 use gofka_core::ids::{LeaderEpoch, Offset};
 use gofka_core::record::{Batch, Compression};
 use gofka_core::time::TimestampMs;
+use gofka_node::log;
 
-use crate::log;
 use crate::partition::{AppendOptions, Partition};
 
 /// The `acks` of a producer that does not ask how many replicas are in sync.

@@ -11,6 +11,7 @@ use gofka_core::error::ErrorCode;
 use gofka_core::ids::{Offset, PartitionIndex};
 use gofka_core::record::Compression;
 use gofka_core::time::Now;
+use gofka_node::log;
 use gofka_raft::{MetadataImage, TopicImage};
 use gofka_registry::limits::BODY_BYTES_MAX;
 use gofka_registry::{Commit, SchemaShard, Store, UnsupportedSchemas};
@@ -19,7 +20,6 @@ use super::coordinator_type::{CoordinatorType, DeletedTopics};
 use super::settings::{TopicSettings, number};
 use super::shard::ShardRuntime;
 use super::{Coordinator, Pending};
-use crate::log;
 
 const COMMIT_TIMEOUT: Duration = Duration::from_secs(5);
 /// Compaction skips the newest segment, so a small one keeps the time to load short.

@@ -10,6 +10,8 @@ use gofka_core::coordinator::{DecidedReply, Runner};
 use gofka_core::error::ErrorCode;
 use gofka_core::ids::{LeaderEpoch, PartitionIndex};
 use gofka_core::time::{MonotonicMs, Now};
+use gofka_node::log;
+use gofka_node::tasks::Tasks;
 use gofka_storage::VerificationGuard;
 use parking_lot::Mutex;
 use tokio::sync::{Notify, oneshot};
@@ -20,9 +22,7 @@ use super::partition_log::PartitionLog;
 use super::pending::{Pending, coordinator_error};
 use super::settings::TopicSettings;
 use super::shard_timers::ShardTimers;
-use crate::log;
 use crate::partition::{Appended, Ended, Partition};
-use crate::tasks::Tasks;
 
 /// What shards share with their coordinator.
 #[derive(Debug)]

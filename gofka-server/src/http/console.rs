@@ -21,12 +21,12 @@ use gofka_auth::principal::Principal;
 use gofka_console::Transport;
 use gofka_console::{AuditEvent, ClientSettings, Visitor};
 use gofka_core::topic_name::SCHEMAS;
+use gofka_node::audit;
+use gofka_node::log;
 
 use super::guard::{Credentials, Guard, Refusal};
 use super::origin::{is_local, may_be_proxied, names_address};
 use super::{Pages, Peer, Registry};
-use crate::audit;
-use crate::log;
 
 /// How long the console waits for the schema registry. Records can be shown without it.
 const REGISTRY_TIMEOUT: Duration = Duration::from_secs(5);

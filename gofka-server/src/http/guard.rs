@@ -17,15 +17,15 @@ use gofka_auth::principal::Principal;
 use gofka_auth::sasl::http::check_metrics_token;
 use gofka_config::{Address, Role, SecurityProtocol, ServerConfig};
 use gofka_core::config::broker_setting;
+use gofka_node::audit::{self, Audit, Authenticated, Denied, Refused};
+use gofka_node::clock::Clock;
+use gofka_node::metrics::{HTTP_LOGIN, Metrics};
+use gofka_node::security::policy;
 use gofka_raft::{Controller, MetadataImage};
 
 use super::origin::is_from_foreign_page;
 use super::passwords::Passwords;
 use super::tls::Peer;
-use crate::audit::{self, Audit, Authenticated, Denied, Refused};
-use crate::clock::Clock;
-use crate::metrics::{HTTP_LOGIN, Metrics};
-use crate::security::policy;
 
 /// What the audit log calls this port.
 const LISTENER: &str = "HTTP";

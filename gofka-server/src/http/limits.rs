@@ -8,14 +8,13 @@ use std::pin::Pin;
 use std::task::{Context, Poll};
 use std::time::Duration;
 
+use gofka_node::clock::Clock;
+use gofka_node::transport::{ConnectionPool, FIRST_BYTES_GRACE, Slot};
 use rustix::process::{Resource, getrlimit};
 use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
 use tokio::net::{TcpListener, TcpStream};
 use tokio::time::{Sleep, sleep};
 use tokio_util::sync::WaitForCancellationFutureOwned;
-
-use crate::clock::Clock;
-use crate::transport::{ConnectionPool, FIRST_BYTES_GRACE, Slot};
 
 /// Connections at once; one more closes the oldest silent one. Each serializer of a producer or a
 /// consumer keeps a connection to the schema registry open.
@@ -152,10 +151,11 @@ impl AsyncWrite for Connection {
 
 #[cfg(test)]
 mod tests {
-    use super::*;
     use axum::serve::Listener;
     use tokio::io::{AsyncReadExt, AsyncWriteExt};
     use tokio::time::timeout;
+
+    use super::*;
 
     const LIMIT: Duration = Duration::from_secs(20);
 

@@ -34,6 +34,9 @@ use axum::routing::get;
 use gofka_config::PortChoice;
 use gofka_core::containment::contain_future;
 use gofka_core::user_messages;
+use gofka_node::audit::SUM_UP_EVERY;
+use gofka_node::metrics::Metrics;
+use gofka_node::tasks::blocking;
 use gofka_tls::listener::TlsConfig;
 pub use guard::Guard;
 pub use health::{Component, Health, Status};
@@ -43,10 +46,6 @@ pub(crate) use registry::PREFIX as REGISTRY_PREFIX;
 pub use registry::Registry;
 pub use tls::Peer;
 use tls::{Accepted, CurrentTls, PortTls, WithTls};
-
-use crate::audit::SUM_UP_EVERY;
-use crate::metrics::Metrics;
-use crate::tasks::blocking;
 
 /// How many ports after a default one are tried.
 const PORTS_TRIED: u16 = 100;

@@ -10,11 +10,10 @@ use std::sync::Arc;
 
 use gofka_auth::sasl::http::check_password;
 use gofka_auth::sasl::{ScramCredential, ScramMechanism, ScramUsers};
+use gofka_node::tasks::blocking;
 use parking_lot::RwLock;
 use tokio::sync::Semaphore;
 use uuid::Uuid;
-
-use crate::tasks::blocking;
 
 /// The verified passwords of one node, at most one for each user.
 pub(super) struct Passwords {

@@ -8,12 +8,12 @@ use gofka_auth::access::{ConsoleAccess, ConsoleChanges};
 use gofka_auth::principal::Principal;
 use gofka_config::{Inputs, Role, ServerConfig};
 use gofka_console::ClientSettings;
+use gofka_node::clock::Clock;
+use gofka_node::metrics::Metrics;
 use gofka_pages::{assert_current, page, table};
 
 use super::console::{Console, Listeners, UserLogin};
 use super::{Guard, Health, Pages, Peer, router};
-use crate::clock::Clock;
-use crate::metrics::Metrics;
 
 const INTRODUCTION: &str = "\
 # HTTP routes

@@ -15,6 +15,8 @@ use axum::http::{HeaderMap, StatusCode, header};
 use axum::response::{IntoResponse, Response};
 use gofka_auth::authorizer::{CLUSTER_NAME, ResourceType};
 use gofka_auth::principal::Principal;
+use gofka_node::audit::{self, Denied};
+use gofka_node::metrics::Metrics;
 use gofka_registry::limits::BODY_BYTES_MAX;
 use gofka_registry::{Call, Denial};
 use gofka_tls::listener::TlsConfig;
@@ -26,8 +28,6 @@ use super::guard::{Guard, Refusal};
 use super::kafka_listeners::KafkaListeners;
 use super::registry_access::{Arrival, admit};
 use super::tls::{Accepted, Peer};
-use crate::audit::{self, Denied};
-use crate::metrics::Metrics;
 use crate::registry::{Client, Reply, Router};
 
 /// The path of the registry on `http.addr`.

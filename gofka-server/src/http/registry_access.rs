@@ -10,13 +10,13 @@ use gofka_auth::access::{Action, Identity};
 use gofka_auth::authorizer::Operation;
 use gofka_auth::principal::Principal;
 use gofka_config::{Address, Role, SecurityProtocol};
+use gofka_node::metrics::{CERTIFICATE_LOGIN, HTTP_LOGIN};
 use gofka_raft::MetadataImage;
 
 use super::guard::{Credentials, Guard, Refusal};
 use super::kafka_listeners::KafkaListeners;
 use super::origin::{host_name, may_be_proxied, names_address};
 use super::tls::{Accepted, Peer};
-use crate::metrics::{CERTIFICATE_LOGIN, HTTP_LOGIN};
 use crate::registry::Client;
 
 /// What admission needs to know of a request.

@@ -3,9 +3,9 @@
 use std::io::{Read, Write};
 
 use gofka_config::{Address, Inputs, Role, ServerConfig};
+use gofka_node::clock::Clock;
 
 use super::*;
-use crate::clock::Clock;
 
 fn choice(port: u16, asked_for: bool) -> PortChoice {
     PortChoice { address: Address { host: Some("127.0.0.1".into()), port }, asked_for }

@@ -10,6 +10,9 @@ use std::sync::Arc;
 use axum::extract::connect_info::Connected;
 use axum::serve::{IncomingStream, Listener};
 use gofka_core::containment::contain_future;
+use gofka_node::clock::Clock;
+use gofka_node::log;
+use gofka_node::transport::HandshakePace;
 use gofka_tls::listener::TlsConfig;
 use gofka_tls::name::subject;
 use tokio::io::{AsyncBufReadExt, BufReader};
@@ -19,9 +22,6 @@ use tokio_rustls::server::TlsStream;
 use tokio_util::either::Either;
 
 use super::limits::{CONNECTIONS_MIN, Connection, Limited};
-use crate::clock::Clock;
-use crate::log;
-use crate::transport::HandshakePace;
 
 /// The type of the record with which TLS begins (RFC 8446).
 const HANDSHAKE: u8 = 22;

@@ -11,6 +11,14 @@ use std::time::Duration;
 use bytes::Bytes;
 use gofka_auth::principal::Principal;
 use gofka_core::containment::contain_future;
+use gofka_node::clock::Clock;
+use gofka_node::quorum_runtime::QuorumRuntime;
+use gofka_node::security::trust::certificates::MEMBER_NAME;
+use gofka_node::security::trust::keyring::Keyring;
+use gofka_node::tasks::Tasks;
+use gofka_node::transport::{
+    ConnectionPool, Duplex, HandshakePace, LogLimiter, MemoryBudget, Slot, TlsStream, send_parts,
+};
 use gofka_raft::image::trust::{Encryption, Fingerprint};
 use gofka_raft::{Ends, PeerApi, PeerConnection};
 use gofka_wire::{ApiKey, Part};
@@ -25,7 +33,6 @@ use super::shared_tasks::SharedTasks;
 use crate::api::{self, ConnectionInfo, ListenerInfo, ListenerKind, Outcome, RequestContext};
 use crate::assembly::Broker;
 use crate::assembly::Served;
-use crate::clock::Clock;
 use crate::cluster::internal::enrolment;
 use crate::cluster::internal::frame::{self, Request};
 use crate::cluster::internal::keys::{
@@ -36,14 +43,7 @@ use crate::cluster::internal::link::{Link, key_of_peer};
 use crate::cluster::internal::secret::{ClusterSecret, Purpose};
 use crate::cluster::{disk_report, log_comparison};
 use crate::net::grammar;
-use crate::quorum_runtime::QuorumRuntime;
 use crate::replication::stream::{self, Opening};
-use crate::security::trust::certificates::MEMBER_NAME;
-use crate::security::trust::keyring::Keyring;
-use crate::tasks::Tasks;
-use crate::transport::{
-    ConnectionPool, Duplex, HandshakePace, LogLimiter, MemoryBudget, Slot, TlsStream, send_parts,
-};
 
 /// Members have a few connections each; more than this is no cluster.
 const CONNECTIONS_MAX: usize = 2_000;
@@ -393,7 +393,7 @@ async fn lead_stream(link: Link, request: Request, shared: &Shared) -> io::Resul
     shared.streams.run(contain_future(stream)).await.unwrap_or(Ok(()))
 }
 
-type ResponseParts = (Vec<Part>, Option<crate::transport::MemoryPermit>);
+type ResponseParts = (Vec<Part>, Option<gofka_node::transport::MemoryPermit>);
 
 /// One of Kafka's own requests, which followers send: it takes the same way as a client's.
 async fn follower(

@@ -15,11 +15,10 @@ use futures_util::future::BoxFuture;
 use futures_util::stream::FuturesUnordered;
 use futures_util::task::AtomicWaker;
 use futures_util::{FutureExt, StreamExt};
+use gofka_node::tasks::Tasks;
 use parking_lot::Mutex;
 use tokio::sync::{mpsc, oneshot};
 use tokio_util::sync::CancellationToken;
-
-use crate::tasks::Tasks;
 
 /// How often a task polls its futures before it lets other tasks run.
 const ROUNDS_MAX: usize = 8;

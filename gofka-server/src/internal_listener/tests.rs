@@ -6,6 +6,10 @@ use std::time::Duration;
 use futures_util::FutureExt;
 use gofka_core::ids::Uuid;
 use gofka_core::time::TimestampMs;
+use gofka_node::clock::Clock;
+use gofka_node::quorum_runtime::QuorumRuntime;
+use gofka_node::security::trust::certificates::PrivateKey;
+use gofka_node::security::trust::keyring::{Credentials, Keyring};
 use gofka_raft::image::trust::{Encryption, TrustPolicy};
 use gofka_raft::{Handshake, PeerApi, PeerError, RpcServer};
 use hmac::{Hmac, KeyInit, Mac};
@@ -15,11 +19,7 @@ use tokio::net::TcpStream;
 
 use super::InternalServer;
 use crate::assembly::Served;
-use crate::clock::Clock;
 use crate::cluster::internal::{Calls, ClusterSecret, frame};
-use crate::quorum_runtime::QuorumRuntime;
-use crate::security::trust::certificates::PrivateKey;
-use crate::security::trust::keyring::{Credentials, Keyring};
 
 const LIMIT: Duration = Duration::from_secs(60);
 

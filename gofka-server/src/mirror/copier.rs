@@ -9,6 +9,7 @@ use gofka_client::explanations::explained;
 use gofka_client::{Client, name_of};
 use gofka_core::ids::{LeaderEpoch, PartitionIndex};
 use gofka_mirror::MirrorTopic;
+use gofka_node::tasks::blocking;
 use gofka_raft::MetadataImage;
 use gofka_raft::image::PartitionId;
 use kafka_protocol::messages::metadata_response::MetadataResponseTopic;
@@ -23,7 +24,6 @@ use super::fetcher::{self, Backoff};
 use super::problem::Problem;
 use super::run::Run;
 use crate::partition::Partition;
-use crate::tasks::blocking;
 
 /// The least time between two Metadata requests.
 const REFRESH_GAP: Duration = Duration::from_millis(100);

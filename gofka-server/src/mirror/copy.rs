@@ -9,12 +9,12 @@ use gofka_core::ids::{LeaderEpoch, Offset, ProducerIdAndEpoch};
 use gofka_core::time::TimestampMs;
 use gofka_mirror::copy::{Fetched, OwnLog, Progress, Refusal, Step};
 use gofka_mirror::{Failure, MirrorTopic, batches};
+use gofka_node::tasks::blocking;
 use gofka_raft::{Controller, TieringChange};
 use gofka_storage::LogDirs;
 use parking_lot::Mutex;
 
 use crate::partition::Partition;
-use crate::tasks::blocking;
 
 /// A partition in one leader epoch.
 #[derive(Debug)]

@@ -8,6 +8,7 @@ use gofka_client::Client;
 use gofka_core::ids::ProducerId;
 use gofka_mirror::cut_over::{Drain, Ends, Wait, copied_ends};
 use gofka_mirror::{Change, CutOver, MirrorState, State};
+use gofka_node::log;
 use gofka_raft::MetadataImage;
 use kafka_protocol::messages::ListTransactionsRequest;
 use tokio::time::{sleep, timeout};
@@ -18,7 +19,6 @@ use super::problem::Problem;
 use super::run::{Run, keeper_of};
 use super::source::{LATEST, offsets};
 use super::{group_commits, keeper, status};
-use crate::log;
 
 const POLL: Duration = Duration::from_millis(50);
 /// The pause while the source is not ready, or fails.

@@ -9,13 +9,13 @@ use gofka_client::{Connection, topic};
 use gofka_core::fetch_session::{INITIAL_EPOCH, NO_SESSION};
 use gofka_core::ids::{LeaderEpoch, TopicName, Uuid};
 use gofka_mirror::Definition;
+use gofka_node::clock::timer_now;
 use kafka_protocol::messages::FetchRequest;
 use kafka_protocol::messages::fetch_request::{FetchPartition, FetchTopic, ForgottenTopic};
 use kafka_protocol::messages::fetch_response::FetchableTopicResponse;
 use tokio::time::Instant;
 
 use super::copy::PartitionCopy;
-use crate::clock::timer_now;
 
 /// The first versions of Fetch that check the epoch of the last record, and that have topic IDs.
 pub(super) const EPOCHS_SINCE: i16 = 12;

@@ -10,6 +10,9 @@ use gofka_core::error::ErrorCode;
 use gofka_core::ids::{LeaderEpoch, Offset, TopicName};
 use gofka_mirror::Change;
 use gofka_mirror::copy::Refusal;
+use gofka_node::clock::timer_now;
+use gofka_node::log;
+use gofka_node::tasks::blocking;
 use kafka_protocol::messages::fetch_response::PartitionData;
 use kafka_protocol::messages::offset_for_leader_epoch_request::{
     OffsetForLeaderPartition, OffsetForLeaderTopic,
@@ -23,9 +26,6 @@ use super::fetch_request::{Assignment, EPOCHS_SINCE, Key, Session};
 use super::problem::Problem;
 use super::run::Run;
 use super::source::{EARLIEST, LATEST, list_offsets};
-use crate::clock::timer_now;
-use crate::log;
-use crate::tasks::blocking;
 
 const SHORT_DELAY: Duration = Duration::from_millis(100);
 const LONG_DELAY: Duration = Duration::from_secs(1);

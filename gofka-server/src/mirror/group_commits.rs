@@ -6,6 +6,7 @@ use gofka_client::{Client, name_of};
 use gofka_core::error::ErrorCode;
 use gofka_core::ids::{NodeId, TopicId};
 use gofka_mirror::State;
+use gofka_node::log;
 use kafka_protocol::messages::metadata_response::MetadataResponseTopic;
 
 use super::group_offsets::{self, Found, GroupOffsets, Wanted};
@@ -13,7 +14,6 @@ use super::peers::{self, Ask};
 use super::problem::Problem;
 use super::run::Run;
 use super::status;
-use crate::log;
 
 const GROUPS_AT_ONCE: usize = 100;
 

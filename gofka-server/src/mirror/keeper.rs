@@ -5,6 +5,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use gofka_client::{Client, name_of};
+use gofka_node::log;
 use gofka_raft::MetadataImage;
 use kafka_protocol::messages::metadata_response::MetadataResponseTopic;
 use tokio::time::timeout;
@@ -14,7 +15,6 @@ use super::problem::Problem;
 use super::run::{KeeperReport, Run, keeper_of};
 use super::source::{LATEST, offsets};
 use super::{access, group_commits, topics};
-use crate::log;
 
 const INTERVAL: Duration = Duration::from_secs(5);
 pub(super) const NOTES_MAX: usize = 200;

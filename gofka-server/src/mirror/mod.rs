@@ -36,6 +36,8 @@ use gofka_core::ids::Offset;
 use gofka_mirror::Definition;
 use gofka_mirror::api::{SourcePartition, Status, Survey};
 use gofka_mirror::verify::Page;
+use gofka_node::metrics::MirrorMetrics;
+use gofka_node::tasks::Tasks;
 use gofka_raft::MetadataImage;
 use gofka_raft::decisions::no_such_mirror;
 use parking_lot::Mutex;
@@ -44,8 +46,6 @@ use tokio_util::sync::CancellationToken;
 pub use self::options::MirrorOptions;
 use self::problem::Problem;
 use self::run::Run;
-use crate::metrics::MirrorMetrics;
-use crate::tasks::Tasks;
 
 /// The mirrors of the cluster, on one broker.
 #[derive(Clone, Debug)]

@@ -3,9 +3,9 @@
 use std::sync::Arc;
 
 use gofka_config::ServerConfig;
+use gofka_node::clock::Clock;
 use gofka_raft::Controller;
 
-use crate::clock::Clock;
 use crate::coordinator::GroupCoordinator;
 use crate::partition::Partitions;
 use crate::replication::Links;

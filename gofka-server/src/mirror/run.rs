@@ -10,6 +10,7 @@ use gofka_core::rate::Rate;
 use gofka_core::time::TimestampMs;
 use gofka_mirror::api::SeenTopic;
 use gofka_mirror::{Change, Definition};
+use gofka_node::tasks::Tasks;
 use gofka_raft::MetadataImage;
 use gofka_raft::decisions::{Environment, change_mirror};
 use gofka_raft::image::PartitionId;
@@ -20,7 +21,6 @@ use tokio_util::sync::CancellationToken;
 use super::copy::PartitionCopy;
 use super::options::MirrorOptions;
 use super::problem::Problem;
-use crate::tasks::Tasks;
 
 /// What the keeper has seen of the source.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]

@@ -6,11 +6,11 @@ use std::time::Duration;
 use gofka_core::ids::Offset;
 use gofka_mirror::State;
 use gofka_mirror::cut_over::seal;
+use gofka_node::tasks::blocking;
 
 use super::copier::{Led, led};
 use super::copy::open_transactions;
 use super::run::Run;
-use crate::tasks::blocking;
 
 const RETRY_PAUSE: Duration = Duration::from_millis(100);
 

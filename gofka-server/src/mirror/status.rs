@@ -7,12 +7,12 @@ use gofka_core::ids::PartitionIndex;
 use gofka_mirror::State;
 use gofka_mirror::api::{Status, TopicStatus};
 use gofka_mirror::cut_over::Reports;
+use gofka_node::metrics::{MirrorMetrics, MirrorTopicMetrics};
 
 use super::keeper::NOTES_MAX;
 use super::peers::{self, Ask};
 use super::reports::of_led;
 use super::run::{KeeperReport, Run, keeper_of};
-use crate::metrics::{MirrorMetrics, MirrorTopicMetrics};
 
 /// Asks the leaders of `topics`, and the keeper.
 pub(super) async fn collect(run: &Run, topics: &[String]) -> (Reports, Option<KeeperReport>) {

@@ -7,11 +7,11 @@ use gofka_client::Client;
 use gofka_core::ids::Offset;
 use gofka_mirror::api::SourcePartition;
 use gofka_mirror::verify::Page;
+use gofka_node::tasks::blocking;
 
 use super::problem::Problem;
 use super::run::Run;
 use super::source::{EARLIEST, LATEST, list_offsets};
-use crate::tasks::blocking;
 
 /// The client of the last request, if it still works, and the leader of `partition`.
 async fn locate(run: &Run, partition: &SourcePartition) -> Result<(Client, i32), Problem> {

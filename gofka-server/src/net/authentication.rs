@@ -12,6 +12,9 @@ use std::time::Duration;
 use bytes::{BufMut, Bytes, BytesMut};
 use gofka_auth::principal::Principal;
 use gofka_auth::sasl::{Accepted, Login, LoginRules, Proof};
+use gofka_node::audit::{self, Authenticated};
+use gofka_node::clock::Stopwatch;
+use gofka_node::transport::{MemoryPermit, Transport, send_parts};
 use gofka_wire::{ApiKey, Part};
 
 use super::close_reason::CloseReason;
@@ -22,9 +25,6 @@ use super::sasl_exchange::{Admission, SaslExchange, SaslResult, body, undecodabl
 use super::wrong_protocol::WrongProtocol;
 use crate::api::cluster::api_versions;
 use crate::api::{Api, ConnectionInfo, Outcome, Reply, RequestContext};
-use crate::audit::{self, Authenticated};
-use crate::clock::Stopwatch;
-use crate::transport::{MemoryPermit, Transport, send_parts};
 
 /// The timeout of the whole authentication.
 const LIMIT: Duration = Duration::from_secs(30);

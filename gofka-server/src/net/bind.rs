@@ -10,13 +10,13 @@ use std::sync::Arc;
 use gofka_auth::sasl::LoginRules;
 use gofka_core::security::TLS_LISTENER;
 use gofka_core::user_messages::plain;
+use gofka_node::log;
 use gofka_tls::listener::TlsConfig;
 use socket2::{Domain, Protocol, Socket, Type};
 
 use super::options::NetOptions;
 use super::owner_socket::OwnerSocket;
 use crate::api::ListenerInfo;
-use crate::log;
 
 /// What a listener requires of clients before it serves their requests.
 #[derive(Clone, Debug, Default)]

@@ -4,15 +4,16 @@
 
 use std::fmt;
 
+use gofka_node::audit::{self, Refused, SessionEnded};
+use gofka_node::log;
+use gofka_node::metrics::CERTIFICATE_LOGIN;
+use gofka_node::transport::tls::HandshakeError;
+
 use super::activity::Overdue;
 use super::connection_context::ConnectionContext;
 use super::frames::FrameError;
 use super::grammar::Refusal;
 use crate::api::{ConnectionInfo, UndecodableBody};
-use crate::audit::{self, Refused, SessionEnded};
-use crate::log;
-use crate::metrics::CERTIFICATE_LOGIN;
-use crate::transport::tls::HandshakeError;
 
 /// What is wrong with a client.
 #[derive(Debug)]

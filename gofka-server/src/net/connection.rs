@@ -12,6 +12,10 @@ use std::time::Duration;
 
 use gofka_auth::principal::Principal;
 use gofka_auth::sasl::LoginRules;
+use gofka_node::metrics::CERTIFICATE_LOGIN;
+use gofka_node::security::handshake_budget::HandshakeSlot;
+use gofka_node::transport::Transport;
+use gofka_node::transport::tls::{Handshake, HandshakeError};
 use gofka_tls::listener::TlsConfig;
 use tokio::net::TcpStream;
 use tokio_util::sync::CancellationToken;
@@ -26,10 +30,6 @@ use super::reauthentication::Session;
 use super::revocation::Watch;
 use super::{authentication, reset, watchdog, writer};
 use crate::api::ConnectionInfo;
-use crate::metrics::CERTIFICATE_LOGIN;
-use crate::security::handshake_budget::HandshakeSlot;
-use crate::transport::Transport;
-use crate::transport::tls::{Handshake, HandshakeError};
 
 /// The timeout of the TLS handshake.
 const HANDSHAKE_LIMIT: Duration = Duration::from_secs(30);

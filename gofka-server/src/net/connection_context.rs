@@ -6,6 +6,14 @@
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering::Relaxed};
 
+use gofka_node::clock::Clock;
+use gofka_node::metrics::Metrics;
+use gofka_node::security::handshake_budget::HandshakeBudget;
+use gofka_node::security::plain_access::PlainGate;
+use gofka_node::security::policy;
+use gofka_node::tasks::Tasks;
+use gofka_node::transport::handshake_threads::HandshakeThreads;
+use gofka_node::transport::{HandshakePace, LogLimiter, MemoryBudget};
 use tokio_util::sync::CancellationToken;
 
 use super::options::NetOptions;
@@ -13,14 +21,6 @@ use super::quota::ConnectionQuota;
 use super::revocation::Revocation;
 use crate::api::{ConnectionInfo, Entry};
 use crate::assembly::Broker;
-use crate::clock::Clock;
-use crate::metrics::Metrics;
-use crate::security::handshake_budget::HandshakeBudget;
-use crate::security::plain_access::PlainGate;
-use crate::security::policy;
-use crate::tasks::Tasks;
-use crate::transport::handshake_threads::HandshakeThreads;
-use crate::transport::{HandshakePace, LogLimiter, MemoryBudget};
 
 /// The total memory for unauthenticated clients, not counting small messages.
 const LOGIN_MEMORY_BYTES: usize = 8 << 20;

@@ -12,6 +12,10 @@ use gofka_auth::principal::Principal;
 use gofka_core::containment::contain_future;
 use gofka_core::quota::QuotaKey;
 use gofka_core::security::TLS_LISTENER;
+use gofka_node::audit::SUM_UP_EVERY;
+use gofka_node::log;
+use gofka_node::security::handshake_budget::HandshakeSlot;
+use gofka_node::security::{certificate_reload, policy};
 use gofka_raft::MetadataImage;
 use gofka_tls::listener::TlsConfig;
 use socket2::SockRef;
@@ -26,10 +30,6 @@ use super::owner_socket::OwnerSocket;
 use super::quota::{ConnectionQuota, ConnectionSlot};
 use crate::api::{ConnectionInfo, ListenerInfo, ListenerKind};
 use crate::assembly::Broker;
-use crate::audit::SUM_UP_EVERY;
-use crate::log;
-use crate::security::handshake_budget::HandshakeSlot;
-use crate::security::{certificate_reload, policy};
 
 /// The wait before accepting again when the process or the machine is out of descriptors.
 const ACCEPT_PAUSE: Duration = Duration::from_millis(100);

@@ -7,8 +7,9 @@ use std::net::IpAddr;
 use std::sync::Arc;
 use std::time::Duration;
 
+use gofka_node::security::oauth::Provider;
+
 use crate::api::{Entry, find};
-use crate::security::oauth::Provider;
 
 const MIB: usize = 1 << 20;
 
@@ -65,7 +66,7 @@ pub struct NetOptions {
     pub providers: BTreeMap<String, Arc<Provider>>,
     /// The Kerberos acceptors of the GSSAPI listeners, by listener name.
     #[cfg(feature = "gssapi")]
-    pub acceptors: BTreeMap<String, Arc<crate::security::kerberos::Acceptor>>,
+    pub acceptors: BTreeMap<String, Arc<gofka_node::security::kerberos::Acceptor>>,
     /// The HTTP address, reported to clients that send HTTP to a Kafka port.
     pub pages: Option<String>,
     /// Looks an API up by its key. A node with fault injection has another table.

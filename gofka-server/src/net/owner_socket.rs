@@ -8,10 +8,9 @@ use std::io;
 use std::net::{Ipv4Addr, Ipv6Addr, SocketAddr};
 use std::os::fd::OwnedFd;
 
+use gofka_node::platform::{NamedListener, is_in_this_container};
 use rustix::process::geteuid;
 use tokio::net::{TcpStream, UnixStream};
-
-use crate::platform::{NamedListener, is_in_this_container};
 
 /// The uid that the kernel reports for users that are not mapped in this process's namespace.
 const NOBODY: u32 = 65_534;

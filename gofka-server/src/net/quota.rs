@@ -8,12 +8,12 @@ use std::net::IpAddr;
 use std::sync::Arc;
 use std::time::Duration;
 
+use gofka_node::log;
 use parking_lot::Mutex;
 use tokio::sync::Notify;
 use tokio::time::Instant;
 
 use super::options::ConnectionLimits;
-use crate::log;
 
 /// Above this rate, the pause is shorter than the timer's resolution.
 const RATE_MAX: u32 = 1_000_000;
@@ -146,7 +146,7 @@ impl ConnectionQuota {
         if rate >= RATE_MAX {
             return None;
         }
-        let now = crate::clock::timer_now();
+        let now = gofka_node::clock::timer_now();
         let at = state.next_at.map_or(now, |at| at.max(now));
         state.next_at = Some(at + Duration::from_secs(1) / rate.max(1));
         Some(at)
@@ -226,7 +226,7 @@ mod tests {
     async fn new_connections_come_no_faster_than_allowed() {
         let limits = ConnectionLimits { per_second_max: 1_000, ..Default::default() };
         let quota = ConnectionQuota::new(limits);
-        let since = crate::clock::timer_now();
+        let since = gofka_node::clock::timer_now();
         for _ in 0..11 {
             quota.admit("::1".parse().unwrap()).await.expect("no limit of numbers");
         }

@@ -11,6 +11,10 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use gofka_core::time::MonotonicMs;
+use gofka_node::clock::Stopwatch;
+use gofka_node::security::plain_clients::PlainConnection;
+use gofka_node::trace::{CompletedRequest, Marks};
+use gofka_node::transport::{MemoryPermit, Transport};
 use kafka_protocol::messages::ApiKey;
 use tokio_util::sync::CancellationToken;
 
@@ -25,10 +29,6 @@ use super::reauthentication::Session;
 use super::timing;
 use crate::api::cluster::api_versions;
 use crate::api::{Api, ConnectionInfo, Cost, Outcome, RequestContext, States, counted};
-use crate::clock::Stopwatch;
-use crate::security::plain_clients::PlainConnection;
-use crate::trace::{CompletedRequest, Marks};
-use crate::transport::{MemoryPermit, Transport};
 
 /// After a request that took this long in its stage one, other connections get the thread.
 const YIELD_AFTER: Duration = Duration::from_millis(5);

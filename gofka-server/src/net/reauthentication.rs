@@ -10,6 +10,8 @@ use gofka_auth::principal::Principal;
 use gofka_auth::sasl::{Accepted, Login, LoginRules, Mechanism};
 use gofka_core::error::ErrorCode;
 use gofka_core::time::MonotonicMs;
+use gofka_node::clock::Stopwatch;
+use gofka_node::trace::Marks;
 use gofka_wire::ApiKey;
 use kafka_protocol::messages::SaslHandshakeResponse;
 
@@ -21,8 +23,6 @@ use super::revocation::Watch;
 use super::sasl_exchange::{Admission, SaslExchange, SaslResult};
 use crate::api::security::sasl_handshake;
 use crate::api::{ConnectionInfo, Reply, States};
-use crate::clock::Stopwatch;
-use crate::trace::Marks;
 
 /// The minimum time between the starts of two re-authentications, as in Kafka.
 const RENEWAL_GAP: Duration = Duration::from_secs(1);

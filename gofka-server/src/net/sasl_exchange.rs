@@ -12,6 +12,7 @@ use gofka_auth::sasl::{
 };
 use gofka_core::error::ErrorCode;
 use gofka_core::ids::Uuid;
+use gofka_node::metrics::UNKNOWN_LOGIN;
 use gofka_wire::ApiKey;
 use kafka_protocol::messages::{
     SaslAuthenticateRequest, SaslAuthenticateResponse, SaslHandshakeRequest, SaslHandshakeResponse,
@@ -25,7 +26,6 @@ use super::grammar;
 use super::header::{self, Prelude};
 use crate::api::security::{sasl_authenticate, sasl_handshake};
 use crate::api::{self, Api, ConnectionInfo, Reply, UndecodableBody};
-use crate::metrics::UNKNOWN_LOGIN;
 
 /// One authentication, from its first request to its last.
 pub(crate) struct SaslExchange<'a> {
@@ -37,7 +37,7 @@ pub(crate) struct SaslExchange<'a> {
     /// The reason for the rejection is already logged.
     is_told: bool,
     #[cfg(feature = "gssapi")]
-    kerberos: crate::security::kerberos::Progress,
+    kerberos: gofka_node::security::kerberos::Progress,
 }
 
 /// The result of a successful authentication.
@@ -68,7 +68,7 @@ impl<'a> SaslExchange<'a> {
             mechanism: UNKNOWN_LOGIN,
             is_told: false,
             #[cfg(feature = "gssapi")]
-            kerberos: crate::security::kerberos::Progress::default(),
+            kerberos: gofka_node::security::kerberos::Progress::default(),
         }
     }
 

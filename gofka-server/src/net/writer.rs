@@ -8,6 +8,8 @@ use std::io;
 use std::task::{Context, Poll, ready};
 
 use bytes::BytesMut;
+use gofka_node::transport::socket::advance;
+use gofka_node::transport::{MemoryPermit, Transport};
 use gofka_wire::Part;
 
 use super::activity::Activity;
@@ -16,8 +18,6 @@ use super::header;
 use super::queue::{Queue, Ticket};
 use super::timing::Sending;
 use crate::api::{ConnectionInfo, Reply};
-use crate::transport::socket::advance;
-use crate::transport::{MemoryPermit, Transport};
 
 /// Completed responses are batched up to this size before they are written.
 const GATHER_BYTES: usize = 256 << 10;
@@ -178,15 +178,15 @@ mod tests {
     use std::time::Duration;
 
     use bytes::Bytes;
+    use gofka_node::clock::Clock;
+    use gofka_node::trace::Marks;
+    use gofka_node::transport::MemoryBudget;
     use gofka_wire::FileRange;
     use tokio::io::AsyncReadExt;
     use tokio::net::{TcpListener, TcpStream};
 
     use super::*;
     use crate::api::States;
-    use crate::clock::Clock;
-    use crate::trace::Marks;
-    use crate::transport::MemoryBudget;
 
     fn ticket() -> Ticket {
         Ticket {

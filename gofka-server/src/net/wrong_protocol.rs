@@ -6,9 +6,8 @@
 use std::fmt;
 
 use bytes::Bytes;
+use gofka_node::transport::Transport;
 use gofka_wire::Part;
-
-use crate::transport::Transport;
 
 /// The protocol that such a client speaks.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

@@ -10,6 +10,7 @@ use std::sync::Arc;
 use gofka_core::config::{CordonedDirs, Durability, TopicConfig, broker_setting};
 use gofka_core::error::ErrorCode;
 use gofka_core::ids::{Offset, PartitionIndex, TopicPartition};
+use gofka_node::log;
 use gofka_raft::image::TopicChanges;
 use gofka_raft::{ConfigResource, MetadataImage, PartitionImage, TopicImage};
 use gofka_storage::{Log, StorageError};
@@ -18,7 +19,6 @@ use super::map::{PartitionMap, Slot, TopicEntry};
 use super::partitions::Inner;
 use super::replica::Partition;
 use super::tier::Stored;
-use crate::log;
 
 /// The change from one image to the next.
 pub(super) struct MetadataChange<'a> {

@@ -7,11 +7,10 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use gofka_core::ids::{Offset, TopicPartition};
+use gofka_node::clock::timer_now;
 use parking_lot::Mutex;
 use tokio::sync::Notify;
 use tokio::time::Instant;
-
-use crate::clock::timer_now;
 
 /// The time until a repair is tried again that no other replica could help with.
 const RETRY: Duration = Duration::from_secs(30);

@@ -16,14 +16,14 @@ use std::time::Duration;
 
 use gofka_core::config::Durability;
 use gofka_core::ids::Offset;
+use gofka_node::clock::Clock;
+use gofka_node::log;
 use gofka_storage::{Log, sync_together};
 use parking_lot::{Condvar, Mutex};
 
 use super::journal_threads::{JournalThreads, Journaled};
 use super::replica::Partition;
 use super::sync_policy::SyncPolicy;
-use crate::clock::Clock;
-use crate::log;
 
 const IDLE: u8 = 0;
 const QUEUED: u8 = 1;

@@ -12,11 +12,11 @@ use gofka_core::error::ErrorCode;
 use gofka_core::ids::{LeaderEpoch, Offset};
 use gofka_core::replica::{FollowerAction, FollowerError, Following, LeaderResponse, LogSummary};
 use gofka_core::time::TimestampMs;
+use gofka_node::log;
 use gofka_storage::{AppendError, LogDirs, LogInDirs};
 
 use super::leadership::Owner;
 use super::replica::Partition;
-use crate::log;
 
 /// When to fetch again after an answer of the leader.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

@@ -8,15 +8,15 @@
 use std::time::Duration;
 
 use gofka_core::config::broker_setting;
+use gofka_node::clock::timer_now;
+use gofka_node::log;
+use gofka_node::tasks::blocking;
 use gofka_storage::{CompactionRun, StorageError};
 use tokio::time::Instant;
 
 use super::partitions::Partitions;
 use super::read::Isolation;
 use super::replica::Partition;
-use crate::clock::timer_now;
-use crate::log;
-use crate::tasks::blocking;
 
 /// How often free space is looked at beside the looks of appends: a producer that waits for room
 /// hears of it, and so does who watches the log.

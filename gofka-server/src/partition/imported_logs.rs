@@ -4,10 +4,10 @@
 //! Called once when the broker starts, before it serves clients.
 
 use gofka_core::ids::{LeaderEpoch, PartitionIndex, TopicId};
+use gofka_node::log;
 use gofka_raft::Controller;
 
 use super::partitions::Partitions;
-use crate::log;
 
 impl Partitions {
     /// Has the controller continue leader epochs and producer ids above those in the logs of this

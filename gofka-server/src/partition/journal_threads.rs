@@ -10,11 +10,10 @@ use std::time::Duration;
 
 use gofka_core::ids::Offset;
 use gofka_core::time::MonotonicMs;
+use gofka_node::clock::Clock;
+use gofka_node::log;
 use gofka_storage::{Journal, Log};
 use parking_lot::{Condvar, Mutex};
-
-use crate::clock::Clock;
-use crate::log;
 
 /// The longest time between a commit and the start of the syncs of its segments.
 const CLEAR_DELAY: Duration = Duration::from_secs(1);

@@ -35,8 +35,9 @@ impl KeptTimer {
 mod tests {
     use std::time::Duration;
 
+    use gofka_node::clock::timer_now;
+
     use super::*;
-    use crate::clock::timer_now;
 
     #[tokio::test]
     async fn each_wait_ends_at_its_own_time() {

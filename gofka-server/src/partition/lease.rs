@@ -8,9 +8,8 @@ use std::time::Duration;
 
 use gofka_core::leader_lease::LeaderLease;
 use gofka_core::time::MonotonicMs;
+use gofka_node::clock::Clock;
 use parking_lot::Mutex;
-
-use crate::clock::Clock;
 
 /// The lease, and the clock that it is measured by.
 #[derive(Debug)]

@@ -8,11 +8,11 @@ use std::time::Duration;
 use gofka_core::config::{Setting, broker_setting};
 use gofka_core::error::ErrorCode;
 use gofka_core::ids::TopicPartition;
+use gofka_node::clock::timer_now;
+use gofka_node::tasks::blocking;
 use kafka_protocol::protocol::StrBytes;
 
 use super::partitions::Partitions;
-use crate::clock::timer_now;
-use crate::tasks::blocking;
 
 const RATE: Setting<i64> = broker_setting::REPLICA_ALTER_LOG_DIRS_IO_MAX_BYTES_PER_SECOND;
 /// A stop and a new wish wait for a step.

@@ -15,6 +15,10 @@ use gofka_core::ids::{NodeId, Offset, PartitionIndex, ProducerId, TopicId, Topic
 use gofka_core::leader_lease::LeaderLease;
 use gofka_core::rate::Rate;
 use gofka_core::time::Now;
+use gofka_node::clock::Clock;
+use gofka_node::log;
+use gofka_node::metrics::Metrics;
+use gofka_node::tasks::{Tasks, blocking};
 use gofka_raft::{MetadataImage, RemovedTopics, TopicImage};
 use gofka_storage::{Claim, DirNumbers, Log, LogDirs, StorageError};
 use tokio::sync::{Mutex, Notify, watch};
@@ -35,10 +39,6 @@ use super::throttle::Throttle;
 use super::tier::RemoteStore;
 use super::unsettled::Unsettled;
 use super::unsynced::Unsynced;
-use crate::clock::Clock;
-use crate::log;
-use crate::metrics::Metrics;
-use crate::tasks::{Tasks, blocking};
 
 /// What the partitions are started with.
 #[derive(Clone, Debug)]

@@ -5,12 +5,12 @@
 use bytes::Bytes;
 use gofka_core::error::ErrorCode;
 use gofka_core::ids::Offset;
+use gofka_node::log;
 use gofka_storage::{AbortedTransaction, Log, ReadError, Records, StorageError};
 use gofka_tiered::Batches;
 use gofka_wire::{FileRange, Part};
 
 use super::replica::Partition;
-use crate::log;
 
 /// Which records a reader may see.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

@@ -15,13 +15,13 @@ use gofka_core::ids::{LeaderEpoch, Offset};
 use gofka_core::replica::{LeaderAndIsr, continues};
 use gofka_core::tiered::{StoredKind, StoredLog};
 use gofka_core::time::{Now, TimestampMs};
+use gofka_node::log;
 use gofka_storage::{AppendError, Log, LogDirs, LogInDirs, StorageError};
 use gofka_tiered::{RemoteLog, Wake};
 
 use super::leadership::Owner;
 use super::replica::Partition;
 use super::tier::{Remote, RemoteStore, Stored};
-use crate::log;
 
 impl Partition {
     pub(super) fn remote(&self) -> Option<Arc<Remote>> {

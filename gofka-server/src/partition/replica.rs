@@ -13,6 +13,8 @@ use gofka_core::config::{Durability, TopicConfig};
 use gofka_core::error::ErrorCode;
 use gofka_core::ids::{LeaderEpoch, NodeId, Offset, PartitionIndex, TopicId, TopicPartition};
 use gofka_core::replica::counts_unsynced;
+use gofka_node::log;
+use gofka_node::metrics::PartitionMetrics;
 use gofka_storage::{DirNumbers, Log, StorageError};
 
 use super::corrupt_records::CorruptRecords;
@@ -24,8 +26,6 @@ use super::replica_reports::UnavailableReplicas;
 use super::tier::Tier;
 use super::unsettled::Unsettled;
 use super::unsynced::Unsynced;
-use crate::log;
-use crate::metrics::PartitionMetrics;
 
 /// The wait after a sync that could not begin, for want of open files.
 const RETRY: Duration = Duration::from_secs(1);

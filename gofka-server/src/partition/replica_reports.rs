@@ -8,11 +8,10 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use gofka_core::ids::{PartitionIndex, TopicId};
+use gofka_node::clock::timer_now;
 use parking_lot::Mutex;
 use tokio::sync::Notify;
 use tokio::time::Instant;
-
-use crate::clock::timer_now;
 
 /// The time between two reports to the controller that the same partition has no room.
 const REPORT_PAUSE: Duration = Duration::from_secs(1);

@@ -12,13 +12,13 @@ use gofka_core::ids::{
 };
 use gofka_core::record::{BatchBuilder, Compression, NewRecord, TimestampType};
 use gofka_core::time::TimestampMs;
+use gofka_node::clock::Clock;
+use gofka_node::metrics::Metrics;
 use gofka_raft::{BrokerImage, ConfigResource, MetadataImage, PartitionImage, TopicImage};
 use gofka_storage::{DirOptions, LogDirs};
 use tempfile::TempDir;
 
 use super::{Partition, PartitionSettings, Partitions, PartitionsOptions};
-use crate::clock::Clock;
-use crate::metrics::Metrics;
 
 pub(crate) const NOW: TimestampMs = TimestampMs(1_700_000_000_000);
 pub(crate) const NODE: NodeId = NodeId(1);

@@ -5,11 +5,11 @@ use gofka_core::error::ErrorCode;
 use gofka_core::ids::{NodeId, Offset};
 use gofka_core::replica::{FollowerFetch, LeaderResponse, Position, diverging};
 use gofka_core::time::MonotonicMs;
+use gofka_node::tasks::blocking;
 use gofka_raft::PartitionImage;
 
 use super::testing::{Fixture, NODE, NOW};
 use super::{Followed, Isolation, ReadRequest};
-use crate::tasks::blocking;
 
 pub(crate) const OTHER: NodeId = NodeId(2);
 pub(crate) const BOTH: [NodeId; 2] = [NODE, OTHER];

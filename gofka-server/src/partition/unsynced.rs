@@ -10,12 +10,12 @@ use std::collections::BTreeMap;
 use std::sync::{Arc, Weak};
 use std::time::Duration;
 
+use gofka_node::clock::timer_now;
 use parking_lot::Mutex;
 use tokio::sync::Notify;
 use tokio::time::Instant;
 
 use super::sync_policy::LOGS_MIN;
-use crate::clock::timer_now;
 
 /// A time that far away never comes.
 const NEVER: Duration = Duration::from_secs(365 * 24 * 3600);

@@ -13,6 +13,11 @@ use gofka_config::ServerConfig;
 use gofka_core::containment::contain;
 use gofka_core::error::ErrorCode;
 use gofka_core::topic_name::SCHEMAS;
+use gofka_node::audit;
+use gofka_node::clock::Clock;
+use gofka_node::log;
+use gofka_node::security::policy;
+use gofka_node::tasks::blocking;
 use gofka_raft::{Controller, MetadataImage};
 use gofka_registry::limits::BODY_BYTES_MAX;
 use gofka_registry::{
@@ -21,12 +26,7 @@ use gofka_registry::{
 use tokio::sync::{Semaphore, oneshot};
 
 use super::messages::{self, Answer, Client, NoReply, Query, Registration, Reply};
-use crate::audit;
-use crate::clock::Clock;
 use crate::coordinator::{Pending, SchemaCoordinator, SchemaLeader};
-use crate::log;
-use crate::security::policy;
-use crate::tasks::blocking;
 
 /// The requests that parse or list schemas at the same time, beside one change.
 const COMPUTING_MAX: usize = 2;

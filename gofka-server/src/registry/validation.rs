@@ -12,13 +12,13 @@ use bytes::Bytes;
 use gofka_core::error::ErrorCode;
 use gofka_core::record::{Batch, BatchRejection, RecordError, RecordWalk, split};
 use gofka_core::time::MonotonicMs;
+use gofka_node::clock::Clock;
 use gofka_schema::framing::{self, SchemaId};
 use parking_lot::Mutex;
 use uuid::Uuid;
 
 use super::messages::{Query, Registration};
 use super::router::Router;
-use crate::clock::Clock;
 
 /// How long a schema is still accepted after it was deleted.
 const REMEMBERED: Duration = Duration::from_secs(10);

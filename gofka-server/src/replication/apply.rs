@@ -5,11 +5,11 @@ use std::sync::Arc;
 
 use bytes::Bytes;
 use gofka_core::replica::LeaderResponse;
+use gofka_node::log;
+use gofka_node::tasks::blocking;
 
 use super::options::ReplicationOptions;
-use crate::log;
 use crate::partition::{Followed, Following, Partition};
-use crate::tasks::blocking;
 
 /// More records than this are appended on a blocking thread.
 pub(super) const INLINE_BYTES_MAX: usize = 1 << 20;

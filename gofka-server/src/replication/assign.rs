@@ -8,6 +8,7 @@ use std::sync::Arc;
 
 use gofka_core::config::{Durability, broker_setting};
 use gofka_core::ids::{NodeId, TopicId};
+use gofka_node::tasks::Tasks;
 use gofka_raft::{ConfigResource, MetadataImage};
 use tokio::sync::watch;
 use tokio_util::sync::CancellationToken;
@@ -17,7 +18,6 @@ use super::assigned::{Assigned, Follower, difference};
 use super::fetcher::Fetcher;
 use super::stream::{self, Handover};
 use crate::partition::TopicEntry;
-use crate::tasks::Tasks;
 
 /// One fetcher. Partitions whose records are synced before more is fetched keep no others waiting.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]

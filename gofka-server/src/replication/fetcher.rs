@@ -15,6 +15,8 @@ use bytes::Bytes;
 use gofka_core::config::Durability;
 use gofka_core::error::ErrorCode;
 use gofka_core::ids::NodeId;
+use gofka_node::clock::timer_now;
+use gofka_node::log;
 use gofka_raft::PeerError;
 use tokio::sync::watch;
 use tokio::time::Instant;
@@ -27,8 +29,6 @@ use super::options::ANSWER_LIMIT;
 use super::session::{Key, Session};
 use super::stream::Handover;
 use super::wire::{self, FetchedPartition};
-use crate::clock::timer_now;
-use crate::log;
 use crate::partition::{Followed, Following, ReplicationLimit};
 
 /// The first pause after something has failed; it doubles up to `replica.fetch.backoff.ms`.

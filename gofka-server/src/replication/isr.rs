@@ -2,10 +2,10 @@
 
 use std::sync::Arc;
 
+use gofka_node::log;
 use gofka_raft::{IsrChange, IsrMember};
 
 use super::ReplicationOptions;
-use crate::log;
 use crate::partition::{Partition, Wanted};
 
 /// Asks until it is stopped.

@@ -10,10 +10,10 @@ use std::time::Duration;
 
 use gofka_core::leader_lease::times::BROKER_STANDSTILL;
 use gofka_core::leader_lease::{LeaderLease, LeaseState};
+use gofka_node::log;
 
 use super::ReplicationOptions;
 use super::stalls::Probe;
-use crate::log;
 
 /// For the latest metadata to come, once a controller is heard again.
 const REFRESH_TIMEOUT: Duration = Duration::from_secs(5);

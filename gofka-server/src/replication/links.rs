@@ -10,10 +10,9 @@ use bytes::Bytes;
 use gofka_core::error::ApiError;
 use gofka_core::ids::{NodeId, Offset};
 use gofka_core::leader_lease::QuorumContact;
+use gofka_node::transport::Duplex;
 use gofka_raft::{IsrChange, PartitionState, PeerError};
 use kafka_protocol::protocol::Encodable;
-
-use crate::transport::Duplex;
 
 /// An answer to come.
 pub type Reply<'a, T, E> = Pin<Box<dyn Future<Output = Result<T, E>> + Send + 'a>>;

@@ -25,14 +25,13 @@ mod wire;
 
 use std::sync::Arc;
 
+use gofka_node::quorum_runtime::QuorumRuntime;
+use gofka_node::tasks::Tasks;
 pub use links::{Links, Reply, call_body};
 pub(crate) use options::COMMIT_NEWS_WAIT;
 pub use options::{ReplicationOptions, ReplicationSettings};
 pub use peer_lag::{Oldest, PeerLag, Reader};
 use tokio_util::sync::CancellationToken;
-
-use crate::quorum_runtime::QuorumRuntime;
-use crate::tasks::Tasks;
 
 /// The running tasks.
 #[derive(Debug)]

@@ -6,10 +6,10 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use gofka_core::ids::{BrokerEpoch, NodeId};
+use gofka_node::clock::Clock;
 use prometheus_client::metrics::counter::Counter;
 
 use super::links::Links;
-use crate::clock::Clock;
 use crate::partition::Partitions;
 
 /// What a response may take beyond the time that it may wait for records.

@@ -12,13 +12,13 @@ use gofka_core::error::ErrorCode;
 use gofka_core::ids::{NodeId, Offset, PartitionIndex, TopicId, TopicPartition};
 use gofka_core::record::skip_unseen;
 use gofka_core::time::TimestampMs;
+use gofka_node::clock::timer_now;
+use gofka_node::log;
 use parking_lot::Mutex;
 use tokio::sync::Notify;
 use tokio::time::Instant;
 
 use super::{ReplicationOptions, wire};
-use crate::clock::timer_now;
-use crate::log;
 
 /// For a leader to answer. A leader that does not answer is not asked again in the same round.
 const ANSWER_LIMIT: Duration = Duration::from_secs(2);

@@ -9,12 +9,12 @@ use std::time::Duration;
 use gofka_core::error::ErrorCode;
 use gofka_core::ids::{NodeId, Offset};
 use gofka_core::record::{Batch, split};
+use gofka_node::log;
+use gofka_node::tasks::blocking;
 use gofka_storage::CorruptRange;
 
 use super::{ReplicationOptions, ReplicationSettings, wire};
-use crate::log;
 use crate::partition::Partition;
-use crate::tasks::blocking;
 
 /// The longest wait for the answer of another replica.
 const ANSWER_LIMIT: Duration = Duration::from_secs(10);

@@ -4,13 +4,12 @@ use std::sync::Arc;
 use std::sync::mpsc::{Receiver, RecvTimeoutError, TryRecvError, sync_channel};
 use std::time::Duration;
 
+use gofka_node::clock::timer_now;
+use gofka_node::log;
 use gofka_raft::MetadataImage;
 use tokio::runtime::Handle;
 use tokio::sync::watch;
 use tokio::time::Instant;
-
-use crate::clock::timer_now;
-use crate::log;
 
 const CHECK_INTERVAL: Duration = Duration::from_millis(500);
 /// A busy runtime runs a new task after a few others, which takes much less time.

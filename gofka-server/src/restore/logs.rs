@@ -14,6 +14,7 @@ use gofka_core::ids::{LeaderEpoch, Offset, PartitionIndex, TopicPartition};
 use gofka_core::record::{Batch, split};
 use gofka_core::tiered::{Extent, StoredKind, StoredLog};
 use gofka_core::time::TimestampMs;
+use gofka_node::tasks::blocking;
 use gofka_raft::decisions::Environment;
 use gofka_raft::{MetadataImage, TopicImage};
 use gofka_storage::{Log, LogDirs};
@@ -22,7 +23,6 @@ use gofka_tiered::tail::Tail;
 use gofka_tiered::{Block, Bucket, RemoteLog, StoreError};
 
 use super::backups::{REPAIR, RETRY_PAUSES};
-use crate::tasks::blocking;
 use crate::tiered::{Snapshot, abort_markers, empty_batch};
 
 /// The partitions that are restored at the same time.

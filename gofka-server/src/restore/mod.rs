@@ -19,6 +19,7 @@ use gofka_config::{Inputs, Role, ServerConfig};
 use gofka_core::config::{ConfigKey, key_of_broker_or_listener};
 use gofka_core::ids::NodeId;
 use gofka_core::secrets::holds_secret;
+use gofka_node::clock::Clock;
 use gofka_raft::Identity;
 use gofka_raft::decisions::{Environment, restored_metadata};
 use gofka_storage::{DirOptions, LogDirs, RestoreTarget};
@@ -30,7 +31,6 @@ use self::logs::Downloader;
 use self::security::Access;
 use self::settings::Settings;
 use crate::assembly::limits;
-use crate::clock::Clock;
 use crate::tiered;
 
 /// The threads that close the logs. They mostly wait for the disk.

@@ -10,12 +10,12 @@ use gofka_config::{SecurityProtocol, ServerConfig};
 use gofka_core::ids::Uuid;
 use gofka_core::security::PlainAccess;
 use gofka_core::time::TimestampMs;
+use gofka_node::security::trust::certificates::PrivateKey;
+use gofka_node::security::trust::keyring::{Credentials, Keyring};
+use gofka_node::security::trust::names;
 use gofka_raft::image::trust::{Encryption, Installed, NodeTrust, Trust, TrustPolicy};
 
 use super::backups::Candidate;
-use crate::security::trust::certificates::PrivateKey;
-use crate::security::trust::keyring::{Credentials, Keyring};
-use crate::security::trust::names;
 
 const NEW_CA: &str = "The new cluster gets a new CA. Passwords stay valid, but TLS clients need \
                       the certificate that gofka cert show --pem prints.";

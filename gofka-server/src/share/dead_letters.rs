@@ -13,6 +13,8 @@ use gofka_core::error::{ApiError, ErrorCode};
 use gofka_core::ids::{NodeId, Offset, TopicPartition};
 use gofka_core::record::RecordWalk;
 use gofka_groups::share::{DECOMPRESSED_BYTES_MAX, DeadLetter, DeadLetterBatch, DeadLetterTopic};
+use gofka_node::log;
+use gofka_node::tasks::blocking;
 use gofka_raft::NewTopic;
 use kafka_protocol::messages::produce_request::{PartitionProduceData, TopicProduceData};
 use kafka_protocol::messages::{ProduceRequest, ProduceResponse};
@@ -21,10 +23,8 @@ use kafka_protocol::protocol::{Decodable, Request, StrBytes};
 use super::read::stored;
 use super::{LedShare, Shares};
 use crate::cluster::auto_creation;
-use crate::log;
 use crate::partition::{AppendOptions, Isolation, Partition, ReadRequest};
 use crate::replication::call_body;
-use crate::tasks::blocking;
 
 /// Letters in one batch.
 const LETTERS_MAX: usize = 2_000;

@@ -12,11 +12,11 @@ use gofka_core::error::ErrorCode;
 use gofka_core::ids::Offset;
 use gofka_core::time::TimestampMs;
 use gofka_groups::share::{Operation, SharePartition, ShareSettings, ShareState, StateEpoch};
+use gofka_node::log;
+use gofka_node::tasks::blocking;
 
 use super::read::isolation;
 use super::{LedShare, Shares, dead_letters};
-use crate::log;
-use crate::tasks::blocking;
 
 /// Before a load is tried again.
 const LOAD_PAUSE: Duration = Duration::from_millis(50);

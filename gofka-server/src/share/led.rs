@@ -10,10 +10,10 @@ use gofka_core::error::{ApiError, ErrorCode};
 use gofka_core::ids::LeaderEpoch;
 use gofka_groups::group::MemberId;
 use gofka_groups::share::{Acknowledgement, ShareKey, SharePartition, WriteNumber};
+use gofka_node::clock::Clock;
 use parking_lot::Mutex;
 use tokio::sync::{Notify, oneshot};
 
-use crate::clock::Clock;
 use crate::partition::{Delayed, Isolation, Partition};
 
 /// One group's reading of a partition that this broker leads.

@@ -24,6 +24,7 @@ use gofka_groups::share::{
     Acknowledgement, Fetching, Operation, Progress, SESSION_OPENS, SessionKey, ShareKey,
     ShareSessions, ShareSettings, ShareState, UNFINISHED_IN_ONE_RECORD,
 };
+use gofka_node::tasks::Tasks;
 use gofka_raft::{ConfigResource, MetadataImage, SHARE_FEATURE};
 pub use led::{LedShare, Receipt};
 use parking_lot::{MappedMutexGuard, Mutex, MutexGuard};
@@ -34,7 +35,6 @@ use tokio_util::sync::CancellationToken;
 use crate::coordinator::{CoordinatorOptions, ShareCoordinator};
 use crate::partition::Partition;
 use crate::replication::Links;
-use crate::tasks::Tasks;
 
 /// Partitions in all sessions of a broker.
 const SESSION_PARTITIONS_MAX: usize = 1_000_000;

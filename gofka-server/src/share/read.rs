@@ -15,13 +15,13 @@ use gofka_core::error::ErrorCode;
 use gofka_core::ids::Offset;
 use gofka_core::record::{BATCH_HEADER_SIZE, BatchHeader, BatchView};
 use gofka_groups::share::{DueTimes, LogBatch, ShareSettings, Wanted};
+use gofka_node::log;
+use gofka_node::tasks::blocking;
+use gofka_node::transport::MemoryPermit;
 use gofka_storage::{AbortedTransaction, Records};
 
 use super::{Delivery, LedShare};
-use crate::log;
 use crate::partition::{Isolation, PartitionRead, ReadRequest};
-use crate::tasks::blocking;
-use crate::transport::MemoryPermit;
 
 /// What is read at a time. Between these, as much as the wanted records took the last time.
 const READ_BYTES_MIN: usize = 32 << 10;

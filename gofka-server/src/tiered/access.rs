@@ -10,6 +10,8 @@ use std::time::Duration;
 
 use gofka_core::config::{BACKUP_SETTINGS, any_broker_key, broker_setting};
 use gofka_core::time::MonotonicMs;
+use gofka_node::log;
+use gofka_node::tasks::blocking;
 use gofka_raft::decisions::has_partitions_to_relieve;
 use gofka_raft::{BACKUP_FEATURE, ConfigResource, MetadataImage, TieringChange};
 use gofka_tiered::probe;
@@ -18,8 +20,6 @@ use gofka_tiered::upload::Runtime;
 use super::connection::{Settings, location_in, url_of};
 use super::ownership::{self, Denied};
 use super::shared::Shared;
-use crate::log;
-use crate::tasks::blocking;
 
 /// How often files with credentials are read, and a store that has failed is tried.
 const CHECK_INTERVAL: Duration = Duration::from_secs(5);

@@ -6,6 +6,7 @@ use std::sync::Arc;
 use gofka_config::{Address, ServerConfig};
 use gofka_core::config::broker_setting;
 use gofka_core::user_messages::plain;
+use gofka_node::clock::Clock;
 use gofka_tiered::store::{Client, StoreSettings};
 use gofka_tiered::{Bucket, Reader};
 use rustls::crypto::aws_lc_rs;
@@ -14,7 +15,6 @@ use rustls::pki_types::pem::PemObject;
 use rustls::{ClientConfig, RootCertStore};
 
 use super::connection::Connection;
-use crate::clock::Clock;
 use crate::partition::RemoteStore;
 
 /// Idle connections that are kept for later requests.

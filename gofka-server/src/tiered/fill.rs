@@ -9,15 +9,15 @@ use std::sync::Arc;
 use futures_util::{StreamExt, stream};
 use gofka_core::ids::{LeaderEpoch, Offset, PartitionIndex, ProducerId, TopicName, TopicPartition};
 use gofka_core::record::{Batch, split};
+use gofka_node::log;
+use gofka_node::tasks::blocking;
 use gofka_raft::{MetadataImage, TieringChange};
 use gofka_tiered::layout::PartitionId;
 
 use super::commits;
 use super::shared::Shared;
 use super::snapshot::{Snapshot, abort_markers, empty_batch};
-use crate::log;
 use crate::partition::Partition;
-use crate::tasks::blocking;
 
 /// The partitions that one broker fills at the same time.
 const FILLS_MAX: usize = 4;

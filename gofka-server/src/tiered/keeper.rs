@@ -10,6 +10,7 @@ use std::time::Duration;
 use gofka_core::config::{broker_setting, topic_setting};
 use gofka_core::ids::TopicName;
 use gofka_core::topic_name;
+use gofka_node::log;
 use gofka_raft::{AlterOp, ConfigAlteration, ConfigResource, MetadataImage};
 
 use super::access;
@@ -17,7 +18,6 @@ use super::backup;
 use super::ownership::{self, Claim, DirectoryStatus};
 use super::shared::Shared;
 use super::state::{Keeping, Latest};
-use crate::log;
 
 /// The keeper looks for changes at least this many times in a backup interval.
 pub(super) const BACKUP_INTERVAL_PARTS: u32 = 4;

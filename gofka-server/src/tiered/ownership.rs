@@ -9,6 +9,7 @@ use std::sync::atomic::Ordering::Relaxed;
 use std::time::Duration;
 
 use gofka_core::ids::{Offset, Uuid};
+use gofka_node::log;
 use gofka_raft::{MetadataImage, TieringChange};
 use gofka_tiered::owner::Owner;
 use gofka_tiered::store::{Condition, Version};
@@ -16,7 +17,6 @@ use gofka_tiered::{Bucket, StoreError};
 
 use super::shared::Shared;
 use super::state::Ownership;
-use crate::log;
 
 /// How long a look at the `owner` object is valid.
 const VALID_FOR: Duration = Duration::from_secs(10);

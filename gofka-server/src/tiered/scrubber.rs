@@ -15,6 +15,7 @@ use gofka_core::config::broker_setting;
 use gofka_core::ids::Offset;
 use gofka_core::tiered::{Extent, StoredKind, StoredLog};
 use gofka_core::time::MonotonicMs;
+use gofka_node::log;
 use gofka_raft::MetadataImage;
 use gofka_tiered::backup::Backup;
 use gofka_tiered::history::unless_damaged;
@@ -28,7 +29,6 @@ use gofka_tiered::{Bucket, Quota, StoreError};
 use super::ownership;
 use super::shared::Shared;
 use super::state::Scrubbed;
-use crate::log;
 use crate::partition::Partition;
 
 /// What a request counts as against `remote.storage.scrub.max.bytes.per.second`, at least.

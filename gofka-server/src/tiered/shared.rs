@@ -13,6 +13,8 @@ use gofka_core::config::{ConfigLayers, Setting, broker_setting};
 use gofka_core::error::ApiError;
 use gofka_core::ids::{TopicName, Uuid};
 use gofka_core::time::MonotonicMs;
+use gofka_node::clock::Clock;
+use gofka_node::tasks::{Tasks, blocking};
 use gofka_raft::decisions::Environment;
 use gofka_raft::{Controller, TieringChange};
 use gofka_tiered::layout::PartitionId;
@@ -25,11 +27,9 @@ use tokio_util::sync::CancellationToken;
 
 use super::connection::Connection;
 use super::state::{Jobs, Keeping, Latest, OpenCut, Ownership, Progress, Scrubbed};
-use crate::clock::Clock;
 use crate::coordinator::TransactionCoordinator;
 use crate::partition::{Partitions, RemoteStore};
 use crate::replication::Links;
-use crate::tasks::{Tasks, blocking};
 
 const OBJECT_BYTES_MAX: u64 = 64 << 20;
 /// The partitions that may use the store at the same time.
@@ -312,7 +312,7 @@ fn identity_of(dir: &Path) -> u32 {
         let created = metadata.created().ok().and_then(|time| time.duration_since(UNIX_EPOCH).ok());
         created.map(|time| time.as_nanos()).filter(|it| *it > 0).unwrap_or(metadata.ino().into())
     });
-    let location = crate::platform::location_of(metadata.as_ref());
+    let location = gofka_node::platform::location_of(metadata.as_ref());
     let hash = Sha256::new().chain_update(stamp.to_be_bytes()).chain_update(location).finalize();
     u32::from_be_bytes([hash[0], hash[1], hash[2], hash[3]])
 }

@@ -8,6 +8,7 @@ use gofka_core::ids::{LeaderEpoch, Offset, ProducerEpoch, ProducerIdAndEpoch};
 use gofka_core::record::{Batch, BatchBuilder, Compression, EndTransactionMarker, TimestampType};
 use gofka_core::tiered::StoredKind;
 use gofka_core::time::TimestampMs;
+use gofka_node::tasks::blocking;
 use gofka_raft::MetadataImage;
 use gofka_storage::{Log, ProducerStatus};
 use gofka_tiered::backup::Backup;
@@ -15,8 +16,6 @@ use gofka_tiered::layout::PartitionId;
 use gofka_tiered::tail::restored_end;
 use gofka_tiered::verify::Verifier;
 use gofka_tiered::{Block, Bucket, RemoteLog, StoreError};
-
-use crate::tasks::blocking;
 
 /// A backup that was read or written.
 #[derive(Clone, Debug)]

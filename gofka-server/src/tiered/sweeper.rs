@@ -10,6 +10,7 @@ use std::sync::Arc;
 use gofka_core::config::broker_setting;
 use gofka_core::ids::Offset;
 use gofka_core::time::{MonotonicMs, TimestampMs};
+use gofka_node::log;
 use gofka_raft::MetadataImage;
 use gofka_tiered::backup::Cut;
 use gofka_tiered::history::{self, Kept, Oldest};
@@ -20,7 +21,6 @@ use gofka_tiered::{StoreError, layout};
 use super::ownership::{self, DirectoryStatus};
 use super::shared::Shared;
 use super::snapshot::image_of;
-use crate::log;
 
 /// After a sweep has deleted something, it is repeated until this many in a row find nothing. A
 /// store may have omitted objects from a listing, or ignored a deletion.

@@ -11,6 +11,8 @@ use futures_util::future::join_all;
 use gofka_core::error::ErrorCode;
 use gofka_core::ids::Offset;
 use gofka_core::tiered::StoredKind;
+use gofka_node::log;
+use gofka_node::tasks::blocking;
 use gofka_raft::TieringChange;
 use gofka_storage::StorageError;
 use gofka_tiered::RemoteLog;
@@ -21,9 +23,7 @@ use gofka_tiered::upload::{UploadError, Uploader};
 use super::planning::{PlanError, Seen, look, plan, track};
 use super::shared::Shared;
 use super::{commits, ownership, scrubber};
-use crate::log;
 use crate::partition::Partition;
-use crate::tasks::blocking;
 
 /// A record waits for its upload at most this part of the backup interval. The rest is left for the
 /// upload and for the backup of the metadata.

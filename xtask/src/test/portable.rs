@@ -24,7 +24,7 @@ pub(super) const TESTS: &[&str] = &[
     "gofka_raft decisions::topics_tests::",
     "gofka_server broker::",
     "gofka_server net::",
-    "gofka_server platform::",
+    "gofka_node platform::",
     "gofka_storage ",
     "protocol ",
     "security first_user::",

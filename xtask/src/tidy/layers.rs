@@ -52,10 +52,15 @@ const LAYERS: &[(&str, &[&str], &[&str])] = &[
         ABOVE_THE_BROKER,
     ),
     (
+        "gofka-node",
+        &["auth", "config", "core", "raft", "registry", "storage", "tls", "wire"],
+        ABOVE_THE_BROKER,
+    ),
+    (
         "gofka-server",
         &[
             "auth", "balance", "cli", "client", "config", "console", "core", "faults", "groups",
-            "mirror", "raft", "registry", "schema", "storage", "tiered", "tls", "wire",
+            "mirror", "node", "raft", "registry", "schema", "storage", "tiered", "tls", "wire",
         ],
         &["openraft", "rdkafka", "openssl"],
     ),

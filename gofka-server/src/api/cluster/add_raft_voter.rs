@@ -13,13 +13,13 @@
 use gofka_auth::authorizer::Operation;
 use gofka_core::error::{ApiError, ErrorCode};
 use gofka_core::ids::{NodeId, Uuid};
+use gofka_node::wire::error_parts;
 use gofka_raft::VoterChange;
 use gofka_wire::messages::add_raft_voter::{AddRaftVoterRequest, AddRaftVoterResponse};
 use kafka_protocol::protocol::StrBytes;
 
 use crate::api::common::permission;
 use crate::api::{Api, Outcome, RequestContext, States};
-use crate::wire::error_parts;
 
 /// This API's entry in the API table.
 pub const API: Api =

@@ -12,6 +12,7 @@ use std::collections::BTreeMap;
 
 use gofka_core::error::ErrorCode;
 use gofka_core::ids::NodeId;
+use gofka_node::telemetry::is_subscribed;
 use gofka_raft::{FeatureRange, OWN_FEATURES};
 use gofka_wire::ApiKey;
 use gofka_wire::messages::api_versions::{
@@ -21,7 +22,6 @@ use kafka_protocol::protocol::StrBytes;
 
 use crate::api::{Api, Outcome, Reply, RequestContext, TABLE};
 use crate::assembly::SUPPORTED_FEATURES;
-use crate::telemetry::is_subscribed;
 
 /// This API's entry in the API table.
 pub const API: Api = Api::new::<ApiVersionsRequest>(0, 5);

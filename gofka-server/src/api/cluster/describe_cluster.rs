@@ -19,6 +19,8 @@ use gofka_core::tagged_fields::{
     FAULTS_ADDRESS, HISTORY, REGISTRY_ADDRESS, SLOW_REQUESTS, WAITING_PARTITIONS,
 };
 use gofka_mirror::api::MIRROR;
+use gofka_node::tasks::blocking;
+use gofka_node::wire::{broker_id, error_parts};
 use gofka_wire::storage::STORAGE;
 use kafka_protocol::messages::describe_cluster_response::DescribeClusterBroker;
 use kafka_protocol::messages::{DescribeClusterRequest, DescribeClusterResponse};
@@ -28,8 +30,6 @@ use super::{mirrors, storage};
 use crate::api::common::addresses::AdvertisedAddresses;
 use crate::api::common::{operations, permission};
 use crate::api::{Api, Outcome, RequestContext, States};
-use crate::tasks::blocking;
-use crate::wire::{broker_id, error_parts};
 
 /// This API's entry in the API table.
 pub const API: Api = Api::new::<DescribeClusterRequest>(0, 2).sees(States::ROLES);

@@ -17,6 +17,8 @@ use gofka_auth::authorizer::Operation;
 use gofka_core::error::ErrorCode;
 use gofka_core::ids::{TopicName, TopicPartition};
 use gofka_core::tagged_fields::NodeFacts;
+use gofka_node::platform;
+use gofka_node::tasks::blocking;
 use gofka_storage::DirDescription;
 use gofka_wire::messages::describe_log_dirs::{
     DescribableLogDirTopic, DescribeLogDirsPartition, DescribeLogDirsRequest,
@@ -26,8 +28,6 @@ use kafka_protocol::protocol::StrBytes;
 use rustix::process::{Resource, getrlimit};
 
 use crate::api::{Api, Outcome, RequestContext};
-use crate::platform;
-use crate::tasks::blocking;
 
 /// This API's entry in the API table.
 pub const API: Api = Api::new::<DescribeLogDirsRequest>(1, 5);

@@ -16,6 +16,7 @@ use gofka_core::error::{ApiError, ErrorCode};
 use gofka_core::tagged_fields::VERSIONS;
 use gofka_core::time::TimestampMs;
 use gofka_core::topic_name::CLUSTER_METADATA;
+use gofka_node::wire::{broker_id, error_parts};
 use gofka_raft::{MemberView, MetadataImage, QuorumView};
 use kafka_protocol::messages::describe_quorum_response::{
     Listener, Node, PartitionData, ReplicaState, TopicData,
@@ -25,7 +26,6 @@ use kafka_protocol::protocol::StrBytes;
 
 use crate::api::common::permission;
 use crate::api::{Api, Outcome, RequestContext, States};
-use crate::wire::{broker_id, error_parts};
 
 /// This API's entry in the API table.
 pub const API: Api = Api::new::<DescribeQuorumRequest>(0, 2).sees(States::ROLES);

@@ -11,12 +11,12 @@ use base64::Engine;
 use base64::prelude::BASE64_URL_SAFE_NO_PAD;
 use gofka_core::ids::Uuid;
 use gofka_core::record::Compression;
+use gofka_node::telemetry::Client;
 use kafka_protocol::messages::{
     GetTelemetrySubscriptionsRequest, GetTelemetrySubscriptionsResponse,
 };
 
 use crate::api::{Api, Outcome, RequestContext};
-use crate::telemetry::Client;
 
 /// This API's entry in the API table.
 pub const API: Api = Api::new::<GetTelemetrySubscriptionsRequest>(0, 0);

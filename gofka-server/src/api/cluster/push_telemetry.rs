@@ -7,11 +7,11 @@
 //! ACLs: none.
 
 use gofka_core::error::ErrorCode;
+use gofka_node::telemetry::Push;
 use kafka_protocol::messages::{PushTelemetryRequest, PushTelemetryResponse};
 
 use super::get_telemetry_subscriptions::client;
 use crate::api::{Api, Outcome, RequestContext};
-use crate::telemetry::Push;
 
 /// This API's entry in the API table.
 pub const API: Api = Api::new::<PushTelemetryRequest>(0, 0);

@@ -4,11 +4,11 @@
 //!
 //! ACLs: Alter on the cluster.
 
+use gofka_node::wire::error_parts;
 use kafka_protocol::messages::{RemoveRaftVoterRequest, RemoveRaftVoterResponse};
 
 use super::add_raft_voter::{change, change_voter};
 use crate::api::{Api, Outcome, RequestContext, States};
-use crate::wire::error_parts;
 
 /// This API's entry in the API table.
 pub const API: Api =

@@ -7,11 +7,11 @@
 
 use gofka_auth::authorizer::Operation;
 use gofka_core::ids::NodeId;
+use gofka_node::wire::error_parts;
 use kafka_protocol::messages::{UnregisterBrokerRequest, UnregisterBrokerResponse};
 
 use crate::api::common::permission;
 use crate::api::{Api, Outcome, RequestContext, States};
-use crate::wire::error_parts;
 
 /// This API's entry in the API table.
 pub const API: Api =

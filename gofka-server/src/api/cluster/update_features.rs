@@ -15,6 +15,7 @@ use std::collections::BTreeMap;
 
 use gofka_auth::authorizer::Operation;
 use gofka_core::error::{ApiError, ErrorCode};
+use gofka_node::wire::error_parts;
 use gofka_raft::FeatureUpdate;
 use kafka_protocol::messages::update_features_request::FeatureUpdateKey;
 use kafka_protocol::messages::update_features_response::UpdatableFeatureResult;
@@ -23,7 +24,6 @@ use kafka_protocol::messages::{UpdateFeaturesRequest, UpdateFeaturesResponse};
 use crate::api::common::group_census::any_of_type;
 use crate::api::common::{audit_events, permission};
 use crate::api::{Api, Outcome, RequestContext, States};
-use crate::wire::error_parts;
 
 /// This API's entry in the API table.
 pub const API: Api =

@@ -13,13 +13,13 @@ use gofka_core::ids::{TopicId, TopicName};
 use gofka_core::secrets::holds_secret;
 use gofka_core::security::SecurityRequest;
 use gofka_core::time::TimestampMs;
+use gofka_node::audit::{self, TARGET};
+use gofka_node::log;
 use gofka_raft::{
     AlterOp, ConfigAlteration, CreatedTopic, FeatureUpdate, QuotaAlteration, ResourceKind,
 };
 
 use crate::api::RequestContext;
-use crate::audit::{self, TARGET};
-use crate::log;
 
 /// The most characters that one line uses to describe changes: a value may be 32 KiB.
 const CHANGES_SHOWN_MAX: usize = 1_000;

@@ -9,10 +9,10 @@ use gofka_auth::authorizer::{CLUSTER_NAME, Operation, ResourceType, WILDCARD};
 use gofka_core::error::ErrorCode;
 use gofka_core::ids::NodeId;
 use gofka_core::security::TLS_LISTENER;
+use gofka_node::audit::{self, Denied};
+use gofka_node::security::policy;
 
 use crate::api::{ListenerKind, RequestContext};
-use crate::audit::{self, Denied};
-use crate::security::policy;
 
 impl RequestContext {
     /// Whether the client may perform `operation` on this resource.
@@ -140,13 +140,13 @@ mod tests {
     use gofka_auth::authorizer::{Acl, PatternType, Permission};
     use gofka_auth::principal::Principal;
     use gofka_config::{Inputs, Role, ServerConfig};
+    use gofka_node::transport::MemoryBudget;
     use gofka_wire::ApiKey;
 
     use super::*;
     use crate::api::common::operations;
     use crate::api::{ConnectionInfo, ListenerInfo};
     use crate::assembly::Broker;
-    use crate::transport::MemoryBudget;
 
     async fn start(dir: &Path, settings: &[(&str, &str)]) -> Arc<Broker> {
         let log_dir = dir.display().to_string();

@@ -9,15 +9,15 @@ use std::sync::{Arc, OnceLock};
 
 use gofka_auth::principal::Principal;
 use gofka_core::time::Now;
+use gofka_node::audit;
+use gofka_node::transport::MemoryBudget;
 use gofka_wire::ApiKey;
 use gofka_wire::messages::Body;
 use kafka_protocol::protocol::{Encodable, HeaderVersion};
 
 use crate::api::{AllowedTopics, Cost, Mute, Outcome, Reply, UnacknowledgedWrites, WorkTime};
 use crate::assembly::Broker;
-use crate::audit;
 use crate::share::SessionOwner;
-use crate::transport::MemoryBudget;
 
 /// Who may connect to a listener, and so which APIs it serves.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

@@ -12,6 +12,7 @@ use gofka_core::error::{ApiError, ErrorCode};
 use gofka_core::ids::{LeaderEpoch, Offset, PartitionIndex, TopicId, TopicName};
 use gofka_groups::group::command::{ByTopic, OffsetToCommit};
 use gofka_groups::group::{Assignment, Command, GroupId, InstanceId, MemberId, Reply};
+use gofka_node::log;
 use gofka_raft::MetadataImage;
 use kafka_protocol::messages;
 use kafka_protocol::protocol::StrBytes;
@@ -19,7 +20,6 @@ use kafka_protocol::protocol::StrBytes;
 use super::budget::{ResponseLimit, TOO_MUCH};
 use crate::api::RequestContext;
 use crate::coordinator::PendingGroupReply;
-use crate::log;
 
 /// A string for a response.
 pub(crate) fn text(value: &str) -> StrBytes {

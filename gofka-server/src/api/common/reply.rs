@@ -8,13 +8,12 @@ use std::pin::Pin;
 use bytes::{BufMut, BytesMut};
 use gofka_core::error::ErrorCode;
 use gofka_core::trace::Stage;
+use gofka_node::log;
+use gofka_node::trace::Waits;
+use gofka_node::transport::MemoryPermit;
 use gofka_wire::messages::answer_buffer;
 use gofka_wire::{ApiKey, Part};
 use kafka_protocol::protocol::{Encodable, HeaderVersion};
-
-use crate::log;
-use crate::trace::Waits;
-use crate::transport::MemoryPermit;
 
 /// A boxed future that may be polled on any thread.
 pub type BoxFuture<'a, T> = Pin<Box<dyn Future<Output = T> + Send + 'a>>;

@@ -13,11 +13,11 @@ use std::time::Duration;
 
 use gofka_core::quota::{Client, QuotaKey};
 use gofka_core::time::MonotonicMs;
+use gofka_node::clock::{Clock, Stopwatch};
 use gofka_wire::ApiKey;
 use parking_lot::Mutex;
 
 use crate::api::{BoxFuture, Outcome, Reply, RequestContext, UndecodableBody};
-use crate::clock::{Clock, Stopwatch};
 
 /// How often a throttled connection checks whether any client quotas are still set. Throttling may
 /// last for days.

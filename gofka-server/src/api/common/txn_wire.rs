@@ -8,10 +8,10 @@ use gofka_core::ids::{
     PartitionIndex, ProducerEpoch, ProducerId, ProducerIdAndEpoch, TopicPartition, TransactionalId,
 };
 use gofka_core::txn::{Command, Reply};
+use gofka_node::log;
 use kafka_protocol::messages;
 
 use crate::api::RequestContext;
-use crate::log;
 
 pub(crate) fn transactional_id(id: &messages::TransactionalId) -> TransactionalId {
     TransactionalId::new(id.as_str())

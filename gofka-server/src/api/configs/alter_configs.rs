@@ -5,6 +5,7 @@
 //!
 //! ACLs: AlterConfigs on the topic or group; for all others, on the cluster.
 
+use gofka_node::wire::resource_kind;
 use gofka_raft::{ConfigAlteration, ConfigResource};
 use kafka_protocol::messages::alter_configs_request::AlterConfigsResource;
 use kafka_protocol::messages::alter_configs_response::AlterConfigsResourceResponse;
@@ -12,7 +13,6 @@ use kafka_protocol::messages::{AlterConfigsRequest, AlterConfigsResponse};
 
 use super::config_changes::{self, Change};
 use crate::api::{Api, Outcome, RequestContext};
-use crate::wire::resource_kind;
 
 /// The row of the API table.
 pub const API: Api = Api::new::<AlterConfigsRequest>(0, 2);

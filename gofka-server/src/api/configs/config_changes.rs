@@ -6,14 +6,14 @@
 use gofka_auth::authorizer::Operation;
 use gofka_core::config::CordonedDirs;
 use gofka_core::error::{ApiError, ErrorCode};
+use gofka_node::logging::{Logging, ROOT};
+use gofka_node::wire::error_parts;
 use gofka_raft::{AlterOp, ConfigAlteration, ConfigResource, ResourceKind};
 use kafka_protocol::protocol::StrBytes;
 
 use crate::api::RequestContext;
 use crate::api::common::topics::apply_latest;
 use crate::api::common::{audit_events, duplicates, permission};
-use crate::logging::{Logging, ROOT};
-use crate::wire::error_parts;
 
 /// One resource of a request, in a form common to both APIs.
 pub(crate) struct Change {

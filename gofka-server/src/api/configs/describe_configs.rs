@@ -13,6 +13,7 @@ mod entry;
 
 use std::collections::HashSet;
 
+use entry::Entries;
 use gofka_auth::authorizer::Operation;
 use gofka_core::config::{
     CLIENT_METRICS_CONFIGS, ConfigLayers, ConfigSource, GROUP_CONFIGS, StaticConfig, TOPIC_CONFIGS,
@@ -20,6 +21,7 @@ use gofka_core::config::{
 };
 use gofka_core::error::{ApiError, ErrorCode};
 use gofka_core::topic_name;
+use gofka_node::wire::{error_parts, resource_kind};
 use gofka_raft::{ConfigResource, Endpoint, MetadataImage, ResourceKind};
 use kafka_protocol::messages::describe_configs_request::DescribeConfigsResource;
 use kafka_protocol::messages::describe_configs_response::{
@@ -31,8 +33,6 @@ use kafka_protocol::protocol::StrBytes;
 use crate::api::common::budget::{ResponseLimit, TOO_MUCH};
 use crate::api::common::{addresses, permission};
 use crate::api::{Api, Outcome, RequestContext};
-use crate::wire::{error_parts, resource_kind};
-use entry::Entries;
 
 /// The row of the API table.
 pub const API: Api = Api::new::<DescribeConfigsRequest>(1, 4);

@@ -6,6 +6,7 @@
 //! ACLs: AlterConfigs on the topic or group; for all others, on the cluster.
 
 use gofka_core::error::{ApiError, ErrorCode};
+use gofka_node::wire::resource_kind;
 use gofka_raft::{AlterOp, ConfigAlteration, ConfigResource, ResourceKind};
 use kafka_protocol::messages::incremental_alter_configs_request::{
     AlterConfigsResource, AlterableConfig,
@@ -15,7 +16,6 @@ use kafka_protocol::messages::{IncrementalAlterConfigsRequest, IncrementalAlterC
 
 use super::config_changes::{self, Change};
 use crate::api::{Api, Outcome, RequestContext};
-use crate::wire::resource_kind;
 
 /// The row of the API table.
 pub const API: Api = Api::new::<IncrementalAlterConfigsRequest>(0, 1);

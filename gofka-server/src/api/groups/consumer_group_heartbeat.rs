@@ -152,7 +152,7 @@ async fn matched(
     pattern: &Arc<str>,
 ) -> Result<Matched, ApiError> {
     let all = view.matches(pattern).await.map_err(|why| {
-        let shown = crate::audit::shown(pattern);
+        let shown = gofka_node::audit::shown(pattern);
         let text =
             format!("SubscribedTopicRegex `{shown}` is not a valid regular expression: {why}.");
         ApiError::new(ErrorCode::InvalidRegularExpression, text)

@@ -16,6 +16,7 @@ use gofka_core::ids::Uuid;
 use gofka_groups::group::command::{Join, Protocol};
 use gofka_groups::group::reply::{JoinReply, JoinedMember};
 use gofka_groups::group::{Command, Reply as GroupReply};
+use gofka_node::trace::Waits;
 use kafka_protocol::messages::join_group_response::JoinGroupResponseMember;
 use kafka_protocol::messages::{JoinGroupRequest, JoinGroupResponse};
 use kafka_protocol::protocol::StrBytes;
@@ -24,7 +25,6 @@ use crate::api::common::group_wire::{
     client_host, group_id, instance_id, member_id, shared, text, unavailable,
 };
 use crate::api::{Api, Outcome, RequestContext, States};
-use crate::trace::Waits;
 
 /// This API's entry in the API table.
 pub const API: Api = Api::new::<JoinGroupRequest>(0, 9).changes(States::GENERATIONS);

@@ -19,6 +19,9 @@ use gofka_auth::authorizer::{Operation, ResourceType};
 use gofka_core::error::ErrorCode;
 use gofka_core::ids::{LeaderEpoch, Offset, PartitionIndex};
 use gofka_core::topic_name::is_internal;
+use gofka_node::clock::timer_now;
+use gofka_node::log;
+use gofka_node::tasks::blocking;
 use gofka_raft::TieringChange;
 use kafka_protocol::messages::delete_records_request::DeleteRecordsTopic;
 use kafka_protocol::messages::delete_records_response::{
@@ -28,10 +31,7 @@ use kafka_protocol::messages::{DeleteRecordsRequest, DeleteRecordsResponse};
 use tokio::time::timeout_at;
 
 use crate::api::{Api, Outcome, RequestContext, States};
-use crate::clock::timer_now;
-use crate::log;
 use crate::partition::{Partition, PartitionMap, Partitions};
-use crate::tasks::blocking;
 
 /// The row of the API table.
 pub const API: Api = Api::new::<DeleteRecordsRequest>(0, 2)

@@ -8,13 +8,13 @@
 
 use gofka_auth::authorizer::{Acl, Operation};
 use gofka_core::error::{ApiError, ErrorCode};
+use gofka_node::wire::error_parts;
 use kafka_protocol::messages::create_acls_response::AclCreationResult;
 use kafka_protocol::messages::{CreateAclsRequest, CreateAclsResponse};
 
 use super::acl_wire;
 use crate::api::common::audit_events;
 use crate::api::{Api, Outcome, RequestContext};
-use crate::wire::error_parts;
 
 /// This API's entry in the API table.
 pub const API: Api = Api::new::<CreateAclsRequest>(1, 3);

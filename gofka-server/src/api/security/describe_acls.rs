@@ -9,6 +9,7 @@ use std::collections::BTreeMap;
 
 use gofka_auth::authorizer::{Acl, AclFilter, Acls, Operation};
 use gofka_core::error::{ApiError, ErrorCode};
+use gofka_node::wire::error_parts;
 use kafka_protocol::messages::delete_acls_request::DeleteAclsFilter;
 use kafka_protocol::messages::describe_acls_response::{AclDescription, DescribeAclsResource};
 use kafka_protocol::messages::{DescribeAclsRequest, DescribeAclsResponse};
@@ -17,7 +18,6 @@ use super::acl_wire;
 use crate::api::common::budget::{ResponseLimit, TOO_MUCH};
 use crate::api::common::group_wire::text;
 use crate::api::{Api, Outcome, RequestContext};
-use crate::wire::error_parts;
 
 /// This API's entry in the API table.
 pub const API: Api = Api::new::<DescribeAclsRequest>(1, 3);

@@ -13,6 +13,7 @@ use std::collections::{BTreeMap, HashSet};
 use gofka_auth::authorizer::Operation;
 use gofka_core::error::{ApiError, ErrorCode};
 use gofka_core::quota::{CLIENT_ID, IP, QuotaEntity, QuotaKey, Quotas, USER};
+use gofka_node::wire::error_parts;
 use kafka_protocol::messages::describe_client_quotas_request::ComponentData;
 use kafka_protocol::messages::describe_client_quotas_response::{EntityData, EntryData, ValueData};
 use kafka_protocol::messages::{DescribeClientQuotasRequest, DescribeClientQuotasResponse};
@@ -21,7 +22,6 @@ use kafka_protocol::protocol::StrBytes;
 use crate::api::common::budget::{ResponseLimit, TOO_MUCH};
 use crate::api::common::permission;
 use crate::api::{Api, Outcome, RequestContext};
-use crate::wire::error_parts;
 
 /// This API's entry in the API table.
 pub const API: Api = Api::new::<DescribeClientQuotasRequest>(0, 1);

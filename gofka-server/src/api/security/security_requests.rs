@@ -16,6 +16,9 @@ use gofka_core::security::{
     CaStatus, CertificateStatus, PlainAccess, SecurityRequest, SecurityStatus, TLS_LISTENER,
 };
 use gofka_core::time::TimestampMs;
+use gofka_node::security::policy::{of_cluster, of_node};
+use gofka_node::security::trust::certificates::fingerprint;
+use gofka_node::security::trust::token::Token;
 use gofka_raft::image::trust::{CertificateAuthority, Installed};
 use gofka_raft::{BrokerImage, Endpoint, MetadataImage, TrustChange};
 
@@ -23,9 +26,6 @@ use crate::api::common::{audit_events, permission};
 use crate::api::{ListenerKind, RequestContext};
 use crate::assembly::Broker;
 use crate::assembly::endpoint_names::is_of_tls_listener;
-use crate::security::policy::{of_cluster, of_node};
-use crate::security::trust::certificates::fingerprint;
-use crate::security::trust::token::Token;
 
 /// A join token is valid for at most thirty days.
 const TOKEN_LIFE_MAX_MS: i64 = 30 * 24 * 60 * 60 * 1000;

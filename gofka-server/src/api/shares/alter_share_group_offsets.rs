@@ -10,6 +10,7 @@ use gofka_auth::authorizer::{Operation, ResourceType};
 use gofka_core::error::{ApiError, ErrorCode};
 use gofka_core::ids::Offset;
 use gofka_groups::group::{ShareCommand, ShareReply};
+use gofka_node::wire::error_parts;
 use kafka_protocol::messages::{AlterShareGroupOffsetsRequest, AlterShareGroupOffsetsResponse};
 
 use super::share_state_wire::pushed;
@@ -17,7 +18,6 @@ use super::share_wire::{self, partition_id, unexpected};
 use crate::api::common::permission;
 use crate::api::{Api, Outcome, RequestContext};
 use crate::coordinator::PendingGroupReply;
-use crate::wire::error_parts;
 
 /// This API's entry in the API table.
 pub const API: Api = Api::new::<AlterShareGroupOffsetsRequest>(0, 0);

@@ -11,13 +11,13 @@ use gofka_auth::authorizer::{Operation, ResourceType};
 use gofka_core::error::{ApiError, ErrorCode};
 use gofka_core::ids::TopicId;
 use gofka_groups::group::{ShareCommand, ShareReply};
+use gofka_node::wire::error_parts;
 use kafka_protocol::messages::{DeleteShareGroupOffsetsRequest, DeleteShareGroupOffsetsResponse};
 
 use super::share_state_wire::pushed;
 use super::share_wire::{self, unexpected};
 use crate::api::common::permission;
 use crate::api::{Api, Outcome, RequestContext};
-use crate::wire::error_parts;
 
 /// This API's entry in the API table.
 pub const API: Api = Api::new::<DeleteShareGroupOffsetsRequest>(0, 0);

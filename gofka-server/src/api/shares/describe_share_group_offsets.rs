@@ -20,6 +20,7 @@ use gofka_core::share_job::{JOBS_MAX, ShareJob, keep_first};
 use gofka_core::tagged_fields::ShareCounts;
 use gofka_groups::group::{ShareCommand, ShareReply};
 use gofka_groups::share::{self, Progress, ShareKey, ShareState};
+use gofka_node::wire::error_parts;
 use gofka_wire::messages::Raw;
 use gofka_wire::messages::describe_share_group_offsets::{
     DescribeShareGroupOffsetsRequest, DescribeShareGroupOffsetsResponse, Group, Partition,
@@ -31,7 +32,6 @@ use crate::api::common::budget::{ResponseLimit, TOO_MUCH};
 use crate::api::common::group_wire::{group_id, wire_topic};
 use crate::api::common::permission;
 use crate::api::{Api, Outcome, RequestContext};
-use crate::wire::error_parts;
 
 /// This API's entry in the API table.
 pub const API: Api = Api::new::<DescribeShareGroupOffsetsRequest>(0, 1);

@@ -19,6 +19,9 @@ use gofka_groups::group::TopicIdPartition;
 use gofka_groups::share::{
     Fetching, Opening, SESSION_CLOSES, SESSION_OPENS, SessionKey, ShareKey, Wanted,
 };
+use gofka_node::clock::timer_now;
+use gofka_node::trace::Waits;
+use gofka_node::wire::error_parts;
 use gofka_wire::messages::Records;
 use gofka_wire::messages::share_fetch::{
     AcquiredRecords, PartitionData, ShareFetchRequest, ShareFetchResponse,
@@ -27,11 +30,8 @@ use gofka_wire::messages::share_fetch::{
 
 use super::share_wire::{self, Leaders, Receipts, partition_id};
 use crate::api::{Api, Outcome, Reply, RequestContext};
-use crate::clock::timer_now;
 use crate::partition::{Delayed, DelayedGuard};
 use crate::share::{Delivery, LedShare, ShareFetchBudget};
-use crate::trace::Waits;
-use crate::wire::error_parts;
 
 /// This API's entry in the API table.
 pub const API: Api = Api::new::<ShareFetchRequest>(1, 2).refuses_with(refusal);

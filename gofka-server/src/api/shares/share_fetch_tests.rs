@@ -12,6 +12,7 @@ use gofka_core::record::{
 };
 use gofka_groups::group::GroupId;
 use gofka_groups::share::{Command, Operation, StateEpoch};
+use gofka_node::transport::{MemoryBudget, MemoryPermit};
 use gofka_raft::{
     AlterOp, ConfigAlteration, ConfigResource, FeatureUpdate, NewTopic, SHARE_FEATURE,
 };
@@ -26,7 +27,6 @@ use crate::api::{ConnectionInfo, ListenerInfo, ListenerKind};
 use crate::assembly::Broker;
 use crate::partition::testing::batch;
 use crate::partition::{AppendOptions, Ended, Isolation, Partition, ReadRequest};
-use crate::transport::{MemoryBudget, MemoryPermit};
 
 const ACCEPT: i8 = 1;
 const RELEASE: i8 = 2;

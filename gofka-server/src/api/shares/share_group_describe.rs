@@ -11,6 +11,7 @@ use gofka_auth::authorizer::{Operation, ResourceType};
 use gofka_core::error::{ApiError, ErrorCode};
 use gofka_groups::group::reply::{DescribedConsumer, DescribedConsumerGroup};
 use gofka_groups::group::{Reply as GroupReply, ShareCommand, ShareReply};
+use gofka_node::wire::error_parts;
 use kafka_protocol::messages::share_group_describe_response::{
     Assignment, DescribedGroup, Member, TopicPartitions,
 };
@@ -22,7 +23,6 @@ use crate::api::common::group_wire::{text, wire_topic};
 use crate::api::common::{operations, permission};
 use crate::api::{Api, Outcome, RequestContext};
 use crate::coordinator::PendingGroupReply;
-use crate::wire::error_parts;
 
 /// This API's entry in the API table.
 pub const API: Api = Api::new::<ShareGroupDescribeRequest>(1, 1);

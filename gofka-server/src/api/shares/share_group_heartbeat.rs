@@ -9,6 +9,7 @@ use gofka_auth::authorizer::{Operation, ResourceType};
 use gofka_core::error::ApiError;
 use gofka_core::ids::TopicName;
 use gofka_groups::group::{Generation, ShareCommand, ShareHeartbeat, ShareReply};
+use gofka_node::wire::error_parts;
 use kafka_protocol::messages::share_group_heartbeat_response::{Assignment, TopicPartitions};
 use kafka_protocol::messages::{ShareGroupHeartbeatRequest, ShareGroupHeartbeatResponse};
 
@@ -16,7 +17,6 @@ use super::share_wire::{self, by_topic_id, unexpected};
 use crate::api::common::group_wire::{member_id, shared};
 use crate::api::{Api, Outcome, RequestContext};
 use crate::coordinator::PendingGroupReply;
-use crate::wire::error_parts;
 
 /// This API's entry in the API table.
 pub const API: Api = Api::new::<ShareGroupHeartbeatRequest>(1, 1);

@@ -12,6 +12,7 @@ use gofka_auth::authorizer::Operation;
 use gofka_core::error::{ApiError, ErrorCode};
 use gofka_core::ids::TopicPartition;
 use gofka_core::tagged_fields::BALANCING;
+use gofka_node::wire::{error_parts, node_ids};
 use gofka_raft::Reassignment;
 use kafka_protocol::messages::alter_partition_reassignments_request::ReassignableTopic;
 use kafka_protocol::messages::alter_partition_reassignments_response::{
@@ -24,7 +25,6 @@ use kafka_protocol::messages::{
 use crate::api::cluster::balancing;
 use crate::api::common::permission;
 use crate::api::{Api, Outcome, RequestContext, States};
-use crate::wire::{error_parts, node_ids};
 
 /// The row of the API table.
 pub const API: Api =

@@ -11,6 +11,7 @@ use std::collections::HashSet;
 
 use gofka_auth::authorizer::{Operation, ResourceType};
 use gofka_core::error::{ApiError, ErrorCode};
+use gofka_node::wire::{error_parts, node_ids, topic_name};
 use gofka_raft::NewPartitions;
 use kafka_protocol::messages::create_partitions_request::CreatePartitionsTopic;
 use kafka_protocol::messages::create_partitions_response::CreatePartitionsTopicResult;
@@ -18,7 +19,6 @@ use kafka_protocol::messages::{CreatePartitionsRequest, CreatePartitionsResponse
 
 use crate::api::common::{audit_events, duplicates, mutations, permission, topics};
 use crate::api::{Api, Outcome, RequestContext, States};
-use crate::wire::{error_parts, node_ids, topic_name};
 
 /// The row of the API table.
 pub const API: Api = Api::new::<CreatePartitionsRequest>(0, 3).sees(States::ROLES);

@@ -18,6 +18,7 @@ use gofka_core::config::{ConfigLayers, ConfigSource, TOPIC_CONFIGS};
 use gofka_core::error::{ApiError, ErrorCode};
 use gofka_core::ids::PartitionIndex;
 use gofka_core::topic_name::CLUSTER_METADATA;
+use gofka_node::wire::{error_parts, node_ids, topic_name};
 use gofka_raft::{CreatedTopic, MetadataImage, NewTopic};
 use kafka_protocol::messages::create_topics_request::CreatableTopic;
 use kafka_protocol::messages::create_topics_response::{
@@ -29,7 +30,6 @@ use kafka_protocol::protocol::StrBytes;
 use crate::api::common::budget::ResponseLimit;
 use crate::api::common::{audit_events, duplicates, mutations, permission, topics};
 use crate::api::{Api, Outcome, RequestContext, States};
-use crate::wire::{error_parts, node_ids, topic_name};
 
 /// The row of the API table.
 pub const API: Api = Api::new::<CreateTopicsRequest>(2, 7).sees(States::ROLES);

@@ -15,6 +15,7 @@ use gofka_auth::authorizer::{Operation, ResourceType};
 use gofka_core::config::broker_setting;
 use gofka_core::error::{ApiError, ErrorCode};
 use gofka_core::ids::TopicId;
+use gofka_node::wire::{error_parts, topic_name};
 use gofka_raft::{MetadataImage, TopicRef};
 use kafka_protocol::messages::delete_topics_request::DeleteTopicState;
 use kafka_protocol::messages::delete_topics_response::DeletableTopicResult;
@@ -22,7 +23,6 @@ use kafka_protocol::messages::{DeleteTopicsRequest, DeleteTopicsResponse};
 
 use crate::api::common::{audit_events, duplicates, mutations, permission, topics};
 use crate::api::{Api, Outcome, RequestContext, States};
-use crate::wire::{error_parts, topic_name};
 
 /// The row of the API table.
 pub const API: Api = Api::new::<DeleteTopicsRequest>(1, 6).sees(States::ROLES.and(States::RECORDS));

@@ -12,6 +12,7 @@ use gofka_auth::authorizer::{Operation, ResourceType};
 use gofka_core::config::broker_setting;
 use gofka_core::error::ErrorCode;
 use gofka_core::topic_name::is_internal;
+use gofka_node::wire::{broker_id, broker_ids, topic_name};
 use gofka_raft::{MetadataImage, PartitionImage};
 use kafka_protocol::messages::describe_topic_partitions_request::{self as request, TopicRequest};
 use kafka_protocol::messages::describe_topic_partitions_response::{
@@ -21,7 +22,6 @@ use kafka_protocol::messages::{DescribeTopicPartitionsRequest, DescribeTopicPart
 
 use crate::api::common::{operations, topics};
 use crate::api::{Api, Outcome, RequestContext, States};
-use crate::wire::{broker_id, broker_ids, topic_name};
 
 /// The row of the API table.
 pub const API: Api = Api::new::<DescribeTopicPartitionsRequest>(0, 0).sees(States::ROLES);

@@ -13,6 +13,7 @@ use std::collections::BTreeMap;
 use gofka_auth::authorizer::Operation;
 use gofka_core::error::{ApiError, ErrorCode};
 use gofka_core::ids::TopicPartition;
+use gofka_node::wire::{error_parts, topic_name};
 use gofka_raft::ElectionKind;
 use kafka_protocol::messages::elect_leaders_request::TopicPartitions;
 use kafka_protocol::messages::elect_leaders_response::{PartitionResult, ReplicaElectionResult};
@@ -20,7 +21,6 @@ use kafka_protocol::messages::{ElectLeadersRequest, ElectLeadersResponse};
 
 use crate::api::common::permission;
 use crate::api::{Api, Outcome, RequestContext, States};
-use crate::wire::{error_parts, topic_name};
 
 /// The row of the API table.
 pub const API: Api =

@@ -8,6 +8,7 @@
 use gofka_auth::authorizer::Operation;
 use gofka_core::error::ApiError;
 use gofka_core::ids::TopicPartition;
+use gofka_node::wire::{broker_ids, error_parts, topic_name};
 use gofka_raft::{OngoingReassignment, list_reassignments};
 use kafka_protocol::messages::list_partition_reassignments_response::{
     OngoingPartitionReassignment, OngoingTopicReassignment,
@@ -18,7 +19,6 @@ use kafka_protocol::messages::{
 
 use crate::api::common::permission;
 use crate::api::{Api, Outcome, RequestContext, States};
-use crate::wire::{broker_ids, error_parts, topic_name};
 
 /// The row of the API table.
 pub const API: Api = Api::new::<ListPartitionReassignmentsRequest>(0, 0).sees(States::ROLES);

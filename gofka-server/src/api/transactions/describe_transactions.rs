@@ -9,13 +9,13 @@ use gofka_auth::authorizer::{Operation, ResourceType};
 use gofka_core::error::ErrorCode;
 use gofka_core::ids::TopicPartition;
 use gofka_core::txn::{Command, Reply, Transaction};
+use gofka_node::wire::by_topic;
 use kafka_protocol::messages::describe_transactions_response::{TopicData, TransactionState};
 use kafka_protocol::messages::{DescribeTransactionsRequest, DescribeTransactionsResponse};
 use kafka_protocol::protocol::StrBytes;
 
 use crate::api::common::txn_wire::{transactional_id, unavailable};
 use crate::api::{Api, Outcome, RequestContext, States};
-use crate::wire::by_topic;
 
 /// This API's entry in the API table.
 pub const API: Api = Api::new::<DescribeTransactionsRequest>(0, 0).sees(States::TRANSACTIONS);

@@ -9,6 +9,7 @@ use gofka_auth::authorizer::{Operation, ResourceType};
 use gofka_core::error::ErrorCode;
 use gofka_core::ids::ProducerId;
 use gofka_core::txn::{Command, ListFilter, Listed, Reply, State};
+use gofka_node::wire::wire_transactional_id;
 use kafka_protocol::messages::list_transactions_response::TransactionState;
 use kafka_protocol::messages::{ListTransactionsRequest, ListTransactionsResponse};
 use kafka_protocol::protocol::StrBytes;
@@ -16,7 +17,6 @@ use regex_lite::Regex;
 
 use crate::api::common::txn_wire::unavailable;
 use crate::api::{Api, Outcome, RequestContext, States};
-use crate::wire::wire_transactional_id;
 
 /// This API's entry in the API table.
 pub const API: Api = Api::new::<ListTransactionsRequest>(0, 2).sees(States::TRANSACTIONS);

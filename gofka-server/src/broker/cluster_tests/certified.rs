@@ -1,6 +1,9 @@
 //! Tests what the internal listener allows a holder of a cluster certificate to do.
 
 use gofka_core::ids::Uuid;
+use gofka_node::security::trust::certificates::fingerprint;
+use gofka_node::security::trust::keyring::Keyring;
+use gofka_node::security::trust::token::Token;
 use gofka_raft::{PeerApi, PeerError, TrustChange};
 use gofka_wire::ApiKey;
 use kafka_protocol::messages::fetch_request::{FetchPartition, FetchTopic};
@@ -9,9 +12,6 @@ use kafka_protocol::protocol::{Decodable, Encodable, StrBytes};
 
 use super::*;
 use crate::cluster::internal::{Calls, ClusterSecret, enrolment};
-use crate::security::trust::certificates::fingerprint;
-use crate::security::trust::keyring::Keyring;
-use crate::security::trust::token::Token;
 
 const FETCH_VERSION: i16 = 12;
 

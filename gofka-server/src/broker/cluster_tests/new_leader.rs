@@ -3,6 +3,8 @@
 use std::net::SocketAddr;
 
 use bytes::BytesMut;
+use gofka_node::transport::MemoryBudget;
+use gofka_node::wire::topic_name;
 use gofka_wire::{ApiKey, Part};
 use kafka_protocol::messages::produce_request::{PartitionProduceData, TopicProduceData};
 use kafka_protocol::messages::produce_response::PartitionProduceResponse;
@@ -12,8 +14,6 @@ use kafka_protocol::protocol::Decodable;
 use super::*;
 use crate::api::records::produce;
 use crate::api::{ConnectionInfo, ListenerInfo, ListenerKind, Outcome, RequestContext};
-use crate::transport::MemoryBudget;
-use crate::wire::topic_name;
 
 const VERSION: i16 = 10;
 

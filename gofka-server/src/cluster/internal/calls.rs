@@ -9,6 +9,9 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use futures_util::future::BoxFuture;
+use gofka_node::security::trust::certificates::PrivateKey;
+use gofka_node::security::trust::keyring::Keyring;
+use gofka_node::transport::Duplex;
 use gofka_raft::image::trust::{Encryption, Fingerprint};
 use gofka_raft::{PeerApi, PeerError, PeerReply, Peers, RpcServer};
 use parking_lot::Mutex;
@@ -19,9 +22,6 @@ use super::frame;
 use super::keys::{AUTHORITY_KEY, REGISTRY_DELETE, REPLICATION_STREAM};
 use super::link::{Link, connect};
 use super::secret::{ClusterSecret, Purpose};
-use crate::security::trust::certificates::PrivateKey;
-use crate::security::trust::keyring::Keyring;
-use crate::transport::Duplex;
 
 /// Connections kept for one address.
 const IDLE_MAX: usize = 8;

@@ -11,6 +11,10 @@ use std::time::Duration;
 use gofka_core::error::ErrorCode;
 use gofka_core::time::TimestampMs;
 use gofka_core::user_messages::plain;
+use gofka_node::security::trust::certificates::{self, fingerprint};
+use gofka_node::security::trust::keyring::{Credentials, newcomer_tls};
+use gofka_node::security::trust::token::Token;
+use gofka_node::transport::TlsStream;
 use gofka_raft::image::trust::{Encryption, Subject};
 use gofka_raft::{Controller, MetadataImage, NotAdmitted, TrustChange};
 use serde::{Deserialize, Serialize};
@@ -19,10 +23,6 @@ use super::frame;
 use super::keys::{ENROL, TLS_ONLY};
 use super::link::{Link, connect};
 use super::secret::{ClusterSecret, Side};
-use crate::security::trust::certificates::{self, fingerprint};
-use crate::security::trust::keyring::{Credentials, newcomer_tls};
-use crate::security::trust::token::Token;
-use crate::transport::TlsStream;
 
 /// For a member with the authority's key to sign.
 const SIGN_TIMEOUT: Duration = Duration::from_secs(10);

@@ -4,9 +4,8 @@
 use std::io;
 
 use bytes::{Buf, BufMut, Bytes, BytesMut};
+use gofka_node::transport::{MEMBER_FRAME_BYTES_MAX, Transport, send_parts};
 use gofka_wire::Part;
-
-use crate::transport::{MEMBER_FRAME_BYTES_MAX, Transport, send_parts};
 
 /// More than anything that a caller says before it is known: strangers get no memory.
 pub(crate) const HELLO_BYTES_MAX: usize = 64;

@@ -10,6 +10,9 @@ use std::time::Duration;
 
 use bytes::BytesMut;
 use gofka_core::user_messages::plain;
+use gofka_node::security::trust::certificates::{MEMBER_NAME, key_of_certificate};
+use gofka_node::security::trust::keyring::Keyring;
+use gofka_node::transport::{TlsStream, Transport};
 use gofka_raft::PeerError;
 use gofka_raft::image::trust::{Encryption, Fingerprint};
 use gofka_wire::Part;
@@ -19,9 +22,6 @@ use tokio::net::TcpStream;
 use super::frame;
 use super::hello::{self, HelloResponse};
 use super::keys::HELLO;
-use crate::security::trust::certificates::{MEMBER_NAME, key_of_certificate};
-use crate::security::trust::keyring::Keyring;
-use crate::transport::{TlsStream, Transport};
 
 /// A machine that does not answer in this time is taken for cut off.
 const CONNECT_LIMIT: Duration = Duration::from_secs(1);

@@ -2,10 +2,10 @@
 
 use gofka_core::time::TimestampMs;
 use gofka_groups::group::{Event, Generation, GroupId, RebalanceReason};
+use gofka_node::log;
 
 use super::Watch;
 use super::recorder::Change;
-use crate::log;
 
 /// Counts, logs and remembers; on the thread that made it happen.
 pub(super) fn report(watch: &Watch, now: TimestampMs, events: Vec<Event>) {

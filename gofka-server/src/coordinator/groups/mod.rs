@@ -12,6 +12,7 @@ use std::collections::BTreeMap;
 use std::net::IpAddr;
 use std::sync::Arc;
 
+use consumers::{Consumers, Members};
 use gofka_core::config::ConfigLayers;
 use gofka_core::error::ErrorCode;
 use gofka_core::ids::{Offset, PartitionIndex, TopicName};
@@ -19,10 +20,9 @@ use gofka_core::time::{Now, TimestampMs};
 use gofka_groups::group::{
     Command, Event, GroupId, GroupSettings, GroupSummary, Shard, StoredOffset,
 };
+use gofka_node::metrics::Metrics;
 use gofka_raft::MetadataImage;
 use gofka_storage::VerificationGuard;
-
-use consumers::{Consumers, Members};
 pub use recorder::Change;
 use recorder::Recorder;
 pub use view::View;
@@ -32,7 +32,6 @@ use super::coordinator_type::{CoordinatorType, DeletedTopics};
 use super::settings::TopicSettings;
 use super::shard::ShardRuntime;
 use super::{Coordinator, CoordinatorOptions, Pending, ShareCoordinator};
-use crate::metrics::Metrics;
 use crate::partition::{Appended, Ended, Partition};
 
 /// The groups that this broker coordinates.

@@ -6,9 +6,9 @@ use gofka_core::config::{ConfigLayers, List, Setting, broker_setting};
 use gofka_core::record::Compression;
 use gofka_groups::group::assignor::Assignor;
 use gofka_groups::group::{GroupSettings, MigrationPolicy};
+use gofka_node::log;
 
 use crate::coordinator::settings::{TopicSettings, millis, number};
-use crate::log;
 
 const ASSIGNORS: Setting<List> = broker_setting::GROUP_CONSUMER_ASSIGNORS;
 const MIGRATION: Setting<String> = broker_setting::GROUP_CONSUMER_MIGRATION_POLICY;

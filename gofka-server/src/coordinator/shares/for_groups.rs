@@ -10,10 +10,10 @@ use gofka_core::error::ErrorCode;
 use gofka_core::ids::{LeaderEpoch, NodeId, Offset, TopicPartition};
 use gofka_groups::group::{self, Command, Failures, GroupId, ShareCommand, TopicIdPartition};
 use gofka_groups::share::{Operation, Reply, ShareKey};
+use gofka_node::log;
 
 use super::{ANSWER_LIMIT, ShareCoordinator, wire};
 use crate::coordinator::shard::ShardRuntime;
-use crate::log;
 
 /// Share partitions that are asked about at a time.
 const AT_ONCE: usize = 64;

@@ -18,6 +18,7 @@ use gofka_core::time::Now;
 use gofka_groups::share::{
     Command, CoordinatorSettings, Operation, Progress, Redundant, Reply, Shard, ShareKey,
 };
+use gofka_node::tasks::blocking;
 use gofka_raft::{Controller, MetadataImage};
 use parking_lot::Mutex;
 use tokio::sync::Semaphore;
@@ -27,7 +28,6 @@ use super::settings::TopicSettings;
 use super::shard::ShardRuntime;
 use super::{Coordinator, CoordinatorOptions, Pending};
 use crate::replication::Links;
-use crate::tasks::blocking;
 
 /// For an answer, with all attempts: long enough for another coordinator to take over, and shorter
 /// than clients wait.

@@ -10,6 +10,7 @@ use gofka_core::time::TimestampMs;
 use gofka_groups::share::{
     DeliveryState, Operation, Reply, ShareKey, ShareState, StateBatch, StateEpoch, unpack,
 };
+use gofka_node::wire::by_topic;
 use gofka_wire::messages::read_share_group_state_summary::{
     ReadShareGroupStateSummaryRequest, ReadShareGroupStateSummaryResponse,
 };
@@ -25,7 +26,6 @@ use kafka_protocol::messages::{
 use kafka_protocol::protocol::{Decodable, Request, StrBytes};
 
 use crate::replication::call_body;
-use crate::wire::by_topic;
 
 const ENDS_VERSION: i16 = 7;
 /// The timestamp that asks for the end.

@@ -105,9 +105,9 @@ impl Drop for CommitPermit {
 #[cfg(test)]
 mod tests {
     use futures_util::FutureExt;
+    use gofka_node::clock::timer_now;
 
     use super::*;
-    use crate::clock::timer_now;
 
     /// A gate that is closed at this time does not open by itself during a test.
     fn later() -> Instant {

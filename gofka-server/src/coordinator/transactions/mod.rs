@@ -19,6 +19,8 @@ use gofka_core::error::ErrorCode;
 use gofka_core::ids::{LeaderEpoch, Offset, PartitionIndex, TopicPartition};
 use gofka_core::time::Now;
 use gofka_core::txn::{Command, Event, Shard, TransactionSettings};
+use gofka_node::clock::timer_now;
+use gofka_node::log;
 use gofka_raft::MetadataImage;
 pub use verification::Excluded;
 
@@ -27,8 +29,6 @@ use super::coordinator_type::{CoordinatorType, DeletedTopics};
 use super::settings::{TopicSettings, millis};
 use super::shard::ShardRuntime;
 use super::{Coordinator, CoordinatorOptions, GroupCoordinator};
-use crate::clock::timer_now;
-use crate::log;
 use crate::partition::Ended;
 use crate::replication::Links;
 

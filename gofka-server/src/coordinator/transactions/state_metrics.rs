@@ -6,9 +6,9 @@ use std::time::Duration;
 
 use gofka_core::time::TimestampMs;
 use gofka_core::txn::State;
+use gofka_node::metrics::TransactionMetrics;
 
 use super::{TransactionCoordinator, TransactionReporter};
-use crate::metrics::TransactionMetrics;
 
 /// What a coordinator may need beyond `transaction.max.timeout.ms` to end a transaction (KIP-664).
 pub(super) const GRACE: Duration = Duration::from_secs(300);

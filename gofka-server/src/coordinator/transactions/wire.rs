@@ -7,6 +7,7 @@ use gofka_core::error::ErrorCode;
 use gofka_core::ids::{TopicName, TopicPartition};
 use gofka_core::record::EndTransactionMarker;
 use gofka_core::txn::Add;
+use gofka_node::wire::{by_topic, wire_transactional_id};
 use gofka_wire::ApiKey;
 use gofka_wire::messages::write_txn_markers::{
     Marker, MarkerTopic, WriteTxnMarkersRequest, WriteTxnMarkersResponse,
@@ -19,7 +20,6 @@ use kafka_protocol::protocol::Decodable;
 
 use crate::partition::Ended;
 use crate::replication::call_body;
-use crate::wire::{by_topic, wire_transactional_id};
 
 const ADD_VERSION: i16 = 5;
 const MARKERS_VERSION: i16 = 1;

@@ -6,12 +6,12 @@ use std::time::Duration;
 use bytes::Bytes;
 use futures_util::task::noop_waker;
 use gofka_core::trace::Stage;
+use gofka_node::clock::Clock;
+use gofka_node::trace::Waits;
 use gofka_wire::{FileRange, Part};
 use tokio::sync::oneshot;
 
 use super::*;
-use crate::clock::Clock;
-use crate::trace::Waits;
 
 fn ticket(correlation_id: i32, request_bytes: usize) -> Ticket {
     Ticket {

@@ -1,5 +1,8 @@
 //! Tests of rejected certificates and their log messages.
 
+use gofka_node::security::trust::certificates::to_pem;
+use gofka_node::transport::handshake_threads::HandshakeThreads;
+use gofka_node::transport::tls::{Handshake, HandshakeError, TlsStream};
 use gofka_tls::listener::TlsConfig;
 use gofka_tls::settings::{ClientAuth, StorePlace, TlsSettings};
 use rcgen::{
@@ -12,9 +15,6 @@ use rustls::sign::{CertifiedKey, SingleCertAndKey};
 use rustls::{ClientConfig, ClientConnection, RootCertStore};
 
 use super::*;
-use crate::security::trust::certificates::to_pem;
-use crate::transport::handshake_threads::HandshakeThreads;
-use crate::transport::tls::{Handshake, HandshakeError, TlsStream};
 
 /// A certificate, and the key that it is presented with.
 type Shown = (rcgen::Certificate, KeyPair);

@@ -3,12 +3,12 @@
 use std::collections::{HashMap, HashSet};
 use std::time::Duration;
 
+use gofka_node::clock::timer_now;
 use parking_lot::Mutex;
 use tokio::sync::Notify;
 use tokio::time::Instant;
 
 use super::messages::Id;
-use crate::clock::timer_now;
 use crate::replication::assigned::{Assigned, Follower, difference, find};
 use crate::replication::session::Key;
 

@@ -17,17 +17,17 @@ use futures_util::stream::FuturesUnordered;
 use futures_util::{FutureExt, StreamExt};
 use gofka_core::ids::NodeId;
 use gofka_core::replica::Receiving;
+use gofka_node::clock::timer_now;
+use gofka_node::log;
+use gofka_node::transport::Duplex;
 use tokio::time::{sleep, timeout};
 
 use super::handover::{Changes, Handover};
 use super::messages::{self, FromFollower, FromLeader, Id, Opening};
-use crate::clock::timer_now;
-use crate::log;
 use crate::partition::Followed;
 use crate::replication::apply::{Work, apply};
 use crate::replication::assigned::Follower;
 use crate::replication::options::{ANSWER_LIMIT, ReplicationOptions};
-use crate::transport::Duplex;
 
 /// A stream whose heartbeat is this late is given up. By default that happens before the leader
 /// removes the follower from the ISR, so the follower never subscribes again on a dead connection.

@@ -10,19 +10,19 @@ use gofka_core::error::ApiError;
 use gofka_core::ids::{BrokerEpoch, LeaderEpoch, NodeId, Offset};
 use gofka_core::leader_lease::QuorumContact;
 use gofka_core::replica::Append;
+use gofka_node::clock::Clock;
+use gofka_node::transport::Duplex;
 use gofka_raft::{IsrChange, PartitionImage, PartitionState, PeerError};
 use prometheus_client::metrics::counter::Counter;
 use tokio::net::{TcpListener, TcpStream};
 
 use super::Handover;
 use super::messages::{self, FromFollower, FromLeader, Id};
-use crate::clock::Clock;
 use crate::partition::Partition;
 use crate::partition::testing::{EPOCH, Fixture, NODE, batch};
 use crate::replication::assigned::Follower;
 use crate::replication::links::{Links, Reply};
 use crate::replication::options::{ReplicationOptions, ReplicationSettings};
-use crate::transport::Duplex;
 
 const LEADER: NodeId = NodeId(2);
 const HANG: Duration = Duration::from_secs(60);

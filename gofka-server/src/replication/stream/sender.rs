@@ -12,19 +12,19 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use gofka_core::replica::{Unsent, Window};
+use gofka_node::clock::{Clock, timer_now};
+use gofka_node::tasks::blocking;
+use gofka_node::transport::Duplex;
 use gofka_wire::Part;
 use tokio::time::Instant;
 
 use super::messages::{self, FromFollower, FromLeader, Id, Opening};
 use super::subscribed::Subscribed;
-use crate::clock::{Clock, timer_now};
 use crate::partition::{
     Isolation, KeptTimer, Partition, PartitionRead, Partitions, ReadRequest, part_of,
 };
 use crate::replication::apply::INLINE_BYTES_MAX;
 use crate::replication::options::COMMIT_NEWS_WAIT;
-use crate::tasks::blocking;
-use crate::transport::Duplex;
 
 /// A follower that says nothing for this long, beyond the time between heartbeats, is gone.
 const SILENCE_MAX: Duration = Duration::from_secs(60);

@@ -8,14 +8,14 @@ use std::time::Duration;
 use gofka_core::ids::{BrokerEpoch, LeaderEpoch, NodeId, Offset};
 use gofka_core::replica::{Acknowledgement, Append, Following, Position};
 use gofka_core::time::MonotonicMs;
+use gofka_node::clock::Clock;
+use gofka_node::transport::Duplex;
 use tokio::net::{TcpListener, TcpStream};
 use tokio::task::JoinHandle;
 
 use super::messages::{self, FromFollower, FromLeader, Id, Opening};
-use crate::clock::Clock;
 use crate::partition::testing::{EPOCH, Fixture, NODE, NOW, batch};
 use crate::partition::{AppendOptions, Partition};
-use crate::transport::Duplex;
 
 const NODES: [NodeId; 3] = [NODE, NodeId(2), NodeId(3)];
 const ID: Id = Id(7);

@@ -15,6 +15,7 @@ use gofka_core::config::{ConfigKey, broker_setting, key_of_broker_or_listener};
 use gofka_core::ids::NodeId;
 use gofka_core::secrets::holds_secret;
 use gofka_core::time::TimestampMs;
+use gofka_node::tasks::blocking;
 use gofka_raft::MetadataImage;
 use gofka_tiered::backup::{Backup, Cut};
 use gofka_tiered::history::unless_damaged;
@@ -31,7 +32,6 @@ use super::ownership::{self, Claim, Found};
 use super::shared::Shared;
 use super::snapshot::{Snapshot, name_of};
 use super::state::Latest;
-use crate::tasks::blocking;
 
 /// How long leaders may upload for one backup, unless half the interval is longer.
 const PATIENCE_MIN: Duration = Duration::from_secs(10);

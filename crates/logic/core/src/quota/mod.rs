@@ -2,7 +2,7 @@
 //! 546, 599 and 612).
 //!
 //! The controller stores the [`Quotas`], and each broker enforces them on its own clients with the
-//! limiters here. `gofka-server/src/client_quotas.rs` has them behind locks.
+//! limiters here. `crates/broker/node/src/client_quotas.rs` has them behind locks.
 
 mod limiter;
 mod precedence;

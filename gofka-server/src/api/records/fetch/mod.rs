@@ -37,6 +37,9 @@ use gofka_core::fetch_session::{
 };
 use gofka_core::ids::NodeId;
 use gofka_core::trace::Stage;
+use gofka_node::clock::timer_now;
+use gofka_node::trace::Waits;
+use gofka_node::transport::MemoryBudget;
 use kafka_protocol::messages::FetchRequest;
 use tokio::time::Instant;
 
@@ -47,11 +50,8 @@ use self::replica_selector::ReplicaSelector;
 use self::response::{Included, encode, encode_error};
 use crate::api::common::leader_hint::{self, LeaderHint};
 use crate::api::{Api, ListenerKind, Outcome, Reply, RequestContext, States};
-use crate::clock::timer_now;
 use crate::partition::{Delayed, DelayedGuard, FetchSessionTable, FollowerSession, Isolation};
 use crate::replication::COMMIT_NEWS_WAIT;
-use crate::trace::Waits;
-use crate::transport::MemoryBudget;
 
 /// The row of the API table.
 pub const API: Api =

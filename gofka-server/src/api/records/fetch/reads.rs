@@ -10,15 +10,15 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use gofka_core::trace::Stage;
+use gofka_node::tasks::blocking;
+use gofka_node::trace::Waits;
+use gofka_node::transport::MemoryPermit;
 use gofka_storage::LOADED_BYTES_MAX;
 use tokio::time::timeout;
 
 use super::Fetch;
 use super::plan::{Limits, Source};
 use super::read::{Outcome as Read, read_all};
-use crate::tasks::blocking;
-use crate::trace::Waits;
-use crate::transport::MemoryPermit;
 
 /// How long a fetch waits for the memory that its records need.
 const MEMORY_WAIT_MAX: Duration = Duration::from_secs(5);

@@ -33,20 +33,19 @@ use gofka_core::ids::{Offset, PartitionIndex, TopicId};
 use gofka_core::record::BatchRejection;
 use gofka_core::time::TimestampMs;
 use gofka_core::topic_name::is_internal;
+use gofka_node::trace::Waits;
 use kafka_protocol::messages::produce_request::{PartitionProduceData, TopicProduceData};
 use kafka_protocol::messages::produce_response::{
     BatchIndexAndErrorMessage, PartitionProduceResponse, TopicProduceResponse,
 };
 use kafka_protocol::messages::{ProduceRequest, ProduceResponse};
 use kafka_protocol::protocol::StrBytes;
-
 use request::{TOPIC_ID_SINCE, each_once, is_one_batch};
 use transaction::InTransaction;
 use waiting::{Waiting, wait};
 
 use crate::api::{Api, Outcome, Reply, RequestContext, States};
 use crate::partition::{AppendOptions, Appended, Partition, PartitionMap, TopicEntry};
-use crate::trace::Waits;
 
 /// The row of the API table.
 pub const API: Api = Api::new::<ProduceRequest>(3, 13)

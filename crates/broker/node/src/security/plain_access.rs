@@ -8,7 +8,7 @@ use tokio_util::sync::CancellationToken;
 
 /// The cancellation tokens that close anonymous connections.
 #[derive(Debug)]
-pub(crate) struct PlainGate {
+pub struct PlainGate {
     /// Ends all connections.
     aborting: CancellationToken,
     /// For remote clients, and for local ones.
@@ -17,19 +17,19 @@ pub(crate) struct PlainGate {
 
 impl PlainGate {
     /// Starts by admitting all clients.
-    pub(crate) fn new(aborting: &CancellationToken) -> Self {
+    pub fn new(aborting: &CancellationToken) -> Self {
         let ends = Mutex::new([(); 2].map(|()| aborting.child_token()));
         Self { aborting: aborting.clone(), ends }
     }
 
     /// The token that closes a new connection, or `None` if the client is rejected.
-    pub(crate) fn admit(&self, is_same_machine: bool) -> Option<CancellationToken> {
+    pub fn admit(&self, is_same_machine: bool) -> Option<CancellationToken> {
         Some(self.ends.lock()[usize::from(is_same_machine)].clone()).filter(|it| !it.is_cancelled())
     }
 
     /// Ends the connections that are no longer allowed. `admits` is asked for clients on other
     /// machines (`false`) and on this one (`true`).
-    pub(crate) fn set(&self, admits: impl Fn(bool) -> bool) {
+    pub fn set(&self, admits: impl Fn(bool) -> bool) {
         let allowed = [false, true].map(admits);
         for (end, is_allowed) in self.ends.lock().iter_mut().zip(allowed) {
             if !is_allowed {

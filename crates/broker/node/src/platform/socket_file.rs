@@ -16,14 +16,14 @@ use tokio::net::{UnixListener, UnixStream};
 
 /// A listening socket, whose file is removed when it is dropped.
 #[derive(Debug)]
-pub(crate) struct NamedListener {
+pub struct NamedListener {
     listener: UnixListener,
     path: PathBuf,
 }
 
 impl NamedListener {
     /// Needs a runtime.
-    pub(crate) fn bind(beside: SocketAddr) -> io::Result<Self> {
+    pub fn bind(beside: SocketAddr) -> io::Result<Self> {
         let network = fs::metadata("/proc/self/ns/net").ok().map(|it| it.ino());
         let path = socket_path(geteuid().as_raw(), network, beside);
         Self::bind_at(&path)
@@ -45,7 +45,7 @@ impl NamedListener {
         Ok(Self { listener: UnixListener::from_std(listener)?, path: path.to_owned() })
     }
 
-    pub(crate) async fn accept(&self) -> io::Result<UnixStream> {
+    pub async fn accept(&self) -> io::Result<UnixStream> {
         Ok(self.listener.accept().await?.0)
     }
 }

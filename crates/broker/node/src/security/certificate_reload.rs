@@ -25,7 +25,7 @@ const DAY: Duration = Duration::from_secs(24 * 60 * 60);
 const AHEAD_MS: i64 = 14 * 24 * 60 * 60 * 1000;
 
 /// Checks the files of all TLS listeners until they stop.
-pub(crate) async fn run(listeners: Vec<TlsConfig>, clock: Clock, stopping: CancellationToken) {
+pub async fn run(listeners: Vec<TlsConfig>, clock: Clock, stopping: CancellationToken) {
     let mut renewals: Vec<Renewal> = listeners.into_iter().map(Renewal::new).collect();
     loop {
         let now = clock.now();
@@ -148,10 +148,10 @@ mod tests {
 
     const LIMIT: Duration = Duration::from_secs(30);
     /// Two certificates for localhost: from 2020 until 2120, and from 2026 until 2126.
-    const PEM: &[u8] = include_bytes!("../../../crates/broker/tls/fixtures/localhost.pem");
-    const PKCS12: &[u8] = include_bytes!("../../../crates/broker/tls/fixtures/chain.p12");
+    const PEM: &[u8] = include_bytes!("../../../tls/fixtures/localhost.pem");
+    const PKCS12: &[u8] = include_bytes!("../../../tls/fixtures/chain.p12");
     /// Its key has a different password.
-    const JKS: &[u8] = include_bytes!("../../../crates/broker/tls/fixtures/key.jks");
+    const JKS: &[u8] = include_bytes!("../../../tls/fixtures/key.jks");
     const IN_2021: Now = at(1_609_459_200_000);
     const IN_2050: Now = at(2_524_608_000_000);
     const IN_2120: TimestampMs = TimestampMs(4_733_510_400_000);

@@ -9,19 +9,17 @@ use kafka_protocol::messages::{BrokerId, TopicName, TransactionalId};
 use kafka_protocol::protocol::StrBytes;
 
 /// A topic's name.
-pub(crate) fn topic_name(name: &str) -> TopicName {
+pub fn topic_name(name: &str) -> TopicName {
     TopicName(StrBytes::from_string(name.to_owned()))
 }
 
 /// A transactional id.
-pub(crate) fn wire_transactional_id(id: &ids::TransactionalId) -> TransactionalId {
+pub fn wire_transactional_id(id: &ids::TransactionalId) -> TransactionalId {
     TransactionalId(StrBytes::from_string(id.as_str().to_owned()))
 }
 
 /// Groups partitions by topic, keeping their order.
-pub(crate) fn by_topic(
-    partitions: &[TopicPartition],
-) -> impl Iterator<Item = (TopicName, Vec<i32>)> {
+pub fn by_topic(partitions: &[TopicPartition]) -> impl Iterator<Item = (TopicName, Vec<i32>)> {
     let topics = partitions.chunk_by(|one, other| one.topic == other.topic);
     topics.map(|partitions| {
         let indexes = partitions.iter().map(|partition| partition.partition.0).collect();
@@ -30,27 +28,27 @@ pub(crate) fn by_topic(
 }
 
 /// A node's id; none is -1.
-pub(crate) fn broker_id(node: Option<NodeId>) -> BrokerId {
+pub fn broker_id(node: Option<NodeId>) -> BrokerId {
     BrokerId(node.map_or(-1, |node| node.0))
 }
 
 /// Nodes' ids, in order.
-pub(crate) fn broker_ids(nodes: &[NodeId]) -> Vec<BrokerId> {
+pub fn broker_ids(nodes: &[NodeId]) -> Vec<BrokerId> {
     nodes.iter().map(|node| BrokerId(node.0)).collect()
 }
 
 /// Converts the codec's broker ids to node ids.
-pub(crate) fn node_ids(brokers: &[BrokerId]) -> Vec<NodeId> {
+pub fn node_ids(brokers: &[BrokerId]) -> Vec<NodeId> {
     brokers.iter().map(|broker| NodeId(broker.0)).collect()
 }
 
 /// An error's code and message.
-pub(crate) fn error_parts(error: ApiError) -> (i16, Option<StrBytes>) {
+pub fn error_parts(error: ApiError) -> (i16, Option<StrBytes>) {
     (error.code.code(), error.message.map(StrBytes::from_string))
 }
 
 /// What a resource's number stands for (`ConfigResource.Type`).
-pub(crate) fn resource_kind(number: i8) -> Result<ResourceKind, ApiError> {
+pub fn resource_kind(number: i8) -> Result<ResourceKind, ApiError> {
     let kinds = [
         ResourceKind::Topic,
         ResourceKind::Broker,

@@ -26,7 +26,7 @@ const GRACE: Duration = Duration::from_secs(2);
 
 /// The unauthenticated connections of all listeners. Clones share them.
 #[derive(Clone, Default)]
-pub(crate) struct HandshakeBudget(Arc<Mutex<State>>);
+pub struct HandshakeBudget(Arc<Mutex<State>>);
 
 #[derive(Default)]
 struct State {
@@ -36,19 +36,19 @@ struct State {
 }
 
 /// One connection's slot, released on drop.
-pub(crate) struct HandshakeSlot {
+pub struct HandshakeSlot {
     budget: HandshakeBudget,
     address: IpAddr,
     id: u64,
     /// Cancelled when another connection takes the slot, or the broker stops.
-    pub(crate) lost: CancellationToken,
+    pub lost: CancellationToken,
     /// The address of the connection that was evicted for this one.
-    pub(crate) taken_from: Option<IpAddr>,
+    pub taken_from: Option<IpAddr>,
 }
 
 impl HandshakeBudget {
     /// A slot for the new connection `id`, if available. `lost` must be unique to this connection.
-    pub(crate) fn enter(
+    pub fn enter(
         &self,
         (id, address): (u64, IpAddr),
         connections_max: usize,

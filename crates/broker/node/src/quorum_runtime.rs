@@ -13,33 +13,33 @@ use tokio::runtime::Handle;
 
 /// A handle to that runtime.
 #[derive(Clone, Debug)]
-pub(crate) struct QuorumRuntime {
+pub struct QuorumRuntime {
     own: Handle,
     requests: Option<Handle>,
 }
 
 impl QuorumRuntime {
-    pub(crate) fn new(own: &Handle, requests: &Handle) -> Self {
+    pub fn new(own: &Handle, requests: &Handle) -> Self {
         Self { own: own.clone(), requests: Some(requests.clone()) }
     }
 
     /// The caller's runtime, for a node in a test or a benchmark.
-    pub(crate) fn current() -> Self {
+    pub fn current() -> Self {
         Self { own: Handle::current(), requests: None }
     }
 
-    pub(crate) const fn handle(&self) -> &Handle {
+    pub const fn handle(&self) -> &Handle {
         &self.own
     }
 
     /// The runtime of requests, if that is another one.
-    pub(crate) const fn requests(&self) -> Option<&Handle> {
+    pub const fn requests(&self) -> Option<&Handle> {
         self.requests.as_ref()
     }
 
     /// Polls `future` on the caller's task. The tasks, timers and sockets that it creates belong to
     /// the quorum's runtime.
-    pub(crate) async fn within<F: Future>(&self, future: F) -> F::Output {
+    pub async fn within<F: Future>(&self, future: F) -> F::Output {
         let mut future = Box::pin(future);
         poll_fn(|cx| {
             let _entered = self.own.enter();
@@ -49,14 +49,14 @@ impl QuorumRuntime {
     }
 
     /// Has `peers` open its connections here, because any of them may carry heartbeats later.
-    pub(crate) fn peers<P: Peers>(&self, peers: P) -> QuorumPeers<P> {
+    pub fn peers<P: Peers>(&self, peers: P) -> QuorumPeers<P> {
         QuorumPeers { runtime: self.clone(), peers }
     }
 }
 
 /// The result of [`QuorumRuntime::peers`].
 #[derive(Debug)]
-pub(crate) struct QuorumPeers<P> {
+pub struct QuorumPeers<P> {
     runtime: QuorumRuntime,
     peers: P,
 }

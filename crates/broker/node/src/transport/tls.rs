@@ -40,7 +40,7 @@ thread_local! {
 
 /// Why a handshake failed.
 #[derive(Debug, thiserror::Error)]
-pub(crate) enum HandshakeError {
+pub enum HandshakeError {
     #[error(
         "connection closed: this listener requires TLS, but the client does not use TLS. Check the \
          client's security.protocol"
@@ -83,12 +83,12 @@ pub(crate) enum HandshakeError {
 
 impl HandshakeError {
     /// Whether this is a disconnect or a probe, which is routine and needs no warning.
-    pub(crate) fn is_everyday(&self) -> bool {
+    pub fn is_everyday(&self) -> bool {
         matches!(self, Self::Io(_))
     }
 
     /// Whether the client failed to authenticate with a certificate.
-    pub(crate) fn is_failed_login(&self) -> bool {
+    pub fn is_failed_login(&self) -> bool {
         matches!(self, Self::NoCertificate | Self::NoRule(_) | Self::NoName | Self::Certificate(_))
     }
 }
@@ -114,7 +114,7 @@ impl From<io::Error> for HandshakeError {
 }
 
 /// A connection that speaks TLS.
-pub(crate) struct TlsStream {
+pub struct TlsStream {
     socket: TcpStream,
     session: Mutex<Session>,
     /// The principal name from the client's certificate.
@@ -129,14 +129,14 @@ struct Session {
 }
 
 /// A completed handshake. Until it completes, the caller owns the socket and may cancel.
-pub(crate) struct Handshake {
+pub struct Handshake {
     session: Box<Session>,
     client_name: Option<String>,
 }
 
 impl Handshake {
     /// Performs the server side of the handshake.
-    pub(crate) async fn accept(
+    pub async fn accept(
         socket: &TcpStream,
         config: &TlsConfig,
         threads: &HandshakeThreads,
@@ -194,34 +194,34 @@ impl Handshake {
     }
 
     /// Creates the stream over the `socket` on which the handshake ran.
-    pub(crate) fn into_stream(self, socket: TcpStream) -> TlsStream {
+    pub fn into_stream(self, socket: TcpStream) -> TlsStream {
         TlsStream { socket, session: Mutex::new(*self.session), client_name: self.client_name }
     }
 }
 
 impl TlsStream {
     /// Registers the socket with the runtime of the calling task.
-    pub(crate) fn on_this_runtime(self) -> io::Result<Self> {
+    pub fn on_this_runtime(self) -> io::Result<Self> {
         Ok(Self { socket: TcpStream::from_std(self.socket.into_std()?)?, ..self })
     }
 
     /// Performs the handshake as client or server, depending on `tls`.
-    pub(crate) async fn agree(socket: TcpStream, tls: Connection) -> io::Result<Self> {
+    pub async fn agree(socket: TcpStream, tls: Connection) -> io::Result<Self> {
         Ok(Handshake::agree(&socket, tls, None).await?.into_stream(socket))
     }
 
     /// The principal name from the client's certificate, if it presented one.
-    pub(crate) fn client_name(&self) -> Option<String> {
+    pub fn client_name(&self) -> Option<String> {
         self.client_name.clone()
     }
 
     /// The peer's certificate, if it presented one.
-    pub(crate) fn peer_certificate(&self) -> Option<CertificateDer<'static>> {
+    pub fn peer_certificate(&self) -> Option<CertificateDer<'static>> {
         self.session.lock().peer_certificate().cloned()
     }
 
     /// Bytes that both ends share and that are unique to this connection (RFC 9266).
-    pub(crate) fn channel_binding(&self) -> io::Result<[u8; 32]> {
+    pub fn channel_binding(&self) -> io::Result<[u8; 32]> {
         let session = self.session.lock();
         let made = session.tls.export_keying_material([0; 32], b"EXPORTER-Channel-Binding", None);
         made.map_err(io::Error::other)

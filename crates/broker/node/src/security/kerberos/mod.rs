@@ -29,7 +29,7 @@ pub struct Acceptor {
 
 /// The state of one client's authentication. A context is for one thread at a time.
 #[derive(Default)]
-pub(crate) struct Progress(Mutex<Option<Box<Negotiation<Context>>>>);
+pub struct Progress(Mutex<Option<Box<Negotiation<Context>>>>);
 
 impl Acceptor {
     /// One for each GSSAPI listener, by listener name. Fails if a keytab has no key.
@@ -56,11 +56,7 @@ impl Acceptor {
     }
 
     /// Processes a client's message and returns the next step.
-    pub(crate) async fn take(
-        &self,
-        progress: &mut Progress,
-        received: &[u8],
-    ) -> Result<Step, Refusal> {
+    pub async fn take(&self, progress: &mut Progress, received: &[u8]) -> Result<Step, Refusal> {
         let thread = self.threads.clone().acquire_owned().await.expect("it is never closed");
         let begin = || Box::new(Negotiation::new(self.keys.context(), self.rules.clone()));
         let (mut negotiation, received) =

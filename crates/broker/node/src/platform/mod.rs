@@ -10,7 +10,7 @@ mod portable;
 #[cfg(any(not(target_os = "linux"), feature = "portable"))]
 mod socket_file;
 
-pub(crate) use container::is_in_this_container;
+pub use container::is_in_this_container;
 #[cfg(all(target_os = "linux", not(feature = "portable")))]
 pub(crate) use linux::*;
 #[cfg(any(not(target_os = "linux"), feature = "portable"))]

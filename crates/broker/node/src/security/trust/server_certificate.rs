@@ -119,7 +119,7 @@ impl ServerCertificate {
     }
 
     /// Applies each new certificate to new connections, until `stop`.
-    pub(crate) async fn follow(self, clock: Clock, stop: CancellationToken) {
+    pub async fn follow(self, clock: Clock, stop: CancellationToken) {
         let of_cluster = async {
             let mut installed = self.0.keyring.subscribe();
             loop {

@@ -6,7 +6,7 @@
 /// process has no PID here, or more PIDs than this process. Kernels before 5.5 reveal only the
 /// first case.
 #[cfg(target_os = "linux")]
-pub(crate) fn is_in_this_container(pid: i32) -> bool {
+pub fn is_in_this_container(pid: i32) -> bool {
     use std::os::fd::AsRawFd;
 
     use rustix::io::Errno;
@@ -28,6 +28,6 @@ pub(crate) fn is_in_this_container(pid: i32) -> bool {
 
 /// Containers on macOS run in a virtual machine, so every local process is in this one's.
 #[cfg(not(target_os = "linux"))]
-pub(crate) fn is_in_this_container(_pid: i32) -> bool {
+pub fn is_in_this_container(_pid: i32) -> bool {
     true
 }

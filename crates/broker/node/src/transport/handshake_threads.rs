@@ -15,7 +15,7 @@ use tokio::sync::oneshot;
 
 /// The queued handshake steps and their threads. A connection has one step at a time, so
 /// `security/handshake_budget.rs` limits the number of steps.
-pub(crate) struct HandshakeThreads {
+pub struct HandshakeThreads {
     threads_max: usize,
     state: Arc<Mutex<State>>,
 }
@@ -32,13 +32,13 @@ struct State {
 struct Waiting<'a>(&'a Mutex<State>, u64);
 
 impl HandshakeThreads {
-    pub(crate) fn new() -> Self {
+    pub fn new() -> Self {
         let cores = std::thread::available_parallelism().map_or(1, NonZero::get);
         Self { threads_max: cores.div_ceil(2), state: Arc::default() }
     }
 
     /// Returns the result of `step`, or `None` if it panicked.
-    pub(crate) fn run<T: Send + 'static>(
+    pub fn run<T: Send + 'static>(
         &self,
         step: impl FnOnce() -> T + Send + 'static,
     ) -> impl Future<Output = Option<T>> {

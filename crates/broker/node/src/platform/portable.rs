@@ -37,18 +37,18 @@ pub(crate) fn send_file(stream: &TcpStream, range: &FileRange) -> io::Result<usi
 }
 
 /// Fails, because only Linux has Unix sockets without a file.
-pub(crate) fn abstract_address(_name: &[u8]) -> io::Result<net::SocketAddr> {
+pub fn abstract_address(_name: &[u8]) -> io::Result<net::SocketAddr> {
     let why = "this system has no abstract sockets; use the path of a socket file";
     Err(io::Error::new(io::ErrorKind::Unsupported, why))
 }
 
 /// The number of files that this process has open.
-pub(crate) fn open_files() -> Option<u64> {
+pub fn open_files() -> Option<u64> {
     Some(fs::read_dir("/dev/fd").ok()?.count() as u64)
 }
 
 /// What distinguishes a directory from a copy that has the same time of creation, as copies on
 /// macOS often do: its inode.
-pub(crate) fn location_of(dir: Option<&Metadata>) -> Vec<u8> {
+pub fn location_of(dir: Option<&Metadata>) -> Vec<u8> {
     dir.map_or(0, MetadataExt::ino).to_be_bytes().into()
 }

@@ -8,7 +8,7 @@ use gofka_raft::MetadataImage;
 
 /// The policy of a node with these settings. `cluster` is called only where the metadata matters.
 #[inline]
-pub(crate) fn of_node<'a>(
+pub fn of_node<'a>(
     config: &'a ServerConfig,
     cluster: &'a dyn Fn() -> Option<ClusterPolicy<'a>>,
 ) -> Policy<'a> {
@@ -22,7 +22,7 @@ pub(crate) fn of_node<'a>(
 }
 
 /// The part of `image` that decides access.
-pub(crate) fn of_cluster(image: &MetadataImage) -> ClusterPolicy<'_> {
+pub fn of_cluster(image: &MetadataImage) -> ClusterPolicy<'_> {
     ClusterPolicy {
         acls: &image.acls,
         has_scram_users: image.has_users(),
@@ -32,7 +32,7 @@ pub(crate) fn of_cluster(image: &MetadataImage) -> ClusterPolicy<'_> {
 }
 
 /// Whether an anonymous client may connect, from this machine or from another one.
-pub(crate) fn admits_anonymous(
+pub fn admits_anonymous(
     config: &ServerConfig,
     image: &MetadataImage,
     is_same_machine: bool,

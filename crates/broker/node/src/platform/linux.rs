@@ -36,33 +36,33 @@ pub(crate) fn send_file(stream: &TcpStream, range: &FileRange) -> io::Result<usi
 
 /// A Unix socket that is named after a TCP address. It is abstract, so no file is left behind.
 #[derive(Debug)]
-pub(crate) struct NamedListener(UnixListener);
+pub struct NamedListener(UnixListener);
 
 impl NamedListener {
     /// Needs a runtime.
-    pub(crate) fn bind(beside: SocketAddr) -> io::Result<Self> {
+    pub fn bind(beside: SocketAddr) -> io::Result<Self> {
         let listener =
             net::UnixListener::bind_addr(&abstract_address(socket_name(beside).as_bytes())?)?;
         listener.set_nonblocking(true)?;
         UnixListener::from_std(listener).map(Self)
     }
 
-    pub(crate) async fn accept(&self) -> io::Result<UnixStream> {
+    pub async fn accept(&self) -> io::Result<UnixStream> {
         Ok(self.0.accept().await?.0)
     }
 }
 
 /// The address of a Unix socket that has a name but no file.
-pub(crate) fn abstract_address(name: &[u8]) -> io::Result<net::SocketAddr> {
+pub fn abstract_address(name: &[u8]) -> io::Result<net::SocketAddr> {
     net::SocketAddr::from_abstract_name(name)
 }
 
 /// The number of files that this process has open.
-pub(crate) fn open_files() -> Option<u64> {
+pub fn open_files() -> Option<u64> {
     Some(fs::read_dir("/proc/self/fd").ok()?.count() as u64)
 }
 
 /// What distinguishes a directory from a copy that has the same time of creation: the machine.
-pub(crate) fn location_of(_dir: Option<&Metadata>) -> Vec<u8> {
+pub fn location_of(_dir: Option<&Metadata>) -> Vec<u8> {
     fs::read("/etc/machine-id").unwrap_or_default()
 }

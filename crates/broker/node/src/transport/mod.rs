@@ -4,18 +4,18 @@
 mod connection_pool;
 mod duplex;
 pub(crate) mod handshake_pace;
-pub(crate) mod handshake_threads;
+pub mod handshake_threads;
 mod log_limiter;
 mod low_watermark;
 mod memory;
-pub(crate) mod socket;
-pub(crate) mod tls;
+pub mod socket;
+pub mod tls;
 
-pub(crate) use connection_pool::{ConnectionPool, FIRST_BYTES_GRACE, Slot};
+pub use connection_pool::{ConnectionPool, FIRST_BYTES_GRACE, Slot};
 pub use duplex::Duplex;
-pub(crate) use duplex::MEMBER_FRAME_BYTES_MAX;
-pub(crate) use handshake_pace::HandshakePace;
+pub use duplex::MEMBER_FRAME_BYTES_MAX;
+pub use handshake_pace::HandshakePace;
 pub use log_limiter::LogLimiter;
 pub use memory::{MemoryBudget, MemoryPermit};
 pub(crate) use socket::{Transport, send as send_parts};
-pub(crate) use tls::TlsStream;
+pub use tls::TlsStream;

@@ -15,13 +15,13 @@ use tokio_util::sync::CancellationToken;
 use crate::clock::Clock;
 
 /// The time that a new connection has to send its first bytes before it counts as silent.
-pub(crate) const FIRST_BYTES_GRACE: Duration = Duration::from_millis(100);
+pub const FIRST_BYTES_GRACE: Duration = Duration::from_millis(100);
 /// How often a full pool of active connections is checked again.
 const FULL_PAUSE: Duration = Duration::from_millis(10);
 
 /// Clones share the connections.
 #[derive(Clone)]
-pub(crate) struct ConnectionPool {
+pub struct ConnectionPool {
     capacity: usize,
     clock: Clock,
     state: Arc<Mutex<State>>,
@@ -40,19 +40,19 @@ struct Entry {
 }
 
 /// The slot of one connection in the pool, released on drop.
-pub(crate) struct Slot {
+pub struct Slot {
     pool: ConnectionPool,
     id: u64,
     entry: Arc<Entry>,
 }
 
 impl ConnectionPool {
-    pub(crate) fn new(capacity: usize, clock: Clock) -> Self {
+    pub fn new(capacity: usize, clock: Clock) -> Self {
         Self { capacity, clock, state: Arc::default() }
     }
 
     /// A slot for a new connection. This waits only while all connections are active.
-    pub(crate) async fn enter(&self) -> Slot {
+    pub async fn enter(&self) -> Slot {
         loop {
             if let Some(slot) = self.try_enter(self.clock.monotonic()) {
                 return slot;
@@ -79,12 +79,12 @@ impl ConnectionPool {
 
 impl Slot {
     /// The connection is active, and counts as silent only after `time`.
-    pub(crate) fn keep_for(&self, time: Duration) {
+    pub fn keep_for(&self, time: Duration) {
         self.entry.silent_from.store(self.pool.clock.monotonic().after(time).0, Relaxed);
     }
 
     /// Cancelled when the connection has to close to free its slot for another one.
-    pub(crate) fn evicted(&self) -> &CancellationToken {
+    pub fn evicted(&self) -> &CancellationToken {
         &self.entry.evicted
     }
 }

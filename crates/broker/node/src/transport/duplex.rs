@@ -15,7 +15,7 @@ use gofka_wire::Part;
 use super::socket::{Transport, advance};
 
 /// Room for several batches of the largest size, or for a part of a metadata snapshot.
-pub(crate) const MEMBER_FRAME_BYTES_MAX: usize = 256 << 20;
+pub const MEMBER_FRAME_BYTES_MAX: usize = 256 << 20;
 const SIZE_BYTES: usize = 4;
 
 /// One end of the connection. No method loses data if its caller stops polling.
@@ -29,7 +29,7 @@ pub struct Duplex {
 impl Duplex {
     /// `is_trusted` is asked for each frame in both directions, because the other member may be
     /// unregistered, or the cluster may begin to require TLS.
-    pub(crate) fn new(
+    pub fn new(
         transport: Arc<dyn Transport>,
         is_trusted: impl Fn() -> bool + Send + Sync + 'static,
     ) -> Self {
@@ -38,7 +38,7 @@ impl Duplex {
     }
 
     /// The next frame, without its size. The end of the connection is an error.
-    pub(crate) fn poll_receive(&mut self, cx: &mut Context<'_>) -> Poll<io::Result<Bytes>> {
+    pub fn poll_receive(&mut self, cx: &mut Context<'_>) -> Poll<io::Result<Bytes>> {
         loop {
             let end = self.frame_end();
             if let Some(end) = end {
@@ -64,12 +64,12 @@ impl Duplex {
     }
 
     /// Whether a whole frame has arrived and was not taken yet.
-    pub(crate) fn has_frame(&self) -> bool {
+    pub fn has_frame(&self) -> bool {
         self.frame_end().is_some_and(|end| self.received.len() >= end)
     }
 
     /// How many bytes have arrived that were not taken yet.
-    pub(crate) fn received_bytes(&self) -> usize {
+    pub fn received_bytes(&self) -> usize {
         self.received.len()
     }
 
@@ -89,7 +89,7 @@ impl Duplex {
     }
 
     /// Queues one frame of `head` and `rest`. [`Duplex::poll_flush`] sends it.
-    pub(crate) fn push(&mut self, head: &[u8], rest: Vec<Part>) -> io::Result<()> {
+    pub fn push(&mut self, head: &[u8], rest: Vec<Part>) -> io::Result<()> {
         self.check_trust()?;
         let size = head.len() + rest.iter().map(Part::len).sum::<usize>();
         self.unsent.push_back(Part::Bytes([&(size as u32).to_be_bytes(), head].concat().into()));
@@ -98,7 +98,7 @@ impl Duplex {
     }
 
     /// Ready once the socket has taken all queued frames.
-    pub(crate) fn poll_flush(&mut self, cx: &mut Context<'_>) -> Poll<io::Result<()>> {
+    pub fn poll_flush(&mut self, cx: &mut Context<'_>) -> Poll<io::Result<()>> {
         while !self.unsent.is_empty() || self.transport.holds_unsent() {
             match self.transport.try_send(&self.unsent) {
                 Ok(count) => advance(&mut self.unsent, count),

@@ -81,13 +81,13 @@ impl Provider {
     }
 
     /// Validates `token` with the keys that are known now.
-    pub(crate) fn check(&self, token: &str, clock: Clock) -> Result<Bearer, token::Invalid> {
+    pub fn check(&self, token: &str, clock: Clock) -> Result<Bearer, token::Invalid> {
         let keys = self.known.borrow().keys.clone();
         token::check(token, &keys, &self.settings.claims, clock.now().wall)
     }
 
     /// Validates `token`. Returns its subject, or the reason for the rejection, for the log.
-    pub(crate) async fn judge(&self, token: &str, clock: Clock) -> Result<Bearer, String> {
+    pub async fn judge(&self, token: &str, clock: Clock) -> Result<Bearer, String> {
         let check = || self.check(token, clock);
         let mut checked = check();
         if checked.as_ref().is_err_and(|invalid| invalid.lacks_key) {
@@ -116,7 +116,7 @@ impl Provider {
     }
 
     /// Keeps the keys up to date, until it is dropped.
-    pub(crate) async fn follow(&self) {
+    pub async fn follow(&self) {
         let [first, longest] = self.settings.backoff.map(|pause| pause.max(BACKOFF_MIN));
         let refresh = match self.settings.keys {
             KeySource::File(_) => FETCH_GAP,

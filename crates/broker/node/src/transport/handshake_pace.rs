@@ -36,7 +36,7 @@ pub(crate) fn machine(address: IpAddr) -> IpAddr {
 
 /// The machines that have failed lately. Clones share them.
 #[derive(Clone, Debug)]
-pub(crate) struct HandshakePace {
+pub struct HandshakePace {
     waiting_max: usize,
     state: Arc<Mutex<State>>,
 }
@@ -67,12 +67,12 @@ impl Failures {
 
 impl HandshakePace {
     /// At most `waiting_max` connections per machine may wait, to leave slots for other machines.
-    pub(crate) fn new(waiting_max: usize) -> Self {
+    pub fn new(waiting_max: usize) -> Self {
         Self { waiting_max, state: Arc::default() }
     }
 
     /// Waits until a handshake with `address` may begin. Only throttled machines wait.
-    pub(crate) async fn turn(&self, address: IpAddr, now: MonotonicMs) -> io::Result<()> {
+    pub async fn turn(&self, address: IpAddr, now: MonotonicMs) -> io::Result<()> {
         let turn = {
             let state = self.state.lock();
             let failures = state.machines.get(&machine(address));
@@ -91,7 +91,7 @@ impl HandshakePace {
     }
 
     /// Records that a connection from `address` ended during its handshake or authentication.
-    pub(crate) fn failed(&self, address: IpAddr, now: MonotonicMs) {
+    pub fn failed(&self, address: IpAddr, now: MonotonicMs) {
         let (mut state, machine) = (self.state.lock(), machine(address));
         if now.since(state.swept) >= WINDOW {
             state.swept = now;

@@ -16,7 +16,7 @@ use gofka_wire::Part;
 use crate::platform::{send_file, send_slices};
 
 /// The size of one read when the frame size is unknown; small requests fit into it.
-pub(crate) const SCRATCH_BYTES: usize = 16 << 10;
+pub const SCRATCH_BYTES: usize = 16 << 10;
 /// Parts that are sent at once.
 const SLICES: usize = 32;
 
@@ -27,7 +27,7 @@ thread_local! {
 
 /// Both directions of a connection. No method blocks: on `WouldBlock`, the caller waits for the
 /// socket.
-pub(crate) trait Transport: Send + Sync + 'static {
+pub trait Transport: Send + Sync + 'static {
     /// The socket.
     fn socket(&self) -> &TcpStream;
 
@@ -101,7 +101,7 @@ pub(crate) async fn send(stream: &impl Transport, parts: Vec<Part>) -> io::Resul
 
 /// Removes `count` sent bytes from the start of `parts`.
 #[inline]
-pub(crate) fn advance(parts: &mut VecDeque<Part>, mut count: usize) {
+pub fn advance(parts: &mut VecDeque<Part>, mut count: usize) {
     while count > 0 {
         let part = parts.front_mut().expect("no more is written than there is");
         if part.len() > count {
