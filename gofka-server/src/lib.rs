@@ -15,9 +15,7 @@ pub mod http;
 pub mod internal_listener;
 pub mod mirror;
 pub mod net;
-pub mod partition;
 pub mod registry;
-pub mod replication;
 #[cfg(feature = "commands")]
 mod restore;
 pub mod share;

@@ -17,6 +17,8 @@ use gofka_node::telemetry::Telemetry;
 use gofka_node::trace::Trace;
 use gofka_node::transport::LogLimiter;
 use gofka_raft::{Controller, Endpoint, MetadataImage};
+use gofka_replicas::partition::{FetchSessionTable, Partitions, PartitionsOptions, ProducerIds};
+use gofka_replicas::replication::{Links, Replication, ReplicationOptions};
 use gofka_storage::LogDirs;
 use tokio_util::sync::CancellationToken;
 
@@ -34,9 +36,7 @@ use crate::coordinator::{
     CoordinatorOptions, GroupCoordinator, ShareCoordinator, TransactionCoordinator, Watch,
 };
 use crate::mirror::{MirrorOptions, Mirrors};
-use crate::partition::{FetchSessionTable, Partitions, PartitionsOptions, ProducerIds};
 use crate::registry::Schemas;
-use crate::replication::{Links, Replication, ReplicationOptions};
 use crate::share::Shares;
 use crate::tiered::{Tiering, TieringOptions};
 

@@ -4,9 +4,8 @@ use std::time::Duration;
 
 use gofka_config::ServerConfig;
 use gofka_core::config::{ConfigLayers, Setting, broker_setting};
-
-use crate::partition::PartitionSettings;
-use crate::replication::ReplicationSettings;
+use gofka_replicas::partition::PartitionSettings;
+use gofka_replicas::replication::ReplicationSettings;
 
 /// How this broker fetches what others lead.
 pub(super) fn replication(config: &ServerConfig) -> ReplicationSettings {

@@ -17,6 +17,8 @@ use gofka_node::telemetry::Telemetry;
 use gofka_node::trace::Trace;
 use gofka_node::transport::LogLimiter;
 use gofka_raft::Controller;
+use gofka_replicas::partition::{FetchSessionTable, Partitions, ProducerIds};
+use gofka_replicas::replication::{Links, Replication};
 use gofka_storage::LogDirs;
 use tokio_util::sync::CancellationToken;
 
@@ -29,9 +31,7 @@ use crate::cluster::readiness::Readiness;
 use crate::cluster::trust_keeper::TrustKeeper;
 use crate::coordinator::{GroupCoordinator, TransactionCoordinator};
 use crate::mirror::Mirrors;
-use crate::partition::{FetchSessionTable, Partitions, ProducerIds};
 use crate::registry::Schemas;
-use crate::replication::{Links, Replication};
 use crate::share::Shares;
 use crate::tiered::Tiering;
 

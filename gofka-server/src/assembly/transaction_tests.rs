@@ -12,10 +12,10 @@ use gofka_core::record::{BatchBuilder, Compression, NewRecord, TimestampType};
 use gofka_core::time::TimestampMs;
 use gofka_core::txn::{Add, Command, End, Init, Reply, State};
 use gofka_raft::NewTopic;
+use gofka_replicas::partition::{AppendOptions, Partition};
 
 use crate::assembly::Broker;
 use crate::coordinator::Excluded;
-use crate::partition::{AppendOptions, Partition};
 
 const ID: &str = "pays";
 const TEST_TIMEOUT: Duration = Duration::from_secs(60);

@@ -19,6 +19,7 @@ use gofka_groups::group::reply::FetchedOffset;
 use gofka_groups::group::{Command, Generation, GroupId, MemberId, Reply};
 use gofka_node::metrics::Lag;
 use gofka_raft::{AlterOp, ConfigAlteration, ConfigResource, NewTopic, PartitionImage};
+use gofka_replicas::partition::{AppendOptions, Ended, Isolation, Partition, ReadRequest};
 use tempfile::TempDir;
 
 use super::start::Running;
@@ -26,7 +27,6 @@ use super::tests::{config, start};
 use super::{health, state_metrics};
 use crate::api::common::topics;
 use crate::assembly::Broker;
-use crate::partition::{AppendOptions, Ended, Isolation, Partition, ReadRequest};
 
 mod certified;
 mod new_leader;

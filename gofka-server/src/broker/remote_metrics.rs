@@ -4,9 +4,9 @@
 use gofka_core::ids::Offset;
 use gofka_core::time::TimestampMs;
 use gofka_node::metrics::{RemoteMetrics, RemoteOperation};
+use gofka_replicas::partition::Partition;
 use gofka_tiered::Operation;
 
-use crate::partition::Partition;
 use crate::tiered::Tiering;
 
 /// `None` if the broker has no object store.

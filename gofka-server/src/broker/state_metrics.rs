@@ -18,13 +18,13 @@ use gofka_node::metrics::{
     ReplicationMetrics, ShareMetrics, ShareRecords, StateMetrics,
 };
 use gofka_raft::{Controller, RaftState, RaftStatus, RpcServer};
+use gofka_replicas::replication::{Oldest, Reader};
 use gofka_storage::DirDescription;
 
 use super::remote_metrics;
 use crate::assembly::Broker;
 use crate::coordinator::GroupMetrics;
 use crate::net::ListenerSpec;
-use crate::replication::{Oldest, Reader};
 
 const DAY_MS: f64 = 24.0 * 60.0 * 60.0 * 1_000.0;
 

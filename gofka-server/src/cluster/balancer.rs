@@ -18,14 +18,14 @@ use gofka_node::log;
 use gofka_node::tasks::blocking;
 use gofka_raft::balancer::{Absences, DiskReport, Driver, Goal, Settings, Situation, Step, Survey};
 use gofka_raft::{BalancerChange, Controller, MetadataImage};
+use gofka_replicas::partition::Partitions;
+use gofka_replicas::replication::Links;
 use parking_lot::Mutex;
 use tokio::sync::Semaphore;
 
 use super::disk_report;
 use super::internal::keys::DISK_REPORT;
 use crate::coordinator::CoordinatorOptions;
-use crate::partition::Partitions;
-use crate::replication::Links;
 
 const REPORT_TIMEOUT: Duration = Duration::from_secs(10);
 /// How often a draining node is checked, and a failed request is sent again.

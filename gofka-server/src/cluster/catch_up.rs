@@ -7,9 +7,8 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 
 use gofka_raft::Controller;
+use gofka_replicas::partition::Partitions;
 use tokio::sync::Mutex;
-
-use crate::partition::Partitions;
 
 /// After this time, the caller goes on with the metadata that it has.
 const LIMIT: Duration = Duration::from_millis(if cfg!(test) { 60_000 } else { 100 });

@@ -3,9 +3,8 @@
 use gofka_balance::DiskSpace;
 use gofka_node::tasks::blocking;
 use gofka_raft::balancer::DiskReport;
+use gofka_replicas::partition::Partitions;
 use gofka_storage::DirDescription;
-
-use crate::partition::Partitions;
 
 /// The report of this broker. The sizes come from the file system, on a blocking thread.
 pub(super) async fn of(partitions: &Partitions) -> DiskReport {

@@ -14,13 +14,13 @@ use gofka_core::ids::NodeId;
 use gofka_node::log;
 use gofka_node::tasks::Tasks;
 use gofka_raft::{BrokerEpoch, BrokerHeartbeat, BrokerHeartbeatResult, Controller, MetadataImage};
+use gofka_replicas::partition::Partitions;
 use tokio::sync::watch;
 use tokio_util::sync::CancellationToken;
 
 use super::balancer::Balancer;
 use super::log_comparison::LogCollector;
 use super::slow_link;
-use crate::partition::Partitions;
 
 /// For others to take over what this broker leads.
 const LEAVE_LIMIT: Duration = Duration::from_secs(10);
@@ -258,10 +258,10 @@ mod tests {
     use std::future::ready;
 
     use gofka_core::error::ErrorCode;
+    use gofka_replicas::partition::testing::{Fixture, NODE};
+    use gofka_replicas::partition::testing_pair::{BOTH, OTHER};
 
     use super::*;
-    use crate::partition::testing::{Fixture, NODE};
-    use crate::partition::testing_pair::{BOTH, OTHER};
 
     const EPOCH: BrokerEpoch = BrokerEpoch(100);
 

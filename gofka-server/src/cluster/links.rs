@@ -8,9 +8,9 @@ use gofka_core::ids::{BrokerEpoch, NodeId, Offset};
 use gofka_core::leader_lease::QuorumContact;
 use gofka_node::transport::Duplex;
 use gofka_raft::{AlterPartitions, Controller, IsrChange, PartitionState, PeerError};
+use gofka_replicas::replication::{Links, Reply};
 
 use super::internal::Calls;
-use crate::replication::{Links, Reply};
 
 /// This broker as a member of its cluster.
 #[derive(Clone, Debug)]

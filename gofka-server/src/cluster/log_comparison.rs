@@ -24,10 +24,10 @@ use gofka_raft::rollback::{Due, OutageClock};
 use gofka_raft::{
     Controller, LogComparison, MetadataImage, PartitionImage, ReplicaSummary, TopicImage,
 };
+use gofka_replicas::partition::Partitions;
+use gofka_replicas::replication::Links;
 
 use super::internal::keys::LOG_SUMMARIES;
-use crate::partition::Partitions;
-use crate::replication::Links;
 
 const CALL_TIMEOUT: Duration = Duration::from_secs(2);
 /// A broker that has just been unfenced responds a moment later. The pause doubles up to its limit.

@@ -11,9 +11,8 @@ use gofka_core::ids::{NodeId, PartitionIndex};
 use gofka_core::time::MonotonicMs;
 use gofka_node::log;
 use gofka_raft::{MetadataImage, PartitionImage};
+use gofka_replicas::partition::Partitions;
 use parking_lot::Mutex;
-
-use crate::partition::Partitions;
 
 /// How long copies may get no nearer to what their leaders have.
 const STANDSTILL_MAX: Duration = Duration::from_secs(60);

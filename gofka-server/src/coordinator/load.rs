@@ -12,9 +12,9 @@ use gofka_core::ids::Offset;
 use gofka_core::record::{Batch, split};
 use gofka_node::log;
 use gofka_node::tasks::blocking;
+use gofka_replicas::partition::{Isolation, Partition, ReadRequest};
 
 use super::coordinator_type::CoordinatorType;
-use crate::partition::{Isolation, Partition, ReadRequest};
 
 const READ_BYTES: usize = 4 << 20;
 /// The pause before a log that is being repaired is read again.

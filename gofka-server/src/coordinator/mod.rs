@@ -37,6 +37,7 @@ use gofka_node::clock::Clock;
 use gofka_node::metrics::Metrics;
 use gofka_node::tasks::Tasks;
 use gofka_raft::{Controller, MetadataImage};
+use gofka_replicas::partition::Partitions;
 pub use groups::{Change, GroupCoordinator, GroupMetrics, PendingGroupReply, View, Watch};
 use parking_lot::RwLock;
 pub use pending::Pending;
@@ -47,8 +48,6 @@ pub use shares::ShareCoordinator;
 use tokio::sync::Notify;
 use tokio_util::sync::CancellationToken;
 pub use transactions::{Excluded, TransactionCoordinator};
-
-use crate::partition::Partitions;
 
 /// What a coordinator is started with.
 #[derive(Clone, Debug)]

@@ -12,8 +12,7 @@ use gofka_core::ids::{LeaderEpoch, Offset};
 use gofka_core::record::{Batch, Compression};
 use gofka_core::time::TimestampMs;
 use gofka_node::log;
-
-use crate::partition::{AppendOptions, Partition};
+use gofka_replicas::partition::{AppendOptions, Partition};
 
 /// The `acks` of a producer that does not ask how many replicas are in sync.
 const LEADER_ALONE: i16 = 1;

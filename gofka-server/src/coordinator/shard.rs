@@ -12,6 +12,7 @@ use gofka_core::ids::{LeaderEpoch, PartitionIndex};
 use gofka_core::time::{MonotonicMs, Now};
 use gofka_node::log;
 use gofka_node::tasks::Tasks;
+use gofka_replicas::partition::{Appended, Ended, Partition};
 use gofka_storage::VerificationGuard;
 use parking_lot::Mutex;
 use tokio::sync::{Notify, oneshot};
@@ -22,7 +23,6 @@ use super::partition_log::PartitionLog;
 use super::pending::{Pending, coordinator_error};
 use super::settings::TopicSettings;
 use super::shard_timers::ShardTimers;
-use crate::partition::{Appended, Ended, Partition};
 
 /// What shards share with their coordinator.
 #[derive(Debug)]

@@ -11,10 +11,10 @@ use gofka_faults::{Action, NodeAction, NodeOutcome};
 use gofka_groups::group::command::Disruption;
 use gofka_groups::group::{self, GroupId};
 use gofka_node::tasks::blocking;
+use gofka_replicas::partition::Cleanup;
 
 use super::leader_moves;
 use crate::assembly::Broker;
-use crate::partition::Cleanup;
 
 /// How often a starting node checks whether it is ready.
 const READY_INTERVAL: Duration = Duration::from_millis(2);

@@ -21,6 +21,7 @@ use gofka_node::transport::{
 };
 use gofka_raft::image::trust::{Encryption, Fingerprint};
 use gofka_raft::{Ends, PeerApi, PeerConnection};
+use gofka_replicas::replication::stream::{self, Opening};
 use gofka_wire::{ApiKey, Part};
 use rustls::ServerConnection;
 use socket2::SockRef;
@@ -43,7 +44,6 @@ use crate::cluster::internal::link::{Link, key_of_peer};
 use crate::cluster::internal::secret::{ClusterSecret, Purpose};
 use crate::cluster::{disk_report, log_comparison};
 use crate::net::grammar;
-use crate::replication::stream::{self, Opening};
 
 /// Members have a few connections each; more than this is no cluster.
 const CONNECTIONS_MAX: usize = 2_000;

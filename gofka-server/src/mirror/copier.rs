@@ -12,6 +12,7 @@ use gofka_mirror::MirrorTopic;
 use gofka_node::tasks::blocking;
 use gofka_raft::MetadataImage;
 use gofka_raft::image::PartitionId;
+use gofka_replicas::partition::Partition;
 use kafka_protocol::messages::metadata_response::MetadataResponseTopic;
 use parking_lot::Mutex;
 use tokio::sync::{Notify, watch};
@@ -23,7 +24,6 @@ use super::fetch_request::{Assigned, Assignment, Partitions};
 use super::fetcher::{self, Backoff};
 use super::problem::Problem;
 use super::run::Run;
-use crate::partition::Partition;
 
 /// The least time between two Metadata requests.
 const REFRESH_GAP: Duration = Duration::from_millis(100);

@@ -11,10 +11,9 @@ use gofka_mirror::copy::{Fetched, OwnLog, Progress, Refusal, Step};
 use gofka_mirror::{Failure, MirrorTopic, batches};
 use gofka_node::tasks::blocking;
 use gofka_raft::{Controller, TieringChange};
+use gofka_replicas::partition::Partition;
 use gofka_storage::LogDirs;
 use parking_lot::Mutex;
-
-use crate::partition::Partition;
 
 /// A partition in one leader epoch.
 #[derive(Debug)]

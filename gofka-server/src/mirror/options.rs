@@ -5,10 +5,10 @@ use std::sync::Arc;
 use gofka_config::ServerConfig;
 use gofka_node::clock::Clock;
 use gofka_raft::Controller;
+use gofka_replicas::partition::Partitions;
+use gofka_replicas::replication::Links;
 
 use crate::coordinator::GroupCoordinator;
-use crate::partition::Partitions;
-use crate::replication::Links;
 
 /// The parts of a broker.
 #[derive(Debug)]

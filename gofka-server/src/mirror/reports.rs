@@ -4,10 +4,10 @@ use gofka_mirror::State;
 use gofka_mirror::api::PartitionReport;
 use gofka_mirror::cut_over::end_before_seal;
 use gofka_raft::image::PartitionId;
+use gofka_replicas::partition::Partition;
 
 use super::copy::open_transactions;
 use super::run::Run;
-use crate::partition::Partition;
 
 /// The partitions of `topics` that this broker leads.
 pub(super) fn of_led(run: &Run, topics: &[String]) -> Vec<(PartitionId, PartitionReport)> {

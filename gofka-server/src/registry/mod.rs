@@ -14,13 +14,13 @@ use std::sync::{Arc, OnceLock};
 
 use gofka_config::ServerConfig;
 use gofka_raft::MetadataImage;
+use gofka_replicas::replication::Links;
 pub use leader::Leader;
 pub use messages::{Client, Reply};
 pub use router::Router;
 pub use validation::Validator;
 
 use crate::coordinator::{CoordinatorOptions, SchemaCoordinator};
-use crate::replication::Links;
 
 /// The parts of the registry on one broker.
 #[derive(Debug)]

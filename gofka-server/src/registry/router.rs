@@ -10,13 +10,13 @@ use gofka_core::ids::NodeId;
 use gofka_core::topic_name::SCHEMAS;
 use gofka_raft::{Controller, MetadataImage, PeerError};
 use gofka_registry::{Call, Effort, Response};
+use gofka_replicas::replication::Links;
 use tokio::sync::Semaphore;
 use tokio::time::{sleep, timeout};
 
 use super::leader::Leader;
 use super::messages::{self, Answer, Client, NoReply, Query, Reply};
 use crate::cluster::internal::keys::{REGISTRY_DELETE, REGISTRY_QUESTION};
-use crate::replication::Links;
 
 /// For a request with all its attempts. It is longer than a failover, and shorter than clients
 /// wait.

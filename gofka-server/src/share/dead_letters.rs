@@ -16,6 +16,8 @@ use gofka_groups::share::{DECOMPRESSED_BYTES_MAX, DeadLetter, DeadLetterBatch, D
 use gofka_node::log;
 use gofka_node::tasks::blocking;
 use gofka_raft::NewTopic;
+use gofka_replicas::partition::{AppendOptions, Isolation, Partition, ReadRequest};
+use gofka_replicas::replication::call_body;
 use kafka_protocol::messages::produce_request::{PartitionProduceData, TopicProduceData};
 use kafka_protocol::messages::{ProduceRequest, ProduceResponse};
 use kafka_protocol::protocol::{Decodable, Request, StrBytes};
@@ -23,8 +25,6 @@ use kafka_protocol::protocol::{Decodable, Request, StrBytes};
 use super::read::stored;
 use super::{LedShare, Shares};
 use crate::cluster::auto_creation;
-use crate::partition::{AppendOptions, Isolation, Partition, ReadRequest};
-use crate::replication::call_body;
 
 /// Letters in one batch.
 const LETTERS_MAX: usize = 2_000;

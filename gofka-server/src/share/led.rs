@@ -11,10 +11,9 @@ use gofka_core::ids::LeaderEpoch;
 use gofka_groups::group::MemberId;
 use gofka_groups::share::{Acknowledgement, ShareKey, SharePartition, WriteNumber};
 use gofka_node::clock::Clock;
+use gofka_replicas::partition::{Delayed, Isolation, Partition};
 use parking_lot::Mutex;
 use tokio::sync::{Notify, oneshot};
-
-use crate::partition::{Delayed, Isolation, Partition};
 
 /// One group's reading of a partition that this broker leads.
 #[derive(Debug)]

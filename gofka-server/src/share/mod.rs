@@ -26,6 +26,8 @@ use gofka_groups::share::{
 };
 use gofka_node::tasks::Tasks;
 use gofka_raft::{ConfigResource, MetadataImage, SHARE_FEATURE};
+use gofka_replicas::partition::Partition;
+use gofka_replicas::replication::Links;
 pub use led::{LedShare, Receipt};
 use parking_lot::{MappedMutexGuard, Mutex, MutexGuard};
 pub use read::ShareFetchBudget;
@@ -33,8 +35,6 @@ use tokio::sync::Semaphore;
 use tokio_util::sync::CancellationToken;
 
 use crate::coordinator::{CoordinatorOptions, ShareCoordinator};
-use crate::partition::Partition;
-use crate::replication::Links;
 
 /// Partitions in all sessions of a broker.
 const SESSION_PARTITIONS_MAX: usize = 1_000_000;

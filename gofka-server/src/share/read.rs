@@ -18,10 +18,10 @@ use gofka_groups::share::{DueTimes, LogBatch, ShareSettings, Wanted};
 use gofka_node::log;
 use gofka_node::tasks::blocking;
 use gofka_node::transport::MemoryPermit;
+use gofka_replicas::partition::{Isolation, PartitionRead, ReadRequest};
 use gofka_storage::{AbortedTransaction, Records};
 
 use super::{Delivery, LedShare};
-use crate::partition::{Isolation, PartitionRead, ReadRequest};
 
 /// What is read at a time. Between these, as much as the wanted records took the last time.
 const READ_BYTES_MIN: usize = 32 << 10;

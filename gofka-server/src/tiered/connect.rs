@@ -7,6 +7,7 @@ use gofka_config::{Address, ServerConfig};
 use gofka_core::config::broker_setting;
 use gofka_core::user_messages::plain;
 use gofka_node::clock::Clock;
+use gofka_replicas::partition::RemoteStore;
 use gofka_tiered::store::{Client, StoreSettings};
 use gofka_tiered::{Bucket, Reader};
 use rustls::crypto::aws_lc_rs;
@@ -15,7 +16,6 @@ use rustls::pki_types::pem::PemObject;
 use rustls::{ClientConfig, RootCertStore};
 
 use super::connection::Connection;
-use crate::partition::RemoteStore;
 
 /// Idle connections that are kept for later requests.
 const IDLE_CONNECTIONS_MAX: usize = 16;

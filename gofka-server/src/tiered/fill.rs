@@ -12,12 +12,12 @@ use gofka_core::record::{Batch, split};
 use gofka_node::log;
 use gofka_node::tasks::blocking;
 use gofka_raft::{MetadataImage, TieringChange};
+use gofka_replicas::partition::Partition;
 use gofka_tiered::layout::PartitionId;
 
 use super::commits;
 use super::shared::Shared;
 use super::snapshot::{Snapshot, abort_markers, empty_batch};
-use crate::partition::Partition;
 
 /// The partitions that one broker fills at the same time.
 const FILLS_MAX: usize = 4;

@@ -7,13 +7,13 @@ use std::sync::Arc;
 use gofka_core::ids::{LeaderEpoch, Offset};
 use gofka_core::tiered::{StoredKind, StoredLog};
 use gofka_raft::MetadataImage;
+use gofka_replicas::partition::Partition;
 use gofka_storage::StorageError;
 use gofka_tiered::plan::{Backups, Situation, Step};
 
 use super::scrubber;
 use super::shared::Shared;
 use super::state::{PartitionStatus, Progress};
-use crate::partition::Partition;
 
 /// Beyond this many, newly due records share the time of the ones before them.
 const DUE_MARKS_MAX: usize = 64;

@@ -17,6 +17,7 @@ use gofka_core::tiered::{Extent, StoredKind, StoredLog};
 use gofka_core::time::MonotonicMs;
 use gofka_node::log;
 use gofka_raft::MetadataImage;
+use gofka_replicas::partition::Partition;
 use gofka_tiered::backup::Backup;
 use gofka_tiered::history::unless_damaged;
 use gofka_tiered::layout::{self, PartitionId};
@@ -29,7 +30,6 @@ use gofka_tiered::{Bucket, Quota, StoreError};
 use super::ownership;
 use super::shared::Shared;
 use super::state::Scrubbed;
-use crate::partition::Partition;
 
 /// What a request counts as against `remote.storage.scrub.max.bytes.per.second`, at least.
 const REQUEST_BYTES: u64 = 64 << 10;

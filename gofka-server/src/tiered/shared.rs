@@ -17,6 +17,8 @@ use gofka_node::clock::Clock;
 use gofka_node::tasks::{Tasks, blocking};
 use gofka_raft::decisions::Environment;
 use gofka_raft::{Controller, TieringChange};
+use gofka_replicas::partition::{Partitions, RemoteStore};
+use gofka_replicas::replication::Links;
 use gofka_tiered::layout::PartitionId;
 use gofka_tiered::upload::Runtime;
 use gofka_tiered::{Bucket, Quota, StoreError};
@@ -28,8 +30,6 @@ use tokio_util::sync::CancellationToken;
 use super::connection::Connection;
 use super::state::{Jobs, Keeping, Latest, OpenCut, Ownership, Progress, Scrubbed};
 use crate::coordinator::TransactionCoordinator;
-use crate::partition::{Partitions, RemoteStore};
-use crate::replication::Links;
 
 const OBJECT_BYTES_MAX: u64 = 64 << 20;
 /// The partitions that may use the store at the same time.

@@ -8,6 +8,7 @@ use gofka_core::ids::{LeaderEpoch, Offset, TopicPartition};
 use gofka_core::tiered::{Extent, StoredKind};
 use gofka_core::time::{MonotonicMs, TimestampMs};
 use gofka_raft::MetadataImage;
+use gofka_replicas::partition::Partition;
 use gofka_tiered::layout::PartitionId;
 use gofka_tiered::verify::Damage;
 use gofka_wire::storage::Job;
@@ -15,7 +16,6 @@ use serde_json::Value;
 use tokio::sync::watch;
 
 use super::snapshot::Snapshot;
-use crate::partition::Partition;
 
 /// One partition.
 #[derive(Clone, Debug)]

@@ -14,6 +14,7 @@ use gofka_core::tiered::StoredKind;
 use gofka_node::log;
 use gofka_node::tasks::blocking;
 use gofka_raft::TieringChange;
+use gofka_replicas::partition::Partition;
 use gofka_storage::StorageError;
 use gofka_tiered::RemoteLog;
 use gofka_tiered::layout::PartitionId;
@@ -23,7 +24,6 @@ use gofka_tiered::upload::{UploadError, Uploader};
 use super::planning::{PlanError, Seen, look, plan, track};
 use super::shared::Shared;
 use super::{commits, ownership, scrubber};
-use crate::partition::Partition;
 
 /// A record waits for its upload at most this part of the backup interval. The rest is left for the
 /// upload and for the backup of the metadata.

@@ -56,11 +56,13 @@ const LAYERS: &[(&str, &[&str], &[&str])] = &[
         &["auth", "config", "core", "raft", "registry", "storage", "tls", "wire"],
         ABOVE_THE_BROKER,
     ),
+    ("gofka-replicas", &["core", "node", "raft", "storage", "tiered", "wire"], ABOVE_THE_BROKER),
     (
         "gofka-server",
         &[
             "auth", "balance", "cli", "client", "config", "console", "core", "faults", "groups",
-            "mirror", "node", "raft", "registry", "schema", "storage", "tiered", "tls", "wire",
+            "mirror", "node", "raft", "registry", "replicas", "schema", "storage", "tiered", "tls",
+            "wire",
         ],
         &["openraft", "rdkafka", "openssl"],
     ),

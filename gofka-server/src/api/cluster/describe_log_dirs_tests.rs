@@ -1,10 +1,11 @@
 //! DescribeLogDirs over real directories.
 
-use super::*;
-use crate::partition::AppendOptions;
-use crate::partition::testing::{Fixture, NOW, batch};
 use bytes::BytesMut;
+use gofka_replicas::partition::AppendOptions;
+use gofka_replicas::partition::testing::{Fixture, NOW, batch};
 use kafka_protocol::protocol::{Decodable, Encodable};
+
+use super::*;
 
 fn describe_at(
     fixture: &Fixture,

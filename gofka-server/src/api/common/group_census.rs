@@ -12,13 +12,13 @@ use gofka_core::topic_name::CONSUMER_OFFSETS;
 use gofka_groups::group::command::ListFilter;
 use gofka_groups::group::reply::ListedGroup;
 use gofka_groups::group::{Command, Reply};
+use gofka_replicas::replication::call_body;
 use gofka_wire::ApiKey;
 use kafka_protocol::messages::{ListGroupsRequest, ListGroupsResponse};
 use kafka_protocol::protocol::Decodable;
 
 use super::group_wire::{text, unavailable};
 use crate::assembly::Broker;
-use crate::replication::call_body;
 
 /// The first version of ListGroups that supports group types.
 const VERSION: i16 = 5;

@@ -10,9 +10,8 @@ use std::sync::{Arc, Weak};
 use std::time::Duration;
 
 use gofka_core::ids::{LeaderEpoch, Offset};
+use gofka_replicas::partition::Partition;
 use parking_lot::Mutex;
-
-use crate::partition::Partition;
 
 /// A set of the states that requests change or see.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]

@@ -23,6 +23,7 @@ use gofka_node::clock::timer_now;
 use gofka_node::log;
 use gofka_node::tasks::blocking;
 use gofka_raft::TieringChange;
+use gofka_replicas::partition::{Partition, PartitionMap, Partitions};
 use kafka_protocol::messages::delete_records_request::DeleteRecordsTopic;
 use kafka_protocol::messages::delete_records_response::{
     DeleteRecordsPartitionResult, DeleteRecordsTopicResult,
@@ -31,7 +32,6 @@ use kafka_protocol::messages::{DeleteRecordsRequest, DeleteRecordsResponse};
 use tokio::time::timeout_at;
 
 use crate::api::{Api, Outcome, RequestContext, States};
-use crate::partition::{Partition, PartitionMap, Partitions};
 
 /// The row of the API table.
 pub const API: Api = Api::new::<DeleteRecordsRequest>(0, 2)

@@ -1,13 +1,14 @@
 //! DeleteRecords over real logs.
 
-use super::*;
-use crate::partition::AppendOptions;
-use crate::partition::testing::{Fixture, NOW, batch};
 use bytes::BytesMut;
+use gofka_replicas::partition::AppendOptions;
+use gofka_replicas::partition::testing::{Fixture, NOW, batch};
 use kafka_protocol::messages::delete_records_request::{
     DeleteRecordsPartition, DeleteRecordsTopic,
 };
 use kafka_protocol::protocol::{Decodable, Encodable, StrBytes};
+
+use super::*;
 
 fn delete_at(
     fixture: &Fixture,

@@ -10,6 +10,7 @@ use gofka_auth::authorizer::{Operation, ResourceType};
 use gofka_core::error::ErrorCode;
 use gofka_core::ids::{LeaderEpoch, PartitionIndex};
 use gofka_core::topic_name;
+use gofka_replicas::partition::{Partition, PartitionMap};
 use gofka_storage::ProducerStatus;
 use kafka_protocol::messages::describe_producers_response::{
     PartitionResponse, ProducerState, TopicResponse,
@@ -20,7 +21,6 @@ use kafka_protocol::protocol::StrBytes;
 use crate::api::common::budget::{ResponseLimit, TOO_MUCH};
 use crate::api::common::permission::TOPIC_DENIED;
 use crate::api::{Api, Outcome, RequestContext, States};
-use crate::partition::{Partition, PartitionMap};
 
 /// The row of the API table.
 pub const API: Api = Api::new::<DescribeProducersRequest>(0, 0).sees(States::TRANSACTIONS);

@@ -1,13 +1,14 @@
 //! DescribeProducers over real logs.
 
-use super::*;
-use crate::partition::AppendOptions;
-use crate::partition::testing::{Fixture, NOW, batch, idempotent};
-use crate::partition::testing_pair::{BOTH, pair};
 use bytes::BytesMut;
 use gofka_core::time::MonotonicMs;
+use gofka_replicas::partition::AppendOptions;
+use gofka_replicas::partition::testing::{Fixture, NOW, batch, idempotent};
+use gofka_replicas::partition::testing_pair::{BOTH, pair};
 use kafka_protocol::messages::describe_producers_request::TopicRequest;
 use kafka_protocol::protocol::{Decodable, Encodable, StrBytes};
+
+use super::*;
 
 #[tokio::test]
 async fn idempotent_producers_are_remembered_and_others_not() {

@@ -29,6 +29,7 @@ use gofka_core::error::ErrorCode;
 use gofka_core::ids::{LeaderEpoch, Offset, PartitionIndex};
 use gofka_core::time::TimestampMs;
 use gofka_node::tasks::blocking;
+use gofka_replicas::partition::{Isolation, Partition, PartitionMap};
 use gofka_storage::{Log, StorageError};
 use gofka_wire::ApiKey;
 use gofka_wire::messages::list_offsets::{
@@ -39,7 +40,6 @@ use tokio::time::timeout;
 
 use crate::api::common::older_clients::known;
 use crate::api::{Api, Outcome, RequestContext, States};
-use crate::partition::{Isolation, Partition, PartitionMap};
 
 /// The row of the API table.
 pub const API: Api =

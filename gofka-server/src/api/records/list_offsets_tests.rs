@@ -1,12 +1,13 @@
 //! ListOffsets over real logs.
 
-use super::*;
-use crate::partition::AppendOptions;
-use crate::partition::testing::{EPOCH, Fixture, NOW, batch};
-use crate::partition::testing_pair::{BOTH, fetch, pair};
 use bytes::BytesMut;
 use gofka_core::time::MonotonicMs;
+use gofka_replicas::partition::AppendOptions;
+use gofka_replicas::partition::testing::{EPOCH, Fixture, NOW, batch};
+use gofka_replicas::partition::testing_pair::{BOTH, fetch, pair};
 use kafka_protocol::protocol::{Decodable, Encodable, StrBytes};
+
+use super::*;
 
 fn asked(partition: i32, timestamp: i64) -> ListOffsetsPartition {
     ListOffsetsPartition { partition_index: partition, current_leader_epoch: -1, timestamp }

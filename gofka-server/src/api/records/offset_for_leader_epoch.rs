@@ -12,6 +12,7 @@
 use gofka_auth::authorizer::{Operation, ResourceType};
 use gofka_core::error::ErrorCode;
 use gofka_core::ids::{LeaderEpoch, Offset, PartitionIndex};
+use gofka_replicas::partition::PartitionMap;
 use kafka_protocol::messages::offset_for_leader_epoch_request::OffsetForLeaderPartition;
 use kafka_protocol::messages::offset_for_leader_epoch_response::{
     EpochEndOffset, OffsetForLeaderTopicResult,
@@ -19,7 +20,6 @@ use kafka_protocol::messages::offset_for_leader_epoch_response::{
 use kafka_protocol::messages::{OffsetForLeaderEpochRequest, OffsetForLeaderEpochResponse};
 
 use crate::api::{Api, Outcome, RequestContext, States};
-use crate::partition::PartitionMap;
 
 /// The row of the API table.
 pub const API: Api = Api::new::<OffsetForLeaderEpochRequest>(2, 4).sees(States::RECORDS);

@@ -1,13 +1,14 @@
 //! OffsetForLeaderEpoch over real logs.
 
-use super::*;
-use crate::partition::AppendOptions;
-use crate::partition::testing::{EPOCH, Fixture, NOW, batch};
-use crate::partition::testing_pair::{BOTH, OTHER, pair};
 use bytes::BytesMut;
 use gofka_core::time::MonotonicMs;
+use gofka_replicas::partition::AppendOptions;
+use gofka_replicas::partition::testing::{EPOCH, Fixture, NOW, batch};
+use gofka_replicas::partition::testing_pair::{BOTH, OTHER, pair};
 use kafka_protocol::messages::offset_for_leader_epoch_request::OffsetForLeaderTopic;
 use kafka_protocol::protocol::{Decodable, Encodable, StrBytes};
+
+use super::*;
 
 #[tokio::test]
 async fn epochs_end_where_the_log_says_at_every_version() {

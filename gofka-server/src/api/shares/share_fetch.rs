@@ -22,6 +22,7 @@ use gofka_groups::share::{
 use gofka_node::clock::timer_now;
 use gofka_node::trace::Waits;
 use gofka_node::wire::error_parts;
+use gofka_replicas::partition::{Delayed, DelayedGuard};
 use gofka_wire::messages::Records;
 use gofka_wire::messages::share_fetch::{
     AcquiredRecords, PartitionData, ShareFetchRequest, ShareFetchResponse,
@@ -30,7 +31,6 @@ use gofka_wire::messages::share_fetch::{
 
 use super::share_wire::{self, Leaders, Receipts, partition_id};
 use crate::api::{Api, Outcome, Reply, RequestContext};
-use crate::partition::{Delayed, DelayedGuard};
 use crate::share::{Delivery, LedShare, ShareFetchBudget};
 
 /// This API's entry in the API table.

@@ -16,6 +16,8 @@ use gofka_node::transport::{MemoryBudget, MemoryPermit};
 use gofka_raft::{
     AlterOp, ConfigAlteration, ConfigResource, FeatureUpdate, NewTopic, SHARE_FEATURE,
 };
+use gofka_replicas::partition::testing::batch;
+use gofka_replicas::partition::{AppendOptions, Ended, Isolation, Partition, ReadRequest};
 use gofka_wire::ApiKey;
 use gofka_wire::messages::share_acknowledge::{
     AcknowledgePartition, AcknowledgeTopic, AcknowledgementBatch,
@@ -25,8 +27,6 @@ use kafka_protocol::protocol::{Decodable, StrBytes};
 use super::*;
 use crate::api::{ConnectionInfo, ListenerInfo, ListenerKind};
 use crate::assembly::Broker;
-use crate::partition::testing::batch;
-use crate::partition::{AppendOptions, Ended, Isolation, Partition, ReadRequest};
 
 const ACCEPT: i8 = 1;
 const RELEASE: i8 = 2;

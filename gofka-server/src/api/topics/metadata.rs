@@ -25,6 +25,7 @@ use gofka_core::ids::{NodeId, PartitionIndex, TopicId};
 use gofka_core::topic_name;
 use gofka_node::wire::{broker_id, broker_ids, topic_name};
 use gofka_raft::{BrokerImage, MetadataImage, NewTopic, PartitionImage, TopicImage};
+use gofka_replicas::partition::PartitionMap;
 use kafka_protocol::messages::metadata_response::{
     MetadataResponseBroker, MetadataResponsePartition, MetadataResponseTopic,
 };
@@ -35,7 +36,6 @@ use crate::api::common::addresses::AdvertisedAddresses;
 use crate::api::common::{audit_events, mutations, operations, topics};
 use crate::api::{Api, Outcome, RequestContext, States};
 use crate::cluster::auto_creation;
-use crate::partition::PartitionMap;
 
 /// The row of the API table.
 pub const API: Api = Api::new::<MetadataRequest>(0, 13).sees(States::ROLES);

@@ -15,6 +15,7 @@ use gofka_core::error::ErrorCode;
 use gofka_core::ids::TopicPartition;
 use gofka_core::record::EndTransactionMarker;
 use gofka_core::topic_name::TRANSACTION_STATE;
+use gofka_replicas::partition::Ended;
 use gofka_wire::messages::write_txn_markers::{
     Marker, MarkerResult, PartitionResult, TopicResult, WriteTxnMarkersRequest,
     WriteTxnMarkersResponse,
@@ -22,7 +23,6 @@ use gofka_wire::messages::write_txn_markers::{
 
 use crate::api::common::txn_wire::{partitions, producer};
 use crate::api::{Api, ListenerKind, Outcome, RequestContext, States};
-use crate::partition::Ended;
 
 /// This API's entry in the API table.
 pub const API: Api = Api::new::<WriteTxnMarkersRequest>(1, 2)

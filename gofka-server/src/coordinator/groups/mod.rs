@@ -22,6 +22,7 @@ use gofka_groups::group::{
 };
 use gofka_node::metrics::Metrics;
 use gofka_raft::MetadataImage;
+use gofka_replicas::partition::{Appended, Ended, Partition};
 use gofka_storage::VerificationGuard;
 pub use recorder::Change;
 use recorder::Recorder;
@@ -32,7 +33,6 @@ use super::coordinator_type::{CoordinatorType, DeletedTopics};
 use super::settings::TopicSettings;
 use super::shard::ShardRuntime;
 use super::{Coordinator, CoordinatorOptions, Pending, ShareCoordinator};
-use crate::partition::{Appended, Ended, Partition};
 
 /// The groups that this broker coordinates.
 pub type GroupCoordinator = Coordinator<Shard>;

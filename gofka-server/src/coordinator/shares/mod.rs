@@ -20,6 +20,7 @@ use gofka_groups::share::{
 };
 use gofka_node::tasks::blocking;
 use gofka_raft::{Controller, MetadataImage};
+use gofka_replicas::replication::Links;
 use parking_lot::Mutex;
 use tokio::sync::Semaphore;
 
@@ -27,7 +28,6 @@ use super::coordinator_type::{CoordinatorType, DeletedTopics};
 use super::settings::TopicSettings;
 use super::shard::ShardRuntime;
 use super::{Coordinator, CoordinatorOptions, Pending};
-use crate::replication::Links;
 
 /// For an answer, with all attempts: long enough for another coordinator to take over, and shorter
 /// than clients wait.

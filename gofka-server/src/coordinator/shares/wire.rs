@@ -11,6 +11,7 @@ use gofka_groups::share::{
     DeliveryState, Operation, Reply, ShareKey, ShareState, StateBatch, StateEpoch, unpack,
 };
 use gofka_node::wire::by_topic;
+use gofka_replicas::replication::call_body;
 use gofka_wire::messages::read_share_group_state_summary::{
     ReadShareGroupStateSummaryRequest, ReadShareGroupStateSummaryResponse,
 };
@@ -24,8 +25,6 @@ use kafka_protocol::messages::{
     ReadShareGroupStateRequest, ReadShareGroupStateResponse,
 };
 use kafka_protocol::protocol::{Decodable, Request, StrBytes};
-
-use crate::replication::call_body;
 
 const ENDS_VERSION: i16 = 7;
 /// The timestamp that asks for the end.

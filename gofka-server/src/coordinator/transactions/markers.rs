@@ -14,11 +14,11 @@ use gofka_core::time::Now;
 use gofka_core::topic_name::CONSUMER_OFFSETS;
 use gofka_core::txn::{Command, Marker, Shard};
 use gofka_node::log;
+use gofka_replicas::partition::{Appended, Ended, Partition};
 
 use super::commit_gate::CommitPermit;
 use super::{TransactionReporter, wire};
 use crate::coordinator::shard::ShardRuntime;
-use crate::partition::{Appended, Ended, Partition};
 
 /// How long the replicas of a partition may take to have its marker.
 const COMMIT_LIMIT: Duration = Duration::from_secs(10);

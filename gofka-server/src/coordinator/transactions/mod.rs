@@ -22,6 +22,8 @@ use gofka_core::txn::{Command, Event, Shard, TransactionSettings};
 use gofka_node::clock::timer_now;
 use gofka_node::log;
 use gofka_raft::MetadataImage;
+use gofka_replicas::partition::Ended;
+use gofka_replicas::replication::Links;
 pub use verification::Excluded;
 
 use self::commit_gate::CommitGate;
@@ -29,8 +31,6 @@ use super::coordinator_type::{CoordinatorType, DeletedTopics};
 use super::settings::{TopicSettings, millis};
 use super::shard::ShardRuntime;
 use super::{Coordinator, CoordinatorOptions, GroupCoordinator};
-use crate::partition::Ended;
-use crate::replication::Links;
 
 /// The transactions that this broker coordinates.
 pub type TransactionCoordinator = Coordinator<Shard>;

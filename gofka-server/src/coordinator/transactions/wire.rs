@@ -8,6 +8,8 @@ use gofka_core::ids::{TopicName, TopicPartition};
 use gofka_core::record::EndTransactionMarker;
 use gofka_core::txn::Add;
 use gofka_node::wire::{by_topic, wire_transactional_id};
+use gofka_replicas::partition::Ended;
+use gofka_replicas::replication::call_body;
 use gofka_wire::ApiKey;
 use gofka_wire::messages::write_txn_markers::{
     Marker, MarkerTopic, WriteTxnMarkersRequest, WriteTxnMarkersResponse,
@@ -17,9 +19,6 @@ use kafka_protocol::messages::add_partitions_to_txn_request::{
 };
 use kafka_protocol::messages::{AddPartitionsToTxnRequest, AddPartitionsToTxnResponse};
 use kafka_protocol::protocol::Decodable;
-
-use crate::partition::Ended;
-use crate::replication::call_body;
 
 const ADD_VERSION: i16 = 5;
 const MARKERS_VERSION: i16 = 1;

@@ -3,6 +3,7 @@
 
 use bytes::BytesMut;
 use gofka_raft::NewTopic;
+use gofka_replicas::partition::testing::batch;
 use kafka_protocol::messages::delete_records_request::{
     DeleteRecordsPartition, DeleteRecordsTopic,
 };
@@ -15,7 +16,6 @@ use kafka_protocol::protocol::{Decodable, Encodable, Request, StrBytes};
 
 use super::*;
 use crate::api::common::topics;
-use crate::partition::testing::batch;
 
 const LATEST: i64 = -1;
 const EARLIEST: i64 = -2;

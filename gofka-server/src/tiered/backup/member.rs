@@ -9,12 +9,12 @@ use gofka_core::ids::{LeaderEpoch, Offset};
 use gofka_core::tiered::{StoredKind, StoredLog};
 use gofka_core::topic_name::{CONSUMER_OFFSETS, SCHEMAS, SHARE_GROUP_STATE, TRANSACTION_STATE};
 use gofka_node::tasks::blocking;
+use gofka_replicas::partition::Partition;
 use gofka_tiered::layout::PartitionId;
 use gofka_tiered::plan::{erases_in_time, wanted_kind};
 use gofka_tiered::tail::{Source, Tail, TailWriter};
 
 use super::messages::{BackupRequest, Part, Reply, Stage, Write};
-use crate::partition::Partition;
 use crate::tiered::shared::Shared;
 use crate::tiered::state::{Mark, OpenCut};
 use crate::tiered::{other_store, ownership, planning, scrubber, uploads};

@@ -11,12 +11,12 @@ use gofka_config::{Inputs, Role, ServerConfig};
 use gofka_core::ids::{Offset, TopicPartition};
 use gofka_node::transport::MemoryBudget;
 use gofka_raft::NewTopic;
+use gofka_replicas::partition::{AppendOptions, Partition};
 use gofka_server::api::{
     self, ConnectionInfo, ListenerInfo, ListenerKind, Outcome, Reply, RequestContext,
 };
 use gofka_server::assembly::Broker;
 use gofka_server::net::grammar;
-use gofka_server::partition::{AppendOptions, Partition};
 use gofka_wire::ApiKey;
 use tempfile::TempDir;
 use tokio::runtime::Runtime;

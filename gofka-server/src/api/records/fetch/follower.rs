@@ -8,9 +8,9 @@ use gofka_core::fetch_session::{FetchTarget, PartitionKey};
 use gofka_core::ids::{BrokerEpoch, NodeId};
 use gofka_core::replica::{FollowerFetch, Position};
 use gofka_core::time::MonotonicMs;
+use gofka_replicas::partition::Partitions;
 
 use super::plan::Source;
-use crate::partition::Partitions;
 
 /// The indexes of the sources for which `follower` has exceeded the replication throttle. The
 /// session is not updated for them: the next fetch returns what this one does not.

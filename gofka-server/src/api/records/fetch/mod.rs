@@ -40,6 +40,10 @@ use gofka_core::trace::Stage;
 use gofka_node::clock::timer_now;
 use gofka_node::trace::Waits;
 use gofka_node::transport::MemoryBudget;
+use gofka_replicas::partition::{
+    Delayed, DelayedGuard, FetchSessionTable, FollowerSession, Isolation,
+};
+use gofka_replicas::replication::COMMIT_NEWS_WAIT;
 use kafka_protocol::messages::FetchRequest;
 use tokio::time::Instant;
 
@@ -50,8 +54,6 @@ use self::replica_selector::ReplicaSelector;
 use self::response::{Included, encode, encode_error};
 use crate::api::common::leader_hint::{self, LeaderHint};
 use crate::api::{Api, ListenerKind, Outcome, Reply, RequestContext, States};
-use crate::partition::{Delayed, DelayedGuard, FetchSessionTable, FollowerSession, Isolation};
-use crate::replication::COMMIT_NEWS_WAIT;
 
 /// The row of the API table.
 pub const API: Api =

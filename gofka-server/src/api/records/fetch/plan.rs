@@ -8,9 +8,8 @@ use gofka_core::fetch_session::{FetchTarget, PartitionKey, SessionRequest, Topic
 use gofka_core::ids::{
     BrokerEpoch, LeaderEpoch, NodeId, Offset, PartitionIndex, TopicId, TopicName, TopicPartition,
 };
+use gofka_replicas::partition::{Isolation, Partition, PartitionMap};
 use kafka_protocol::messages::FetchRequest;
-
-use crate::partition::{Isolation, Partition, PartitionMap};
 
 const RACK_SINCE: i16 = 11;
 const TOPIC_ID_SINCE: i16 = 13;

@@ -6,12 +6,12 @@ use gofka_core::error::ErrorCode;
 use gofka_core::fetch_session::{FetchTarget, PartitionKey, SessionPartitionState};
 use gofka_core::ids::{LeaderEpoch, NodeId, Offset};
 use gofka_core::replica::{self, Position};
+use gofka_replicas::partition::{Isolation, Partition, ReadRequest};
 use gofka_storage::{AbortedTransaction, Records};
 
 use super::plan::{Limits, Source};
 use super::replica_selector::ReplicaSelector;
 use crate::api::common::leader_hint::LeaderHint;
-use crate::partition::{Isolation, Partition, ReadRequest};
 
 /// The downloads that one fetch waits for. A response has room for about half as many blocks, and
 /// further ones would be evicted before a slow consumer asks for them.

@@ -5,9 +5,9 @@ use std::collections::BTreeSet;
 
 use gofka_core::config::broker_setting;
 use gofka_core::ids::{NodeId, Offset};
+use gofka_replicas::partition::Partition;
 
 use crate::api::RequestContext;
-use crate::partition::Partition;
 
 /// The brokers in a consumer's rack.
 #[derive(Clone, Debug, PartialEq, Eq)]

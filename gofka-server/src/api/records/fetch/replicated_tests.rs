@@ -2,14 +2,14 @@
 
 use gofka_core::ids::{BrokerEpoch, NodeId, Offset};
 use gofka_core::time::MonotonicMs;
+use gofka_replicas::partition::AppendOptions;
+use gofka_replicas::partition::testing::{Fixture, NODE, NOW, batch};
+use gofka_replicas::partition::testing_pair::{BOTH, OTHER, fetch as replicate, pair};
 use kafka_protocol::messages::fetch_request::FetchPartition;
 
 use super::plan::session_request;
 use super::tests::{at_once, count_records, request, target};
 use super::*;
-use crate::partition::AppendOptions;
-use crate::partition::testing::{Fixture, NODE, NOW, batch};
-use crate::partition::testing_pair::{BOTH, OTHER, fetch as replicate, pair};
 
 const NOON: MonotonicMs = MonotonicMs(0);
 const REGISTERED: BrokerEpoch = BrokerEpoch(200);

@@ -7,12 +7,12 @@ use bytes::{BufMut, BytesMut};
 use gofka_core::error::ErrorCode;
 use gofka_core::fetch_session::{NO_SESSION, PartitionKey, TopicKey};
 use gofka_core::ids::NodeId;
+use gofka_replicas::partition::part_of;
 use gofka_storage::Records;
 use gofka_wire::Part;
 
 use super::read::Outcome;
 use crate::api::common::leader_hint::LeaderEndpoint;
-use crate::partition::part_of;
 
 const LOG_START_SINCE: i16 = 5;
 const SESSION_SINCE: i16 = 7;

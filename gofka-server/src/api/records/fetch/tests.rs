@@ -3,13 +3,13 @@
 use gofka_core::ids::{LeaderEpoch, Offset, TopicId, Uuid};
 use gofka_core::record::split;
 use gofka_core::time::MonotonicMs;
+use gofka_replicas::partition::testing::{Fixture, NOW, batch};
+use gofka_replicas::partition::{AppendOptions, FetchSessionTable, Isolation};
 use kafka_protocol::messages::fetch_request::{FetchPartition, FetchTopic, ReplicaState};
 use kafka_protocol::protocol::StrBytes;
 
 use super::plan::session_request;
 use super::*;
-use crate::partition::testing::{Fixture, NOW, batch};
-use crate::partition::{AppendOptions, FetchSessionTable, Isolation};
 
 pub(super) fn target(partition: i32, offset: i64) -> FetchPartition {
     FetchPartition::default()

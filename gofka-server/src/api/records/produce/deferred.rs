@@ -10,12 +10,12 @@ use gofka_core::config::SchemaRule;
 use gofka_core::ids::{Offset, PartitionIndex};
 use gofka_core::record::BatchRejection;
 use gofka_core::time::MonotonicMs;
+use gofka_replicas::partition::{Partition, TopicEntry};
 use kafka_protocol::messages::ProduceResponse;
 use kafka_protocol::messages::produce_request::PartitionProduceData;
 
 use super::{MANY, Work};
 use crate::api::{ListenerKind, RequestContext};
-use crate::partition::{Partition, TopicEntry};
 
 /// A batch that is appended after the others of its request.
 pub(super) struct Deferred {

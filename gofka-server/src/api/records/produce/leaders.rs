@@ -3,13 +3,13 @@
 
 use gofka_core::error::ErrorCode;
 use gofka_core::ids::{PartitionIndex, TopicId};
+use gofka_replicas::partition::PartitionMap;
 use kafka_protocol::messages::ProduceResponse;
 use kafka_protocol::messages::produce_response::LeaderIdAndEpoch;
 
 use super::request::TOPIC_ID_SINCE;
 use crate::api::RequestContext;
 use crate::api::common::leader_hint::{self, LeaderHint};
-use crate::partition::PartitionMap;
 
 /// Names the leaders of partitions that are led elsewhere (KIP-951).
 pub(super) fn add_leaders(

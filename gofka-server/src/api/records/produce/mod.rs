@@ -34,6 +34,7 @@ use gofka_core::record::BatchRejection;
 use gofka_core::time::TimestampMs;
 use gofka_core::topic_name::is_internal;
 use gofka_node::trace::Waits;
+use gofka_replicas::partition::{AppendOptions, Appended, Partition, PartitionMap, TopicEntry};
 use kafka_protocol::messages::produce_request::{PartitionProduceData, TopicProduceData};
 use kafka_protocol::messages::produce_response::{
     BatchIndexAndErrorMessage, PartitionProduceResponse, TopicProduceResponse,
@@ -45,7 +46,6 @@ use transaction::InTransaction;
 use waiting::{Waiting, wait};
 
 use crate::api::{Api, Outcome, Reply, RequestContext, States};
-use crate::partition::{AppendOptions, Appended, Partition, PartitionMap, TopicEntry};
 
 /// The row of the API table.
 pub const API: Api = Api::new::<ProduceRequest>(3, 13)

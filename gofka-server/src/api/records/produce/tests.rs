@@ -1,13 +1,14 @@
 //! Produce over real logs.
 
-use super::*;
-use crate::partition::testing::{Fixture, NODE, NOW, batch, batch_with, idempotent};
 use bytes::{Bytes, BytesMut};
 use gofka_core::ids::{NodeId, TopicPartition, Uuid};
 use gofka_core::record::{BatchBuilder, Compression, NewRecord, TimestampType};
 use gofka_core::trace::Stage;
+use gofka_replicas::partition::testing::{Fixture, NODE, NOW, batch, batch_with, idempotent};
 use kafka_protocol::messages::TopicName;
 use kafka_protocol::protocol::{Decodable, Encodable};
+
+use super::*;
 
 fn work(version: i16) -> Work {
     Work {

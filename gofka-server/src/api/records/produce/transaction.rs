@@ -13,13 +13,13 @@ use gofka_core::error::ErrorCode;
 use gofka_core::ids::{PartitionIndex, ProducerIdAndEpoch, Sequence, TopicPartition};
 use gofka_core::record::{BatchHeader, BatchRejection};
 use gofka_core::txn::Add;
+use gofka_replicas::partition::{Partition, PartitionMap};
 use gofka_storage::VerificationGuard;
 use kafka_protocol::messages::ProduceRequest;
 
 use super::find_topic;
 use crate::api::RequestContext;
 use crate::api::common::txn_wire::{Writing, transactional_id};
-use crate::partition::{Partition, PartitionMap};
 
 const WRITING: Writing = Writing { added_since: 12, again: ErrorCode::NotEnoughReplicas };
 
@@ -162,9 +162,9 @@ pub(super) fn rejection(error: ErrorCode) -> BatchRejection {
 #[cfg(test)]
 mod tests {
     use gofka_core::ids::{NodeId, ProducerEpoch, ProducerId};
+    use gofka_replicas::partition::testing::Fixture;
 
     use super::*;
-    use crate::partition::testing::Fixture;
 
     #[tokio::test]
     async fn a_broker_that_leads_only_at_append_time_refuses_transactional_records() {

@@ -6,10 +6,9 @@ use std::time::Duration;
 use gofka_core::error::ErrorCode;
 use gofka_core::ids::{LeaderEpoch, Offset};
 use gofka_core::trace::Stage;
+use gofka_replicas::partition::Partition;
 use kafka_protocol::messages::ProduceResponse;
 use kafka_protocol::messages::produce_response::PartitionProduceResponse;
-
-use crate::partition::Partition;
 
 /// An appended batch that is not safe yet, and where its outcome goes.
 pub(super) struct Waiting {

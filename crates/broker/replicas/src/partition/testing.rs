@@ -1,4 +1,6 @@
 //! Fixtures for tests of partitions and their handlers: real logs in a temporary directory.
+//!
+//! The tests of other crates use them too. A feature for that would compile this crate twice.
 
 use std::collections::BTreeMap;
 use std::path::Path;
@@ -20,14 +22,14 @@ use tempfile::TempDir;
 
 use super::{Partition, PartitionSettings, Partitions, PartitionsOptions};
 
-pub(crate) const NOW: TimestampMs = TimestampMs(1_700_000_000_000);
-pub(crate) const NODE: NodeId = NodeId(1);
-pub(crate) const EPOCH: LeaderEpoch = LeaderEpoch(4);
+pub const NOW: TimestampMs = TimestampMs(1_700_000_000_000);
+pub const NODE: NodeId = NodeId(1);
+pub const EPOCH: LeaderEpoch = LeaderEpoch(4);
 
 /// Partitions over folders that go with it.
-pub(crate) struct Fixture {
-    pub(crate) partitions: Partitions,
-    pub(crate) image: MetadataImage,
+pub struct Fixture {
+    pub partitions: Partitions,
+    pub image: MetadataImage,
     durability: &'static str,
     node: NodeId,
     dirs: Vec<TempDir>,
@@ -35,12 +37,12 @@ pub(crate) struct Fixture {
 
 impl Fixture {
     /// No topics yet.
-    pub(crate) async fn start(durability: &'static str) -> Self {
+    pub async fn start(durability: &'static str) -> Self {
         Self::start_in(durability, 1).await
     }
 
     /// No topics yet, and so many log directories.
-    pub(crate) async fn start_in(durability: &'static str, count: usize) -> Self {
+    pub async fn start_in(durability: &'static str, count: usize) -> Self {
         Self::start_as(NODE, durability, count).await
     }
 
@@ -52,20 +54,20 @@ impl Fixture {
     }
 
     /// Another broker, which follows the same metadata from here on.
-    pub(crate) async fn join(&self, node: NodeId) -> Self {
+    pub async fn join(&self, node: NodeId) -> Self {
         let mut other = Self::start_as(node, self.durability, 1).await;
         other.follow(self).await;
         other
     }
 
     /// Takes over the metadata of another broker.
-    pub(crate) async fn follow(&mut self, other: &Self) {
+    pub async fn follow(&mut self, other: &Self) {
         self.image = other.image.clone();
         self.partitions.apply(Arc::new(self.image.clone())).await;
     }
 
     /// Registers brokers.
-    pub(crate) async fn register(&mut self, nodes: &[NodeId]) {
+    pub async fn register(&mut self, nodes: &[NodeId]) {
         for id in nodes {
             let broker = BrokerImage {
                 id: *id,
@@ -84,14 +86,14 @@ impl Fixture {
     }
 
     /// In page-cache mode, with the topic `t` of `count` partitions.
-    pub(crate) async fn with_topic(count: usize) -> Self {
+    pub async fn with_topic(count: usize) -> Self {
         let mut fixture = Self::start("page-cache").await;
         fixture.create("t", 1, count).await;
         fixture
     }
 
     /// Makes or enlarges a topic.
-    pub(crate) async fn create(&mut self, name: &str, id: u128, count: usize) {
+    pub async fn create(&mut self, name: &str, id: u128, count: usize) {
         let partition = PartitionImage {
             replicas: vec![NODE],
             isr: vec![NODE],
@@ -109,7 +111,7 @@ impl Fixture {
     }
 
     /// Changes a partition of topic `t` in the metadata.
-    pub(crate) async fn change(&mut self, index: usize, change: impl FnOnce(&mut PartitionImage)) {
+    pub async fn change(&mut self, index: usize, change: impl FnOnce(&mut PartitionImage)) {
         let topic = Arc::make_mut(&mut self.image.topics).get_mut("t").unwrap();
         let changed = Arc::make_mut(topic).partitions.change(index, |partition| {
             change(partition);
@@ -120,19 +122,19 @@ impl Fixture {
     }
 
     /// Removes a topic.
-    pub(crate) async fn remove(&mut self, name: &str) {
+    pub async fn remove(&mut self, name: &str) {
         let topic = Arc::make_mut(&mut self.image.topics).remove(name).unwrap();
         Arc::make_mut(&mut self.image.topic_names).remove(&topic.id);
         self.apply().await;
     }
 
     /// Sets one of a topic's settings.
-    pub(crate) async fn configure(&mut self, topic: &str, name: &str, value: &str) {
+    pub async fn configure(&mut self, topic: &str, name: &str, value: &str) {
         self.configure_resource(ConfigResource::topic(topic), name, value).await;
     }
 
     /// Sets one of the cluster's settings.
-    pub(crate) async fn configure_cluster(&mut self, name: &str, value: &str) {
+    pub async fn configure_cluster(&mut self, name: &str, value: &str) {
         self.configure_resource(ConfigResource::all_brokers(), name, value).await;
     }
 
@@ -149,12 +151,12 @@ impl Fixture {
     }
 
     /// Stops cleanly and opens everything again.
-    pub(crate) async fn restart(self) -> Self {
+    pub async fn restart(self) -> Self {
         self.restart_after(|_| {}).await
     }
 
     /// The same, after something has changed in the first log directory.
-    pub(crate) async fn restart_after(self, change: impl FnOnce(&Path)) -> Self {
+    pub async fn restart_after(self, change: impl FnOnce(&Path)) -> Self {
         self.partitions.stop().await.unwrap();
         let Self { partitions, image, durability, node, dirs } = self;
         drop(partitions);
@@ -164,7 +166,7 @@ impl Fixture {
     }
 
     /// A partition of topic `t`.
-    pub(crate) fn partition(&self, index: i32) -> Arc<Partition> {
+    pub fn partition(&self, index: i32) -> Arc<Partition> {
         self.partitions.get(&TopicPartition::new("t", index)).unwrap()
     }
 }
@@ -200,17 +202,17 @@ async fn open(
 }
 
 /// A batch of `count` records.
-pub(crate) fn batch(count: usize) -> Bytes {
+pub fn batch(count: usize) -> Bytes {
     batch_with(Compression::None, count)
 }
 
 /// A batch of `count` records under `codec`.
-pub(crate) fn batch_with(codec: Compression, count: usize) -> Bytes {
+pub fn batch_with(codec: Compression, count: usize) -> Bytes {
     fill(BatchBuilder::new(Offset::ZERO, codec, TimestampType::CreateTime), count)
 }
 
 /// A batch of an idempotent producer.
-pub(crate) fn idempotent(id: i64, sequence: i32, count: usize) -> Bytes {
+pub fn idempotent(id: i64, sequence: i32, count: usize) -> Bytes {
     let builder = BatchBuilder::new(Offset::ZERO, Compression::None, TimestampType::CreateTime)
         .producer(ProducerId(id), ProducerEpoch(0), Sequence(sequence));
     fill(builder, count)

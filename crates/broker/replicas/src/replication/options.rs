@@ -16,7 +16,7 @@ use crate::partition::Partitions;
 pub(super) const ANSWER_LIMIT: Duration = Duration::from_secs(10);
 
 /// How long a new high watermark waits for records that take it along to a follower.
-pub(crate) const COMMIT_NEWS_WAIT: Duration = Duration::from_millis(5);
+pub const COMMIT_NEWS_WAIT: Duration = Duration::from_millis(5);
 
 /// How followers fetch: Kafka's settings of the same names.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

@@ -11,8 +11,8 @@ use gofka_raft::PartitionImage;
 use super::testing::{Fixture, NODE, NOW};
 use super::{Followed, Isolation, ReadRequest};
 
-pub(crate) const OTHER: NodeId = NodeId(2);
-pub(crate) const BOTH: [NodeId; 2] = [NODE, OTHER];
+pub const OTHER: NodeId = NodeId(2);
+pub const BOTH: [NodeId; 2] = [NODE, OTHER];
 const START: MonotonicMs = MonotonicMs(0);
 
 fn held_by(isr: &'static [NodeId]) -> impl FnOnce(&mut PartitionImage) {
@@ -23,7 +23,7 @@ fn held_by(isr: &'static [NodeId]) -> impl FnOnce(&mut PartitionImage) {
 }
 
 /// The leader and its follower, which hold partition 0 of topic `t`.
-pub(crate) async fn pair(durability: &'static str, isr: &'static [NodeId]) -> (Fixture, Fixture) {
+pub async fn pair(durability: &'static str, isr: &'static [NodeId]) -> (Fixture, Fixture) {
     let mut leader = Fixture::start(durability).await;
     leader.register(&BOTH).await;
     leader.create("t", 1, 1).await;
@@ -33,7 +33,7 @@ pub(crate) async fn pair(durability: &'static str, isr: &'static [NodeId]) -> (F
 }
 
 /// One fetch of the follower, and what it does with the answer.
-pub(crate) async fn fetch(from: &Fixture, to: &Fixture) -> Followed {
+pub async fn fetch(from: &Fixture, to: &Fixture) -> Followed {
     let (leader, follower) = (from.partition(0), to.partition(0));
     let asked = follower.following().expect("it follows");
     let Position { offset, last_epoch } = asked.position;

@@ -39,11 +39,7 @@ pub(super) fn silence_max(wait_max: Duration) -> Duration {
 }
 
 /// Streams the partitions that `handover` offers, for ever.
-pub(crate) async fn follow(
-    options: Arc<ReplicationOptions>,
-    leader: NodeId,
-    handover: Arc<Handover>,
-) {
+pub async fn follow(options: Arc<ReplicationOptions>, leader: NodeId, handover: Arc<Handover>) {
     loop {
         while !handover.has_offers() {
             handover.changed().await;

@@ -19,8 +19,8 @@ pub(super) struct Id(pub(super) u64);
 
 /// The request with which a follower opens a stream.
 #[derive(Clone, Copy, Debug, Serialize, Deserialize)]
-pub(crate) struct Opening {
-    pub(crate) replica: NodeId,
+pub struct Opening {
+    pub replica: NodeId,
     pub(super) broker_epoch: BrokerEpoch,
     /// `replica.fetch.wait.max.ms`
     pub(super) wait_max: Duration,
@@ -51,7 +51,7 @@ pub(super) struct FromLeader {
 }
 
 impl Opening {
-    pub(crate) fn decode(body: &Bytes) -> io::Result<Self> {
+    pub fn decode(body: &Bytes) -> io::Result<Self> {
         decode(body).map(|(opening, _)| opening)
     }
 }

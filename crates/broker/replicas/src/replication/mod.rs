@@ -20,7 +20,7 @@ mod peer_lag;
 mod repair;
 mod session;
 mod stalls;
-pub(crate) mod stream;
+pub mod stream;
 mod wire;
 
 use std::sync::Arc;
@@ -28,7 +28,7 @@ use std::sync::Arc;
 use gofka_node::quorum_runtime::QuorumRuntime;
 use gofka_node::tasks::Tasks;
 pub use links::{Links, Reply, call_body};
-pub(crate) use options::COMMIT_NEWS_WAIT;
+pub use options::COMMIT_NEWS_WAIT;
 pub use options::{ReplicationOptions, ReplicationSettings};
 pub use peer_lag::{Oldest, PeerLag, Reader};
 use tokio_util::sync::CancellationToken;
@@ -44,7 +44,7 @@ pub struct Replication {
 
 impl Replication {
     /// Starts to follow. Needs a runtime.
-    pub(crate) fn start(quorum: &QuorumRuntime, options: ReplicationOptions) -> Self {
+    pub fn start(quorum: &QuorumRuntime, options: ReplicationOptions) -> Self {
         let (stop, tasks) = (CancellationToken::new(), Tasks::new());
         let options = Arc::new(options);
         let peer_lag: Arc<PeerLag> = Arc::default();

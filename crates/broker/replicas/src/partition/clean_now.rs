@@ -8,7 +8,7 @@ use super::read::Isolation;
 
 /// How a log loses records.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Cleanup {
+pub enum Cleanup {
     Retention,
     Compaction,
 }
@@ -16,11 +16,7 @@ pub(crate) enum Cleanup {
 impl Partitions {
     /// Rolls and cleans the replicas of `topic` on this broker. Returns a sentence for each
     /// partition that it leads.
-    pub(crate) fn clean_now(
-        &self,
-        topic: &str,
-        cleanup: Cleanup,
-    ) -> Result<Vec<String>, StorageError> {
+    pub fn clean_now(&self, topic: &str, cleanup: Cleanup) -> Result<Vec<String>, StorageError> {
         let (map, now, mut sentences) = (self.snapshot(), self.now().wall, Vec::new());
         for partition in map.topic(topic).into_iter().flat_map(|entry| entry.here()) {
             let (name, up_to) =

@@ -42,7 +42,7 @@ mod unsynced;
 mod wait_conditions;
 
 pub use append::{AppendOptions, Appended, Ended};
-pub(crate) use clean_now::Cleanup;
+pub use clean_now::Cleanup;
 pub use corrupt_records::CorruptRecords;
 pub use fetch_sessions::{FetchSessionTable, FollowerSession};
 pub use follower::Followed;
@@ -53,7 +53,7 @@ pub use map::{PartitionMap, TopicEntry};
 pub use partitions::{Partitions, PartitionsOptions};
 pub use producer_ids::ProducerIds;
 pub use purgatory::{Delayed, DelayedGuard};
-pub(crate) use read::part_of;
+pub use read::part_of;
 pub use read::{Isolation, PartitionRead, ReadRequest};
 pub use replica::Partition;
 pub use replication_throttle::ReplicationLimit;
@@ -64,9 +64,7 @@ pub use tier::RemoteStore;
 mod replicated_tests;
 #[cfg(test)]
 mod sync_tests;
-#[cfg(test)]
-pub(crate) mod testing;
-#[cfg(test)]
-pub(crate) mod testing_pair;
+pub mod testing;
+pub mod testing_pair;
 #[cfg(test)]
 mod tests;

@@ -16,6 +16,6 @@ mod subscribed;
 mod tests;
 
 pub(super) use handover::Handover;
-pub(crate) use messages::Opening;
+pub use messages::Opening;
 pub(super) use receiver::follow;
-pub(crate) use sender::lead;
+pub use sender::lead;

@@ -32,7 +32,7 @@ const SILENCE_MAX: Duration = Duration::from_secs(60);
 const HEARTBEAT_INTERVAL_MIN: Duration = Duration::from_millis(10);
 
 /// Serves a follower until the connection ends.
-pub(crate) async fn lead(
+pub async fn lead(
     connection: Duplex,
     opening: Opening,
     partitions: Partitions,

@@ -59,7 +59,7 @@ pub struct ReadRequest {
 }
 
 /// Records as a part of a message, without copying them.
-pub(crate) fn part_of(records: &Records) -> Part {
+pub fn part_of(records: &Records) -> Part {
     match records {
         Records::Loaded(bytes) => bytes.clone().into(),
         Records::InFile(range) => {

@@ -1,0 +1,4 @@
+//! A broker's replicas (`partition`), and how they follow their leaders (`replication`).
+
+pub mod partition;
+pub mod replication;
