@@ -8,8 +8,6 @@ pub mod api;
 pub mod assembly;
 pub mod broker;
 pub mod cli;
-pub mod cluster;
-pub mod coordinator;
 mod faults;
 pub mod http;
 pub mod internal_listener;
@@ -18,5 +16,4 @@ pub mod net;
 pub mod registry;
 #[cfg(feature = "commands")]
 mod restore;
-pub mod share;
 pub mod tiered;

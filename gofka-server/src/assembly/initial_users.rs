@@ -8,11 +8,10 @@ use std::time::Duration;
 
 use gofka_auth::sasl::{ScramCredential, ScramMechanism};
 use gofka_config::{BITNAMI_DEFAULT, InitialUser};
+use gofka_coordinators::cluster::trust_keeper::TrustKeeper;
 use gofka_core::error::ApiError;
 use gofka_node::log;
 use gofka_raft::{Controller, MetadataImage, UserChange};
-
-use crate::cluster::trust_keeper::TrustKeeper;
 
 /// Before the controller is asked again.
 const RETRY_PAUSE: Duration = Duration::from_millis(300);

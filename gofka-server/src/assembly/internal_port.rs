@@ -3,6 +3,8 @@
 use std::sync::{Arc, OnceLock};
 
 use gofka_config::{Address, ServerConfig};
+use gofka_coordinators::cluster::internal::link::Link;
+use gofka_coordinators::cluster::internal::{Calls, ClusterSecret};
 use gofka_core::config::{Setting, broker_setting};
 use gofka_core::ids::NodeId;
 use gofka_node::security::trust::keyring::Keyring;
@@ -12,8 +14,6 @@ use gofka_raft::{Admission, Controller, Identity, RpcServer};
 
 use super::RunError;
 use super::state::Broker;
-use crate::cluster::internal::link::Link;
-use crate::cluster::internal::{Calls, ClusterSecret};
 
 /// The internal port: other members of the cluster call this node here, and this node calls them.
 #[derive(Clone, Debug)]

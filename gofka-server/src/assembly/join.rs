@@ -4,6 +4,7 @@
 use std::time::Duration;
 
 use gofka_config::{Address, NodeName, Role, ServerConfig, is_same_node};
+use gofka_coordinators::cluster::internal::{Calls, enrolment};
 use gofka_core::config::broker_setting;
 use gofka_core::ids::{NodeId, Uuid};
 use gofka_node::clock::Clock;
@@ -16,7 +17,6 @@ use gofka_raft::{
 };
 
 use super::{RunError, other_cluster};
-use crate::cluster::internal::{Calls, enrolment};
 
 /// For a member to admit this node, with all that the member has to ask other members for.
 const JOIN_TIMEOUT: Duration = Duration::from_secs(10);

@@ -6,6 +6,8 @@ use std::time::Duration;
 
 use futures_util::future::BoxFuture;
 use gofka_config::ServerConfig;
+use gofka_coordinators::cluster::internal::Calls;
+use gofka_coordinators::cluster::trust_keeper::TrustKeeper;
 use gofka_core::config::broker_setting;
 use gofka_core::ids::NodeId;
 use gofka_core::user_messages;
@@ -17,8 +19,6 @@ use super::common::Common;
 use super::internal_port::InternalPort;
 use super::join::{self, JoiningNode, Membership};
 use super::{RunError, initial_users, limits, recovery_threads, systemd};
-use crate::cluster::internal::Calls;
-use crate::cluster::trust_keeper::TrustKeeper;
 
 /// A node that is the only member of its cluster starts within less.
 const ALONE_START_TIMEOUT: Duration = Duration::from_secs(3);

@@ -6,6 +6,15 @@ use std::sync::{Arc, OnceLock};
 
 use futures_util::future::BoxFuture;
 use gofka_config::{Inputs, Role, ServerConfig};
+use gofka_coordinators::cluster::balancer::Balancer;
+use gofka_coordinators::cluster::catch_up::CatchUp;
+use gofka_coordinators::cluster::lifecycle::Lifecycle;
+use gofka_coordinators::cluster::links::ClusterLinks;
+use gofka_coordinators::cluster::readiness::Readiness;
+use gofka_coordinators::coordinator::{
+    CoordinatorOptions, GroupCoordinator, ShareCoordinator, TransactionCoordinator, Watch,
+};
+use gofka_coordinators::share::Shares;
 use gofka_core::config::broker_setting;
 use gofka_core::ids::BrokerEpoch;
 use gofka_node::audit::Audit;
@@ -27,17 +36,8 @@ use super::internal_port::InternalPort;
 use super::metadata::Metadata;
 use super::state::Broker;
 use super::{RunError, cluster_id, options, registration};
-use crate::cluster::balancer::Balancer;
-use crate::cluster::catch_up::CatchUp;
-use crate::cluster::lifecycle::Lifecycle;
-use crate::cluster::links::ClusterLinks;
-use crate::cluster::readiness::Readiness;
-use crate::coordinator::{
-    CoordinatorOptions, GroupCoordinator, ShareCoordinator, TransactionCoordinator, Watch,
-};
 use crate::mirror::{MirrorOptions, Mirrors};
 use crate::registry::Schemas;
-use crate::share::Shares;
 use crate::tiered::{Tiering, TieringOptions};
 
 /// Registers the broker and opens its logs, on the metadata that is returned.

@@ -6,6 +6,14 @@ use std::sync::{Arc, OnceLock};
 
 use futures_util::future::BoxFuture;
 use gofka_config::ServerConfig;
+use gofka_coordinators::cluster::balancer::Balancer;
+use gofka_coordinators::cluster::catch_up::CatchUp;
+use gofka_coordinators::cluster::lifecycle::Lifecycle;
+use gofka_coordinators::cluster::log_comparison::LogCollector;
+use gofka_coordinators::cluster::readiness::Readiness;
+use gofka_coordinators::cluster::trust_keeper::TrustKeeper;
+use gofka_coordinators::coordinator::{GroupCoordinator, TransactionCoordinator};
+use gofka_coordinators::share::Shares;
 use gofka_core::ids::NodeId;
 use gofka_node::audit::Audit;
 use gofka_node::client_quotas::ClientQuotas;
@@ -23,16 +31,8 @@ use gofka_storage::LogDirs;
 use tokio_util::sync::CancellationToken;
 
 use super::RunError;
-use crate::cluster::balancer::Balancer;
-use crate::cluster::catch_up::CatchUp;
-use crate::cluster::lifecycle::Lifecycle;
-use crate::cluster::log_comparison::LogCollector;
-use crate::cluster::readiness::Readiness;
-use crate::cluster::trust_keeper::TrustKeeper;
-use crate::coordinator::{GroupCoordinator, TransactionCoordinator};
 use crate::mirror::Mirrors;
 use crate::registry::Schemas;
-use crate::share::Shares;
 use crate::tiered::Tiering;
 
 /// All parts of one running broker.

@@ -4,6 +4,7 @@ use std::path::Path;
 use std::sync::Arc;
 use std::time::Duration;
 
+use gofka_coordinators::coordinator::Excluded;
 use gofka_core::error::ErrorCode;
 use gofka_core::ids::{
     Offset, ProducerId, ProducerIdAndEpoch, Sequence, TopicPartition, TransactionalId,
@@ -15,7 +16,6 @@ use gofka_raft::NewTopic;
 use gofka_replicas::partition::{AppendOptions, Partition};
 
 use crate::assembly::Broker;
-use crate::coordinator::Excluded;
 
 const ID: &str = "pays";
 const TEST_TIMEOUT: Duration = Duration::from_secs(60);

@@ -5,6 +5,7 @@ use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
 use gofka_config::{Role, ServerConfig};
+use gofka_coordinators::cluster::links::ClusterLinks;
 use gofka_core::config::broker_setting;
 use gofka_core::ids::BrokerEpoch;
 use gofka_node::log;
@@ -20,7 +21,6 @@ use super::sampler::Sampler;
 use super::side_servers::{SideServers, SideSockets};
 use super::{endpoints, health, options, state_metrics};
 use crate::assembly::{Broker, Common, InternalPort, Metadata, RunError};
-use crate::cluster::links::ClusterLinks;
 use crate::http::{Guard, Health, KafkaListeners, Pages, Registry};
 use crate::net::{Bound, ConnectionLimits, ListenerSpec, Listeners};
 use crate::registry::Router;

@@ -6,14 +6,13 @@
 
 use std::io::{self, ErrorKind};
 
+use gofka_coordinators::cluster::internal::frame;
 use gofka_core::error::ErrorCode;
 use gofka_wire::ApiKey;
 use kafka_protocol::messages::api_versions_response::ApiVersion;
 use kafka_protocol::messages::{ApiVersionsResponse, DescribeClusterResponse};
 use kafka_protocol::protocol::{Encodable, StrBytes};
 use tokio::net::TcpStream;
-
-use crate::cluster::internal::frame;
 
 const API_VERSIONS: i16 = ApiKey::ApiVersions as i16;
 const DESCRIBE_CLUSTER: i16 = ApiKey::DescribeCluster as i16;

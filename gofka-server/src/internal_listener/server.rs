@@ -10,6 +10,15 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use gofka_auth::principal::Principal;
+use gofka_coordinators::cluster::internal::enrolment;
+use gofka_coordinators::cluster::internal::frame::{self, Request};
+use gofka_coordinators::cluster::internal::keys::{
+    AUTHORITY_KEY, BACKUP, DISK_REPORT, ENROL, LOG_SUMMARIES, MIRROR, REGISTRY_DELETE,
+    REGISTRY_QUESTION, REPLICATION_STREAM,
+};
+use gofka_coordinators::cluster::internal::link::{Link, key_of_peer};
+use gofka_coordinators::cluster::internal::secret::{ClusterSecret, Purpose};
+use gofka_coordinators::cluster::{disk_report, log_comparison};
 use gofka_core::containment::contain_future;
 use gofka_node::clock::Clock;
 use gofka_node::quorum_runtime::QuorumRuntime;
@@ -34,15 +43,6 @@ use super::shared_tasks::SharedTasks;
 use crate::api::{self, ConnectionInfo, ListenerInfo, ListenerKind, Outcome, RequestContext};
 use crate::assembly::Broker;
 use crate::assembly::Served;
-use crate::cluster::internal::enrolment;
-use crate::cluster::internal::frame::{self, Request};
-use crate::cluster::internal::keys::{
-    AUTHORITY_KEY, BACKUP, DISK_REPORT, ENROL, LOG_SUMMARIES, MIRROR, REGISTRY_DELETE,
-    REGISTRY_QUESTION, REPLICATION_STREAM,
-};
-use crate::cluster::internal::link::{Link, key_of_peer};
-use crate::cluster::internal::secret::{ClusterSecret, Purpose};
-use crate::cluster::{disk_report, log_comparison};
 use crate::net::grammar;
 
 /// Members have a few connections each; more than this is no cluster.

@@ -4,6 +4,7 @@ use std::net::TcpListener as StdListener;
 use std::time::Duration;
 
 use futures_util::FutureExt;
+use gofka_coordinators::cluster::internal::{Calls, ClusterSecret, frame};
 use gofka_core::ids::Uuid;
 use gofka_core::time::TimestampMs;
 use gofka_node::clock::Clock;
@@ -19,7 +20,6 @@ use tokio::net::TcpStream;
 
 use super::InternalServer;
 use crate::assembly::Served;
-use crate::cluster::internal::{Calls, ClusterSecret, frame};
 
 const LIMIT: Duration = Duration::from_secs(60);
 

@@ -3,12 +3,11 @@
 use std::sync::Arc;
 
 use gofka_config::ServerConfig;
+use gofka_coordinators::coordinator::GroupCoordinator;
 use gofka_node::clock::Clock;
 use gofka_raft::Controller;
 use gofka_replicas::partition::Partitions;
 use gofka_replicas::replication::Links;
-
-use crate::coordinator::GroupCoordinator;
 
 /// The parts of a broker.
 #[derive(Debug)]

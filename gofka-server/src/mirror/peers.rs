@@ -4,6 +4,7 @@
 use std::sync::Arc;
 use std::time::Duration;
 
+use gofka_coordinators::cluster::internal::keys::MIRROR;
 use gofka_core::error::ErrorCode;
 use gofka_core::ids::NodeId;
 use gofka_mirror::api::PartitionReport;
@@ -13,7 +14,6 @@ use serde::{Deserialize, Serialize};
 use super::group_offsets::GroupOffsets;
 use super::run::{KeeperReport, Run};
 use super::{group_store, reports};
-use crate::cluster::internal::keys::MIRROR;
 
 const TIMEOUT: Duration = Duration::from_secs(5);
 

@@ -10,6 +10,7 @@ use bytes::Bytes;
 use gofka_auth::access::{self, Action, Caller, Identity};
 use gofka_auth::authorizer::{Operation, PatternType, Permission, ResourceType};
 use gofka_config::ServerConfig;
+use gofka_coordinators::coordinator::{Pending, SchemaCoordinator, SchemaLeader};
 use gofka_core::containment::contain;
 use gofka_core::error::ErrorCode;
 use gofka_core::topic_name::SCHEMAS;
@@ -26,7 +27,6 @@ use gofka_registry::{
 use tokio::sync::{Semaphore, oneshot};
 
 use super::messages::{self, Answer, Client, NoReply, Query, Registration, Reply};
-use crate::coordinator::{Pending, SchemaCoordinator, SchemaLeader};
 
 /// The requests that parse or list schemas at the same time, beside one change.
 const COMPUTING_MAX: usize = 2;

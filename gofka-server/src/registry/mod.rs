@@ -13,14 +13,13 @@ use std::net::SocketAddr;
 use std::sync::{Arc, OnceLock};
 
 use gofka_config::ServerConfig;
+use gofka_coordinators::coordinator::{CoordinatorOptions, SchemaCoordinator};
 use gofka_raft::MetadataImage;
 use gofka_replicas::replication::Links;
 pub use leader::Leader;
 pub use messages::{Client, Reply};
 pub use router::Router;
 pub use validation::Validator;
-
-use crate::coordinator::{CoordinatorOptions, SchemaCoordinator};
 
 /// The parts of the registry on one broker.
 #[derive(Debug)]

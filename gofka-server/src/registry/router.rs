@@ -6,6 +6,7 @@
 use std::sync::Arc;
 use std::time::Duration;
 
+use gofka_coordinators::cluster::internal::keys::{REGISTRY_DELETE, REGISTRY_QUESTION};
 use gofka_core::ids::NodeId;
 use gofka_core::topic_name::SCHEMAS;
 use gofka_raft::{Controller, MetadataImage, PeerError};
@@ -16,7 +17,6 @@ use tokio::time::{sleep, timeout};
 
 use super::leader::Leader;
 use super::messages::{self, Answer, Client, NoReply, Query, Reply};
-use crate::cluster::internal::keys::{REGISTRY_DELETE, REGISTRY_QUESTION};
 
 /// For a request with all its attempts. It is longer than a failover, and shorter than clients
 /// wait.

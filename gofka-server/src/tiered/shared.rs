@@ -9,6 +9,7 @@ use std::sync::{Arc, OnceLock};
 use std::time::{Duration, UNIX_EPOCH};
 
 use gofka_config::ServerConfig;
+use gofka_coordinators::coordinator::TransactionCoordinator;
 use gofka_core::config::{ConfigLayers, Setting, broker_setting};
 use gofka_core::error::ApiError;
 use gofka_core::ids::{TopicName, Uuid};
@@ -29,7 +30,6 @@ use tokio_util::sync::CancellationToken;
 
 use super::connection::Connection;
 use super::state::{Jobs, Keeping, Latest, OpenCut, Ownership, Progress, Scrubbed};
-use crate::coordinator::TransactionCoordinator;
 
 const OBJECT_BYTES_MAX: u64 = 64 << 20;
 /// The partitions that may use the store at the same time.

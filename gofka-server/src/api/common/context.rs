@@ -8,6 +8,7 @@ use std::sync::atomic::AtomicBool;
 use std::sync::{Arc, OnceLock};
 
 use gofka_auth::principal::Principal;
+use gofka_coordinators::share::SessionOwner;
 use gofka_core::time::Now;
 use gofka_node::audit;
 use gofka_node::transport::MemoryBudget;
@@ -17,7 +18,6 @@ use kafka_protocol::protocol::{Encodable, HeaderVersion};
 
 use crate::api::{AllowedTopics, Cost, Mute, Outcome, Reply, UnacknowledgedWrites, WorkTime};
 use crate::assembly::Broker;
-use crate::share::SessionOwner;
 
 /// Who may connect to a listener, and so which APIs it serves.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

@@ -2,12 +2,12 @@
 //!
 //! Called by the handlers of consumer and streams groups.
 
+use gofka_coordinators::coordinator::View;
 use gofka_core::config::broker_setting;
 use gofka_core::error::{ApiError, ErrorCode};
 use gofka_raft::{GROUP_FEATURE, STREAMS_FEATURE};
 
 use crate::api::RequestContext;
-use crate::coordinator::View;
 
 /// A value of a client's `group.protocol`.
 pub(crate) struct GroupProtocol {

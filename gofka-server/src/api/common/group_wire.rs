@@ -8,6 +8,7 @@ use std::collections::HashSet;
 use std::sync::Arc;
 
 use gofka_auth::authorizer::{Operation, ResourceType};
+use gofka_coordinators::coordinator::PendingGroupReply;
 use gofka_core::error::{ApiError, ErrorCode};
 use gofka_core::ids::{LeaderEpoch, Offset, PartitionIndex, TopicId, TopicName};
 use gofka_groups::group::command::{ByTopic, OffsetToCommit};
@@ -19,7 +20,6 @@ use kafka_protocol::protocol::StrBytes;
 
 use super::budget::{ResponseLimit, TOO_MUCH};
 use crate::api::RequestContext;
-use crate::coordinator::PendingGroupReply;
 
 /// A string for a response.
 pub(crate) fn text(value: &str) -> StrBytes {

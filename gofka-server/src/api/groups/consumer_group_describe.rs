@@ -12,6 +12,7 @@
 use std::collections::BTreeSet;
 
 use gofka_auth::authorizer::{Operation, ResourceType};
+use gofka_coordinators::coordinator::PendingGroupReply;
 use gofka_core::error::{ApiError, ErrorCode};
 use gofka_core::ids::{TopicId, TopicName};
 use gofka_groups::group::reply::{DescribedConsumer, DescribedConsumerGroup};
@@ -28,7 +29,6 @@ use crate::api::common::group_protocols::CONSUMER;
 use crate::api::common::group_wire::{by_topic, submit_describes, text, unavailable, wire_topic};
 use crate::api::common::operations;
 use crate::api::{Api, Outcome, RequestContext, States};
-use crate::coordinator::PendingGroupReply;
 
 /// This API's entry in the API table.
 pub const API: Api = Api::new::<ConsumerGroupDescribeRequest>(0, 1).sees(States::GENERATIONS);

@@ -13,6 +13,7 @@
 use std::sync::Arc;
 
 use gofka_auth::authorizer::{Operation, ResourceType};
+use gofka_coordinators::coordinator::{PendingGroupReply, View};
 use gofka_core::error::{ApiError, ErrorCode};
 use gofka_core::ids::{PartitionIndex, TopicId, TopicName, Uuid};
 use gofka_groups::group::command::{ConsumerHeartbeat, Matched, MemberOf};
@@ -29,7 +30,6 @@ use crate::api::common::group_wire::{
     by_topic, client_host, group_id, instance_id, member_id, shared, text, unavailable,
 };
 use crate::api::{Api, Outcome, Reply, RequestContext};
-use crate::coordinator::{PendingGroupReply, View};
 
 /// This API's entry in the API table.
 pub const API: Api = Api::new::<ConsumerGroupHeartbeatRequest>(0, 1);

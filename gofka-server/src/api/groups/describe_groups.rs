@@ -14,6 +14,7 @@
 use std::collections::HashSet;
 
 use gofka_auth::authorizer::{Operation, ResourceType};
+use gofka_coordinators::coordinator::PendingGroupReply;
 use gofka_core::error::ErrorCode;
 use gofka_core::tagged_fields;
 use gofka_groups::group::reply::{DescribedGroup, DescribedMember};
@@ -25,7 +26,6 @@ use crate::api::common::budget::{ResponseLimit, TOO_MUCH};
 use crate::api::common::group_wire::{group_id, text, unavailable};
 use crate::api::common::operations;
 use crate::api::{Api, Outcome, RequestContext, States};
-use crate::coordinator::PendingGroupReply;
 
 /// This API's entry in the API table.
 pub const API: Api = Api::new::<DescribeGroupsRequest>(0, 6).sees(States::GENERATIONS);

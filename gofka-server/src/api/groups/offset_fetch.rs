@@ -13,6 +13,7 @@
 //! ids.
 
 use gofka_auth::authorizer::{Operation, ResourceType};
+use gofka_coordinators::coordinator::PendingGroupReply;
 use gofka_core::error::ErrorCode;
 use gofka_core::ids::{LeaderEpoch, Offset, PartitionIndex, TopicId, TopicName};
 use gofka_groups::group::command::{ByTopic, Fetch};
@@ -29,7 +30,6 @@ use crate::api::common::budget::ResponseLimit;
 use crate::api::common::group_wire::{group_id, member_id, same_for_all, unavailable};
 use crate::api::common::topic_naming::TopicNaming;
 use crate::api::{Api, Outcome, RequestContext, States};
-use crate::coordinator::PendingGroupReply;
 
 /// This API's entry in the API table.
 pub const API: Api = Api::new::<OffsetFetchRequest>(1, 10).sees(States::TRANSACTIONS);

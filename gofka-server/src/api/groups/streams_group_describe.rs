@@ -10,6 +10,7 @@
 //! has sent (KIP-1331).
 
 use gofka_auth::authorizer::{Operation, ResourceType};
+use gofka_coordinators::coordinator::PendingGroupReply;
 use gofka_core::error::{ApiError, ErrorCode};
 use gofka_core::ids::TopicName;
 use gofka_groups::group::streams::{
@@ -30,7 +31,6 @@ use crate::api::common::group_protocols::STREAMS;
 use crate::api::common::group_wire::{submit_describes, text, unavailable, wire_topic};
 use crate::api::common::operations;
 use crate::api::{Api, Outcome, RequestContext, States};
-use crate::coordinator::PendingGroupReply;
 
 /// This API's entry in the API table.
 pub const API: Api = Api::new::<StreamsGroupDescribeRequest>(0, 1).sees(States::GENERATIONS);

@@ -15,6 +15,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use gofka_auth::authorizer::{Operation, ResourceType};
+use gofka_coordinators::coordinator::PendingGroupReply;
 use gofka_core::error::{ApiError, ErrorCode};
 use gofka_core::ids::TopicName;
 use gofka_groups::group::command::MemberOf;
@@ -37,7 +38,6 @@ use crate::api::common::group_wire::{
 };
 use crate::api::common::{audit_events, mutations, topics};
 use crate::api::{Api, Outcome, Reply, RequestContext};
-use crate::coordinator::PendingGroupReply;
 
 /// This API's entry in the API table.
 pub const API: Api = Api::new::<StreamsGroupHeartbeatRequest>(0, 1);

@@ -11,6 +11,7 @@ use std::collections::HashSet;
 use std::hash::Hash;
 
 use gofka_auth::authorizer::{Operation, ResourceType};
+use gofka_coordinators::coordinator::PendingGroupReply;
 use gofka_core::error::{ApiError, ErrorCode};
 use gofka_groups::group::command::MemberOf;
 use gofka_groups::group::{Command, Generation, Reply as GroupReply, streams};
@@ -22,7 +23,6 @@ use super::streams_wire;
 use crate::api::common::group_protocols::STREAMS;
 use crate::api::common::group_wire::{group_id, member_id, unavailable};
 use crate::api::{Api, Outcome, RequestContext};
-use crate::coordinator::PendingGroupReply;
 
 /// This API's entry in the API table.
 pub const API: Api = Api::new::<DescriptionUpdateRequest>(0, 0);

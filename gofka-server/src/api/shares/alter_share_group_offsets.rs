@@ -7,6 +7,7 @@
 use std::collections::BTreeMap;
 
 use gofka_auth::authorizer::{Operation, ResourceType};
+use gofka_coordinators::coordinator::PendingGroupReply;
 use gofka_core::error::{ApiError, ErrorCode};
 use gofka_core::ids::Offset;
 use gofka_groups::group::{ShareCommand, ShareReply};
@@ -17,7 +18,6 @@ use super::share_state_wire::pushed;
 use super::share_wire::{self, partition_id, unexpected};
 use crate::api::common::permission;
 use crate::api::{Api, Outcome, RequestContext};
-use crate::coordinator::PendingGroupReply;
 
 /// This API's entry in the API table.
 pub const API: Api = Api::new::<AlterShareGroupOffsetsRequest>(0, 0);

@@ -13,6 +13,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::Duration;
 
+use gofka_coordinators::share::{Delivery, LedShare, ShareFetchBudget};
 use gofka_core::error::{ApiError, ErrorCode};
 use gofka_core::trace::Stage;
 use gofka_groups::group::TopicIdPartition;
@@ -31,7 +32,6 @@ use gofka_wire::messages::share_fetch::{
 
 use super::share_wire::{self, Leaders, Receipts, partition_id};
 use crate::api::{Api, Outcome, Reply, RequestContext};
-use crate::share::{Delivery, LedShare, ShareFetchBudget};
 
 /// This API's entry in the API table.
 pub const API: Api = Api::new::<ShareFetchRequest>(1, 2).refuses_with(refusal);

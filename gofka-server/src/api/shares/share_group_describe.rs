@@ -8,6 +8,7 @@
 use std::collections::HashSet;
 
 use gofka_auth::authorizer::{Operation, ResourceType};
+use gofka_coordinators::coordinator::PendingGroupReply;
 use gofka_core::error::{ApiError, ErrorCode};
 use gofka_groups::group::reply::{DescribedConsumer, DescribedConsumerGroup};
 use gofka_groups::group::{Reply as GroupReply, ShareCommand, ShareReply};
@@ -22,7 +23,6 @@ use crate::api::common::budget::{ResponseLimit, TOO_MUCH};
 use crate::api::common::group_wire::{text, wire_topic};
 use crate::api::common::{operations, permission};
 use crate::api::{Api, Outcome, RequestContext};
-use crate::coordinator::PendingGroupReply;
 
 /// This API's entry in the API table.
 pub const API: Api = Api::new::<ShareGroupDescribeRequest>(1, 1);

@@ -6,6 +6,7 @@
 //! ACLs: Read on the group, and Describe on all topics in the request.
 
 use gofka_auth::authorizer::{Operation, ResourceType};
+use gofka_coordinators::coordinator::PendingGroupReply;
 use gofka_core::error::ApiError;
 use gofka_core::ids::TopicName;
 use gofka_groups::group::{Generation, ShareCommand, ShareHeartbeat, ShareReply};
@@ -16,7 +17,6 @@ use kafka_protocol::messages::{ShareGroupHeartbeatRequest, ShareGroupHeartbeatRe
 use super::share_wire::{self, by_topic_id, unexpected};
 use crate::api::common::group_wire::{member_id, shared};
 use crate::api::{Api, Outcome, RequestContext};
-use crate::coordinator::PendingGroupReply;
 
 /// This API's entry in the API table.
 pub const API: Api = Api::new::<ShareGroupHeartbeatRequest>(1, 1);

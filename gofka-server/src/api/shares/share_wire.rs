@@ -4,6 +4,8 @@
 use std::collections::BTreeMap;
 
 use gofka_auth::authorizer::{Operation, ResourceType};
+use gofka_coordinators::coordinator::PendingGroupReply;
+use gofka_coordinators::share::Receipt;
 use gofka_core::error::{ApiError, ErrorCode};
 use gofka_core::ids::{Offset, PartitionIndex, TopicId};
 use gofka_groups::group::{
@@ -20,8 +22,6 @@ use crate::api::RequestContext;
 use crate::api::common::group_wire::{group_id, member_id, unavailable};
 use crate::api::common::leader_hint::{self, LeaderHint};
 use crate::api::common::permission;
-use crate::coordinator::PendingGroupReply;
-use crate::share::Receipt;
 
 /// The length of a UUID in text.
 const MEMBER_ID_LENGTH_MAX: usize = 36;

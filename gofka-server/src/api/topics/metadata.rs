@@ -19,6 +19,7 @@
 use std::time::Duration;
 
 use gofka_auth::authorizer::{Operation, ResourceType};
+use gofka_coordinators::cluster::auto_creation;
 use gofka_core::config::broker_setting;
 use gofka_core::error::ErrorCode;
 use gofka_core::ids::{NodeId, PartitionIndex, TopicId};
@@ -35,7 +36,6 @@ use kafka_protocol::protocol::StrBytes;
 use crate::api::common::addresses::AdvertisedAddresses;
 use crate::api::common::{audit_events, mutations, operations, topics};
 use crate::api::{Api, Outcome, RequestContext, States};
-use crate::cluster::auto_creation;
 
 /// The row of the API table.
 pub const API: Api = Api::new::<MetadataRequest>(0, 13).sees(States::ROLES);

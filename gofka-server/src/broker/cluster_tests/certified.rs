@@ -1,5 +1,6 @@
 //! Tests what the internal listener allows a holder of a cluster certificate to do.
 
+use gofka_coordinators::cluster::internal::{Calls, ClusterSecret, enrolment};
 use gofka_core::ids::Uuid;
 use gofka_node::security::trust::certificates::fingerprint;
 use gofka_node::security::trust::keyring::Keyring;
@@ -11,7 +12,6 @@ use kafka_protocol::messages::{FetchRequest, FetchResponse};
 use kafka_protocol::protocol::{Decodable, Encodable, StrBytes};
 
 use super::*;
-use crate::cluster::internal::{Calls, ClusterSecret, enrolment};
 
 const FETCH_VERSION: i16 = 12;
 

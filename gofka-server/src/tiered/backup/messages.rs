@@ -6,6 +6,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use futures_util::future::join_all;
+use gofka_coordinators::cluster::internal::keys::BACKUP;
 use gofka_core::ids::{LeaderEpoch, NodeId, Offset};
 use gofka_core::tiered::{Extent, StoredLog};
 use gofka_tiered::layout::PartitionId;
@@ -13,7 +14,6 @@ use gofka_tiered::tail::Tail;
 use serde::{Deserialize, Serialize};
 
 use super::member;
-use crate::cluster::internal::keys::BACKUP;
 use crate::tiered::connection::Settings;
 use crate::tiered::shared::Shared;
 

@@ -244,7 +244,7 @@ impl LogCollector {
 }
 
 /// Responds to another broker's [`LOG_SUMMARIES`] request. `partitions` is `None` during the start.
-pub(crate) fn respond(partitions: Option<&Partitions>, request: &[u8]) -> Vec<u8> {
+pub fn respond(partitions: Option<&Partitions>, request: &[u8]) -> Vec<u8> {
     let queries: Vec<Query> = serde_json::from_slice(request).unwrap_or_default();
     let summaries = partitions.map(|partitions| summarize(partitions, &queries));
     serde_json::to_vec(&summaries.unwrap_or_default()).expect("numbers")

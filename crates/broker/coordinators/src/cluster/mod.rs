@@ -6,7 +6,7 @@
 pub mod auto_creation;
 pub mod balancer;
 pub mod catch_up;
-pub(crate) mod disk_report;
+pub mod disk_report;
 pub mod internal;
 pub mod lifecycle;
 pub mod links;

@@ -8,7 +8,7 @@ use gofka_node::transport::{MEMBER_FRAME_BYTES_MAX, Transport, send_parts};
 use gofka_wire::Part;
 
 /// More than anything that a caller says before it is known: strangers get no memory.
-pub(crate) const HELLO_BYTES_MAX: usize = 64;
+pub const HELLO_BYTES_MAX: usize = 64;
 /// A frame's buffer grows as its bytes arrive, not by what its length claims.
 const FIRST_BYTES: usize = 64 << 10;
 const SIZE_BYTES: usize = 4;
@@ -17,15 +17,15 @@ const HEADER_BYTES: usize = 10;
 
 /// A request as it came.
 #[derive(Debug)]
-pub(crate) struct Request {
-    pub(crate) key: i16,
-    pub(crate) version: i16,
-    pub(crate) correlation_id: i32,
-    pub(crate) body: Bytes,
+pub struct Request {
+    pub key: i16,
+    pub version: i16,
+    pub correlation_id: i32,
+    pub body: Bytes,
 }
 
 /// The bytes of a request.
-pub(crate) fn request(key: i16, version: i16, correlation_id: i32, body: &[u8]) -> Vec<u8> {
+pub fn request(key: i16, version: i16, correlation_id: i32, body: &[u8]) -> Vec<u8> {
     let mut out = Vec::with_capacity(4 + HEADER_BYTES + body.len());
     out.put_i32((HEADER_BYTES + body.len()) as i32);
     out.put_i16(key);
@@ -37,7 +37,7 @@ pub(crate) fn request(key: i16, version: i16, correlation_id: i32, body: &[u8]) 
 }
 
 /// What stands before an answer of `body_bytes`.
-pub(crate) fn reply_header(correlation_id: i32, body_bytes: usize) -> [u8; 8] {
+pub fn reply_header(correlation_id: i32, body_bytes: usize) -> [u8; 8] {
     let mut out = [0; 8];
     out[..4].copy_from_slice(&((4 + body_bytes) as i32).to_be_bytes());
     out[4..].copy_from_slice(&correlation_id.to_be_bytes());
@@ -56,11 +56,7 @@ pub(crate) async fn call(
 }
 
 /// Sends a small answer.
-pub(crate) async fn reply(
-    stream: &impl Transport,
-    correlation_id: i32,
-    body: &[u8],
-) -> io::Result<()> {
+pub async fn reply(stream: &impl Transport, correlation_id: i32, body: &[u8]) -> io::Result<()> {
     send(stream, [&reply_header(correlation_id, body.len())[..], body].concat()).await
 }
 
@@ -70,7 +66,7 @@ pub(crate) async fn send(stream: &impl Transport, frame: Vec<u8>) -> io::Result<
 }
 
 /// The next request, of `bytes_max` at most; `None` where the connection ended between two.
-pub(crate) async fn read_request(
+pub async fn read_request(
     stream: &impl Transport,
     bytes_max: usize,
 ) -> io::Result<Option<Request>> {
@@ -78,16 +74,13 @@ pub(crate) async fn read_request(
 }
 
 /// The next frame, without its length.
-pub(crate) async fn read_bytes(
-    stream: &impl Transport,
-    bytes_max: usize,
-) -> io::Result<Option<Bytes>> {
+pub async fn read_bytes(stream: &impl Transport, bytes_max: usize) -> io::Result<Option<Bytes>> {
     read_frame(stream, BytesMut::with_capacity(SIZE_BYTES), bytes_max).await
 }
 
 /// The same of a member, which sends nothing more before it has the answer. Only its proof of the
 /// secret is followed by a request at once.
-pub(crate) async fn read_lone_request(stream: &impl Transport) -> io::Result<Option<Request>> {
+pub async fn read_lone_request(stream: &impl Transport) -> io::Result<Option<Request>> {
     read_lone_frame(stream).await?.as_ref().map(parse_request).transpose()
 }
 
@@ -114,7 +107,7 @@ fn parse_request(frame: &Bytes) -> io::Result<Request> {
 }
 
 /// The body of the answer to `correlation_id`.
-pub(crate) async fn read_reply(stream: &impl Transport, correlation_id: i32) -> io::Result<Bytes> {
+pub async fn read_reply(stream: &impl Transport, correlation_id: i32) -> io::Result<Bytes> {
     let frame = read_lone_frame(stream).await?.ok_or(io::ErrorKind::UnexpectedEof)?;
     match frame.split_first_chunk::<4>() {
         Some((id, _)) if i32::from_be_bytes(*id) == correlation_id => Ok(frame.slice(4..)),

@@ -39,7 +39,7 @@ pub(super) enum Side {
 
 /// Why a node proves that it knows the secret. A proof is valid for one purpose only.
 #[derive(Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Purpose {
+pub enum Purpose {
     /// To send requests.
     Requests,
     /// To report that TLS has failed at the address of a member. Nothing follows.
@@ -161,7 +161,7 @@ impl ClusterSecret {
 
     /// Opens a connection as the side that is called, after the caller's `hello`. Returns `None` if
     /// the caller has left without a proof.
-    pub(crate) async fn examine(
+    pub async fn examine(
         &self,
         stream: &TcpStream,
         hello: &frame::Request,

@@ -274,7 +274,7 @@ impl<C: CoordinatorType> ShardRuntime<C> {
     }
 
     /// Stops the shard because its log failed with `error`, and has it loaded again.
-    pub(crate) fn fail(&self, error: ErrorCode) {
+    pub fn fail(&self, error: ErrorCode) {
         let mut state = self.state.lock();
         if matches!(*state, State::Active(_)) {
             self.fail_locked(&mut state, error);

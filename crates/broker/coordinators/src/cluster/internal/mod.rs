@@ -7,11 +7,11 @@
 
 mod calls;
 pub mod enrolment;
-pub(crate) mod frame;
+pub mod frame;
 mod hello;
-pub(crate) mod keys;
-pub(crate) mod link;
-pub(crate) mod secret;
+pub mod keys;
+pub mod link;
+pub mod secret;
 
 pub use calls::Calls;
 pub use secret::ClusterSecret;

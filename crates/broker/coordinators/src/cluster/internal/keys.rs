@@ -5,25 +5,25 @@ pub(super) const HELLO: i16 = 21_000;
 /// In plain text, the caller proves that it knows `cluster.secret`.
 pub(super) const PROOF: i16 = 21_001;
 /// A node without a certificate asks for one; in plain text, it asks for the CAs.
-pub(crate) const ENROL: i16 = 21_002;
+pub const ENROL: i16 = 21_002;
 /// A voter asks for the key of a CA.
-pub(crate) const AUTHORITY_KEY: i16 = 21_003;
+pub const AUTHORITY_KEY: i16 = 21_003;
 /// A broker asks for the ends of logs, see `log_comparison.rs`.
-pub(crate) const LOG_SUMMARIES: i16 = 21_004;
+pub const LOG_SUMMARIES: i16 = 21_004;
 /// A broker asks for the sizes of replicas and for disk space, see `disk_report.rs`.
-pub(crate) const DISK_REPORT: i16 = 21_005;
+pub const DISK_REPORT: i16 = 21_005;
 /// A node asks the leader of `_schemas`, see `registry/messages.rs`.
-pub(crate) const REGISTRY_QUESTION: i16 = 21_006;
+pub const REGISTRY_QUESTION: i16 = 21_006;
 /// The same for a question that must not be sent twice.
-pub(crate) const REGISTRY_DELETE: i16 = 21_007;
+pub const REGISTRY_DELETE: i16 = 21_007;
 /// A follower turns the connection into a replication stream, see `replication/stream/`.
-pub(crate) const REPLICATION_STREAM: i16 = 21_008;
+pub const REPLICATION_STREAM: i16 = 21_008;
 /// In place of [`HELLO`]: the caller expects a member with a certificate at this address.
 pub(super) const MEMBER_MISSED: i16 = 21_009;
 /// The keeper asks a broker about a backup, see `tiered/backup/messages.rs`.
-pub(crate) const BACKUP: i16 = 21_010;
+pub const BACKUP: i16 = 21_010;
 /// A broker asks another one about a mirror, see `mirror/peers.rs`.
-pub(crate) const MIRROR: i16 = 21_011;
+pub const MIRROR: i16 = 21_011;
 
 /// The start of the response to a plaintext [`HELLO`] if TLS is required. The CA certificates
 /// follow, as JSON. It has the length of the nonce that it replaces.

@@ -143,7 +143,7 @@ impl<C: CoordinatorType> Coordinator<C> {
         shards.iter().map(|shard| shard.submit(now, command.clone())).collect()
     }
 
-    pub(crate) fn shard_of(&self, key: &str) -> Result<Arc<ShardRuntime<C>>, ErrorCode> {
+    pub fn shard_of(&self, key: &str) -> Result<Arc<ShardRuntime<C>>, ErrorCode> {
         if self.inner.shared.stop.is_cancelled() {
             return Err(ErrorCode::CoordinatorNotAvailable);
         }

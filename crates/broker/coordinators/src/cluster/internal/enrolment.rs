@@ -33,7 +33,7 @@ const REQUEST_BYTES_MAX: usize = 64 << 10;
 
 /// What a node asks for. It has no `Debug`, as it holds a secret.
 #[derive(Serialize, Deserialize)]
-pub(crate) struct Request {
+pub struct Request {
     subject: Subject,
     /// The secret of its token.
     token: Option<String>,
@@ -105,7 +105,7 @@ async fn authorities(address: &str, token: Option<&Token>) -> Result<Vec<String>
 }
 
 /// Tells a caller in plain text that it has to speak TLS, and who signs for this cluster.
-pub(crate) async fn tell_authorities(
+pub async fn tell_authorities(
     stream: &tokio::net::TcpStream,
     credentials: &Credentials,
 ) -> io::Result<()> {
@@ -113,7 +113,7 @@ pub(crate) async fn tell_authorities(
 }
 
 /// The only request of a caller that has shown no certificate.
-pub(crate) async fn read_request(stream: &TlsStream) -> io::Result<Request> {
+pub async fn read_request(stream: &TlsStream) -> io::Result<Request> {
     let request = frame::read_request(stream, REQUEST_BYTES_MAX).await?;
     let request = request.ok_or(ErrorKind::UnexpectedEof)?;
     let read = serde_json::from_slice(&request.body).ok().filter(|_| request.key == ENROL);
@@ -123,7 +123,7 @@ pub(crate) async fn read_request(stream: &TlsStream) -> io::Result<Request> {
 }
 
 /// Answers `request`. An error says why the node is refused for good.
-pub(crate) async fn answer(
+pub async fn answer(
     stream: &TlsStream,
     request: Request,
     secret: &ClusterSecret,

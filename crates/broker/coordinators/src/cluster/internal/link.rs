@@ -32,7 +32,7 @@ const REVOKED_MESSAGE: &str = "this node has been unregistered, so the other nod
                                directories";
 
 /// A connection on which requests can be sent.
-pub(crate) enum Link {
+pub enum Link {
     Plain(TcpStream),
     /// With the key of the member at the other end.
     Tls(Box<TlsStream>, Fingerprint),
@@ -71,7 +71,7 @@ impl Link {
     }
 
     /// Takes the member with `key`, which has called with TLS, or tells it why not.
-    pub(crate) async fn welcome(
+    pub async fn welcome(
         stream: TlsStream,
         key: Fingerprint,
         keyring: &Keyring,
@@ -88,7 +88,7 @@ impl Link {
     }
 
     /// Registers the socket with the runtime of the calling task.
-    pub(crate) fn on_this_runtime(self) -> io::Result<Self> {
+    pub fn on_this_runtime(self) -> io::Result<Self> {
         Ok(match self {
             Self::Plain(socket) => Self::Plain(TcpStream::from_std(socket.into_std()?)?),
             Self::Tls(stream, key) => Self::Tls(Box::new(stream.on_this_runtime()?), key),
@@ -96,7 +96,7 @@ impl Link {
     }
 
     /// The key that the other side has shown.
-    pub(crate) const fn key(&self) -> Option<&Fingerprint> {
+    pub const fn key(&self) -> Option<&Fingerprint> {
         match self {
             Self::Plain(_) => None,
             Self::Tls(_, key) => Some(key),
@@ -104,7 +104,7 @@ impl Link {
     }
 
     /// Whether the connection may still be used. Plain text ends with the step `plain_until`.
-    pub(crate) fn is_trusted(&self, keyring: &Keyring, plain_until: Encryption) -> bool {
+    pub fn is_trusted(&self, keyring: &Keyring, plain_until: Encryption) -> bool {
         match self {
             Self::Plain(_) => keyring.encryption() < plain_until,
             Self::Tls(_, key) => !keyring.is_revoked(key),
@@ -150,7 +150,7 @@ impl std::fmt::Debug for Link {
 }
 
 /// The key in the certificate that the other side has shown, if it did.
-pub(crate) fn key_of_peer(stream: &TlsStream) -> Option<Fingerprint> {
+pub fn key_of_peer(stream: &TlsStream) -> Option<Fingerprint> {
     key_of_certificate(&stream.peer_certificate()?)
 }
 

@@ -13,7 +13,7 @@ pub(super) async fn of(partitions: &Partitions) -> DiskReport {
 }
 
 /// Responds to another broker. During the start, `partitions` is `None` and the response is empty.
-pub(crate) async fn respond(partitions: Option<&Partitions>) -> Vec<u8> {
+pub async fn respond(partitions: Option<&Partitions>) -> Vec<u8> {
     let Some(partitions) = partitions else { return Vec::new() };
     serde_json::to_vec(&of(partitions).await).expect("names and numbers")
 }
