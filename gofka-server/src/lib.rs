@@ -11,9 +11,6 @@ pub mod cli;
 mod faults;
 pub mod http;
 pub mod internal_listener;
-pub mod mirror;
 pub mod net;
-pub mod registry;
 #[cfg(feature = "commands")]
 mod restore;
-pub mod tiered;

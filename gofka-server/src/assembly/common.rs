@@ -8,10 +8,10 @@ use gofka_node::logging::Logging;
 use gofka_node::metrics::Metrics;
 use gofka_node::quorum_runtime::QuorumRuntime;
 use gofka_replicas::partition::RemoteStore;
+use gofka_services::tiered;
 use gofka_storage::RestoreTarget;
 
 use super::RunError;
-use crate::tiered;
 
 /// What every part of a node gets.
 #[derive(Clone, Debug)]

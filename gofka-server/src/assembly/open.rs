@@ -28,6 +28,9 @@ use gofka_node::transport::LogLimiter;
 use gofka_raft::{Controller, Endpoint, MetadataImage};
 use gofka_replicas::partition::{FetchSessionTable, Partitions, PartitionsOptions, ProducerIds};
 use gofka_replicas::replication::{Links, Replication, ReplicationOptions};
+use gofka_services::mirror::{MirrorOptions, Mirrors};
+use gofka_services::registry::Schemas;
+use gofka_services::tiered::{Tiering, TieringOptions};
 use gofka_storage::LogDirs;
 use tokio_util::sync::CancellationToken;
 
@@ -36,9 +39,6 @@ use super::internal_port::InternalPort;
 use super::metadata::Metadata;
 use super::state::Broker;
 use super::{RunError, cluster_id, options, registration};
-use crate::mirror::{MirrorOptions, Mirrors};
-use crate::registry::Schemas;
-use crate::tiered::{Tiering, TieringOptions};
 
 /// Registers the broker and opens its logs, on the metadata that is returned.
 async fn register_and_open(

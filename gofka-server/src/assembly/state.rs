@@ -27,13 +27,13 @@ use gofka_node::transport::LogLimiter;
 use gofka_raft::Controller;
 use gofka_replicas::partition::{FetchSessionTable, Partitions, ProducerIds};
 use gofka_replicas::replication::{Links, Replication};
+use gofka_services::mirror::Mirrors;
+use gofka_services::registry::Schemas;
+use gofka_services::tiered::Tiering;
 use gofka_storage::LogDirs;
 use tokio_util::sync::CancellationToken;
 
 use super::RunError;
-use crate::mirror::Mirrors;
-use crate::registry::Schemas;
-use crate::tiered::Tiering;
 
 /// All parts of one running broker.
 #[derive(Debug)]

@@ -5,9 +5,8 @@ use gofka_core::ids::Offset;
 use gofka_core::time::TimestampMs;
 use gofka_node::metrics::{RemoteMetrics, RemoteOperation};
 use gofka_replicas::partition::Partition;
+use gofka_services::tiered::Tiering;
 use gofka_tiered::Operation;
-
-use crate::tiered::Tiering;
 
 /// `None` if the broker has no object store.
 pub(super) fn of(tiering: &Tiering) -> Option<RemoteMetrics> {

@@ -13,6 +13,7 @@ use gofka_node::logging::Logging;
 use gofka_node::metrics::StateMetrics;
 use gofka_node::quorum_runtime::QuorumRuntime;
 use gofka_raft::{Controller, RpcServer};
+use gofka_services::registry::Router;
 use gofka_tls::settings::ClientAuth;
 
 use super::dynamic_settings::{DynamicSettings, KnownLimits};
@@ -23,7 +24,6 @@ use super::{endpoints, health, options, state_metrics};
 use crate::assembly::{Broker, Common, InternalPort, Metadata, RunError};
 use crate::http::{Guard, Health, KafkaListeners, Pages, Registry};
 use crate::net::{Bound, ConnectionLimits, ListenerSpec, Listeners};
-use crate::registry::Router;
 
 /// How long answers in flight may take to leave when the broker stops.
 const DRAIN_MAX: Duration = Duration::from_secs(5);

@@ -103,7 +103,7 @@ impl Pages {
     }
 
     /// Starts to serve the schema registry, if there is one, through `router`.
-    pub fn open_registry(&self, router: crate::registry::Router) {
+    pub fn open_registry(&self, router: gofka_services::registry::Router) {
         if let Some(registry) = &self.registry {
             registry.open(router);
         }

@@ -19,6 +19,7 @@ use gofka_node::audit::{self, Denied};
 use gofka_node::metrics::Metrics;
 use gofka_registry::limits::BODY_BYTES_MAX;
 use gofka_registry::{Call, Denial};
+use gofka_services::registry::{Client, Reply, Router};
 use gofka_tls::listener::TlsConfig;
 use serde_json::json;
 use tokio::sync::{OwnedSemaphorePermit, Semaphore, SemaphorePermit};
@@ -28,7 +29,6 @@ use super::guard::{Guard, Refusal};
 use super::kafka_listeners::KafkaListeners;
 use super::registry_access::{Arrival, admit};
 use super::tls::{Accepted, Peer};
-use crate::registry::{Client, Reply, Router};
 
 /// The path of the registry on `http.addr`.
 pub(crate) const PREFIX: &str = "/registry";

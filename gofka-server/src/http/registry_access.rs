@@ -12,12 +12,12 @@ use gofka_auth::principal::Principal;
 use gofka_config::{Address, Role, SecurityProtocol};
 use gofka_node::metrics::{CERTIFICATE_LOGIN, HTTP_LOGIN};
 use gofka_raft::MetadataImage;
+use gofka_services::registry::Client;
 
 use super::guard::{Credentials, Guard, Refusal};
 use super::kafka_listeners::KafkaListeners;
 use super::origin::{host_name, may_be_proxied, names_address};
 use super::tls::{Accepted, Peer};
-use crate::registry::Client;
 
 /// What admission needs to know of a request.
 pub(super) struct Arrival {

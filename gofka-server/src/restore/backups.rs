@@ -8,13 +8,12 @@ use gofka_cli::restore::{Request, Summary};
 use gofka_core::ids::TopicId;
 use gofka_core::tiered::StoredKind;
 use gofka_core::topic_name::{TRANSACTION_STATE, is_internal};
+use gofka_services::tiered::{Snapshot, name_of, shown_time};
 use gofka_tiered::history::{self, Entry};
 use gofka_tiered::owner::Owner;
 use gofka_tiered::tail::Tail;
 use gofka_tiered::verify::{Damage, Verifier};
 use gofka_tiered::{Bucket, StoreError};
-
-use crate::tiered::{Snapshot, name_of, shown_time};
 
 /// The pauses before a failed or corrupt download is repeated.
 pub(super) const RETRY_PAUSES: [Duration; 3] =

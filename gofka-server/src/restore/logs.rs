@@ -17,13 +17,13 @@ use gofka_core::time::TimestampMs;
 use gofka_node::tasks::blocking;
 use gofka_raft::decisions::Environment;
 use gofka_raft::{MetadataImage, TopicImage};
+use gofka_services::tiered::{Snapshot, abort_markers, empty_batch};
 use gofka_storage::{Log, LogDirs};
 use gofka_tiered::layout::PartitionId;
 use gofka_tiered::tail::Tail;
 use gofka_tiered::{Block, Bucket, RemoteLog, StoreError};
 
 use super::backups::{REPAIR, RETRY_PAUSES};
-use crate::tiered::{Snapshot, abort_markers, empty_batch};
 
 /// The partitions that are restored at the same time.
 const DOWNLOADS_MAX: usize = 16;

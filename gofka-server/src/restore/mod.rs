@@ -22,6 +22,7 @@ use gofka_core::secrets::holds_secret;
 use gofka_node::clock::Clock;
 use gofka_raft::Identity;
 use gofka_raft::decisions::{Environment, restored_metadata};
+use gofka_services::tiered;
 use gofka_storage::{DirOptions, LogDirs, RestoreTarget};
 use gofka_tiered::Bucket;
 use tokio::runtime::Runtime;
@@ -31,7 +32,6 @@ use self::logs::Downloader;
 use self::security::Access;
 use self::settings::Settings;
 use crate::assembly::limits;
-use crate::tiered;
 
 /// The threads that close the logs. They mostly wait for the disk.
 const CLOSING_THREADS: usize = 16;

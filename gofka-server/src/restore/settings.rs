@@ -16,9 +16,8 @@ use gofka_core::config::{
     BACKUP_SETTINGS, ConfigLayers, StaticConfig, broker_key, broker_setting, topic_key,
 };
 use gofka_raft::{BACKUP_FEATURE, ConfigResource, MetadataImage};
+use gofka_services::tiered::{Snapshot, location_in};
 use gofka_storage::RESTORED_SETTINGS;
-
-use crate::tiered::{Snapshot, location_in};
 
 type Map = BTreeMap<String, String>;
 
