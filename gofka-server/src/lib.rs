@@ -5,7 +5,6 @@
 
 mod allocator;
 pub mod api;
-pub mod assembly;
 pub mod broker;
 pub mod cli;
 mod faults;

@@ -4,6 +4,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use bytes::Bytes;
+use gofka_assembly::Broker;
 use gofka_config::Role;
 use gofka_core::error::ErrorCode;
 use gofka_core::ids::{
@@ -26,7 +27,6 @@ use super::start::Running;
 use super::tests::{config, start};
 use super::{health, state_metrics};
 use crate::api::common::topics;
-use crate::assembly::Broker;
 
 mod certified;
 mod new_leader;

@@ -6,6 +6,7 @@
 use std::net::SocketAddr;
 use std::sync::{Arc, OnceLock};
 
+use gofka_assembly::Broker;
 use gofka_auth::principal::Principal;
 use gofka_config::{SecurityProtocol, ServerConfig};
 use gofka_console::ClientSettings;
@@ -17,7 +18,6 @@ use gofka_raft::MetadataImage;
 use gofka_tls::listener::TlsConfig;
 
 use super::{endpoints, tls_listener};
-use crate::assembly::Broker;
 use crate::http::console::{self, Console, Listeners, UserLogin};
 use crate::http::{Pages, Peer};
 use crate::net::{ListenerSpec, Protection};

@@ -3,13 +3,12 @@
 use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr};
 use std::time::Duration;
 
+use gofka_assembly::endpoint_names::{BY_INTERFACE, BY_RULE};
 use gofka_config::{Address, Listener, Rule, SecurityProtocol, ServerConfig};
 use gofka_core::security::TLS_LISTENER;
 use gofka_raft::{Endpoint, outward_address};
 use if_addrs::IfAddr;
 use ipnet::{IpNet, Ipv6Net};
-
-use crate::assembly::endpoint_names::{BY_INTERFACE, BY_RULE};
 
 /// A name that takes longer to look up is not worth holding up the start.
 const LOOK_UP: Duration = Duration::from_millis(50);

@@ -8,6 +8,7 @@ use std::os::fd::AsFd as _;
 use std::path::{Path, PathBuf};
 use std::sync::{Arc, Weak};
 
+use gofka_assembly::{Broker, RunError};
 use gofka_config::{PortChoice, ServerConfig};
 use gofka_faults::{
     DEV_DIRECTORY_PREFIX, DevNode, Injector, Link, NodeAction, NodeFaults, NodeOutcome,
@@ -20,7 +21,6 @@ use tokio::signal::unix::{SignalKind, signal};
 use tokio::sync::watch;
 use tokio::task::JoinSet;
 
-use crate::assembly::{Broker, RunError};
 use crate::{faults, http};
 
 /// Other threads and nodes may still create files while a directory is removed.

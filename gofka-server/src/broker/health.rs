@@ -4,9 +4,9 @@
 
 use std::collections::BTreeSet;
 
+use gofka_assembly::Broker;
 use gofka_raft::{Controller, MetadataImage, RaftState, RpcServer};
 
-use crate::assembly::Broker;
 use crate::http::{Component, Health, Status};
 
 /// The health of a broker; `None` while it still starts.

@@ -6,6 +6,7 @@
 
 use std::time::Duration;
 
+use gofka_assembly::{RunError, other_cluster, systemd};
 use gofka_config::ServerConfig;
 use gofka_node::log;
 use gofka_node::logging::Logging;
@@ -15,7 +16,6 @@ use tokio::runtime::Builder;
 use super::panics;
 use super::start::Running;
 use super::stop_signal::StopSignal;
-use crate::assembly::{RunError, other_cluster, systemd};
 
 /// What still runs when everything has been closed is not waited for longer.
 const LEFTOVERS_MAX: Duration = Duration::from_millis(500);

@@ -5,13 +5,13 @@
 
 use std::sync::Arc;
 
+use gofka_assembly::Broker;
 use gofka_node::log;
 use gofka_node::tasks::blocking;
 use gofka_node::trace::History;
 use tokio::task::JoinHandle;
 
 use super::state_metrics;
-use crate::assembly::Broker;
 
 /// For every so many offsets that groups have here, their lag is found one sample less often.
 const OFFSETS_PER_SAMPLE: usize = 1_000;

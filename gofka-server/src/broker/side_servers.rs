@@ -6,6 +6,7 @@ use std::net::{SocketAddr, TcpListener};
 use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
+use gofka_assembly::{Broker, Common, InternalPort, RunError, Served};
 use gofka_config::{Address, PortChoice, ServerConfig};
 use gofka_core::config::broker_setting;
 use gofka_node::log;
@@ -14,7 +15,6 @@ use tokio::task::JoinHandle;
 use tokio_util::sync::{CancellationToken, DropGuard};
 
 use super::{endpoints, state_metrics};
-use crate::assembly::{Broker, Common, InternalPort, RunError, Served};
 use crate::http::{self, BoundPort, Pages, Port};
 use crate::internal_listener::InternalServer;
 

@@ -4,6 +4,7 @@ use std::path::Path;
 use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
+use gofka_assembly::{Broker, Common, InternalPort, Metadata, RunError};
 use gofka_config::{Role, ServerConfig};
 use gofka_coordinators::cluster::links::ClusterLinks;
 use gofka_core::config::broker_setting;
@@ -21,7 +22,6 @@ use super::fault_injection::FaultInjection;
 use super::sampler::Sampler;
 use super::side_servers::{SideServers, SideSockets};
 use super::{endpoints, health, options, state_metrics};
-use crate::assembly::{Broker, Common, InternalPort, Metadata, RunError};
 use crate::http::{Guard, Health, KafkaListeners, Pages, Registry};
 use crate::net::{Bound, ConnectionLimits, ListenerSpec, Listeners};
 
@@ -99,7 +99,7 @@ impl Running {
         let side_servers = SideServers::new(http, &port, internal);
         let endpoints = endpoints::advertised(&config, &ports).await;
         let hint = endpoints::first_command(&endpoints);
-        let broker = crate::assembly::open_broker(common, metadata, endpoints, listen).await?;
+        let broker = gofka_assembly::open_broker(common, metadata, endpoints, listen).await?;
         let weak = Arc::downgrade(&broker);
         broker.metrics.observe_state(move || {
             let broker = weak.upgrade();

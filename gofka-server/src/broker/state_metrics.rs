@@ -7,6 +7,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
+use gofka_assembly::Broker;
 use gofka_coordinators::coordinator::GroupMetrics;
 use gofka_core::ids::{Offset, TopicPartition};
 use gofka_core::security::TLS_LISTENER;
@@ -23,7 +24,6 @@ use gofka_replicas::replication::{Oldest, Reader};
 use gofka_storage::DirDescription;
 
 use super::remote_metrics;
-use crate::assembly::Broker;
 use crate::net::ListenerSpec;
 
 const DAY_MS: f64 = 24.0 * 60.0 * 60.0 * 1_000.0;

@@ -7,6 +7,8 @@
 use std::sync::Arc;
 use std::time::Duration;
 
+use gofka_assembly::Broker;
+use gofka_assembly::endpoint_names::is_of_tls_listener;
 use gofka_auth::sasl::{LoginRules, Mechanism, ScramMechanism};
 use gofka_config::{Address, ServerConfig};
 use gofka_core::config::broker_setting;
@@ -15,8 +17,6 @@ use gofka_node::log;
 use gofka_tls::listener::TlsConfig;
 
 use super::{endpoints, options};
-use crate::assembly::Broker;
-use crate::assembly::endpoint_names::is_of_tls_listener;
 use crate::net::{Bound, ListenerControl, Protection};
 
 /// How many ports after the default one are tried.

@@ -3,6 +3,7 @@
 use std::sync::Arc;
 use std::time::Duration;
 
+use gofka_assembly::Broker;
 use gofka_core::error::ErrorCode;
 use gofka_core::ids::TransactionalId;
 use gofka_core::topic_name::{CONSUMER_OFFSETS, TRANSACTION_STATE};
@@ -14,7 +15,6 @@ use gofka_node::tasks::blocking;
 use gofka_replicas::partition::Cleanup;
 
 use super::leader_moves;
-use crate::assembly::Broker;
 
 /// How often a starting node checks whether it is ready.
 const READY_INTERVAL: Duration = Duration::from_millis(2);

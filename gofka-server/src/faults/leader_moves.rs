@@ -1,11 +1,11 @@
 //! Moves leaders and coordinators: puts another in-sync replica first, and elects it.
 
+use gofka_assembly::Broker;
 use gofka_core::error::ApiError;
 use gofka_core::ids::{NodeId, TopicPartition};
 use gofka_raft::{ElectionKind, MetadataImage, Reassignment};
 
 use super::actions::{Changes, Obstacle, apply_metadata};
-use crate::assembly::Broker;
 
 pub(super) fn unknown_topic(topic: &str) -> Obstacle {
     Obstacle::Refused(format!("topic {topic} does not exist. Run gofka topic list to see all"))

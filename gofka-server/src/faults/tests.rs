@@ -27,7 +27,7 @@ fn the_current_release_has_the_versions_of_the_api_table() {
 #[tokio::test(flavor = "multi_thread")]
 async fn an_error_can_be_encoded_in_every_version_of_every_api_that_has_errors() {
     let directory = tempfile::tempdir().unwrap();
-    let broker = crate::assembly::broker_for_tests(directory.path()).await;
+    let broker = gofka_assembly::broker_for_tests(directory.path()).await;
     let address = SocketAddr::from(([127, 0, 0, 1], 1));
     let listener = ListenerInfo { name: "PLAINTEXT".to_owned(), kind: ListenerKind::Client };
     let connection = Arc::new(ConnectionInfo::new(1, address, address, Arc::new(listener)));

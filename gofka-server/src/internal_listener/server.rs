@@ -9,6 +9,8 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use bytes::Bytes;
+use gofka_assembly::Broker;
+use gofka_assembly::Served;
 use gofka_auth::principal::Principal;
 use gofka_coordinators::cluster::internal::enrolment;
 use gofka_coordinators::cluster::internal::frame::{self, Request};
@@ -41,8 +43,6 @@ use tokio_util::sync::CancellationToken;
 use super::kafka_clients;
 use super::shared_tasks::SharedTasks;
 use crate::api::{self, ConnectionInfo, ListenerInfo, ListenerKind, Outcome, RequestContext};
-use crate::assembly::Broker;
-use crate::assembly::Served;
 use crate::net::grammar;
 
 /// Members have a few connections each; more than this is no cluster.

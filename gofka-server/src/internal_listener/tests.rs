@@ -4,6 +4,7 @@ use std::net::TcpListener as StdListener;
 use std::time::Duration;
 
 use futures_util::FutureExt;
+use gofka_assembly::Served;
 use gofka_coordinators::cluster::internal::{Calls, ClusterSecret, frame};
 use gofka_core::ids::Uuid;
 use gofka_core::time::TimestampMs;
@@ -19,7 +20,6 @@ use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::TcpStream;
 
 use super::InternalServer;
-use crate::assembly::Served;
 
 const LIMIT: Duration = Duration::from_secs(60);
 

@@ -6,6 +6,7 @@
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering::Relaxed};
 
+use gofka_assembly::Broker;
 use gofka_node::clock::Clock;
 use gofka_node::metrics::Metrics;
 use gofka_node::security::handshake_budget::HandshakeBudget;
@@ -20,7 +21,6 @@ use super::options::NetOptions;
 use super::quota::ConnectionQuota;
 use super::revocation::Revocation;
 use crate::api::{ConnectionInfo, Entry};
-use crate::assembly::Broker;
 
 /// The total memory for unauthenticated clients, not counting small messages.
 const LOGIN_MEMORY_BYTES: usize = 8 << 20;

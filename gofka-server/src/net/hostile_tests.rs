@@ -105,7 +105,7 @@ fn every_request_gets_an_answer_or_an_end() {
         tokio::runtime::Builder::new_multi_thread().worker_threads(2).enable_all().build().unwrap();
     runtime.block_on(async {
         let dir = tempfile::tempdir().unwrap();
-        let broker = crate::assembly::broker_for_tests(dir.path()).await;
+        let broker = gofka_assembly::broker_for_tests(dir.path()).await;
         let info = ListenerInfo { name: "PLAINTEXT".into(), kind: ListenerKind::Client };
         let spec = ListenerSpec {
             info,

@@ -12,6 +12,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use bytes::Bytes;
+use gofka_assembly::Broker;
 use gofka_wire::{FileRange, Part};
 use kafka_protocol::messages::{HeartbeatRequest, ProduceRequest};
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
@@ -23,7 +24,6 @@ use crate::api::{
     self, Api, BoxFuture, Entry, ListenerInfo, ListenerKind, Outcome, Reply, RequestContext,
     UndecodableBody,
 };
-use crate::assembly::Broker;
 
 /// The test Heartbeat responds with the client id. Special ids: `wait` never completes, `silent`
 /// has no response, `close` closes, `who` returns the principal, and `file` the content of a file.
@@ -110,7 +110,7 @@ async fn protected_server(protection: Protection, options: NetOptions, find: Fin
     bound.listen(&options).unwrap();
     let address = bound.addresses()[0][0];
     let dir = tempfile::tempdir().unwrap();
-    let broker = crate::assembly::broker_for_tests(dir.path()).await;
+    let broker = gofka_assembly::broker_for_tests(dir.path()).await;
     let mut shared = ConnectionContext::new(broker.clone(), options);
     shared.find = find;
     let listeners = bound.start_shared(Arc::new(shared)).unwrap();

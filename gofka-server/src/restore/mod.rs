@@ -14,6 +14,7 @@ mod settings;
 
 use std::path::PathBuf;
 
+use gofka_assembly::limits;
 use gofka_cli::restore::{Found, Request, Restore};
 use gofka_config::{Inputs, Role, ServerConfig};
 use gofka_core::config::{ConfigKey, key_of_broker_or_listener};
@@ -31,7 +32,6 @@ use self::backups::Candidate;
 use self::logs::Downloader;
 use self::security::Access;
 use self::settings::Settings;
-use crate::assembly::limits;
 
 /// The threads that close the logs. They mostly wait for the disk.
 const CLOSING_THREADS: usize = 16;

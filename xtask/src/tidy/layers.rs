@@ -88,8 +88,26 @@ const LAYERS: &[(&str, &[&str], &[&str])] = &[
         ABOVE_THE_BROKER,
     ),
     (
+        "gofka-assembly",
+        &[
+            "auth",
+            "config",
+            "coordinators",
+            "core",
+            "faults",
+            "groups",
+            "node",
+            "raft",
+            "replicas",
+            "services",
+            "storage",
+        ],
+        ABOVE_THE_BROKER,
+    ),
+    (
         "gofka-server",
         &[
+            "assembly",
             "auth",
             "balance",
             "cli",

@@ -10,6 +10,7 @@
 
 use std::collections::BTreeMap;
 
+use gofka_assembly::SUPPORTED_FEATURES;
 use gofka_core::error::ErrorCode;
 use gofka_core::ids::NodeId;
 use gofka_node::telemetry::is_subscribed;
@@ -21,7 +22,6 @@ use gofka_wire::messages::api_versions::{
 use kafka_protocol::protocol::StrBytes;
 
 use crate::api::{Api, Outcome, Reply, RequestContext, TABLE};
-use crate::assembly::SUPPORTED_FEATURES;
 
 /// This API's entry in the API table.
 pub const API: Api = Api::new::<ApiVersionsRequest>(0, 5);

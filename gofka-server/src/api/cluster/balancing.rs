@@ -5,6 +5,7 @@
 //!
 //! ACLs: Describe on the cluster for the status and for a dry run; Alter on the cluster otherwise.
 
+use gofka_assembly::Broker;
 use gofka_auth::authorizer::Operation;
 use gofka_balance::{Preview, Request, Response, RunState, Status};
 use gofka_core::error::{ApiError, ErrorCode};
@@ -14,7 +15,6 @@ use gofka_raft::balancer::Goal;
 
 use crate::api::RequestContext;
 use crate::api::common::{audit_events, permission};
-use crate::assembly::Broker;
 
 /// Runs the JSON request in `field`. Returns the JSON response, or the error code and message.
 pub(crate) async fn respond(context: &RequestContext, field: &[u8]) -> Vec<u8> {

@@ -10,6 +10,7 @@
 use std::time::Duration;
 
 use futures_util::FutureExt;
+use gofka_assembly::Broker;
 use gofka_auth::authorizer::Operation;
 use gofka_core::error::{ApiError, ErrorCode};
 use gofka_core::ids::PartitionIndex;
@@ -22,7 +23,6 @@ use serde::Serialize;
 
 use crate::api::RequestContext;
 use crate::api::common::{audit_events, permission};
-use crate::assembly::Broker;
 
 /// How long a request waits for the store. The commands wait 40 s for a response.
 const STORE_TIMEOUT: Duration = Duration::from_secs(35);

@@ -9,13 +9,13 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::{IpAddr, SocketAddr};
 
+use gofka_assembly::endpoint_names::{BY_INTERFACE, BY_RULE};
 use gofka_core::ids::NodeId;
 use gofka_core::tagged_fields::CONSOLE;
 use gofka_raft::{BrokerImage, Endpoint, MetadataImage};
 use ipnet::IpNet;
 
 use crate::api::RequestContext;
-use crate::assembly::endpoint_names::{BY_INTERFACE, BY_RULE};
 
 /// Host and port of a broker.
 #[derive(Clone, Debug, PartialEq, Eq)]

@@ -137,6 +137,7 @@ mod tests {
     use std::path::Path;
     use std::sync::Arc;
 
+    use gofka_assembly::Broker;
     use gofka_auth::authorizer::{Acl, PatternType, Permission};
     use gofka_auth::principal::Principal;
     use gofka_config::{Inputs, Role, ServerConfig};
@@ -146,7 +147,6 @@ mod tests {
     use super::*;
     use crate::api::common::operations;
     use crate::api::{ConnectionInfo, ListenerInfo};
-    use crate::assembly::Broker;
 
     async fn start(dir: &Path, settings: &[(&str, &str)]) -> Arc<Broker> {
         let log_dir = dir.display().to_string();
@@ -154,7 +154,7 @@ mod tests {
         let flags = flags.map(|(name, value)| (name.to_owned(), value.to_owned())).collect();
         let inputs = Inputs { role: Role::Combined, file: None, environment: Vec::new(), flags };
         let config = ServerConfig::load(&inputs).expect("the settings are valid");
-        crate::assembly::broker_without_sockets(config).await.expect("opens")
+        gofka_assembly::broker_without_sockets(config).await.expect("opens")
     }
 
     /// A request of `user` at a listener of this kind.

@@ -7,6 +7,7 @@ use std::net::SocketAddr;
 use std::sync::atomic::AtomicBool;
 use std::sync::{Arc, OnceLock};
 
+use gofka_assembly::Broker;
 use gofka_auth::principal::Principal;
 use gofka_coordinators::share::SessionOwner;
 use gofka_core::time::Now;
@@ -17,7 +18,6 @@ use gofka_wire::messages::Body;
 use kafka_protocol::protocol::{Encodable, HeaderVersion};
 
 use crate::api::{AllowedTopics, Cost, Mute, Outcome, Reply, UnacknowledgedWrites, WorkTime};
-use crate::assembly::Broker;
 
 /// Who may connect to a listener, and so which APIs it serves.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

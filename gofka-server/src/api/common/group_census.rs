@@ -6,6 +6,7 @@
 use std::collections::BTreeSet;
 use std::time::Duration;
 
+use gofka_assembly::Broker;
 use gofka_core::error::ErrorCode;
 use gofka_core::ids::{LeaderEpoch, NodeId};
 use gofka_core::topic_name::CONSUMER_OFFSETS;
@@ -18,7 +19,6 @@ use kafka_protocol::messages::{ListGroupsRequest, ListGroupsResponse};
 use kafka_protocol::protocol::Decodable;
 
 use super::group_wire::{text, unavailable};
-use crate::assembly::Broker;
 
 /// The first version of ListGroups that supports group types.
 const VERSION: i16 = 5;

@@ -3,12 +3,11 @@
 //! The controller decides. The broker applies the decision before it responds, so that a client may
 //! produce at once. An empty request does not reach the controller.
 
+use gofka_assembly::Broker;
 use gofka_core::error::{ApiError, ErrorCode};
 use gofka_core::ids::{TopicId, TopicName};
 use gofka_core::topic_name;
 use gofka_raft::{CreatedTopic, NewPartitions, NewTopic, TopicRef};
-
-use crate::assembly::Broker;
 
 /// The error code for a missing topic, which depends on whether its name is valid.
 pub(crate) fn unknown_topic(name: &str) -> ErrorCode {

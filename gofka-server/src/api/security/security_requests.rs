@@ -8,6 +8,8 @@
 
 use std::path::PathBuf;
 
+use gofka_assembly::Broker;
+use gofka_assembly::endpoint_names::is_of_tls_listener;
 use gofka_auth::authorizer::Operation;
 use gofka_auth::sasl::http::metrics_token;
 use gofka_config::{Address, SecurityProtocol};
@@ -24,8 +26,6 @@ use gofka_raft::{BrokerImage, Endpoint, MetadataImage, TrustChange};
 
 use crate::api::common::{audit_events, permission};
 use crate::api::{ListenerKind, RequestContext};
-use crate::assembly::Broker;
-use crate::assembly::endpoint_names::is_of_tls_listener;
 
 /// A join token is valid for at most thirty days.
 const TOKEN_LIFE_MAX_MS: i64 = 30 * 24 * 60 * 60 * 1000;

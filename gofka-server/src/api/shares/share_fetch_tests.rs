@@ -5,6 +5,7 @@ use std::pin::pin;
 
 use bytes::Bytes;
 use futures_util::FutureExt;
+use gofka_assembly::Broker;
 use gofka_config::{Inputs, Role, ServerConfig};
 use gofka_core::ids::{Offset, ProducerEpoch, ProducerId, ProducerIdAndEpoch, TopicPartition};
 use gofka_core::record::{
@@ -26,7 +27,6 @@ use kafka_protocol::protocol::{Decodable, StrBytes};
 
 use super::*;
 use crate::api::{ConnectionInfo, ListenerInfo, ListenerKind};
-use crate::assembly::Broker;
 
 const ACCEPT: i8 = 1;
 const RELEASE: i8 = 2;
@@ -58,7 +58,7 @@ impl World {
         ];
         let flags = flags.map(|(name, value)| (name.to_owned(), value.to_owned())).into();
         let inputs = Inputs { role: Role::Combined, file: None, environment: Vec::new(), flags };
-        let broker = crate::assembly::broker_without_sockets(ServerConfig::load(&inputs).unwrap())
+        let broker = gofka_assembly::broker_without_sockets(ServerConfig::load(&inputs).unwrap())
             .await
             .unwrap();
         let topic = NewTopic { name: "t".to_owned(), partitions: Some(1), ..NewTopic::default() };

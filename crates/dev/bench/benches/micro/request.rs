@@ -7,6 +7,7 @@ use std::sync::Arc;
 
 use bytes::Bytes;
 use futures_util::FutureExt;
+use gofka_assembly::Broker;
 use gofka_config::{Inputs, Role, ServerConfig};
 use gofka_core::ids::{Offset, TopicPartition};
 use gofka_node::transport::MemoryBudget;
@@ -15,7 +16,6 @@ use gofka_replicas::partition::{AppendOptions, Partition};
 use gofka_server::api::{
     self, ConnectionInfo, ListenerInfo, ListenerKind, Outcome, Reply, RequestContext,
 };
-use gofka_server::assembly::Broker;
 use gofka_server::net::grammar;
 use gofka_wire::ApiKey;
 use tempfile::TempDir;
@@ -121,7 +121,7 @@ async fn start(dir: &TempDir) -> Arc<Broker> {
         flags: flags.map(|(name, value)| (name.to_owned(), value)).into(),
     };
     let config = ServerConfig::load(&inputs).expect("the settings are valid");
-    let broker = gofka_server::assembly::broker_without_sockets(config).await.expect("a broker");
+    let broker = gofka_assembly::broker_without_sockets(config).await.expect("a broker");
     let topic = NewTopic { name: TOPIC.to_owned(), ..NewTopic::default() };
     let made = broker.controller.create_topics(vec![topic], false).await;
     assert!(made.iter().all(Result::is_ok), "{made:?}");

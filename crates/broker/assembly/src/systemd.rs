@@ -32,7 +32,7 @@ pub(crate) async fn report_wait_for_peers(rpc_server: &RpcServer) -> Infallible 
 use gofka_node::platform::abstract_address;
 
 /// Says `state`, if somebody listens.
-pub(crate) fn tell(state: &str) {
+pub fn tell(state: &str) {
     let Some(socket) = std::env::var_os("NOTIFY_SOCKET") else { return };
     if let Err(error) = send(&socket, state) {
         log::warn!(%error, "could not send a status notification to systemd");

@@ -20,12 +20,12 @@ mod registration;
 mod state;
 pub mod systemd;
 
-pub(crate) use self::common::Common;
+pub use self::common::Common;
 pub use self::error::RunError;
-pub(crate) use self::internal_port::InternalPort;
+pub use self::internal_port::InternalPort;
 pub use self::internal_port::Served;
-pub(crate) use self::metadata::Metadata;
-pub(crate) use self::open::open_broker;
+pub use self::metadata::Metadata;
+pub use self::open::open_broker;
 pub use self::open::{broker_for_tests, broker_without_sockets};
 pub use self::registration::SUPPORTED_FEATURES;
 pub use self::state::Broker;

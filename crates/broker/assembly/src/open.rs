@@ -164,7 +164,7 @@ pub fn broker_without_sockets(
 
 /// Registers the broker, and loads its partitions and its groups. `listen` is called before the
 /// broker may lead partitions: from then on, other brokers send clients here.
-pub(crate) async fn open_broker(
+pub async fn open_broker(
     common: Common,
     metadata: Metadata,
     endpoints: Vec<Endpoint>,

@@ -15,18 +15,18 @@ use super::RunError;
 
 /// What every part of a node gets.
 #[derive(Clone, Debug)]
-pub(crate) struct Common {
-    pub(crate) config: Arc<ServerConfig>,
-    pub(crate) clock: Clock,
-    pub(crate) metrics: Arc<Metrics>,
-    pub(crate) logging: Logging,
-    pub(crate) quorum: QuorumRuntime,
+pub struct Common {
+    pub config: Arc<ServerConfig>,
+    pub clock: Clock,
+    pub metrics: Arc<Metrics>,
+    pub logging: Logging,
+    pub quorum: QuorumRuntime,
     pub(super) store: RemoteStore,
     pub(super) store_connection: Arc<tiered::Connection>,
 }
 
 impl Common {
-    pub(crate) fn new(
+    pub fn new(
         config: ServerConfig,
         logging: Logging,
         quorum: QuorumRuntime,

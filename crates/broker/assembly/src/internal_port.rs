@@ -17,18 +17,18 @@ use super::state::Broker;
 
 /// The internal port: other members of the cluster call this node here, and this node calls them.
 #[derive(Clone, Debug)]
-pub(crate) struct InternalPort {
-    pub(crate) calls: Calls,
-    pub(crate) served: Served,
+pub struct InternalPort {
+    pub calls: Calls,
+    pub served: Served,
     /// What the node shows at its other ports, which may come from the same keys.
-    pub(crate) certificate: ServerCertificate,
+    pub certificate: ServerCertificate,
     /// Where the internal listener is bound.
-    pub(crate) address: Address,
+    pub address: Address,
 }
 
 impl InternalPort {
     /// The port of the node that `config` describes, bound to `address`.
-    pub(crate) fn new(config: &ServerConfig, address: Address) -> Result<Self, RunError> {
+    pub fn new(config: &ServerConfig, address: Address) -> Result<Self, RunError> {
         let known = gofka_raft::identity(&config.raft_dir).map_err(RunError::new)?;
         let directory = known.as_ref().map(|known| known.directory).filter(|id| !id.is_nil());
         let keyring = Keyring::open(&config.raft_dir, known.is_some()).map_err(RunError::new)?;
@@ -47,7 +47,7 @@ impl InternalPort {
     }
 
     /// The port of a node that no other node can reach.
-    pub(crate) fn closed(config: &ServerConfig) -> Result<Self, RunError> {
+    pub fn closed(config: &ServerConfig) -> Result<Self, RunError> {
         Self::new(config, Address { host: None, port: 0 })
     }
 }
@@ -96,13 +96,13 @@ impl Served {
 
     /// Whether `link` may still be used. This also checks the metadata, because this node may have
     /// lost its credentials.
-    pub(crate) fn may_use(&self, link: &Link) -> bool {
+    pub fn may_use(&self, link: &Link) -> bool {
         let is_too_plain = matches!(link, Link::Plain(_)) && self.rpc_server.requires_tls();
         !is_too_plain && link.is_trusted(&self.keyring, Encryption::Required)
     }
 
     /// Whether the other end of `link` may speak for `node`.
-    pub(crate) fn is_from(&self, link: &Link, node: NodeId) -> bool {
+    pub fn is_from(&self, link: &Link, node: NodeId) -> bool {
         link.key().is_none_or(|key| self.rpc_server.member_with(key) == Some(node))
     }
 }

@@ -17,7 +17,7 @@ const FOR_OTHERS: u64 = 32;
 
 /// The memory of the machine, or what the process's control group allows of it. Without `/proc`
 /// there is no limit: it only lowers defaults, on machines with less memory than any Mac has.
-pub(crate) fn memory_bytes() -> usize {
+pub fn memory_bytes() -> usize {
     let machine = fs::read_to_string("/proc/meminfo").unwrap_or_default();
     let groups = fs::read_to_string("/proc/self/cgroup").unwrap_or_default();
     let files = memory_limit_files(&groups).into_iter();
@@ -57,7 +57,7 @@ fn memory_limit_files(groups: &str) -> Vec<String> {
 }
 
 /// The connections' share of open files, once the limit is raised.
-pub(crate) fn open_files_for_connections() -> usize {
+pub fn open_files_for_connections() -> usize {
     let logs = open_files_for_logs();
     let current = getrlimit(Resource::Nofile).current.unwrap_or(ENOUGH);
     let left = usize::try_from(current.saturating_sub(FOR_OTHERS)).unwrap_or(usize::MAX);
@@ -65,7 +65,7 @@ pub(crate) fn open_files_for_connections() -> usize {
 }
 
 /// Raises the limit and returns the logs' share of it: connections need the rest.
-pub(crate) fn open_files_for_logs() -> usize {
+pub fn open_files_for_logs() -> usize {
     let limit = getrlimit(Resource::Nofile);
     let allowed = limit.maximum.unwrap_or(u64::MAX).min(ENOUGH);
     let mut current = limit.current.unwrap_or(u64::MAX);

@@ -43,11 +43,7 @@ pub(crate) fn check_not_marked(raft_dir: &Path) -> Result<(), RunError> {
 }
 
 /// Returns when a member of another cluster calls this node while it is alone in its own.
-pub(crate) async fn detect(
-    rpc_server: &RpcServer,
-    controller: &Controller,
-    raft_dir: &Path,
-) -> RunError {
+pub async fn detect(rpc_server: &RpcServer, controller: &Controller, raft_dir: &Path) -> RunError {
     let caller: IpAddr = loop {
         let caller = rpc_server.sought().await;
         if controller.is_alone() {

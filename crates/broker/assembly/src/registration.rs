@@ -16,7 +16,7 @@ use gofka_raft::{
 use gofka_storage::LogDirs;
 
 use super::RunError;
-use crate::assembly::endpoint_names::is_of_tls_listener;
+use crate::endpoint_names::is_of_tls_listener;
 
 /// The feature levels that this broker supports. It also registers with these levels.
 pub const SUPPORTED_FEATURES: &[(&str, FeatureRange)] = &[

@@ -11,13 +11,13 @@ use gofka_groups::group::reply::FetchedOffset;
 use gofka_groups::group::{Command, Generation, GroupId, MemberId, Reply};
 use gofka_raft::{NewTopic, TopicRef};
 
-use crate::assembly::Broker;
+use crate::Broker;
 
 const GROUP: &str = "g";
 const TEST_TIMEOUT: Duration = Duration::from_secs(60);
 
 async fn start(dir: &Path) -> Arc<Broker> {
-    let broker = crate::assembly::broker_for_tests(dir).await;
+    let broker = crate::broker_for_tests(dir).await;
     broker.groups.find(GROUP).await.expect("the topic is made");
     broker
 }
@@ -85,7 +85,7 @@ fn committed(reply: Reply) -> Vec<i64> {
 #[tokio::test]
 async fn without_the_topic_there_is_no_coordinator() {
     let dir = tempfile::tempdir().unwrap();
-    let broker = crate::assembly::broker_for_tests(dir.path()).await;
+    let broker = crate::broker_for_tests(dir.path()).await;
     assert_eq!(ask(&broker, fetch()).await, Reply::Unavailable(ErrorCode::NotCoordinator));
     assert_eq!(broker.groups.find(GROUP).await, Ok(broker.node));
     assert_eq!(committed(ask(&broker, fetch()).await), [0; 0]);

@@ -15,13 +15,13 @@ use gofka_core::txn::{Add, Command, End, Init, Reply, State};
 use gofka_raft::NewTopic;
 use gofka_replicas::partition::{AppendOptions, Partition};
 
-use crate::assembly::Broker;
+use crate::Broker;
 
 const ID: &str = "pays";
 const TEST_TIMEOUT: Duration = Duration::from_secs(60);
 
 async fn start(dir: &Path) -> Arc<Broker> {
-    let broker = crate::assembly::broker_for_tests(dir).await;
+    let broker = crate::broker_for_tests(dir).await;
     broker.transactions.find(ID).await.expect("the topic is made");
     broker
 }

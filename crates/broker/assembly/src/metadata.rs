@@ -24,21 +24,21 @@ use super::{RunError, initial_users, limits, recovery_threads, systemd};
 const ALONE_START_TIMEOUT: Duration = Duration::from_secs(3);
 
 /// The locked directories, and the controller.
-pub(crate) struct Metadata {
-    pub(crate) node: NodeId,
-    pub(crate) dirs: Arc<LogDirs>,
+pub struct Metadata {
+    pub node: NodeId,
+    pub dirs: Arc<LogDirs>,
     /// The lock on the metadata directory, where that is not one of the log directories.
     pub(crate) raft_lock: Option<LogDirs>,
-    pub(crate) controller: Controller,
+    pub controller: Controller,
     /// Connections to other members.
-    pub(crate) calls: Calls,
-    pub(crate) trust: TrustKeeper,
+    pub calls: Calls,
+    pub trust: TrustKeeper,
 }
 
 impl Metadata {
     /// Locks the directories of `log_dirs` and starts the controller. Directories of another node
     /// stay as they are.
-    pub(crate) fn open<'a>(
+    pub fn open<'a>(
         common: &'a Common,
         log_dirs: &'a [PathBuf],
         port: &'a InternalPort,
