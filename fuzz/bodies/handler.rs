@@ -10,10 +10,10 @@ use std::path::Path;
 use std::sync::OnceLock;
 use std::time::Duration;
 
+use gofka_api::TABLE;
 use gofka_config::{Inputs, Role, ServerConfig};
 use gofka_node::logging::Logging;
-use gofka_server::api::TABLE;
-use gofka_server::net::grammar;
+use gofka_wire::grammar;
 
 /// Requests may rightly wait for records or members; the next input does not wait with them.
 const ANSWER_TIMEOUT: Duration = Duration::from_millis(20);

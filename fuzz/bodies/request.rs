@@ -8,7 +8,7 @@
 mod requests;
 
 use bytes::Bytes;
-use gofka_server::net::grammar;
+use gofka_wire::grammar;
 
 pub(crate) fn seeds() -> impl Iterator<Item = Vec<u8>> {
     (0u8..).zip(requests::VERSIONS).flat_map(|(which, &(key, lowest, highest))| {

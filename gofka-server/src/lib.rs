@@ -4,7 +4,6 @@
 //! follow it in `xtask/src/tidy/module_order.rs`.
 
 mod allocator;
-pub mod api;
 pub mod broker;
 pub mod cli;
 mod faults;

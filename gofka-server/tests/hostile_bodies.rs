@@ -9,7 +9,7 @@ mod random;
 mod requests;
 
 use bytes::Bytes;
-use gofka_server::net::grammar;
+use gofka_wire::grammar;
 use random::Random;
 use rustix::process::{Resource, Rlimit, setrlimit};
 

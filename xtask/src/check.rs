@@ -26,8 +26,8 @@ const PAGES_AND_SOURCES: &[&str] = &[
     "crates/broker/config/src/reference",
     "crates/broker/config/src/unsupported.rs",
     // Protocol support.
-    "gofka-server/src/api/table.rs",
-    "gofka-server/src/api/support.rs",
+    "crates/broker/api/src/table.rs",
+    "crates/broker/api/src/support.rs",
     // Commands.
     "crates/tools/cli/src",
     "gofka-server/src/cli",

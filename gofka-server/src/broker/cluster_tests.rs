@@ -4,6 +4,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use bytes::Bytes;
+use gofka_api::common::topics;
 use gofka_assembly::Broker;
 use gofka_config::Role;
 use gofka_core::error::ErrorCode;
@@ -26,7 +27,6 @@ use tempfile::TempDir;
 use super::start::Running;
 use super::tests::{config, start};
 use super::{health, state_metrics};
-use crate::api::common::topics;
 
 mod certified;
 mod new_leader;
@@ -325,8 +325,7 @@ async fn every_broker_finds_out_whether_there_is_a_group_of_a_type() {
             // Until all partitions are loaded nothing is known; what is told, is right.
             let asking = async {
                 loop {
-                    match crate::api::common::group_census::any_of_type(running.broker(), kind)
-                        .await
+                    match gofka_api::common::group_census::any_of_type(running.broker(), kind).await
                     {
                         Ok(found) => return found,
                         Err(_) => look.tick().await,
@@ -339,7 +338,7 @@ async fn every_broker_finds_out_whether_there_is_a_group_of_a_type() {
     }
     let other = cluster.nodes[(at + 1) % 3].as_ref().unwrap().broker();
     coordinator.groups.stop().await;
-    assert!(crate::api::common::group_census::any_of_type(other, "share").await.is_err());
+    assert!(gofka_api::common::group_census::any_of_type(other, "share").await.is_err());
     for running in cluster.nodes.into_iter().flatten() {
         running.stop().await.unwrap();
     }

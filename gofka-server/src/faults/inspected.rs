@@ -3,13 +3,12 @@
 use std::collections::BTreeSet;
 
 use bytes::{Bytes, BytesMut};
+use gofka_api::{Reply, RequestContext, decode};
 use gofka_core::error::ErrorCode;
 use gofka_faults::Subject;
 use kafka_protocol::messages::TopicName;
 use kafka_protocol::protocol::{Decodable, Encodable};
 use uuid::Uuid;
-
-use crate::api::{Reply, RequestContext, decode};
 
 /// A topic or a partition, named as the request names it: by name, or by ID.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]

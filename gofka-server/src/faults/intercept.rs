@@ -9,6 +9,9 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use bytes::Bytes;
+use gofka_api::{
+    BoxFuture, Cost, ListenerKind, Outcome, Reply, RequestContext, UndecodableBody, decode,
+};
 use gofka_core::error::ErrorCode;
 use gofka_core::ids::TopicId;
 use gofka_core::record::BatchHeader;
@@ -25,9 +28,6 @@ use kafka_protocol::protocol::Decodable;
 
 use super::inspected::{Failure, Inspected, Item, encoded};
 use super::older_release;
-use crate::api::{
-    self, BoxFuture, Cost, ListenerKind, Outcome, Reply, RequestContext, UndecodableBody, decode,
-};
 
 /// The handler of every API on a node with fault injection.
 pub(super) fn handle(
@@ -45,7 +45,7 @@ pub(super) fn handle(
 }
 
 async fn real_handler(context: &RequestContext, body: Bytes) -> Result<Outcome, UndecodableBody> {
-    let entry = api::find(context.api_key as i16).expect("both tables have the same APIs");
+    let entry = gofka_api::find(context.api_key as i16).expect("both tables have the same APIs");
     (entry.handler)(context, body).await
 }
 

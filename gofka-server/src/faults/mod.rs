@@ -17,14 +17,13 @@ mod tests;
 use std::sync::LazyLock;
 
 pub(crate) use actions::respond;
-
-use crate::api::{Entry, TABLE};
+use gofka_api::{Entry, TABLE};
 
 static INTERCEPTED: LazyLock<Vec<Entry>> = LazyLock::new(|| {
     TABLE.iter().map(|entry| Entry { api: entry.api, handler: intercept::handle }).collect()
 });
 
-/// Replaces [`crate::api::find`].
+/// Replaces [`gofka_api::find`].
 pub(crate) fn find(key: i16) -> Option<&'static Entry> {
     INTERCEPTED.binary_search_by_key(&key, |entry| entry.api.key()).ok().map(|at| &INTERCEPTED[at])
 }

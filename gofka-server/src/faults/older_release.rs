@@ -1,11 +1,10 @@
 //! Makes the node offer only the API versions of an earlier Kafka release.
 
+use gofka_api::{Outcome, Reply, RequestContext};
 use gofka_core::error::ErrorCode;
 use gofka_faults::KafkaRelease;
 use gofka_wire::ApiKey;
 use gofka_wire::messages::api_versions::{ApiVersion, ApiVersionsResponse};
-
-use crate::api::{Outcome, Reply, RequestContext};
 
 /// What that release does with a request whose version it lacks; `None` if it has the version.
 pub(super) fn refusal(context: &RequestContext, release: KafkaRelease) -> Option<Outcome> {

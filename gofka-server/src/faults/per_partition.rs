@@ -3,6 +3,7 @@
 use std::collections::BTreeSet;
 
 use bytes::Bytes;
+use gofka_api::{Reply, RequestContext, decode};
 use gofka_faults::Subject;
 use gofka_wire::messages::list_offsets::{
     ListOffsetsPartitionResponse, ListOffsetsRequest, ListOffsetsResponse, ListOffsetsTopicResponse,
@@ -17,7 +18,6 @@ use kafka_protocol::messages::{FetchRequest, FetchResponse, ProduceRequest, Prod
 use uuid::Uuid;
 
 use super::inspected::{Failure, Inspected, Item, encoded, entry, of_group, of_transaction};
-use crate::api::{Reply, RequestContext, decode};
 
 impl Inspected for ProduceRequest {
     fn subject(&self) -> Subject {

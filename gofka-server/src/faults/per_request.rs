@@ -1,5 +1,6 @@
 //! The requests that an injected error fails as a whole.
 
+use gofka_api::{Reply, RequestContext};
 use gofka_core::error::ErrorCode;
 use gofka_faults::Subject;
 use gofka_wire::messages::offset_fetch::{self, OffsetFetchRequest, OffsetFetchResponse};
@@ -25,7 +26,6 @@ use kafka_protocol::protocol::StrBytes;
 use uuid::Uuid;
 
 use super::inspected::{Failure, Inspected, Item, of_group, of_transaction};
-use crate::api::{Reply, RequestContext};
 
 /// Requests whose failed response is the default one with an error code.
 macro_rules! with_error_code {

@@ -3,6 +3,7 @@
 use std::collections::BTreeSet;
 
 use bytes::Bytes;
+use gofka_api::{Reply, RequestContext};
 use kafka_protocol::messages::create_topics_response::CreatableTopicResult;
 use kafka_protocol::messages::delete_topics_response::DeletableTopicResult;
 use kafka_protocol::messages::metadata_response::MetadataResponseTopic;
@@ -13,7 +14,6 @@ use kafka_protocol::messages::{
 use uuid::Uuid;
 
 use super::inspected::{Failure, Inspected, Item, encoded, entry};
-use crate::api::{Reply, RequestContext};
 
 impl Inspected for MetadataRequest {
     fn items(&self) -> Vec<Item> {

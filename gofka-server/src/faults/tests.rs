@@ -5,13 +5,13 @@ use std::net::SocketAddr;
 use std::sync::Arc;
 
 use bytes::Bytes;
+use gofka_api::{ConnectionInfo, ListenerInfo, ListenerKind, RequestContext, TABLE};
 use gofka_faults::{KafkaRelease, errors_of};
 use gofka_node::transport::MemoryBudget;
 use gofka_wire::grammar::sample_body;
 
 use super::inspected::Failure;
 use super::intercept::inspect;
-use crate::api::{ConnectionInfo, ListenerInfo, ListenerKind, RequestContext, TABLE};
 
 #[test]
 fn the_current_release_has_the_versions_of_the_api_table() {

@@ -9,6 +9,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use bytes::Bytes;
+use gofka_api::{ConnectionInfo, ListenerInfo, ListenerKind, Outcome, RequestContext};
 use gofka_assembly::Broker;
 use gofka_assembly::Served;
 use gofka_auth::principal::Principal;
@@ -33,6 +34,7 @@ use gofka_node::transport::{
 use gofka_raft::image::trust::{Encryption, Fingerprint};
 use gofka_raft::{Ends, PeerApi, PeerConnection};
 use gofka_replicas::replication::stream::{self, Opening};
+use gofka_wire::grammar;
 use gofka_wire::{ApiKey, Part};
 use rustls::ServerConnection;
 use socket2::SockRef;
@@ -42,8 +44,6 @@ use tokio_util::sync::CancellationToken;
 
 use super::kafka_clients;
 use super::shared_tasks::SharedTasks;
-use crate::api::{self, ConnectionInfo, ListenerInfo, ListenerKind, Outcome, RequestContext};
-use crate::net::grammar;
 
 /// Members have a few connections each; more than this is no cluster.
 const CONNECTIONS_MAX: usize = 2_000;
@@ -403,7 +403,8 @@ async fn follower(
 ) -> io::Result<ResponseParts> {
     let invalid = |why: String| io::Error::new(io::ErrorKind::InvalidData, why);
     let Request { key, version, body, .. } = request;
-    let entry = api::find(key).filter(|entry| is_for_members(key) && entry.api.serves(version));
+    let entry =
+        gofka_api::find(key).filter(|entry| is_for_members(key) && entry.api.serves(version));
     let entry = entry.ok_or_else(|| {
         invalid(format!("API key {key} or its version is not supported on the internal port"))
     })?;

@@ -10,6 +10,8 @@ use std::sync::atomic::Ordering::Relaxed;
 use std::time::Duration;
 
 use bytes::{BufMut, Bytes, BytesMut};
+use gofka_api::cluster::api_versions;
+use gofka_api::{Api, ConnectionInfo, Outcome, Reply, RequestContext};
 use gofka_auth::principal::Principal;
 use gofka_auth::sasl::{Accepted, Login, LoginRules, Proof};
 use gofka_node::audit::{self, Authenticated};
@@ -23,8 +25,6 @@ use super::frames::{FrameError, SMALL_BYTES};
 use super::header::{self, PRELUDE_BYTES, Prelude};
 use super::sasl_exchange::{Admission, SaslExchange, SaslResult, body, undecodable};
 use super::wrong_protocol::WrongProtocol;
-use crate::api::cluster::api_versions;
-use crate::api::{Api, ConnectionInfo, Outcome, Reply, RequestContext};
 
 /// The timeout of the whole authentication.
 const LIMIT: Duration = Duration::from_secs(30);

@@ -7,6 +7,7 @@ use std::io;
 use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr};
 use std::sync::Arc;
 
+use gofka_api::ListenerInfo;
 use gofka_auth::sasl::LoginRules;
 use gofka_core::security::TLS_LISTENER;
 use gofka_core::user_messages::plain;
@@ -16,7 +17,6 @@ use socket2::{Domain, Protocol, Socket, Type};
 
 use super::options::NetOptions;
 use super::owner_socket::OwnerSocket;
-use crate::api::ListenerInfo;
 
 /// What a listener requires of clients before it serves their requests.
 #[derive(Clone, Debug, Default)]

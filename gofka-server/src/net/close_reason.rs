@@ -4,6 +4,7 @@
 
 use std::fmt;
 
+use gofka_api::{ConnectionInfo, UndecodableBody};
 use gofka_node::audit::{self, Refused, SessionEnded};
 use gofka_node::log;
 use gofka_node::metrics::CERTIFICATE_LOGIN;
@@ -13,7 +14,6 @@ use super::activity::Overdue;
 use super::connection_context::ConnectionContext;
 use super::frames::FrameError;
 use super::grammar::Refusal;
-use crate::api::{ConnectionInfo, UndecodableBody};
 
 /// What is wrong with a client.
 #[derive(Debug)]

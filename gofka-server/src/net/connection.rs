@@ -10,6 +10,7 @@ use std::sync::Arc;
 use std::task::{Context, Poll};
 use std::time::Duration;
 
+use gofka_api::ConnectionInfo;
 use gofka_auth::principal::Principal;
 use gofka_auth::sasl::LoginRules;
 use gofka_node::metrics::CERTIFICATE_LOGIN;
@@ -29,7 +30,6 @@ use super::reader::{Reader, ReaderEnd};
 use super::reauthentication::Session;
 use super::revocation::Watch;
 use super::{authentication, reset, watchdog, writer};
-use crate::api::ConnectionInfo;
 
 /// The timeout of the TLS handshake.
 const HANDSHAKE_LIMIT: Duration = Duration::from_secs(30);

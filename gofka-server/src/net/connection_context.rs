@@ -6,6 +6,7 @@
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering::Relaxed};
 
+use gofka_api::{ConnectionInfo, Entry};
 use gofka_assembly::Broker;
 use gofka_node::clock::Clock;
 use gofka_node::metrics::Metrics;
@@ -20,7 +21,6 @@ use tokio_util::sync::CancellationToken;
 use super::options::NetOptions;
 use super::quota::ConnectionQuota;
 use super::revocation::Revocation;
-use crate::api::{ConnectionInfo, Entry};
 
 /// The total memory for unauthenticated clients, not counting small messages.
 const LOGIN_MEMORY_BYTES: usize = 8 << 20;

@@ -8,6 +8,7 @@ use std::future::poll_fn;
 use std::io;
 
 use bytes::{Buf, Bytes, BytesMut};
+use gofka_api::Entry;
 use gofka_node::transport::socket::SCRATCH_BYTES;
 use gofka_node::transport::{MemoryPermit, Transport};
 use gofka_raft::PeerApi;
@@ -17,7 +18,6 @@ use super::activity::Activity;
 use super::connection_context::ConnectionContext;
 use super::header::{PRELUDE_BYTES, Prelude};
 use super::wrong_protocol::WrongProtocol;
-use crate::api::Entry;
 
 const SIZE_BYTES: usize = 4;
 /// The initial buffer size for a large frame that has filled the scratch buffer.

@@ -5,13 +5,13 @@
 use std::net::SocketAddr;
 use std::time::Duration;
 
+use gofka_api::{ListenerInfo, ListenerKind, TABLE};
 use gofka_wire::ApiKey;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::TcpStream;
 use tokio::task::JoinSet;
 
 use super::*;
-use crate::api::{ListenerInfo, ListenerKind, TABLE};
 
 const CLIENTS: u64 = 8;
 const SEEDS: u64 = 4;

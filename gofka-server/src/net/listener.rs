@@ -8,6 +8,7 @@ use std::net::SocketAddr;
 use std::sync::Arc;
 use std::time::Duration;
 
+use gofka_api::{ConnectionInfo, ListenerInfo, ListenerKind};
 use gofka_assembly::Broker;
 use gofka_auth::principal::Principal;
 use gofka_core::containment::contain_future;
@@ -29,7 +30,6 @@ use super::connection_context::ConnectionContext;
 use super::options::NetOptions;
 use super::owner_socket::OwnerSocket;
 use super::quota::{ConnectionQuota, ConnectionSlot};
-use crate::api::{ConnectionInfo, ListenerInfo, ListenerKind};
 
 /// The wait before accepting again when the process or the machine is out of descriptors.
 const ACCEPT_PAUSE: Duration = Duration::from_millis(100);

@@ -7,9 +7,8 @@ use std::net::IpAddr;
 use std::sync::Arc;
 use std::time::Duration;
 
+use gofka_api::{Entry, find};
 use gofka_node::security::oauth::Provider;
-
-use crate::api::{Entry, find};
 
 const MIB: usize = 1 << 20;
 

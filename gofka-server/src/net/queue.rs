@@ -7,12 +7,11 @@ use std::collections::VecDeque;
 use std::sync::Arc;
 use std::task::{Context, Poll};
 
+use gofka_api::{BoxFuture, Reply, States};
 use gofka_node::clock::Stopwatch;
 use gofka_node::trace::Marks;
 use gofka_node::transport::{MemoryBudget, MemoryPermit};
 use parking_lot::Mutex;
-
-use crate::api::{BoxFuture, Reply, States};
 
 /// The maximum number of in-flight requests per connection.
 const REQUESTS_MAX: usize = 128;

@@ -10,6 +10,8 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use bytes::Bytes;
+use gofka_api::cluster::api_versions;
+use gofka_api::{Api, ConnectionInfo, Cost, Outcome, RequestContext, States, counted};
 use gofka_core::time::MonotonicMs;
 use gofka_node::clock::Stopwatch;
 use gofka_node::security::plain_clients::PlainConnection;
@@ -27,8 +29,6 @@ use super::header::{self, Prelude};
 use super::queue::{Queue, QueuedResponse, Ticket};
 use super::reauthentication::Session;
 use super::timing;
-use crate::api::cluster::api_versions;
-use crate::api::{Api, ConnectionInfo, Cost, Outcome, RequestContext, States, counted};
 
 /// After a request that took this long in its stage one, other connections get the thread.
 const YIELD_AFTER: Duration = Duration::from_millis(5);

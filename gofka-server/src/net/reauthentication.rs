@@ -6,6 +6,8 @@
 use std::sync::Arc;
 use std::time::Duration;
 
+use gofka_api::security::sasl_handshake;
+use gofka_api::{ConnectionInfo, Reply, States};
 use gofka_auth::principal::Principal;
 use gofka_auth::sasl::{Accepted, Login, LoginRules, Mechanism};
 use gofka_core::error::ErrorCode;
@@ -21,8 +23,6 @@ use super::frames::Frame;
 use super::queue::{Queue, QueuedResponse, Ticket};
 use super::revocation::Watch;
 use super::sasl_exchange::{Admission, SaslExchange, SaslResult};
-use crate::api::security::sasl_handshake;
-use crate::api::{ConnectionInfo, Reply, States};
 
 /// The minimum time between the starts of two re-authentications, as in Kafka.
 const RENEWAL_GAP: Duration = Duration::from_secs(1);

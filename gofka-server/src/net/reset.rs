@@ -4,10 +4,10 @@
 //! and fails its buffered records; after a reset it retries. Sarama's admin client retries only
 //! after an orderly close. Called by `connection.rs`.
 
+use gofka_api::ConnectionInfo;
 use tokio::net::TcpStream;
 
 use super::connection_context::ConnectionContext;
-use crate::api::ConnectionInfo;
 
 /// What franz-go calls itself in ApiVersions.
 const FRANZ_GO: &str = "kgo";

@@ -7,6 +7,8 @@
 use std::time::Duration;
 
 use bytes::Bytes;
+use gofka_api::security::{sasl_authenticate, sasl_handshake};
+use gofka_api::{Api, ConnectionInfo, Reply, UndecodableBody};
 use gofka_auth::sasl::{
     Accepted, Bearer, BearerToken, KnownTokens, Login, Mechanism, Refusal, Step,
 };
@@ -24,8 +26,6 @@ use super::connection_context::ConnectionContext;
 use super::frames::FrameError;
 use super::grammar;
 use super::header::{self, Prelude};
-use crate::api::security::{sasl_authenticate, sasl_handshake};
-use crate::api::{self, Api, ConnectionInfo, Reply, UndecodableBody};
 
 /// One authentication, from its first request to its last.
 pub(crate) struct SaslExchange<'a> {
@@ -222,7 +222,7 @@ impl<'a> SaslExchange<'a> {
 
 /// Decodes a request of a supported version.
 fn request<R: Decodable>(api: &Api, prelude: Prelude, rest: &Bytes) -> Result<R, CloseReason> {
-    let decoded = api::decode(prelude.version, body(api, prelude, rest)?);
+    let decoded = gofka_api::decode(prelude.version, body(api, prelude, rest)?);
     decoded.map_err(|error| undecodable(api, prelude, error))
 }
 

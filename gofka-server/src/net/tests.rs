@@ -12,6 +12,10 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use bytes::Bytes;
+use gofka_api::{
+    Api, BoxFuture, Entry, ListenerInfo, ListenerKind, Outcome, Reply, RequestContext,
+    UndecodableBody,
+};
 use gofka_assembly::Broker;
 use gofka_wire::{FileRange, Part};
 use kafka_protocol::messages::{HeartbeatRequest, ProduceRequest};
@@ -20,10 +24,6 @@ use tokio::net::TcpStream;
 
 use super::connection_context::ConnectionContext;
 use super::*;
-use crate::api::{
-    self, Api, BoxFuture, Entry, ListenerInfo, ListenerKind, Outcome, Reply, RequestContext,
-    UndecodableBody,
-};
 
 /// The test Heartbeat responds with the client id. Special ids: `wait` never completes, `silent`
 /// has no response, `close` closes, `who` returns the principal, and `file` the content of a file.
@@ -83,7 +83,7 @@ fn find(key: i16) -> Option<&'static Entry> {
     match key {
         0 => Some(&PRODUCE_ENTRY),
         12 => Some(&HEARTBEAT_ENTRY),
-        key => api::find(key),
+        key => gofka_api::find(key),
     }
 }
 
@@ -384,7 +384,7 @@ async fn an_idle_connection_is_small() {
     let server = server(NetOptions::default(), find).await;
     let stream = TcpStream::connect(server.address).await.unwrap();
     let listener = Arc::new(listener("", Protection::default()).info);
-    let info = api::ConnectionInfo::new(1, server.address, server.address, listener);
+    let info = gofka_api::ConnectionInfo::new(1, server.address, server.address, listener);
     let shared = ConnectionContext::new(server.broker.clone(), NetOptions::default());
     let served = connection::run(stream, Arc::new(shared), Arc::new(info));
     assert!(size_of_val(&served) <= 1600, "{} bytes", size_of_val(&served));

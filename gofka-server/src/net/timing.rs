@@ -5,6 +5,7 @@
 
 use std::cell::Cell;
 
+use gofka_api::{ConnectionInfo, Reply};
 use gofka_core::time::MonotonicMs;
 use gofka_core::trace::Stage;
 use gofka_node::clock::Stopwatch;
@@ -12,7 +13,6 @@ use gofka_node::trace::CompletedRequest;
 
 use super::connection_context::ConnectionContext;
 use super::queue::Ticket;
-use crate::api::{ConnectionInfo, Reply};
 
 /// Responses, each with the time when it left the queue. The queue's capacity bounds their number.
 type Taken = Vec<(Stopwatch, CompletedRequest)>;

@@ -8,6 +8,7 @@ use std::io;
 use std::task::{Context, Poll, ready};
 
 use bytes::BytesMut;
+use gofka_api::{ConnectionInfo, Reply};
 use gofka_node::transport::socket::advance;
 use gofka_node::transport::{MemoryPermit, Transport};
 use gofka_wire::Part;
@@ -17,7 +18,6 @@ use super::connection_context::ConnectionContext;
 use super::header;
 use super::queue::{Queue, Ticket};
 use super::timing::Sending;
-use crate::api::{ConnectionInfo, Reply};
 
 /// Completed responses are batched up to this size before they are written.
 const GATHER_BYTES: usize = 256 << 10;
@@ -178,6 +178,7 @@ mod tests {
     use std::time::Duration;
 
     use bytes::Bytes;
+    use gofka_api::States;
     use gofka_node::clock::Clock;
     use gofka_node::trace::Marks;
     use gofka_node::transport::MemoryBudget;
@@ -186,7 +187,6 @@ mod tests {
     use tokio::net::{TcpListener, TcpStream};
 
     use super::*;
-    use crate::api::States;
 
     fn ticket() -> Ticket {
         Ticket {

@@ -3,6 +3,8 @@
 use std::net::SocketAddr;
 
 use bytes::BytesMut;
+use gofka_api::records::produce;
+use gofka_api::{ConnectionInfo, ListenerInfo, ListenerKind, Outcome, RequestContext};
 use gofka_node::transport::MemoryBudget;
 use gofka_node::wire::topic_name;
 use gofka_wire::{ApiKey, Part};
@@ -12,8 +14,6 @@ use kafka_protocol::messages::{ProduceRequest, ProduceResponse};
 use kafka_protocol::protocol::Decodable;
 
 use super::*;
-use crate::api::records::produce;
-use crate::api::{ConnectionInfo, ListenerInfo, ListenerKind, Outcome, RequestContext};
 
 const VERSION: i16 = 10;
 

@@ -2,6 +2,7 @@
 //! does not wait for the response.
 
 use bytes::BytesMut;
+use gofka_api::common::topics;
 use gofka_raft::NewTopic;
 use gofka_replicas::partition::testing::batch;
 use kafka_protocol::messages::delete_records_request::{
@@ -15,7 +16,6 @@ use kafka_protocol::messages::{
 use kafka_protocol::protocol::{Decodable, Encodable, Request, StrBytes};
 
 use super::*;
-use crate::api::common::topics;
 
 const LATEST: i64 = -1;
 const EARLIEST: i64 = -2;

@@ -1,5 +1,6 @@
 //! Tests that a client over its quota gets its response at once, and is not read while throttled.
 
+use gofka_api::common::topics;
 use gofka_core::quota::{QuotaEntity, QuotaKey, Quotas};
 use gofka_raft::NewTopic;
 use kafka_protocol::messages::fetch_request::{FetchPartition, FetchTopic};
@@ -8,7 +9,6 @@ use kafka_protocol::protocol::Decodable;
 
 use super::order::{PRODUCE_VERSION, produce_one, request, topic};
 use super::*;
-use crate::api::common::topics;
 
 const FETCH_VERSION: i16 = 11;
 

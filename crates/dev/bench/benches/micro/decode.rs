@@ -3,9 +3,9 @@
 use std::hint::black_box;
 
 use bytes::{Bytes, BytesMut};
+use gofka_api::records::{fetch, produce};
 use gofka_core::ids::Uuid;
-use gofka_server::api::records::{fetch, produce};
-use gofka_server::net::grammar;
+use gofka_wire::grammar;
 use kafka_protocol::messages::fetch_request::{FetchPartition, FetchTopic};
 use kafka_protocol::messages::produce_request::{PartitionProduceData, TopicProduceData};
 use kafka_protocol::messages::{FetchRequest, ProduceRequest};

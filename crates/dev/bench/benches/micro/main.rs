@@ -21,6 +21,10 @@ use std::fmt;
 
 use divan::Bencher;
 
+/// The broker's default.
+#[global_allocator]
+static ALLOCATOR: mimalloc::MiMalloc = mimalloc::MiMalloc;
+
 /// Done before anything is counted, so that what is made at the first use is there.
 const WARM_UP: usize = 16;
 

@@ -7,17 +7,15 @@ use std::sync::Arc;
 
 use bytes::Bytes;
 use futures_util::FutureExt;
+use gofka_api::{ConnectionInfo, ListenerInfo, ListenerKind, Outcome, Reply, RequestContext};
 use gofka_assembly::Broker;
 use gofka_config::{Inputs, Role, ServerConfig};
 use gofka_core::ids::{Offset, TopicPartition};
 use gofka_node::transport::MemoryBudget;
 use gofka_raft::NewTopic;
 use gofka_replicas::partition::{AppendOptions, Partition};
-use gofka_server::api::{
-    self, ConnectionInfo, ListenerInfo, ListenerKind, Outcome, Reply, RequestContext,
-};
-use gofka_server::net::grammar;
 use gofka_wire::ApiKey;
+use gofka_wire::grammar;
 use tempfile::TempDir;
 use tokio::runtime::Runtime;
 
@@ -72,7 +70,7 @@ impl Requests {
         let (body, version) = &self.body;
         self.context.api_version = *version;
         self.context.now = self.context.broker.clock.now();
-        let entry = api::find(self.api as i16).expect("it is served");
+        let entry = gofka_api::find(self.api as i16).expect("it is served");
         grammar::check(self.api as i16, *version, body).expect("a good body");
         let handled = (entry.handler)(&self.context, body.clone()).now_or_never();
         match handled.expect("nothing to wait for").expect("a good body") {
