@@ -8,7 +8,5 @@ pub mod broker;
 pub mod cli;
 mod faults;
 pub mod http;
-pub mod internal_listener;
-pub mod net;
 #[cfg(feature = "commands")]
 mod restore;

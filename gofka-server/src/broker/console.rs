@@ -12,6 +12,7 @@ use gofka_config::{SecurityProtocol, ServerConfig};
 use gofka_console::ClientSettings;
 use gofka_core::config::broker_setting;
 use gofka_core::security::TLS_LISTENER;
+use gofka_listeners::net::{ListenerSpec, Protection};
 use gofka_node::security::policy;
 use gofka_node::security::trust::certificates::to_pem;
 use gofka_raft::MetadataImage;
@@ -20,7 +21,6 @@ use gofka_tls::listener::TlsConfig;
 use super::{endpoints, tls_listener};
 use crate::http::console::{self, Console, Listeners, UserLogin};
 use crate::http::{Pages, Peer};
-use crate::net::{ListenerSpec, Protection};
 
 /// The listeners of this node.
 struct LocalListeners {

@@ -6,6 +6,7 @@
 use std::sync::Arc;
 
 use gofka_assembly::Broker;
+use gofka_listeners::net::{ConnectionLimits, ListenerControl};
 use gofka_node::tasks::blocking;
 use gofka_raft::MetadataImage;
 use tokio::sync::watch;
@@ -13,7 +14,6 @@ use tokio::task::JoinHandle;
 
 use super::options::ConnectionTexts;
 use super::tls_listener;
-use crate::net::{ConnectionLimits, ListenerControl};
 
 /// The limits of connections in force, and the settings that they were made from.
 #[derive(Debug)]

@@ -9,6 +9,7 @@ use std::time::Duration;
 use gofka_assembly::{Broker, Common, InternalPort, RunError, Served};
 use gofka_config::{Address, PortChoice, ServerConfig};
 use gofka_core::config::broker_setting;
+use gofka_listeners::internal_listener::InternalServer;
 use gofka_node::log;
 use gofka_raft::image::trust::Encryption;
 use tokio::task::JoinHandle;
@@ -16,7 +17,6 @@ use tokio_util::sync::{CancellationToken, DropGuard};
 
 use super::{endpoints, state_metrics};
 use crate::http::{self, BoundPort, Pages, Port};
-use crate::internal_listener::InternalServer;
 
 /// How long pages may take to leave.
 const HTTP_DRAIN_MAX: Duration = Duration::from_secs(1);

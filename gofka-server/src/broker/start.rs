@@ -9,6 +9,7 @@ use gofka_config::{Role, ServerConfig};
 use gofka_coordinators::cluster::links::ClusterLinks;
 use gofka_core::config::broker_setting;
 use gofka_core::ids::BrokerEpoch;
+use gofka_listeners::net::{Bound, ConnectionLimits, ListenerSpec, Listeners};
 use gofka_node::log;
 use gofka_node::logging::Logging;
 use gofka_node::metrics::StateMetrics;
@@ -23,7 +24,6 @@ use super::sampler::Sampler;
 use super::side_servers::{SideServers, SideSockets};
 use super::{endpoints, health, options, state_metrics};
 use crate::http::{Guard, Health, KafkaListeners, Pages, Registry};
-use crate::net::{Bound, ConnectionLimits, ListenerSpec, Listeners};
 
 /// How long answers in flight may take to leave when the broker stops.
 const DRAIN_MAX: Duration = Duration::from_secs(5);

@@ -14,6 +14,7 @@ use gofka_core::security::TLS_LISTENER;
 use gofka_core::time::TimestampMs;
 use gofka_core::trace::GroupLag;
 use gofka_groups::share::ShareKey;
+use gofka_listeners::net::ListenerSpec;
 use gofka_node::clock::timer_now;
 use gofka_node::metrics::{
     GROUPS_SHOWN_MAX, Lag, LogDirSpace, PARTITIONS_SHOWN_MAX, PartitionSize, RaftMetrics, RaftRole,
@@ -24,7 +25,6 @@ use gofka_replicas::replication::{Oldest, Reader};
 use gofka_storage::DirDescription;
 
 use super::remote_metrics;
-use crate::net::ListenerSpec;
 
 const DAY_MS: f64 = 24.0 * 60.0 * 60.0 * 1_000.0;
 

@@ -13,11 +13,11 @@ use gofka_auth::sasl::{LoginRules, Mechanism, ScramMechanism};
 use gofka_config::{Address, ServerConfig};
 use gofka_core::config::broker_setting;
 use gofka_core::security::TLS_LISTENER;
+use gofka_listeners::net::{Bound, ListenerControl, Protection};
 use gofka_node::log;
 use gofka_tls::listener::TlsConfig;
 
 use super::{endpoints, options};
-use crate::net::{Bound, ListenerControl, Protection};
 
 /// How many ports after the default one are tried.
 const PORTS_TRIED: u16 = 100;

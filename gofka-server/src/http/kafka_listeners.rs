@@ -7,13 +7,13 @@ use std::net::{IpAddr, SocketAddr};
 use std::sync::Arc;
 
 use gofka_config::ServerConfig;
+use gofka_listeners::net::ListenerSpec;
 use gofka_node::clock::Clock;
 use gofka_node::security::oauth::Provider;
 use gofka_tls::listener::TlsConfig;
 use gofka_tls::settings::ClientAuth;
 
 use super::tls::Peer;
-use crate::net::ListenerSpec;
 
 /// The ways into one node. A dedicated controller has none.
 #[derive(Debug, Default)]

@@ -23,7 +23,7 @@ pub(super) const TESTS: &[&str] = &[
     "gofka_cli platform::",
     "gofka_raft decisions::topics_tests::",
     "gofka_server broker::",
-    "gofka_server net::",
+    "gofka_listeners net::",
     "gofka_node platform::",
     "gofka_storage ",
     "protocol ",

@@ -126,6 +126,23 @@ const LAYERS: &[(&str, &[&str], &[&str])] = &[
         ABOVE_THE_BROKER,
     ),
     (
+        "gofka-listeners",
+        &[
+            "api",
+            "assembly",
+            "auth",
+            "config",
+            "coordinators",
+            "core",
+            "node",
+            "raft",
+            "replicas",
+            "tls",
+            "wire",
+        ],
+        ABOVE_THE_BROKER,
+    ),
+    (
         "gofka-server",
         &[
             "api",
@@ -138,6 +155,7 @@ const LAYERS: &[(&str, &[&str], &[&str])] = &[
             "core",
             "faults",
             "groups",
+            "listeners",
             "mirror",
             "node",
             "raft",

@@ -28,7 +28,7 @@ pub struct Protection {
 }
 
 impl Protection {
-    pub(crate) const fn is_plain(&self) -> bool {
+    pub const fn is_plain(&self) -> bool {
         self.tls.is_none() && self.login.is_none()
     }
 }

@@ -90,7 +90,7 @@ impl ConnectionQuota {
     }
 
     /// How many connections there may be in all.
-    pub(crate) fn total_max(&self) -> usize {
+    pub fn total_max(&self) -> usize {
         self.0.state.lock().limits.total_max
     }
 

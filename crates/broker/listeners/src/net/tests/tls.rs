@@ -14,9 +14,8 @@ use rustls::{ClientConfig, ClientConnection, RootCertStore, StreamOwned};
 use super::*;
 
 /// A key with a self-signed certificate for localhost, which expires in 2120.
-const PEM: &[u8] = include_bytes!("../../../../crates/broker/tls/fixtures/localhost.pem");
-const FILE: &str =
-    concat!(env!("CARGO_MANIFEST_DIR"), "/../crates/broker/tls/fixtures/localhost.pem");
+const PEM: &[u8] = include_bytes!("../../../../tls/fixtures/localhost.pem");
+const FILE: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../tls/fixtures/localhost.pem");
 
 fn protection(client_auth: &str, mapping: &str) -> Protection {
     let flags = [

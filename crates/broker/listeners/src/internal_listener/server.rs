@@ -93,7 +93,7 @@ struct Shared {
 
 impl InternalServer {
     /// Serves members that know `secret` and connect to `listener`. Needs a runtime.
-    pub(crate) fn start(
+    pub fn start(
         listener: StdListener,
         secret: ClusterSecret,
         served: Served,
