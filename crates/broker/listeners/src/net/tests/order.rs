@@ -69,7 +69,7 @@ async fn produced(stream: &mut TcpStream) -> i64 {
 
 #[test]
 fn a_request_sees_what_the_one_before_it_has_changed() {
-    with_handlers(api::find, NetOptions::default(), |address, broker| async move {
+    with_handlers(gofka_api::find, NetOptions::default(), |address, broker| async move {
         let new = NewTopic { name: "t".to_owned(), ..NewTopic::default() };
         topics::create(&broker, vec![new], false).await.remove(0).unwrap();
         let mut stream = TcpStream::connect(address).await.unwrap();

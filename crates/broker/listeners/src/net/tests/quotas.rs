@@ -44,7 +44,7 @@ fn the_next_request_is_read_after_the_pause() {
 
 #[test]
 fn answers_tell_the_pause_and_fetches_before_its_end_get_nothing() {
-    with_handlers(api::find, NetOptions::default(), |address, broker| async move {
+    with_handlers(gofka_api::find, NetOptions::default(), |address, broker| async move {
         let new = NewTopic { name: "t".to_owned(), ..NewTopic::default() };
         topics::create(&broker, vec![new], false).await.remove(0).unwrap();
         let mut stream = TcpStream::connect(address).await.unwrap();
