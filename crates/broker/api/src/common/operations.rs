@@ -50,7 +50,7 @@ pub(crate) fn of_group(context: &RequestContext, name: &str, asked: bool) -> i32
 }
 
 /// The authorized operations on the cluster; none for a client that may not describe it.
-pub fn of_cluster(context: &RequestContext, asked: bool) -> i32 {
+pub(crate) fn of_cluster(context: &RequestContext, asked: bool) -> i32 {
     if !asked {
         return NOT_ASKED;
     }

@@ -23,7 +23,7 @@ pub(crate) fn key(context: &RequestContext) -> Result<&TokenKey, ErrorCode> {
 }
 
 /// The token whose secret is `hmac`.
-pub fn find(context: &RequestContext, hmac: &[u8]) -> Result<DelegationToken, ErrorCode> {
+pub(crate) fn find(context: &RequestContext, hmac: &[u8]) -> Result<DelegationToken, ErrorCode> {
     let image = context.broker.controller.image();
     key(context)?.find(&image.tokens, hmac).cloned().ok_or(ErrorCode::DelegationTokenNotFound)
 }

@@ -31,7 +31,7 @@ use crate::{ListenerKind, RequestContext};
 const TOKEN_LIFE_MAX_MS: i64 = 30 * 24 * 60 * 60 * 1000;
 
 /// Runs the JSON request in `field`. Returns the JSON response, and the code of a refusal.
-pub async fn handle(context: &RequestContext, field: &[u8]) -> (Vec<u8>, Option<ErrorCode>) {
+pub(crate) async fn handle(context: &RequestContext, field: &[u8]) -> (Vec<u8>, Option<ErrorCode>) {
     let unknown = "the node does not support this request; upgrade it to a newer release";
     let result = match serde_json::from_slice(field) {
         Ok(request) => run(context, request).await,

@@ -99,7 +99,7 @@ macro_rules! serve {
                     })?
                     if let Err(error) = reply {
                         (result.error_code, result.error_message) =
-                            $gofka_node::wire::error_parts(error);
+                            gofka_node::wire::error_parts(error);
                     }
                 }
             }

@@ -66,7 +66,9 @@ pub(crate) fn submit(
 }
 
 /// Waits for the reply to a submitted command, or returns the error that prevented submitting it.
-pub async fn reply(pending: Result<PendingGroupReply, ApiError>) -> Result<ShareReply, ApiError> {
+pub(crate) async fn reply(
+    pending: Result<PendingGroupReply, ApiError>,
+) -> Result<ShareReply, ApiError> {
     match pending?.reply().await {
         GroupReply::Share(reply) => reply,
         other => Err(unavailable(&other).into()),
