@@ -12,11 +12,11 @@ use rustix::net::{SendAncillaryBuffer, SendFlags, sendmsg};
 use tokio::net::{TcpStream, UnixListener, UnixStream};
 
 /// Whether `SO_RCVLOWAT` is used. Linux wakes the reader anyway when the sender has to wait.
-pub(crate) const HAS_LOW_WATERMARK: bool = true;
+pub const HAS_LOW_WATERMARK: bool = true;
 
 /// Sends `slices`, and tells the kernel whether more data follows.
 #[inline]
-pub(crate) fn send_slices(
+pub fn send_slices(
     stream: &TcpStream,
     slices: &[IoSlice<'_>],
     more_follows: bool,
@@ -29,7 +29,7 @@ pub(crate) fn send_slices(
 
 /// Sends the start of `range` without copying it.
 #[inline]
-pub(crate) fn send_file(stream: &TcpStream, range: &FileRange) -> io::Result<usize> {
+pub fn send_file(stream: &TcpStream, range: &FileRange) -> io::Result<usize> {
     let mut position = range.position;
     Ok(rustix::fs::sendfile(stream, &range.file, Some(&mut position), range.len)?)
 }

@@ -12,9 +12,9 @@ mod socket_file;
 
 pub use container::is_in_this_container;
 #[cfg(all(target_os = "linux", not(feature = "portable")))]
-pub(crate) use linux::*;
+pub use linux::*;
 #[cfg(any(not(target_os = "linux"), feature = "portable"))]
-pub(crate) use {portable::*, socket_file::NamedListener};
+pub use {portable::*, socket_file::NamedListener};
 
 #[cfg(test)]
 mod tests {

@@ -10,7 +10,7 @@ use gofka_wire::FileRange;
 use tokio::net::TcpStream;
 
 /// Whether `SO_RCVLOWAT` is used. A reader could wait for more than its receive window admits.
-pub(crate) const HAS_LOW_WATERMARK: bool = false;
+pub const HAS_LOW_WATERMARK: bool = false;
 
 /// How much of a file is read for one write. What the socket does not accept is read again.
 const COPY_BYTES: usize = 64 << 10;
@@ -20,7 +20,7 @@ thread_local! {
 }
 
 /// Sends `slices`. Rust programs ignore SIGPIPE, so a closed connection is an ordinary error.
-pub(crate) fn send_slices(
+pub fn send_slices(
     stream: &TcpStream,
     slices: &[IoSlice<'_>],
     _more_follows: bool,
@@ -29,7 +29,7 @@ pub(crate) fn send_slices(
 }
 
 /// Sends the start of `range` through the thread's buffer.
-pub(crate) fn send_file(stream: &TcpStream, range: &FileRange) -> io::Result<usize> {
+pub fn send_file(stream: &TcpStream, range: &FileRange) -> io::Result<usize> {
     COPY.with_borrow_mut(|buffer| {
         let read = range.file.read_at(&mut buffer[..range.len.min(COPY_BYTES)], range.position)?;
         Ok(rustix::io::write(stream, &buffer[..read])?)

@@ -17,5 +17,5 @@ pub use duplex::MEMBER_FRAME_BYTES_MAX;
 pub use handshake_pace::HandshakePace;
 pub use log_limiter::LogLimiter;
 pub use memory::{MemoryBudget, MemoryPermit};
-pub(crate) use socket::{Transport, send as send_parts};
+pub use socket::{Transport, send as send_parts};
 pub use tls::TlsStream;

@@ -83,7 +83,7 @@ impl Transport for TcpStream {
 }
 
 /// Sends only `parts`. Used during authentication and between members of the cluster.
-pub(crate) async fn send(stream: &impl Transport, parts: Vec<Part>) -> io::Result<()> {
+pub async fn send(stream: &impl Transport, parts: Vec<Part>) -> io::Result<()> {
     let mut parts: VecDeque<Part> = parts.into();
     parts.retain(|part| !part.is_empty());
     while !parts.is_empty() || stream.holds_unsent() {
