@@ -39,7 +39,11 @@ pub(super) fn silence_max(wait_max: Duration) -> Duration {
 }
 
 /// Streams the partitions that `handover` offers, for ever.
-pub async fn follow(options: Arc<ReplicationOptions>, leader: NodeId, handover: Arc<Handover>) {
+pub(crate) async fn follow(
+    options: Arc<ReplicationOptions>,
+    leader: NodeId,
+    handover: Arc<Handover>,
+) {
     loop {
         while !handover.has_offers() {
             handover.changed().await;
