@@ -3,5 +3,6 @@
 //! **Invariant:** nothing in this crate reads a clock, a file, a socket or a random source. These
 //! are arguments, so that tests and the simulator run the production code.
 
+mod collect_tree;
 pub mod group;
 pub mod share;

@@ -27,6 +27,7 @@ use super::{
     Progress, ShareKey, ShareRecord, ShareState, Snapshot, StateBatch, StateEpoch, UNFINISHED_MAX,
     Update,
 };
+use crate::collect_tree::CollectTree as _;
 
 /// A larger state is written as a snapshot only when the log is pruned, so that the bytes written
 /// for an acknowledgement do not depend on the number of waiting records.
@@ -195,7 +196,7 @@ impl Shard {
     pub fn old_topics(&self, now: TimestampMs) -> BTreeSet<TopicId> {
         let before = now.0.saturating_sub(self.settings.snapshot_age_max_ms);
         let old = self.entries.iter().filter(|(_, entry)| entry.snapshot.created.0 <= before);
-        old.map(|(key, _)| key.partition.topic).collect()
+        old.map(|(key, _)| key.partition.topic).collect_tree()
     }
 
     /// An upper bound of the memory that the batches take.

@@ -7,6 +7,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use gofka_core::error::ErrorCode;
 
+use crate::collect_tree::CollectTree as _;
 use crate::group::{GroupId, MemberId, TopicIdPartition};
 
 /// The epoch of a request that opens a session.
@@ -92,7 +93,8 @@ impl ShareSessions {
             return Ok(Fetching::default());
         }
         self.partitions -= session.partitions.len();
-        let added = named.iter().copied().filter(|id| session.partitions.insert(*id)).collect();
+        let added =
+            named.iter().copied().filter(|id| session.partitions.insert(*id)).collect_tree();
         for id in forgotten.iter().filter(|_| epoch != SESSION_OPENS) {
             session.partitions.remove(id);
         }

@@ -7,6 +7,7 @@ use gofka_core::ids::PartitionIndex;
 
 use super::placement::{Item, PoolMember, place};
 use super::{Candidate, Subscribed};
+use crate::collect_tree::CollectTree as _;
 use crate::group::types::cluster::ClusterView;
 use crate::group::types::ids::{Assignment, TopicIdPartition};
 
@@ -64,7 +65,7 @@ pub(super) fn assign(
 fn pools(members: &[Candidate<'_>], topics: Subscribed) -> Vec<Pool> {
     let owners: BTreeMap<TopicIdPartition, usize> = (members.iter().enumerate())
         .flat_map(|(number, member)| member.before.iter().map(move |it| (*it, number)))
-        .collect();
+        .collect_tree();
     let mut by_subscribers: BTreeMap<Vec<usize>, Vec<TopicIdPartition>> = BTreeMap::new();
     for (topic, subscribers) in topics {
         let indexes = (0..).map(PartitionIndex).take(topic.partitions);
@@ -92,9 +93,9 @@ impl Pool {
         let Self { subscribers, partitions, quotas } = self;
         let mut unowned = partitions.len() - quotas.iter().sum::<usize>();
         let mut all: BTreeSet<(usize, usize)> =
-            subscribers.iter().enumerate().map(|(at, member)| (loads[*member], at)).collect();
+            subscribers.iter().enumerate().map(|(at, member)| (loads[*member], at)).collect_tree();
         let mut owners: BTreeSet<(usize, usize)> =
-            all.iter().copied().filter(|(_, at)| quotas[*at] > 0).collect();
+            all.iter().copied().filter(|(_, at)| quotas[*at] > 0).collect_tree();
         let mut is_changed = false;
         while let Some((lowest, taker)) = all.first().copied() {
             let giver = owners.last().filter(|(load, _)| unowned == 0 && *load > lowest + 1);

@@ -9,6 +9,7 @@ use gofka_core::error::ErrorCode;
 use gofka_core::ids::Offset;
 
 use super::{ClassicGroup, ClassicState, Context, Reply, ReplyTo, Timer, Wait};
+use crate::collect_tree::CollectTree as _;
 use crate::group::types::command::Sync;
 use crate::group::types::ids::MemberId;
 use crate::group::types::reply::{RebalanceReason, SyncReply};
@@ -87,7 +88,7 @@ impl ClassicGroup {
     /// loaded again.
     fn take_assignment(&mut self, cx: &mut Context<'_>, sync: &Sync) {
         let assignments: BTreeMap<&MemberId, &Bytes> =
-            sync.assignments.iter().map(|(member, assignment)| (member, assignment)).collect();
+            sync.assignments.iter().map(|(member, assignment)| (member, assignment)).collect_tree();
         for member in self.members.values_mut() {
             member.assignment =
                 assignments.get(&member.id).map(|bytes| Bytes::clone(bytes)).unwrap_or_default();

@@ -14,6 +14,7 @@ use gofka_core::time::Now;
 use super::context::ConsumerContext;
 use super::decider::{Admitted, Decider, FollowUp};
 use super::membership::Update;
+use crate::collect_tree::CollectTree as _;
 use crate::group::durable::consumer::{Member, Named};
 use crate::group::interval::sooner;
 use crate::group::table::any_group::AnyGroup;
@@ -172,7 +173,7 @@ impl<'a> Decider<'a> {
         if claim.generation == Generation::AWAY && claim.instance.is_some() {
             // Its partitions are kept for the next incarnation, whose epochs start again.
             let assigned =
-                member.current.assigned.keys().map(|it| (*it, Generation::JOIN)).collect();
+                member.current.assigned.keys().map(|it| (*it, Generation::JOIN)).collect_tree();
             let CurrentAssignment { previous_epoch, state, .. } = member.current;
             let (epoch, revoking) = (Generation::AWAY, [].into());
             let current = CurrentAssignment { epoch, previous_epoch, state, assigned, revoking };
@@ -206,7 +207,7 @@ impl<'a> Decider<'a> {
         let reply = ConsumerHeartbeatReply {
             epoch: current.epoch,
             interval: self.interval(current),
-            assignment: is_news.then(|| current.assigned.keys().copied().collect()),
+            assignment: is_news.then(|| current.assigned.keys().copied().collect_tree()),
         };
         self.answer(*to, Reply::ConsumerHeartbeat(Ok(reply)));
     }

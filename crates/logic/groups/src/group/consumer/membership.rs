@@ -9,6 +9,7 @@ use gofka_core::config::broker_setting;
 use gofka_core::error::{ApiError, ErrorCode};
 
 use super::decider::{Decider, FollowUp};
+use crate::collect_tree::CollectTree as _;
 use crate::group::durable::consumer::{Member, Named};
 use crate::group::moves::who;
 use crate::group::types::command::{Disruption, Matched};
@@ -142,7 +143,7 @@ impl Decider<'_> {
     pub(super) fn tidy(&mut self) {
         let group = self.group;
         let members = group.members.values().filter(|_| !group.patterns.is_empty());
-        let used: BTreeSet<&Arc<str>> = members.map(|it| &it.subscription.pattern).collect();
+        let used: BTreeSet<&Arc<str>> = members.map(|it| &it.subscription.pattern).collect_tree();
         for pattern in group.patterns.keys().filter(|pattern| !used.contains(pattern)) {
             self.record(ConsumerRecord::Pattern(pattern.clone(), None));
         }

@@ -15,6 +15,7 @@ use super::classic_members::protocol_of;
 use super::context::{ConsumerContext, in_group};
 use super::decider::FollowUp;
 use super::embedded::{EmbeddedSubscription, decode_assignment, encode_assignment};
+use crate::collect_tree::CollectTree as _;
 use crate::group::classic::{ClassicGroup, ClassicState, Context, Migrant};
 use crate::group::durable::consumer::{ConsumerGroup, Member};
 use crate::group::table::GroupTable;
@@ -92,7 +93,7 @@ impl ConsumerContext<'_> {
         let mut members = upgraded.collect::<Result<Vec<_>, _>>().map_err(refused)?;
         // A member keeps the partitions it reported, unless they were since assigned to another.
         let mut taken: Assignment =
-            members.iter().flat_map(|(_, it)| it.current.assigned.keys().copied()).collect();
+            members.iter().flat_map(|(_, it)| it.current.assigned.keys().copied()).collect_tree();
         for (_, Member { current, .. }) in &mut members {
             current.revoking.retain(|partition, _| taken.insert(*partition));
             if !current.revoking.is_empty() {
@@ -165,7 +166,7 @@ fn records_of(epoch: Generation, members: &[(MemberId, Member)]) -> Vec<Consumer
         members().map(|(id, it)| ConsumerRecord::Member(id, Some(it.subscription.clone()))),
     );
     records.push(ConsumerRecord::Epoch(Some(GroupEpoch { epoch, topics_hash: 0 })));
-    let target = |member: &Member| Some(member.current.assigned.keys().copied().collect());
+    let target = |member: &Member| Some(member.current.assigned.keys().copied().collect_tree());
     records.extend(members().map(|(id, it)| ConsumerRecord::Target(id, target(it))));
     records.push(ConsumerRecord::TargetEpoch(Some(TargetEpoch { epoch, at: TimestampMs(0) })));
     records.extend(members().map(|(id, it)| ConsumerRecord::Current(id, Some(it.current.clone()))));
@@ -199,7 +200,7 @@ fn upgraded(
         classic: Some(ClassicDetails { session_timeout_ms, protocols }),
         ..Subscription::default()
     });
-    let held = |partitions: Assignment| partitions.into_iter().map(|it| (it, epoch)).collect();
+    let held = |partitions: Assignment| partitions.into_iter().map(|it| (it, epoch)).collect_tree();
     let current = CurrentAssignment {
         epoch,
         previous_epoch: epoch,

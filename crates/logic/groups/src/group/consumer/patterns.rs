@@ -12,6 +12,7 @@ use gofka_core::error::{ApiError, ErrorCode};
 use gofka_core::ids::{Offset, TopicName};
 
 use super::decider::{Decider, TopicVisibility};
+use crate::collect_tree::CollectTree as _;
 use crate::group::types::command::Matched;
 use crate::group::types::ids::MemberId;
 use crate::group::types::record::{ConsumerRecord, ResolvedPattern, Subscription};
@@ -55,9 +56,11 @@ impl<'a> Decider<'a> {
         let Some(Matched { version, topics: seen, .. }) = matched else { return Ok(false) };
         let stored = self.group.patterns.get(pattern).map(|resolved| &resolved.topics);
         let unseen = stored.into_iter().flatten().filter(|topic| !seen.contains(*topic));
-        let hidden: BTreeSet<TopicName> =
-            unseen.filter(|topic| self.another_sees(former, pattern, topic)).cloned().collect();
-        let topics: BTreeSet<TopicName> = seen.union(&hidden).cloned().collect();
+        let hidden: BTreeSet<TopicName> = unseen
+            .filter(|topic| self.another_sees(former, pattern, topic))
+            .cloned()
+            .collect_tree();
+        let topics: BTreeSet<TopicName> = seen.union(&hidden).cloned().collect_tree();
         let is_changed = !self.matched_for(former, pattern).eq(seen);
         if stored != Some(&topics) {
             let has_more = stored.is_none_or(|stored| !topics.is_subset(stored));

@@ -8,6 +8,7 @@ use std::collections::BTreeSet;
 use gofka_core::ids::TopicId;
 
 use super::decider::Decider;
+use crate::collect_tree::CollectTree as _;
 use crate::group::durable::consumer::Member;
 use crate::group::types::ids::{Assignment, MemberId, TopicIdPartition};
 use crate::group::types::record::{ConsumerRecord, CurrentAssignment, HeldPartitions, MemberState};
@@ -26,7 +27,7 @@ impl<'a> Decider<'a> {
         }
         let topics = self.topics_of(id, &member.subscription);
         let subscribed: BTreeSet<TopicId> =
-            topics.filter_map(|name| self.cluster.topic(name)).map(|topic| topic.id).collect();
+            topics.filter_map(|name| self.cluster.topic(name)).map(|topic| topic.id).collect_tree();
         let next = self.next(id, &member.current, &subscribed, owned);
         if next == member.current {
             return None;

@@ -11,6 +11,7 @@ use gofka_core::config::broker_setting;
 use gofka_core::ids::{PartitionIndex, TopicName};
 
 use super::decider::Decider;
+use crate::collect_tree::CollectTree as _;
 use crate::group::assignor::{Assignor, Candidate};
 use crate::group::moves::moves;
 use crate::group::types::cluster::TopicShape;
@@ -75,8 +76,8 @@ impl<'a> Decider<'a> {
     fn topics(&self) -> Topics<'a> {
         let named = self.group.members.values().flat_map(|member| &member.subscription.topics);
         let matched = self.group.patterns.values().flat_map(|resolved| &resolved.topics);
-        let names: BTreeSet<&TopicName> = named.chain(matched).collect();
-        names.into_iter().filter_map(|name| Some((name, self.cluster.topic(name)?))).collect()
+        let names: BTreeSet<&TopicName> = named.chain(matched).collect_tree();
+        names.into_iter().filter_map(|name| Some((name, self.cluster.topic(name)?))).collect_tree()
     }
 
     /// Hashes everything in `topics` that an assignor uses. Another release may hash differently,
@@ -103,13 +104,13 @@ impl<'a> Decider<'a> {
     fn make_targets(&mut self, epoch: Generation, topics: &Topics<'_>) {
         let group = self.group;
         let shapes: Vec<TopicShape> = topics.values().copied().collect();
-        let numbers: BTreeMap<&TopicName, usize> = topics.keys().copied().zip(0..).collect();
+        let numbers: BTreeMap<&TopicName, usize> = topics.keys().copied().zip(0..).collect_tree();
         let candidates = group.members.iter().map(|(id, member)| {
             let names = self.topics_of(id, &member.subscription);
             Candidate {
                 instance: member.subscription.instance.as_ref(),
                 rack: member.subscription.rack.as_deref(),
-                topics: names.filter_map(|name| numbers.get(name).copied()).collect(),
+                topics: names.filter_map(|name| numbers.get(name).copied()).collect_tree(),
                 before: group.target(id),
             }
         });

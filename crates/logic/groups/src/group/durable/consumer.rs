@@ -10,6 +10,7 @@ use gofka_core::ids::TopicName;
 use gofka_core::time::TimestampMs;
 
 use super::instances::Instances;
+use crate::collect_tree::CollectTree as _;
 use crate::group::assignor::Assignor;
 use crate::group::settings::GroupSettings;
 use crate::group::types::command::Commit;
@@ -254,7 +255,7 @@ impl ConsumerGroup {
             member: id.clone(),
             epoch: member.current.epoch,
             subscription: member.subscription.clone(),
-            assignment: member.held().collect(),
+            assignment: member.held().collect_tree(),
             target: self.target(id).clone(),
         };
         DescribedConsumerGroup {

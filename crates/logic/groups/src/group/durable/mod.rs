@@ -19,6 +19,7 @@ use super::types::ids::GroupId;
 use super::types::record::{
     CommittedOffset, ConsumerRecord, GroupMetadata, GroupRecord, ShareGroupRecord, StreamsRecord,
 };
+use crate::collect_tree::CollectTree as _;
 
 /// Committed offsets of one group.
 pub type OffsetsByTopic = BTreeMap<TopicName, BTreeMap<PartitionIndex, StoredOffset>>;
@@ -170,7 +171,7 @@ impl Durable {
     ) -> BTreeSet<GroupId> {
         self.last_record = Some(at);
         let pending = self.pending.remove(&producer).filter(|_| committed).unwrap_or_default();
-        let groups = pending.keys().map(|(group, _, _)| group.clone()).collect();
+        let groups = pending.keys().map(|(group, _, _)| group.clone()).collect_tree();
         for ((group, topic, partition), stored) in pending {
             let offsets = self.group_mut(group, at).offsets.entry(topic).or_default();
             // A later non-transactional commit wins, whatever the order of the markers.

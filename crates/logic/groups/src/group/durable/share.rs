@@ -8,6 +8,7 @@ use std::sync::Arc;
 
 use gofka_core::ids::TopicName;
 
+use crate::collect_tree::CollectTree as _;
 use crate::group::types::ids::{Assignment, Generation, MemberId};
 use crate::group::types::record::{
     Current, GroupEpoch, ShareGroupRecord, StateTopics, Subscription,
@@ -94,7 +95,7 @@ impl ShareGroup {
 
     /// The topics of all members.
     pub(in crate::group) fn subscribed(&self) -> BTreeSet<&TopicName> {
-        self.members.values().flat_map(|member| &member.subscription.topics).collect()
+        self.members.values().flat_map(|member| &member.subscription.topics).collect_tree()
     }
 
     /// The record that begins its next epoch.

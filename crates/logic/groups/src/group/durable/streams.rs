@@ -11,6 +11,7 @@ use gofka_core::ids::TopicName;
 use gofka_core::time::TimestampMs;
 
 use super::instances::Instances;
+use crate::collect_tree::CollectTree as _;
 use crate::group::types::command::Commit;
 use crate::group::types::ids::{Generation, InstanceId, MemberId};
 use crate::group::types::member::MemberOf;
@@ -88,7 +89,8 @@ impl StreamsGroup {
                 let (topology, description) =
                     stored.map(|it| (it.topology, it.description)).unzip();
                 let readers = topology.iter().flat_map(|it| it.readers());
-                self.readers = readers.map(|(topic, id)| (topic.clone(), id.clone())).collect();
+                self.readers =
+                    readers.map(|(topic, id)| (topic.clone(), id.clone())).collect_tree();
                 (self.topology, self.description) = (topology, description.flatten());
             }
             StreamsRecord::Member(id, profile) => self.replay_member(&id, profile),

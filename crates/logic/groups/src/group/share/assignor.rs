@@ -8,6 +8,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use gofka_core::ids::TopicName;
 
+use crate::collect_tree::CollectTree as _;
 use crate::group::durable::share::Member;
 use crate::group::types::ids::{Assignment, TopicIdPartition};
 
@@ -39,7 +40,7 @@ fn spread(before: &[&Assignment], partitions: &Assignment) -> Vec<Assignment> {
     let readers = before.len().div_ceil(partitions.len());
     let places = readers * partitions.len();
     let (each, mut spare) = (places / before.len(), places % before.len());
-    let mut free: BTreeMap<_, usize> = partitions.iter().map(|it| (*it, readers)).collect();
+    let mut free: BTreeMap<_, usize> = partitions.iter().map(|it| (*it, readers)).collect_tree();
     let mut given = vec![Assignment::new(); before.len()];
     for (own, before) in given.iter_mut().zip(before) {
         for partition in *before {
@@ -52,7 +53,7 @@ fn spread(before: &[&Assignment], partitions: &Assignment) -> Vec<Assignment> {
             own.insert(*partition);
         }
     }
-    let mut by_load: BTreeSet<_> = given.iter().map(Assignment::len).zip(0_usize..).collect();
+    let mut by_load: BTreeSet<_> = given.iter().map(Assignment::len).zip(0_usize..).collect_tree();
     for (partition, left) in free {
         for _ in 0..left {
             let next = by_load.iter().copied().find(|(_, at)| !given[*at].contains(&partition));

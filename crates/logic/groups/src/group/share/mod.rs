@@ -16,6 +16,7 @@ mod partitions;
 #[cfg(test)]
 mod tests;
 
+pub(super) use context::{LiveShares, ShareContext};
 use gofka_core::coordinator::{ReplyTo, Wait};
 use gofka_core::time::Now;
 
@@ -24,8 +25,7 @@ use super::types::command::ShareCommand;
 use super::types::effects::{Effects, PendingReply};
 use super::types::ids::GroupId;
 use super::types::reply::{Reply, ShareReply};
-
-pub(super) use context::{LiveShares, ShareContext};
+use crate::collect_tree::CollectTree as _;
 
 impl ShareContext<'_> {
     pub(super) fn share_command(
@@ -42,7 +42,7 @@ impl ShareContext<'_> {
             }
             ShareCommand::Partitions => {
                 let group = self.table.durable.share_group(id);
-                let all = group.map(|group| group.topics.initialized_partitions().collect());
+                let all = group.map(|group| group.topics.initialized_partitions().collect_tree());
                 Ok(Some(ShareReply::Partitions(all.unwrap_or_default())))
             }
             ShareCommand::Reset(starts) => self.reset_shares(id, &starts, to, step).map(|()| None),

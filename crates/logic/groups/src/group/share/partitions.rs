@@ -13,6 +13,7 @@ use gofka_core::ids::{Offset, TopicId, TopicName};
 use gofka_core::time::Now;
 
 use super::context::{Job, ShareContext, partitions_of, tell, write};
+use crate::collect_tree::CollectTree as _;
 use crate::group::durable::share::ShareGroup;
 use crate::group::types::command::Failures;
 use crate::group::types::effects::{Effects, PendingReply};
@@ -190,7 +191,7 @@ impl ShareContext<'_> {
         match job {
             Job::Initialize(partitions, to) => {
                 // Fail the whole topic, or its other partitions would later count as newly added.
-                let failed: BTreeSet<TopicId> = failures.keys().map(|it| it.topic).collect();
+                let failed: BTreeSet<TopicId> = failures.keys().map(|it| it.topic).collect_tree();
                 let has_failed = |it: &TopicIdPartition| match to {
                     Some(_) => failures.contains_key(it),
                     None => failed.contains(&it.topic),
@@ -208,7 +209,7 @@ impl ShareContext<'_> {
             }
             Job::Forget(ids, to) => {
                 let mut outcomes: BTreeMap<_, _> =
-                    ids.iter().map(|it| (*it, ErrorCode::None)).collect();
+                    ids.iter().map(|it| (*it, ErrorCode::None)).collect_tree();
                 outcomes
                     .extend(failures.iter().map(|(partition, error)| (partition.topic, *error)));
                 topics.deleting.retain(|topic, _| outcomes.get(topic) != Some(&ErrorCode::None));

@@ -12,6 +12,7 @@ use gofka_core::ids::TopicName;
 use super::decider::{Admitted, Decider};
 use super::layout::Layout;
 use super::target::TAGS;
+use crate::collect_tree::CollectTree as _;
 use crate::group::durable::streams::Named;
 use crate::group::interval::sooner;
 use crate::group::types::ids::{Generation, MemberId};
@@ -56,7 +57,7 @@ impl Decider<'_> {
             offsets_interval: self.offsets_interval((id, member)),
             recovery_lag: Some(self.recovery_lag()),
             statuses: self.statuses(&member.profile, &topology, &layout),
-            tasks: is_told.then(|| current.assigned.keys().cloned().collect()),
+            tasks: is_told.then(|| current.assigned.keys().cloned().collect_tree()),
             wants_description: *is_recent && self.asks_for_description(&member.profile),
             endpoints_epoch: self.live.endpoints_epoch,
             endpoints: (*endpoints_epoch != self.live.endpoints_epoch)
@@ -177,7 +178,8 @@ impl Decider<'_> {
             let endpoint = member.profile.endpoint.clone()?;
             let current = if id == asker { its } else { &member.current };
             let role = |role: Role| role.min(Role::Standby);
-            let tasks = current.assigned.keys().map(|(its, it)| (role(*its), it.clone())).collect();
+            let tasks =
+                current.assigned.keys().map(|(its, it)| (role(*its), it.clone())).collect_tree();
             let [active, standby] =
                 [Role::Active, Role::Standby].map(|role| read_by(&tasks, role, topology, layout));
             Some(EndpointPartitions { endpoint, active, standby })

@@ -7,6 +7,7 @@
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
 
+use crate::collect_tree::CollectTree as _;
 use crate::group::types::streams::messages::TaskOffsets;
 use crate::group::types::streams::tasks::{Role, TaskId, Tasks};
 
@@ -97,7 +98,7 @@ impl<'a> DraftAssignment<'a> {
                 board.claims.entry(task).or_default().insert((claim, at));
             }
         }
-        board.ranks = (0..board.processes.len()).map(|process| board.rank(process)).collect();
+        board.ranks = (0..board.processes.len()).map(|process| board.rank(process)).collect_tree();
         board
     }
 

@@ -15,6 +15,7 @@ use super::context::StreamsContext;
 use super::decider::{Admitted, Decider, FollowUp};
 use super::layout::Layout;
 use super::membership::who;
+use crate::collect_tree::CollectTree as _;
 use crate::group::durable::streams::{Member, Named};
 use crate::group::table::any_group::AnyGroup;
 use crate::group::types::effects::{Effects, PendingReply};
@@ -95,7 +96,7 @@ fn undescribed(topology: &Arc<Topology>) -> StreamsRecord {
 }
 
 fn covers(topology: &Topology, other: &Topology) -> bool {
-    let topics: BTreeSet<_> = topology.topics().collect();
+    let topics: BTreeSet<_> = topology.topics().collect_tree();
     other.topics().all(|topic| topics.contains(topic))
 }
 
@@ -274,7 +275,7 @@ impl<'a> Decider<'a> {
         if claim.generation == Generation::AWAY && claim.instance.is_some() {
             // Its tasks are kept for the next incarnation, whose epochs start again.
             let assigned = member.current.assigned.keys();
-            let assigned = assigned.map(|it| (it.clone(), Generation::JOIN)).collect();
+            let assigned = assigned.map(|it| (it.clone(), Generation::JOIN)).collect_tree();
             let CurrentTasks { previous_epoch, state, .. } = member.current;
             let (epoch, revoking) = (Generation::AWAY, [].into());
             let current = CurrentTasks { epoch, previous_epoch, state, assigned, revoking };

@@ -10,6 +10,7 @@ use std::sync::Arc;
 use gofka_core::ids::{Offset, TopicName};
 use gofka_core::user_messages::short_list;
 
+use crate::collect_tree::CollectTree as _;
 use crate::group::types::cluster::ClusterView;
 use crate::group::types::streams::messages::Status;
 use crate::group::types::streams::tasks::TaskId;
@@ -55,7 +56,7 @@ impl Layout {
             return Err((Status::MissingSourceTopics, text));
         }
         let misfit = |text| (Status::IncorrectlyPartitionedTopics, text);
-        self.counts = topology.sources().map(|it| (it.clone(), found[it])).collect();
+        self.counts = topology.sources().map(|it| (it.clone(), found[it])).collect_tree();
         topology.count_repartitions(&mut self.counts);
         let mut tasks = BTreeMap::new();
         for (id, subtopology) in &topology.subtopologies {
@@ -102,7 +103,7 @@ impl Layout {
             let (fixed, free): (Vec<&InternalTopic>, Vec<_>) =
                 repartitioned.into_iter().partition(|it| it.partitions > 0);
             given.extend(fixed.iter().map(|it| &it.name));
-            let counts: BTreeSet<i32> = given.iter().map(|it| self.count(it)).collect();
+            let counts: BTreeSet<i32> = given.iter().map(|it| self.count(it)).collect_tree();
             if counts.len() > 1 {
                 let topics = some_of(given);
                 return Err(format!(

@@ -23,22 +23,19 @@ mod warmup;
 
 use std::sync::Arc;
 
+pub(super) use context::{LiveStreams, StreamsContext};
 use gofka_core::coordinator::{ReplyTo, Wait};
 use gofka_core::error::ErrorCode;
 use gofka_core::time::Now;
 
+pub use self::assignor::ASSIGNOR;
 use self::decider::FollowUp;
 use self::layout::Layout;
+pub use super::durable::streams::StreamsGroup;
 use super::types::command::{Disruption, Join};
 use super::types::effects::{Effects, PendingReply};
 use super::types::ids::{GroupId, MemberId};
 use super::types::reply::{JoinReply, Reply};
-use super::types::timer::Timer;
-
-pub(super) use context::{LiveStreams, StreamsContext};
-
-pub use self::assignor::ASSIGNOR;
-pub use super::durable::streams::StreamsGroup;
 pub use super::types::streams::messages::{
     DescribedStreamsGroup, DescribedStreamsMember, EndpointPartitions, Status, StreamsHeartbeat,
     StreamsHeartbeatReply, TaskOffsets, TopologyDescription,
@@ -47,6 +44,8 @@ pub use super::types::streams::tasks::{Role, TaskId, Tasks, by_subtopology};
 pub use super::types::streams::topology::{
     Copartitioned, InternalTopic, Pairs, Subtopology, Topology,
 };
+use super::types::timer::Timer;
+use crate::collect_tree::CollectTree as _;
 
 impl StreamsContext<'_> {
     pub(super) fn has_follow_up(&self) -> bool {
@@ -145,7 +144,7 @@ impl StreamsContext<'_> {
             offsets: live
                 .and_then(|it| Some(it.reports.get(id)?.offsets.clone()))
                 .unwrap_or_default(),
-            tasks: member.current.assigned.keys().cloned().collect(),
+            tasks: member.current.assigned.keys().cloned().collect_tree(),
             target: group.target(id).clone(),
         });
         DescribedStreamsGroup {

@@ -11,6 +11,7 @@ use gofka_core::ids::{Offset, PartitionIndex, TopicName};
 use gofka_core::time::TimestampMs;
 
 use super::format::open_value;
+use crate::collect_tree::CollectTree as _;
 use crate::group::types::ids::{
     Assignment, Generation, GroupId, InstanceId, MemberId, TopicIdPartition,
 };
@@ -230,7 +231,7 @@ impl ConsumerRecord {
             }
             TYPE_TARGET => {
                 let held = value.map(|it| read_partitions(it, Generation::JOIN)).transpose()?;
-                Self::Target(key.string()?.into(), held.map(|held| held.into_keys().collect()))
+                Self::Target(key.string()?.into(), held.map(|held| held.into_keys().collect_tree()))
             }
             TYPE_CURRENT => {
                 Self::Current(key.string()?.into(), value.map(CurrentAssignment::read).transpose()?)

@@ -12,6 +12,7 @@ use gofka_core::time::TimestampMs;
 
 use super::consumer::{MemberState, TargetEpoch, end, read_epoch, tagged, write_epoch};
 use super::format::open_value;
+use crate::collect_tree::CollectTree as _;
 use crate::group::types::ids::{Generation, GroupId, InstanceId, MemberId};
 use crate::group::types::streams::tasks::{Role, TaskId, Tasks, by_subtopology};
 use crate::group::types::streams::topology::{
@@ -188,7 +189,7 @@ impl StreamsRecord {
             }
             TYPE_TARGET => {
                 let held = value.map(|it| read_tasks(it, Generation::JOIN)).transpose()?;
-                Self::Target(key.string()?.into(), held.map(|held| held.into_keys().collect()))
+                Self::Target(key.string()?.into(), held.map(|held| held.into_keys().collect_tree()))
             }
             TYPE_CURRENT => {
                 Self::Current(key.string()?.into(), value.map(CurrentTasks::read).transpose()?)
@@ -273,7 +274,7 @@ impl CurrentTasks {
         // Member states count from 1 here, and from 0 in consumer groups.
         value.i8(self.state as i8 + 1);
         for held in [&self.assigned, &self.revoking] {
-            write_tasks(value, &held.keys().cloned().collect(), Some(held));
+            write_tasks(value, &held.keys().cloned().collect_tree(), Some(held));
         }
         end(value, None);
     }

@@ -7,6 +7,8 @@ use std::sync::Arc;
 use gofka_core::ids::TopicName;
 use gofka_core::topic_name;
 
+use crate::collect_tree::CollectTree as _;
+
 /// Names and their values.
 pub type Pairs = BTreeMap<String, String>;
 
@@ -138,7 +140,7 @@ impl Topology {
                 return Some(format!("Topic {topic} is read twice"));
             }
         }
-        let mut counts = self.sources().map(|topic| (topic.clone(), 1)).collect();
+        let mut counts = self.sources().map(|topic| (topic.clone(), 1)).collect_tree();
         self.count_repartitions(&mut counts);
         let unreached = read.into_iter().find(|topic| !counts.contains_key(*topic));
         unreached.map(|topic| {
@@ -153,7 +155,7 @@ impl Topology {
     /// Each topic that is read, and the subtopology that reads it.
     pub(in crate::group) fn readers(&self) -> BTreeMap<&TopicName, &Arc<str>> {
         let all = self.subtopologies.iter();
-        all.flat_map(|(id, it)| it.inputs().map(move |topic| (topic, id))).collect()
+        all.flat_map(|(id, it)| it.inputs().map(move |topic| (topic, id))).collect_tree()
     }
 
     /// Adds the repartition topics to the `counts` of the source topics. A topic without a fixed
@@ -163,7 +165,7 @@ impl Topology {
         let fixed = read.filter(|it| it.partitions > 0);
         counts.extend(fixed.map(|it| (it.name.clone(), it.partitions)));
         let mut open: BTreeSet<(i32, TopicName)> =
-            counts.iter().map(|(topic, count)| (*count, topic.clone())).collect();
+            counts.iter().map(|(topic, count)| (*count, topic.clone())).collect_tree();
         let (readers, mut seen) = (self.readers(), BTreeSet::new());
         while let Some((count, topic)) = open.pop_last() {
             let Some(id) = readers.get(&topic).filter(|id| seen.insert(**id)) else { continue };
