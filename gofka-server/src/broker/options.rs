@@ -2,12 +2,12 @@
 
 use std::time::Duration;
 
-use gofka_api::{ListenerInfo, ListenerKind};
 use gofka_assembly::{RunError, limits};
 use gofka_config::{Address, Listener, ServerConfig, connection_overrides};
 use gofka_core::config::{ConfigLayers, Setting, broker_setting};
 use gofka_listeners::net::{ConnectionLimits, ListenerSpec, NetOptions, Protection};
 use gofka_node::log;
+use gofka_requests::{ListenerInfo, ListenerKind};
 use gofka_tls::listener::TlsConfig;
 
 /// Requests and replies may each take one of so many parts of the memory that there is.

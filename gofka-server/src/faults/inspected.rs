@@ -3,9 +3,9 @@
 use std::collections::BTreeSet;
 
 use bytes::{Bytes, BytesMut};
-use gofka_api::{Reply, RequestContext, decode};
 use gofka_core::error::ErrorCode;
 use gofka_faults::Subject;
+use gofka_requests::{Reply, RequestContext, decode};
 use kafka_protocol::messages::TopicName;
 use kafka_protocol::protocol::{Decodable, Encodable};
 use uuid::Uuid;

@@ -9,9 +9,6 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use bytes::Bytes;
-use gofka_api::{
-    BoxFuture, Cost, ListenerKind, Outcome, Reply, RequestContext, UndecodableBody, decode,
-};
 use gofka_core::error::ErrorCode;
 use gofka_core::ids::TopicId;
 use gofka_core::record::BatchHeader;
@@ -21,6 +18,9 @@ use gofka_faults::{
     Subject, is_after_effect,
 };
 use gofka_raft::MetadataImage;
+use gofka_requests::{
+    BoxFuture, Cost, ListenerKind, Outcome, Reply, RequestContext, UndecodableBody, decode,
+};
 use gofka_wire::messages as own;
 use gofka_wire::{ApiKey, Part};
 use kafka_protocol::messages::{self as codec, FetchRequest, ProduceRequest};

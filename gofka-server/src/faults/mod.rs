@@ -17,7 +17,8 @@ mod tests;
 use std::sync::LazyLock;
 
 pub(crate) use actions::respond;
-use gofka_api::{Entry, TABLE};
+use gofka_api::TABLE;
+use gofka_requests::Entry;
 
 static INTERCEPTED: LazyLock<Vec<Entry>> = LazyLock::new(|| {
     TABLE.iter().map(|entry| Entry { api: entry.api, handler: intercept::handle }).collect()

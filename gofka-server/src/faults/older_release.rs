@@ -1,8 +1,8 @@
 //! Makes the node offer only the API versions of an earlier Kafka release.
 
-use gofka_api::{Outcome, Reply, RequestContext};
 use gofka_core::error::ErrorCode;
 use gofka_faults::KafkaRelease;
+use gofka_requests::{Outcome, Reply, RequestContext};
 use gofka_wire::ApiKey;
 use gofka_wire::messages::api_versions::{ApiVersion, ApiVersionsResponse};
 

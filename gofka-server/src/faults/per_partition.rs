@@ -3,8 +3,8 @@
 use std::collections::BTreeSet;
 
 use bytes::Bytes;
-use gofka_api::{Reply, RequestContext, decode};
 use gofka_faults::Subject;
+use gofka_requests::{Reply, RequestContext, decode};
 use gofka_wire::messages::list_offsets::{
     ListOffsetsPartitionResponse, ListOffsetsRequest, ListOffsetsResponse, ListOffsetsTopicResponse,
 };

@@ -1,8 +1,8 @@
 //! The requests that an injected error fails as a whole.
 
-use gofka_api::{Reply, RequestContext};
 use gofka_core::error::ErrorCode;
 use gofka_faults::Subject;
+use gofka_requests::{Reply, RequestContext};
 use gofka_wire::messages::offset_fetch::{self, OffsetFetchRequest, OffsetFetchResponse};
 use gofka_wire::messages::share_acknowledge::{ShareAcknowledgeRequest, ShareAcknowledgeResponse};
 use gofka_wire::messages::share_fetch::{ShareFetchRequest, ShareFetchResponse};

@@ -5,9 +5,10 @@ use std::net::SocketAddr;
 use std::sync::Arc;
 
 use bytes::Bytes;
-use gofka_api::{ConnectionInfo, ListenerInfo, ListenerKind, RequestContext, TABLE};
+use gofka_api::TABLE;
 use gofka_faults::{KafkaRelease, errors_of};
 use gofka_node::transport::MemoryBudget;
+use gofka_requests::{ConnectionInfo, ListenerInfo, ListenerKind, RequestContext};
 use gofka_wire::grammar::sample_body;
 
 use super::inspected::Failure;

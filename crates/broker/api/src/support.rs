@@ -1,8 +1,9 @@
 //! Generates `docs/reference/protocol-support.md` from the table of APIs.
 
 use gofka_pages::{assert_current, page, table};
+use gofka_requests::Api;
 
-use super::{Api, TABLE};
+use crate::TABLE;
 
 const INTRODUCTION: &str = "\
 # Protocol support

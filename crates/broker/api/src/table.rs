@@ -4,127 +4,92 @@
 
 use std::sync::LazyLock;
 
-use bytes::Bytes;
-use kafka_protocol::protocol::Decodable;
+use gofka_requests::{Entry, entry, records};
 
-use super::{Api, BoxFuture, Outcome, RequestContext, UndecodableBody};
+use crate::{cluster, configs, groups, security, shares, topics, transactions};
 
-/// Decodes a body that the grammar has accepted, and runs stage one of its handler.
-pub type Handler =
-    for<'a> fn(&'a RequestContext, Bytes) -> BoxFuture<'a, Result<Outcome, UndecodableBody>>;
-
-/// One row of the table.
-#[derive(Debug)]
-pub struct Entry {
-    /// Key and versions.
-    pub api: &'static Api,
-    /// Stage one.
-    pub handler: Handler,
-}
-
-macro_rules! apis {
-    ($($area:ident::$module:ident,)*) => {
-        /// Every supported API, ordered by key.
-        pub static TABLE: &[Entry] = &[$(Entry {
-            api: &super::$area::$module::API,
-            handler: {
-                fn run(
-                    context: &RequestContext,
-                    body: Bytes,
-                ) -> BoxFuture<'_, Result<Outcome, UndecodableBody>> {
-                    Box::pin(async move {
-                        let request = decode(context.api_version, body)?;
-                        Ok(super::$area::$module::handle(context, request).await)
-                    })
-                }
-                run
-            },
-        },)*];
-    };
-}
-
-// In the order of their keys.
-apis! {
-    records::produce,
-    records::fetch,
-    records::list_offsets,
-    topics::metadata,
-    groups::offset_commit,
-    groups::offset_fetch,
-    groups::find_coordinator,
-    groups::join_group,
-    groups::heartbeat,
-    groups::leave_group,
-    groups::sync_group,
-    groups::describe_groups,
-    groups::list_groups,
-    security::sasl_handshake,
-    cluster::api_versions,
-    topics::create_topics,
-    topics::delete_topics,
-    records::delete_records,
-    transactions::init_producer_id,
-    records::offset_for_leader_epoch,
-    transactions::add_partitions_to_txn,
-    transactions::add_offsets_to_txn,
-    transactions::end_txn,
-    transactions::write_txn_markers,
-    transactions::txn_offset_commit,
-    security::describe_acls,
-    security::create_acls,
-    security::delete_acls,
-    configs::describe_configs,
-    configs::alter_configs,
-    cluster::alter_replica_log_dirs,
-    cluster::describe_log_dirs,
-    security::sasl_authenticate,
-    topics::create_partitions,
-    security::create_delegation_token,
-    security::renew_delegation_token,
-    security::expire_delegation_token,
-    security::describe_delegation_token,
-    groups::delete_groups,
-    topics::elect_leaders,
-    configs::incremental_alter_configs,
-    topics::alter_partition_reassignments,
-    topics::list_partition_reassignments,
-    groups::offset_delete,
-    security::describe_client_quotas,
-    security::alter_client_quotas,
-    security::describe_user_scram_credentials,
-    security::alter_user_scram_credentials,
-    cluster::describe_quorum,
-    cluster::update_features,
-    cluster::describe_cluster,
-    records::describe_producers,
-    cluster::unregister_broker,
-    transactions::describe_transactions,
-    transactions::list_transactions,
-    groups::consumer_group_heartbeat,
-    groups::consumer_group_describe,
-    cluster::get_telemetry_subscriptions,
-    cluster::push_telemetry,
-    configs::list_config_resources,
-    topics::describe_topic_partitions,
-    shares::share_group_heartbeat,
-    shares::share_group_describe,
-    shares::share_fetch,
-    shares::share_acknowledge,
-    cluster::add_raft_voter,
-    cluster::remove_raft_voter,
-    shares::initialize_share_group_state,
-    shares::read_share_group_state,
-    shares::write_share_group_state,
-    shares::delete_share_group_state,
-    shares::read_share_group_state_summary,
-    groups::streams_group_heartbeat,
-    groups::streams_group_describe,
-    shares::describe_share_group_offsets,
-    shares::alter_share_group_offsets,
-    shares::delete_share_group_offsets,
-    groups::streams_group_topology_description_update,
-    cluster::unregister_controller,
-}
+/// Every supported API, ordered by key.
+pub static TABLE: &[Entry] = &[
+    records::PRODUCE,
+    records::FETCH,
+    records::LIST_OFFSETS,
+    entry!(topics::metadata),
+    entry!(groups::offset_commit),
+    entry!(groups::offset_fetch),
+    entry!(groups::find_coordinator),
+    entry!(groups::join_group),
+    entry!(groups::heartbeat),
+    entry!(groups::leave_group),
+    entry!(groups::sync_group),
+    entry!(groups::describe_groups),
+    entry!(groups::list_groups),
+    entry!(security::sasl_handshake),
+    entry!(cluster::api_versions),
+    entry!(topics::create_topics),
+    entry!(topics::delete_topics),
+    records::DELETE_RECORDS,
+    entry!(transactions::init_producer_id),
+    records::OFFSET_FOR_LEADER_EPOCH,
+    entry!(transactions::add_partitions_to_txn),
+    entry!(transactions::add_offsets_to_txn),
+    entry!(transactions::end_txn),
+    entry!(transactions::write_txn_markers),
+    entry!(transactions::txn_offset_commit),
+    entry!(security::describe_acls),
+    entry!(security::create_acls),
+    entry!(security::delete_acls),
+    entry!(configs::describe_configs),
+    entry!(configs::alter_configs),
+    entry!(cluster::alter_replica_log_dirs),
+    entry!(cluster::describe_log_dirs),
+    entry!(security::sasl_authenticate),
+    entry!(topics::create_partitions),
+    entry!(security::create_delegation_token),
+    entry!(security::renew_delegation_token),
+    entry!(security::expire_delegation_token),
+    entry!(security::describe_delegation_token),
+    entry!(groups::delete_groups),
+    entry!(topics::elect_leaders),
+    entry!(configs::incremental_alter_configs),
+    entry!(topics::alter_partition_reassignments),
+    entry!(topics::list_partition_reassignments),
+    entry!(groups::offset_delete),
+    entry!(security::describe_client_quotas),
+    entry!(security::alter_client_quotas),
+    entry!(security::describe_user_scram_credentials),
+    entry!(security::alter_user_scram_credentials),
+    entry!(cluster::describe_quorum),
+    entry!(cluster::update_features),
+    entry!(cluster::describe_cluster),
+    records::DESCRIBE_PRODUCERS,
+    entry!(cluster::unregister_broker),
+    entry!(transactions::describe_transactions),
+    entry!(transactions::list_transactions),
+    entry!(groups::consumer_group_heartbeat),
+    entry!(groups::consumer_group_describe),
+    entry!(cluster::get_telemetry_subscriptions),
+    entry!(cluster::push_telemetry),
+    entry!(configs::list_config_resources),
+    entry!(topics::describe_topic_partitions),
+    entry!(shares::share_group_heartbeat),
+    entry!(shares::share_group_describe),
+    entry!(shares::share_fetch),
+    entry!(shares::share_acknowledge),
+    entry!(cluster::add_raft_voter),
+    entry!(cluster::remove_raft_voter),
+    entry!(shares::initialize_share_group_state),
+    entry!(shares::read_share_group_state),
+    entry!(shares::write_share_group_state),
+    entry!(shares::delete_share_group_state),
+    entry!(shares::read_share_group_state_summary),
+    entry!(groups::streams_group_heartbeat),
+    entry!(groups::streams_group_describe),
+    entry!(shares::describe_share_group_offsets),
+    entry!(shares::alter_share_group_offsets),
+    entry!(shares::delete_share_group_offsets),
+    entry!(groups::streams_group_topology_description_update),
+    entry!(cluster::unregister_controller),
+];
 
 static BY_KEY: LazyLock<Vec<Option<&'static Entry>>> = LazyLock::new(|| {
     let mut by_key = Vec::new();
@@ -139,11 +104,6 @@ static BY_KEY: LazyLock<Vec<Option<&'static Entry>>> = LazyLock::new(|| {
 /// The row of `key`, if that API is supported.
 pub fn find(key: i16) -> Option<&'static Entry> {
     *BY_KEY.get(usize::try_from(key).ok()?)?
-}
-
-/// Decodes a body that the grammar has accepted.
-pub fn decode<R: Decodable>(version: i16, mut body: Bytes) -> Result<R, UndecodableBody> {
-    R::decode(&mut body, version).map_err(|error| UndecodableBody(error.to_string()))
 }
 
 #[cfg(test)]

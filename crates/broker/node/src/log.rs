@@ -23,7 +23,7 @@ impl Target {
         }
         let (crate_name, modules) = path.split_at(end);
         let prefix = match crate_name {
-            b"gofka_api" => "gofka_server::api",
+            b"gofka_api" | b"gofka_requests" => "gofka_server::api",
             b"gofka_assembly" => "gofka_server::broker",
             _ => "gofka_server",
         };
@@ -82,7 +82,7 @@ mod tests {
     fn a_target_does_not_name_the_crate() {
         for (module, expected) in [
             ("gofka_listeners::net::reader", "gofka_server::net::reader"),
-            ("gofka_api::records::produce", "gofka_server::api::records::produce"),
+            ("gofka_requests::records::produce", "gofka_server::api::records::produce"),
             ("gofka_api", "gofka_server::api"),
             ("gofka_assembly::join", "gofka_server::broker::join"),
             ("gofka_server::http", "gofka_server::http"),

@@ -3,10 +3,10 @@
 use std::net::SocketAddr;
 
 use bytes::BytesMut;
-use gofka_api::records::produce;
-use gofka_api::{ConnectionInfo, ListenerInfo, ListenerKind, Outcome, RequestContext};
 use gofka_node::transport::MemoryBudget;
 use gofka_node::wire::topic_name;
+use gofka_requests::records::produce;
+use gofka_requests::{ConnectionInfo, ListenerInfo, ListenerKind, Outcome, RequestContext};
 use gofka_wire::{ApiKey, Part};
 use kafka_protocol::messages::produce_request::{PartitionProduceData, TopicProduceData};
 use kafka_protocol::messages::produce_response::PartitionProduceResponse;

@@ -15,11 +15,9 @@ use gofka_core::error::{ApiError, ErrorCode};
 use gofka_core::ids::{NodeId, Uuid};
 use gofka_node::wire::error_parts;
 use gofka_raft::VoterChange;
+use gofka_requests::{Api, Outcome, RequestContext, States, permission};
 use gofka_wire::messages::add_raft_voter::{AddRaftVoterRequest, AddRaftVoterResponse};
 use kafka_protocol::protocol::StrBytes;
-
-use crate::common::permission;
-use crate::{Api, Outcome, RequestContext, States};
 
 /// This API's entry in the API table.
 pub const API: Api =

@@ -12,6 +12,8 @@
 use std::collections::BTreeMap;
 
 use gofka_auth::authorizer::Operation;
+use gofka_requests::txn_wire::partitions;
+use gofka_requests::{Api, Outcome, RequestContext};
 use kafka_protocol::messages::alter_replica_log_dirs_response::{
     AlterReplicaLogDirPartitionResult, AlterReplicaLogDirTopicResult,
 };
@@ -19,9 +21,6 @@ use kafka_protocol::messages::{
     AlterReplicaLogDirsRequest, AlterReplicaLogDirsResponse, TopicName,
 };
 use kafka_protocol::protocol::StrBytes;
-
-use crate::common::txn_wire::partitions;
-use crate::{Api, Outcome, RequestContext};
 
 /// This API's entry in the API table.
 pub const API: Api = Api::new::<AlterReplicaLogDirsRequest>(1, 2);

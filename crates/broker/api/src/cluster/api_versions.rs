@@ -15,13 +15,14 @@ use gofka_core::error::ErrorCode;
 use gofka_core::ids::NodeId;
 use gofka_node::telemetry::is_subscribed;
 use gofka_raft::{FeatureRange, OWN_FEATURES};
+use gofka_requests::{Api, Outcome, Reply, RequestContext};
 use gofka_wire::ApiKey;
 use gofka_wire::messages::api_versions::{
     ApiVersion, ApiVersionsRequest, ApiVersionsResponse, FinalizedFeatureKey, SupportedFeatureKey,
 };
 use kafka_protocol::protocol::StrBytes;
 
-use crate::{Api, Outcome, Reply, RequestContext, TABLE};
+use crate::TABLE;
 
 /// This API's entry in the API table.
 pub const API: Api = Api::new::<ApiVersionsRequest>(0, 5);

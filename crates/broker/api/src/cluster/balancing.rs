@@ -12,9 +12,9 @@ use gofka_core::error::{ApiError, ErrorCode};
 use gofka_core::ids::NodeId;
 use gofka_raft::BalancerChange;
 use gofka_raft::balancer::Goal;
+use gofka_requests::{RequestContext, permission};
 
-use crate::RequestContext;
-use crate::common::{audit_events, permission};
+use crate::common::audit_events;
 
 /// Runs the JSON request in `field`. Returns the JSON response, or the error code and message.
 pub(crate) async fn respond(context: &RequestContext, field: &[u8]) -> Vec<u8> {

@@ -21,15 +21,14 @@ use gofka_core::tagged_fields::{
 use gofka_mirror::api::MIRROR;
 use gofka_node::tasks::blocking;
 use gofka_node::wire::{broker_id, error_parts};
+use gofka_requests::addresses::AdvertisedAddresses;
+use gofka_requests::{Api, Outcome, RequestContext, States, operations, permission};
 use gofka_wire::storage::STORAGE;
 use kafka_protocol::messages::describe_cluster_response::DescribeClusterBroker;
 use kafka_protocol::messages::{DescribeClusterRequest, DescribeClusterResponse};
 use kafka_protocol::protocol::StrBytes;
 
 use super::{mirrors, storage};
-use crate::common::addresses::AdvertisedAddresses;
-use crate::common::{operations, permission};
-use crate::{Api, Outcome, RequestContext, States};
 
 /// This API's entry in the API table.
 pub const API: Api = Api::new::<DescribeClusterRequest>(0, 2).sees(States::ROLES);

@@ -19,6 +19,7 @@ use gofka_core::ids::{TopicName, TopicPartition};
 use gofka_core::tagged_fields::NodeFacts;
 use gofka_node::platform;
 use gofka_node::tasks::blocking;
+use gofka_requests::{Api, Outcome, RequestContext};
 use gofka_storage::DirDescription;
 use gofka_wire::messages::describe_log_dirs::{
     DescribableLogDirTopic, DescribeLogDirsPartition, DescribeLogDirsRequest,
@@ -26,8 +27,6 @@ use gofka_wire::messages::describe_log_dirs::{
 };
 use kafka_protocol::protocol::StrBytes;
 use rustix::process::{Resource, getrlimit};
-
-use crate::{Api, Outcome, RequestContext};
 
 /// This API's entry in the API table.
 pub const API: Api = Api::new::<DescribeLogDirsRequest>(1, 5);

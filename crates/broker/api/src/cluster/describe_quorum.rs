@@ -18,14 +18,12 @@ use gofka_core::time::TimestampMs;
 use gofka_core::topic_name::CLUSTER_METADATA;
 use gofka_node::wire::{broker_id, error_parts};
 use gofka_raft::{MemberView, MetadataImage, QuorumView};
+use gofka_requests::{Api, Outcome, RequestContext, States, permission};
 use kafka_protocol::messages::describe_quorum_response::{
     Listener, Node, PartitionData, ReplicaState, TopicData,
 };
 use kafka_protocol::messages::{BrokerId, DescribeQuorumRequest, DescribeQuorumResponse};
 use kafka_protocol::protocol::StrBytes;
-
-use crate::common::permission;
-use crate::{Api, Outcome, RequestContext, States};
 
 /// This API's entry in the API table.
 pub const API: Api = Api::new::<DescribeQuorumRequest>(0, 2).sees(States::ROLES);

@@ -12,11 +12,10 @@ use base64::prelude::BASE64_URL_SAFE_NO_PAD;
 use gofka_core::ids::Uuid;
 use gofka_core::record::Compression;
 use gofka_node::telemetry::Client;
+use gofka_requests::{Api, Outcome, RequestContext};
 use kafka_protocol::messages::{
     GetTelemetrySubscriptionsRequest, GetTelemetrySubscriptionsResponse,
 };
-
-use crate::{Api, Outcome, RequestContext};
 
 /// This API's entry in the API table.
 pub const API: Api = Api::new::<GetTelemetrySubscriptionsRequest>(0, 0);

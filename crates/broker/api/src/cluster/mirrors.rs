@@ -11,10 +11,10 @@ use gofka_core::config::broker_setting::DELETE_TOPIC_ENABLE;
 use gofka_core::error::{ApiError, ErrorCode};
 use gofka_mirror::api::{Request, Response};
 use gofka_mirror::{Change, Command, Definition, Patterns};
+use gofka_requests::{RequestContext, permission};
 use serde::Serialize;
 
-use crate::RequestContext;
-use crate::common::{audit_events, permission};
+use crate::common::audit_events;
 
 /// The commands wait 40 s for a response.
 const TIMEOUT: Duration = Duration::from_secs(35);

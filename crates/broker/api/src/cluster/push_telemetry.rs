@@ -8,10 +8,10 @@
 
 use gofka_core::error::ErrorCode;
 use gofka_node::telemetry::Push;
+use gofka_requests::{Api, Outcome, RequestContext};
 use kafka_protocol::messages::{PushTelemetryRequest, PushTelemetryResponse};
 
 use super::get_telemetry_subscriptions::client;
-use crate::{Api, Outcome, RequestContext};
 
 /// This API's entry in the API table.
 pub const API: Api = Api::new::<PushTelemetryRequest>(0, 0);

@@ -5,10 +5,10 @@
 //! ACLs: Alter on the cluster.
 
 use gofka_node::wire::error_parts;
+use gofka_requests::{Api, Outcome, RequestContext, States};
 use kafka_protocol::messages::{RemoveRaftVoterRequest, RemoveRaftVoterResponse};
 
 use super::add_raft_voter::{change, change_voter};
-use crate::{Api, Outcome, RequestContext, States};
 
 /// This API's entry in the API table.
 pub const API: Api =

@@ -16,13 +16,13 @@ use gofka_core::error::{ApiError, ErrorCode};
 use gofka_core::ids::PartitionIndex;
 use gofka_core::tiered::StoredKind;
 use gofka_core::topic_name::is_internal;
+use gofka_requests::{RequestContext, permission};
 use gofka_services::tiered::{PartitionStatus, TieringStatus};
 use gofka_tiered::plan::wanted_kind;
 use gofka_wire::storage::{Job, Keeper, Partition, Request, Response, Status, StoredSizes};
 use serde::Serialize;
 
-use crate::RequestContext;
-use crate::common::{audit_events, permission};
+use crate::common::audit_events;
 
 /// How long a request waits for the store. The commands wait 40 s for a response.
 const STORE_TIMEOUT: Duration = Duration::from_secs(35);

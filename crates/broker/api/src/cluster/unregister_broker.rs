@@ -8,10 +8,8 @@
 use gofka_auth::authorizer::Operation;
 use gofka_core::ids::NodeId;
 use gofka_node::wire::error_parts;
+use gofka_requests::{Api, Outcome, RequestContext, States, permission};
 use kafka_protocol::messages::{UnregisterBrokerRequest, UnregisterBrokerResponse};
-
-use crate::common::permission;
-use crate::{Api, Outcome, RequestContext, States};
 
 /// This API's entry in the API table.
 pub const API: Api =

@@ -8,12 +8,10 @@
 use gofka_auth::authorizer::Operation;
 use gofka_core::ids::NodeId;
 use gofka_node::wire::error_parts;
+use gofka_requests::{Api, Outcome, RequestContext, States, permission};
 use gofka_wire::messages::unregister_controller::{
     UnregisterControllerRequest, UnregisterControllerResponse,
 };
-
-use crate::common::permission;
-use crate::{Api, Outcome, RequestContext, States};
 
 /// This API's entry in the API table.
 pub const API: Api =

@@ -17,13 +17,13 @@ use gofka_auth::authorizer::Operation;
 use gofka_core::error::{ApiError, ErrorCode};
 use gofka_node::wire::error_parts;
 use gofka_raft::FeatureUpdate;
+use gofka_requests::{Api, Outcome, RequestContext, States, permission};
 use kafka_protocol::messages::update_features_request::FeatureUpdateKey;
 use kafka_protocol::messages::update_features_response::UpdatableFeatureResult;
 use kafka_protocol::messages::{UpdateFeaturesRequest, UpdateFeaturesResponse};
 
+use crate::common::audit_events;
 use crate::common::group_census::any_of_type;
-use crate::common::{audit_events, permission};
-use crate::{Api, Outcome, RequestContext, States};
 
 /// This API's entry in the API table.
 pub const API: Api =

@@ -18,8 +18,7 @@ use gofka_node::log;
 use gofka_raft::{
     AlterOp, ConfigAlteration, CreatedTopic, FeatureUpdate, QuotaAlteration, ResourceKind,
 };
-
-use crate::RequestContext;
+use gofka_requests::RequestContext;
 
 /// The most characters that one line uses to describe changes: a value may be 32 KiB.
 const CHANGES_SHOWN_MAX: usize = 1_000;

@@ -6,8 +6,7 @@ use gofka_coordinators::coordinator::View;
 use gofka_core::config::broker_setting;
 use gofka_core::error::{ApiError, ErrorCode};
 use gofka_raft::{GROUP_FEATURE, STREAMS_FEATURE};
-
-use crate::RequestContext;
+use gofka_requests::RequestContext;
 
 /// A value of a client's `group.protocol`.
 pub(crate) struct GroupProtocol {

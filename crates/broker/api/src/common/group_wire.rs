@@ -15,11 +15,10 @@ use gofka_groups::group::command::{ByTopic, OffsetToCommit};
 use gofka_groups::group::{Assignment, Command, GroupId, InstanceId, MemberId, Reply};
 use gofka_node::log;
 use gofka_raft::MetadataImage;
+use gofka_requests::RequestContext;
+use gofka_requests::budget::{ResponseLimit, TOO_MUCH};
 use kafka_protocol::messages;
 use kafka_protocol::protocol::StrBytes;
-
-use super::budget::{ResponseLimit, TOO_MUCH};
-use crate::RequestContext;
 
 /// A string for a response.
 pub(crate) fn text(value: &str) -> StrBytes {
@@ -223,7 +222,7 @@ impl<T> CheckedTopics<T> {
 /// Whether every version of `api` can encode what `response` builds for it.
 #[cfg(test)]
 pub(crate) fn assert_encodes<R: kafka_protocol::protocol::Encodable>(
-    api: &crate::Api,
+    api: &gofka_requests::Api,
     response: impl Fn(i16) -> R,
 ) {
     for version in api.lowest()..=api.highest() {

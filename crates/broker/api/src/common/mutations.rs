@@ -6,8 +6,7 @@
 use gofka_core::config::broker_setting;
 use gofka_core::error::{ApiError, ErrorCode};
 use gofka_raft::NewTopic;
-
-use crate::RequestContext;
+use gofka_requests::RequestContext;
 
 /// For each requested change: how many partitions it creates or deletes, if the quota admitted it.
 #[must_use]

@@ -7,12 +7,12 @@
 
 use gofka_node::wire::resource_kind;
 use gofka_raft::{ConfigAlteration, ConfigResource};
+use gofka_requests::{Api, Outcome, RequestContext};
 use kafka_protocol::messages::alter_configs_request::AlterConfigsResource;
 use kafka_protocol::messages::alter_configs_response::AlterConfigsResourceResponse;
 use kafka_protocol::messages::{AlterConfigsRequest, AlterConfigsResponse};
 
 use super::config_changes::{self, Change};
-use crate::{Api, Outcome, RequestContext};
 
 /// The row of the API table.
 pub const API: Api = Api::new::<AlterConfigsRequest>(0, 2);

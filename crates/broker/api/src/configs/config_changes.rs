@@ -9,11 +9,11 @@ use gofka_core::error::{ApiError, ErrorCode};
 use gofka_node::logging::{Logging, ROOT};
 use gofka_node::wire::error_parts;
 use gofka_raft::{AlterOp, ConfigAlteration, ConfigResource, ResourceKind};
+use gofka_requests::{RequestContext, permission};
 use kafka_protocol::protocol::StrBytes;
 
-use crate::RequestContext;
 use crate::common::topics::apply_latest;
-use crate::common::{audit_events, duplicates, permission};
+use crate::common::{audit_events, duplicates};
 
 /// One resource of a request, in a form common to both APIs.
 pub(crate) struct Change {

@@ -23,16 +23,14 @@ use gofka_core::error::{ApiError, ErrorCode};
 use gofka_core::topic_name;
 use gofka_node::wire::{error_parts, resource_kind};
 use gofka_raft::{ConfigResource, Endpoint, MetadataImage, ResourceKind};
+use gofka_requests::budget::{ResponseLimit, TOO_MUCH};
+use gofka_requests::{Api, Outcome, RequestContext, addresses, permission};
 use kafka_protocol::messages::describe_configs_request::DescribeConfigsResource;
 use kafka_protocol::messages::describe_configs_response::{
     DescribeConfigsResourceResult, DescribeConfigsResult,
 };
 use kafka_protocol::messages::{DescribeConfigsRequest, DescribeConfigsResponse};
 use kafka_protocol::protocol::StrBytes;
-
-use crate::common::budget::{ResponseLimit, TOO_MUCH};
-use crate::common::{addresses, permission};
-use crate::{Api, Outcome, RequestContext};
 
 /// The row of the API table.
 pub const API: Api = Api::new::<DescribeConfigsRequest>(1, 4);

@@ -8,6 +8,7 @@
 use gofka_core::error::{ApiError, ErrorCode};
 use gofka_node::wire::resource_kind;
 use gofka_raft::{AlterOp, ConfigAlteration, ConfigResource, ResourceKind};
+use gofka_requests::{Api, Outcome, RequestContext};
 use kafka_protocol::messages::incremental_alter_configs_request::{
     AlterConfigsResource, AlterableConfig,
 };
@@ -15,7 +16,6 @@ use kafka_protocol::messages::incremental_alter_configs_response::AlterConfigsRe
 use kafka_protocol::messages::{IncrementalAlterConfigsRequest, IncrementalAlterConfigsResponse};
 
 use super::config_changes::{self, Change};
-use crate::{Api, Outcome, RequestContext};
 
 /// The row of the API table.
 pub const API: Api = Api::new::<IncrementalAlterConfigsRequest>(0, 1);

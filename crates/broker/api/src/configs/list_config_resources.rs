@@ -14,11 +14,10 @@ use gofka_auth::authorizer::Operation;
 use gofka_core::error::ErrorCode;
 use gofka_node::wire::resource_kind;
 use gofka_raft::{MetadataImage, ResourceKind};
+use gofka_requests::{Api, Outcome, RequestContext};
 use kafka_protocol::messages::list_config_resources_response::ConfigResource;
 use kafka_protocol::messages::{ListConfigResourcesRequest, ListConfigResourcesResponse};
 use kafka_protocol::protocol::StrBytes;
-
-use crate::{Api, Outcome, RequestContext};
 
 /// The row of the API table.
 pub const API: Api = Api::new::<ListConfigResourcesRequest>(0, 1);

@@ -17,6 +17,8 @@ use gofka_core::error::{ApiError, ErrorCode};
 use gofka_core::ids::{TopicId, TopicName};
 use gofka_groups::group::reply::{DescribedConsumer, DescribedConsumerGroup};
 use gofka_groups::group::{Assignment, ClusterView, Command, Reply as GroupReply};
+use gofka_requests::budget::ResponseLimit;
+use gofka_requests::{Api, Outcome, RequestContext, States, operations};
 use kafka_protocol::messages::consumer_group_describe_response::{
     self, DescribedGroup, Member, TopicPartitions,
 };
@@ -24,11 +26,8 @@ use kafka_protocol::messages::{
     ConsumerGroupDescribeRequest, ConsumerGroupDescribeResponse, GroupId,
 };
 
-use crate::common::budget::ResponseLimit;
 use crate::common::group_protocols::CONSUMER;
 use crate::common::group_wire::{by_topic, submit_describes, text, unavailable, wire_topic};
-use crate::common::operations;
-use crate::{Api, Outcome, RequestContext, States};
 
 /// This API's entry in the API table.
 pub const API: Api = Api::new::<ConsumerGroupDescribeRequest>(0, 1).sees(States::GENERATIONS);

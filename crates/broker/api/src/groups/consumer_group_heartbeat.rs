@@ -21,6 +21,7 @@ use gofka_groups::group::reply::ConsumerHeartbeatReply;
 use gofka_groups::group::{
     Assignment, ClusterView, Command, Generation, MemberId, Reply as GroupReply, TopicIdPartition,
 };
+use gofka_requests::{Api, Outcome, Reply, RequestContext};
 use kafka_protocol::messages::consumer_group_heartbeat_response::{self, TopicPartitions};
 use kafka_protocol::messages::{ConsumerGroupHeartbeatRequest, ConsumerGroupHeartbeatResponse};
 use kafka_protocol::protocol::StrBytes;
@@ -29,7 +30,6 @@ use crate::common::group_protocols::CONSUMER;
 use crate::common::group_wire::{
     by_topic, client_host, group_id, instance_id, member_id, shared, text, unavailable,
 };
-use crate::{Api, Outcome, Reply, RequestContext};
 
 /// This API's entry in the API table.
 pub const API: Api = Api::new::<ConsumerGroupHeartbeatRequest>(0, 1);

@@ -6,13 +6,13 @@
 
 use gofka_auth::authorizer::{Operation, ResourceType};
 use gofka_groups::group::{Command, Reply as GroupReply};
+use gofka_requests::{Api, Outcome, RequestContext};
 use gofka_wire::messages::delete_groups::{
     DeletableGroupResult, DeleteGroupsRequest, DeleteGroupsResponse,
 };
 use kafka_protocol::messages::GroupId;
 
 use crate::common::group_wire::{group_id, unavailable};
-use crate::{Api, Outcome, RequestContext};
 
 /// This API's entry in the API table.
 pub const API: Api = Api::new::<DeleteGroupsRequest>(0, 3);

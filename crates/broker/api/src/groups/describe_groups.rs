@@ -19,13 +19,12 @@ use gofka_core::error::ErrorCode;
 use gofka_core::tagged_fields;
 use gofka_groups::group::reply::{DescribedGroup, DescribedMember};
 use gofka_groups::group::{Command, Reply as GroupReply};
+use gofka_requests::budget::{ResponseLimit, TOO_MUCH};
+use gofka_requests::{Api, Outcome, RequestContext, States, operations};
 use kafka_protocol::messages::describe_groups_response::{self, DescribedGroupMember};
 use kafka_protocol::messages::{DescribeGroupsRequest, DescribeGroupsResponse, GroupId};
 
-use crate::common::budget::{ResponseLimit, TOO_MUCH};
 use crate::common::group_wire::{group_id, text, unavailable};
-use crate::common::operations;
-use crate::{Api, Outcome, RequestContext, States};
 
 /// This API's entry in the API table.
 pub const API: Api = Api::new::<DescribeGroupsRequest>(0, 6).sees(States::GENERATIONS);

@@ -15,13 +15,13 @@
 use gofka_auth::authorizer::{Operation, ResourceType};
 use gofka_core::error::ErrorCode;
 use gofka_groups::share::ShareKey;
+use gofka_requests::addresses::AdvertisedAddresses;
+use gofka_requests::{Api, Outcome, Reply, RequestContext};
 use kafka_protocol::messages::find_coordinator_response::Coordinator;
 use kafka_protocol::messages::{BrokerId, FindCoordinatorRequest, FindCoordinatorResponse};
 use kafka_protocol::protocol::StrBytes;
 
-use crate::common::addresses::AdvertisedAddresses;
 use crate::common::group_wire::text;
-use crate::{Api, Outcome, Reply, RequestContext};
 
 /// This API's entry in the API table.
 pub const API: Api = Api::new::<FindCoordinatorRequest>(0, 6);

@@ -8,10 +8,10 @@ use gofka_auth::authorizer::{Operation, ResourceType};
 use gofka_core::error::ErrorCode;
 use gofka_groups::group::command::MemberOf;
 use gofka_groups::group::{Command, Generation, Reply as GroupReply};
+use gofka_requests::{Api, Outcome, RequestContext};
 use kafka_protocol::messages::{HeartbeatRequest, HeartbeatResponse};
 
 use crate::common::group_wire::{group_id, instance_id, member_id, unavailable};
-use crate::{Api, Outcome, RequestContext};
 
 /// This API's entry in the API table.
 pub const API: Api = Api::new::<HeartbeatRequest>(0, 4);

@@ -17,6 +17,7 @@ use gofka_groups::group::command::{Join, Protocol};
 use gofka_groups::group::reply::{JoinReply, JoinedMember};
 use gofka_groups::group::{Command, Reply as GroupReply};
 use gofka_node::trace::Waits;
+use gofka_requests::{Api, Outcome, RequestContext, States};
 use kafka_protocol::messages::join_group_response::JoinGroupResponseMember;
 use kafka_protocol::messages::{JoinGroupRequest, JoinGroupResponse};
 use kafka_protocol::protocol::StrBytes;
@@ -24,7 +25,6 @@ use kafka_protocol::protocol::StrBytes;
 use crate::common::group_wire::{
     client_host, group_id, instance_id, member_id, shared, text, unavailable,
 };
-use crate::{Api, Outcome, RequestContext, States};
 
 /// This API's entry in the API table.
 pub const API: Api = Api::new::<JoinGroupRequest>(0, 9).changes(States::GENERATIONS);

@@ -9,11 +9,11 @@ use gofka_auth::authorizer::{Operation, ResourceType};
 use gofka_core::error::ErrorCode;
 use gofka_groups::group::command::{Leave, LeavingMember};
 use gofka_groups::group::{Command, InstanceId, MemberId, Reply as GroupReply};
+use gofka_requests::{Api, Outcome, Reply, RequestContext};
 use kafka_protocol::messages::leave_group_response::MemberResponse;
 use kafka_protocol::messages::{LeaveGroupRequest, LeaveGroupResponse};
 
 use crate::common::group_wire::{group_id, instance_id, member_id, text, unavailable};
-use crate::{Api, Outcome, Reply, RequestContext};
 
 /// This API's entry in the API table.
 pub const API: Api = Api::new::<LeaveGroupRequest>(0, 5);

@@ -9,12 +9,12 @@ use gofka_core::error::ErrorCode;
 use gofka_groups::group::command::ListFilter;
 use gofka_groups::group::reply::ListedGroup;
 use gofka_groups::group::{Command, Reply as GroupReply};
+use gofka_requests::{Api, ListenerKind, Outcome, Reply, RequestContext, States};
 use kafka_protocol::messages::{ListGroupsRequest, ListGroupsResponse, list_groups_response};
 use kafka_protocol::protocol::StrBytes;
 
 use crate::common::group_census::all_here;
 use crate::common::group_wire::{text, unavailable, wire_group_id};
-use crate::{Api, ListenerKind, Outcome, Reply, RequestContext, States};
 
 /// This API's entry in the API table.
 pub const API: Api = Api::new::<ListGroupsRequest>(0, 5).sees(States::GENERATIONS);

@@ -13,6 +13,7 @@ use gofka_core::error::ErrorCode;
 use gofka_core::ids::PartitionIndex;
 use gofka_groups::group::command::{ByTopic, Commit, MemberOf, OffsetToCommit};
 use gofka_groups::group::{Command, Generation};
+use gofka_requests::{Api, Outcome, Reply, RequestContext};
 use gofka_wire::messages::offset_commit::{
     OffsetCommitRequest, OffsetCommitResponse, ResponsePartition, ResponseTopic,
 };
@@ -21,7 +22,6 @@ use crate::common::group_wire::{
     CheckedTopics, committed, group_id, instance_id, member_id, offset_to_commit, same_for_all,
 };
 use crate::common::topic_naming::TopicNaming;
-use crate::{Api, Outcome, Reply, RequestContext};
 
 /// This API's entry in the API table.
 pub const API: Api = Api::new::<OffsetCommitRequest>(2, 10);

@@ -8,13 +8,13 @@ use gofka_core::error::ErrorCode;
 use gofka_core::ids::{PartitionIndex, TopicName};
 use gofka_groups::group::command::ByTopic;
 use gofka_groups::group::{Command, Reply as GroupReply};
+use gofka_requests::{Api, Outcome, Reply, RequestContext};
 use kafka_protocol::messages::offset_delete_response::{
     OffsetDeleteResponsePartition, OffsetDeleteResponseTopic,
 };
 use kafka_protocol::messages::{OffsetDeleteRequest, OffsetDeleteResponse};
 
 use crate::common::group_wire::{CheckedTopics, codes, group_id, unavailable, wire_topic};
-use crate::{Api, Outcome, Reply, RequestContext};
 
 /// This API's entry in the API table.
 pub const API: Api = Api::new::<OffsetDeleteRequest>(0, 0);

@@ -19,6 +19,8 @@ use gofka_core::ids::{LeaderEpoch, Offset, PartitionIndex, TopicId, TopicName};
 use gofka_groups::group::command::{ByTopic, Fetch};
 use gofka_groups::group::reply::FetchedOffset;
 use gofka_groups::group::{Command, Generation, Reply as GroupReply};
+use gofka_requests::budget::ResponseLimit;
+use gofka_requests::{Api, Outcome, RequestContext, States};
 use gofka_wire::messages::offset_fetch::{
     OffsetFetchRequest, OffsetFetchResponse, RequestTopic, ResponseGroup, ResponsePartition,
     ResponseTopic,
@@ -26,10 +28,8 @@ use gofka_wire::messages::offset_fetch::{
 use kafka_protocol::messages::GroupId;
 use kafka_protocol::protocol::StrBytes;
 
-use crate::common::budget::ResponseLimit;
 use crate::common::group_wire::{group_id, member_id, same_for_all, unavailable};
 use crate::common::topic_naming::TopicNaming;
-use crate::{Api, Outcome, RequestContext, States};
 
 /// This API's entry in the API table.
 pub const API: Api = Api::new::<OffsetFetchRequest>(1, 10).sees(States::TRANSACTIONS);

@@ -17,6 +17,8 @@ use gofka_groups::group::streams::{
     ASSIGNOR, DescribedStreamsGroup, DescribedStreamsMember, Pairs, Tasks,
 };
 use gofka_groups::group::{Command, InstanceId, Reply as GroupReply};
+use gofka_requests::budget::ResponseLimit;
+use gofka_requests::{Api, Outcome, RequestContext, States, operations};
 use gofka_wire::messages::streams_group_describe::{
     Assignment, DescribedGroup, Member, StreamsGroupDescribeRequest, StreamsGroupDescribeResponse,
     Subtopology, Topology,
@@ -26,11 +28,8 @@ use gofka_wire::messages::streams_group_topology_description_update::TopologyDes
 use super::streams_wire::{
     wire_description, wire_endpoint, wire_internal_topics, wire_offsets, wire_pairs, wire_tasks,
 };
-use crate::common::budget::ResponseLimit;
 use crate::common::group_protocols::STREAMS;
 use crate::common::group_wire::{submit_describes, text, unavailable, wire_topic};
-use crate::common::operations;
-use crate::{Api, Outcome, RequestContext, States};
 
 /// This API's entry in the API table.
 pub const API: Api = Api::new::<StreamsGroupDescribeRequest>(0, 1).sees(States::GENERATIONS);

@@ -24,6 +24,7 @@ use gofka_groups::group::streams::{
 };
 use gofka_groups::group::{Command, Generation, Reply as GroupReply};
 use gofka_raft::NewTopic;
+use gofka_requests::{Api, Outcome, Reply, RequestContext};
 use gofka_wire::messages::streams_group_heartbeat::{
     EndpointToPartitions, Status, StreamsGroupHeartbeatRequest, StreamsGroupHeartbeatResponse,
     TaskIds, TopicPartition,
@@ -37,7 +38,6 @@ use crate::common::group_wire::{
     client_host, group_id, instance_id, member_id, shared, text, unavailable, wire_topic,
 };
 use crate::common::{audit_events, mutations, topics};
-use crate::{Api, Outcome, Reply, RequestContext};
 
 /// This API's entry in the API table.
 pub const API: Api = Api::new::<StreamsGroupHeartbeatRequest>(0, 1);

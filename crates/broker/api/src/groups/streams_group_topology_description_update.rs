@@ -15,6 +15,7 @@ use gofka_coordinators::coordinator::PendingGroupReply;
 use gofka_core::error::{ApiError, ErrorCode};
 use gofka_groups::group::command::MemberOf;
 use gofka_groups::group::{Command, Generation, Reply as GroupReply, streams};
+use gofka_requests::{Api, Outcome, RequestContext};
 use gofka_wire::messages::streams_group_topology_description_update::{
     DescriptionUpdateRequest, DescriptionUpdateResponse, Node, TopologyDescription,
 };
@@ -22,7 +23,6 @@ use gofka_wire::messages::streams_group_topology_description_update::{
 use super::streams_wire;
 use crate::common::group_protocols::STREAMS;
 use crate::common::group_wire::{group_id, member_id, unavailable};
-use crate::{Api, Outcome, RequestContext};
 
 /// This API's entry in the API table.
 pub const API: Api = Api::new::<DescriptionUpdateRequest>(0, 0);

@@ -15,10 +15,10 @@ use gofka_groups::group::command::{MemberOf, Sync};
 use gofka_groups::group::reply::SyncReply;
 use gofka_groups::group::{Command, Generation, Reply as GroupReply};
 use gofka_node::trace::Waits;
+use gofka_requests::{Api, Outcome, RequestContext, States};
 use kafka_protocol::messages::{SyncGroupRequest, SyncGroupResponse};
 
 use crate::common::group_wire::{group_id, instance_id, member_id, shared, text, unavailable};
-use crate::{Api, Outcome, RequestContext, States};
 
 /// This API's entry in the API table.
 pub const API: Api = Api::new::<SyncGroupRequest>(0, 5).changes(States::GENERATIONS);

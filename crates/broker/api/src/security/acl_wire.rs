@@ -6,12 +6,10 @@ use gofka_auth::authorizer::{
     Acl, AclFilter, CLUSTER_NAME, Operation, PatternFilter, PatternType, Permission, ResourceType,
 };
 use gofka_core::error::{ApiError, ErrorCode};
+use gofka_requests::{RequestContext, permission};
 use kafka_protocol::messages::create_acls_request::AclCreation;
 use kafka_protocol::messages::delete_acls_request::DeleteAclsFilter;
 use kafka_protocol::protocol::StrBytes;
-
-use crate::RequestContext;
-use crate::common::permission;
 
 /// The code for an unknown value. Kafka cannot parse a request with it, and closes the connection.
 const UNKNOWN: i8 = 0;

@@ -10,14 +10,14 @@
 use gofka_auth::authorizer::Operation;
 use gofka_core::error::ErrorCode;
 use gofka_raft::QuotaAlteration;
+use gofka_requests::{Api, Outcome, RequestContext, permission};
 use kafka_protocol::messages::alter_client_quotas_request::EntryData;
 use kafka_protocol::messages::{
     AlterClientQuotasRequest, AlterClientQuotasResponse, alter_client_quotas_response as response,
 };
 use kafka_protocol::protocol::StrBytes;
 
-use crate::common::{audit_events, permission};
-use crate::{Api, Outcome, RequestContext};
+use crate::common::audit_events;
 
 /// This API's entry in the API table.
 pub const API: Api = Api::new::<AlterClientQuotasRequest>(0, 1);

@@ -15,6 +15,7 @@ use gofka_auth::sasl::{ALLOWED_ITERATIONS, ScramCredential, ScramMechanism};
 use gofka_core::error::{ApiError, ErrorCode};
 use gofka_core::tagged_fields::SECURITY;
 use gofka_raft::UserChange;
+use gofka_requests::{Api, Outcome, RequestContext, permission};
 use kafka_protocol::messages::alter_user_scram_credentials_request::{
     ScramCredentialDeletion, ScramCredentialUpsertion,
 };
@@ -25,8 +26,7 @@ use kafka_protocol::messages::{
 use kafka_protocol::protocol::StrBytes;
 
 use super::security_requests;
-use crate::common::{audit_events, permission};
-use crate::{Api, Outcome, RequestContext};
+use crate::common::audit_events;
 
 /// This API's entry in the API table.
 pub const API: Api = Api::new::<AlterUserScramCredentialsRequest>(0, 0);

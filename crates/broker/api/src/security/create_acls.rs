@@ -9,12 +9,12 @@
 use gofka_auth::authorizer::{Acl, Operation};
 use gofka_core::error::{ApiError, ErrorCode};
 use gofka_node::wire::error_parts;
+use gofka_requests::{Api, Outcome, RequestContext};
 use kafka_protocol::messages::create_acls_response::AclCreationResult;
 use kafka_protocol::messages::{CreateAclsRequest, CreateAclsResponse};
 
 use super::acl_wire;
 use crate::common::audit_events;
-use crate::{Api, Outcome, RequestContext};
 
 /// This API's entry in the API table.
 pub const API: Api = Api::new::<CreateAclsRequest>(1, 3);

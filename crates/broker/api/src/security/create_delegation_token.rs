@@ -18,11 +18,11 @@ use gofka_auth::sasl::DelegationToken;
 use gofka_core::config::broker_setting;
 use gofka_core::error::ErrorCode;
 use gofka_raft::TokenChange;
+use gofka_requests::{Api, Outcome, RequestContext};
 use kafka_protocol::messages::{CreateDelegationTokenRequest, CreateDelegationTokenResponse};
 use kafka_protocol::protocol::StrBytes;
 
 use super::delegation;
-use crate::{Api, Outcome, RequestContext};
 
 /// This API's entry in the API table.
 pub const API: Api = Api::new::<CreateDelegationTokenRequest>(1, 3);

@@ -7,8 +7,8 @@ use gofka_core::config::{Setting, broker_setting};
 use gofka_core::error::{ApiError, ErrorCode};
 use gofka_core::time::TimestampMs;
 use gofka_raft::TokenChange;
+use gofka_requests::RequestContext;
 
-use crate::RequestContext;
 use crate::common::audit_events;
 
 /// How long a token is valid after it is created or renewed.

@@ -10,6 +10,7 @@ use std::collections::BTreeSet;
 use gofka_auth::authorizer::{Acl, AclFilter, Operation};
 use gofka_core::error::{ApiError, ErrorCode};
 use gofka_node::wire::error_parts;
+use gofka_requests::{Api, Outcome, RequestContext};
 use kafka_protocol::messages::delete_acls_response::{
     DeleteAclsFilterResult, DeleteAclsMatchingAcl,
 };
@@ -18,7 +19,6 @@ use kafka_protocol::protocol::StrBytes;
 
 use super::acl_wire;
 use crate::common::audit_events;
-use crate::{Api, Outcome, RequestContext};
 
 /// This API's entry in the API table.
 pub const API: Api = Api::new::<DeleteAclsRequest>(1, 3);

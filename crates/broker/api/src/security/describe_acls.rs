@@ -10,14 +10,14 @@ use std::collections::BTreeMap;
 use gofka_auth::authorizer::{Acl, AclFilter, Acls, Operation};
 use gofka_core::error::{ApiError, ErrorCode};
 use gofka_node::wire::error_parts;
+use gofka_requests::budget::{ResponseLimit, TOO_MUCH};
+use gofka_requests::{Api, Outcome, RequestContext};
 use kafka_protocol::messages::delete_acls_request::DeleteAclsFilter;
 use kafka_protocol::messages::describe_acls_response::{AclDescription, DescribeAclsResource};
 use kafka_protocol::messages::{DescribeAclsRequest, DescribeAclsResponse};
 
 use super::acl_wire;
-use crate::common::budget::{ResponseLimit, TOO_MUCH};
 use crate::common::group_wire::text;
-use crate::{Api, Outcome, RequestContext};
 
 /// This API's entry in the API table.
 pub const API: Api = Api::new::<DescribeAclsRequest>(1, 3);

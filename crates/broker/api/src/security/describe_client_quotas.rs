@@ -14,14 +14,12 @@ use gofka_auth::authorizer::Operation;
 use gofka_core::error::{ApiError, ErrorCode};
 use gofka_core::quota::{CLIENT_ID, IP, QuotaEntity, QuotaKey, Quotas, USER};
 use gofka_node::wire::error_parts;
+use gofka_requests::budget::{ResponseLimit, TOO_MUCH};
+use gofka_requests::{Api, Outcome, RequestContext, permission};
 use kafka_protocol::messages::describe_client_quotas_request::ComponentData;
 use kafka_protocol::messages::describe_client_quotas_response::{EntityData, EntryData, ValueData};
 use kafka_protocol::messages::{DescribeClientQuotasRequest, DescribeClientQuotasResponse};
 use kafka_protocol::protocol::StrBytes;
-
-use crate::common::budget::{ResponseLimit, TOO_MUCH};
-use crate::common::permission;
-use crate::{Api, Outcome, RequestContext};
 
 /// This API's entry in the API table.
 pub const API: Api = Api::new::<DescribeClientQuotasRequest>(0, 1);

@@ -14,6 +14,7 @@ use gofka_auth::authorizer::{Operation, ResourceType};
 use gofka_auth::principal::Principal;
 use gofka_auth::sasl::{DelegationToken, TokenKey};
 use gofka_core::error::ErrorCode;
+use gofka_requests::{Api, Outcome, RequestContext};
 use kafka_protocol::messages::describe_delegation_token_response::{
     DescribedDelegationToken, DescribedDelegationTokenRenewer,
 };
@@ -21,7 +22,6 @@ use kafka_protocol::messages::{DescribeDelegationTokenRequest, DescribeDelegatio
 use kafka_protocol::protocol::StrBytes;
 
 use super::delegation;
-use crate::{Api, Outcome, RequestContext};
 
 /// This API's entry in the API table.
 pub const API: Api = Api::new::<DescribeDelegationTokenRequest>(1, 3);

@@ -11,6 +11,7 @@ use std::collections::BTreeMap;
 use gofka_auth::authorizer::Operation;
 use gofka_auth::sasl::{NOBODY, ScramUsers};
 use gofka_core::error::ErrorCode;
+use gofka_requests::{Api, Outcome, RequestContext};
 use kafka_protocol::messages::describe_user_scram_credentials_response::{
     CredentialInfo, DescribeUserScramCredentialsResult,
 };
@@ -18,8 +19,6 @@ use kafka_protocol::messages::{
     DescribeUserScramCredentialsRequest, DescribeUserScramCredentialsResponse,
 };
 use kafka_protocol::protocol::StrBytes;
-
-use crate::{Api, Outcome, RequestContext};
 
 /// This API's entry in the API table.
 pub const API: Api = Api::new::<DescribeUserScramCredentialsRequest>(0, 0);

@@ -10,10 +10,10 @@
 use gofka_core::error::ErrorCode;
 use gofka_core::time::TimestampMs;
 use gofka_raft::TokenChange;
+use gofka_requests::{Api, ListenerKind, Outcome, RequestContext};
 use kafka_protocol::messages::{ExpireDelegationTokenRequest, ExpireDelegationTokenResponse};
 
 use super::delegation;
-use crate::{Api, ListenerKind, Outcome, RequestContext};
 
 /// This API's entry in the API table.
 pub const API: Api = Api::new::<ExpireDelegationTokenRequest>(1, 2);

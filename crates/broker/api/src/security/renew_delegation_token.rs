@@ -10,10 +10,10 @@
 use gofka_core::error::ErrorCode;
 use gofka_core::time::TimestampMs;
 use gofka_raft::TokenChange;
+use gofka_requests::{Api, Outcome, RequestContext};
 use kafka_protocol::messages::{RenewDelegationTokenRequest, RenewDelegationTokenResponse};
 
 use super::delegation;
-use crate::{Api, Outcome, RequestContext};
 
 /// This API's entry in the API table.
 pub const API: Api = Api::new::<RenewDelegationTokenRequest>(1, 2);

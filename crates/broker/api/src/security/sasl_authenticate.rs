@@ -6,10 +6,9 @@
 //! Version notes: 1 the session lifetime (KIP-368); 2 flexible.
 
 use gofka_core::error::ErrorCode;
+use gofka_requests::{Api, Outcome, RequestContext};
 use kafka_protocol::messages::{SaslAuthenticateRequest, SaslAuthenticateResponse};
 use kafka_protocol::protocol::StrBytes;
-
-use crate::{Api, Outcome, RequestContext};
 
 /// This API's entry in the API table.
 pub const API: Api = Api::new::<SaslAuthenticateRequest>(0, 2);

@@ -7,9 +7,8 @@
 
 use gofka_auth::sasl::Mechanism;
 use gofka_core::error::ErrorCode;
+use gofka_requests::{Api, Outcome, RequestContext};
 use kafka_protocol::messages::{SaslHandshakeRequest, SaslHandshakeResponse};
-
-use crate::{Api, Outcome, RequestContext};
 
 /// This API's entry in the API table.
 pub const API: Api = Api::new::<SaslHandshakeRequest>(0, 1);

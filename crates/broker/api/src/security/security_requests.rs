@@ -23,9 +23,9 @@ use gofka_node::security::trust::certificates::fingerprint;
 use gofka_node::security::trust::token::Token;
 use gofka_raft::image::trust::{CertificateAuthority, Installed};
 use gofka_raft::{BrokerImage, Endpoint, MetadataImage, TrustChange};
+use gofka_requests::{ListenerKind, RequestContext, permission};
 
-use crate::common::{audit_events, permission};
-use crate::{ListenerKind, RequestContext};
+use crate::common::audit_events;
 
 /// A join token is valid for at most thirty days.
 const TOKEN_LIFE_MAX_MS: i64 = 30 * 24 * 60 * 60 * 1000;

@@ -12,12 +12,11 @@ use gofka_core::error::{ApiError, ErrorCode};
 use gofka_core::ids::Offset;
 use gofka_groups::group::{ShareCommand, ShareReply};
 use gofka_node::wire::error_parts;
+use gofka_requests::{Api, Outcome, RequestContext, permission};
 use kafka_protocol::messages::{AlterShareGroupOffsetsRequest, AlterShareGroupOffsetsResponse};
 
 use super::share_state_wire::pushed;
 use super::share_wire::{self, partition_id, unexpected};
-use crate::common::permission;
-use crate::{Api, Outcome, RequestContext};
 
 /// This API's entry in the API table.
 pub const API: Api = Api::new::<AlterShareGroupOffsetsRequest>(0, 0);

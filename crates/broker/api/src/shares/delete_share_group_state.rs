@@ -4,10 +4,10 @@
 //! Behaviour: an unknown share partition is not an error. ACLs: see `share_state_wire`.
 
 use gofka_groups::share::Operation;
+use gofka_requests::{Api, Outcome, RequestContext};
 use kafka_protocol::messages::{DeleteShareGroupStateRequest, DeleteShareGroupStateResponse};
 
 use super::share_state_wire::serve;
-use crate::{Api, Outcome, RequestContext};
 
 /// This API's entry in the API table.
 pub const API: Api = Api::new::<DeleteShareGroupStateRequest>(0, 0);

@@ -21,6 +21,8 @@ use gofka_core::tagged_fields::ShareCounts;
 use gofka_groups::group::{ShareCommand, ShareReply};
 use gofka_groups::share::{self, Progress, ShareKey, ShareState};
 use gofka_node::wire::error_parts;
+use gofka_requests::budget::{ResponseLimit, TOO_MUCH};
+use gofka_requests::{Api, Outcome, RequestContext, permission};
 use gofka_wire::messages::Raw;
 use gofka_wire::messages::describe_share_group_offsets::{
     DescribeShareGroupOffsetsRequest, DescribeShareGroupOffsetsResponse, Group, Partition,
@@ -28,10 +30,7 @@ use gofka_wire::messages::describe_share_group_offsets::{
 };
 
 use super::share_wire::{self, by_topic_id, partition_id, unexpected};
-use crate::common::budget::{ResponseLimit, TOO_MUCH};
 use crate::common::group_wire::{group_id, wire_topic};
-use crate::common::permission;
-use crate::{Api, Outcome, RequestContext};
 
 /// This API's entry in the API table.
 pub const API: Api = Api::new::<DescribeShareGroupOffsetsRequest>(0, 1);

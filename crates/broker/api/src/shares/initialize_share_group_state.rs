@@ -6,12 +6,12 @@
 
 use gofka_core::ids::Offset;
 use gofka_groups::share::{Operation, StateEpoch};
+use gofka_requests::{Api, Outcome, RequestContext};
 use kafka_protocol::messages::{
     InitializeShareGroupStateRequest, InitializeShareGroupStateResponse,
 };
 
 use super::share_state_wire::serve;
-use crate::{Api, Outcome, RequestContext};
 
 /// This API's entry in the API table.
 pub const API: Api = Api::new::<InitializeShareGroupStateRequest>(0, 0);

@@ -7,11 +7,11 @@
 use gofka_core::ids::{LeaderEpoch, Offset};
 use gofka_core::tagged_fields::{DUE, GIVEN_UP, SHARE_STATE_PAGE};
 use gofka_groups::share::{Operation, pack};
+use gofka_requests::{Api, ListenerKind, Outcome, RequestContext};
 use kafka_protocol::messages::read_share_group_state_request::PartitionData;
 use kafka_protocol::messages::{ReadShareGroupStateRequest, ReadShareGroupStateResponse};
 
 use super::share_state_wire::serve;
-use crate::{Api, ListenerKind, Outcome, RequestContext};
 
 /// This API's entry in the API table.
 pub const API: Api = Api::new::<ReadShareGroupStateRequest>(0, 0);

@@ -6,12 +6,12 @@
 //! Version notes: 1 adds the count of records whose delivery is complete, for the lag (KIP-1226).
 
 use gofka_groups::share::Operation;
+use gofka_requests::{Api, Outcome, RequestContext};
 use gofka_wire::messages::read_share_group_state_summary::{
     ReadShareGroupStateSummaryRequest, ReadShareGroupStateSummaryResponse,
 };
 
 use super::share_state_wire::serve;
-use crate::{Api, Outcome, RequestContext};
 
 /// This API's entry in the API table.
 pub const API: Api = Api::new::<ReadShareGroupStateSummaryRequest>(0, 1);

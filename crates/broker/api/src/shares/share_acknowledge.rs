@@ -12,12 +12,12 @@
 use gofka_core::error::ApiError;
 use gofka_groups::share::SESSION_CLOSES;
 use gofka_node::wire::error_parts;
+use gofka_requests::{Api, Outcome, Reply, RequestContext};
 use gofka_wire::messages::share_acknowledge::{
     PartitionData, ShareAcknowledgeRequest, ShareAcknowledgeResponse, ShareAcknowledgeTopicResponse,
 };
 
 use super::share_wire::{self, Leaders};
-use crate::{Api, Outcome, Reply, RequestContext};
 
 /// This API's entry in the API table.
 pub const API: Api = Api::new::<ShareAcknowledgeRequest>(1, 2).refuses_with(refusal);

@@ -24,6 +24,7 @@ use gofka_node::clock::timer_now;
 use gofka_node::trace::Waits;
 use gofka_node::wire::error_parts;
 use gofka_replicas::partition::{Delayed, DelayedGuard};
+use gofka_requests::{Api, Outcome, Reply, RequestContext};
 use gofka_wire::messages::Records;
 use gofka_wire::messages::share_fetch::{
     AcquiredRecords, PartitionData, ShareFetchRequest, ShareFetchResponse,
@@ -31,7 +32,6 @@ use gofka_wire::messages::share_fetch::{
 };
 
 use super::share_wire::{self, Leaders, Receipts, partition_id};
-use crate::{Api, Outcome, Reply, RequestContext};
 
 /// This API's entry in the API table.
 pub const API: Api = Api::new::<ShareFetchRequest>(1, 2).refuses_with(refusal);

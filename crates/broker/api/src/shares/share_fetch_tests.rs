@@ -19,6 +19,7 @@ use gofka_raft::{
 };
 use gofka_replicas::partition::testing::batch;
 use gofka_replicas::partition::{AppendOptions, Ended, Isolation, Partition, ReadRequest};
+use gofka_requests::{ConnectionInfo, ListenerInfo, ListenerKind};
 use gofka_wire::ApiKey;
 use gofka_wire::messages::share_acknowledge::{
     AcknowledgePartition, AcknowledgeTopic, AcknowledgementBatch,
@@ -26,7 +27,6 @@ use gofka_wire::messages::share_acknowledge::{
 use kafka_protocol::protocol::{Decodable, StrBytes};
 
 use super::*;
-use crate::{ConnectionInfo, ListenerInfo, ListenerKind};
 
 const ACCEPT: i8 = 1;
 const RELEASE: i8 = 2;

@@ -13,16 +13,15 @@ use gofka_core::error::{ApiError, ErrorCode};
 use gofka_groups::group::reply::{DescribedConsumer, DescribedConsumerGroup};
 use gofka_groups::group::{Reply as GroupReply, ShareCommand, ShareReply};
 use gofka_node::wire::error_parts;
+use gofka_requests::budget::{ResponseLimit, TOO_MUCH};
+use gofka_requests::{Api, Outcome, RequestContext, operations, permission};
 use kafka_protocol::messages::share_group_describe_response::{
     Assignment, DescribedGroup, Member, TopicPartitions,
 };
 use kafka_protocol::messages::{ShareGroupDescribeRequest, ShareGroupDescribeResponse};
 
 use super::share_wire::{self, by_topic_id, unexpected};
-use crate::common::budget::{ResponseLimit, TOO_MUCH};
 use crate::common::group_wire::{text, wire_topic};
-use crate::common::{operations, permission};
-use crate::{Api, Outcome, RequestContext};
 
 /// This API's entry in the API table.
 pub const API: Api = Api::new::<ShareGroupDescribeRequest>(1, 1);

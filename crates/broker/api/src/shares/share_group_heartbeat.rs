@@ -11,12 +11,12 @@ use gofka_core::error::ApiError;
 use gofka_core::ids::TopicName;
 use gofka_groups::group::{Generation, ShareCommand, ShareHeartbeat, ShareReply};
 use gofka_node::wire::error_parts;
+use gofka_requests::{Api, Outcome, RequestContext};
 use kafka_protocol::messages::share_group_heartbeat_response::{Assignment, TopicPartitions};
 use kafka_protocol::messages::{ShareGroupHeartbeatRequest, ShareGroupHeartbeatResponse};
 
 use super::share_wire::{self, by_topic_id, unexpected};
 use crate::common::group_wire::{member_id, shared};
-use crate::{Api, Outcome, RequestContext};
 
 /// This API's entry in the API table.
 pub const API: Api = Api::new::<ShareGroupHeartbeatRequest>(1, 1);

@@ -9,10 +9,8 @@ use gofka_core::error::{ApiError, ErrorCode};
 use gofka_core::ids::{PartitionIndex, TopicId};
 use gofka_groups::group::{GroupId, TopicIdPartition};
 use gofka_groups::share::{Operation, Reply, ShareKey};
+use gofka_requests::{BoxFuture, RequestContext, permission};
 use uuid::Uuid;
-
-use crate::common::permission;
-use crate::{BoxFuture, RequestContext};
 
 /// A value for each partition of each topic.
 pub(crate) type ByPartition<T> = Vec<(Uuid, Vec<(i32, T)>)>;
@@ -84,7 +82,7 @@ macro_rules! serve {
         });
         let replies = decide($context, $request.group_id.as_str(), asked.collect());
         let context = $context.clone();
-        $crate::Outcome::later(async move {
+        gofka_requests::Outcome::later(async move {
             let replies = replies.await;
             let (errors, mut response) = (codes(&replies), <$response>::default());
             for (topic_id, partitions) in replies {

@@ -13,15 +13,14 @@ use gofka_groups::group::{
 };
 use gofka_groups::share::{Acknowledgement, SessionKey, ShareKey};
 use gofka_raft::{MetadataImage, SHARE_FEATURE};
+use gofka_requests::leader_hint::{self, LeaderHint};
+use gofka_requests::{RequestContext, permission};
 use gofka_wire::messages::share_acknowledge::{AcknowledgeTopic, LeaderIdAndEpoch, NodeEndpoint};
 use kafka_protocol::messages::GroupId;
 use kafka_protocol::protocol::StrBytes;
 use uuid::Uuid;
 
-use crate::RequestContext;
 use crate::common::group_wire::{group_id, member_id, unavailable};
-use crate::common::leader_hint::{self, LeaderHint};
-use crate::common::permission;
 
 /// The length of a UUID in text.
 const MEMBER_ID_LENGTH_MAX: usize = 36;

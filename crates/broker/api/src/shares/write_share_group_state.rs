@@ -11,12 +11,12 @@ use gofka_core::error::{ApiError, ErrorCode};
 use gofka_core::ids::{LeaderEpoch, Offset};
 use gofka_core::time::TimestampMs;
 use gofka_groups::share::{DeliveryState, Operation, ShareState, StateBatch, StateEpoch};
+use gofka_requests::{Api, Outcome, RequestContext};
 use gofka_wire::messages::write_share_group_state::{
     PartitionData, WriteShareGroupStateRequest, WriteShareGroupStateResponse,
 };
 
 use super::share_state_wire::serve;
-use crate::{Api, Outcome, RequestContext};
 
 /// This API's entry in the API table.
 pub const API: Api = Api::new::<WriteShareGroupStateRequest>(0, 1);

@@ -14,6 +14,7 @@ use gofka_core::ids::TopicPartition;
 use gofka_core::tagged_fields::BALANCING;
 use gofka_node::wire::{error_parts, node_ids};
 use gofka_raft::Reassignment;
+use gofka_requests::{Api, Outcome, RequestContext, States, permission};
 use kafka_protocol::messages::alter_partition_reassignments_request::ReassignableTopic;
 use kafka_protocol::messages::alter_partition_reassignments_response::{
     ReassignablePartitionResponse, ReassignableTopicResponse,
@@ -23,8 +24,6 @@ use kafka_protocol::messages::{
 };
 
 use crate::cluster::balancing;
-use crate::common::permission;
-use crate::{Api, Outcome, RequestContext, States};
 
 /// The row of the API table.
 pub const API: Api =

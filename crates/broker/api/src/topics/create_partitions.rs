@@ -13,12 +13,12 @@ use gofka_auth::authorizer::{Operation, ResourceType};
 use gofka_core::error::{ApiError, ErrorCode};
 use gofka_node::wire::{error_parts, node_ids, topic_name};
 use gofka_raft::NewPartitions;
+use gofka_requests::{Api, Outcome, RequestContext, States, permission};
 use kafka_protocol::messages::create_partitions_request::CreatePartitionsTopic;
 use kafka_protocol::messages::create_partitions_response::CreatePartitionsTopicResult;
 use kafka_protocol::messages::{CreatePartitionsRequest, CreatePartitionsResponse};
 
-use crate::common::{audit_events, duplicates, mutations, permission, topics};
-use crate::{Api, Outcome, RequestContext, States};
+use crate::common::{audit_events, duplicates, mutations, topics};
 
 /// The row of the API table.
 pub const API: Api = Api::new::<CreatePartitionsRequest>(0, 3).sees(States::ROLES);

@@ -20,6 +20,8 @@ use gofka_core::ids::PartitionIndex;
 use gofka_core::topic_name::CLUSTER_METADATA;
 use gofka_node::wire::{error_parts, node_ids, topic_name};
 use gofka_raft::{CreatedTopic, MetadataImage, NewTopic};
+use gofka_requests::budget::ResponseLimit;
+use gofka_requests::{Api, Outcome, RequestContext, States, permission};
 use kafka_protocol::messages::create_topics_request::CreatableTopic;
 use kafka_protocol::messages::create_topics_response::{
     CreatableTopicConfigs, CreatableTopicResult,
@@ -27,9 +29,7 @@ use kafka_protocol::messages::create_topics_response::{
 use kafka_protocol::messages::{CreateTopicsRequest, CreateTopicsResponse};
 use kafka_protocol::protocol::StrBytes;
 
-use crate::common::budget::ResponseLimit;
-use crate::common::{audit_events, duplicates, mutations, permission, topics};
-use crate::{Api, Outcome, RequestContext, States};
+use crate::common::{audit_events, duplicates, mutations, topics};
 
 /// The row of the API table.
 pub const API: Api = Api::new::<CreateTopicsRequest>(2, 7).sees(States::ROLES);

@@ -17,12 +17,12 @@ use gofka_core::error::{ApiError, ErrorCode};
 use gofka_core::ids::TopicId;
 use gofka_node::wire::{error_parts, topic_name};
 use gofka_raft::{MetadataImage, TopicRef};
+use gofka_requests::{Api, Outcome, RequestContext, States, permission};
 use kafka_protocol::messages::delete_topics_request::DeleteTopicState;
 use kafka_protocol::messages::delete_topics_response::DeletableTopicResult;
 use kafka_protocol::messages::{DeleteTopicsRequest, DeleteTopicsResponse};
 
-use crate::common::{audit_events, duplicates, mutations, permission, topics};
-use crate::{Api, Outcome, RequestContext, States};
+use crate::common::{audit_events, duplicates, mutations, topics};
 
 /// The row of the API table.
 pub const API: Api = Api::new::<DeleteTopicsRequest>(1, 6).sees(States::ROLES.and(States::RECORDS));

@@ -14,14 +14,14 @@ use gofka_core::error::ErrorCode;
 use gofka_core::topic_name::is_internal;
 use gofka_node::wire::{broker_id, broker_ids, topic_name};
 use gofka_raft::{MetadataImage, PartitionImage};
+use gofka_requests::{Api, Outcome, RequestContext, States, operations};
 use kafka_protocol::messages::describe_topic_partitions_request::{self as request, TopicRequest};
 use kafka_protocol::messages::describe_topic_partitions_response::{
     Cursor, DescribeTopicPartitionsResponsePartition, DescribeTopicPartitionsResponseTopic,
 };
 use kafka_protocol::messages::{DescribeTopicPartitionsRequest, DescribeTopicPartitionsResponse};
 
-use crate::common::{operations, topics};
-use crate::{Api, Outcome, RequestContext, States};
+use crate::common::topics;
 
 /// The row of the API table.
 pub const API: Api = Api::new::<DescribeTopicPartitionsRequest>(0, 0).sees(States::ROLES);

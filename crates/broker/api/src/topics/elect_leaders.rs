@@ -15,12 +15,10 @@ use gofka_core::error::{ApiError, ErrorCode};
 use gofka_core::ids::TopicPartition;
 use gofka_node::wire::{error_parts, topic_name};
 use gofka_raft::ElectionKind;
+use gofka_requests::{Api, Outcome, RequestContext, States, permission};
 use kafka_protocol::messages::elect_leaders_request::TopicPartitions;
 use kafka_protocol::messages::elect_leaders_response::{PartitionResult, ReplicaElectionResult};
 use kafka_protocol::messages::{ElectLeadersRequest, ElectLeadersResponse};
-
-use crate::common::permission;
-use crate::{Api, Outcome, RequestContext, States};
 
 /// The row of the API table.
 pub const API: Api =

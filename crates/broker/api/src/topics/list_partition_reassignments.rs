@@ -10,15 +10,13 @@ use gofka_core::error::ApiError;
 use gofka_core::ids::TopicPartition;
 use gofka_node::wire::{broker_ids, error_parts, topic_name};
 use gofka_raft::{OngoingReassignment, list_reassignments};
+use gofka_requests::{Api, Outcome, RequestContext, States, permission};
 use kafka_protocol::messages::list_partition_reassignments_response::{
     OngoingPartitionReassignment, OngoingTopicReassignment,
 };
 use kafka_protocol::messages::{
     ListPartitionReassignmentsRequest, ListPartitionReassignmentsResponse,
 };
-
-use crate::common::permission;
-use crate::{Api, Outcome, RequestContext, States};
 
 /// The row of the API table.
 pub const API: Api = Api::new::<ListPartitionReassignmentsRequest>(0, 0).sees(States::ROLES);

@@ -27,15 +27,15 @@ use gofka_core::topic_name;
 use gofka_node::wire::{broker_id, broker_ids, topic_name};
 use gofka_raft::{BrokerImage, MetadataImage, NewTopic, PartitionImage, TopicImage};
 use gofka_replicas::partition::PartitionMap;
+use gofka_requests::addresses::AdvertisedAddresses;
+use gofka_requests::{Api, Outcome, RequestContext, States, operations};
 use kafka_protocol::messages::metadata_response::{
     MetadataResponseBroker, MetadataResponsePartition, MetadataResponseTopic,
 };
 use kafka_protocol::messages::{MetadataRequest, MetadataResponse, TopicName};
 use kafka_protocol::protocol::StrBytes;
 
-use crate::common::addresses::AdvertisedAddresses;
-use crate::common::{audit_events, mutations, operations, topics};
-use crate::{Api, Outcome, RequestContext, States};
+use crate::common::{audit_events, mutations, topics};
 
 /// The row of the API table.
 pub const API: Api = Api::new::<MetadataRequest>(0, 13).sees(States::ROLES);

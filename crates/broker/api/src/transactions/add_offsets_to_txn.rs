@@ -10,10 +10,9 @@
 use gofka_auth::authorizer::{Operation, ResourceType};
 use gofka_core::error::ErrorCode;
 use gofka_core::txn::{Add, Command, Reply as TransactionReply};
+use gofka_requests::txn_wire::{producer, transactional_id, unavailable};
+use gofka_requests::{Api, Outcome, RequestContext, States};
 use kafka_protocol::messages::{AddOffsetsToTxnRequest, AddOffsetsToTxnResponse};
-
-use crate::common::txn_wire::{producer, transactional_id, unavailable};
-use crate::{Api, Outcome, RequestContext, States};
 
 /// This API's entry in the API table.
 pub const API: Api = Api::new::<AddOffsetsToTxnRequest>(0, 4)

@@ -16,14 +16,13 @@ use gofka_core::ids::TopicPartition;
 use gofka_core::topic_name::is_internal;
 use gofka_core::txn::{Add, Command, Reply as TransactionReply};
 use gofka_raft::MetadataImage;
+use gofka_requests::txn_wire::{bounded, partitions, producer, transactional_id, unavailable};
+use gofka_requests::{Api, Outcome, RequestContext, States};
 use kafka_protocol::messages::add_partitions_to_txn_request::AddPartitionsToTxnTransaction;
 use kafka_protocol::messages::add_partitions_to_txn_response::{
     AddPartitionsToTxnPartitionResult, AddPartitionsToTxnResult, AddPartitionsToTxnTopicResult,
 };
 use kafka_protocol::messages::{AddPartitionsToTxnRequest, AddPartitionsToTxnResponse};
-
-use crate::common::txn_wire::{bounded, partitions, producer, transactional_id, unavailable};
-use crate::{Api, Outcome, RequestContext, States};
 
 /// This API's entry in the API table.
 pub const API: Api = Api::new::<AddPartitionsToTxnRequest>(0, 5)
@@ -168,11 +167,12 @@ fn response(
 
 #[cfg(test)]
 mod tests {
-    use super::*;
-    use crate::common::group_wire::assert_encodes;
     use kafka_protocol::messages::TopicName;
     use kafka_protocol::messages::add_partitions_to_txn_request::AddPartitionsToTxnTopic;
     use kafka_protocol::protocol::StrBytes;
+
+    use super::*;
+    use crate::common::group_wire::assert_encodes;
 
     #[test]
     fn answers_encode_in_every_version() {

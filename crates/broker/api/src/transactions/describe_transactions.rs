@@ -10,12 +10,11 @@ use gofka_core::error::ErrorCode;
 use gofka_core::ids::TopicPartition;
 use gofka_core::txn::{Command, Reply, Transaction};
 use gofka_node::wire::by_topic;
+use gofka_requests::txn_wire::{transactional_id, unavailable};
+use gofka_requests::{Api, Outcome, RequestContext, States};
 use kafka_protocol::messages::describe_transactions_response::{TopicData, TransactionState};
 use kafka_protocol::messages::{DescribeTransactionsRequest, DescribeTransactionsResponse};
 use kafka_protocol::protocol::StrBytes;
-
-use crate::common::txn_wire::{transactional_id, unavailable};
-use crate::{Api, Outcome, RequestContext, States};
 
 /// This API's entry in the API table.
 pub const API: Api = Api::new::<DescribeTransactionsRequest>(0, 0).sees(States::TRANSACTIONS);

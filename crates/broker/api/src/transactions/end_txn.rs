@@ -12,10 +12,9 @@ use gofka_auth::authorizer::{Operation, ResourceType};
 use gofka_core::error::ErrorCode;
 use gofka_core::ids::ProducerIdAndEpoch;
 use gofka_core::txn::{Command, End};
+use gofka_requests::txn_wire::{ask_for_producer, producer, transactional_id};
+use gofka_requests::{Api, Outcome, RequestContext, States};
 use kafka_protocol::messages::{EndTxnRequest, EndTxnResponse};
-
-use crate::common::txn_wire::{ask_for_producer, producer, transactional_id};
-use crate::{Api, Outcome, RequestContext, States};
 
 /// This API's entry in the API table.
 pub const API: Api =

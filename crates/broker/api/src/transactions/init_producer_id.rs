@@ -16,10 +16,9 @@ use gofka_auth::authorizer::{Operation, ResourceType};
 use gofka_core::error::ErrorCode;
 use gofka_core::ids::{ProducerEpoch, ProducerId, ProducerIdAndEpoch};
 use gofka_core::txn::{Command, Init};
+use gofka_requests::txn_wire::{ask_for_producer, producer, transactional_id};
+use gofka_requests::{Api, Outcome, Reply, RequestContext, States};
 use kafka_protocol::messages::{InitProducerIdRequest, InitProducerIdResponse};
-
-use crate::common::txn_wire::{ask_for_producer, producer, transactional_id};
-use crate::{Api, Outcome, Reply, RequestContext, States};
 
 /// This API's entry in the API table.
 pub const API: Api = Api::new::<InitProducerIdRequest>(0, 5)

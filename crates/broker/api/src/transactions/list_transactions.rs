@@ -10,13 +10,12 @@ use gofka_core::error::ErrorCode;
 use gofka_core::ids::ProducerId;
 use gofka_core::txn::{Command, ListFilter, Listed, Reply, State};
 use gofka_node::wire::wire_transactional_id;
+use gofka_requests::txn_wire::unavailable;
+use gofka_requests::{Api, Outcome, RequestContext, States};
 use kafka_protocol::messages::list_transactions_response::TransactionState;
 use kafka_protocol::messages::{ListTransactionsRequest, ListTransactionsResponse};
 use kafka_protocol::protocol::StrBytes;
 use regex_lite::Regex;
-
-use crate::common::txn_wire::unavailable;
-use crate::{Api, Outcome, RequestContext, States};
 
 /// This API's entry in the API table.
 pub const API: Api = Api::new::<ListTransactionsRequest>(0, 2).sees(States::TRANSACTIONS);

@@ -16,6 +16,8 @@ use gofka_core::ids::PartitionIndex;
 use gofka_core::txn::Add;
 use gofka_groups::group::command::{ByTopic, Commit, MemberOf, OffsetToCommit};
 use gofka_groups::group::{Command, Generation};
+use gofka_requests::txn_wire::{Writing, producer, transactional_id};
+use gofka_requests::{Api, Outcome, Reply, RequestContext, States};
 use gofka_storage::VerificationGuard;
 use gofka_wire::messages::offset_commit::ResponsePartition;
 use gofka_wire::messages::txn_offset_commit::{
@@ -26,8 +28,6 @@ use crate::common::group_wire::{
     CheckedTopics, committed, group_id, instance_id, member_id, offset_to_commit, same_for_all,
 };
 use crate::common::topic_naming::TopicNaming;
-use crate::common::txn_wire::{Writing, producer, transactional_id};
-use crate::{Api, Outcome, Reply, RequestContext, States};
 
 /// This API's entry in the API table.
 pub const API: Api = Api::new::<TxnOffsetCommitRequest>(0, 6).sees(States::TRANSACTIONS);

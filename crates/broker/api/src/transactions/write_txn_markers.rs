@@ -16,13 +16,12 @@ use gofka_core::ids::TopicPartition;
 use gofka_core::record::EndTransactionMarker;
 use gofka_core::topic_name::TRANSACTION_STATE;
 use gofka_replicas::partition::Ended;
+use gofka_requests::txn_wire::{partitions, producer};
+use gofka_requests::{Api, ListenerKind, Outcome, RequestContext, States};
 use gofka_wire::messages::write_txn_markers::{
     Marker, MarkerResult, PartitionResult, TopicResult, WriteTxnMarkersRequest,
     WriteTxnMarkersResponse,
 };
-
-use crate::common::txn_wire::{partitions, producer};
-use crate::{Api, ListenerKind, Outcome, RequestContext, States};
 
 /// This API's entry in the API table.
 pub const API: Api = Api::new::<WriteTxnMarkersRequest>(1, 2)

@@ -9,7 +9,6 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use bytes::Bytes;
-use gofka_api::{ConnectionInfo, ListenerInfo, ListenerKind, Outcome, RequestContext};
 use gofka_assembly::Broker;
 use gofka_assembly::Served;
 use gofka_auth::principal::Principal;
@@ -34,6 +33,7 @@ use gofka_node::transport::{
 use gofka_raft::image::trust::{Encryption, Fingerprint};
 use gofka_raft::{Ends, PeerApi, PeerConnection};
 use gofka_replicas::replication::stream::{self, Opening};
+use gofka_requests::{ConnectionInfo, ListenerInfo, ListenerKind, Outcome, RequestContext};
 use gofka_wire::grammar;
 use gofka_wire::{ApiKey, Part};
 use rustls::ServerConnection;

@@ -11,12 +11,12 @@ use std::time::Duration;
 
 use bytes::{BufMut, Bytes, BytesMut};
 use gofka_api::cluster::api_versions;
-use gofka_api::{Api, ConnectionInfo, Outcome, Reply, RequestContext};
 use gofka_auth::principal::Principal;
 use gofka_auth::sasl::{Accepted, Login, LoginRules, Proof};
 use gofka_node::audit::{self, Authenticated};
 use gofka_node::clock::Stopwatch;
 use gofka_node::transport::{MemoryPermit, Transport, send_parts};
+use gofka_requests::{Api, ConnectionInfo, Outcome, Reply, RequestContext};
 use gofka_wire::{ApiKey, Part};
 
 use super::close_reason::CloseReason;

@@ -7,11 +7,11 @@ use std::io;
 use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr};
 use std::sync::Arc;
 
-use gofka_api::ListenerInfo;
 use gofka_auth::sasl::LoginRules;
 use gofka_core::security::TLS_LISTENER;
 use gofka_core::user_messages::plain;
 use gofka_node::log;
+use gofka_requests::ListenerInfo;
 use gofka_tls::listener::TlsConfig;
 use socket2::{Domain, Protocol, Socket, Type};
 

@@ -4,11 +4,11 @@
 
 use std::fmt;
 
-use gofka_api::{ConnectionInfo, UndecodableBody};
 use gofka_node::audit::{self, Refused, SessionEnded};
 use gofka_node::log;
 use gofka_node::metrics::CERTIFICATE_LOGIN;
 use gofka_node::transport::tls::HandshakeError;
+use gofka_requests::{ConnectionInfo, UndecodableBody};
 
 use super::activity::Overdue;
 use super::connection_context::ConnectionContext;

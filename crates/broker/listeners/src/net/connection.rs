@@ -10,13 +10,13 @@ use std::sync::Arc;
 use std::task::{Context, Poll};
 use std::time::Duration;
 
-use gofka_api::ConnectionInfo;
 use gofka_auth::principal::Principal;
 use gofka_auth::sasl::LoginRules;
 use gofka_node::metrics::CERTIFICATE_LOGIN;
 use gofka_node::security::handshake_budget::HandshakeSlot;
 use gofka_node::transport::Transport;
 use gofka_node::transport::tls::{Handshake, HandshakeError};
+use gofka_requests::ConnectionInfo;
 use gofka_tls::listener::TlsConfig;
 use tokio::net::TcpStream;
 use tokio_util::sync::CancellationToken;

@@ -6,7 +6,6 @@
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering::Relaxed};
 
-use gofka_api::{ConnectionInfo, Entry};
 use gofka_assembly::Broker;
 use gofka_node::clock::Clock;
 use gofka_node::metrics::Metrics;
@@ -16,6 +15,7 @@ use gofka_node::security::policy;
 use gofka_node::tasks::Tasks;
 use gofka_node::transport::handshake_threads::HandshakeThreads;
 use gofka_node::transport::{HandshakePace, LogLimiter, MemoryBudget};
+use gofka_requests::{ConnectionInfo, Entry};
 use tokio_util::sync::CancellationToken;
 
 use super::options::NetOptions;

@@ -8,10 +8,10 @@ use std::future::poll_fn;
 use std::io;
 
 use bytes::{Buf, Bytes, BytesMut};
-use gofka_api::Entry;
 use gofka_node::transport::socket::SCRATCH_BYTES;
 use gofka_node::transport::{MemoryPermit, Transport};
 use gofka_raft::PeerApi;
+use gofka_requests::Entry;
 use gofka_wire::ApiKey;
 
 use super::activity::Activity;

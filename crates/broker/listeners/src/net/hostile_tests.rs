@@ -5,7 +5,8 @@
 use std::net::SocketAddr;
 use std::time::Duration;
 
-use gofka_api::{ListenerInfo, ListenerKind, TABLE};
+use gofka_api::TABLE;
+use gofka_requests::{ListenerInfo, ListenerKind};
 use gofka_wire::ApiKey;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::TcpStream;

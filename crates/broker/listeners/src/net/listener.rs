@@ -8,7 +8,6 @@ use std::net::SocketAddr;
 use std::sync::Arc;
 use std::time::Duration;
 
-use gofka_api::{ConnectionInfo, ListenerInfo, ListenerKind};
 use gofka_assembly::Broker;
 use gofka_auth::principal::Principal;
 use gofka_core::containment::contain_future;
@@ -19,6 +18,7 @@ use gofka_node::log;
 use gofka_node::security::handshake_budget::HandshakeSlot;
 use gofka_node::security::{certificate_reload, policy};
 use gofka_raft::MetadataImage;
+use gofka_requests::{ConnectionInfo, ListenerInfo, ListenerKind};
 use gofka_tls::listener::TlsConfig;
 use socket2::SockRef;
 use tokio::net::{TcpListener, TcpStream};

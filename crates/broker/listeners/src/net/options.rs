@@ -7,8 +7,9 @@ use std::net::IpAddr;
 use std::sync::Arc;
 use std::time::Duration;
 
-use gofka_api::{Entry, find};
+use gofka_api::find;
 use gofka_node::security::oauth::Provider;
+use gofka_requests::Entry;
 
 const MIB: usize = 1 << 20;
 

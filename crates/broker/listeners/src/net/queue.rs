@@ -7,10 +7,10 @@ use std::collections::VecDeque;
 use std::sync::Arc;
 use std::task::{Context, Poll};
 
-use gofka_api::{BoxFuture, Reply, States};
 use gofka_node::clock::Stopwatch;
 use gofka_node::trace::Marks;
 use gofka_node::transport::{MemoryBudget, MemoryPermit};
+use gofka_requests::{BoxFuture, Reply, States};
 use parking_lot::Mutex;
 
 /// The maximum number of in-flight requests per connection.

@@ -11,12 +11,12 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use gofka_api::cluster::api_versions;
-use gofka_api::{Api, ConnectionInfo, Cost, Outcome, RequestContext, States, counted};
 use gofka_core::time::MonotonicMs;
 use gofka_node::clock::Stopwatch;
 use gofka_node::security::plain_clients::PlainConnection;
 use gofka_node::trace::{CompletedRequest, Marks};
 use gofka_node::transport::{MemoryPermit, Transport};
+use gofka_requests::{Api, ConnectionInfo, Cost, Outcome, RequestContext, States, counted};
 use kafka_protocol::messages::ApiKey;
 use tokio_util::sync::CancellationToken;
 

@@ -7,13 +7,13 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use gofka_api::security::sasl_handshake;
-use gofka_api::{ConnectionInfo, Reply, States};
 use gofka_auth::principal::Principal;
 use gofka_auth::sasl::{Accepted, Login, LoginRules, Mechanism};
 use gofka_core::error::ErrorCode;
 use gofka_core::time::MonotonicMs;
 use gofka_node::clock::Stopwatch;
 use gofka_node::trace::Marks;
+use gofka_requests::{ConnectionInfo, Reply, States};
 use gofka_wire::ApiKey;
 use kafka_protocol::messages::SaslHandshakeResponse;
 

@@ -4,7 +4,7 @@
 //! and fails its buffered records; after a reset it retries. Sarama's admin client retries only
 //! after an orderly close. Called by `connection.rs`.
 
-use gofka_api::ConnectionInfo;
+use gofka_requests::ConnectionInfo;
 use tokio::net::TcpStream;
 
 use super::connection_context::ConnectionContext;

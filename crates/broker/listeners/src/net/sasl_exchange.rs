@@ -8,13 +8,13 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use gofka_api::security::{sasl_authenticate, sasl_handshake};
-use gofka_api::{Api, ConnectionInfo, Reply, UndecodableBody};
 use gofka_auth::sasl::{
     Accepted, Bearer, BearerToken, KnownTokens, Login, Mechanism, Refusal, Step,
 };
 use gofka_core::error::ErrorCode;
 use gofka_core::ids::Uuid;
 use gofka_node::metrics::UNKNOWN_LOGIN;
+use gofka_requests::{Api, ConnectionInfo, Reply, UndecodableBody};
 use gofka_wire::ApiKey;
 use kafka_protocol::messages::{
     SaslAuthenticateRequest, SaslAuthenticateResponse, SaslHandshakeRequest, SaslHandshakeResponse,
@@ -222,7 +222,7 @@ impl<'a> SaslExchange<'a> {
 
 /// Decodes a request of a supported version.
 fn request<R: Decodable>(api: &Api, prelude: Prelude, rest: &Bytes) -> Result<R, CloseReason> {
-    let decoded = gofka_api::decode(prelude.version, body(api, prelude, rest)?);
+    let decoded = gofka_requests::decode(prelude.version, body(api, prelude, rest)?);
     decoded.map_err(|error| undecodable(api, prelude, error))
 }
 

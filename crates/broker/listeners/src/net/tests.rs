@@ -12,11 +12,11 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use bytes::Bytes;
-use gofka_api::{
+use gofka_assembly::Broker;
+use gofka_requests::{
     Api, BoxFuture, Entry, ListenerInfo, ListenerKind, Outcome, Reply, RequestContext,
     UndecodableBody,
 };
-use gofka_assembly::Broker;
 use gofka_wire::{FileRange, Part};
 use kafka_protocol::messages::{HeartbeatRequest, ProduceRequest};
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
@@ -384,7 +384,7 @@ async fn an_idle_connection_is_small() {
     let server = server(NetOptions::default(), find).await;
     let stream = TcpStream::connect(server.address).await.unwrap();
     let listener = Arc::new(listener("", Protection::default()).info);
-    let info = gofka_api::ConnectionInfo::new(1, server.address, server.address, listener);
+    let info = gofka_requests::ConnectionInfo::new(1, server.address, server.address, listener);
     let shared = ConnectionContext::new(server.broker.clone(), NetOptions::default());
     let served = connection::run(stream, Arc::new(shared), Arc::new(info));
     assert!(size_of_val(&served) <= 1600, "{} bytes", size_of_val(&served));

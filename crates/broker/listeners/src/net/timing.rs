@@ -5,11 +5,11 @@
 
 use std::cell::Cell;
 
-use gofka_api::{ConnectionInfo, Reply};
 use gofka_core::time::MonotonicMs;
 use gofka_core::trace::Stage;
 use gofka_node::clock::Stopwatch;
 use gofka_node::trace::CompletedRequest;
+use gofka_requests::{ConnectionInfo, Reply};
 
 use super::connection_context::ConnectionContext;
 use super::queue::Ticket;

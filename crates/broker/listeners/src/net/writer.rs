@@ -8,9 +8,9 @@ use std::io;
 use std::task::{Context, Poll, ready};
 
 use bytes::BytesMut;
-use gofka_api::{ConnectionInfo, Reply};
 use gofka_node::transport::socket::advance;
 use gofka_node::transport::{MemoryPermit, Transport};
+use gofka_requests::{ConnectionInfo, Reply};
 use gofka_wire::Part;
 
 use super::activity::Activity;
@@ -178,10 +178,10 @@ mod tests {
     use std::time::Duration;
 
     use bytes::Bytes;
-    use gofka_api::States;
     use gofka_node::clock::Clock;
     use gofka_node::trace::Marks;
     use gofka_node::transport::MemoryBudget;
+    use gofka_requests::States;
     use gofka_wire::FileRange;
     use tokio::io::AsyncReadExt;
     use tokio::net::{TcpListener, TcpStream};

@@ -3,8 +3,8 @@
 use std::hint::black_box;
 
 use bytes::{Bytes, BytesMut};
-use gofka_api::records::{fetch, produce};
 use gofka_core::ids::Uuid;
+use gofka_requests::records::{fetch, produce};
 use gofka_wire::grammar;
 use kafka_protocol::messages::fetch_request::{FetchPartition, FetchTopic};
 use kafka_protocol::messages::produce_request::{PartitionProduceData, TopicProduceData};

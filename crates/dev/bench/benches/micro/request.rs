@@ -7,13 +7,13 @@ use std::sync::Arc;
 
 use bytes::Bytes;
 use futures_util::FutureExt;
-use gofka_api::{ConnectionInfo, ListenerInfo, ListenerKind, Outcome, Reply, RequestContext};
 use gofka_assembly::Broker;
 use gofka_config::{Inputs, Role, ServerConfig};
 use gofka_core::ids::{Offset, TopicPartition};
 use gofka_node::transport::MemoryBudget;
 use gofka_raft::NewTopic;
 use gofka_replicas::partition::{AppendOptions, Partition};
+use gofka_requests::{ConnectionInfo, ListenerInfo, ListenerKind, Outcome, Reply, RequestContext};
 use gofka_wire::ApiKey;
 use gofka_wire::grammar;
 use tempfile::TempDir;

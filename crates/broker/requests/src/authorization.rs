@@ -16,7 +16,7 @@ use crate::{ListenerKind, RequestContext};
 
 impl RequestContext {
     /// Whether the client may perform `operation` on this resource.
-    pub(crate) fn may(&self, operation: Operation, resource: ResourceType, name: &str) -> bool {
+    pub fn may(&self, operation: Operation, resource: ResourceType, name: &str) -> bool {
         let is_allowed = self.is_allowed(operation, resource, name);
         if !is_allowed {
             self.tell_denied(operation, resource, name);
@@ -25,7 +25,7 @@ impl RequestContext {
     }
 
     /// The same check for the cluster resource.
-    pub(crate) fn may_on_cluster(&self, operation: Operation) -> bool {
+    pub fn may_on_cluster(&self, operation: Operation) -> bool {
         self.may(operation, ResourceType::Cluster, CLUSTER_NAME)
     }
 
@@ -46,7 +46,7 @@ impl RequestContext {
     }
 
     /// The same check for the cluster resource.
-    pub(crate) fn check_on_cluster(&self, operation: Operation) -> Result<(), ErrorCode> {
+    pub fn check_on_cluster(&self, operation: Operation) -> Result<(), ErrorCode> {
         self.check(operation, ResourceType::Cluster, CLUSTER_NAME)
     }
 
@@ -66,7 +66,7 @@ impl RequestContext {
     }
 
     /// The same check for the cluster resource.
-    pub(crate) fn is_allowed_on_cluster(&self, operation: Operation) -> bool {
+    pub fn is_allowed_on_cluster(&self, operation: Operation) -> bool {
         self.is_allowed(operation, ResourceType::Cluster, CLUSTER_NAME)
     }
 
@@ -140,7 +140,7 @@ mod tests {
     use gofka_wire::ApiKey;
 
     use super::*;
-    use crate::common::operations;
+    use crate::operations;
     use crate::{ConnectionInfo, ListenerInfo};
 
     async fn start(dir: &Path, settings: &[(&str, &str)]) -> Arc<Broker> {

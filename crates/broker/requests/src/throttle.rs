@@ -177,7 +177,7 @@ impl RequestContext {
     }
 
     /// Writes the throttle time into `reply`.
-    pub(crate) fn with_throttle_time(&self, reply: Reply) -> Reply {
+    pub fn with_throttle_time(&self, reply: Reply) -> Reply {
         let millis = self.throttle_time_ms();
         if millis == 0 {
             return reply;
@@ -198,7 +198,7 @@ impl RequestContext {
     }
 
     /// Charges `bytes` of records that are locked for the client, and so are sent in any case.
-    pub(crate) fn count_delivered(&self, bytes: usize) {
+    pub fn count_delivered(&self, bytes: usize) {
         let Some(cost) = &self.cost else { return };
         let now = self.broker.clock.monotonic();
         let pause = self.broker.client_quotas.delivered(self.payer(), bytes, now);
@@ -206,7 +206,7 @@ impl RequestContext {
     }
 
     /// `most`, capped at the bytes that the client may fetch at once without being throttled.
-    pub(crate) fn fetch_bytes_max(&self, most: usize) -> usize {
+    pub fn fetch_bytes_max(&self, most: usize) -> usize {
         if self.cost.is_none() {
             return most;
         }
@@ -216,7 +216,7 @@ impl RequestContext {
 
     /// Charges `partitions` that the client wants to create or delete. Returns false if the change
     /// must wait because the `strict` quota is used up.
-    pub(crate) fn may_change(&self, partitions: usize, strict: bool) -> bool {
+    pub fn may_change(&self, partitions: usize, strict: bool) -> bool {
         let Some(cost) = &self.cost else { return true };
         let now = self.broker.clock.monotonic();
         let counted = self.broker.client_quotas.changed(self.payer(), partitions, strict, now);
@@ -229,7 +229,7 @@ impl RequestContext {
     }
 
     /// Refunds `partitions` that were charged but not changed.
-    pub(crate) fn not_changed(&self, partitions: usize) {
+    pub fn not_changed(&self, partitions: usize) {
         if self.cost.is_some() {
             let now = self.broker.clock.monotonic();
             self.broker.client_quotas.not_changed(self.payer(), partitions, now);
@@ -238,7 +238,7 @@ impl RequestContext {
 }
 
 /// The byte position of `throttle_time_ms` in a response, if that position is fixed.
-fn place_of_throttle_time(api: ApiKey, version: i16) -> Option<usize> {
+pub fn place_of_throttle_time(api: ApiKey, version: i16) -> Option<usize> {
     let (since, place) = match api {
         ApiKey::FindCoordinator
         | ApiKey::Heartbeat
@@ -271,77 +271,7 @@ fn place_of_throttle_time(api: ApiKey, version: i16) -> Option<usize> {
 
 #[cfg(test)]
 mod tests {
-    use gofka_wire::messages::list_offsets::ListOffsetsResponse;
-    use gofka_wire::messages::offset_commit::OffsetCommitResponse;
-    use gofka_wire::messages::offset_fetch::OffsetFetchResponse;
-    use kafka_protocol::messages::{
-        CreateTopicsResponse, DeleteTopicsResponse, DescribeClusterResponse,
-        DescribeGroupsResponse, ExpireDelegationTokenResponse, FetchResponse,
-        FindCoordinatorResponse, HeartbeatResponse, JoinGroupResponse, LeaveGroupResponse,
-        ListGroupsResponse, MetadataResponse, OffsetDeleteResponse, OffsetForLeaderEpochResponse,
-        RenewDelegationTokenResponse, SyncGroupResponse,
-    };
-    use kafka_protocol::protocol::{Encodable, HeaderVersion};
-
     use super::*;
-
-    fn bytes(reply: Reply) -> Vec<u8> {
-        let (parts, _) = reply.into_parts();
-        parts.iter().flat_map(|part| part.in_memory().to_vec()).collect()
-    }
-
-    /// Compares the overwritten response with what the codec writes.
-    fn check<R: Encodable + HeaderVersion>(api: ApiKey, silent: &R, telling: &R) {
-        let row = crate::find(api as i16).expect("it is served").api;
-        for version in row.lowest()..=row.highest() {
-            let reply = Reply::encode(api, version, silent);
-            let reply = match place_of_throttle_time(api, version) {
-                Some(place) => reply.with_throttle_time(place, 0x0102_0304),
-                None => reply,
-            };
-            let expected = bytes(Reply::encode(api, version, telling));
-            assert_eq!(bytes(reply), expected, "{api:?} {version}");
-        }
-    }
-
-    macro_rules! check_answers {
-        ($($api:ident $response:ident)*) => {
-            $(check(
-                ApiKey::$api,
-                &$response::default(),
-                &{
-                    let mut telling = $response::default();
-                    telling.throttle_time_ms = 0x0102_0304;
-                    telling
-                },
-            );)*
-        };
-    }
-
-    #[test]
-    fn the_time_is_told_where_clients_look_for_it() {
-        check_answers! {
-            Fetch FetchResponse
-            ListOffsets ListOffsetsResponse
-            Metadata MetadataResponse
-            OffsetCommit OffsetCommitResponse
-            OffsetFetch OffsetFetchResponse
-            FindCoordinator FindCoordinatorResponse
-            JoinGroup JoinGroupResponse
-            Heartbeat HeartbeatResponse
-            LeaveGroup LeaveGroupResponse
-            SyncGroup SyncGroupResponse
-            DescribeGroups DescribeGroupsResponse
-            ListGroups ListGroupsResponse
-            CreateTopics CreateTopicsResponse
-            DeleteTopics DeleteTopicsResponse
-            OffsetForLeaderEpoch OffsetForLeaderEpochResponse
-            OffsetDelete OffsetDeleteResponse
-            RenewDelegationToken RenewDelegationTokenResponse
-            ExpireDelegationToken ExpireDelegationTokenResponse
-            DescribeCluster DescribeClusterResponse
-        }
-    }
 
     #[test]
     fn work_is_told_once_and_waiting_not_at_all() {

@@ -1,13 +1,14 @@
 //! Fetch responses decode at every version.
 
-use super::*;
-use crate::common::leader_hint::LeaderHint;
 use bytes::Bytes;
 use gofka_core::ids::{LeaderEpoch, Offset, PartitionIndex, ProducerId, TopicId, TopicName};
 use gofka_storage::AbortedTransaction;
 use kafka_protocol::messages::FetchResponse;
 use kafka_protocol::protocol::{Decodable, Message};
 use uuid::Uuid;
+
+use super::*;
+use crate::leader_hint::LeaderHint;
 
 const VERSIONS: std::ops::RangeInclusive<i16> = 4..=18;
 

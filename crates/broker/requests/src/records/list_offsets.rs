@@ -38,7 +38,7 @@ use gofka_wire::messages::list_offsets::{
 };
 use tokio::time::timeout;
 
-use crate::common::older_clients::known;
+use crate::older_clients::known;
 use crate::{Api, Outcome, RequestContext, States};
 
 /// The row of the API table.

@@ -11,7 +11,7 @@ use gofka_storage::{AbortedTransaction, Records};
 
 use super::plan::{Limits, Source};
 use super::replica_selector::ReplicaSelector;
-use crate::common::leader_hint::LeaderHint;
+use crate::leader_hint::LeaderHint;
 
 /// The downloads that one fetch waits for. A response has room for about half as many blocks, and
 /// further ones would be evicted before a slow consumer asks for them.

@@ -52,7 +52,7 @@ use self::read::Outcome as Read;
 use self::reads::Reads;
 use self::replica_selector::ReplicaSelector;
 use self::response::{Included, encode, encode_error};
-use crate::common::leader_hint::{self, LeaderHint};
+use crate::leader_hint::{self, LeaderHint};
 use crate::{Api, ListenerKind, Outcome, Reply, RequestContext, States};
 
 /// The row of the API table.

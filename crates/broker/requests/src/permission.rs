@@ -14,12 +14,12 @@ use crate::RequestContext;
 pub(crate) const TOPIC_DENIED: &str = "Topic authorization failed.";
 
 /// Refuses a client that may not perform `operation` on the cluster.
-pub(crate) fn on_cluster(context: &RequestContext, operation: Operation) -> Result<(), ApiError> {
+pub fn on_cluster(context: &RequestContext, operation: Operation) -> Result<(), ApiError> {
     context.check_on_cluster(operation).map_err(denied)
 }
 
 /// Refuses a client that may not change users or certificates.
-pub(crate) fn on_credentials(context: &RequestContext) -> Result<(), ApiError> {
+pub fn on_credentials(context: &RequestContext) -> Result<(), ApiError> {
     if context.may_on_cluster(Operation::Alter) && context.decide(Action::ManageCredentials) {
         return Ok(());
     }
@@ -31,7 +31,7 @@ pub(crate) fn on_credentials(context: &RequestContext) -> Result<(), ApiError> {
 
 /// Refuses a client that may not perform `operation` on the settings of a resource. The settings of
 /// brokers, loggers and telemetry subscriptions belong to the cluster resource.
-pub(crate) fn on_settings(
+pub fn on_settings(
     context: &RequestContext,
     operation: Operation,
     kind: ResourceKind,
@@ -48,7 +48,7 @@ pub(crate) fn on_settings(
 }
 
 /// An authorization error with Kafka's message for it.
-pub(crate) fn denied(code: ErrorCode) -> ApiError {
+pub fn denied(code: ErrorCode) -> ApiError {
     let text = match code {
         ErrorCode::TopicAuthorizationFailed => TOPIC_DENIED,
         ErrorCode::GroupAuthorizationFailed => "Group authorization failed.",

@@ -21,7 +21,7 @@ pub type BoxFuture<'a, T> = Pin<Box<dyn Future<Output = T> + Send + 'a>>;
 /// The body could not be decoded; the connection is closed, as Kafka does.
 #[derive(Debug, thiserror::Error)]
 #[error("the request body could not be decoded: {0}")]
-pub struct UndecodableBody(pub(crate) String);
+pub struct UndecodableBody(pub String);
 
 /// The result of a handler's stage one.
 pub enum Outcome {
@@ -138,7 +138,7 @@ impl Reply {
 
     /// Overwrites `throttle_time_ms` at byte position `place` of the encoded response.
     #[must_use]
-    pub(crate) fn with_throttle_time(mut self, place: usize, millis: i32) -> Self {
+    pub fn with_throttle_time(mut self, place: usize, millis: i32) -> Self {
         let end = place + size_of::<i32>();
         if let Some(Part::Bytes(first)) = self.parts.first_mut()
             && first.len() >= end

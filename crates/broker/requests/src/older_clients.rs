@@ -17,7 +17,7 @@ impl RequestContext {
 }
 
 /// `error`, mapped to one that clients of `api` at `version` know.
-pub(crate) fn known(api: ApiKey, version: i16, error: ErrorCode) -> ErrorCode {
+pub fn known(api: ApiKey, version: i16, error: ErrorCode) -> ErrorCode {
     let (since, before) = match (api, error) {
         // The client then looks up the leader again, and so finds a replica on a working disk.
         (ApiKey::Fetch, ErrorCode::KafkaStorageError) => (6, ErrorCode::NotLeaderOrFollower),
@@ -59,15 +59,5 @@ mod tests {
         assert_eq!(told(6), ErrorCode::KafkaStorageError);
         let other = known(ApiKey::Fetch, 4, ErrorCode::OffsetOutOfRange);
         assert_eq!(other, ErrorCode::OffsetOutOfRange);
-    }
-
-    #[test]
-    fn each_translation_ends_within_what_is_served() {
-        for entry in crate::TABLE {
-            let (api, highest) = (entry.api.api_key(), entry.api.highest());
-            for error in ErrorCode::ALL {
-                assert_eq!(known(api, highest, *error), *error, "{api:?}");
-            }
-        }
     }
 }

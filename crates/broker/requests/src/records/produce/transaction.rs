@@ -19,7 +19,7 @@ use kafka_protocol::messages::ProduceRequest;
 
 use super::find_topic;
 use crate::RequestContext;
-use crate::common::txn_wire::{Writing, transactional_id};
+use crate::txn_wire::{Writing, transactional_id};
 
 const WRITING: Writing = Writing { added_since: 12, again: ErrorCode::NotEnoughReplicas };
 

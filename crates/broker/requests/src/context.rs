@@ -143,7 +143,7 @@ impl RequestContext {
     }
 
     /// The client id for log lines, truncated if it is very long.
-    pub(crate) fn client_shown(&self) -> &str {
+    pub fn client_shown(&self) -> &str {
         audit::shown(self.client_id())
     }
 

@@ -12,7 +12,7 @@ const ANSWER_BYTES_MAX: usize = 32 << 20;
 const STRUCTURE_BYTES: usize = 200;
 
 /// The error message for a request that asks for too much at once.
-pub(crate) const TOO_MUCH: &str = "The response would be too large. Request fewer items at a time.";
+pub const TOO_MUCH: &str = "The response would be too large. Request fewer items at a time.";
 
 /// How many parts are built before the task yields.
 const PARTS_PER_TURN: usize = 64;
@@ -24,7 +24,7 @@ static MAKING: Semaphore = Semaphore::const_new(2);
 
 /// The remaining budget of one response.
 #[derive(Debug)]
-pub(crate) struct ResponseLimit {
+pub struct ResponseLimit {
     left: usize,
     parts: usize,
     spent: bool,
@@ -40,7 +40,7 @@ impl Default for ResponseLimit {
 impl ResponseLimit {
     /// Reserves space for a part with `structures` messages and `bytes` of strings or blobs in
     /// total. Returns false if the part does not fit; nothing fits after that.
-    pub(crate) fn take(&mut self, structures: usize, bytes: usize) -> bool {
+    pub fn take(&mut self, structures: usize, bytes: usize) -> bool {
         // Strings and blobs exist twice: decoded and encoded.
         let cost = structures * STRUCTURE_BYTES + bytes * 2;
         self.spent |= cost > self.left;
@@ -51,13 +51,13 @@ impl ResponseLimit {
     }
 
     /// Whether a part did not fit, so that later parts need not be looked up.
-    pub(crate) fn is_spent(&self) -> bool {
+    pub fn is_spent(&self) -> bool {
         self.spent
     }
 
     /// Called before each part of a response that is built in stage one, so that a request for very
     /// many items does not block other tasks. Also limits concurrent large responses.
-    pub(crate) async fn turn(&mut self) {
+    pub async fn turn(&mut self) {
         self.parts += 1;
         let large = self.parts >= PARTS_PER_TURN || ANSWER_BYTES_MAX - self.left > SMALL_BYTES;
         if large && self.making.is_none() {

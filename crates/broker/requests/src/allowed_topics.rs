@@ -29,7 +29,7 @@ struct Known {
 
 impl AllowedTopics {
     /// Whether `image` allows `operation` on `topic`. Calls `decide` on a cache miss.
-    pub(crate) fn has(
+    pub fn has(
         &self,
         image: &Arc<MetadataImage>,
         operation: Operation,

@@ -12,30 +12,30 @@ use crate::RequestContext;
 
 /// Leader and epoch; both are -1 if the partition has no leader.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) struct LeaderHint {
+pub struct LeaderHint {
     /// The leader.
-    pub(crate) leader: NodeId,
+    pub leader: NodeId,
     /// Its epoch.
-    pub(crate) epoch: LeaderEpoch,
+    pub epoch: LeaderEpoch,
 }
 
 /// The address of a leader, as advertised to the client.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) struct LeaderEndpoint {
+pub struct LeaderEndpoint {
     /// The node.
-    pub(crate) node: NodeId,
+    pub node: NodeId,
     /// Its host.
-    pub(crate) host: String,
+    pub host: String,
     /// Its port.
-    pub(crate) port: u16,
+    pub port: u16,
     /// Its rack.
-    pub(crate) rack: Option<String>,
+    pub rack: Option<String>,
 }
 
 impl LeaderHint {
     /// The leader according to the latest metadata, for a client that gets the error `code`. An
     /// isolated broker still sees itself as the leader and gives no hint: the client must find it.
-    pub(crate) fn find(
+    pub fn find(
         context: &RequestContext,
         topic: &str,
         index: PartitionIndex,
@@ -52,7 +52,7 @@ impl LeaderHint {
 }
 
 /// The endpoints of `leaders`, each once. Usually there are none: the client asked the leader.
-pub(crate) fn endpoints(context: &RequestContext, leaders: &[i32]) -> Vec<LeaderEndpoint> {
+pub fn endpoints(context: &RequestContext, leaders: &[i32]) -> Vec<LeaderEndpoint> {
     if leaders.is_empty() {
         return Vec::new();
     }

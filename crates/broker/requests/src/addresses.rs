@@ -19,14 +19,14 @@ use crate::RequestContext;
 
 /// Host and port of a broker.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) struct BrokerAddress {
-    pub(crate) host: String,
-    pub(crate) port: u16,
+pub struct BrokerAddress {
+    pub host: String,
+    pub port: u16,
 }
 
 /// The broker addresses to advertise to one client.
 #[derive(Debug)]
-pub(crate) struct AdvertisedAddresses<'a> {
+pub struct AdvertisedAddresses<'a> {
     listener: &'a str,
     client: IpAddr,
     /// The address that the client connected to, if all brokers are on that machine.
@@ -39,7 +39,7 @@ pub(crate) struct AdvertisedAddresses<'a> {
 
 impl<'a> AdvertisedAddresses<'a> {
     /// The addresses for the sender of this request.
-    pub(crate) fn of(context: &'a RequestContext, image: &'a MetadataImage) -> Self {
+    pub fn of(context: &'a RequestContext, image: &'a MetadataImage) -> Self {
         let listener = &context.listener().name;
         let client = context.peer().ip().to_canonical();
         let ip = context.local().ip().to_canonical();
@@ -68,12 +68,12 @@ impl<'a> AdvertisedAddresses<'a> {
     }
 
     /// The addresses to display to people, who may use them on another machine.
-    pub(crate) fn for_people(self) -> Self {
+    pub fn for_people(self) -> Self {
         Self { own: None, ..self }
     }
 
     /// The address of `broker`, or `None` if it does not have the listener.
-    pub(crate) fn to(&self, broker: &BrokerImage) -> Option<BrokerAddress> {
+    pub fn to(&self, broker: &BrokerImage) -> Option<BrokerAddress> {
         let own = named(broker, self.listener)?;
         if let Some((_, address)) = self.own.filter(|(node, _)| *node == broker.id) {
             let host = address.ip().to_canonical().to_string();
@@ -99,7 +99,7 @@ fn has_one_meaning(ip: IpAddr) -> bool {
 }
 
 /// The default endpoint of each listener of `broker`: the one that is not specific to a network.
-pub(crate) fn general(broker: &BrokerImage) -> impl Iterator<Item = &Endpoint> {
+pub fn general(broker: &BrokerImage) -> impl Iterator<Item = &Endpoint> {
     broker.endpoints.iter().filter(|endpoint| !endpoint.listener.contains([BY_RULE, BY_INTERFACE]))
 }
 

@@ -8,7 +8,7 @@ use gofka_auth::authorizer::{CLUSTER_NAME, Operation, ResourceType};
 use crate::RequestContext;
 
 /// The field's value if the client did not request it.
-pub(crate) const NOT_ASKED: i32 = i32::MIN;
+pub const NOT_ASKED: i32 = i32::MIN;
 
 const OF_TOPICS: &[Operation] = &[
     Operation::Read,
@@ -40,17 +40,17 @@ const OF_THE_CLUSTER: &[Operation] = &[
 ];
 
 /// The authorized operations on a topic.
-pub(crate) fn of_topic(context: &RequestContext, name: &str, asked: bool) -> i32 {
+pub fn of_topic(context: &RequestContext, name: &str, asked: bool) -> i32 {
     if asked { allowed(context, OF_TOPICS, ResourceType::Topic, name) } else { NOT_ASKED }
 }
 
 /// The authorized operations on a group.
-pub(crate) fn of_group(context: &RequestContext, name: &str, asked: bool) -> i32 {
+pub fn of_group(context: &RequestContext, name: &str, asked: bool) -> i32 {
     if asked { allowed(context, OF_GROUPS, ResourceType::Group, name) } else { NOT_ASKED }
 }
 
 /// The authorized operations on the cluster; none for a client that may not describe it.
-pub(crate) fn of_cluster(context: &RequestContext, asked: bool) -> i32 {
+pub fn of_cluster(context: &RequestContext, asked: bool) -> i32 {
     if !asked {
         return NOT_ASKED;
     }

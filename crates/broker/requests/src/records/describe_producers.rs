@@ -18,8 +18,8 @@ use kafka_protocol::messages::describe_producers_response::{
 use kafka_protocol::messages::{DescribeProducersRequest, DescribeProducersResponse};
 use kafka_protocol::protocol::StrBytes;
 
-use crate::common::budget::{ResponseLimit, TOO_MUCH};
-use crate::common::permission::TOPIC_DENIED;
+use crate::budget::{ResponseLimit, TOO_MUCH};
+use crate::permission::TOPIC_DENIED;
 use crate::{Api, Outcome, RequestContext, States};
 
 /// The row of the API table.

@@ -13,23 +13,23 @@ use kafka_protocol::messages;
 
 use crate::RequestContext;
 
-pub(crate) fn transactional_id(id: &messages::TransactionalId) -> TransactionalId {
+pub fn transactional_id(id: &messages::TransactionalId) -> TransactionalId {
     TransactionalId::new(id.as_str())
 }
 
-pub(crate) fn producer(id: messages::ProducerId, epoch: i16) -> ProducerIdAndEpoch {
+pub fn producer(id: messages::ProducerId, epoch: i16) -> ProducerIdAndEpoch {
     ProducerIdAndEpoch { id: ProducerId(id.0), epoch: ProducerEpoch(epoch) }
 }
 
 /// Truncates an overlong topic name so that it is still too long, because the name is compared and
 /// hashed for each partition. Responses use the name from the request.
-pub(crate) fn bounded(topic: &str) -> &str {
+pub fn bounded(topic: &str) -> &str {
     let beyond = topic.char_indices().find(|(at, _)| *at > gofka_core::topic_name::LENGTH_MAX);
     beyond.map_or(topic, |(at, _)| &topic[..at])
 }
 
 /// The partitions `indexes` of a topic, whose name is [`bounded`].
-pub(crate) fn partitions(topic: &str, indexes: &[i32]) -> impl Iterator<Item = TopicPartition> {
+pub fn partitions(topic: &str, indexes: &[i32]) -> impl Iterator<Item = TopicPartition> {
     let topic = gofka_core::ids::TopicName::new(bounded(topic));
     let name = move |index: &i32| TopicPartition {
         topic: topic.clone(),
@@ -39,20 +39,20 @@ pub(crate) fn partitions(topic: &str, indexes: &[i32]) -> impl Iterator<Item = T
 }
 
 /// The version-dependent behaviour of an API that writes in transactions (KIP-890).
-pub(crate) struct Writing {
+pub struct Writing {
     /// From this version on, the broker adds partitions to the transaction; before, it verifies.
-    pub(crate) added_since: i16,
+    pub added_since: i16,
     /// An error that makes all clients retry the same request on the same broker.
-    pub(crate) again: ErrorCode,
+    pub again: ErrorCode,
 }
 
 impl Writing {
-    pub(crate) fn only_asks(&self, version: i16) -> bool {
+    pub fn only_asks(&self, version: i16) -> bool {
         version < self.added_since
     }
 
     /// Maps the reason why a partition is not in the transaction to an error that the client knows.
-    pub(crate) fn translated(&self, context: &RequestContext, error: ErrorCode) -> ErrorCode {
+    pub fn translated(&self, context: &RequestContext, error: ErrorCode) -> ErrorCode {
         match error {
             ErrorCode::ConcurrentTransactions if !self.only_asks(context.api_version) => error,
             // It is unknown whether the partition is in the transaction.
@@ -70,7 +70,7 @@ impl Writing {
 
 /// Asks the local coordinator of `id` for the producer id and epoch to use from now on. `command`
 /// receives an unused producer id if it needs one.
-pub(crate) async fn ask_for_producer(
+pub async fn ask_for_producer(
     context: &RequestContext,
     id: &TransactionalId,
     command: impl Fn(Option<ProducerId>) -> Command,
@@ -91,7 +91,7 @@ pub(crate) async fn ask_for_producer(
 }
 
 /// The error for a reply of the wrong type for its command: the shard was unavailable.
-pub(crate) fn unavailable(reply: &Reply) -> ErrorCode {
+pub fn unavailable(reply: &Reply) -> ErrorCode {
     match reply {
         Reply::Unavailable(error) => *error,
         other => {

@@ -9,7 +9,7 @@ use kafka_protocol::messages::produce_response::LeaderIdAndEpoch;
 
 use super::request::TOPIC_ID_SINCE;
 use crate::RequestContext;
-use crate::common::leader_hint::{self, LeaderHint};
+use crate::leader_hint::{self, LeaderHint};
 
 /// Names the leaders of partitions that are led elsewhere (KIP-951).
 pub(super) fn add_leaders(

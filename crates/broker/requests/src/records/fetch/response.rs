@@ -12,7 +12,7 @@ use gofka_storage::Records;
 use gofka_wire::Part;
 
 use super::read::Outcome;
-use crate::common::leader_hint::LeaderEndpoint;
+use crate::leader_hint::LeaderEndpoint;
 
 const LOG_START_SINCE: i16 = 5;
 const SESSION_SINCE: i16 = 7;

@@ -1,8 +1,0 @@
-//! Writing and reading records, and the offsets of partitions.
-
-pub mod delete_records;
-pub mod describe_producers;
-pub mod fetch;
-pub mod list_offsets;
-pub mod offset_for_leader_epoch;
-pub mod produce;
