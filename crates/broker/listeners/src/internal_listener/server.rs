@@ -264,7 +264,7 @@ async fn serve(stream: TcpStream, slot: Arc<Slot>, shared: Arc<Shared>) -> io::R
         Caller::Newcomer(newcomer) => {
             let (stream, request) = *newcomer;
             let here = (shared.served.controller.get(), shared.clock.now().wall);
-            Box::pin(enrolment::answer(&stream, request, &shared.secret, here)).await?;
+            enrolment::answer(&stream, request, &shared.secret, here).await?;
             return Ok(Ending::Closed);
         }
         Caller::Nobody => return Ok(Ending::Closed),
@@ -353,11 +353,11 @@ async fn serve_broker(
                     DISK_REPORT => json(disk_report::respond(partitions()).await),
                     REGISTRY_QUESTION | REGISTRY_DELETE => {
                         let Some(broker) = shared.served.broker.get() else { break };
-                        json(Box::pin(broker.schemas.leader.respond(&request.body)).await)
+                        json(broker.schemas.leader.respond(&request.body).await)
                     }
                     BACKUP | MIRROR => {
                         let Some(broker) = shared.served.broker.get() else { break };
-                        json(Box::pin(keepers_request(broker, &request)).await)
+                        json(keepers_request(broker, &request).await)
                     }
                     _ => follower(request, shared, &info).await?,
                 }

@@ -31,6 +31,7 @@ use std::collections::BTreeMap;
 use std::ops::Range;
 use std::sync::Arc;
 
+use futures_util::future::BoxFuture;
 use gofka_core::error::{ApiError, ErrorCode};
 use gofka_core::ids::Offset;
 use gofka_mirror::Definition;
@@ -112,33 +113,46 @@ impl Mirrors {
     }
 
     /// What a mirror with this `definition` would copy.
-    pub async fn survey(&self, definition: Definition) -> Result<Survey, ApiError> {
-        survey::survey(&self.new_run("", definition)).await.map_err(failed)
+    pub fn survey(&self, definition: Definition) -> BoxFuture<'_, Result<Survey, ApiError>> {
+        Box::pin(async move { survey::survey(&self.new_run("", definition)).await.map_err(failed) })
     }
 
     /// The state of the mirror `name`, or of all mirrors, as all brokers report it.
-    pub async fn describe(&self, name: Option<String>) -> Result<Vec<Status>, ApiError> {
-        let all = || self.options.controller.image().mirrors.keys().cloned().collect();
-        let mut statuses = Vec::new();
-        for name in name.map_or_else(all, |name| vec![name]) {
-            statuses.extend(status::describe(&*self.run(&name)?).await);
-        }
-        Ok(statuses)
+    pub fn describe(&self, name: Option<String>) -> BoxFuture<'_, Result<Vec<Status>, ApiError>> {
+        Box::pin(async move {
+            let all = || self.options.controller.image().mirrors.keys().cloned().collect();
+            let mut statuses = Vec::new();
+            for name in name.map_or_else(all, |name| vec![name]) {
+                statuses.extend(status::describe(&*self.run(&name)?).await);
+            }
+            Ok(statuses)
+        })
     }
 
     /// The offsets that the source has of a partition.
-    pub async fn offsets(&self, partition: &SourcePartition) -> Result<Range<Offset>, ApiError> {
-        verify::offsets(&*self.run(&partition.mirror)?, partition).await.map_err(failed)
+    pub fn offsets<'a>(
+        &'a self,
+        partition: &'a SourcePartition,
+    ) -> BoxFuture<'a, Result<Range<Offset>, ApiError>> {
+        Box::pin(async move {
+            verify::offsets(&*self.run(&partition.mirror)?, partition).await.map_err(failed)
+        })
     }
 
     /// Checksums of the source's partition from an offset on.
-    pub async fn page(&self, partition: &SourcePartition, from: Offset) -> Result<Page, ApiError> {
-        verify::page(&*self.run(&partition.mirror)?, partition, from).await.map_err(failed)
+    pub fn page<'a>(
+        &'a self,
+        partition: &'a SourcePartition,
+        from: Offset,
+    ) -> BoxFuture<'a, Result<Page, ApiError>> {
+        Box::pin(async move {
+            verify::page(&*self.run(&partition.mirror)?, partition, from).await.map_err(failed)
+        })
     }
 
     /// Responds to the encoded request of another broker.
-    pub async fn respond(&self, request: &[u8]) -> Vec<u8> {
-        peers::respond(request, |name| self.run(name).ok()).await
+    pub fn respond<'a>(&'a self, request: &'a [u8]) -> BoxFuture<'a, Vec<u8>> {
+        Box::pin(async move { peers::respond(request, |name| self.run(name).ok()).await })
     }
 
     /// What this broker knows, for a scrape.

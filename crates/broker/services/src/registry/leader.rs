@@ -7,6 +7,7 @@
 use std::sync::Arc;
 
 use bytes::Bytes;
+use futures_util::future::BoxFuture;
 use gofka_auth::access::{self, Action, Caller, Identity};
 use gofka_auth::authorizer::{Operation, PatternType, Permission, ResourceType};
 use gofka_config::ServerConfig;
@@ -64,12 +65,15 @@ impl Leader {
     }
 
     /// Responds to another node.
-    pub async fn respond(self: &Arc<Self>, message: &Bytes) -> Vec<u8> {
-        messages::encode_answer(match Query::decode(message) {
-            Some(query) => self.answer(&query).await,
-            None => {
-                Ok(Response::error(50003, "The leader cannot read the forwarded request").into())
-            }
+    pub fn respond<'a>(self: &'a Arc<Self>, message: &'a Bytes) -> BoxFuture<'a, Vec<u8>> {
+        Box::pin(async move {
+            messages::encode_answer(match Query::decode(message) {
+                Some(query) => self.answer(&query).await,
+                None => {
+                    Ok(Response::error(50003, "The leader cannot read the forwarded request")
+                        .into())
+                }
+            })
         })
     }
 

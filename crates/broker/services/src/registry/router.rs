@@ -6,6 +6,7 @@
 use std::sync::Arc;
 use std::time::Duration;
 
+use futures_util::future::BoxFuture;
 use gofka_coordinators::cluster::internal::keys::{REGISTRY_DELETE, REGISTRY_QUESTION};
 use gofka_core::ids::NodeId;
 use gofka_core::topic_name::SCHEMAS;
@@ -52,8 +53,8 @@ impl Router {
     }
 
     /// Serves a request of the REST API.
-    pub async fn serve(&self, client: Client, call: Call) -> Reply {
-        self.ask(&Query::Http(client, call.into()), REQUEST_LIMIT).await
+    pub fn serve(&self, client: Client, call: Call) -> BoxFuture<'_, Reply> {
+        Box::pin(async move { self.ask(&Query::Http(client, call.into()), REQUEST_LIMIT).await })
     }
 
     /// The leader's reply, or an error response after `limit`.

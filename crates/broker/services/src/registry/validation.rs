@@ -9,6 +9,7 @@ use std::collections::HashMap;
 use std::time::Duration;
 
 use bytes::Bytes;
+use futures_util::future::BoxFuture;
 use gofka_core::error::ErrorCode;
 use gofka_core::record::{Batch, BatchRejection, RecordError, RecordWalk, split};
 use gofka_core::time::MonotonicMs;
@@ -82,46 +83,48 @@ impl Validator {
         Ok(())
     }
 
-    async fn is_registered(
+    fn is_registered(
         &self,
         registration: Registration,
         deadline: MonotonicMs,
-    ) -> Result<bool, BatchRejection> {
-        let now = self.clock.monotonic();
-        let mut limit = deadline.since(now);
-        if let Some(until) = self.confirmed.lock().get_mut(&registration) {
-            if now < *until {
-                return Ok(true);
-            }
-            // Other batches are accepted while this one asks.
-            (*until, limit) = (now.after(REMEMBERED), limit.min(RENEWAL_LIMIT));
-        }
-        let reply = self.router.ask(&Query::Registration(registration.clone()), limit).await;
-        let mut confirmed = self.confirmed.lock();
-        match reply.response.status {
-            200 => {
-                if confirmed.len() >= REMEMBERED_MAX {
-                    confirmed.clear();
+    ) -> BoxFuture<'_, Result<bool, BatchRejection>> {
+        Box::pin(async move {
+            let now = self.clock.monotonic();
+            let mut limit = deadline.since(now);
+            if let Some(until) = self.confirmed.lock().get_mut(&registration) {
+                if now < *until {
+                    return Ok(true);
                 }
-                confirmed.insert(registration, now.after(REMEMBERED));
-                Ok(true)
+                // Other batches are accepted while this one asks.
+                (*until, limit) = (now.after(REMEMBERED), limit.min(RENEWAL_LIMIT));
             }
-            404 => {
-                confirmed.remove(&registration);
-                Ok(false)
-            }
-            503 => Err(BatchRejection::new(
-                ErrorCode::InvalidRecord,
-                "the topic has schema.validation, but _schemas does not belong to Gofka's schema \
+            let reply = self.router.ask(&Query::Registration(registration.clone()), limit).await;
+            let mut confirmed = self.confirmed.lock();
+            match reply.response.status {
+                200 => {
+                    if confirmed.len() >= REMEMBERED_MAX {
+                        confirmed.clear();
+                    }
+                    confirmed.insert(registration, now.after(REMEMBERED));
+                    Ok(true)
+                }
+                404 => {
+                    confirmed.remove(&registration);
+                    Ok(false)
+                }
+                503 => Err(BatchRejection::new(
+                    ErrorCode::InvalidRecord,
+                    "the topic has schema.validation, but _schemas does not belong to Gofka's schema \
                  registry. Hand that topic over, or set schema.validation=none",
-            )),
-            _ if confirmed.contains_key(&registration) => Ok(true),
-            // Producers retry this error, and know that nothing was appended.
-            _ => Err(BatchRejection::new(
-                ErrorCode::NotEnoughReplicas,
-                "the schema id cannot be validated, because _schemas has no available leader",
-            )),
-        }
+                )),
+                _ if confirmed.contains_key(&registration) => Ok(true),
+                // Producers retry this error, and know that nothing was appended.
+                _ => Err(BatchRejection::new(
+                    ErrorCode::NotEnoughReplicas,
+                    "the schema id cannot be validated, because _schemas has no available leader",
+                )),
+            }
+        })
     }
 }
 

@@ -28,11 +28,11 @@ mod uploads;
 use std::sync::Arc;
 use std::time::Duration;
 
-use gofka_core::error::ApiError;
-use gofka_wire::storage::{BackupTime, Check, Job, JobState, Owners};
-
 pub use connect::{open_bucket, open_store};
 pub use connection::{Connection, location_in};
+use futures_util::future::BoxFuture;
+use gofka_core::error::ApiError;
+use gofka_wire::storage::{BackupTime, Check, Job, JobState, Owners};
 pub use shared::TieringOptions;
 pub use snapshot::{Snapshot, abort_markers, empty_batch, name_of, shown_time};
 pub use state::{KeeperStatus, PartitionStatus};
@@ -98,18 +98,18 @@ impl Tiering {
     }
 
     /// Tries each operation on the store, and reads the `owner` object again.
-    pub async fn probe(&self) -> Vec<Check> {
-        commands::probe(&self.shared).await
+    pub fn probe(&self) -> BoxFuture<'_, Vec<Check>> {
+        Box::pin(async move { commands::probe(&self.shared).await })
     }
 
     /// The cluster's backups, the newest first.
-    pub async fn backups(&self) -> Result<Vec<BackupTime>, String> {
-        commands::backups(&self.shared).await
+    pub fn backups(&self) -> BoxFuture<'_, Result<Vec<BackupTime>, String>> {
+        Box::pin(async move { commands::backups(&self.shared).await })
     }
 
     /// Makes this cluster the owner of its objects, unless that would lose a backup.
-    pub async fn take_over(&self, dry_run: bool) -> Result<Owners, String> {
-        commands::take_over(&self.shared, dry_run, false).await
+    pub fn take_over(&self, dry_run: bool) -> BoxFuture<'_, Result<Owners, String>> {
+        Box::pin(async move { commands::take_over(&self.shared, dry_run, false).await })
     }
 
     /// Whether [`Self::run_job`] has started `job`, and has not returned its result yet.
@@ -127,8 +127,8 @@ impl Tiering {
     }
 
     /// Responds to the keeper, see `backup/messages.rs`.
-    pub async fn respond(&self, request: &[u8]) -> Vec<u8> {
-        backup::respond(&self.shared, request).await
+    pub fn respond<'a>(&'a self, request: &'a [u8]) -> BoxFuture<'a, Vec<u8>> {
+        Box::pin(async move { backup::respond(&self.shared, request).await })
     }
 
     /// Ends the tasks. An upload that is under way is abandoned.

@@ -8,6 +8,7 @@
 use std::io::{self, ErrorKind};
 use std::time::Duration;
 
+use futures_util::future::BoxFuture;
 use gofka_core::error::ErrorCode;
 use gofka_core::time::TimestampMs;
 use gofka_core::user_messages::plain;
@@ -123,32 +124,34 @@ pub async fn read_request(stream: &TlsStream) -> io::Result<Request> {
 }
 
 /// Answers `request`. An error says why the node is refused for good.
-pub async fn answer(
-    stream: &TlsStream,
+pub fn answer<'a>(
+    stream: &'a TlsStream,
     request: Request,
-    secret: &ClusterSecret,
-    (controller, now): (Option<&Controller>, TimestampMs),
-) -> io::Result<()> {
-    let binding = stream.channel_binding()?;
-    let by_secret = request.token.is_none();
-    let granted = match controller {
-        _ if by_secret && !secret.is_proven(Side::Calls, &binding, &request.proofs) => {
-            let why = "the two nodes do not have the same cluster.secret";
-            Err(NotAdmitted::Never(why.to_owned()))
+    secret: &'a ClusterSecret,
+    (controller, now): (Option<&'a Controller>, TimestampMs),
+) -> BoxFuture<'a, io::Result<()>> {
+    Box::pin(async move {
+        let binding = stream.channel_binding()?;
+        let by_secret = request.token.is_none();
+        let granted = match controller {
+            _ if by_secret && !secret.is_proven(Side::Calls, &binding, &request.proofs) => {
+                let why = "the two nodes do not have the same cluster.secret";
+                Err(NotAdmitted::Never(why.to_owned()))
+            }
+            Some(controller) => admit(controller, request, now).await,
+            None => Err(not_yet("the remote node is still starting")),
+        };
+        let proofs = if by_secret { secret.proofs(Side::Answers, &binding) } else { Vec::new() };
+        let granted = granted.map(|credentials| Granted { credentials, proofs });
+        frame::reply(stream, 0, &to_json(&granted)).await?;
+        match granted {
+            Err(NotAdmitted::Never(why)) => Err(io::Error::new(
+                ErrorKind::InvalidData,
+                format!("rejected a node that tried to join: {why}"),
+            )),
+            _ => Ok(()),
         }
-        Some(controller) => admit(controller, request, now).await,
-        None => Err(not_yet("the remote node is still starting")),
-    };
-    let proofs = if by_secret { secret.proofs(Side::Answers, &binding) } else { Vec::new() };
-    let granted = granted.map(|credentials| Granted { credentials, proofs });
-    frame::reply(stream, 0, &to_json(&granted)).await?;
-    match granted {
-        Err(NotAdmitted::Never(why)) => Err(io::Error::new(
-            ErrorKind::InvalidData,
-            format!("rejected a node that tried to join: {why}"),
-        )),
-        _ => Ok(()),
-    }
+    })
 }
 
 async fn admit(
