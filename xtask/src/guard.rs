@@ -4,26 +4,20 @@
 //! What is counted is the build of the tests, for a release takes too long to build. Counts hold
 //! for one compiler, libc and set of flags. With any other, the guard is skipped.
 
-use std::collections::BTreeMap;
-use std::fmt::Write as _;
-use std::fs;
-use std::path::Path;
 use std::process::Command;
 
 use clap::Args;
 use compat_tests::skip;
 use serde_json::Value;
 
+use crate::recorded::{self, Counts, parse, reason_to_skip};
 use crate::step::output;
-use crate::{builds, callgrind, root};
+use crate::{builds, callgrind};
 
 const RECORDED: &str = "crates/dev/bench/benches/micro/instructions.tsv";
 const PERCENT_MAX: f64 = 3.0;
 /// How often each operation is done.
 const TIMES: u64 = 100;
-
-/// Instructions each time, by operation.
-type Counts = BTreeMap<String, u64>;
 
 #[derive(Args)]
 pub(crate) struct Options {
@@ -35,14 +29,14 @@ pub(crate) struct Options {
 pub(crate) fn run(options: &Options) -> Result<(), String> {
     let built = builds::examples_and_benchmarks()?.programs;
     if options.write {
-        return write(&root().join(RECORDED), &this_build()?, &count(&built)?);
+        return recorded::write(RECORDED, &this_build()?, &count(&built)?);
     }
     check(&built)
 }
 
 /// Compares the recorded counts with those of the benchmark among the programs that were `built`.
 pub(crate) fn check(built: &[Value]) -> Result<(), String> {
-    let (build, recorded) = (this_build()?, read(&root().join(RECORDED))?);
+    let (build, recorded) = (this_build()?, recorded::read(RECORDED)?);
     if let Some(reason) = reason_to_skip(&recorded, &build) {
         // Each operation still has to work.
         output(&mut Command::new(callgrind::program(built)?))?;
@@ -67,47 +61,15 @@ fn count(built: &[Value]) -> Result<Counts, String> {
     count().or_else(|_| count())
 }
 
-/// Counts of different builds cannot be compared.
-fn reason_to_skip(recorded: &str, build: &str) -> Option<String> {
-    let theirs = recorded.lines().next().unwrap_or_default();
-    let [theirs, ours] = [theirs, build].map(|line| line.trim_start_matches("# "));
-    (theirs != ours).then(|| format!("the counts were recorded with {theirs}, and this is {ours}"))
-}
-
 /// All that counts depend on beside the source, in one line.
 fn this_build() -> Result<String, String> {
     callgrind::find_valgrind()?;
     let folder = builds::target().display().to_string();
-    let asked: [(&str, &[&str]); 4] = [
-        ("rustc", &["--version"]),
+    recorded::this_build(&[
         ("getconf", &["GNU_LIBC_VERSION"]),
         ("valgrind", &["--version"]),
         ("stat", &["--file-system", "--format=%T", &folder]),
-    ];
-    let mut facts = vec![std::env::consts::ARCH.to_owned()];
-    for (program, arguments) in asked {
-        facts.push(output(Command::new(program).args(arguments))?.trim().to_owned());
-    }
-    for name in ["CARGO_INCREMENTAL", "CFLAGS", "RUSTFLAGS"] {
-        facts.extend(std::env::var(name).map(|value| format!("{name}={value}")));
-    }
-    Ok(format!("# {}", facts.join(", ")))
-}
-
-fn read(path: &Path) -> Result<String, String> {
-    fs::read_to_string(path).map_err(|cause| format!("{}: {cause}", path.display()))
-}
-
-fn write(path: &Path, build: &str, counts: &Counts) -> Result<(), String> {
-    let mut text = format!("{build}\n");
-    for (name, count) in counts {
-        let _ = writeln!(text, "{count}\t{name}");
-    }
-    fs::write(path, text).map_err(|cause| format!("{}: {cause}", path.display()))
-}
-
-fn parse(text: &str) -> Counts {
-    text.lines().filter_map(callgrind::numbered).collect()
+    ])
 }
 
 fn complaints(recorded: &Counts, counts: &Counts) -> Vec<String> {

@@ -11,6 +11,8 @@ pub mod builds;
 pub mod callgrind;
 #[cfg(target_os = "linux")]
 mod check;
+#[cfg(target_os = "linux")]
+mod code_size;
 mod dist;
 #[cfg(target_os = "linux")]
 pub mod document;
@@ -24,6 +26,8 @@ mod guard;
 mod linux_commands;
 #[cfg(target_os = "linux")]
 mod newcomer;
+#[cfg(target_os = "linux")]
+mod recorded;
 #[cfg(target_os = "linux")]
 mod sim;
 pub mod step;

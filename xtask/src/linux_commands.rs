@@ -5,7 +5,9 @@ use std::process::ExitCode;
 use clap::Subcommand;
 
 use crate::test::selections;
-use crate::{check, dist, faults, fuzz, guard, newcomer, root, sim, step, test, tidy, upgrade};
+use crate::{
+    check, code_size, dist, faults, fuzz, guard, newcomer, root, sim, step, test, tidy, upgrade,
+};
 
 #[derive(Subcommand)]
 pub(crate) enum Command {
@@ -33,6 +35,8 @@ pub(crate) enum Command {
     Fix,
     /// Hold the instructions of the micro-benchmarks to the recorded ones, as the CI tier does
     Guard(guard::Options),
+    /// Compare each crate's amount of machine code with the recorded one, as the CI tier does
+    CodeSize(code_size::Options),
     /// Take the power from brokers, kill them, fill their disks, judge what is left (as root)
     Faults(faults::Options),
     /// Have clusters go from an earlier release to today's program under load
@@ -61,6 +65,7 @@ pub(crate) fn run(command: Command) -> ExitCode {
         Command::Tidy => tidy::run(&root()),
         Command::Fix => check::fix(),
         Command::Guard(options) => guard::run(&options),
+        Command::CodeSize(options) => code_size::run(&options),
         Command::Faults(options) => faults::run(&options),
         Command::Upgrade(options) => upgrade::run(&options),
         Command::Sim(options) => sim::run(&options),

@@ -26,7 +26,7 @@ use self::execute::Conditions;
 use self::listing::Test;
 use self::tally::Tally;
 use self::tiers::Tier;
-use crate::{builds, check, guard, root, tidy};
+use crate::{builds, check, code_size, guard, root, tidy};
 
 /// Only a test that hangs takes so long.
 const LIMIT: Duration = Duration::from_secs(15 * 60);
@@ -112,6 +112,7 @@ fn ci_tier(tally: &Tally) {
     });
     let Some((tests, others)) = built else { return };
     tally.step("one build for all commands", || shared_build::check(&tests));
+    tally.step("amount of generated code", code_size::check);
     thread::scope(|scope| {
         scope.spawn(|| tally.step("instruction counts", || guard::check(&others.programs)));
         tally.step("the tests", || {

@@ -20,6 +20,7 @@ pub(super) const TESTS: &[&str] = &[
     "cluster faults::",
     "cluster outages::",
     "cluster rollback::",
+    "gofka_assembly ",
     "gofka_cli platform::",
     "gofka_raft decisions::topics_tests::",
     "gofka_server broker::",
