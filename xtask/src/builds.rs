@@ -25,6 +25,15 @@ pub(crate) fn examples_and_benchmarks() -> Result<Built, String> {
     test_build(&["build", "--examples", "--bench", "micro"])
 }
 
+/// Compiles the unit tests of one crate, and no crate that depends on it.
+pub(crate) fn unit_tests(package: &str) -> Result<Built, String> {
+    let mut cargo = Command::new(step::cargo_program());
+    cargo.args(["test", "--no-run", "--lib", "--package", package]);
+    // Cargo enables the features that the selected packages need. This one needs those of
+    // `cargo run`, and has no library that `--lib` would build.
+    compile(cargo.args(["--package=gofka-bench", "--features=gofka-bench/whole-broker"]))
+}
+
 /// Compiles the unit tests of the benchmarks, which belong to the CI tier.
 pub(crate) fn benchmark_tests() -> Result<Built, String> {
     test_build(&["test", "--no-run", "--bin", "gofka-bench"])

@@ -37,6 +37,9 @@ pub(crate) struct Options {
     /// with --full, only the parts whose names start with one
     #[arg(value_name = "NAME")]
     names: Vec<String>,
+    /// Build and run only the unit tests of this crate, such as gofka-requests
+    #[arg(long, short, value_name = "CRATE", conflicts_with_all = ["ci", "full"])]
+    package: Option<String>,
     /// Run the CI tier instead: the lints, the other clients, and the tests that need root
     #[arg(long, conflicts_with_all = ["full", "names"])]
     ci: bool,
@@ -53,6 +56,9 @@ pub(crate) fn run(options: &Options) -> ExitCode {
         Options { list: true, .. } => full::list(),
         Options { full: true, names, .. } => summarized("full", |tally| full::run(names, tally)),
         Options { ci: true, .. } => summarized("ci", ci_tier),
+        Options { package: Some(package), names, .. } => summarized("named", |tally| {
+            tally.step("the unit tests", || unit_tests(package, names, tally));
+        }),
         Options { names, .. } if names.is_empty() => summarized("first", first_tier),
         Options { names, .. } => summarized("named", |tally| {
             tally.step("the named tests", || named_tests(names, tally));
@@ -135,6 +141,17 @@ fn named_tests(names: &[String], tally: &Tally) -> Result<(), String> {
         builds::examples_and_benchmarks()?;
     }
     run_tests(&tests, is_named, &[], tally)
+}
+
+fn unit_tests(package: &str, names: &[String], tally: &Tally) -> Result<(), String> {
+    let built = if package == "gofka-bench" {
+        builds::benchmark_tests()
+    } else {
+        builds::unit_tests(package)
+    };
+    let mut tests = listing::list(&built?)?;
+    tests.retain(|test| names.is_empty() || names.iter().any(|name| test.id.contains(name)));
+    run_tests(&tests, |_| true, &[], tally)
 }
 
 fn run_tests(
