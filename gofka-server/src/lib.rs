@@ -1,4 +1,5 @@
-//! The Gofka broker: sockets, Kafka's APIs, and the wiring of all parts.
+//! The Gofka server: its command line, start and shutdown, HTTP and fault injection. The other
+//! parts are in `crates/broker`.
 //!
 //! `gofka` is a thin caller of this library. The modules are layered: each imports only those that
 //! follow it in `xtask/src/tidy/module_order.rs`.

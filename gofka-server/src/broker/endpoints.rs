@@ -17,7 +17,7 @@ const ELSEWHERE: IpAddr = IpAddr::V4(Ipv4Addr::new(192, 0, 2, 1));
 const ELSEWHERE_V6: IpAddr = IpAddr::V6(Ipv6Addr::new(0x2001, 0xdb8, 0, 0, 0, 0, 0, 1));
 
 /// For each listener what `advertised.listeners` says, else as it is bound, with the ports that it
-/// got. Behind these come addresses for clients of certain networks (`api/common/addresses.rs`).
+/// got. Behind these come addresses for clients of certain networks (`requests/src/addresses.rs`).
 pub(super) async fn advertised(config: &ServerConfig, ports: &[u16]) -> Vec<Endpoint> {
     let mut endpoints = Vec::new();
     let mut near = Vec::new();

@@ -1,8 +1,8 @@
 //! Runs a node's process from startup to shutdown.
 //!
 //! Called by `cli/`. Startup (`start.rs`) checks settings, sockets and directories before it
-//! changes anything, then opens the parts (`assemble.rs`), and accepts clients last. Shutdown has
-//! the reverse order.
+//! changes anything, then opens the parts (`gofka-assembly`), and accepts clients last. Shutdown
+//! has the reverse order.
 
 use std::time::Duration;
 

@@ -7,7 +7,7 @@ const IO: &[&str] = &["tokio", "rustix", "openraft", "kafka-protocol", "tracing"
 /// The dependencies that a crate without sockets must not have.
 const NETWORK: &[&str] = &["tokio", "openraft", "kafka-protocol", "axum"];
 /// The dependencies that the parts of the broker must not have.
-const ABOVE_THE_BROKER: &[&str] = &["openraft", "axum", "clap", "rdkafka", "openssl"];
+const ABOVE_THE_BROKER: &[&str] = &["openraft", "clap", "rdkafka", "openssl"];
 /// The helpers that the tests of any crate may use.
 const FOR_TESTS: &str = "pages";
 

@@ -1,6 +1,6 @@
 //! Stores a node's `advertised.cluster.id` in the metadata, so that all nodes report the same ID.
 //!
-//! Called by `assemble.rs` after the broker has registered, and before it serves clients.
+//! Called by `open.rs` after the broker has registered, and before it serves clients.
 
 use gofka_config::ServerConfig;
 use gofka_core::config::broker_setting::ADVERTISED_CLUSTER_ID;

@@ -1,6 +1,6 @@
 //! Creates the SCRAM users that Kafka's image would have written when it formatted the directory.
 //!
-//! Called by `assemble.rs`, before the node accepts clients. As in Kafka, this happens once in the
+//! Called by `metadata.rs`, before the node accepts clients. As in Kafka, this happens once in the
 //! life of a cluster, so a restart neither resets a password nor restores a deleted user.
 
 use std::collections::BTreeSet;

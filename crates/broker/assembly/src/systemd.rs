@@ -1,6 +1,6 @@
 //! Notifies systemd of the process's state, if systemd expects that (`sd_notify(3)`).
 //!
-//! Called by `run.rs` when clients can connect, and at shutdown, and by `assemble.rs` while the
+//! Called by `run.rs` when clients can connect, and at shutdown, and by `metadata.rs` while the
 //! node waits for other nodes.
 
 use std::convert::Infallible;

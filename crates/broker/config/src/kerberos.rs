@@ -71,9 +71,9 @@ pub(super) fn kerberos(
             problems.push(SettingError::prefixed(
                 "listeners",
                 format!(
-                    "{listener} uses the SASL mechanism GSSAPI, but this binary was built \
-                 without GSSAPI. Build it with --features gssapi, or set sasl.enabled.mechanisms \
-                 to any of SCRAM-SHA-512, SCRAM-SHA-256, PLAIN and OAUTHBEARER"
+                    "{listener} uses the SASL mechanism GSSAPI, but this binary was built without \
+                     GSSAPI. Build it with --features gssapi, or set sasl.enabled.mechanisms to \
+                     any of SCRAM-SHA-512, SCRAM-SHA-256, PLAIN and OAUTHBEARER"
                 ),
             ));
         }
@@ -88,7 +88,7 @@ fn read(own: &ListenerSettings<'_>) -> Result<KerberosSettings, SettingError> {
             "listeners",
             format!(
                 "{listener} uses the SASL mechanism GSSAPI (sasl.enabled.mechanisms), so \
-             listener.name.{}.{JAAS} must be set to {MODULE}",
+                 listener.name.{}.{JAAS} must be set to {MODULE}",
                 listener.name.to_ascii_lowercase()
             ),
         )
@@ -109,7 +109,7 @@ fn read(own: &ListenerSettings<'_>) -> Result<KerberosSettings, SettingError> {
             &place,
             format!(
                 "{place} = {name}: the service name must be {service}, to match the principal \
-             {principal}"
+                 {principal}"
             ),
         ));
     }

@@ -165,8 +165,7 @@ pub(super) fn parse_list(setting: &str, text: &str) -> Result<Vec<Listener>, Vec
         }
     }
     if listeners.is_empty() && problems.is_empty() {
-        problems
-            .push(SettingError::prefixed(setting, format!("at least one listener is required")));
+        problems.push(SettingError::prefixed(setting, "at least one listener is required"));
     }
     if problems.is_empty() { Ok(listeners) } else { Err(problems) }
 }
@@ -259,8 +258,7 @@ pub(super) fn protocol_of(
         return Err(SettingError::prefixed(
             "listeners",
             format!(
-                "{} has no security protocol. Add the listener to \
-             listener.security.protocol.map",
+                "{} has no security protocol. Add the listener to listener.security.protocol.map",
                 listener.name
             ),
         ));
@@ -270,8 +268,8 @@ pub(super) fn protocol_of(
         return Err(SettingError::prefixed(
             "listener.security.protocol.map",
             format!(
-                "{given} (for listener {}) is not a security protocol. \
-             Use PLAINTEXT, SSL, SASL_PLAINTEXT or SASL_SSL",
+                "{given} (for listener {}) is not a security protocol. Use PLAINTEXT, SSL, \
+                 SASL_PLAINTEXT or SASL_SSL",
                 listener.name
             ),
         ));

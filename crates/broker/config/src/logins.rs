@@ -61,9 +61,8 @@ fn rules(settings: &ListenerSettings<'_>) -> Result<LoginRules, Vec<SettingError
             None => problems.push(SettingError::prefixed(
                 "listeners",
                 format!(
-                    "{} uses the SASL mechanism {name}, which is not supported. Set \
-                 {MECHANISMS} to any of SCRAM-SHA-512, SCRAM-SHA-256, PLAIN, OAUTHBEARER and \
-                 GSSAPI",
+                    "{} uses the SASL mechanism {name}, which is not supported. Set {MECHANISMS} \
+                     to any of SCRAM-SHA-512, SCRAM-SHA-256, PLAIN, OAUTHBEARER and GSSAPI",
                     settings.listener
                 ),
             )),
@@ -105,8 +104,7 @@ fn plain_users(settings: &ListenerSettings<'_>) -> Result<PlainUsers, SettingErr
         return Err(SettingError::prefixed(
             "listeners",
             format!(
-                "{} uses the SASL mechanism PLAIN, so listener.name.{}.{name} must list the \
-             users",
+                "{} uses the SASL mechanism PLAIN, so listener.name.{}.{name} must list the users",
                 settings.listener,
                 settings.listener.name.to_ascii_lowercase()
             ),
@@ -122,8 +120,9 @@ fn plain_users(settings: &ListenerSettings<'_>) -> Result<PlainUsers, SettingErr
         return Err(SettingError::new(
             &setting,
             format!(
-                "{setting} must have the form org.apache.kafka.common.security.plain.PlainLoginModule \
-             required user_NAME=\"PASSWORD\";"
+                "{setting} must have the form \
+                 org.apache.kafka.common.security.plain.PlainLoginModule required \
+                 user_NAME=\"PASSWORD\";"
             ),
         ));
     }

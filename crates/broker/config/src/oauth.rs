@@ -172,8 +172,8 @@ impl Reader<'_> {
             self.problems.push(SettingError::new(
                 URL,
                 format!(
-                    "{URL} must have the form https://HOST/PATH, http://HOST/PATH or \
-                 file:/PATH, without a user name or a password"
+                    "{URL} must have the form https://HOST/PATH, http://HOST/PATH or file:/PATH, \
+                     without a user name or a password"
                 ),
             ));
         }
@@ -209,8 +209,7 @@ impl Reader<'_> {
         self.problems.push(SettingError::prefixed(
             "listeners",
             format!(
-                "{listener} uses the SASL mechanism OAUTHBEARER, so {name} must be \
-             set to {what}"
+                "{listener} uses the SASL mechanism OAUTHBEARER, so {name} must be set to {what}"
             ),
         ));
     }

@@ -131,15 +131,15 @@ impl<'a> ListenerSettings<'a> {
                 "listeners",
                 format!(
                     "{} uses TLS, so ssl.keystore.location must be set to a file with the \
-                 listener's private key and certificates",
+                     listener's private key and certificates",
                     self.listener
                 ),
             )),
             (Some(file), ..) => Err(SettingError::new(
                 &file.setting,
                 format!(
-                    "{} cannot be combined with ssl.keystore.key or ssl.keystore.certificate.chain. \
-                 Use either the file or the PEM text",
+                    "{} cannot be combined with ssl.keystore.key or \
+                     ssl.keystore.certificate.chain. Use either the file or the PEM text",
                     file.setting
                 ),
             )),
@@ -159,8 +159,8 @@ impl<'a> ListenerSettings<'a> {
             (Some(file), Some((text, _))) => Err(SettingError::new(
                 &text,
                 format!(
-                    "{text} and {} both set the trust store of {}. Remove one of them, or set it only \
-                 for the listeners that need it",
+                    "{text} and {} both set the trust store of {}. Remove one of them, or set it \
+                     only for the listeners that need it",
                     file.setting, self.listener
                 ),
             )),
@@ -208,8 +208,8 @@ impl<'a> ListenerSettings<'a> {
             problems.push(SettingError::prefixed(
                 "listeners",
                 format!(
-                    "{} asks clients for certificates, so ssl.truststore.location must be \
-                 set to a file with the trusted CA certificates",
+                    "{} asks clients for certificates, so ssl.truststore.location must be set to \
+                     a file with the trusted CA certificates",
                     self.listener
                 ),
             ));

@@ -39,8 +39,8 @@ pub(super) fn settings(
         problems.push(SettingError::prefixed(
             "listeners",
             format!(
-                "the name {TLS_LISTENER} is reserved for the listener at tls.addr. Choose \
-             another name"
+                "the name {TLS_LISTENER} is reserved for the listener at tls.addr. Choose another \
+                 name"
             ),
         ));
     }

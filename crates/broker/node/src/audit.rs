@@ -1,7 +1,7 @@
 //! The audit log: successful and failed authentications and denied operations, as log lines and
 //! counters. A repeated event is logged once a minute.
 //!
-//! Called by `net/`, `http/` and handlers, on any thread. `api/common/audit_events.rs` logs the
+//! Called by `net/`, `http/` and handlers, on any thread. `api/src/common/audit_events.rs` logs the
 //! changes that clients make, under the same target.
 
 mod tally;

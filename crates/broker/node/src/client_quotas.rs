@@ -1,7 +1,7 @@
 //! Enforces client quotas with the limiters of `gofka_core::quota`, one per key, behind locks.
 //!
-//! `broker/dynamic_settings.rs` applies changes, `api/common/throttle.rs` checks each request, and
-//! `net/listener.rs` each connection. Quotas do not apply to other nodes of the cluster.
+//! `broker/dynamic_settings.rs` applies changes, `requests/src/throttle.rs` checks each request,
+//! and `net/listener.rs` each connection. Quotas do not apply to other nodes of the cluster.
 
 use std::net::IpAddr;
 use std::sync::atomic::{AtomicBool, Ordering::Relaxed};

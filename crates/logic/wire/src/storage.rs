@@ -1,7 +1,7 @@
 //! Gofka's own requests about a broker's object store, as JSON in a tagged field of
 //! DescribeCluster.
 //!
-//! The commands and the console send them, and the server's `api/cluster/storage.rs` responds.
+//! The commands and the console send them, and the server's `api/src/cluster/storage.rs` responds.
 
 use std::collections::BTreeMap;
 

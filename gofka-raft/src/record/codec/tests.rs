@@ -103,7 +103,6 @@ fn quota() -> QuotaChange {
 }
 
 #[test]
-#[expect(clippy::too_many_lines, reason = "one table with a row for each type of record")]
 fn records_come_back_as_written_and_cut_ones_are_refused() {
     each_variant!(check, MetadataRecord {
         RegisterBroker(broker())

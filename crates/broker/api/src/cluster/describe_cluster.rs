@@ -1,12 +1,12 @@
 //! DescribeCluster (60), versions 0-2: the cluster's id, its brokers and its controller (KIP-700).
 //!
 //! Behaviour: each broker is listed with the address that the client can reach
-//! (`api/common/addresses.rs`). Only the endpoint type "brokers" (1) is supported here; controllers
-//! have their own listener. With `tagged_fields::SLOW_REQUESTS` or `HISTORY`, the response includes
-//! this node's slow requests or history; with `WAITING_PARTITIONS`, the offline partitions; with
-//! `REGISTRY_ADDRESS`, where this node serves the schema registry. With `storage::STORAGE`, the
-//! request is one about the object store (`storage.rs`), and with `MIRROR`, about mirrors
-//! (`mirrors.rs`).
+//! (`requests/src/addresses.rs`). Only the endpoint type "brokers" (1) is supported here;
+//! controllers have their own listener. With `tagged_fields::SLOW_REQUESTS` or `HISTORY`, the
+//! response includes this node's slow requests or history; with `WAITING_PARTITIONS`, the offline
+//! partitions; with `REGISTRY_ADDRESS`, where this node serves the schema registry. With
+//! `storage::STORAGE`, the request is one about the object store (`storage.rs`), and with `MIRROR`,
+//! about mirrors (`mirrors.rs`).
 //!
 //! ACLs: none, except Describe on the cluster for the authorized operations and for the first three
 //! tagged fields, which name clients, groups and topics.

@@ -2,7 +2,8 @@
 //!
 //! Behaviour: the new replicas copy the partition while the old ones serve it, and take over once
 //! they are in sync. A null replica list cancels a reassignment in progress. With
-//! `tagged_fields::BALANCING`, the request is one for the balancer (`api/cluster/balancing.rs`).
+//! `tagged_fields::BALANCING`, the request is one for the balancer
+//! (`api/src/cluster/balancing.rs`).
 //!
 //! ACLs: Alter on the cluster. A top-level error is repeated for each partition.
 //!

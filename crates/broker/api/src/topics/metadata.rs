@@ -5,9 +5,9 @@
 //! its partitions, the response already includes it. Otherwise the whole topic is
 //! UNKNOWN_TOPIC_OR_PARTITION, as in Kafka, and the client retries: the other leaders may not know
 //! the topic yet. Brokers are advertised with an address that the client can reach
-//! (`common/addresses.rs`). A broker that has lost contact with both controllers and followers
-//! reports no leader for the partitions that it led. When a broker has just stopped, the response
-//! waits up to a second for the new leaders.
+//! (`requests/src/addresses.rs`). A broker that has lost contact with both controllers and
+//! followers reports no leader for the partitions that it led. When a broker has just stopped, the
+//! response waits up to a second for the new leaders.
 //!
 //! ACLs: Describe on each topic; a list of all topics omits unauthorized ones. Auto-creation
 //! requires Create on the cluster or on that topic.

@@ -1,7 +1,7 @@
 //! Reads the SCRAM users that Kafka's images create when they format a directory: those of
 //! `kafka-storage format --add-scram`, and those in Bitnami's variables.
 //!
-//! `broker/initial_users.rs` creates them.
+//! `assembly/src/initial_users.rs` creates them.
 
 use std::collections::{BTreeMap, BTreeSet};
 

@@ -3,7 +3,7 @@
 //! `broker/` binds the listeners before it changes anything, starts them when it is ready, and
 //! stops them first. A connection is one task (`connection.rs`), which begins with
 //! `authentication.rs` on a SASL listener. Frames are read (`frames.rs`), checked (`header.rs`,
-//! `grammar`) and dispatched through the table in `api/`. Responses are queued in order
+//! `grammar`) and dispatched through the table in `gofka-api`. Responses are queued in order
 //! (`queue.rs`) and sent (`writer.rs`). A watchdog closes connections that time out.
 
 mod activity;

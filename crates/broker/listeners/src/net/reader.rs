@@ -3,7 +3,7 @@
 //!
 //! Polled by `connection.rs`. The result of a request goes into the queue that the writer empties.
 //! A client that exceeds its quota is not read until its throttle time is over
-//! (`api/common/throttle.rs`).
+//! (`requests/src/throttle.rs`).
 
 use std::future::poll_fn;
 use std::sync::Arc;

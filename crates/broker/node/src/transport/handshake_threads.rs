@@ -31,6 +31,12 @@ struct State {
 /// Removes a step that has not started from the queue when its caller stops waiting.
 struct Waiting<'a>(&'a Mutex<State>, u64);
 
+impl Default for HandshakeThreads {
+    fn default() -> Self {
+        Self::new()
+    }
+}
+
 impl HandshakeThreads {
     pub fn new() -> Self {
         let cores = std::thread::available_parallelism().map_or(1, NonZero::get);

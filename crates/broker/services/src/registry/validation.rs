@@ -114,8 +114,8 @@ impl Validator {
                 }
                 503 => Err(BatchRejection::new(
                     ErrorCode::InvalidRecord,
-                    "the topic has schema.validation, but _schemas does not belong to Gofka's schema \
-                 registry. Hand that topic over, or set schema.validation=none",
+                    "the topic has schema.validation, but _schemas does not belong to Gofka's \
+                     schema registry. Hand that topic over, or set schema.validation=none",
                 )),
                 _ if confirmed.contains_key(&registration) => Ok(true),
                 // Producers retry this error, and know that nothing was appended.

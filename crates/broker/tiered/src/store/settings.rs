@@ -125,7 +125,8 @@ impl StoreSettings {
                 return Err(SettingError::new(
                     enable,
                     format!(
-                        "{enable}=true requires an object store. Set remote.storage.url to {URL_FORMS}"
+                        "{enable}=true requires an object store. Set remote.storage.url to \
+                         {URL_FORMS}"
                     ),
                 ));
             }
@@ -288,7 +289,7 @@ fn credentials(provider: Provider, layers: &ConfigLayers<'_>) -> Result<Credenti
         "remote.storage.url",
         format!(
             "remote.storage.url requires exactly one kind of credentials. Set {needed}, or \
-         remote.storage.instance.role=true"
+             remote.storage.instance.role=true"
         ),
     ))
 }

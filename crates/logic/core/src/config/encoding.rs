@@ -1,6 +1,6 @@
 //! Decodes a text file, whatever its encoding.
 //!
-//! Called by the server's `config/sources.rs`, and by commands for `--command-config`. Windows
+//! Called by the server's `config/src/sources.rs`, and by commands for `--command-config`. Windows
 //! editors and shells add a byte order mark, and some write UTF-16. Text that is not UTF-8 is read
 //! as Latin-1, as Java does.
 

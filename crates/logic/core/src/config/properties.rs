@@ -1,7 +1,7 @@
 //! Java's properties format, as Kafka's `server.properties` uses it.
 //!
-//! Called by the server's `config/sources.rs`, and by commands for `--command-config`. Lines that
-//! end with `\n`, `\r` or both, comments (`#`, `!`), `=`, `:` or blanks between key and value,
+//! Called by the server's `config/src/sources.rs`, and by commands for `--command-config`. Lines
+//! that end with `\n`, `\r` or both, comments (`#`, `!`), `=`, `:` or blanks between key and value,
 //! lines continued by a backslash, and the escapes `\t \n \r \f \\ \uXXXX`.
 
 use std::iter::Peekable;

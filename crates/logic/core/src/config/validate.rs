@@ -110,7 +110,7 @@ impl ConfigLayers<'_> {
                 name,
                 format!(
                     "{name} is 0, which would delete all records immediately. Use -1 to keep them \
-                 forever"
+                     forever"
                 ),
             ));
         }

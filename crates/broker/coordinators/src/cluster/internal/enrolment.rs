@@ -3,7 +3,7 @@
 //! The node requests the CA certificates in plaintext, and then connects with TLS and no client
 //! certificate. A node with a token accepts only a CA that the token names, and sends the token's
 //! secret. Without a token, both sides prove that they know `cluster.secret`, with proofs that are
-//! bound to this connection. Called by `broker/join.rs` and `internal_listener/`.
+//! bound to this connection. Called by `assembly/src/join.rs` and `internal_listener/`.
 
 use std::io::{self, ErrorKind};
 use std::time::Duration;

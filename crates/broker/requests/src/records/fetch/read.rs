@@ -43,7 +43,7 @@ pub(super) struct Outcome {
     pub(super) has_more: bool,
     /// The high watermark is above what the follower knows.
     pub(super) is_committed_further: bool,
-    /// See [`crate::partition::PartitionRead::downloading`].
+    /// See [`gofka_replicas::partition::PartitionRead::downloading`].
     pub(super) downloading: Option<u64>,
 }
 
