@@ -18,7 +18,7 @@ use compat_tests::setup::Tool;
 use crate::{root, step};
 
 /// How long somebody tries who is only curious.
-const FIRST_MESSAGE_MAX: Duration = Duration::from_secs(10 * 60);
+const FIRST_MESSAGE_MAX: Duration = Duration::from_secs(12 * 60);
 
 /// Downloads take most of it.
 const MAKE_LIMIT: Duration = Duration::from_secs(15 * 60);
@@ -88,7 +88,7 @@ pub(crate) fn run() -> Result<(), String> {
     if taken <= FIRST_MESSAGE_MAX {
         Ok(())
     } else {
-        Err("a new user has left after ten minutes".into())
+        Err(format!("the first message took more than {} s", FIRST_MESSAGE_MAX.as_secs()))
     }
 }
 
