@@ -155,8 +155,9 @@ impl Controller {
         Box::pin(async move {
             wait_for_right_clock(&self.inner.node).await;
             match self.request(RegisterBroker { registration: registration.clone() }).await? {
-                // The quorum admits one process for each id, so the other broker is this node's earlier
-                // process, whose log directories are gone. A new controller would never fence it,
+                // The quorum admits one process for each id, so the other broker is this node's
+                // earlier process, whose log directories are gone. A new controller would never
+                // fence it,
                 // because this process responds in its place.
                 Err(ApiError { code: ErrorCode::DuplicateBrokerRegistration, .. }) => {
                     self.request(FenceBroker { broker: registration.id }).await?;

@@ -1,6 +1,6 @@
 //! `max.connections.per.ip.overrides`: limits of single addresses.
 //!
-//! Called by `gofka-config` at start, and by `broker/options.rs` whenever the limits change.
+//! Called by `resolve.rs` at start, and by `broker/options.rs` whenever the limits change.
 
 use std::collections::HashMap;
 use std::net::{IpAddr, ToSocketAddrs};
