@@ -1,7 +1,7 @@
 //! The builds that xtask's commands share, and where cargo leaves their binaries.
 
 use std::io::{BufRead as _, BufReader};
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
 
 use serde_json::Value;
@@ -97,8 +97,22 @@ pub(crate) fn package_environment(commit: &str) -> Vec<(&str, &str)> {
 /// Builds the broker as it is packaged, with this machine's C compiler, and returns its path.
 pub(crate) fn dist_build() -> Result<PathBuf, String> {
     let arguments = ["build", "--profile", "dist", "--bin", "gofka"];
-    step::cargo("dist build", &arguments, &package_environment(&source_commit()?))?;
-    Ok(target().join("dist/gofka"))
+    let commit = source_commit()?;
+    step::cargo("dist build", &arguments, &package_environment(&commit))?;
+    let binary = target().join("dist/gofka");
+    check_names_commit(&binary, &commit)?;
+    Ok(binary)
+}
+
+/// Searches the file for the text of `--version`, because it may be for another processor.
+pub(crate) fn check_names_commit(binary: &Path, commit: &str) -> Result<(), String> {
+    let path = binary.display();
+    let bytes = std::fs::read(binary).map_err(|cause| format!("cannot read {path}: {cause}"))?;
+    let version = format!("{} ({:.8})", env!("CARGO_PKG_VERSION"), commit.trim());
+    if commit.is_empty() || String::from_utf8_lossy(&bytes).contains(&version) {
+        return Ok(());
+    }
+    Err(format!("{path} lacks the version {version}: check gofka-server/build.rs"))
 }
 
 /// Where the test build leaves the broker.
@@ -115,4 +129,17 @@ pub fn release_binary() -> PathBuf {
 pub(crate) fn target() -> PathBuf {
     let named = std::env::var_os("CARGO_TARGET_DIR").unwrap_or_else(|| "target".into());
     root().join(named)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_binary_without_its_commit_is_refused() {
+        let binary = tempfile::NamedTempFile::new().unwrap();
+        std::fs::write(&binary, concat!("\0", env!("CARGO_PKG_VERSION"), " (0123abcd)")).unwrap();
+        assert_eq!(check_names_commit(binary.path(), "0123abcdef"), Ok(()));
+        assert!(check_names_commit(binary.path(), "fedcba3210").is_err());
+    }
 }

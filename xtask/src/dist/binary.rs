@@ -62,7 +62,9 @@ pub(super) fn compile(platform: &Platform) -> Result<PathBuf, String> {
             step::cargo(&name, &arguments, &environment)?;
         }
     }
-    Ok(builds::target().join(platform.target).join("dist/gofka"))
+    let binary = builds::target().join(platform.target).join("dist/gofka");
+    builds::check_names_commit(&binary, &commit)?;
+    Ok(binary)
 }
 
 /// Fails if the binary would not run on every machine that its packages are for.
