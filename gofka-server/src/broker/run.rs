@@ -43,8 +43,8 @@ pub fn run(config: ServerConfig, logging: &Logging) -> Result<(), RunError> {
         };
         if env!("BUILD_PROFILE") == "debug" {
             log::info!(
-                "this is a development build: use `cargo run --release` for production and \
-                 measurements"
+                "this is a development build: for production and measurements, use \
+                 `cargo run --release`, or `cargo install` without `--debug`"
             );
         }
         logging.announce(running.ready_line());

@@ -153,7 +153,7 @@ fn hash_of_sources() -> Result<String, String> {
     Ok(format!("{:016x}", hasher.finish()))
 }
 
-/// Fuzz targets and micro-benchmarks build the broker without its commands.
+/// The fuzz targets build the broker without its commands.
 fn clippy_without_default_features() -> Result<(), String> {
     let targets = ["clippy", "--package", "gofka-server", "--no-default-features"];
     step::cargo("clippy", &[&targets[..], &["--", "-D", "warnings"]].concat(), &[])
