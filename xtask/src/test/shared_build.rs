@@ -19,7 +19,7 @@ pub(super) fn check(tests: &Built) -> Result<(), String> {
         }
     }
     super::nothing(&problems).map_err(|problems| {
-        format!("{problems}\nEnable the features that differ in crates/dev/build-setup/Cargo.toml")
+        format!("{problems}\nEnable the features that differ in crates/dev/features/Cargo.toml")
     })
 }
 
@@ -31,8 +31,7 @@ fn not_shared(libraries: &[Value], of_tests: &[Value]) -> Vec<String> {
         let is_same =
             |other: &Value| other["filenames"].as_array().and_then(|all| all.last()) == files;
         let name = library["target"]["name"].as_str().unwrap_or_default();
-        // That crate is empty, and xtask needs it without the check for OpenSSL.
-        if name != "gofka_build_setup" && !of_tests.iter().any(is_same) {
+        if !of_tests.iter().any(is_same) {
             found.push(format!("{name}, with the features {}", library["features"]));
         }
     }

@@ -14,7 +14,7 @@ const FOR_TESTS: &str = "pages";
 /// A crate, the crates of ours that it may depend on without their prefix `gofka-`, and the other
 /// crates that it must not depend on.
 const LAYERS: &[(&str, &[&str], &[&str])] = &[
-    ("gofka-core", &["build-setup"], IO),
+    ("gofka-core", &["openssl-check"], IO),
     ("gofka-balance", &[], IO),
     ("gofka-groups", &["core"], IO),
     ("gofka-auth", &["core"], IO),
@@ -30,7 +30,7 @@ const LAYERS: &[(&str, &[&str], &[&str])] = &[
     ("gofka-client", &["core", "auth", "wire"], &["openraft", "axum", "openssl", "rdkafka"]),
     (
         "gofka-admin",
-        &["core", "auth", "balance", "build-setup", "client", "mirror", "schema", "tls", "wire"],
+        &["core", "auth", "balance", "openssl-check", "client", "mirror", "schema", "tls", "wire"],
         &["openraft", "axum", "rdkafka", "indicatif"],
     ),
     (
@@ -172,6 +172,7 @@ const LAYERS: &[(&str, &[&str], &[&str])] = &[
             "coordinators",
             "core",
             "faults",
+            "features",
             "groups",
             "listeners",
             "mirror",

@@ -33,7 +33,7 @@ fn needs_pkg_config() -> bool {
     let target = env::var("TARGET").unwrap_or_default();
     let prefix = target.to_uppercase().replace('-', "_");
     let variable = |name: &str| env::var(format!("{prefix}_{name}")).or_else(|_| env::var(name));
-    cfg!(all(feature = "openssl", target_os = "linux"))
+    cfg!(all(feature = "needed", target_os = "linux"))
         && env::var("HOST").is_ok_and(|host| host == target)
         && variable("OPENSSL_NO_VENDOR").is_ok_and(|value| value != "0")
         && variable("OPENSSL_DIR").is_err()
