@@ -15,7 +15,12 @@ pub(crate) fn tests() -> Result<Built, String> {
     test_build(&ALL_TESTS)
 }
 
-/// The same, with the code that macOS runs in place of Linux's.
+/// The same with an unoptimized simulator: a few seeds take less time than optimizing it.
+pub(crate) fn first_tier_tests() -> Result<Built, String> {
+    test_build(&[&ALL_TESTS[..], &["--config=profile.dev.package.gofka-sim.opt-level=0"]].concat())
+}
+
+/// All tests, with the code that macOS runs in place of Linux's.
 pub(crate) fn portable_tests() -> Result<Built, String> {
     test_build(&[&ALL_TESTS[..], &["--features", "gofka-server/portable"]].concat())
 }

@@ -102,6 +102,7 @@ fn pages() -> Result<(), String> {
 }
 
 fn test_pages(environment: &[(&str, &str)]) -> Result<(), String> {
-    let arguments = ["test", "--quiet", "--workspace", "--lib", "generated_"];
+    let packages = ["-p=gofka-api", "-p=gofka-config", "-p=gofka-node", "-p=gofka-server"];
+    let arguments = [&["test", "--quiet", "--lib", "generated_"], &packages[..]].concat();
     step::cargo("generated pages", &arguments, environment)
 }

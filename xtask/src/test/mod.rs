@@ -89,7 +89,7 @@ fn first_tier(tally: &Tally) {
     tally.say("building the broker and the tests, and installing the Python clients");
     let tests = thread::scope(|scope| {
         scope.spawn(|| tally.step("installation of the clients", || install(&Tool::FIRST_TIER)));
-        tally.step("build", || listing::list(&builds::tests()?))
+        tally.step("build", || listing::list(&builds::first_tier_tests()?))
     });
     let Some(tests) = tests else { return };
     tally.step("the tables of the tiers", || tiers::check(&tests));
@@ -133,7 +133,7 @@ fn ci_tier(tally: &Tally) {
 /// A test that is run by name installs what it needs.
 fn named_tests(names: &[String], tally: &Tally) -> Result<(), String> {
     system_packages(Packages::FirstTier)?;
-    let tests = listing::list(&builds::tests()?)?;
+    let tests = listing::list(&builds::first_tier_tests()?)?;
     let is_named = |test: &Test| {
         Tier::of(test) != Tier::Full && names.iter().any(|name| test.id.contains(name))
     };

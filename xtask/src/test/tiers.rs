@@ -30,6 +30,7 @@ const CI: &[&str] = &[
     "gofka_groups share::tests::random::no_record_is_lost_",
     "gofka_config kafka_tests::settings_match_kafkas_",
     "gofka_storage tests::flipped::a_flipped_bit_",
+    "gofka_storage tests::holes::no_bit_of_any_batchs_offset_",
     "gofka_tls tests::cas_that_sign_each_other_",
     "hostile_bodies no_body_harms",
     "mutations ",
@@ -37,6 +38,8 @@ const CI: &[&str] = &[
     "rest_api compaction::compaction_changes_no_response_",
     "worlds consumers_read_from_the_store_",
     "worlds more_",
+    "worlds no_accepted_command_",
+    "worlds the_same_seed_",
 ];
 
 /// The tests that only the full tier runs.
