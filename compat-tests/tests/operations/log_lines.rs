@@ -4,8 +4,10 @@ use std::process::Command;
 use std::time::Duration;
 
 use compat_tests::broker::{Broker, Kind};
+use compat_tests::paths;
 use compat_tests::process::eventually;
 use compat_tests::setup::{self, Tool};
+use compat_tests::shell::Shell;
 
 const LIMIT: Duration = Duration::from_secs(60);
 
@@ -84,4 +86,27 @@ fn each_change_is_one_line_that_names_its_principal() {
     assert!(!output.contains("s3cret"), "{output}");
     let created = output.lines().filter(|line| line.contains("topic=kept")).count();
     assert_eq!(created, 1, "what was only validated was not made:\n{output}");
+}
+
+#[test]
+fn a_logger_covers_its_module_in_any_crate() {
+    for (level, is_logged) in [("info", true), ("error", false)] {
+        let mut shell = Shell::start(Kind::Gofka);
+        shell.output(&format!("logger set gofka_server.coordinator={level}"), "");
+        shell.output("produce orders", "a\n");
+        shell.output("consume orders --group readers --from beginning --count 1", "");
+        shell.broker.stop();
+        let log = shell.broker.output();
+        let line = "gofka_server::coordinator::find: topic created on demand";
+        assert_eq!(log.contains(line), is_logged, "{level}: {log}");
+    }
+}
+
+#[test]
+fn only_a_development_build_advises_a_release_build() {
+    let mut broker = Broker::start(Kind::Gofka, &[]);
+    broker.stop();
+    let is_development_build = paths::gofka().ends_with("debug/gofka");
+    let notices = broker.output().matches("`cargo run --release`").count();
+    assert_eq!(notices, usize::from(is_development_build), "{}", broker.output());
 }
