@@ -23,7 +23,7 @@ pub(super) fn check(tests: &Built) -> Result<(), String> {
     })
 }
 
-/// The libraries that the tests do not use. Their file names have a hash of how they are compiled.
+/// The libraries that the tests compile in another way, which changes the hash in their file names.
 fn not_shared(libraries: &[Value], of_tests: &[Value]) -> Vec<String> {
     let mut found = Vec::new();
     for library in libraries {
@@ -31,7 +31,8 @@ fn not_shared(libraries: &[Value], of_tests: &[Value]) -> Vec<String> {
         let is_same =
             |other: &Value| other["filenames"].as_array().and_then(|all| all.last()) == files;
         let name = library["target"]["name"].as_str().unwrap_or_default();
-        if !of_tests.iter().any(is_same) {
+        let is_needed = of_tests.iter().any(|other| other["target"]["name"] == name);
+        if is_needed && !of_tests.iter().any(is_same) {
             found.push(format!("{name}, with the features {}", library["features"]));
         }
     }
@@ -52,5 +53,6 @@ mod tests {
         let of_tests = [library("syn", "libsyn-1.rlib"), library("rand", "librand-1.rlib")];
         let libraries = [library("syn", "libsyn-1.rlib"), library("rand", "librand-2.rlib")];
         assert_eq!(not_shared(&libraries, &of_tests), [r#"rand, with the features ["std"]"#]);
+        assert!(not_shared(&[library("xtask", "libxtask-1.rlib")], &of_tests).is_empty());
     }
 }
