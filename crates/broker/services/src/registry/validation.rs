@@ -83,21 +83,31 @@ impl Validator {
         Ok(())
     }
 
-    fn is_registered(
+    async fn is_registered(
         &self,
         registration: Registration,
         deadline: MonotonicMs,
+    ) -> Result<bool, BatchRejection> {
+        let now = self.clock.monotonic();
+        let mut limit = deadline.since(now);
+        if let Some(until) = self.confirmed.lock().get_mut(&registration) {
+            if now < *until {
+                return Ok(true);
+            }
+            // Other batches are accepted while this one asks.
+            *until = now.after(REMEMBERED);
+            limit = limit.min(RENEWAL_LIMIT);
+        }
+        self.ask_registry(registration, limit).await
+    }
+
+    fn ask_registry(
+        &self,
+        registration: Registration,
+        limit: Duration,
     ) -> BoxFuture<'_, Result<bool, BatchRejection>> {
         Box::pin(async move {
             let now = self.clock.monotonic();
-            let mut limit = deadline.since(now);
-            if let Some(until) = self.confirmed.lock().get_mut(&registration) {
-                if now < *until {
-                    return Ok(true);
-                }
-                // Other batches are accepted while this one asks.
-                (*until, limit) = (now.after(REMEMBERED), limit.min(RENEWAL_LIMIT));
-            }
             let reply = self.router.ask(&Query::Registration(registration.clone()), limit).await;
             let mut confirmed = self.confirmed.lock();
             match reply.response.status {
