@@ -108,6 +108,12 @@ impl PartitionImage {
         incomplete.chain(&self.elr).copied().collect()
     }
 
+    /// The replica that left the ISR last, if the partition has no leader. Kafka reports it as
+    /// `LastKnownElr`.
+    pub fn last_leader(&self) -> Option<NodeId> {
+        self.last_in_sync().pop().filter(|_| self.leader.is_none())
+    }
+
     /// Whether `node` is eligible, and has restarted after a clean shutdown. Such a replica is in
     /// both the ELR and the last known ELR.
     pub fn is_back_clean(&self, node: NodeId) -> bool {

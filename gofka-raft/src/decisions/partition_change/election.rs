@@ -44,9 +44,7 @@ impl Revision<'_> {
         let next = &mut self.next;
         if let Some(leader) = leader {
             if complete.is_none() {
-                self.note_election_of_incomplete(leader);
-                self.next.isr = vec![leader];
-                self.next.elr.clear();
+                self.elect_incomplete(leader);
             } else if next.isr.is_empty() {
                 next.isr = vec![leader];
                 let enough = self.rules.min_insync_of(next) <= 1;
@@ -70,6 +68,23 @@ impl Revision<'_> {
             }
         }
         next.leader = leader;
+    }
+
+    /// Makes `leader` the only member of the ISR.
+    fn elect_incomplete(&mut self, leader: NodeId) {
+        // Below `min.insync.replicas` the leader commits nothing, so the other eligible replicas
+        // stay complete (KIP-966). Any other election has given their records up.
+        let others_stay = matches!(self.election, Election::Compared { is_forced: false, .. })
+            && self.rules.min_insync_of(&self.next) > 1;
+        let mut eligible = self.next.elr.clone();
+        eligible.retain(|node| others_stay && *node != leader);
+        let mut not_restarted = eligible.clone();
+        not_restarted.retain(|node| !self.next.is_back_clean(*node));
+
+        self.note_election_of_incomplete(leader);
+        self.next.last_known_elr.retain(|node| !not_restarted.contains(node));
+        self.next.isr = vec![leader];
+        self.next.elr = eligible;
     }
 
     /// After an unclean election the other replicas keep what they truncate. They are waited for

@@ -148,6 +148,31 @@ fn a_leader_that_crashes_before_a_follower_has_caught_up_waits_for_the_absent_re
 }
 
 #[test]
+fn a_replica_stays_eligible_while_another_one_leads_alone() {
+    let mut cluster = stopped_one_by_one(&[]);
+    assert_eq!(cluster.partition("a").last_leader(), Some(NodeId(2)));
+    let epoch = cluster.epoch(1);
+    restart_clean(&mut cluster, 1, epoch);
+    assert_eq!(compare(&mut cluster, &[(1, OLD, 9, 9)], false), Some(1));
+    cluster.beat(1, false);
+    assert_eq!(cluster.partition("a").elr, nodes(&[2]));
+    assert_eq!(cluster.partition("a").last_leader(), None);
+
+    cluster.end(1);
+    assert_eq!(cluster.partition("a").last_leader(), Some(NodeId(1)));
+    let epoch = cluster.epoch(2);
+    restart_clean(&mut cluster, 2, epoch);
+    assert_eq!(compare(&mut cluster, &[(2, OLD, 9, 9), (0, OLD, 5, 5)], false), Some(2));
+}
+
+#[test]
+fn no_replica_stays_eligible_after_a_forced_election() {
+    let mut cluster = stopped_one_by_one(&[]);
+    assert_eq!(compare(&mut cluster, &[(0, OLD, 5, 5)], true), Some(0));
+    assert_eq!(cluster.partition("a").elr, nodes(&[]));
+}
+
+#[test]
 fn all_replicas_are_waited_for_until_the_last_broker_is_upgraded() {
     let mut cluster = cluster(&[]);
     cluster.fence(0);

@@ -145,7 +145,7 @@ fn partition(
         .with_isr_nodes(broker_ids(&it.isr))
         .with_offline_replicas(broker_ids(&image.offline_replicas(it)))
         .with_eligible_leader_replicas(Some(broker_ids(&it.elr)))
-        .with_last_known_elr(Some(broker_ids(&it.last_known_elr)))
+        .with_last_known_elr(Some(broker_ids(it.last_leader().as_slice())))
 }
 
 #[cfg(test)]
