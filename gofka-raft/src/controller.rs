@@ -17,7 +17,7 @@ use futures_util::FutureExt as _;
 use futures_util::future::BoxFuture;
 use gofka_core::config::broker_setting;
 use gofka_core::error::{ApiError, ErrorCode};
-use gofka_core::ids::NodeId;
+use gofka_core::ids::{NodeId, Uuid};
 use gofka_core::leader_lease::QuorumContact;
 use openraft::ServerState;
 use tokio::sync::watch;
@@ -203,6 +203,11 @@ impl Controller {
         let own = &self.inner.node;
         Some(own.peers.relocations.address_of(&own.member(node)?))
             .filter(|address| !address.is_empty())
+    }
+
+    /// The ID of a member's metadata directory, by which its handshake identifies it.
+    pub fn directory_of(&self, node: NodeId) -> Option<Uuid> {
+        self.inner.node.member(node).map(|member| member.directory)
     }
 
     /// Whether this node is the whole cluster.

@@ -219,7 +219,8 @@ impl Node {
         let place = Admission { cluster_id, node: self.id };
         let greeting = Handshake::of(self.own.directory, self.process, Some(place), self.is_open);
         let relocated = self.peers.relocations.addresses();
-        Handshake { testimony: self.testimony(), relocated, ..greeting }
+        let address = Some(self.own.address.clone());
+        Handshake { testimony: self.testimony(), relocated, address, ..greeting }
     }
 
     /// How far this member is, and what it has seen of the voters.
@@ -280,6 +281,9 @@ impl Caller {
         let address = self.relocations.address_of(member);
         let anyone = Member { address, directory: Uuid::nil(), ..member.clone() };
         let called = self.call(id, &anyone, PeerApi::Greet, &(), GREET_TIMEOUT).await;
-        called.map_err(|error| error.to_string())?.map_err(|refusal: Refusal| refusal.to_string())
+        let response = called.map_err(|error| error.to_string())?;
+        let handshake = response.map_err(|refusal| refusal.to_string())?;
+        self.disconnect_other_node(member, &handshake);
+        Ok(handshake)
     }
 }

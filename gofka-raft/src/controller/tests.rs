@@ -23,6 +23,8 @@ use crate::rpc_server::RpcServer;
 struct NoPeers;
 
 impl Peers for NoPeers {
+    fn disconnect(&self, _: &str) {}
+
     fn call<'a>(&'a self, _: &'a str, _: PeerApi, _: Vec<u8>, _: Duration) -> PeerReply<'a> {
         Box::pin(async { Err(PeerError::Gone) })
     }

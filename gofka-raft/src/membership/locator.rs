@@ -2,7 +2,8 @@
 //!
 //! While it has no contact with a leader, this node probes the addresses in `--peers` and those
 //! that other nodes mention. A member counts as moved if its directory responds at such an address,
-//! and not at the recorded one. The leader that is then elected commits the new addresses.
+//! and not at the recorded one. A member whose `raft.addr` has a host counts only at that address.
+//! The leader that is then elected commits the new addresses.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -15,6 +16,7 @@ use openraft::{ChangeMembers, ServerState};
 use super::{Announcer, Voters};
 use crate::node::Node;
 use crate::raft::{Member, raft_id};
+use crate::rollback::RollbackReport;
 
 const PAUSE: Duration = Duration::from_millis(500);
 
@@ -70,15 +72,27 @@ impl Locator {
     }
 
     async fn try_address(&self, address: String) {
-        let (node, relocations) = (&self.node, &self.node.peers.relocations);
+        let node = &self.node;
+        let relocations = &node.peers.relocations;
         let anyone = Member { address: address.clone(), ..Member::default() };
         let Ok(greeting) = node.peers.greet(NodeId::NONE, &anyone).await else { return };
-        let mut others = node.members().into_iter().filter(|(id, _)| *id != node.id);
-        let Some((id, member)) = others.find(|(_, it)| it.directory == greeting.directory) else {
-            return;
-        };
+        let mut members = node.members().into_iter();
+        let found = members.find(|(_, member)| member.directory == greeting.directory);
+        if found.as_ref().is_none_or(|(_, member)| relocations.address_of(member) != address) {
+            // The name may lead to another node in the next round.
+            node.peers.peers.disconnect(&address);
+        }
+        let Some((id, member)) = found.filter(|(id, _)| *id != node.id) else { return };
         for mentioned in greeting.relocated {
             relocations.suggest(mentioned);
+        }
+        if greeting.testimony == RollbackReport::NotReady {
+            // The node is starting, and does not report its address yet.
+            return relocations.suggest(address);
+        }
+        if let Some(own) = greeting.address.filter(|own| !own.starts_with(':') && *own != address) {
+            // A stale name of another node, or the name of a service, has led to this member.
+            return relocations.suggest(own);
         }
         if relocations.address_of(&member) != address && !node.is_alive(id, &member).await {
             tracing::info!(

@@ -94,6 +94,9 @@ pub struct Handshake {
     /// Whether the node is about to found a cluster.
     #[serde(deserialize_with = "if_told")]
     pub is_founding: bool,
+    /// The node's `raft.addr`, once Raft runs; `:PORT` if it listens on all addresses.
+    #[serde(deserialize_with = "if_told")]
+    pub address: Option<String>,
 }
 
 impl Handshake {
@@ -115,6 +118,7 @@ impl Handshake {
             testimony,
             relocated,
             is_founding: false,
+            address: None,
         }
     }
 }

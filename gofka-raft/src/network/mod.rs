@@ -165,7 +165,18 @@ impl Caller {
         member: &Member,
         message: &impl Serialize,
     ) -> Result<Result<Handshake, Refusal>, PeerError> {
-        self.call(target, member, PeerApi::Greet, message, PROBE_TIMEOUT).await
+        let response = self.call(target, member, PeerApi::Greet, message, PROBE_TIMEOUT).await;
+        if let Ok(Ok(handshake)) = &response {
+            self.disconnect_other_node(member, handshake);
+        }
+        response
+    }
+
+    /// Closes the connections to the address of `member` if another node has responded there.
+    pub(crate) fn disconnect_other_node(&self, member: &Member, handshake: &Handshake) {
+        if !member.directory.is_nil() && handshake.directory != member.directory {
+            self.peers.disconnect(&self.relocations.address_of(member));
+        }
     }
 
     /// Sends `message` to `member`, and reads its response.
@@ -214,6 +225,7 @@ impl Caller {
                 self.contacts.heard(target, (self.clock)().monotonic);
             }
             Err(PeerError::Gone) | Ok(Err(Refusal::OtherDirectory)) => {
+                self.peers.disconnect(&address);
                 self.contacts.gone(target, (self.clock)().monotonic);
             }
             Ok(_) | Err(_) => {}

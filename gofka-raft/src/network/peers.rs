@@ -140,4 +140,7 @@ pub trait Peers: fmt::Debug + Send + Sync + 'static {
     /// Whether the machine at `address` accepts a connection, which takes one round trip and
     /// nothing of the member's process.
     fn accepts<'a>(&'a self, address: &'a str) -> BoxFuture<'a, bool>;
+
+    /// Closes the idle connections to `address`, so that the next call resolves its name again.
+    fn disconnect(&self, address: &str);
 }

@@ -8,3 +8,4 @@ pub(crate) mod net;
 mod quorum;
 mod rollback_messages;
 mod slow_network;
+mod stale_names;

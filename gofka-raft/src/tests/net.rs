@@ -29,6 +29,8 @@ pub(crate) struct Net {
     pub(crate) cut: Arc<Mutex<HashSet<String>>>,
     /// Each call from or to one of these takes [`SLOW`] longer.
     pub(crate) slow: Arc<Mutex<HashSet<String>>>,
+    /// Names that resolve to another address. A connection keeps the address that it has got.
+    pub(crate) stale_names: Arc<Mutex<HashMap<String, String>>>,
     /// The delay of each response that needs a disk write first.
     pub(crate) disk: Arc<Mutex<Duration>>,
     /// The settings of all members.
@@ -42,6 +44,7 @@ pub(crate) struct Port {
     pub(crate) own: String,
     /// Those on which nothing is asked now, by address.
     idle: Mutex<HashMap<String, PeerConnection>>,
+    resolved: Mutex<HashMap<String, String>>,
 }
 
 pub(crate) const ENDS: Ends = Ends {
@@ -51,7 +54,13 @@ pub(crate) const ENDS: Ends = Ends {
 
 impl Port {
     pub(crate) fn new(net: Net, own: &str) -> Self {
-        Self { net, own: own.to_owned(), idle: Mutex::default() }
+        Self { net, own: own.to_owned(), idle: Mutex::default(), resolved: Mutex::default() }
+    }
+
+    fn resolve(&self, name: &str) -> String {
+        let current = self.net.stale_names.lock().get(name).cloned();
+        let current = current.unwrap_or_else(|| name.to_owned());
+        self.resolved.lock().entry(name.to_owned()).or_insert(current).clone()
     }
 }
 
@@ -69,9 +78,9 @@ impl Peers for Port {
                 tokio::time::sleep(limit).await;
                 return Err(PeerError::Unreachable("cut off".to_owned()));
             }
-            let found = self.net.servers.lock().get(address).cloned();
+            let found = self.net.servers.lock().get(&self.resolve(address)).cloned();
             let Some(server) = found else {
-                self.idle.lock().remove(address);
+                self.disconnect(address);
                 return Err(PeerError::Gone);
             };
             let syncs = matches!(api, PeerApi::Append | PeerApi::Vote);
@@ -93,6 +102,11 @@ impl Peers for Port {
                 .map_err(|_| PeerError::NoAnswer("late".to_owned()))?;
             Ok(Bytes::from(answer))
         })
+    }
+
+    fn disconnect(&self, address: &str) {
+        self.idle.lock().remove(address);
+        self.resolved.lock().remove(address);
     }
 
     fn accepts<'a>(&'a self, address: &'a str) -> BoxFuture<'a, bool> {

@@ -75,4 +75,8 @@ impl<P: Peers> Peers for QuorumPeers<P> {
     fn accepts<'a>(&'a self, address: &'a str) -> BoxFuture<'a, bool> {
         self.peers.accepts(address)
     }
+
+    fn disconnect(&self, address: &str) {
+        self.peers.disconnect(address);
+    }
 }

@@ -10,7 +10,7 @@ use gofka_node::transport::Duplex;
 use gofka_raft::{AlterPartitions, Controller, IsrChange, PartitionState, PeerError};
 use gofka_replicas::replication::{Links, Reply};
 
-use super::internal::Calls;
+use super::internal::{Calls, Destination};
 
 /// This broker as a member of its cluster.
 #[derive(Clone, Debug)]
@@ -28,6 +28,10 @@ impl ClusterLinks {
         let unknown = || PeerError::Unreachable("the address of the node is unknown".to_owned());
         self.controller.address_of(node).ok_or_else(unknown)
     }
+
+    fn destination<'a>(&self, node: NodeId, address: &'a str) -> Destination<'a> {
+        Destination { address, directory: self.controller.directory_of(node).unwrap_or_default() }
+    }
 }
 
 impl Links for ClusterLinks {
@@ -38,11 +42,17 @@ impl Links for ClusterLinks {
         body: Vec<u8>,
         limit: Duration,
     ) -> Reply<'_, Bytes, PeerError> {
-        Box::pin(async move { self.calls.call(&self.address_of(node)?, api, &body, limit).await })
+        Box::pin(async move {
+            let address = self.address_of(node)?;
+            self.calls.call_member(self.destination(node, &address), api, &body, limit).await
+        })
     }
 
     fn open_stream(&self, node: NodeId, opening: Vec<u8>) -> Reply<'_, Duplex, PeerError> {
-        Box::pin(async move { self.calls.open_stream(&self.address_of(node)?, &opening).await })
+        Box::pin(async move {
+            let address = self.address_of(node)?;
+            self.calls.open_stream(self.destination(node, &address), &opening).await
+        })
     }
 
     fn quorum_contact(&self) -> QuorumContact {

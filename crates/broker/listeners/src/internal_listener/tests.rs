@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use futures_util::FutureExt;
 use gofka_assembly::Served;
-use gofka_coordinators::cluster::internal::{Calls, ClusterSecret, frame};
+use gofka_coordinators::cluster::internal::{Calls, ClusterSecret, Destination, frame};
 use gofka_core::ids::Uuid;
 use gofka_core::time::TimestampMs;
 use gofka_node::clock::Clock;
@@ -56,6 +56,18 @@ async fn a_node_is_known_by_its_directory_before_it_is_a_member() {
     }
     server.stop().await;
     assert_eq!(greet(&calls, &address).await, Err(PeerError::Gone));
+}
+
+#[tokio::test]
+async fn a_request_for_a_member_is_not_sent_to_another_node_at_its_address() {
+    let (server, address) = serve(7);
+    let calls = Calls::default();
+    for directory in [8, 7, 8, 7] {
+        let destination = Destination { address: &address, directory: Uuid::from_u128(directory) };
+        let response = calls.call_member(destination, (PeerApi::Time as i16, 0), &[], LIMIT).await;
+        assert_eq!(response.is_ok(), directory == 7, "{response:?}");
+    }
+    server.stop().await;
 }
 
 #[test]

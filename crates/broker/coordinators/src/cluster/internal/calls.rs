@@ -9,11 +9,12 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use futures_util::future::BoxFuture;
+use gofka_core::ids::Uuid;
 use gofka_node::security::trust::certificates::PrivateKey;
 use gofka_node::security::trust::keyring::Keyring;
 use gofka_node::transport::Duplex;
 use gofka_raft::image::trust::{Encryption, Fingerprint};
-use gofka_raft::{PeerApi, PeerError, PeerReply, Peers, RpcServer};
+use gofka_raft::{Handshake, PeerApi, PeerError, PeerReply, Peers, RpcServer};
 use parking_lot::Mutex;
 use rustls::ClientConfig;
 use tokio::net::TcpStream;
@@ -42,6 +43,16 @@ pub struct Calls {
 struct Connection {
     link: Link,
     calls: i32,
+    /// The directory of the node at the other end; nil until a handshake has shown it.
+    directory: Uuid,
+}
+
+/// The member that a call is for.
+#[derive(Clone, Copy, Debug)]
+pub struct Destination<'a> {
+    pub address: &'a str,
+    /// The member's directory; nil for any node at the address.
+    pub directory: Uuid,
 }
 
 impl Calls {
@@ -90,16 +101,29 @@ impl Calls {
         PrivateKey::from_pem(&asked.await?).ok_or_else(refused)
     }
 
-    /// Sends one request to the member at `address`, and gives the body of its answer.
+    /// Sends one request to any node at `address`, and returns the body of its response.
     pub async fn call(
         &self,
         address: &str,
+        api: (i16, i16),
+        body: &[u8],
+        limit: Duration,
+    ) -> Result<Bytes, PeerError> {
+        self.call_member(Destination { address, directory: Uuid::nil() }, api, body, limit).await
+    }
+
+    /// The same for a request that no other node may receive.
+    pub async fn call_member(
+        &self,
+        Destination { address, directory }: Destination<'_>,
         (key, version): (i16, i16),
         body: &[u8],
         limit: Duration,
     ) -> Result<Bytes, PeerError> {
         let work = async {
-            if let Some(mut kept) = self.take(address) {
+            if let Some(mut kept) = self.take(address)
+                && kept.check_node(directory).await.is_ok()
+            {
                 match kept.call(key, version, body).await {
                     Ok(answer) => {
                         self.keep(address, kept);
@@ -112,7 +136,8 @@ impl Calls {
                     Err(_) => {}
                 }
             }
-            let mut new = Connection { link: self.open(address).await?, calls: 0 };
+            let mut new = self.open(address).await?;
+            new.check_node(directory).await?;
             let answer = new.call(key, version, body).await;
             let answer = answer.map_err(|error| PeerError::NoAnswer(error.to_string()))?;
             self.keep(address, new);
@@ -123,11 +148,16 @@ impl Calls {
     }
 
     /// Turns a connection to the member at `address` into a replication stream.
-    pub async fn open_stream(&self, address: &str, opening: &[u8]) -> Result<Duplex, PeerError> {
+    pub async fn open_stream(
+        &self,
+        Destination { address, directory }: Destination<'_>,
+        opening: &[u8],
+    ) -> Result<Duplex, PeerError> {
         let mut connection = match self.take(address) {
             Some(kept) => kept,
-            None => Connection { link: self.open(address).await?, calls: 0 },
+            None => self.open(address).await?,
         };
+        connection.check_node(directory).await?;
         let accepted = connection.call(REPLICATION_STREAM, 0, opening).await;
         accepted.map_err(|error| PeerError::NoAnswer(error.to_string()))?;
         let (link, calls) = (Arc::new(connection.link), self.clone());
@@ -138,17 +168,15 @@ impl Calls {
         link.is_trusted(&self.keyring, Encryption::Spoken) && !self.leads_to_stranger(link)
     }
 
-    async fn open(&self, address: &str) -> Result<Link, PeerError> {
+    async fn open(&self, address: &str) -> Result<Connection, PeerError> {
         let socket = connect(address).await?;
-        match self.keyring.tls().filter(|tls| tls.credentials.encryption >= Encryption::Spoken) {
-            // It is rare, and its state is large.
-            Some(tls) => Box::pin(self.open_with_tls(address, socket, tls.client.clone())).await,
-            None => self
-                .secret
-                .introduce(&socket, Purpose::Requests)
-                .await
-                .map(|()| Link::Plain(socket)),
-        }
+        let tls = self.keyring.tls().filter(|tls| tls.credentials.encryption >= Encryption::Spoken);
+        let Some(tls) = tls else {
+            self.secret.introduce(&socket, Purpose::Requests).await?;
+            return Ok(Connection::new(Link::Plain(socket)));
+        };
+        // It is rare, and its state is large.
+        Box::pin(self.open_with_tls(address, socket, tls.client.clone())).await.map(Connection::new)
     }
 
     async fn open_with_tls(
@@ -198,6 +226,26 @@ impl Calls {
 }
 
 impl Connection {
+    fn new(link: Link) -> Self {
+        Self { link, calls: 0, directory: Uuid::nil() }
+    }
+
+    /// Fails unless the node with `directory` is at the other end. The caller then drops the
+    /// connection, and the next one resolves the name again.
+    async fn check_node(&mut self, directory: Uuid) -> Result<(), PeerError> {
+        if directory.is_nil() || directory == self.directory {
+            return Ok(());
+        }
+        let request = gofka_raft::message(Uuid::nil(), &());
+        let response = self.call(PeerApi::Greet as i16, 0, &request).await;
+        let response = response.map_err(|error| PeerError::Unreachable(error.to_string()))?;
+        self.directory = gofka_raft::read_answer::<Handshake>(&response)?.directory;
+        if self.directory == directory {
+            return Ok(());
+        }
+        Err(PeerError::Unreachable("a different node responds at that address".to_owned()))
+    }
+
     async fn call(&mut self, key: i16, version: i16, body: &[u8]) -> io::Result<Bytes> {
         self.calls = self.calls.wrapping_add(1);
         frame::call(&self.link, (key, version), self.calls, body).await
@@ -217,5 +265,9 @@ impl Peers for Calls {
 
     fn accepts<'a>(&'a self, address: &'a str) -> BoxFuture<'a, bool> {
         Box::pin(async move { connect(address).await.is_ok() })
+    }
+
+    fn disconnect(&self, address: &str) {
+        self.idle.lock().remove(address);
     }
 }

@@ -13,5 +13,5 @@ pub mod keys;
 pub mod link;
 pub mod secret;
 
-pub use calls::Calls;
+pub use calls::{Calls, Destination};
 pub use secret::ClusterSecret;
