@@ -1,19 +1,21 @@
 //! Joins a cluster before any log or client listener is opened: from the metadata directory,
 //! through another member, or as the first node of a new cluster.
 
+use std::net::IpAddr;
 use std::time::Duration;
 
 use gofka_config::{Address, NodeName, Role, ServerConfig, is_same_node};
 use gofka_coordinators::cluster::internal::{Calls, enrolment};
 use gofka_core::config::broker_setting;
 use gofka_core::ids::{NodeId, Uuid};
+use gofka_core::time::MonotonicMs;
 use gofka_node::clock::Clock;
 use gofka_node::log;
 use gofka_node::security::trust::names;
 use gofka_node::security::trust::token::Token;
 use gofka_raft::{
     Admission, Handshake, JoinRequest, Member, MemberRole, NotAdmitted, PeerApi, PeerError,
-    RequestedNodeId, RpcServer,
+    Peers as _, RequestedNodeId, RpcServer,
 };
 
 use super::{RunError, other_cluster};
@@ -24,6 +26,8 @@ const JOIN_TIMEOUT: Duration = Duration::from_secs(10);
 const GREET_TIMEOUT: Duration = Duration::from_millis(500);
 /// Before members that did not admit this node are asked again.
 const RETRY_PAUSE: Duration = Duration::from_millis(300);
+/// How often a node that waits to join logs the reason.
+const REPORT_INTERVAL: Duration = Duration::from_secs(10);
 
 /// This node as a member of its cluster.
 #[derive(Clone, Debug)]
@@ -120,7 +124,10 @@ impl JoiningNode<'_> {
     async fn greet(&self, peer: &str) -> Result<Handshake, PeerError> {
         let message = gofka_raft::message(Uuid::nil(), &());
         let answer = self.calls.call(peer, (PeerApi::Greet as i16, 0), &message, GREET_TIMEOUT);
-        gofka_raft::read_answer(&answer.await?)
+        let answer = answer.await;
+        // The name may be stale, so each round resolves it again.
+        self.calls.disconnect(peer);
+        gofka_raft::read_answer(&answer?)
     }
 
     /// A sentence for a person where a peer belongs to another cluster than this node's directory.
@@ -198,7 +205,8 @@ impl JoiningNode<'_> {
     }
 
     async fn join(&self, others: &[String]) -> Result<Membership, RunError> {
-        let (token, mut told) = (self.token()?, false);
+        let token = self.token()?;
+        let mut next_report = MonotonicMs::default();
         loop {
             // This is asked in each round, because the node's own name may not resolve at first.
             if token.is_none() && self.is_first_peer().await && self.forms_the_cluster(others).await
@@ -207,6 +215,7 @@ impl JoiningNode<'_> {
                 return self.by_directory(None);
             }
             let mut problem = String::new();
+            let mut objection = None;
             for peer in others {
                 match self.ask(peer, token.as_ref()).await {
                     Ok(Admission { cluster_id, node }) => {
@@ -224,17 +233,26 @@ impl JoiningNode<'_> {
                         });
                     }
                     Err(NotAdmitted::NotYet(why)) => problem = format!("{peer}: {why}"),
+                    // DNS may not have this node's name yet, or still have its old address.
+                    Err(NotAdmitted::Unfit(why)) if self.has_name() => objection = Some(why),
                     Err(refusal) => return Err(refused(peer, &refusal)),
                 }
             }
-            if !std::mem::replace(&mut told, true) {
-                log::warn!(
-                    "waiting to join a cluster: {problem}; --join must be the --raft.addr of a \
-                     node (port 19093 by default)"
-                );
+            if self.clock.monotonic() >= next_report {
+                next_report = self.clock.monotonic().after(REPORT_INTERVAL);
+                let advice = "--join must be the --raft.addr of a node (port 19093 by default)";
+                let why = objection.unwrap_or_else(|| format!("{problem}; {advice}"));
+                log::warn!("waiting to join a cluster: {why}");
             }
             tokio::time::sleep(RETRY_PAUSE).await;
         }
+    }
+
+    /// Whether other nodes need DNS to find this one.
+    fn has_name(&self) -> bool {
+        let is_name =
+            self.address.host.as_ref().is_some_and(|host| host.parse::<IpAddr>().is_err());
+        is_name && !self.address.is_loopback()
     }
 
     fn token(&self) -> Result<Option<Token>, RunError> {
@@ -303,6 +321,7 @@ impl JoiningNode<'_> {
         let message = gofka_raft::message(Uuid::nil(), &request);
         let answered =
             self.calls.call(peer, (PeerApi::Join as i16, 0), &message, JOIN_TIMEOUT).await;
+        self.calls.disconnect(peer);
         let read = answered.and_then(|answer| gofka_raft::read_answer(&answer));
         read.unwrap_or_else(|error| {
             let why = error.to_string();

@@ -1,8 +1,11 @@
 //! Registers this broker with the controller: its endpoints, its features, and the data that
 //! remains from its previous run.
 
+use std::time::Duration;
+
 use gofka_config::ServerConfig;
 use gofka_core::config::broker_setting;
+use gofka_core::error::ErrorCode;
 use gofka_core::ids::{NodeId, Offset, PartitionIndex, TopicId, TopicPartition, Uuid};
 use gofka_core::security::PlainAccess;
 use gofka_node::log;
@@ -17,6 +20,8 @@ use gofka_storage::LogDirs;
 
 use super::RunError;
 use crate::endpoint_names::is_of_tls_listener;
+
+const RETRY_PAUSE: Duration = Duration::from_millis(300);
 
 /// The feature levels that this broker supports. It also registers with these levels.
 pub const SUPPORTED_FEATURES: &[(&str, FeatureRange)] = &[
@@ -40,8 +45,17 @@ pub(super) async fn register(
     let before = controller.image().brokers.get(&controller.node()).cloned();
     let before = before.iter().flat_map(|before| &before.endpoints);
     endpoints.extend(before.filter(|endpoint| is_of_tls_listener(endpoint)).cloned());
-    let registered = controller.register_broker(of(config, controller, dirs, endpoints));
-    let epoch = registered.await.map_err(RunError::new)?;
+    let registration = of(config, controller, dirs, endpoints);
+    let epoch = loop {
+        // The controller recognizes a repeated registration by its incarnation.
+        match controller.register_broker(registration.clone()).await {
+            Err(error) if error.code == ErrorCode::RequestTimedOut => {
+                log::warn!("waiting for an active controller to register this broker: {error}");
+                tokio::time::sleep(RETRY_PAUSE).await;
+            }
+            registered => break registered.map_err(RunError::new)?,
+        }
+    };
     dirs.note_registration(epoch.0).map_err(RunError::new)?;
     tell_agreed(&controller.image(), config);
     tell_unguarded(&controller.image(), config);
