@@ -35,12 +35,21 @@ const TURN: Duration = Duration::from_millis(250);
 const DOUBT_TIMEOUT: Duration = Duration::from_millis(HEARTBEAT.as_millis() as u64 * 3 / 2);
 /// Between two checks while there is no leader.
 const CHECK_PAUSE: Duration = Duration::from_millis(50);
-/// The time limit for one voter's response.
+/// The first time limit for one voter's response. It doubles while no majority responds in time.
 const PRE_VOTE_TIMEOUT: Duration = Duration::from_millis(300);
+const PRE_VOTE_TIMEOUT_MAX: Duration = Duration::from_millis(2_400);
 /// For the votes to come, at least. Each voter has to write its vote to the disk first.
 const VOTES_TIMEOUT: Duration = Duration::from_millis(200);
 /// How often the time for an election doubles.
 const DOUBLINGS_MAX: u32 = 4;
+
+/// The result of a pre-vote, at one voter or at a majority.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+enum PreVoteOutcome {
+    Granted,
+    Refused,
+    Late,
+}
 
 /// A voter's part in elections.
 pub(crate) struct Election {
@@ -61,6 +70,7 @@ impl Election {
     pub(crate) async fn run(self: Arc<Self>) -> Option<()> {
         let mut metrics = self.node.raft.server_metrics();
         let mut is_doubted = false;
+        let mut pre_vote_timeout = PRE_VOTE_TIMEOUT;
         if self.node.has_vote() {
             // Learners have evidence too, and are not asked for their votes.
             witness::ask_all(&self.node).await;
@@ -78,6 +88,9 @@ impl Election {
                 left = self.time_left();
             }
             if !left.is_zero() {
+                if self.node.hears_quorum() {
+                    pre_vote_timeout = PRE_VOTE_TIMEOUT;
+                }
                 let silence = self.silence_of_leader();
                 if is_doubted || silence >= DOUBT_TIMEOUT {
                     is_doubted = !self.is_leader_there(PRE_VOTE_TIMEOUT.min(left)).await;
@@ -90,7 +103,11 @@ impl Election {
                 }
                 continue;
             }
-            if self.would_win().await {
+            let outcome = self.pre_vote(pre_vote_timeout).await;
+            if outcome == PreVoteOutcome::Late {
+                pre_vote_timeout = (pre_vote_timeout * 2).min(PRE_VOTE_TIMEOUT_MAX);
+            }
+            if outcome == PreVoteOutcome::Granted {
                 self.stands.store(true, Ordering::Relaxed);
                 let begun = self.node.now();
                 self.stand().await?;
@@ -172,11 +189,11 @@ impl Election {
     }
 
     /// Whether a majority of the voters, this member included, would vote for this member.
-    async fn would_win(&self) -> bool {
+    async fn pre_vote(&self, limit: Duration) -> PreVoteOutcome {
         let node = &self.node;
         // A log that is still being copied may end where this member was the only voter.
         if node.log.disk_space().is_waited_for() || node.guard.lock().is_rebuilding() {
-            return false;
+            return PreVoteOutcome::Refused;
         }
         let voters: Vec<_> = {
             let metrics = node.raft.metrics();
@@ -188,22 +205,34 @@ impl Election {
         let question = PreVote { last: node.log.last_id(), testimony: node.testimony() };
         let others = voters.iter().filter(|(id, _)| *id != node.id);
         let asked = others.map(|(id, member)| async {
-            let (api, limit) = (PeerApi::PreVote, PRE_VOTE_TIMEOUT);
-            let asked = node.peers.call(*id, member, api, &question, limit).await;
-            let Ok(Ok(PreVoteResponse { is_granted, testimony })) = asked else { return false };
-            witness::hear(node, *id, &testimony);
-            is_granted && node.may_elect(*id, question.last)
+            match node.peers.call(*id, member, PeerApi::PreVote, &question, limit).await {
+                Ok(Ok(PreVoteResponse { is_granted, testimony })) => {
+                    witness::hear(node, *id, &testimony);
+                    if is_granted && node.may_elect(*id, question.last) {
+                        PreVoteOutcome::Granted
+                    } else {
+                        PreVoteOutcome::Refused
+                    }
+                }
+                Ok(Err(_)) => PreVoteOutcome::Refused,
+                Err(_) => PreVoteOutcome::Late,
+            }
         });
         // The lost leader would keep the other voters waiting.
-        let mut answers: FuturesUnordered<_> = asked.collect();
+        let mut outcomes: FuturesUnordered<_> = asked.collect();
+        let majority = voters.len() / 2 + 1;
         let mut granted = 1;
-        while granted <= voters.len() / 2 {
-            match answers.next().await {
-                Some(would) => granted += usize::from(would),
-                None => return false,
+        let mut refused = 0;
+        while granted < majority {
+            match outcomes.next().await {
+                Some(PreVoteOutcome::Granted) => granted += 1,
+                Some(PreVoteOutcome::Refused) => refused += 1,
+                Some(PreVoteOutcome::Late) => {}
+                None if granted + refused < majority => return PreVoteOutcome::Late,
+                None => return PreVoteOutcome::Refused,
             }
         }
-        true
+        PreVoteOutcome::Granted
     }
 
     /// Whether this member would vote for the sender of `asked`: it has no leader contact, is no

@@ -75,3 +75,12 @@ async fn a_leader_without_a_successor_resumes() {
     leads.allocate_producer_ids(NodeId(1)).await.unwrap();
     assert_eq!(leads.status().term, term);
 }
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn voters_that_respond_late_still_elect_a_leader() {
+    let net = Net::default();
+    let mut nodes = leader_first(&net).await;
+    net.slow.lock().insert(nodes[1].address.clone());
+    net.take_down(&mut nodes, 0).await;
+    eventually(|| leader(&nodes).is_some()).await;
+}
