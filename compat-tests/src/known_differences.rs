@@ -77,6 +77,7 @@ pub const KNOWN_DIFFERENCES: &[KnownDifference] = &[
     known("describe-configs/all-keys", 4..=4, "BROKER cluster.token", OURS),
     known("describe-configs/all-keys", 4..=4, "BROKER console.access", OURS),
     known("describe-configs/all-keys", 4..=4, "BROKER console.changes", OURS),
+    known("describe-configs/all-keys", 4..=4, "BROKER disk.stall.timeout.ms", OURS),
     known("describe-configs/all-keys", 4..=4, "BROKER durability", OURS),
     known("describe-configs/all-keys", 4..=4, "BROKER faults.addr", OURS),
     known("describe-configs/all-keys", 4..=4, "BROKER http.addr", OURS),

@@ -148,6 +148,21 @@ tests:
               summary: A log directory on two has failed, and 12 replicas are offline.
               runbook: docs/guides/alerts.md#gofkalogdirectoryfailed
 
+  - name: a disk that stalls and returns
+    interval: 1m
+    input_series:
+      - {series: 'gofka_disk_stalled{job="gofka",instance="one",dir="/data"}', values: "0x4 1 0x10"}
+    alert_rule_test:
+      - {alertname: GofkaDiskStalled, eval_time: 4m}
+      - alertname: GofkaDiskStalled
+        eval_time: 7m
+        exp_alerts:
+          - exp_labels: {severity: critical, job: gofka, instance: one, dir: /data}
+            exp_annotations:
+              summary: The disk of /data on one has stopped responding.
+              runbook: docs/guides/alerts.md#gofkadiskstalled
+      - {alertname: GofkaDiskStalled, eval_time: 12m}
+
   - name: a disk with free space, and one that fills up
     interval: 1m
     input_series:

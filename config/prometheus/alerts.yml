@@ -80,6 +80,13 @@ groups:
           summary: "A log directory on {{ $labels.instance }} has failed, and {{ $value }} replicas are offline."
           runbook: docs/guides/alerts.md#gofkalogdirectoryfailed
 
+      - alert: GofkaDiskStalled
+        expr: max_over_time(gofka_disk_stalled[5m]) > 0
+        labels: {severity: critical}
+        annotations:
+          summary: "The disk of {{ $labels.dir }} on {{ $labels.instance }} has stopped responding."
+          runbook: docs/guides/alerts.md#gofkadiskstalled
+
       - alert: GofkaDiskFillsUp
         expr: gofka_log_dir_free_bytes / gofka_log_dir_total_bytes < 0.1
         for: 15m

@@ -19,6 +19,7 @@ use gofka_core::config::broker_setting;
 use gofka_core::error::{ApiError, ErrorCode};
 use gofka_core::ids::{NodeId, Uuid};
 use gofka_core::leader_lease::QuorumContact;
+use gofka_storage::PendingIo;
 use openraft::ServerState;
 use tokio::sync::watch;
 use tokio_util::sync::CancellationToken;
@@ -237,6 +238,16 @@ impl Controller {
     /// it, such as a new topic.
     pub fn is_short_of_room(&self) -> bool {
         self.inner.node.log.disk_space().is_short()
+    }
+
+    /// The unfinished writes and syncs of the metadata directory.
+    pub fn pending_io(&self) -> &Arc<PendingIo> {
+        &self.inner.node.log.disk_space().pending_io
+    }
+
+    /// Lets another voter become the active controller, if the metadata directory is stalled.
+    pub fn resign_if_stalled(&self) -> BoxFuture<'_, ()> {
+        Box::pin(resignation::resign_if_stalled(&self.inner.node))
     }
 
     /// This node.

@@ -192,7 +192,7 @@ impl Election {
     async fn pre_vote(&self, limit: Duration) -> PreVoteOutcome {
         let node = &self.node;
         // A log that is still being copied may end where this member was the only voter.
-        if node.log.disk_space().is_waited_for() || node.guard.lock().is_rebuilding() {
+        if !node.log.disk_space().can_write() || node.guard.lock().is_rebuilding() {
             return PreVoteOutcome::Refused;
         }
         let voters: Vec<_> = {
@@ -242,7 +242,7 @@ impl Election {
         witness::hear(node, from, &asked.testimony);
         let leads = node.raft.metrics().borrow().state == ServerState::Leader;
         let stands = self.stands.load(Ordering::Relaxed);
-        let can_write = !node.log.disk_space().is_waited_for();
+        let can_write = node.log.disk_space().can_write();
         let is_free = !leads && !stands && self.heard_leader().is_none();
         let is_fit = asked.last >= node.log.last_id() && node.may_elect(from, asked.last);
         PreVoteResponse { is_granted: can_write && is_free && is_fit, testimony: node.testimony() }

@@ -94,6 +94,9 @@ impl Proposer {
                 Err(_) if self.node.log.disk_space().is_waited_for() => {
                     Err(no_answer("the disk of this node is full"))
                 }
+                Err(_) if self.node.log.disk_space().pending_io.is_stalled() => {
+                    Err(no_answer("the metadata disk of this node is stalled"))
+                }
                 Err(_) => Err(no_answer("there is no active controller")),
             }
         })

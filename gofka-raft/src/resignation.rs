@@ -1,4 +1,5 @@
-//! When the active controller resigns: its own network is slow, and that of other voters is not.
+//! When the active controller resigns: its network is slow or its disk is stalled, and another
+//! voter could lead.
 //!
 //! Its heartbeats still arrive, so no voter stands for election. But each decision takes seconds,
 //! and it fences brokers that are healthy. openraft cannot hand leadership over, so the leader
@@ -50,6 +51,21 @@ pub(crate) async fn run(node: Arc<Node>) {
     }
 }
 
+/// Resigns if this member leads although its disk is stalled.
+pub(crate) async fn resign_if_stalled(node: &Node) {
+    let leads = node.raft.server_metrics().borrow().state == ServerState::Leader;
+    let is_stalled = node.log.disk_space().pending_io.is_stalled();
+    if leads
+        && is_stalled
+        && node.hears_quorum()
+        && others_can_elect(node)
+        && has_successor(node).await
+    {
+        tracing::warn!("this controller is resigning as the leader because its disk is stalled");
+        resign(node).await;
+    }
+}
+
 /// Sends nothing until another member leads. If none does in time, this one resumes.
 pub(crate) async fn resign(node: &Node) {
     let mut metrics = node.raft.server_metrics();
@@ -96,7 +112,7 @@ async fn has_successor(node: &Node) -> bool {
 /// Whether this member can stand for election, and reaches a majority quickly without `leader`.
 pub(crate) async fn can_lead(node: &Node, leader: NodeId) -> bool {
     let is_quick = async || round_trip(node, Some(leader)).await <= QUICK_ROUND_TRIP;
-    let can_stand = node.has_vote() && !node.log.disk_space().is_waited_for();
+    let can_stand = node.has_vote() && node.log.disk_space().can_write();
     // The first time, connections are opened.
     can_stand && (is_quick().await || is_quick().await)
 }

@@ -55,6 +55,10 @@ impl DirHealth {
         &self.disk
     }
 
+    pub(crate) fn is_stalled(&self) -> bool {
+        self.disk.pending_io_of(&self.path).is_some_and(|pending| pending.is_stalled())
+    }
+
     /// Its free space.
     pub(crate) fn space(&self) -> &Space {
         &self.space

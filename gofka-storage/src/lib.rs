@@ -58,7 +58,7 @@ pub use compaction::{CompactionOutcome, CompactionRun, IsLogAlive};
 pub use dirs::{
     Claim, DirDescription, DirNumbers, DirOptions, FutureLog, LogDirs, any_log, new_id,
 };
-pub use disk::{PowerLoss, WriteProbe, sync_folder};
+pub use disk::{IoGuard, PendingIo, PowerLoss, WriteProbe, sync_folder};
 pub use error::{AppendError, OpenError, ReadError, StorageError};
 pub use export::{Export, ExportError};
 pub use group_commit::sync_together;

@@ -7,9 +7,11 @@
 
 use std::io;
 use std::path::{Path, PathBuf};
+use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
 use std::time::Duration;
 
+use gofka_storage::PendingIo;
 use gofka_storage::error::is_transient;
 use tokio_util::sync::CancellationToken;
 
@@ -22,6 +24,7 @@ const RETRY_PAUSE: Duration = Duration::from_millis(100);
 #[derive(Debug)]
 pub(crate) struct DiskSpace {
     dir: PathBuf,
+    pub(crate) pending_io: Arc<PendingIo>,
     waiting: AtomicUsize,
     stop: CancellationToken,
     /// Makes all writes find the disk full.
@@ -33,6 +36,7 @@ impl DiskSpace {
     pub(super) fn of(dir: &Path) -> Self {
         Self {
             dir: dir.to_owned(),
+            pending_io: Arc::new(PendingIo::new(dir.parent().unwrap_or(dir))),
             waiting: AtomicUsize::new(0),
             stop: CancellationToken::new(),
             #[cfg(test)]
@@ -79,12 +83,18 @@ impl DiskSpace {
         if self.is_gone.load(Ordering::Relaxed) {
             return Err(io::ErrorKind::StorageFull.into());
         }
+        let _pending = self.pending_io.begin();
         reserve::give_way(&self.dir, write)
     }
 
     /// Whether a write waits. Raft responds to nothing meanwhile, and its messages would pile up.
     pub(crate) fn is_waited_for(&self) -> bool {
         self.waiting.load(Ordering::Relaxed) > 0
+    }
+
+    /// Whether a vote or an entry could be written now.
+    pub(crate) fn can_write(&self) -> bool {
+        !self.is_waited_for() && !self.pending_io.is_stalled()
     }
 
     /// Whether the disk is so full that the log lives on its reserve.

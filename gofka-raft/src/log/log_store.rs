@@ -15,8 +15,8 @@ use std::thread::JoinHandle;
 
 use gofka_core::ids::Offset;
 use gofka_core::time::Now;
-use gofka_storage::WriteProbe;
 use gofka_storage::error::is_transient;
+use gofka_storage::{PendingIo, WriteProbe};
 use openraft::storage::{LogFlushed, LogState, RaftLogStorage};
 use openraft::{OptionalSend, RaftLogReader, StorageIOError};
 use parking_lot::Mutex;
@@ -86,10 +86,12 @@ impl LogStore {
         reserve::keep(dir);
         // Without one, syncs are believed.
         let probe = WriteProbe::of(dir).unwrap_or_default();
+        let disk_space = DiskSpace::of(dir);
+        let pending_io = disk_space.pending_io.clone();
         let (syncs, jobs) = sync_channel(SYNC_QUEUE);
         let syncer = std::thread::Builder::new()
             .name("metadata-sync".to_owned())
-            .spawn(move || sync_loop(&jobs, probe.as_ref()))
+            .spawn(move || sync_loop(&jobs, probe.as_ref(), &pending_io))
             .map_err(io)?;
         let shared = Shared {
             dir: dir.to_owned(),
@@ -98,7 +100,7 @@ impl LogStore {
             quorum: Mutex::new(quorum),
             quorum_file: QuorumStateFile::new(dir),
             mark,
-            disk_space: DiskSpace::of(dir),
+            disk_space,
             cover: Mutex::default(),
             clock,
             syncs,
@@ -212,7 +214,7 @@ impl LogStore {
     }
 }
 
-fn sync_loop(jobs: &Receiver<SyncJob>, probe: Option<&WriteProbe>) {
+fn sync_loop(jobs: &Receiver<SyncJob>, probe: Option<&WriteProbe>, pending_io: &PendingIo) {
     let mut failed: Option<io::ErrorKind> = None;
     while let Ok(first) = jobs.recv() {
         let mut waiting = Vec::new();
@@ -227,6 +229,7 @@ fn sync_loop(jobs: &Receiver<SyncJob>, probe: Option<&WriteProbe>) {
                 SyncJob::Stop => stop = true,
             }
         }
+        let _pending = pending_io.begin_sync();
         // An earlier segment was synced when it was closed, so the newest file covers all.
         if let (Some(file), None) = (newest, failed)
             && let Err(error) =
@@ -302,6 +305,7 @@ impl RaftLogStorage<Types> for LogStore {
     async fn save_committed(&mut self, committed: Option<LogId>) -> Result<(), StorageError> {
         let committed =
             committed.and_then(|id| Some(Committed { id, end: self.end_of(id.index)? }));
+        let _pending = self.shared.disk_space.pending_io.begin();
         match self.shared.mark.write(committed) {
             Err(error) if !is_transient(&error) => Err(StorageIOError::write(&error).into()),
             // It may be stale.

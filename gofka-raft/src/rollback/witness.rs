@@ -162,7 +162,9 @@ async fn store(node: &Node) -> bool {
     let json = serde_json::to_vec(&evidence).expect("ids and numbers");
     // A write outlives a task that is cancelled, and must not overlap with the next one.
     let alone = node.evidence_file.clone().lock_owned().await;
+    let pending_io = node.log.disk_space().pending_io.clone();
     let written = tokio::task::spawn_blocking(move || {
+        let _pending = pending_io.begin_sync();
         let _alone = alone;
         replace_file(&path, &json)
     });

@@ -84,3 +84,23 @@ async fn voters_that_respond_late_still_elect_a_leader() {
     net.take_down(&mut nodes, 0).await;
     eventually(|| leader(&nodes).is_some()).await;
 }
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_leader_with_a_stalled_disk_resigns_only_for_a_voter_whose_disk_works() {
+    let nodes = leader_first(&Net::default()).await;
+    for node in &nodes {
+        node.controller.pending_io().publish(Duration::from_secs(5), true);
+    }
+    nodes[0].controller.resign_if_stalled().await;
+    assert_eq!(leader(&nodes), Some(0));
+    for node in &nodes[1..] {
+        node.controller.pending_io().publish(Duration::ZERO, false);
+    }
+    let resigned = async {
+        while leader(&nodes[1..]).is_none() {
+            nodes[0].controller.resign_if_stalled().await;
+            tokio::task::yield_now().await;
+        }
+    };
+    tokio::time::timeout(Duration::from_secs(60), resigned).await.expect("another voter leads");
+}

@@ -3,6 +3,7 @@
 //! Read by `http/` for each request, also during startup.
 
 use std::collections::BTreeSet;
+use std::sync::atomic::Ordering;
 
 use gofka_assembly::Broker;
 use gofka_raft::{Controller, MetadataImage, RaftState, RpcServer};
@@ -71,6 +72,9 @@ fn starting_raft(rpc_server: &RpcServer) -> Component {
 
 /// The metadata quorum, as this member sees it.
 fn raft(controller: &Controller) -> Component {
+    if let Some(stall) = controller.pending_io().describe_stall() {
+        return component("raft", Status::Unhealthy, &stall);
+    }
     let status = controller.status();
     match (status.state, status.leader) {
         (RaftState::Shutdown, _) => component("raft", Status::Unhealthy, "stopped"),
@@ -90,11 +94,21 @@ fn raft(controller: &Controller) -> Component {
     }
 }
 
-/// The log directories. One that is offline degrades the broker; without any, the broker cannot
-/// work.
+/// The log directories. One that is offline or stalled degrades the broker; without any, the
+/// broker cannot work.
 fn storage(broker: &Broker) -> Component {
+    let disks = broker.partitions.dirs().pending_io();
+    let mut stalls: Vec<String> = disks.iter().filter_map(|disk| disk.describe_stall()).collect();
+    if broker.is_blocked.load(Ordering::Relaxed) {
+        stalls.push("threads that serve requests are blocked".to_owned());
+        return component("storage", Status::Unhealthy, &stalls.join("; "));
+    }
     let dirs = broker.partitions.dirs().describe();
-    let offline = dirs.iter().filter(|dir| dir.offline.is_some()).count();
+    let unusable = dirs
+        .iter()
+        .zip(disks)
+        .filter(|(dir, disk)| dir.offline.is_some() || disk.is_stalled())
+        .count();
     let problems: Vec<String> = dirs
         .iter()
         .filter_map(|dir| {
@@ -110,10 +124,11 @@ fn storage(broker: &Broker) -> Component {
                 None => None,
             }
         })
+        .chain(stalls)
         .collect();
     let status = match problems.len() {
         0 => Status::Healthy,
-        _ if offline < dirs.len() => Status::Degraded,
+        _ if unusable < dirs.len() => Status::Degraded,
         _ => Status::Unhealthy,
     };
     let detail = if problems.is_empty() {

@@ -18,6 +18,7 @@ mod start;
 mod state_metrics;
 mod stop_signal;
 mod tls_listener;
+mod watchdog;
 
 pub use run::run;
 

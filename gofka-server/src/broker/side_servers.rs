@@ -55,6 +55,17 @@ impl SideSockets {
         })
     }
 
+    /// Duplicates the HTTP sockets, for the watchdog's spare threads.
+    pub(super) fn duplicate_http(&self) -> std::io::Result<Vec<(TcpListener, Port)>> {
+        let mut duplicates = Vec::new();
+        for (socket, port) in [(&self.http, Port::Pages), (&self.registry, Port::Registry)] {
+            if let Some(socket) = socket {
+                duplicates.push((socket.try_clone()?, port));
+            }
+        }
+        Ok(duplicates)
+    }
+
     /// Serves pages, so that a node that waits for other nodes can be asked how it does.
     pub(super) fn open_pages(&mut self, pages: &Pages) -> Result<HttpServers, RunError> {
         let start = |listener: Option<TcpListener>, port| {

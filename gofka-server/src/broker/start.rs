@@ -22,6 +22,7 @@ use super::dynamic_settings::{DynamicSettings, KnownLimits};
 use super::fault_injection::FaultInjection;
 use super::sampler::Sampler;
 use super::side_servers::{SideServers, SideSockets};
+use super::watchdog::{BrokerWatch, SpareThreads, Watchdog};
 use super::{endpoints, health, options, state_metrics};
 use crate::http::{Guard, Health, KafkaListeners, Pages, Registry};
 
@@ -32,6 +33,7 @@ const DRAIN_MAX: Duration = Duration::from_secs(5);
 pub(super) struct Running {
     side_servers: SideServers,
     serving: Serving,
+    watchdog: Watchdog,
     ready_line: String,
     pub(super) rpc_server: RpcServer,
     _faults: Option<FaultInjection>,
@@ -87,6 +89,7 @@ impl Running {
         let (pages, guard) = pages(&common, &port, (&specs, admitted), health);
         #[cfg(feature = "commands")]
         let pages = super::console::add(pages, &config, &specs, &addresses, started.clone());
+        let spare_http = sockets.duplicate_http().map_err(RunError::new)?;
         let http = sockets.open_pages(&pages)?;
         let metadata = Metadata::open(&common, &config.log_dirs, &port).await?;
         let ports = bound.ports();
@@ -99,7 +102,8 @@ impl Running {
         let side_servers = SideServers::new(http, &port, internal);
         let endpoints = endpoints::advertised(&config, &ports).await;
         let hint = endpoints::first_command(&endpoints);
-        let broker = gofka_assembly::open_broker(common, metadata, endpoints, listen).await?;
+        let broker =
+            gofka_assembly::open_broker(common.clone(), metadata, endpoints, listen).await?;
         let weak = Arc::downgrade(&broker);
         broker.metrics.observe_state(move || {
             let broker = weak.upgrade();
@@ -125,6 +129,10 @@ impl Running {
         let listeners = bound.start(broker.clone(), net_options).map_err(RunError::new)?;
         let settings = DynamicSettings::follow(broker.clone(), listeners.control(), known);
         let sampler = Sampler::start(broker.clone());
+        let spare_threads = SpareThreads::new(listeners.control(), pages, spare_http);
+        let watch = Some(BrokerWatch::new(&common, broker.clone(), spare_threads));
+        let watchdog =
+            Watchdog::start(common, broker.controller.clone(), watch).map_err(RunError::new)?;
         broker.metrics.broker_up.set(1);
         let _ = started.set(broker.clone());
         let ready_line = broker_ready_line(&broker, &addresses, &side_servers, &hint);
@@ -132,7 +140,7 @@ impl Running {
         log::debug!(node = %broker.node, %cluster, "serving");
         let serving = Serving::Broker { broker, listeners, settings, sampler };
         let rpc_server = port.served.rpc_server;
-        Ok(Self { side_servers, serving, ready_line, rpc_server, _faults: faults })
+        Ok(Self { side_servers, serving, watchdog, ready_line, rpc_server, _faults: faults })
     }
 
     async fn start_controller(common: Common) -> Result<Self, RunError> {
@@ -165,9 +173,10 @@ impl Running {
             absolute(&config.raft_dir),
             side_servers.where_pages_are(),
         );
+        let watchdog = Watchdog::start(common, controller.clone(), None).map_err(RunError::new)?;
         let serving = Serving::Controller { controller, metadata };
         let rpc_server = port.served.rpc_server;
-        Ok(Self { side_servers, serving, ready_line, rpc_server, _faults: None })
+        Ok(Self { side_servers, serving, watchdog, ready_line, rpc_server, _faults: None })
     }
 
     /// What a person wants to know once it serves.
@@ -216,6 +225,7 @@ impl Running {
                 metadata.dirs.close(|_| None).map_err(RunError::new)
             }
         };
+        drop(self.watchdog);
         let stopped = self.side_servers.stop().await.and(closed);
         if stopped.is_ok() {
             log::info!("stopped");

@@ -5,6 +5,7 @@
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
+use std::sync::atomic::Ordering;
 use std::time::Duration;
 
 use gofka_assembly::Broker;
@@ -17,12 +18,12 @@ use gofka_groups::share::ShareKey;
 use gofka_listeners::net::ListenerSpec;
 use gofka_node::clock::timer_now;
 use gofka_node::metrics::{
-    GROUPS_SHOWN_MAX, Lag, LogDirSpace, PARTITIONS_SHOWN_MAX, PartitionSize, RaftMetrics, RaftRole,
-    ReplicationMetrics, ShareMetrics, ShareRecords, StateMetrics,
+    DiskWait, GROUPS_SHOWN_MAX, Lag, LogDirSpace, PARTITIONS_SHOWN_MAX, PartitionSize, RaftMetrics,
+    RaftRole, ReplicationMetrics, ShareMetrics, ShareRecords, StateMetrics,
 };
 use gofka_raft::{Controller, RaftState, RaftStatus, RpcServer};
 use gofka_replicas::replication::{Oldest, Reader};
-use gofka_storage::DirDescription;
+use gofka_storage::{DirDescription, PendingIo};
 
 use super::remote_metrics;
 
@@ -30,6 +31,11 @@ const DAY_MS: f64 = 24.0 * 60.0 * 60.0 * 1_000.0;
 
 /// The state of a broker with these listeners, and of its controller.
 pub(super) fn of_broker(broker: &Broker, listeners: &[ListenerSpec]) -> StateMetrics {
+    let disk_waits = broker.disks().iter().map(|disk| disk_wait(disk)).collect();
+    if broker.is_blocked.load(Ordering::Relaxed) {
+        // The rest needs locks that the blocked threads may hold.
+        return StateMetrics { disk_waits, ..of_controller(&broker.controller) };
+    }
     let image = broker.controller.image();
     let topics = image.topics.values();
     let map = broker.partitions.snapshot();
@@ -63,6 +69,7 @@ pub(super) fn of_broker(broker: &Broker, listeners: &[ListenerSpec]) -> StateMet
         log_size_bytes,
         partition_sizes,
         log_dirs: broker.partitions.dirs().describe().iter().map(space).collect(),
+        disk_waits,
         groups,
         group_members,
         lags: lags(broker, &places, now),
@@ -160,10 +167,12 @@ fn lags(broker: &Broker, places: &BTreeMap<Reader, GroupPosition>, now: Timestam
             remote.push((reader.clone(), *next));
             continue;
         };
+        let dirs = broker.partitions.dirs();
+        let can_read = !dirs.pending_io()[dirs.number_of(found.log())].is_stalled();
         // A consumer that reads the record gets the error.
-        let on_disk = || match found.log().time_at(*next) {
-            Ok(made) => made.map_or(Oldest::Nothing, Oldest::Made),
-            Err(_) => Oldest::Unknown,
+        let on_disk = || match can_read.then(|| found.log().time_at(*next)) {
+            Some(Ok(made)) => made.map_or(Oldest::Nothing, Oldest::Made),
+            Some(Err(_)) | None => Oldest::Unknown,
         };
         let in_store = || remote_metrics::time_in_store(&found, *next);
         let oldest = || in_store().map_or_else(on_disk, Oldest::Made);
@@ -228,6 +237,11 @@ fn lag(
         Oldest::Nothing => (0, 0),
     };
     Lag { group, topic, partition: partition.0, records, age: Duration::from_millis(age) }
+}
+
+fn disk_wait(disk: &PendingIo) -> DiskWait {
+    let dir = disk.dir().display().to_string().into();
+    DiskWait { dir, wait: disk.wait(), is_stalled: disk.is_stalled() }
 }
 
 fn space(dir: &DirDescription) -> LogDirSpace {
@@ -311,6 +325,7 @@ pub(super) fn of_controller(controller: &Controller) -> StateMetrics {
     StateMetrics {
         raft: Some(raft(&controller.status())),
         replication: controllers_replication(controller),
+        disk_waits: vec![disk_wait(controller.pending_io())],
         topics: topics.map(|topic| (topic.name.clone(), topic.partitions.len() as u64)).collect(),
         ..StateMetrics::default()
     }

@@ -52,7 +52,9 @@ impl LogDirs {
 
     fn emptiest(&self) -> Result<&Dir, StorageError> {
         let count = |dir: &Dir| dir.log_count.load(Ordering::Relaxed);
-        let emptiest = self.online().min_by_key(|dir| (self.is_cordoned(dir), count(dir)));
+        let emptiest = self
+            .online()
+            .min_by_key(|dir| (dir.health.is_stalled(), self.is_cordoned(dir), count(dir)));
         emptiest.ok_or_else(|| self.dirs[0].health.check().unwrap_err())
     }
 }

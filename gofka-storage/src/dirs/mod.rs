@@ -27,6 +27,7 @@ mod preflight;
 mod strays;
 mod switch;
 
+use crate::disk::PendingIo;
 use crate::error::StorageError;
 use crate::health::DirHealth;
 use crate::journal::{Journal, OutsideJournal};
@@ -177,6 +178,11 @@ impl LogDirs {
     fn leave_journal<'a>(&self, log: &'a Log) -> Result<OutsideJournal<'a>, StorageError> {
         let outside = OutsideJournal::of(log);
         self.dir_of(log).journal.release(&outside).map(|()| outside)
+    }
+
+    /// The unfinished operations of each directory, in their order.
+    pub fn pending_io(&self) -> &[Arc<PendingIo>] {
+        self.dirs[0].health.disk().pending_io()
     }
 
     /// How many directories there are, those that are offline included.

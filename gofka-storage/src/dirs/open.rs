@@ -45,6 +45,7 @@ impl LogDirs {
         let cluster_id = agree(dirs, &found, options)?;
         preflight(dirs, &found, options.recovery_threads)?;
         let locks = lock_existing(dirs)?;
+        disk.watch(dirs);
         let mut opened = Vec::with_capacity(dirs.len());
         for ((path, meta), lock) in dirs.iter().zip(found).zip(locks) {
             let health = DirHealth::new(path.clone(), Arc::clone(disk), options.min_free_bytes);

@@ -47,14 +47,14 @@ impl FileSystem {
     /// Waits until everything on it is on the disk. An error may be that of another's file; whose
     /// it was is not known.
     pub(crate) fn sync(&self, disk: &Disk) -> Result<(), StorageError> {
-        disk.gate(Operation::Sync, &self.path)?;
+        let _pending = disk.gate(Operation::Sync, &self.path)?;
         sync_whole(&self.dir).map_err(|error| fail(&self.path, error))?;
         self.confirm(disk)
     }
 
     /// To be asked after a sync of any of its files: an error where its success means nothing.
     pub(crate) fn confirm(&self, disk: &Disk) -> Result<(), StorageError> {
-        disk.gate(Operation::SetLength, &self.path)?;
+        let _pending = disk.gate(Operation::SetLength, &self.path)?;
         self.probe.confirm().map_err(|error| fail(&self.path, error))
     }
 }

@@ -5,12 +5,14 @@
 
 mod file_system;
 mod handles;
+mod pending_io;
 mod platform;
 mod power_loss;
 mod write_probe;
 
 pub(crate) use file_system::FileSystem;
 pub(crate) use handles::FileSlot;
+pub use pending_io::{IoGuard, PendingIo};
 pub(crate) use platform::{
     blocks_read, fill_from_page_cache, is_in_page_cache, page_cache_id, read_ahead,
     stream_into_page_cache,
@@ -25,8 +27,8 @@ use std::fs::{self, File, OpenOptions};
 use std::io::{self, IoSlice};
 use std::os::unix::fs::FileExt;
 use std::path::{Path, PathBuf};
-use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicU64};
+use std::sync::{Arc, OnceLock};
 
 /// A kind of call, for [`Faults`].
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -53,6 +55,8 @@ pub(crate) trait Faults: Send + Sync + std::fmt::Debug {
 pub(crate) struct Disk {
     faults: Option<Arc<dyn Faults>>,
     handles: Handles,
+    /// One for each log directory, in their order.
+    pending_io: OnceLock<Vec<Arc<PendingIo>>>,
     /// How many files `truncated_records` has written.
     pub(crate) kept_truncations: AtomicU64,
     /// Whether the file systems of all directories report the write errors of closed files.
@@ -75,6 +79,7 @@ impl Disk {
     fn with(faults: Option<Arc<dyn Faults>>, max_open_files: usize) -> Arc<Self> {
         Arc::new(Self {
             faults,
+            pending_io: OnceLock::new(),
             handles: Handles::new(max_open_files),
             kept_truncations: AtomicU64::new(0),
             may_close_unsynced: AtomicBool::new(false),
@@ -86,17 +91,43 @@ impl Disk {
         self.faults.as_ref().map_or(Ok(len), |faults| faults.check(operation, path, len))
     }
 
-    fn gate(&self, operation: Operation, path: &Path) -> Result<(), StorageError> {
+    /// Counts the unfinished operations in each of `dirs` from now on.
+    pub(crate) fn watch(&self, dirs: &[PathBuf]) {
+        self.pending_io
+            .get_or_init(|| dirs.iter().map(|dir| Arc::new(PendingIo::new(dir))).collect());
+    }
+
+    pub(crate) fn pending_io(&self) -> &[Arc<PendingIo>] {
+        self.pending_io.get().map_or(&[], Vec::as_slice)
+    }
+
+    /// The operations of the log directory that contains `path`.
+    pub(crate) fn pending_io_of(&self, path: &Path) -> Option<&Arc<PendingIo>> {
+        match self.pending_io() {
+            [only] => Some(only),
+            all => all
+                .iter()
+                .filter(|io| io.contains(path))
+                .max_by_key(|io| io.dir().as_os_str().len()),
+        }
+    }
+
+    fn begin(&self, operation: Operation, path: &Path) -> Option<IoGuard<'_>> {
+        let pending = self.pending_io_of(path)?;
+        Some(if operation == Operation::Sync { pending.begin_sync() } else { pending.begin() })
+    }
+
+    /// Begins an operation. The caller keeps the result until the system call has returned.
+    fn gate(&self, operation: Operation, path: &Path) -> Result<Option<IoGuard<'_>>, StorageError> {
+        let pending = self.begin(operation, path);
         self.allow(operation, path, 0).map_err(|e| StorageError::io(path, e))?;
-        Ok(())
+        Ok(pending)
     }
 
     /// Opens a file for reading and writing, creating it if `create` is set. On Linux, the kernel's
     /// readahead is off: see `VerifiedRanges`, and [`read_ahead`].
     pub(crate) fn open(&self, path: &Path, create: bool) -> Result<File, StorageError> {
-        if create {
-            self.gate(Operation::Create, path)?;
-        }
+        let _pending = if create { self.gate(Operation::Create, path)? } else { None };
         let mut options = OpenOptions::new();
         options.read(true).write(true).create(create).truncate(false);
         let file = self.open_with(&options, path)?;
@@ -123,6 +154,7 @@ impl Disk {
         mut position: u64,
     ) -> Result<(), StorageError> {
         let len = slices.iter().map(|slice| slice.len()).sum();
+        let _pending = self.begin(Operation::Write, path);
         let allowed = self.allow(Operation::Write, path, len).map_err(|e| fail(path, e))?;
         if allowed < len {
             let all: Vec<u8> = slices.iter().flat_map(|slice| slice.iter().copied()).collect();
@@ -148,7 +180,7 @@ impl Disk {
 
     /// Cuts or extends a file.
     pub(crate) fn set_len(&self, file: &File, path: &Path, len: u64) -> Result<(), StorageError> {
-        self.gate(Operation::SetLength, path)?;
+        let _pending = self.gate(Operation::SetLength, path)?;
         file.set_len(len).map_err(|e| fail(path, e))
     }
 
@@ -160,14 +192,14 @@ impl Disk {
         position: u64,
         len: u64,
     ) -> Result<(), StorageError> {
-        self.gate(Operation::Allocate, path)?;
+        let _pending = self.gate(Operation::Allocate, path)?;
         platform::preallocate(file, position, len).map_err(|e| fail(path, e))
     }
 
     /// Waits until a file's bytes and length are on the disk. On macOS, the standard library uses
     /// `F_FULLFSYNC` for every sync, which also flushes the drive's cache.
     pub(crate) fn sync_file(&self, file: &File, path: &Path) -> Result<(), StorageError> {
-        self.gate(Operation::Sync, path)?;
+        let _pending = self.gate(Operation::Sync, path)?;
         file.sync_data().map_err(|e| fail(path, e))
     }
 
@@ -183,19 +215,19 @@ impl Disk {
 
     /// As [`sync_dir`](Self::sync_dir), but cannot fail for a lack of open files.
     pub(crate) fn sync_open_dir(&self, dir: &File, path: &Path) -> Result<(), StorageError> {
-        self.gate(Operation::SyncDir, path)?;
+        let _pending = self.gate(Operation::SyncDir, path)?;
         sync_folder(dir).map_err(|e| fail(path, e))
     }
 
     /// Renames a file or directory.
     pub(crate) fn rename(&self, from: &Path, to: &Path) -> Result<(), StorageError> {
-        self.gate(Operation::Rename, from)?;
+        let _pending = self.gate(Operation::Rename, from)?;
         fs::rename(from, to).map_err(|e| fail(from, e))
     }
 
     /// Removes a file; fine when it is not there.
     pub(crate) fn remove(&self, path: &Path) -> Result<(), StorageError> {
-        self.gate(Operation::Remove, path)?;
+        let _pending = self.gate(Operation::Remove, path)?;
         match fs::remove_file(path) {
             Err(e) if e.kind() != io::ErrorKind::NotFound => Err(fail(path, e)),
             _ => Ok(()),
@@ -204,7 +236,7 @@ impl Disk {
 
     /// Creates a directory, and returns whether it is new.
     pub(crate) fn create_new_dir(&self, path: &Path) -> Result<bool, StorageError> {
-        self.gate(Operation::Create, path)?;
+        let _pending = self.gate(Operation::Create, path)?;
         match fs::create_dir(path) {
             Ok(()) => Ok(true),
             Err(e) if e.kind() == io::ErrorKind::AlreadyExists => Ok(false),
@@ -220,7 +252,7 @@ impl Disk {
 
     /// Creates a directory and its parents, unless they exist.
     pub(crate) fn create_dir(&self, path: &Path) -> Result<(), StorageError> {
-        self.gate(Operation::Create, path)?;
+        let _pending = self.gate(Operation::Create, path)?;
         fs::create_dir_all(path).map_err(|e| fail(path, e))
     }
 

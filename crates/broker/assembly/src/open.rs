@@ -24,7 +24,7 @@ use gofka_node::quorum_runtime::QuorumRuntime;
 use gofka_node::security::plain_clients::PlainClients;
 use gofka_node::telemetry::Telemetry;
 use gofka_node::trace::Trace;
-use gofka_node::transport::LogLimiter;
+use gofka_node::transport::{ClientSockets, LogLimiter};
 use gofka_raft::{Controller, Endpoint, MetadataImage};
 use gofka_replicas::partition::{FetchSessionTable, Partitions, PartitionsOptions, ProducerIds};
 use gofka_replicas::replication::{Links, Replication, ReplicationOptions};
@@ -224,6 +224,8 @@ pub async fn open_broker(
         tls_address: OnceLock::new(),
         faults: OnceLock::new(),
         plain_clients: PlainClients::default(),
+        client_sockets: ClientSockets::default(),
+        is_blocked: false.into(),
         stopping: CancellationToken::new(),
         raft_lock,
     });

@@ -2,6 +2,8 @@
 //!
 //! `open.rs` starts these parts. They are stopped in the opposite order.
 
+use std::cmp::Reverse;
+use std::sync::atomic::AtomicBool;
 use std::sync::{Arc, OnceLock};
 
 use futures_util::future::BoxFuture;
@@ -23,14 +25,14 @@ use gofka_node::metrics::Metrics;
 use gofka_node::security::plain_clients::PlainClients;
 use gofka_node::telemetry::Telemetry;
 use gofka_node::trace::Trace;
-use gofka_node::transport::LogLimiter;
+use gofka_node::transport::{ClientSockets, LogLimiter};
 use gofka_raft::Controller;
 use gofka_replicas::partition::{FetchSessionTable, Partitions, ProducerIds};
 use gofka_replicas::replication::{Links, Replication};
 use gofka_services::mirror::Mirrors;
 use gofka_services::registry::Schemas;
 use gofka_services::tiered::Tiering;
-use gofka_storage::LogDirs;
+use gofka_storage::{LogDirs, PendingIo};
 use tokio_util::sync::CancellationToken;
 
 use super::RunError;
@@ -100,6 +102,11 @@ pub struct Broker {
     pub faults: OnceLock<gofka_faults::NodeFaults>,
     /// The remote clients that use neither authentication nor TLS.
     pub plain_clients: PlainClients,
+    /// The connections of clients.
+    pub client_sockets: ClientSockets,
+    /// Set while threads that serve requests wait for a disk. They may hold any lock of a log, of
+    /// the log directories or of a coordinator.
+    pub is_blocked: AtomicBool,
     /// Cancelled at shutdown; waiting requests then respond with what they have.
     pub stopping: CancellationToken,
     /// The lock on the metadata directory, if that is not one of the log directories.
@@ -107,6 +114,16 @@ pub struct Broker {
 }
 
 impl Broker {
+    /// The unfinished operations of each log directory and of the metadata directory. A directory
+    /// that is both is listed once, with its worse state.
+    pub fn disks(&self) -> Vec<&Arc<PendingIo>> {
+        let logs = self.partitions.dirs().pending_io().iter();
+        let mut disks: Vec<_> = logs.chain([self.controller.pending_io()]).collect();
+        disks.sort_by_cached_key(|disk| (disk.dir(), Reverse((disk.is_stalled(), disk.wait()))));
+        disks.dedup_by_key(|disk| disk.dir());
+        disks
+    }
+
     /// Compares the logs of partitions that have no leader.
     pub fn log_collector(&self) -> LogCollector {
         let (controller, partitions) = (self.controller.clone(), self.partitions.clone());

@@ -16,6 +16,7 @@ pub(super) const DIFFERENCES: &[(&str, &[&str])] = &[
             "broker cluster.token.file: ours",
             "broker console.access: ours",
             "broker console.changes: ours",
+            "broker disk.stall.timeout.ms: ours",
             "broker durability: ours",
             "broker faults.addr: ours",
             "broker http.addr: ours",

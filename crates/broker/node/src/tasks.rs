@@ -31,7 +31,8 @@ impl Tasks {
         self.spawn_boxed(Box::pin(task.map(drop)), runtime);
     }
 
-    fn spawn_boxed(&self, task: BoxFuture<'static, ()>, runtime: &Handle) {
+    /// The same for a task that has a box already.
+    pub fn spawn_boxed(&self, task: BoxFuture<'static, ()>, runtime: &Handle) {
         self.0.spawn_on(task, runtime);
     }
 

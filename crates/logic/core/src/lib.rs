@@ -7,6 +7,7 @@
 pub mod config;
 pub mod containment;
 pub mod coordinator;
+pub mod disk_stall;
 pub mod error;
 pub mod exported;
 pub mod fetch_session;

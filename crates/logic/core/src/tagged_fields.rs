@@ -19,6 +19,9 @@ pub const MARKER_NUMBER: i32 = 7_003;
 /// elsewhere may lead nowhere.
 pub const CONSOLE: &str = "gofka-console";
 
+/// The client id of the commands. A broker that is cut off does not send them to other brokers.
+pub const COMMANDS: &str = "gofka";
+
 /// In DescribeQuorum: the version of each member that responds, by its id, as an object. It is null
 /// where the member's release does not report it.
 pub const VERSIONS: i32 = 7_004;
@@ -107,7 +110,7 @@ pub struct ShareCounts {
 }
 
 /// The health facts that only a node itself knows.
-#[derive(Debug, serde::Serialize, serde::Deserialize)]
+#[derive(Debug, Default, serde::Serialize, serde::Deserialize)]
 pub struct NodeFacts {
     /// Its number: addresses may lead to another node than they should.
     pub node: i32,
@@ -120,4 +123,10 @@ pub struct NodeFacts {
     /// Log directories with too little free space for records.
     #[serde(default)]
     pub full_dirs: Vec<String>,
+    /// One sentence for each directory whose disk does not respond.
+    #[serde(default)]
+    pub stalls: Vec<String>,
+    /// Whether it has lost contact with the controller quorum.
+    #[serde(default)]
+    pub is_cut_off: bool,
 }

@@ -12,6 +12,7 @@
 //! directory is cordoned (KIP-1066).
 
 use std::collections::{BTreeMap, HashMap, HashSet};
+use std::sync::atomic::Ordering;
 
 use gofka_auth::authorizer::Operation;
 use gofka_core::error::ErrorCode;
@@ -39,25 +40,35 @@ pub async fn handle(context: &RequestContext, request: DescribeLogDirsRequest) -
         let response = DescribeLogDirsResponse { error_code: code.code(), ..Default::default() };
         return Outcome::Now(context.reply(&response).with_error(code));
     }
-    let dirs = context.broker.partitions.dirs().clone();
     let context = context.clone();
-    Outcome::later(async move {
-        let (node, time_ms) = (context.broker.node.0, context.now.wall.0);
-        let response = blocking(move || {
-            let facts = request.node_facts.0.is_some();
-            let dirs = dirs.describe();
-            let mut response = answer(&dirs, request.topics);
-            if facts && let Some(open_files) = platform::open_files() {
-                let open_files_max = getrlimit(Resource::Nofile).current.unwrap_or(u64::MAX);
-                let full = dirs.iter().filter(|dir| dir.low_on_space);
-                let full_dirs = full.map(|dir| dir.path.display().to_string()).collect();
-                let facts = NodeFacts { node, time_ms, open_files, open_files_max, full_dirs };
-                let json = serde_json::to_vec(&facts).expect("plain numbers");
-                response.node_facts.0 = Some(json.into());
-            }
-            response
-        });
-        context.reply(&response.await)
+    Outcome::later(blocking(move || {
+        let wants_facts = request.node_facts.0.is_some();
+        // `gofka doctor` must get the facts, and a blocked thread may hold the list of logs.
+        let dirs = if wants_facts && context.broker.is_blocked.load(Ordering::Relaxed) {
+            Vec::new()
+        } else {
+            context.broker.partitions.dirs().describe()
+        };
+        let mut response = answer(&dirs, request.topics);
+        if wants_facts && let Some(facts) = node_facts(&context, &dirs) {
+            let json = serde_json::to_vec(&facts).expect("plain numbers");
+            response.node_facts.0 = Some(json.into());
+        }
+        context.reply(&response)
+    }))
+}
+
+fn node_facts(context: &RequestContext, dirs: &[DirDescription]) -> Option<NodeFacts> {
+    let broker = &context.broker;
+    let full = dirs.iter().filter(|dir| dir.low_on_space);
+    Some(NodeFacts {
+        node: broker.node.0,
+        time_ms: context.now.wall.0,
+        open_files: platform::open_files()?,
+        open_files_max: getrlimit(Resource::Nofile).current.unwrap_or(u64::MAX),
+        full_dirs: full.map(|dir| dir.path.display().to_string()).collect(),
+        stalls: broker.disks().iter().filter_map(|disk| disk.describe_stall()).collect(),
+        is_cut_off: broker.partitions.may_be_replaced() && !broker.controller.hears_quorum(),
     })
 }
 

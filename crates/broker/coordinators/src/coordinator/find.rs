@@ -29,12 +29,17 @@ impl<C: CoordinatorType> Coordinator<C> {
     /// The partition of the topic that `key` belongs to. The first call makes the topic.
     pub async fn home_of(&self, key: &str) -> Result<TopicPartition, ErrorCode> {
         self.find(key).await?;
+        self.partition_name(key)
+    }
+
+    /// The same without creating the topic, and also if the partition has no leader.
+    pub fn partition_name(&self, key: &str) -> Result<TopicPartition, ErrorCode> {
         let partition = self.partition_of(key)?;
         Ok(TopicPartition { topic: TopicName::new(C::TOPIC), partition })
     }
 
     /// Whether another broker may lead this partition by now, without this one having heard of it.
-    fn may_be_outdated(&self, partition: PartitionIndex) -> bool {
+    pub(super) fn may_be_outdated(&self, partition: PartitionIndex) -> bool {
         let name = TopicPartition { topic: TopicName::new(C::TOPIC), partition };
         let found = self.inner.options.partitions.get(&name);
         found.is_ok_and(|found| found.may_be_outdated())

@@ -147,7 +147,12 @@ impl<C: CoordinatorType> Coordinator<C> {
         if self.inner.shared.stop.is_cancelled() {
             return Err(ErrorCode::CoordinatorNotAvailable);
         }
-        self.inner.shard(self.partition_of(key)?).ok_or(ErrorCode::NotCoordinator)
+        let index = self.partition_of(key)?;
+        // A thread that waits for a stalled disk may hold the lock of the shards.
+        if self.inner.options.partitions.has_suspended() && self.may_be_outdated(index) {
+            return Err(ErrorCode::NotCoordinator);
+        }
+        self.inner.shard(index).ok_or(ErrorCode::NotCoordinator)
     }
 
     /// The partition of the topic that `key` belongs to.

@@ -74,8 +74,13 @@ impl<C: CoordinatorType> Pending<C> {
             }
         };
         let Some(up_to) = decided.committed else { return decided.reply };
-        match tokio::time::timeout(limit, shard.partition().committed(up_to, shard.epoch())).await {
+        let committed = shard.partition().committed_or_isolated(up_to, shard.epoch());
+        match tokio::time::timeout(limit, committed).await {
             Ok(Ok(())) => decided.reply,
+            // The shard stays valid if this broker turns out to be the leader still.
+            Ok(Err(ErrorCode::NotLeaderOrFollower)) if shard.partition().may_be_outdated() => {
+                C::unavailable(ErrorCode::NotCoordinator)
+            }
             Ok(Err(error)) => {
                 shard.fail(error);
                 C::unavailable(coordinator_error(error))

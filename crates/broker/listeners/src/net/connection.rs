@@ -5,6 +5,7 @@
 //! moves between threads. Started by `listener.rs`, which owns the task.
 
 use std::future::poll_fn;
+use std::os::fd::AsFd as _;
 use std::pin::pin;
 use std::sync::Arc;
 use std::task::{Context, Poll};
@@ -151,6 +152,7 @@ async fn serve(
     ending: &CancellationToken,
     session: Option<Box<Session<'_>>>,
 ) -> Option<CloseReason> {
+    let _registered = shared.broker.client_sockets.register(info.id, stream.socket().as_fd());
     let queue = Queue::new(shared.reply_memory.clone());
     let activity = Activity::default();
     activity.touch(shared.clock.monotonic());

@@ -21,6 +21,7 @@ use tokio_util::sync::CancellationToken;
 use super::options::NetOptions;
 use super::quota::ConnectionQuota;
 use super::revocation::Revocation;
+use super::spare::Spare;
 
 /// The total memory for unauthenticated clients, not counting small messages.
 const LOGIN_MEMORY_BYTES: usize = 8 << 20;
@@ -46,6 +47,7 @@ pub(crate) struct ConnectionContext {
     /// Cancelled when all connections have to end at once.
     pub(crate) aborting: CancellationToken,
     pub(crate) plain: PlainGate,
+    pub(crate) spare: Spare,
     /// The tasks of all listeners and connections. Shutdown waits for them.
     pub(crate) tasks: Tasks,
     /// Finds the entry of an API key. Fault injection and tests have tables of their own.
@@ -95,6 +97,7 @@ impl ConnectionContext {
             stopping,
             aborting,
             plain,
+            spare: Spare::default(),
             tasks,
             connection_ids: AtomicU64::new(1),
         }

@@ -5,6 +5,7 @@
 
 use std::io;
 use std::net::SocketAddr;
+use std::os::fd::AsFd as _;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -18,18 +19,20 @@ use gofka_node::log;
 use gofka_node::security::handshake_budget::HandshakeSlot;
 use gofka_node::security::{certificate_reload, policy};
 use gofka_raft::MetadataImage;
-use gofka_requests::{ConnectionInfo, ListenerInfo, ListenerKind};
+use gofka_requests::{BoxFuture, ConnectionInfo, ListenerInfo, ListenerKind};
 use gofka_tls::listener::TlsConfig;
 use socket2::SockRef;
-use tokio::net::{TcpListener, TcpStream};
+use tokio::net::{TcpListener, TcpStream, UnixListener};
+use tokio::runtime::Handle;
 use tokio_util::sync::CancellationToken;
 
 use super::bind::{Bound, BoundListener, ListenerContext, Protection};
 use super::connection;
 use super::connection_context::ConnectionContext;
 use super::options::NetOptions;
-use super::owner_socket::OwnerSocket;
+use super::owner_socket;
 use super::quota::{ConnectionQuota, ConnectionSlot};
+use super::spare::{self, SpareSocket};
 
 /// The wait before accepting again when the process or the machine is out of descriptors.
 const ACCEPT_PAUSE: Duration = Duration::from_millis(100);
@@ -63,10 +66,18 @@ impl Bound {
         for BoundListener { context, sockets, owner_sockets, .. } in self.0 {
             let info = ListenerInfo { name: context.info.name.clone(), kind: ListenerKind::Owner };
             let info = Arc::new(info);
+            let mut spare = shared.spare.sockets.lock();
             for socket in owner_sockets {
-                shared.tasks.spawn(accept_owner(socket, info.clone(), shared.clone()));
+                let duplicate = socket.listener().as_fd().try_clone_to_owned()?.into();
+                spare.push(SpareSocket::Owner(duplicate, socket.dialled(), info.clone()));
+                let info = info.clone();
+                let served = shared.clone();
+                shared.tasks.spawn(async move {
+                    accept_owner(socket.listener(), socket.dialled(), info, served).await;
+                });
             }
             for socket in sockets {
+                spare.push(SpareSocket::Clients(socket.try_clone()?.into(), context.clone()));
                 let listener = TcpListener::from_std(socket.into())?;
                 shared.tasks.spawn(accept(listener, context.clone(), shared.clone()));
             }
@@ -106,6 +117,28 @@ impl ListenerControl {
     pub fn serve(&self, bound: Bound) -> io::Result<()> {
         bound.serve(&self.0)
     }
+
+    /// Accepts connections on the caller's runtime too, until `recovered` is cancelled.
+    pub fn serve_on_spare_threads(&self, recovered: &CancellationToken) -> io::Result<()> {
+        *self.0.spare.recovered.lock() = Some(recovered.clone());
+        for socket in &*self.0.spare.sockets.lock() {
+            let shared = self.0.clone();
+            let accepting: BoxFuture<'static, ()> = match socket {
+                SpareSocket::Clients(socket, context) => {
+                    let socket = TcpListener::from_std(socket.try_clone()?)?;
+                    Box::pin(accept(socket, context.clone(), shared))
+                }
+                SpareSocket::Owner(socket, local, info) => {
+                    let socket = UnixListener::from_std(socket.try_clone()?)?;
+                    let local = *local;
+                    let info = info.clone();
+                    Box::pin(async move { accept_owner(&socket, local, info, shared).await })
+                }
+            };
+            self.0.tasks.spawn(recovered.clone().run_until_cancelled_owned(accepting));
+        }
+        Ok(())
+    }
 }
 
 impl Listeners {
@@ -118,6 +151,7 @@ impl Listeners {
     /// closes the remaining connections.
     pub async fn stop(self, bound: Duration) {
         self.shared.stopping.cancel();
+        self.shared.spare.sockets.lock().clear();
         self.shared.tasks.close();
         if tokio::time::timeout(bound, self.shared.tasks.wait()).await.is_err() {
             self.shared.aborting.cancel();
@@ -154,17 +188,20 @@ async fn accept(
 /// Serves the node's owner. Connection limits do not apply, because the owner must be able to
 /// change them.
 async fn accept_owner(
-    socket: OwnerSocket,
+    socket: &UnixListener,
+    local: SocketAddr,
     info: Arc<ListenerInfo>,
     shared: Arc<ConnectionContext>,
 ) {
-    while let Some(accepted) = shared.stopping.run_until_cancelled(socket.accept()).await {
+    while let Some(accepted) =
+        shared.stopping.run_until_cancelled(owner_socket::accept(socket)).await
+    {
         match accepted {
             Ok(Some((stream, user))) => {
-                let local = socket.dialled();
                 let info = connection_info(&shared, &info, SocketAddr::new(local.ip(), 0), local);
                 let _ = info.principal.set(Principal::owner(user));
-                let (counted, served) = (Counted::new(shared.clone(), None), shared.clone());
+                let (counted, served) =
+                    (Counted::new(shared.clone(), info.id, None), shared.clone());
                 spawn(counted, shared.aborting.clone(), || connection::run(stream, served, info));
             }
             // Another user's command falls back to the listener itself.
@@ -248,7 +285,7 @@ fn open(
     };
     let Some(end) = end else { return };
     set_up(&stream, info.is_same_machine(), &shared.options);
-    let counted = Counted::new(shared.clone(), Some(slot));
+    let counted = Counted::new(shared.clone(), info.id, Some(slot));
     let shared = shared.clone();
     // Each case has its own task type, so that plaintext connections use no memory for TLS.
     match (tls, login) {
@@ -297,7 +334,8 @@ fn spawn<F: Future<Output = ()> + Send + 'static>(
     serve: impl FnOnce() -> F + Send + 'static,
 ) {
     let shared = counted.shared.clone();
-    shared.tasks.spawn(async move {
+    let connection = counted.connection;
+    let serving: BoxFuture<'static, ()> = Box::pin(async move {
         let _counted = counted;
         tokio::select! {
             biased;
@@ -305,6 +343,13 @@ fn spawn<F: Future<Output = ()> + Send + 'static>(
             () = end.cancelled() => {}
         }
     });
+    match shared.spare.current() {
+        None => shared.tasks.spawn_boxed(serving, &Handle::current()),
+        Some(recovered) => {
+            let broker = shared.broker.clone();
+            shared.tasks.spawn(spare::serve_alone(serving, connection, broker, recovered));
+        }
+    }
 }
 
 /// Ignores errors: they mean that the connection is closed, which its reader detects.
@@ -321,14 +366,15 @@ fn set_up(stream: &TcpStream, is_same_machine: bool, options: &NetOptions) {
 /// Counts a connection as open until it is dropped, also when its task panics.
 struct Counted {
     shared: Arc<ConnectionContext>,
+    connection: u64,
     _slot: Option<ConnectionSlot>,
 }
 
 impl Counted {
-    fn new(shared: Arc<ConnectionContext>, slot: Option<ConnectionSlot>) -> Self {
+    fn new(shared: Arc<ConnectionContext>, connection: u64, slot: Option<ConnectionSlot>) -> Self {
         shared.metrics.connections_accepted.inc();
         shared.metrics.active_connections.inc();
-        Self { shared, _slot: slot }
+        Self { shared, connection, _slot: slot }
     }
 }
 

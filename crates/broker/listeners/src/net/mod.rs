@@ -24,6 +24,7 @@ mod reauthentication;
 mod reset;
 mod revocation;
 mod sasl_exchange;
+mod spare;
 mod timing;
 mod watchdog;
 mod writer;

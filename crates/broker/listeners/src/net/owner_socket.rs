@@ -10,7 +10,7 @@ use std::os::fd::OwnedFd;
 
 use gofka_node::platform::{NamedListener, is_in_this_container};
 use rustix::process::geteuid;
-use tokio::net::{TcpStream, UnixStream};
+use tokio::net::{TcpStream, UnixListener, UnixStream};
 
 /// The uid that the kernel reports for users that are not mapped in this process's namespace.
 const NOBODY: u32 = 65_534;
@@ -47,16 +47,20 @@ impl OwnerSocket {
         if is_everywhere { (Ipv4Addr::LOCALHOST, self.beside.port()).into() } else { self.beside }
     }
 
-    /// The next connection and its system user, or `None` if that user is not the owner.
-    pub(crate) async fn accept(&self) -> io::Result<Option<(TcpStream, u32)>> {
-        let stream = self.listener.accept().await?;
-        let peer = stream.peer_cred()?;
-        let is_owner = [0, geteuid().as_raw()].contains(&peer.uid()) && peer.uid() != NOBODY;
-        if !is_owner || !peer.pid().is_some_and(is_in_this_container) {
-            return Ok(None);
-        }
-        Ok(Some((as_socket(stream)?, peer.uid())))
+    pub(crate) const fn listener(&self) -> &UnixListener {
+        self.listener.socket()
     }
+}
+
+/// The next connection and its system user, or `None` if that user is not the owner.
+pub(crate) async fn accept(listener: &UnixListener) -> io::Result<Option<(TcpStream, u32)>> {
+    let (stream, _) = listener.accept().await?;
+    let peer = stream.peer_cred()?;
+    let is_owner = [0, geteuid().as_raw()].contains(&peer.uid()) && peer.uid() != NOBODY;
+    if !is_owner || !peer.pid().is_some_and(is_in_this_container) {
+        return Ok(None);
+    }
+    Ok(Some((as_socket(stream)?, peer.uid())))
 }
 
 /// Connections only read, write and wait, which is the same for every stream socket. The conversion

@@ -48,6 +48,12 @@ pub(super) struct LogDirLabels {
     pub log_dir: Arc<str>,
 }
 
+/// `{dir}`
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, EncodeLabelSet)]
+pub(super) struct DirLabels {
+    pub dir: Arc<str>,
+}
+
 /// `{version}`
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, EncodeLabelSet)]
 pub(super) struct BuildLabels {

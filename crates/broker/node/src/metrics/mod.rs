@@ -40,8 +40,8 @@ pub use schemas::SchemaMetrics;
 use series::Series;
 use state::StateCollector;
 pub use state::{
-    Lag, LogDirSpace, PartitionSize, RaftMetrics, RaftRole, ReplicationMetrics, ShareMetrics,
-    ShareRecords, StateMetrics, TransactionMetrics,
+    DiskWait, Lag, LogDirSpace, PartitionSize, RaftMetrics, RaftRole, ReplicationMetrics,
+    ShareMetrics, ShareRecords, StateMetrics, TransactionMetrics,
 };
 pub use totals::Totals;
 

@@ -15,7 +15,7 @@ use prometheus_client::metrics::counter::ConstCounter;
 
 use super::gauges::gauges;
 use super::labels::{
-    BuildLabels, GroupLabels, LagLabels, ListenerLabels, LogDirLabels, PartitionLabels,
+    BuildLabels, DirLabels, GroupLabels, LagLabels, ListenerLabels, LogDirLabels, PartitionLabels,
     ReplicaLabels, StateLabels, TopicLabel, TopicLabels,
 };
 use super::mirrors::{self, MirrorMetrics};
@@ -112,6 +112,14 @@ pub struct LogDirSpace {
     pub total_bytes: u64,
 }
 
+/// The oldest unfinished write or sync of a log directory or of the metadata directory.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct DiskWait {
+    pub dir: Arc<str>,
+    pub wait: Duration,
+    pub is_stalled: bool,
+}
+
 /// Copies of partitions, under the names that Kafka has for them.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct ReplicationMetrics {
@@ -165,6 +173,8 @@ pub struct StateMetrics {
     pub partition_sizes: Vec<PartitionSize>,
     /// Where they lie.
     pub log_dirs: Vec<LogDirSpace>,
+    /// One for each directory.
+    pub disk_waits: Vec<DiskWait>,
     /// How many groups there are.
     pub groups: u64,
     /// Groups with their number of members; not all of them where there are very many.
@@ -256,6 +266,7 @@ impl Collector for StateCollector {
         let version = Some(BuildLabels { version: env!("CARGO_PKG_VERSION") });
         gauges(&mut encoder, "build_info", "Always 1, labelled with the version", [(version, 1)])?;
         disks(&mut encoder, state.partition_sizes, &state.log_dirs)?;
+        disk_waits(&mut encoder, &state.disk_waits)?;
         let topics = state.topics.into_iter().map(|(topic, partitions)| {
             (Some(TopicLabels { topic: TopicLabel(topic) }), partitions as i64)
         });
@@ -328,6 +339,16 @@ fn disks(
     gauges(encoder, "log_dir_free_bytes", help, of_dirs(|dir| dir.free_bytes))?;
     let help = "Total size in bytes of the file system of a log directory";
     gauges(encoder, "log_dir_total_bytes", help, of_dirs(|dir| dir.total_bytes))
+}
+
+fn disk_waits(encoder: &mut DescriptorEncoder, disks: &[DiskWait]) -> fmt::Result {
+    let labelled = disks.iter().map(|disk| (Some(DirLabels { dir: disk.dir.clone() }), disk));
+    let waits = labelled.clone().map(|(labels, disk)| (labels, disk.wait.as_secs_f64()));
+    let help = "Age of the oldest unfinished write or sync in a log or metadata directory";
+    gauges(encoder, "disk_wait_seconds", help, waits)?;
+    let stalled = labelled.map(|(labels, disk)| (labels, i64::from(disk.is_stalled)));
+    let help = "1 while a directory is stalled, as disk.stall.timeout.ms defines it";
+    gauges(encoder, "disk_stalled", help, stalled)
 }
 
 fn shares(encoder: &mut DescriptorEncoder, metrics: ShareMetrics) -> fmt::Result {

@@ -61,6 +61,11 @@ fn moved() -> Metrics {
         }],
         shares: shares(),
         log_dirs: vec![LogDirSpace { path: "/data".into(), free_bytes: 27, total_bytes: 28 }],
+        disk_waits: vec![DiskWait {
+            dir: "/data".into(),
+            wait: Duration::from_millis(7_500),
+            is_stalled: true,
+        }],
         transactions: TransactionMetrics {
             by_state: [("Ongoing", 30)].into(),
             late_partitions: 31,
@@ -138,6 +143,8 @@ const PROMISED: &[&str] = &[
     "gofka_share_records_waiting{group=\"q\",topic=\"orders\",partition=\"3\"} 33",
     "gofka_share_records_archiving{group=\"q\",topic=\"orders\",partition=\"3\"} 34",
     "gofka_share_records_given_up_total{group=\"q\",topic=\"orders\",partition=\"3\"} 35",
+    "gofka_disk_stalled{dir=\"/data\"} 1",
+    "gofka_disk_wait_seconds{dir=\"/data\"} 7.5",
     "gofka_log_dir_free_bytes{log_dir=\"/data\"} 27",
     "gofka_log_dir_total_bytes{log_dir=\"/data\"} 28",
     "gofka_log_segments 8",

@@ -9,7 +9,7 @@ use std::os::unix::net;
 use gofka_core::security::socket_name;
 use gofka_wire::FileRange;
 use rustix::net::{SendAncillaryBuffer, SendFlags, sendmsg};
-use tokio::net::{TcpStream, UnixListener, UnixStream};
+use tokio::net::{TcpStream, UnixListener};
 
 /// Whether `SO_RCVLOWAT` is used. Linux wakes the reader anyway when the sender has to wait.
 pub const HAS_LOW_WATERMARK: bool = true;
@@ -47,8 +47,8 @@ impl NamedListener {
         UnixListener::from_std(listener).map(Self)
     }
 
-    pub async fn accept(&self) -> io::Result<UnixStream> {
-        Ok(self.0.accept().await?.0)
+    pub const fn socket(&self) -> &UnixListener {
+        &self.0
     }
 }
 

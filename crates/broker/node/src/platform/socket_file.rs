@@ -12,7 +12,7 @@ use std::path::{Path, PathBuf};
 
 use gofka_core::security::socket_path;
 use rustix::process::geteuid;
-use tokio::net::{UnixListener, UnixStream};
+use tokio::net::UnixListener;
 
 /// A listening socket, whose file is removed when it is dropped.
 #[derive(Debug)]
@@ -45,8 +45,8 @@ impl NamedListener {
         Ok(Self { listener: UnixListener::from_std(listener)?, path: path.to_owned() })
     }
 
-    pub async fn accept(&self) -> io::Result<UnixStream> {
-        Ok(self.listener.accept().await?.0)
+    pub const fn socket(&self) -> &UnixListener {
+        &self.listener
     }
 }
 

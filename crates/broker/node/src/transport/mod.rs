@@ -1,6 +1,7 @@
 //! What all listeners and outgoing connections share: sockets, TLS, memory budgets, and limits on
 //! connections and handshakes. This module knows nothing of requests or of the broker.
 
+mod client_sockets;
 mod connection_pool;
 mod duplex;
 pub(crate) mod handshake_pace;
@@ -11,6 +12,7 @@ mod memory;
 pub mod socket;
 pub mod tls;
 
+pub use client_sockets::{ClientSockets, RegisteredSocket};
 pub use connection_pool::{ConnectionPool, FIRST_BYTES_GRACE, Slot};
 pub use duplex::Duplex;
 pub use duplex::MEMBER_FRAME_BYTES_MAX;

@@ -56,6 +56,9 @@ impl Partition {
         dirs: &LogDirs,
         now: TimestampMs,
     ) -> Followed {
+        if self.is_suspended() {
+            return Followed::Later;
+        }
         let log = LogInDirs { dirs, log: &self.log, now };
         let runner = self.leadership.runner();
         match runner.follow(&mut Owner(self), &log, asked, answer, records) {

@@ -204,7 +204,13 @@ fn look_at_space(partitions: &Partitions) {
 
 fn look_at_lag(partitions: &Partitions) {
     let now = partitions.now().monotonic;
-    partitions.unsettled().take().for_each(|partition| partition.tell_time(now));
+    for partition in partitions.unsettled().take() {
+        if partitions.must_keep_isr(&partition) {
+            partitions.unsettled().add(&partition);
+        } else {
+            partition.tell_time(now);
+        }
+    }
 }
 
 fn let_trust_age(partitions: &Partitions) {

@@ -52,6 +52,10 @@ impl BrokerLease {
         self.clock.monotonic().0 > self.ends_at.load(Ordering::Acquire)
     }
 
+    pub(super) fn expired_for(&self) -> Duration {
+        self.clock.monotonic().since(MonotonicMs(self.ends_at.load(Ordering::Acquire)))
+    }
+
     /// See [`LeaderLease::followed_since`].
     pub(super) fn followed_since(&self) -> Option<MonotonicMs> {
         if !self.is_over() {

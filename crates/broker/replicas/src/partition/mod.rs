@@ -33,6 +33,7 @@ mod replication_throttle;
 mod rules;
 mod settings;
 mod subscribers;
+mod suspension;
 mod sync_policy;
 mod throttle;
 mod tier;
@@ -58,6 +59,7 @@ pub use read::{Isolation, PartitionRead, ReadRequest};
 pub use replica::Partition;
 pub use replication_throttle::ReplicationLimit;
 pub use settings::PartitionSettings;
+pub use suspension::Suspensions;
 pub use tier::RemoteStore;
 
 #[cfg(test)]

@@ -6,6 +6,7 @@
 
 use std::str::FromStr;
 use std::sync::Arc;
+use std::sync::atomic::AtomicBool;
 use std::time::Duration;
 
 use arc_swap::ArcSwap;
@@ -86,6 +87,7 @@ pub(super) struct Inner {
     applied_images: watch::Sender<Arc<MetadataImage>>,
     /// By which this broker leads.
     lease: Arc<BrokerLease>,
+    has_suspended: AtomicBool,
     stop: CancellationToken,
     tasks: Tasks,
     cleaner_throttle: Throttle,
@@ -135,6 +137,7 @@ impl Partitions {
             applied: Arc::new(Mutex::new(empty.clone())),
             applied_images: watch::Sender::new(empty),
             lease: Arc::new(lease),
+            has_suspended: AtomicBool::new(false),
             stop: CancellationToken::new(),
             tasks: Tasks::new(),
             cleaner_throttle: Throttle::default(),
@@ -245,6 +248,24 @@ impl Partitions {
         });
     }
 
+    /// Tells the partitions about an expired lease in place of the lease's own task, whose thread
+    /// may be waiting for the metadata disk. Blocks.
+    pub fn enforce_lease(&self) {
+        let lease = &self.inner.lease;
+        for partition in self.snapshot().here() {
+            partition.tell_lease(lease.followed_since());
+            // The lease's task may have returned just now, and will not come here again.
+            if !lease.is_over() {
+                partition.tell_lease(None);
+            }
+        }
+    }
+
+    /// The time since the lease has expired; zero while it is valid.
+    pub fn lease_expired_for(&self) -> Duration {
+        self.inner.lease.expired_for()
+    }
+
     /// Whether the lease has been over at some moment of the last `time`.
     pub fn lease_lapsed_within(&self, time: Duration) -> bool {
         self.inner.lease.lapsed_within(time)
@@ -303,6 +324,10 @@ impl Partitions {
 
     pub(super) fn unsettled(&self) -> &Unsettled<Partition> {
         &self.inner.unsettled
+    }
+
+    pub(super) fn suspended_flag(&self) -> &AtomicBool {
+        &self.inner.has_suspended
     }
 
     pub(super) fn copied(&self) -> &ReplicationRates {

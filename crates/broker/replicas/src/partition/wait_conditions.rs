@@ -85,11 +85,11 @@ impl Partition {
     /// Has everything below `up_to` synced, and waits for it, or until the partition is closed.
     pub async fn synced(self: &Arc<Self>, up_to: Offset) -> Result<(), ErrorCode> {
         while self.log.synced_offset() < up_to {
-            self.check_open()?;
+            self.status().check_serving()?;
             self.flusher().request(self);
             let operation = DelayedGuard(Delayed::new(0));
             self.leadership.waiters().watch_sync(up_to, &operation.0);
-            if self.log.synced_offset() < up_to && self.check_open().is_ok() {
+            if self.log.synced_offset() < up_to && self.status().check_serving().is_ok() {
                 operation.0.completed().await;
             }
         }
@@ -104,6 +104,6 @@ impl Partition {
         } else {
             self.leadership.waiters().watch_bytes(operation);
         }
-        self.readable_end(isolation) == seen && self.check_open().is_ok()
+        self.readable_end(isolation) == seen && self.status().check_serving().is_ok()
     }
 }

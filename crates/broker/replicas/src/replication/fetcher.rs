@@ -35,7 +35,7 @@ use crate::partition::{Followed, Following, ReplicationLimit};
 const FAILURE_PAUSE: Duration = Duration::from_millis(20);
 /// How long a change waits for the first fetch after the change before it.
 const FIRST_FETCH_WAIT: Duration = Duration::from_millis(250);
-/// Before a log directory without room is looked at again.
+/// Before a log directory that is full or stalled is checked again.
 const CROWDED_PAUSE: Duration = Duration::from_secs(1);
 /// Before it is asked again how long copying has to wait: the limit may have been raised.
 const LIMITED_PAUSE: Duration = Duration::from_secs(1);
@@ -193,7 +193,7 @@ impl Fetcher {
     /// How long a partition that is at `following` is not fetched.
     fn pause_of(&self, follower: &Follower, following: &Following) -> Duration {
         let is_safe = || follower.partition.log().synced_offset() >= following.position.offset;
-        if follower.has_no_room() {
+        if follower.partition.is_suspended() || follower.has_no_room() {
             CROWDED_PAUSE
         } else if follower.partition.config().durability == Durability::Fsync && !is_safe() {
             // An answer that was given up is still being written, or the setting is new, and the

@@ -51,7 +51,7 @@ impl Replication {
         let probe = || stalls::Probe::new(quorum.requests());
         let lease = leader_lease::run(options.clone(), probe());
         tasks.spawn_on(stop.clone().run_until_cancelled_owned(lease), quorum.handle());
-        let watchdog = stalls::watch(probe(), options.partitions.applied());
+        let watchdog = stalls::watch(probe(), options.partitions.clone());
         tasks.spawn_on(stop.clone().run_until_cancelled_owned(watchdog), quorum.handle());
         for task in [
             Box::pin(isr::run(options.clone()))

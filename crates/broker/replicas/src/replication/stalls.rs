@@ -1,15 +1,16 @@
-//! Notices on the quorum's thread that no thread serves requests, for example because a disk hangs.
+//! Notices on the quorum's thread that no thread serves requests.
+//!
+//! If a write or a sync is the cause, the server's watchdog acts instead, within its own limit.
 
-use std::sync::Arc;
 use std::sync::mpsc::{Receiver, RecvTimeoutError, TryRecvError, sync_channel};
 use std::time::Duration;
 
 use gofka_node::clock::timer_now;
 use gofka_node::log;
-use gofka_raft::MetadataImage;
 use tokio::runtime::Handle;
-use tokio::sync::watch;
 use tokio::time::Instant;
+
+use crate::partition::Partitions;
 
 const CHECK_INTERVAL: Duration = Duration::from_millis(500);
 /// A busy runtime runs a new task after a few others, which takes much less time.
@@ -44,13 +45,14 @@ impl Probe {
         Duration::ZERO
     }
 
-    fn block_during_stall(&mut self) {
-        if self.delay() < STALL_MAX {
+    fn block_during_stall(&mut self, waits_for_disk: impl Fn() -> bool) {
+        if self.delay() < STALL_MAX || waits_for_disk() {
             return;
         }
         // A process that was frozen as a whole finds its task late too.
         if let Some((_, ended)) = &self.last
             && ended.recv_timeout(STALL_MAX) == Err(RecvTimeoutError::Timeout)
+            && !waits_for_disk()
         {
             log::warn!(
                 "no thread of this broker is serving requests, possibly because a disk hangs; its \
@@ -64,10 +66,12 @@ impl Probe {
 /// Stops the quorum's thread during a stall. The node then misses its heartbeats like a frozen
 /// process, and other brokers take over. This is a task of its own, because a task that takes the
 /// locks of partitions can wait for the same disk.
-pub(super) async fn watch(mut probe: Probe, mut images: watch::Receiver<Arc<MetadataImage>>) {
+pub(super) async fn watch(mut probe: Probe, partitions: Partitions) {
+    let mut images = partitions.applied();
+    let disks = partitions.dirs().pending_io();
     while images.wait_for(|image| image.brokers.len() > 1).await.is_ok() {
         tokio::time::sleep(CHECK_INTERVAL).await;
-        probe.block_during_stall();
+        probe.block_during_stall(|| disks.iter().any(|disk| !disk.wait().is_zero()));
     }
 }
 
@@ -86,11 +90,12 @@ mod tests {
         assert_eq!(probe.delay(), Duration::ZERO);
         probe.last.as_mut().unwrap().0 -= STALL_MAX;
         assert!(probe.delay() >= STALL_MAX);
+        probe.block_during_stall(|| true);
         let has_run = AtomicBool::new(false);
         std::thread::scope(|scope| {
             let has_run = &has_run;
             let checking = scope.spawn(move || {
-                probe.block_during_stall();
+                probe.block_during_stall(|| false);
                 has_run.load(Ordering::SeqCst)
             });
             let (_open, never) = sync_channel::<()>(0);

@@ -94,6 +94,15 @@ pub(super) const OWN: &[ConfigKey] = &[
          not set, the first of these listeners provides it.",
     ),
     ConfigKey::new(
+        "disk.stall.timeout.ms",
+        Kind::Long(2_000, 86_400_000),
+        Some("5000"),
+        "How long a write or a sync may take before its directory counts as stalled. The node then \
+         moves that directory's partitions to their other in-sync replicas, or resigns as the \
+         active controller. The limit is six times as long while other syncs finish.",
+    )
+    .unit(Unit::Milliseconds),
+    ConfigKey::new(
         "faults.addr",
         Kind::Text,
         None,

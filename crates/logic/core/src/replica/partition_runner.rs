@@ -191,6 +191,13 @@ impl PartitionRunner {
         self.status.close(code)
     }
 
+    /// Suspends or resumes the replica. This takes no lock, and neither do the requests that it
+    /// then refuses, because a thread that waits for the disk may hold it. The caller wakes waiting
+    /// requests.
+    pub fn set_suspended(&self, is_suspended: bool) {
+        self.status.set_suspended(is_suspended);
+    }
+
     /// Commits what the progress of this replica's own log allows, if this broker leads. To be
     /// called after each append, each sync, and each change of settings.
     pub fn raise_high_watermark(&self, owner: &mut impl PartitionOwner) {
@@ -426,19 +433,22 @@ impl PartitionRunner {
         if !self.is_replicated() {
             return false;
         }
-        self.status().is_isolated()
+        let status = self.status();
+        status.is_isolated()
+            || (status.is_suspended() && status.leads())
             || followed_since().is_some_and(|since| self.misses_followers(since))
     }
 
     /// Whether everything from before this leader's epoch is known to be committed (KIP-207).
     pub fn is_established(&self) -> bool {
-        self.ask_leader(Leader::is_established).unwrap_or(true)
+        self.ask_leader(Leader::is_established).unwrap_or_else(|| !self.status().is_suspended())
     }
 
-    /// Asks the leader's state machine about its followers; `None` if there are none, or if another
-    /// broker leads.
+    /// Asks the leader's state machine about its followers; `None` if there are none, if another
+    /// broker leads, or if this replica is suspended.
     pub fn ask_leader<T>(&self, ask: impl FnOnce(&Leader) -> T) -> Option<T> {
-        if !self.is_replicated() || !self.status().leads() {
+        let status = self.status();
+        if !self.is_replicated() || !status.leads() || status.is_suspended() {
             return None;
         }
         self.lock().as_ref().map(ask)
@@ -456,14 +466,14 @@ impl PartitionRunner {
         let is_reached = self.high_watermark() >= up_to;
         let status = self.status();
         if status.epoch() == epoch {
-            return if is_reached { Ok(true) } else { status.check_open().map(|()| false) };
+            return if is_reached { Ok(true) } else { status.check_serving().map(|()| false) };
         }
         // The epoch of the record at that offset tells whether it is the same record.
         let is_there = log.log_end_offset() >= up_to && log.epoch_of(up_to.plus(-1)) == epoch;
         if is_reached && is_there {
             return Ok(true);
         }
-        status.check_open()?;
+        status.check_serving()?;
         // This broker still leads, in a new epoch: for example, a replica has left.
         if is_there && status.leads() {
             return Ok(false);

@@ -19,6 +19,7 @@ const CODE: u64 = 0xffff << CODE_SHIFT;
 const LEADS: u64 = 1 << 48;
 const IS_ISOLATED: u64 = 1 << 49;
 const IS_UNDER_MIN_ISR: u64 = 1 << 50;
+const IS_SUSPENDED: u64 = 1 << 51;
 
 /// The status of a partition at one moment.
 #[derive(Clone, Copy, Debug)]
@@ -32,6 +33,19 @@ impl PartitionStatus {
             return Ok(());
         }
         Err(ErrorCode::from_code(code).unwrap_or(ErrorCode::UnknownServerError))
+    }
+
+    /// An error if the partition is closed or suspended.
+    pub fn check_serving(self) -> Result<(), ErrorCode> {
+        if self.0 & (CODE | IS_SUSPENDED) == 0 {
+            return Ok(());
+        }
+        self.check_open().and(Err(ErrorCode::NotLeaderOrFollower))
+    }
+
+    /// Whether the replica neither leads nor follows for now, because a disk is stalled.
+    pub fn is_suspended(self) -> bool {
+        self.0 & IS_SUSPENDED != 0
     }
 
     /// The leader epoch; -1 before the first metadata.
@@ -56,7 +70,7 @@ impl PartitionStatus {
 
     /// Whether this broker leads, for a request to any replica in epoch `believed` (-1: any).
     pub fn check_replica(self, believed: LeaderEpoch) -> Result<bool, ErrorCode> {
-        self.check_open()?;
+        self.check_serving()?;
         check_epoch(believed, self.epoch())?;
         Ok(self.leads())
     }
@@ -70,7 +84,7 @@ impl PartitionStatus {
     /// Whether records of `origin` are accepted. An append that `waits_for_all` in-sync replicas
     /// requires enough of them.
     pub fn check_append(self, origin: Origin, waits_for_all: bool) -> Result<(), ErrorCode> {
-        self.check_open()?;
+        self.check_serving()?;
         // Clients have to look for another leader as soon as there may be one.
         let is_isolated = origin == Origin::Client && self.is_isolated();
         if !self.leads() || is_isolated {
@@ -108,7 +122,9 @@ impl AtomicStatus {
     /// Begins a leader epoch. A controller has just announced it, so the leader is not isolated.
     pub(super) fn begin_epoch(&self, epoch: LeaderEpoch, leads: bool) {
         let flags = if leads { LEADS } else { 0 };
-        let begin = |word: u64| Some((word & (CODE | IS_UNDER_MIN_ISR)) | flags | word_of(epoch));
+        let begin = |word: u64| {
+            Some((word & (CODE | IS_UNDER_MIN_ISR | IS_SUSPENDED)) | flags | word_of(epoch))
+        };
         // Always succeeds: `begin` never gives `None`.
         let _ = self.0.fetch_update(Ordering::SeqCst, Ordering::SeqCst, begin);
     }
@@ -116,6 +132,10 @@ impl AtomicStatus {
     /// Changes whether the leader is isolated; whether it was before.
     pub(super) fn set_isolated(&self, is_isolated: bool) -> bool {
         self.set(IS_ISOLATED, is_isolated).is_isolated()
+    }
+
+    pub(super) fn set_suspended(&self, is_suspended: bool) {
+        self.set(IS_SUSPENDED, is_suspended);
     }
 
     /// Changes whether too few replicas are in sync. Called for each append to a replicated

@@ -226,7 +226,7 @@ impl<'a> Receiver<'a> {
         let Some(subscribed) = self.subscriptions.get_mut(&id) else { return };
         let Subscribed { follower: Follower { partition, .. }, receiving, sync } = subscribed;
         let (durability, synced) = (partition.config().durability, partition.log().synced_offset());
-        let here = partition.following();
+        let here = partition.following().filter(|_| !partition.is_suspended());
         let Some(receipt) = here.and_then(|here| receiving.acknowledge(durability, synced, &here))
         else {
             return self.unsubscribe(id);

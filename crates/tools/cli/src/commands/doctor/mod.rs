@@ -248,6 +248,14 @@ fn check_facts(id: i32, facts: &NodeFacts, between: (i64, i64), findings: &mut F
             format!("{dir} rejects writes because its free space is below log.dir.min.free.bytes");
         findings.wrong(format!("node {id}: disk"), detail);
     }
+    for stall in &facts.stalls {
+        findings.wrong(format!("node {id}: disk"), format!("{stall}; check the drive and dmesg"));
+    }
+    if facts.is_cut_off {
+        let detail = "the node has no contact with the controller quorum, so its metadata may be \
+                      outdated; check the other nodes, and the network to their raft.addr";
+        findings.wrong(format!("node {id}: quorum"), detail);
+    }
     let check = format!("node {id}: open files");
     let NodeFacts { open_files, open_files_max, .. } = facts;
     let detail = format!("{open_files} of {open_files_max}");
@@ -348,8 +356,7 @@ mod tests {
             (-101, 10, 100_000, 1),
         ] {
             let mut findings = Findings::new();
-            let full_dirs = Vec::new();
-            let facts = NodeFacts { node: 0, time_ms, open_files, open_files_max, full_dirs };
+            let facts = NodeFacts { time_ms, open_files, open_files_max, ..NodeFacts::default() };
             check_facts(0, &facts, (900, 4_000), &mut findings);
             assert_eq!(findings.wrong, wrong, "{facts:?}");
         }
