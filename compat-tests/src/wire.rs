@@ -8,7 +8,17 @@ use std::time::Duration;
 
 /// A request frame: length, header (version 1: key, version, correlation id, client id), body.
 pub fn frame(api_key: i16, api_version: i16, correlation_id: i32, body: &[u8]) -> Vec<u8> {
-    let client_id = b"raw";
+    frame_from(b"raw", api_key, api_version, correlation_id, body)
+}
+
+/// The same with another client ID.
+pub fn frame_from(
+    client_id: &[u8],
+    api_key: i16,
+    api_version: i16,
+    correlation_id: i32,
+    body: &[u8],
+) -> Vec<u8> {
     let mut payload = Vec::new();
     payload.extend(api_key.to_be_bytes());
     payload.extend(api_version.to_be_bytes());

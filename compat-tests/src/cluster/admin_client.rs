@@ -63,7 +63,8 @@ impl AdminClient {
 
     fn ask(&mut self, key: i16, version: i16, body: &Body) -> io::Result<Reader> {
         self.asked += 1;
-        self.stream.write_all(&wire::frame(key, version, self.asked, &body.0))?;
+        // A node that is cut off reports its own view only to the client ID of the commands.
+        self.stream.write_all(&wire::frame_from(b"gofka", key, version, self.asked, &body.0))?;
         let (id, bytes) = wire::read_response(&mut self.stream)?;
         if id == self.asked { Ok(Reader::of(bytes)) } else { Err(io::Error::other("out of turn")) }
     }

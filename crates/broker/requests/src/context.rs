@@ -4,7 +4,7 @@
 
 use std::fmt;
 use std::net::SocketAddr;
-use std::sync::atomic::AtomicBool;
+use std::sync::atomic::{AtomicBool, AtomicU32};
 use std::sync::{Arc, OnceLock};
 
 use gofka_assembly::Broker;
@@ -62,6 +62,8 @@ pub struct ConnectionInfo {
     pub work_time: WorkTime,
     /// Whether the client authenticated with a password that is stored in the metadata.
     pub has_password: AtomicBool,
+    /// How often it has asked for a leader or a coordinator since this broker was cut off.
+    pub stale_lookups: AtomicU32,
     /// The topics that ACLs have allowed the connection to read and write.
     pub allowed_topics: AllowedTopics,
     /// Closes the connection's share sessions when the connection closes.
@@ -82,6 +84,7 @@ impl ConnectionInfo {
             mute: Mute::default(),
             work_time: WorkTime::default(),
             has_password: false.into(),
+            stale_lookups: 0.into(),
             allowed_topics: AllowedTopics::default(),
             share_sessions: OnceLock::new(),
         }

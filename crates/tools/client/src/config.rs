@@ -35,7 +35,7 @@ impl Config {
     pub fn new(servers: &str) -> Self {
         Self {
             servers: servers.to_owned(),
-            client_id: "gofka",
+            client_id: gofka_core::tagged_fields::COMMANDS,
             tls: None,
             credentials: None,
             owner_socket: |_, _| None,

@@ -4,7 +4,7 @@
 //! Behaviour: returns the leader of the key's partition of `__consumer_offsets`,
 //! `__transaction_state` or `__share_group_state`. The topic is created on first use, and the
 //! response waits for it, so the first consumer finds its coordinator without a retry (Kafka first
-//! returns COORDINATOR_NOT_AVAILABLE).
+//! returns COORDINATOR_NOT_AVAILABLE). `common/redirect.rs` covers a broker that is cut off.
 //!
 //! ACLs: Describe on the group, or on the transactional id, for each key; ClusterAction on the
 //! cluster for a share partition.
@@ -13,7 +13,9 @@
 //! groups (KIP-932).
 
 use gofka_auth::authorizer::{Operation, ResourceType};
+use gofka_coordinators::coordinator::{self, CoordinatorType};
 use gofka_core::error::ErrorCode;
+use gofka_core::ids::NodeId;
 use gofka_groups::share::ShareKey;
 use gofka_requests::addresses::AdvertisedAddresses;
 use gofka_requests::{Api, Outcome, Reply, RequestContext};
@@ -22,6 +24,7 @@ use kafka_protocol::messages::{BrokerId, FindCoordinatorRequest, FindCoordinator
 use kafka_protocol::protocol::StrBytes;
 
 use crate::common::group_wire::text;
+use crate::common::redirect::Redirect;
 
 /// This API's entry in the API table.
 pub const API: Api = Api::new::<FindCoordinatorRequest>(0, 6);
@@ -45,13 +48,14 @@ struct Address {
 pub async fn handle(context: &RequestContext, request: FindCoordinatorRequest) -> Outcome {
     let context = context.clone();
     Outcome::later(async move {
+        let redirect = Redirect::prepare(&context).await;
         if context.api_version < BATCHED_FROM {
-            return find_one(&context, &request).await;
+            return find_one(&context, redirect.as_ref(), &request).await;
         }
         let mut coordinators = Vec::with_capacity(request.coordinator_keys.len());
         let mut errors = Vec::new();
         for key in request.coordinator_keys {
-            let found = find(&context, request.key_type, &key).await;
+            let found = find(&context, redirect.as_ref(), request.key_type, &key).await;
             errors.extend(found.as_ref().err());
             coordinators.push(batched(key, found));
         }
@@ -60,8 +64,12 @@ pub async fn handle(context: &RequestContext, request: FindCoordinatorRequest) -
     })
 }
 
-async fn find_one(context: &RequestContext, request: &FindCoordinatorRequest) -> Reply {
-    let found = find(context, request.key_type, &request.key).await;
+async fn find_one(
+    context: &RequestContext,
+    redirect: Option<&Redirect<'_>>,
+    request: &FindCoordinatorRequest,
+) -> Reply {
+    let found = find(context, redirect, request.key_type, &request.key).await;
     let error = found.as_ref().err().copied();
     context.reply(&single(context.api_version, found)).with_errors(error)
 }
@@ -117,19 +125,34 @@ fn message(error: ErrorCode) -> StrBytes {
     }
 }
 
+async fn node_of<C: CoordinatorType>(
+    coordinator: &coordinator::Coordinator<C>,
+    redirect: Option<&Redirect<'_>>,
+    key: &str,
+) -> Result<NodeId, ErrorCode> {
+    if let Some(redirect) = redirect
+        && let Ok(partition) = coordinator.partition_name(key)
+        && let Some(successor) = redirect.coordinator(&partition)
+    {
+        return Ok(successor);
+    }
+    coordinator.find(key).await
+}
+
 async fn find(
     context: &RequestContext,
+    redirect: Option<&Redirect<'_>>,
     key_type: i8,
     key: &StrBytes,
 ) -> Result<Address, ErrorCode> {
     let node = match key_type {
         TYPE_GROUP => {
             context.check(Operation::Describe, ResourceType::Group, key)?;
-            context.broker.groups.find(key.as_str()).await?
+            node_of(&context.broker.groups, redirect, key).await?
         }
         TYPE_TRANSACTION => {
             context.check(Operation::Describe, ResourceType::TransactionalId, key)?;
-            context.broker.transactions.find(key.as_str()).await?
+            node_of(&context.broker.transactions, redirect, key).await?
         }
         // Only brokers look up share coordinators.
         TYPE_SHARE if context.api_version >= SHARE_FROM => {

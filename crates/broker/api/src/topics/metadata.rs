@@ -6,7 +6,7 @@
 //! UNKNOWN_TOPIC_OR_PARTITION, as in Kafka, and the client retries: the other leaders may not know
 //! the topic yet. Brokers are advertised with an address that the client can reach
 //! (`requests/src/addresses.rs`). A broker that has lost contact with both controllers and
-//! followers reports no leader for the partitions that it led. When a broker has just stopped, the
+//! followers sends its clients away (`common/redirect.rs`). When a broker has just stopped, the
 //! response waits up to a second for the new leaders.
 //!
 //! ACLs: Describe on each topic; a list of all topics omits unauthorized ones. Auto-creation
@@ -22,11 +22,10 @@ use gofka_auth::authorizer::{Operation, ResourceType};
 use gofka_coordinators::cluster::auto_creation;
 use gofka_core::config::broker_setting;
 use gofka_core::error::ErrorCode;
-use gofka_core::ids::{NodeId, PartitionIndex, TopicId};
+use gofka_core::ids::{NodeId, TopicId};
 use gofka_core::topic_name;
 use gofka_node::wire::{broker_id, broker_ids, topic_name};
 use gofka_raft::{BrokerImage, MetadataImage, NewTopic, PartitionImage, TopicImage};
-use gofka_replicas::partition::PartitionMap;
 use gofka_requests::addresses::AdvertisedAddresses;
 use gofka_requests::{Api, Outcome, RequestContext, States, operations};
 use kafka_protocol::messages::metadata_response::{
@@ -35,6 +34,7 @@ use kafka_protocol::messages::metadata_response::{
 use kafka_protocol::messages::{MetadataRequest, MetadataResponse, TopicName};
 use kafka_protocol::protocol::StrBytes;
 
+use crate::common::redirect::Redirect;
 use crate::common::{audit_events, mutations, topics};
 
 /// The row of the API table.
@@ -58,13 +58,10 @@ pub async fn handle(context: &RequestContext, request: MetadataRequest) -> Outco
         Wanted::All | Wanted::Ids(_) => (Vec::new(), Vec::new()),
     };
     context.broker.controller.notice_dead_brokers().await;
+    let redirect = Redirect::prepare(context).await;
     let image = context.broker.controller.image();
     let mut topics = find(context, &image, &wanted, request.include_topic_authorized_operations);
     hide_unheard_of(context.broker.node, &made, &mut topics);
-    // If the other nodes are down, consumers can read the committed records only here.
-    if context.broker.partitions.may_be_replaced() && !context.broker.controller.are_voters_down() {
-        hide_isolated(&context.broker.partitions.snapshot(), &mut topics);
-    }
     topics.extend(denied);
     let advertised = AdvertisedAddresses::of(context, &image);
     let brokers = listed_brokers(&image, context.broker.node).filter_map(|broker| {
@@ -77,7 +74,7 @@ pub async fn handle(context: &RequestContext, request: MetadataRequest) -> Outco
         Some(found)
     });
     let cluster_id = image.advertised_cluster_id();
-    let response = MetadataResponse::default()
+    let mut response = MetadataResponse::default()
         .with_brokers(brokers.collect())
         .with_cluster_id(Some(StrBytes::from_string(cluster_id.to_owned())))
         .with_controller_id(broker_id(Some(context.broker.node)))
@@ -86,6 +83,9 @@ pub async fn handle(context: &RequestContext, request: MetadataRequest) -> Outco
             request.include_cluster_authorized_operations,
         ))
         .with_topics(topics);
+    if let Some(redirect) = redirect {
+        redirect.rewrite(&mut response);
+    }
     context.now(&response)
 }
 
@@ -297,22 +297,6 @@ fn partition(
         .with_replica_nodes(broker_ids(&partition.replicas))
         .with_isr_nodes(broker_ids(&partition.isr))
         .with_offline_replicas(broker_ids(&image.offline_replicas(partition)))
-}
-
-/// Reports no leader for partitions that this broker leads while isolated. The client has to ask
-/// another broker, which may know a newer leader.
-fn hide_isolated(map: &PartitionMap, topics: &mut [MetadataResponseTopic]) {
-    for topic in topics {
-        let name = topic.name.as_ref().map_or("", |name| name.as_str());
-        let Ok(here) = map.topic(name) else { continue };
-        for partition in &mut topic.partitions {
-            let held = here.get(PartitionIndex(partition.partition_index));
-            if held.is_ok_and(|held| held.may_be_outdated()) {
-                partition.error_code = ErrorCode::LeaderNotAvailable.code();
-                partition.leader_id = broker_id(None);
-            }
-        }
-    }
 }
 
 fn missing(name: &str) -> MetadataResponseTopic {

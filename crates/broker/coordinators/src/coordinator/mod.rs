@@ -28,7 +28,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicI32, Ordering};
 
-use coordinator_type::CoordinatorType;
+pub use coordinator_type::CoordinatorType;
 use gofka_core::config::StaticConfig;
 use gofka_core::error::ErrorCode;
 use gofka_core::ids::{NodeId, Offset, PartitionIndex};

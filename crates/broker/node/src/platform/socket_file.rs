@@ -102,7 +102,7 @@ mod tests {
         drop(net::UnixListener::bind(&path).unwrap());
         let second = NamedListener::bind_at(&path).unwrap();
         let _client = net::UnixStream::connect(&path).unwrap();
-        let peer = second.accept().await.unwrap().peer_cred().unwrap();
+        let peer = second.socket().accept().await.unwrap().0.peer_cred().unwrap();
         assert_eq!(peer.uid(), geteuid().as_raw());
         drop(second);
 
