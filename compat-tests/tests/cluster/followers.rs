@@ -19,14 +19,17 @@ fn partitions(node: &Broker, topic: &str) -> Vec<Partition> {
     view.expect("the node responds").partitions
 }
 
-/// Moves partition 0 of `topic` to this one broker.
-fn reassign(nodes: &Nodes, topic: &str, broker: i32) {
+/// Moves partition 0 of `topic` to these brokers.
+fn reassign(nodes: &Nodes, topic: &str, brokers: &[i32]) {
     let plan = tempfile::NamedTempFile::new().expect("a file");
-    let partition = format!(r#"{{"topic":"{topic}","partition":0,"replicas":[{broker}]}}"#);
+    let partition = format!(r#"{{"topic":"{topic}","partition":0,"replicas":{brokers:?}}}"#);
     fs::write(&plan, format!(r#"{{"version":1,"partitions":[{partition}]}}"#)).expect("a file");
     let line = format!("--reassignment-json-file {} --execute", plan.path().display());
     kafka_tool("reassign.ReassignPartitionsCommand", &nodes.all[0].bootstrap(), &line);
-    let has_moved = |node: &Broker| partitions(node, topic)[0].in_sync == [broker];
+    let has_moved = |node: &Broker| {
+        let in_sync = partitions(node, topic).remove(0).in_sync;
+        in_sync.len() == brokers.len() && brokers.iter().all(|id| in_sync.contains(id))
+    };
     nodes.until("the partition has moved", || nodes.all.iter().all(has_moved));
 }
 
@@ -67,7 +70,7 @@ fn a_broker_with_the_only_replica_is_not_unregistered() {
     let bootstrap = nodes.all[0].bootstrap();
     let mut unregister = kafka_command("org.apache.kafka.tools.ClusterTool");
     unregister.args(["unregister", "--id", "1", "--bootstrap-server", &bootstrap]);
-    reassign(&nodes, TOPIC, 1);
+    reassign(&nodes, TOPIC, &[1]);
     nodes.all[1].stop();
     nodes.until_brokers_are_known();
     let refused = fails(&mut unregister);
@@ -85,12 +88,13 @@ fn a_worker_keeps_its_lock_when_a_follower_is_removed() {
     Tool::Kafka.ensure();
     Tool::Python.ensure();
     let settings = [
-        ("default.replication.factor", "2"),
+        ("default.replication.factor", "3"),
+        ("durability", "auto"),
         ("offsets.topic.num.partitions", "1"),
         ("share.coordinator.state.topic.num.partitions", "1"),
         ("group.share.record.lock.duration.ms", "60000"),
     ];
-    let nodes = Nodes::prepare(0, 2, &settings).form();
+    let nodes = Nodes::prepare(0, 3, &settings).form();
     let mut worker = Command::new(setup::python());
     worker.arg("-B").arg(paths::clients().join("python/queues.py"));
     worker.args(["hold", &nodes.all[0].bootstrap()]).stdin(Stdio::piped()).stdout(Stdio::piped());
@@ -99,7 +103,10 @@ fn a_worker_keeps_its_lock_when_a_follower_is_removed() {
     let mut next_line = || lines.next().expect("a line").expect("text");
     assert_eq!(next_line(), "holding");
     nodes.until_in_sync("jobs");
-    reassign(&nodes, "jobs", partitions(&nodes.all[0], "jobs")[0].leader);
+    let leader = partitions(&nodes.all[0], "jobs")[0].leader;
+    // With two replicas, the topic switches to `fsync`, so this raises the leader epoch twice.
+    reassign(&nodes, "jobs", &[leader, (leader + 1) % 3]);
+    reassign(&nodes, "jobs", &[leader]);
     drop(worker.child().stdin.take());
     assert_eq!(next_line(), "[]", "the errors of its acknowledgement");
 }

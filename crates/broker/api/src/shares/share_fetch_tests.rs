@@ -7,7 +7,9 @@ use bytes::Bytes;
 use futures_util::FutureExt;
 use gofka_assembly::Broker;
 use gofka_config::{Inputs, Role, ServerConfig};
-use gofka_core::ids::{Offset, ProducerEpoch, ProducerId, ProducerIdAndEpoch, TopicPartition};
+use gofka_core::ids::{
+    LeaderEpoch, Offset, ProducerEpoch, ProducerId, ProducerIdAndEpoch, TopicPartition,
+};
 use gofka_core::record::{
     self, BatchBuilder, Compression, EndTransactionMarker, NewRecord, Record, TimestampType,
 };
@@ -104,6 +106,15 @@ impl World {
         let change = vec![ConfigAlteration::Incremental { resource, changes }];
         self.broker.controller.alter_configs(change, false).await.remove(0).unwrap();
         self.broker.partitions.apply(self.broker.controller.image()).await;
+    }
+
+    /// Raises the leader epoch by two in one metadata image.
+    async fn skip_epoch(&self) {
+        let skipped = LeaderEpoch(self.partition.leader_epoch().0 + 1);
+        let seen = vec![(self.key.partition.topic, self.key.partition.index, skipped)];
+        self.broker.controller.skip_leader_epochs(seen).await.unwrap();
+        self.broker.partitions.apply(self.broker.controller.image()).await;
+        assert!(self.partition.leader_epoch() > skipped);
     }
 
     async fn set_group(&self, name: &str, value: &str) {
@@ -308,6 +319,38 @@ async fn a_new_member_sees_a_reset_although_an_old_session_is_left() {
     assert_eq!(old.say(0, 2, ACCEPT).await, ErrorCode::None);
     world.reset(2, Offset(1)).await;
     assert_eq!(world.member(2).fetch().await, [(1, 2, 1)]);
+    world.stop().await;
+}
+
+#[tokio::test]
+async fn locks_survive_new_epochs_of_the_same_leader() {
+    let world = World::start("60000").await;
+    let mut member = world.member(1);
+    world.append(10).await;
+    assert_eq!(member.fetch().await, [(0, 9, 1)]);
+    world.skip_epoch().await;
+    // The broker's own reads of the state must not fence the share partition.
+    world.comes_to([0, 0, 0]).await;
+    world.broker.shares.jobs(&world.key, 10).await.unwrap();
+    world.append(1).await;
+    assert_eq!(member.fetch().await, [(10, 10, 1)]);
+    assert_eq!(member.say(0, 10, ACCEPT).await, ErrorCode::None);
+    world.stop().await;
+}
+
+#[tokio::test]
+async fn locks_end_if_another_leader_has_read_the_state_in_a_missed_epoch() {
+    let world = World::start("60000").await;
+    let mut member = world.member(1);
+    world.append(1).await;
+    assert_eq!(member.fetch().await, [(0, 0, 1)]);
+    let mut waiting = pin!(member.send(member.next.clone()).await);
+    assert_eq!(waiting.as_mut().now_or_never(), None);
+    let read = Operation::Read(LeaderEpoch(world.partition.leader_epoch().0 + 1));
+    world.broker.shares.coordinator().ask(&world.key, &read).await.unwrap();
+    world.skip_epoch().await;
+    assert_eq!(waiting.await.error_code, ErrorCode::NotLeaderOrFollower.code());
+    assert_eq!(world.member(2).fetch().await, [(0, 0, 1)]);
     world.stop().await;
 }
 

@@ -44,7 +44,8 @@ impl Shares {
                 }
             }
         };
-        match self.read_pages(key, partition.leader_epoch(), Some(Offset::ZERO), visit).await {
+        let epoch = self.read_epoch(key, &partition);
+        match self.read_pages(key, epoch, Some(Offset::ZERO), visit).await {
             // The group has no state for the partition.
             Ok(()) | Err(ErrorCode::InvalidRequest) => {}
             Err(error) => return Err(error),

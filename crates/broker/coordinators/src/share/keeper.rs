@@ -1,15 +1,15 @@
 //! The task of a share partition: loads its state, persists changes, releases expired locks, and
 //! wakes waiting fetches.
 //!
-//! Started by [`Shares::open`]. It ends with the leader epoch, or when the group has no session on
-//! this broker and all changes are persisted.
+//! Started by [`Shares::open`]. It ends when this broker stops leading or is fenced by the
+//! coordinator, or when the group has no session on this broker and all changes are persisted.
 
 use std::sync::Arc;
 use std::time::Duration;
 
 use gofka_core::config::OffsetReset;
 use gofka_core::error::ErrorCode;
-use gofka_core::ids::Offset;
+use gofka_core::ids::{LeaderEpoch, Offset};
 use gofka_core::time::TimestampMs;
 use gofka_groups::share::{Operation, SharePartition, ShareSettings, ShareState, StateEpoch};
 use gofka_node::log;
@@ -55,13 +55,16 @@ impl Keeper<'_> {
         let (options, share) = (&self.shares.inner.options, self.share);
         let mut images = options.partitions.applied();
         loop {
-            if share.partition.check_leader(share.epoch()).is_err() || self.retires() {
+            // This comes first, so that an image applied after the checks below ends the wait.
+            if images.has_changed().unwrap_or(false) {
+                images.mark_unchanged();
+                let settings = self.shares.settings(&share.key.group);
+                share.state.lock().change(|machine| machine.settings = settings);
+            }
+            if share.partition.check_leader(LeaderEpoch::NONE).is_err() || self.retires() {
                 return ErrorCode::NotLeaderOrFollower;
             }
-            let (is_loaded, is_doubted) = {
-                let state = share.state.lock();
-                (state.machine.is_some(), state.is_doubted)
-            };
+            let is_loaded = share.state.lock().machine.is_some();
             if !is_loaded {
                 match self.load().await {
                     Ok(()) => {}
@@ -73,13 +76,9 @@ impl Keeper<'_> {
                 }
                 continue;
             }
-            if is_doubted {
+            let needs_verification = share.state.lock().needs_verification(&share.partition);
+            if needs_verification {
                 self.verify().await;
-            }
-            if images.has_changed().unwrap_or(false) {
-                images.mark_unchanged();
-                let settings = self.shares.settings(&share.key.group);
-                share.state.lock().change(|machine| machine.settings = settings);
             }
             self.on_timer();
             if self.write().await {
@@ -140,7 +139,8 @@ impl Keeper<'_> {
     }
 
     async fn load(&mut self) -> Result<(), ErrorCode> {
-        let leader_epoch = self.share.epoch();
+        let leader_epoch = self.share.epoch;
+        let current_epoch = self.share.partition.leader_epoch();
         let first_page = self.ask(Operation::ReadPage(leader_epoch, Offset::ZERO)).await?;
         let mut state = ShareState { leader_epoch, ..first_page };
         let settings = self.shares.settings(&self.share.key.group);
@@ -172,6 +172,7 @@ impl Keeper<'_> {
         self.kept = (state.state_epoch, state.start);
         let mut shared = self.share.state.lock();
         shared.machine = Some(machine);
+        shared.verified_epoch = current_epoch;
         shared.wake();
         Ok(())
     }
@@ -198,17 +199,23 @@ impl Keeper<'_> {
         Ok(remote.or(local).map_or(end, |(offset, _)| offset))
     }
 
-    /// Unloads the share partition, if the coordinator has another state than the one it was given.
+    /// Unloads the share partition, if its state was reset, or if another leader has read it.
     async fn verify(&self) {
         let (epoch, start) = self.kept;
+        let current_epoch = self.share.partition.leader_epoch();
         let holds = match self.ask(Operation::Summary).await {
-            Ok(state) => state.state_epoch == epoch && state.start >= start,
+            Ok(state) => {
+                state.state_epoch == epoch
+                    && state.start >= start
+                    && state.leader_epoch <= self.share.epoch
+            }
             // The next write finds out.
             Err(error) => error == ErrorCode::CoordinatorNotAvailable,
         };
         let mut state = self.share.state.lock();
         if holds {
             state.is_doubted = false;
+            state.verified_epoch = current_epoch;
             state.wake();
         } else {
             state.unload();
@@ -220,15 +227,12 @@ impl Keeper<'_> {
         let taken = self.share.state.lock().machine.as_mut().and_then(SharePartition::take_write);
         let Some((number, change)) = taken else { return false };
         let start = change.start;
-        let leader_epoch = self.share.epoch();
-        let change = ShareState { leader_epoch, ..change };
+        let change = ShareState { leader_epoch: self.share.epoch, ..change };
         let outcome = self.ask(Operation::Write(change)).await.map(drop);
-        let is_passing = match outcome {
-            Err(ErrorCode::CoordinatorNotAvailable | ErrorCode::UnknownServerError) => true,
-            // This broker's own read in its next epoch can overtake the write.
-            Err(ErrorCode::FencedLeaderEpoch) => self.share.epoch() != leader_epoch,
-            _ => false,
-        };
+        let is_passing = matches!(
+            outcome,
+            Err(ErrorCode::CoordinatorNotAvailable | ErrorCode::UnknownServerError)
+        );
         {
             let mut state = self.share.state.lock();
             state.written(number, outcome.map_err(for_clients));

@@ -1,10 +1,10 @@
-//! A share partition during one leader epoch: its state machine, a lock, and the waiting fetches.
+//! A share partition that this broker leads: its state machine, a lock, and the waiting fetches.
 //!
 //! Used by any thread; `keeper` loads, persists and closes it. The lock is never held across an
 //! await.
 
 use std::sync::Arc;
-use std::sync::atomic::{AtomicBool, AtomicI32, AtomicUsize, Ordering::Relaxed};
+use std::sync::atomic::{AtomicBool, AtomicUsize};
 
 use gofka_core::error::{ApiError, ErrorCode};
 use gofka_core::ids::LeaderEpoch;
@@ -20,8 +20,12 @@ use tokio::sync::{Notify, oneshot};
 pub struct LedShare {
     pub(super) key: ShareKey,
     pub(super) partition: Arc<Partition>,
-    /// See [`LedShare::epoch`].
-    epoch: AtomicI32,
+    /// The leader epoch in which it was opened, which all its requests to the coordinator carry.
+    ///
+    /// The partition's epoch also rises while the leader stays, and by any amount in one metadata
+    /// image, so it does not show whether another broker has led. The coordinator does: it fences
+    /// this epoch when another leader reads the state. Until then, the locks are valid.
+    pub(super) epoch: LeaderEpoch,
     pub(super) clock: Clock,
     pub(super) state: Mutex<State>,
     /// The keeper has something to look at.
@@ -45,6 +49,8 @@ pub(super) struct State {
     pub(super) ended: Option<ErrorCode>,
     /// The group may have been reset: nothing is delivered before the coordinator was asked.
     pub(super) is_doubted: bool,
+    /// The partition's leader epoch when the state was last loaded or verified.
+    pub(super) verified_epoch: LeaderEpoch,
     fetches: Vec<Arc<Delayed>>,
     receipts: Vec<(WriteNumber, oneshot::Sender<Result<(), ErrorCode>>)>,
 }
@@ -65,7 +71,7 @@ impl LedShare {
     pub(super) fn new(key: ShareKey, partition: Arc<Partition>, clock: Clock) -> Self {
         Self {
             key,
-            epoch: AtomicI32::new(partition.leader_epoch().0),
+            epoch: partition.leader_epoch(),
             partition,
             clock,
             state: Mutex::default(),
@@ -77,30 +83,14 @@ impl LedShare {
         }
     }
 
-    /// The leader epoch of its term. The epoch also rises when a follower is removed. If this
-    /// broker leads in the very next epoch, no other broker has led in between, and the locks stay
-    /// valid.
-    pub(super) fn epoch(&self) -> LeaderEpoch {
-        let own = self.epoch.load(Relaxed);
-        let next = LeaderEpoch(own.saturating_add(1));
-        if self.partition.check_leader(next).is_err() {
-            return LeaderEpoch(own);
-        }
-        self.epoch.fetch_max(next.0, Relaxed);
-        next
-    }
-
-    /// Whether it belongs to the present term of `partition`.
+    /// Whether it belongs to this replica, and not to one that was removed from the broker.
     pub(super) fn is_of(&self, partition: &Arc<Partition>) -> bool {
-        Arc::ptr_eq(&self.partition, partition) && self.epoch() == partition.leader_epoch()
+        Arc::ptr_eq(&self.partition, partition)
     }
 
-    /// Refuses once the term is over, and while another broker may lead.
+    /// Refuses while another broker leads, or may lead.
     pub(super) fn check_leader(&self) -> Result<(), ErrorCode> {
-        self.partition.check_leader_for_client(self.epoch()).map_err(|error| match error {
-            ErrorCode::FencedLeaderEpoch => ErrorCode::NotLeaderOrFollower,
-            other => other,
-        })
+        self.partition.check_leader_for_client(LeaderEpoch::NONE)
     }
 
     /// A member comes that did not fetch it before. The group may have been empty meanwhile, and
@@ -151,6 +141,11 @@ impl LedShare {
 }
 
 impl State {
+    /// Whether the coordinator has to confirm the state before more records are delivered.
+    pub(super) fn needs_verification(&self, partition: &Partition) -> bool {
+        self.is_doubted || self.verified_epoch != partition.leader_epoch()
+    }
+
     /// Changes the state machine, if it is loaded. Where that makes records available, those who
     /// wait for some look again.
     pub(super) fn change<T>(&mut self, change: impl FnOnce(&mut SharePartition) -> T) -> Option<T> {

@@ -191,8 +191,13 @@ impl Shares {
         group: &GroupId,
         partitions: &[TopicIdPartition],
     ) -> Result<Vec<(TopicIdPartition, Progress)>, ErrorCode> {
-        let epoch = |id| Some((id, self.led(id).ok()?.leader_epoch()));
-        let led: Vec<_> = partitions.iter().copied().filter_map(epoch).collect();
+        let mut led = Vec::new();
+        for &id in partitions {
+            if let Ok(partition) = self.led(id) {
+                let key = ShareKey { group: group.clone(), partition: id };
+                led.push((id, self.read_epoch(&key, &partition)));
+            }
+        }
         let (now, mut all) = (self.inner.options.clock.now().wall, Vec::new());
         for led in led.chunks(STATES_AT_ONCE) {
             let reads = led.iter().map(|&(id, it)| (id, Operation::ReadPage(it, Offset::ZERO)));
@@ -211,6 +216,14 @@ impl Shares {
             }
         }
         Ok(all)
+    }
+
+    /// The leader epoch for a read of the stored state. A read fences all earlier epochs, so it
+    /// uses that of the open share partition, if there is one.
+    fn read_epoch(&self, key: &ShareKey, partition: &Arc<Partition>) -> LeaderEpoch {
+        let table = self.inner.table.lock();
+        let share = table.partitions.get(key).filter(|share| share.is_of(partition));
+        share.map_or_else(|| partition.leader_epoch(), |share| share.epoch)
     }
 
     /// Calls `visit` for each page of the stored state, starting at the offset `next`.

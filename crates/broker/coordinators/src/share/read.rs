@@ -64,7 +64,7 @@ impl LedShare {
             state.change(|machine| machine.log_starts_at(log_start));
             self.work.notify_one();
         }
-        let machine = state.machine.as_ref().filter(|_| !state.is_doubted);
+        let machine = state.machine.as_ref().filter(|_| !state.needs_verification(&self.partition));
         let request = machine.and_then(|machine| {
             let (from, isolation) = (machine.next_offset()?, isolation(&machine.settings));
             Some(ReadRequest { from, max_bytes, isolation, at_least_one_batch: true })
@@ -107,6 +107,7 @@ impl LedShare {
             let size = if likely == 0 { READ_BYTES_FIRST } else { likely.saturating_mul(5) / 4 };
             let left = room.bytes_max.saturating_sub(room.bytes);
             let size = size.clamp(READ_BYTES_MIN, READ_BYTES_MAX).min(left);
+            let epoch = self.partition.leader_epoch();
             let Some(mut request) = self.next_read(size)? else { return Ok(Delivery::default()) };
             request.at_least_one_batch = room.bytes == 0;
             let (bytes, aborted) = match self.read(request, room).await {
@@ -133,6 +134,9 @@ impl LedShare {
             }
             // Who has lost the lead meanwhile may have read what is cut off by now.
             self.check_leader()?;
+            if self.partition.leader_epoch() != epoch {
+                continue;
+            }
             let now = self.clock.monotonic();
             let ranges = self.change(|machine| {
                 // A reset in the meantime makes the headers unknown again.
