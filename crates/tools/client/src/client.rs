@@ -5,12 +5,13 @@ use std::time::Duration;
 
 use futures_util::future::join_all;
 use gofka_core::error::ErrorCode;
+use kafka_protocol::messages::MetadataRequest;
 use kafka_protocol::messages::metadata_request::MetadataRequestTopic;
 use kafka_protocol::messages::metadata_response::MetadataResponseTopic;
-use kafka_protocol::messages::{FindCoordinatorRequest, MetadataRequest};
 use kafka_protocol::protocol::Request;
+use tokio::time::Instant;
 
-use crate::names::{address, name_of, text, topic};
+use crate::names::{address, name_of, topic};
 use crate::retry::Retry;
 use crate::{Config, Connection, Error};
 
@@ -30,12 +31,14 @@ pub enum Target<'a> {
 
 /// Connections to the brokers of one cluster.
 pub struct Client {
-    config: Config,
-    bootstrap: Connection,
+    pub(crate) config: Config,
+    pub(crate) bootstrap: Connection,
     addresses: BTreeMap<i32, String>,
     /// The addresses of the last Metadata response, which stay known when a connection is lost.
-    last_seen: Vec<String>,
+    pub(crate) last_seen: Vec<String>,
     connections: BTreeMap<i32, Connection>,
+    /// When other brokers were last asked in vain in place of the bootstrap server.
+    pub(crate) searched_at: Option<Instant>,
 }
 
 impl Client {
@@ -43,7 +46,7 @@ impl Client {
     pub async fn connect(config: Config) -> Result<Self, Error> {
         let bootstrap = first_of(&config, &[], false).await?;
         let (addresses, last_seen, connections) = Default::default();
-        Ok(Self { config, bootstrap, addresses, last_seen, connections })
+        Ok(Self { config, bootstrap, addresses, last_seen, connections, searched_at: None })
     }
 
     /// Replaces all connections. Tries the bootstrap servers, then the brokers that were live.
@@ -54,7 +57,7 @@ impl Client {
         Ok(())
     }
 
-    /// The connection to the bootstrap server.
+    /// The connection to the bootstrap server, or to the broker that a lookup has replaced it with.
     pub fn any(&mut self) -> &mut Connection {
         &mut self.bootstrap
     }
@@ -64,7 +67,8 @@ impl Client {
         self.addresses.get(&id).map(String::as_str)
     }
 
-    /// The named topics, or all topics, in the order of their names.
+    /// The named topics, or all topics, in the order of their names. Only a lookup of named topics
+    /// may move to another broker, so that `gofka doctor` stays with the node that it examines.
     pub async fn topics(
         &mut self,
         names: Option<&[String]>,
@@ -75,7 +79,10 @@ impl Client {
             .with_allow_auto_topic_creation(false);
         let (retry, missing) = (Retry::start(), ErrorCode::UnknownTopicOrPartition.code());
         let mut response = loop {
-            let response = self.bootstrap.send(12, &request).await?;
+            let response = match names {
+                Some([_, ..]) => self.metadata(&request).await?,
+                _ => self.bootstrap.send(12, &request).await?,
+            };
             let codes: Vec<_> = response.topics.iter().map(|it| it.error_code).collect();
             if !retry.after_codes(codes.into_iter().filter(|it| *it != missing).collect()).await {
                 break response;
@@ -231,21 +238,6 @@ impl Client {
             let Err(error) = self.node(id).await.map(drop) else { return self.node(id).await };
             if !(self.is_failover(&error) && retry.after_loss().await) {
                 return Err(error);
-            }
-        }
-    }
-
-    async fn find_coordinator(&mut self, key_type: i8, name: &str) -> Result<i32, Error> {
-        let request =
-            FindCoordinatorRequest::default().with_key_type(key_type).with_key(text(name));
-        let retry = Retry::start();
-        loop {
-            // Version 3 is the newest that asks for one coordinator.
-            let response = self.bootstrap.send(3, &request).await?;
-            let (code, message) = (response.error_code, response.error_message.as_ref());
-            if !retry.after_codes(vec![code]).await {
-                Error::check(&format!("the coordinator of {name}"), code, message, None)?;
-                return Ok(response.node_id.0);
             }
         }
     }

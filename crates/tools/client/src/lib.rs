@@ -13,6 +13,7 @@ mod error;
 pub mod explanations;
 pub mod fetch;
 mod leaders;
+mod lookups;
 mod names;
 pub mod produce;
 mod retry;

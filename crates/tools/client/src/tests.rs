@@ -110,16 +110,30 @@ async fn serve(
 
 /// Metadata with `brokers` as the nodes from 7 on. Node 7 leads partition 0 of topic `t`.
 fn metadata(brokers: &[&Broker]) -> Script {
+    script::<MetadataRequest>(4, &[Some(led_by(7, 0, brokers))])
+}
+
+/// The same with this leader and leader epoch.
+fn led_by(leader: i32, epoch: i32, brokers: &[&Broker]) -> MetadataResponse {
     let node = |(broker, id): (&&Broker, i32)| {
         let node = MetadataResponseBroker::default().with_node_id(BrokerId(id));
         node.with_host(text("127.0.0.1")).with_port(broker.address.port().into())
     };
-    let partition = MetadataResponsePartition::default().with_leader_id(BrokerId(7));
+    let partition = MetadataResponsePartition::default()
+        .with_leader_id(BrokerId(leader))
+        .with_leader_epoch(epoch);
     let topic = MetadataResponseTopic::default().with_name(Some(topic("t")));
-    let response = MetadataResponse::default()
+    MetadataResponse::default()
         .with_brokers(brokers.iter().zip(7..).map(node).collect())
-        .with_topics(vec![topic.with_partitions(vec![partition])]);
-    script::<MetadataRequest>(4, &[Some(response)])
+        .with_topics(vec![topic.with_partitions(vec![partition])])
+}
+
+async fn broker_with(metadata: &[Option<MetadataResponse>]) -> Broker {
+    Broker::start(vec![script::<MetadataRequest>(7, metadata)]).await
+}
+
+async fn leader(client: &mut Client) -> i32 {
+    client.topics(Some(&["t".to_owned()])).await.unwrap()[0].partitions[0].leader_id.0
 }
 
 fn groups(code: ErrorCode) -> ListGroupsResponse {
@@ -162,6 +176,57 @@ async fn a_request_follows_a_coordinator_that_moves_and_restarts() {
     });
     assert_eq!(sent.await.unwrap().unwrap().error_code, 0);
     assert_eq!(coordinator.count::<ListGroupsRequest>(), 3);
+}
+
+#[tokio::test]
+async fn only_a_lookup_of_named_topics_leaves_a_broker_without_a_leader() {
+    let silent = Broker::start(vec![(MetadataRequest::KEY, 7, vec![Reply::Silence])]).await;
+    let healthy = broker_with(&[Some(led_by(8, 1, &[]))]).await;
+    let cut_off = broker_with(&[Some(led_by(-1, 0, &[&silent, &healthy]))]).await;
+    let mut client = cut_off.client().await;
+    client.ids().await.unwrap();
+    client.topics(None).await.unwrap();
+    assert_eq!(client.any().address(), cut_off.address.to_string());
+    assert_eq!(leader(&mut client).await, 8);
+    assert_eq!(client.any().address(), healthy.address.to_string());
+}
+
+#[tokio::test]
+async fn a_leader_of_an_earlier_epoch_is_ignored() {
+    let stale = broker_with(&[Some(led_by(7, 0, &[]))]).await;
+    let current = broker_with(&[Some(led_by(-1, 1, &[&stale]))]).await;
+    let mut client = current.client().await;
+    assert_eq!(leader(&mut client).await, -1);
+    assert_eq!(client.any().address(), current.address.to_string());
+}
+
+#[tokio::test]
+async fn a_lookup_leaves_a_broker_that_omits_itself() {
+    let healthy = broker_with(&[Some(led_by(8, 1, &[]))]).await;
+    let mut guess = led_by(7, 0, &[&healthy]);
+    guess.topics[0].partitions[0].isr_nodes = vec![BrokerId(6), BrokerId(7)];
+    let mut client = broker_with(&[Some(guess)]).await.client().await;
+    assert_eq!(leader(&mut client).await, 8);
+}
+
+#[tokio::test]
+async fn a_lookup_leaves_a_broker_that_closes_the_connection() {
+    let healthy = broker_with(&[Some(led_by(8, 1, &[]))]).await;
+    let mut client = broker_with(&[Some(led_by(7, 0, &[&healthy])), None]).await.client().await;
+    assert_eq!(leader(&mut client).await, 7);
+    assert_eq!(leader(&mut client).await, 8);
+}
+
+#[tokio::test]
+async fn a_lookup_leaves_a_broker_that_keeps_naming_no_coordinator() {
+    let found = FindCoordinatorResponse::default().with_node_id(BrokerId(7));
+    let healthy = Broker::start(vec![script::<FindCoordinatorRequest>(0, &[Some(found)])]).await;
+    let code = ErrorCode::CoordinatorNotAvailable.code();
+    let none = FindCoordinatorResponse::default().with_error_code(code);
+    let lookups = script::<FindCoordinatorRequest>(0, &[Some(none)]);
+    let mut client = Broker::start(vec![lookups, metadata(&[&healthy])]).await.client().await;
+    assert_eq!(client.find_coordinator(0, "g").await, Ok(7));
+    assert_eq!(client.any().address(), healthy.address.to_string());
 }
 
 #[tokio::test]

@@ -69,7 +69,7 @@ impl Run {
         let request = MetadataRequest::default()
             .with_topics(names.map(|names| names.into_iter().map(named).collect()))
             .with_allow_auto_topic_creation(false);
-        let mut response = client.any().send(12, &request).await?;
+        let mut response = client.metadata(&request).await?;
         let (found, expected) = (cluster_id(&response), &self.definition.source_id);
         if !expected.is_empty() && found != expected {
             return Err(Problem(format!(
