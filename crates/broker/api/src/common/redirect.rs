@@ -44,7 +44,9 @@ impl<'a> Redirect<'a> {
             lookups.store(0, Ordering::Relaxed);
             return None;
         }
-        let is_own_tool = [COMMANDS, CONSOLE].contains(&context.client_id());
+        // `gofka produce` and `gofka consume` have the same client ID, but use librdkafka.
+        let is_own_tool = [COMMANDS, CONSOLE].contains(&context.client_id())
+            && context.connection.software.get().is_none_or(|(name, _)| name.is_empty());
         let is_stuck = !is_own_tool
             && partitions.may_be_replaced()
             && lookups.fetch_add(1, Ordering::Relaxed) >= LOOKUPS_MAX;
