@@ -73,11 +73,20 @@ impl Log {
     /// Writes what is not known to be on the disk once more, from the offset `from` on. After a
     /// failed sync, the kernel may treat pages as written that are not.
     pub(crate) fn write_again(&self, from: Offset) -> Result<(), StorageError> {
-        let (from, disk) = (from.max(self.recovery_point()), self.health.disk());
-        for segment in self.all_segments() {
-            let Some(place) = segment.locate(from.max(segment.base))? else { continue };
-            let (file, path) = (segment.log.file()?, segment.log.path());
-            let mut at = place.position;
+        let from = from.max(self.recovery_point());
+        let disk = self.health.disk();
+        let segments = self.all_segments();
+        let first = segments.partition_point(|segment| segment.base <= from).saturating_sub(1);
+        for segment in &segments[first..] {
+            let mut at = match (from > segment.base).then(|| segment.locate(from)) {
+                Some(Ok(Some(place))) => place.position,
+                Some(Ok(None)) => continue,
+                // Writing too much is harmless, and readers of a corrupt batch get its error.
+                None | Some(Err(StorageError::Corrupt { .. })) => 0,
+                Some(Err(error)) => return Err(error),
+            };
+            let file = segment.log.file()?;
+            let path = segment.log.path();
             while at < segment.size() {
                 let length = (segment.size() - at).min(WRITTEN_AT_ONCE);
                 let bytes = disk::read_at(&file, at, length as usize)
