@@ -217,7 +217,7 @@ pub enum OpenError {
         /// The directory.
         dir: PathBuf,
     },
-    /// The directory was written by another node or cluster, or by an unknown release.
+    /// The directory is incomplete, or belongs to another node, cluster or release.
     #[error("log directory {} {problem}", dir.display())]
     Foreign {
         /// The directory.

@@ -6,6 +6,7 @@ use super::checkpoints::{SYNCED_ONE_BY_ONE, checkpoint_dir, find, known};
 use super::{Dir, LogDirs, broker_epoch, parallel};
 use crate::close::Indexed;
 use crate::error::StorageError;
+use crate::journal::FoundJournal;
 use crate::log::Log;
 use crate::names;
 use gofka_core::ids::{Offset, TopicPartition};
@@ -22,6 +23,10 @@ impl LogDirs {
         high_watermark: impl Fn(&TopicPartition) -> Option<Offset>,
     ) -> Result<(), StorageError> {
         self.each_online(|dir| {
+            if !dir.found_journal.lock().as_ref().is_ok_and(FoundJournal::is_empty) {
+                // The logs were not loaded, so they still need their recovery and the journal.
+                return Ok(());
+            }
             let logs = self.logs_in(dir);
             // Looked up while the logs are still open.
             let high_watermarks = known(&logs, &high_watermark, |_| true);

@@ -1,7 +1,7 @@
 //! Loads the logs of all directories at start, several at a time.
 
 use super::checkpoints::SYNCED_ONE_BY_ONE;
-use super::inspect::{FoundLog, Subdirectory};
+use super::inspect::{FoundLog, Subdirectory, read_topic_id};
 use super::notes::read_notes;
 use super::strays::{has_records, keep_journaled, keep_lost_log, rename_to_stray};
 use super::{Dir, LogDirs, compacted_start, meta};
@@ -9,7 +9,7 @@ use crate::disk;
 use crate::error::StorageError;
 use crate::journal::{FoundJournal, JournaledBatches};
 use crate::log::{Log, LogLocation};
-use crate::names;
+use crate::names::{self, DirKind};
 use crate::own_files::remove_log_dir;
 use crate::recovery::{self, RecoveryInput};
 use gofka_core::config::{Durability, TopicConfig};
@@ -66,7 +66,9 @@ impl LogDirs {
         let mut pending: HashMap<TopicPartition, Pending> = HashMap::new();
         let (mut taken, mut unclaimed) = (BTreeSet::new(), Vec::new());
         for dir in self.online() {
-            let found = FoundJournal::read(dir.health.path()).and_then(|mut journal| {
+            let journal =
+                std::mem::replace(&mut *dir.found_journal.lock(), Ok(FoundJournal::default()));
+            let found = journal.and_then(|mut journal| {
                 let logs = self.find_logs(dir, &claim, &mut journal, &mut taken, now)?;
                 unclaimed.push((dir, journal));
                 Ok(logs)
@@ -174,6 +176,7 @@ impl LogDirs {
                     continue;
                 }
                 Subdirectory::Deleted(folder) => {
+                    discard_deleted(journal, &folder, claim);
                     self.remove_later(folder, &dir.health, MonotonicMs::default());
                     continue;
                 }
@@ -255,6 +258,23 @@ impl LogDirs {
             work();
         });
         refused.into_inner().map_or(Ok(opened.into_inner()), Err)
+    }
+}
+
+/// Drops the entries of the deleted log in `folder`, which an interrupted start may have renamed.
+/// They would otherwise be saved as the records of a missing log.
+fn discard_deleted(
+    journal: &mut FoundJournal,
+    folder: &Path,
+    claim: &dyn Fn(&TopicPartition, TopicId) -> Claim,
+) {
+    let name = folder.file_stem().unwrap_or_default().to_string_lossy();
+    if !journal.is_empty()
+        && let DirKind::Log(partition) = names::parse_folder(&name)
+        && let Ok(topic_id) = read_topic_id(folder)
+        && matches!(claim(&partition, topic_id), Claim::Deleted)
+    {
+        journal.take(topic_id, partition.partition);
     }
 }
 

@@ -2,6 +2,7 @@
 //!
 //! Ids are 22 characters of URL-safe base64 without padding.
 
+use crate::journal::marker;
 use gofka_core::ids::{NodeId, TopicId, Uuid};
 use std::fmt::Write as _;
 
@@ -29,7 +30,8 @@ impl MetaProperties {
     /// Reads the file; the error says what is wrong with it, to follow the directory's name.
     pub(super) fn parse(text: &str) -> Result<Self, String> {
         let find = |key: &str| {
-            let pairs = text.lines().filter_map(|line| line.split_once('='));
+            let lines = text.lines().filter(|line| !line.starts_with(marker::PREFIX));
+            let pairs = lines.filter_map(|line| line.split_once('='));
             pairs.filter(|(k, _)| k.trim() == key).map(|(_, value)| value.trim()).next_back()
         };
         let need = |key: &str| find(key).ok_or_else(|| format!("has no {key} in meta.properties"));

@@ -30,7 +30,7 @@ mod switch;
 use crate::disk::PendingIo;
 use crate::error::StorageError;
 use crate::health::DirHealth;
-use crate::journal::{Journal, OutsideJournal};
+use crate::journal::{FoundJournal, Journal, OutsideJournal};
 use crate::log::Log;
 use crate::names;
 use delete::DeletedDir;
@@ -112,6 +112,8 @@ pub struct LogDirs {
 struct Dir {
     health: Arc<DirHealth>,
     journal: Arc<Journal>,
+    /// The entries that the last process has left, until `load` takes them.
+    found_journal: Mutex<Result<FoundJournal, StorageError>>,
     id: Uuid,
     /// The number of its logs.
     log_count: AtomicUsize,

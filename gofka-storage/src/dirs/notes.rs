@@ -8,6 +8,7 @@ use super::{Dir, moved};
 use crate::checkpoint;
 use crate::disk;
 use crate::error::StorageError;
+use crate::journal;
 use crate::names;
 use crate::recovery::RecoveryInput;
 use gofka_core::ids::{Offset, TopicPartition};
@@ -130,8 +131,10 @@ pub(super) fn read_notes(dir: &Dir) -> Result<Notes, StorageError> {
     let root = dir.health.path();
     let offsets = |name| checkpoint::read_offsets(&root.join(name));
     let marker = root.join(names::CLEAN_SHUTDOWN);
+    let has_marker = disk::read_file(&marker)?.is_some();
     let mut notes = Notes {
-        clean: disk::read_file(&marker)?.is_some(),
+        // A backup that is copied over a directory leaves that directory's marker in place.
+        clean: has_marker && journal::marker::read(root)?.is_none(),
         recovery_points: offsets(names::RECOVERY_POINTS)?,
         starts: offsets(names::LOG_STARTS)?,
         high_watermarks: offsets(names::HIGH_WATERMARKS)?,
@@ -140,6 +143,8 @@ pub(super) fn read_notes(dir: &Dir) -> Result<Notes, StorageError> {
     notes.remember(dir);
     if notes.clean {
         notes.name_moved(dir)?;
+    }
+    if has_marker {
         dir.health.disk().remove(&marker)?;
         dir.health.disk().sync_dir(root)?;
     }

@@ -9,7 +9,7 @@ use crate::checkpoint;
 use crate::disk::{self, Disk, PowerLoss};
 use crate::error::{OpenError, StorageError};
 use crate::health::DirHealth;
-use crate::journal::Journal;
+use crate::journal::{FoundJournal, Journal, JournalError};
 use crate::names;
 use parking_lot::{Mutex, RwLock};
 use std::collections::HashMap;
@@ -46,8 +46,9 @@ impl LogDirs {
         preflight(dirs, &found, options.recovery_threads)?;
         let locks = lock_existing(dirs)?;
         disk.watch(dirs);
+        let journals = read_journals(dirs)?;
         let mut opened = Vec::with_capacity(dirs.len());
-        for ((path, meta), lock) in dirs.iter().zip(found).zip(locks) {
+        for (((path, meta), lock), journal) in dirs.iter().zip(found).zip(locks).zip(journals) {
             let health = DirHealth::new(path.clone(), Arc::clone(disk), options.min_free_bytes);
             let is_new = meta.is_none();
             let meta = meta.unwrap_or_else(|| MetaProperties {
@@ -68,6 +69,7 @@ impl LogDirs {
             let id = meta.directory_id;
             opened.push(Dir {
                 journal: Journal::new(&health),
+                found_journal: Mutex::new(journal),
                 health,
                 id,
                 is_new,
@@ -160,6 +162,20 @@ fn lock_existing(dirs: &[PathBuf]) -> Result<Vec<Option<DirLock>>, OpenError> {
         }
     };
     dirs.iter().map(lock).collect()
+}
+
+/// Refuses a journal that is needed but missing or damaged. A read error is left to `load`, which
+/// takes only that directory offline.
+fn read_journals(dirs: &[PathBuf]) -> Result<Vec<Result<FoundJournal, StorageError>>, OpenError> {
+    dirs.iter()
+        .map(|dir| match FoundJournal::read(dir) {
+            Ok(journal) => Ok(Ok(journal)),
+            Err(JournalError::Unreadable(error)) => Ok(Err(error)),
+            Err(error @ JournalError::Damaged { .. }) => {
+                Err(OpenError::Foreign { dir: dir.clone(), problem: error.to_string() })
+            }
+        })
+        .collect()
 }
 
 /// Creates, locks and marks a directory; `None` when another process has it.

@@ -27,6 +27,7 @@ mod write;
 
 use crate::dirs::DirLock;
 use crate::disk::Disk;
+use crate::journal::{FoundJournal, JournalError, marker};
 use crate::names;
 use destination::Destination;
 pub use error::ExportError;
@@ -140,7 +141,11 @@ fn check_closed(dir: &Path) -> Result<(), ExportError> {
     if !dir.is_dir() {
         return Err(ExportError::refused(dir, "is not a directory"));
     }
-    if dir.join(names::META_PROPERTIES).exists() && !dir.join(names::CLEAN_SHUTDOWN).exists() {
+    if let Err(error @ JournalError::Damaged { .. }) = FoundJournal::read(dir) {
+        return Err(ExportError::refused(dir, error.to_string()));
+    }
+    let is_clean = dir.join(names::CLEAN_SHUTDOWN).exists() && marker::read(dir)?.is_none();
+    if dir.join(names::META_PROPERTIES).exists() && !is_clean {
         let problem = "belongs to a broker that did not shut down cleanly: start that broker \
                        again, then stop it with Ctrl-C or SIGTERM";
         return Err(ExportError::refused(dir, problem));

@@ -41,6 +41,13 @@ impl Journal {
         buffer: &mut Vec<u8>,
     ) -> Vec<Option<Offset>> {
         let mut file = self.current.lock();
+        if !file.is_open() && self.is_worth_creating(logs, file_bytes_max) {
+            drop(file);
+            if self.create().is_err() {
+                return vec![None; logs.len()];
+            }
+            file = self.current.lock();
+        }
         let Ok(ends) = self.write(&mut file, logs, file_bytes_max, buffer) else {
             return vec![None; logs.len()];
         };
@@ -51,6 +58,11 @@ impl Journal {
         logs.iter().zip(ends).map(publish).collect()
     }
 
+    fn is_worth_creating(&self, logs: &[&Arc<Log>], file_bytes_max: u64) -> bool {
+        logs.iter().any(|log| log.new_batches().is_some_and(|new| new.from != new.to))
+            && self.health.space().has_plenty(self.health.path(), file_bytes_max)
+    }
+
     fn write(
         &self,
         file: &mut JournalFile,
@@ -59,7 +71,8 @@ impl Journal {
         buffer: &mut Vec<u8>,
     ) -> Result<Vec<Option<DurableEnd>>, StorageError> {
         let health = &self.health;
-        let may_grow = file.used + WRITTEN_AT_ONCE as u64 > file.size
+        let may_grow = file.is_open()
+            && file.used + WRITTEN_AT_ONCE as u64 > file.size
             && health.space().has_plenty(health.path(), file_bytes_max);
         let limit = if may_grow { file_bytes_max } else { file.size.min(file_bytes_max) };
         let (mut position, mut filled) = (file.used, 0);
@@ -76,7 +89,7 @@ impl Journal {
                 buffer.resize(end.max(buffer.len()), 0);
                 new.read(&mut buffer[filled + HEADER_BYTES..end])?;
                 file.add(log);
-                new.header(log).write(file.generation, &mut buffer[filled..end]);
+                new.header(log).write(file.tag(position + filled as u64), &mut buffer[filled..end]);
                 filled = end;
                 Some(new.to)
             });
@@ -91,8 +104,7 @@ impl Journal {
             position += filled as u64;
         }
         if position > file.used {
-            file.sync(health)?;
-            file.used = position;
+            file.commit(health, position)?;
         }
         Ok(ends)
     }

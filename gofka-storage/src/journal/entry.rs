@@ -1,16 +1,22 @@
-//! The format of a journal file: entries, each with a copy of batches of one segment.
+//! The entries of a journal file, each with a copy of batches of one segment.
 //!
 //! ```text
-//! 0 CRC-32C of the rest u32 | 4 generation u64 | 12 length of the batches u32 | 16 topic id
+//! 0 CRC-32C of the rest u32 | 4 tag u64 | 12 length of the batches u32 | 16 topic id
 //! 32 partition i32 | 36 segment base offset i64 | 44 position u64 | 52 end offset i64 | 60 batches
 //! ```
-//! A file is overwritten from its start, each time with a new random generation. It ends before the
-//! first entry that has a wrong checksum, or another generation than the first entry.
+//! A file is overwritten from its start, each time with a new random generation. That is the tag of
+//! its entries, except that the first entry of each commit has a [`commit_tag`].
 
 use bytes::{Buf, BufMut, Bytes};
 use gofka_core::ids::{Offset, PartitionIndex, TopicId, Uuid};
 
 pub(super) const HEADER_BYTES: usize = 60;
+pub(super) const TAG_AT: usize = 4;
+
+/// The tag of an entry that begins a commit at `position`. It never equals the generation.
+pub(super) const fn commit_tag(generation: u64, position: u64) -> u64 {
+    generation ^ (position + 1)
+}
 
 /// Where the batches of an entry belong.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -32,11 +38,11 @@ pub(super) struct Entry {
 
 impl Header {
     /// Completes `entry`, whose batches follow [`HEADER_BYTES`] free bytes.
-    pub(super) fn write(&self, generation: u64, entry: &mut [u8]) {
+    pub(super) fn write(&self, tag: u64, entry: &mut [u8]) {
         let length = (entry.len() - HEADER_BYTES) as u32;
         let (checksum, rest) = entry.split_at_mut(4);
         let mut fields = &mut *rest;
-        fields.put_u64(generation);
+        fields.put_u64(tag);
         fields.put_u32(length);
         fields.put_u128(self.partition.0.0.as_u128());
         fields.put_i32(self.partition.1.0);
@@ -47,8 +53,9 @@ impl Header {
     }
 }
 
-/// The entries of a file.
-pub(super) fn parse(mut file: Bytes) -> Vec<Entry> {
+/// The entries of a file in format 4, which has no header and no commit tags. It ends before the
+/// first entry that has a wrong checksum, or another generation than the first entry.
+pub(super) fn parse_format_4(mut file: Bytes) -> Vec<Entry> {
     let (mut entries, mut first) = (Vec::new(), None);
     while let Some((generation, entry)) = next(&mut file)
         && *first.get_or_insert(generation) == generation
@@ -58,9 +65,11 @@ pub(super) fn parse(mut file: Bytes) -> Vec<Entry> {
     entries
 }
 
-fn next(file: &mut Bytes) -> Option<(u64, Entry)> {
+/// Takes an entry and its tag from the start of `file`.
+pub(super) fn next(file: &mut Bytes) -> Option<(u64, Entry)> {
     let mut fields = file.get(..HEADER_BYTES)?;
-    let (checksum, generation) = (fields.get_u32(), fields.get_u64());
+    let checksum = fields.get_u32();
+    let tag = fields.get_u64();
     let size = HEADER_BYTES.checked_add(fields.get_u32() as usize)?;
     let header = Header {
         partition: (TopicId(Uuid::from_u128(fields.get_u128())), PartitionIndex(fields.get_i32())),
@@ -71,7 +80,7 @@ fn next(file: &mut Bytes) -> Option<(u64, Entry)> {
     let is_valid = crc_fast::crc32_iscsi(file.get(4..size)?) == checksum
         && header.position.checked_add(size as u64).is_some();
     let batches = file.split_to(size).slice(HEADER_BYTES..);
-    is_valid.then_some((generation, Entry { header, batches }))
+    is_valid.then_some((tag, Entry { header, batches }))
 }
 
 #[cfg(test)]
@@ -90,8 +99,8 @@ mod tests {
     #[test]
     fn a_file_ends_before_an_older_generation() {
         let [first, second, old] = [entry(5, 0), entry(5, 7), entry(4, 14)];
-        assert_eq!(parse([first.1, second.1, old.1].concat().into()), [first.0, second.0]);
-        assert_eq!(parse(vec![0; 3 * HEADER_BYTES].into()), []);
+        assert_eq!(parse_format_4([first.1, second.1, old.1].concat().into()), [first.0, second.0]);
+        assert_eq!(parse_format_4(vec![0; 3 * HEADER_BYTES].into()), []);
     }
 
     #[test]
@@ -99,11 +108,15 @@ mod tests {
         let [first, second] = [entry(5, 0), entry(5, 7)];
         let whole = [first.1.clone(), second.1].concat();
         for at in first.1.len()..whole.len() {
-            assert_eq!(parse(whole[..at].to_vec().into()), std::slice::from_ref(&first.0));
+            assert_eq!(parse_format_4(whole[..at].to_vec().into()), std::slice::from_ref(&first.0));
             for bit in 0..8 {
                 let mut changed = whole.clone();
                 changed[at] ^= 1 << bit;
-                assert_eq!(parse(changed.into()), std::slice::from_ref(&first.0), "{at} {bit}");
+                assert_eq!(
+                    parse_format_4(changed.into()),
+                    std::slice::from_ref(&first.0),
+                    "{at} {bit}"
+                );
             }
         }
     }

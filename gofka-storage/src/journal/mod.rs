@@ -5,14 +5,18 @@
 //! After a power loss, recovery completes the segments from the journal (`replay`).
 //!
 //! **Invariants:** a log's recovery point covers only what is synced in its own files. No entry of
-//! a log is valid while the log is truncated, moved or deleted ([`OutsideJournal`]).
+//! a log is valid while the log is truncated, moved or deleted ([`OutsideJournal`]). An entry is
+//! written only while `meta.properties` has the `marker`, and both files exist while it does.
 //!
 //! Locks, in order: `spare`, `current`, then those of a log.
 
 mod commit;
 mod entry;
 mod file;
+mod file_header;
+pub(crate) mod marker;
 mod replay;
+mod scan;
 #[cfg(test)]
 mod tests;
 
@@ -22,14 +26,14 @@ use std::sync::atomic::Ordering;
 use parking_lot::Mutex;
 
 use file::JournalFile;
-pub(crate) use replay::{FoundJournal, JournaledBatches};
+pub(crate) use replay::{FoundJournal, JournalError, JournaledBatches};
 
 use crate::error::StorageError;
 use crate::health::DirHealth;
 use crate::log::Log;
 use crate::names;
 
-/// The journal of one log directory. It has no file before its first commit.
+/// The journal of one log directory. It has files only while it is in use.
 #[derive(Debug)]
 pub struct Journal {
     health: Arc<DirHealth>,
@@ -67,6 +71,23 @@ impl Journal {
         spare.clear(&self.health)
     }
 
+    /// Clears the journal, and removes all bytes that were written before the previous call, so
+    /// that deleted records do not stay in it. Without a commit since then, it removes the files.
+    /// Returns whether they still exist.
+    pub fn trim(&self) -> Result<bool, StorageError> {
+        self.health.check()?;
+        let mut spare = self.spare.lock();
+        {
+            let mut current = self.current.lock();
+            if spare.is_idle() && current.is_idle() {
+                return self.remove_files([&mut spare, &mut current]).map(|()| false);
+            }
+        }
+        spare.trim(&self.health)?;
+        std::mem::swap(&mut *spare, &mut *self.current.lock());
+        spare.trim(&self.health).map(|()| true)
+    }
+
     /// Returns when no entry of the log is valid on the disk. The caller holds no lock of any log.
     pub(crate) fn release(&self, outside: &OutsideJournal<'_>) -> Result<(), StorageError> {
         // A commit that has not seen the ban ends first.
@@ -76,15 +97,51 @@ impl Journal {
 
     /// Removes the files. All logs that they have entries of must be synced, and no commit may run.
     pub(crate) fn remove(&self) -> Result<(), StorageError> {
-        let (disk, root) = (self.health.disk(), self.health.path());
-        self.spare.lock().close();
-        self.current.lock().close();
-        let paths = names::JOURNAL.map(|name| root.join(name));
-        if !paths.iter().any(|path| path.exists()) {
+        self.remove_files([&mut self.spare.lock(), &mut self.current.lock()])
+    }
+
+    fn remove_files(&self, files: [&mut JournalFile; 2]) -> Result<(), StorageError> {
+        let health = &self.health;
+        let was_open = files[0].is_open();
+        for file in files {
+            file.close();
+        }
+        let paths = names::JOURNAL.map(|name| health.path().join(name));
+        if !was_open && !paths.iter().any(|path| path.exists()) {
             return Ok(());
         }
-        paths.iter().try_for_each(|path| disk.remove(path))?;
-        disk.sync_dir(root).map_err(|error| self.health.judge_sync(error))
+        marker::remove(health)
+            .and_then(|()| paths.iter().try_for_each(|path| health.disk().remove(path)))
+            .map_err(|error| health.judge_write(error))?;
+        self.sync_names()
+    }
+
+    /// Creates both files and then the marker, unless the journal is open.
+    fn create(&self) -> Result<(), StorageError> {
+        let health = &self.health;
+        let mut spare = self.spare.lock();
+        let mut current = self.current.lock();
+        if current.is_open() {
+            return Ok(());
+        }
+        // The last creation or removal may have failed.
+        self.remove_files([&mut spare, &mut current])?;
+        let id = file::random_id();
+        let created = current
+            .create(health, id)
+            .and_then(|()| spare.create(health, id))
+            .and_then(|()| self.sync_names())
+            .and_then(|()| marker::add(health, id));
+        if created.is_err() {
+            spare.close();
+            current.close();
+        }
+        created.map_err(|error| health.judge_write(error))
+    }
+
+    fn sync_names(&self) -> Result<(), StorageError> {
+        let synced = self.health.disk().sync_dir(self.health.path());
+        synced.map_err(|error| self.health.judge_sync(error))
     }
 }
 

@@ -1,6 +1,6 @@
 //! Reads the journal that a process has left, and completes segments from it.
 //!
-//! Called by `dirs/load` and `recovery`. The journal only continues a segment where its valid
+//! Called by `dirs` and `recovery`. The journal only continues a segment where its valid
 //! batches end, and only with the next offset. So a journal that does not belong to the segments,
 //! for example after a copy of a running node, overwrites no record.
 
@@ -11,7 +11,9 @@ use std::path::Path;
 use gofka_core::ids::{Offset, PartitionIndex, TopicId};
 use gofka_core::record::BatchHeader;
 
-use super::entry::{self, Entry};
+use super::entry::Entry;
+use super::marker;
+use super::scan::{Damage, scan};
 use crate::disk::{self, Disk};
 use crate::error::StorageError;
 use crate::names;
@@ -26,12 +28,36 @@ pub(crate) struct FoundJournal(HashMap<(TopicId, PartitionIndex), JournaledBatch
 #[derive(Debug, Default)]
 pub(crate) struct JournaledBatches(Vec<Entry>);
 
+/// Why the journal of a directory cannot be used.
+#[derive(Debug, thiserror::Error)]
+pub(crate) enum JournalError {
+    /// The text follows the directory's name.
+    #[error(
+        "was not shut down cleanly and needs its journal, but {file} {damage}, so the newest \
+         acknowledged records may be missing. Nothing was changed. If this is a copy, copy the \
+         original again with its hidden files (cp -a DIR/. NEW). If the journal is lost for good, \
+         delete the line that begins with `{prefix}` from meta.properties and start the node: \
+         replicas then fetch those records from the other nodes, which should be running, and \
+         partitions without another replica lose them",
+        prefix = marker::PREFIX
+    )]
+    Damaged { file: &'static str, damage: Damage },
+    #[error(transparent)]
+    Unreadable(#[from] StorageError),
+}
+
 impl FoundJournal {
-    pub(crate) fn read(root: &Path) -> Result<Self, StorageError> {
+    /// Changes nothing. No broker may be using the directory.
+    pub(crate) fn read(root: &Path) -> Result<Self, JournalError> {
+        let needed_id = marker::read(root)?;
         let mut found = Self::default();
-        for name in names::JOURNAL {
-            let bytes = disk::read_file(&root.join(name))?.unwrap_or_default();
-            for entry in entry::parse(bytes.into()) {
+        for file in names::JOURNAL {
+            let bytes = disk::read_file(&root.join(file))?;
+            let (entries, damage) = scan(bytes.map(Into::into), needed_id);
+            if let Some(damage) = damage {
+                return Err(JournalError::Damaged { file, damage });
+            }
+            for entry in entries {
                 found.0.entry(entry.header.partition).or_default().0.push(entry);
             }
         }
@@ -39,6 +65,10 @@ impl FoundJournal {
             entries.0.sort_by_key(|entry| (entry.header.base, entry.header.position));
         }
         Ok(found)
+    }
+
+    pub(crate) fn is_empty(&self) -> bool {
+        self.0.is_empty()
     }
 
     pub(crate) fn take(&mut self, topic: TopicId, partition: PartitionIndex) -> JournaledBatches {

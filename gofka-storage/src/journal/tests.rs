@@ -1,5 +1,9 @@
 //! Commits through the journal, followed by power losses, failures and operators' copies.
 
+mod needed;
+mod old_segments;
+mod trimming;
+
 use std::fs;
 use std::io;
 use std::path::{Path, PathBuf};
@@ -52,6 +56,12 @@ fn reopen(root: &Path) -> LogDirs {
 
 fn segment(root: &Path) -> PathBuf {
     root.join("t-0").join(names::file(Offset::ZERO, names::LOG))
+}
+
+fn flip(path: &Path, at: usize) {
+    let mut bytes = fs::read(path).unwrap();
+    bytes[at] ^= 1 << (at % 8);
+    fs::write(path, bytes).unwrap();
 }
 
 fn has_journal(root: &Path) -> bool {
@@ -268,18 +278,31 @@ fn a_failed_commit_acknowledges_nothing_and_a_failed_sync_is_final() {
     const EIO: i32 = 5;
     const EMFILE: i32 = 24;
     const ENOSPC: i32 = 28;
-    for (operation, errno, is_final) in [
-        (Operation::Create, EMFILE, false),
-        (Operation::Write, ENOSPC, false),
-        (Operation::Write, EIO, true),
-        (Operation::Sync, EIO, true),
+    for (operation, errno, is_final, is_first) in [
+        (Operation::Create, EMFILE, false, true),
+        (Operation::Write, ENOSPC, false, true),
+        (Operation::Write, ENOSPC, false, false),
+        (Operation::Write, EIO, true, true),
+        (Operation::Write, EIO, true, false),
+        (Operation::Sync, EIO, true, true),
+        (Operation::Sync, EIO, true, false),
     ] {
         let root = memory_dir();
-        let disk = Disk::with_faults(Arc::new(FailingJournal(operation, errno, true.into())));
+        let faults = Arc::new(FailingJournal(operation, errno, false.into()));
+        let disk = Disk::with_faults(faults.clone());
         let dirs = LogDirs::open_on(&disk, &[root.path().to_owned()], &dir_options()).unwrap();
+        if !is_first {
+            add(&dirs, &create(&dirs, 1), "creates the journal");
+        }
         let log = create(&dirs, 0);
+        faults.2.store(true, Ordering::Relaxed);
         append(&log, &batch("a", 1));
         assert_eq!((commit(&dirs, &[&log]), log.synced_offset()), (vec![None], Offset(1)));
         assert_eq!((log.is_offline(), log.sync().is_err()), (is_final, is_final), "{operation:?}");
+        if !is_final {
+            add(&dirs, &log, "b");
+        }
+        drop(dirs);
+        assert_eq!(values(&reopen(root.path()), 0)[..2], ["synced", "a"]);
     }
 }

@@ -1,8 +1,8 @@
 //! Syncs the partitions of a busy log directory through its journal (ADR 36).
 //!
 //! Part of that directory's flusher. One thread commits all partitions that wait, while the next
-//! round accumulates. A second thread clears the journal, which syncs the segments. Neither starts
-//! before the directory has been busy.
+//! round accumulates. A second thread clears the journal, which syncs the segments, and trims it.
+//! Neither starts before the directory has been busy.
 
 use std::sync::Arc;
 use std::thread::JoinHandle;
@@ -19,6 +19,8 @@ use parking_lot::{Condvar, Mutex};
 const CLEAR_DELAY: Duration = Duration::from_secs(1);
 /// With fewer requests in [`CLEAR_DELAY`], the journal would add more syncs than it saves.
 const BUSY_REQUESTS: u32 = 100;
+/// A record leaves the journal's files within two such intervals after its commit.
+const TRIM_INTERVAL: Duration = Duration::from_secs(15);
 
 /// What the threads need of a partition.
 pub(super) trait Journaled: Send + Sync + 'static {
@@ -158,10 +160,18 @@ impl<P: Journaled> JournalThreads<P> {
     }
 
     fn clear(&self) {
+        // `None` while the journal has no files.
+        let mut next_trim: Option<MonotonicMs> = None;
         loop {
             let mut state = self.state.lock();
-            let is_before = |when| move |it: &mut State<P>| it.clearing < when && !it.is_stopping;
-            self.has_entries.wait_while(&mut state, is_before(Clearing::Later));
+            let is_before =
+                |when| move |state: &mut State<P>| state.clearing < when && !state.is_stopping;
+            if let Some(due) = next_trim {
+                let timeout = due.since(self.clock.monotonic());
+                self.has_entries.wait_while_for(&mut state, is_before(Clearing::Later), timeout);
+            } else {
+                self.has_entries.wait_while(&mut state, is_before(Clearing::Later));
+            }
             self.has_entries.wait_while_for(&mut state, is_before(Clearing::Now), CLEAR_DELAY);
             if state.is_stopping {
                 return;
@@ -171,6 +181,11 @@ impl<P: Journaled> JournalThreads<P> {
             // Any other error has taken the directory offline, and was logged.
             if self.journal.clear().is_err_and(|error| error.is_transient()) {
                 self.want_clearing(Clearing::Later);
+            }
+            let now = self.clock.monotonic();
+            if now >= *next_trim.get_or_insert(now.after(TRIM_INTERVAL)) {
+                let has_files = self.journal.trim().unwrap_or_else(|error| error.is_transient());
+                next_trim = has_files.then(|| now.after(TRIM_INTERVAL));
             }
         }
     }
