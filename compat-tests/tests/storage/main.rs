@@ -9,6 +9,7 @@ mod fixtures;
 mod flipped_bits;
 mod foreign_files;
 mod full_disk;
+mod journal;
 mod life_of_a_log;
 mod many_partitions;
 mod one_disk_fails;

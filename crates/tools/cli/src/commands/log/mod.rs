@@ -81,6 +81,7 @@ impl LogArgs {
             Ok(())
         };
         progress::give_way();
+        warn_of_journal(&paths);
         let mut problems = Vec::new();
         for path in paths {
             match dump(&path) {
@@ -89,6 +90,29 @@ impl LogArgs {
             }
         }
         Ok(all_done(problems.into_iter())?)
+    }
+}
+
+/// Warns if one of `paths` is a partition or a segment in a log directory that needs its journal.
+fn warn_of_journal(paths: &[PathBuf]) {
+    /// The line that `gofka-storage` adds to `meta.properties`.
+    const MARKER: &str = "version=needs-gofka-journal-";
+    for path in paths.iter().filter_map(|path| path.canonicalize().ok()) {
+        let is_segment = path.extension().is_some_and(|extension| extension == "log");
+        if let Some(partition) = path.ancestors().nth(usize::from(is_segment))
+            && partition.join("partition.metadata").exists()
+            && let Some(dir) = partition.parent()
+            && let Ok(meta) = fs::read_to_string(dir.join("meta.properties"))
+            && meta.contains(MARKER)
+        {
+            user_messages::say(&format!(
+                "gofka: warning: log directory {} needs its journal, which this command does not \
+                 read, so the newest records may be missing. Unless its node is running, start \
+                 and stop the node first",
+                dir.display()
+            ));
+            return;
+        }
     }
 }
 
