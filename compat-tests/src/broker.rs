@@ -4,7 +4,7 @@
 mod kafka;
 mod node_address;
 
-use std::net::SocketAddr;
+use std::net::{Ipv4Addr, SocketAddr};
 use std::path::{Path, PathBuf};
 use std::process::{Command, ExitStatus};
 use std::sync::OnceLock;
@@ -65,6 +65,8 @@ pub struct Broker {
     /// What a Gofka runs instead of the binary under test.
     program: Option<PathBuf>,
     jvm: &'static [&'static str],
+    /// The file that it sees as `/etc/hosts`.
+    hosts_file: Option<PathBuf>,
     /// Its disk was emptied after it had been a member.
     is_wiped: bool,
 }
@@ -102,6 +104,7 @@ impl Broker {
             variables: Vec::new(),
             program,
             jvm,
+            hosts_file: None,
             is_wiped,
             process,
         };
@@ -140,6 +143,22 @@ impl Broker {
     /// Sets a variable of its environment to `path` from the next start on.
     pub fn set_variable(&mut self, name: &str, path: &Path) {
         self.variables.push((name.to_owned(), path.to_owned()));
+    }
+
+    /// Resolves names only with this file from the next start on. Needs root.
+    pub fn use_hosts_file(&mut self, file: &Path) {
+        self.hosts_file = Some(file.to_owned());
+    }
+
+    /// Runs on another host from the next start on. A Kafka node must listen on a name for this.
+    pub fn move_to(&mut self, host: Ipv4Addr, namespace: String) {
+        self.node_address.host = host;
+        self.node_address.namespace = Some(namespace);
+    }
+
+    /// Whether it was launched and has not exited.
+    pub fn is_running(&mut self) -> bool {
+        self.process.as_mut().is_some_and(Process::is_running)
     }
 
     /// Ends it and leaves its directory.
@@ -226,6 +245,9 @@ impl Broker {
         }
         if let Some(namespace) = &self.node_address.namespace {
             command = within(namespace, &command);
+        }
+        if let Some(file) = &self.hosts_file {
+            command = with_hosts_file(file, &command);
         }
         if !ahead.is_zero() {
             crate::wrong_clock::put_ahead_by(&mut command, self.dir.path(), ahead);
@@ -359,6 +381,15 @@ pub fn with_broker<T>(
 /// `command` in the network namespace whose file is `namespace`.
 pub fn within(namespace: &str, command: &Command) -> Command {
     behind(&["nsenter", &format!("--net={namespace}")], command)
+}
+
+/// `command` in its own mount namespace, with `file` as `/etc/hosts` and no name server.
+pub fn with_hosts_file(file: &Path, command: &Command) -> Command {
+    let script = r#"mount --bind "$0" /etc/hosts || exit
+        [ ! -e /etc/resolv.conf ] || mount --bind /dev/null /etc/resolv.conf || exit
+        exec "$@""#;
+    let file = file.to_string_lossy();
+    behind(&["unshare", "--mount", "--propagation=private", "sh", "-c", script, &file], command)
 }
 
 /// `command` in a network of its own, with nothing in it but loopback. Takes root.

@@ -33,6 +33,7 @@ pub mod process;
 pub mod program;
 pub mod queue_worker;
 pub mod raw;
+pub mod recovery;
 pub mod registry;
 pub mod scenario;
 pub mod secured;

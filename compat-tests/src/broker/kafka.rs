@@ -46,6 +46,8 @@ pub(super) fn properties(node: &NodeAddress, members: &[NodeAddress], data_dir: 
 pub(super) fn format(properties: &Path, members: &[NodeAddress]) {
     let mut command = kafka_command("kafka.tools.StorageTool");
     command.args(["format", "-t", CLUSTER_ID, "-c"]).arg(properties);
+    // Relative paths must mean the same as for the broker.
+    command.current_dir(properties.parent().expect("the broker's directory"));
     if members.len() == 1 {
         // There the feature only changes where min.insync.replicas is said to come from.
         command.args(["--standalone", "--feature", "eligible.leader.replicas.version=0"]);

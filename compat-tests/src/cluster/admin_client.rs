@@ -7,6 +7,7 @@ use std::io::{self, Write};
 use std::net::{SocketAddr, TcpStream};
 use std::time::Duration;
 
+use crate::batch;
 use crate::wire::{self, Body, Reader};
 
 /// The timeout of one request. A node that takes longer counts as unavailable.
@@ -155,6 +156,47 @@ impl AdminClient {
             offsets.extend((error == 0).then_some((index, offset)));
         }
         Ok(offsets)
+    }
+
+    /// Sends a CreateTopics request (19) in version 4, for one partition on these nodes. Returns
+    /// the error code.
+    pub fn create(&mut self, topic: &str, replicas: &[usize]) -> io::Result<i16> {
+        let mut body = Body::default();
+        body.i32(1).text(topic).i32(-1).i16(-1).i32(1).i32(0).i32(replicas.len() as i32);
+        for replica in replicas {
+            body.i32(*replica as i32);
+        }
+        body.i32(0).i32(ANSWER_TIMEOUT.as_millis() as i32).i8(0);
+        let mut response = self.ask(19, 4, &body)?;
+        response.i32();
+        response.i32();
+        response.text();
+        Ok(response.i16())
+    }
+
+    /// Sends a FindCoordinator request (10) in version 1. Returns the group's coordinator, if any.
+    pub fn coordinator(&mut self, group: &str) -> io::Result<Option<usize>> {
+        let mut response = self.ask(10, 1, Body::default().text(group).i8(0))?;
+        response.i32();
+        let error = response.i16();
+        response.text();
+        Ok(usize::try_from(response.i32()).ok().filter(|_| error == 0))
+    }
+
+    /// Sends a Produce request (0) in version 7, with `acks=all` and one record for partition 0.
+    /// Returns the error code.
+    pub fn produce(mut self, topic: &str, value: &[u8], timeout: Duration) -> io::Result<i16> {
+        self.stream.set_read_timeout(Some(timeout))?;
+        let mut body = Body::default();
+        body.optional_text(None).i16(-1).i32(timeout.as_millis() as i32);
+        body.i32(1).text(topic).i32(1).i32(0);
+        body.bytes(&batch::of(&[(None, Some(value))], batch::now_ms()));
+        let mut response = self.ask(0, 7, &body)?;
+        response.i32();
+        response.text();
+        response.i32();
+        response.i32();
+        Ok(response.i16())
     }
 
     /// Sends an ApiVersions request (18) in version 3. Returns the finalized features.

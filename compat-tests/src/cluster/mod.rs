@@ -288,7 +288,7 @@ fn second_disk(node: &mut Broker) -> Disk {
     disk
 }
 
-fn node_address(id: usize, environment: Environment) -> NodeAddress {
+pub(crate) fn node_address(id: usize, environment: Environment) -> NodeAddress {
     if !environment.has_hosts() {
         return NodeAddress::on_loopback(id);
     }
@@ -299,7 +299,7 @@ fn node_address(id: usize, environment: Environment) -> NodeAddress {
 }
 
 /// Kills the running nodes. No node gets the time to notice that another one is gone.
-fn kill_all(nodes: &mut [Broker]) {
+pub(crate) fn kill_all(nodes: &mut [Broker]) {
     let is_running = |node: &Broker| node.pid().is_some();
     nodes.iter().filter(|node| is_running(node)).for_each(Broker::pause);
     nodes.iter_mut().filter(|node| is_running(node)).for_each(Broker::kill);

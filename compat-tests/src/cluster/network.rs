@@ -8,6 +8,8 @@ use std::io;
 use std::net::Ipv4Addr;
 use std::process::{Command, Output};
 
+use tempfile::TempDir;
+
 /// Where the names of network namespaces are mounted.
 const NAMES: &str = "/run/netns";
 const BRIDGE: &str = "bridge";
@@ -44,6 +46,11 @@ impl Network {
         run("nft add table bridge cuts");
         run("nft add chain bridge cuts forward { type filter hook forward priority 0 ; }");
         Self { hosts }
+    }
+
+    /// A new directory in memory. It goes with the mount namespace, even if the process is killed.
+    pub fn private_dir(&self) -> TempDir {
+        tempfile::tempdir_in("/run").expect("a temporary directory")
     }
 
     /// The file of a host's network namespace.

@@ -28,7 +28,17 @@ pub fn rerun_with_network(
     arguments: &[OsString],
     limit: Duration,
 ) -> Result<ExitStatus, DiskError> {
+    rerun_with_variables(arguments, &[], limit)
+}
+
+/// The same with more environment variables.
+pub fn rerun_with_variables(
+    arguments: &[OsString],
+    variables: &[(&str, &Path)],
+    limit: Duration,
+) -> Result<ExitStatus, DiskError> {
     let mut inside = Command::new("unshare");
+    inside.envs(variables.iter().copied());
     inside.args(["--net", "--mount", "--propagation", "private"]);
     inside.args(["sh", "-c", "ip link set lo up && exec \"$@\"", "sh"]);
     inside.arg(env::current_exe().expect("a binary")).args(arguments).env(INSIDE, "1");

@@ -18,6 +18,7 @@ mod node;
 mod prometheus;
 mod python;
 mod python_package;
+mod recovery;
 mod released;
 mod rust;
 mod suites;
@@ -49,6 +50,7 @@ pub use python_package::{
     newest_interpreter as newest_python, oldest_interpreter as oldest_python,
     readme_interpreter as readme_python, source as package_source,
 };
+pub use recovery::{drive_server, probes};
 pub use released::{LAST_RELEASE, RELEASE_0_1, RELEASE_0_2, RELEASE_0_3, RELEASE_0_4, released};
 pub use rust::driver as rust_driver;
 pub use suites::{franz_source, franz_suite, node_suite, rust_suite, rust_suite_source};
@@ -107,6 +109,10 @@ pub enum Tool {
     Rust,
     /// The tools that create hosts with their own network.
     Network,
+    /// Producers and consumers of four libraries, with default settings.
+    Probes,
+    /// The FUSE server of a drive that can hang, and the tools that format it.
+    Drive,
     /// curl and openssl.
     Https,
     /// Counts instructions.
@@ -160,13 +166,14 @@ impl Tool {
         [Self::Kafka, Self::Python, Self::Kcat, Self::Java, Self::Go, Self::Node, Self::Rust];
 
     /// What the other tests of the CI tier need below the target directory.
-    pub const OTHERS: [Self; 6] = [
+    pub const OTHERS: [Self; 7] = [
         Self::Prometheus,
         Self::Linters,
         Self::PythonPackage,
         Self::Examples,
         Self::Minio,
         Self::Helm,
+        Self::Probes,
     ];
 
     /// Installs the tool unless it is there already.
@@ -196,6 +203,8 @@ impl Tool {
             Self::Node => node::install(),
             Self::Rust => rust::install(),
             Self::Network => network(),
+            Self::Probes => recovery::install_probes(),
+            Self::Drive => recovery::install_drive(),
             Self::Https => https(),
             Self::Strace => system("strace"),
             Self::Pgrep => system("pgrep"),

@@ -57,6 +57,8 @@ const PROGRAMS: &[(&[&str], &str, NeededBy)] = &[
     (&["nc", "-h"], "netcat-openbsd", Root),
     (&["nft", "--version"], "nftables", Root),
     (&["mkfs.ext4", "-V"], "e2fsprogs", Root),
+    (&["mkfs.xfs", "-V"], "xfsprogs", Root),
+    (&["losetup", "--version"], "mount", Root),
     (&["xz", "--version"], "xz-utils", Other),
     (&["debootstrap", "--version"], "debootstrap", Other),
 ];
