@@ -8,8 +8,17 @@ use clap::Arg;
 use crate::step;
 
 /// The commands of `gofka-bench`.
-pub const COMMANDS: [&str; 8] =
-    ["bench", "compare", "headline", "pair", "registry", "tiering", "micro", "sync-cost"];
+pub const COMMANDS: [&str; 9] = [
+    "bench",
+    "compare",
+    "headline",
+    "pair",
+    "recovery",
+    "registry",
+    "tiering",
+    "micro",
+    "sync-cost",
+];
 
 /// The entries for xtask's help. They accept any arguments, which `gofka-bench` checks.
 pub(crate) fn subcommands() -> [clap::Command; COMMANDS.len()] {

@@ -21,6 +21,7 @@ mod pair;
 mod partition;
 mod plan;
 mod process;
+mod recovery;
 mod registry;
 mod report;
 mod round_trip;
@@ -64,6 +65,8 @@ enum Command {
     Headline(headline::Options),
     /// Compare the CPU time of two or more builds of the broker
     Pair(pair::Options),
+    /// Measure how soon default clients work again after each fault of a node (as root)
+    Recovery(recovery::Options),
     /// Measure the schema registry, optionally beside another registry
     Registry(registry::Options),
     /// Measure tiered storage and restores, beside a plain S3 client on the same store
@@ -89,6 +92,7 @@ fn main() -> ExitCode {
         }
         Command::Headline(options) => headline::run(&options),
         Command::Pair(options) => pair::run(&options),
+        Command::Recovery(options) => recovery::run(&options),
         Command::Registry(options) => registry::run(&options),
         Command::Tiering(options) => tiering::run(&options),
         Command::Micro(options) => micro::run(&options),
