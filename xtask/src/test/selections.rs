@@ -32,10 +32,11 @@ pub(crate) struct Selection {
 }
 
 /// The selections that are parts of the full tier, in the order in which they run.
-pub(super) const PARTS: [Selection; 10] = [
+pub(super) const PARTS: [Selection; 11] = [
     SHIPPED_OPENSSL,
     MIXED_RELEASES,
     ROLLBACKS,
+    RECOVERY,
     OTHER_STORES,
     OLDEST_PYTHON,
     SECURED,
@@ -62,6 +63,8 @@ const MIXED_RELEASES: Selection =
     Selection { slots: 2, ..Selection::new("mixed-releases", &["cluster mixed_releases::"]) };
 const ROLLBACKS: Selection =
     Selection { slots: 3, ..Selection::new("rollbacks", &["cluster rollback_matrix::"]) };
+const RECOVERY: Selection =
+    Selection { slots: 2, ..Selection::new("recovery", &["cluster recovery_matrix::"]) };
 const OTHER_STORES: Selection = Selection::new("other-stores", &["storage other_stores::"]);
 const OLDEST_PYTHON: Selection =
     Selection::new("oldest-python", &["clients python_package::the_wheel_works_with_the_oldest_"]);

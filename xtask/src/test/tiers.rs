@@ -49,6 +49,7 @@ const FULL: &[&str] = &[
     "clients streams_smoke::",
     "clients suites::",
     "cluster mixed_releases::",
+    "cluster recovery_matrix::",
     "cluster rollback_matrix::",
     "operations packages::the_binary_needs_only_what_the_image_has",
     "security logins::",
