@@ -18,8 +18,8 @@ pub const TOPIC: &str = "load";
 /// Five seconds of records. A younger franz-go client would delay its next Metadata request.
 const WARM_UP_RECORDS: usize = 100;
 /// If the victim keeps leading, clients must still work this long after the fault. It is more than
-/// Gofka's `disk.stall.timeout.ms` and Kafka's `broker.session.timeout.ms`.
-const OBSERVATION_MS: i64 = 12_000;
+/// Kafka needs to elect a new controller and then fence a broker.
+const OBSERVATION_MS: i64 = 20_000;
 
 /// What happens to the victim.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -131,6 +131,7 @@ impl Case {
     /// Injects the fault, and returns as soon as all clients work again, or after `limit`.
     pub fn run(&mut self, limit: Duration) -> Recovery {
         self.wait_for_clients(WARM_UP_RECORDS);
+        self.bed.restore_controller();
         self.bed.make_victim_lead(TOPIC, NODES);
         self.wait_for_clients(WARM_UP_RECORDS);
         self.inject();
@@ -138,14 +139,17 @@ impl Case {
         let mut settled_ms = fault_ms + OBSERVATION_MS.min(limit.as_millis() as i64 / 2);
         // An idle controller writes nothing, so it would not notice its disk without a change.
         let mut controller_time = (self.fault != Fault::HungMetadataDisk).then_some(Duration::ZERO);
+        let mut has_failed_over = false;
         poll(limit, || {
             if controller_time.is_none() && self.bed.can_create_topic() {
                 controller_time = Some(Duration::from_millis(now_ms().abs_diff(fault_ms)));
             }
-            if let Some(leader) = self.writer.leader_after(fault_ms)
+            if !has_failed_over
+                && let Some(leader) = self.writer.leader_after(fault_ms)
                 && (leader != self.bed.victim || self.fault == Fault::ChangedAddress)
             {
-                settled_ms = settled_ms.min(now_ms());
+                has_failed_over = true;
+                settled_ms = now_ms();
             }
             self.all_work_after(settled_ms) && controller_time.is_some()
         });

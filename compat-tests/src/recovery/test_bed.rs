@@ -211,6 +211,25 @@ impl TestBed {
         });
     }
 
+    /// If the layout needs the victim as controller, forces elections until it is. On a busy
+    /// machine, the controller can change while the clients start.
+    pub fn restore_controller(&self) {
+        if !self.layout.controller_fails {
+            return;
+        }
+        self.wait_for("the victim to be the controller", || {
+            let controller = self.cluster.controller()?;
+            if controller == self.victim {
+                return Some(());
+            }
+            self.cluster.nodes[controller].pause();
+            self.cluster.wait_until_missed(controller);
+            self.cluster.nodes[controller].wake();
+            self.cluster.wait_until_whole();
+            None
+        });
+    }
+
     /// Tries once to create another topic, without a replica on the victim.
     pub fn can_create_topic(&self) -> bool {
         let Some(mut admin) = self.admin() else { return false };

@@ -170,6 +170,7 @@ fn a_controller_whose_disk_hangs_is_replaced() {
     let mut bed = TestBed::start(Fault::HungMetadataDisk.layout(Ext4));
     let writer = bed.create_topic("load", NODES);
 
+    bed.restore_controller();
     bed.drive().hang();
     bed.wait_until("CreateTopics to succeed", || bed.can_create_topic());
     bed.wait_for("another controller", || {
