@@ -16,6 +16,7 @@ pub mod allowed_topics;
 pub mod authorization;
 pub mod budget;
 pub mod context;
+pub mod failover;
 pub mod leader_hint;
 pub mod older_clients;
 pub mod operations;

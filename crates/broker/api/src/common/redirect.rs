@@ -12,14 +12,11 @@ use gofka_core::tagged_fields::{COMMANDS, CONSOLE};
 use gofka_node::wire::broker_id;
 use gofka_raft::PartitionImage;
 use gofka_requests::RequestContext;
+use gofka_requests::failover::{FAILOVER_TIME, WAIT_STEP};
 use kafka_protocol::messages::MetadataResponse;
 
-/// This long after the end of the lease, the successor leads, even if a controller had to be
-/// elected first. A client that tries it earlier may back off for seconds (franz-go).
-const FAILOVER_TIME: Duration = Duration::from_millis(1_250);
-/// The longest wait of a request for that moment.
-const WAIT_MAX: Duration = Duration::from_millis(2_500);
-const WAIT_STEP: Duration = Duration::from_millis(50);
+/// The longest wait of a request for a failover.
+const WAIT_MAX: Duration = Duration::from_secs(3);
 /// A client needs this long to learn the other brokers from the response, or it reports that all
 /// brokers are down (librdkafka).
 const CLOSE_DELAY: Duration = Duration::from_millis(250);

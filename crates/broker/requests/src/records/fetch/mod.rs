@@ -53,7 +53,7 @@ use self::reads::Reads;
 use self::replica_selector::ReplicaSelector;
 use self::response::{Included, encode, encode_error};
 use crate::leader_hint::{self, LeaderHint};
-use crate::{Api, ListenerKind, Outcome, Reply, RequestContext, States};
+use crate::{Api, ListenerKind, Outcome, Reply, RequestContext, States, failover};
 
 /// The row of the API table.
 pub const API: Api =
@@ -112,30 +112,35 @@ pub async fn handle(context: &RequestContext, request: FetchRequest) -> Outcome 
     let reads = fetch.read_at_once();
     let reads = match reads {
         Some(reads) if fetch.is_the_answer(&reads) => {
-            return Outcome::Now(fetch.reply(context, reads));
+            return failover::outcome(context, fetch.reply(context, reads));
         }
         other => other,
     };
-    Outcome::later(stage_two(context.clone(), Arc::new(fetch), reads))
+    let context = context.clone();
+    let fetch = Arc::new(fetch);
+    Outcome::later(async move {
+        let reply = stage_two(&context, fetch, reads).await;
+        failover::in_time(context, reply).await
+    })
 }
 
 /// Continues after `reads`, or performs the reads if they would have had to wait for the disk.
-async fn stage_two(context: RequestContext, mut fetch: Arc<Fetch>, reads: Option<Reads>) -> Reply {
+async fn stage_two(context: &RequestContext, mut fetch: Arc<Fetch>, reads: Option<Reads>) -> Reply {
     let mut reads = match reads {
         Some(reads) => reads,
         None => fetch.read().await,
     };
     while !fetch.is_the_answer(&reads) {
         tokio::select! {
-            reads = fetch.wait(reads) => return fetch.reply(&context, reads),
-            () = fetch.parked_one_rings() => fetch = Arc::new(fetch.with_unparked(&context)),
+            reads = fetch.wait(reads) => return fetch.reply(context, reads),
+            () = fetch.parked_one_rings() => fetch = Arc::new(fetch.with_unparked(context)),
             () = context.broker.stopping.cancelled() => {
-                return fetch.reply(&context, fetch.read().await).after(Waits::INTENDED);
+                return fetch.reply(context, fetch.read().await).after(Waits::INTENDED);
             }
         }
         reads = fetch.read().await;
     }
-    fetch.reply(&context, reads)
+    fetch.reply(context, reads)
 }
 
 fn sources_of(context: &RequestContext, targets: &[(PartitionKey, FetchTarget)]) -> Vec<Source> {

@@ -45,7 +45,7 @@ use request::{TOPIC_ID_SINCE, each_once, is_one_batch};
 use transaction::InTransaction;
 use waiting::{Waiting, wait};
 
-use crate::{Api, Outcome, Reply, RequestContext, States};
+use crate::{Api, Outcome, Reply, RequestContext, States, failover};
 
 /// The row of the API table.
 pub const API: Api = Api::new::<ProduceRequest>(3, 13)
@@ -102,7 +102,7 @@ pub async fn handle(context: &RequestContext, request: ProduceRequest) -> Outcom
         return if failed { Outcome::Close } else { Outcome::Silent };
     }
     if waiting.iter().all(Waiting::is_over) {
-        return Outcome::Now(reply(context, response));
+        return failover::outcome(context, reply(context, response));
     }
     let context = context.clone();
     Outcome::later(async move {
@@ -112,7 +112,8 @@ pub async fn handle(context: &RequestContext, request: ProduceRequest) -> Outcom
         {
             leaders::add_leaders(&context, &context.broker.partitions.snapshot(), &mut response);
         }
-        reply(&context, response).after(Waits::all(stage))
+        let reply = reply(&context, response).after(Waits::all(stage));
+        failover::in_time(context, reply).await
     })
 }
 
