@@ -7,6 +7,7 @@ use compat_tests::faults::namespace;
 use compat_tests::recovery::case::{Case, Fault};
 use compat_tests::recovery::test_bed::Layout;
 use compat_tests::setup::Tool;
+use compat_tests::shell;
 
 #[test]
 fn clients_leave_a_cut_off_node_that_still_responds_to_commands() {
@@ -23,6 +24,9 @@ fn clients_leave_a_cut_off_node_that_still_responds_to_commands() {
     let (code, output) = case.bed.run_gofka(&["doctor"]);
     let response = format!("{} responds", case.bed.victim_node().bootstrap());
     assert!(code == Some(1) && output.contains(&response), "{code:?}: {output}");
+    assert!(output.contains("no contact with the controller quorum"), "{output}");
+    let from_outside = shell::run(&format!("doctor -b {other_node}"), "").out;
+    assert!(from_outside.contains("no contact with the controller quorum"), "{from_outside}");
 
     case.assert_victim_returns();
 }

@@ -137,6 +137,24 @@ impl Client {
         Ok(self.connections.get_mut(&id).expect("inserted above"))
     }
 
+    /// Sends one request to a broker that may be fenced, and so is missing from Metadata. `None` if
+    /// it does not respond within `timeout`.
+    pub async fn ask_registered<R: Request>(
+        &mut self,
+        id: i32,
+        newest: i16,
+        request: &R,
+        timeout: Duration,
+    ) -> Option<R::Response> {
+        let brokers = self.bootstrap.registered_brokers().await.ok()?;
+        let broker = brokers.iter().find(|broker| broker.broker_id.0 == id)?;
+        let address = address(&broker.host, broker.port);
+        let asking = async {
+            Connection::open(&self.config, &address, true).await?.send(newest, request).await
+        };
+        tokio::time::timeout(timeout, asking).await.ok()?.ok()
+    }
+
     /// Runs `work` for all live brokers at the same time. A broker that has not finished after
     /// `timeout` gets an error, so that it does not delay the results of the others.
     pub async fn on_each_node<T, E: From<Error>>(

@@ -6,6 +6,7 @@
 
 mod balance;
 mod findings;
+mod half_dead;
 mod mirrors;
 mod racks;
 mod slow;
@@ -248,14 +249,7 @@ fn check_facts(id: i32, facts: &NodeFacts, between: (i64, i64), findings: &mut F
             format!("{dir} rejects writes because its free space is below log.dir.min.free.bytes");
         findings.wrong(format!("node {id}: disk"), detail);
     }
-    for stall in &facts.stalls {
-        findings.wrong(format!("node {id}: disk"), format!("{stall}; check the drive and dmesg"));
-    }
-    if facts.is_cut_off {
-        let detail = "the node has no contact with the controller quorum, so its metadata may be \
-                      outdated; check the other nodes, and the network to their raft.addr";
-        findings.wrong(format!("node {id}: quorum"), detail);
-    }
+    half_dead::check_facts(id, facts, findings);
     let check = format!("node {id}: open files");
     let NodeFacts { open_files, open_files_max, .. } = facts;
     let detail = format!("{open_files} of {open_files_max}");
@@ -273,9 +267,10 @@ fn check_facts(id: i32, facts: &NodeFacts, between: (i64, i64), findings: &mut F
 fn check_replicas(client: &mut Client, findings: &mut Findings) -> Result<()> {
     let status = cluster_status::Status::query(client)?;
     // A node that has just gone down still has an address, and was already checked.
-    for id in status.gone().iter().filter(|id| client.address(**id).is_none()) {
-        let helps = format!("the node is down; restart it, or run gofka cluster decommission {id}");
-        findings.wrong(format!("node {id}: address"), helps);
+    for &id in status.gone() {
+        if client.address(id).is_none() {
+            half_dead::check_fenced(client, id, findings);
+        }
     }
     match status.problems() {
         None => {
