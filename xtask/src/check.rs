@@ -102,7 +102,6 @@ fn pages() -> Result<(), String> {
 }
 
 fn test_pages(environment: &[(&str, &str)]) -> Result<(), String> {
-    let packages = ["-p=gofka-api", "-p=gofka-config", "-p=gofka-node", "-p=gofka-server"];
-    let arguments = [&["test", "--quiet", "--lib", "generated_"], &packages[..]].concat();
+    let arguments = ["test", "--quiet", "--workspace", "--lib", "generated_"];
     step::cargo("generated pages", &arguments, environment)
 }
