@@ -34,6 +34,7 @@ const LABELS: &str = "\
 | `api_key` | The name of a Kafka API, such as `Produce`, or `unknown`. |
 | `api_version` | The version of the request, or -1 if the API or the version is out of range. |
 | `client_id`, `client_instance_id` | The client that pushed the metric, as it identifies itself. |
+| `dir` | The path of a log directory or of the metadata directory. |
 | `error_code` | The name of a Kafka error, such as `NOT_LEADER_OR_FOLLOWER`. |
 | `group` | A group ID. It is empty if the group is not known, or if there are too many groups. |
 | `listener` | The name of a listener. |
