@@ -76,7 +76,7 @@ impl BrokerWatch {
                 self.spare_threads.stop_serving();
             }
         }
-        let Broker { partitions, controller, client_sockets, clock, .. } = &*self.broker;
+        let Broker { partitions, controller, .. } = &*self.broker;
         if partitions.may_be_replaced() && !controller.pending_io().wait().is_zero() {
             let partitions = partitions.clone();
             self.lease_check.start(blocking(move || partitions.enforce_lease()));
@@ -85,7 +85,6 @@ impl BrokerWatch {
             // The thread that polls all sockets may be stuck. A new task wakes another one.
             self.wake_up.start(async {});
         }
-        client_sockets.close_due(clock.monotonic());
         for disk in &mut self.disks {
             disk.log_change("log directory");
         }

@@ -1,5 +1,5 @@
 //! The watchdog: a thread that notices stalled disks, and moves work and clients away from them
-//! (ADR 37). It also closes the connections of clients that were sent to other brokers.
+//! (ADR 37).
 //!
 //! This thread must run when all others wait for a disk. So it touches no file, takes no lock of a
 //! log, and leaves each call to the controller to a [`Job`].

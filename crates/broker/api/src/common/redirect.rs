@@ -1,7 +1,7 @@
 //! Sends clients away from a broker that others may have replaced as a leader (ADR 38).
 //!
 //! Clients ask the broker that they are connected to, so "no leader" would keep them here for ever.
-//! Metadata and FindCoordinator therefore name the likely successor, and the connection is closed.
+//! Metadata and FindCoordinator therefore name the likely successor.
 
 use std::sync::atomic::Ordering;
 use std::time::Duration;
@@ -17,18 +17,16 @@ use kafka_protocol::messages::MetadataResponse;
 
 /// The longest wait of a request for a failover.
 const WAIT_MAX: Duration = Duration::from_secs(3);
-/// A client needs this long to learn the other brokers from the response, or it reports that all
-/// brokers are down (librdkafka).
-const CLOSE_DELAY: Duration = Duration::from_millis(250);
+/// While the other voters refuse connections, this broker and its successor are named in turns.
+const TURN_MS: u128 = 1_750;
 /// A client that has asked this often is making no progress here.
-const LOOKUPS_MAX: u32 = 8;
+const LOOKUPS_MAX: u32 = 3;
 
 /// How a broker whose metadata may be outdated responds to one request.
 pub(crate) struct Redirect<'a> {
     context: &'a RequestContext,
     /// Gofka's own tools stay, to ask what is wrong.
     is_own_tool: bool,
-    is_stuck: bool,
 }
 
 impl<'a> Redirect<'a> {
@@ -44,15 +42,16 @@ impl<'a> Redirect<'a> {
         // `gofka produce` and `gofka consume` have the same client ID, but use librdkafka.
         let is_own_tool = [COMMANDS, CONSOLE].contains(&context.client_id())
             && context.connection.software.get().is_none_or(|(name, _)| name.is_empty());
-        let is_stuck = !is_own_tool
-            && partitions.may_be_replaced()
-            && lookups.fetch_add(1, Ordering::Relaxed) >= LOOKUPS_MAX;
         // If the other nodes are down, consumers can read the committed records only here. But a
-        // firewall refuses connections in the same way.
-        if broker.controller.are_voters_down() && !is_stuck {
-            return None;
+        // firewall refuses connections in the same way, so a stuck client gets to try both.
+        if broker.controller.are_voters_down() {
+            let is_stuck = lookups.fetch_add(1, Ordering::Relaxed) >= LOOKUPS_MAX;
+            let is_successors_turn = partitions.lease_expired_for().as_millis() / TURN_MS % 2 == 1;
+            if is_own_tool || !is_stuck || !is_successors_turn {
+                return None;
+            }
         }
-        let redirect = Self { context, is_own_tool, is_stuck };
+        let redirect = Self { context, is_own_tool };
         let started = broker.clock.stopwatch();
         while !is_own_tool
             && partitions.lease_expired_for() < FAILOVER_TIME
@@ -83,17 +82,14 @@ impl<'a> Redirect<'a> {
                 }
             }
         }
-        let is_closing = (has_redirected || self.is_stuck) && self.close_unless_needed();
-        if is_closing && has_redirected {
+        if has_redirected && self.may_hide_broker() {
             leave_out(node, response);
         }
     }
 
     /// The broker to name as the coordinator whose state is in `partition`, in place of this one.
     pub(crate) fn coordinator(&self, partition: &TopicPartition) -> Option<NodeId> {
-        let successor = self.successor(partition).filter(|_| !self.is_own_tool)?;
-        self.close_unless_needed();
-        Some(successor)
+        self.successor(partition).filter(|_| !self.is_own_tool)
     }
 
     /// `None` unless the metadata names this broker as the leader, and may be wrong.
@@ -106,15 +102,14 @@ impl<'a> Redirect<'a> {
         if is_outdated { likely_successor(known) } else { None }
     }
 
-    /// Schedules the end of the connection, and returns true. But a broker that still has followers
-    /// keeps its clients, because then only the controllers may be missing.
-    fn close_unless_needed(&self) -> bool {
-        if self.leads_any(Leadership::Followed) {
-            return false;
-        }
-        let RequestContext { broker, connection, .. } = self.context;
-        broker.client_sockets.close_at(connection.id, broker.clock.monotonic().after(CLOSE_DELAY));
-        true
+    /// Whether the client should drop its connection. Not if this broker may be the only one left,
+    /// or still has followers. librdkafka moves anyway, and a consumer of it can stop for good if
+    /// it loses its last broker.
+    fn may_hide_broker(&self) -> bool {
+        let software = self.context.connection.software.get();
+        !software.is_some_and(|(name, version)| is_librdkafka(name, version))
+            && !self.context.broker.controller.are_voters_down()
+            && !self.leads_any(Leadership::Followed)
     }
 
     fn leads_any(&self, wanted: Leadership) -> bool {
@@ -134,6 +129,11 @@ impl<'a> Redirect<'a> {
 enum Leadership {
     Followed,
     Outdated,
+}
+
+/// Bindings of librdkafka send their own names in ApiVersions.
+fn is_librdkafka(name: &str, version: &str) -> bool {
+    name.contains("rdkafka") || version.contains("rdkafka") || name.starts_with("confluent-kafka")
 }
 
 /// The replica that the controller elects when it fences the leader.

@@ -47,7 +47,7 @@ pub(crate) async fn serve_alone(
 ) {
     let mut serving = poll_fn(|cx| long_work::blocking(|| serving.as_mut().poll(cx)));
     if recovered.run_until_cancelled(&mut serving).await.is_none() {
-        broker.client_sockets.close_at(connection, broker.clock.monotonic());
+        broker.client_sockets.close(connection);
         serving.await;
     }
 }
