@@ -148,8 +148,11 @@ impl<C: CoordinatorType> Coordinator<C> {
             return Err(ErrorCode::CoordinatorNotAvailable);
         }
         let index = self.partition_of(key)?;
-        // A thread that waits for a stalled disk may hold the lock of the shards.
-        if self.inner.options.partitions.has_suspended() && self.may_be_outdated(index) {
+        let partitions = &self.inner.options.partitions;
+        // This comes first, because a thread that waits for a disk may hold the lock of the shards.
+        if (partitions.has_suspended() || partitions.may_be_replaced())
+            && self.may_be_outdated(index)
+        {
             return Err(ErrorCode::NotCoordinator);
         }
         self.inner.shard(index).ok_or(ErrorCode::NotCoordinator)

@@ -57,13 +57,19 @@ pub(super) struct State {
 
 /// Tells whether acknowledgements hold.
 #[derive(Debug, Default)]
-pub struct Receipt(Option<oneshot::Receiver<Result<(), ErrorCode>>>);
+pub struct Receipt(Option<(WriteOutcome, Arc<Partition>)>);
+
+type WriteOutcome = oneshot::Receiver<Result<(), ErrorCode>>;
 
 impl Receipt {
     /// Waits until the replicas of the coordinator have them.
     pub async fn kept(self) -> Result<(), ErrorCode> {
-        let Some(receiver) = self.0 else { return Ok(()) };
-        receiver.await.unwrap_or(Err(ErrorCode::NotLeaderOrFollower))
+        let Some((receiver, partition)) = self.0 else { return Ok(()) };
+        tokio::select! {
+            biased;
+            written = receiver => written.unwrap_or(Err(ErrorCode::NotLeaderOrFollower)),
+            () = partition.outdated() => Err(ErrorCode::NotLeaderOrFollower),
+        }
     }
 }
 
@@ -129,7 +135,7 @@ impl LedShare {
         let Some(write) = taken.ok_or(refusal)?? else { return Ok(Receipt::default()) };
         let (sender, receiver) = oneshot::channel();
         state.receipts.push((write, sender));
-        Ok(Receipt(Some(receiver)))
+        Ok(Receipt(Some((receiver, self.partition.clone()))))
     }
 
     /// Changes the state machine, if it is loaded, and has the keeper see to what follows.

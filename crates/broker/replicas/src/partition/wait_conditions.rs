@@ -6,6 +6,7 @@
 //! because the condition may have become true just before.
 
 use std::sync::Arc;
+use std::time::Duration;
 
 use gofka_core::error::ErrorCode;
 use gofka_core::ids::{LeaderEpoch, Offset};
@@ -14,7 +15,20 @@ use super::purgatory::{Delayed, DelayedGuard};
 use super::read::Isolation;
 use super::replica::Partition;
 
+const OUTDATED_CHECK: Duration = Duration::from_millis(250);
+
 impl Partition {
+    /// Returns when another broker may lead. A request that waits for another node races with this,
+    /// because that node will not respond to a broker that is cut off.
+    pub async fn outdated(&self) {
+        if !self.is_replicated() {
+            return std::future::pending().await;
+        }
+        while !self.may_be_outdated() {
+            tokio::time::sleep(OUTDATED_CHECK).await;
+        }
+    }
+
     /// Whether the records before `up_to` are committed, the last of which this broker has appended
     /// in `epoch`. An error if this broker cannot commit them any more.
     pub fn is_committed(&self, up_to: Offset, epoch: LeaderEpoch) -> Result<bool, ErrorCode> {

@@ -77,7 +77,16 @@ impl InTransaction {
         let see = || -> Vec<VerificationGuard> {
             new.iter().map(|partition| partition.log().verification_guard(producer)).collect()
         };
-        let (seen, excluded) = context.broker.transactions.include(add, see).await;
+        let (seen, excluded) = tokio::select! {
+            biased;
+            included = context.broker.transactions.include(add, see) => included,
+            () = new[0].outdated() => {
+                for partition in &new {
+                    found.0.insert(partition.name().clone(), Err(ErrorCode::NotLeaderOrFollower));
+                }
+                return found;
+            }
+        };
         for (partition, seen) in new.iter().zip(seen) {
             let name = partition.name();
             let outcome = match excluded.get(name) {
@@ -115,6 +124,9 @@ fn see(
     partition: &Partition,
     producer: ProducerIdAndEpoch,
 ) -> Result<VerificationGuard, ErrorCode> {
+    if partition.is_suspended() || partition.may_be_outdated() {
+        return Err(ErrorCode::NotLeaderOrFollower);
+    }
     let seen = partition.log().verification_guard(producer);
     let is_known = seen.is_open || partition.leads();
     if is_known { Ok(seen) } else { Err(ErrorCode::NotLeaderOrFollower) }
