@@ -220,7 +220,10 @@ impl Node {
         let greeting = Handshake::of(self.own.directory, self.process, Some(place), self.is_open);
         let relocated = self.peers.relocations.addresses();
         let address = Some(self.own.address.clone());
-        Handshake { testimony: self.testimony(), relocated, address, ..greeting }
+        let stall = self.log.disk_space().pending_io.describe_stall();
+        // A stalled write may hold the lock of the log.
+        let testimony = if stall.is_some() { RollbackReport::NotReady } else { self.testimony() };
+        Handshake { testimony, relocated, address, stall, ..greeting }
     }
 
     /// How far this member is, and what it has seen of the voters.

@@ -65,6 +65,8 @@ fn assert_stall_is_reported(bed: &mut TestBed) {
     wait_for_metric(bed, &dir, 1);
     let (code, output) = bed.run_gofka(&["doctor"]);
     assert!(code == Some(1) && output.contains(STALLED), "doctor exits with {code:?}: {output}");
+    let (_, output) = bed.run_gofka(&["cluster", "status"]);
+    assert!(output.contains(STALLED), "{output}");
 }
 
 fn assert_no_stall_is_reported(bed: &mut TestBed) {

@@ -37,6 +37,14 @@ impl Controller {
         })
     }
 
+    /// The stalled metadata directories of the other members that respond.
+    pub fn stalls_elsewhere(&self) -> BoxFuture<'_, Vec<(NodeId, String)>> {
+        Box::pin(async move {
+            let others = self.greetings().await.into_iter().filter(|(id, _)| *id != self.node());
+            others.filter_map(|(id, greeting)| Some((id, greeting.stall?))).collect()
+        })
+    }
+
     async fn greetings(&self) -> BTreeMap<NodeId, Handshake> {
         let node = &self.inner.node;
         let others = node.members().into_iter().filter(|(id, _)| *id != node.id);

@@ -33,6 +33,10 @@ pub(crate) struct Quorum {
 impl Quorum {
     /// The response of the active controller, local or remote.
     pub(crate) async fn request(&self, request: QuorumRequest) -> Response {
+        if let Some(stall) = self.node.log.disk_space().pending_io.describe_stall() {
+            // Raft may be waiting for the disk, and may not know the current leader.
+            return Err(ApiError::new(ErrorCode::RequestTimedOut, stall));
+        }
         if self.node.leading_term().await.is_some() {
             return self.answer(request).await;
         }
@@ -75,7 +79,7 @@ impl Quorum {
     async fn agreed_voters(&self) -> Option<BTreeSet<NodeId>> {
         let raft = &self.node.raft;
         let agreed = raft.with_raft_state(|state| state.membership_state.committed().clone());
-        let agreed = agreed.await.ok()?;
+        let agreed = tokio::time::timeout(ANSWER_TIMEOUT, agreed).await.ok()?.ok()?;
         let voters = agreed.membership().get_joint_config().first()?;
         Some(voters.iter().copied().map(node_of).collect())
     }

@@ -97,6 +97,9 @@ pub struct Handshake {
     /// The node's `raft.addr`, once Raft runs; `:PORT` if it listens on all addresses.
     #[serde(deserialize_with = "if_told")]
     pub address: Option<String>,
+    /// A sentence for the operator, while the node's metadata directory is stalled.
+    #[serde(deserialize_with = "if_told")]
+    pub stall: Option<String>,
 }
 
 impl Handshake {
@@ -119,6 +122,7 @@ impl Handshake {
             relocated,
             is_founding: false,
             address: None,
+            stall: None,
         }
     }
 }

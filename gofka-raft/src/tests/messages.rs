@@ -502,13 +502,14 @@ fn membership_messages_keep_their_bytes() {
         testimony: RollbackReport::NotReady,
         is_founding: false,
         address: None,
+        stall: None,
         relocated: Vec::new(),
     };
     let bytes =
-        b"\x10dddddddddddddddd\x10pppppppppppppppp\x01\x07cluster\x02\x01\x031.2\x01\x01\0\0\0";
+        b"\x10dddddddddddddddd\x10pppppppppppppppp\x01\x07cluster\x02\x01\x031.2\x01\x01\0\0\0\0";
     check(&greeting, bytes);
     // Commit 9071e25 ends before the version, and reads no further.
-    let earlier: Handshake = postcard::from_bytes(&bytes[..bytes.len() - 10]).unwrap();
+    let earlier: Handshake = postcard::from_bytes(&bytes[..bytes.len() - 11]).unwrap();
     let testimony = RollbackReport::Unsupported;
     assert_eq!(earlier, Handshake { version: None, is_open: false, testimony, ..greeting });
     check(&TimestampMs(2), b"\x04");

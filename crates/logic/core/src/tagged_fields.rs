@@ -72,6 +72,10 @@ pub const REGISTRY_ADDRESS: i32 = 7_016;
 /// `gofka_mirror::api::MIRROR`.)
 pub const FAULTS_ADDRESS: i32 = 7_018;
 
+/// In the response to [`VERSIONS`]: the stalled disks that the node knows of, as an array of pairs
+/// of a node ID and a sentence.
+pub const STALLS: i32 = 7_020;
+
 /// A partition without a leader.
 #[derive(Clone, Debug, PartialEq, Eq, serde::Serialize, serde::Deserialize)]
 pub struct WaitingPartition {

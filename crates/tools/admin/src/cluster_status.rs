@@ -9,7 +9,7 @@ use bytes::Bytes;
 use gofka_client::blocking::{Client, wait};
 use gofka_client::{PartitionName, address};
 use gofka_core::error::ErrorCode;
-use gofka_core::tagged_fields::{VERSIONS, WAITING_PARTITIONS, WaitingPartition};
+use gofka_core::tagged_fields::{STALLS, VERSIONS, WAITING_PARTITIONS, WaitingPartition};
 use gofka_core::topic_name::CLUSTER_METADATA;
 use gofka_core::user_messages::short_list;
 use kafka_protocol::messages::describe_quorum_request::{PartitionData, TopicData};
@@ -25,8 +25,8 @@ use crate::{List, Result, configs};
 
 /// Describes the consequences of a controller quorum without a leader.
 pub const LOST: &str = "the controller quorum has no leader: metadata cannot be changed, \
-    partitions cannot fail over, and the status of other nodes may be out of date. Start the nodes \
-    that are voters";
+    partitions cannot fail over, and the status of other nodes may be out of date. Start the \
+    voters that are down. If they run, check their /health, and whether this node reaches them";
 
 const ALIASES: &[(&str, &str)] = &[
     ("state", "status"),
@@ -48,6 +48,8 @@ pub struct Status {
     /// The settings that determine the durability of records in new topics.
     pub new_topics: Vec<String>,
     warning: Option<String>,
+    /// The queried node has no active controller, so its view may be outdated.
+    pub is_outdated: bool,
 }
 
 /// Partition counts, and the names of offline and under-replicated partitions.
@@ -70,6 +72,8 @@ struct Quorum {
     /// The version of each node that responded to the queried node; `None` if its release does not
     /// report one.
     versions: BTreeMap<i32, Option<String>>,
+    /// The stalled disks that the queried node knows of.
+    stalls: Vec<(i32, String)>,
 }
 
 impl Status {
@@ -115,15 +119,26 @@ impl Status {
             list.leave_out(&["rack"]);
         }
         let cluster = metadata.cluster_id.as_ref().map_or("", |id| id.as_str()).to_owned();
-        let warning =
-            if quorum.is_lost { Some(LOST.to_owned()) } else { risk(ids.len(), &quorum.voters) };
+        let warning = quorum.warning(&ids);
+        let is_outdated = quorum.is_lost;
         let there: Vec<i32> = metadata.brokers.iter().map(|broker| broker.node_id.0).collect();
         let new_topics = configs::of_new_topics(client, &there)?;
         let is_led = partitions.offline.is_empty();
         let waiting = if is_led { None } else { waiting_partitions(client)? };
         let waiting = waiting.unwrap_or_default();
         let (nodes, voters) = (list, quorum.voters);
-        Ok(Self { cluster, nodes, gone, racks, voters, partitions, waiting, new_topics, warning })
+        Ok(Self {
+            cluster,
+            nodes,
+            gone,
+            racks,
+            voters,
+            partitions,
+            waiting,
+            new_topics,
+            warning,
+            is_outdated,
+        })
     }
 
     /// One sentence for each node that offline partitions are waiting for.
@@ -131,7 +146,7 @@ impl Status {
         waits(&self.waiting)
     }
 
-    /// A warning if losing one node would have serious consequences.
+    /// A warning about the quorum or a stalled disk.
     pub fn warning(&self) -> Option<&str> {
         self.warning.as_deref()
     }
@@ -229,6 +244,8 @@ impl Quorum {
         let versions = response.unknown_tagged_fields.get(&VERSIONS);
         let versions = versions.and_then(|json| serde_json::from_slice(json).ok());
         let versions = versions.unwrap_or_default();
+        let stalls = response.unknown_tagged_fields.get(&STALLS);
+        let stalls = stalls.and_then(|json| serde_json::from_slice(json).ok()).unwrap_or_default();
         let partition = response.topics.first().and_then(|topic| topic.partitions.first());
         let codes = [response.error_code, partition.map_or(0, |partition| partition.error_code)];
         // A client without permission cannot tell whether the quorum is lost.
@@ -236,11 +253,29 @@ impl Quorum {
             .iter()
             .any(|code| ![0, ErrorCode::ClusterAuthorizationFailed as i16].contains(code));
         let Some(partition) = partition.filter(|_| !is_lost) else {
-            return Ok(Self { is_lost, versions, ..Self::default() });
+            return Ok(Self { is_lost, versions, stalls, ..Self::default() });
         };
         let voters = partition.current_voters.iter().map(|voter| voter.replica_id.0);
         let leader = Some(partition.leader_id.0);
-        Ok(Self { leader, voters: voters.collect(), is_lost, versions })
+        Ok(Self { leader, voters: voters.collect(), is_lost, versions, stalls })
+    }
+
+    /// The most serious problem. A stalled disk comes first, because it causes the others.
+    fn warning(&self, brokers: &BTreeSet<i32>) -> Option<String> {
+        let mut problems: Vec<String> =
+            self.stalls.iter().map(|(id, stall)| format!("on node {id}, {stall}")).collect();
+        // Apache Kafka reports no versions.
+        if !self.versions.is_empty() {
+            let controllers = self.voters.difference(brokers);
+            let silent = controllers.filter(|id| !self.versions.contains_key(id));
+            problems.extend(
+                silent.map(|id| format!("controller {id} does not respond; check its /health")),
+            );
+        }
+        if !problems.is_empty() {
+            return Some(problems.join("; "));
+        }
+        if self.is_lost { Some(LOST.to_owned()) } else { risk(brokers.len(), &self.voters) }
     }
 
     /// Has no value if the node is down, or if the queried node does not report versions.
@@ -327,6 +362,18 @@ pub fn partitions(count: usize) -> String {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn a_dedicated_controller_that_is_stalled_or_silent_is_reported() {
+        let brokers = BTreeSet::from([7]);
+        let mut quorum = Quorum { voters: [1, 2, 3].into(), ..Quorum::default() };
+        assert_eq!(quorum.warning(&brokers), None);
+        quorum.versions = [(1, None), (2, None), (7, None)].into();
+        quorum.stalls = vec![(1, "the disk is stalled".to_owned())];
+        let expected =
+            "on node 1, the disk is stalled; controller 3 does not respond; check its /health";
+        assert_eq!(quorum.warning(&brokers).as_deref(), Some(expected));
+    }
 
     #[test]
     fn fewer_than_three_voters_cause_a_warning() {

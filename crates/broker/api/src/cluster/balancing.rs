@@ -38,7 +38,7 @@ async fn run(context: &RequestContext, request: Request) -> Result<Response, Api
         broker.controller.check_balancer()?;
     }
     // The response has to include what was just changed through another broker.
-    if broker.controller.hears_quorum() {
+    if broker.controller.hears_quorum() && !broker.controller.pending_io().is_stalled() {
         broker.controller.refresh().await?;
     }
     let (preview, change) = match request {

@@ -119,7 +119,7 @@ fn own_request(context: RequestContext, tag: i32, field: bytes::Bytes) -> Outcom
     })
 }
 
-fn json(list: &impl serde::Serialize) -> bytes::Bytes {
+pub(super) fn json(list: &impl serde::Serialize) -> bytes::Bytes {
     serde_json::to_vec(list).expect("plain texts and numbers").into()
 }
 

@@ -4,16 +4,15 @@
 //! `__cluster_metadata` has a quorum, and it must be the only partition in the request. Timestamps
 //! say when a member last responded to the leader, or are -1 if it never did. All members are
 //! listed with their internal listener. With `tagged_fields::VERSIONS`, the response also includes
-//! the release that each member runs.
+//! the release that each member runs, and stalled disks.
 //!
 //! ACLs: Describe on the cluster.
 //!
 //! Version notes: 1 times of fetches (KIP-836); 2 directory ids, nodes and messages (KIP-853).
 
-use bytes::Bytes;
 use gofka_auth::authorizer::Operation;
 use gofka_core::error::{ApiError, ErrorCode};
-use gofka_core::tagged_fields::VERSIONS;
+use gofka_core::tagged_fields::{STALLS, VERSIONS};
 use gofka_core::time::TimestampMs;
 use gofka_core::topic_name::CLUSTER_METADATA;
 use gofka_node::wire::{broker_id, error_parts};
@@ -24,6 +23,8 @@ use kafka_protocol::messages::describe_quorum_response::{
 };
 use kafka_protocol::messages::{BrokerId, DescribeQuorumRequest, DescribeQuorumResponse};
 use kafka_protocol::protocol::StrBytes;
+
+use super::describe_cluster::json;
 
 /// This API's entry in the API table.
 pub const API: Api = Api::new::<DescribeQuorumRequest>(0, 2).sees(States::ROLES);
@@ -43,11 +44,14 @@ pub async fn handle(context: &RequestContext, request: DescribeQuorumRequest) ->
         let controller = &context.broker.controller;
         let versions = async {
             if !request.unknown_tagged_fields.contains_key(&VERSIONS) {
-                return None;
+                return Vec::new();
             }
-            let versions = controller.versions().await;
-            let json = serde_json::to_vec(&versions).expect("plain texts and numbers");
-            Some((VERSIONS, Bytes::from(json)))
+            let (versions, mut stalls) =
+                tokio::join!(controller.versions(), controller.stalls_elsewhere());
+            for disk in context.broker.disks() {
+                stalls.extend(disk.describe_stall().map(|stall| (context.broker.node, stall)));
+            }
+            vec![(VERSIONS, json(&versions)), (STALLS, json(&stalls))]
         };
         let (view, versions) = tokio::join!(controller.quorum(), versions);
         let error = view.as_ref().err().map(|error| error.code);

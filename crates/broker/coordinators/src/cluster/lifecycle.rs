@@ -234,7 +234,10 @@ async fn stay(controller: Controller, node: NodeId, epoch: BrokerEpoch, partitio
                 };
                 step_aside(partitions.without_room(), "the disk is full").await;
                 has_kept_up = has_kept_up || !slow_link::is_left_behind(&image, node);
-                if has_kept_up && partitions.lease_lapsed_within(SLOW_LINK_WINDOW) {
+                let mut disks = partitions.dirs().pending_io().iter();
+                let blames_disk =
+                    partitions.has_suspended() || disks.any(|disk| !disk.wait().is_zero());
+                if has_kept_up && !blames_disk && partitions.lease_lapsed_within(SLOW_LINK_WINDOW) {
                     let led = slow_link::to_hand_over(&image, node);
                     step_aside(led, "the network of this broker is too slow").await;
                 }

@@ -136,8 +136,8 @@ fn check_node(
                 ", which cannot be reached from this machine".to_owned()
             };
             let detail = format!(
-                "the node advertises {address}{found}; behind NAT or in a container, set \
-                 advertised.listeners to an address that clients can reach"
+                "the node advertises {address}{found}; if the node is running behind NAT or in a \
+                 container, set advertised.listeners to an address that clients can reach"
             );
             findings.wrong(check, detail);
             return Ok(());
@@ -273,6 +273,9 @@ fn check_replicas(client: &mut Client, findings: &mut Findings) -> Result<()> {
         }
     }
     match status.problems() {
+        None if status.is_outdated => {
+            findings.warn("partitions", "could not be checked without an active controller");
+        }
         None => {
             findings.ok("partitions", "all partitions have a leader, with every copy in sync");
         }
