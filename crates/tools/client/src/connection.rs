@@ -35,6 +35,8 @@ pub struct Connection {
     pub mechanisms: Vec<String>,
     /// The last request has no valid response, so the connection has to be replaced.
     pub is_lost: bool,
+    /// The broker has responded to a request that needs authentication, if it has any.
+    is_admitted: bool,
     correlation_id: i32,
     /// The newest version that the broker supports, by API key.
     newest: BTreeMap<i16, i16>,
@@ -94,6 +96,7 @@ impl Connection {
             authentication_due: Some(clock::now()),
             mechanisms: Vec::new(),
             is_lost: false,
+            is_admitted: false,
             correlation_id: 0,
             newest: BTreeMap::from([(ApiVersionsRequest::KEY, 0)]),
         };
@@ -169,6 +172,7 @@ impl Connection {
         let frame = self.round_trip(api, frame).await?;
         let decoded = response::decode::<R>(frame, self.correlation_id, version);
         self.is_lost = decoded.is_err();
+        self.is_admitted |= ![ApiKey::ApiVersions, ApiKey::SaslHandshake].contains(&api);
         decoded.map_err(|cause| Error::Malformed { address: self.address.clone(), api, cause })
     }
 
@@ -192,8 +196,10 @@ impl Connection {
         // Set first, because the caller may drop this future.
         self.is_lost = true;
         self.write_and_read(&frame).await.map_err(|error| {
-            let may_need_credentials =
-                api != ApiKey::ApiVersions && self.config.credentials.is_none();
+            // A broker that requires authentication closes at the first request after ApiVersions.
+            let may_need_credentials = !self.is_admitted
+                && api != ApiKey::ApiVersions
+                && self.config.credentials.is_none();
             let cause = match error.kind() {
                 ErrorKind::TimedOut => {
                     "the request timed out; check the broker's log for the cause"
