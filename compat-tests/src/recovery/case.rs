@@ -30,6 +30,8 @@ pub enum Fault {
     Freeze,
     /// All packets between it and the other nodes are dropped. Clients still reach it.
     CutOff,
+    /// A firewall refuses all connections between it and the other nodes.
+    Rejected,
     /// Only the packets from the other nodes to it are dropped.
     OneWayCut,
     /// The drive of its only log directory hangs.
@@ -42,10 +44,11 @@ pub enum Fault {
 }
 
 impl Fault {
-    pub const ALL: [Self; 7] = [
+    pub const ALL: [Self; 8] = [
         Self::Kill,
         Self::Freeze,
         Self::CutOff,
+        Self::Rejected,
         Self::OneWayCut,
         Self::HungDataDisk,
         Self::HungMetadataDisk,
@@ -57,6 +60,7 @@ impl Fault {
             Self::Kill => "kill",
             Self::Freeze => "freeze",
             Self::CutOff => "cut-off",
+            Self::Rejected => "rejected",
             Self::OneWayCut => "one-way-cut",
             Self::HungDataDisk => "hung-data-disk",
             Self::HungMetadataDisk => "hung-metadata-disk",
@@ -188,7 +192,7 @@ impl Case {
         match self.fault {
             Fault::Kill | Fault::ChangedAddress => {}
             Fault::Freeze => self.bed.victim_node().wake(),
-            Fault::CutOff | Fault::OneWayCut => self.bed.network().heal(),
+            Fault::CutOff | Fault::Rejected | Fault::OneWayCut => self.bed.network().heal(),
             Fault::HungDataDisk | Fault::HungMetadataDisk => self.bed.drive().resume(),
         }
     }
@@ -220,6 +224,7 @@ impl Case {
             Fault::Kill => self.bed.cluster.nodes[victim].kill(),
             Fault::Freeze => self.bed.victim_node().pause(),
             Fault::CutOff => self.bed.network().isolate(victim),
+            Fault::Rejected => self.bed.network().reject(victim),
             Fault::OneWayCut => {
                 self.bed.network().silence(second, victim);
                 self.bed.network().silence(third, victim);
