@@ -98,7 +98,11 @@ async fn see(
         partitions: vec![partition.name().clone()],
         only_asks: WRITING.only_asks(context.api_version),
     };
-    let (seen, excluded) = context.broker.transactions.include(add, see).await;
+    let (seen, excluded) = tokio::select! {
+        biased;
+        included = context.broker.transactions.include(add, see) => included,
+        () = partition.outdated() => return Err(ErrorCode::NotCoordinator),
+    };
     match excluded.into_values().next() {
         // The transaction coordinator does not know the topic yet.
         Some(ErrorCode::UnknownTopicOrPartition) => Err(WRITING.again),
