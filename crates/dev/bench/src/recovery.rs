@@ -147,7 +147,8 @@ pub(crate) fn run(options: &Options) -> Result<(), String> {
         lines.push(line.unwrap_or_else(|_| format!("| {} | failed |", row.labels().join(" | "))));
     }
     let arguments: Vec<String> = env::args().skip(1).collect();
-    let heading = document::describe(&format!("cargo xtask {}", arguments.join(" ")));
+    // The binary may be any build, so the heading names no profile.
+    let heading = format!("`cargo xtask {}`", arguments.join(" "));
     let text = format!("{heading}\n\n{LEGEND}\n\n{}", lines.join("\n"));
     println!("{text}");
     document::keep(if options.kafka { "recovery-kafka" } else { "recovery" }, &text)?;
