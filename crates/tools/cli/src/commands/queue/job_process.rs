@@ -7,7 +7,6 @@ use std::ffi::OsString;
 use std::fs::File;
 use std::io::{self, Seek as _, Write as _};
 use std::os::unix::ffi::{OsStrExt as _, OsStringExt as _};
-use std::os::unix::process::CommandExt as _;
 use std::path::{Path, PathBuf};
 use std::process::{Command, ExitStatus};
 use std::sync::Arc;
@@ -77,7 +76,7 @@ impl JobCommand {
     ) -> Result<(), String> {
         let mut command = Command::new(&self.words[0]);
         let input = file_with(value).map_err(|error| format!("cannot store a job: {error}"))?;
-        command.args(&self.words[1..]).stdin(input).process_group(0);
+        command.args(&self.words[1..]).stdin(input);
         if self.writes_to_stderr {
             command.stdout(io::stderr());
         }
@@ -89,14 +88,13 @@ impl JobCommand {
         for (name, value) in variables {
             command.env(format!("{PREFIX}{name}"), OsString::from_vec(value));
         }
-        let mut child = command.spawn().map_err(|error| {
+        let mut child = self.guard.spawn(command).map_err(|error| {
             let (program, why) =
                 (self.words[0].display(), gofka_core::user_messages::plain(&error));
             format!("cannot run {program}: {why}")
         })?;
         let (pid, this) = (Pid::from_child(&child), self.clone());
         self.running.lock().insert(pid);
-        self.guard.tell(Event::Started, pid);
         thread::spawn(move || {
             let (has_ended, end) = mpsc::sync_channel::<()>(0);
             let timer =
