@@ -40,8 +40,9 @@ pub use decisions::{
     began_to_sync, list_reassignments,
 };
 pub use image::{
-    BACKUP_FEATURE, BrokerImage, ConfigResource, Endpoint, MIRROR_FEATURE, MetadataImage,
-    MirrorImage, PartitionImage, PartitionList, ResourceKind, TIERING_FEATURE, TopicImage,
+    BACKUP_FEATURE, BrokerImage, ConfigResource, Endpoint, MIRROR_FEATURE, MIRROR_LEVEL_MAX,
+    MetadataImage, MirrorImage, PartitionImage, PartitionList, ResourceKind, TIERING_FEATURE,
+    TopicImage,
 };
 pub use log::{RemovedTopics, read_stopped, replace_file};
 pub use membership::outward_address;

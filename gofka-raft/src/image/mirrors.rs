@@ -9,8 +9,15 @@ use super::{ConfigResource, MetadataImage, TopicImage};
 
 /// Finalized with the first mirror. It keeps out the releases that cannot read its records.
 pub const MIRROR_FEATURE: &str = "gofka.mirror.version";
+/// The level of release 0.5.0, which checks a cut-over against the source.
+pub const MIRROR_LEVEL_MAX: i16 = 2;
 
 impl MetadataImage {
+    /// Whether all nodes know the records and requests of [`MIRROR_LEVEL_MAX`].
+    pub fn has_checked_mirrors(&self) -> bool {
+        self.features.get(MIRROR_FEATURE).is_some_and(|level| *level >= MIRROR_LEVEL_MAX)
+    }
+
     /// The topics of `mirror` that exist, each with its state.
     pub fn mirrored_topics(
         &self,

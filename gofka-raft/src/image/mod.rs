@@ -29,7 +29,7 @@ use gofka_core::quota::Quotas;
 use serde::{Deserialize, Serialize};
 
 pub use balancer::{BalancerState, PartitionId};
-pub use mirrors::MIRROR_FEATURE;
+pub use mirrors::{MIRROR_FEATURE, MIRROR_LEVEL_MAX};
 pub use partition::{LOST_DIRECTORY, PartitionImage};
 pub use partition_list::PartitionList;
 pub use recovery::{RecoveryWaits, Returned};

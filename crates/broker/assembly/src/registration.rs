@@ -12,9 +12,9 @@ use gofka_node::log;
 use gofka_node::security::policy::{of_cluster, of_node};
 use gofka_raft::{
     AGREED_SETTINGS, BACKUP_FEATURE, BrokerEpoch, BrokerRegistration, ConfigResource, Controller,
-    Endpoint, FeatureRange, GROUP_FEATURE, METADATA_VERSION_MAX, MIRROR_FEATURE, MetadataImage,
-    RECOVERY_FEATURE, RECOVERY_LEVEL_MAX, SHARE_FEATURE, STREAMS_FEATURE, TIERING_FEATURE,
-    began_to_sync,
+    Endpoint, FeatureRange, GROUP_FEATURE, METADATA_VERSION_MAX, MIRROR_FEATURE, MIRROR_LEVEL_MAX,
+    MetadataImage, RECOVERY_FEATURE, RECOVERY_LEVEL_MAX, SHARE_FEATURE, STREAMS_FEATURE,
+    TIERING_FEATURE, began_to_sync,
 };
 use gofka_storage::LogDirs;
 
@@ -87,7 +87,7 @@ fn of(
             .iter()
             .chain([&(RECOVERY_FEATURE, FeatureRange { min: 0, max: RECOVERY_LEVEL_MAX })])
             .chain([&(BACKUP_FEATURE, FeatureRange { min: 0, max: 1 })])
-            .chain([&(MIRROR_FEATURE, FeatureRange { min: 0, max: 1 })])
+            .chain([&(MIRROR_FEATURE, FeatureRange { min: 0, max: MIRROR_LEVEL_MAX })])
             .chain(
                 config
                     .object_store

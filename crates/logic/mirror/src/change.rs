@@ -10,6 +10,7 @@ use serde::{Deserialize, Serialize};
 use crate::cut_over::Ends;
 use crate::{CutOver, Definition, Failure, Patterns, Quota, Source};
 
+/// Nodes exchange this in the postcard format, so it can only get new variants at its end.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub enum Change {
     Command(Command),
@@ -24,6 +25,8 @@ pub enum Change {
     Seal(CutOver, Ends),
     /// Lets these sealed topics accept writes, with the end offsets of their copies.
     Open(Ends),
+    /// Raises the feature to the level that all later variants require.
+    Upgrade,
 }
 
 /// What an operator asks for. Without patterns, a command applies to the whole mirror.

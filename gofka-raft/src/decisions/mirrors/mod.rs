@@ -12,8 +12,9 @@ use gofka_core::error::{ApiError, ErrorCode};
 use gofka_core::ids::{LeaderEpoch, PartitionIndex, TopicId};
 use gofka_mirror::{Change, Command, Mirror, MirrorTopic, State};
 
+use super::features::finalize_features;
 use super::{Decision, Draft, Environment, epochs};
-use crate::image::{ConfigResource, MetadataImage, MirrorImage};
+use crate::image::{ConfigResource, MIRROR_FEATURE, MIRROR_LEVEL_MAX, MetadataImage, MirrorImage};
 use crate::record::MetadataRecord;
 
 /// The topics that a command has affected, or what of the source could not be copied.
@@ -43,6 +44,10 @@ pub fn change_mirror(
         Change::Fail(topic, failure) => Ok(edit.fail(*topic, failure)),
         Change::Seal(cut_over, ends) => edit.seal(*cut_over, ends),
         Change::Open(ends) => Ok(edit.open(ends)),
+        Change::Upgrade => {
+            edit.draft.add(finalize_features(image, &[(MIRROR_FEATURE, MIRROR_LEVEL_MAX)]).records);
+            Ok(Vec::new())
+        }
     };
     edit.draft.decide(answer.is_err(), answer)
 }

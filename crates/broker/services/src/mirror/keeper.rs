@@ -68,6 +68,7 @@ async fn round(
     idle: Option<Client>,
     notes: &mut Vec<String>,
 ) -> Result<Client, Problem> {
+    notes.extend(run.change_if_new(gofka_mirror::Change::Upgrade).await.err().map(|why| why.0));
     let mut client = run.connect(idle).await?;
     let mut topics = follow_metadata(run, &mut client, notes).await?;
     let image = run.image();
