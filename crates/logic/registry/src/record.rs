@@ -44,9 +44,17 @@ pub(crate) enum Value {
     UnsupportedSchema(i32),
     Config(Config),
     Mode(Mode),
-    /// The last version of a `DeleteSubject`, or a highest id.
+    /// The last version of a `DeleteSubject`.
     Number(i32),
+    HighestId(i32, Option<IdRange>),
     Clear,
+}
+
+/// How far a registry has counted in its own range of IDs; see `store/ids.rs`.
+#[derive(Clone, Copy, Debug, Serialize, Deserialize)]
+pub(crate) struct IdRange {
+    pub(crate) start: i32,
+    pub(crate) last: i32,
 }
 
 /// One record of `_schemas`.
@@ -112,8 +120,8 @@ impl Record {
     }
 
     /// Keeps the ids up to `id` from being assigned again in `context`.
-    pub(crate) fn highest_id(context: &str, id: i32) -> Self {
-        Self::put(Key::HighestId(context.to_owned()), Value::Number(id))
+    pub(crate) fn highest_id(context: &str, id: i32, range: Option<IdRange>) -> Self {
+        Self::put(Key::HighestId(context.to_owned()), Value::HighestId(id, range))
     }
 
     pub(crate) const fn tombstone(key: Key) -> Self {
@@ -194,7 +202,10 @@ fn encode_value(key: &Key, value: &Value) -> Vec<u8> {
                 deleted: *deleted,
             });
         }
-        (Key::HighestId(_), Value::Number(id)) => return to_json(&json!({ "highestId": id })),
+        (_, Value::HighestId(id, Some(range))) => {
+            return to_json(&json!({ "highestId": id, "range": range }));
+        }
+        (_, Value::HighestId(id, None)) => return to_json(&json!({ "highestId": id })),
         (_, Value::Number(version)) => json!({ "version": version }),
         (_, Value::Config(config)) => json!(config),
         (_, Value::Mode(mode)) => json!({ "mode": mode }),
@@ -225,7 +236,7 @@ fn decode_value(key: &Key, bytes: &[u8]) -> Result<Value, RecordError> {
         Key::Mode(_) => Value::Mode(field(bytes, "mode")?),
         Key::DeleteSubject(_) => Value::Number(field(bytes, "version")?),
         Key::ClearSubject(_) => Value::Clear,
-        Key::HighestId(_) => Value::Number(field(bytes, "highestId")?),
+        Key::HighestId(_) => Value::HighestId(field(bytes, "highestId")?, field(bytes, "range")?),
     })
 }
 

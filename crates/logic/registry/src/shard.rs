@@ -109,7 +109,8 @@ impl StateMachine for SchemaShard {
     fn loaded(&mut self, _now: Now) -> Step<Self> {
         let unsupported = (self.unsupported > 0).then_some(UnsupportedSchemas(self.unsupported));
         // Another registry may have deleted the schema with the highest id.
-        let ids = self.store.unrecorded_ids().map(|(context, id)| Record::highest_id(context, id));
+        let ids =
+            self.store.unrecorded_ids().map(|(context, _)| self.store.highest_id_record(context));
         let records =
             self.spellings.in_all(ids.chain(self.spellings.missing_tombstones()).collect());
         Step { records, events: unsupported.into_iter().collect(), ..Step::default() }

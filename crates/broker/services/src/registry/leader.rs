@@ -4,6 +4,7 @@
 //! few of them run at once, so that parsing schemas cannot take the broker's cores. Changes are
 //! decided one at a time, and each sees the records of the one before.
 
+use std::borrow::Cow;
 use std::sync::Arc;
 
 use bytes::Bytes;
@@ -20,7 +21,7 @@ use gofka_node::clock::Clock;
 use gofka_node::log;
 use gofka_node::security::policy;
 use gofka_node::tasks::blocking;
-use gofka_raft::{Controller, MetadataImage};
+use gofka_raft::{Controller, MIRROR_FEATURE, MetadataImage};
 use gofka_registry::limits::BODY_BYTES_MAX;
 use gofka_registry::{
     Call, Commit, Decision, Effort, Permissions, Response, SchemaShard, Store, StoreSize,
@@ -207,9 +208,9 @@ impl Leader {
     ) -> Decision {
         let image = &self.controller.image();
         let acls = Acls { config: &self.config, image, client };
-        let decision = match image.bucket.origins.len() {
-            0 => call.decide(store, &acls, record_bytes_max),
-            count => call.decide(&store.after_restores(count), &acls, record_bytes_max),
+        let decision = match call.effort() {
+            Effort::Change => call.decide(&for_new_ids(store, image), &acls, record_bytes_max),
+            Effort::Lookup | Effort::Compute => call.decide(store, &acls, record_bytes_max),
         };
         if decision.commit.records.is_empty() || !image.is_mirrored(SCHEMAS) {
             return decision;
@@ -224,6 +225,19 @@ impl Leader {
         let Decision { response, commit, denial, change } = decision;
         let pending = shard.map(|shard| shard.commit(self.clock.now(), commit));
         Decided { reply: Reply { response, denial }, change, pending }
+    }
+}
+
+/// `store`, set to avoid the IDs that a mirror's source or a backup's original may have assigned.
+fn for_new_ids<'a>(store: &'a Store, image: &MetadataImage) -> Cow<'a, Store> {
+    // The first mirror sets this feature. It outlasts the mirror, and is part of a backup.
+    if image.features.contains_key(MIRROR_FEATURE) {
+        let topic = image.topic(SCHEMAS).map(|topic| topic.id).unwrap_or_default();
+        return Cow::Owned(store.with_own_range(&image.cluster_id, topic));
+    }
+    match image.bucket.origins.len() {
+        0 => Cow::Borrowed(store),
+        count => Cow::Owned(store.after_restores(count)),
     }
 }
 

@@ -115,6 +115,6 @@ fn check_unreferenced(
 fn tombstones(store: &Store, subject: &str, versions: &[&Version]) -> Vec<Record> {
     let context = names::context_of(subject);
     let keys = versions.iter().rev().map(|it| Key::Schema(subject.to_owned(), it.number));
-    let first = Record::highest_id(context, store.highest_id(context).unwrap_or(0));
+    let first = store.highest_id_record(context);
     [first].into_iter().chain(keys.map(Record::tombstone)).collect()
 }

@@ -56,8 +56,12 @@ pub(super) fn register(handler: &Handler<'_>) -> Result<Outcome> {
     let version = Version { number, deleted: false, schema: schema.clone(), stored_at };
     let change = format!("registered version {number} of {subject} with id {}", schema.id);
     let key = Key::Schema(subject.clone(), number);
-    let record = Record::put(key, Value::Schema { schema, deleted: false });
-    Ok(respond(handler, &subject, &version)?.after(vec![record], change))
+    let mut records = Vec::new();
+    if !is_import {
+        records.extend(store.range_record(names::context_of(&subject), schema.id));
+    }
+    records.push(Record::put(key, Value::Schema { schema, deleted: false }));
+    Ok(respond(handler, &subject, &version)?.after(records, change))
 }
 
 fn respond(handler: &Handler<'_>, subject: &str, version: &Version) -> Result<Outcome> {

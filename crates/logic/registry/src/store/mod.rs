@@ -3,6 +3,7 @@
 //! Only `replay.rs` changes it. A request works on a snapshot, so a change copies the store while a
 //! request holds one. The copies share nearly all of their memory.
 
+mod ids;
 mod replay;
 mod shared_map;
 mod spellings;
@@ -15,7 +16,7 @@ use gofka_schema::framing::SchemaId;
 
 use crate::config::{Config, LEVEL, Level, Mode, name_of};
 use crate::names;
-use crate::record::{Key, Record};
+use crate::record::{IdRange, Key};
 use crate::stored_schema::{Hash, StoredSchema};
 use shared_map::SharedMap;
 pub(crate) use spellings::Spellings;
@@ -50,11 +51,9 @@ pub struct Store {
     last_record: Option<Offset>,
     /// The IDs of a new context begin after this one.
     id_floor: i32,
+    /// New IDs begin after this one in every context, whatever its highest ID is.
+    range_start: Option<i32>,
 }
-
-/// A restored registry continues this far above the IDs in its backup, because the original may
-/// have assigned more.
-const SKIPPED_IDS: i32 = 1_000_000;
 
 /// The ids of one context.
 #[derive(Clone, Debug, Default)]
@@ -63,6 +62,8 @@ struct Context {
     highest_id: i32,
     /// The id in the context's `HighestId` record.
     recorded_id: i32,
+    /// The range in that record.
+    range: Option<IdRange>,
     /// The id, subject and number of each version.
     uses: SharedMap<(i32, Arc<str>, i32)>,
     /// The ids by GUID, and by the hash of their content if that differs.
@@ -175,27 +176,6 @@ impl Store {
         let contexts = self.contexts.iter().filter(|(_, it)| it.highest_id > it.recorded_id);
         let ids = contexts.map(|(name, context)| (name.as_str(), context.highest_id));
         ids.filter(|(context, id)| self.uses(context, *id).next().is_none())
-    }
-
-    /// The records that keep a restored registry from assigning the original's later IDs.
-    pub fn records_after_restore(&self) -> Vec<Record> {
-        let skip = |(name, context): &(String, Context)| {
-            Record::highest_id(name, context.highest_id.saturating_add(SKIPPED_IDS))
-        };
-        self.contexts.iter().map(skip).collect()
-    }
-
-    /// The same store in a cluster that was restored `count` times. Its originals may have had
-    /// contexts that their backups lack.
-    #[must_use]
-    pub fn after_restores(&self, count: usize) -> Self {
-        let id_floor = SKIPPED_IDS.saturating_mul(i32::try_from(count).unwrap_or(i32::MAX));
-        Self { id_floor, ..self.clone() }
-    }
-
-    /// The ID of the next schema in `context`; `None` if all are used.
-    pub(crate) fn next_id(&self, context: &str) -> Option<i32> {
-        self.highest_id(context).unwrap_or(self.id_floor).checked_add(1)
     }
 
     /// `None` if the context has never had a schema.

@@ -43,9 +43,11 @@ impl Store {
                     version.deleted = true;
                 }
             }
-            (Key::HighestId(context), Some(Value::Number(id))) => {
+            (Key::HighestId(context), Some(Value::HighestId(id, range))) => {
                 self.reserve_id(&context, id);
-                self.context_mut(&context).recorded_id = id;
+                let context = self.context_mut(&context);
+                context.recorded_id = id;
+                context.range = range;
             }
             // The shard replays a `ClearSubject` as the tombstones that it stands for.
             (Key::DeleteSubject(_) | Key::ClearSubject(_) | Key::HighestId(_), _) => {}

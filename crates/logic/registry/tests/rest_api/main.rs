@@ -6,6 +6,7 @@ mod compatibility;
 mod contexts;
 mod deleting;
 mod harness;
+mod id_ranges;
 mod log;
 mod metadata;
 mod modes;
