@@ -155,8 +155,24 @@ impl Edit<'_> {
             let why = format!("{name} is still a mirror. Stop it first, or pass --delete-topics");
             return Err(refused(why));
         }
+        if self.remaining_topics_need_schemas()
+            && let Some(index) = copies.iter().position(|(name, _)| name == topic_name::SCHEMAS)
+        {
+            let (name, schemas) = copies.remove(index);
+            self.begin_sealing(&name, &schemas);
+            self.set_state(&name, &schemas, State::Stopped(Vec::new()));
+        }
         let removals = copies.iter().map(|(_, it)| MetadataRecord::RemoveTopic { id: it.id });
         self.draft.add(removals.chain([MetadataRecord::Mirror(self.name.into(), None)]).collect());
         Ok(copies.into_iter().map(|(name, _)| name).collect())
+    }
+
+    /// Whether copied records outlast this mirror: in a moved topic, or in another mirror's topic.
+    fn remaining_topics_need_schemas(&self) -> bool {
+        let image = &self.draft.image;
+        image.mirrors.keys().any(|mirror| {
+            let mut topics = image.mirrored_topics(mirror);
+            topics.any(|(_, topic)| mirror != self.name || matches!(topic.state, State::Stopped(_)))
+        })
     }
 }

@@ -159,7 +159,12 @@ impl Delete {
             }
             (false, false) => cut_over.cut_over(client)?,
         }
-        cut_over.selection.send(client, Command::Delete { deletes_topics: self.with_topics })?;
+        let deleted = cut_over
+            .selection
+            .send(client, Command::Delete { deletes_topics: self.with_topics })?;
+        for kept in copies.iter().filter(|copy| self.with_topics && !deleted.contains(&copy.name)) {
+            say(&format!("gofka: {} was kept, because other topics may need it", kept.name));
+        }
         Ok(())
     }
 }
