@@ -15,6 +15,7 @@ mod names;
 mod permissions;
 mod record;
 mod resolve;
+mod sequence;
 mod shard;
 mod store;
 mod stored_schema;

@@ -15,6 +15,7 @@ use gofka_core::topic_name::SCHEMAS;
 
 use crate::names;
 use crate::record::{Key, Record, Value};
+use crate::sequence::{Placement, Sequences};
 use crate::store::{Spellings, Store};
 
 /// The state of the registry at the leader of `_schemas`.
@@ -23,6 +24,9 @@ pub struct SchemaShard {
     store: Arc<Store>,
     record_bytes_max: usize,
     spellings: Spellings,
+    sequences: Sequences,
+    /// The store without the [`Placement::Late`] records, while there are any.
+    without_late: Option<Store>,
     /// The records of open transactions. Only another registry or a mirror writes such records.
     transactions: BTreeMap<ProducerId, Vec<Record>>,
     unsupported: usize,
@@ -56,9 +60,28 @@ impl SchemaShard {
         self.unsupported += usize::from(matches!(record.value, Some(Value::UnsupportedSchema(_))));
         self.spellings.replay(&record);
         let store = Arc::make_mut(&mut self.store);
+        match self.sequences.replay(at, &record) {
+            Placement::Lost => return,
+            Placement::Late => {
+                self.without_late.get_or_insert_with(|| store.clone());
+            }
+            Placement::Exact => {
+                if let Some(without_late) = self.without_late.take() {
+                    *store = without_late;
+                }
+            }
+            Placement::Unchecked => {
+                if let Some(without_late) = &mut self.without_late {
+                    without_late.replay(at, record.key.clone(), record.value.clone());
+                }
+            }
+        }
         if let (Key::ClearSubject(scope), Some(_)) = (&record.key, &record.value) {
             for key in store.soft_deleted(scope) {
                 store.replay(at, key.clone(), None);
+                if let Some(without_late) = &mut self.without_late {
+                    without_late.replay(at, key.clone(), None);
+                }
                 self.spellings.lacks_tombstone(key);
             }
         }
@@ -96,6 +119,7 @@ impl StateMachine for SchemaShard {
         {
             Arc::make_mut(&mut self.store).reserve_id(names::context_of(subject), schema.id);
         }
+        self.sequences.note_transaction();
         self.transactions.entry(producer).or_default().push(record);
     }
 

@@ -12,6 +12,7 @@ mod metadata;
 mod modes;
 mod other_registries;
 mod permissions;
+mod redpanda;
 mod references;
 mod routes;
 mod scale;
