@@ -123,6 +123,7 @@ fn start_mirrors(
     common: &Common,
     options: &CoordinatorOptions,
     groups: &GroupCoordinator,
+    schemas: &Schemas,
     links: Arc<dyn Links>,
 ) -> Mirrors {
     Mirrors::start(MirrorOptions {
@@ -130,6 +131,7 @@ fn start_mirrors(
         controller: options.controller.clone(),
         partitions: options.partitions.clone(),
         groups: groups.clone(),
+        registry: schemas.router.clone(),
         links,
         clock: common.clock,
     })
@@ -195,7 +197,7 @@ pub async fn open_broker(
     let broker = Arc::new(Broker {
         balancer: Arc::new(Balancer::new(&options, links.clone())),
         tiering: start_tiering(&common, &options, &transactions, links.clone()),
-        mirrors: start_mirrors(&common, &options, &groups, links.clone()),
+        mirrors: start_mirrors(&common, &options, &groups, &schemas, links.clone()),
         catch_up: CatchUp::default(),
         client_quotas: ClientQuotas::new(&config, &image.quotas),
         telemetry: Telemetry::new(telemetry_bytes, announces),

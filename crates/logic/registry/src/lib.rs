@@ -9,6 +9,7 @@
 
 mod api;
 mod config;
+mod digest;
 mod error;
 pub mod limits;
 mod names;
@@ -21,6 +22,7 @@ mod store;
 mod stored_schema;
 
 pub use api::{Call, Decision, Effort, Request, Response};
+pub use digest::{Digest, QualifiedId};
 pub use error::Denial;
 pub use permissions::Permissions;
 pub use record::Record;

@@ -19,6 +19,7 @@ mod peers;
 mod problem;
 mod reports;
 mod run;
+mod schemas;
 mod sealer;
 mod source;
 mod status;

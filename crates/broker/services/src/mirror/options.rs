@@ -9,6 +9,8 @@ use gofka_raft::Controller;
 use gofka_replicas::partition::Partitions;
 use gofka_replicas::replication::Links;
 
+use crate::registry::Router;
+
 /// The parts of a broker.
 #[derive(Debug)]
 pub struct MirrorOptions {
@@ -20,6 +22,8 @@ pub struct MirrorOptions {
     pub partitions: Partitions,
     /// Stores the copied offsets.
     pub groups: GroupCoordinator,
+    /// The schema registry of this cluster.
+    pub registry: Router,
     /// Connections to other brokers.
     pub links: Arc<dyn Links>,
     /// The process's clocks.

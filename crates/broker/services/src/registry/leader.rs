@@ -24,11 +24,14 @@ use gofka_node::tasks::blocking;
 use gofka_raft::{Controller, MIRROR_FEATURE, MetadataImage};
 use gofka_registry::limits::BODY_BYTES_MAX;
 use gofka_registry::{
-    Call, Commit, Decision, Effort, Permissions, Response, SchemaShard, Store, StoreSize,
+    Call, Commit, Decision, Effort, Permissions, QualifiedId, Response, SchemaShard, Store,
+    StoreSize,
 };
 use tokio::sync::{Semaphore, oneshot};
 
-use super::messages::{self, Answer, Client, NoReply, Query, Registration, Reply};
+use super::messages::{
+    self, Answer, Client, Digests, NoReply, Query, Registration, Reply, Revision,
+};
 
 /// The requests that parse or list schemas at the same time, beside one change.
 const COMPUTING_MAX: usize = 2;
@@ -100,6 +103,7 @@ impl Leader {
         match query {
             Query::Http(client, call) => self.answer_request(shard, client, call).await,
             Query::Registration(registration) => self.is_registered(shard, registration).await,
+            Query::Digests(ids) => self.digests(shard, ids.clone()).await,
         }
     }
 
@@ -115,6 +119,29 @@ impl Leader {
             status = stored_at.map_or(status, |_| 200);
         }
         Ok(Response { status, body: Bytes::new() }.into())
+    }
+
+    async fn digests(&self, shard: Option<SchemaLeader>, ids: Vec<QualifiedId>) -> Answer {
+        let turn = self.computing.clone().acquire_owned().await.expect("it is never closed");
+        let topic = self.controller.image().topic(SCHEMAS).map(|topic| topic.id);
+        let (store, _) = snapshot(shard.as_ref()).ok_or(NoReply::NotReady)?;
+        let revision = Revision { topic, last_record: store.last_record() };
+        if let Some(shard) = shard {
+            let commit = Commit { based_on: revision.last_record, records: Vec::new() };
+            shard.commit(self.clock.now(), commit).reply().await.map_err(|_| NoReply::NotReady)?;
+        }
+        let digests = blocking(move || {
+            let _turn = turn;
+            gofka_schema::on_large_stack(|| contain(|| store.digests(&ids)))
+        });
+        let response = match digests.await {
+            Ok(digests) => {
+                let body = serde_json::to_vec(&Digests { revision, digests });
+                Response { status: 200, body: body.expect("all keys are strings").into() }
+            }
+            Err(error) => Response::error(500, &format!("The registry failed: {error}")),
+        };
+        Ok(response.into())
     }
 
     async fn answer_request(

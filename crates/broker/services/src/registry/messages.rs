@@ -7,7 +7,8 @@ use std::net::SocketAddr;
 use bytes::Bytes;
 use gofka_auth::authorizer::Operation;
 use gofka_auth::principal::Principal;
-use gofka_registry::{Call, Denial, Request, Response};
+use gofka_core::ids::{Offset, TopicId};
+use gofka_registry::{Call, Denial, Digest, QualifiedId, Request, Response};
 use gofka_schema::framing::SchemaId;
 use serde::{Deserialize, Serialize};
 
@@ -35,6 +36,23 @@ pub(super) enum Query {
     Http(Client, Box<Call>),
     /// Whether a schema is registered for a topic.
     Registration(Registration),
+    /// What these IDs mean. The body of the reply is [`Digests`].
+    Digests(Vec<QualifiedId>),
+}
+
+/// Changes whenever the registry does.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) struct Revision {
+    pub(super) topic: Option<TopicId>,
+    pub(super) last_record: Option<Offset>,
+}
+
+/// What some IDs mean in this cluster.
+#[derive(Debug, Serialize, Deserialize)]
+pub(crate) struct Digests {
+    pub(crate) revision: Revision,
+    /// In the order of the query; `None` for an unknown ID.
+    pub(crate) digests: Vec<Option<Digest>>,
 }
 
 /// A schema in the keys or in the values of a topic.
@@ -78,6 +96,7 @@ enum QueryHead {
     Http { client: Client, method: String, target: String, omits_guid: bool },
     Id { topic: String, is_key: bool, id: i32 },
     Guid { topic: String, is_key: bool, guid: [u8; 16] },
+    Digests(Vec<QualifiedId>),
 }
 
 /// The status, and the operation and the topic of a denial.
@@ -95,6 +114,7 @@ impl Query {
                 let Request { method, target, body, omits_guid } = call.request().clone();
                 join(&QueryHead::Http { client, method, target, omits_guid }, &body)
             }
+            Self::Digests(ids) => join(&QueryHead::Digests(ids), &[]),
             Self::Registration(Registration { topic, is_key, id }) => {
                 let head = match id {
                     SchemaId::Id(id) => QueryHead::Id { topic, is_key, id },
@@ -112,6 +132,7 @@ impl Query {
                 let call = Call::parse(Request { method, target, body, omits_guid });
                 return Some(Self::Http(client, call.ok()?.into()));
             }
+            QueryHead::Digests(ids) => return Some(Self::Digests(ids)),
             QueryHead::Id { topic, is_key, id } => (topic, is_key, SchemaId::Id(id)),
             QueryHead::Guid { topic, is_key, guid } => (topic, is_key, SchemaId::Guid(guid)),
         };

@@ -17,6 +17,7 @@ use gofka_coordinators::coordinator::{CoordinatorOptions, SchemaCoordinator};
 use gofka_raft::MetadataImage;
 use gofka_replicas::replication::Links;
 pub use leader::Leader;
+pub(crate) use messages::Revision;
 pub use messages::{Client, Reply};
 pub use router::Router;
 pub use validation::Validator;

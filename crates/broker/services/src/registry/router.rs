@@ -8,16 +8,17 @@ use std::time::Duration;
 
 use futures_util::future::BoxFuture;
 use gofka_coordinators::cluster::internal::keys::{REGISTRY_DELETE, REGISTRY_QUESTION};
+use gofka_core::error::{ApiError, ErrorCode};
 use gofka_core::ids::NodeId;
 use gofka_core::topic_name::SCHEMAS;
 use gofka_raft::{Controller, MetadataImage, PeerError};
-use gofka_registry::{Call, Effort, Response};
+use gofka_registry::{Call, Effort, QualifiedId, Response};
 use gofka_replicas::replication::Links;
 use tokio::sync::Semaphore;
 use tokio::time::{sleep, timeout};
 
 use super::leader::Leader;
-use super::messages::{self, Answer, Client, NoReply, Query, Reply};
+use super::messages::{self, Answer, Client, Digests, NoReply, Query, Reply};
 
 /// For a request with all its attempts. It is longer than a failover, and shorter than clients
 /// wait.
@@ -55,6 +56,17 @@ impl Router {
     /// Serves a request of the REST API.
     pub fn serve(&self, client: Client, call: Call) -> BoxFuture<'_, Reply> {
         Box::pin(async move { self.ask(&Query::Http(client, call.into()), REQUEST_LIMIT).await })
+    }
+
+    /// What `ids` mean in this cluster. A leader before release 0.5.0 responds with an error.
+    pub(crate) async fn digests(&self, ids: &[QualifiedId]) -> Result<Digests, ApiError> {
+        let body = self.ask(&Query::Digests(ids.to_vec()), REQUEST_LIMIT).await.response.body;
+        serde_json::from_slice(&body).map_err(|_| {
+            let error: serde_json::Value = serde_json::from_slice(&body).unwrap_or_default();
+            let cause = error["message"].as_str().unwrap_or("The response is malformed");
+            let why = format!("cannot read the schemas of this cluster. {cause}");
+            ApiError::new(ErrorCode::CoordinatorNotAvailable, why)
+        })
     }
 
     /// The leader's reply, or an error response after `limit`.
@@ -113,6 +125,7 @@ impl Router {
     async fn forward(&self, node: NodeId, query: &Query) -> Answer {
         let turns = match query {
             Query::Http(_, call) if call.effort() != Effort::Lookup => &self.other_turns,
+            Query::Digests(_) => &self.other_turns,
             Query::Http(..) | Query::Registration(_) => &self.lookup_turns,
         };
         let _turn = turns.acquire().await.expect("it is never closed");
