@@ -62,6 +62,8 @@ struct Active<C: CoordinatorType> {
     runner: Runner<C, oneshot::Sender<DecidedReply<C::Reply>>>,
     /// The earliest deadline that the timers know of.
     armed: Option<MonotonicMs>,
+    /// It was loaded from a mirror's copy, which refuses the records that follow a load.
+    is_read_only: bool,
 }
 
 impl<C: CoordinatorType> ShardRuntime<C> {
@@ -120,8 +122,10 @@ impl<C: CoordinatorType> ShardRuntime<C> {
         let State::Loading(later) = &mut *state else { return };
         let later = std::mem::take(later);
         let mut runner = Runner::new(machine, self.partition.log().log_end_offset());
-        let events = runner.start(&mut self.log(now), now);
-        *state = State::Active(Active { runner, armed: None });
+        let is_read_only = self.partition.config().read_only.is_some();
+        let events =
+            if is_read_only { Ok(Vec::new()) } else { runner.start(&mut self.log(now), now) };
+        *state = State::Active(Active { runner, armed: None, is_read_only });
         self.follow_up(&mut state, now, events);
         self.has_started.store(true, Relaxed);
         for command in later {
@@ -263,11 +267,13 @@ impl<C: CoordinatorType> ShardRuntime<C> {
         }
     }
 
-    /// Has the shard loaded again if its log has records that the shard has not appended.
+    /// Has the shard loaded again if its log has records that the shard has not appended, or
+    /// has become writable.
     pub(super) fn reload_if_behind(&self) {
         let mut state = self.state.lock();
         if let State::Active(active) = &*state
-            && active.runner.end() != self.partition.log().log_end_offset()
+            && (active.runner.end() != self.partition.log().log_end_offset()
+                || (active.is_read_only && self.partition.config().read_only.is_none()))
         {
             self.fail_locked(&mut state, ErrorCode::CoordinatorLoadInProgress);
         }
