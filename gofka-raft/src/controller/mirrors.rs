@@ -4,6 +4,7 @@ use gofka_core::error::{ApiError, ErrorCode};
 use gofka_mirror::{Change, Command, Source};
 
 use super::Controller;
+use crate::decisions::needs_upgrade;
 use crate::image::MIRROR_FEATURE;
 use crate::requests::ChangeMirror;
 
@@ -30,7 +31,14 @@ impl Controller {
             Change::Acls(_) => self.check_for_security("ACLs").await?,
             Change::Quotas(_) => self.check_releases("Quotas").await?,
             Change::Upgrade => {
-                self.check_mirror_support("the readiness check", CHECKED_RELEASE).await?
+                self.check_mirror_support("the readiness check", CHECKED_RELEASE).await?;
+            }
+            // An active controller of an earlier release could not read these.
+            Change::Plan(_)
+            | Change::Command(Command::Cancel { .. } | Command::Accept(_) | Command::Withdraw(_))
+                if !self.image().has_checked_mirrors() =>
+            {
+                return Err(needs_upgrade());
             }
             _ => {}
         }

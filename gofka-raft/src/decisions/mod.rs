@@ -80,6 +80,7 @@ pub(crate) use features::{finalize_features, update_features};
 pub use isr::alter_partitions;
 pub use leaders::{balance_leaders, elect_leaders};
 pub(crate) use lost_topics::restore_topics;
+pub(crate) use mirrors::needs_upgrade;
 pub use mirrors::{change_mirror, no_such_mirror};
 pub use object_store::has_partitions_to_relieve;
 pub(crate) use partitions::create_partitions;

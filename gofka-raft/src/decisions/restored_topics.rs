@@ -36,6 +36,7 @@ pub(super) fn create(
     topic: &NewTopic,
     source: &str,
 ) -> Result<Vec<MetadataRecord>, ApiError> {
+    topics::check_is_not_reserved(image, &topic.name)?;
     let (mut records, _) = topics::create_topic(image, environment, topic)?;
     records.push(source_record(&topic.name, Some(source.to_owned())));
     Ok(records)

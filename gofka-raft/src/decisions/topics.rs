@@ -31,7 +31,8 @@ pub fn create_topics(
     }
     let mut answer = Vec::with_capacity(topics.len());
     for topic in topics {
-        let made = create_topic(&draft.image, environment, topic);
+        let made = check_is_not_reserved(image, &topic.name)
+            .and_then(|()| create_topic(&draft.image, environment, topic));
         answer.push(made.map(|(records, created)| {
             draft.add(records);
             created
@@ -77,6 +78,21 @@ pub(super) fn create_topic(
         }
     }
     Ok((records, created))
+}
+
+/// Refuses to create a topic that a mirror is about to create. An empty topic would take the place
+/// of its copy.
+pub(super) fn check_is_not_reserved(image: &MetadataImage, topic: &str) -> Result<(), ApiError> {
+    match image.mirror_reserving(topic).filter(|_| image.topic(topic).is_none()) {
+        Some(mirror) => Err(ApiError::new(
+            ErrorCode::PolicyViolation,
+            format!(
+                "the name {topic} is reserved for the copy of the mirror {mirror}. To use it \
+             otherwise, leave it out of that mirror's topics"
+            ),
+        )),
+        None => Ok(()),
+    }
 }
 
 /// Replicas of each partition, as asked for or by default.

@@ -103,7 +103,9 @@ const COMMANDS: &[Row] = &[
     ("logger set", "gofka_storage=info", Nothing, "nothing=info"),
     ("man", "/dev/null/pages", Complaint, ""),
     // `clients mirror::` uses these commands with a source.
+    ("mirror accept", "old schemas", Complaint, ""),
     ("mirror alter", "old --rate 1MB/s", Complaint, ""),
+    ("mirror check", "old", Complaint, ""),
     ("mirror create", "old --source 127.0.0.1:2", Complaint, ""),
     ("mirror delete", "old --yes", Complaint, ""),
     ("mirror describe", "old", Complaint, ""),

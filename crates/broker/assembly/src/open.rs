@@ -124,6 +124,7 @@ fn start_mirrors(
     options: &CoordinatorOptions,
     groups: &GroupCoordinator,
     schemas: &Schemas,
+    shares: &Shares,
     links: Arc<dyn Links>,
 ) -> Mirrors {
     Mirrors::start(MirrorOptions {
@@ -132,6 +133,7 @@ fn start_mirrors(
         partitions: options.partitions.clone(),
         groups: groups.clone(),
         registry: schemas.router.clone(),
+        shares: shares.coordinator().clone(),
         links,
         clock: common.clock,
     })
@@ -197,7 +199,7 @@ pub async fn open_broker(
     let broker = Arc::new(Broker {
         balancer: Arc::new(Balancer::new(&options, links.clone())),
         tiering: start_tiering(&common, &options, &transactions, links.clone()),
-        mirrors: start_mirrors(&common, &options, &groups, &schemas, links.clone()),
+        mirrors: start_mirrors(&common, &options, &groups, &schemas, &shares, links.clone()),
         catch_up: CatchUp::default(),
         client_quotas: ClientQuotas::new(&config, &image.quotas),
         telemetry: Telemetry::new(telemetry_bytes, announces),

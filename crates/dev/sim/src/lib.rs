@@ -20,6 +20,7 @@ mod inspector;
 mod invariants;
 mod machine;
 mod messages;
+mod migration;
 mod mirror;
 mod mutation;
 mod nemesis;
@@ -38,6 +39,7 @@ mod world;
 
 pub use absence::Absence;
 pub use checker::Failure;
+pub use migration::{MigrationShortcut, run_migration};
 pub use mirror::{MirrorShortcut, Mirrored, run_mirror};
 pub use mutation::Mutation;
 pub use operators::{Operated, Shortcut, run_operators};

@@ -3,7 +3,8 @@
 use std::ops::Range;
 
 use gofka_sim::{
-    Absence, MirrorShortcut, Mirrored, Options, Shortcut, run, run_mirror, run_operators,
+    Absence, MigrationShortcut, MirrorShortcut, Mirrored, Options, Shortcut, run, run_migration,
+    run_mirror, run_operators,
 };
 
 fn all_hold(seeds: Range<u64>) {
@@ -87,6 +88,26 @@ fn a_cut_over_keeps_what_the_source_has_acknowledged() {
     assert!(worlds.contains(&Mirrored::Failed), "{worlds:?}");
     assert!(worlds.iter().any(|it| matches!(it, Mirrored::Stopped(50..))), "{worlds:?}");
     assert_eq!(run_mirror(4, None), Ok(worlds[4]));
+}
+
+#[test]
+fn a_cut_over_succeeds_only_when_everything_has_moved() {
+    let judged: usize = (0..200).map(|seed| run_migration(seed, None).unwrap()).sum();
+    assert!(judged > 100, "{judged}");
+}
+
+#[test]
+fn more_migrations_hold_and_find_every_shortcut() {
+    use MigrationShortcut::{IgnoresTransactions, SkipsHiddenAcls, SkipsHiddenTopics, SkipsQueues};
+    let failures: Vec<_> =
+        (200..3_000).filter_map(|seed| run_migration(seed, None).err()).collect();
+    assert_eq!(failures, [""; 0]);
+    for shortcut in [IgnoresTransactions, SkipsHiddenAcls, SkipsHiddenTopics, SkipsQueues] {
+        assert!(
+            (0..3_000).any(|seed| run_migration(seed, Some(shortcut)).is_err()),
+            "{shortcut:?}"
+        );
+    }
 }
 
 #[test]

@@ -7,10 +7,13 @@ use gofka_core::error::ApiError;
 use gofka_core::ids::{Offset, ProducerId};
 use serde::{Deserialize, Serialize};
 
-use crate::{Command, Definition, MirrorState, Patterns, State};
+use crate::readiness::Readiness;
+use crate::{Command, CutOver, Definition, MirrorState, Patterns, PendingCutOver, State};
 
 /// The tag of a [`Request`] and of its [`Response`]. `gofka_core::tagged_fields` has the others.
 pub const MIRROR: i32 = 7_019;
+/// The default timeout of [`Request::Plan`].
+pub const CUT_OVER_TIMEOUT_MS: u64 = 10 * 60 * 1_000;
 
 /// Each variant names the type of its response.
 #[derive(Clone, Debug, Serialize, Deserialize)]
@@ -25,6 +28,22 @@ pub enum Request {
     Offsets(SourcePartition),
     /// A [`crate::verify::Page`] of a partition at the source.
     Page(SourcePartition, Offset),
+    /// Checks the mirror now. An urgent check hardly waits for the source, and then reports the
+    /// earlier findings. A [`Readiness`].
+    Check { mirror: String, is_urgent: bool },
+    /// Begins a planned cut-over, which may wait for `timeout_ms` beyond its quiet period. The
+    /// names of its topics.
+    Plan { mirror: String, topics: Option<Patterns>, cut_over: CutOver, timeout_ms: u64 },
+    /// For a mirror in the other direction: all ACLs but those that this cluster is copying from
+    /// the cluster with this ID. A `BTreeSet<Acl>`.
+    AclsFor(String),
+}
+
+impl Request {
+    /// Whether Describe permission on the cluster is enough.
+    pub fn only_reads(&self) -> bool {
+        matches!(self, Self::Describe(_) | Self::Check { .. } | Self::AclsFor(_))
+    }
 }
 
 pub type Response<T> = Result<T, ApiError>;
@@ -45,6 +64,8 @@ pub struct Survey {
     pub topics: Vec<SurveyedTopic>,
     /// What will not be copied, and why.
     pub notes: Vec<String>,
+    #[serde(default = "Readiness::before_upgrade")]
+    pub readiness: Readiness,
 }
 
 #[derive(Clone, Debug, Serialize, Deserialize)]
@@ -70,6 +91,14 @@ pub struct Status {
     /// What is not copied, and why.
     pub notes: Vec<String>,
     pub topics: Vec<TopicStatus>,
+    /// The [`Readiness::summary`] of the keeper's latest round.
+    #[serde(default = "Readiness::before_upgrade")]
+    pub readiness: Readiness,
+    #[serde(default)]
+    pub pending: Vec<PendingCutOver>,
+    /// Why the last cut-over was cancelled.
+    #[serde(default)]
+    pub cancelled: Option<String>,
 }
 
 #[derive(Clone, Debug, Serialize, Deserialize)]
@@ -79,6 +108,9 @@ pub struct TopicStatus {
     /// `None` if no leader has responded, and after the cut-over.
     pub partitions: Vec<Option<PartitionReport>>,
     pub seen: SeenTopic,
+    /// What the readiness check finds missing of its records.
+    #[serde(default)]
+    pub missing: Option<String>,
 }
 
 /// What the broker that follows the source's metadata has seen of a topic.
@@ -88,7 +120,7 @@ pub struct SeenTopic {
     pub source_ends: Option<Vec<Offset>>,
     /// The groups that have offsets for it and members at the source.
     pub active_groups: Vec<String>,
-    /// The groups whose offsets for it were not copied, because they have run on this cluster.
+    /// Only a keeper of release 0.4.0 reports here the groups that it has left out.
     pub left_out_groups: BTreeSet<String>,
     /// What its cut-over is waiting for.
     pub waits_for: Option<String>,
@@ -117,7 +149,7 @@ impl TopicStatus {
     pub fn without_reports(name: String, state: State, seen: SeenTopic) -> Self {
         let at_source = seen.source_ends.as_ref().map_or(0, Vec::len);
         let count = if let State::Stopped(ends) = &state { ends.len().max(at_source) } else { 0 };
-        Self { name, state, partitions: vec![None; count], seen }
+        Self { name, state, partitions: vec![None; count], seen, missing: None }
     }
 
     /// The end of the copied records of a partition, and the source's end.
@@ -152,13 +184,9 @@ impl TopicStatus {
     /// What an operator has to know about the topic.
     pub fn problem(&self) -> Option<String> {
         match &self.state {
+            _ if self.missing.is_some() => self.missing.clone(),
             State::Failed(failure) => Some(failure.to_string()),
-            State::Stopped(_) => self.lag().filter(|lag| *lag > 0).map(|lag| {
-                format!(
-                    "the source has {lag} records past the cut-over, which are not copied. Point \
-                     its producers at this cluster"
-                )
-            }),
+            State::Stopped(_) => None,
             _ => self.partitions.iter().enumerate().find_map(|(index, report)| match report {
                 Some(report) => Some(format!("partition {index}: {}", report.problem.as_ref()?)),
                 None => Some(format!("partition {index} has no leader here")),

@@ -8,7 +8,8 @@ use gofka_core::time::TimestampMs;
 use serde::{Deserialize, Serialize};
 
 use crate::cut_over::Ends;
-use crate::{CutOver, Definition, Failure, Patterns, Quota, Source};
+use crate::source_state::Settings;
+use crate::{CutOver, Definition, Failure, Patterns, PendingCutOver, Quota, Source};
 
 /// Nodes exchange this in the postcard format, so it can only get new variants at its end.
 #[derive(Clone, Debug, Serialize, Deserialize)]
@@ -27,6 +28,12 @@ pub enum Change {
     Open(Ends),
     /// Raises the feature to the level that all later variants require.
     Upgrade,
+    /// Begins a planned cut-over.
+    Plan(PendingCutOver),
+    /// The names of all topics that the mirror has yet to move.
+    Reserve(BTreeSet<String>),
+    /// The settings of the source's groups. Other groups keep what they have here.
+    GroupSettings(BTreeMap<String, Settings>),
 }
 
 /// What an operator asks for. Without patterns, a command applies to the whole mirror.
@@ -41,6 +48,15 @@ pub enum Command {
     Delete {
         deletes_topics: bool,
     },
+    /// Cancels the cut-over with this ID, if it is in its first step.
+    Cancel {
+        id: u64,
+        why: String,
+    },
+    /// Lets cut-overs go ahead without the items of the readiness check that have these keys.
+    Accept(Vec<String>),
+    /// Undoes that.
+    Withdraw(Vec<String>),
 }
 
 /// The parts of a [`Definition`] that change.

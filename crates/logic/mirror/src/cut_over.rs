@@ -1,6 +1,6 @@
 //! The steps of a cut-over, after which a topic accepts writes.
 //!
-//! 1. **Draining.** One broker waits with a [`Drain`], and then copies the groups once more. A
+//! 1. **Draining.** One broker waits with a [`Drain`], and then for the readiness check. A
 //!    forced cut-over of a paused or failed topic skips this step.
 //! 2. **Sealing.** The controller raises the leader epochs, which ends all fetching. Each leader
 //!    appends its [`seal`].
@@ -18,9 +18,6 @@ use gofka_core::time::{MonotonicMs, TimestampMs};
 use crate::CutOver;
 use crate::api::PartitionReport;
 
-/// The least time without records before a transaction counts as abandoned.
-const ABANDONED_AFTER: Duration = Duration::from_secs(5);
-
 /// An offset for each partition, by topic.
 pub type Ends = BTreeMap<String, Vec<Offset>>;
 /// What the leader of each partition reports, by topic. `None` if no leader has responded.
@@ -37,8 +34,6 @@ pub enum Wait {
     Leader(String, usize),
     #[error("{0}-{1} has not reached the end of the source")]
     Lag(String, usize),
-    #[error("a transaction is open on the source")]
-    Transaction,
 }
 
 /// Waits until the source's end stands still and is reached.
@@ -51,8 +46,7 @@ pub struct Drain {
 
 impl Drain {
     /// Takes in the high watermarks of the source. The result has the producers with an open
-    /// transaction. Those may be aborted only if the source's coordinators call them `Ongoing`: a
-    /// transaction that is being committed has been acknowledged.
+    /// transaction. A planned cut-over waits for those too.
     pub fn observe(
         &mut self,
         cut_over: CutOver,
@@ -82,7 +76,7 @@ impl Drain {
                 open.extend(&report.open_transactions);
             }
         }
-        if open.is_empty() || still >= ABANDONED_AFTER { Ok(open) } else { Err(Wait::Transaction) }
+        Ok(open)
     }
 }
 

@@ -7,7 +7,8 @@ use gofka_auth::authorizer::Acl;
 use gofka_core::topic_name::{self, SCHEMAS};
 use serde::{Deserialize, Serialize};
 
-use crate::Patterns;
+use crate::source_state::Settings;
+use crate::{Patterns, PendingCutOver};
 
 /// The cluster that is copied, and how to connect to it.
 #[derive(Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -94,11 +95,6 @@ pub enum MirrorState {
 }
 
 impl MirrorState {
-    /// Whether ACLs and quotas follow the source.
-    pub fn follows(self) -> bool {
-        matches!(self, Self::Mirroring | Self::Stopping(crate::CutOver { is_forced: false, .. }))
-    }
-
     /// The name in KIP-1279.
     pub fn name(self) -> &'static str {
         match self {
@@ -127,4 +123,31 @@ pub struct Mirror {
     pub state: MirrorState,
     pub acls: BTreeSet<Acl>,
     pub quotas: Vec<Quota>,
+    // The following fields stay empty until `Change::Upgrade`.
+    /// The source's ACLs that this cluster had before the mirror could copy them.
+    #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
+    pub shared_acls: BTreeSet<Acl>,
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub group_settings: BTreeMap<String, Settings>,
+    /// The topics that only a mirror may create here.
+    #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
+    pub reserved: BTreeSet<String>,
+    /// The keys of the items that the operator has accepted as missing.
+    #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
+    pub accepted: BTreeSet<String>,
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub pending: Vec<PendingCutOver>,
+    /// Why a cut-over was cancelled, until the next one begins.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub cancelled: Option<String>,
+}
+
+impl Mirror {
+    /// Whether ACLs, quotas and group settings follow the source. A planned cut-over needs them
+    /// even if the rest of the mirror is paused.
+    pub fn follows(&self) -> bool {
+        self.state == MirrorState::Mirroring
+            || matches!(self.state, MirrorState::Stopping(cut_over) if !cut_over.is_forced)
+            || !self.pending.is_empty()
+    }
 }

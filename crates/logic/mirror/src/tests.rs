@@ -55,6 +55,12 @@ fn a_star_stands_for_any_text() {
 }
 
 #[test]
+fn a_name_in_an_advised_command_stays_one_word() {
+    let words = ["my-group.1", "a b; rm x", "it's $(x)", ""].map(crate::advice::shell_word);
+    assert_eq!(words, ["my-group.1", "'a b; rm x'", r"'it'\''s $(x)'", "''"]);
+}
+
+#[test]
 fn internal_topics_are_not_selected_and_secrets_are_not_shown() {
     let mut topics = Patterns::of(["*", "__mine", "__consumer_offsets"]);
     topics.exclude.push("tmp*".into());
@@ -137,7 +143,6 @@ fn a_cut_over_waits_for_quiet_for_the_copy_and_for_transactions() {
     assert_eq!(observe(7_000, 8, None, &[]), Err(Wait::Leader(topic(), 0)));
     assert_eq!(observe(7_000, 8, Some(7), &[]), Err(Wait::Lag(topic(), 0)));
     assert_eq!(observe(7_000, 8, Some(8), &[]), Ok(0));
-    assert_eq!(observe(7_000, 8, Some(8), &[4]), Err(Wait::Transaction));
     assert_eq!(observe(11_000, 8, Some(8), &[4]), Ok(1));
 }
 

@@ -6,6 +6,8 @@ use gofka_core::ids::{LeaderEpoch, Offset, TopicId};
 use gofka_core::time::TimestampMs;
 use serde::{Deserialize, Serialize};
 
+use crate::Patterns;
+
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct MirrorTopic {
     /// The ID of the copy. That topic may have been deleted since.
@@ -76,29 +78,62 @@ pub struct CutOver {
     pub is_forced: bool,
 }
 
+/// A planned cut-over in its first step.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct PendingCutOver {
+    pub cut_over: CutOver,
+    /// `None` stands for the whole mirror.
+    pub topics: Option<Patterns>,
+    /// It is cancelled at this time, so that it does not happen at some later lull.
+    pub deadline: TimestampMs,
+}
+
+impl PendingCutOver {
+    pub fn includes(&self, topic: &str) -> bool {
+        self.topics.as_ref().is_none_or(|patterns| patterns.matches(topic))
+    }
+
+    /// Why it is cancelled, if its time is up. `wait` is what it is waiting for.
+    pub fn expiry(&self, now: TimestampMs, wait: Option<&str>) -> Option<String> {
+        let wait = wait.unwrap_or("the source does not respond");
+        (now >= self.deadline).then(|| format!("its time was up while it was waiting: {wait}"))
+    }
+}
+
 /// Why a topic is not copied any more. Only the operator can decide how to continue.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, thiserror::Error)]
 pub enum Failure {
     #[error(
         "partition {partition} has records below offset {end} that the source has lost, as after \
-         an unclean leader election. Delete the topic here to copy it again, or keep these records \
-         with gofka mirror stop --force"
+         an unclean leader election"
     )]
     Diverged { partition: i32, end: Offset },
     #[error(
         "partition {partition} has lagged for longer than delete.retention.ms, so it may keep keys \
-         that the source has deleted. Delete the topic here to copy it again, or accept that with \
-         gofka mirror resume --topics"
+         that the source has deleted"
     )]
     MissedTombstones { partition: i32 },
     #[error(
         "partition {partition} has open transactions whose ends the source may have deleted before \
-         their copy. Delete the topic here to copy it again"
+         their copy"
     )]
     MissedTransactions { partition: i32 },
-    #[error(
-        "the source's topic was deleted and created again. Delete the topic here to copy the new \
-         one, or keep the old records with gofka mirror stop --force"
-    )]
+    #[error("the source's topic was deleted and created again")]
     Replaced,
+}
+
+impl Failure {
+    /// The cause, and the ways to continue. The command affects no other topic.
+    pub fn with_advice(&self, mirror: &str, topic: &str) -> String {
+        let keep = match self {
+            Self::MissedTombstones { .. } => {
+                format!("To continue anyway, run: gofka mirror resume {mirror} --topics={topic}")
+            }
+            _ => format!(
+                "To keep the copy and let it accept writes, run: gofka mirror stop {mirror} \
+                 --topics={topic} --force"
+            ),
+        };
+        format!("{self}. To copy the topic again, delete it on this cluster. {keep}")
+    }
 }

@@ -1,16 +1,24 @@
 //! Sends Gofka's requests about mirrors, in a tagged field of DescribeCluster, and lists the
 //! responses.
 
+use std::time::Duration;
+
 use gofka_auth::authorizer::Operation;
 use gofka_client::Connection;
+use gofka_client::blocking::wait;
 use gofka_core::error::ErrorCode;
 use gofka_mirror::State;
+use gofka_mirror::advice::shell_word;
 use gofka_mirror::api::{MIRROR, Request, Response, Status, TopicStatus};
+use gofka_mirror::readiness::{Item, Readiness, Verdict};
 use kafka_protocol::messages::DescribeClusterRequest;
 use serde::de::DeserializeOwned;
 use serde_json::Value;
 
-use crate::{Error, List, Result, check_operation};
+use crate::{Error, List, Result, check_operation, clock};
+
+const CHECK_PATIENCE: Duration = Duration::from_secs(5);
+const CHECK_PAUSE: Duration = Duration::from_millis(200);
 
 /// `None` if the broker is not Gofka 0.4.0 or later.
 pub fn try_request<T: DeserializeOwned>(
@@ -37,8 +45,8 @@ pub fn try_request<T: DeserializeOwned>(
             Err(Error { code: Some(error.code), message })
         }
         _ => {
-            let only_reads = matches!(request, Request::Describe(_));
-            let operation = if only_reads { Operation::Describe } else { Operation::Alter };
+            let operation =
+                if request.only_reads() { Operation::Describe } else { Operation::Alter };
             check_operation(operation, "mirrors", error.code.code(), None).map(|()| None)
         }
     }
@@ -66,6 +74,65 @@ pub fn problem(mirror: &Status) -> Option<String> {
     mirror.problem.clone().or_else(|| mirror.topics.iter().find_map(of_topic))
 }
 
+/// Checks the mirror against its source now; see [`Request::Check`].
+pub fn check_once(to: &mut Connection, mirror: &str, is_urgent: bool) -> Result<Readiness> {
+    match request(to, &Request::Check { mirror: mirror.to_owned(), is_urgent }) {
+        Err(error) if error.code == Some(ErrorCode::InvalidRequest) => {
+            Ok(Readiness::before_upgrade())
+        }
+        result => result,
+    }
+}
+
+/// Repeats the check for a few seconds while an item cannot be checked
+/// for a reason that may pass, such as a leader election.
+pub fn check(to: &mut Connection, mirror: &str) -> Result<Readiness> {
+    let started = clock::timer_now();
+    loop {
+        let readiness = check_once(to, mirror, false)?;
+        let mut failures = readiness.items.iter().filter(|item| item.is_failure());
+        let may_pass = failures.any(|item| item.is_temporary && item.verdict == Verdict::Unchecked);
+        if !may_pass || started.elapsed() > CHECK_PATIENCE {
+            return Ok(readiness);
+        }
+        wait(async { tokio::time::sleep(CHECK_PAUSE).await });
+    }
+}
+
+/// A sentence for each pending cut-over, and for the last one if it was cancelled.
+pub fn cut_over_notes(mirror: &Status) -> Vec<String> {
+    let mut notes = Vec::new();
+    for pending in &mirror.pending {
+        let name = &mirror.name;
+        let (topics, flag) = match &pending.topics {
+            Some(topics) => {
+                (topics.to_string(), format!(" --topics={}", shell_word(&topics.to_string())))
+            }
+            None => ("all topics".to_owned(), String::new()),
+        };
+        let seconds = pending.deadline.0.saturating_sub(clock::now().0).max(0) / 1_000;
+        notes.push(format!(
+            "a cut-over of {topics} is pending for up to {seconds} s more. To cancel it, run: \
+             gofka mirror stop {name}{flag} --cancel"
+        ));
+    }
+    notes.extend(
+        mirror.cancelled.iter().map(|why| format!("the last cut-over was cancelled: {why}")),
+    );
+    notes
+}
+
+pub fn item_list<'a>(items: impl IntoIterator<Item = &'a Item>) -> List {
+    let mut list = List::new(&["item", "state", "detail"]);
+    for item in items {
+        let texts = [&item.detail].into_iter().chain(&item.warnings);
+        let texts: Vec<_> = texts.filter(|text| !text.is_empty()).map(String::as_str).collect();
+        let detail = (!texts.is_empty()).then(|| texts.join("; "));
+        list.push([item.key().into(), item.state().into(), detail.into()]);
+    }
+    list
+}
+
 /// The records that only the source has, without the topics past their cut-over.
 pub fn lag(topics: &[TopicStatus]) -> Option<i64> {
     let mut copies = topics.iter().filter(|topic| !topic.state.is_final());
@@ -84,15 +151,17 @@ pub fn mirror_list(mirrors: &[Status]) -> List {
         "error",
     ]);
     for it in mirrors {
+        let stopping = it.topics.iter().find(|topic| matches!(topic.state, State::Draining(_)));
+        let failure = it.readiness.items.iter().find(|item| item.is_failure());
         list.push([
             it.name.as_str().into(),
             it.source.as_str().into(),
-            it.state.name().into(),
+            stopping.map_or(it.state.name(), |topic| topic.state.name()).into(),
             it.patterns.to_string().into(),
             it.topics.len().into(),
             lag(&it.topics).into(),
             seconds(it.topics.iter().filter_map(TopicStatus::lag_ms).max()),
-            problem(it).into(),
+            problem(it).or(failure.map(Item::to_string)).into(),
         ]);
     }
     list

@@ -11,41 +11,45 @@ use crate::record::MetadataRecord;
 use crate::request_types::QuotaAlteration;
 
 impl Edit<'_> {
-    /// An ACL that this cluster had before stays when the source deletes it.
+    /// [`gofka_mirror::acls`] has the rules.
     pub(super) fn copy_acls(&mut self, source: &BTreeSet<Acl>) -> Vec<String> {
-        if !self.before.mirror.state.follows() {
+        let before = &self.before.mirror;
+        if !before.follows() {
             return Vec::new();
         }
-        let (copied, acls) = (&self.before.mirror.acls, self.draft.image.acls.clone());
-        let gone = acls.all().filter(|(_, acl)| copied.contains(acl) && !source.contains(acl));
+        let mut view = self.draft.image.mirror_view(self.name, true);
+        let here = view.acls.take().unwrap_or_default();
+        let plan = gofka_mirror::acls::plan(&view, source, &here);
+        let gone = self.draft.image.acls.all().filter(|(_, acl)| plan.remove.contains(acl));
         self.draft.add(gone.map(|(id, _)| MetadataRecord::RemoveAcl { id }).collect());
-        let new = source.difference(copied).filter(|acl| !acls.contains(acl));
-        let new: Vec<Acl> = new.take(CHANGES_MAX).cloned().collect();
-        let decision = create_acls(&self.draft.image, self.environment, &new);
+        let mut copied = source & &before.acls;
+        copied.extend(plan.kept);
+        let mut notes = Vec::new();
+        let new = &plan.create[..plan.create.len().min(CHANGES_MAX)];
+        let decision = create_acls(&self.draft.image, self.environment, new);
         self.draft.add(decision.records);
-        let (mut copied, mut notes): (BTreeSet<Acl>, _) = (source & copied, Vec::new());
-        let own = source.difference(&copied).filter(|acl| acls.contains(acl));
-        let own: BTreeSet<_> = own.map(|acl| acl.principal.clone()).collect();
-        notes.extend(own.into_iter().map(|principal| {
-            format!(
-                "ACLs of {principal} existed here before this mirror copied them, so they stay if \
-                 the source deletes them. To let them follow the source, remove them here"
-            )
-        }));
-        for (acl, result) in new.into_iter().zip(decision.answer) {
+        for (acl, result) in new.iter().zip(decision.answer) {
             match result {
-                Ok(_) => drop(copied.insert(acl)),
+                Ok(_) => drop(copied.insert(acl.clone())),
                 Err(error) => {
                     notes.push(format!("an ACL of {} is invalid: {error}", acl.principal));
                 }
             }
         }
-        self.change_mirror(|mirror| mirror.acls = copied);
+        let mut shared = before.shared_acls.clone();
+        shared.retain(|acl| source.contains(acl) || here.contains(acl));
+        if view.is_upgraded {
+            shared.extend(source.difference(&copied).filter(|acl| here.contains(acl)).cloned());
+        }
+        self.change_mirror(|mirror| {
+            mirror.acls = copied;
+            mirror.shared_acls = shared;
+        });
         notes
     }
 
     pub(super) fn copy_quotas(&mut self, source: &[Quota]) -> Vec<String> {
-        if !self.before.mirror.state.follows() {
+        if !self.before.mirror.follows() {
             return Vec::new();
         }
         let by_name = |quotas: &[Quota]| -> BTreeMap<_, _> {

@@ -5,7 +5,8 @@ use std::sync::Arc;
 use gofka_core::error::{ApiError, ErrorCode};
 use gofka_core::topic_name;
 use gofka_mirror::{
-    Alteration, CutOver, Definition, Failure, MirrorState, MirrorTopic, Patterns, State,
+    Alteration, CutOver, Definition, Failure, MirrorState, MirrorTopic, Patterns, PendingCutOver,
+    State,
 };
 
 use super::{Answer, Edit, refused};
@@ -13,6 +14,7 @@ use crate::image::MIRROR_FEATURE;
 use crate::record::MetadataRecord;
 
 const MIRRORS_MAX: usize = 100;
+const ACCEPTED_BYTES_MAX: usize = 1 << 20;
 const PATTERNS_MAX: usize = 10_000;
 /// A batch of Kafka's default maximum size must fit into a response.
 const MEMORY_MIN: u64 = 2 << 20;
@@ -104,10 +106,11 @@ impl Edit<'_> {
         let mut topics = self.changeable(patterns)?;
         topics.retain(|(_, topic)| !matches!(topic.state, State::Failed(_)));
         for (name, topic) in &topics {
-            self.cancel_cut_over_of(topic);
+            self.cancel_cut_over_of(topic, "the copy was paused");
             self.set_state(name, topic, State::Paused);
         }
         if patterns.is_none() {
+            self.change_mirror(|mirror| mirror.pending.clear());
             self.change_mirror(|mirror| mirror.state = MirrorState::Paused);
         }
         Ok(topics.into_iter().map(|(name, _)| name).collect())
@@ -118,23 +121,83 @@ impl Edit<'_> {
         // Only an operator who names a failed topic accepts what may be wrong with it.
         topics.retain(|(_, it)| patterns.is_some() || !matches!(it.state, State::Failed(_)));
         for (name, topic) in &topics {
-            self.cancel_cut_over_of(topic);
+            self.cancel_cut_over_of(topic, "gofka mirror resume was run");
             let accepts = matches!(topic.state, State::Failed(Failure::MissedTombstones { .. }));
             let ignores_tombstones = topic.ignores_tombstones || accepts;
             let state = State::Mirroring;
             self.set_topic(name, MirrorTopic { state, ignores_tombstones, ..(**topic).clone() });
         }
         if patterns.is_none() {
+            self.change_mirror(|mirror| mirror.pending.clear());
             self.change_mirror(|mirror| mirror.state = MirrorState::Mirroring);
         }
         Ok(topics.into_iter().map(|(name, _)| name).collect())
     }
 
+    pub(super) fn plan(&mut self, pending: &PendingCutOver) -> Answer {
+        let patterns = pending.topics.as_ref();
+        let topics = self.stop(patterns, pending.cut_over)?;
+        // A repeated command finds nothing left to do.
+        if self.changeable(patterns).is_ok() {
+            self.change_mirror(|mirror| mirror.pending.push(pending.clone()));
+        }
+        Ok(topics)
+    }
+
+    pub(super) fn accept(&mut self, keys: &[String]) -> Answer {
+        let all = self.before.mirror.accepted.iter().chain(keys);
+        if all.map(String::len).sum::<usize>() > ACCEPTED_BYTES_MAX {
+            let why = "too many items would be accepted. Leave their topics or groups out of the \
+                       mirror instead";
+            return Err(refused(why.to_owned()));
+        }
+        self.change_mirror(|mirror| mirror.accepted.extend(keys.iter().cloned()));
+        Ok(Vec::new())
+    }
+
+    /// Ends the pending cut-overs whose topics are all among the `topics` of a `new` one. A planned
+    /// cut-over cannot take only some topics from another, because those have to move together.
+    fn replace_cut_overs(
+        &mut self,
+        topics: &[(String, Arc<MirrorTopic>)],
+        is_whole: bool,
+        new: CutOver,
+    ) -> Result<(), ApiError> {
+        let mut remaining = Vec::new();
+        for pending in &self.before.mirror.pending {
+            let count = |topics: &[(String, Arc<MirrorTopic>)]| {
+                let included = topics.iter().filter(|(name, _)| pending.includes(name));
+                included.filter(|(_, topic)| !topic.state.is_final()).count()
+            };
+            let taken = count(topics);
+            if is_whole || pending.topics.is_some() && taken == count(&self.topics()) {
+                continue;
+            }
+            if taken > 0 && !new.is_forced {
+                return Err(refused(format!(
+                    "a larger cut-over of these topics is pending. Wait for it, or cancel it with: \
+                     gofka mirror stop {} --cancel",
+                    self.name
+                )));
+            }
+            remaining.push(pending.clone());
+        }
+        self.change_mirror(|mirror| {
+            mirror.pending = remaining;
+            mirror.cancelled = None;
+        });
+        Ok(())
+    }
+
     pub(super) fn stop(&mut self, patterns: Option<&Patterns>, cut_over: CutOver) -> Answer {
         let topics = self.selected(patterns)?;
+        self.replace_cut_overs(&topics, patterns.is_none(), cut_over)?;
         for (name, topic) in topics.iter().filter(|(_, topic)| !topic.state.is_final()) {
             match (&topic.state, cut_over.is_forced) {
+                // It is sealed together with the other topics.
+                (State::Failed(_), false) if self.is_accepted(name) => {}
                 (State::Failed(failure), false) => {
+                    let failure = failure.with_advice(self.name, name);
                     return Err(refused(format!("the copy of {name} has failed: {failure}")));
                 }
                 // The source's records and group offsets may not continue this copy any more.

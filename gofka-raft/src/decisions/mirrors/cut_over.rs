@@ -2,19 +2,33 @@
 
 use gofka_core::ids::{LeaderEpoch, TopicId};
 use gofka_mirror::cut_over::Ends;
+use gofka_mirror::readiness::{Item, Kind};
 use gofka_mirror::{CutOver, Failure, MirrorState, MirrorTopic, State};
 
 use super::{Answer, Edit, refused};
+
+const REASON_CHARACTERS_MAX: usize = 4_000;
 
 impl Edit<'_> {
     /// Refuses if the cut-over has other topics or partitions by now than `ends`.
     pub(super) fn seal(&mut self, cut_over: CutOver, ends: &Ends) -> Answer {
         let mut topics = self.topics();
         topics.retain(|(_, topic)| topic.state == State::Draining(cut_over));
+        let pending =
+            self.before.mirror.pending.iter().find(|pending| pending.cut_over == cut_over);
         let count = |name: &str| self.draft.image.topic(name).map(|it| it.partitions.len());
-        if topics.iter().any(|(name, _)| ends.get(name).map(Vec::len) != count(name)) {
-            return Err(refused("the cut-over has got more partitions".to_owned()));
+        if topics.len() != ends.len()
+            || topics.iter().any(|(name, _)| ends.get(name).map(Vec::len) != count(name))
+        {
+            return Err(refused("the topics of the cut-over have changed".to_owned()));
         }
+        for (name, topic) in self.topics() {
+            let is_included = pending.is_some_and(|pending| pending.includes(&name));
+            if is_included && matches!(topic.state, State::Failed(_)) && self.is_accepted(&name) {
+                topics.push((name, topic));
+            }
+        }
+        self.change_mirror(|mirror| mirror.pending.retain(|pending| pending.cut_over != cut_over));
         for (name, topic) in &topics {
             self.begin_sealing(name, topic);
         }
@@ -55,24 +69,51 @@ impl Edit<'_> {
             // The offsets of the source's groups may refer to other records.
             self.begin_sealing(&name, &topic);
         } else {
-            self.cancel_cut_over_of(&topic);
+            if !self.is_accepted(&name) {
+                self.cancel_cut_over_of(
+                    &topic,
+                    &format!("the copy of {name} has failed: {failure}"),
+                );
+            }
             self.set_state(&name, &topic, State::Failed(failure.clone()));
         }
         Vec::new()
     }
 
+    /// Whether the operator takes the copy of `topic` as it is.
+    pub(super) fn is_accepted(&self, topic: &str) -> bool {
+        self.before.mirror.accepted.contains(&Item::new(Kind::Topic, topic).key())
+    }
+
     /// The topics of one cut-over may belong to one application, so none moves without the others.
-    pub(super) fn cancel_cut_over_of(&mut self, topic: &MirrorTopic) {
+    pub(super) fn cancel_cut_over_of(&mut self, topic: &MirrorTopic, why: &str) {
         let State::Draining(cut_over) = topic.state else { return };
         let name = self.draft.image.topic_names[&topic.id].as_str();
-        if self.draft.image.mirrors[self.name].topics[name].state != topic.state {
-            return;
+        if self.draft.image.mirrors[self.name].topics[name].state == topic.state {
+            self.cancel(cut_over.id, why);
         }
-        for (name, other) in self.topics().iter().filter(|(_, it)| it.state == topic.state) {
-            self.set_state(name, other, State::Mirroring);
+    }
+
+    /// Returns the topics that are mirrored again.
+    pub(super) fn cancel(&mut self, id: u64, why: &str) -> Vec<String> {
+        let mut names = Vec::new();
+        for (name, topic) in self.topics() {
+            if matches!(topic.state, State::Draining(cut_over) if cut_over.id == id) {
+                self.set_state(&name, &topic, State::Mirroring);
+                names.push(name);
+            }
         }
-        if self.before.mirror.state == MirrorState::Stopping(cut_over) {
-            self.change_mirror(|mirror| mirror.state = MirrorState::Mirroring);
-        }
+        let is_upgraded = self.draft.image.has_checked_mirrors();
+        self.change_mirror(|mirror| {
+            let pending =
+                mirror.pending.extract_if(.., |pending| pending.cut_over.id == id).count();
+            if is_upgraded && (pending > 0 || !names.is_empty()) {
+                mirror.cancelled = Some(why.chars().take(REASON_CHARACTERS_MAX).collect());
+            }
+            if matches!(mirror.state, MirrorState::Stopping(cut_over) if cut_over.id == id) {
+                mirror.state = MirrorState::Mirroring;
+            }
+        });
+        names
     }
 }

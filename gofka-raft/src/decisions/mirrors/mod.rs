@@ -3,6 +3,7 @@
 mod access;
 mod commands;
 mod cut_over;
+mod group_settings;
 mod topics;
 
 use std::sync::Arc;
@@ -48,6 +49,23 @@ pub fn change_mirror(
             edit.draft.add(finalize_features(image, &[(MIRROR_FEATURE, MIRROR_LEVEL_MAX)]).records);
             Ok(Vec::new())
         }
+        _ if !image.has_checked_mirrors() => Err(needs_upgrade()),
+        Change::Plan(pending) => edit.plan(pending),
+        Change::Command(Command::Cancel { id, why }) => Ok(edit.cancel(*id, why)),
+        Change::Command(Command::Accept(keys)) => edit.accept(keys),
+        Change::Command(Command::Withdraw(keys)) => {
+            edit.change_mirror(|mirror| {
+                for key in keys {
+                    mirror.accepted.remove(key);
+                }
+            });
+            Ok(Vec::new())
+        }
+        Change::Reserve(names) => {
+            edit.change_mirror(|mirror| mirror.reserved.clone_from(names));
+            Ok(Vec::new())
+        }
+        Change::GroupSettings(settings) => Ok(edit.copy_group_settings(settings)),
     };
     edit.draft.decide(answer.is_err(), answer)
 }
@@ -68,6 +86,12 @@ pub(super) fn check_is_not_mirrored(
         return Ok(());
     }
     Err(refused(format!("{topic} cannot {change} before gofka mirror stop has cut it over")))
+}
+
+pub(crate) fn needs_upgrade() -> ApiError {
+    let why = "the readiness check of a mirror requires that all nodes run release 0.5.0 or \
+               later. Finish the upgrade first";
+    refused(why.to_owned())
 }
 
 fn refused(why: String) -> ApiError {

@@ -34,10 +34,15 @@ impl Edit<'_> {
     }
 
     fn create_copy(&mut self, source: &SourceTopic, now: TimestampMs) -> Result<(), ApiError> {
-        let state = match self.before.mirror.state {
-            _ if !self.before.mirror.definition.selects(&source.name) => return Ok(()),
-            MirrorState::Mirroring => State::Mirroring,
-            MirrorState::Stopping(cut_over) if !cut_over.is_forced => State::Draining(cut_over),
+        let mirror = &self.draft.image.mirrors[self.name].mirror;
+        let pending = mirror.pending.iter().find(|pending| pending.includes(&source.name));
+        let state = match (mirror.state, pending) {
+            _ if !mirror.definition.selects(&source.name) => return Ok(()),
+            (_, Some(pending)) => State::Draining(pending.cut_over),
+            (MirrorState::Mirroring, _) => State::Mirroring,
+            (MirrorState::Stopping(cut_over), _) if !cut_over.is_forced => {
+                State::Draining(cut_over)
+            }
             _ => return Ok(()),
         };
         if self.draft.image.topic(&source.name).is_some() {

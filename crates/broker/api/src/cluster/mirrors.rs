@@ -9,8 +9,9 @@ use std::time::Duration;
 use gofka_auth::authorizer::Operation;
 use gofka_core::config::broker_setting::DELETE_TOPIC_ENABLE;
 use gofka_core::error::{ApiError, ErrorCode};
-use gofka_mirror::api::{Request, Response};
-use gofka_mirror::{Change, Command, Definition, Patterns};
+use gofka_core::time::TimestampMs;
+use gofka_mirror::api::{CUT_OVER_TIMEOUT_MS, Request, Response};
+use gofka_mirror::{Change, Command, CutOver, Definition, Patterns, PendingCutOver};
 use gofka_requests::{RequestContext, permission};
 use serde::Serialize;
 
@@ -36,11 +37,11 @@ fn json<T: Serialize>(response: &Response<T>) -> Vec<u8> {
 async fn run(context: &RequestContext, field: &[u8]) -> Result<Vec<u8>, ApiError> {
     let unknown = "the node does not support this request; upgrade it";
     let request = serde_json::from_slice(field);
-    let request = request.map_err(|_| ApiError::new(ErrorCode::InvalidRequest, unknown))?;
-    let only_reads = matches!(request, Request::Describe(_));
+    let request: Request =
+        request.map_err(|_| ApiError::new(ErrorCode::InvalidRequest, unknown))?;
     permission::on_cluster(
         context,
-        if only_reads { Operation::Describe } else { Operation::Alter },
+        if request.only_reads() { Operation::Describe } else { Operation::Alter },
     )?;
     let mirrors = &context.broker.mirrors;
     Ok(match request {
@@ -61,6 +62,17 @@ async fn run(context: &RequestContext, field: &[u8]) -> Result<Vec<u8>, ApiError
             );
             json(&mirrors.survey(*definition).await)
         }
+        Request::Check { mirror, is_urgent } => json(&mirrors.check(mirror, is_urgent).await),
+        Request::AclsFor(cluster) => {
+            json(&Ok(context.broker.controller.image().acls_not_copied_from(&cluster)))
+        }
+        Request::Plan { mirror, topics, cut_over, timeout_ms } => {
+            json(&plan(context, &mirror, topics, cut_over, timeout_ms).await)
+        }
+        // From the command of release 0.4.0.
+        Request::Command(name, Command::Stop(topics, cut_over)) if !cut_over.is_forced => {
+            json(&plan(context, &name, topics, cut_over, CUT_OVER_TIMEOUT_MS).await)
+        }
         Request::Command(name, command) => json(&change(context, &name, command).await),
     })
 }
@@ -68,6 +80,28 @@ async fn run(context: &RequestContext, field: &[u8]) -> Result<Vec<u8>, ApiError
 /// Makes this broker's partitions accept or refuse writes as a response says they do.
 async fn apply_metadata(context: &RequestContext) {
     context.broker.partitions.apply(context.broker.controller.image()).await;
+}
+
+async fn plan(
+    context: &RequestContext,
+    name: &str,
+    topics: Option<Patterns>,
+    cut_over: CutOver,
+    timeout_ms: u64,
+) -> Response<Vec<String>> {
+    let controller = &context.broker.controller;
+    // The keeper may not have done that yet.
+    if !controller.image().has_checked_mirrors() {
+        controller.change_mirror(name, Change::Upgrade).await?;
+    }
+    let limit_ms = timeout_ms.saturating_add(cut_over.quiet_ms);
+    let deadline = TimestampMs(context.now.wall.0.saturating_add_unsigned(limit_ms));
+    let shown = format!("changed: {:?}", Command::Stop(topics.clone(), cut_over));
+    let pending = PendingCutOver { cut_over, topics, deadline };
+    let topics = controller.change_mirror(name, Change::Plan(pending)).await?;
+    audit_events::mirror_used(context, name, &shown);
+    apply_metadata(context).await;
+    Ok(topics)
 }
 
 async fn change(context: &RequestContext, name: &str, command: Command) -> Response<Vec<String>> {

@@ -24,6 +24,13 @@ struct StateLabels {
     state: &'static str,
 }
 
+/// `{mirror,state}`
+#[derive(Clone, Debug, PartialEq, Eq, Hash, EncodeLabelSet)]
+struct ItemLabels {
+    mirror: Arc<str>,
+    state: &'static str,
+}
+
 /// What one broker knows of a mirror.
 #[derive(Clone, Debug)]
 pub struct MirrorMetrics {
@@ -31,6 +38,8 @@ pub struct MirrorMetrics {
     pub name: Arc<str>,
     /// Its topics.
     pub topics: Vec<MirrorTopicMetrics>,
+    /// How many items of its readiness check have each state. Only one broker reports them.
+    pub items: Vec<(&'static str, usize)>,
 }
 
 /// What one broker knows of a mirrored topic.
@@ -38,7 +47,8 @@ pub struct MirrorMetrics {
 pub struct MirrorTopicMetrics {
     /// Its name.
     pub topic: TopicName,
-    /// In records and in milliseconds, if the broker fetches any of its partitions.
+    /// In records and in milliseconds, for the partitions that the broker fetches. One broker
+    /// reports it for a topic that is paused or has failed.
     pub lag: Option<(i64, u64)>,
     /// The offsets of those partitions that the source has deleted before their copy.
     pub missed: i64,
@@ -68,7 +78,8 @@ pub(super) fn encode(encoder: &mut DescriptorEncoder, mirrors: &[MirrorMetrics])
     let counts = |value: fn(&MirrorTopicMetrics) -> Option<i64>| {
         topics().filter_map(move |(labels, it)| Some((Some(labels), value(it)?)))
     };
-    let help = "Records that only the source has, for the partitions that this broker leads";
+    let help = "Records that only the source has, for the partitions that this broker fetches, \
+                or for a whole topic that is paused or has failed";
     gauges(encoder, "mirror_lag_records", help, counts(|it| Some(it.lag?.0)))?;
     let help = "The age of the last copied record while the source has more, or how long the \
                 source has been unreachable";
@@ -78,6 +89,14 @@ pub(super) fn encode(encoder: &mut DescriptorEncoder, mirrors: &[MirrorMetrics])
     gauges(encoder, "mirror_missed_records", help, counts(|it| it.lag.and(Some(it.missed))))?;
     let help = "Records that the source has past the cut-over of a topic";
     gauges(encoder, "mirror_left_behind_records", help, counts(|it| it.left_behind))?;
+    let mut items = Vec::new();
+    for mirror in mirrors {
+        for (state, count) in &mirror.items {
+            items.push((Some(ItemLabels { mirror: mirror.name.clone(), state }), *count as i64));
+        }
+    }
+    let help = "Items of the source in each state of the readiness check";
+    gauges(encoder, "mirror_readiness_items", help, items)?;
     let states = topics().filter_map(|(Labels { mirror, topic }, it)| {
         Some((Some(StateLabels { mirror, topic, state: it.state? }), 1_i64))
     });

@@ -112,7 +112,7 @@ fn remote() -> RemoteMetrics {
 fn mirror() -> MirrorMetrics {
     let (lag, state, left_behind) = (Some((68, 69_000)), Some("MIRRORING"), Some(71));
     let orders = MirrorTopicMetrics { topic: "orders".into(), lag, missed: 70, state, left_behind };
-    MirrorMetrics { name: "old".into(), topics: vec![orders] }
+    MirrorMetrics { name: "old".into(), topics: vec![orders], items: vec![("missing", 72)] }
 }
 
 fn shares() -> ShareMetrics {

@@ -1,107 +1,124 @@
-//! Follows the source's topics, settings, groups, ACLs and quotas, on one broker of the cluster.
+//! Runs the keeper of `gofka-mirror` on one broker of the cluster, and publishes what it finds.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
-use std::time::Duration;
 
-use gofka_client::{Client, name_of};
+use gofka_mirror::api::SeenTopic;
+use gofka_mirror::keeper::{INTERVAL, Keeper, Round};
+use gofka_mirror::readiness::{Item, Kind, Readiness};
 use gofka_node::log;
 use gofka_raft::MetadataImage;
-use kafka_protocol::messages::metadata_response::MetadataResponseTopic;
-use tokio::time::timeout;
+use tokio::time::sleep;
 
-use super::group_offsets::Wanted;
-use super::problem::Problem;
+use super::clusters::Connections;
 use super::run::{KeeperReport, Run, keeper_of};
-use super::source::{LATEST, offsets};
-use super::{access, group_commits, topics};
 
-const INTERVAL: Duration = Duration::from_secs(5);
-pub(super) const NOTES_MAX: usize = 200;
+const NOTES_MAX: usize = 200;
 
 pub(super) async fn run(run: Arc<Run>) {
-    let (mut images, mut client) = (run.options.controller.subscribe(), None);
+    let mut images = run.options.controller.subscribe();
+    let mut requests = run.checks.requests();
+    let mut keeper = Keeper::default();
+    let mut connections = Connections::new(&run);
+    let mut served = 0;
+    let mut has_changed = true;
     loop {
         let image = images.borrow_and_update().clone();
+        let requested = *requests.borrow_and_update();
+        let mut pause = INTERVAL;
         if keeper_of(&image) == Some(run.node()) {
-            let mut notes = Vec::new();
-            let result = round(&run, client.take(), &mut notes).await;
-            record(&run, result.as_ref().err(), notes);
-            client = result.ok();
+            let rounds = keeper.rounds;
+            pause = keeper.step(&mut connections, has_changed || requested > served).await;
+            run.waits.lock().clone_from(&keeper.waits);
+            if keeper.rounds > rounds {
+                publish(&run, &keeper, requested);
+            }
         } else {
-            (client, *run.kept.lock()) = (None, KeeperReport::default());
+            keeper = Keeper::default();
+            connections = Connections::new(&run);
+            *run.kept.lock() = KeeperReport::default();
+            run.checks.publish(keeper.readiness(), requested);
         }
-        // A command, or a new topic, has its effect at once.
-        let mirror =
-            |image: &MetadataImage| image.mirrors.get(&run.name).map(|it| Arc::as_ptr(it).addr());
-        let has_changed = |new: &Arc<MetadataImage>| {
-            mirror(new) != mirror(&image) || keeper_of(new) != keeper_of(&image)
-        };
-        if timeout(INTERVAL, images.wait_for(has_changed)).await.is_ok_and(|it| it.is_err()) {
-            return;
+        served = requested;
+        let before = watched(&run, &image);
+        tokio::select! {
+            result = images.wait_for(|new| watched(&run, new) != before) => {
+                if result.is_err() {
+                    return;
+                }
+            }
+            _ = requests.changed() => {}
+            () = sleep(pause) => {}
         }
+        has_changed = watched(&run, &images.borrow()) != before;
     }
 }
 
-/// Logs what is new.
-fn record(run: &Run, problem: Option<&Problem>, mut notes: Vec<String>) {
-    let (mut kept, mirror) = (run.kept.lock(), &run.name);
-    match (problem, &kept.problem) {
-        (Some(why), None) => {
-            log::warn!(mirror, why = why.0, "cannot follow the source; retrying");
-        }
+/// Changes with each command, with a new keeper, and when a copy is created or deleted.
+fn watched(run: &Run, image: &MetadataImage) -> impl PartialEq + use<> {
+    let mirror = image.mirrors.get(&run.name).map(|mirror| Arc::as_ptr(mirror).addr());
+    (mirror, keeper_of(image), image.mirrored_topics(&run.name).count())
+}
+
+fn publish(run: &Run, keeper: &Keeper, requests: u64) {
+    let mirror = &run.name;
+    let readiness = keeper.readiness();
+    log_new_failures(run, &readiness);
+    let mut kept = run.kept.lock();
+    match (&keeper.problem, &kept.problem) {
+        (Some(why), None) => log::warn!(mirror, why, "cannot follow the source; retrying"),
         (None, Some(_)) => log::info!(mirror, "following the source again"),
         _ => {}
     }
-    kept.problem = problem.map(|why| why.0.clone());
-    if problem.is_none() || !notes.is_empty() {
-        notes.truncate(NOTES_MAX);
+    kept.problem.clone_from(&keeper.problem);
+    if let Some(round) = &keeper.last {
+        let notes: Vec<_> = round.source.notes.iter().take(NOTES_MAX).cloned().collect();
         for note in notes.iter().filter(|note| !kept.notes.contains(note)) {
             log::info!(mirror, note, "the mirror leaves something out");
         }
         kept.notes = notes;
-    }
-}
-
-async fn round(
-    run: &Run,
-    idle: Option<Client>,
-    notes: &mut Vec<String>,
-) -> Result<Client, Problem> {
-    notes.extend(run.change_if_new(gofka_mirror::Change::Upgrade).await.err().map(|why| why.0));
-    let mut client = run.connect(idle).await?;
-    let mut topics = follow_metadata(run, &mut client, notes).await?;
-    let image = run.image();
-    run.kept.lock().followed_at.get_or_insert(image.offset);
-    let followed = image.mirrored_topics(&run.name).filter(|(_, it)| it.state.follows());
-    let followed: BTreeSet<_> = followed.map(|(topic, _)| topic.name.to_string()).collect();
-    let wanted = Wanted { topics: &followed, is_stable: false, share_groups: None };
-    notes.extend(group_commits::copy(run, &mut client, &wanted).await?);
-    let Some(mirror) = image.mirrors.get(&run.name) else { return Ok(client) };
-    topics.retain(|it| mirror.topics.contains_key(name_of(it)) && !followed.contains(name_of(it)));
-    let mut ends = offsets(&mut client, &topics, LATEST).await?;
-    let mut kept = run.kept.lock();
-    for name in mirror.topics.keys() {
-        let seen = kept.topics.entry(name.clone()).or_default();
-        seen.source_ends = ends.remove(name);
-        if !followed.contains(name) {
-            seen.active_groups.clear();
-        }
+        kept.followed_at.get_or_insert(run.image().offset);
+        kept.topics = seen_topics(round);
+        note_lags(run, round, keeper.problem.is_none());
     }
     drop(kept);
-    Ok(client)
+    run.checks.publish(readiness, requests);
 }
 
-/// Follows the topics, ACLs and quotas. Returns the source's topics.
-pub(super) async fn follow_metadata(
-    run: &Run,
-    client: &mut Client,
-    notes: &mut Vec<String>,
-) -> Result<Vec<MetadataResponseTopic>, Problem> {
-    let topics = topics::list(run, client, notes).await?;
-    topics::follow(run, client, &topics, notes).await?;
-    if run.image().mirrors.get(&run.name).is_some_and(|it| it.mirror.state.follows()) {
-        access::follow(run, client, notes).await?;
+fn log_new_failures(run: &Run, readiness: &Readiness) {
+    let mut known = BTreeSet::new();
+    known.extend(
+        run.checks.latest().items.iter().filter(|item| item.prevents_cut_over()).map(Item::key),
+    );
+    let failures = readiness.items.iter().filter(|item| item.prevents_cut_over());
+    for item in failures.filter(|item| !known.contains(&item.key())).take(NOTES_MAX) {
+        log::warn!(mirror = run.name, item = item.to_string(), "the mirror is incomplete");
     }
-    Ok(topics)
+}
+
+fn seen_topics(Round { source, view, .. }: &Round) -> BTreeMap<String, SeenTopic> {
+    let mut topics: BTreeMap<String, SeenTopic> = BTreeMap::new();
+    for name in view.names(|state| !state.follows()) {
+        let ends = source.offsets(&name).map(|all| all.iter().map(|offsets| offsets.end).collect());
+        topics.entry(name).or_default().source_ends = ends;
+    }
+    for (name, group) in source.groups().filter(|(_, group)| group.has_members) {
+        for topic in group.positions.keys().filter(|topic| view.copies.contains_key(*topic)) {
+            topics.entry(topic.clone()).or_default().active_groups.push(name.clone());
+        }
+    }
+    topics
+}
+
+/// A topic that no leader fetches is behind unless the latest round has found all its records.
+fn note_lags(run: &Run, round: &Round, is_latest: bool) {
+    let items = round.readiness.by_topic(Kind::Topic);
+    let mut behind_since = run.behind_since.lock();
+    let before = std::mem::take(&mut *behind_since);
+    for name in round.view.names(|state| !state.follows() && !state.is_final()) {
+        if !is_latest || items.get(name.as_str()).is_some_and(|item| item.delays_cut_over()) {
+            let since = before.get(&name).copied().unwrap_or(run.now());
+            behind_since.insert(name, since);
+        }
+    }
 }

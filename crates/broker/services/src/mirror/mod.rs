@@ -2,21 +2,24 @@
 //!
 //! `gofka-mirror` makes the decisions. For each mirror, every broker runs a `copier` and its
 //! `fetcher`s for the partitions that it leads, and a `sealer` for their cut-over. One broker, the
-//! keeper, also follows the source's metadata (`keeper`) and leads cut-overs (`cut_over`).
+//! keeper, also reads the rest of the source (`read`), copies and checks it (`keeper`), and leads
+//! cut-overs (`keeper` and `cut_over`).
 
-mod access;
+mod audit;
+mod checks;
+mod clusters;
 mod copier;
 mod copy;
 mod cut_over;
+mod differences;
 mod fetch_request;
 mod fetcher;
-mod group_commits;
-mod group_offsets;
 mod group_store;
 mod keeper;
 mod options;
 mod peers;
 mod problem;
+mod read;
 mod reports;
 mod run;
 mod schemas;
@@ -25,18 +28,19 @@ mod source;
 mod status;
 mod survey;
 mod tls;
-mod topics;
 mod verify;
 
 use std::collections::BTreeMap;
 use std::ops::Range;
 use std::sync::Arc;
+use std::time::Duration;
 
 use futures_util::future::BoxFuture;
 use gofka_core::error::{ApiError, ErrorCode};
 use gofka_core::ids::Offset;
 use gofka_mirror::Definition;
 use gofka_mirror::api::{SourcePartition, Status, Survey};
+use gofka_mirror::readiness::Readiness;
 use gofka_mirror::verify::Page;
 use gofka_node::metrics::MirrorMetrics;
 use gofka_node::tasks::Tasks;
@@ -46,8 +50,13 @@ use parking_lot::Mutex;
 use tokio_util::sync::CancellationToken;
 
 pub use self::options::MirrorOptions;
+use self::peers::Ask;
 use self::problem::Problem;
 use self::run::Run;
+
+/// A request about mirrors may take 35 s.
+const CHECK_TIMEOUT: Duration = Duration::from_secs(25);
+const URGENT_CHECK_TIMEOUT: Duration = Duration::from_secs(2);
 
 /// The mirrors of the cluster, on one broker.
 #[derive(Clone, Debug)]
@@ -128,6 +137,16 @@ impl Mirrors {
             }
             Ok(statuses)
         })
+    }
+
+    /// Has the keeper check the mirror `name` against its source now.
+    pub fn check(
+        &self,
+        name: String,
+        is_urgent: bool,
+    ) -> BoxFuture<'_, Result<Readiness, ApiError>> {
+        let limit = if is_urgent { URGENT_CHECK_TIMEOUT } else { CHECK_TIMEOUT };
+        Box::pin(async move { Ok(status::readiness(&*self.run(&name)?, Ask::Check(limit)).await) })
     }
 
     /// The offsets that the source has of a partition.

@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use gofka_config::ServerConfig;
-use gofka_coordinators::coordinator::GroupCoordinator;
+use gofka_coordinators::coordinator::{GroupCoordinator, ShareCoordinator};
 use gofka_node::clock::Clock;
 use gofka_raft::Controller;
 use gofka_replicas::partition::Partitions;
@@ -24,6 +24,8 @@ pub struct MirrorOptions {
     pub groups: GroupCoordinator,
     /// The schema registry of this cluster.
     pub registry: Router,
+    /// Has the start offsets of queues.
+    pub shares: ShareCoordinator,
     /// Connections to other brokers.
     pub links: Arc<dyn Links>,
     /// The process's clocks.

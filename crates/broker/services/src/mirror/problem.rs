@@ -1,7 +1,9 @@
 //! Why a step of a mirror has failed, in words for the operator.
 
 use gofka_client::Error;
-use gofka_core::error::ApiError;
+use gofka_client::explanations::explained;
+use gofka_core::error::{ApiError, ErrorCode};
+use gofka_mirror::source_state::Unread;
 
 /// Every caller retries later, so it has no variants.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
@@ -25,6 +27,28 @@ impl From<Error> for Problem {
             ),
             other => other.to_string(),
         })
+    }
+}
+
+impl From<Problem> for Unread {
+    fn from(problem: Problem) -> Self {
+        Self::temporary(problem.0)
+    }
+}
+
+/// Why the source has responded with `code`, if the user needs `permission` on `resource`.
+pub(super) fn refusal(code: i16, permission: &str, resource: &str) -> Unread {
+    let why = format!("the source does not report them: {}", explained(code, ""));
+    match code.into() {
+        ErrorCode::ClusterAuthorizationFailed
+        | ErrorCode::TopicAuthorizationFailed
+        | ErrorCode::GroupAuthorizationFailed => Unread::permanent(format!(
+            "the user lacks {permission} permission on {resource} at the source"
+        )),
+        ErrorCode::InvalidRequest | ErrorCode::UnsupportedVersion | ErrorCode::PolicyViolation => {
+            Unread::permanent(why)
+        }
+        _ => Unread::temporary(why),
     }
 }
 

@@ -1,23 +1,26 @@
 //! What the tasks of one mirror share on one broker. A changed definition gets a new [`Run`].
 
-use std::collections::{BTreeMap, BTreeSet, HashMap};
+use std::collections::{BTreeMap, HashMap};
 use std::fmt;
 use std::sync::Arc;
+use std::time::Duration;
 
 use gofka_client::Client;
-use gofka_core::ids::{LeaderEpoch, NodeId, Offset, Uuid};
+use gofka_core::ids::{LeaderEpoch, NodeId, Offset};
 use gofka_core::rate::Rate;
 use gofka_core::time::TimestampMs;
 use gofka_mirror::api::SeenTopic;
-use gofka_mirror::{Change, Definition};
+use gofka_mirror::local_state::View;
+use gofka_mirror::readiness::Readiness;
+use gofka_mirror::{Change, CutOver, Definition, State};
 use gofka_node::tasks::Tasks;
 use gofka_raft::MetadataImage;
-use gofka_raft::decisions::{Environment, change_mirror};
 use gofka_raft::image::PartitionId;
 use parking_lot::Mutex;
 use serde::{Deserialize, Serialize};
 use tokio_util::sync::CancellationToken;
 
+use super::checks::Checks;
 use super::copy::PartitionCopy;
 use super::options::MirrorOptions;
 use super::problem::Problem;
@@ -45,8 +48,11 @@ pub(super) struct Run {
     pub(super) sealed: Mutex<HashMap<PartitionId, (LeaderEpoch, Offset)>>,
     /// What this broker has seen as the keeper.
     pub(super) kept: Mutex<KeeperReport>,
-    /// The source's groups in the last copy. The lock keeps an older copy from following a newer.
-    pub(super) groups: tokio::sync::Mutex<BTreeSet<String>>,
+    pub(super) checks: Checks,
+    /// What each planned cut-over is waiting for.
+    pub(super) waits: Mutex<BTreeMap<CutOver, String>>,
+    /// Since when the keeper has seen a lag of each topic that is not fetched.
+    pub(super) behind_since: Mutex<BTreeMap<String, TimestampMs>>,
     /// The connections of `gofka mirror verify` between its requests.
     pub(super) idle_client: Mutex<Option<Client>>,
     pub(super) stop: CancellationToken,
@@ -71,7 +77,7 @@ impl Run {
         definition: Definition,
         (stop, tasks): (CancellationToken, Tasks),
     ) -> Self {
-        let (known_brokers, rate, copies, sealed, kept, groups, idle_client) = Default::default();
+        let (known_brokers, rate, copies, sealed, kept, checks, idle_client) = Default::default();
         let name = name.to_owned();
         Self {
             options,
@@ -82,7 +88,9 @@ impl Run {
             copies,
             sealed,
             kept,
-            groups,
+            checks,
+            waits: Mutex::default(),
+            behind_since: Mutex::default(),
             idle_client,
             stop,
             tasks,
@@ -95,7 +103,7 @@ impl Run {
         stop: &CancellationToken,
         task: impl Future<Output = ()> + Send + 'static,
     ) {
-        self.tasks.spawn(stop.clone().run_until_cancelled_owned(Box::pin(task)));
+        self.tasks.spawn(stop.clone().run_until_cancelled_owned(task));
     }
 
     pub(super) fn image(&self) -> Arc<MetadataImage> {
@@ -114,13 +122,47 @@ impl Run {
         Ok(self.options.controller.change_mirror(&self.name, change).await?)
     }
 
-    /// Like `change`, but does not ask the controller if the metadata here has it already.
-    pub(super) async fn change_if_new(&self, change: Change) -> Result<Vec<String>, Problem> {
-        let tried = {
-            let (node, fixed) = (self.node(), &*self.options.config.fixed);
-            let environment = Environment { node, fixed, new_id: &Uuid::new_v4 };
-            change_mirror(&self.image(), environment, &self.name, &change)
+    pub(super) fn view(&self) -> View {
+        let image = self.image();
+        let enforces_acls =
+            self.options.config.authorizer.is_some() || image.trust.policy.has_tls_listener;
+        image.mirror_view(&self.name, enforces_acls)
+    }
+
+    /// What this broker has seen as the keeper, with what each cut-over is waiting for.
+    pub(super) fn keeper_report(&self) -> KeeperReport {
+        let mut report = self.kept.lock().clone();
+        let waits = self.waits.lock();
+        for (topic, copy) in self.image().mirrored_topics(&self.name) {
+            let why = match &copy.state {
+                State::Draining(cut_over) => waits.get(cut_over).map(String::as_str),
+                State::Sealing(_) => {
+                    Some("the replicas here have not committed the end of the copy yet")
+                }
+                _ => continue,
+            };
+            report.topics.entry(topic.name.to_string()).or_default().waits_for =
+                why.map(str::to_owned);
+        }
+        report
+    }
+
+    /// On the keeper: the result of a new round.
+    pub(super) async fn check(&self, limit: Duration) -> Readiness {
+        let fresh = async {
+            // The request may follow a change that another node has made.
+            self.options.controller.refresh().await.ok()?;
+            let is_current =
+                self.image().mirrors.get(&self.name)?.mirror.definition == self.definition;
+            self.checks.fresh().await.filter(|_| is_current)
         };
-        if tried.records.is_empty() { Ok(tried.answer?) } else { self.change(change).await }
+        let why = match tokio::time::timeout(limit, fresh).await {
+            Ok(Some(readiness)) => return Arc::unwrap_or_clone(readiness),
+            Ok(None) => {
+                "the mirror is starting, or this cluster has no active controller".to_owned()
+            }
+            Err(_) => format!("the source has not responded in {} s", limit.as_secs()),
+        };
+        self.checks.latest().outdated(&why)
     }
 }

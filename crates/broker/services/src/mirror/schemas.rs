@@ -13,6 +13,7 @@ use gofka_core::ids::{Offset, Uuid};
 use gofka_core::record::{Batch, records};
 use gofka_core::topic_name::SCHEMAS;
 use gofka_mirror::batches::{self, Malformed};
+use gofka_mirror::local_state::SchemaDifference;
 use gofka_node::tasks::blocking;
 use gofka_registry::{Digest, QualifiedId, SchemaShard};
 use gofka_schema::on_large_stack;
@@ -28,16 +29,6 @@ const BYTES_MAX: usize = 256 << 20;
 const INDEX_BYTES: usize = 256;
 const BATCH_BYTES_MAX: usize = 64 << 20;
 const IDS_PER_QUERY: usize = 500;
-
-/// The source's schema IDs that a consumer could not use here. Each list is in ascending order,
-/// and covers all contexts.
-#[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub(super) struct SchemaDifference {
-    /// This cluster's registry lacks these.
-    pub(super) missing: Vec<i32>,
-    /// These mean another schema here.
-    pub(super) conflicting: Vec<i32>,
-}
 
 /// What has been read of the source's `_schemas`. A call may be cancelled at any point.
 #[derive(Debug, Default)]
@@ -78,7 +69,7 @@ impl SchemaComparer {
             source.extend(self.digests(page.to_vec()).await?);
             here.extend(registry.digests(page).await?.digests);
         }
-        let difference = SchemaDifference::new(&ids, &source, &here);
+        let difference = difference_of(&ids, &source, &here);
         self.result = Some((revision, difference.clone()));
         Ok(difference)
     }
@@ -173,23 +164,25 @@ impl SchemaComparer {
     }
 }
 
-impl SchemaDifference {
-    /// From the digests of `ids` on both sides.
-    fn new(ids: &[QualifiedId], source: &[Option<Digest>], here: &[Option<Digest>]) -> Self {
-        let mut difference = Self::default();
-        for (qualified, (source, here)) in ids.iter().zip(source.iter().zip(here)) {
-            if here.is_none() {
-                difference.missing.push(qualified.id);
-            } else if here != source {
-                difference.conflicting.push(qualified.id);
-            }
+/// From the digests of `ids` on both sides.
+fn difference_of(
+    ids: &[QualifiedId],
+    source: &[Option<Digest>],
+    here: &[Option<Digest>],
+) -> SchemaDifference {
+    let mut difference = SchemaDifference::default();
+    for (qualified, (source, here)) in ids.iter().zip(source.iter().zip(here)) {
+        if here.is_none() {
+            difference.missing.push(qualified.id);
+        } else if here != source {
+            difference.conflicting.push(qualified.id);
         }
-        for list in [&mut difference.missing, &mut difference.conflicting] {
-            list.sort_unstable();
-            list.dedup();
-        }
-        difference
     }
+    for list in [&mut difference.missing, &mut difference.conflicting] {
+        list.sort_unstable();
+        list.dedup();
+    }
+    difference
 }
 
 fn identity(batch: &Batch) -> (Offset, u32) {
@@ -247,7 +240,7 @@ mod tests {
         let source = read(source).shard.snapshot();
         let here = read(here).shard.snapshot();
         let ids = source.ids();
-        let found = SchemaDifference::new(&ids, &source.digests(&ids), &here.digests(&ids));
+        let found = difference_of(&ids, &source.digests(&ids), &here.digests(&ids));
         assert_eq!(found.missing, missing);
         assert_eq!(found.conflicting, conflicting);
     }

@@ -9,6 +9,7 @@ use gofka_client::{
 };
 use gofka_core::ids::Offset;
 use gofka_mirror::cut_over::Ends;
+use gofka_mirror::source_state::Unread;
 use kafka_protocol::messages::list_offsets_request::{ListOffsetsPartition, ListOffsetsTopic};
 use kafka_protocol::messages::metadata_request::MetadataRequestTopic;
 use kafka_protocol::messages::metadata_response::MetadataResponseTopic;
@@ -21,6 +22,8 @@ use super::tls::Connector;
 /// The timestamps with which ListOffsets returns the log start offset, and the high watermark.
 pub(super) const EARLIEST: i64 = -2;
 pub(super) const LATEST: i64 = -1;
+/// Stands for `LATEST` with `read_committed`: the last stable offset.
+pub(super) const STABLE: i64 = i64::MIN;
 
 impl Run {
     pub(super) fn client_config(&self) -> Result<Config, Problem> {
@@ -58,6 +61,19 @@ impl Run {
         }
     }
 
+    /// Replaces `client` if `result` is a failure, because a service may close the connection on a
+    /// request that it does not support.
+    pub(super) async fn recover<T>(
+        &self,
+        client: &mut Client,
+        result: Result<T, Problem>,
+    ) -> Result<Result<T, Unread>, Problem> {
+        if result.is_err() {
+            *client = self.connect(None).await?;
+        }
+        Ok(result.map_err(Unread::from))
+    }
+
     /// The named topics, or all of them. Their partitions are in order. Fails if the address leads
     /// to another cluster by now.
     pub(super) async fn metadata(
@@ -87,6 +103,12 @@ impl Run {
     }
 }
 
+/// A name that `pattern` matches. A broker checks the permission before it looks for a name, so its
+/// response shows whether it hides such names from the user.
+pub(super) fn probe_name(pattern: &str) -> String {
+    pattern.replace('*', "gofka-probe")
+}
+
 pub(super) fn cluster_id(response: &MetadataResponse) -> &str {
     response.cluster_id.as_deref().unwrap_or_default()
 }
@@ -105,20 +127,25 @@ pub(super) async fn list_offsets(
     partitions: &[PartitionName],
     timestamp: i64,
 ) -> Result<HashMap<PartitionName, Offset>, Problem> {
+    let is_committed = timestamp == STABLE;
+    let timestamp = if is_committed { LATEST } else { timestamp };
     let mut by_topic: BTreeMap<&str, Vec<_>> = BTreeMap::new();
     for (name, index) in partitions {
         let partition = ListOffsetsPartition::default().with_partition_index(*index);
         by_topic.entry(name).or_default().push(partition.with_timestamp(timestamp));
     }
-    let mut request = ListOffsetsRequest::default().with_replica_id((-1).into());
+    let mut request = ListOffsetsRequest::default()
+        .with_replica_id((-1).into())
+        .with_isolation_level(i8::from(is_committed));
     for (name, partitions) in by_topic {
         let named = ListOffsetsTopic::default().with_name(topic(name));
         request.topics.push(named.with_partitions(partitions));
     }
     let mut offsets = HashMap::new();
     for topic in connection.send(5, &request).await?.topics {
-        // -1 means that the offset is unknown.
-        for it in topic.partitions.iter().filter(|it| it.error_code == 0 && it.offset >= 0) {
+        // -1 means that no record is as new as the time, or else that the offset is unknown.
+        let is_known = |offset| offset >= 0 || timestamp >= 0;
+        for it in topic.partitions.iter().filter(|it| it.error_code == 0 && is_known(it.offset)) {
             offsets.insert((topic.name.to_string(), it.partition_index), Offset(it.offset));
         }
     }

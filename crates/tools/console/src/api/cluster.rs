@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 
 use gofka_admin::cluster_status::Status;
 use gofka_admin::log_dirs::{LogDir, LogDirs, SHORT_WAIT};
-use gofka_admin::mirrors::{describe, mirror_list, topic_list};
+use gofka_admin::mirrors::{cut_over_notes, describe, item_list, mirror_list, topic_list};
 use gofka_admin::moves::{self, Move, MoveKind};
 use gofka_admin::storage::Reports;
 use gofka_admin::storage::lists::{node_list, partition_list};
@@ -133,6 +133,8 @@ pub(crate) fn storage(settings: &ClientSettings) -> Result<Value> {
 /// The lists of `gofka mirror list` and `gofka mirror describe`.
 pub(crate) fn mirrors(settings: &ClientSettings) -> Result<Value> {
     let mirrors = describe(settings.connect()?.any())?;
+    let notes =
+        mirrors.iter().flat_map(|mirror| [mirror.notes.clone(), cut_over_notes(mirror)].concat());
     let topics: Vec<_> = mirrors.iter().flat_map(|it| it.topics.clone()).collect();
     let problems =
         mirrors.iter().filter_map(|it| Some(format!("{}: {}", it.name, it.problem.as_ref()?)));
@@ -140,7 +142,8 @@ pub(crate) fn mirrors(settings: &ClientSettings) -> Result<Value> {
         "mirrors": mirror_list(&mirrors).to_json(),
         "topics": topic_list(&topics).to_json(),
         "problems": problems.collect::<Value>(),
-        "notes": mirrors.iter().flat_map(|it| it.notes.clone()).collect::<Value>(),
+        "notes": notes.collect::<Value>(),
+        "items": item_list(mirrors.iter().flat_map(|mirror| &mirror.readiness.items)).to_json(),
     }))
 }
 

@@ -51,7 +51,7 @@ upload back), `download`, `list` or `delete`. |
 | `result` | For authentication: `accepted`, `renewed` or `refused`. For transactions: \
 `committed`, `aborted` or `timed_out`. |
 | `stage` | A [stage of request processing](../guides/slow-requests.md), such as `sync`. |
-| `state` | The state of a transaction, such as `Ongoing`, or of a mirrored topic. |
+| `state` | The state of a transaction, such as `Ongoing`, or of a mirror's topic or item. |
 | `status` | The class of an HTTP status: `2xx`, `4xx` or `5xx`. |
 | `topic`, `partition` | The name of a topic, and the number of a partition. |
 | `version` | The version of Gofka. |

@@ -46,6 +46,7 @@ impl ShareContext<'_> {
                 Ok(Some(ShareReply::Partitions(all.unwrap_or_default())))
             }
             ShareCommand::Reset(starts) => self.reset_shares(id, &starts, to, step).map(|()| None),
+            ShareCommand::Copy(starts) => self.copy_shares(id, &starts, to, step).map(|()| None),
             ShareCommand::Forget(topics) => {
                 self.forget_shares(id, &topics, to, step).map(|()| None)
             }

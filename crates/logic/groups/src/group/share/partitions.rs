@@ -79,9 +79,27 @@ impl ShareContext<'_> {
         to: ReplyTo,
         step: &mut Effects,
     ) -> Result<(), ApiError> {
+        if let Some(group) = self.share_group_or_none(id)? {
+            self.check_unused(id, group)?;
+        }
+        self.copy_shares(id, starts, to, step)
+    }
+
+    /// Resets the start offsets of partitions to which no member subscribes.
+    pub(super) fn copy_shares(
+        &mut self,
+        id: &GroupId,
+        starts: &[(TopicName, TopicIdPartition, Offset)],
+        to: ReplyTo,
+        step: &mut Effects,
+    ) -> Result<(), ApiError> {
         let new = ShareGroup::default();
         let group = self.share_group_or_none(id)?.unwrap_or(&new);
-        self.check_unused(id, group)?;
+        let subscribed = group.subscribed();
+        if starts.iter().any(|(topic, ..)| subscribed.contains(topic)) {
+            return Err(ErrorCode::NonEmptyGroup.into());
+        }
+        self.check_has_no_job(id)?;
         if group.topics.about_to_have(starts).bytes_max() + id.as_str().len()
             > self.table.settings.record_bytes_max
         {
@@ -142,6 +160,10 @@ impl ShareContext<'_> {
                 "The group still has members. Stop them first.",
             ));
         }
+        self.check_has_no_job(id)
+    }
+
+    fn check_has_no_job(&self, id: &GroupId) -> Result<(), ApiError> {
         if self.live.jobs.contains_key(id) {
             let why = "The group's offsets are being changed. Try again later.";
             return Err(ApiError::new(ErrorCode::CoordinatorLoadInProgress, why));

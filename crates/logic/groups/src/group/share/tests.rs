@@ -331,3 +331,16 @@ fn each_change_is_reported_once_with_the_partitions_that_it_moves() {
     world.beat("b", 0).unwrap();
     assert_eq!(world.told, ["topics_changed"]);
 }
+
+#[test]
+fn a_mirror_sets_only_the_start_offsets_of_topics_without_subscribers() {
+    let mut world = World::new();
+    world.beat("a", 0).unwrap();
+    world.answer(&[]);
+    let refused = world.ask(ShareCommand::Copy(vec![("t".into(), partition(0), Offset(9))]));
+    assert_eq!(refused, Some(Reply::Share(Err(ErrorCode::NonEmptyGroup.into()))));
+    let other = TopicIdPartition { topic: TopicId(Uuid::max()), index: 0.into() };
+    world.ask(ShareCommand::Copy(vec![("other".into(), other, Offset(9))]));
+    assert!(matches!(world.asked[..], [(_, Operation::Initialize(_, Offset(9)))]));
+    assert_eq!(world.answer(&[]), Some(Reply::Share(Ok(ShareReply::Reset(Failures::new())))));
+}

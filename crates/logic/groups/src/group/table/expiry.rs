@@ -7,6 +7,7 @@ use gofka_core::time::{Now, TimestampMs};
 
 use super::GroupTable;
 use super::any_group::AnyGroup;
+use super::copied_offsets::is_copied;
 use super::offsets::tombstone;
 use crate::group::classic::{ClassicGroup, ClassicState};
 use crate::group::durable::StoredOffset;
@@ -114,8 +115,10 @@ fn is_expired(stored: &StoredOffset, from: RetentionFrom, now: TimestampMs, kept
     }
     let base = match from {
         RetentionFrom::Commit => stored.committed.committed_at,
-        RetentionFrom::Empty(since) => since,
-        RetentionFrom::CommitOrEmpty(since) => since.max(stored.committed.committed_at),
+        RetentionFrom::Empty(since) if !is_copied(&stored.committed) => since,
+        RetentionFrom::Empty(since) | RetentionFrom::CommitOrEmpty(since) => {
+            since.max(stored.committed.committed_at)
+        }
     };
     now.0.saturating_sub(base.0) >= kept_ms
 }

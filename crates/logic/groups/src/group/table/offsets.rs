@@ -51,7 +51,7 @@ impl GroupTable {
     }
 
     /// A commit from a non-member creates a simple group if the group does not exist.
-    fn validate_commit(&mut self, now: Now, commit: &Commit) -> Result<(), ErrorCode> {
+    pub(super) fn validate_commit(&mut self, now: Now, commit: &Commit) -> Result<(), ErrorCode> {
         let id = &commit.member.group;
         if let Some(group) = self.classic.get(id) {
             return group.validate_commit(&commit.member, commit.transaction.is_some());
@@ -75,7 +75,7 @@ impl GroupTable {
         Err(ErrorCode::GroupIdNotFound)
     }
 
-    fn store_offsets(
+    pub(super) fn store_offsets(
         &mut self,
         now: Now,
         commit: Commit,

@@ -1,6 +1,7 @@
 //! Tests of the group state machine through its commands, with a runtime that appends at once.
 
 mod consumer;
+mod copied_offsets;
 mod expiry;
 mod membership;
 mod offsets;

@@ -289,6 +289,9 @@ pub enum ShareCommand {
     Partitions,
     /// AlterShareGroupOffsets: new start offsets for existing partitions.
     Reset(Vec<(TopicName, TopicIdPartition, Offset)>),
+    /// The start offsets of a mirror's source. The group may have members for other topics. It
+    /// fails with `NON_EMPTY_GROUP` if they subscribe to one of these.
+    Copy(Vec<(TopicName, TopicIdPartition, Offset)>),
     /// DeleteShareGroupOffsets.
     Forget(Vec<TopicId>),
     /// The share coordinators have done what an `Event::ShareState` requested, except

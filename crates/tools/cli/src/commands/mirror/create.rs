@@ -8,10 +8,12 @@ use gofka_admin::{List, Result};
 use gofka_client::blocking::Client;
 use gofka_core::config::units;
 use gofka_mirror::api::{Request, Survey};
+use gofka_mirror::readiness::Kind;
 use gofka_mirror::{Alteration, Command, Definition, Login, Patterns, Source, SourceTls};
 
+use super::check::say_findings;
 use super::selection::{Selection, say_notes, topic_pattern};
-use super::stop;
+use super::wait::wait_for_copy;
 use crate::commands::config::pair;
 use crate::{Output, Stop, say, settings_file};
 
@@ -60,8 +62,8 @@ pub(crate) struct Create {
     /// The memory for fetched records on each broker; it must hold the source's largest batch
     #[arg(long, value_name = "SIZE", value_parser = units::size, default_value = "64MiB")]
     memory: u64,
-    /// Create nothing; list the topics with their sizes, the missing permissions, and the settings,
-    /// ACLs and users that cannot be copied
+    /// Create nothing; list the topics with their sizes, the items that gofka mirror check would
+    /// find missing, and the settings and users that cannot be copied
     #[arg(long)]
     dry_run: bool,
     /// Wait until the copy has reached the end of the source
@@ -146,7 +148,10 @@ impl Create {
         }
         let survey = request(client.any(), &Request::Survey(definition.clone()));
         let survey: Survey = survey.map_err(|why| why.after("cannot read the source: "))?;
-        let none = format!("no topic of the source matches {} yet", definition.topics);
+        let none = format!(
+            "the source has no topic yet that matches {} and can be copied",
+            definition.topics
+        );
         let selection = Selection { name: self.name, topics: Vec::new() };
         if !self.dry_run {
             definition.source_id.clone_from(&survey.cluster_id);
@@ -167,8 +172,9 @@ impl Create {
             output.print(&list)?;
         }
         say_notes(&survey.notes);
+        say_findings(&survey.readiness, |item| item.kind == Kind::Transaction);
         if self.wait {
-            stop::wait_for_copy(&selection, client)?;
+            wait_for_copy(&selection, client)?;
         }
         Ok(())
     }

@@ -5,6 +5,7 @@ use gofka_admin::Result;
 use gofka_admin::mirrors::{request, topic_list};
 use gofka_client::blocking::Client;
 use gofka_mirror::api::{Request, Status, TopicStatus};
+use gofka_mirror::readiness::Readiness;
 use gofka_mirror::{Command, Patterns};
 
 use crate::{Output, Stop, say};
@@ -43,7 +44,14 @@ impl Selection {
         if let Some(patterns) = self.patterns() {
             status.topics.retain(|topic| patterns.matches(&topic.name));
         }
+        self.narrow(&mut status.readiness);
         Ok(status)
+    }
+
+    /// Keeps the items that the selected topics need.
+    pub(super) fn narrow(&self, readiness: &mut Readiness) {
+        let patterns = self.patterns();
+        readiness.items.retain(|item| item.is_needed_by(patterns.as_ref()));
     }
 
     /// Fails if a pattern matches none of `topics`, so that a typing error passes no check.

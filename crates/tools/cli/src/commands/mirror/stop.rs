@@ -1,42 +1,53 @@
-//! `gofka mirror stop` and `gofka mirror delete`, and the waits for a mirror.
+//! `gofka mirror stop` and `gofka mirror delete`.
 
-use std::collections::{BTreeSet, HashMap, HashSet};
+use std::collections::{BTreeSet, HashSet};
 use std::hash::{BuildHasher, RandomState};
 use std::time::Duration;
 
 use clap::Args;
-use gofka_admin::mirrors::{lag, problem};
+use gofka_admin::mirrors::{cut_over_notes, lag, problem, request};
 use gofka_admin::{Result, clock, fail};
-use gofka_client::blocking::{Client, wait};
+use gofka_client::blocking::Client;
 use gofka_core::config::units;
 use gofka_core::user_messages::short_list;
-use gofka_mirror::api::{Status, TopicStatus};
+use gofka_mirror::api::{CUT_OVER_TIMEOUT_MS, Request, Status, TopicStatus};
+use gofka_mirror::readiness::{Item, Kind, Readiness};
 use gofka_mirror::{Command, MirrorState, State};
 
+use super::check::{self, KEYS_SHOWN, is_behind, say_findings};
 use super::selection::{Selection, say_notes};
-use crate::{Output, Stop, confirm, progress, say};
+use super::wait::poll;
+use crate::interrupt::Interrupt;
+use crate::{Output, Stop, confirm, say};
 
-const POLL: Duration = Duration::from_millis(50);
-/// A wait ends if no broker can be asked, or the copy has a problem, for this long.
-const PATIENCE: Duration = Duration::from_secs(60);
 /// A cut-over that takes longer says what it is waiting for.
 const EXPLAIN_AFTER: Duration = Duration::from_secs(3);
 const NAMES_SHOWN: usize = 5;
 
 #[derive(Args, Debug)]
+#[expect(clippy::struct_excessive_bools, reason = "each is a flag")]
 pub(crate) struct CutOver {
     #[command(flatten)]
     selection: Selection,
     /// How long the source must receive no records
     #[arg(long, value_name = "TIME", value_parser = units::duration, default_value = "1s")]
     quiet_period: Duration,
+    /// Cancel the cut-over if it waits this much longer than the quiet period [default: 10m]
+    #[arg(long, value_name = "TIME", value_parser = units::duration, conflicts_with = "force")]
+    timeout: Option<Duration>,
+    /// Go ahead without this item of gofka mirror check; * stands for any text; can be repeated
+    #[arg(long, value_name = "ITEM", conflicts_with = "force")]
+    accept: Vec<String>,
+    /// Cancel the pending cut-overs of the selected topics, which are then mirrored again
+    #[arg(long, conflicts_with_all = ["force", "accept", "timeout", "wait"])]
+    cancel: bool,
     /// Do not wait for the source, for example because it is lost; what is not copied stays behind
     #[arg(long)]
     force: bool,
     /// Do not ask for confirmation; required when there is no terminal
     #[arg(short, long)]
     yes: bool,
-    /// Wait until the topics accept writes
+    /// Wait until the topics accept writes; Ctrl-C then cancels the cut-over
     #[arg(long)]
     wait: bool,
 }
@@ -57,31 +68,119 @@ fn names(topics: &[TopicStatus]) -> String {
     short_list(topics.iter().map(|topic| &topic.name), NAMES_SHOWN)
 }
 
+fn require_readiness(readiness: &Readiness) -> Result<()> {
+    let items = readiness.items.iter().filter(|item| item.prevents_cut_over());
+    let keys: Vec<_> = items.map(Item::key).collect();
+    if keys.is_empty() {
+        return Ok(());
+    }
+    fail!(
+        "nothing was changed, because these items are missing or could not be checked: {}. Fix \
+         their causes, or go ahead without an item with --accept ITEM",
+        short_list(keys, KEYS_SHOWN)
+    )
+}
+
 impl CutOver {
     pub(super) fn run(self, client: &mut Client, output: Output) -> Result<(), Stop> {
-        self.cut_over(client)?;
+        if self.cancel {
+            self.cancel_pending(client)?;
+        } else {
+            self.cut_over(client)?;
+        }
         self.selection.print(client, output)
     }
 
+    fn cancel_pending(&self, client: &mut Client) -> Result<()> {
+        let status = self.selection.status(client)?;
+        let mut ids = BTreeSet::new();
+        if self.selection.topics.is_empty() {
+            ids.extend(status.pending.iter().map(|pending| pending.cut_over.id));
+        }
+        let mut topics = 0;
+        for topic in &status.topics {
+            if let State::Draining(cut_over) = topic.state {
+                ids.insert(cut_over.id);
+                topics += 1;
+            }
+        }
+        let mut cancelled = 0;
+        for id in ids.iter().copied() {
+            let why = "gofka mirror stop --cancel was run".to_owned();
+            cancelled += self.selection.send(client, Command::Cancel { id, why })?.len();
+        }
+        if ids.is_empty() || cancelled < topics {
+            return fail!(
+                "no cut-over of these topics is pending any more; gofka mirror describe {} shows \
+                 their states",
+                status.name
+            );
+        }
+        Ok(())
+    }
+
     fn cut_over(&self, client: &mut Client) -> Result<(), Stop> {
-        let Status { mut topics, notes, .. } = self.selection.status(client)?;
-        topics.retain(|topic| !topic.state.is_final());
-        say_notes(&notes);
-        if !topics.is_empty() {
-            self.confirm(&topics)?;
+        let accepted = self.review(client)?;
+        let interrupt = if self.wait { Interrupt::listen() } else { Interrupt::default() };
+        if !accepted.is_empty() {
+            self.selection.send(client, Command::Accept(accepted))?;
         }
         let cut_over = gofka_mirror::CutOver {
             id: RandomState::new().hash_one(0),
             quiet_ms: self.quiet_period.as_millis() as u64,
             is_forced: self.force,
         };
-        let topics =
-            self.selection.send(client, Command::Stop(self.selection.patterns(), cut_over))?;
-        if self.wait {
-            let status = self.wait_for_writes(client, &topics)?;
-            say_notes(status.notes.iter().filter(|note| !notes.contains(note)));
+        let topics = self.selection.patterns();
+        let topics = if self.force {
+            self.selection.send(client, Command::Stop(topics, cut_over))?
+        } else {
+            let mirror = self.selection.name.clone();
+            let timeout_ms =
+                self.timeout.map_or(CUT_OVER_TIMEOUT_MS, |time| time.as_millis() as u64);
+            request(client.any(), &Request::Plan { mirror, topics, cut_over, timeout_ms })?
+        };
+        if !self.wait {
+            say_notes(&cut_over_notes(&self.selection.status(client)?));
+            return Ok(());
         }
-        Ok(())
+        self.wait_for_writes(client, &topics, &interrupt)?;
+        if !interrupt.is_received() {
+            return Ok(());
+        }
+        let why = "gofka mirror stop was interrupted".to_owned();
+        let cancelled = self.selection.send(client, Command::Cancel { id: cut_over.id, why });
+        if cancelled.map_err(|why| why.after("the cut-over may still be pending: "))?.is_empty() {
+            say(
+                "gofka: it was too late to cancel the cut-over; gofka mirror describe shows its state",
+            );
+        } else {
+            say("gofka: the cut-over is cancelled, and its topics are mirrored again");
+        }
+        Err(Stop::Interrupted)
+    }
+
+    /// Shows the readiness check, and asks for confirmation. Returns the items to accept.
+    fn review(&self, client: &mut Client) -> Result<Vec<String>, Stop> {
+        let mut readiness =
+            if self.force { check::quickly } else { check::check }(client, &self.selection)?;
+        let Status { mut topics, notes, .. } = self.selection.status(client)?;
+        topics.retain(|topic| !topic.state.is_final());
+        let accepted = check::mark(&mut readiness, &self.accept, true);
+        say_notes(&notes);
+        if self.force {
+            say_findings(&readiness, |item| is_behind(item) || item.kind == Kind::Queue);
+        } else {
+            say_findings(&readiness, |item| item.kind == Kind::Transaction);
+        }
+        let moving: HashSet<_> = topics.iter().map(|topic| topic.name.as_str()).collect();
+        say_notes(&readiness.divided_groups(&|topic| moving.contains(topic)));
+        if !self.force {
+            require_readiness(&readiness)?;
+        }
+        if !topics.is_empty() {
+            self.confirm(&topics)?;
+        }
+        Ok(accepted.into_iter().collect())
     }
 
     fn confirm(&self, topics: &[TopicStatus]) -> Result<(), Stop> {
@@ -104,30 +203,47 @@ impl CutOver {
             lag(topics).map_or("an unknown number of".to_owned(), |lag| format!("at least {lag}"));
         say(&format!(
             "gofka: {known} records of the source are not copied, and will be missing here. A \
-             transaction may be committed in some partitions and aborted in others, and groups may \
-             read records again"
+             transaction may be committed in some partitions and aborted in others. Groups may \
+             read records again, and queues may run all jobs again from where they continue"
         ));
         confirm::data_loss(self.yes, &format!("Let {} accept writes now?", names(topics)))
     }
 
-    fn wait_for_writes(&self, client: &mut Client, topics: &[String]) -> Result<Status> {
+    fn wait_for_writes(
+        &self,
+        client: &mut Client,
+        topics: &[String],
+        interrupt: &Interrupt,
+    ) -> Result<Status> {
         let (started, mut told) = (clock::timer_now(), Vec::new());
         let check = |status: &Status| {
-            let mut is_done = !self.selection.topics.is_empty()
-                || !matches!(status.state, MirrorState::Stopping(_));
+            let cancelled = || {
+                let cause = status.cancelled.clone().or_else(|| problem(status));
+                let cause = cause.map(|why| format!(": {}", why.replace(char::is_control, " ")));
+                fail!("the cut-over was cancelled{}", cause.unwrap_or_default())
+            };
+            let mut is_done = match status.state {
+                _ if !self.selection.topics.is_empty() => true,
+                MirrorState::Stopped => true,
+                MirrorState::Stopping(_) => false,
+                MirrorState::Mirroring | MirrorState::Paused => return cancelled(),
+            };
+            // The mirror creates a deleted copy again.
+            let names: HashSet<_> = status.topics.iter().map(|topic| &topic.name).collect();
+            for name in topics.iter().filter(|name| !names.contains(name)) {
+                if !status.pending.iter().any(|pending| pending.includes(name)) {
+                    return fail!("the topic {name} was deleted during its cut-over");
+                }
+                is_done = false;
+            }
             for topic in &status.topics {
                 match &topic.state {
                     State::Stopped(_) => continue,
-                    State::Failed(why) => {
-                        return fail!("the copy of {} has failed: {why}", topic.name);
-                    }
+                    State::Failed(_)
+                        if status.pending.iter().any(|pending| pending.includes(&topic.name)) => {}
                     // A new topic that the patterns match is not part of this cut-over.
                     State::Mirroring | State::Paused if !topics.contains(&topic.name) => continue,
-                    State::Mirroring | State::Paused => {
-                        let failure = problem(status);
-                        let cause = failure.map(|why| format!(": {why}")).unwrap_or_default();
-                        return fail!("the cut-over was cancelled{cause}");
-                    }
+                    State::Mirroring | State::Paused | State::Failed(_) => return cancelled(),
                     State::Draining(_) | State::Sealing(_) => {}
                 }
                 is_done = false;
@@ -139,7 +255,7 @@ impl CutOver {
                     told.push(why);
                 }
             }
-            Ok(is_done)
+            Ok(is_done || interrupt.is_received())
         };
         poll(&self.selection, client, check)
     }
@@ -150,11 +266,20 @@ impl Delete {
         let (selection, yes) = (Selection { name: self.name, topics: Vec::new() }, self.yes);
         let mut copies = selection.status(client)?.topics;
         copies.retain(|topic| !matches!(topic.state, State::Stopped(_)));
-        let cut_over =
-            CutOver { selection, quiet_period: Duration::ZERO, force: true, yes, wait: true };
+        let cut_over = CutOver {
+            selection,
+            quiet_period: Duration::ZERO,
+            timeout: None,
+            accept: Vec::new(),
+            cancel: false,
+            force: true,
+            yes,
+            wait: true,
+        };
         match (copies.is_empty(), self.with_topics) {
-            (true, _) => {}
+            (true, _) => say_findings(&check::quickly(client, &cut_over.selection)?, is_behind),
             (false, true) => {
+                say_findings(&check::quickly(client, &cut_over.selection)?, |_| false);
                 confirm::deletion(yes, || Ok(format!("Delete {} here?", names(&copies))))?;
             }
             (false, false) => cut_over.cut_over(client)?,
@@ -166,70 +291,5 @@ impl Delete {
             say(&format!("gofka: {} was kept, because other topics may need it", kept.name));
         }
         Ok(())
-    }
-}
-
-/// Waits until the mirror has seen the source's topics, and each has had no lag once.
-pub(super) fn wait_for_copy(selection: &Selection, client: &mut Client) -> Result<Status> {
-    let (mut healthy_at, mut reached) = (clock::timer_now(), HashSet::new());
-    // Records that arrive meanwhile do not count, and a leader's view may be a moment old.
-    let (mut goals, started) = (HashMap::new(), clock::timer_now());
-    poll(selection, client, |status| {
-        let mut is_done = status.has_followed && started.elapsed() > 4 * POLL;
-        for topic in status.topics.iter().filter(|topic| !topic.state.is_final()) {
-            if !topic.state.follows() {
-                let why = topic.problem().unwrap_or("continue with gofka mirror resume".to_owned());
-                return fail!("{} is {}: {why}", topic.name, topic.state.name());
-            }
-            for index in 0..topic.partitions.len() {
-                let (key, (end, source_end)) = ((topic.name.clone(), index), topic.ends(index));
-                if let Some(source_end) = source_end.filter(|_| started.elapsed() > 4 * POLL) {
-                    goals.entry(key.clone()).or_insert(source_end);
-                }
-                let is_settled = topic.partitions[index].as_ref().is_some_and(|it| it.is_verified);
-                if is_settled && goals.get(&key).is_some_and(|goal| end >= Some(*goal)) {
-                    reached.insert(key.clone());
-                }
-                is_done &= reached.contains(&key);
-            }
-        }
-        if is_done {
-            selection.check_matches(&status.topics)?;
-        }
-        match problem(status).filter(|_| !is_done) {
-            Some(why) if healthy_at.elapsed() > PATIENCE => {
-                return fail!("the copy is stuck: {why}");
-            }
-            Some(_) => {}
-            None => healthy_at = clock::timer_now(),
-        }
-        Ok(is_done)
-    })
-}
-
-/// Asks for the status until `is_done`, and shows the lag meanwhile. It outlasts a lost broker.
-fn poll(
-    selection: &Selection,
-    client: &mut Client,
-    mut is_done: impl FnMut(&Status) -> Result<bool>,
-) -> Result<Status> {
-    let (mut responded_at, mut most) = (clock::timer_now(), 0);
-    progress::count(Some(0));
-    loop {
-        let asked_at = clock::timer_now();
-        match selection.status(client) {
-            Ok(status) if is_done(&status)? => return Ok(status),
-            Ok(status) => {
-                let lag = lag(&status.topics).map_or(most, i64::unsigned_abs);
-                (responded_at, most) = (clock::timer_now(), most.max(lag));
-                progress::set_count(most - lag, most);
-            }
-            Err(why) if why.code.is_some() || responded_at.elapsed() > PATIENCE => return Err(why),
-            // The next request fails if this does.
-            Err(_) => drop(wait(client.reconnect())),
-        }
-        // A large mirror is asked less often.
-        let pause = POLL.max(asked_at.elapsed()).min(20 * POLL);
-        wait(async { tokio::time::sleep(pause).await });
     }
 }

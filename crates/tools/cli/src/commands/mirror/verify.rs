@@ -9,8 +9,10 @@ use gofka_client::blocking::{Client, wait};
 use gofka_core::ids::Offset;
 use gofka_mirror::State;
 use gofka_mirror::api::{Request, SourcePartition, TopicStatus};
+use gofka_mirror::readiness::Kind;
 use gofka_mirror::verify::{Outcome, Page, compare};
 
+use super::check;
 use super::selection::Selection;
 use crate::{Output, Stop, progress, say};
 
@@ -18,11 +20,30 @@ use crate::{Output, Stop, progress, say};
 const ATTEMPTS_MAX: usize = 60;
 
 pub(super) fn run(client: &mut Client, selection: &Selection, output: Output) -> Result<(), Stop> {
-    let topics = selection.status(client)?.topics;
-    selection.check_matches(&topics)?;
-    if topics.is_empty() {
-        return Err("there is no topic to verify; gofka mirror describe lists the topics".into());
+    let readiness = check::check(client, selection)?;
+    check::say_findings(&readiness, check::is_behind);
+    let verdict = check::require_no_failure(selection, &readiness);
+    let mut topics = selection.status(client)?.topics;
+    if verdict.is_ok() {
+        selection.check_matches(&topics)?;
+        if topics.is_empty() {
+            return Err(
+                "there is no topic to verify; gofka mirror describe lists the topics".into()
+            );
+        }
     }
+    let mut items = readiness.by_topic(Kind::Topic);
+    items.append(&mut readiness.by_topic(Kind::LeftBehind));
+    topics.retain(|topic| {
+        let is_comparable = items.get(topic.name.as_str()).is_none_or(|item| item.is_comparable);
+        if !is_comparable {
+            say(&format!(
+                "gofka: {} is not compared, because its original cannot be read",
+                topic.name
+            ));
+        }
+        is_comparable
+    });
     let mut list = List::new(&[
         "topic",
         "partition",
@@ -44,7 +65,7 @@ pub(super) fn run(client: &mut Client, selection: &Selection, output: Output) ->
              here to copy it again"
         );
     }
-    Ok(())
+    Ok(verdict?)
 }
 
 /// Returns the number of partitions that differ.
