@@ -96,7 +96,7 @@ fn load(
     })
 }
 
-fn belongs_to(key: &dyn SigningKey, certificate: &[u8]) -> bool {
+pub(crate) fn belongs_to(key: &dyn SigningKey, certificate: &[u8]) -> bool {
     key.public_key().is_some_and(|own| public_key_info(certificate).as_deref() == Some(&*own))
 }
 

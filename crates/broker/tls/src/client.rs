@@ -6,8 +6,12 @@ use rustls::client::danger::{HandshakeSignatureValid, ServerCertVerified, Server
 use rustls::crypto::aws_lc_rs;
 use rustls::pki_types::pem::PemObject as _;
 use rustls::pki_types::{CertificateDer, PrivateKeyDer, ServerName, UnixTime};
-use rustls::{CertificateError, ClientConfig, DigitallySignedStruct, Error, SignatureScheme};
+use rustls::sign::{CertifiedKey, SingleCertAndKey};
+use rustls::{
+    CertificateError, ClientConfig, DigitallySignedStruct, Error, InconsistentKeys, SignatureScheme,
+};
 
+use crate::certificate_choice::belongs_to;
 use crate::{ServerVerifier, TrustStore};
 
 /// Has no `Debug`, because it contains a private key.
@@ -29,14 +33,21 @@ impl ClientSettings<'_> {
         let provider = Arc::new(aws_lc_rs::default_provider());
         let strict = ServerVerifier(TrustStore::new(trusted, provider.clone()).0);
         let verifier = Verifier { strict, skips_certificate, skips_host };
-        let config = ClientConfig::builder_with_provider(provider)
+        let config = ClientConfig::builder_with_provider(provider.clone())
             .with_safe_default_protocol_versions()?
             .dangerous()
             .with_custom_certificate_verifier(Arc::new(verifier));
         let Some((chain, key)) = identity else { return Ok(config.with_no_client_auth()) };
         let key = PrivateKeyDer::from_pem_slice(key.as_bytes());
         let key = key.map_err(|error| Error::General(error.to_string()))?;
-        config.with_client_auth_cert(certificates(chain), key)
+        let key = provider.key_provider.load_private_key(key)?;
+        let chain = certificates(chain);
+        // The same check in rustls rejects version 1 certificates.
+        if !chain.first().is_some_and(|own| belongs_to(&*key, own)) {
+            return Err(InconsistentKeys::KeyMismatch.into());
+        }
+        let identity = SingleCertAndKey::from(CertifiedKey::new(chain, key));
+        Ok(config.with_client_cert_resolver(Arc::new(identity)))
     }
 }
 

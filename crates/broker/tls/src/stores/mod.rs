@@ -2,7 +2,7 @@
 //! from the content.
 //!
 //! Called by `listener.rs` at startup and when files change. An error names the setting of the
-//! unusable store, and never contains a password or a key.
+//! unusable store, and never contains a password or a key. The commands use [`JksStore`].
 
 mod contents;
 mod der;
@@ -68,6 +68,45 @@ impl Format {
             Self::Pkcs12 => "PKCS12",
             Self::Jks => "JKS",
         }
+    }
+}
+
+/// A JKS store for the commands, whose OpenSSL reads only the other formats. Errors start with a
+/// verb.
+pub struct JksStore(Contents);
+
+impl JksStore {
+    /// `None` if `data` has another format.
+    pub fn read(data: &[u8], password: &Password) -> Result<Option<Self>, String> {
+        if Format::of(data) != Some(Format::Jks) {
+            return Ok(None);
+        }
+        match jks::read(data, password.text.as_deref()) {
+            Ok(contents) => Ok(Some(Self(contents))),
+            Err(problem) => Err(reason(problem, Format::Jks, password)),
+        }
+    }
+
+    /// The certificates that it has as a trust store.
+    pub fn trusted(&self) -> &[CertificateDer<'static>] {
+        &self.0.trusted
+    }
+
+    /// The certificate chains of all keys, one after the other.
+    pub fn chains(&self) -> &[CertificateDer<'static>] {
+        &self.0.certificates
+    }
+
+    /// The first private key in PKCS#8. If `password` is not set, the key has the store's.
+    pub fn first_key(&self, password: &Password, store_password: &str) -> Result<Vec<u8>, String> {
+        let Some(Key::Encrypted(sealed)) = self.0.keys.first() else {
+            return Err("has no private key".to_owned());
+        };
+        let key =
+            encrypted::private_key(sealed, password.text.as_deref().unwrap_or(store_password));
+        key.map_err(|problem| {
+            format!("has a private key that {}", reason(problem, Format::Jks, password))
+        })
     }
 }
 

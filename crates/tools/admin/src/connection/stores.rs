@@ -1,17 +1,19 @@
-//! Reads certificates and keys from PEM or from PKCS12, the format that `keytool` creates.
+//! Reads certificates and keys from PEM, PKCS12 or JKS.
 
 use std::path::Path;
 
 use gofka_core::secrets::shown_path;
 use gofka_core::user_messages;
 use gofka_tls::pem::{BEGIN, in_lines, is_pem};
+use gofka_tls::settings::Password;
+use gofka_tls::stores::JksStore;
 use openssl::pkcs12::{ParsedPkcs12_2, Pkcs12};
 use openssl::pkey::{PKey, Private};
 use openssl::provider::Provider;
-use openssl::x509::X509;
+use openssl::x509::{X509, X509VerifyResult};
 
-/// The magic numbers of Java's own keystore formats, JKS and JCEKS.
-const OF_JAVA: [[u8; 4]; 2] = [[0xfe, 0xed, 0xfe, 0xed], [0xce; 4]];
+/// The magic number of JCEKS, a format that only Java reads.
+const JCEKS: [u8; 4] = [0xce; 4];
 
 /// The key and certificate chain that a client presents to a broker.
 pub(super) struct Identity {
@@ -50,6 +52,8 @@ pub(super) fn certificates(data: &[u8], password: &str) -> Result<Vec<X509>, Str
         let text = in_lines(data);
         let each = text.split(BEGIN).skip(1).map(|one| format!("{BEGIN}{one}"));
         each.filter_map(|one| X509::from_pem(one.as_bytes()).ok()).collect()
+    } else if let Some(store) = JksStore::read(data, &named("ssl.truststore.password", password))? {
+        store.trusted().iter().filter_map(|der| X509::from_der(der).ok()).collect()
     } else {
         let store = pkcs12(data, password)?;
         store.cert.into_iter().chain(store.ca.into_iter().flatten()).collect()
@@ -69,6 +73,9 @@ pub(super) fn identity(data: &[u8], store: &str, key: &str) -> Result<Identity, 
         }
         return Ok(Identity { key, certificates });
     }
+    if let Some(jks) = JksStore::read(data, &named("ssl.keystore.password", store))? {
+        return jks_identity(&jks, store, key);
+    }
     let store = pkcs12(data, store)?;
     let (Some(key), Some(own)) = (store.pkey, store.cert) else {
         return Err("does not contain both a private key and its certificate".to_owned());
@@ -77,14 +84,42 @@ pub(super) fn identity(data: &[u8], store: &str, key: &str) -> Result<Identity, 
     Ok(Identity { key, certificates })
 }
 
+/// The first key of the store, with its own chain.
+fn jks_identity(
+    store: &JksStore,
+    store_password: &str,
+    key_password: &str,
+) -> Result<Identity, String> {
+    let key = store.first_key(&named("ssl.key.password", key_password), store_password)?;
+    let key = PKey::private_key_from_pkcs8(&key).map_err(|_| "has an unsupported private key")?;
+    let mut certificates: Vec<X509> = Vec::new();
+    for der in store.chains() {
+        let next = X509::from_der(der).map_err(|_| "has a certificate that is not valid X.509")?;
+        if certificates.last().is_some_and(|last| next.issued(last) != X509VerifyResult::OK) {
+            break;
+        }
+        certificates.push(next);
+    }
+    if certificates.is_empty() {
+        return Err("has a private key but no certificate for it".to_owned());
+    }
+    Ok(Identity { key, certificates })
+}
+
+/// An empty password is one that is not set.
+fn named(setting: &str, password: &str) -> Password {
+    let text = (!password.is_empty()).then(|| password.to_owned());
+    Password { setting: setting.to_owned(), text }
+}
+
 fn pkcs12(data: &[u8], password: &str) -> Result<ParsedPkcs12_2, String> {
-    if OF_JAVA.iter().any(|begin| data.starts_with(begin)) {
-        return Err("is a JKS store, and gofka commands cannot read that format; convert it with \
+    if data.starts_with(&JCEKS) {
+        return Err("is a JCEKS store, which only Java can read; convert it with \
                     keytool -importkeystore -srckeystore OLD -destkeystore NEW -deststoretype \
                     PKCS12"
             .to_owned());
     }
-    let store = Pkcs12::from_der(data).map_err(|_| "is neither PEM nor PKCS12")?;
+    let store = Pkcs12::from_der(data).map_err(|_| "is not in PKCS12, JKS or PEM format")?;
     if password.contains('\0') {
         return Err("cannot be opened with the given password".to_owned());
     }

@@ -108,6 +108,41 @@ fn java_and_librdkafka_names_give_the_same_settings() {
     }
 }
 
+/// The stores of `gofka-tls`. Those that are used here have the key of `localhost.pem`.
+const STORES: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../../broker/tls/fixtures");
+
+#[test]
+fn jks_and_pem_stores_give_the_same_settings() {
+    let jks = access(&format!(
+        "security.protocol=SSL\nssl.truststore.location={STORES}/trust.jks\n\
+         ssl.keystore.location={STORES}/key.jks\nssl.keystore.password=changeit\n\
+         ssl.key.password=opensesame"
+    ));
+    let pem = access(&format!(
+        "security.protocol=SSL\nssl.truststore.location={STORES}/localhost.pem\n\
+         ssl.keystore.location={STORES}/localhost.pem"
+    ));
+    let jks = jks.unwrap().tls.unwrap();
+    let pem = pem.unwrap().tls.unwrap();
+    assert_eq!(jks.property("ssl.ca.pem"), pem.property("ssl.ca.pem"));
+    assert_eq!(jks.property("ssl.certificate.pem"), pem.property("ssl.certificate.pem"));
+    assert!(jks.property("ssl.key.pem").is_some());
+}
+
+#[test]
+fn a_jks_store_that_cannot_be_opened_names_the_password() {
+    for (kind, file, password, expected) in [
+        ("trust", "trust", "ssl.truststore.password=secret", "with ssl.truststore.password"),
+        ("key", "key", "ssl.keystore.password=secret", "with ssl.keystore.password"),
+        ("key", "key", "ssl.key.password=secret", "with ssl.key.password"),
+        ("key", "key", "ssl.keystore.password=changeit", "ssl.key.password is not set"),
+        ("key", "trust", "", "has no private key"),
+    ] {
+        let text = format!("ssl.{kind}store.location={STORES}/{file}.jks\n{password}");
+        assert_refused("SSL", &text, expected);
+    }
+}
+
 /// Asserts that the file is refused in one line that contains `expected` and no secret.
 fn assert_refused(protocol: &str, text: &str, expected: &str) {
     let why = access(&format!("security.protocol={protocol}\n{text}")).err();
@@ -181,8 +216,8 @@ fn a_wrong_tls_setting_is_named_with_its_line_and_no_secret() {
             "ssl.key.location=-----BEGIN A-----secret",
             "f, line 2: ssl.key.location must be a file path",
         ),
-        ("ssl.ca.pem=secret", "f, line 2: ssl.ca.pem is neither PEM nor PKCS12"),
-        (&jks, "trust.jks, which is a JKS store"),
+        ("ssl.ca.pem=secret", "f, line 2: ssl.ca.pem is not in PKCS12, JKS or PEM format"),
+        (&jks, "trust.jks, which is damaged"),
         (
             &not_mine,
             "f, line 2: ssl.certificate.pem (together with the related key and certificate \
