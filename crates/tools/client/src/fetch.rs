@@ -75,12 +75,23 @@ impl Connection {
     /// Fetches a few megabytes of one partition that this broker leads, and waits briefly for them.
     pub async fn fetch_one(
         &mut self,
-        (name, index): &PartitionName,
+        partition: &PartitionName,
         offset: i64,
         is_committed: bool,
     ) -> Result<Fetched, Error> {
+        self.fetch_up_to(partition, offset, is_committed, 4 << 20).await
+    }
+
+    /// The same with a limit. The first batch arrives even if it is larger.
+    pub async fn fetch_up_to(
+        &mut self,
+        (name, index): &PartitionName,
+        offset: i64,
+        is_committed: bool,
+        bytes_max: i32,
+    ) -> Result<Fetched, Error> {
         let partition = FetchPartition::default().with_partition(*index).with_fetch_offset(offset);
-        let partitions = vec![partition.with_partition_max_bytes(4 << 20)];
+        let partitions = vec![partition.with_partition_max_bytes(bytes_max)];
         let request = FetchRequest::default()
             .with_min_bytes(1)
             .with_max_wait_ms(500)

@@ -41,7 +41,7 @@ impl PartialEq for Assigned {
     }
 }
 
-#[derive(Debug, PartialEq)]
+#[derive(Clone, Debug, PartialEq)]
 pub(super) struct Assignment {
     pub(super) partitions: Partitions,
     /// By the source's topic ID.

@@ -4,8 +4,9 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::Duration;
 
+use bytes::Bytes;
 use gofka_client::explanations::explained;
-use gofka_client::{Config, Connection, topic};
+use gofka_client::{Config, Connection, Error, topic};
 use gofka_core::error::ErrorCode;
 use gofka_core::ids::{LeaderEpoch, Offset, TopicName};
 use gofka_mirror::Change;
@@ -19,10 +20,11 @@ use kafka_protocol::messages::offset_for_leader_epoch_request::{
 };
 use kafka_protocol::messages::{FetchResponse, OffsetForLeaderEpochRequest};
 use tokio::sync::{Notify, watch};
-use tokio::time::{sleep, timeout_at};
+use tokio::time::{sleep, sleep_until, timeout_at};
 
 use super::copy::{Outcome, PartitionCopy};
 use super::fetch_request::{Assignment, EPOCHS_SINCE, Key, Session};
+use super::oversized::Oversized;
 use super::problem::Problem;
 use super::run::Run;
 use super::source::{EARLIEST, LATEST, list_offsets};
@@ -55,6 +57,7 @@ pub(super) async fn run(
     stale: Arc<Notify>,
 ) {
     let mut backoff = Backoff::default();
+    let mut oversized = Oversized::new(&run, broker);
     loop {
         let fetched = async {
             let response_bytes_max = run.definition.memory as usize;
@@ -66,19 +69,31 @@ pub(super) async fn run(
             let mut fetcher = Fetcher { run, stale, connection, session, uncommitted, untrimmed };
             loop {
                 let assignment = assignments.borrow_and_update().clone();
-                fetcher.begin(assignment).await?;
-                while fetcher.round(&assignments).await? {
-                    backoff = Backoff::default();
+                fetcher.begin(oversized.exclude_from(&assignment)).await?;
+                while !oversized.retry(&assignment).await? {
+                    match fetcher.round(&assignments).await? {
+                        Round::Done => backoff = Backoff::default(),
+                        Round::Reassigned => break,
+                        Round::TooLarge => return oversized.find(&assignment).await,
+                    }
                 }
             }
         };
-        let Err(why): Result<std::convert::Infallible, Problem> = fetched.await;
+        let Err(why) = fetched.await else { continue };
         for it in assignments.borrow().partitions.values() {
             it.copy.progress.lock().set_problem(why.0.clone(), run.now());
         }
         stale.notify_one();
         backoff.wait().await;
     }
+}
+
+/// How one fetch has ended.
+enum Round {
+    Done,
+    Reassigned,
+    /// The response was above the memory limit, and the connection is lost.
+    TooLarge,
 }
 
 struct Fetcher<'a> {
@@ -133,23 +148,29 @@ impl Fetcher<'_> {
         Ok(diverging)
     }
 
-    /// One fetch. Returns false when the assignment has changed.
+    /// One fetch.
     async fn round(
         &mut self,
         assignments: &watch::Receiver<Arc<Assignment>>,
-    ) -> Result<bool, Problem> {
-        let (started, is_current) =
-            (timer_now(), || matches!(assignments.has_changed(), Ok(false)));
+    ) -> Result<Round, Problem> {
+        let started = timer_now();
+        let is_current = || matches!(assignments.has_changed(), Ok(false));
         let Some(request) = self.session.next(!self.untrimmed.is_empty()) else {
             sleep(SHORT_DELAY / 2).await;
-            return Ok(is_current());
+            return Ok(if is_current() { Round::Done } else { Round::Reassigned });
         };
-        let response = self.connection.send(self.session.version, &request).await?;
+        let response = match self.connection.send(self.session.version, &request).await {
+            Err(Error::TooLarge(_)) => return Ok(Round::TooLarge),
+            response => response?,
+        };
+        let bytes = record_bytes(&response);
+        let resume_at = self.run.rate.lock().count(bytes, self.run.definition.rate, started);
         if !is_current() {
             self.session.responded(response.session_id);
-            return Ok(false);
+            sleep_until(resume_at).await;
+            return Ok(Round::Reassigned);
         }
-        let (outcomes, bytes) = self.apply(response).await?;
+        let outcomes = self.apply(response).await?;
         let has_appended = outcomes.iter().any(|(_, it)| matches!(it, Outcome::Appended(_)));
         let earlier = std::mem::take(&mut self.uncommitted);
         self.settle(outcomes).await?;
@@ -159,22 +180,17 @@ impl Fetcher<'_> {
                 timeout_at(started + LONG_DELAY, copy.partition.committed(end, copy.epoch)).await;
         }
         self.trim().await;
-        if let Some(rate) = self.run.definition.rate {
-            let now = self.run.options.clock.monotonic();
-            let pause = self.run.rate.lock().pass(bytes, rate as f64, now);
-            sleep(pause).await;
+        if resume_at > started {
+            sleep_until(resume_at).await;
         }
         if !has_appended && started.elapsed() < EMPTY_ROUND {
             sleep(EMPTY_ROUND).await;
         }
-        Ok(true)
+        Ok(Round::Done)
     }
 
-    /// Returns the outcome for each partition, and the size of the records.
-    async fn apply(
-        &mut self,
-        response: FetchResponse,
-    ) -> Result<(Vec<(Key, Outcome)>, u64), Problem> {
+    /// Returns the outcome for each partition.
+    async fn apply(&mut self, response: FetchResponse) -> Result<Vec<(Key, Outcome)>, Problem> {
         use ErrorCode::{
             FetchSessionIdNotFound, FetchSessionTopicIdError, InvalidFetchSessionEpoch,
         };
@@ -188,7 +204,7 @@ impl Fetcher<'_> {
         ) {
             return Err(Problem(refusal(response.error_code)));
         }
-        let (mut parts, mut bytes) = (Vec::new(), 0);
+        let mut parts = Vec::new();
         // A topic that was paused during the request may still be assigned to this fetcher.
         let image = self.run.image();
         let copies = image.mirrors.get(&self.run.name).map(|it| &it.topics);
@@ -200,12 +216,11 @@ impl Fetcher<'_> {
             for data in topic.partitions {
                 let key = (name.clone(), data.partition_index);
                 let Some(it) = self.session.assignment.partitions.get(&key) else { continue };
-                bytes += data.records.as_ref().map_or(0, |records| records.len() as u64);
                 parts.push((key, it.copy.clone(), data));
             }
         }
         if parts.is_empty() {
-            return Ok((Vec::new(), 0));
+            return Ok(Vec::new());
         }
         let (dirs, now) = (self.run.options.partitions.dirs().clone(), self.run.now());
         let apply = move |(key, copy, data): (Key, Arc<PartitionCopy>, PartitionData)| {
@@ -214,7 +229,7 @@ impl Fetcher<'_> {
                 error_of(&data).map_or(Ok((data.records.unwrap_or_default(), source)), Err);
             (key, fetched.map_or_else(|error| error, |fetched| copy.apply(fetched, &dirs, now)))
         };
-        Ok((blocking(move || parts.into_iter().map(apply).collect()).await, bytes))
+        Ok(blocking(move || parts.into_iter().map(apply).collect()).await)
     }
 
     async fn settle(&mut self, mut outcomes: Vec<(Key, Outcome)>) -> Result<(), Problem> {
@@ -301,6 +316,11 @@ impl Fetcher<'_> {
         }
         self.untrimmed.retain(|key| assignment.partitions[key].copy.start_to_reach().is_some());
     }
+}
+
+fn record_bytes(response: &FetchResponse) -> usize {
+    let partitions = response.responses.iter().flat_map(|topic| &topic.partitions);
+    partitions.filter_map(|data| data.records.as_ref()).map(Bytes::len).sum()
 }
 
 fn error_of(data: &PartitionData) -> Option<Outcome> {

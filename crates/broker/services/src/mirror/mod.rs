@@ -17,6 +17,8 @@ mod fetcher;
 mod group_store;
 mod keeper;
 mod options;
+mod oversized;
+mod pacer;
 mod peers;
 mod problem;
 mod read;

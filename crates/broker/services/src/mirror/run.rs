@@ -7,7 +7,6 @@ use std::time::Duration;
 
 use gofka_client::Client;
 use gofka_core::ids::{LeaderEpoch, NodeId, Offset};
-use gofka_core::rate::Rate;
 use gofka_core::time::TimestampMs;
 use gofka_mirror::api::SeenTopic;
 use gofka_mirror::local_state::View;
@@ -23,6 +22,7 @@ use tokio_util::sync::CancellationToken;
 use super::checks::Checks;
 use super::copy::PartitionCopy;
 use super::options::MirrorOptions;
+use super::pacer::Pacer;
 use super::problem::Problem;
 
 /// What the keeper has seen of the source.
@@ -41,7 +41,7 @@ pub(super) struct Run {
     pub(super) definition: Definition,
     /// The source's brokers in its last response. They are tried after the bootstrap servers.
     pub(super) known_brokers: Mutex<Vec<String>>,
-    pub(super) rate: Mutex<Rate>,
+    pub(super) rate: Mutex<Pacer>,
     /// The partitions that this broker fetches.
     pub(super) copies: Mutex<HashMap<PartitionId, Arc<PartitionCopy>>>,
     /// The epoch in which this broker has sealed a partition, and the end of its log then.
