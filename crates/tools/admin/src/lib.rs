@@ -14,6 +14,7 @@ mod error;
 pub mod groups;
 pub mod list;
 pub mod log_dirs;
+pub mod mirror_copies;
 pub mod mirrors;
 pub mod moves;
 pub mod offset_spec;

@@ -1,7 +1,7 @@
 // A topic's Messages tab: the form that selects messages, and one page of them.
 
 import { checkbox, field, optionalNumber, textField } from './dialog.js'
-import { empty, emptyWithCommand, h, link, notice, select } from './dom.js'
+import { empty, h, link, notice, select } from './dom.js'
 import { count, zone } from './format.js'
 import { MessageList, partitionNotices } from './message-list.js'
 import { follow, search } from './message-reader.js'
@@ -80,6 +80,9 @@ function onePage(topic, params) {
 }
 
 function nothing(topic, isNewest) {
-  if (isNewest) return emptyWithCommand('No messages yet', `echo hello | gofka produce ${topic}`)
+  if (isNewest) {
+    const command = h('code', {}, `echo hello | gofka produce ${topic}`)
+    return empty('No messages yet', h('span', { 'data-needs': 'topic-write' }, ': ', command))
+  }
   return empty('No messages found. ', link('Show the newest', ['topics', topic]))
 }

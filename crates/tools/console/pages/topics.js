@@ -2,7 +2,7 @@
 
 import { post } from './api.js'
 import { areaField, changeButton, fieldRow, optionalNumber, pairs, textField } from './dialog.js'
-import { address, badge, emptyWithCommand, h, link, stats, tabs, warning } from './dom.js'
+import { address, badge, emptyWithCommand, h, link, notice, stats, tabs, warning } from './dom.js'
 import { count, number, size, total } from './format.js'
 import { produceDialog } from './produce.js'
 import { filterField, table } from './table.js'
@@ -44,11 +44,24 @@ function soonAtFirst() {
 const perSecond = (rate) =>
   rate === null ? undefined : `${number(Number(rate.toFixed(rate < 10 ? 1 : 0)))}/s`
 
-function state({ offline, lacking_copies: lacking }) {
+const COPY_TONES = { current: 'good', broken: 'bad', failed: 'bad' }
+
+function state({ offline, lacking_copies: lacking, mirror_copy: copy }) {
   if (offline > 0) return badge(`${number(offline)} offline`, 'bad')
+  if (copy && (copy.state !== 'current' || lacking === 0)) {
+    return badge(`mirror ${copy.state}`, COPY_TONES[copy.state] ?? 'busy')
+  }
   if (lacking > 0) return badge(`${number(lacking)} under-replicated`, 'busy')
   return badge('in sync', 'good')
 }
+
+/** While this notice is on the page, the style sheet hides what offers to produce. */
+const copyNotice = ({ mirror, source, problem, lag }) => notice(problem ? 'bad' : 'plain',
+  h('span', { class: 'mirror-copy' },
+    'This topic is a read-only copy of mirror ', link(mirror, ['cluster', 'mirrors']),
+    `. Until its cut-over, write to ${source}.`,
+    lag > 0 && ` It is ${count(lag, 'message')} behind.`,
+    problem && ` Problem: ${problem}.`))
 
 /** The column of the size in the object store, if any of the rows is tiered. */
 const storedColumn = (rows) => rows.some((row) => Number.isInteger(row.stored_bytes)) &&
@@ -115,7 +128,7 @@ export function topicFrame(page, ...tools) {
       ask: `topics?${new URLSearchParams({ name: topic })}`,
       refreshMs: soonAtFirst(),
       placeholder: figures,
-      draw: ([row]) => [figures(withRate(row))],
+      draw: ([row]) => [figures(withRate(row)), row.mirror_copy && copyNotice(row.mirror_copy)],
     },
     tools: [tabs(page, 'Topic', {
       Messages: path(),

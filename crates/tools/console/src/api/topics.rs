@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use gofka_admin::log_dirs::{LogDirs, SHORT_WAIT};
 use gofka_admin::storage::Stored;
-use gofka_admin::{OffsetSpec, Result, clock, offsets, topics};
+use gofka_admin::{OffsetSpec, Result, clock, mirror_copies, offsets, topics};
 use gofka_client::blocking::Client;
 use gofka_client::{Offsets, name_of, text};
 use gofka_core::config::units;
@@ -56,6 +56,7 @@ pub(crate) fn list(settings: &ClientSettings, name: Option<&str>) -> Result<Valu
     let sizes = LogDirs::of_topics(&mut client, &topics, SHORT_WAIT)?;
     let stored = Stored::query(&mut client, &topics);
     let mut rows = topics::overview(&mut client, &topics).to_json();
+    let copies = mirror_copies::query(client.any());
     for (row, topic) in rows.as_array_mut().into_iter().flatten().zip(&topics) {
         let (begins, ends) = (sum(&bounds.begins, topic), sum(&bounds.ends, topic));
         row["internal"] = is_internal(topic).into();
@@ -64,6 +65,7 @@ pub(crate) fn list(settings: &ClientSettings, name: Option<&str>) -> Result<Valu
         row["stored_bytes"] = stored.of_topic(name_of(topic)).into();
         row["messages"] = ends.zip(begins).map(|(ends, begins)| ends - begins).into();
         row["end_offsets"] = ends.into();
+        row["mirror_copy"] = json!(copies.get(name_of(topic)));
         row["time_ms"] = time_ms.into();
     }
     Ok(rows)

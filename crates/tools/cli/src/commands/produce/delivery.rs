@@ -3,6 +3,7 @@
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::time::Duration;
 
+use gofka_admin::mirror_copies::{self, CopyState};
 use gofka_admin::{ConnectionSettings, clock, fail};
 use parking_lot::Mutex;
 use rdkafka::ClientContext;
@@ -28,11 +29,32 @@ pub(crate) struct Deliveries {
     failures: Mutex<Option<String>>,
     is_received: AtomicBool,
     access: Option<ConnectionSettings>,
+    topic: String,
 }
 
 impl Deliveries {
-    pub(crate) fn of(access: &ConnectionSettings) -> Self {
-        Self { access: Some(access.clone()), ..Self::default() }
+    pub(crate) fn new(access: &ConnectionSettings, topic: &str) -> Self {
+        Self { access: Some(access.clone()), topic: topic.to_owned(), ..Self::default() }
+    }
+
+    /// Why the topic refuses writes, if it is a copy. librdkafka drops the broker's message.
+    fn read_only_reason(&self) -> Option<String> {
+        let topic = &self.topic;
+        let mut client = self.access.as_ref()?.connect().ok()?;
+        let copy = mirror_copies::query(client.any()).remove(topic)?;
+        let mirror = &copy.mirror;
+        let advice = if copy.state == CopyState::Stopping {
+            format!(
+                "it accepts writes after its cut-over, which gofka mirror describe {mirror} shows"
+            )
+        } else {
+            format!(
+                "write to the source ({}), or cut over with gofka mirror stop {mirror} --topics \
+                 {topic}",
+                copy.source
+            )
+        };
+        Some(format!("topic {topic} is a read-only copy of mirror {mirror}; {advice}"))
     }
 }
 
@@ -84,7 +106,9 @@ pub(crate) fn finish(producer: &Producer, meanwhile: &str) -> Result<(), Stop> {
         let delay = REPORT_DELAY * if is_known { 2 } else { 10 };
         if !is_received && since.elapsed() > delay {
             is_received = true;
-            let why = deliveries.failures.lock().take().unwrap_or("no response so far".to_owned());
+            let failure = deliveries.failures.lock().take();
+            let why = failure.or_else(|| deliveries.read_only_reason());
+            let why = why.unwrap_or("no response so far".to_owned());
             let left = producer.in_flight_count();
             say(&format!("gofka: {left} records are not acknowledged yet ({why}); {meanwhile}"));
         }
@@ -109,6 +133,9 @@ pub(crate) fn cause(producer: &Producer, error: &KafkaError) -> String {
              an administrator can grant it with gofka acl add (CLUSTER_AUTHORIZATION_FAILED)"
             .to_owned(),
         Some((_, reason)) => format!("the producer has stopped: {reason}"),
+        None if error.rdkafka_error_code() == Some(RDKafkaErrorCode::PolicyViolation) => {
+            producer.context().read_only_reason().unwrap_or_else(|| plain(error))
+        }
         None => plain(error),
     }
 }
@@ -135,6 +162,11 @@ fn plain(error: &KafkaError) -> String {
         }
         Some(RDKafkaErrorCode::InvalidTopic) => {
             "the topic name is not valid, or only the broker may write to this topic".to_owned()
+        }
+        Some(RDKafkaErrorCode::PolicyViolation) => {
+            "the topic refuses writes, as a mirror's read-only copy does; write to the mirror's \
+             source, or cut over with gofka mirror stop --topics (POLICY_VIOLATION)"
+                .to_owned()
         }
         Some(MessageSizeTooLarge) => "the record is too large; raise the producer's limit with \
             -X message.max.bytes=N and the topic's limit with its max.message.bytes setting"

@@ -239,7 +239,7 @@ impl ProduceArgs {
             config.set(key, value);
         }
         config
-            .create_with_context(Deliveries::of(access))
+            .create_with_context(Deliveries::new(access, &self.topic))
             .map_err(|error| librdkafka::plain(&error).into())
     }
 
