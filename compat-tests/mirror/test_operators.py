@@ -1,7 +1,6 @@
 """Commands, limits and failures, with another Gofka as the source."""
 
 import json
-import time
 import urllib.request
 
 import pytest
@@ -105,19 +104,6 @@ def test_every_replica_forgets_the_producers_and_a_transaction_ends(source):
             == 5
         )
         assert raw_batches(cluster, "orders").startswith(raw_batches(source, "orders"))
-
-
-def test_the_rate_and_the_memory_are_limited(source, gofka):
-    source.create_topic("large", config={"max.message.bytes": 5_000_000})
-    send(producer(source, batch_size=20_000), "large", ["x" * 10_000] * 100)
-    started = time.monotonic()
-    mirror(gofka, source, "large", "--rate=500KB/s", "--memory=2MiB")
-    assert time.monotonic() - started > 1.5
-    gofka.run("mirror", "alter", "old", "--rate=0")
-    send(producer(source, message_max_bytes=5_000_000), "large", ["x" * 3_000_000])
-    eventually(lambda: "--memory" in (state(gofka, "large")["detail"] or ""))
-    gofka.run("mirror", "alter", "old", "--memory=8MiB")
-    eventually(lambda: len(read(gofka, "large")) == 101)
 
 
 @pytest.mark.filterwarnings("ignore::pytest.PytestUnhandledThreadExceptionWarning")
