@@ -170,8 +170,10 @@ impl Case {
     /// Injects the fault, and panics unless all clients recover while it lasts.
     #[track_caller]
     pub fn assert_recovery(&mut self) {
-        // librdkafka waits a minute for a frozen node.
-        let recovery = self.run(2 * HANG);
+        // librdkafka waits a minute for a frozen node. franz-go can ask that node for metadata
+        // three times in a row, and wait a minute for two of them (docs/design/durability.md).
+        let limit = if self.fault == Fault::Freeze { 5 * HANG } else { 2 * HANG };
+        let recovery = self.run(limit);
         assert!(recovery.is_complete(), "{recovery:?}\n{}", self.logs());
     }
 
