@@ -4,7 +4,8 @@ import socket
 import struct
 import threading
 
-FETCH, DESCRIBE_SHARE_GROUP_OFFSETS = 1, 90
+FETCH, API_VERSIONS, DESCRIBE_LOG_DIRS = 1, 18, 35
+DESCRIBE_SHARE_GROUP_OFFSETS = 90
 
 
 class Proxy:

@@ -2,10 +2,13 @@
 
 import json
 import os
+import re
+import shlex
 import socket
 import struct
 import subprocess
 import time
+import urllib.request
 from pathlib import Path
 
 from confluent_kafka import Consumer, KafkaError, KafkaException, Producer, TopicPartition
@@ -185,6 +188,42 @@ def state(broker, topic):
 
 def cut_over(broker, *flags):
     return rows(broker, "mirror", "stop", "old", "--yes", "--wait", "--quiet-period=200ms", *flags)
+
+
+def items(broker, *flags):
+    """The rows of the readiness check, by item."""
+    done = attempt(broker, "mirror", "check", "old", "--output=json", *flags)
+    found = {row["item"]: row for row in map(json.loads, done.stdout.splitlines())}
+    has_failed = any(row["state"] in ["missing", "unchecked"] for row in found.values())
+    assert done.returncode == int(has_failed), done.stderr
+    return found
+
+
+def failures(broker, *flags):
+    found = items(broker, *flags).items()
+    return {key: row["state"] for key, row in found if row["state"] in ["missing", "unchecked"]}
+
+
+def get(broker, path):
+    return urllib.request.urlopen(broker.console_url.rstrip("/") + path).read().decode()
+
+
+def assert_all_checks_name(broker, item):
+    """Each command fails, and the console and the metrics show the item."""
+    assert item in failures(broker)
+    for command in [["mirror", "verify", "old"], ["mirror", "stop", "old", "--yes"], ["doctor"]]:
+        done = attempt(broker, *command)
+        assert done.returncode == 1 and f"{item} (" in done.stdout + done.stderr, done
+    assert f"{item} (" in attempt(broker, "mirror", "delete", "old").stderr
+    assert item in [row["item"] for row in json.loads(get(broker, "/console/api/mirrors"))["items"]]
+    metric = r'readiness_items{mirror="old",state="(missing|unchecked)"} [1-9]'
+    assert re.search(metric, get(broker, "/metrics"))
+    assert rows(broker, "mirror", "list")[0]["state"] == "MIRRORING"
+
+
+def follow_advice(broker, message, *flags):
+    """Runs the command at the end of a message."""
+    broker.run(*shlex.split(message.rsplit(": gofka ", 1)[1]), *flags)
 
 
 def producer(cluster, **settings):

@@ -11,6 +11,7 @@ from sources import (
     committed,
     cut_over,
     eventually,
+    failures,
     mirror,
     producer,
     read,
@@ -70,21 +71,20 @@ def test_a_forced_cut_over_under_load_reports_where_the_copy_ends(source, gofka)
     assert partition["end"] == rows(gofka, "topic", "describe", "orders")[0]["high_watermark"] - 1
 
 
-def test_a_group_that_is_left_out_is_named_after_a_pause_and_a_cut_over(source, gofka):
+def test_a_group_that_is_left_out_prevents_the_cut_over_of_a_paused_mirror(source, gofka):
     mirror(gofka, source, "orders")
     commit(gofka, "billing", "orders", 1)
     commit(source, "billing", "orders", 3)
     gofka.run("mirror", "pause", "old")
     done = attempt(gofka, "mirror", "stop", "old", "--yes", "--wait", "--quiet-period=200ms")
-    note = "group billing: it has run on this cluster, so the cut-over has not copied its offsets"
-    assert done.returncode == 0 and note in done.stderr, done.stderr
-    assert note in attempt(gofka, "mirror", "describe", "old").stderr
+    assert done.returncode == 1 and "group:billing/orders (missing)" in done.stderr, done.stderr
+    cut_over(gofka, "--accept=group:billing/*")
     assert committed(gofka, "billing", "orders").offset == 1
 
 
 def test_a_group_that_the_source_has_deleted_is_not_named_any_more(source, gofka):
     def is_named():
-        return "group billing" in attempt(gofka, "mirror", "describe", "old").stderr
+        return "group:billing" in attempt(gofka, "mirror", "describe", "old").stderr
 
     mirror(gofka, source, "orders")
     commit(gofka, "billing", "orders", 1)
@@ -99,15 +99,16 @@ def test_a_share_group_gets_the_offset_of_the_last_attempt(source, gofka):
         source.run("group", "reset", "jobs", "--share", "--topic=orders", f"--to={offset}")
 
     def continue_once(response):
-        proxy.change = lambda it: it
-        reset(2)
-        source.produce("orders", ["d"])
+        if state(gofka, "orders")["state"] == "STOPPING":
+            proxy.change = lambda it: it
+            reset(2)
+            source.produce("orders", ["d"])
         return response
 
     reset(1)
     proxy = Proxy(source, DESCRIBE_SHARE_GROUP_OFFSETS)
-    proxy.change = continue_once
     mirror(gofka, proxy, "orders")
+    proxy.change = continue_once
     cut_over(gofka)
     assert values(gofka, "orders") == list("abcd")
     assert rows(gofka, "group", "lag", "jobs")[0]["committed"] == 2
@@ -120,10 +121,13 @@ def test_verify_says_what_it_has_not_compared(source, gofka):
         assert done.returncode == 1 and "no topic of the mirror matches bils" in done.stderr
     gofka.run("topic", "trim", "orders", "--before=2", "--yes")
     assert "not compared from offset 0 to 2" in attempt(gofka, "mirror", "verify", "old").stderr
-    cut_over(gofka)
+    assert failures(gofka) == {"history:orders": "missing"}
+    cut_over(gofka, "--accept=history:orders")
     source.run("topic", "alter", "orders", "--partitions=2")
     send(producer(source), "orders", "de", partition=1)
     eventually(lambda: "2 records past the cut-over" in (state(gofka, "orders")["detail"] or ""))
+    assert attempt(gofka, "mirror", "verify", "old").returncode == 1
+    gofka.run("mirror", "accept", "old", "left-behind:orders/2")
     assert [it["lag"] for it in rows(gofka, "mirror", "verify", "old")] == [0, 2]
 
 
@@ -144,25 +148,3 @@ def test_a_mirror_deletes_no_topic_if_deletions_are_disabled(source):
         done = attempt(gofka, "mirror", "delete", "old", "--delete-topics", "--yes")
         assert done.returncode == 1 and "delete.topic.enable" in done.stderr
         assert values(gofka, "orders") == list("abc")
-
-
-def test_acls_that_do_not_follow_the_source_are_named():
-    settings = {
-        "authorizer.class.name": "org.apache.kafka.metadata.authorizer.StandardAuthorizer",
-        "super.users": "User:ANONYMOUS",
-    }
-
-    def is_named():
-        return "ACLs of User:bob existed here" in attempt(gofka, "mirror", "describe", "old").stderr
-
-    acl = ["bob", "--allow=read", "--topic=orders"]
-    with Broker(settings=settings) as source, Broker(settings=settings) as gofka:
-        source.produce("orders", ["a"])
-        source.run("acl", "add", *acl)
-        gofka.run("acl", "add", *acl)
-        mirror(gofka, source, "orders")
-        eventually(is_named)
-        gofka.run("acl", "remove", "--principal=bob", "--yes")
-        eventually(lambda: rows(gofka, "acl", "list") and not is_named())
-        source.run("acl", "remove", "--principal=bob", "--yes")
-        eventually(lambda: not rows(gofka, "acl", "list"))

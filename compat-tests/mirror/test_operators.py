@@ -1,7 +1,6 @@
 """Commands, limits and failures, with another Gofka as the source."""
 
 import json
-import urllib.request
 
 import pytest
 from confluent_kafka import KafkaException
@@ -14,6 +13,7 @@ from sources import (
     committed,
     cut_over,
     eventually,
+    get,
     mirror,
     producer,
     raw_batches,
@@ -24,10 +24,6 @@ from sources import (
     state,
     values,
 )
-
-
-def get(broker, path):
-    return urllib.request.urlopen(broker.console_url.rstrip("/") + path).read().decode()
 
 
 def test_a_standby_takes_over_and_is_mirrored_back(source, gofka):

@@ -9,7 +9,17 @@ from contextlib import contextmanager
 from types import SimpleNamespace
 
 from pytest_gofka import Broker
-from sources import LIMIT, accepts, attempt, eventually, mirror, reserved_port
+from sources import (
+    LIMIT,
+    accepts,
+    assert_all_checks_name,
+    attempt,
+    cut_over,
+    eventually,
+    items,
+    mirror,
+    reserved_port,
+)
 
 RANGES_START = 100_000_000
 
@@ -84,6 +94,20 @@ def test_schemas_that_were_not_copied_can_be_imported_later(source, gofka):
     gofka.run("schema", "import", source.registry_url, "--registry", gofka.registry_url)
     assert meaning(gofka, 1) == "A"
     assert register(gofka, "C") == own + 1
+
+
+def test_a_registry_that_is_no_copy_is_compared_with_the_source(source, gofka):
+    for broker, name in [(gofka, "A"), (source, "A"), (source, "B")]:
+        register(broker, name)
+    assert "lacks these IDs: 2" in mirror(gofka, source, "orders")
+    assert_all_checks_name(gofka, "schemas")
+    gofka.run("schema", "import", source.registry_url, "--registry", gofka.registry_url)
+    cut_over(gofka)
+    gofka.run("mirror", "delete", "old")
+    with Broker() as second:
+        register(second, "C")
+        mirror(gofka, second, "*")
+        assert "other schemas in this cluster's registry: 1." in items(gofka)["schemas"]["detail"]
 
 
 def test_a_deleted_mirror_of_a_source_without_the_topic_still_counts(source, gofka):

@@ -4,7 +4,18 @@ import subprocess
 
 import pytest
 from pytest_gofka import Broker, GofkaDevError
-from sources import Kafka, attempt, eventually, producer, rows, send, values
+from sources import (
+    Kafka,
+    assert_all_checks_name,
+    attempt,
+    cut_over,
+    eventually,
+    failures,
+    producer,
+    rows,
+    send,
+    values,
+)
 
 MODULE = "org.apache.kafka.common.security"
 SETTINGS = f"""listeners=PLAINTEXT://127.0.0.1:{{0}},CONTROLLER://127.0.0.1:{{1}},SASL_SSL://localhost:{{2}}
@@ -77,15 +88,36 @@ def test_a_dry_run_lists_what_is_missing(kafka, gofka):
     words = ["mirror", "create", "old", kafka.client_file("PLAIN", "plain secret"), "--dry-run"]
     done = attempt(gofka, *words, "--topics=orders,unreadable,hidden")
     for note in [
-        "topic hidden: the source lacks it, or the user lacks Describe",
-        "topic unreadable: the user lacks Read",
-        "topic unreadable: the user lacks DescribeConfigs",
-        "ACLs: the user lacks Describe permission on the source cluster",
+        "topic:hidden (unchecked): the user lacks Read",
+        "topic:unreadable (missing): the user lacks Read",
+        "topic-settings:unreadable (unchecked): the user lacks DescribeConfigs",
+        "acls (unchecked): the user lacks Describe permission on the cluster",
+        "schemas (unchecked): the user lacks Read permission on _schemas",
+        "groups:* (unchecked): the user lacks Describe",
         "quotas: the user lacks DescribeConfigs",
     ]:
         assert note in done.stderr, done.stderr
     assert done.stdout.split("\n")[0].split("\t")[:3] == ["orders", "1", "3"]
     assert rows(gofka, "mirror", "list") == rows(gofka, "topic", "list") == []
+
+
+def test_what_the_user_may_not_read_fails_every_check(kafka, gofka):
+    gofka.run("mirror", "create", "old", kafka.client_file())
+    expected = {
+        "topic:unreadable": "missing",
+        "topic-settings:unreadable": "unchecked",
+        "topics:*": "unchecked",
+        "groups:*": "unchecked",
+        "acls": "unchecked",
+        "schemas": "unchecked",
+    }
+    eventually(lambda: failures(gofka) == expected)
+    for item in ["topic:unreadable", "schemas"]:
+        assert_all_checks_name(gofka, item)
+    gofka.run("mirror", "accept", "old", "acls", "groups:*")
+    cut_over(gofka, "--topics=orders", "--accept=schemas")
+    assert values(gofka, "orders") == list("abc")
+    assert [row["state"] for row in cut_over(gofka, "--accept=*")] == ["STOPPED"] * 2
 
 
 def test_12_acls_and_quotas_follow_and_passwords_do_not(kafka):

@@ -84,7 +84,7 @@ def test_1_a_copied_producer_id_makes_no_new_batch_a_duplicate(kafka, gofka):
     assert values(gofka, "ids-restarted") == ["old", "new"]
 
 
-def test_2_an_open_transaction_is_aborted(kafka, gofka):
+def test_2_a_forced_cut_over_aborts_an_open_transaction(kafka, gofka):
     create(kafka, "open")
     sender = producer(kafka, transactional_id="open", transaction_timeout_ms=600_000)
     sender.init_transactions()
@@ -92,7 +92,7 @@ def test_2_an_open_transaction_is_aborted(kafka, gofka):
     send(sender, "open", ["never committed"])
     send(producer(kafka), "open", ["behind it"])
     mirror(gofka, kafka, "open")
-    cut_over(gofka)
+    cut_over(gofka, "--force")
     gofka.produce("open", ["new"])
     assert values(gofka, "open") == ["behind it", "new"]
     sender.abort_transaction()
@@ -123,8 +123,8 @@ def test_3_4_7_epochs_and_a_source_that_truncates(kafka, gofka):
     assert values(gofka, "lost") == list("abcde")
     eventually(lambda: rows(gofka, "mirror", "list")[0]["error"].startswith("lost: "))
     assert attempt(gofka, "mirror", "verify", "old", "--topics=lost").returncode == 1
-    assert "has failed" in attempt(gofka, "mirror", "stop", "old", "--yes").stderr
-    eventually(lambda: "lost: partition 0" in attempt(gofka, "doctor").stdout)
+    assert "topic:lost (missing)" in attempt(gofka, "mirror", "stop", "old", "--yes").stderr
+    eventually(lambda: "topic:lost (missing): partition 0" in attempt(gofka, "doctor").stdout)
     gofka.run("topic", "delete", "lost", "--yes")
     eventually(lambda: state(gofka, "lost")["state"] == "MIRRORING")
     eventually(lambda: committed(gofka, "readers", "epochs").metadata == "note")
@@ -156,10 +156,10 @@ def test_5_groups_stay_within_the_copy_and_are_never_rewound(kafka, gofka):
     for group in ["member", "manual"]:
         commit(kafka, group, "read", 2)
     eventually(
-        lambda: "group manual: it has run" in attempt(gofka, "mirror", "describe", "old").stderr
+        lambda: "group:manual/read (missing)" in attempt(gofka, "mirror", "describe", "old").stderr
     )
     commit(kafka, "ahead", "read", 9)
-    cut_over(gofka)
+    cut_over(gofka, "--accept=group:member/read", "--accept=group:manual/read")
     offsets = [committed(gofka, it, "read").offset for it in ["ahead", "member", "manual"]]
     assert offsets == [9, 4, 3]
     assert rows(gofka, "group", "lag", "jobs")[0]["committed"] == 5
@@ -310,7 +310,7 @@ def test_schemas_keep_their_ids(kafka, gofka):
 
     create(kafka, "_schemas", "cleanup.policy=compact")
     register(1, 41, '"int"')
-    mirror(gofka, kafka, "nothing*")
+    mirror(gofka, kafka, "_schemas")
     eventually(lambda: call("/schemas/ids/41").get("schema") == '"int"')
     register(2, 77, '"long"')
     eventually(lambda: call("/schemas/ids/77").get("schema") == '"long"')

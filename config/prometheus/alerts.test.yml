@@ -322,7 +322,19 @@ tests:
         values: "_x10 1x20"
       - series: gofka_mirror_left_behind_records{job="gofka",instance="one",mirror="old",topic="stock"}
         values: "0x10 7x20"
+      - series: gofka_mirror_readiness_items{job="gofka",instance="one",mirror="old",state="behind"}
+        values: "5x30"
+      - series: gofka_mirror_readiness_items{job="gofka",instance="one",mirror="old",state="missing"}
+        values: "0x10 2x20"
     alert_rule_test:
+      - {alertname: GofkaMirrorIncomplete, eval_time: 20m}
+      - alertname: GofkaMirrorIncomplete
+        eval_time: 30m
+        exp_alerts:
+          - exp_labels: {severity: warning, job: gofka, mirror: old}
+            exp_annotations:
+              summary: The mirror old has 2 missing or unchecked items.
+              runbook: docs/guides/alerts.md#gofkamirrorincomplete
       - {alertname: GofkaMirrorBehind, eval_time: 12m}
       - {alertname: GofkaMirrorFailed, eval_time: 5m}
       - {alertname: GofkaMirrorLeftBehind, eval_time: 5m}

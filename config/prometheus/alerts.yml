@@ -211,6 +211,14 @@ groups:
           summary: "The mirror {{ $labels.mirror }} does not copy {{ $labels.topic }} any more."
           runbook: docs/guides/alerts.md#gofkamirrorfailed
 
+      - alert: GofkaMirrorIncomplete
+        expr: sum by (job, mirror) (gofka_mirror_readiness_items{state=~"missing|unchecked"}) > 0
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: "The mirror {{ $labels.mirror }} has {{ $value }} missing or unchecked items."
+          runbook: docs/guides/alerts.md#gofkamirrorincomplete
+
       - alert: GofkaMirrorLeftBehind
         expr: max by (job, mirror, topic) (gofka_mirror_left_behind_records) > 0
         labels: {severity: critical}

@@ -35,6 +35,26 @@ fn the_traps_of_other_mirrors_are_avoided() {
 }
 
 #[test]
+fn a_cut_over_succeeds_only_when_everything_has_moved() {
+    pytest("test_readiness.py", &[Tool::Kafka]);
+}
+
+#[test]
+fn acls_and_hosted_sources() {
+    pytest("test_access.py", &[Tool::Kafka]);
+}
+
+#[test]
+fn schema_ids_keep_their_meaning() {
+    pytest("test_schemas.py", &[]);
+}
+
+#[test]
+fn limits_key_stores_and_read_only_copies() {
+    pytest("test_limits.py", &[Tool::Kafka, Tool::Https, Tool::Node, Tool::Chromium]);
+}
+
+#[test]
 fn a_secured_source_is_copied() {
     pytest("test_secured.py", &[Tool::Kafka, Tool::Https]);
 }
