@@ -261,17 +261,17 @@ impl LogDirs {
     }
 }
 
-/// Drops the entries of the deleted log in `folder`, which an interrupted start may have renamed.
-/// They would otherwise be saved as the records of a missing log.
+/// Drops the entries of the deleted log in `directory`, which an interrupted start may have
+/// renamed. They would otherwise be saved as the records of a missing log.
 fn discard_deleted(
     journal: &mut FoundJournal,
-    folder: &Path,
+    directory: &Path,
     claim: &dyn Fn(&TopicPartition, TopicId) -> Claim,
 ) {
-    let name = folder.file_stem().unwrap_or_default().to_string_lossy();
+    let name = directory.file_stem().unwrap_or_default().to_string_lossy();
     if !journal.is_empty()
         && let DirKind::Log(partition) = names::parse_folder(&name)
-        && let Ok(topic_id) = read_topic_id(folder)
+        && let Ok(topic_id) = read_topic_id(directory)
         && matches!(claim(&partition, topic_id), Claim::Deleted)
     {
         journal.take(topic_id, partition.partition);
