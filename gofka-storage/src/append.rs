@@ -71,6 +71,7 @@ impl Log {
         if epoch < writer.epoch {
             return Err(AppendError::Fenced { epoch, current: writer.epoch });
         }
+        writer.producers.enter_epoch(epoch);
         match plan(&writer, batches, self.log_end_offset(), epoch)? {
             Plan::Write(mut numbered) => {
                 if let (Some(condition), Some(first)) = (condition, numbered.first_mut())

@@ -16,6 +16,7 @@ impl Log {
     pub fn enter_epoch(&self, epoch: LeaderEpoch) -> Offset {
         let mut writer = self.writer.lock();
         writer.epoch = writer.epoch.max(epoch);
+        writer.producers.enter_epoch(epoch);
         self.log_end_offset()
     }
 

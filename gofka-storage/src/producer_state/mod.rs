@@ -11,8 +11,12 @@ pub(crate) use entry::{BatchMetadata, ProducerEntry};
 
 use crate::error::AppendError;
 use gofka_core::error::ErrorCode;
-use gofka_core::ids::{Offset, ProducerEpoch, ProducerId, ProducerIdAndEpoch, Sequence};
-use gofka_core::record::{BatchHeader, EndTransactionMarker, PRODUCER_RESET};
+use gofka_core::ids::{
+    LeaderEpoch, Offset, ProducerEpoch, ProducerId, ProducerIdAndEpoch, Sequence,
+};
+use gofka_core::record::{
+    BatchHeader, EndTransactionMarker, FOREIGN_COORDINATOR_EPOCH, PRODUCER_RESET, resets_producers,
+};
 use gofka_core::time::TimestampMs;
 use std::collections::{BTreeMap, HashMap};
 
@@ -101,9 +105,31 @@ pub(crate) struct ProducerState {
     /// For unknown producers: the first batch that waits for the verification of its transaction.
     /// Later batches do not overtake it.
     awaited: HashMap<ProducerId, (ProducerEpoch, Sequence)>,
+    /// The leader epoch of the last batch of any producer, or of a reset after that batch.
+    leader_epoch: LeaderEpoch,
 }
 
 impl ProducerState {
+    /// Forgets the producers if a mirror's cut-over lies between their batches and `epoch`.
+    pub(crate) fn enter_epoch(&mut self, epoch: LeaderEpoch) {
+        if resets_producers(self.leader_epoch, epoch) {
+            self.reset();
+            self.leader_epoch = epoch;
+        }
+    }
+
+    #[cold]
+    fn reset(&mut self) {
+        self.producers.retain(|_, entry| entry.current_txn_start.is_some());
+    }
+
+    /// The epoch can fall, because a follower enters its leader's epoch before it has caught up.
+    fn note_epoch(&mut self, header: &BatchHeader) {
+        if header.leader_epoch > LeaderEpoch::NONE {
+            self.leader_epoch = header.leader_epoch;
+        }
+    }
+
     /// The present state of the transaction of `producer`.
     pub(crate) fn verification_guard(&self, producer: ProducerIdAndEpoch) -> VerificationGuard {
         let known = self.producers.get(&producer.id);
@@ -231,9 +257,13 @@ impl ProducerState {
             self.awaited.remove(&header.producer_id);
         }
         if marker.is_some() && header.producer_id == PRODUCER_RESET {
-            self.producers.retain(|_, entry| entry.current_txn_start.is_some());
+            self.reset();
         }
+        self.note_epoch(header);
         let before = self.producers.insert(header.producer_id, next);
+        if marker.is_some_and(|marker| marker.coordinator_epoch == FOREIGN_COORDINATOR_EPOCH) {
+            self.producers.remove(&header.producer_id);
+        }
         let first_before = before.and_then(|entry| entry.current_txn_start);
         if let (None, Some(first)) = (first_before, next.current_txn_start) {
             self.open_txns.insert(first, header.producer_id);
@@ -259,6 +289,7 @@ impl ProducerState {
         if header.producer_id == ProducerId::NONE {
             return None;
         }
+        self.enter_epoch(header.leader_epoch);
         let known = self.producers.get(&header.producer_id);
         let next = ProducerEntry::after(known, header, marker);
         self.commit(header, marker, next, now)
@@ -271,7 +302,8 @@ impl ProducerState {
                 && entry.last().is_none_or(|it| it.last_offset < offset)
         };
         let earlier = self.producers.iter().filter(|(_, entry)| is_before(entry));
-        Self { producers: earlier.map(|(id, entry)| (*id, *entry)).collect(), ..Self::default() }
+        let producers = earlier.map(|(id, entry)| (*id, *entry)).collect();
+        Self { producers, leader_epoch: self.leader_epoch, ..Self::default() }
     }
 
     /// Whether no producer is known.
@@ -281,7 +313,17 @@ impl ProducerState {
 
     /// Remembers the batch, and nothing but the batch, of an idempotent producer.
     pub(crate) fn note(&mut self, header: &BatchHeader) {
-        if header.producer_id != ProducerId::NONE {
+        if header.producer_id == ProducerId::NONE {
+            return;
+        }
+        let is_marker = header.attributes.is_control();
+        if is_marker && header.producer_id == PRODUCER_RESET
+            || resets_producers(self.leader_epoch, header.leader_epoch)
+        {
+            self.producers.clear();
+        }
+        self.note_epoch(header);
+        if !is_marker {
             let known = self.producers.get(&header.producer_id);
             let next = ProducerEntry::after(known, header, None);
             self.producers.insert(header.producer_id, next);

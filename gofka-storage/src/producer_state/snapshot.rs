@@ -6,16 +6,20 @@
 //! timestamp i64 | coordinator epoch i32 | first offset of the open transaction i64, or -1
 //! ```
 //! Kafka's format holds the last batch only; the four before it are known again once the log
-//! after the snapshot has been replayed.
+//! after the snapshot has been replayed. An entry of the producer -1 has the state's leader epoch
+//! in place of a coordinator epoch.
 
 use super::{BatchMetadata, ProducerEntry, ProducerState};
-use gofka_core::ids::{Offset, ProducerEpoch, ProducerId, Sequence};
+use gofka_core::ids::{LeaderEpoch, Offset, ProducerEpoch, ProducerId, Sequence};
+use gofka_core::record::PRODUCER_RESET_EPOCHS;
 use gofka_core::time::TimestampMs;
 
 const VERSION: i16 = 1;
 const HEAD_SIZE: usize = 10;
 const CRC_FROM: usize = 6;
 const ENTRY_SIZE: usize = 46;
+/// A lower leader epoch is read back as 0, so that an ordinary log has no entry for it.
+const STORED_EPOCH_MIN: LeaderEpoch = LeaderEpoch(PRODUCER_RESET_EPOCHS / 2);
 
 /// Why a snapshot is not used.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
@@ -31,12 +35,19 @@ pub(crate) enum SnapshotError {
 impl ProducerState {
     /// The file's bytes.
     pub(crate) fn to_snapshot(&self) -> Vec<u8> {
-        let mut out = Vec::with_capacity(HEAD_SIZE + self.producers.len() * ENTRY_SIZE);
+        let stores_epoch = self.leader_epoch >= STORED_EPOCH_MIN;
+        let count = self.producers.len() + usize::from(stores_epoch);
+        let mut out = Vec::with_capacity(HEAD_SIZE + count * ENTRY_SIZE);
         out.extend_from_slice(&VERSION.to_be_bytes());
         out.extend_from_slice(&[0; 4]);
-        out.extend_from_slice(&(self.producers.len() as i32).to_be_bytes());
+        out.extend_from_slice(&(count as i32).to_be_bytes());
         for (id, entry) in &self.producers {
             write_entry(&mut out, *id, entry);
+        }
+        if stores_epoch {
+            let mut entry = ProducerEntry::new(ProducerEpoch::NONE);
+            entry.coordinator_epoch = self.leader_epoch.0;
+            write_entry(&mut out, ProducerId::NONE, &entry);
         }
         let crc = crc32c::crc32c(&out[CRC_FROM..]);
         out[2..CRC_FROM].copy_from_slice(&crc.to_be_bytes());
@@ -61,6 +72,10 @@ impl ProducerState {
         let mut state = Self::default();
         for chunk in entries.chunks_exact(ENTRY_SIZE) {
             let (id, entry) = read_entry(chunk, now);
+            if id == ProducerId::NONE {
+                state.leader_epoch = LeaderEpoch(entry.coordinator_epoch);
+                continue;
+            }
             if let Some(first) = entry.current_txn_start {
                 state.open_txns.insert(first, id);
             }

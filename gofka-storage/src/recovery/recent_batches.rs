@@ -63,9 +63,7 @@ fn read_batches(
         if placed.header.base_offset >= snapshot {
             break;
         }
-        if !placed.header.attributes.is_control() {
-            earlier.note(&placed.header);
-        }
+        earlier.note(&placed.header);
     }
     Ok(())
 }

@@ -2,6 +2,7 @@
 
 mod append;
 mod crash;
+mod cut_over;
 mod epochs;
 mod flipped;
 mod follower_append;

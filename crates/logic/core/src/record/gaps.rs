@@ -1,8 +1,10 @@
-//! Offsets that no consumer receives: transaction markers, and records of aborted transactions.
+//! Offsets that no consumer receives: transaction markers, aborted records, and empty batches.
 //!
 //! Used for consumer lag: a group that has only such offsets left has nothing to read.
 
-use super::header::BatchHeader;
+use super::batch::Batch;
+use super::builder::BatchBuilder;
+use super::header::{BatchHeader, Compression, TimestampType};
 use crate::ids::{Offset, ProducerId};
 use crate::time::TimestampMs;
 
@@ -29,7 +31,7 @@ pub fn skip_unseen(
         if header.next_offset() > offset {
             let is_its = |(id, first): &(ProducerId, Offset)| *id == producer && *first <= base;
             let is_aborted = header.attributes.is_transactional() && aborted.iter().any(is_its);
-            if !is_marker && !is_aborted {
+            if !is_marker && !is_aborted && header.record_count > 0 {
                 return NextVisible { offset, made: Some(header.first_timestamp()) };
             }
             offset = header.next_offset();
@@ -43,12 +45,24 @@ pub fn skip_unseen(
     NextVisible { offset, made: None }
 }
 
+/// An empty batch that makes a log end at `start`, so that its log start offset can rise to there.
+/// The timestamp fields tell it from the empty batches that stay in a log.
+pub fn start_filler(start: Offset) -> Batch {
+    BatchBuilder::new(start.plus(-1), Compression::None, TimestampType::LogAppendTime).build_batch()
+}
+
+/// Whether `records` begin with a [`start_filler`].
+pub fn is_start_filler(records: &[u8]) -> bool {
+    BatchHeader::parse(records).is_ok_and(|header| {
+        header.record_count == 0
+            && header.attributes.timestamp_type() == TimestampType::LogAppendTime
+            && header.max_timestamp == TimestampMs::NONE
+    })
+}
+
 #[cfg(test)]
 mod tests {
-    use super::super::{
-        BATCH_HEADER_SIZE, BatchBuilder, Compression, EndTransactionMarker, NewRecord,
-        TimestampType,
-    };
+    use super::super::{BATCH_HEADER_SIZE, EndTransactionMarker, NewRecord};
     use super::*;
     use crate::ids::{ProducerEpoch, ProducerIdAndEpoch, Sequence};
 
@@ -71,6 +85,20 @@ mod tests {
         let mut batch = marker.batch(producer, NOW);
         batch.header.base_offset = Offset(base);
         batch.to_bytes().into()
+    }
+
+    #[test]
+    fn a_start_filler_differs_from_other_empty_batches() {
+        let empty = BatchBuilder::new(Offset(4), Compression::None, TimestampType::CreateTime);
+        assert!(!is_start_filler(&empty.build()));
+        assert!(is_start_filler(&start_filler(Offset(5)).to_bytes()));
+    }
+
+    #[test]
+    fn an_empty_batch_is_passed() {
+        let empty = BatchBuilder::new(Offset(4), Compression::None, TimestampType::CreateTime);
+        let next = skip_unseen(&empty.build(), Offset(2), Vec::new());
+        assert_eq!(next, NextVisible { offset: Offset(5), made: None });
     }
 
     #[test]

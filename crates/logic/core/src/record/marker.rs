@@ -10,16 +10,11 @@ use super::batch::Batch;
 use super::builder::{BatchBuilder, NewRecord};
 use super::header::{BatchHeader, Compression, TimestampType};
 use super::iterate::RecordWalk;
-use crate::ids::{Offset, ProducerId, ProducerIdAndEpoch, Sequence};
+use crate::ids::{Offset, ProducerIdAndEpoch, Sequence};
 use crate::time::TimestampMs;
 
 const ABORT: i16 = 0;
 const COMMIT: i16 = 1;
-
-/// A marker of this producer makes a log forget all producers without an open transaction. It ends
-/// the records of another cluster, whose producer IDs this cluster may assign too. To clients, it
-/// is an ordinary abort marker.
-pub const PRODUCER_RESET: ProducerId = ProducerId(i64::MAX);
 
 /// The end of a transaction.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

@@ -13,6 +13,7 @@ mod iterate;
 mod marker;
 mod old;
 mod old_records;
+mod producer_reset;
 mod recompress;
 mod records_checked;
 mod stream;
@@ -22,15 +23,18 @@ mod varint;
 pub use batch::{Batch, BatchError, BatchView, split};
 pub use builder::{BatchBuilder, HeaderRef, NewRecord, seal};
 pub use compression::CompressionLevel;
-pub use gaps::{NextVisible, skip_unseen};
+pub use gaps::{NextVisible, is_start_filler, skip_unseen, start_filler};
 pub use header::{
     Attributes, BATCH_HEADER_SIZE, BatchHeader, CRC_START, Compression, LENGTH_PREFIX_SIZE, MAGIC,
     TimestampType,
 };
 pub use iterate::{Record, RecordView, RecordWalk, records};
-pub use marker::{EndTransactionMarker, PRODUCER_RESET};
+pub use marker::EndTransactionMarker;
 pub use old::OldMessage;
 pub use old_records::OldRecords;
+pub use producer_reset::{
+    FOREIGN_COORDINATOR_EPOCH, PRODUCER_RESET, PRODUCER_RESET_EPOCHS, resets_producers,
+};
 pub use stream::{KEY_BYTES_MAX, RecordHead, RecordStream};
 pub use validate::{
     BatchRejection, Origin, RecordError, TopicCompression, ValidationRules, validate,
