@@ -10,7 +10,7 @@ use gofka_core::record::{
 pub(crate) const DECOMPRESSED_BYTES_MAX: usize = 128 << 20;
 /// No log reaches these. Higher numbers could overflow.
 const OFFSET_MAX: Offset = Offset(1 << 62);
-const EPOCH_MAX: LeaderEpoch = LeaderEpoch(1 << 29);
+pub(crate) const EPOCH_MAX: LeaderEpoch = LeaderEpoch(1 << 29);
 
 /// Why the source's records cannot be used.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]

@@ -7,7 +7,7 @@ use std::ops::Range;
 use std::time::Duration;
 
 use gofka_core::ids::{LeaderEpoch, Offset, ProducerIdAndEpoch};
-use gofka_core::record::{Batch, BatchBuilder, Compression, TimestampType};
+use gofka_core::record::{Batch, start_filler};
 use gofka_core::time::TimestampMs;
 
 use crate::cut_over::aborts;
@@ -113,9 +113,13 @@ impl Progress {
             None => Some(source.end).filter(|end| *end == self.skip_to),
         };
         if let Some(resumes_at) = resumes_at.filter(|at| self.skip_to.min(*at) > log.end) {
-            let Some(bridge) = bridge(log.end..resumes_at, &open(), now) else {
+            let Some(mut bridge) = bridge(log.end..resumes_at, &open(), now) else {
                 return Step::MissedTransactions;
             };
+            if !batches.is_empty() {
+                // Some clients fail on an empty batch, and these batches end the gap without it.
+                bridge.retain(|batch| batch.header.record_count > 0);
+            }
             batches.splice(..0, bridge);
         }
         let mut epoch = log.last_epoch.max(LeaderEpoch(0));
@@ -207,8 +211,7 @@ impl Progress {
 /// An empty batch gives the log the end of the `gap`. `None` if the markers do not fit.
 fn bridge(gap: Range<Offset>, open: &[ProducerIdAndEpoch], now: TimestampMs) -> Option<Vec<Batch>> {
     let free = usize::try_from(gap.end.0 - gap.start.0).ok()?.checked_sub(open.len())?;
-    let mut batches = aborts(gap.start, open, LeaderEpoch::NONE, now);
-    let empty = BatchBuilder::new(gap.end.plus(-1), Compression::None, TimestampType::CreateTime);
-    batches.extend((free > 0).then(|| empty.leader_epoch(LeaderEpoch::NONE).build_batch()));
+    let mut batches = aborts(gap.start, open, 0, LeaderEpoch::NONE, now);
+    batches.extend((free > 0).then(|| start_filler(gap.end)));
     Some(batches)
 }

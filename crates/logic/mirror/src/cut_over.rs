@@ -12,7 +12,10 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use gofka_core::ids::{LeaderEpoch, Offset, ProducerEpoch, ProducerId, ProducerIdAndEpoch};
-use gofka_core::record::{Batch, EndTransactionMarker, PRODUCER_RESET};
+use gofka_core::record::{
+    Batch, EndTransactionMarker, FOREIGN_COORDINATOR_EPOCH, PRODUCER_RESET, PRODUCER_RESET_EPOCHS,
+    resets_producers,
+};
 use gofka_core::time::{MonotonicMs, TimestampMs};
 
 use crate::CutOver;
@@ -98,30 +101,45 @@ pub fn end_before_seal(epoch_end: Offset, high_watermark: Offset) -> Offset {
     if epoch_end == Offset::NONE { high_watermark } else { epoch_end.min(high_watermark) }
 }
 
-/// The batches that follow a copied log at `end`. They abort the `open` transactions,
-/// which have no coordinator here, and make every replica forget the source's producers.
+/// The leader epoch above which a partition continues that was last copied in `copied`. With
+/// `may_reset`, it makes every replica forget the source's producers, unless the epochs run out.
+pub fn sealing_epoch(copied: LeaderEpoch, may_reset: bool) -> LeaderEpoch {
+    // Another mirror must still accept the batches.
+    let has_room = copied.0 < crate::batches::EPOCH_MAX.0 - 2 * PRODUCER_RESET_EPOCHS;
+    let step = if may_reset && has_room { PRODUCER_RESET_EPOCHS } else { 1 };
+    LeaderEpoch(copied.0.saturating_add(step))
+}
+
+/// The batches in `epoch` that follow a log at `end`, which was last copied in the epoch `copied`.
+/// They abort the `open` transactions, which have no coordinator here. If `epoch` does not make the
+/// replicas forget the source's producers, one more marker does.
 pub fn seal(
     end: Offset,
     open: &[ProducerIdAndEpoch],
+    copied: LeaderEpoch,
     epoch: LeaderEpoch,
     now: TimestampMs,
 ) -> Vec<Batch> {
     if end == Offset::ZERO {
         return Vec::new();
     }
+    if resets_producers(copied, epoch) {
+        return aborts(end, open, FOREIGN_COORDINATOR_EPOCH, epoch, now);
+    }
     let reset = ProducerIdAndEpoch { id: PRODUCER_RESET, epoch: ProducerEpoch(0) };
-    aborts(end, &[open, &[reset]].concat(), epoch, now)
+    aborts(end, &[open, &[reset]].concat(), 0, epoch, now)
 }
 
 /// An abort marker for each of `producers`, at the offsets from `first` on.
 pub(crate) fn aborts(
     first: Offset,
     producers: &[ProducerIdAndEpoch],
+    coordinator_epoch: i32,
     epoch: LeaderEpoch,
     now: TimestampMs,
 ) -> Vec<Batch> {
     let marker = |(offset, producer): (i64, &ProducerIdAndEpoch)| {
-        let marker = EndTransactionMarker { commits: false, coordinator_epoch: 0 };
+        let marker = EndTransactionMarker { commits: false, coordinator_epoch };
         let mut batch = marker.batch(*producer, now);
         (batch.header.base_offset, batch.header.leader_epoch) = (Offset(offset), epoch);
         batch

@@ -1,8 +1,8 @@
 //! The controller's steps of a cut-over; `gofka_mirror::cut_over` lists all of them.
 
-use gofka_core::ids::{LeaderEpoch, TopicId};
-use gofka_mirror::cut_over::Ends;
 use gofka_mirror::readiness::{Item, Kind};
+use gofka_core::ids::TopicId;
+use gofka_mirror::cut_over::{Ends, sealing_epoch};
 use gofka_mirror::{CutOver, Failure, MirrorState, MirrorTopic, State};
 
 use super::{Answer, Edit, refused};
@@ -42,8 +42,9 @@ impl Edit<'_> {
         let partitions = self.draft.image.topic_by_id(topic.id).into_iter();
         let epochs = partitions.flat_map(|it| &it.partitions).map(|it| it.leader_epoch).collect();
         self.set_state(name, topic, State::Sealing(epochs));
+        let may_reset = self.draft.image.has_checked_mirrors();
         // The log of each leader now refuses what is still being fetched.
-        self.raise_epochs(topic.id, |_, current| LeaderEpoch(current.0.saturating_add(1)));
+        self.raise_epochs(topic.id, |_, current| sealing_epoch(current, may_reset));
     }
 
     pub(super) fn open(&mut self, ends: &Ends) -> Vec<String> {

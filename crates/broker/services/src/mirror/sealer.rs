@@ -53,10 +53,17 @@ fn seal_all(run: &Run, led: &[Led]) -> bool {
     is_done
 }
 
-fn seal_one(run: &Run, (partition, epoch, _): &Led) -> Option<Offset> {
+fn seal_one(run: &Run, (partition, epoch, topic): &Led) -> Option<Offset> {
+    let State::Sealing(epochs) = &topic.state else { return None };
+    let copied = epochs.get(partition.id().1.0 as usize).unwrap_or(epoch);
     // In this order: if a client can have appended since, the seal does not fit the log.
     let end = partition.log().log_end_offset();
-    let batches = seal(end, &open_transactions(partition), *epoch, run.now());
+    // Until a follower has fetched in this epoch, it may have more of the source's batches from an
+    // earlier leader, and could lead with them. An empty seal is committed without that fetch.
+    if partition.ask_leader(|leader| leader.kept_by_followers(end) < end) == Some(true) {
+        return None;
+    }
+    let batches = seal(end, &open_transactions(partition), *copied, *epoch, run.now());
     partition.config().read_only?;
     partition.append_numbered(run.options.partitions.dirs(), &batches, *epoch, run.now()).ok()
 }

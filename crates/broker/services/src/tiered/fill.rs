@@ -8,7 +8,7 @@ use std::sync::Arc;
 
 use futures_util::{StreamExt, stream};
 use gofka_core::ids::{LeaderEpoch, Offset, PartitionIndex, ProducerId, TopicName, TopicPartition};
-use gofka_core::record::{Batch, split};
+use gofka_core::record::{Batch, split, start_filler};
 use gofka_node::log;
 use gofka_node::tasks::blocking;
 use gofka_raft::{MetadataImage, TieringChange};
@@ -118,7 +118,9 @@ impl Fill<'_> {
             }
         }
         if log.log_end_offset() < end {
-            self.append(vec![empty_batch(end.plus(-1), self.epoch)]).await?;
+            let filler =
+                if start < end { empty_batch(end.plus(-1), self.epoch) } else { start_filler(end) };
+            self.append(vec![filler]).await?;
         }
         self.append(abort_markers(log, self.shared.options.clock.now().wall)).await?;
         self.finish(start).await

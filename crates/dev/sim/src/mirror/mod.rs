@@ -104,7 +104,12 @@ pub fn run_mirror(seed: u64, shortcut: Option<MirrorShortcut>) -> Result<Mirrore
     let mut source = Source::new(seed.is_multiple_of(3));
     let (mirror_at, stop_at) = (random.below(60), random.between(150, 400));
     let mut target = Target::new(shortcut);
+    // In some worlds, that is during the cut-over or after it.
+    let upgrade_at = random.below(600);
     for step in 0..STEPS_MAX {
+        if step == upgrade_at {
+            target.upgrade();
+        }
         source.step(&mut random, step < stop_at);
         if step == stop_at {
             target.follow(&source);
@@ -122,6 +127,9 @@ pub fn run_mirror(seed: u64, shortcut: Option<MirrorShortcut>) -> Result<Mirrore
             }
             Some(State::Stopped(_)) => {
                 target.fail_over(&mut random);
+                if upgrade_at <= stop_at && target.disk.log.producer_count() > 0 {
+                    return Err(format!("seed {seed}: a producer or a reset marker is left"));
+                }
                 return judge(&mut source, &target.disk)
                     .map_err(|why| format!("seed {seed}: {why}"));
             }

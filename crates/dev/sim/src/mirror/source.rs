@@ -7,7 +7,8 @@ use gofka_core::ids::{
     LeaderEpoch, Offset, ProducerEpoch, ProducerId, ProducerIdAndEpoch, Sequence,
 };
 use gofka_core::record::{
-    Batch, BatchBuilder, Compression, EndTransactionMarker, NewRecord, TimestampType,
+    Batch, BatchBuilder, Compression, EndTransactionMarker, NewRecord, PRODUCER_RESET_EPOCHS,
+    TimestampType,
 };
 use gofka_mirror::batches::split;
 use gofka_mirror::copy::{Fetched, Refusal};
@@ -49,6 +50,8 @@ impl Source {
             (45..52, Some(false)) => drop(self.open.insert(producer, true)),
             (52..56, Some(false)) => self.end(producer, false),
             (56..70, Some(true)) => self.end(producer, true),
+            // The source is itself a copy, whose cut-over has raised the epoch.
+            (70, _) if self.open.is_empty() => self.epoch.0 += PRODUCER_RESET_EPOCHS,
             (70..74, _) => self.epoch.0 += random.between(1, 15) as i32,
             (74, _) => self.disk.log.set_log_start_offset(within).expect("the disk works"),
             (75, _) if self.may_lose_records && !self.open.values().any(|commits| *commits) => {

@@ -44,7 +44,7 @@ impl Target {
             incarnation: Uuid::nil(),
             endpoints: Vec::new(),
             rack: None,
-            features: [(MIRROR_FEATURE.to_owned(), (0, 1))].into(),
+            features: [(MIRROR_FEATURE.to_owned(), (0, 2))].into(),
             log_dirs: vec![Uuid::max()],
             fenced: false,
             in_controlled_shutdown: false,
@@ -87,6 +87,12 @@ impl Target {
         self.change(&Change::Command(command));
     }
 
+    /// Lets the cut-over do without the marker of release 0.4.0.
+    pub(super) fn upgrade(&mut self) {
+        self.change(&Change::Upgrade);
+        assert!(self.image.has_checked_mirrors());
+    }
+
     fn raise_epoch(&mut self, above: LeaderEpoch) {
         self.replay(decisions::skip_leader_epochs(&self.image, &[(ID, PartitionIndex(0), above)]));
     }
@@ -106,7 +112,7 @@ impl Target {
             72..76 => self.fail_over(random),
             76 => self.drain = Drain::default(),
             77 => self.follow(source),
-            78..88 if matches!(state, State::Sealing(_)) => self.seal(),
+            78..88 => self.seal(&state),
             88.. => self.lead_cut_over(source, &state),
             _ => {}
         }
@@ -187,13 +193,12 @@ impl Target {
         open.map(|it| ProducerIdAndEpoch { id: it.producer_id, epoch: it.epoch }).collect()
     }
 
-    fn seal(&mut self) {
-        let (log, epoch) = (&self.disk.log, self.epoch());
-        if self.sealed.is_none_or(|(at, _)| at != epoch)
-            && self
-                .disk
-                .append(&seal(log.log_end_offset(), &self.open_transactions(), epoch, NOW), epoch)
-        {
+    fn seal(&mut self, state: &State) {
+        let State::Sealing(epochs) = state else { return };
+        let log = &self.disk.log;
+        let epoch = self.epoch();
+        let batches = seal(log.log_end_offset(), &self.open_transactions(), epochs[0], epoch, NOW);
+        if self.sealed.is_none_or(|(at, _)| at != epoch) && self.disk.append(&batches, epoch) {
             self.sealed = Some((epoch, log.log_end_offset()));
         }
     }

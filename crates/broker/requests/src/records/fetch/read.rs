@@ -5,8 +5,9 @@ use std::mem;
 use gofka_core::error::ErrorCode;
 use gofka_core::fetch_session::{FetchTarget, PartitionKey, SessionPartitionState};
 use gofka_core::ids::{LeaderEpoch, NodeId, Offset};
+use gofka_core::record::{BATCH_HEADER_SIZE, is_start_filler};
 use gofka_core::replica::{self, Position};
-use gofka_replicas::partition::{Isolation, Partition, ReadRequest};
+use gofka_replicas::partition::{Isolation, Partition, PartitionRead, ReadRequest};
 use gofka_storage::{AbortedTransaction, Records};
 
 use super::plan::{Limits, Source};
@@ -253,7 +254,8 @@ fn read(
         read => read,
     }?;
     let committed = request.isolation == Isolation::ReadCommitted;
-    let records = if diverging.is_some() { Records::default() } else { read.records };
+    let is_withheld = diverging.is_some() || is_only_filler(partition, request, &read);
+    let records = if is_withheld { Records::default() } else { read.records };
     let offsets = read.next_offset.0.saturating_sub(request.from.0);
     let record_count =
         if records.is_empty() { 0 } else { u64::try_from(offsets).unwrap_or_default() };
@@ -281,6 +283,16 @@ fn read(
             .known_high_watermark
             .is_some_and(|known| known < read.high_watermark),
     })
+}
+
+/// Whether a consumer has read only the empty batch that a mirror or a restore is about to delete.
+/// After such a response, kafka-python 2.0.2 fails, and kafka-go returns to offset 1.
+fn is_only_filler(partition: &Partition, request: &ReadRequest, read: &PartitionRead) -> bool {
+    read.records.len() == BATCH_HEADER_SIZE
+        && request.isolation != Isolation::Everything
+        && partition.config().read_only.is_some()
+        && read.next_offset == read.high_watermark
+        && read.records.clone().load().is_ok_and(|bytes| is_start_filler(&bytes))
 }
 
 /// Whether the epoch of the client's last record ended before that record in this log.
