@@ -24,6 +24,7 @@ var scenarios = map[string]func(*runner) fields{
 	"auto-create":         autoCreate,
 	"idempotent.1":        idempotentWrite,
 	"idempotent.2":        idempotentRead,
+	"idempotent.read":     readNumbered,
 	"topic-admin":         topicAdmin,
 	"delete-records":      deleteRecords,
 	"errors":              brokerErrors,
@@ -195,6 +196,11 @@ func idempotentRead(r *runner) fields {
 	if r.name == "kafka-go" {
 		panic(unsupported{"kafka-go has no idempotent producer"})
 	}
+	return readNumbered(r)
+}
+
+// readNumbered reads the 1,000 records of idempotent.1, which another client may have written.
+func readNumbered(r *runner) fields {
 	distinct := map[string]bool{}
 	inOrder := true
 	read := r.read(1, earliest, 1000, readOptions{})

@@ -45,7 +45,7 @@ pub use linters::{eslint_modules, program as linter};
 pub use logins::{go_kerberos, kdc, keycloak};
 pub use node::modules as node_modules;
 pub use prometheus::program as prometheus;
-pub use python::interpreter as python;
+pub use python::{interpreter as python, with_old_kafka_python};
 pub use python_package::{
     newest_interpreter as newest_python, oldest_interpreter as oldest_python,
     readme_interpreter as readme_python, source as package_source,
@@ -91,6 +91,8 @@ pub enum Tool {
     Kafka,
     /// Python's environment with the three clients.
     Python,
+    /// kafka-python 2.0.2.
+    OldKafkaPython,
     /// `clients/python`, installed for the oldest and the newest Python.
     PythonPackage,
     /// `clients/python`, installed as the README says.
@@ -166,7 +168,8 @@ impl Tool {
         [Self::Kafka, Self::Python, Self::Kcat, Self::Java, Self::Go, Self::Node, Self::Rust];
 
     /// What the other tests of the CI tier need below the target directory.
-    pub const OTHERS: [Self; 7] = [
+    pub const OTHERS: [Self; 8] = [
+        Self::OldKafkaPython,
         Self::Prometheus,
         Self::Linters,
         Self::PythonPackage,
@@ -194,6 +197,7 @@ impl Tool {
             Self::CargoDeny => cargo_deny::install(),
             Self::Kafka => kafka::install(),
             Self::Python => python::install(),
+            Self::OldKafkaPython => python::install_old(),
             Self::PythonPackage => python_package::install(),
             Self::ReadmePython => python_package::install_as_in_readme(),
             Self::Examples => examples::install(),

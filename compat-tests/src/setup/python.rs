@@ -22,3 +22,26 @@ pub(super) fn install() -> Result<(), SetupError> {
             .arg(&requirements))
     })
 }
+
+/// The environment's interpreter, with kafka-python 2.0.2 in place of the current release.
+pub fn with_old_kafka_python() -> Command {
+    let mut command = Command::new(interpreter());
+    command.env("PYTHONPATH", old_packages()).arg("-B");
+    command
+}
+
+pub(super) fn install_old() -> Result<(), SetupError> {
+    install()?;
+    let requirements = paths::clients().join("python/requirements-old.txt");
+    once(&old_packages(), std::slice::from_ref(&requirements), || {
+        run(Command::new(interpreter())
+            .args(["-m", "pip", "install", "-q", "--disable-pip-version-check", "-r"])
+            .arg(&requirements)
+            .arg("--target")
+            .arg(old_packages()))
+    })
+}
+
+fn old_packages() -> PathBuf {
+    paths::tools().join("old-kafka-python")
+}

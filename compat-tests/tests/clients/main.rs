@@ -2,6 +2,7 @@
 //! Streams, schemas, the examples and the Python package.
 
 mod consumer_groups;
+mod cut_over;
 mod dev;
 mod end_to_end;
 mod examples;
