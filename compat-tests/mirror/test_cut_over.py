@@ -67,8 +67,7 @@ def test_a_forced_cut_over_under_load_reports_where_the_copy_ends(source, gofka)
         is_done.set()
         writer.join()
     [partition] = rows(gofka, "mirror", "describe", "old", "--partitions")
-    # One marker follows the copy.
-    assert partition["end"] == rows(gofka, "topic", "describe", "orders")[0]["high_watermark"] - 1
+    assert partition["end"] == rows(gofka, "topic", "describe", "orders")[0]["high_watermark"]
 
 
 def test_a_group_that_is_left_out_prevents_the_cut_over_of_a_paused_mirror(source, gofka):

@@ -47,7 +47,7 @@ def test_a_standby_takes_over_and_is_mirrored_back(source, gofka):
     eventually(lambda: state(source, "orders")["state"] == "MIRRORING")
     cut_over(source)
     assert read(source, "orders") == read(gofka, "orders")
-    assert committed(source, "billing", "orders").offset == 5
+    assert committed(source, "billing", "orders").offset == 4
 
 
 def test_a_cut_over_waits_survives_a_crash_and_can_be_cancelled(source, gofka):
@@ -97,7 +97,7 @@ def test_every_replica_forgets_the_producers_and_a_transaction_ends(source):
         cluster.bootstrap_servers = cluster.nodes[leader]
         assert (
             eventually(lambda: (it := raw_produce(cluster, "orders", b"new", 7))[0] == 0 and it[1])
-            == 5
+            == 4
         )
         assert raw_batches(cluster, "orders").startswith(raw_batches(source, "orders"))
 

@@ -76,11 +76,11 @@ def test_1_a_copied_producer_id_makes_no_new_batch_a_duplicate(kafka, gofka):
         eventually(lambda topic=topic: raw_produce(kafka, topic, b"old", 7) == (0, 0))
     mirror(gofka, kafka, "ids*")
     cut_over(gofka)
-    assert raw_produce(gofka, "ids", b"new", 7) == (0, 2)
+    assert raw_produce(gofka, "ids", b"new", 7) == (0, 1)
     gofka.faults.kill(1)
     gofka.faults.start(1)
     for _ in range(2):
-        assert raw_produce(gofka, "ids-restarted", b"new", 7) == (0, 2)
+        assert raw_produce(gofka, "ids-restarted", b"new", 7) == (0, 1)
     assert values(gofka, "ids-restarted") == ["old", "new"]
 
 

@@ -30,6 +30,11 @@ fn forced_and_repeated_cut_overs() {
 }
 
 #[test]
+fn the_producers_of_the_source_are_forgotten() {
+    pytest("test_producers.py", &[]);
+}
+
+#[test]
 fn the_traps_of_other_mirrors_are_avoided() {
     pytest("test_traps.py", &[Tool::Kafka]);
 }

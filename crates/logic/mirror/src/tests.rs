@@ -104,6 +104,33 @@ fn a_response_is_appended_only_if_it_continues_the_log() {
 }
 
 #[test]
+fn a_gap_gets_an_empty_batch_only_below_the_start_of_the_source() {
+    let step = |batches, end| {
+        let mut progress = Progress::new(NOW);
+        let source = Offset(15)..Offset(end);
+        assert!(!progress.has_diverged(
+            &LOG,
+            Refusal::OutOfRange,
+            (source.clone(), LOG.last_epoch)
+        ));
+        progress.fetched(&LOG, Fetched { batches, source }, Vec::new, NOW)
+    };
+    let batches = vec![batch(20, 3, &[("a", Some("1"))])];
+    assert_eq!(step(batches.clone(), 21), Step::Append(batches));
+    assert!(matches!(step(Vec::new(), 15), Step::Append(all) if all[0].header.base_offset.0 == 14));
+}
+
+#[test]
+fn the_seal_has_a_reset_marker_only_if_the_epoch_cannot_reset_the_producers() {
+    use crate::cut_over::{seal, sealing_epoch};
+    for (copied, may_reset, markers) in [(3, true, 0), (3, false, 1), (530_000_000, true, 1)] {
+        let copied = LeaderEpoch(copied);
+        let epoch = sealing_epoch(copied, may_reset);
+        assert_eq!(seal(Offset(10), &[], copied, epoch, NOW).len(), markers);
+    }
+}
+
+#[test]
 fn a_refused_position_is_skipped_repeated_or_a_divergence() {
     for (refusal, start, end, epoch, expected) in [
         (Refusal::OutOfRange, 15, 20, 3, Some((15, -1, 5))),
