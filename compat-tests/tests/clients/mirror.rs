@@ -40,7 +40,7 @@ fn the_traps_of_other_mirrors_are_avoided() {
 }
 
 #[test]
-fn a_cut_over_succeeds_only_when_everything_has_moved() {
+fn the_readiness_check_finds_what_is_missing() {
     pytest("test_readiness.py", &[Tool::Kafka]);
 }
 

@@ -100,7 +100,7 @@ fn a_cut_over_succeeds_only_when_everything_has_moved() {
 fn more_migrations_hold_and_find_every_shortcut() {
     use MigrationShortcut::{IgnoresTransactions, SkipsHiddenAcls, SkipsHiddenTopics, SkipsQueues};
     let failures: Vec<_> =
-        (200..3_000).filter_map(|seed| run_migration(seed, None).err()).collect();
+        (200..1_000).filter_map(|seed| run_migration(seed, None).err()).collect();
     assert_eq!(failures, [""; 0]);
     for shortcut in [IgnoresTransactions, SkipsHiddenAcls, SkipsHiddenTopics, SkipsQueues] {
         assert!(

@@ -1,8 +1,8 @@
 //! The controller's steps of a cut-over; `gofka_mirror::cut_over` lists all of them.
 
-use gofka_mirror::readiness::{Item, Kind};
 use gofka_core::ids::TopicId;
 use gofka_mirror::cut_over::{Ends, sealing_epoch};
+use gofka_mirror::readiness::{Item, Kind};
 use gofka_mirror::{CutOver, Failure, MirrorState, MirrorTopic, State};
 
 use super::{Answer, Edit, refused};

@@ -34,7 +34,7 @@ const STEPS_MAX: u64 = 5_000;
 /// A deliberate fault, which the invariant has to find.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum MirrorShortcut {
-    /// The cut-over does not ask the source whether an open transaction is being committed.
+    /// The cut-over aborts a transaction that is being committed.
     AbortsAnyTransaction,
     /// Fetches do not carry the epoch of the last record.
     IgnoresEpochs,

@@ -224,6 +224,7 @@ impl Target {
         };
         let ends = [(TOPIC.to_owned(), vec![source.offsets().end])].into();
         let reports = [(TOPIC.to_owned(), vec![Some(report)])].into();
+        // The operator forces the cut-over past transactions that will never be committed.
         let is_abandoned = |producer: &_| {
             source.is_ongoing(*producer)
                 || self.shortcut == Some(MirrorShortcut::AbortsAnyTransaction)
