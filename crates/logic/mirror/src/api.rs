@@ -4,10 +4,11 @@
 use std::collections::BTreeSet;
 
 use gofka_core::error::ApiError;
-use gofka_core::ids::{Offset, ProducerId};
+use gofka_core::ids::Offset;
 use serde::{Deserialize, Serialize};
 
 use crate::readiness::Readiness;
+pub use crate::report::PartitionReport;
 use crate::{Command, CutOver, Definition, MirrorState, Patterns, PendingCutOver, State};
 
 /// The tag of a [`Request`] and of its [`Response`]. `gofka_core::tagged_fields` has the others.
@@ -124,24 +125,6 @@ pub struct SeenTopic {
     pub left_out_groups: BTreeSet<String>,
     /// What its cut-over is waiting for.
     pub waits_for: Option<String>,
-}
-
-/// What the leader of a mirrored partition reports.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-pub struct PartitionReport {
-    /// Without the markers of a cut-over.
-    pub high_watermark: Offset,
-    pub source_end: Option<Offset>,
-    pub lag_ms: u64,
-    /// See [`crate::copy::Progress::missed`].
-    pub missed: i64,
-    pub problem: Option<String>,
-    /// The source's last response fitted the log, which has reached the source's log start offset.
-    pub is_verified: bool,
-    /// Only during a cut-over.
-    pub open_transactions: Vec<ProducerId>,
-    /// Its [`crate::cut_over::seal`] is committed.
-    pub is_sealed: bool,
 }
 
 impl TopicStatus {

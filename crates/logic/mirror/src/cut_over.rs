@@ -19,7 +19,7 @@ use gofka_core::record::{
 use gofka_core::time::{MonotonicMs, TimestampMs};
 
 use crate::CutOver;
-use crate::api::PartitionReport;
+use crate::report::PartitionReport;
 
 /// An offset for each partition, by topic.
 pub type Ends = BTreeMap<String, Vec<Offset>>;

@@ -16,6 +16,7 @@ pub mod keeper;
 pub mod local_state;
 mod patterns;
 pub mod readiness;
+mod report;
 pub mod settings;
 pub mod source_state;
 #[cfg(test)]

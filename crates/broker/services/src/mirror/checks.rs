@@ -33,7 +33,9 @@ impl Checks {
         let mut results = self.results.subscribe();
         tokio::select! {
             () = self.requests.closed() => None,
-            result = results.wait_for(|(_, served)| *served >= count) => Some(result.ok()?.0.clone()),
+            result = results.wait_for(|(_, served)| *served >= count) => {
+                Some(result.ok()?.0.clone())
+            }
         }
     }
 

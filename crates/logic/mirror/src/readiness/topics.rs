@@ -6,8 +6,8 @@ use gofka_core::ids::Offset;
 use gofka_core::topic_name::SCHEMAS;
 
 use super::item::{Item, Kind};
-use crate::api::PartitionReport;
 use crate::local_state::{LocalState, View};
+use crate::report::PartitionReport;
 use crate::source_state::{FoundTopic, SourceState, Unread};
 use crate::{Failure, MirrorState, Patterns, State};
 

@@ -150,9 +150,7 @@ impl CutOver {
         let why = "gofka mirror stop was interrupted".to_owned();
         let cancelled = self.selection.send(client, Command::Cancel { id: cut_over.id, why });
         if cancelled.map_err(|why| why.after("the cut-over may still be pending: "))?.is_empty() {
-            say(
-                "gofka: it was too late to cancel the cut-over; gofka mirror describe shows its state",
-            );
+            say("gofka: it was too late to cancel the cut-over; see gofka mirror describe");
         } else {
             say("gofka: the cut-over is cancelled, and its topics are mirrored again");
         }
