@@ -5,10 +5,16 @@ use std::collections::BTreeSet;
 use gofka_core::ids::Offset;
 use gofka_core::topic_name;
 
-use super::{ConfigResource, MetadataImage, PartitionId};
+use super::{BACKUP_FEATURE, ConfigResource, MetadataImage, PartitionId};
 use crate::record::MetadataRecord;
 
 impl MetadataImage {
+    /// Whether all brokers know the requests about backups that release 0.5.0 has added.
+    pub fn supports_backup_level_2(&self) -> bool {
+        let mut ranges = self.brokers.values().map(|broker| broker.features.get(BACKUP_FEATURE));
+        ranges.all(|range| range.is_some_and(|(_, highest)| *highest >= 2))
+    }
+
     /// A checksum of what a restore brings back: topics, settings, users, ACLs, quotas, and the
     /// `ends` of the partitions, in any order. Restarts and elections do not change it.
     pub fn digest(&self, ends: impl IntoIterator<Item = (PartitionId, Offset)>) -> u32 {

@@ -86,7 +86,7 @@ fn of(
         features: SUPPORTED_FEATURES
             .iter()
             .chain([&(RECOVERY_FEATURE, FeatureRange { min: 0, max: RECOVERY_LEVEL_MAX })])
-            .chain([&(BACKUP_FEATURE, FeatureRange { min: 0, max: 1 })])
+            .chain([&(BACKUP_FEATURE, FeatureRange { min: 0, max: 2 })])
             .chain([&(MIRROR_FEATURE, FeatureRange { min: 0, max: MIRROR_LEVEL_MAX })])
             .chain(
                 config
