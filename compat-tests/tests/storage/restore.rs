@@ -11,6 +11,7 @@ mod moving;
 mod ownership;
 mod rehearsal;
 mod settings;
+mod topic;
 mod total_loss;
 
 use std::fs;

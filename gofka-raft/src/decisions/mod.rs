@@ -92,7 +92,7 @@ pub use reassignments::{alter_reassignments, list_reassignments};
 pub use recovery::{elect_by_logs, raise_recovery_feature};
 pub(crate) use replication::raise_replication;
 pub use restore::restored_metadata;
-pub use restored_topics::topic_to_restore;
+pub use restored_topics::{topic_to_restore, with_restored_topic};
 pub use slow_network::{partitions_that_can_spare, set_slow};
 pub use tiering::change_tiering;
 pub(crate) use tokens::alter_token;

@@ -105,6 +105,8 @@ fn start_tiering(
     Common { config, clock, store, store_connection, .. }: &Common,
     options: &CoordinatorOptions,
     transactions: &TransactionCoordinator,
+    groups: &GroupCoordinator,
+    shares: &Shares,
     links: Arc<dyn Links>,
 ) -> Tiering {
     Tiering::start(TieringOptions {
@@ -114,6 +116,8 @@ fn start_tiering(
         controller: options.controller.clone(),
         partitions: options.partitions.clone(),
         transactions: transactions.clone(),
+        groups: groups.clone(),
+        shares: shares.coordinator().clone(),
         links,
         clock: *clock,
     })
@@ -198,7 +202,7 @@ pub async fn open_broker(
     partitions.outrun(&controller).await;
     let broker = Arc::new(Broker {
         balancer: Arc::new(Balancer::new(&options, links.clone())),
-        tiering: start_tiering(&common, &options, &transactions, links.clone()),
+        tiering: start_tiering(&common, &options, &transactions, &groups, &shares, links.clone()),
         mirrors: start_mirrors(&common, &options, &groups, &schemas, &shares, links.clone()),
         catch_up: CatchUp::default(),
         client_quotas: ClientQuotas::new(&config, &image.quotas),

@@ -24,6 +24,7 @@ mod retention;
 pub mod store;
 pub mod sweep;
 pub mod tail;
+pub mod topic_history;
 pub mod upload;
 pub mod verify;
 

@@ -7,6 +7,7 @@ pub mod messages;
 mod part;
 pub mod response;
 pub mod storage;
+pub mod topic_restore;
 
 pub use key::ApiKey;
 pub use part::{FileRange, Part};

@@ -7,6 +7,8 @@ use std::collections::BTreeMap;
 
 use serde::{Deserialize, Serialize};
 
+use crate::topic_restore::{FillReport, RestorePlan, TopicRestore};
+
 /// The tag of a [`Request`] and of its [`Response`]. `gofka_core::tagged_fields` has the others.
 pub const STORAGE: i32 = 7_017;
 
@@ -57,7 +59,11 @@ pub enum Job {
         /// Accepts that the new store lacks objects.
         force: bool,
     },
+    /// The topics that have had this name. A [`crate::topic_restore::TopicHistory`].
+    TopicHistory(String),
     /// Creates a topic that its leaders then fill from a backup. A [`RestoredTopic`].
+    Restore(TopicRestore),
+    /// What the command of release 0.4.0 sends for [`Job::Restore`].
     RestoreTopic {
         /// Its name in the backup.
         topic: String,
@@ -113,6 +119,8 @@ pub struct Status {
     pub damaged: Vec<DamagedObject>,
     /// The topics that are being restored.
     pub restoring: Vec<Restoring>,
+    /// By the ID of each topic that this broker has filled since its start.
+    pub filled: BTreeMap<String, FillReport>,
 }
 
 /// An object that is missing or corrupt.
@@ -180,13 +188,18 @@ pub struct Moved {
     pub source_error: Option<String>,
 }
 
-/// The result of [`Job::RestoreTopic`].
+/// The result of [`Job::Restore`].
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
 pub struct RestoredTopic {
     /// When the backup was made, in ms since 1970.
     pub time_ms: i64,
-    /// What consumer groups had committed. Empty if the topic has got a new name.
+    /// What consumer groups had committed. Empty if the topic has got a new name. The command
+    /// commits those that the `plan` does not list.
     pub group_offsets: Vec<GroupOffset>,
+    /// `None` from release 0.4.0.
+    pub plan: Option<RestorePlan>,
+    /// The ID of the new topic.
+    pub id: Option<String>,
 }
 
 /// The offset that a group had committed for one partition.

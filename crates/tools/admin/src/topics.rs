@@ -75,7 +75,8 @@ pub fn add_partitions(
     }))
 }
 
-pub fn delete(client: &mut Client, names: &[String]) -> Result<()> {
+/// `warn` gets a sentence for each topic that was deleted without a last backup.
+pub fn delete(client: &mut Client, names: &[String], warn: &mut dyn FnMut(String)) -> Result<()> {
     // Version 5 is the newest with a plain list of names; topic IDs would need another request.
     let request = DeleteTopicsRequest::default()
         .with_topic_names(names.iter().map(|name| topic(name)).collect())
@@ -86,6 +87,11 @@ pub fn delete(client: &mut Client, names: &[String]) -> Result<()> {
     let response = client.send_to_controller(5, &request, codes)?;
     all_done(response.responses.into_iter().map(|result| {
         let name = result.name.as_ref().map_or("", |name| name.as_str());
+        if let (0, Some(why)) = (result.error_code, &result.error_message)
+            && !why.is_empty()
+        {
+            warn(format!("topic {name} is deleted, and {why}"));
+        }
         check(&format!("topic {name}"), result.error_code, result.error_message.as_ref())
     }))
 }

@@ -214,8 +214,9 @@ const deleteDialog = (name) => ({
   destructive: true,
   async run(values) {
     if (values.name.trim() !== name) throw new Error(`The name does not match ${name}.`)
-    await post('topic/delete', { name })
+    const { warning: why } = await post('topic/delete', { name })
     location.hash = address(['topics'])
+    if (why) return { title: 'No last backup', body: [h('p', {}, why)] }
     return `Topic ${name} was deleted.`
   },
 })

@@ -20,6 +20,7 @@ use gofka_requests::{RequestContext, permission};
 use gofka_services::tiered::{PartitionStatus, TieringStatus};
 use gofka_tiered::plan::wanted_kind;
 use gofka_wire::storage::{Job, Keeper, Partition, Request, Response, Status, StoredSizes};
+use gofka_wire::topic_restore::TopicRestore;
 use serde::Serialize;
 
 use crate::common::audit_events;
@@ -51,7 +52,13 @@ async fn run(context: &RequestContext, request: Request) -> Result<Vec<u8>, ApiE
     if matches!(request, Request::Job { job: Job::Move { .. }, .. }) {
         permission::on_credentials(context)?;
     }
-    let only_reads = matches!(request, Request::Status | Request::Sizes(_) | Request::Backups);
+    let only_reads = matches!(
+        request,
+        Request::Status
+            | Request::Sizes(_)
+            | Request::Backups
+            | Request::Job { job: Job::TopicHistory(_), .. }
+    );
     let operation = if only_reads { Operation::Describe } else { Operation::Alter };
     permission::on_cluster(context, operation)?;
     Ok(match request {
@@ -78,11 +85,14 @@ async fn run(context: &RequestContext, request: Request) -> Result<Vec<u8>, ApiE
 /// A job that fails may have made some of its changes, so the request is logged.
 fn audit(context: &RequestContext, job: &Job) {
     let what = match job {
-        Job::Verify { .. } | Job::TakeOver { dry_run: true, .. } => return,
+        Job::Verify { .. }
+        | Job::TakeOver { dry_run: true, .. }
+        | Job::TopicHistory(_)
+        | Job::Restore(TopicRestore { dry_run: true, .. }) => return,
         Job::TakeOver { force: false, .. } => "take-over requested".to_owned(),
         Job::TakeOver { .. } => "forced take-over requested".to_owned(),
         Job::Move { .. } => "move requested".to_owned(),
-        Job::RestoreTopic { topic, name, .. } => {
+        Job::Restore(TopicRestore { topic, name, .. }) | Job::RestoreTopic { topic, name, .. } => {
             format!("restore of {topic:?} as {name:?} requested")
         }
     };
@@ -128,6 +138,7 @@ fn status(broker: &Broker, status: TieringStatus) -> Status {
         damaged_count: status.damaged_count,
         damaged: status.damaged,
         restoring: status.restoring,
+        filled: broker.tiering.fill_reports(),
     }
 }
 

@@ -39,9 +39,7 @@ impl<'a> Redirect<'a> {
             lookups.store(0, Ordering::Relaxed);
             return None;
         }
-        // `gofka produce` and `gofka consume` have the same client ID, but use librdkafka.
-        let is_own_tool = [COMMANDS, CONSOLE].contains(&context.client_id())
-            && context.connection.software.get().is_none_or(|(name, _)| name.is_empty());
+        let is_own_tool = is_own_tool(context);
         // If the other nodes are down, consumers can read the committed records only here. But a
         // firewall refuses connections in the same way, so a stuck client gets to try both.
         if broker.controller.are_voters_down() {
@@ -150,6 +148,13 @@ fn leave_out(node: NodeId, response: &mut MetadataResponse) {
         response.brokers.retain(|broker| broker.node_id.0 != node.0);
         response.controller_id = response.brokers[0].node_id;
     }
+}
+
+/// Whether the client is an admin command or the console.
+pub(crate) fn is_own_tool(context: &RequestContext) -> bool {
+    // `gofka produce` and `gofka consume` have the same client ID, but use librdkafka.
+    [COMMANDS, CONSOLE].contains(&context.client_id())
+        && context.connection.software.get().is_none_or(|(name, _)| name.is_empty())
 }
 
 #[cfg(test)]

@@ -2,6 +2,8 @@
 //!
 //! Behaviour: the response is sent when the topic is gone from the metadata and this broker no
 //! longer serves it; files are deleted later. With `delete.topic.enable=false` nothing is deleted.
+//! A topic that is in backups gets a last one first. If that fails, its result has a message but no
+//! error code.
 //!
 //! ACLs: Delete on the cluster or on each topic. A client without Describe on a topic learns
 //! neither whether it exists nor which name an id belongs to.
@@ -15,6 +17,7 @@ use gofka_auth::authorizer::{Operation, ResourceType};
 use gofka_core::config::broker_setting;
 use gofka_core::error::{ApiError, ErrorCode};
 use gofka_core::ids::TopicId;
+use gofka_node::log;
 use gofka_node::wire::{error_parts, topic_name};
 use gofka_raft::{MetadataImage, TopicRef};
 use gofka_requests::{Api, Outcome, RequestContext, States, permission};
@@ -60,6 +63,7 @@ pub async fn handle(context: &RequestContext, request: DeleteTopicsRequest) -> O
     });
     let strict = context.api_version >= STRICT_QUOTA_SINCE;
     let (allowed, admitted) = mutations::admit(context, strict, changes.collect());
+    let no_backup = context.broker.tiering.before_deletion(&allowed).await.err();
     let made = topics::delete(&context.broker, allowed).await;
     let answers = admitted.answers(context, made);
     let refused = results.iter().filter_map(|result| ErrorCode::from_code(result.error_code));
@@ -68,7 +72,12 @@ pub async fn handle(context: &RequestContext, request: DeleteTopicsRequest) -> O
         results.push(match answer {
             Ok((name, id)) => {
                 audit_events::deleted(context, &name, id);
+                let warning = no_backup.as_ref().filter(|failure| failure.topics.contains(&id));
+                if let Some(why) = warning {
+                    log::warn!(topic = %name, "a topic was deleted, and {why}");
+                }
                 DeletableTopicResult::default()
+                    .with_error_message(warning.map(|why| why.to_string().into()))
                     .with_name(Some(topic_name(name.as_str())))
                     .with_topic_id(id.0)
             }

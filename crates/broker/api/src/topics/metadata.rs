@@ -34,7 +34,7 @@ use kafka_protocol::messages::metadata_response::{
 use kafka_protocol::messages::{MetadataRequest, MetadataResponse, TopicName};
 use kafka_protocol::protocol::StrBytes;
 
-use crate::common::redirect::Redirect;
+use crate::common::redirect::{Redirect, is_own_tool};
 use crate::common::{audit_events, mutations, topics};
 
 /// The row of the API table.
@@ -62,6 +62,9 @@ pub async fn handle(context: &RequestContext, request: MetadataRequest) -> Outco
     let image = context.broker.controller.image();
     let mut topics = find(context, &image, &wanted, request.include_topic_authorized_operations);
     hide_unheard_of(context.broker.node, &made, &mut topics);
+    if image.bucket.has_location() && !is_own_tool(context) {
+        hide_restoring(&image, &mut topics);
+    }
     topics.extend(denied);
     let advertised = AdvertisedAddresses::of(context, &image);
     let brokers = listed_brokers(&image, context.broker.node).filter_map(|broker| {
@@ -227,6 +230,16 @@ fn hide_unheard_of(node: NodeId, made: &[String], topics: &mut [MetadataResponse
         if is_elsewhere && made.iter().any(|made| made == name) {
             let operations = topic.topic_authorized_operations;
             *topic = missing(name).with_topic_authorized_operations(operations);
+        }
+    }
+}
+
+/// A consumer would take a topic that is being restored for whole, and begin without its offsets.
+fn hide_restoring(image: &MetadataImage, topics: &mut [MetadataResponseTopic]) {
+    for topic in topics.iter_mut().filter(|topic| topic.error_code == 0) {
+        if topic.name.as_ref().is_some_and(|name| image.restore_source(name).is_some()) {
+            topic.error_code = ErrorCode::LeaderNotAvailable.code();
+            topic.partitions.clear();
         }
     }
 }

@@ -12,11 +12,13 @@ mod commands;
 mod commits;
 mod connect;
 mod connection;
-mod fill;
 mod keeper;
+mod last_backup;
 mod other_store;
 mod ownership;
 mod planning;
+mod restore;
+mod restored_groups;
 mod scrubber;
 mod shared;
 mod snapshot;
@@ -25,6 +27,7 @@ mod status;
 mod sweeper;
 mod uploads;
 
+use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -32,13 +35,17 @@ pub use connect::{open_bucket, open_store};
 pub use connection::{Connection, location_in};
 use futures_util::future::BoxFuture;
 use gofka_core::error::ApiError;
+use gofka_raft::TopicRef;
 use gofka_wire::storage::{BackupTime, Check, Job, JobState, Owners};
+use gofka_wire::topic_restore::FillReport;
+pub use last_backup::NoLastBackup;
 pub use shared::TieringOptions;
 pub use snapshot::{Snapshot, abort_markers, empty_batch, name_of, shown_time};
 pub use state::{KeeperStatus, PartitionStatus};
 pub use status::TieringStatus;
+use tokio::sync::mpsc;
 
-use self::shared::Shared;
+use self::shared::{LAST_BACKUPS_MAX, Shared};
 
 /// A cheap handle. Without an object store, its only task waits for one.
 #[derive(Clone, Debug)]
@@ -49,7 +56,8 @@ pub struct Tiering {
 impl Tiering {
     /// Starts the tasks.
     pub fn start(options: TieringOptions) -> Self {
-        let (shared, commits) = Shared::new(options);
+        let (sender, last_backups) = mpsc::channel(LAST_BACKUPS_MAX);
+        let (shared, commits) = Shared::new(options, sender);
         shared.follow_location();
         let starting = shared.clone();
         shared.spawn(async move {
@@ -64,7 +72,8 @@ impl Tiering {
             shared.spawn(commits::run(shared.clone(), commits));
             shared.spawn(uploads::run(shared.clone()));
             shared.spawn(scrubber::run(shared.clone()));
-            shared.spawn(fill::run(shared.clone()));
+            shared.spawn(restore::fill::run(shared.clone()));
+            shared.spawn(last_backup::run(shared.clone(), last_backups));
             shared.spawn(keeper::run(shared.clone()));
             shared.spawn(sweeper::run(shared.clone()));
             shared.follow_settings().await;
@@ -124,6 +133,23 @@ impl Tiering {
         limit: Duration,
     ) -> Result<JobState<serde_json::Value>, ApiError> {
         commands::run_job(&self.shared, (id, job), limit).await
+    }
+
+    /// Has those of `topics` that are in backups backed up once more.
+    pub fn before_deletion<'a>(
+        &'a self,
+        topics: &'a [TopicRef],
+    ) -> BoxFuture<'a, Result<(), NoLastBackup>> {
+        Box::pin(last_backup::request(&self.shared, topics))
+    }
+
+    /// What this broker has found while it restored topics, by topic ID.
+    pub fn fill_reports(&self) -> BTreeMap<String, FillReport> {
+        let mut reports = BTreeMap::new();
+        reports.extend(
+            self.shared.filled.lock().iter().map(|(id, report)| (id.to_string(), report.clone())),
+        );
+        reports
     }
 
     /// Responds to the keeper, see `backup/messages.rs`.

@@ -9,10 +9,10 @@ use std::sync::{Arc, OnceLock};
 use std::time::{Duration, UNIX_EPOCH};
 
 use gofka_config::ServerConfig;
-use gofka_coordinators::coordinator::TransactionCoordinator;
+use gofka_coordinators::coordinator::{GroupCoordinator, ShareCoordinator, TransactionCoordinator};
 use gofka_core::config::{ConfigLayers, Setting, broker_setting};
 use gofka_core::error::ApiError;
-use gofka_core::ids::{TopicName, Uuid};
+use gofka_core::ids::{TopicId, TopicName, Uuid};
 use gofka_core::time::MonotonicMs;
 use gofka_node::clock::Clock;
 use gofka_node::tasks::{Tasks, blocking};
@@ -23,6 +23,7 @@ use gofka_replicas::replication::Links;
 use gofka_tiered::layout::PartitionId;
 use gofka_tiered::upload::Runtime;
 use gofka_tiered::{Bucket, Quota, StoreError};
+use gofka_wire::topic_restore::FillReport;
 use parking_lot::Mutex;
 use sha2::{Digest, Sha256};
 use tokio::sync::{Semaphore, mpsc, oneshot, watch};
@@ -55,11 +56,19 @@ pub struct TieringOptions {
     pub partitions: Partitions,
     /// Holds commits while a backup is cut.
     pub transactions: TransactionCoordinator,
+    /// Gets the offsets of a restored topic.
+    pub groups: GroupCoordinator,
+    /// Gets the state of its queues.
+    pub shares: ShareCoordinator,
     /// The way to other brokers.
     pub links: Arc<dyn Links>,
     /// The process's clocks.
     pub clock: Clock,
 }
+
+/// Topics that are about to be deleted, and who waits for their backup.
+pub(super) type LastBackup = (Vec<TopicId>, oneshot::Sender<Result<(), String>>);
+pub(super) const LAST_BACKUPS_MAX: usize = 256;
 
 /// A change, and who waits for its result.
 pub(super) type Commit = (TieringChange, oneshot::Sender<Result<(), ApiError>>);
@@ -75,6 +84,8 @@ pub(super) struct Shared {
     pub(super) scrubbed: Mutex<HashMap<PartitionId, Scrubbed>>,
     /// Why a topic that is being restored makes no progress here.
     pub(super) fill_errors: Mutex<BTreeMap<TopicName, String>>,
+    pub(super) filled: Mutex<BTreeMap<TopicId, FillReport>>,
+    pub(super) last_backups: mpsc::Sender<LastBackup>,
     pub(super) jobs: Mutex<Jobs>,
     /// Changes when the task of a partition ends.
     pub(super) task_ended: watch::Sender<()>,
@@ -102,7 +113,10 @@ pub(super) struct Shared {
 }
 
 impl Shared {
-    pub(super) fn new(options: TieringOptions) -> (Arc<Self>, mpsc::Receiver<Commit>) {
+    pub(super) fn new(
+        options: TieringOptions,
+        last_backups: mpsc::Sender<LastBackup>,
+    ) -> (Arc<Self>, mpsc::Receiver<Commit>) {
         let memory = options.config.integer(broker_setting::REMOTE_STORAGE_MEMORY_BYTES) as u64;
         let (upload_kib_max, clock) = ((memory / 2 / KIB).min(u32::MAX.into()), options.clock);
         let (commits, receiver) = mpsc::channel(COMMITS_MAX);
@@ -114,6 +128,8 @@ impl Shared {
             cut: Mutex::default(),
             scrubbed: Mutex::default(),
             fill_errors: Mutex::default(),
+            filled: Mutex::default(),
+            last_backups,
             jobs: Mutex::default(),
             task_ended: watch::Sender::new(()),
             has_store_failed: AtomicBool::new(false),

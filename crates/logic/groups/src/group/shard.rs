@@ -152,7 +152,10 @@ impl StateMachine for Shard {
             }
             Command::Commit(commit) => self.table.commit(now, commit, to, &mut step),
             Command::CopyOffsets(id, topics) => {
-                self.table.copy_offsets(now, (id, topics), to, &mut step);
+                self.table.copy_offsets(now, (id, topics), false, to, &mut step);
+            }
+            Command::RestoreOffsets(id, topics) => {
+                self.table.copy_offsets(now, (id, topics), true, to, &mut step);
             }
             Command::Fetch(fetch) => self.table.fetch(&fetch, to, &mut step),
             Command::DeleteOffsets { group, topics } => {

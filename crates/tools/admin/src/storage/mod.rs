@@ -46,7 +46,9 @@ async fn exchange<T: DeserializeOwned>(
         .map_err(|_| format!("cannot parse the response from {}", connection.address()))?;
     let (what, operation) = match request {
         Request::Status | Request::Sizes(_) => ("the object store's status", Operation::Describe),
-        Request::Backups => ("cannot list the backups", Operation::Describe),
+        Request::Backups | Request::Job { job: Job::TopicHistory(_), .. } => {
+            ("cannot list the backups", Operation::Describe)
+        }
         Request::Probe => ("cannot test the object store", Operation::Alter),
         Request::TakeOver { .. } | Request::Job { job: Job::TakeOver { .. }, .. } => {
             ("cannot take over the objects", Operation::Alter)

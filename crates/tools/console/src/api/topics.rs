@@ -177,7 +177,10 @@ impl Change for DeleteTopic {
             return Err(invalid(why));
         }
         // The page has asked for confirmation.
-        topics::delete(&mut settings.connect()?, &[self.name])?;
-        Ok(json!({}))
+        let mut result = json!({});
+        topics::delete(&mut settings.connect()?, &[self.name], &mut |why| {
+            result["warning"] = why.into()
+        })?;
+        Ok(result)
     }
 }

@@ -62,7 +62,9 @@ impl Views {
         if image.offset > before.offset {
             let has_same_names = Arc::ptr_eq(&image.topic_names, &before.topic_names)
                 && Arc::ptr_eq(&image.acls, &before.acls)
-                && Arc::ptr_eq(&image.trust, &before.trust);
+                && Arc::ptr_eq(&image.trust, &before.trust)
+                && (Arc::ptr_eq(&image.configs, &before.configs)
+                    || restoring(image) == restoring(before));
             let new = || Arc::new(Names { version: image.offset, ..Names::default() });
             let names = if has_same_names { names.clone() } else { new() };
             *newest =
@@ -70,6 +72,11 @@ impl Views {
         }
         newest.clone()
     }
+}
+
+/// Groups do not see a topic until its restore has given them their offsets.
+fn restoring(image: &MetadataImage) -> Vec<&TopicName> {
+    image.topics.keys().filter(|name| image.restore_source(name.as_str()).is_some()).collect()
 }
 
 impl View {
@@ -130,7 +137,8 @@ impl ClusterView for View {
 
     fn topic(&self, name: &TopicName) -> Option<TopicShape> {
         let topic = self.image.topic(name.as_str())?;
-        Some(TopicShape { id: topic.id, partitions: topic.partitions.len() })
+        let is_open = self.image.restore_source(name.as_str()).is_none();
+        is_open.then(|| TopicShape { id: topic.id, partitions: topic.partitions.len() })
     }
 
     fn topic_name(&self, id: TopicId) -> Option<&TopicName> {

@@ -13,11 +13,12 @@ use gofka_replicas::partition::Partition;
 use gofka_tiered::layout::PartitionId;
 use gofka_tiered::plan::{erases_in_time, wanted_kind};
 use gofka_tiered::tail::{Source, Tail, TailWriter};
+use tokio::sync::oneshot;
 
 use super::messages::{BackupRequest, Part, Reply, Stage, Write};
 use crate::tiered::shared::Shared;
 use crate::tiered::state::{Mark, OpenCut};
-use crate::tiered::{other_store, ownership, planning, scrubber, uploads};
+use crate::tiered::{other_store, ownership, planning, restored_groups, scrubber, uploads};
 
 /// The marks of a cut that the keeper has given up stop limiting uploads after this time.
 const MARKS_VALID_FOR: Duration = Duration::from_secs(10);
@@ -45,6 +46,18 @@ pub(super) async fn respond(shared: &Arc<Shared>, ask: BackupRequest) -> Result<
         }
         BackupRequest::Scrub(objects) => scrubber::suspect(shared, objects),
         BackupRequest::Reach(location) => other_store::reach(shared, &location).await?,
+        BackupRequest::RestoreGroup(group) => {
+            let stored = restored_groups::store(shared, group).await;
+            reply.is_true = stored.map_err(|code| code.to_string())?;
+        }
+        BackupRequest::BackUp(topics) => {
+            let (sender, receiver) = oneshot::channel();
+            shared
+                .last_backups
+                .try_send((topics, sender))
+                .or(Err("too many deletions are waiting"))?;
+            receiver.await.or(Err("the node is stopping"))??;
+        }
     }
     Ok(reply)
 }

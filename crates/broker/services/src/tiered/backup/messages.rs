@@ -7,7 +7,7 @@ use std::time::Duration;
 
 use futures_util::future::join_all;
 use gofka_coordinators::cluster::internal::keys::BACKUP;
-use gofka_core::ids::{LeaderEpoch, NodeId, Offset};
+use gofka_core::ids::{LeaderEpoch, NodeId, Offset, TopicId};
 use gofka_core::tiered::{Extent, StoredLog};
 use gofka_tiered::layout::PartitionId;
 use gofka_tiered::tail::Tail;
@@ -15,6 +15,7 @@ use serde::{Deserialize, Serialize};
 
 use super::member;
 use crate::tiered::connection::Settings;
+use crate::tiered::restored_groups::RestoredGroup;
 use crate::tiered::shared::Shared;
 
 /// The order in which partitions are cut. An offset that a group has committed then never comes
@@ -45,6 +46,12 @@ pub(in crate::tiered) enum BackupRequest {
     Scrub(Vec<(PartitionId, Extent)>),
     /// Fails unless the broker finds the cluster's `owner` object at this location.
     Reach(Settings),
+    /// Stores the offsets of a group that the broker coordinates. Responds whether the group has
+    /// taken them. It needs level 2.
+    RestoreGroup(RestoredGroup),
+    /// For the keeper: fails unless a backup with all records of these topics is written soon. It
+    /// needs level 2.
+    BackUp(Vec<TopicId>),
 }
 
 #[derive(Debug, Serialize, Deserialize)]
@@ -68,7 +75,7 @@ pub(in crate::tiered) struct Part {
 /// A response. Each request sets only the field that it describes.
 #[derive(Debug, Default, Serialize, Deserialize)]
 pub(in crate::tiered) struct Reply {
-    pub(super) is_true: bool,
+    pub(in crate::tiered) is_true: bool,
     /// Partitions, each with the epoch in which the broker leads it.
     pub(super) led: Vec<(PartitionId, LeaderEpoch)>,
     /// Partitions, each with its part of the backup or with the reason that it has none.

@@ -12,7 +12,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use gofka_core::config::{ConfigKey, broker_setting, key_of_broker_or_listener};
-use gofka_core::ids::NodeId;
+use gofka_core::ids::{NodeId, TopicId};
 use gofka_core::secrets::holds_secret;
 use gofka_core::time::TimestampMs;
 use gofka_node::tasks::blocking;
@@ -21,6 +21,7 @@ use gofka_tiered::backup::{Backup, Cut};
 use gofka_tiered::history::unless_damaged;
 use gofka_tiered::layout::PartitionId;
 use gofka_tiered::tail::Tail;
+use gofka_tiered::topic_history::name_number;
 use gofka_tiered::upload::Runtime;
 
 use self::cut::{Marks, STEP_LIMIT};
@@ -100,6 +101,34 @@ pub(super) async fn back_up_now(shared: &Arc<Shared>) -> Result<(), String> {
     back_up(shared, &nodes, false)
         .await
         .map_err(|(Failure::Unsettled(why) | Failure::Failed(why))| why)
+}
+
+/// Writes a backup now, and fails unless it has all records of `topics`. If other partitions keep
+/// preventing a consistent cut, they stay behind.
+pub(super) async fn back_up_topics(shared: &Arc<Shared>, topics: &[TopicId]) -> Result<(), String> {
+    const ATTEMPTS: usize = 4;
+    const PAUSE: Duration = Duration::from_millis(300);
+    let _turn = shared.publish_turn.lock().await;
+    if shared.keeping.lock().is_none() {
+        return Err("the broker that makes the backups is changing".to_owned());
+    }
+    let started_at = shared.options.clock.now().wall;
+    let mut attempt = 1;
+    let why = loop {
+        let (nodes, _) = compare(shared, &shared.options.controller.image()).await;
+        match back_up(shared, &nodes, attempt == ATTEMPTS).await {
+            Ok(()) => return Ok(()),
+            Err(Failure::Unsettled(_)) if attempt < ATTEMPTS => tokio::time::sleep(PAUSE).await,
+            Err(Failure::Unsettled(why) | Failure::Failed(why)) => break why,
+        }
+        attempt += 1;
+    };
+    let latest = shared.latest.lock().snapshot.clone();
+    let latest = latest.filter(|latest| latest.backup.taken_at >= started_at);
+    match latest.as_ref().and_then(|latest| latest.backup.cut.as_ref()) {
+        Some(cut) if cut.behind.keys().all(|(topic, _)| !topics.contains(topic)) => Ok(()),
+        _ => Err(why),
+    }
 }
 
 /// Reads the `owner` object, and the backup that it names unless that is known. Claims the
@@ -323,9 +352,10 @@ pub(super) async fn write(
 ) -> Result<(String, Backup), String> {
     let has_authorizer = shared.options.config.authorizer.is_some();
     let (cluster_id, metadata_offset) = (image.cluster_id.to_string(), image.offset);
+    let number = name_number(image.topics.values().map(|topic| topic.id), shared.random());
     let records = blocking(move || image.backup_records()).await;
     let backup = Backup { cluster_id, metadata_offset, taken_at, has_authorizer, records, cut };
-    let written = backup.write(shared.bucket(), shared.random()).await;
+    let written = backup.write(shared.bucket(), number).await;
     let key = written.map_err(|error| shared.store_failure(&error))?;
     Ok((key, Backup { records: Vec::new(), ..backup }))
 }

@@ -5,7 +5,6 @@
 
 mod move_store;
 mod probe;
-mod restore_topic;
 mod take_over;
 mod verify;
 
@@ -15,6 +14,7 @@ use std::time::Duration;
 use gofka_core::error::{ApiError, ErrorCode};
 use gofka_tiered::history::{self, Entry};
 use gofka_wire::storage::{BackupTime, Job, JobState};
+use gofka_wire::topic_restore::TopicRestore;
 use serde::Serialize;
 use serde_json::Value;
 use tokio::sync::watch;
@@ -22,6 +22,7 @@ use tokio::sync::watch;
 pub(super) use self::probe::probe;
 pub(super) use self::take_over::take_over;
 use super::ownership::Found;
+use super::restore;
 use super::shared::Shared;
 use super::state::Outcome;
 
@@ -75,7 +76,14 @@ async fn run(shared: &Arc<Shared>, job: Job) -> Outcome {
             move_store::move_to(shared, location, force).await.map(json)
         }
         Job::RestoreTopic { topic, at_ms, name } => {
-            restore_topic::restore(shared, &topic, at_ms, &name).await.map(json)
+            let request = TopicRestore { topic, at_ms, name, ..TopicRestore::default() };
+            restore::restore(shared, &request).await.map(json).map_err(|why| why.to_string())
+        }
+        Job::Restore(request) => {
+            restore::restore(shared, &request).await.map(json).map_err(|why| why.to_string())
+        }
+        Job::TopicHistory(name) => {
+            restore::list(shared, &name).await.map(json).map_err(|why| why.to_string())
         }
     }
 }

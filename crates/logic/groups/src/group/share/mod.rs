@@ -47,6 +47,7 @@ impl ShareContext<'_> {
             }
             ShareCommand::Reset(starts) => self.reset_shares(id, &starts, to, step).map(|()| None),
             ShareCommand::Copy(starts) => self.copy_shares(id, &starts, to, step).map(|()| None),
+            ShareCommand::Restore(starts) => self.set_starts(id, &starts, to, step).map(|()| None),
             ShareCommand::Forget(topics) => {
                 self.forget_shares(id, &topics, to, step).map(|()| None)
             }

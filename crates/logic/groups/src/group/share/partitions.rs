@@ -82,7 +82,7 @@ impl ShareContext<'_> {
         if let Some(group) = self.share_group_or_none(id)? {
             self.check_unused(id, group)?;
         }
-        self.copy_shares(id, starts, to, step)
+        self.set_starts(id, starts, to, step)
     }
 
     /// Resets the start offsets of partitions to which no member subscribes.
@@ -93,12 +93,24 @@ impl ShareContext<'_> {
         to: ReplyTo,
         step: &mut Effects,
     ) -> Result<(), ApiError> {
-        let new = ShareGroup::default();
-        let group = self.share_group_or_none(id)?.unwrap_or(&new);
-        let subscribed = group.subscribed();
+        let subscribed =
+            self.share_group_or_none(id)?.map(ShareGroup::subscribed).unwrap_or_default();
         if starts.iter().any(|(topic, ..)| subscribed.contains(topic)) {
             return Err(ErrorCode::NonEmptyGroup.into());
         }
+        self.set_starts(id, starts, to, step)
+    }
+
+    /// Resets start offsets, whatever the members do.
+    pub(super) fn set_starts(
+        &mut self,
+        id: &GroupId,
+        starts: &[(TopicName, TopicIdPartition, Offset)],
+        to: ReplyTo,
+        step: &mut Effects,
+    ) -> Result<(), ApiError> {
+        let new = ShareGroup::default();
+        let group = self.share_group_or_none(id)?.unwrap_or(&new);
         self.check_has_no_job(id)?;
         if group.topics.about_to_have(starts).bytes_max() + id.as_str().len()
             > self.table.settings.record_bytes_max

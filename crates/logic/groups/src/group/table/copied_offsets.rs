@@ -1,4 +1,4 @@
-//! Stores the offsets that a mirror has read from another cluster.
+//! Stores the offsets that a mirror has read from another cluster, or a restore from a backup.
 
 use gofka_core::coordinator::{ReplyTo, Wait};
 use gofka_core::error::ErrorCode;
@@ -35,21 +35,25 @@ pub(super) fn without_mark(mut offset: CommittedOffset) -> CommittedOffset {
 
 impl GroupTable {
     /// Leaves out the topics that the group consumes here, because a copied offset could move it
-    /// backwards, and then fails with `NON_EMPTY_GROUP`.
+    /// backwards, and then fails with `NON_EMPTY_GROUP`. No member consumes topics that
+    /// `are_hidden`.
     pub(in crate::group) fn copy_offsets(
         &mut self,
         now: Now,
         (group, mut topics): (GroupId, ByTopic<OffsetToCommit>),
+        are_hidden: bool,
         to: ReplyTo,
         step: &mut Effects,
     ) {
-        let left_out = topics.extract_if(.., |(topic, _)| self.consumes(&group, topic)).count();
+        let left_out =
+            topics.extract_if(.., |(topic, _)| self.consumes(&group, topic, are_hidden)).count();
         let renew_before = now.wall.0 - self.settings.offsets_retention_ms / RENEWALS;
         for (topic, partitions) in &mut topics {
             partitions.retain_mut(|(index, new)| {
                 new.leader_epoch = COPIED;
                 self.durable.offset(&group, topic, *index).is_none_or(|stored| {
                     stored.committed.offset != new.offset
+                        || stored.committed.topic_id != new.topic_id
                         || stored.committed.metadata != new.metadata.as_deref().unwrap_or_default()
                         || stored.committed.committed_at.0 < renew_before
                 })
@@ -84,10 +88,11 @@ impl GroupTable {
         step.answers.push(PendingReply { to, reply: Reply::Commit(outcome), wait });
     }
 
-    fn consumes(&self, id: &GroupId, topic: &TopicName) -> bool {
+    fn consumes(&self, id: &GroupId, topic: &TopicName, is_hidden: bool) -> bool {
         let Some(group) = self.group(id) else { return false };
-        let is_subscribed =
-            !group.is_empty() && (!group.has_consumers() || group.is_subscribed(topic));
+        let is_subscribed = !is_hidden
+            && !group.is_empty()
+            && (!group.has_consumers() || group.is_subscribed(topic));
         let stored = self.durable.group(id).and_then(|group| group.offsets.get(topic));
         let mut stored = stored.into_iter().flat_map(|partitions| partitions.values());
         is_subscribed

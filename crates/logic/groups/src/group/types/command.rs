@@ -49,6 +49,8 @@ pub enum Command {
     Commit(Commit),
     /// The offsets that a mirror has read from another cluster. The reply is that of a commit.
     CopyOffsets(GroupId, ByTopic<OffsetToCommit>),
+    /// The same from a backup. Members may subscribe to the topics, which they cannot see yet.
+    RestoreOffsets(GroupId, ByTopic<OffsetToCommit>),
     /// OffsetFetch, of one group.
     Fetch(Fetch),
     /// OffsetDelete.
@@ -80,6 +82,7 @@ impl Command {
             self,
             Self::Commit(_)
                 | Self::CopyOffsets(..)
+                | Self::RestoreOffsets(..)
                 | Self::DeleteOffsets { .. }
                 | Self::DeleteGroup(_)
                 | Self::StoreDescription(_)
@@ -292,6 +295,8 @@ pub enum ShareCommand {
     /// The start offsets of a mirror's source. The group may have members for other topics. It
     /// fails with `NON_EMPTY_GROUP` if they subscribe to one of these.
     Copy(Vec<(TopicName, TopicIdPartition, Offset)>),
+    /// The same from a backup. Members may subscribe to the topics, which they cannot see yet.
+    Restore(Vec<(TopicName, TopicIdPartition, Offset)>),
     /// DeleteShareGroupOffsets.
     Forget(Vec<TopicId>),
     /// The share coordinators have done what an `Event::ShareState` requested, except

@@ -1,7 +1,7 @@
 //! Fits the state of share partitions to restored partitions, which may end before offsets that
 //! the state mentions. New records will get those offsets, and must not count as delivered.
 
-use gofka_core::ids::Offset;
+use gofka_core::ids::{Offset, PartitionIndex, TopicId};
 use gofka_core::time::TimestampMs;
 
 use super::Shard;
@@ -15,6 +15,18 @@ impl Shard {
     /// The share partitions that have state, each with its state epoch.
     pub fn state_epochs(&self) -> impl Iterator<Item = (&ShareKey, StateEpoch)> {
         self.entries.iter().map(|(key, entry)| (key, entry.snapshot.state.state_epoch))
+    }
+
+    /// The state of each share partition of `topic`, without what lies past its restored end.
+    pub fn states_of(
+        &self,
+        topic: TopicId,
+        end_of: &dyn Fn(PartitionIndex) -> Offset,
+    ) -> Vec<(ShareKey, ShareState)> {
+        let entries = self.entries.iter().filter(|(key, _)| key.partition.topic == topic);
+        entries
+            .map(|(key, entry)| (key.clone(), state_before(entry, end_of(key.partition.index))))
+            .collect()
     }
 
     /// The records that remove all state at and after the end of each restored partition.
@@ -37,6 +49,14 @@ impl Shard {
 }
 
 fn cut(entry: &Entry, end: Offset) -> Entry {
+    Entry::new(
+        entry.at,
+        Snapshot { state: state_before(entry, end), ..entry.snapshot },
+        Some(entry),
+    )
+}
+
+fn state_before(entry: &Entry, end: Offset) -> ShareState {
     let before_end = entry.batches.iter_from(Offset::ZERO).take_while(|it| it.first < end);
     let batches: Vec<StateBatch> =
         before_end.map(|it| StateBatch { last: it.last.min(end.plus(-1)), ..it }).collect();
@@ -44,11 +64,10 @@ fn cut(entry: &Entry, end: Offset) -> Entry {
         matches!(batch.state, DeliveryState::Acknowledged | DeliveryState::Archived)
     };
     let complete: i64 = batches.iter().filter(is_complete).map(StateBatch::len).sum();
-    let state = ShareState {
+    ShareState {
         start: entry.snapshot.state.start.min(end),
         complete: i32::try_from(complete).unwrap_or(i32::MAX),
         batches,
         ..entry.snapshot.state
-    };
-    Entry::new(entry.at, Snapshot { state, ..entry.snapshot }, Some(entry))
+    }
 }

@@ -59,6 +59,14 @@ pub(crate) fn check_node(
     if let Some(detail) = describe_damage(status.damaged_count, &status.damaged) {
         findings.wrong(format!("node {id}: objects"), detail);
     }
+    for restoring in &status.restoring {
+        let detail = format!("{} is being restored, and its clients wait", restoring.topic);
+        match &restoring.error {
+            Some(why) => findings.wrong(&check, format!("{detail}: {why}")),
+            None if status.keeper.is_some() => findings.warn(&check, detail),
+            None => {}
+        }
+    }
     for sentence in &status.ignored_settings {
         findings.warn(format!("node {id}: object store"), sentence);
     }

@@ -5,6 +5,7 @@ pub(crate) mod job;
 mod move_store;
 pub(crate) mod status;
 mod take_over;
+mod topic_backups;
 mod verify;
 
 use clap::Subcommand;
@@ -28,7 +29,11 @@ pub(crate) enum Action {
     /// a backup only when something has changed, and keeps it for remote.backup.retention.ms.
     ///
     /// Example: gofka storage backups
-    Backups,
+    Backups {
+        /// List each topic that has had this name instead, with its ID, records and times
+        #[arg(long, value_name = "NAME")]
+        topic: Option<String>,
+    },
     /// Check that the store has every object that the cluster and its latest backup need
     ///
     /// The command lists the objects that are missing or corrupt, and then fails. The brokers
@@ -73,7 +78,10 @@ impl Subcommands<Action> {
         let mut client = self.cluster.access()?.connect()?;
         match self.action {
             Action::Status(selection) => selection.run(&mut client, self.output),
-            Action::Backups => backups::run(&mut client, self.output),
+            Action::Backups { topic: Some(name) } => {
+                topic_backups::run(&mut client, &name, self.output)
+            }
+            Action::Backups { topic: None } => backups::run(&mut client, self.output),
             Action::Verify { content } => verify::run(&mut client, content, self.output),
             Action::Move(target) => target.run(&mut client, self.output),
             Action::TakeOver { yes, force } => take_over::run(&mut client, yes, force, self.output),

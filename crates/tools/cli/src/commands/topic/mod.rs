@@ -98,9 +98,11 @@ pub(crate) enum Action {
     /// Bring a topic back from the cluster's backups
     ///
     /// The command creates the topic with its old partitions and settings, and fills it with its
-    /// records at their old offsets. Producers wait until that is done. A topic that keeps its name
-    /// also gets the offsets of consumer groups back. An existing topic is never overwritten. The
-    /// command requires Alter permission on the cluster.
+    /// records at their old offsets. A topic that keeps its name also gets the offsets of its
+    /// groups and the state of its queues back. Clients wait until that is done, and the cluster
+    /// finishes it even if you interrupt the command. At the end, the command names how the result
+    /// differs from the original. An existing topic is never overwritten. The command requires
+    /// Alter permission on the cluster.
     ///
     /// Example: gofka topic restore orders --at 2h --as orders-before
     Restore(RestoreTopic),
@@ -300,5 +302,5 @@ fn delete(client: &mut Client, names: &[String], yes: bool) -> Result<(), Stop> 
         let records = ends.values().sum::<i64>() - begins.values().sum::<i64>();
         Ok(format!("Permanently delete {} ({records} records)?", names.join(", ")))
     })?;
-    Ok(topics::delete(client, names)?)
+    Ok(topics::delete(client, names, &mut |why| crate::say(&format!("gofka: warning: {why}")))?)
 }

@@ -3,8 +3,9 @@
 //! The leader appends the batches of the backup with their offsets, and its followers replicate
 //! them as usual. So a new leader continues at the end of its own log.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet, HashMap};
 use std::sync::Arc;
+use std::time::Duration;
 
 use futures_util::{StreamExt, stream};
 use gofka_core::ids::{LeaderEpoch, Offset, PartitionIndex, ProducerId, TopicName, TopicPartition};
@@ -15,18 +16,24 @@ use gofka_raft::{MetadataImage, TieringChange};
 use gofka_replicas::partition::Partition;
 use gofka_tiered::layout::PartitionId;
 
-use super::commits;
-use super::shared::Shared;
-use super::snapshot::{Snapshot, abort_markers, empty_batch};
+use super::error::FillError;
+use super::{groups, incarnations};
+use crate::tiered::shared::Shared;
+use crate::tiered::snapshot::{Snapshot, abort_markers, empty_batch};
+use crate::tiered::{commits, planning, uploads};
 
 /// The partitions that one broker fills at the same time.
 const FILLS_MAX: usize = 4;
+/// The pause after a failure is at most this long.
+const RETRY_PAUSE: Duration = Duration::from_secs(2);
+const UPLOAD_POLL: Duration = Duration::from_millis(50);
 /// The restored batches get producer IDs with this bit, which no producer has. Otherwise the log
 /// could take the next batch of a running producer for a duplicate, or fence that producer.
 const RESTORED_PRODUCER: i64 = 1 << 62;
 
-pub(super) async fn run(shared: Arc<Shared>) {
+pub(in crate::tiered) async fn run(shared: Arc<Shared>) {
     let mut images = shared.options.partitions.applied();
+    let mut snapshots = HashMap::new();
     let mut idle_at: Option<Arc<MetadataImage>> = None;
     loop {
         let (started, image) =
@@ -35,18 +42,20 @@ pub(super) async fn run(shared: Arc<Shared>) {
         let is_idle = idle_at.is_some_and(|idle| Arc::ptr_eq(&idle.configs, &image.configs));
         for name in image.topics.keys().take_while(|_| !is_idle) {
             is_restoring |= image.restore_source(name.as_str()).is_some();
-            if let Err(why) = fill_topic(&shared, &image, name).await {
+            if let Err(why) = fill_topic(&shared, &image, name, &mut snapshots).await {
                 if !shared.fill_errors.lock().contains_key(name) {
                     log::error!(topic = %name, "cannot restore the topic; retrying: {why}");
                 }
-                errors.insert(name.clone(), why);
+                errors.insert(name.clone(), why.to_string());
             }
         }
         let has_failed = !errors.is_empty();
         *shared.fill_errors.lock() = errors;
+        shared.filled.lock().retain(|id, _| image.topic_by_id(*id).is_some());
+        snapshots.retain(|_, _| is_restoring);
         idle_at = (!is_restoring).then_some(image);
         if has_failed {
-            shared.pause(started, 1).await;
+            drop(tokio::time::timeout(RETRY_PAUSE, shared.pause(started, 1)).await);
         } else if images.changed().await.is_err() {
             return;
         }
@@ -54,10 +63,11 @@ pub(super) async fn run(shared: Arc<Shared>) {
 }
 
 async fn fill_topic(
-    shared: &Shared,
+    shared: &Arc<Shared>,
     image: &MetadataImage,
     name: &TopicName,
-) -> Result<(), String> {
+    snapshots: &mut HashMap<String, Snapshot>,
+) -> Result<(), FillError> {
     let Some(((key, source), topic)) =
         image.restore_source(name.as_str()).zip(image.topic(name.as_str()))
     else {
@@ -74,17 +84,22 @@ async fn fill_topic(
     if led.is_empty() {
         return Ok(());
     }
-    let snapshot = Snapshot::read(shared.bucket(), &image.cluster_id, key).await;
-    let snapshot = &snapshot.map_err(|error| error.to_string())?;
+    if !snapshots.contains_key(key) {
+        snapshots.insert(key.to_owned(), incarnations::read(shared, key).await?);
+    }
+    let snapshot = &snapshots[key];
+    // The last report opens the topic. So the first partition waits for the others, and then
+    // restores the groups.
+    let is_last = filled.map_or(0, BTreeSet::len) + 1 == topic.partitions.len();
     let fills: Vec<_> = led
         .into_iter()
         .map(|partition| async move {
             let (epoch, from) = (partition.leader_epoch(), (source, partition.id().1));
             let fill = Fill { shared, partition: &partition, epoch };
-            match fill.run(snapshot, from).await {
+            match fill.run(snapshot, from, is_last).await {
                 // The next leader continues.
                 Err(_) if partition.check_leader(epoch).is_err() => Ok(()),
-                result => result.map_err(|why| format!("{}: {why}", partition.name())),
+                result => result,
             }
         })
         .collect();
@@ -93,26 +108,31 @@ async fn fill_topic(
 
 /// One partition, in one leader epoch.
 struct Fill<'a> {
-    shared: &'a Shared,
+    shared: &'a Arc<Shared>,
     partition: &'a Arc<Partition>,
     epoch: LeaderEpoch,
 }
 
 impl Fill<'_> {
-    async fn run(&self, snapshot: &Snapshot, source: PartitionId) -> Result<(), String> {
+    async fn run(
+        &self,
+        snapshot: &Snapshot,
+        source: PartitionId,
+        is_last: bool,
+    ) -> Result<(), FillError> {
         let (log, end) = (self.partition.log(), snapshot.end(source));
         let start = snapshot.image.stored_log(source).map_or(Offset::ZERO, |stored| stored.start);
         let mut from = start.max(log.log_end_offset());
         loop {
-            let blocks = snapshot.blocks(self.shared.bucket(), source, from).await;
-            let blocks = blocks.map_err(|error| error.to_string())?;
+            let blocks = snapshot.blocks(self.shared.bucket(), source, from).await?;
             if blocks.is_empty() {
                 break;
             }
             for block in blocks {
-                let mut batches = split(block.bytes).map_err(|error| error.to_string())?;
+                let mut batches = split(block.bytes)?;
                 batches.retain(|batch| batch.header.last_offset() >= from);
                 batches.iter_mut().for_each(disown);
+                self.wait_for_uploads().await?;
                 self.append(batches).await?;
                 from = block.offsets.end;
             }
@@ -122,12 +142,63 @@ impl Fill<'_> {
                 if start < end { empty_batch(end.plus(-1), self.epoch) } else { start_filler(end) };
             self.append(vec![filler]).await?;
         }
-        self.append(abort_markers(log, self.shared.options.clock.now().wall)).await?;
+        let (topic, index) = self.partition.id();
+        let markers = abort_markers(log, self.shared.options.clock.now().wall);
+        if !markers.is_empty() {
+            self.shared.filled.lock().entry(topic).or_default().aborted.insert(index.0);
+        }
+        self.append(markers).await?;
+        match (index, is_last) {
+            (PartitionIndex(0), false) => return Ok(()),
+            (PartitionIndex(0), true) => self.restore_groups(snapshot).await?,
+            _ => {}
+        }
         self.finish(start).await
     }
 
+    async fn restore_groups(&self, snapshot: &Snapshot) -> Result<(), FillError> {
+        let image = self.shared.options.controller.image();
+        let name = self.partition.name().topic.as_str();
+        let source = image.restore_source(name).map(|(_, source)| source);
+        let old = snapshot.image.topic(name).filter(|old| Some(old.id) == source);
+        let Some(old) = old.filter(|_| image.supports_backup_level_2()) else { return Ok(()) };
+        let saved = groups::read(self.shared.bucket(), snapshot, old).await?;
+        let (topic, _) = self.partition.id();
+        for group in groups::store(self.shared, topic, saved).await? {
+            log::warn!(topic = name, group, "the group has refused the offsets of the backup");
+            self.shared.filled.lock().entry(topic).or_default().refused_groups.insert(group);
+        }
+        Ok(())
+    }
+
+    /// A tiered topic may be larger than the disk, so its uploads may be only two objects behind.
+    async fn wait_for_uploads(&self) -> Result<(), FillError> {
+        let config = self.partition.config();
+        let limit = 2 * self.shared.object_bytes_max().min(config.segment_bytes.into());
+        while config.tiering.is_some() {
+            let shared = self.shared.clone();
+            let partition = self.partition.clone();
+            let (has_work, status) = blocking(move || {
+                let has_work = matches!(planning::plan(&shared, &partition, false), Ok(Some(_)));
+                (has_work, planning::track(&shared, &partition, |progress| progress.status.clone()))
+            })
+            .await;
+            if has_work {
+                uploads::start(self.shared, self.partition);
+            }
+            if !has_work || status.lag_bytes <= limit {
+                break;
+            }
+            if let Some(why) = status.error {
+                return Err(FillError::Upload(why));
+            }
+            tokio::time::sleep(UPLOAD_POLL).await;
+        }
+        Ok(())
+    }
+
     /// Appends `batches`, and waits until they are committed.
-    async fn append(&self, mut batches: Vec<Batch>) -> Result<(), String> {
+    async fn append(&self, mut batches: Vec<Batch>) -> Result<(), FillError> {
         let (partition, epoch) = (self.partition.clone(), self.epoch);
         for batch in &mut batches {
             batch.header.leader_epoch = epoch;
@@ -136,24 +207,24 @@ impl Fill<'_> {
             (self.shared.options.partitions.dirs().clone(), self.shared.options.clock.now());
         let appended =
             blocking(move || partition.append_numbered(&dirs, &batches, epoch, now.wall));
-        let end = appended.await.map_err(|rejection| rejection.message)?;
-        self.partition.committed(end, epoch).await.map_err(|code| code.to_string())
+        let end = appended.await.map_err(|rejection| FillError::Append(rejection.message))?;
+        self.partition.committed(end, epoch).await.map_err(FillError::Commit)
     }
 
     /// Sets the log start offset, and reports the partition as filled.
-    async fn finish(&self, start: Offset) -> Result<(), String> {
+    async fn finish(&self, start: Offset) -> Result<(), FillError> {
         let (partition, epoch) = (self.partition.id(), self.epoch);
         if start > self.partition.log_start_offset() {
             if self.partition.config().tiering.is_some() {
                 let raise = TieringChange::RaiseStart { partition, epoch, start };
-                commits::commit(self.shared, raise).await.map_err(|error| error.to_string())?;
+                commits::commit(self.shared, raise).await?;
             }
             let local = self.partition.clone();
             let raised = blocking(move || local.trimming(|log| log.set_log_start_offset(start)));
-            raised.await.map_err(|error| error.to_string())?;
+            raised.await?;
         }
         let filled = commits::commit(self.shared, TieringChange::Filled { partition, epoch }).await;
-        filled.map_err(|error| error.to_string())
+        Ok(filled?)
     }
 }
 
