@@ -18,6 +18,7 @@ from sources import (
     LIMIT,
     Kafka,
     assert_all_checks_name,
+    commit,
     cut_over,
     eventually,
     failures,
@@ -80,8 +81,8 @@ def test_the_producers_of_a_moved_topic_can_be_locked_out_of_the_source_alone(ka
     revoke(kafka, "bob")
     found = items(west)
     assert users(west) == ["ann", "cy"]
-    assert "stay for the clients of moved topics: Allow User:ann" in found["acls"]["detail"]
-    assert found["acls:writers"]["detail"].endswith("refused here: bills")
+    assert "stay because a cut-over has begun: Allow User:ann" in found["acls"]["detail"]
+    assert "Allow User:bob" in found["revoked:bills"]["detail"]
     eventually(lambda: re.search("ACL deleted by a mirror.*User:bob", west.log()))
 
 
@@ -134,7 +135,27 @@ def test_a_source_without_any_acl_erases_none(east, west):
     assert_all_checks_name(west, "acls")
     assert users(west) == ["ann"]
     revoke(west, "ann")
-    assert failures(west) == {}
+    assert "acls" not in failures(west)
+
+
+def test_a_group_without_acls_is_not_ready(east, west):
+    commit(east, "billing", "orders", 1)
+    mirror(west, east, "orders")
+    assert_all_checks_name(west, "acls:open/group/billing")
+    west.run("acl", "add", "ann", "--allow=read", "--group=bill*")
+    cut_over(west)
+
+
+def test_a_source_that_allows_everyone_may_hide_names(gofka):
+    settings = AUTHORIZER | {"super.users": "User:root", "allow.everyone.if.no.acl.found": "true"}
+    with Broker(settings=settings) as source:
+        source.produce("orders", ["a"])
+        source.produce("closed", ["a"])
+        allow(source, "ann", "closed")
+        mirror(gofka, source, "*", "--no-acls")
+        assert failures(gofka) == {"topic:closed": "unchecked"}
+        source.run("acl", "add", "ann", "--allow=idempotent-write", "--cluster")
+        assert failures(gofka) == {"topics:*": "unchecked", "groups:*": "unchecked"}
 
 
 def test_a_cluster_that_enforces_no_acls_is_not_ready(east, gofka):

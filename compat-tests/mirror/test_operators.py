@@ -36,6 +36,7 @@ def test_a_standby_takes_over_and_is_mirrored_back(source, gofka):
         gofka, "/metrics"
     )
     assert "mirror old" in attempt(gofka, "doctor").stdout
+    assert "If it is lost, pass --force" in attempt(gofka, "mirror", "stop", "old", "--yes").stderr
     refused = attempt(gofka, "mirror", "stop", "old", "--force")
     assert refused.returncode == 1 and "will be missing here" in refused.stderr
     cut_over(gofka, "--force")

@@ -170,6 +170,8 @@ def test_a_deleted_topic_delays_no_cut_over_and_its_return_is_reported(kafka, go
         create(kafka, topic)
     mirror(gofka, kafka, "gone*")
     delete(kafka, "gone")
+    eventually(lambda: "has deleted the topic" in (state(gofka, "gone")["detail"] or ""))
+    eventually(lambda: 'lag_seconds{mirror="old",topic="gone"} 0.0\n' in get(gofka, "/metrics"))
     gofka.run("mirror", "verify", "old")
     assert [row["state"] for row in cut_over(gofka)] == ["STOPPED"] * 2
     assert values(gofka, "gone") == list("abc")

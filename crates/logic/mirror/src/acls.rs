@@ -30,13 +30,20 @@ pub(crate) fn covered<'a>(
     acl: &'a Acl,
     topics: &'a BTreeSet<String>,
 ) -> impl Iterator<Item = &'a String> {
+    named(acl, topics).take_while(|_| acl.resource_type == ResourceType::Topic)
+}
+
+/// Those of `names` that the resource name of `acl` matches.
+pub(crate) fn named<'a>(
+    acl: &'a Acl,
+    names: &'a BTreeSet<String>,
+) -> impl Iterator<Item = &'a String> {
     let is_wildcard = is_wildcard(acl);
     let name = if is_wildcard { "" } else { acl.resource_name.as_str() };
     let is_prefix = is_wildcard || acl.pattern_type == PatternType::Prefixed;
-    topics.range::<str, _>((Bound::Included(name), Bound::Unbounded)).take_while(move |topic| {
-        let is_named = if is_prefix { topic.starts_with(name) } else { *topic == name };
-        acl.resource_type == ResourceType::Topic && is_named
-    })
+    names
+        .range::<str, _>((Bound::Included(name), Bound::Unbounded))
+        .take_while(move |other| if is_prefix { other.starts_with(name) } else { *other == name })
 }
 
 pub fn has_numeric_principal(acl: &Acl) -> bool {
@@ -55,7 +62,7 @@ struct Moved<'a> {
 
 impl<'a> Moved<'a> {
     fn new(view: &View, here: &'a BTreeSet<Acl>) -> Self {
-        let mut topics = BTreeSet::new();
+        let mut topics = view.mirror.interrupted.clone();
         topics.extend(view.names(|state| state.is_final() || matches!(state, State::Draining(_))));
         let mut principals = BTreeSet::new();
         for acl in here {

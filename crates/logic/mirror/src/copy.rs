@@ -75,6 +75,8 @@ pub struct Progress {
     /// The time of the last record that was copied.
     newest: Option<TimestampMs>,
     problem: Option<String>,
+    /// The source does not have the topic at present, so nothing is waiting for its copy.
+    is_deleted: bool,
 }
 
 impl Progress {
@@ -140,6 +142,7 @@ impl Progress {
     /// the time of its last batch.
     pub fn appended(&mut self, end: Offset, newest: Option<TimestampMs>, now: TimestampMs) {
         self.problem = None;
+        self.is_deleted = false;
         let newest = newest.filter(|time| time.0 > 0).map(|time| time.min(now));
         self.newest = newest.or(self.newest);
         let is_complete = self.source.as_ref().is_some_and(|source| end >= source.end);
@@ -191,6 +194,12 @@ impl Progress {
     pub fn set_problem(&mut self, why: String, now: TimestampMs) {
         self.complete_at.get_or_insert(now);
         self.problem = Some(why);
+        self.is_deleted = false;
+    }
+
+    pub fn set_deleted(&mut self) {
+        self.problem = Some("the source has deleted the topic".to_owned());
+        self.is_deleted = true;
     }
 
     pub fn problem(&self) -> Option<&str> {
@@ -201,7 +210,8 @@ impl Progress {
     /// has more, or else the time for which the source's end has been unknown.
     pub fn lag_ms(&self, end: Offset, now: TimestampMs) -> u64 {
         let is_behind = self.source.as_ref().is_some_and(|source| source.end > end);
-        let since = self.newest.filter(|_| is_behind).or(self.complete_at);
+        let since =
+            self.newest.filter(|_| is_behind).or(self.complete_at).filter(|_| !self.is_deleted);
         since.and_then(|since| u64::try_from(now.0.saturating_sub(since.0)).ok()).unwrap_or(0)
     }
 }

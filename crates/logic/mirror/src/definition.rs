@@ -129,6 +129,13 @@ pub struct Mirror {
     pub shared_acls: BTreeSet<Acl>,
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub group_settings: BTreeMap<String, Settings>,
+    /// The latest ACLs by which the source has taken a permission away here, the oldest first.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub restrictions: Vec<Acl>,
+    /// The topics whose cut-over was cancelled. Their clients may still be locked out of the
+    /// source, so their ACLs stay unchanged until `gofka mirror resume`.
+    #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
+    pub interrupted: BTreeSet<String>,
     /// The topics that only a mirror may create here.
     #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
     pub reserved: BTreeSet<String>,

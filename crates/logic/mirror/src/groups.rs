@@ -78,6 +78,10 @@ impl QueueStarts {
             offsets.retain(|(topic, index, offset, _)| {
                 let Some(stored) = stored.get(group) else { return false };
                 let here = stored.get(topic).and_then(|starts| starts.get(index)).copied();
+                // A source also reports that while its coordinator fails.
+                if *offset == Offset::NONE && here.is_some() {
+                    return false;
+                }
                 let highest = self.0.entry((group.clone(), topic.clone(), *index)).or_default();
                 if here == Some(*offset) {
                     *highest = *offset;

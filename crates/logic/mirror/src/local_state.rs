@@ -28,6 +28,8 @@ pub struct View {
     pub topics: BTreeMap<String, usize>,
     /// `None` if this cluster enforces no ACLs.
     pub acls: Option<BTreeSet<Acl>>,
+    /// Whether only super users may use a resource that has no ACL.
+    pub denies_without_acls: bool,
     pub group_settings: BTreeMap<String, Settings>,
 }
 

@@ -106,6 +106,8 @@ pub struct SourceGroup {
 /// A committed offset, or the start offset of a share group.
 #[derive(Clone, Debug, Default)]
 pub struct Position {
+    /// [`Offset::NONE`] if a share group has not stored one yet. That is copied too, because a
+    /// partition without any state would count as new, and be read from its start.
     pub offset: Offset,
     pub metadata: String,
     /// The jobs of a share group that are not finished, if the source reports them (KIP-1226).

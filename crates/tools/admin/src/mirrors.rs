@@ -71,7 +71,8 @@ fn seconds(ms: Option<u64>) -> Value {
 /// The first thing that an operator has to know about a mirror.
 pub fn problem(mirror: &Status) -> Option<String> {
     let of_topic = |it: &TopicStatus| Some(format!("{}: {}", it.name, it.problem()?));
-    mirror.problem.clone().or_else(|| mirror.topics.iter().find_map(of_topic))
+    let missing = mirror.topics.iter().filter(|topic| topic.missing.is_some());
+    mirror.problem.clone().or_else(|| missing.chain(&mirror.topics).find_map(of_topic))
 }
 
 /// Checks the mirror against its source now; see [`Request::Check`].

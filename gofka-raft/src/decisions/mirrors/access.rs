@@ -2,13 +2,15 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use gofka_auth::authorizer::Acl;
+use gofka_auth::authorizer::{Acl, Permission};
 use gofka_mirror::Quota;
 
 use super::Edit;
 use crate::decisions::{CHANGES_MAX, alter_quotas, create_acls};
 use crate::record::MetadataRecord;
 use crate::request_types::QuotaAlteration;
+
+const RESTRICTIONS_MAX: usize = 100;
 
 impl Edit<'_> {
     /// [`gofka_mirror::acls`] has the rules.
@@ -38,12 +40,21 @@ impl Edit<'_> {
         }
         let mut shared = before.shared_acls.clone();
         shared.retain(|acl| source.contains(acl) || here.contains(acl));
+        let mut restrictions = before.restrictions.clone();
         if view.is_upgraded {
+            restrictions.extend(plan.remove);
+            restrictions.extend(
+                new.iter().filter(|acl| !before.acls.is_empty() && copied.contains(acl)).cloned(),
+            );
+            let acls = &self.draft.image.acls;
+            restrictions.retain(|acl| (acl.permission == Permission::Deny) == acls.contains(acl));
+            restrictions.drain(..restrictions.len().saturating_sub(RESTRICTIONS_MAX));
             shared.extend(source.difference(&copied).filter(|acl| here.contains(acl)).cloned());
         }
         self.change_mirror(|mirror| {
             mirror.acls = copied;
             mirror.shared_acls = shared;
+            mirror.restrictions = restrictions;
         });
         notes
     }

@@ -118,6 +118,12 @@ impl Edit<'_> {
 
     pub(super) fn resume(&mut self, patterns: Option<&Patterns>) -> Answer {
         let mut topics = self.changeable(patterns)?;
+        self.change_mirror(|mirror| {
+            mirror
+                .interrupted
+                .retain(|name| patterns.is_some_and(|patterns| !patterns.matches(name)));
+            mirror.cancelled = None;
+        });
         // Only an operator who names a failed topic accepts what may be wrong with it.
         topics.retain(|(_, it)| patterns.is_some() || !matches!(it.state, State::Failed(_)));
         for (name, topic) in &topics {

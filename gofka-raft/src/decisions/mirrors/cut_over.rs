@@ -109,6 +109,7 @@ impl Edit<'_> {
             let pending =
                 mirror.pending.extract_if(.., |pending| pending.cut_over.id == id).count();
             if is_upgraded && (pending > 0 || !names.is_empty()) {
+                mirror.interrupted.extend(names.iter().cloned());
                 mirror.cancelled = Some(why.chars().take(REASON_CHARACTERS_MAX).collect());
             }
             if matches!(mirror.state, MirrorState::Stopping(cut_over) if cut_over.id == id) {

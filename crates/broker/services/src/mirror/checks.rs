@@ -43,6 +43,11 @@ impl Checks {
         self.requests.subscribe()
     }
 
+    /// Notes that a round is taking long, so that nobody relies on the result before it.
+    pub(super) fn outdate(&self, why: &str) {
+        self.results.send_modify(|(readiness, _)| *readiness = Arc::new(readiness.outdated(why)));
+    }
+
     pub(super) fn publish(&self, readiness: Readiness, requests: u64) {
         self.results.send_replace((Arc::new(readiness), requests));
     }

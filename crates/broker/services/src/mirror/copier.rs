@@ -7,6 +7,7 @@ use std::time::Duration;
 
 use gofka_client::explanations::explained;
 use gofka_client::{Client, name_of};
+use gofka_core::error::ErrorCode;
 use gofka_core::ids::{LeaderEpoch, PartitionIndex};
 use gofka_mirror::MirrorTopic;
 use gofka_node::tasks::blocking;
@@ -168,6 +169,11 @@ impl Copier {
                 }
                 Err(why) => {
                     is_complete = false;
+                    let unknown = ErrorCode::UnknownTopicOrPartition.code();
+                    if topics.get(key.0.as_str()).is_some_and(|topic| topic.error_code == unknown) {
+                        copy.progress.lock().set_deleted();
+                        continue;
+                    }
                     copy.progress.lock().set_problem(why, self.run.now());
                 }
             }

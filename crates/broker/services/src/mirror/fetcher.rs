@@ -58,6 +58,8 @@ pub(super) async fn run(
 ) {
     let mut backoff = Backoff::default();
     let mut oversized = Oversized::new(&run, broker);
+    // The lag includes the time for which a request to a frozen source has waited.
+    let mut responded_at = run.now();
     loop {
         let fetched = async {
             let response_bytes_max = run.definition.memory as usize;
@@ -72,7 +74,10 @@ pub(super) async fn run(
                 fetcher.begin(oversized.exclude_from(&assignment)).await?;
                 while !oversized.retry(&assignment).await? {
                     match fetcher.round(&assignments).await? {
-                        Round::Done => backoff = Backoff::default(),
+                        Round::Done => {
+                            backoff = Backoff::default();
+                            responded_at = run.now();
+                        }
                         Round::Reassigned => break,
                         Round::TooLarge => return oversized.find(&assignment).await,
                     }
@@ -81,7 +86,7 @@ pub(super) async fn run(
         };
         let Err(why) = fetched.await else { continue };
         for it in assignments.borrow().partitions.values() {
-            it.copy.progress.lock().set_problem(why.0.clone(), run.now());
+            it.copy.progress.lock().set_problem(why.0.clone(), responded_at);
         }
         stale.notify_one();
         backoff.wait().await;
@@ -334,6 +339,7 @@ fn error_of(data: &PartitionData) -> Option<Outcome> {
         | ErrorCode::LeaderNotAvailable
         | ErrorCode::OffsetNotAvailable
         | ErrorCode::KafkaStorageError
+        | ErrorCode::UnknownTopicId
         | ErrorCode::UnknownTopicOrPartition => Outcome::Moved(refusal(data.error_code)),
         _ => Outcome::Retry(refusal(data.error_code)),
     })

@@ -141,9 +141,7 @@ async fn start_offsets(run: &Run, group: &str) -> Option<Offsets> {
     for (partition, state) in partitions.into_iter().zip(states) {
         let Some(topic) = image.topic_names.get(&partition.topic) else { continue };
         let start = state.ok()?.start;
-        if start >= Offset::ZERO {
-            offsets.entry(topic.to_string()).or_default().insert(partition.index.0, start);
-        }
+        offsets.entry(topic.to_string()).or_default().insert(partition.index.0, start);
     }
     Some(offsets)
 }

@@ -2,17 +2,19 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
+use std::time::Duration;
 
 use gofka_mirror::api::SeenTopic;
-use gofka_mirror::keeper::{INTERVAL, Keeper, Round};
+use gofka_mirror::keeper::{Call, INTERVAL, Keeper, Round};
 use gofka_mirror::readiness::{Item, Kind, Readiness};
 use gofka_node::log;
 use gofka_raft::MetadataImage;
-use tokio::time::sleep;
+use tokio::time::{sleep, timeout};
 
 use super::clusters::Connections;
 use super::run::{KeeperReport, Run, keeper_of};
 
+const SLOW_STEP: Duration = Duration::from_secs(10);
 const NOTES_MAX: usize = 200;
 
 pub(super) async fn run(run: Arc<Run>) {
@@ -28,7 +30,11 @@ pub(super) async fn run(run: Arc<Run>) {
         let mut pause = INTERVAL;
         if keeper_of(&image) == Some(run.node()) {
             let rounds = keeper.rounds;
-            pause = keeper.step(&mut connections, has_changed || requested > served).await;
+            pause = watched_step(
+                &run,
+                keeper.step(&mut connections, has_changed || requested > served),
+            )
+            .await;
             run.waits.lock().clone_from(&keeper.waits);
             if keeper.rounds > rounds {
                 publish(&run, &keeper, requested);
@@ -52,6 +58,15 @@ pub(super) async fn run(run: Arc<Run>) {
         }
         has_changed = watched(&run, &images.borrow()) != before;
     }
+}
+
+/// A request to a frozen source fails only after a long time.
+async fn watched_step(run: &Run, mut step: Call<'_, Duration>) -> Duration {
+    if let Ok(pause) = timeout(SLOW_STEP, &mut step).await {
+        return pause;
+    }
+    run.checks.outdate(&format!("the check has been running for over {} s", SLOW_STEP.as_secs()));
+    step.await
 }
 
 /// Changes with each command, with a new keeper, and when a copy is created or deleted.

@@ -43,9 +43,10 @@ impl<'a> Oversized<'a> {
             let copy = &assignment.partitions[key].copy;
             let why = format!(
                 "the batch at offset {} does not fit in the mirror's memory limit; raise the limit \
-                 with gofka mirror alter {} --memory",
+                 with gofka mirror alter {} --memory {}MiB",
                 copy.position().0,
-                self.run.name
+                self.run.name,
+                (self.run.definition.memory >> 20) * 4
             );
             copy.progress.lock().set_problem(why, self.run.now());
         }

@@ -126,7 +126,9 @@ impl Run {
         let image = self.image();
         let enforces_acls =
             self.options.config.authorizer.is_some() || image.trust.policy.has_tls_listener;
-        image.mirror_view(&self.name, enforces_acls)
+        let rules = self.options.config.authorizer.as_ref();
+        let denies_without_acls = rules.is_none_or(|rules| !rules.allow_everyone_if_no_acl_found);
+        View { denies_without_acls, ..image.mirror_view(&self.name, enforces_acls) }
     }
 
     /// What this broker has seen as the keeper, with what each cut-over is waiting for.

@@ -82,7 +82,10 @@ async fn check_users(
     }
     let image = run.image();
     users.retain(|user| {
-        !["*", "ANONYMOUS"].contains(&user.as_str()) && !image.users.contains_key(user)
+        let is_certificate = user.contains('=');
+        !is_certificate
+            && !["*", "ANONYMOUS"].contains(&user.as_str())
+            && !image.users.contains_key(user)
     });
     if !users.is_empty() {
         notes.push(format!(

@@ -243,7 +243,7 @@ impl Leader {
             return decision;
         }
         let why = "The schemas are a read-only mirror. Change them in the source's registry, or \
-                   cut over with gofka mirror stop --topics _schemas";
+                   cut over with gofka mirror stop NAME --topics _schemas";
         let response = Response::error(42205, why);
         Decision { response, commit: Commit::default(), denial: None, change: None }
     }

@@ -195,3 +195,39 @@ fn a_source_without_acls_erases_none_and_a_revoked_acl_does_not_come_back() {
     world.run(&mut keeper, 3 * INTERVAL);
     assert!(world.target.image.acls.is_empty());
 }
+
+#[test]
+fn a_cancelled_cut_over_keeps_the_permissions_until_the_operator_resumes() {
+    let (mut world, mut keeper) = copied();
+    world.source.begin_transaction("orders");
+    world.source.acls.remove(&write_acl("orders"));
+    cut_over(&mut world, &mut keeper, "orders").unwrap_err();
+    assert!(world.target.image.acls.contains(&write_acl("orders")));
+    world.target.command(Command::Resume(None));
+    world.run(&mut keeper, INTERVAL);
+    assert!(!world.target.image.acls.contains(&write_acl("orders")));
+    assert!(keeper.readiness().items.iter().any(|item| item.key() == "revoked:orders"));
+}
+
+#[test]
+fn a_queue_without_a_start_offset_is_unchecked_and_replaces_no_known_one() {
+    let (mut world, mut keeper) = copied();
+    for (start, stored) in [(-1, -1), (5, 5), (-1, 5)] {
+        world.source.offsets.insert((QUEUE, "orders"), Offset(start));
+        let expected = Vec::from_iter((start < 0).then_some("queue:jobs/orders/start"));
+        assert_eq!(failures(&mut world, &mut keeper), expected);
+        assert_eq!(world.target.offset(QUEUE, "orders"), Some(Offset(stored)));
+    }
+}
+
+#[test]
+fn records_that_the_source_deletes_with_their_topic_stay_in_the_check() {
+    let (mut world, mut keeper) = copied();
+    world.target.command(Command::Pause(None));
+    world.source.produce("orders", 90);
+    world.run(&mut keeper, INTERVAL);
+    world.source.delete("orders");
+    assert_eq!(failures(&mut world, &mut keeper), [""; 0]);
+    let warnings = &keeper.readiness().summary().items[0].warnings;
+    assert_eq!(warnings[1], "at least 90 records were deleted before their copy");
+}

@@ -42,6 +42,8 @@ pub struct Keeper {
     pub waits: BTreeMap<CutOver, String>,
     drains: BTreeMap<CutOver, Drain>,
     queues: QueueStarts,
+    /// By topic: the records that only the source had when it last had the topic.
+    uncopied: BTreeMap<String, i64>,
     next_round: MonotonicMs,
 }
 
@@ -114,7 +116,8 @@ impl Keeper {
 
     async fn round(&mut self, clusters: &mut dyn Clusters) {
         match round::run(clusters, &mut self.queues).await {
-            Ok(round) => {
+            Ok(mut round) => {
+                self.note_lost_records(&mut round.readiness);
                 self.last = Some(round);
                 self.problem = None;
             }
@@ -122,6 +125,20 @@ impl Keeper {
         }
         self.rounds += 1;
         self.next_round = clusters.now().monotonic.after(INTERVAL);
+    }
+
+    fn note_lost_records(&mut self, readiness: &mut Readiness) {
+        for item in &mut readiness.items {
+            let (Kind::Topic | Kind::LeftBehind, [topic]) = (item.kind, &item.topics[..]) else {
+                continue;
+            };
+            if !item.is_deleted() {
+                self.uncopied.extend(item.records.map(|records| (topic.clone(), records)));
+            } else if let Some(records @ 1..) = self.uncopied.get(topic) {
+                item.warnings
+                    .push(format!("at least {records} records were deleted before their copy"));
+            }
+        }
     }
 
     /// The topics of `cut_over`, without those that the source has deleted, and those that the

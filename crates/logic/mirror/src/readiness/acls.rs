@@ -2,12 +2,12 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use gofka_auth::authorizer::{Acl, Operation, PatternType, Permission, ResourceType};
+use gofka_auth::authorizer::{Acl, PatternType, ResourceType};
 use gofka_core::topic_name::SCHEMAS;
 use gofka_core::user_messages::short_list;
 
 use super::item::{Item, Kind};
-use crate::acls::{covered, has_numeric_principal, is_wildcard, plan};
+use crate::acls::{covered, has_numeric_principal, is_wildcard, named, plan};
 use crate::local_state::View;
 use crate::source_state::{SourceAcls, SourceState, Unread};
 
@@ -47,10 +47,10 @@ pub(super) fn judge(view: &View, source: &SourceState, items: &mut Vec<Item>) {
     let shared = view.mirror.shared_acls.difference(&acls.own).filter(|acl| here.contains(acl));
     let shared: Vec<_> = shared.cloned().collect();
     for (list, what) in [
-        (&plan.kept, "the source has revoked these, and they stay for the clients of moved topics"),
+        (&plan.kept, "the source has revoked these, and they stay because a cut-over has begun"),
         (
             &plan.skipped,
-            "the source has added these, and they are left out for the clients of moved topics",
+            "the source has added these, and they are left out because a cut-over has begun",
         ),
         (
             &shared,
@@ -67,7 +67,11 @@ pub(super) fn judge(view: &View, source: &SourceState, items: &mut Vec<Item>) {
     }
     missing(&plan.removed_here, "the source has these, and they were removed here", &topics, items);
     unusable(acls, items);
-    without_writers(here.iter().chain(&plan.create), &topics, items);
+    restricted(view, &topics, items);
+    if view.denies_without_acls {
+        let all: Vec<_> = here.iter().chain(&plan.create).collect();
+        without_acls(source, &all, topics, items);
+    }
 }
 
 /// One item for each principal and resource. An ACL for none of the `topics` is not needed.
@@ -111,28 +115,58 @@ fn unusable(acls: &SourceAcls, items: &mut Vec<Item>) {
     }
 }
 
-/// The source may let everyone use a topic without ACLs, or its operator may have locked the
-/// producers out before the cut-over.
-fn without_writers<'a>(
-    acls: impl Iterator<Item = &'a Acl>,
-    topics: &BTreeSet<String>,
-    items: &mut Vec<Item>,
-) {
-    let mut closed = topics.clone();
-    closed.remove(SCHEMAS);
-    for acl in acls.filter(|acl| acl.permission == Permission::Allow) {
-        if matches!(acl.operation, Operation::Write | Operation::All) && !closed.is_empty() {
-            for topic in covered(acl, topics) {
-                closed.remove(topic);
-            }
+/// The operator may have locked the clients out of the source before the cut-over.
+fn restricted(view: &View, topics: &BTreeSet<String>, items: &mut Vec<Item>) {
+    let mut by_topic: BTreeMap<&String, Vec<&Acl>> = BTreeMap::new();
+    for acl in view.mirror.restrictions.iter().rev() {
+        for topic in covered(acl, topics) {
+            by_topic.entry(topic).or_default().push(acl);
         }
     }
-    if !closed.is_empty() {
-        let warning = format!(
-            "no ACL allows writes to these topics, so their producers may be refused here: {}",
-            short_list(&closed, SHOWN)
+    for (topic, acls) in by_topic {
+        items.push(Item::for_topic(Kind::Revoked, topic, topic).with_warning(format!(
+            "the source has taken these permissions away, and so has the mirror. If clients still \
+             need them, change the ACLs here: {}",
+            short_list(acls, SHOWN)
+        )));
+    }
+}
+
+/// The source may let everyone use a topic or a group without ACLs, and does not reveal that.
+fn without_acls(
+    source: &SourceState,
+    acls: &[&Acl],
+    mut topics: BTreeSet<String>,
+    items: &mut Vec<Item>,
+) {
+    topics.remove(SCHEMAS);
+    let mut groups = BTreeSet::new();
+    groups.extend(source.groups().map(|(name, _)| name.clone()));
+    let mut open_topics = topics.clone();
+    for acl in acls {
+        let names = match acl.resource_type {
+            ResourceType::Topic => &mut open_topics,
+            ResourceType::Group => &mut groups,
+            _ => continue,
+        };
+        for name in named(acl, names).cloned().collect::<Vec<_>>() {
+            names.remove(&name);
+        }
+    }
+    let unknown = Unread::permanent(
+        "it has no ACL, so only super users can use it here, while the source may allow everyone. \
+         Add ACLs for its clients here",
+    );
+    for topic in &open_topics {
+        items.push(
+            Item::for_topic(Kind::Acls, &format!("open/topic/{topic}"), topic).unchecked(&unknown),
         );
-        let item = Item::new(Kind::Acls, "writers").with_warning(warning);
-        items.push(Item { topics: closed.into_iter().collect(), ..item });
+    }
+    for (name, group) in source.groups().filter(|(name, _)| groups.contains(*name)) {
+        let mut item = Item::new(Kind::Acls, &format!("open/group/{name}")).unchecked(&unknown);
+        item.topics.extend(group.positions.keys().filter(|topic| topics.contains(*topic)).cloned());
+        if !item.topics.is_empty() {
+            items.push(item);
+        }
     }
 }

@@ -2,7 +2,9 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use gofka_core::config::group_setting::ERRORS_DEADLETTERQUEUE_TOPIC_NAME;
+use gofka_core::config::group_setting::{
+    ERRORS_DEADLETTERQUEUE_TOPIC_NAME, SHARE_AUTO_OFFSET_RESET,
+};
 use gofka_core::error::ErrorCode;
 use gofka_core::ids::Offset;
 use gofka_core::user_messages::short_list;
@@ -22,14 +24,17 @@ pub(super) fn judge(view: &View, source: &SourceState, local: &LocalState, items
         Err(unread) => return items.push(Item::new(Kind::Groups, "").unchecked(unread)),
     };
     for pattern in &groups.hidden {
-        let why = "the user lacks Describe permission on groups that match, so their offsets are \
-                   not copied";
+        let why = "the user lacks Describe permission on the cluster or on groups that match, so \
+                   their offsets may be missing. Grant it, or name the groups with --groups";
         items.push(Item::new(Kind::Groups, pattern).unchecked(&Unread::permanent(why)));
     }
     for pattern in &view.mirror.definition.groups.include {
         let one = Patterns::of([pattern]);
         let mut names = groups.found.keys().chain(groups.settings.keys()).chain(&groups.hidden);
-        if pattern != "*" && !names.any(|name| one.matches(name)) {
+        // The operator may have deleted a group on the source that has moved.
+        let has_moved =
+            !pattern.contains('*') && view.copies.values().any(|copy| copy.state.is_final());
+        if pattern != "*" && !has_moved && !names.any(|name| one.matches(name)) {
             items.push(Item::new(Kind::Groups, pattern).missing(
                 "no group of the source matches. A pattern is a name in which * stands for any \
                  text, not a regular expression",
@@ -44,10 +49,14 @@ pub(super) fn judge(view: &View, source: &SourceState, local: &LocalState, items
             if source.topic(topic).is_some() && (is_copied || !view.exists) {
                 let subject = Subject { view, source, local, name, group, topic, positions };
                 items.push(subject.judge());
+                items.extend(subject.unknown_starts());
             }
         }
     }
     for (name, settings) in settings_to_follow(view, source) {
+        if groups.hidden.contains(name) {
+            continue;
+        }
         let mut item = Item::new(Kind::GroupSettings, name);
         let positions = groups.found.get(name).into_iter().flat_map(|group| group.positions.keys());
         item.topics.extend(positions.cloned());
@@ -86,10 +95,15 @@ impl Subject<'_> {
         let mut places = Vec::new();
         for (index, position) in self.positions {
             let here = stored.get(topic).and_then(|offsets| offsets.get(index)).copied();
-            places.extend(here.map(|offset| format!("partition {index} at offset {offset}")));
+            places.extend(
+                here.filter(|offset| *offset != Offset::NONE)
+                    .map(|offset| format!("partition {index} at offset {offset}")),
+            );
             // A consumer would be reset from an offset past the end.
             let wanted = self.source_end(*index).unwrap_or(position.offset).min(position.offset);
-            if here == Some(wanted) || here == Some(position.offset) {
+            if here.is_some_and(|here| {
+                here == wanted || [here, Offset::NONE].contains(&position.offset)
+            }) {
                 continue;
             }
             let sent = copied_end(&self.local.reports, topic, *index);
@@ -119,6 +133,30 @@ impl Subject<'_> {
         } else {
             item.complete(place)
         }
+    }
+
+    /// Kafka keeps the start offset of a partition only in memory until a job is acknowledged.
+    fn unknown_starts(&self) -> Option<Item> {
+        let Self { name, topic, .. } = *self;
+        let settings = self.view.group_settings.get(name);
+        let reset = settings.and_then(|settings| settings.get(SHARE_AUTO_OFFSET_RESET.name()));
+        let mut unknown = Vec::new();
+        for (index, offsets) in (0..).zip(self.source.offsets(topic)?) {
+            let position = self.positions.get(&index).filter(|_| !offsets.is_empty());
+            if position.is_some_and(|position| position.offset == Offset::NONE) {
+                unknown.push(index);
+            }
+        }
+        if unknown.is_empty() || reset.is_some_and(|reset| reset == "earliest") {
+            return None;
+        }
+        let why = format!(
+            "the source reports no start offset for these partitions, so share.auto.offset.reset \
+             applies here, and skips any jobs that wait in them: {}",
+            short_list(unknown, SHOWN)
+        );
+        let item = Item::for_topic(Kind::Queue, &format!("{name}/{topic}/start"), topic);
+        Some(item.unchecked(&Unread::permanent(why)))
     }
 
     fn source_end(&self, index: i32) -> Option<Offset> {
@@ -151,7 +189,7 @@ impl Subject<'_> {
             let Some(end) = self.source_end(*index) else { continue };
             let jobs = end.0 - position.offset.0;
             let finished = jobs.saturating_sub(position.unfinished.unwrap_or(0));
-            if finished > 0 {
+            if finished > 0 && position.offset != Offset::NONE {
                 places.push(format!(
                     "up to {finished} of offsets {} to {} in partition {index}",
                     position.offset,
@@ -170,6 +208,7 @@ impl Subject<'_> {
 
 fn judge_settings(view: &View, source: &SourceState, mut item: Item, settings: &Settings) -> Item {
     if let Some(topic) = dead_letter_topic(settings)
+        && !item.topics.is_empty()
         && !view.topics.contains_key(topic)
         && !source.topics.contains_key(topic)
     {

@@ -27,6 +27,8 @@ pub enum Kind {
     GroupSettings,
     Schemas,
     Acls,
+    /// The permissions on a topic that the source has taken away.
+    Revoked,
 }
 
 impl Kind {
@@ -45,6 +47,7 @@ impl Kind {
             Self::GroupSettings => "group-settings",
             Self::Schemas => "schemas",
             Self::Acls => "acls",
+            Self::Revoked => "revoked",
         }
     }
 }
@@ -138,6 +141,11 @@ impl Item {
             Verdict::Missing => "missing",
             Verdict::Unchecked => "unchecked",
         }
+    }
+
+    /// For the records of a topic: whether the source has deleted it.
+    pub fn is_deleted(&self) -> bool {
+        self.verdict == Verdict::Complete && !self.is_comparable
     }
 
     /// Whether it fails a check.

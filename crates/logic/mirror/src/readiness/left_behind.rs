@@ -1,8 +1,10 @@
-//! Judges what the source has of the topics that have had their cut-over.
+//! Judges what the source has of the topics that have had their cut-over. Schemas are compared by
+//! their IDs instead.
 
 use std::ops::Range;
 
 use gofka_core::ids::Offset;
+use gofka_core::topic_name::SCHEMAS;
 use gofka_core::user_messages::short_list;
 
 use super::item::{Item, Kind};
@@ -13,7 +15,7 @@ use crate::source_state::{FoundTopic, SourceState};
 const PARTITIONS_SHOWN: usize = 10;
 
 pub(super) fn judge(view: &View, source: &SourceState, local: &LocalState, items: &mut Vec<Item>) {
-    for (name, copy) in &view.copies {
+    for (name, copy) in view.copies.iter().filter(|(name, _)| *name != SCHEMAS) {
         let State::Stopped(ends) = &copy.state else { continue };
         let item = Item::for_topic(Kind::LeftBehind, name, name);
         items.push(match source.topics.get(name) {
@@ -38,7 +40,7 @@ pub(super) fn judge(view: &View, source: &SourceState, local: &LocalState, items
 fn counted(item: Item, records: i64, detail: String) -> Item {
     let item = Item { records: Some(records), ..item };
     if records == 0 {
-        return item;
+        return item.complete("the source has no record past the cut-over");
     }
     Item { name: format!("{}/{records}", item.name), ..item }.missing(detail)
 }

@@ -83,6 +83,8 @@ impl Readiness {
         for item in result.items.iter_mut().filter(|item| item.verdict == Verdict::Complete) {
             item.verdict = Verdict::Unchecked;
             item.is_temporary = true;
+            let detail = if item.detail.is_empty() { "it was complete" } else { &item.detail };
+            item.detail = format!("at the last check, {detail}");
         }
         result.items.insert(0, Item::new(Kind::Source, "").unchecked(&Unread::temporary(why)));
         result

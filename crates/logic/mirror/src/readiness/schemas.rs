@@ -30,7 +30,7 @@ pub(super) fn judge(view: &View, source: &SourceState, local: &LocalState) -> Op
             short_list(&difference.conflicting, IDS_SHOWN)
         )),
         Some(Ok(difference)) if !difference.missing.is_empty() => item.missing(format!(
-            "this cluster's registry is no running copy of the source's, and lacks these IDs: {}. \
+            "this cluster's registry does not follow the source's, and lacks these IDs: {}. \
              Copy them with gofka schema import",
             short_list(&difference.missing, IDS_SHOWN)
         )),

@@ -46,8 +46,8 @@ pub(super) fn judge(view: &View, source: &SourceState, local: &LocalState, items
 
 pub(super) fn judge_patterns(view: &View, source: &SourceState, items: &mut Vec<Item>) {
     for pattern in &source.hidden_topics {
-        let why = "the user lacks Describe permission for some names that match, so the source \
-                   may have topics that the mirror cannot see";
+        let why = "the user lacks Describe permission on the cluster or on names that match, so \
+                   the source may have topics that the mirror cannot see";
         let item = Item::for_topic(Kind::Topics, pattern, pattern);
         items.push(item.unchecked(&Unread::permanent(why)));
     }
@@ -132,8 +132,8 @@ fn without_copy(view: &View, item: Item) -> Item {
     let mirror = &view.name;
     if view.topics.contains_key(&item.name) {
         return item.missing(
-            "it is not copied, because this cluster has a topic of that name. Leave it out with \
-             --exclude, or delete the topic here if its records are not needed",
+            "it is not copied, because this cluster has a topic of that name. Delete the topic \
+             here if its records are not needed, or accept this item",
         );
     }
     match view.mirror.state {
@@ -167,9 +167,7 @@ fn settings(view: &View, name: &str, found: &FoundTopic) -> Option<Item> {
     let settings = match &found.settings {
         Ok(settings) => settings,
         Err(unread) => {
-            let why = format!(
-                "{unread}. A copy that was created without them has no retention and no compaction"
-            );
+            let why = format!("{unread}. A new copy therefore gets no retention and no compaction");
             return Some(item.unchecked(&Unread { why, is_temporary: unread.is_temporary }));
         }
     };

@@ -27,9 +27,6 @@ pub(super) async fn acls(
     run: &Run,
     client: &mut Client,
 ) -> Result<Result<Option<SourceAcls>, Unread>, Problem> {
-    if !run.definition.copies_acls {
-        return Ok(Ok(None));
-    }
     if !client.any().supports::<DescribeAclsRequest>(1) {
         return Ok(Err(Unread::permanent("the source does not support DescribeAcls requests")));
     }

@@ -160,7 +160,7 @@ async fn share_offsets(connection: &mut Connection, name: &str) -> Result<Vec<Fe
         for topic in &group.topics {
             for partition in &topic.partitions {
                 let position = Position {
-                    offset: Offset(partition.start_offset),
+                    offset: Offset(partition.start_offset).max(Offset::NONE),
                     metadata: String::new(),
                     unfinished: (partition.lag >= 0).then_some(partition.lag),
                 };
@@ -190,7 +190,7 @@ fn add(groups: &mut SourceGroups, all: Vec<Fetched>) -> Result<(), Problem> {
             if code != 0 {
                 group.positions.entry(topic.clone()).or_default();
                 group.unstable.insert(topic);
-            } else if position.offset >= Offset::ZERO {
+            } else if position.offset >= Offset::ZERO || group.is_share {
                 group.positions.entry(topic).or_default().insert(index, position);
             }
         }

@@ -10,7 +10,7 @@ use super::findings::Findings;
 
 /// As in the alert `GofkaMirrorBehind`.
 const LAG_MS_MAX: u64 = 5 * 60 * 1_000;
-const SHOWN: usize = 5;
+const SHOWN: usize = 10;
 
 pub(super) fn check(connection: &mut Connection, findings: &mut Findings) {
     let all = match try_request::<Vec<Status>>(connection, &Request::Describe(None)) {
@@ -56,8 +56,8 @@ fn judge(mirror: &Status, findings: &mut Findings) {
     if lag_ms > LAG_MS_MAX {
         warnings.push(format!("{behind}; gofka mirror describe shows the topics"));
     }
-    // A working queue nearly always has finished jobs behind an unfinished one.
-    for item in items.iter().filter(|item| item.kind != Kind::Queue) {
+    // These warnings matter only for a cut-over.
+    for item in items.iter().filter(|item| ![Kind::Queue, Kind::Revoked].contains(&item.kind)) {
         warnings.extend(item.warnings.iter().map(|warning| format!("{}: {warning}", item.key())));
     }
     warnings.extend(mirror.notes.first().filter(|_| !is_stopped).cloned());

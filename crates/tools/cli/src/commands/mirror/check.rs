@@ -9,7 +9,7 @@ use gofka_admin::{Result, fail};
 use gofka_client::blocking::Client;
 use gofka_core::user_messages::short_list;
 use gofka_mirror::Command;
-use gofka_mirror::readiness::{Item, Readiness, Verdict};
+use gofka_mirror::readiness::{Item, Kind, Readiness, Verdict};
 
 use super::selection::{Selection, say_notes};
 use crate::{Output, Stop, say};
@@ -95,6 +95,9 @@ pub(super) fn require_no_failure(selection: &Selection, readiness: &Readiness) -
     if keys.is_empty() {
         return Ok(());
     }
+    if let Some(item) = readiness.items.iter().find(|item| item.kind == Kind::Source) {
+        return fail!("the check could not run: {}", item.detail.replace(char::is_control, " "));
+    }
     fail!(
         "these items are missing or could not be checked: {}. Fix their causes, or do without an \
          item with gofka mirror accept {} ITEM",
@@ -114,10 +117,14 @@ pub(super) fn say_findings(readiness: &Readiness, also: fn(&Item) -> bool) {
         }
         lines.extend(item.warnings.iter().map(|warning| format!("{}: {warning}", item.key())));
     }
+    say_first(&lines);
+}
+
+pub(super) fn say_first(lines: &[String]) {
     say_notes(lines.iter().take(LINES_SHOWN));
     if lines.len() > LINES_SHOWN {
         let more = lines.len() - LINES_SHOWN;
-        say(&format!("gofka: gofka mirror check lists {more} more findings of a mirror"));
+        say(&format!("gofka: {more} more such findings are not shown"));
     }
 }
 

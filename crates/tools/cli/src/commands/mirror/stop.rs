@@ -2,6 +2,7 @@
 
 use std::collections::{BTreeSet, HashSet};
 use std::hash::{BuildHasher, RandomState};
+use std::io::{IsTerminal as _, stdin};
 use std::time::Duration;
 
 use clap::Args;
@@ -16,12 +17,10 @@ use gofka_mirror::{Command, MirrorState, State};
 
 use super::check::{self, KEYS_SHOWN, is_behind, say_findings};
 use super::selection::{Selection, say_notes};
-use super::wait::poll;
+use super::wait::{EXPLAIN_AFTER, poll};
 use crate::interrupt::Interrupt;
 use crate::{Output, Stop, confirm, say};
 
-/// A cut-over that takes longer says what it is waiting for.
-const EXPLAIN_AFTER: Duration = Duration::from_secs(3);
 const NAMES_SHOWN: usize = 5;
 
 #[derive(Args, Debug)]
@@ -161,7 +160,7 @@ impl CutOver {
     fn review(&self, client: &mut Client) -> Result<Vec<String>, Stop> {
         let mut readiness =
             if self.force { check::quickly } else { check::check }(client, &self.selection)?;
-        let Status { mut topics, notes, .. } = self.selection.status(client)?;
+        let Status { mut topics, notes, pending, .. } = self.selection.status(client)?;
         topics.retain(|topic| !topic.state.is_final());
         let accepted = check::mark(&mut readiness, &self.accept, true);
         say_notes(&notes);
@@ -171,9 +170,16 @@ impl CutOver {
             say_findings(&readiness, |item| item.kind == Kind::Transaction);
         }
         let moving: HashSet<_> = topics.iter().map(|topic| topic.name.as_str()).collect();
-        say_notes(&readiness.divided_groups(&|topic| moving.contains(topic)));
+        check::say_first(&readiness.divided_groups(&|topic| moving.contains(topic)));
         if !self.force {
             require_readiness(&readiness)?;
+            let is_unchecked = readiness.items.iter().any(|item| item.kind == Kind::Source);
+            if is_unchecked && self.timeout.is_none() && pending.is_empty() && !topics.is_empty() {
+                return fail!(
+                    "nothing was changed, because the source could not be checked. To wait for \
+                     it, pass --timeout TIME. If it is lost, pass --force"
+                );
+            }
         }
         if !topics.is_empty() {
             self.confirm(&topics)?;
@@ -197,12 +203,12 @@ impl CutOver {
                 format!("the cut-over of {names} cannot be undone, and nothing is copied back");
             return confirm::risk(self.yes, &risk);
         }
-        let known =
-            lag(topics).map_or("an unknown number of".to_owned(), |lag| format!("at least {lag}"));
+        let known = lag(topics).filter(|lag| *lag > 0);
+        let known = known.map(|lag| format!(" (at least {lag})")).unwrap_or_default();
         say(&format!(
-            "gofka: {known} records of the source are not copied, and will be missing here. A \
-             transaction may be committed in some partitions and aborted in others. Groups may \
-             read records again, and queues may run all jobs again from where they continue"
+            "gofka: the records that are not copied yet{known} will be missing here. Open \
+             transactions are aborted, even if the source commits them. Groups may read records \
+             again, and queues may run all jobs again from where they continue"
         ));
         confirm::data_loss(self.yes, &format!("Let {} accept writes now?", names(topics)))
     }
@@ -275,7 +281,14 @@ impl Delete {
             wait: true,
         };
         match (copies.is_empty(), self.with_topics) {
-            (true, _) => say_findings(&check::quickly(client, &cut_over.selection)?, is_behind),
+            (true, _) => {
+                let readiness = check::quickly(client, &cut_over.selection)?;
+                say_findings(&readiness, is_behind);
+                // Scripts have never needed --yes here.
+                if readiness.items.iter().any(Item::is_failure) && stdin().is_terminal() {
+                    confirm::risk(yes, "nothing reports these items without the mirror")?;
+                }
+            }
             (false, true) => {
                 say_findings(&check::quickly(client, &cut_over.selection)?, |_| false);
                 confirm::deletion(yes, || Ok(format!("Delete {} here?", names(&copies))))?;

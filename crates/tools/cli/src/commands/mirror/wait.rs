@@ -7,12 +7,14 @@ use gofka_admin::mirrors::{lag, problem};
 use gofka_admin::{Result, clock, fail};
 use gofka_client::blocking::{Client, wait};
 use gofka_mirror::api::Status;
-use gofka_mirror::readiness::{Kind, Verdict};
+use gofka_mirror::readiness::Kind;
 
-use super::selection::Selection;
+use super::selection::{Selection, say_notes};
 use crate::progress;
 
 const POLL: Duration = Duration::from_millis(50);
+/// A wait that takes longer says what it is waiting for.
+pub(super) const EXPLAIN_AFTER: Duration = Duration::from_secs(3);
 /// A wait ends if no broker can be asked, or the copy has a problem, for this long.
 const PATIENCE: Duration = Duration::from_secs(60);
 
@@ -21,13 +23,13 @@ pub(super) fn wait_for_copy(selection: &Selection, client: &mut Client) -> Resul
     let (mut healthy_at, mut reached) = (clock::timer_now(), HashSet::new());
     // Records that arrive meanwhile do not count, and a leader's view may be a moment old.
     let (mut goals, started) = (HashMap::new(), clock::timer_now());
+    let mut has_explained = false;
     poll(selection, client, |status| {
         let mut is_done = status.has_followed && started.elapsed() > 4 * POLL;
         let items = status.readiness.by_topic(Kind::Topic);
         for topic in status.topics.iter().filter(|topic| !topic.state.is_final()) {
-            // A complete topic that cannot be compared is one that the source has deleted.
             if let Some(item) = items.get(topic.name.as_str())
-                && (item.is_accepted || item.verdict == Verdict::Complete && !item.is_comparable)
+                && (item.is_accepted || item.is_deleted())
             {
                 continue;
             }
@@ -53,6 +55,10 @@ pub(super) fn wait_for_copy(selection: &Selection, client: &mut Client) -> Resul
         match problem(status).filter(|_| !is_done) {
             Some(why) if healthy_at.elapsed() > PATIENCE => {
                 return fail!("the copy is stuck: {why}");
+            }
+            Some(why) if healthy_at.elapsed() > EXPLAIN_AFTER && !has_explained => {
+                has_explained = true;
+                say_notes([&format!("the copy is waiting: {why}")]);
             }
             Some(_) => {}
             None => healthy_at = clock::timer_now(),
