@@ -42,15 +42,9 @@ fn limit_uploads(node: &Broker, rate: u64) {
 
 /// Deletes a topic `orders` of 20 records, and begins a restore that has to wait for its uploads.
 fn begin_slow_restore(node: &Broker, prepare: impl FnOnce()) -> Process {
-    run(node, &format!("topic create orders {TIERED} {SMALL_SEGMENTS}"), "");
-    // Each record gets a block of its own, because it is uploaded before the next one.
-    for number in 0..20 {
-        produce_each(node, "orders", number..number + 1);
-        let uploaded = || columns(node, "storage status orders", &["next_upload_offset"]);
-        wait_until(node, || {
-            uploaded().iter().any(|offset| offset.parse().is_ok_and(|end: usize| end >= number))
-        });
-    }
+    run(node, &format!("topic create orders {TIERED} -c segment.bytes=1MiB"), "");
+    let records = (0..20).map(|number| format!("{}{number}\n", "0".repeat(600_000)));
+    run(node, "produce orders -X compression.type=none", &records.collect::<Vec<_>>().concat());
     prepare();
     assert_eq!(messages(node, "topic delete orders --yes"), "");
     limit_uploads(node, 1);
@@ -99,13 +93,13 @@ fn the_cluster_restores_groups_and_queues_after_the_command_and_the_broker_are_k
     assert!(copied < 20, "the restore has outrun its uploads");
     node.kill();
     node.resume();
-    let consumer = spawn(&node, "consume orders --group billing -n 3");
+    let consumer = spawn(&node, "consume orders --group billing -n 3 -f %o\\n");
     limit_uploads(&node, 1 << 40);
 
-    assert_eq!(shell::end(consumer, "consume").out, long_lines(17..20));
+    assert_eq!(shell::end(consumer, "consume").out, lines(17..20));
     assert_eq!(columns(&node, "queue jobs jobs", &["offset", "state"]), ["10 waiting"]);
-    let worker = format!("queue work -b {} jobs orders -n 5 -- cat", node.bootstrap());
-    assert_eq!(shell::run(&worker, "").out, long_lines(15..20).replace('\n', ""));
+    let worker = format!("queue work -b {} jobs orders -n 5 -- tail -c 2", node.bootstrap());
+    assert_eq!(shell::run(&worker, "").out, "1516171819");
 }
 
 #[test]
@@ -126,7 +120,7 @@ fn an_abandoned_restore_is_not_taken_for_the_topic() {
         complaint(&node, &format!("topic restore orders --at {time}")).contains("had not finished")
     );
     run(&node, "topic restore orders", "");
-    assert_eq!(run(&node, "consume orders --to end", ""), long_lines(0..20));
+    assert_eq!(run(&node, "consume orders --to end -f %o\\n", ""), lines(0..20));
 }
 
 #[test]

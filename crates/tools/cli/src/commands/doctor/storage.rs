@@ -62,8 +62,8 @@ pub(crate) fn check_node(
     for restoring in &status.restoring {
         let detail = format!("{} is being restored, and its clients wait", restoring.topic);
         match &restoring.error {
-            Some(why) => findings.wrong(&check, format!("{detail}: {why}")),
-            None if status.keeper.is_some() => findings.warn(&check, detail),
+            Some(why) => findings.wrong("topic restore", format!("{detail}: {why}")),
+            None if status.keeper.is_some() => findings.warn("topic restore", detail),
             None => {}
         }
     }
