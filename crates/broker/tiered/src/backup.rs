@@ -63,7 +63,10 @@ pub struct Cut {
 impl Backup {
     /// Writes the backup under a new name, reads it back, and returns its key.
     pub async fn write(&self, bucket: &Bucket, random: u64) -> Result<String, StoreError> {
-        let key = layout::backup(&self.cluster_id, self.metadata_offset, random, self.taken_at);
+        let mut key = layout::backup(&self.cluster_id, self.metadata_offset, random, self.taken_at);
+        if self.cut.as_ref().is_some_and(|cut| !cut.is_consistent) {
+            key = layout::inconsistent_backup(&key);
+        }
         let content = match &self.cut {
             None => object::encode(self),
             Some(cut) => postcard::to_extend(&(self, cut), vec![WITH_CUT]).expect("plain").into(),

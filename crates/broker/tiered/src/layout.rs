@@ -2,7 +2,7 @@
 //!
 //! ```text
 //! CLUSTER/owner
-//! CLUSTER/backups/METADATA_OFFSET-RANDOM-TIME.backup
+//! CLUSTER/backups/METADATA_OFFSET-RANDOM-TIME.backup (or TIME-inconsistent.backup)
 //! CLUSTER/tails/PLANNED_AT-RANDOM.tails
 //! CLUSTER/logs/TOPIC_ID/PARTITION/START-END-PLANNED_AT-EPOCH-RANDOM.records (or .manifest)
 //! CLUSTER/probe/NODE/RANDOM-c
@@ -17,6 +17,8 @@ use gofka_core::time::TimestampMs;
 /// A partition, by its topic's id.
 pub type PartitionId = (TopicId, PartitionIndex);
 
+const INCONSISTENT_BACKUP: &str = "-inconsistent.backup";
+
 /// The object that says who may write to a cluster's directory.
 pub fn owner(cluster: &str) -> String {
     format!("{cluster}/owner")
@@ -30,6 +32,17 @@ pub fn backups(cluster: &str) -> String {
 /// The backup of a cluster's metadata up to `offset`, made at `time`.
 pub fn backup(cluster: &str, offset: Offset, random: u64, time: TimestampMs) -> String {
     format!("{}/{:020}-{random:016x}-{}.backup", backups(cluster), offset.0, time.0.max(0))
+}
+
+/// The name that the backup `key` gets if its cut is not consistent. Release 0.4.0 reads it too.
+pub fn inconsistent_backup(key: &str) -> String {
+    format!("{}{INCONSISTENT_BACKUP}", key.trim_end_matches(".backup"))
+}
+
+/// Whether the name of the backup `key` says that it is not a consistent cut. No backup of release
+/// 0.3.0 is one. The names of release 0.4.0 do not say it.
+pub fn is_inconsistent_backup(key: &str) -> bool {
+    key.ends_with(INCONSISTENT_BACKUP) || parse_backup_time(key).is_none()
 }
 
 /// The time in the name of the backup `key`. The names of release 0.3.0 have none.
@@ -151,6 +164,15 @@ fn without_upload_suffix(key: &str) -> &str {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn the_name_of_an_inconsistent_backup_keeps_its_offset_and_time() {
+        let plain = backup("c", Offset(42), 7, TimestampMs(9));
+        let marked = inconsistent_backup(&plain);
+        assert!(is_inconsistent_backup(&marked) && !is_inconsistent_backup(&plain));
+        assert_eq!(parse_backup(&marked), Some(Offset(42)));
+        assert_eq!(parse_backup_time(&marked), Some(TimestampMs(9)));
+    }
 
     #[test]
     fn only_the_name_of_a_write_test_is_taken_for_one() {

@@ -154,6 +154,9 @@ pub struct BackupTime {
     pub time_ms: i64,
     /// Its object.
     pub key: String,
+    /// Whether its name says that it is not a consistent cut.
+    #[serde(default)]
+    pub is_inconsistent: bool,
 }
 
 /// The result of [`Job::Verify`].

@@ -135,6 +135,8 @@ pub(super) struct Latest {
     /// Whether its own object is.
     pub(super) is_lost: bool,
     pub(super) started_at: Option<MonotonicMs>,
+    /// Why it is not a consistent cut, if this broker has written it.
+    pub(super) inconsistency: Option<String>,
     /// Since when the cuts have not been consistent.
     pub(super) failing_since: Option<MonotonicMs>,
 }

@@ -66,15 +66,12 @@ impl CommitGate {
     }
 
     /// Closes the gate for `cut`, and waits until it is empty. False if a commit takes too long.
+    /// The gate stays closed then too, so that the cut splits no other transaction.
     pub(super) async fn close(&self, cut: u64, now: Instant) -> bool {
         self.0.send_modify(|state| state.hold = Some((cut, now + HOLD_LIMIT)));
         let mut changes = self.0.subscribe();
-        let waited = timeout(DRAIN_LIMIT, changes.wait_for(|it| it.passing == 0 || it.stuck > 0));
-        let is_empty = waited.await.is_ok_and(|state| state.is_ok_and(|it| it.passing == 0));
-        if !is_empty {
-            self.open(cut);
-        }
-        is_empty
+        let waited = timeout(DRAIN_LIMIT, changes.wait_for(|state| state.passing == state.stuck));
+        waited.await.is_ok_and(|state| state.is_ok_and(|state| state.passing == 0))
     }
 
     /// Opens the gate. Returns whether it has been closed for `cut` until now.
@@ -137,6 +134,7 @@ mod tests {
         assert!(!gate.open(2));
         resumed.note_retry();
         assert_eq!(gate.close(3, later()).now_or_never(), Some(false));
-        assert!(gate.enter().now_or_never().is_some());
+        assert!(gate.enter().now_or_never().is_none(), "other commits are still delayed");
+        assert!(gate.open(3) && gate.enter().now_or_never().is_some());
     }
 }

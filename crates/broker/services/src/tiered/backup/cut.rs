@@ -23,6 +23,18 @@ use crate::tiered::snapshot::name_of;
 /// How long a broker may take to respond to one step.
 pub(super) const STEP_LIMIT: Duration = Duration::from_secs(2);
 
+/// Why a cut is not consistent.
+#[derive(Debug, thiserror::Error)]
+pub(super) enum Inconsistency {
+    #[error("{0} has no leader that responds")]
+    NoLeader(String),
+    #[error("a transaction has not ended in time")]
+    SplitCommit,
+    /// The reason is the text that the leader has sent.
+    #[error("{partitions} cannot be backed up: {reason}")]
+    Behind { partitions: String, reason: String },
+}
+
 /// What the brokers have confirmed.
 #[derive(Debug)]
 pub(super) struct Marks {
@@ -56,24 +68,28 @@ fn coordinators(image: &MetadataImage) -> Vec<(PartitionId, &PartitionImage)> {
 }
 
 /// Why a cut with only these `nodes` cannot be consistent, if it cannot.
-pub(super) fn obstacle(shared: &Shared, image: &MetadataImage, nodes: &[NodeId]) -> Option<String> {
+pub(super) fn obstacle(
+    shared: &Shared,
+    image: &MetadataImage,
+    nodes: &[NodeId],
+) -> Option<Inconsistency> {
     let mut all = backed_up(shared, image).into_iter().chain(coordinators(image));
     let (id, _) = all.find(|(_, it)| it.leader.is_none_or(|leader| !nodes.contains(&leader)))?;
-    Some(format!("{} has no leader that responds", name_of(image, id)))
+    Some(Inconsistency::NoLeader(name_of(image, id)))
 }
 
 fn led(replies: Replies) -> impl Iterator<Item = (PartitionId, LeaderEpoch)> {
     replies.into_values().flatten().flat_map(|reply| reply.led)
 }
 
-/// Has `nodes` note where their partitions end. Commits are held only if `holds`.
-pub(super) async fn take(shared: &Arc<Shared>, nodes: &[NodeId], holds: bool) -> Marks {
+/// Has `nodes` note where their partitions end. Commits are held even if the cut cannot be
+/// consistent, so that a partition without a leader affects only its own transactions.
+pub(super) async fn take(shared: &Arc<Shared>, nodes: &[NodeId]) -> Marks {
     let (id, taken_at) = (shared.random(), shared.options.clock.now().wall);
     let image = shared.options.controller.image();
     let is_coordinator =
         |node: &NodeId| coordinators(&image).iter().any(|it| it.1.leader == Some(*node));
-    let holders: Vec<NodeId> =
-        nodes.iter().copied().filter(|it| holds && is_coordinator(it)).collect();
+    let holders: Vec<NodeId> = nodes.iter().copied().filter(is_coordinator).collect();
     let mut held = ask_all(shared, &holders, STEP_LIMIT, |_| BackupRequest::Hold(id)).await;
     let mut marked = HashMap::new();
     for stage in [Stage::Offsets, Stage::Records] {

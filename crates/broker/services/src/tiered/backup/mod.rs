@@ -24,7 +24,7 @@ use gofka_tiered::tail::Tail;
 use gofka_tiered::topic_history::name_number;
 use gofka_tiered::upload::Runtime;
 
-use self::cut::{Marks, STEP_LIMIT};
+use self::cut::{Inconsistency, Marks, STEP_LIMIT};
 pub(super) use self::messages::{BackupRequest, ask_all, respond};
 use self::messages::{Part, Write};
 use super::connection::Settings;
@@ -55,11 +55,27 @@ impl From<String> for Failure {
     }
 }
 
-/// Writes a backup if something has changed and half the `interval` has passed.
+/// Writes a backup if something has changed and half the `interval` has passed. Fails for as long
+/// as the latest backup is not a consistent cut.
 pub(super) async fn back_up_if_due(
     shared: &Arc<Shared>,
     interval: Duration,
 ) -> Result<(), Failure> {
+    let result = try_if_due(shared, interval).await;
+    let latest = shared.latest.lock();
+    let cut = latest.snapshot.as_ref().and_then(|snapshot| snapshot.backup.cut.as_ref());
+    if cut.is_none_or(|cut| cut.is_consistent) {
+        return result;
+    }
+    let why = match result {
+        Err(Failure::Unsettled(why) | Failure::Failed(why)) => Some(why),
+        Ok(()) => latest.inconsistency.clone(),
+    };
+    let why = why.as_deref().unwrap_or("a part of the cluster was unavailable");
+    Err(Failure::Failed(format!("the latest backup is not a consistent cut: {why}")))
+}
+
+async fn try_if_due(shared: &Arc<Shared>, interval: Duration) -> Result<(), Failure> {
     let _turn = shared.publish_turn.lock().await;
     if !shared.latest.lock().is_loaded {
         load(shared).await?;
@@ -206,18 +222,17 @@ async fn back_up(
     nodes: &[NodeId],
     may_be_partial: bool,
 ) -> Result<(), Failure> {
-    let tolerate = |why: Option<String>| match why {
-        Some(why) if !may_be_partial => Err(Failure::Unsettled(why)),
+    let tolerate = |why: Option<Inconsistency>| match why {
+        Some(why) if !may_be_partial => Err(Failure::Unsettled(why.to_string())),
         why => Ok(why),
     };
     let obstacle = tolerate(cut::obstacle(shared, &shared.options.controller.image(), nodes))?;
     let (started_at, found) = (shared.options.clock.monotonic(), load(shared).await?);
-    let marks = cut::take(shared, nodes, obstacle.is_none()).await;
+    let marks = cut::take(shared, nodes).await;
     let claim = Claim::announce(shared, found.claim()).await?;
     let image = &claim.image;
     let mut behind = marks.missing(shared, image);
-    let split =
-        marks.may_split_a_commit(image).then(|| "a transaction has not ended in time".to_owned());
+    let split = marks.may_split_a_commit(image).then_some(Inconsistency::SplitCommit);
     let split = tolerate(obstacle.or(split))?;
     tolerate(explain(image, &behind))?;
     let previous = previous_tails(shared);
@@ -237,6 +252,7 @@ async fn back_up(
             same_as: Some(image.clone()),
             started_at: Some(started_at),
             failing_since: latest.failing_since.filter(|_| problem.is_some()),
+            inconsistency: problem.as_ref().map(ToString::to_string),
             ..Latest::default()
         };
     }
@@ -244,16 +260,15 @@ async fn back_up(
         keeping.note_published(patched, Some(marks.taken_at));
     }
     compare(shared, image).await;
-    problem.map_or(Ok(()), |why| {
-        Err(format!("the latest backup is not a consistent cut: {why}").into())
-    })
+    Ok(())
 }
 
-fn explain(image: &MetadataImage, behind: &BTreeMap<PartitionId, String>) -> Option<String> {
+fn explain(image: &MetadataImage, behind: &BTreeMap<PartitionId, String>) -> Option<Inconsistency> {
     let (id, why) = behind.first_key_value()?;
     let more =
         if behind.len() > 1 { format!(" and {} more", behind.len() - 1) } else { String::new() };
-    Some(format!("{}{more} cannot be backed up: {why}", name_of(image, *id)))
+    let partitions = format!("{}{more}", name_of(image, *id));
+    Some(Inconsistency::Behind { partitions, reason: why.clone() })
 }
 
 /// The intact tails of the latest backup.

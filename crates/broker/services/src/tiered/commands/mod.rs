@@ -96,5 +96,10 @@ async fn history_of(shared: &Shared, cluster: &str) -> Result<Vec<Entry>, String
 
 pub(super) async fn backups(shared: &Shared) -> Result<Vec<BackupTime>, String> {
     let entries = history_of(shared, &shared.options.controller.image().cluster_id).await?;
-    Ok(entries.into_iter().map(|it| BackupTime { time_ms: it.taken_at.0, key: it.key }).collect())
+    let backups = entries.into_iter().map(|entry| BackupTime {
+        time_ms: entry.taken_at.0,
+        is_inconsistent: gofka_tiered::layout::is_inconsistent_backup(&entry.key),
+        key: entry.key,
+    });
+    Ok(backups.collect())
 }
