@@ -5,7 +5,8 @@
 //! one deletes, so that no later record of the connection is affected. Segments entirely below the
 //! offset are removed immediately, so the work runs on a blocking thread. The response waits until
 //! followers have done the same, so that none of them brings the records back. The start of a
-//! tiered partition is in the metadata, so the controller raises it first.
+//! tiered partition is in the metadata, so the controller raises it first. A backup that is under
+//! way delays the deletion by at most half the request's timeout (ADR 30).
 //!
 //! ACLs: Delete on each topic.
 //!
@@ -41,11 +42,12 @@ pub const API: Api = Api::new::<DeleteRecordsRequest>(0, 2)
 const TO_THE_END: i64 = -1;
 
 /// Deletes on a blocking thread.
-pub async fn handle(context: &RequestContext, request: DeleteRecordsRequest) -> Outcome {
+pub async fn handle(context: &RequestContext, mut request: DeleteRecordsRequest) -> Outcome {
     let partitions = context.broker.partitions.clone();
     let time_limit = Duration::from_millis(u64::try_from(request.timeout_ms).unwrap_or(0));
     let map = partitions.snapshot();
     let asking = context.clone();
+    wait_for_backup(context, &map, &mut request, time_limit / 2).await;
     let refused = raise_tiered_starts(context, &map, &request).await;
     let deleted = blocking(move || {
         delete(&partitions, request, |topic, index| {
@@ -61,6 +63,35 @@ pub async fn handle(context: &RequestContext, request: DeleteRecordsRequest) -> 
         wait_for_followers(&map, &mut response, time_limit).await;
         context.reply(&response)
     })
+}
+
+/// Waits for a backup that needs the records. Replaces -1 in `request` first, so that records that
+/// arrive during the wait are not deleted.
+async fn wait_for_backup(
+    context: &RequestContext,
+    map: &PartitionMap,
+    request: &mut DeleteRecordsRequest,
+    limit: Duration,
+) {
+    if !context.broker.tiering.has_store() {
+        return;
+    }
+    let mut affected = Vec::new();
+    for topic in &mut request.topics {
+        let name = topic.name.as_str();
+        for entry in &mut topic.partitions {
+            if let Ok((partition, start)) = checked(map, name, entry.partition_index, entry.offset)
+            {
+                entry.offset = start.0;
+                if start > partition.log_start_offset()
+                    && context.may(Operation::Delete, ResourceType::Topic, name)
+                {
+                    affected.push(&**partition);
+                }
+            }
+        }
+    }
+    context.broker.tiering.before_deleting_records(&affected, limit).await;
 }
 
 /// Has the controller raise the start offsets of the tiered partitions in `request`, before their

@@ -12,6 +12,7 @@ mod commands;
 mod commits;
 mod connect;
 mod connection;
+mod deletion_gate;
 mod keeper;
 mod last_backup;
 mod other_store;
@@ -36,6 +37,7 @@ pub use connection::{Connection, location_in};
 use futures_util::future::BoxFuture;
 use gofka_core::error::ApiError;
 use gofka_raft::TopicRef;
+use gofka_replicas::partition::Partition;
 use gofka_wire::storage::{BackupTime, Check, Job, JobState, Owners};
 use gofka_wire::topic_restore::FillReport;
 pub use last_backup::NoLastBackup;
@@ -150,6 +152,17 @@ impl Tiering {
             self.shared.filled.lock().iter().map(|(id, report)| (id.to_string(), report.clone())),
         );
         reports
+    }
+
+    /// Waits at most `limit` until no backup needs the oldest records of `partitions`.
+    pub fn before_deleting_records(
+        &self,
+        partitions: &[&Partition],
+        limit: Duration,
+    ) -> BoxFuture<'_, ()> {
+        let backed_up = partitions.iter().filter(|partition| backup::is_backed_up(partition));
+        let ids = backed_up.map(|partition| partition.id()).collect();
+        Box::pin(self.shared.deletions.pass(ids, self.shared.options.clock.monotonic(), limit))
     }
 
     /// Responds to the keeper, see `backup/messages.rs`.

@@ -30,6 +30,7 @@ use tokio::sync::{Semaphore, mpsc, oneshot, watch};
 use tokio_util::sync::CancellationToken;
 
 use super::connection::Connection;
+use super::deletion_gate::DeletionGate;
 use super::state::{Jobs, Keeping, Latest, OpenCut, Ownership, Progress, Scrubbed};
 
 const OBJECT_BYTES_MAX: u64 = 64 << 20;
@@ -81,6 +82,7 @@ pub(super) struct Shared {
     pub(super) keeping: Mutex<Option<Keeping>>,
     pub(super) latest: Mutex<Latest>,
     pub(super) cut: Mutex<Option<OpenCut>>,
+    pub(super) deletions: DeletionGate,
     pub(super) scrubbed: Mutex<HashMap<PartitionId, Scrubbed>>,
     /// Why a topic that is being restored makes no progress here.
     pub(super) fill_errors: Mutex<BTreeMap<TopicName, String>>,
@@ -126,6 +128,7 @@ impl Shared {
             keeping: Mutex::default(),
             latest: Mutex::default(),
             cut: Mutex::default(),
+            deletions: DeletionGate::default(),
             scrubbed: Mutex::default(),
             fill_errors: Mutex::default(),
             filled: Mutex::default(),

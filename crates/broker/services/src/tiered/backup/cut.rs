@@ -1,7 +1,8 @@
 //! The keeper takes a consistent cut through all partitions (ADR 30).
 //!
 //! For a few round trips, the transaction coordinators write no commit markers. Each transaction
-//! then has all its markers or none, and the leaders note where their partitions end.
+//! then has all its markers or none, and the leaders note where their partitions end. The
+//! starts of the partitions are held from before that until the upload (`deletion_gate.rs`).
 
 use std::collections::{BTreeMap, HashMap};
 use std::sync::Arc;
@@ -90,16 +91,21 @@ pub(super) async fn take(shared: &Arc<Shared>, nodes: &[NodeId]) -> Marks {
     let is_coordinator =
         |node: &NodeId| coordinators(&image).iter().any(|it| it.1.leader == Some(*node));
     let holders: Vec<NodeId> = nodes.iter().copied().filter(is_coordinator).collect();
+    let mut nodes = nodes.to_vec();
+    if image.supports_backup_level_2() {
+        let replies = ask_all(shared, &nodes, STEP_LIMIT, |_| BackupRequest::HoldStarts(id)).await;
+        nodes.retain(|node| replies[node].is_ok());
+    }
     let mut held = ask_all(shared, &holders, STEP_LIMIT, |_| BackupRequest::Hold(id)).await;
     let mut marked = HashMap::new();
     for stage in [Stage::Offsets, Stage::Records] {
         marked.extend(led(
-            ask_all(shared, nodes, STEP_LIMIT, |_| BackupRequest::Mark(id, stage)).await
+            ask_all(shared, &nodes, STEP_LIMIT, |_| BackupRequest::Mark(id, stage)).await
         ));
     }
     let released = ask_all(shared, &holders, STEP_LIMIT, |_| BackupRequest::Release(id)).await;
     held.retain(|node, _| released[node].as_ref().is_ok_and(|reply| reply.is_true));
-    marked.extend(led(ask_all(shared, nodes, STEP_LIMIT, |_| {
+    marked.extend(led(ask_all(shared, &nodes, STEP_LIMIT, |_| {
         BackupRequest::Mark(id, Stage::Schemas)
     })
     .await));

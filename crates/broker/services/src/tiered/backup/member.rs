@@ -25,24 +25,54 @@ const MARKS_VALID_FOR: Duration = Duration::from_secs(10);
 /// How often a partition's uploads are started for one cut.
 const ATTEMPTS: usize = 3;
 
+/// Why a partition is not in a backup. The keeper gets the text.
+#[derive(Debug, thiserror::Error)]
+enum PartError {
+    #[error(transparent)]
+    Plan(#[from] planning::PlanError),
+    /// With the last error of its uploads, if there is one.
+    #[error("{}", .0.as_deref().unwrap_or("its uploads are behind"))]
+    UploadsBehind(Option<String>),
+    #[error("its leader has changed")]
+    LeaderChanged,
+    #[error("its log has changed during the backup")]
+    LogChanged,
+    #[error("it has uploaded records after the cut")]
+    UploadedPastCut,
+    #[error("a client has deleted records before the backup had them")]
+    StartMoved,
+}
+
 pub(super) async fn respond(shared: &Arc<Shared>, ask: BackupRequest) -> Result<Reply, String> {
     let (mut reply, transactions) = (Reply::default(), &shared.options.transactions);
     match ask {
         BackupRequest::Compare(ends) => reply.is_true = compare(shared, &ends),
+        BackupRequest::HoldStarts(cut) => hold_starts(shared, cut),
         BackupRequest::Hold(cut) => {
+            hold_starts(shared, cut);
             let held = transactions.hold_commits(cut).await;
             let image = shared.options.controller.image();
             let topic = image.topic(TRANSACTION_STATE).map(|topic| topic.id);
             let led = held.into_iter().filter_map(|(index, epoch)| Some(((topic?, index), epoch)));
             reply.led = led.collect();
         }
-        BackupRequest::Mark(cut, stage) => reply.led = mark(shared, cut, stage),
+        BackupRequest::Mark(cut, stage) => {
+            hold_starts(shared, cut);
+            reply.led = mark(shared, cut, stage);
+        }
         BackupRequest::Release(cut) => reply.is_true = transactions.release_commits(cut),
         BackupRequest::Write(request) => {
             let id = request.cut;
             let written = write(shared, request).await;
             shared.cut.lock().take_if(|cut| cut.id == id);
+            let deleted = shared.deletions.open(id);
             reply.parts = written?;
+            let deleted = deleted.ok_or("another backup has begun")?;
+            for (partition, part) in &mut reply.parts {
+                if deleted.contains(partition) {
+                    *part = Err(PartError::StartMoved.to_string());
+                }
+            }
         }
         BackupRequest::Scrub(objects) => scrubber::suspect(shared, objects),
         BackupRequest::Reach(location) => other_store::reach(shared, &location).await?,
@@ -62,7 +92,12 @@ pub(super) async fn respond(shared: &Arc<Shared>, ask: BackupRequest) -> Result<
     Ok(reply)
 }
 
-fn is_backed_up(partition: &Partition) -> bool {
+/// The first request of a cut does this. Beside release 0.4.0, that is not `HoldStarts`.
+fn hold_starts(shared: &Shared, cut: u64) {
+    shared.deletions.close(cut, shared.options.clock.monotonic());
+}
+
+pub(in crate::tiered) fn is_backed_up(partition: &Partition) -> bool {
     wanted_kind(partition.name().topic.as_str(), &partition.config(), true) != StoredKind::None
 }
 
@@ -157,7 +192,7 @@ async fn write(shared: &Arc<Shared>, request: Write) -> Result<Parts, String> {
             None if is_whole && mark.partition.check_leader(mark.epoch).is_ok() => {
                 Ok(Part { stored, tail })
             }
-            None => Err("its log has changed during the backup".to_owned()),
+            None => Err(PartError::LogChanged.to_string()),
         };
         parts.push((mark.partition.id(), part));
     }
@@ -198,7 +233,7 @@ fn prepare(shared: &Shared, marks: Vec<Mark>, mut tails: BTreeMap<PartitionId, T
         let (id, partition) = (mark.partition.id(), &mark.partition);
         let tail = tails.remove(&id).unwrap_or_default();
         match own_objects(shared, &mark) {
-            Err(why) => prepared.parts.push((id, Err(why))),
+            Err(why) => prepared.parts.push((id, Err(why.to_string()))),
             Ok(stored) if is_copy_disabled(partition) || stored.end >= mark.end => {
                 let tail =
                     if stored.end >= mark.end { Tail::default() } else { tail.after(&stored) };
@@ -217,18 +252,18 @@ fn prepare(shared: &Shared, marks: Vec<Mark>, mut tails: BTreeMap<PartitionId, T
 }
 
 /// The objects of the partition, if they are ready for the cut. Waits for the disk.
-fn own_objects(shared: &Shared, mark: &Mark) -> Result<StoredLog, String> {
+fn own_objects(shared: &Shared, mark: &Mark) -> Result<StoredLog, PartError> {
     let partition = &mark.partition;
-    if planning::plan_upload(shared, partition).map_err(|it| it.to_string())?.is_some() {
+    if planning::plan_upload(shared, partition)?.is_some() {
         let error =
             shared.progress.lock().get(&partition.id()).and_then(|it| it.status.error.clone());
-        return Err(error.unwrap_or_else(|| "its uploads are behind".to_owned()));
+        return Err(PartError::UploadsBehind(error));
     }
     #[expect(clippy::redundant_closure_for_method_calls, reason = "a path has one lifetime")]
     let stored = planning::look(shared, partition, |situation| situation.base());
-    let stored = stored.filter(|it| it.epoch == mark.epoch).ok_or("its leader has changed")?.found;
+    let stored = stored.filter(|it| it.epoch == mark.epoch).ok_or(PartError::LeaderChanged)?.found;
     if stored.extents.last().is_some_and(|last| last.end > mark.ceiling.max(stored.start)) {
-        return Err("it has uploaded records after the cut".to_owned());
+        return Err(PartError::UploadedPastCut);
     }
     Ok(stored)
 }

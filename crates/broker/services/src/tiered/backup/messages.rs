@@ -52,6 +52,8 @@ pub(in crate::tiered) enum BackupRequest {
     /// For the keeper: fails unless a backup with all records of these topics is written soon. It
     /// needs level 2.
     BackUp(Vec<TopicId>),
+    /// Delays DeleteRecords until the end of the cut's `Write`. Needs level 2 of the feature.
+    HoldStarts(u64),
 }
 
 #[derive(Debug, Serialize, Deserialize)]

@@ -25,6 +25,7 @@ use gofka_tiered::topic_history::name_number;
 use gofka_tiered::upload::Runtime;
 
 use self::cut::{Inconsistency, Marks, STEP_LIMIT};
+pub(super) use self::member::is_backed_up;
 pub(super) use self::messages::{BackupRequest, ask_all, respond};
 use self::messages::{Part, Write};
 use super::connection::Settings;
