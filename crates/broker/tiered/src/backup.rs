@@ -9,6 +9,7 @@
 use std::collections::BTreeMap;
 
 use gofka_core::ids::Offset;
+use gofka_core::tiered::{StoredKind, StoredLog};
 use gofka_core::time::TimestampMs;
 use serde::{Deserialize, Serialize};
 
@@ -100,5 +101,18 @@ impl Backup {
     /// The tail of `partition`, if it has one.
     pub fn tail(&self, partition: PartitionId) -> Option<&Tail> {
         self.cut.as_ref()?.tails.get(&partition)
+    }
+
+    /// What a tiered `partition` that has lost its log can get back after its objects `stored`: the
+    /// first offset, and the slices from there on.
+    pub fn tail_after(&self, partition: PartitionId, stored: &StoredLog) -> Option<(Offset, Tail)> {
+        let tail = self.tail(partition).filter(|tail| tail.epoch >= stored.last_epoch())?;
+        let mut start = stored.end;
+        if !stored.has_records() {
+            // Before the first upload, only the lost log may have known where it starts.
+            start = start.max(tail.offsets()?.start);
+        }
+        let tail = tail.clone().after(&StoredLog::empty(StoredKind::Tiered, start));
+        (!tail.slices.is_empty()).then_some((start, tail))
     }
 }

@@ -185,7 +185,33 @@ impl MetadataChange<'_> {
 
     fn set_leadership(&self, partition: &Arc<Partition>, image: &PartitionImage) {
         let options = &self.inner.options;
-        partition.set_leadership(image, &self.new.brokers, &options.dirs, options.clock.now());
+        let now = options.clock.now();
+        let may_have_tail = self.may_have_tail(partition, image);
+        if !partition.waits_for_tail(image, &self.new.brokers, may_have_tail, now.monotonic) {
+            partition.set_leadership(image, &self.new.brokers, &options.dirs, now);
+        }
+    }
+
+    /// Whether a backup may have records of `partition` that the metadata does not list. A mirrored
+    /// or restored topic gets them from its source again.
+    fn may_have_tail(&self, partition: &Partition, image: &PartitionImage) -> bool {
+        let options = &self.inner.options;
+        if options.remote.is_none() || !self.new.bucket.has_location() {
+            return false;
+        }
+        let config = partition.config();
+        let layers = self.new.broker_layers(options.node, &options.fixed);
+        let interval_ms: u64 =
+            layers.number(broker_setting::REMOTE_BACKUP_INTERVAL_MS).unwrap_or(0);
+        interval_ms > 0
+            && config.tiering.is_some()
+            && config.read_only.is_none()
+            && (self.has_existed(image) || partition.cannot_lead())
+    }
+
+    /// False for a partition that was created while this broker runs, and has had no election.
+    fn has_existed(&self, image: &PartitionImage) -> bool {
+        self.loaded.is_some() || image.leader_epoch.0 > 0
     }
 
     /// Whether the metadata of the objects of `topic` has changed.
@@ -220,6 +246,7 @@ impl MetadataChange<'_> {
         let name =
             TopicPartition { topic: topic.name.clone(), partition: PartitionIndex(index as i32) };
         let found = self.loaded.as_mut().map(|loaded| loaded.remove(&name));
+        let is_created = !matches!(found, Some(Some(_)));
         let log = match found {
             Some(Some(log)) => Ok(log),
             Some(None) if options.dirs.is_any_offline() => return Ok(Slot::Lost),
@@ -246,6 +273,9 @@ impl MetadataChange<'_> {
         // Until all nodes compare logs, a replica that was restored from a copy can be elected.
         if options.has_rebuilt_metadata || !self.new.compares_logs() {
             partition.leadership.runner().protect_records(&*partition.log);
+        }
+        if is_created && self.has_existed(&topic.partitions[index]) {
+            partition.note_lost_log();
         }
         self.set_stored(std::iter::once(&partition));
         self.set_leadership(&partition, &topic.partitions[index]);

@@ -227,7 +227,7 @@ impl Partition {
     /// Refuses a request that any replica may serve, unless this replica is open. A leader that may
     /// have been replaced refuses too, because a client would take its response for current.
     pub fn check_replica_for_client(&self, believed: LeaderEpoch) -> Result<(), ErrorCode> {
-        if self.status().check_replica(believed)? {
+        if self.check_replica(believed)? {
             self.check_leader_for_client(believed)?;
         }
         Ok(())

@@ -197,12 +197,13 @@ impl Partition {
         prepared.is_ok()
     }
 
-    /// Whether the last [`Partition::prepare_to_lead`] has failed.
+    /// Whether the last [`Partition::prepare_to_lead`] has failed, or the replica
+    /// waits for its tail.
     pub(super) fn cannot_lead(&self) -> bool {
         self.tier.cannot_lead.load(Ordering::Relaxed)
     }
 
-    fn start_after_store(
+    pub(super) fn start_after_store(
         self: &Arc<Self>,
         told: &LeaderAndIsr,
         dirs: &LogDirs,

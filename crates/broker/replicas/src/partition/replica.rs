@@ -191,7 +191,12 @@ impl Partition {
     /// Whether this broker leads, for who may be served by any replica at the epoch that it
     /// believes in.
     pub fn check_replica(&self, believed: LeaderEpoch) -> Result<bool, ErrorCode> {
-        self.status().check_replica(believed)
+        let leads = self.status().check_replica(believed)?;
+        // Its log is about to grow, so a consumer must not be told that its offset is out of range.
+        if !leads && self.cannot_lead() {
+            return Err(ErrorCode::NotLeaderOrFollower);
+        }
+        Ok(leads)
     }
 
     /// Whether records count as kept that are only in memory.

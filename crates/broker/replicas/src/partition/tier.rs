@@ -8,7 +8,9 @@ use std::sync::atomic::{AtomicBool, AtomicU64};
 use arc_swap::ArcSwapOption;
 use gofka_core::error::ErrorCode;
 use gofka_core::ids::{LeaderEpoch, Offset};
+use gofka_core::replica::LeaderAndIsr;
 use gofka_core::tiered::StoredLog;
+use gofka_core::time::MonotonicMs;
 use gofka_tiered::{Batches, Bucket, Reader, RemoteLog, RemoteRead, RemoteRequest, Wake};
 use parking_lot::Mutex;
 
@@ -45,6 +47,19 @@ pub(super) struct Tier {
     /// The leader epoch of the last check of the objects, and the first offset on the disk whose
     /// object was damaged.
     pub(super) checked: Mutex<Option<(LeaderEpoch, Offset)>>,
+    pub(super) lost_log: Mutex<LostLog>,
+}
+
+/// The state of `lost_log.rs`.
+#[derive(Debug, Default)]
+pub(super) struct LostLog {
+    /// Whether the partition is known to be older than its log.
+    pub(super) was_missing: bool,
+    /// Whether the log has been compared with the latest backup since the broker started.
+    pub(super) is_checked: bool,
+    /// The replica's epoch and members while it waits for its tail.
+    pub(super) waiting: Option<Box<LeaderAndIsr>>,
+    pub(super) since: Option<MonotonicMs>,
 }
 
 /// The objects of a tiered partition, as of one image of the metadata.

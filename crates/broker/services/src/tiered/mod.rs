@@ -26,6 +26,7 @@ mod snapshot;
 mod state;
 mod status;
 mod sweeper;
+mod tail_recovery;
 mod uploads;
 
 use std::collections::BTreeMap;
@@ -72,6 +73,7 @@ impl Tiering {
             }
             shared.spawn(access::run(shared.clone()));
             shared.spawn(commits::run(shared.clone(), commits));
+            shared.spawn(tail_recovery::run(shared.clone()));
             shared.spawn(uploads::run(shared.clone()));
             shared.spawn(scrubber::run(shared.clone()));
             shared.spawn(restore::fill::run(shared.clone()));

@@ -57,7 +57,12 @@ fn check_all(shared: &Arc<Shared>, backs_up: bool) -> Vec<(Arc<Partition>, Tieri
     let (image, has_backups) =
         (shared.options.controller.image(), shared.backup_interval().is_some());
     let (mut led, mut held_up) = (HashSet::new(), Vec::new());
-    for partition in shared.options.partitions.snapshot().here().filter(|it| it.leads()) {
+    for partition in shared.options.partitions.snapshot().here() {
+        if !partition.leads() {
+            // Its status says why it cannot lead yet.
+            led.extend(partition.tail_wait().map(|_| partition.id()));
+            continue;
+        }
         let (id, name) = (partition.id(), partition.name());
         let kind = wanted_kind(name.topic.as_str(), &partition.config(), has_backups);
         let has_objects = image.stored_log(id).is_some_and(|it| it.kind != StoredKind::None);
