@@ -3,10 +3,12 @@
 
 mod access;
 mod consistency;
+mod copiers;
 mod damage;
 mod failures;
 mod history;
 mod log_shapes;
+mod lost_disk;
 mod moving;
 mod ownership;
 mod rehearsal;

@@ -77,6 +77,7 @@ fn more_operators_find_every_shortcut() {
         Shortcut::SweepsIgnoreRetention,
         Shortcut::MovesCopyNothing,
         Shortcut::StartsOverrideSettings,
+        Shortcut::LostLogsIgnoreTails,
     ] {
         assert!((0..100).any(|seed| run_operators(seed, Some(shortcut)).is_err()), "{shortcut:?}");
     }

@@ -1,5 +1,5 @@
 //! A world of operators: clusters of one node share object stores, and people restore, rehearse,
-//! take over, copy directories, change buckets, drop settings and lose objects.
+//! take over, copy directories, change buckets, drop settings, and lose objects and logs.
 //!
 //! **Invariant:** no sequence of commands that Gofka accepts without a warning reduces what can be
 //! restored (`restorable.rs`).
@@ -38,6 +38,8 @@ pub enum Shortcut {
     MovesCopyNothing,
     /// Each start overwrites the backup settings.
     StartsOverrideSettings,
+    /// A node that has lost its log continues after its own objects.
+    LostLogsIgnoreTails,
 }
 
 /// What has happened in one world.
@@ -118,7 +120,8 @@ fn step(outside: &mut Outside, sites: &mut Vec<Site>, promise: &mut Promise) -> 
     let at = outside.below(sites.len());
     let (has_room, name) = (sites.len() < SITES_MAX, sites[at].name());
     let what = match outside.below(100) {
-        0..25 => sites[at].write(outside),
+        0..24 => sites[at].write(outside),
+        24 => format!("loses its log: {:?}", sites[at].lose_log(outside)),
         25..50 => format!("backs up: {:?}", sites[at].back_up(outside)),
         50..65 => format!("sweeps: {:?}", sites[at].sweep(outside)),
         65..72 => format!("scrubs: {:?}", sites[at].scrub(outside)),

@@ -190,6 +190,35 @@ impl Site {
         )
     }
 
+    /// Replaces the log with the tail of the latest backup, and returns its end. The server tries
+    /// until the store responds, so the loss happens here only if it does.
+    pub(super) fn lose_log(&mut self, outside: &Outside) -> Result<Offset, Stopped> {
+        let bucket = outside.bucket(self.store());
+        let key = self.check(outside)?.and_then(|owner| owner.backup);
+        let backup = done(Backup::read(&bucket, &key.ok_or(Stopped::Refused("no backup"))?))?;
+        let is_foreign = self.image.bucket.history_since.is_some_and(|at| backup.taken_at <= at);
+        if is_foreign || !self.verify(outside, self.store())?.damage.is_empty() {
+            return Err(Stopped::Refused("the disk has the only copy of some records"));
+        }
+        let stored = self.stored();
+        let mut batches = Vec::new();
+        if let Some((start, tail)) = backup.tail_after(partition_of(&self.image), &stored)
+            && outside.shortcut != Some(Shortcut::LostLogsIgnoreTails)
+        {
+            for slice in &tail.slices {
+                for block in done(slice.read(&bucket, &backup.cluster_id))? {
+                    batches.extend(split(block.bytes).expect("batches"));
+                }
+            }
+            batches.retain(|batch| batch.header.last_offset() >= start);
+        }
+        let start = batches.first().map_or(stored.end, |first| first.header.base_offset);
+        let replaced = Self::start(outside, self.image.clone(), (start, batches));
+        *self = Self { image: self.image.clone(), directory: self.directory, ..replaced };
+        self.restart();
+        Ok(self.log.log_end_offset())
+    }
+
     pub(super) fn local_batches(&self) -> Vec<Batch> {
         let (mut from, end) = (self.log.log_start_offset(), self.log.log_end_offset());
         let mut batches = Vec::new();
