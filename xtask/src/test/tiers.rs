@@ -54,6 +54,7 @@ const FULL: &[&str] = &[
     "operations packages::the_binary_needs_only_what_the_image_has",
     "security logins::",
     "storage other_stores::",
+    "storage restore::copiers::an_offline_partition_",
     "storage restore::copiers::kafka_streams_",
 ];
 

@@ -67,7 +67,7 @@ fn an_offline_partition_tears_no_other_transaction_and_is_always_reported() {
     let node = &cluster.nodes[0];
     run(node, &format!("topic create input left right scratch {TIERED}"), "");
     for (topic, replica) in [("input", 0), ("left", 0), ("right", 1), ("scratch", 2)] {
-        run(node, &format!("partition move {topic} --replicas {replica} --wait"), "");
+        run(node, &format!("partition move {topic} --replicas {replica} --wait --yes"), "");
     }
     cluster.nodes[2].stop();
     let node = &cluster.nodes[0];

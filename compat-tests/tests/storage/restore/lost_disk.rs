@@ -17,7 +17,7 @@ fn a_wiped_node_serves_the_backed_up_records_and_the_next_backup_keeps_them() {
     run(node, &format!("topic create tail trimmed empty {TIERED}"), "");
     run(node, &format!("topic create objects {TIERED} {SMALL_SEGMENTS}"), "");
     for topic in ["tail", "trimmed", "empty", "objects"] {
-        run(node, &format!("partition move {topic} --replicas 2 --wait"), "");
+        run(node, &format!("partition move {topic} --replicas 2 --wait --yes"), "");
     }
     run(node, "produce trimmed", &lines(0..100));
     assert_eq!(Client::connect(node.address()).delete_records("trimmed", 0, 30), NONE);

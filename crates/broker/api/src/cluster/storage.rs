@@ -144,7 +144,10 @@ fn status(broker: &Broker, status: TieringStatus) -> Status {
 
 /// `None` if the broker has stopped leading the partition since its last check.
 fn partition(broker: &Broker, status: PartitionStatus) -> Option<Partition> {
-    let replica = broker.partitions.get(&status.name).ok().filter(|it| it.leads())?;
+    let replica = broker.partitions.get(&status.name).ok()?;
+    if !replica.leads() && replica.tail_wait().is_none() {
+        return None;
+    }
     Some(Partition {
         topic: status.name.topic.to_string(),
         partition: status.name.partition.0,
