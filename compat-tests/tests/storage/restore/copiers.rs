@@ -1,10 +1,11 @@
 //! Backups of exactly-once copiers that delete their input, or run beside an offline partition.
 
 use std::collections::BTreeSet;
+use std::time::Duration;
 
 use compat_tests::broker::kafka_command;
 use compat_tests::cluster::{Cluster, Environment};
-use compat_tests::object_store::TestStore;
+use compat_tests::object_store::{Action, Operation, Proxy, TestStore};
 use compat_tests::program::{self, Program};
 use compat_tests::{paths, setup};
 
@@ -42,11 +43,14 @@ for number in itertools.count():
 
 #[test]
 fn a_copier_that_deletes_its_input_loses_no_record_in_a_restore() {
-    let store = TestStore::directory();
+    let store = TestStore::minio();
     let settings = store.settings();
     let dir = tempfile::tempdir().expect("a directory");
-    let node = Broker::start(Kind::Gofka, &with_backups(&settings));
-    run(&node, &format!("topic create input left right {TIERED}"), "");
+    let proxy = slow_uploads(&store);
+    let node = Broker::start(Kind::Gofka, &with_backups(&store.settings_through(&proxy)));
+    run(&node, &format!("topic create input {TIERED}"), "");
+    run(&node, &format!("topic create left {TIERED} -c segment.ms=1100"), "");
+    run(&node, &format!("topic create right {TIERED} -c segment.ms=1400"), "");
     let copier = start_copier(&node, "delete", dir.path());
     let times = next_backups(&node, RESTORES, false);
     drop(copier);
@@ -90,11 +94,13 @@ fn an_offline_partition_tears_no_other_transaction_and_is_always_reported() {
 fn kafka_streams_loses_no_record_of_a_repartition_topic_in_a_restore() {
     const SHUFFLED: &str = "copier-shuffled-repartition";
     setup::Tool::Kafka.ensure();
-    let store = TestStore::directory();
+    let store = TestStore::minio();
     let settings = store.settings();
     let dir = tempfile::tempdir().expect("a directory");
-    let node = Broker::start(Kind::Gofka, &with_backups(&settings));
-    run(&node, &format!("topic create input output {TIERED}"), "");
+    let proxy = slow_uploads(&store);
+    let node = Broker::start(Kind::Gofka, &with_backups(&store.settings_through(&proxy)));
+    run(&node, &format!("topic create input {TIERED} -c segment.ms=1100"), "");
+    run(&node, &format!("topic create output {TIERED} -c segment.ms=1400"), "");
     let source = paths::clients().join("streams/Repartitioner.java");
     let mut java = kafka_command(source.to_str().expect("text"));
     java.arg(node.bootstrap()).arg(dir.path().join("state"));
@@ -113,6 +119,13 @@ fn kafka_streams_loses_no_record_of_a_repartition_topic_in_a_restore() {
             (0..committed(&node)).filter(|value| !found.contains(value)).collect();
         assert!(lost.is_empty(), "the backup of {time} lacks {lost:?}");
     }
+}
+
+/// A backup waits for the uploads of closed segments, so deletions can arrive after its cut.
+fn slow_uploads(store: &TestStore) -> Proxy {
+    let proxy = store.proxy();
+    proxy.apply(Action::Delay(Duration::from_millis(500)), Operation::Put, ".records");
+    proxy
 }
 
 fn start_copier(node: &Broker, mode: &str, dir: &Path) -> Program {
