@@ -30,6 +30,7 @@ pub mod storage;
 pub mod topics;
 pub mod trace;
 pub mod users;
+pub mod written_time;
 
 pub use connection::ConnectionSettings;
 pub use error::{Error, Result, all_done, check, check_operation, first_errors};

@@ -7,6 +7,10 @@ use std::ops::Range;
 use std::str::FromStr;
 
 use gofka_core::time::TimestampMs;
+use gofka_core::user_messages;
+
+use crate::clock;
+use crate::written_time::{Ambiguity, TimeError, WrittenTime};
 
 /// Names an offset in each partition of a topic, like the `OffsetSpec` of Kafka's admin client.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -55,13 +59,35 @@ pub(crate) fn as_time(number: i64) -> Option<String> {
     ((2001..2100).contains(&year) && TimestampMs::parse(&date).is_some()).then_some(date)
 }
 
-/// Reads a time or an age.
-pub fn past_time(text: &str) -> Result<TimestampMs, String> {
-    match text.parse().map(|spec: OffsetSpec| spec.at(crate::clock::now())) {
+/// Reads a flag that takes a time or an age, as [`past_offset`] does.
+pub fn past_time(text: &str) -> Result<TimestampMs, TimeError> {
+    match past_offset(text).map(|spec| spec.at(clock::now())) {
         Ok(OffsetSpec::Since(ms)) => Ok(TimestampMs(ms)),
-        _ => Err("expected a time (2026-01-31T12:00:00Z, or @SECONDS since 1970) or an age (2h)"
-            .to_owned()),
+        Err(error @ TimeError::InFuture(_)) => Err(error),
+        _ => Err(TimeError::NoTime),
     }
+}
+
+/// Like [`any_offset`], but refuses such a time if it is in the future.
+pub fn past_offset(text: &str) -> Result<OffsetSpec, TimeError> {
+    if let Some(ambiguity) = ambiguity(text) {
+        ambiguity.check_past(clock::now())?;
+    }
+    any_offset(text)
+}
+
+/// Reads a flag that names an offset. Prints both meanings of a time without a zone, unless the
+/// local zone is UTC.
+pub fn any_offset(text: &str) -> Result<OffsetSpec, TimeError> {
+    if let Some(ambiguity) = ambiguity(text) {
+        user_messages::say(&format!("gofka: warning: {ambiguity}"));
+    }
+    text.parse().map_err(TimeError::NoOffset)
+}
+
+fn ambiguity(text: &str) -> Option<Ambiguity> {
+    let written = WrittenTime::parse(text)?;
+    written.ambiguity(clock::read_as_local(written.time))
 }
 
 /// Reads the number after an `@`.
@@ -102,8 +128,8 @@ impl FromStr for OffsetSpec {
         if let Ok(age) = humantime::parse_duration(text) {
             return Ok(Self::Ago(ms(age)));
         }
-        let time = TimestampMs::parse(text).ok_or_else(|| format!("expected {OFFSET_SPECS}"))?;
-        Ok(Self::Since(time.0))
+        let written = WrittenTime::parse(text).ok_or_else(|| format!("expected {OFFSET_SPECS}"))?;
+        Ok(Self::Since(written.time.0))
     }
 }
 

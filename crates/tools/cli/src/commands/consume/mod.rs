@@ -8,7 +8,7 @@ mod reader;
 use std::time::Duration;
 
 use clap::{Parser, ValueEnum};
-use gofka_admin::offset_spec::OFFSET_SPECS;
+use gofka_admin::offset_spec::{OFFSET_SPECS, any_offset, past_offset};
 use gofka_admin::{ConnectionSettings, OffsetSpec, Result, clock, offsets};
 use gofka_client::blocking::Client;
 use kafka_protocol::messages::metadata_response::MetadataResponseTopic;
@@ -35,12 +35,14 @@ pub(crate) struct ConsumeArgs {
     /// The offset or time to start at
     #[arg(long, value_name = "POSITION", default_value = "beginning", long_help = OFFSET_SPECS,
           allow_hyphen_values = true)]
+    #[arg(value_parser = past_offset)]
     from: OffsetSpec,
     /// The offset or time to stop at [default: keep reading]
     ///
     /// The value has the same forms as for --from. With -N, the command stops before the last N
     /// records of each partition.
     #[arg(long, value_name = "POSITION", allow_hyphen_values = true)]
+    #[arg(value_parser = any_offset)]
     to: Option<OffsetSpec>,
     /// How long --to waits for open transactions, which block the records after them
     #[arg(long, value_name = "DURATION", default_value = "90s")]

@@ -14,7 +14,7 @@ use clap::{Args, Subcommand};
 use gofka_admin::groups::lag::{self, Query};
 use gofka_admin::groups::members::{self, Kind};
 use gofka_admin::groups::{Shown, delete, member_list, names, reset};
-use gofka_admin::offset_spec::OFFSET_SPECS;
+use gofka_admin::offset_spec::{OFFSET_SPECS, past_offset};
 use gofka_admin::{List, OffsetSpec, Result};
 use gofka_client::blocking::Client;
 
@@ -133,6 +133,7 @@ pub(crate) struct Reset {
     partitions: Vec<i32>,
     /// The new offset or time for every partition
     #[arg(long, value_name = "POSITION", long_help = OFFSET_SPECS, allow_hyphen_values = true)]
+    #[arg(value_parser = past_offset)]
     to: OffsetSpec,
     /// If the group does not exist yet, create it as a share group instead of a consumer group
     #[arg(long)]

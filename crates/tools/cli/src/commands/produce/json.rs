@@ -3,9 +3,9 @@
 use std::borrow::Cow;
 use std::fmt;
 use std::ops::Range;
-use std::time::UNIX_EPOCH;
 
 use gofka_admin::record_json::{Data, Record};
+use gofka_admin::written_time::WrittenTime;
 use serde::de::{MapAccess, Visitor};
 use serde::{Deserialize, Deserializer};
 use serde_json::value::RawValue;
@@ -135,8 +135,8 @@ fn data(json: &str) -> Result<Data<'static>, &'static str> {
 /// `is_dumped` says that a broker has stored the record with this time.
 fn timestamp(json: &str, is_dumped: bool) -> Result<i64, String> {
     let from_text = || {
-        let time = humantime::parse_rfc3339(&serde_json::from_str::<String>(json).ok()?).ok()?;
-        i64::try_from(time.duration_since(UNIX_EPOCH).ok()?.as_millis()).ok()
+        let written = WrittenTime::parse(&serde_json::from_str::<String>(json).ok()?)?;
+        written.has_zone.then_some(written.time.0)
     };
     match json.parse() {
         Ok(number) if SECONDS.contains(&number) && !is_dumped => Err(format!(

@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 
 use clap::Args;
+use gofka_admin::offset_spec::past_offset;
 use gofka_admin::{List, OffsetSpec, Result, check_operation, clock, fail, first_errors, offsets};
 use gofka_auth::authorizer::Operation;
 use gofka_client::blocking::Client;
@@ -25,6 +26,7 @@ pub(crate) struct Trim {
     /// An offset, a time (2026-01-31, 2026-01-31T12:00:00Z or @SECONDS), an age (7d), -N to keep
     /// the last N records, or end to delete all records.
     #[arg(long, value_name = "OFFSET|TIME", allow_negative_numbers = true)]
+    #[arg(value_parser = past_offset)]
     before: OffsetSpec,
     /// Only these partitions
     #[arg(short, long = "partition", value_name = "N,...", value_delimiter = ',')]
