@@ -12,7 +12,7 @@ use parking_lot::Mutex;
 
 use crate::counters::{Counters, Operation};
 use crate::error::StoreError;
-use crate::store::{Condition, Store, Version};
+use crate::store::{Condition, Listing, Store, Version};
 
 /// The size of one of the two generations of cached indexes and manifests.
 const CACHE_GENERATION_BYTES: usize = 2 << 20;
@@ -201,9 +201,17 @@ impl Bucket {
 
     /// The keys of all objects below `directory`.
     pub fn list(&self, directory: &str) -> BoxStream<'static, Result<String, StoreError>> {
+        self.list_with_sizes(directory).map_ok(|(key, _)| key).boxed()
+    }
+
+    /// The same, with the size of each object.
+    pub(crate) fn list_with_sizes(&self, directory: &str) -> Listing {
         let counters = self.counters.clone();
         counters.note_request(Operation::List);
-        self.store.list(directory).map(move |key| counters.note(Operation::List, key)).boxed()
+        self.store
+            .list_with_sizes(directory)
+            .map(move |key| counters.note(Operation::List, key))
+            .boxed()
     }
 
     /// Deletes objects.

@@ -17,6 +17,10 @@ pub enum StoreError {
         /// What is wrong with it.
         why: String,
     },
+    /// The store responds, but does not return the object. It may be archived, or its encryption
+    /// key may be disabled. The text names the object.
+    #[error("the object store refuses a download: {0}")]
+    Refused(String),
     /// The store cannot be reached, is too slow, or rejects the request.
     #[error("a request to the object store failed: {0}")]
     Failed(String),
@@ -26,6 +30,11 @@ impl StoreError {
     /// Whether the store has responded, and the object is missing or corrupt.
     pub fn is_damage(&self) -> bool {
         matches!(self, Self::NotFound(_) | Self::Corrupt { .. })
+    }
+
+    /// Whether the store has refused to return an object, which may still be intact.
+    pub fn is_refusal(&self) -> bool {
+        matches!(self, Self::Refused(_))
     }
 
     /// The object `key` is corrupt.

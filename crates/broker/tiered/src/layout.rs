@@ -3,6 +3,7 @@
 //! ```text
 //! CLUSTER/owner
 //! CLUSTER/backups/METADATA_OFFSET-RANDOM-TIME.backup (or TIME-inconsistent.backup)
+//! CLUSTER/moved
 //! CLUSTER/tails/PLANNED_AT-RANDOM.tails
 //! CLUSTER/logs/TOPIC_ID/PARTITION/START-END-PLANNED_AT-EPOCH-RANDOM.records (or .manifest)
 //! CLUSTER/probe/NODE/RANDOM-c
@@ -22,6 +23,11 @@ const INCONSISTENT_BACKUP: &str = "-inconsistent.backup";
 /// The object that says who may write to a cluster's directory.
 pub fn owner(cluster: &str) -> String {
     format!("{cluster}/owner")
+}
+
+/// The object that says to which other store a cluster has moved.
+pub fn move_notice(cluster: &str) -> String {
+    format!("{cluster}/moved")
 }
 
 /// The directory of a cluster's metadata backups.

@@ -13,6 +13,7 @@ pub mod history;
 pub mod layout;
 mod manifest;
 mod merge;
+pub mod move_notice;
 mod object;
 pub mod owner;
 pub mod plan;

@@ -22,7 +22,7 @@ use crate::object::{Block, Index, NewObject, Parts};
 use crate::store::Condition;
 use crate::upload::{Runtime, UploadError};
 
-/// A slice keeps the whole shared object in the store, also the records of deleted topics. So the
+/// A slice keeps the whole shared object in the store, also the parts that nothing uses. So the
 /// next backup after this time writes the slice again.
 const SLICE_AGE_MS_MAX: i64 = 24 * 60 * 60 * 1_000;
 
@@ -41,6 +41,11 @@ impl Slice {
     /// The key of its shared object.
     pub fn key(&self, cluster: &str) -> String {
         layout::tail(cluster, self.extent.id)
+    }
+
+    /// Makes it so old that a leader of any release writes it again. Until then it stays valid.
+    pub fn expire(&mut self) {
+        self.written_at = TimestampMs(0);
     }
 
     /// Downloads and checks its blocks.

@@ -44,6 +44,9 @@ pub enum Job {
     Verify {
         /// Downloads them, instead of only looking for them.
         reads_content: bool,
+        /// Also checks the earlier backups that retention keeps. Release 0.4.0 ignores this.
+        #[serde(default)]
+        all_backups: bool,
     },
     /// Makes this cluster the owner of the objects that it uses. The [`Owners`] before that.
     TakeOver {
@@ -189,6 +192,8 @@ pub struct Moved {
     pub missing_objects: usize,
     /// Why the former store could not be read, if it could not.
     pub source_error: Option<String>,
+    /// Why the move could not be noted in the former store, if it could not.
+    pub notice_error: Option<String>,
 }
 
 /// The result of [`Job::Restore`].

@@ -8,13 +8,13 @@ use std::time::SystemTime;
 
 use arc_swap::ArcSwap;
 use bytes::Bytes;
-use futures_util::stream::{self, BoxStream};
+use futures_util::stream::{self};
 use futures_util::{FutureExt, StreamExt};
 use gofka_core::config::{STORE_LOCATION, StaticConfig, broker_setting};
 use gofka_raft::image::BucketState;
 use gofka_tiered::StoreError;
 use gofka_tiered::store::{
-    Client, Condition, Credentials, Download, Location, Response, Store, StoreSettings,
+    Client, Condition, Credentials, Download, Listing, Location, Response, Store, StoreSettings,
 };
 
 use super::connect::open_client;
@@ -151,9 +151,9 @@ impl Store for Connection {
         async move { self.store()?.get(key, range).await }.boxed()
     }
 
-    fn list(&self, directory: &str) -> BoxStream<'static, Result<String, StoreError>> {
+    fn list_with_sizes(&self, directory: &str) -> Listing {
         match self.store() {
-            Ok(store) => store.list(directory),
+            Ok(store) => store.list_with_sizes(directory),
             Err(error) => stream::iter([Err(error)]).boxed(),
         }
     }

@@ -13,6 +13,7 @@ mod commits;
 mod connect;
 mod connection;
 mod deletion_gate;
+mod erasure;
 mod keeper;
 mod last_backup;
 mod other_store;

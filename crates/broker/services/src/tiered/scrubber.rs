@@ -1,8 +1,9 @@
 //! Compares the metadata with the store, at a bounded rate. Each broker checks the partitions that
 //! it leads, and the keeper checks the latest backup.
 //!
-//! A leader removes no uploaded segment before its first check, and none from the first damaged
-//! object on. `uploads.rs` uploads such an object again if the disk has its records.
+//! A leader removes no uploaded segment before its first check or after one that has failed, and
+//! none from the first damaged object on. An object that the store refuses to return counts as
+//! damaged. `uploads.rs` uploads such an object again if the disk has its records.
 
 use std::ops::Range;
 use std::sync::Arc;
@@ -10,7 +11,7 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use futures_util::FutureExt;
-use futures_util::stream::{BoxStream, StreamExt};
+use futures_util::stream::StreamExt;
 use gofka_core::config::broker_setting;
 use gofka_core::ids::Offset;
 use gofka_core::tiered::{Extent, StoredKind, StoredLog};
@@ -22,7 +23,7 @@ use gofka_tiered::backup::Backup;
 use gofka_tiered::history::unless_damaged;
 use gofka_tiered::layout::{self, PartitionId};
 use gofka_tiered::plan::Step;
-use gofka_tiered::store::{Condition, Download, Response, Store};
+use gofka_tiered::store::{Condition, Download, Listing, Response, Store};
 use gofka_tiered::upload::Runtime;
 use gofka_tiered::verify::{Damage, Verifier};
 use gofka_tiered::{Bucket, Quota, StoreError};
@@ -127,7 +128,9 @@ impl Scrubber {
             self.check_backup().await?;
         }
         for (is_routine, _, partition) in due(&shared, now, interval) {
-            self.check(&partition, is_routine).await?;
+            if let Err(error) = self.check(&partition, is_routine).await {
+                note_failure(&shared, &partition, error);
+            }
             if is_routine && shared.options.clock.monotonic().since(now) > shared.task_interval() {
                 break;
             }
@@ -141,7 +144,7 @@ impl Scrubber {
         let stored = image.stored_log(id).cloned().unwrap_or_default();
         let mut damage = Vec::new();
         if !stored.extents.is_empty() {
-            damage = self.find_damage(&image, (id, &stored), is_routine).await?;
+            damage = self.find_damage(&image, partition, &stored, is_routine).await?;
             // An object that has been replaced meanwhile may have been deleted rightly.
             if !damage.is_empty()
                 && shared.options.controller.image().stored_log(id) != Some(&stored)
@@ -149,7 +152,7 @@ impl Scrubber {
                 let image = shared.options.controller.image();
                 let stored = image.stored_log(id).cloned().unwrap_or_default();
                 suspect(&shared, damage.iter().map(|it| (id, it.extent)).collect());
-                let again = self.find_damage(&image, (id, &stored), false).await?;
+                let again = self.find_damage(&image, partition, &stored, false).await?;
                 damage.retain(|it| again.iter().any(|other| other.extent == it.extent));
             }
         }
@@ -168,29 +171,58 @@ impl Scrubber {
         let at = Some(shared.options.clock.monotonic());
         known.suspects.retain(|it| !damage.iter().any(|found| found.extent == *it));
         let suspects = std::mem::take(&mut known.suspects);
-        *known = Scrubbed { epoch, at: at.filter(|_| suspects.is_empty()), damage, suspects };
+        *known = Scrubbed {
+            epoch,
+            at: at.filter(|_| suspects.is_empty()),
+            damage,
+            suspects,
+            failure: None,
+        };
         Ok(())
     }
 
     async fn find_damage(
         &mut self,
         image: &MetadataImage,
-        (id, stored): (PartitionId, &StoredLog),
+        partition: &Partition,
+        stored: &StoredLog,
         is_routine: bool,
     ) -> Result<Vec<Damage>, StoreError> {
+        let id = partition.id();
         let lineage = image.lineage();
         let directories: Vec<String> = lineage.iter().map(|it| layout::partition(it, id)).collect();
         let mut verifier = Verifier::of_directories(&self.bucket, lineage, &directories).await?;
         let mut intact = verifier.log(id, stored).await?;
         let mut suspects = damaged(&self.shared, id);
-        let reported =
-            self.shared.scrubbed.lock().get_mut(&id).map(|it| std::mem::take(&mut it.suspects));
-        suspects.extend(reported.into_iter().flatten());
+        if let Some(scrubbed) = self.shared.scrubbed.lock().get(&id) {
+            suspects.extend(&scrubbed.suspects);
+        }
+        let mut on_disk = intact.clone();
+        on_disk.retain(|extent| {
+            stored.kind == StoredKind::Tiered && extent.end > partition.log().log_start_offset()
+        });
         intact.sort_by_cached_key(|_| self.shared.random());
         for extent in intact {
-            if suspects.contains(&extent) || (is_routine && self.budget.take(extent.record_bytes)) {
-                verifier.content(id, extent).await?;
+            let is_suspect = suspects.contains(&extent);
+            let is_chosen = is_suspect || (is_routine && self.budget.take(extent.record_bytes));
+            if is_chosen && let Err(error) = verifier.content(id, extent).await {
+                // The next check must not pass because it reads other objects.
+                if !is_suspect {
+                    suspect(&self.shared, vec![(id, extent)]);
+                }
+                return Err(error);
             }
+        }
+        // The first of these leaves the disk next. A store that refuses one often refuses more.
+        for extent in on_disk {
+            verifier.access(id, extent).await?;
+            if !verifier.damage.iter().any(|damage| damage.error.is_refusal()) {
+                break;
+            }
+            partition.keep_segments_from(partition.leader_epoch(), Offset::ZERO);
+        }
+        if let Some(scrubbed) = self.shared.scrubbed.lock().get_mut(&id) {
+            scrubbed.suspects.retain(|extent| !suspects.contains(extent));
         }
         Ok(verifier.damage)
     }
@@ -216,6 +248,19 @@ impl Scrubber {
         note_backup_damage(&shared, &snapshot.key, is_lost, verifier.damage);
         Ok(())
     }
+}
+
+/// Keeps all segments of `partition`, whose objects could not be checked. Its check stays due.
+fn note_failure(shared: &Shared, partition: &Partition, error: StoreError) {
+    partition.keep_segments_from(partition.leader_epoch(), Offset::ZERO);
+    let why = shared.store_failure(&error);
+    let mut all = shared.scrubbed.lock();
+    // A store that is down would otherwise log a line for every partition.
+    if all.values().all(|scrubbed| scrubbed.failure.is_none()) {
+        log::warn!(partition = %partition.name(),
+            "cannot check the uploaded objects, so their segments stay on the disk: {why}");
+    }
+    all.entry(partition.id()).or_default().failure = Some(error);
 }
 
 /// Notes that the backup `key` has lost its own object if `is_lost`, and the slices in `damage`.
@@ -278,8 +323,8 @@ impl Store for Paced {
         self.quota.pass(bytes).then(move |()| self.store.get(key, range)).boxed()
     }
 
-    fn list(&self, directory: &str) -> BoxStream<'static, Result<String, StoreError>> {
-        let (quota, keys) = (self.quota.clone(), self.store.list(directory));
+    fn list_with_sizes(&self, directory: &str) -> Listing {
+        let (quota, keys) = (self.quota.clone(), self.store.list_with_sizes(directory));
         async move { quota.pass(REQUEST_BYTES).map(|()| keys).await }.flatten_stream().boxed()
     }
 

@@ -31,6 +31,7 @@ use tokio_util::sync::CancellationToken;
 
 use super::connection::Connection;
 use super::deletion_gate::DeletionGate;
+use super::erasure::Erasure;
 use super::state::{Jobs, Keeping, Latest, OpenCut, Ownership, Progress, Scrubbed};
 
 const OBJECT_BYTES_MAX: u64 = 64 << 20;
@@ -83,6 +84,7 @@ pub(super) struct Shared {
     pub(super) latest: Mutex<Latest>,
     pub(super) cut: Mutex<Option<OpenCut>>,
     pub(super) deletions: DeletionGate,
+    pub(super) erasure: Mutex<Erasure>,
     pub(super) scrubbed: Mutex<HashMap<PartitionId, Scrubbed>>,
     /// Why a topic that is being restored makes no progress here.
     pub(super) fill_errors: Mutex<BTreeMap<TopicName, String>>,
@@ -129,6 +131,7 @@ impl Shared {
             latest: Mutex::default(),
             cut: Mutex::default(),
             deletions: DeletionGate::default(),
+            erasure: Mutex::default(),
             scrubbed: Mutex::default(),
             fill_errors: Mutex::default(),
             filled: Mutex::default(),
@@ -216,7 +219,8 @@ impl Shared {
 
     /// The text of a request's `error`. The access to the store is tested next.
     pub(super) fn store_failure(&self, error: &StoreError) -> String {
-        self.has_store_failed.fetch_or(matches!(error, StoreError::Failed(_)), Relaxed);
+        self.has_store_failed
+            .fetch_or(matches!(error, StoreError::Failed(_) | StoreError::Refused(_)), Relaxed);
         error.to_string()
     }
 
@@ -253,6 +257,13 @@ impl Shared {
             return Duration::ZERO;
         }
         self.cluster_millis(broker_setting::REMOTE_BACKUP_RETENTION_MS)
+    }
+
+    /// Whether the latest backup keeps deleted records in the store, and has to be replaced now.
+    pub(super) fn has_records_to_erase(&self, now: MonotonicMs) -> bool {
+        let pause = self.cluster_millis(broker_setting::REMOTE_STORAGE_DELETE_DELAY_MS);
+        let latest = self.latest.lock().snapshot.clone();
+        latest.is_some_and(|latest| self.erasure.lock().needs_backup(&latest, now, pause))
     }
 
     /// `remote.log.manager.task.interval.ms`

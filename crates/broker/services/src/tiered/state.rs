@@ -9,6 +9,7 @@ use gofka_core::tiered::{Extent, StoredKind};
 use gofka_core::time::{MonotonicMs, TimestampMs};
 use gofka_raft::MetadataImage;
 use gofka_replicas::partition::Partition;
+use gofka_tiered::StoreError;
 use gofka_tiered::layout::PartitionId;
 use gofka_tiered::verify::Damage;
 use gofka_wire::storage::Job;
@@ -120,6 +121,8 @@ pub(super) struct Scrubbed {
     pub(super) damage: Vec<Damage>,
     /// Objects that the next check reads, because `gofka storage verify` has reported them.
     pub(super) suspects: Vec<Extent>,
+    /// Why the last check could not be completed, if it could not.
+    pub(super) failure: Option<StoreError>,
 }
 
 /// What the keeper knows of the latest backup.

@@ -105,5 +105,7 @@ pub(super) fn problems(shared: &Shared) -> Vec<String> {
     let ownership = shared.ownership.lock().problem.clone();
     let damaged = Some(known_damage(shared).len()).filter(|count| *count > 0);
     let damaged = damaged.map(|count| format!("missing or corrupt objects: {count}"));
-    access.or(ownership).into_iter().chain(damaged).collect()
+    let failure = shared.scrubbed.lock().values().find_map(|scrubbed| scrubbed.failure.clone());
+    let unchecked = failure.map(|error| format!("objects cannot be checked: {error}"));
+    access.or(ownership).or(unchecked).into_iter().chain(damaged).collect()
 }

@@ -58,7 +58,7 @@ pub(super) async fn run(shared: Arc<Shared>) {
 }
 
 /// A restore can go back to this time.
-fn horizon(shared: &Shared) -> TimestampMs {
+pub(super) fn horizon(shared: &Shared) -> TimestampMs {
     let retention = u64::try_from(shared.backup_retention().as_millis()).unwrap_or(u64::MAX);
     TimestampMs(shared.options.clock.now().wall.0.saturating_sub_unsigned(retention))
 }

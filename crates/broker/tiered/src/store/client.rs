@@ -7,7 +7,7 @@ use std::str::FromStr;
 use std::sync::Arc;
 
 use bytes::Bytes;
-use futures_util::stream::{self, BoxStream};
+use futures_util::stream;
 use futures_util::{FutureExt, StreamExt, TryStreamExt};
 use object_store::aws::AmazonS3Builder;
 use object_store::azure::MicrosoftAzureBuilder;
@@ -21,7 +21,7 @@ use object_store::{
 
 use super::deadline::Deadline;
 use super::settings::{Credentials, Location, Provider, StoreSettings};
-use super::{Condition, Download, Response, Store, Version, directory};
+use super::{Condition, Download, Listing, Response, Store, Version, directory};
 use crate::error::StoreError;
 
 /// An upload gets one more timeout for each multiple of this size.
@@ -191,17 +191,32 @@ fn explain(key: &str, error: &object_store::Error) -> StoreError {
     match error {
         NotFound { .. } if !is_bucket_missing(&text) => StoreError::NotFound(key.to_owned()),
         AlreadyExists { .. } | Precondition { .. } => StoreError::Conflict(key.to_owned()),
-        _ => {
-            // The HTTP client names the reason, such as a refused connection, only in its causes.
-            let causes =
-                std::iter::successors(Some(error as &dyn std::error::Error), |it| it.source());
-            let cause = causes.last().map(ToString::to_string).filter(|it| !text.contains(it));
-            let text = cause.map_or_else(|| text.clone(), |cause| format!("{cause} ({text})"));
-            let text = if text.contains(key) { text } else { format!("{key}: {text}") };
-            let one_line = text.chars().map(|it| if it.is_control() { ' ' } else { it });
-            StoreError::Failed(one_line.take(MESSAGE_CHARS_MAX).collect())
-        }
+        _ => StoreError::Failed(message(key, error)),
     }
+}
+
+/// For an archived object, S3 responds with 403 and Azure with 409. For a disabled key, S3 responds
+/// with 400 or 403.
+fn explain_download(key: &str, error: &object_store::Error) -> StoreError {
+    use object_store::Error::{AlreadyExists, PermissionDenied};
+    // Third-party error text: object_store
+    let is_key_disabled = error.to_string().contains("KMS.DisabledException");
+    if is_key_disabled || matches!(error, PermissionDenied { .. } | AlreadyExists { .. }) {
+        return StoreError::Refused(message(key, error));
+    }
+    explain(key, error)
+}
+
+/// One line that names the object and the cause.
+fn message(key: &str, error: &object_store::Error) -> String {
+    let text = error.to_string();
+    // The HTTP client names the reason, such as a refused connection, only in its causes.
+    let causes =
+        std::iter::successors(Some(error as &dyn std::error::Error), |cause| cause.source());
+    let cause = causes.last().map(ToString::to_string).filter(|cause| !text.contains(cause));
+    let text = cause.map_or_else(|| text.clone(), |cause| format!("{cause} ({text})"));
+    let text = if text.contains(key) { text } else { format!("{key}: {text}") };
+    text.replace(char::is_control, " ").chars().take(MESSAGE_CHARS_MAX).collect()
 }
 
 impl Store for Client {
@@ -230,8 +245,10 @@ impl Store for Client {
         let deadline = self.deadline.clone();
         self.deadline.within(async move {
             let options = GetOptions { range: range.map(Into::into), ..GetOptions::default() };
-            let found =
-                store.get_opts(&path, options).await.map_err(|error| explain(&key, &error))?;
+            let found = store
+                .get_opts(&path, options)
+                .await
+                .map_err(|error| explain_download(&key, &error))?;
             let body = match found.payload {
                 GetResultPayload::File(file, _) => directory::chunks(file, found.range),
                 GetResultPayload::Stream(body) => {
@@ -243,14 +260,17 @@ impl Store for Client {
         })
     }
 
-    fn list(&self, name: &str) -> BoxStream<'static, Result<String, StoreError>> {
+    fn list_with_sizes(&self, name: &str) -> Listing {
         if let Some(root) = &self.directory {
             return self.deadline.each_within(directory::list(root.clone(), name.to_owned()));
         }
         let (depth, objects) = (self.root.parts().count(), self.store.list(Some(&self.path(name))));
         let name = name.to_owned();
         let keys = objects.map(move |object| match object {
-            Ok(object) => Ok(object.location.parts().skip(depth).collect::<Path>().to_string()),
+            Ok(object) => {
+                let key: Path = object.location.parts().skip(depth).collect();
+                Ok((key.to_string(), object.size))
+            }
             Err(error) => Err(explain(&name, &error)),
         });
         self.deadline.each_within(keys.boxed())

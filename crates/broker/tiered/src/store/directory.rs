@@ -12,6 +12,7 @@ use bytes::Bytes;
 use futures_util::stream::{self, BoxStream};
 use futures_util::{StreamExt, TryStreamExt};
 
+use super::Listing;
 use crate::error::StoreError;
 
 const CHUNK_BYTES: u64 = 256 << 10;
@@ -80,7 +81,7 @@ pub(super) fn chunks(
 }
 
 /// The keys of all files below the directory `name`, one directory after the other.
-pub(super) fn list(root: PathBuf, name: String) -> BoxStream<'static, Result<String, StoreError>> {
+pub(super) fn list(root: PathBuf, name: String) -> Listing {
     let next = |(root, mut waiting): (PathBuf, Vec<String>)| {
         blocking(move || {
             let Some(name) = waiting.pop() else { return Ok(None) };
@@ -95,13 +96,21 @@ pub(super) fn list(root: PathBuf, name: String) -> BoxStream<'static, Result<Str
     stream::try_unfold((root, vec![name]), next).try_flatten().boxed()
 }
 
-/// The keys of the files in one directory. Its subdirectories are added to `waiting`.
-fn read(path: &Path, name: &str, waiting: &mut Vec<String>) -> io::Result<Vec<String>> {
+/// The keys and sizes of the files in one directory. Its subdirectories are added to `waiting`.
+fn read(path: &Path, name: &str, waiting: &mut Vec<String>) -> io::Result<Vec<(String, u64)>> {
     let mut keys = Vec::new();
     for entry in fs::read_dir(path)? {
         let entry = entry?;
         let key = format!("{name}/{}", entry.file_name().to_string_lossy());
-        if entry.file_type()?.is_dir() { &mut *waiting } else { &mut keys }.push(key);
+        if entry.file_type()?.is_dir() {
+            waiting.push(key);
+            continue;
+        }
+        match entry.metadata() {
+            // The file was renamed or deleted during the listing.
+            Err(error) if error.kind() == ErrorKind::NotFound => {}
+            metadata => keys.push((key, metadata?.len())),
+        }
     }
     Ok(keys)
 }

@@ -7,11 +7,11 @@ use std::sync::Arc;
 
 use bytes::Bytes;
 use futures_util::future::BoxFuture;
-use futures_util::stream::{self, BoxStream};
+use futures_util::stream;
 use futures_util::{FutureExt, StreamExt};
 use parking_lot::Mutex;
 
-use super::{Condition, Download, Response, Store, Version};
+use super::{Condition, Download, Listing, Response, Store, Version};
 use crate::error::StoreError;
 
 /// The kind of a request.
@@ -136,12 +136,13 @@ impl Store for MemoryStore {
         get.boxed()
     }
 
-    fn list(&self, directory: &str) -> BoxStream<'static, Result<String, StoreError>> {
+    fn list_with_sizes(&self, directory: &str) -> Listing {
         let (store, prefix) = (self.clone(), format!("{directory}/"));
         let keys = async move {
             let listed = store.run(Request::List, &prefix, |objects, is_corrupted| {
-                let keys = objects.keys().filter(|key| key.starts_with(&prefix));
-                Ok(keys.step_by(1 + usize::from(is_corrupted)).cloned().map(Ok).collect())
+                let keys = objects.iter().filter(|(key, _)| key.starts_with(&prefix));
+                let keys = keys.map(|(key, bytes)| (key.clone(), bytes.len() as u64));
+                Ok(keys.step_by(1 + usize::from(is_corrupted)).map(Ok).collect())
             });
             stream::iter(listed.await.unwrap_or_else(|error| vec![Err(error)]))
         };

@@ -15,6 +15,7 @@ use std::ops::Range;
 use bytes::Bytes;
 use futures_util::future::BoxFuture;
 use futures_util::stream::BoxStream;
+use futures_util::{StreamExt, TryStreamExt};
 
 pub use client::Client;
 pub use memory::{Fault, MemoryStore, Request};
@@ -24,6 +25,9 @@ use crate::error::StoreError;
 
 /// The result of a request.
 pub type Response<'a, T> = BoxFuture<'a, Result<T, StoreError>>;
+
+/// The keys of objects, each with its size in bytes.
+pub type Listing = BoxStream<'static, Result<(String, u64), StoreError>>;
 
 /// One state of an object, for a conditional write.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -63,7 +67,12 @@ pub trait Store: Debug + Send + Sync {
     fn get<'a>(&'a self, key: &'a str, range: Option<Range<u64>>) -> Response<'a, Download>;
 
     /// The keys of all objects below `directory`. The objects of one directory come together.
-    fn list(&self, directory: &str) -> BoxStream<'static, Result<String, StoreError>>;
+    fn list(&self, directory: &str) -> BoxStream<'static, Result<String, StoreError>> {
+        self.list_with_sizes(directory).map_ok(|(key, _)| key).boxed()
+    }
+
+    /// The same, with the size of each object.
+    fn list_with_sizes(&self, directory: &str) -> Listing;
 
     /// The names of the directories at the top of the store.
     fn directories(&self) -> Response<'_, Vec<String>>;

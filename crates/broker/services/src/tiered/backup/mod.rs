@@ -20,8 +20,8 @@ use gofka_raft::MetadataImage;
 use gofka_tiered::backup::{Backup, Cut};
 use gofka_tiered::history::unless_damaged;
 use gofka_tiered::layout::PartitionId;
-use gofka_tiered::tail::Tail;
 use gofka_tiered::topic_history::name_number;
+use gofka_tiered::tail::{Slice, Tail};
 use gofka_tiered::upload::Runtime;
 
 use self::cut::{Inconsistency, Marks, STEP_LIMIT};
@@ -83,6 +83,7 @@ async fn try_if_due(shared: &Arc<Shared>, interval: Duration) -> Result<(), Fail
     }
     let (now, image) = (shared.options.clock.monotonic(), shared.options.controller.image());
     let (nodes, has_more) = compare(shared, &image).await;
+    let has_more = shared.has_records_to_erase(now) || has_more;
     let comparing = shared.clone();
     let is_current = !has_more && blocking(move || has_metadata(&comparing, image)).await;
     let (snapshot, is_early, failing_for) = {
@@ -278,8 +279,14 @@ fn previous_tails(shared: &Shared) -> BTreeMap<PartitionId, Tail> {
     let cut = latest.snapshot.as_ref().and_then(|snapshot| snapshot.backup.cut.as_ref());
     let mut tails = cut.map(|cut| cut.tails.clone()).unwrap_or_default();
     for damage in &latest.damage {
-        tails.remove(&damage.partition);
+        if !damage.error.is_refusal() {
+            tails.remove(&damage.partition);
+        } else if let Some(tail) = tails.get_mut(&damage.partition) {
+            // The refusal may end, so a partition that cannot write a new tail keeps this one.
+            tail.slices.iter_mut().for_each(Slice::expire);
+        }
     }
+    shared.erasure.lock().mark(&mut tails);
     tails
 }
 

@@ -70,7 +70,9 @@ async fn run(shared: &Arc<Shared>, job: Job) -> Outcome {
         serde_json::to_value(result).expect("plain texts and numbers")
     }
     match job {
-        Job::Verify { reads_content } => verify::verify(shared, reads_content).await.map(json),
+        Job::Verify { reads_content, all_backups } => {
+            Ok(json(verify::verify(shared, reads_content, all_backups).await))
+        }
         Job::TakeOver { dry_run, force } => take_over(shared, dry_run, force).await.map(json),
         Job::Move { location, force } => {
             move_store::move_to(shared, location, force).await.map(json)
@@ -95,7 +97,11 @@ async fn history_of(shared: &Shared, cluster: &str) -> Result<Vec<Entry>, String
 }
 
 pub(super) async fn backups(shared: &Shared) -> Result<Vec<BackupTime>, String> {
-    let entries = history_of(shared, &shared.options.controller.image().cluster_id).await?;
+    let lineage = shared.options.controller.image().lineage();
+    let mut entries = Vec::new();
+    for cluster in lineage.iter().rev() {
+        entries.extend(history_of(shared, cluster).await?);
+    }
     let backups = entries.into_iter().map(|entry| BackupTime {
         time_ms: entry.taken_at.0,
         is_inconsistent: gofka_tiered::layout::is_inconsistent_backup(&entry.key),

@@ -1,5 +1,5 @@
 //! `gofka storage move`: copies the objects that another store lacks, checks it, and makes it the
-//! cluster's store. Nothing in the former store is changed.
+//! cluster's store. The former store keeps its objects, and gets a notice of the move.
 
 use std::collections::HashSet;
 use std::sync::Arc;
@@ -9,9 +9,10 @@ use futures_util::{StreamExt, TryStreamExt, stream};
 use gofka_core::config::{STORE_LOCATION, broker_key};
 use gofka_core::ids::NodeId;
 use gofka_raft::{MetadataImage, TieringChange};
+use gofka_tiered::move_notice::MoveNotice;
 use gofka_tiered::owner::Owner;
 use gofka_tiered::store::Condition;
-use gofka_tiered::{Bucket, StoreError, layout};
+use gofka_tiered::{Bucket, StoreError, history, layout};
 use gofka_wire::storage::Moved;
 
 use super::verify;
@@ -50,13 +51,27 @@ pub(super) async fn move_to(
         return Err("the cluster already uses that store".to_owned());
     }
     copier.copy_missing(&image).await?;
+    let url = url_of(&location).unwrap_or_default().to_owned();
     if !is_repeated {
         switch(shared, &mut copier, location, force).await?;
         // The objects that were committed between the last copy and the switch.
         copier.copy_missing(&image).await?;
     }
+    copier.moved.notice_error = match &copier.source {
+        Ok(source) => leave_notice(shared, source, url).await.err().map(|error| error.to_string()),
+        Err(why) => Some(why.clone()),
+    };
     copier.moved.former_url = url_of(former).unwrap_or_default().to_owned();
     Ok(copier.moved)
+}
+
+/// Notes the new `url` in the `former` store, if that has backups.
+async fn leave_notice(shared: &Shared, former: &Bucket, url: String) -> Result<(), StoreError> {
+    let image = shared.options.controller.image();
+    if history::list(former, &image.cluster_id, None).await?.is_empty() {
+        return Ok(());
+    }
+    MoveNotice { url, metadata_offset: image.offset }.write(former, &image.cluster_id).await
 }
 
 fn check_request(image: &MetadataImage, location: &Settings) -> Result<(), String> {

@@ -79,7 +79,7 @@ pub(crate) fn check_node(
 
 /// Has the keeper look for every object that the cluster and its latest backup need.
 fn check_objects(connection: &mut Connection, findings: &mut Findings) {
-    let request = job_request(Job::Verify { reads_content: false });
+    let request = job_request(Job::Verify { reads_content: false, all_backups: false });
     for _ in 0..VERIFY_REQUESTS_MAX {
         match try_request::<JobState<Verified>>(connection, &request) {
             Ok(None | Some(JobState::Running)) => continue,

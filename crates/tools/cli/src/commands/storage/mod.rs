@@ -34,15 +34,15 @@ pub(crate) enum Action {
         #[arg(long, value_name = "NAME")]
         topic: Option<String>,
     },
-    /// Check that the store has every object that the cluster and its latest backup need
+    /// Check that the store has every object that the cluster and its backups need
     ///
-    /// The command lists the objects that are missing or corrupt, and then fails. The brokers
-    /// upload such objects again if their disks still have the records. The command requires Alter
-    /// permission on the cluster.
+    /// The command lists the objects that are missing, corrupt or refused by the store, and then
+    /// fails. The brokers upload such objects again if their disks still have the records. The
+    /// command requires Alter permission on the cluster.
     ///
     /// Example: gofka storage verify --content
     Verify {
-        /// Download every object and compare its checksums, instead of only looking for it
+        /// Download every object and compare its checksums, instead of only its size
         #[arg(long)]
         content: bool,
     },

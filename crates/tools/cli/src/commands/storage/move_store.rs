@@ -44,6 +44,12 @@ impl Move {
         if let Some(why) = moved.source_error {
             progress::say(&format!("gofka: warning: the old store could not be read: {why}"));
         }
+        if let Some(why) = moved.notice_error {
+            progress::say(&format!(
+                "gofka: warning: the old store could not be marked as outdated, so a restore from \
+                 it will give no warning: {why}"
+            ));
+        }
         progress::say("gofka: before you delete the old store, run gofka storage verify --content");
         Ok(())
     }

@@ -11,7 +11,11 @@ use crate::{Output, Stop};
 pub(super) fn run(client: &mut Client, reads_content: bool, output: Output) -> Result<(), Stop> {
     let id = Reports::require(client)?.keeper().ok_or(NO_STORE.to_owned())?;
     let Verified { objects, damaged_count, damaged, backup_problem, ownership_problem, .. } =
-        run_job(client.node(id)?, Job::Verify { reads_content }, "checking the objects")?;
+        run_job(
+            client.node(id)?,
+            Job::Verify { reads_content, all_backups: true },
+            "checking the objects",
+        )?;
     let mut list = List::new(&["topic", "partition", "start_offset", "end_offset", "problem"]);
     for DamagedObject { topic, partition, start_offset, end_offset, problem } in damaged {
         list.push([
@@ -32,9 +36,9 @@ pub(super) fn run(client: &mut Client, reads_content: bool, output: Output) -> R
     }
     let damage = (damaged_count > 0).then(|| {
         format!(
-            "missing or corrupt: {damaged_count} of {objects} objects; the brokers now upload \
-             again \
-             what their disks still have, so repeat this command in a minute; to give up records \
+            "missing, corrupt or refused: {damaged_count} of {objects} objects; the brokers now \
+             upload again what their disks still have, so repeat this command in a minute; a \
+             refused object may be archived, or its key may be disabled; to give up records \
              that are lost, run gofka topic trim TOPIC --partition N --before END_OFFSET"
         )
     });
