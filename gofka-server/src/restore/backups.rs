@@ -1,5 +1,6 @@
 //! Finds the backups in the object store, chooses the newest complete one, and summarizes it.
 
+use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -10,6 +11,7 @@ use gofka_core::tiered::StoredKind;
 use gofka_core::topic_name::{TRANSACTION_STATE, is_internal};
 use gofka_services::tiered::{Snapshot, name_of, shown_time};
 use gofka_tiered::history::{self, Entry};
+use gofka_tiered::move_notice::MoveNotice;
 use gofka_tiered::owner::Owner;
 use gofka_tiered::tail::Tail;
 use gofka_tiered::verify::{Damage, Verifier};
@@ -25,6 +27,9 @@ pub(super) const REPAIR: &str = "Check the store and its credentials, then run t
 const REMEDY: &str = "To restore all other records, pass --accept-missing. To restore a topic \
                       without its records, pass --skip-topic NAME";
 
+const GAPS: &str =
+    "Reads of those offsets will fail. gofka storage verify lists them on the new node";
+
 /// One backup of one cluster.
 pub(super) struct Candidate {
     pub(super) snapshot: Snapshot,
@@ -38,6 +43,8 @@ pub(super) struct Candidate {
     incomplete: Option<String>,
     /// The restored cluster that now owns this cluster's objects.
     taken_over_by: Option<String>,
+    /// The store to which the cluster has moved after its last backup here.
+    moved_to: Option<String>,
 }
 
 /// The newest readable backup of the cluster that `request` names, or else those of all clusters
@@ -104,6 +111,7 @@ async fn newest(
         return Ok(None);
     }
     let entries = history::list(bucket, cluster, latest.as_deref()).await?;
+    let moved_to = moved_to(bucket, cluster, &entries).await?;
     let mut first_error = None;
     for entry in entries.iter().filter(|it| request.at.is_none_or(|at| it.taken_at <= at)) {
         match read(bucket, cluster, entry).await {
@@ -117,6 +125,7 @@ async fn newest(
                     passed_over,
                     incomplete: None,
                     taken_over_by,
+                    moved_to,
                 }));
             }
             Err(error) if error.is_damage() => drop(first_error.get_or_insert(error)),
@@ -124,6 +133,20 @@ async fn newest(
         }
     }
     first_error.map_or(Ok(None), Err)
+}
+
+async fn moved_to(
+    bucket: &Bucket,
+    cluster: &str,
+    entries: &[Entry],
+) -> Result<Option<String>, StoreError> {
+    let Some(last) = entries.iter().map(|entry| entry.offset).max() else { return Ok(None) };
+    match MoveNotice::read(bucket, cluster).await {
+        Ok(Some(notice)) if notice.metadata_offset >= last => Ok(Some(notice.url)),
+        Ok(_) => Ok(None),
+        Err(error) if error.is_damage() => Ok(Some("another store".to_owned())),
+        Err(error) => Err(error),
+    }
 }
 
 /// A second read tells a corrupt response from a corrupt object.
@@ -152,10 +175,75 @@ fn skip_records(snapshot: &mut Snapshot, topics: &[String]) {
     }
 }
 
-async fn damage_of(snapshot: &Snapshot, verifier: &mut Verifier) -> Result<Vec<Damage>, String> {
-    let verified = retrying(async || snapshot.verify(verifier, |_| true).await).await;
-    verified.map_err(|error| format!("cannot check the backup: {error}. {REPAIR}"))?;
-    Ok(verifier.take_damage())
+async fn damage_of(
+    snapshot: &Snapshot,
+    verifier: &mut Verifier,
+    request: &Request,
+) -> Result<Vec<Damage>, String> {
+    let found =
+        retrying(async || find_damage(snapshot, verifier, request.accept_missing).await).await;
+    found.map_err(|error| format!("cannot check the backup: {error}. {REPAIR}"))
+}
+
+/// Fails if the store refuses an object, which is no reason to restore fewer records.
+async fn find_damage(
+    snapshot: &Snapshot,
+    verifier: &mut Verifier,
+    reads_tails: bool,
+) -> Result<Vec<Damage>, StoreError> {
+    // Forgets a failed attempt.
+    verifier.take_damage();
+    verifier.reads_content = false;
+    snapshot.verify(verifier, |_| true).await?;
+    if reads_tails {
+        verifier.reads_content = true;
+        for (partition, _) in snapshot.image.all_stored_logs() {
+            if let Some(tail) = snapshot.backup.tail(partition) {
+                verifier.tail(partition, tail).await?;
+            }
+        }
+    }
+    let damage = verifier.take_damage();
+    match damage.iter().find(|damage| damage.error.is_refusal()) {
+        Some(refused) => Err(refused.error.clone()),
+        None => Ok(damage),
+    }
+}
+
+/// Ends each tail before its first damaged slice, and describes what the restore will lack. A gap
+/// could lose an abort marker, so that a later marker would commit the aborted records.
+fn accept_damage(snapshot: &mut Snapshot, damage: &[Damage]) -> String {
+    let whole = snapshot.clone();
+    let mut shortened = BTreeSet::new();
+    let mut has_gaps = false;
+    for Damage { partition, extent, .. } in damage {
+        let mut slices = whole.backup.tail(*partition).into_iter().flat_map(|tail| &tail.slices);
+        if let Some(intact) = slices.position(|slice| slice.extent == *extent)
+            && let Some(cut) = &mut snapshot.backup.cut
+            && let Some(tail) = cut.tails.get_mut(partition)
+        {
+            tail.slices.truncate(intact);
+            shortened.insert(*partition);
+        } else {
+            has_gaps = true;
+        }
+    }
+    let mut sentences = Vec::new();
+    if has_gaps {
+        sentences.push(GAPS.to_owned());
+    }
+    for partition in &shortened {
+        sentences.push(format!(
+            "{} ends at offset {} instead of {}",
+            name_of(&whole.image, *partition),
+            snapshot.end(*partition),
+            whole.end(*partition)
+        ));
+    }
+    if !shortened.is_empty() {
+        sentences.push("Transactions with the lost records may be incomplete".to_owned());
+    }
+    sentences.join(". ")
 }
 
 impl Candidate {
@@ -174,7 +262,7 @@ impl Candidate {
         skip_records(&mut self.snapshot, &request.skip_topic);
         let listed = retrying(async || Verifier::of_cluster(bucket, image.lineage()).await).await;
         let mut verifier = listed.map_err(|error| format!("cannot list the objects: {error}"))?;
-        let damage = damage_of(&self.snapshot, &mut verifier).await?;
+        let damage = damage_of(&self.snapshot, &mut verifier, request).await?;
         let Some(first) = damage.first() else { return Ok(self) };
         let why = format!(
             "the backup from {} is incomplete (missing or corrupt objects: {}). The first is of \
@@ -185,7 +273,8 @@ impl Candidate {
             first.error
         );
         if request.accept_missing {
-            return Ok(Self { incomplete: Some(why), ..self });
+            let losses = accept_damage(&mut self.snapshot, &damage);
+            return Ok(Self { incomplete: Some(format!("{why}. {losses}")), ..self });
         }
         let mut affected: Vec<TopicId> = damage.iter().map(|it| it.partition.0).collect();
         affected.retain(|id| image.topic_names.get(id).is_some_and(|it| !is_internal(it.as_str())));
@@ -197,7 +286,7 @@ impl Candidate {
             };
             let digest = snapshot.digest();
             skip_records(&mut snapshot, &request.skip_topic);
-            if !damage_of(&snapshot, &mut verifier).await?.is_empty() {
+            if !damage_of(&snapshot, &mut verifier, request).await?.is_empty() {
                 continue;
             }
             // Such a backup is complete only because it is from before the topic had records.
@@ -220,13 +309,16 @@ impl Candidate {
                  because {why}"
             )
         });
-        let incomplete = self.incomplete.iter().map(|why| {
+        let moved = self.moved_to.iter().map(|url| {
             format!(
-                "{why}. Reads of those offsets will fail. gofka storage verify lists them on \
-                 the new node"
+                "the cluster has moved to {url}, so this store lacks all later changes. To get \
+                 them, restore from there"
             )
         });
-        earlier.chain(incomplete).reduce(|one, other| format!("{one}. Also, {other}"))
+        moved
+            .chain(earlier)
+            .chain(self.incomplete.clone())
+            .reduce(|one, other| format!("{one}. Also, {other}"))
     }
 
     /// What the user has to know about this backup.

@@ -97,8 +97,7 @@ impl Settings {
         }
         let own = BACKUP_SETTINGS.iter().filter_map(|name| given.get_key_value(*name));
         cluster.extend(own.map(|(name, value)| (name.clone(), value.clone())));
-        let was_static = old.0.contains_key(INTERVAL) && !given.contains_key(INTERVAL);
-        let interval = dynamic.get(INTERVAL).filter(|_| was_static).cloned();
+        let interval = dynamic.get(INTERVAL).filter(|_| !given.contains_key(INTERVAL)).cloned();
         Self { original, cluster, interval, location: location_in(&config.fixed) }
     }
 

@@ -43,7 +43,8 @@ pub struct Request {
     /// be repeated
     #[arg(long, value_name = "NAME")]
     pub skip_topic: Vec<String>,
-    /// Restore a backup although objects of tiered topics are missing; reads of their offsets fail
+    /// Restore a backup although objects are missing; reads of their offsets fail, or their
+    /// partitions end earlier
     #[arg(long)]
     pub accept_missing: bool,
     /// A settings file of a broker, for example with the store's endpoint and credentials
