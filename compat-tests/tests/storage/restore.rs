@@ -10,11 +10,15 @@ mod history;
 mod log_shapes;
 mod lost_disk;
 mod moving;
+mod origins;
 mod ownership;
 mod rehearsal;
 mod settings;
 mod topic;
+mod shared_objects;
+mod time_zones;
 mod total_loss;
+mod unreadable;
 
 use std::fs;
 use std::path::Path;
