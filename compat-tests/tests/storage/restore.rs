@@ -14,9 +14,9 @@ mod origins;
 mod ownership;
 mod rehearsal;
 mod settings;
-mod topic;
 mod shared_objects;
 mod time_zones;
+mod topic;
 mod total_loss;
 mod unreadable;
 

@@ -347,6 +347,14 @@ impl Candidate {
                                 cluster had failed: {risk}."
             ));
         }
+        for name in self.snapshot.image.topics.keys() {
+            if self.snapshot.image.restore_source(name.as_str()).is_some() {
+                notes.push(format!(
+                    "The topic {name} was still being restored, so this backup has only a part of \
+                     it. Restore it again in the new cluster, with gofka topic restore."
+                ));
+            }
+        }
         notes.extend(self.taken_over_by.iter().map(|other| {
             format!(
                 "Cluster {other} has taken this cluster's objects over, and may have deleted some."

@@ -96,7 +96,8 @@ fn a_topic_comes_back_into_a_running_cluster_with_its_offsets_settings_and_group
     assert!(complaint(node, "topic restore orders").contains("exists, and is never overwritten"));
     run(node, "topic delete orders prices --yes", "");
 
-    assert_eq!(columns(node, "topic restore orders", &["topic", "groups"]), ["orders [billing]"]);
+    let row = run(node, "topic restore orders --output json", "");
+    assert_eq!(fields(&row, &["topic", "groups"]), ["orders [billing]"]);
     run(node, "topic restore prices", "");
     assert_eq!(state(), before);
     assert_eq!(columns(node, "group lag billing", &["partition", "committed"]), ["0 7", "1 null"]);

@@ -7,15 +7,13 @@ use super::*;
 /// Only deletions cause backups.
 fn without_regular_backups(settings: &Settings) -> Broker {
     let node = Broker::start(Kind::Gofka, &with_backups(settings));
-    wait_until(&node, || !incarnations(&node, "", &["time"]).is_empty());
+    wait_until(&node, || !run(&node, "storage backups", "").is_empty());
     run(&node, "config set --brokers remote.backup.interval.ms=1h", "");
     node
 }
 
-fn incarnations(node: &Broker, flags: &str, names: &[&str]) -> Vec<String> {
-    let done =
-        shell::run(&format!("storage backups {flags} --output json -b {}", node.bootstrap()), "");
-    fields(&done.out, names)
+fn incarnations(node: &Broker, names: &[&str]) -> Vec<String> {
+    fields(&run(node, "storage backups --topic orders --output json", ""), names)
 }
 
 /// Returns what the command has written to its standard error.
@@ -63,11 +61,11 @@ fn a_deleted_topic_is_told_from_the_one_that_its_producer_has_created_again() {
         run(&node, "group reset billing --topic orders --to 2", "");
         assert_eq!(messages(&node, "topic delete orders --yes"), "");
     }
-    let found = incarnations(&node, "--topic orders", &["state", "records"]);
+    let found = incarnations(&node, &["state", "records"]);
     assert_eq!(found, ["deleted 100", "deleted 3"]);
     assert!(complaint(&node, "topic restore orders --as saved").contains("Choose one with --id"));
 
-    let id = &incarnations(&node, "--topic orders", &["id"])[0];
+    let id = &incarnations(&node, &["id"])[0];
     let line = format!("topic restore orders --as saved --id {id}");
     assert!(messages(&node, &format!("{line} --dry-run")).contains("records 100"));
     assert!(messages(&node, &line).contains("because the topic has another name: billing"));
@@ -108,10 +106,11 @@ fn an_abandoned_restore_is_not_taken_for_the_topic() {
     let node = without_regular_backups(&store.settings());
     let command = begin_slow_restore(&node, || {});
     run(&node, "config set --brokers remote.backup.interval.ms=500", "");
-    wait_until(&node, || {
-        incarnations(&node, "--topic orders", &["state"]) == ["deleted", "unfinished"]
-    });
-    let time = &incarnations(&node, "--topic orders", &["last_backup"])[1];
+    wait_until(&node, || incarnations(&node, &["state"]) == ["deleted", "unfinished"]);
+    let dir = tempfile::tempdir().expect("a temporary directory");
+    let whole = restore(&store.settings(), dir.path(), "");
+    assert!((whole.out + &whole.complaint).contains("orders was still being restored"));
+    let time = &incarnations(&node, &["last_backup"])[1];
     run(&node, "topic delete orders --yes", "");
     assert!(shell::end(command, "restore").complaint.contains("deleted before its restore"));
     limit_uploads(&node, 1 << 40);
@@ -138,7 +137,8 @@ fn a_backup_whose_uploads_were_behind_says_so() {
     wait_until(&node, || {
         messages(&node, line).contains("the backup of these partitions was behind")
     });
-    assert_ne!(columns(&node, line, &["backup_time"]), columns(&node, line, &["complete_until"]));
+    let row = run(&node, &format!("{line} --output json"), "");
+    assert_ne!(fields(&row, &["backup_time"]), fields(&row, &["complete_until"]));
     assert!(messages(&node, "topic delete orders --yes").contains("a last backup has failed"));
 }
 

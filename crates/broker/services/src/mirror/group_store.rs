@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use futures_util::future::join_all;
 use gofka_core::error::ErrorCode;
-use gofka_core::ids::{LeaderEpoch, NodeId, Offset, PartitionIndex, TopicId, TopicName};
+use gofka_core::ids::{LeaderEpoch, NodeId, PartitionIndex, TopicId, TopicName};
 use gofka_groups::group::command::Fetch;
 use gofka_groups::group::command::OffsetToCommit;
 use gofka_groups::group::reply::FetchedOffset;

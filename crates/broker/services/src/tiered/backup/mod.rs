@@ -20,8 +20,8 @@ use gofka_raft::MetadataImage;
 use gofka_tiered::backup::{Backup, Cut};
 use gofka_tiered::history::unless_damaged;
 use gofka_tiered::layout::PartitionId;
-use gofka_tiered::topic_history::name_number;
 use gofka_tiered::tail::{Slice, Tail};
+use gofka_tiered::topic_history::name_number;
 use gofka_tiered::upload::Runtime;
 
 use self::cut::{Inconsistency, Marks, STEP_LIMIT};
