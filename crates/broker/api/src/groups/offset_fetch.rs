@@ -35,6 +35,7 @@ use crate::common::topic_naming::TopicNaming;
 pub const API: Api = Api::new::<OffsetFetchRequest>(1, 10).sees(States::TRANSACTIONS);
 
 const GROUP_ERROR_FROM: i16 = 2;
+const UNSTABLE_FROM: i16 = 7;
 const BATCHED_FROM: i16 = 8;
 const IDS_FROM: i16 = 10;
 
@@ -140,6 +141,7 @@ async fn told(
     asked: Result<PendingQuery, ErrorCode>,
 ) -> Result<ByTopic<OffsetResult>, ErrorCode> {
     let PendingQuery { pending, refused } = asked?;
+    let image = context.broker.controller.image();
     let topics = match pending.reply().await {
         GroupReply::Fetch(topics) => topics,
         other => {
@@ -159,8 +161,14 @@ async fn told(
             continue;
         }
         let id = naming.id_of(topic.as_str());
+        // The restore may not have stored the group's offsets yet.
+        let is_restoring =
+            context.api_version >= UNSTABLE_FROM && image.restore_source(topic.as_str()).is_some();
         let partitions = partitions.into_iter().map(|(partition, mut fetched)| {
             forget_former(id, &mut fetched);
+            if is_restoring && matches!(fetched, FetchedOffset::None) {
+                fetched = FetchedOffset::Unstable;
+            }
             (partition, Ok(fetched))
         });
         told.push((topic, partitions.collect()));

@@ -234,12 +234,15 @@ fn hide_unheard_of(node: NodeId, made: &[String], topics: &mut [MetadataResponse
     }
 }
 
-/// A consumer would take a topic that is being restored for whole, and begin without its offsets.
+/// A consumer would take a topic that is being restored for whole. Only its leaders are hidden:
+/// librdkafka passes an error of the topic to the application, and asks again only minutes later.
 fn hide_restoring(image: &MetadataImage, topics: &mut [MetadataResponseTopic]) {
     for topic in topics.iter_mut().filter(|topic| topic.error_code == 0) {
         if topic.name.as_ref().is_some_and(|name| image.restore_source(name).is_some()) {
-            topic.error_code = ErrorCode::LeaderNotAvailable.code();
-            topic.partitions.clear();
+            for partition in &mut topic.partitions {
+                partition.error_code = ErrorCode::LeaderNotAvailable.code();
+                partition.leader_id = broker_id(None);
+            }
         }
     }
 }

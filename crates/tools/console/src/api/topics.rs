@@ -179,7 +179,7 @@ impl Change for DeleteTopic {
         // The page has asked for confirmation.
         let mut result = json!({});
         topics::delete(&mut settings.connect()?, &[self.name], &mut |why| {
-            result["warning"] = why.into()
+            result["warning"] = why.into();
         })?;
         Ok(result)
     }

@@ -104,7 +104,7 @@ async fn check_history(
                 }
             }
             Err(error) if error.is_damage() || error.is_refusal() => {
-                problems.push((entry, error.to_string()))
+                problems.push((entry, error.to_string()));
             }
             Err(error) => return Err(error),
         }
@@ -151,7 +151,7 @@ async fn check(shared: &Shared, reads_content: bool) -> Result<(Verified, Verifi
         match Snapshot::read(bucket, &image.cluster_id, key).await {
             Ok(snapshot) => backup = Some(snapshot),
             Err(error) if error.is_damage() || error.is_refusal() => {
-                verified.backup_problem = Some(error.to_string())
+                verified.backup_problem = Some(error.to_string());
             }
             Err(error) => return Err(error),
         }

@@ -119,7 +119,7 @@ async fn replay<M: StateMachine>(
     }
 }
 
-/// Gives the groups their state for the new `topic`. No group sees that topic yet, so this can be
+/// Gives the groups their state for the new `topic`. Nobody consumes that topic yet, so this can be
 /// repeated. Returns the groups that have refused.
 pub(super) async fn store(
     shared: &Arc<Shared>,

@@ -1,5 +1,7 @@
 //! Chooses the backup of a topic, checks it, and creates the new topic.
 
+use std::sync::Arc;
+
 use gofka_core::ids::TopicId;
 use gofka_core::time::TimestampMs;
 use gofka_core::topic_name::{SCHEMAS, is_internal};
@@ -18,7 +20,7 @@ use crate::tiered::shared::Shared;
 use crate::tiered::snapshot::{Snapshot, shown_time};
 
 pub(in crate::tiered) async fn restore(
-    shared: &Shared,
+    shared: &Arc<Shared>,
     request: &TopicRestore,
 ) -> Result<RestoredTopic, PlanError> {
     let TopicRestore { topic, name, .. } = request;
@@ -74,16 +76,22 @@ pub(in crate::tiered) async fn restore(
     if name == topic {
         restored.group_offsets = saved.group_offsets();
         if image.supports_backup_level_2() {
-            plan.groups.extend(saved.offsets.into_keys());
+            plan.groups.extend(saved.offsets.keys().cloned());
             plan.queues.extend(saved.queues.into_keys());
         }
     }
-    restored.plan = Some(plan);
     if !request.dry_run {
         let source = format!("{} {}", old.id, snapshot.key);
         shared.change(TieringChange::RestoreTopic { topic: new.into(), source }).await?;
-        restored.id = shared.options.controller.image().topic(name).map(|new| new.id.to_string());
+        let id = shared.options.controller.image().topic(name).map(|new| new.id);
+        restored.id = id.map(|id| id.to_string());
+        // A running consumer asks for its offsets at once. The leader stores them again at the end.
+        if let Some(id) = id.filter(|_| !plan.groups.is_empty()) {
+            let offsets = groups::Saved { offsets: saved.offsets, ..groups::Saved::default() };
+            drop(groups::store(shared, id, offsets).await);
+        }
     }
+    restored.plan = Some(plan);
     Ok(restored)
 }
 

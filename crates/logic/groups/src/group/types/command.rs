@@ -49,7 +49,7 @@ pub enum Command {
     Commit(Commit),
     /// The offsets that a mirror has read from another cluster. The reply is that of a commit.
     CopyOffsets(GroupId, ByTopic<OffsetToCommit>),
-    /// The same from a backup. Members may subscribe to the topics, which they cannot see yet.
+    /// The same from a backup. Members may subscribe to the topics, which they cannot read yet.
     RestoreOffsets(GroupId, ByTopic<OffsetToCommit>),
     /// OffsetFetch, of one group.
     Fetch(Fetch),
@@ -295,7 +295,7 @@ pub enum ShareCommand {
     /// The start offsets of a mirror's source. The group may have members for other topics. It
     /// fails with `NON_EMPTY_GROUP` if they subscribe to one of these.
     Copy(Vec<(TopicName, TopicIdPartition, Offset)>),
-    /// The same from a backup. Members may subscribe to the topics, which they cannot see yet.
+    /// The same from a backup. Members may subscribe to the topics, which they cannot read yet.
     Restore(Vec<(TopicName, TopicIdPartition, Offset)>),
     /// DeleteShareGroupOffsets.
     Forget(Vec<TopicId>),
