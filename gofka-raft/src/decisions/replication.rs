@@ -58,7 +58,7 @@ fn choose(topic: &str) -> MetadataRecord {
     }
 }
 
-fn is_chosen(image: &MetadataImage, topic: &str) -> bool {
+pub(super) fn is_chosen(image: &MetadataImage, topic: &str) -> bool {
     image.configs_of(&ConfigResource::topic(topic)).contains_key(CHOSEN_CONFIG)
         && restored_factor(image, topic).is_none()
 }

@@ -4,7 +4,7 @@
 use gofka_core::config::{RESTORE_SOURCE, topic_key};
 use gofka_core::error::ApiError;
 
-use super::replication::{CHOSEN_CONFIG, factor_to_restore};
+use super::replication::{CHOSEN_CONFIG, factor_to_restore, is_chosen};
 use super::{Draft, Environment, object_store, restore, topics};
 use crate::image::{ConfigResource, MetadataImage, PartitionId, TopicImage};
 use crate::record::MetadataRecord;
@@ -20,7 +20,11 @@ pub fn topic_to_restore(
 ) -> NewTopic {
     let settings = backup.configs_of(&ConfigResource::topic(old.name.as_str())).iter();
     let settings = settings.filter(|(it, _)| topic_key(it).is_some() && restore::is_restored(it));
-    let factor = factor_to_restore(backup, environment, old.name.as_str());
+    let factor = factor_to_restore(backup, environment, old.name.as_str()).or(is_chosen(
+        backup,
+        old.name.as_str(),
+    )
+    .then_some(1));
     let brokers = image.live_brokers().count();
     let later = factor.filter(|factor| *factor > brokers && image.supports_backup_level_2());
     let later = later.map(|factor| (CHOSEN_CONFIG.to_owned(), Some(factor.to_string())));

@@ -347,20 +347,24 @@ impl Candidate {
                                 cluster had failed: {risk}."
             ));
         }
-        for name in self.snapshot.image.topics.keys() {
-            if self.snapshot.image.restore_source(name.as_str()).is_some() {
-                notes.push(format!(
-                    "The topic {name} was still being restored, so this backup has only a part of \
-                     it. Restore it again in the new cluster, with gofka topic restore."
-                ));
-            }
-        }
         notes.extend(self.taken_over_by.iter().map(|other| {
             format!(
                 "Cluster {other} has taken this cluster's objects over, and may have deleted some."
             )
         }));
         notes
+    }
+
+    /// A warning for each topic that the new cluster opens although it is incomplete.
+    pub(super) fn unfinished_topics(&self) -> impl Iterator<Item = String> {
+        let image = &self.snapshot.image;
+        image.topics.keys().filter_map(|name| {
+            let (_, id) = image.restore_source(name.as_str())?;
+            Some(format!(
+                "the topic {name} was still being restored, so this backup has only a part of it. \
+                 Delete it in the new cluster, and repeat its gofka topic restore with --id {id}"
+            ))
+        })
     }
 
     /// What would be restored.

@@ -74,7 +74,9 @@ pub(crate) fn find(inputs: &Inputs, request: &Request) -> Result<Found, String> 
         secrets.map(|(name, _)| format!("The start command omits the secret {name}. Add it.")),
     );
     let summary = backup.summary();
-    let (warning, start_command) = (backup.warning(), start_command(inputs, settings.flag()));
+    let warnings: Vec<_> = backup.warning().into_iter().chain(backup.unfinished_topics()).collect();
+    let warning = (!warnings.is_empty()).then(|| warnings.join("; "));
+    let start_command = start_command(inputs, settings.flag());
     let job = Job { runtime, config, bucket, backup, access, settings };
     Ok(Found::One(Box::new(Restore {
         summary,

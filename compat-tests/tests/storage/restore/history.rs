@@ -99,6 +99,11 @@ fn a_topic_comes_back_into_a_running_cluster_with_its_offsets_settings_and_group
     let row = run(node, "topic restore orders --output json", "");
     assert_eq!(fields(&row, &["topic", "groups"]), ["orders [billing]"]);
     run(node, "topic restore prices", "");
+    run(node, &format!("topic create single -r 1 {TIERED}"), "");
+    run(node, "produce single", "a\n");
+    run(node, "topic delete single --yes", "");
+    run(node, "topic restore single", "");
+    assert_eq!(columns(node, "topic describe single", &["replicas"])[0].len(), "[0]".len());
     assert_eq!(state(), before);
     assert_eq!(columns(node, "group lag billing", &["partition", "committed"]), ["0 7", "1 null"]);
     run(node, "produce prices -K :", "salt:4\n");

@@ -109,7 +109,8 @@ fn an_abandoned_restore_is_not_taken_for_the_topic() {
     wait_until(&node, || incarnations(&node, &["state"]) == ["deleted", "unfinished"]);
     let dir = tempfile::tempdir().expect("a temporary directory");
     let whole = restore(&store.settings(), dir.path(), "");
-    assert!((whole.out + &whole.complaint).contains("orders was still being restored"));
+    assert!(whole.complaint.contains("orders was still being restored"));
+    assert!(complaint(&node, "topic restore orders").contains("is being restored already"));
     let time = &incarnations(&node, &["last_backup"])[1];
     run(&node, "topic delete orders --yes", "");
     assert!(shell::end(command, "restore").complaint.contains("deleted before its restore"));
@@ -173,4 +174,42 @@ fn a_restored_cluster_gets_a_topic_from_the_originals_backups() {
     let new = restored(&settings, "");
     assert!(messages(&new, "topic restore old").contains("this one was restored from"));
     assert_eq!(run(&new, "consume old --to end", ""), lines(0..100));
+}
+
+#[test]
+fn a_deletion_warns_if_its_backup_is_written_without_the_records() {
+    let store = TestStore::directory();
+    let settings = store.settings();
+    let node = without_regular_backups(&settings);
+    // No object can be written below a file.
+    let root = Path::new(settings[0].1.trim_start_matches("file://")).join(cluster_id(&node));
+    fs::write(root.join("tails"), "").expect("the store has no tails yet");
+    for (topic, flags) in [("orders", ""), ("local", " -c remote.log.copy.disable=true")] {
+        run(&node, &format!("topic create {topic} {TIERED}{flags}"), "");
+        run(&node, &format!("produce {topic}"), "a\n");
+        assert!(messages(&node, &format!("topic delete {topic} --yes")).contains("in no backup"));
+    }
+}
+
+#[test]
+fn a_lost_backup_and_a_running_consumer_are_named() {
+    let store = TestStore::directory();
+    let settings = store.settings();
+    let node = without_regular_backups(&settings);
+    run(&node, &format!("topic create orders first last {TIERED}"), "");
+    run(&node, "produce orders", "a\n");
+    run(&node, "produce other", "a\n");
+    run(&node, "group reset billing --topic orders --to 1", "");
+    let _consumer = spawn(&node, "consume other --group billing");
+    wait_until(&node, || run(&node, "group list", "").contains("Stable"));
+    run(&node, "topic delete first --yes", "");
+    run(&node, "topic delete orders --yes", "");
+    let key = columns(&node, "storage backups", &["object"]).pop().expect("a backup");
+    run(&node, "topic delete last --yes", "");
+    fs::remove_file(Path::new(settings[0].1.trim_start_matches("file://")).join(key)).unwrap();
+
+    assert!(complaint(&node, "storage verify").contains("the backup before it"));
+    let warnings = messages(&node, "topic restore orders");
+    assert!(warnings.contains("is lost, and may have had more records"), "{warnings}");
+    assert!(warnings.contains("Restart those of these groups: billing"), "{warnings}");
 }

@@ -48,7 +48,7 @@ pub struct Incarnation {
     pub first_ms: i64,
     /// The time of the last one.
     pub last_ms: i64,
-    /// That backup has all records up to this time. `None` if a partition was never complete.
+    /// That backup has all records up to this time. `None` if that time is unknown.
     pub complete_until_ms: Option<i64>,
     /// The object of that backup.
     pub key: String,

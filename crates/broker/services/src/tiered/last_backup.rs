@@ -37,6 +37,7 @@ pub(super) async fn request(shared: &Arc<Shared>, topics: &[TopicRef]) -> Result
     }
     let image = shared.options.controller.image();
     let mut ids = Vec::new();
+    let mut without_uploads = Vec::new();
     for topic in topics {
         let found = match topic {
             TopicRef::Name(name) => image.topic(name),
@@ -53,6 +54,9 @@ pub(super) async fn request(shared: &Arc<Shared>, topics: &[TopicRef]) -> Result
             && image.restore_source(name).is_none()
         {
             ids.push(found.id);
+            if config.tiering.is_some_and(|tiering| tiering.is_copy_disabled) {
+                without_uploads.push(found.id);
+            }
         }
     }
     let result = match image.keeper() {
@@ -65,7 +69,11 @@ pub(super) async fn request(shared: &Arc<Shared>, topics: &[TopicRef]) -> Result
             replies.into_values().try_for_each(|reply| reply.map(drop))
         }
     };
-    result.map_err(|why| NoLastBackup { topics: ids, why })
+    result.map_err(|why| NoLastBackup { topics: ids, why })?;
+    if without_uploads.is_empty() {
+        return Ok(());
+    }
+    Err(NoLastBackup { topics: without_uploads, why: "remote.log.copy.disable is true".to_owned() })
 }
 
 /// On the keeper. Deletions that wait together share a backup, and a timeout interrupts none.

@@ -12,7 +12,8 @@ use gofka_node::tasks::blocking;
 use gofka_raft::MetadataImage;
 use gofka_storage::{Log, ProducerStatus};
 use gofka_tiered::backup::Backup;
-use gofka_tiered::layout::PartitionId;
+use gofka_tiered::history::Entry;
+use gofka_tiered::layout::{PartitionId, parse_backup_time};
 use gofka_tiered::tail::restored_end;
 use gofka_tiered::verify::Verifier;
 use gofka_tiered::{Block, Bucket, RemoteLog, StoreError};
@@ -60,6 +61,16 @@ impl Snapshot {
     pub fn time_of(&self, partition: PartitionId) -> TimestampMs {
         let behind = self.backup.cut.as_ref().and_then(|cut| cut.behind.get(&partition));
         behind.copied().unwrap_or(self.backup.taken_at)
+    }
+
+    /// The key and the time of the backup before this one, if `entries` lack it but have an earlier
+    /// one. Retention deletes the oldest backups first.
+    pub fn lost_predecessor(&self, entries: &[Entry]) -> Option<(&str, TimestampMs)> {
+        let key = self.backup.cut.as_ref()?.previous.as_deref()?;
+        let time = parse_backup_time(key)?;
+        let is_lost =
+            entries.last()?.taken_at < time && entries.iter().all(|entry| entry.key != key);
+        is_lost.then_some((key, time))
     }
 
     /// Checks the objects of the partitions for which `is_wanted` is true.

@@ -130,22 +130,18 @@ pub(super) async fn back_up_topics(shared: &Arc<Shared>, topics: &[TopicId]) -> 
     if shared.keeping.lock().is_none() {
         return Err("the broker that makes the backups is changing".to_owned());
     }
-    let started_at = shared.options.clock.now().wall;
-    let mut attempt = 1;
-    let why = loop {
+    for attempt in 1.. {
         let (nodes, _) = compare(shared, &shared.options.controller.image()).await;
         match back_up(shared, &nodes, attempt == ATTEMPTS).await {
-            Ok(()) => return Ok(()),
+            Ok(()) => break,
             Err(Failure::Unsettled(_)) if attempt < ATTEMPTS => tokio::time::sleep(PAUSE).await,
-            Err(Failure::Unsettled(why) | Failure::Failed(why)) => break why,
+            Err(Failure::Unsettled(why) | Failure::Failed(why)) => return Err(why),
         }
-        attempt += 1;
-    };
-    let latest = shared.latest.lock().snapshot.clone();
-    let latest = latest.filter(|latest| latest.backup.taken_at >= started_at);
-    match latest.as_ref().and_then(|latest| latest.backup.cut.as_ref()) {
+    }
+    let latest = shared.latest.lock();
+    match latest.snapshot.as_ref().and_then(|snapshot| snapshot.backup.cut.as_ref()) {
         Some(cut) if cut.behind.keys().all(|(topic, _)| !topics.contains(topic)) => Ok(()),
-        _ => Err(why),
+        _ => Err(latest.inconsistency.clone().unwrap_or("its uploads are behind".to_owned())),
     }
 }
 

@@ -94,9 +94,16 @@ async fn check_history(
 ) -> Result<Option<String>, StoreError> {
     let cluster = shared.options.controller.image().cluster_id.clone();
     let mut problems = Vec::new();
-    for entry in kept_backups(shared).await? {
+    let entries = kept_backups(shared).await?;
+    for entry in entries.iter().cloned() {
         match Snapshot::read(shared.bucket(), &cluster, &entry.key).await {
             Ok(snapshot) => {
+                if let Some((key, time)) = snapshot.lost_predecessor(&entries)
+                    && time > horizon(shared)
+                {
+                    problems
+                        .push((entry.clone(), format!("the backup before it, {key}, is missing")));
+                }
                 snapshot.verify(verifier, |_| true).await?;
                 for Damage { partition, error, .. } in verifier.damage.drain(..) {
                     let name = name_of(&snapshot.image, partition);

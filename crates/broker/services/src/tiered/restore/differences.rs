@@ -38,6 +38,10 @@ impl Comparison<'_> {
         all.extend(self.expired(&now));
         all.extend(self.of_settings(&before, &now));
         all.extend(self.of_groups(saved));
+        if !saved.lowered.is_empty() && self.request.name == self.request.topic {
+            let groups = short_list(&saved.lowered, SHOWN);
+            all.push(format!("these groups had read more, and continue at the end: {groups}"));
+        }
         all
     }
 
@@ -112,8 +116,9 @@ impl Comparison<'_> {
         (records > 0).then(|| {
             format!(
                 "at least {records} records are past the topic's retention, and are deleted again \
-                 at once. To keep them, restore with --config retention.ms=-1 --config \
-                 retention.bytes=-1"
+                 at once. To keep them, restore under an unused name with --id {} --config \
+                 retention.ms=-1 --config retention.bytes=-1",
+                self.old.id
             )
         })
     }

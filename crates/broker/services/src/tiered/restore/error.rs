@@ -12,16 +12,28 @@ pub(in crate::tiered) enum PlanError {
     NotUpgraded,
     #[error("{0} is one of the cluster's own topics. Only gofka restore restores it")]
     Internal(String),
-    #[error("the topic {0} exists, and is never overwritten. Pass --as NEW")]
+    #[error(
+        "the topic {0} exists, and is never overwritten. Pass --as NEW. Groups get their offsets \
+         back only under the old name: for that, stop the clients that create the topic again, and \
+         delete it first"
+    )]
     Exists(String),
+    #[error("the topic {0} is being restored already; gofka doctor reports it until it is done")]
+    UnderWay(String),
+    #[error(
+        "the backup from {time} lacks the offsets of groups: {cause}. Pass --as NEW to restore \
+         only the records, or choose an earlier backup with --at TIME"
+    )]
+    NoGroups { time: String, cause: StoreError },
     #[error(
         "no backup {0}. gofka storage backups lists them, and remote.backup.retention.ms limits \
          their age"
     )]
     NoBackup(String),
     #[error(
-        "{} topics in the backups have had the name {topic}: {}. Choose one with --id ID; gofka \
-         storage backups --topic {topic} lists them", .choices.len(), .choices.join("; ")
+        "{} topics in the backups have had the name {topic}: {}. Choose one with --id ID or \
+         --at TIME; gofka storage backups --topic {topic} lists them",
+        .choices.len(), .choices.join("; ")
     )]
     Ambiguous { topic: String, choices: Vec<String> },
     #[error(

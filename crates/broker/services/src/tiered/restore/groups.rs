@@ -1,6 +1,6 @@
 //! Reads what the groups of a topic had consumed from a backup, and gives it to the restored topic.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -33,6 +33,8 @@ pub(super) struct Saved {
     /// Partition, offset and metadata.
     pub(super) offsets: BTreeMap<String, Vec<(PartitionIndex, Offset, String)>>,
     pub(super) queues: BTreeMap<String, Vec<(PartitionIndex, ShareState)>>,
+    /// The consumer groups that had read past that end.
+    pub(super) lowered: BTreeSet<String>,
 }
 
 impl Saved {
@@ -66,6 +68,7 @@ pub(super) async fn read(
                 // The offsets of an earlier topic of this name outlast it for a moment.
                 if [topic.id, TopicId::NONE].contains(&committed.topic_id) {
                     let offset = committed.offset.min(snapshot.end((topic.id, *index)));
+                    saved.lowered.extend((offset < committed.offset).then(|| group.to_string()));
                     let offsets = saved.offsets.entry(group.to_string()).or_default();
                     offsets.push((*index, offset, committed.metadata.clone()));
                 }

@@ -54,6 +54,11 @@ pub(in crate::tiered) async fn list(
         }
         for span in search.spans {
             let last = described.remove(&span.newest).expect("the search has read it");
+            if let Some(next) = span.newest.checked_sub(1) {
+                let next = unless_damaged(read(shared, &entries[next].key).await)?;
+                let lost = next.as_ref().and_then(|next| next.lost_predecessor(&entries));
+                history.damaged_ms.extend(lost.map(|(_, time)| time.0));
+            }
             let first_ms = entries[span.oldest].taken_at.0;
             // A topic keeps its ID when its cluster is restored.
             match history.topics.iter_mut().find(|known| known.id == last.id) {
@@ -90,6 +95,12 @@ pub(super) fn describe(shared: &Shared, snapshot: &Snapshot, topic: &TopicImage)
     } else {
         TopicState::Deleted
     };
+    let config = snapshot.image.topic_config(
+        topic.name.as_str(),
+        shared.options.partitions.node(),
+        &shared.options.config.fixed,
+    );
+    let has_uploads = config.tiering.is_none_or(|tiering| !tiering.is_copy_disabled);
     Incarnation {
         id: topic.id.to_string(),
         state,
@@ -98,7 +109,7 @@ pub(super) fn describe(shared: &Shared, snapshot: &Snapshot, topic: &TopicImage)
         bytes,
         first_ms: snapshot.backup.taken_at.0,
         last_ms: snapshot.backup.taken_at.0,
-        complete_until_ms: Some(complete_until.0).filter(|time| *time > 0),
+        complete_until_ms: Some(complete_until.0).filter(|time| *time > 0 && has_uploads),
         key: snapshot.key.clone(),
     }
 }

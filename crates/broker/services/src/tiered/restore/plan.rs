@@ -2,6 +2,7 @@
 
 use std::sync::Arc;
 
+use gofka_core::error::ErrorCode;
 use gofka_core::ids::TopicId;
 use gofka_core::time::TimestampMs;
 use gofka_core::topic_name::{SCHEMAS, is_internal};
@@ -34,6 +35,9 @@ pub(in crate::tiered) async fn restore(
     {
         return Err(PlanError::Internal(own.clone()));
     }
+    if image.restore_source(name).is_some() {
+        return Err(PlanError::UnderWay(name.clone()));
+    }
     if image.topic(name).is_some() {
         return Err(PlanError::Exists(name.clone()));
     }
@@ -53,15 +57,14 @@ pub(in crate::tiered) async fn restore(
     if !snapshot.image.stored_logs.contains_key(&old.id) {
         return Err(PlanError::NoRecords { topic: topic.clone(), time });
     }
-    let checked = async {
-        check_objects(shared.bucket(), &snapshot, old.id).await?;
-        // Under another name, the records do not depend on the objects of the groups.
-        match groups::read(shared.bucket(), &snapshot, old).await {
-            Err(error) if name != topic && error.is_damage() => Ok(groups::Saved::default()),
-            saved => saved,
-        }
+    if let Err(cause) = check_objects(shared.bucket(), &snapshot, old.id).await {
+        return Err(PlanError::Incomplete { time, cause });
+    }
+    let saved = match groups::read(shared.bucket(), &snapshot, old).await {
+        Ok(saved) => saved,
+        Err(cause) if name == topic => return Err(PlanError::NoGroups { time, cause }),
+        Err(_) => groups::Saved::default(),
     };
-    let saved = checked.await.map_err(|cause| PlanError::Incomplete { time, cause })?;
     let mut new = topic_to_restore(&image, shared.environment(), (&snapshot.image, old), name);
     new.configs.retain(|(setting, _)| !request.settings.contains_key(setting));
     new.configs
@@ -82,7 +85,12 @@ pub(in crate::tiered) async fn restore(
     }
     if !request.dry_run {
         let source = format!("{} {}", old.id, snapshot.key);
-        shared.change(TieringChange::RestoreTopic { topic: new.into(), source }).await?;
+        match shared.change(TieringChange::RestoreTopic { topic: new.into(), source }).await {
+            Err(error) if error.code == ErrorCode::TopicAlreadyExists => {
+                return Err(PlanError::Exists(name.clone()));
+            }
+            created => created?,
+        }
         let id = shared.options.controller.image().topic(name).map(|new| new.id);
         restored.id = id.map(|id| id.to_string());
         // A running consumer asks for its offsets at once. The leader stores them again at the end.
@@ -127,7 +135,7 @@ async fn find(
 }
 
 fn passed_over(time: TimestampMs) -> String {
-    format!("the later backup from {} is damaged, and may have had more records", shown_time(time))
+    format!("the later backup from {} is lost, and may have had more records", shown_time(time))
 }
 
 /// The only topic that fits. An unfinished restore is chosen only to be refused by name.

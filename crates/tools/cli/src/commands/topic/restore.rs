@@ -5,11 +5,11 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use clap::Args;
-use gofka_admin::groups::reset;
+use gofka_admin::groups::{self, reset};
 use gofka_admin::storage::{NO_STORE, Reports};
 use gofka_admin::{List, Result, clock, fail, list, offset_spec};
 use gofka_client::Offsets;
-use gofka_client::blocking::Client;
+use gofka_client::blocking::{Client, wait};
 use gofka_core::config::units;
 use gofka_core::error::ErrorCode;
 use gofka_core::ids::TopicId;
@@ -65,6 +65,12 @@ impl RestoreTopic {
         let original = plan.as_ref().map(|plan| plan.original.clone());
         let (mut groups, mut queues, mut differences) =
             plan.map(|plan| (plan.groups, plan.queues, plan.differences)).unwrap_or_default();
+        if let Some(running) = running_groups(client, &groups) {
+            differences.push(format!(
+                "a consumer that has run since before the deletion may keep its old position, and \
+                 then skips or repeats records. Restart those of these groups: {running}"
+            ));
+        }
         if !self.dry_run {
             let report = wait_until_filled(client, &name, id.as_deref())?;
             if groups.is_empty() {
@@ -138,6 +144,16 @@ fn announce(request: &TopicRestore, plan: &RestorePlan) {
     ));
 }
 
+/// Those of the `restored` groups that have members, or may have some.
+fn running_groups(client: &mut Client, restored: &[String]) -> Option<String> {
+    let states = client.ids().ok().and_then(|ids| groups::names(client, ids).ok());
+    let mut running = restored.to_vec();
+    if let Some(states) = states {
+        running.retain(|group| states.get(group).is_some_and(|(state, _)| state != "Empty"));
+    }
+    (!running.is_empty()).then(|| short_list(running, SHOWN))
+}
+
 fn differences_of(report: FillReport) -> Vec<String> {
     let mut differences = Vec::new();
     if !report.aborted.is_empty() {
@@ -161,9 +177,18 @@ fn wait_until_filled(client: &mut Client, topic: &str, id: Option<&str>) -> Resu
     progress::set_status(format!("filling {topic}"));
     let mut healthy_at = clock::timer_now();
     let reports = loop {
-        let reports = Reports::require(client).map_err(|why| {
-            why.after("the cluster continues the restore, but this command cannot follow it: ")
-        })?;
+        let reports = match Reports::require(client) {
+            Ok(reports) => reports,
+            Err(why) if healthy_at.elapsed() > PATIENCE => {
+                return Err(why.after("the restore continues, but this command cannot follow it: "));
+            }
+            Err(_) => {
+                std::thread::park_timeout(POLL_PAUSE);
+                // The next request fails if this does.
+                drop(wait(client.reconnect()));
+                continue;
+            }
+        };
         let all = reports.with_store.values().flat_map(|status| &status.restoring);
         let restoring: Vec<_> = all.filter(|restoring| restoring.topic == topic).collect();
         // A broker that has not responded may be the only one that knows the topic yet.
