@@ -32,7 +32,7 @@ pub(crate) struct Selection {
 }
 
 /// The selections that are parts of the full tier, in the order in which they run.
-pub(super) const PARTS: [Selection; 11] = [
+pub(super) const PARTS: [Selection; 12] = [
     SHIPPED_OPENSSL,
     MIXED_RELEASES,
     ROLLBACKS,
@@ -41,6 +41,7 @@ pub(super) const PARTS: [Selection; 11] = [
     OLDEST_PYTHON,
     SECURED,
     STREAMS,
+    RESTORES,
     MIRROR,
     SUITES,
     LOGINS,
@@ -65,6 +66,13 @@ const ROLLBACKS: Selection =
     Selection { slots: 3, ..Selection::new("rollbacks", &["cluster rollback_matrix::"]) };
 const RECOVERY: Selection =
     Selection { slots: 2, ..Selection::new("recovery", &["cluster recovery_matrix::"]) };
+const RESTORES: Selection = Selection::new(
+    "restores",
+    &[
+        "storage restore::copiers::an_offline_partition_",
+        "storage restore::copiers::kafka_streams_",
+    ],
+);
 const OTHER_STORES: Selection = Selection::new("other-stores", &["storage other_stores::"]);
 const OLDEST_PYTHON: Selection =
     Selection::new("oldest-python", &["clients python_package::the_wheel_works_with_the_oldest_"]);
