@@ -78,6 +78,7 @@ fn more_operators_find_every_shortcut() {
         Shortcut::MovesCopyNothing,
         Shortcut::StartsOverrideSettings,
         Shortcut::LostLogsIgnoreTails,
+        Shortcut::BackupNamesIgnoreTopics,
     ] {
         assert!((0..100).any(|seed| run_operators(seed, Some(shortcut)).is_err()), "{shortcut:?}");
     }

@@ -1,5 +1,6 @@
 //! A world of operators: clusters of one node share object stores, and people restore, rehearse,
-//! take over, copy directories, change buckets, drop settings, and lose objects and logs.
+//! take over, copy directories, change buckets, drop settings, delete topics, and lose objects and
+//! logs.
 //!
 //! **Invariant:** no sequence of commands that Gofka accepts without a warning reduces what can be
 //! restored (`restorable.rs`).
@@ -9,6 +10,7 @@
 //! server's `tiered/`.
 
 mod commands;
+mod deleted_topics;
 mod restorable;
 mod site;
 
@@ -25,6 +27,7 @@ use self::site::Site;
 use crate::random::Random;
 
 const STEPS: usize = 250;
+const STEPS_PER_SEARCH: usize = 25;
 const SITES_MAX: usize = 4;
 
 /// A deliberate fault, which the invariant has to find.
@@ -40,6 +43,8 @@ pub enum Shortcut {
     StartsOverrideSettings,
     /// A node that has lost its log continues after its own objects.
     LostLogsIgnoreTails,
+    /// The name of a backup does not change with its topics.
+    BackupNamesIgnoreTopics,
 }
 
 /// What has happened in one world.
@@ -108,9 +113,11 @@ pub fn run_operators(seed: u64, shortcut: Option<Shortcut>) -> Result<Operated, 
     for _ in 0..STEPS {
         outside.now.0 += 1 + outside.below(400) as i64;
         steps.push(step(&mut outside, &mut sites, &mut promise));
-        promise
-            .check(&outside)
-            .map_err(|why| format!("seed {seed}:\n{}\n{why}", steps.join("\n")))?;
+        let report = |why| format!("seed {seed}:\n{}\n{why}", steps.join("\n"));
+        promise.check(&outside).map_err(report)?;
+        if steps.len().is_multiple_of(STEPS_PER_SEARCH) {
+            deleted_topics::check_search(&outside, &sites[0]).map_err(report)?;
+        }
     }
     Ok(Operated { restorable: promise.count(), ..outside.summary })
 }
@@ -120,7 +127,8 @@ fn step(outside: &mut Outside, sites: &mut Vec<Site>, promise: &mut Promise) -> 
     let at = outside.below(sites.len());
     let (has_room, name) = (sites.len() < SITES_MAX, sites[at].name());
     let what = match outside.below(100) {
-        0..24 => sites[at].write(outside),
+        0..20 => sites[at].write(outside),
+        20..24 => deleted_topics::delete_or_create(outside, &mut sites[at]),
         24 => format!("loses its log: {:?}", sites[at].lose_log(outside)),
         25..50 => format!("backs up: {:?}", sites[at].back_up(outside)),
         50..65 => format!("sweeps: {:?}", sites[at].sweep(outside)),

@@ -28,6 +28,7 @@ use gofka_tiered::verify::Verifier;
 use gofka_tiered::{RemoteLog, StoreError};
 use tempfile::TempDir;
 
+use super::deleted_topics::backup_number;
 use super::{Outside, Shortcut, done};
 use crate::random::Random;
 
@@ -262,9 +263,15 @@ impl Site {
             .unwrap_or_default()
     }
 
+    pub(super) fn decide<T>(
+        &mut self,
+        decision: impl FnOnce(&MetadataImage, Environment<'_>) -> Decision<T>,
+    ) -> T {
+        decide((&mut self.image, &self.process), decision)
+    }
+
     pub(super) fn change(&mut self, change: TieringChange) {
-        let state = (&mut self.image, &self.process);
-        let results = decide(state, |image, it| decisions::change_tiering(image, it, &[change]));
+        let results = self.decide(|image, it| decisions::change_tiering(image, it, &[change]));
         assert_eq!(results, [Ok(())]);
     }
 
@@ -358,7 +365,8 @@ impl Site {
             records: image.backup_records(),
             cut: Some(Cut { previous, tails: [(partition, tail)].into(), ..Cut::default() }),
         };
-        let backup = Some(done(backup.write(&bucket, self.process.random()))?);
+        let number = backup_number(outside, &image, self.process.random());
+        let backup = Some(done(backup.write(&bucket, number))?);
         let claim = owner.claim;
         done(Owner { backup, ..owner }.write(&bucket, &image.cluster_id, Condition::None))?;
         self.has_damaged_tail = false;
