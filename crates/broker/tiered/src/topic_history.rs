@@ -6,6 +6,7 @@
 //! that more backups are read.
 
 use gofka_core::ids::TopicId;
+use gofka_core::time::TimestampMs;
 
 use crate::history::Entry;
 
@@ -52,14 +53,20 @@ pub struct Search<'a> {
     position: usize,
     /// While the first backup of the last span is searched: an index that is not part of it.
     bound: usize,
-    /// The result, the newest first.
+    /// From this index on, backups may come from several copies of the cluster. A topic can
+    /// disappear and return there, so bisection would skip topics.
+    mixed_from: usize,
+    /// The result, the newest first. A topic that has returned can have several spans.
     pub spans: Vec<Span>,
 }
 
 impl<'a> Search<'a> {
-    /// `entries` come from [`crate::history::list`].
-    pub fn new(entries: &'a [Entry]) -> Self {
-        Self { entries, position: 0, bound: 0, spans: Vec::new() }
+    /// `entries` come from [`crate::history::list`]. `history_since` is when the cluster last took
+    /// its directory in the store over from a copy of itself.
+    pub fn new(entries: &'a [Entry], history_since: Option<TimestampMs>) -> Self {
+        let is_own = |entry: &&Entry| history_since.is_none_or(|time| entry.taken_at > time);
+        let mixed_from = entries.iter().take_while(is_own).count();
+        Self { entries, position: 0, bound: 0, mixed_from, spans: Vec::new() }
     }
 
     /// The index of the backup to read; `None` at the end.
@@ -83,7 +90,7 @@ impl<'a> Search<'a> {
             (Seen::Topic(id), _) => {
                 self.spans.push(Span { id, newest: index, oldest: series.end - 1 });
                 self.position = series.end;
-                self.bound = self.entries.len();
+                self.bound = self.mixed_from;
             }
             (Seen::Nothing, _) => self.position = series.end,
             (Seen::Damaged, _) => self.position += 1,
@@ -94,7 +101,6 @@ impl<'a> Search<'a> {
 #[cfg(test)]
 mod tests {
     use gofka_core::ids::{Offset, Uuid};
-    use gofka_core::time::TimestampMs;
 
     use super::*;
     use crate::layout;
@@ -106,13 +112,21 @@ mod tests {
     /// A letter is a backup with that topic, a capital is a damaged one, and `-` has no topic.
     /// Returns the spans, and the number of reads.
     fn search(history: &str, has_checksums: bool) -> (Vec<Span>, usize) {
+        search_since(history, has_checksums, None)
+    }
+
+    fn search_since(
+        history: &str,
+        has_checksums: bool,
+        since: Option<TimestampMs>,
+    ) -> (Vec<Span>, usize) {
         let mut entries = Vec::new();
         for (index, letter) in (0..).zip(history.to_lowercase().bytes()) {
             let number = if has_checksums { name_number([id(letter)], index) } else { index << 32 };
             let key = layout::backup("a-b", Offset(1), number, TimestampMs(1));
             entries.push(Entry { taken_at: TimestampMs(1), offset: Offset(1), key });
         }
-        let mut search = Search::new(&entries);
+        let mut search = Search::new(&entries, since);
         let mut reads = 0;
         while let Some(index) = search.next() {
             reads += 1;
@@ -146,6 +160,13 @@ mod tests {
                 assert_eq!(search(&history, has_checksums).0, expected, "{history}");
             }
         }
+    }
+
+    #[test]
+    fn a_topic_that_only_a_copy_of_the_cluster_had_is_found() {
+        let (spans, _) = search_since("aaabaaaaa", true, Some(TimestampMs(1)));
+        let found: Vec<_> = spans.iter().map(|span| (span.id, span.newest)).collect();
+        assert_eq!(found, [(id(b'a'), 0), (id(b'b'), 3), (id(b'a'), 4)]);
     }
 
     #[test]

@@ -53,7 +53,7 @@ pub(super) fn check_search(outside: &Outside, site: &Site) -> Result<(), String>
             (None, _) => {}
         }
     }
-    let mut search = Search::new(&entries);
+    let mut search = Search::new(&entries, site.image.bucket.history_since);
     while let Some(index) = search.next() {
         search.found(index, contents[index]);
     }

@@ -38,8 +38,9 @@ pub(in crate::tiered) async fn list(
     name: &str,
 ) -> Result<TopicHistory, StoreError> {
     let mut history = TopicHistory::default();
+    let history_since = shared.options.controller.image().bucket.history_since;
     for entries in histories(shared).await? {
-        let mut search = Search::new(&entries);
+        let mut search = Search::new(&entries, history_since);
         let mut described = HashMap::new();
         while let Some(index) = search.next() {
             let Entry { key, taken_at, .. } = &entries[index];
