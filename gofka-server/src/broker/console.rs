@@ -8,7 +8,7 @@ use std::sync::{Arc, OnceLock};
 
 use gofka_assembly::Broker;
 use gofka_auth::principal::Principal;
-use gofka_config::{SecurityProtocol, ServerConfig};
+use gofka_config::{Address, SecurityProtocol, ServerConfig};
 use gofka_console::ClientSettings;
 use gofka_core::config::broker_setting;
 use gofka_core::security::TLS_LISTENER;
@@ -58,9 +58,13 @@ pub(super) fn add(
 
 impl Listeners for LocalListeners {
     fn anonymous(&self) -> Option<ClientSettings> {
-        let is_closed =
-            |it: &Arc<Broker>| !policy::admits_anonymous(&it.config, &it.controller.image(), true);
-        let address = self.plain.clone().filter(|_| !self.broker.get().is_some_and(is_closed))?;
+        let address = self.plain.clone()?;
+        let is_local = Address::parse(&address).is_ok_and(|address| address.is_loopback());
+        if let Some(broker) = self.broker.get()
+            && !policy::admits_anonymous(&broker.config, &broker.controller.image(), is_local)
+        {
+            return None;
+        }
         Some(ClientSettings(vec![("bootstrap.servers", address)]))
     }
 

@@ -142,7 +142,7 @@ impl Console {
     ) -> Result<Admitted, Refusal> {
         let credentials = Credentials::of(headers);
         let Some(shown @ Credentials::Password { password, .. }) = &credentials else {
-            return Err(if peer.has_tls || peer.is_same_machine {
+            return Err(if peer.is_private() {
                 Refusal::new(
                     StatusCode::UNAUTHORIZED,
                     "the console requires a user name and a password",
@@ -166,10 +166,7 @@ impl Console {
     fn visitor(&self, pages: &Pages, peer: Peer, request: &Request, it: Admitted) -> Visitor {
         let (Admitted { user, settings, works_from_any_machine }, headers) =
             (it, request.headers());
-        let is_here = match user {
-            Some(_) => peer.is_same_machine,
-            None => peer.address.ip().is_loopback() && is_local(headers),
-        };
+        let is_here = peer.is_same_machine && (user.is_some() || is_local(headers));
         let reaches_listener = works_from_any_machine || (is_here && !may_be_proxied(request));
         let name = user.as_ref().map(|user| user.name().to_owned());
         let identity = name.as_deref().map_or(Identity::Anonymous, Identity::User);
@@ -264,7 +261,7 @@ async fn admit(
     let headers = request.headers();
     let is_proxied = may_be_proxied(&request);
     let decided = console.without_login(&pages, peer, headers).transpose();
-    let can_encrypt = !peer.has_tls && !peer.is_same_machine && (pages.tls)().is_some();
+    let can_encrypt = !peer.is_private() && (pages.tls)().is_some();
     let admitted = match (decided, by_https(headers, request.uri()).filter(|_| can_encrypt)) {
         (Some(decided), _) => {
             decided.map(|settings| Admitted { user: None, settings, works_from_any_machine: false })

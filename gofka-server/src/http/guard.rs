@@ -238,7 +238,7 @@ impl Guard {
         let delay = self.config.integer(broker_setting::CONNECTION_FAILED_AUTHENTICATION_DELAY_MS);
         // The delay starts now, so that the duration of the check reveals nothing.
         let pause = tokio::time::sleep(Duration::from_millis(u64::try_from(delay).unwrap_or(0)));
-        let (listener, is_private) = (LISTENER.to_owned(), peer.has_tls || peer.is_same_machine);
+        let (listener, is_private) = (LISTENER.to_owned(), peer.is_private());
         let in_plain_text = "passwords and tokens from other machines are only accepted over HTTPS";
         let checked = if is_private { check.await } else { Err(in_plain_text.into()) };
         let now = self.clock.monotonic();

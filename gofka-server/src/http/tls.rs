@@ -9,6 +9,7 @@ use std::sync::Arc;
 
 use axum::extract::connect_info::Connected;
 use axum::serve::{IncomingStream, Listener};
+use gofka_auth::access::is_loopback_connection;
 use gofka_core::containment::contain_future;
 use gofka_node::clock::Clock;
 use gofka_node::log;
@@ -38,10 +39,18 @@ pub struct Peer {
     pub address: SocketAddr,
     /// The address of this node that it has connected to.
     pub local: IpAddr,
-    /// Whether its address is loopback, or equals `local`.
+    /// Whether it has connected through loopback, and so counts as a local program.
     pub is_same_machine: bool,
     /// Whether it speaks HTTPS.
     pub has_tls: bool,
+}
+
+impl Peer {
+    /// Whether no other machine can read this connection, so that it may carry a password. This
+    /// includes the connection from a sidecar, and gives no access by itself.
+    pub(super) fn is_private(self) -> bool {
+        self.has_tls || self.address.ip().is_loopback() || self.address.ip() == self.local
+    }
 }
 
 /// A connection's peer, and what its TLS handshake has proved.
@@ -126,7 +135,7 @@ async fn open(
 ) -> io::Result<(Stream, Accepted)> {
     let ip = address.ip().to_canonical();
     let local = connection.local_addr()?.ip().to_canonical();
-    let is_same_machine = ip.is_loopback() || ip == local;
+    let is_same_machine = is_loopback_connection(ip, local);
     let mut connection = BufReader::new(connection);
     let is_handshake = connection.fill_buf().await?.first() == Some(&HANDSHAKE);
     // Without a certificate the client is answered in plain text, which it names as the cause.

@@ -10,12 +10,14 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::net::{IpAddr, SocketAddr};
 
 use gofka_assembly::endpoint_names::{BY_INTERFACE, BY_RULE};
+use gofka_config::{Address, SecurityProtocol};
 use gofka_core::ids::NodeId;
+use gofka_core::security::PlainAccess;
 use gofka_core::tagged_fields::CONSOLE;
 use gofka_raft::{BrokerImage, Endpoint, MetadataImage};
 use ipnet::IpNet;
 
-use crate::RequestContext;
+use crate::{ListenerKind, RequestContext};
 
 /// Host and port of a broker.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -33,7 +35,7 @@ pub struct AdvertisedAddresses<'a> {
     dialled: Option<IpAddr>,
     /// The endpoint name for a network that contains all brokers and the client.
     shared: Option<&'a str>,
-    /// This broker's address for its own console, which is already connected to it.
+    /// This broker's address for a local client that must keep using it, such as the console.
     own: Option<(NodeId, SocketAddr)>,
 }
 
@@ -47,9 +49,27 @@ impl<'a> AdvertisedAddresses<'a> {
         let dialled = Some(ip).filter(|ip| is_plain && has_one_meaning(*ip));
         let node = context.broker.node;
         let is_here = context.peer().ip() == context.local().ip();
-        let own = (node, context.local());
-        let own = Some(own).filter(|_| is_here && context.client_id() == CONSOLE);
-        Self { own, ..Self::find(image, node, listener, client, dialled) }
+        let mut addresses = Self::find(image, node, listener, client, dialled);
+        if (is_here && context.client_id() == CONSOLE) || addresses.would_refuse(context, image) {
+            addresses.own = Some((node, context.local()));
+        }
+        addresses
+    }
+
+    /// Whether this broker would send a local client to an address at which it refuses that client.
+    /// After `gofka listener close`, a PLAINTEXT listener serves only connections to loopback.
+    fn would_refuse(&self, context: &RequestContext, image: &MetadataImage) -> bool {
+        if image.trust.policy.plain != PlainAccess::Local
+            || context.listener().kind != ListenerKind::Client
+            || !context.connection.is_same_machine()
+        {
+            return false;
+        }
+        let Some(broker) = image.brokers.get(&context.broker.node) else { return false };
+        let protocol = named(broker, self.listener).map(|endpoint| endpoint.security_protocol);
+        let host = self.to(broker).map(|address| address.host);
+        protocol == Some(SecurityProtocol::Plaintext as i16)
+            && !Address { host, port: 0 }.is_loopback()
     }
 
     /// The addresses for `client`, which is connected to `node`. `dialled` is the address that it

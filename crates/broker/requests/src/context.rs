@@ -8,6 +8,7 @@ use std::sync::atomic::{AtomicBool, AtomicU32};
 use std::sync::{Arc, OnceLock};
 
 use gofka_assembly::Broker;
+use gofka_auth::access::is_loopback_connection;
 use gofka_auth::principal::Principal;
 use gofka_coordinators::share::SessionOwner;
 use gofka_core::time::Now;
@@ -90,9 +91,9 @@ impl ConnectionInfo {
         }
     }
 
-    /// Whether the client runs on this machine, or connects through a program that does.
+    /// Whether the client has connected through loopback, and so counts as a local program.
     pub fn is_same_machine(&self) -> bool {
-        self.peer.ip().is_loopback() || self.peer.ip() == self.local.ip()
+        is_loopback_connection(self.peer.ip(), self.local.ip())
     }
 }
 

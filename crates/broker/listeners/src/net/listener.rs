@@ -284,7 +284,7 @@ fn open(
         Some(shared.aborting.clone())
     };
     let Some(end) = end else { return };
-    set_up(&stream, info.is_same_machine(), &shared.options);
+    set_up(&stream, peer.ip().is_loopback() || peer.ip() == local.ip(), &shared.options);
     let counted = Counted::new(shared.clone(), info.id, Some(slot));
     let shared = shared.clone();
     // Each case has its own task type, so that plaintext connections use no memory for TLS.

@@ -41,8 +41,17 @@ pub struct Caller<'a> {
     pub identity: Identity<'a>,
     /// The address that it connects from.
     pub host: IpAddr,
-    /// Whether it runs on this node's machine.
+    /// Whether it runs on this node's machine, see [`is_loopback_connection`].
     pub is_same_machine: bool,
+}
+
+/// Whether a connection from `source` to `destination` shows that its client runs on this machine.
+///
+/// The source alone does not. A service mesh's sidecar passes remote clients on to the pod's own
+/// address, from 127.0.0.6 or from that same address.
+#[must_use]
+pub fn is_loopback_connection(source: IpAddr, destination: IpAddr) -> bool {
+    source.to_canonical().is_loopback() && destination.to_canonical().is_loopback()
 }
 
 /// What a caller asks for.
@@ -194,7 +203,7 @@ pub fn decide(caller: Caller<'_>, action: Action<'_>, policy: &Policy<'_>) -> bo
         }
         Action::OpenConsole { .. } if !is_anonymous => true,
         Action::OpenConsole { access, names_localhost, has_tls } => {
-            let is_local = names_localhost && caller.host.is_loopback();
+            let is_local = names_localhost && caller.is_same_machine;
             match access {
                 // Over HTTPS, a browser on this machine authenticates too.
                 _ if policy.can_authenticate() => is_local && !has_tls,

@@ -163,3 +163,18 @@ fn the_console_accepts_changes_only_from_browsers_that_the_setting_allows() {
     assert_eq!(verdicts("", "remote", &actions), "y--y--");
     assert_eq!(verdicts("listener", "user ann", &actions), "y-yyy-");
 }
+
+#[test]
+fn only_a_connection_to_loopback_is_local() {
+    for (source, destination, expected) in [
+        ("127.0.0.1", "127.0.1.1", true),
+        ("::1", "::1", true),
+        ("::ffff:127.0.0.1", "::ffff:127.0.0.1", true),
+        ("127.0.0.6", "10.0.0.1", false),
+        ("10.0.0.1", "10.0.0.1", false),
+        ("10.0.0.2", "127.0.0.1", false),
+    ] {
+        let found = is_loopback_connection(source.parse().unwrap(), destination.parse().unwrap());
+        assert_eq!(found, expected, "{source} to {destination}");
+    }
+}
