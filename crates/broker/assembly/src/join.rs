@@ -156,10 +156,12 @@ impl JoiningNode<'_> {
     /// Whether this node is the first of several peers, and so founds their cluster.
     async fn is_first_peer(&self) -> bool {
         let [first, _, ..] = &self.config.peers[..] else { return false };
-        let is_own = |handshake: Handshake| handshake.process == self.rpc_server.process();
         self.config.role != Role::Broker
-            && (is_same_node(first, self.address)
-                || self.greet(&first.to_string()).await.is_ok_and(is_own))
+            && (is_same_node(first, self.address) || self.is_this_process(&first.to_string()).await)
+    }
+
+    async fn is_this_process(&self, peer: &str) -> bool {
+        self.greet(peer).await.is_ok_and(|handshake| handshake.process == self.rpc_server.process())
     }
 
     /// Whether this node founds the cluster. The first of the peers or voters may have lost its
@@ -241,6 +243,15 @@ impl JoiningNode<'_> {
             if self.clock.monotonic() >= next_report {
                 next_report = self.clock.monotonic().after(REPORT_INTERVAL);
                 let advice = "--join must be the --raft.addr of a node (port 19093 by default)";
+                if let [only] = others
+                    && self.is_this_process(only).await
+                {
+                    objection = Some(format!(
+                        "the only peer, {only}, is this node, whose ID is {}. If it is the first \
+                         node, give it that ID in controller.quorum.voters, or set bootstrap=true",
+                        self.config.node
+                    ));
+                }
                 let why = objection.unwrap_or_else(|| format!("{problem}; {advice}"));
                 log::warn!("waiting to join a cluster: {why}");
             }

@@ -3,13 +3,9 @@
 use gofka_core::config::{BrokerName, broker_name, listener_setting};
 
 use super::problems::Problems;
-use super::resolve::Resolver;
+use super::resolve::{BOOTSTRAP_SERVERS, Resolver, VOTERS};
 use super::sources::Layer;
 use super::unsupported;
-
-/// Settings of Kafka's that say where other nodes are, as `peers` does.
-const NAMES_OF_NODES: &[&str] =
-    &["controller.quorum.bootstrap.servers", "controller.quorum.voters"];
 
 /// Checks each setting of a layer by itself. What has no effect is one warning, by name, and so is
 /// what Kafka does not know: it has retired it, or hands it to a plug-in. A name that is almost
@@ -37,7 +33,7 @@ pub(super) fn check(layer: &Layer, problems: &mut Problems, warnings: &mut Vec<S
         }
         match found {
             BrokerName::Known(_) => {}
-            BrokerName::Ignored(_) if NAMES_OF_NODES.contains(&name.as_str()) => {}
+            BrokerName::Ignored(_) if [VOTERS, BOOTSTRAP_SERVERS].contains(&name.as_str()) => {}
             BrokerName::Ignored(_) if asks_for_tls == Some(name) => {}
             BrokerName::Listener(_) if listener_setting(name).is_some() => {}
             BrokerName::Ignored(_) | BrokerName::Listener(_) => ignored.push(name),

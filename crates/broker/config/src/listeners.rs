@@ -180,16 +180,25 @@ fn parse_one(entry: &str) -> Result<Listener, String> {
             "\"{name}\" is not a valid listener name. Use letters, digits, '_', '-' and '.'"
         ));
     }
-    // Kafka accepts any host with or without brackets here.
-    let address = match address.rsplit_once(':') {
-        Some((host, port)) => {
-            let host = host.trim_start_matches('[').trim_end_matches(']');
-            let (open, close) = if is_ipv6(host) { ("[", "]") } else { ("", "") };
-            Address::parse(&format!("{open}{host}{close}:{port}"))?
-        }
-        None => Address::parse(address)?,
-    };
+    let address = parse_as_kafka(address)?;
     Ok(Listener { name: name.to_ascii_uppercase(), address, protocol: SecurityProtocol::default() })
+}
+
+/// Kafka accepts any host with or without brackets.
+fn parse_as_kafka(address: &str) -> Result<Address, String> {
+    let Some((host, port)) = address.rsplit_once(':') else { return Address::parse(address) };
+    let host = host.trim_start_matches('[').trim_end_matches(']');
+    let (open, close) = if is_ipv6(host) { ("[", "]") } else { ("", "") };
+    Address::parse(&format!("{open}{host}{close}:{port}"))
+}
+
+/// Reads the address of a voter or a bootstrap server. As in Kafka, a listener name before it is
+/// ignored, and an empty host is this machine.
+pub(super) fn parse_controller(text: &str) -> Result<Address, String> {
+    let text = text.split_once("://").map_or(text, |(_, address)| address);
+    let mut address = parse_as_kafka(text.trim())?;
+    address.host.get_or_insert_with(|| "localhost".to_owned());
+    Ok(address)
 }
 
 /// One entry of `advertised.rules`: what clients of a network are told.

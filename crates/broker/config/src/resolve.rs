@@ -16,6 +16,9 @@ use super::{PortChoice, Role};
 /// Settings of Kafka's that say how brokers speak with each other.
 const BETWEEN_BROKERS: &str = "inter.broker.listener.name";
 const PROTOCOL: &str = "security.inter.broker.protocol";
+/// Settings of Kafka's that say where other nodes are, as `peers` does.
+pub(super) const VOTERS: &str = "controller.quorum.voters";
+pub(super) const BOOTSTRAP_SERVERS: &str = "controller.quorum.bootstrap.servers";
 
 /// Resolves settings, which it has as texts by their names.
 pub(super) struct Resolver<'a>(pub(super) &'a BTreeMap<String, String>);
@@ -103,7 +106,11 @@ impl Resolver<'_> {
                 "a broker requires at least one listener for clients",
             ));
         }
-        Some((clients, controllers.into_iter().next().map(|listener| listener.address)))
+        // Kafka's voters use the first of the names, whatever the order of the listeners.
+        let for_voters = internal.iter().find_map(|name| {
+            controllers.iter().find(|listener| listener.name.eq_ignore_ascii_case(name))
+        });
+        Some((clients, for_voters.map(|listener| listener.address.clone())))
     }
 
     fn check_listener_between_brokers(&self, all: &[Listener]) -> Option<SettingError> {
@@ -246,44 +253,6 @@ impl Resolver<'_> {
         }
     }
 
-    /// The other nodes, as `peers` or Kafka's own settings name them, and whether this node founds
-    /// the cluster where there is none yet. Of `controller.quorum.voters`, the first node does.
-    pub(super) fn peers(&self, problems: &mut Problems) -> (Vec<Address>, bool) {
-        const VOTERS: &str = "controller.quorum.voters";
-        let mut bootstrap = self.is_on(broker_setting::BOOTSTRAP);
-        let mut peers: Vec<(&str, String)> =
-            self.names(broker_setting::PEERS).into_iter().map(|peer| ("peers", peer)).collect();
-        let servers = self.ignored("controller.quorum.bootstrap.servers").into_iter().flatten();
-        let servers = servers.map(|server| ("controller.quorum.bootstrap.servers", server.into()));
-        peers.extend(servers);
-        for (place, voter) in self.ignored(VOTERS).into_iter().flatten().enumerate() {
-            let Some((id, address)) = voter.split_once('@') else {
-                problems.push(SettingError::prefixed(
-                    VOTERS,
-                    format!("\"{voter}\" must have the form ID@HOST:PORT"),
-                ));
-                continue;
-            };
-            bootstrap |= place == 0 && self.text(broker_setting::NODE_ID) == id;
-            peers.push((VOTERS, address.to_owned()));
-        }
-        let mut addresses = Vec::new();
-        for (name, peer) in peers {
-            match Address::parse(&peer) {
-                Ok(peer) if peer.host.is_none() => {
-                    problems.push(SettingError::prefixed(
-                        name,
-                        format!("the address {peer} must include a host"),
-                    ));
-                }
-                Ok(peer) if addresses.contains(&peer) => {}
-                Ok(peer) => addresses.push(peer),
-                Err(why) => problems.push(SettingError::prefixed(name, why)),
-            }
-        }
-        (addresses, bootstrap)
-    }
-
     /// A warning where new topics would have more replicas than there are nodes. Such a topic is
     /// not created, and a client that relies on its creation on demand is only told that the topic
     /// does not exist.
@@ -291,7 +260,9 @@ impl Resolver<'_> {
         const NAME: Setting<i64> = broker_setting::DEFAULT_REPLICATION_FACTOR;
         let Some(ConfigValue::Integer(replicas)) = self.value(NAME) else { return None };
         let nodes = 1;
-        let alone = self.peers(&mut Problems::default()).0.is_empty();
+        let alone = [VOTERS, BOOTSTRAP_SERVERS, "peers"]
+            .iter()
+            .all(|name| self.ignored(name).into_iter().flatten().next().is_none());
         (alone && role != Role::Controller && replicas > nodes).then(|| {
             format!(
                 "{NAME} is {replicas}, but this cluster has {nodes} node. Topics cannot be created \
@@ -301,7 +272,10 @@ impl Resolver<'_> {
     }
 
     /// The entries of one of Kafka's settings that Gofka ignores otherwise.
-    fn ignored<'s>(&'s self, name: &str) -> Option<impl Iterator<Item = &'s str> + use<'s>> {
+    pub(super) fn ignored<'s>(
+        &'s self,
+        name: &str,
+    ) -> Option<impl Iterator<Item = &'s str> + use<'s>> {
         let text = self.0.get(name)?;
         Some(text.split(',').map(str::trim).filter(|entry| !entry.is_empty()))
     }
@@ -334,7 +308,7 @@ impl Resolver<'_> {
             _ => self.text(broker_setting::NODE_ID),
         };
         if let (Some(new), Some(old)) = (self.0.get(broker_setting::NODE_ID.name()), broker_id)
-            && new.trim() != old.trim()
+            && NodeName::parse(new) != NodeName::parse(old)
         {
             problems.push(SettingError::new(
                 "node.id",
@@ -374,14 +348,4 @@ pub(super) fn check_ports(
 
 fn collect<T>(result: Result<T, Vec<SettingError>>, problems: &mut Problems) -> Option<T> {
     result.map_err(|found| problems.extend(found)).ok()
-}
-
-/// Whether `peer` names the internal listener of the node that is bound to `own`.
-pub fn is_same_node(peer: &Address, own: &Address) -> bool {
-    let is_loopback = |address: &Address| {
-        matches!(address.host.as_deref(), Some("localhost" | "127.0.0.1" | "::1"))
-    };
-    let same_host =
-        peer.host == own.host || (is_loopback(peer) && (is_loopback(own) || own.is_wildcard()));
-    peer.port == own.port && same_host
 }

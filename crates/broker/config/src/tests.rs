@@ -310,3 +310,33 @@ fn an_error_names_the_line_of_its_setting() {
         assert_eq!(errors[0].matches("a.properties, line 3: ").count(), 1, "{line}: {errors:?}");
     }
 }
+
+#[test]
+fn ids_and_voters_mean_what_they_mean_in_kafka() {
+    for (id, voters, first, founds) in [
+        (("broker.id", "1"), "1@kafka:9093", "kafka:9093", true),
+        (("node.id", "01"), "+1@kafka:9093", "kafka:9093", true),
+        (("node.id", "1"), "1@CONTROLLER://kafka:9093", "kafka:9093", true),
+        (("node.id", "1"), "1@:9093", "localhost:9093", true),
+        (("node.id", "1"), "1@::1:9093", "[::1]:9093", true),
+        (("broker.id", "1"), "0@[a]:9093, 1@b:9093", "a:9093", false),
+    ] {
+        let config = load(&[id, ("controller.quorum.voters", voters)]);
+        assert_eq!(config.peers[0].to_string(), first, "{voters}");
+        assert_eq!(config.bootstrap, founds, "{voters}");
+    }
+    assert_eq!(load(&[("node.id", "01"), ("broker.id", "1")]).node.to_string(), "1");
+}
+
+#[test]
+fn the_only_bootstrap_server_founds_the_cluster_at_its_first_controller_listener() {
+    for (server, founds) in [("kafka:9093", true), ("kafka:9095", false), ("other:9093", false)] {
+        let config = load(&[
+            ("listeners", "PLAINTEXT://:9092,SECOND://:9095,FIRST://:9093"),
+            ("advertised.listeners", "PLAINTEXT://kafka:9092"),
+            ("controller.listener.names", "FIRST,SECOND"),
+            ("controller.quorum.bootstrap.servers", server),
+        ]);
+        assert_eq!((config.raft.address.port, config.bootstrap), (9093, founds), "{server}");
+    }
+}

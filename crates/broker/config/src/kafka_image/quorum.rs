@@ -31,7 +31,7 @@ pub(super) fn derive(given: &Given<'_>, derived: &mut Layer, problems: &mut Prob
         ));
     }
     let Some(listener) = controller_listener(given) else { return };
-    if is_only_bootstrap_server(given) && given.get("bootstrap").is_none() {
+    if Resolver(&given.settings).is_only_bootstrap_server(given.variables.raw("HOSTNAME")) {
         derived.settings.insert("bootstrap".to_owned(), "true".to_owned());
     }
     if OWN_SETTINGS.iter().any(|name| given.get(name).is_some()) {
@@ -94,19 +94,4 @@ fn has_role(given: &Given<'_>, role: &str) -> bool {
 fn is_only_node(given: &Given<'_>) -> bool {
     let (peers, _) = Resolver(&given.settings).peers(&mut Problems::default());
     peers.len() == 1 && has_role(given, "broker") && has_role(given, "controller")
-}
-
-/// Whether `controller.quorum.bootstrap.servers` names only this node, which then founds the
-/// cluster. Of several servers, the first one does that by itself.
-fn is_only_bootstrap_server(given: &Given<'_>) -> bool {
-    let servers = given.get("controller.quorum.bootstrap.servers");
-    let Some(server) = servers.and_then(|it| Address::parse(it).ok()) else { return false };
-    let advertised = given.get("advertised.listeners").unwrap_or_default();
-    let advertised = listeners::parse_list("", advertised).unwrap_or_default();
-    let hosts = given.listeners.iter().chain(&advertised).map(|it| it.address.host.as_deref());
-    let mut hosts = hosts.chain([given.variables.raw("HOSTNAME")]).flatten();
-    let has_port = |it: &Listener| given.is_for_controllers(it) && it.address.port == server.port;
-    has_role(given, "controller")
-        && given.listeners.iter().any(has_port)
-        && hosts.any(|host| server.host.as_deref() == Some(host))
 }
