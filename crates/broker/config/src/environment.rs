@@ -3,7 +3,9 @@
 //! As in Kafka's container image, `_` stands for a dot, `__` for an underscore, and `___` for a
 //! hyphen. A single `_` may stand for the other two wherever the setting is clear without them.
 
-use gofka_core::config::{SASL_MECHANISMS, all_broker_keys, key_of_broker_or_listener, nearest};
+use gofka_core::config::{
+    SASL_MECHANISMS, all_broker_keys, key_of_broker_or_listener, nearest, providers,
+};
 use gofka_faults::{DEV_NODE_VARIABLE, DevNode};
 
 use super::problems::Problems;
@@ -91,6 +93,9 @@ pub(super) fn decoded(variable: &str) -> String {
 }
 
 pub(super) fn setting_of(written: &str) -> Option<String> {
+    if written.starts_with(providers::PREFIX) {
+        return Some(written.to_owned());
+    }
     let Some(rest) = written.strip_prefix(LISTENER) else {
         let mut names = all_broker_keys().iter().map(|key| key.name);
         let is_meant = |name: &&str| *name == written || name.replace(['-', '_'], ".") == written;

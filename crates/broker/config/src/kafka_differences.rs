@@ -107,12 +107,9 @@ pub(super) const DIFFERENCES: &[(&str, &[&str])] = &[
     ),
     (
         "what would be promised is not served yet",
-        &[
-            "broker authorizer.class.name: refuses",
-            "broker config.providers: refuses",
-            "broker replica.selector.class: refuses",
-        ],
+        &["broker authorizer.class.name: refuses", "broker replica.selector.class: refuses"],
     ),
+    ("a request must not read the node's files", &["broker config.providers: dynamic"]),
     ("it needs remote.storage.url", &["broker remote.log.storage.system.enable: refuses"]),
     ("0.1.0 started with any value: a start warns", &["broker cordoned.log.dirs: takes"]),
     (

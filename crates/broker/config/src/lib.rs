@@ -20,6 +20,7 @@ mod object_store;
 mod overrides;
 mod peers;
 mod problems;
+mod providers;
 mod reference;
 mod resolve;
 mod role;

@@ -13,7 +13,7 @@ use super::resolve::{self, Resolver};
 use super::sources::{self, Layer};
 use super::{
     Role, ServerConfig, authorizer, conflicts, environment, kafka_image, kerberos, layer_check,
-    logins, misplaced_secrets, oauth, object_store, overrides, security, tls_listener,
+    logins, misplaced_secrets, oauth, object_store, overrides, providers, security, tls_listener,
 };
 
 /// Where settings come from.
@@ -77,8 +77,11 @@ impl ServerConfig {
         layers.push(variables);
         let (name, settings) = ("command line".to_owned(), inputs.flags.clone());
         layers.push(Layer { name, settings, ..Layer::default() });
-        let kafka_image =
+        let kafka_layers =
             kafka_image::add_layers(&inputs.environment, &mut layers, weakest, &mut problems);
+        // The settings in a backup must not read this machine's files.
+        providers::resolve(&mut layers[weakest..], &inputs.environment, &mut problems);
+        let kafka_image = kafka_layers.map(|added| added.derive(&mut layers, &mut problems));
         let misplaced: Vec<String> = layers.iter().flat_map(misplaced_secrets::in_values).collect();
         if !misplaced.is_empty() {
             return Err(ConfigErrors(misplaced));

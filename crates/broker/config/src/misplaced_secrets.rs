@@ -3,7 +3,9 @@
 //! Called by `sources.rs` and `load.rs`. Messages name the setting and the line, never the
 //! text.
 
-use gofka_core::config::{BrokerName, ConfigKey, broker_name, key_of_broker_or_listener};
+use gofka_core::config::{
+    BrokerName, ConfigKey, broker_name, key_of_broker_or_listener, providers,
+};
 use gofka_core::secrets::{holds_secret, looks_like_setting};
 
 use super::sources::Layer;
@@ -18,7 +20,8 @@ pub(super) fn remove_stray_lines(
     let (mut previous, mut is_in_run) = (None::<(String, bool)>, false);
     pairs.retain(|(line, name, value)| {
         let follows_secret = previous.as_ref().is_some_and(|(_, is_secret)| *is_secret);
-        let is_unknown = broker_name(name) == BrokerName::Unknown(None);
+        let is_unknown =
+            broker_name(name) == BrokerName::Unknown(None) && !name.starts_with(providers::PREFIX);
         let is_stray =
             is_unknown && (!looks_like_setting(name) || (follows_secret && value.is_empty()));
         if !is_stray {

@@ -1,5 +1,5 @@
-//! Rejects Kafka's settings for unsupported features: custom classes and config providers. If they
-//! were ignored, an administrator would assume that they apply.
+//! Rejects Kafka's settings for custom classes. If they were ignored, an administrator would
+//! assume that they apply.
 //!
 //! Called by `load.rs` for each layer.
 
@@ -17,7 +17,6 @@ const UNSUPPORTED: &[(&str, &[&str], &str)] = &[
         &[""],
         "Gofka cannot load Java classes. Quotas are applied as they are configured",
     ),
-    ("config.providers", &[""], "config providers are not supported yet"),
     ("create.topic.policy.class.name", &[""], "policy classes are not supported yet"),
     (
         "principal.builder.class",
@@ -47,7 +46,7 @@ mod tests {
     fn what_cannot_be_honoured_is_refused_and_what_asks_for_nothing_is_not() {
         for (name, value) in [
             ("authorizer.class.name", "kafka.security.authorizer.AclAuthorizer"),
-            ("config.providers", "file"),
+            ("create.topic.policy.class.name", "com.example.Policy"),
         ] {
             assert!(refusal(name, value).is_some_and(|why| why.starts_with(name)), "{name}");
         }

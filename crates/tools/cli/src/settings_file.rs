@@ -57,9 +57,11 @@ pub(crate) fn to_store(
 ) -> Result<BTreeMap<String, String>, String> {
     let mut stored = BTreeMap::new();
     if let Some(file) = file {
-        let mut settings = read(file)?;
+        let (mut settings, references) = read_with_references(file)?;
         settings.make_paths_absolute();
         stored = settings.remaining();
+        // A secret stays where its provider finds it.
+        stored.extend(references);
         of_file(servers, &mut settings)?;
         let ignored = settings.remaining();
         stored.retain(|key, _| !ignored.contains_key(key));
@@ -84,6 +86,11 @@ fn of_file(servers: Option<&str>, settings: &mut Settings) -> Result<ConnectionS
 
 /// Reads a settings file, or the one in a user's directory.
 fn read(path: &Path) -> Result<Settings, String> {
+    read_with_references(path).map(|(settings, _)| settings)
+}
+
+/// Also returns what [`Settings::resolve_providers`] has replaced.
+fn read_with_references(path: &Path) -> Result<(Settings, BTreeMap<String, String>), String> {
     let mut file = path.to_owned();
     if path.is_dir() {
         let found = CLIENT_FILES.iter().map(|name| path.join(name)).find(|file| file.exists());
@@ -99,6 +106,7 @@ fn read(path: &Path) -> Result<Settings, String> {
     let bytes = std::fs::read(&file)
         .map_err(|error| format!("{}: {}", shown_path(&file), user_messages::plain(&error)))?;
     let mut settings = Settings::of(&file.display().to_string(), &encoding::text(&bytes))?;
+    let references = settings.resolve_providers().map_err(|error| error.message)?;
     settings.find_trust_store_beside(&file);
-    Ok(settings)
+    Ok((settings, references))
 }

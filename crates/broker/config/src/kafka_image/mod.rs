@@ -43,10 +43,10 @@ pub(super) fn add_layers(
     layers: &mut Vec<Layer>,
     position: usize,
     problems: &mut Problems,
-) -> Option<KafkaImage> {
+) -> Option<AddedLayers> {
     let variables = Variables::new(environment, PathBuf::from("/"));
     match variables.raw(KAFKA_SWITCH).map(|it| it.trim().to_ascii_lowercase()).as_deref() {
-        Some("true") => add(&variables, layers, position, problems),
+        Some("true") => add(variables, layers, position, problems),
         Some("false") => None,
         Some(_) => {
             problems.push(format!("the environment variable {KAFKA_SWITCH} must be true or false"));
@@ -65,46 +65,58 @@ pub(super) fn add_layers(
 }
 
 fn add(
-    variables: &Variables,
+    variables: Variables,
     layers: &mut Vec<Layer>,
     position: usize,
     problems: &mut Problems,
-) -> Option<KafkaImage> {
+) -> Option<AddedLayers> {
     let file = variables.raw(KAFKA_FILE).map(|path| sources::file(Path::new(path)));
     let file = file.and_then(|file| file.map_err(|problem| problems.push(problem)).ok());
     let is_kafka = file.is_some() || variables.of_a_node().is_some();
     let added: Vec<Layer> = file.into_iter().chain([variables.layer(problems)]).collect();
     let end = position + added.len();
     layers.splice(position..position, added);
-    if !is_kafka {
-        return None;
-    }
-    // Kafka has no HTTP port, so Gofka's stays on loopback.
-    layers[0].settings.remove(broker_setting::HTTP_ADDR.name());
+    is_kafka.then_some(AddedLayers { variables, end })
+}
 
-    let name = "the settings that follow from the KAFKA_ variables".to_owned();
-    let mut derived = Layer { name, ..Layer::default() };
-    let mut settings = overrides::merge(layers[1..].to_vec(), &mut Problems::default());
-    derived.settings.extend(defaults(variables, &settings));
-    settings.extend(derived.settings.clone());
-    // The usual checks report the problems of the listeners.
-    let listeners = Resolver(&settings).all_listeners(&mut Problems::default()).unwrap_or_default();
-    let given = Given { variables, settings, listeners };
+/// The layers of a Kafka node, which end before the index `end`.
+pub(super) struct AddedLayers {
+    variables: Variables,
+    end: usize,
+}
 
-    key_stores::derive(&given, &mut derived, problems);
-    jaas::derive(&given, &mut derived, problems);
-    quorum::derive(&given, &mut derived, problems);
-    let is_protected = |it: &Listener| it.protocol.has_login() || it.protocol.has_tls();
-    let console = broker_setting::CONSOLE_ACCESS.name();
-    if given.listeners.iter().any(is_protected) && given.get(console).is_none() {
-        // The console would show records to local programs that have no credentials.
-        derived.settings.insert(console.to_owned(), "none".to_owned());
+impl AddedLayers {
+    /// Inserts the layer that Kafka's images derive from the others.
+    pub(super) fn derive(self, layers: &mut Vec<Layer>, problems: &mut Problems) -> KafkaImage {
+        let variables = &self.variables;
+        // Kafka has no HTTP port, so Gofka's stays on loopback.
+        layers[0].settings.remove(broker_setting::HTTP_ADDR.name());
+
+        let name = "the settings that follow from the KAFKA_ variables".to_owned();
+        let mut derived = Layer { name, ..Layer::default() };
+        let mut settings = overrides::merge(layers[1..].to_vec(), &mut Problems::default());
+        derived.settings.extend(defaults(variables, &settings));
+        settings.extend(derived.settings.clone());
+        // The usual checks report the problems of the listeners.
+        let listeners =
+            Resolver(&settings).all_listeners(&mut Problems::default()).unwrap_or_default();
+        let given = Given { variables, settings, listeners };
+
+        key_stores::derive(&given, &mut derived, problems);
+        jaas::derive(&given, &mut derived, problems);
+        quorum::derive(&given, &mut derived, problems);
+        let is_protected = |it: &Listener| it.protocol.has_login() || it.protocol.has_tls();
+        let console = broker_setting::CONSOLE_ACCESS.name();
+        if given.listeners.iter().any(is_protected) && given.get(console).is_none() {
+            // The console would show records to local programs that have no credentials.
+            derived.settings.insert(console.to_owned(), "none".to_owned());
+        }
+        let users = scram_users::read(&given, &mut derived, problems);
+        let cluster_id = broker_setting::ADVERTISED_CLUSTER_ID.name().to_owned();
+        derived.settings.extend(variables.cluster_id().map(|id| (cluster_id, id.to_owned())));
+        layers.insert(self.end, derived);
+        KafkaImage { users }
     }
-    let users = scram_users::read(&given, &mut derived, problems);
-    let cluster_id = broker_setting::ADVERTISED_CLUSTER_ID.name().to_owned();
-    derived.settings.extend(variables.cluster_id().map(|id| (cluster_id, id.to_owned())));
-    layers.insert(end, derived);
-    Some(KafkaImage { users })
 }
 
 /// The defaults of those images for what `settings` lack.

@@ -50,7 +50,9 @@ fn with_files(parts: &[&str], files: &[(&str, &str)]) -> Result<BTreeMap<String,
     }
     let variables = Variables::new(&environment(parts), root.path().to_owned());
     let (mut layers, mut problems) = (vec![Layer::default()], Problems::default());
-    add(&variables, &mut layers, 1, &mut problems);
+    if let Some(added) = add(variables, &mut layers, 1, &mut problems) {
+        added.derive(&mut layers, &mut problems);
+    }
     let mut settings = overrides::merge(layers, &mut problems);
     for value in settings.values_mut() {
         *value = value.replace(root.path().to_str().unwrap(), "");

@@ -32,6 +32,14 @@ pub(super) const CLUSTER: &[ConfigKey] = &[
         "The roles of this process: `broker`, `controller` or both.",
     ),
     ConfigKey::new(
+        "config.providers",
+        Kind::List,
+        Some(""),
+        "The names of the config providers from which other settings take their values at the \
+         start. Each needs `config.providers.NAME.class`: Kafka's `FileConfigProvider`, \
+         `DirectoryConfigProvider` or `EnvVarConfigProvider`.",
+    ),
+    ConfigKey::new(
         "auto.create.topics.enable",
         Kind::Bool,
         Some("true"),

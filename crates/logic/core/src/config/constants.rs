@@ -247,6 +247,7 @@ settings! {
     Vec<String> => [
         ADVERTISED_LISTENERS,
         ADVERTISED_RULES,
+        CONFIG_PROVIDERS,
         CONTROLLER_LISTENER_NAMES,
         CORDONED_LOG_DIRS,
         GROUP_CONSUMER_ASSIGNORS,

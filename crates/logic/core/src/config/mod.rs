@@ -32,6 +32,7 @@ mod lookup;
 mod offset_reset;
 mod parse;
 pub mod properties;
+pub mod providers;
 mod read_only;
 mod run_time;
 mod setting;

@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 
 use gofka_core::config::properties;
+use gofka_core::config::providers::{self, Providers, Sources};
 
 /// Names that mean the same; the second is librdkafka's.
 const SYNONYMS: [(&str, &str); 2] =
@@ -43,18 +44,30 @@ impl Settings {
                      end every line except the last with a backslash"
                 ));
             }
-            if key == "config.providers" {
-                return Err(format!(
-                    "{file}, line {line}: config.providers is not supported; put the values \
-                     directly in a file that only you can read"
-                ));
-            }
             let same = SYNONYMS.iter().find(|(_, other)| *other == key);
             let key = same.map_or(key, |(name, _)| (*name).to_owned());
             let earlier = left.insert(key.clone(), (line, value.clone()));
             overridden.extend(earlier.filter(|(_, it)| *it != value).map(|it| (key, it)));
         }
         Ok(Self { file: file.to_owned(), left, overridden })
+    }
+
+    /// Replaces the references to config providers. Returns the settings that had one, as they were
+    /// written, and the providers' own settings.
+    pub fn resolve_providers(&mut self) -> crate::Result<BTreeMap<String, String>> {
+        let mut written = self.remaining();
+        let sources = Sources {
+            file: &|path| std::fs::read(path),
+            variable: &|name| std::env::var(name).ok(),
+        };
+        let declared = Providers::new(&written, sources);
+        self.left.retain(|key, _| !format!("{key}.").starts_with(providers::PREFIX));
+        for (key, (line, value)) in &mut self.left {
+            let resolved = declared.resolve(value);
+            *value = resolved.map_err(|why| format!("{}, line {line}: {key}: {why}", self.file))?;
+        }
+        written.retain(|key, value| self.left.get(key).is_none_or(|(_, now)| now != value));
+        Ok(written)
     }
 
     /// Settings that were built in code rather than read from a file.
