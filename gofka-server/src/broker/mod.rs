@@ -10,6 +10,7 @@ mod fault_injection;
 mod health;
 mod options;
 mod panics;
+mod published_port;
 mod remote_metrics;
 mod run;
 mod sampler;

@@ -24,7 +24,7 @@ const KAFKA_READY_LINE: &str =
     "for tools that read Kafka's log: Transitioning from RECOVERY to RUNNING; Kafka Server started";
 
 /// Runs a broker until it is told to stop.
-pub fn run(config: ServerConfig, logging: &Logging) -> Result<(), RunError> {
+pub fn run(mut config: ServerConfig, logging: &Logging) -> Result<(), RunError> {
     panics::exit_on_panic();
     let start = |builder: &mut Builder| {
         let runtime = builder.enable_all().build();
@@ -35,6 +35,7 @@ pub fn run(config: ServerConfig, logging: &Logging) -> Result<(), RunError> {
     let quorum_runtime = QuorumRuntime::new(quorum.handle(), runtime.handle());
     let ended = runtime.block_on(async {
         let mut signal = StopSignal::listen().map_err(RunError::new)?;
+        super::published_port::advertise_to_host(&mut config).await;
         let raft_dir = config.raft_dir.clone();
         let replaces_kafka = config.kafka_image.is_some();
         let running = tokio::select! {

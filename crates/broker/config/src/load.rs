@@ -116,6 +116,7 @@ impl ServerConfig {
                 Ok(Self {
                     warnings,
                     kafka_image,
+                    may_have_published_port: may_have_published_port(&layers, inputs),
                     dev_node: environment::dev_node(&inputs.environment),
                     overrides: overrides::describe(&layers),
                     ..config
@@ -199,6 +200,7 @@ impl ServerConfig {
             object_store: object_store::settings(&settings, role, problems),
             restored_file: None,
             kafka_image: None,
+            may_have_published_port: false,
             overrides: Vec::new(),
             warnings: Vec::new(),
             fixed: Arc::new(StaticConfig(settings)),
@@ -210,6 +212,15 @@ impl ServerConfig {
         let fixed = &self.fixed;
         ConfigLayers { own: nothing, broker: nothing, cluster: nothing, fixed, replicas: 1 }
     }
+}
+
+/// The first of `layers` has the defaults of the image.
+fn may_have_published_port(layers: &[Layer], inputs: &Inputs) -> bool {
+    const ADDRESSES: [&str; 4] = ["addr", "listeners", "advertised.listeners", "advertised.rules"];
+    let mut given = layers[1..].iter().flat_map(|layer| layer.settings.keys());
+    layers[0].settings.contains_key(broker_setting::ADDR.name())
+        && !given.any(|name| ADDRESSES.contains(&name.as_str()))
+        && inputs.environment.iter().all(|(name, _)| name != "KUBERNETES_SERVICE_HOST")
 }
 
 /// The message of a problem, after the file and the line if a file gives its setting.

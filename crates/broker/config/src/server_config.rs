@@ -74,6 +74,9 @@ pub struct ServerConfig {
     pub restored_file: Option<PathBuf>,
     /// What is needed beside the settings, if the node replaces Kafka's container image.
     pub kafka_image: Option<KafkaImage>,
+    /// Whether the node runs in a container outside Kubernetes, with the image's own listener and
+    /// no advertised address.
+    pub may_have_published_port: bool,
     /// Where one source of settings replaces the listeners or the directories of another.
     pub overrides: Vec<String>,
     /// Settings that were given and change nothing.
