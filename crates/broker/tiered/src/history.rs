@@ -52,6 +52,12 @@ pub async fn list(
     Ok(entries)
 }
 
+/// Whether the cluster itself made the backup from `taken_at`. Up to `history_since`, when it last
+/// took its directory over, a copy of the cluster may have made it.
+pub fn is_own(taken_at: TimestampMs, history_since: Option<TimestampMs>) -> bool {
+    history_since.is_none_or(|since| taken_at > since)
+}
+
 /// Which backups must stay restorable.
 #[derive(Clone, Copy, Debug)]
 pub struct Kept<'a> {
@@ -80,7 +86,7 @@ impl Kept<'_> {
     /// Whether `entry` may be the backup of a copy of the cluster. Its metadata says nothing about
     /// the objects that the cluster needs.
     pub fn is_foreign(&self, entry: &Entry) -> bool {
-        self.history_since.is_some_and(|time| entry.taken_at <= time)
+        !is_own(entry.taken_at, self.history_since)
     }
 
     fn is_recent(&self, entry: &Entry) -> bool {

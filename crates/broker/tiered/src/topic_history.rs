@@ -8,7 +8,7 @@
 use gofka_core::ids::TopicId;
 use gofka_core::time::TimestampMs;
 
-use crate::history::Entry;
+use crate::history::{self, Entry};
 
 /// The number for the name of a backup with these `topics`, in a stable order.
 pub fn name_number(topics: impl IntoIterator<Item = TopicId>, random: u64) -> u64 {
@@ -64,7 +64,7 @@ impl<'a> Search<'a> {
     /// `entries` come from [`crate::history::list`]. `history_since` is when the cluster last took
     /// its directory in the store over from a copy of itself.
     pub fn new(entries: &'a [Entry], history_since: Option<TimestampMs>) -> Self {
-        let is_own = |entry: &&Entry| history_since.is_none_or(|time| entry.taken_at > time);
+        let is_own = |entry: &&Entry| history::is_own(entry.taken_at, history_since);
         let mixed_from = entries.iter().take_while(is_own).count();
         Self { entries, position: 0, bound: 0, mixed_from, spans: Vec::new() }
     }

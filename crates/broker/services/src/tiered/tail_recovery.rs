@@ -16,8 +16,8 @@ use gofka_node::log;
 use gofka_node::tasks::blocking;
 use gofka_replicas::partition::{Partition, TailWait};
 use gofka_storage::AppendError;
-use gofka_tiered::StoreError;
 use gofka_tiered::upload::Runtime;
+use gofka_tiered::{StoreError, history};
 
 use super::ownership::{Denied, Found};
 use super::planning::track;
@@ -110,8 +110,7 @@ async fn latest_backup(shared: &Shared) -> Result<Option<Snapshot>, RecoveryErro
     }
     let Some(key) = found.backup() else { return Ok(None) };
     let snapshot = Snapshot::read(shared.bucket(), &cluster, key).await?;
-    // An earlier one is the backup of a copy of this cluster.
-    let is_own = image.bucket.history_since.is_none_or(|since| snapshot.backup.taken_at > since);
+    let is_own = history::is_own(snapshot.backup.taken_at, image.bucket.history_since);
     // The tail follows objects that older metadata may not list.
     controller.refresh().await.map_err(|_| RecoveryError::OldMetadata)?;
     shared.options.partitions.apply(controller.image()).await;

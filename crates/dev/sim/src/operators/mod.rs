@@ -6,13 +6,14 @@
 //! restored (`restorable.rs`).
 //!
 //! The logs, uploads, tails, repairs, backups, checks, retention and sweeps are production code,
-//! and so are the controller's decisions. `site.rs` and `commands.rs` call them in the order of the
-//! server's `tiered/`.
+//! and so are the controller's decisions. `store_tasks.rs` and `commands.rs` call them in the order
+//! of the server's `tiered/`.
 
 mod commands;
 mod deleted_topics;
 mod restorable;
 mod site;
+mod store_tasks;
 
 use std::future::ready;
 use std::sync::{Arc, Mutex};

@@ -18,7 +18,7 @@ use gofka_core::time::TimestampMs;
 use gofka_node::tasks::blocking;
 use gofka_raft::MetadataImage;
 use gofka_tiered::backup::{Backup, Cut};
-use gofka_tiered::history::unless_damaged;
+use gofka_tiered::history::{self, unless_damaged};
 use gofka_tiered::layout::PartitionId;
 use gofka_tiered::tail::{Slice, Tail};
 use gofka_tiered::topic_history::name_number;
@@ -162,9 +162,8 @@ async fn load(shared: &Shared) -> Result<Found, String> {
         let read = Snapshot::read(shared.bucket(), &image.cluster_id, key).await;
         snapshot = unless_damaged(read).map_err(|error| shared.store_failure(&error))?;
     }
-    // An earlier one is the backup of a copy of this cluster.
     let is_own =
-        |it: &Snapshot| image.bucket.history_since.is_none_or(|at| it.backup.taken_at > at);
+        |found: &Snapshot| history::is_own(found.backup.taken_at, image.bucket.history_since);
     let mut latest = shared.latest.lock();
     let (snapshot, failing_since) = (snapshot.filter(is_own).map(Arc::new), latest.failing_since);
     *latest = Latest { snapshot, is_loaded: true, failing_since, ..Latest::default() };

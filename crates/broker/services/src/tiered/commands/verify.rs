@@ -136,7 +136,7 @@ async fn kept_backups(shared: &Shared) -> Result<Vec<Entry>, StoreError> {
     let image = shared.options.controller.image();
     let mut entries = history::list(shared.bucket(), &image.cluster_id, None).await?;
     // Earlier ones are the backups of a copy of this cluster.
-    entries.retain(|entry| image.bucket.history_since.is_none_or(|since| entry.taken_at > since));
+    entries.retain(|entry| history::is_own(entry.taken_at, image.bucket.history_since));
     drop_expired(&mut entries, horizon(shared));
     Ok(entries)
 }
