@@ -72,7 +72,7 @@ fn permanently_lost_records_fail_every_check_until_they_are_given_up() {
 
     doctor_says(
         &node,
-        "objects\twrong\tmissing or corrupt objects: 1; the first has the offsets 20 to 20 of \
+        "objects\twrong\tunreadable objects: 1; the first has the offsets 20 to 20 of \
          orders-0",
     );
     let done = shell::run(&format!("storage verify -b {}", node.bootstrap()), "");

@@ -47,6 +47,21 @@ fn segments_stay_and_checks_fail_while_the_store_does_not_return_their_objects()
 }
 
 #[test]
+fn a_refusal_between_two_checks_keeps_the_segment_and_stops_a_restore() {
+    let store = TestStore::minio();
+    let proxy = store.proxy();
+    let node = original(&store.settings_through(&proxy), &[]);
+    proxy.apply(Action::Status(403), Operation::Get, FIRST);
+    run(&node, "topic alter orders -c local.retention.ms=1", "");
+    doctor_says(&node, "\nobjects\twrong\t");
+    assert_eq!(run(&node, "consume orders --to end", ""), long_lines(0..5));
+
+    let refusal = complaint(&node, "topic restore orders --as copy");
+    assert!(refusal.contains("refuses a download"), "{refusal}");
+    assert!(!run(&node, "topic list", "").contains("copy"));
+}
+
+#[test]
 fn a_short_object_is_found_without_its_content_and_also_in_an_earlier_backup() {
     let store = TestStore::directory();
     let settings = store.settings();

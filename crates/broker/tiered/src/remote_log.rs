@@ -1,6 +1,7 @@
 //! Reads the objects of one partition: from an offset or a timestamp, through manifests and
 //! indexes, to verified blocks.
 
+use std::ops::Range;
 use std::sync::Arc;
 
 use bytes::Bytes;
@@ -33,7 +34,7 @@ pub(crate) struct Blocks {
     /// The first offset of the object.
     start: Offset,
     /// The numbers of the blocks that are still to come.
-    numbers: std::ops::Range<usize>,
+    numbers: Range<usize>,
 }
 
 impl Blocks {
@@ -103,6 +104,32 @@ impl RemoteLog {
             }
         }
         Ok(None)
+    }
+
+    /// Reads the last byte of each object that has some of `offsets`. Returns the first object for
+    /// which that fails, or the one among `extents` whose manifests cannot be read.
+    pub async fn first_unreadable(
+        &self,
+        extents: &[Extent],
+        offsets: Range<Offset>,
+    ) -> Option<Extent> {
+        let remote = Self { bucket: self.bucket.uncached(), ..self.clone() };
+        let mut from = offsets.start;
+        while from < offsets.end {
+            let Ok(object) = remote.first_object(extents, |extent| extent.end > from).await else {
+                return extents.iter().find(|extent| extent.end > from).copied();
+            };
+            let object = object?;
+            let size = object.record_bytes.saturating_add(object.index_bytes.into());
+            let key = remote.key(&object);
+            let last_byte = size.saturating_sub(1)..size;
+            let read = async { remote.bucket.open(&key, last_byte).await?.take_unchecked(1).await };
+            if read.await.is_err() {
+                return Some(object);
+            }
+            from = object.end;
+        }
+        None
     }
 
     /// Begins to download at most `count` blocks of one object, from the one that covers `offset`.

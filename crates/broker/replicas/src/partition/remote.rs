@@ -5,6 +5,7 @@
 //! see [`Partition::log_start_offset`], which may be lower. Only a lookup by time waits for the
 //! store.
 
+use std::ops::Range;
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
 
@@ -122,7 +123,7 @@ impl Partition {
     }
 
     /// Closes the active segment if it has passed `local.retention.*`, so that it can be uploaded,
-    /// and removes uploaded segments. Waits for the disk.
+    /// and removes the segments below the log start offset. Waits for the disk.
     pub(super) fn apply_local_retention(
         &self,
         tiering: &TopicTiering,
@@ -133,7 +134,7 @@ impl Partition {
         if expired.max(self.log_start_offset()) >= self.log.log_end_offset() {
             self.log.roll()?;
         }
-        self.remove_uploaded_segments(tiering, now)
+        self.remove_uploaded_segments(Offset::ZERO, now)
     }
 
     /// Notes that the leader of `epoch` has checked the objects, and that the segments from
@@ -142,20 +143,30 @@ impl Partition {
         *self.tier.checked.lock() = Some((epoch, offset));
     }
 
-    /// Removes the uploaded segments that have passed `local.retention.*`, and the segments below
-    /// the log start offset. Only the leader does that: followers adopt its local start. Waits for
-    /// the disk.
+    /// The offsets of the uploaded segments that have passed `local.retention.*`, up to the first
+    /// object that is known to be damaged. Only the leader has any: followers adopt its local
+    /// start. Waits for the disk.
+    pub fn removable_offsets(&self, now: TimestampMs) -> Option<Range<Offset>> {
+        let retention = self.config().tiering?.local_retention;
+        let StoredLog { start, end, .. } = *self.stored().filter(|_| self.leads())?;
+        let checked = self.tier.checked.lock().filter(|(epoch, _)| *epoch == self.leader_epoch());
+        let (_, intact_end) = checked?;
+        let expired = self.log.expired_end(retention, now, self.high_watermark());
+        let from = self.log.log_start_offset().max(start);
+        let to = self.log.sealed_end(expired.min(end).min(intact_end));
+        (from < to).then_some(from..to)
+    }
+
+    /// Removes the segments below the log start offset, and those of [`Self::removable_offsets`]
+    /// whose objects the store has just returned, which end at `readable_end`. Waits for the disk.
     pub fn remove_uploaded_segments(
         &self,
-        tiering: &TopicTiering,
+        readable_end: Offset,
         now: TimestampMs,
     ) -> Result<(), StorageError> {
-        let Some(remote) = self.remote().filter(|_| self.leads()) else { return Ok(()) };
-        let StoredLog { start, end, .. } = *remote.stored;
-        let checked = self.tier.checked.lock().filter(|(epoch, _)| *epoch == self.leader_epoch());
-        let readable_end = checked.map_or(start, |(_, intact_end)| end.min(intact_end));
-        let expired = self.log.expired_end(tiering.local_retention, now, self.high_watermark());
-        let local_start = self.log.sealed_end(expired.min(readable_end)).max(start);
+        let Some(stored) = self.stored().filter(|_| self.leads()) else { return Ok(()) };
+        let end = self.removable_offsets(now).map_or(Offset::ZERO, |offsets| offsets.end);
+        let local_start = self.log.sealed_end(end.min(readable_end)).max(stored.start);
         self.trimming(|log| log.set_log_start_offset(local_start))
     }
 

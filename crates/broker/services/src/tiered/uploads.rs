@@ -87,7 +87,9 @@ fn check_all(shared: &Arc<Shared>, backs_up: bool) -> Vec<(Arc<Partition>, Tieri
             held_up.push((partition.clone(), change));
         }
         // The task reports an error of the local log.
-        if matches!(plan(shared, partition, true), Ok(None)) {
+        if matches!(plan(shared, partition, true), Ok(None))
+            && partition.removable_offsets(shared.options.clock.now().wall).is_none()
+        {
             track(shared, partition, |it| it.status.error.take_if(|_| !it.is_running));
         } else {
             start(shared, partition);
@@ -102,7 +104,7 @@ fn check_all(shared: &Arc<Shared>, backs_up: bool) -> Vec<(Arc<Partition>, Tieri
 async fn expire(shared: &Shared, partition: Arc<Partition>, change: TieringChange) {
     if commits::commit(shared, change).await.is_ok() {
         // The partition's task reports a disk that fails.
-        let _ = remove_uploaded_segments(shared, &partition).await;
+        let _ = remove_segments(shared, &partition, Offset::ZERO).await;
     }
 }
 
@@ -151,6 +153,8 @@ async fn take_step(
     expiry_error: &mut Option<String>,
 ) -> Result<bool, String> {
     let slot = shared.upload_slots.acquire().await;
+    // This comes first, so that it also frees the disk while uploads fail.
+    remove_uploaded_segments(shared, partition).await?;
     let (planning, planned, expires) = (shared.clone(), partition.clone(), expiry_error.is_none());
     let Seen { image, epoch, found: (step, base) } =
         match blocking(move || plan(&planning, &planned, expires)).await {
@@ -199,7 +203,7 @@ async fn take_step(
     match commits::commit(shared, change).await {
         Ok(()) => {
             scrubber::note_step(shared, id, &step, true);
-            remove_uploaded_segments(shared, partition).await.map(|()| true)
+            remove_segments(shared, partition, Offset::ZERO).await.map(|()| true)
         }
         Err(error) if is_obsolete(error.code) => Ok(false),
         Err(error) => Err(format!("the controller has not committed the change: {error}")),
@@ -223,13 +227,41 @@ fn is_obsolete(code: ErrorCode) -> bool {
     matches!(code, InvalidUpdateVersion | NotLeaderOrFollower | UnknownTopicOrPartition)
 }
 
+/// A segment may be the only readable copy of its records, so it leaves the disk only if the store
+/// returns its objects now. The scrubber examines and reports an object that it does not return.
 async fn remove_uploaded_segments(
     shared: &Shared,
     partition: &Arc<Partition>,
 ) -> Result<(), String> {
-    let Some(tiering) = partition.config().tiering else { return Ok(()) };
-    let (partition, now) = (partition.clone(), shared.options.clock.now().wall);
-    match blocking(move || partition.remove_uploaded_segments(&tiering, now)).await {
+    let local = partition.clone();
+    let now = shared.options.clock.now().wall;
+    let offsets = blocking(move || local.removable_offsets(now)).await;
+    let Some((offsets, stored)) = offsets.zip(partition.stored()) else { return Ok(()) };
+    let remote = RemoteLog {
+        bucket: shared.bucket().clone(),
+        lineage: shared.options.controller.image().lineage(),
+        partition: partition.id(),
+    };
+    let mut readable_end = offsets.end;
+    if let Some(object) = remote.first_unreadable(&stored.extents, offsets).await {
+        readable_end = object.start;
+        partition.keep_segments_from(partition.leader_epoch(), readable_end);
+        scrubber::suspect(shared, vec![(partition.id(), object)]);
+    }
+    remove_segments(shared, partition, readable_end).await
+}
+
+async fn remove_segments(
+    shared: &Shared,
+    partition: &Arc<Partition>,
+    readable_end: Offset,
+) -> Result<(), String> {
+    if partition.config().tiering.is_none() {
+        return Ok(());
+    }
+    let partition = partition.clone();
+    let now = shared.options.clock.now().wall;
+    match blocking(move || partition.remove_uploaded_segments(readable_end, now)).await {
         Ok(()) | Err(StorageError::Closed) => Ok(()),
         Err(error) => Err(format!("uploaded segments cannot be removed from the disk: {error}")),
     }

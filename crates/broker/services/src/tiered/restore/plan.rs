@@ -173,6 +173,7 @@ async fn check_objects(
     let directories: Vec<String> =
         own.chain([layout::tails(&snapshot.backup.cluster_id)]).collect();
     let mut verifier = Verifier::of_directories(bucket, lineage, &directories).await?;
+    verifier.find_refusals().await?;
     snapshot.verify(&mut verifier, move |(id, _)| id == topic).await?;
     verifier.damage.into_iter().next().map_or(Ok(()), |damage| Err(damage.error))
 }

@@ -102,7 +102,7 @@ fn check_objects(connection: &mut Connection, findings: &mut Findings) {
 fn describe_damage(count: usize, damaged: &[DamagedObject]) -> Option<String> {
     let DamagedObject { topic, partition, start_offset, end_offset, problem } = damaged.first()?;
     Some(format!(
-        "missing or corrupt objects: {count}; the first has the offsets {start_offset} to {} of \
+        "unreadable objects: {count}; the first has the offsets {start_offset} to {} of \
          {topic}-{partition}: {problem}; gofka storage verify --content lists them",
         end_offset - 1
     ))
