@@ -25,6 +25,8 @@ pub(crate) const LEADER_EPOCHS: &str = "leader-epoch-checkpoint";
 pub(crate) const PARTITION_METADATA: &str = "partition.metadata";
 /// Not Kafka's: the directory is the copy of a log that moves, and nothing was appended to it.
 pub(crate) const UNUSED_COPY: &str = ".gofka_unused_copy";
+/// Not Kafka's: a leader epoch that must not begin before the log has the records of a backup.
+pub(crate) const INCOMPLETE: &str = ".gofka_incomplete";
 
 pub(crate) const META_PROPERTIES: &str = "meta.properties";
 pub(crate) const LOCK: &str = ".lock";
@@ -68,7 +70,7 @@ pub(crate) fn is_own_file(name: &str) -> bool {
     match parse_file(stem) {
         Some((_, LOG | INDEX | TIME_INDEX | TXN_INDEX | SNAPSHOT)) => true,
         Some((_, other)) => other.strip_suffix(".truncated").is_some_and(is_plain_number),
-        None => [LEADER_EPOCHS, PARTITION_METADATA, UNUSED_COPY].contains(&stem),
+        None => [LEADER_EPOCHS, PARTITION_METADATA, UNUSED_COPY, INCOMPLETE].contains(&stem),
     }
 }
 

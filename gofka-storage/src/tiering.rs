@@ -7,11 +7,12 @@
 use std::ops::Range;
 use std::sync::atomic::Ordering;
 
-use gofka_core::ids::{Offset, ProducerId};
+use gofka_core::ids::{LeaderEpoch, Offset, ProducerId};
 use gofka_core::time::TimestampMs;
 
 use crate::error::StorageError;
 use crate::log::{AbortedTransaction, Log};
+use crate::names;
 use crate::producer_state::ProducerState;
 
 /// The offsets that an aborted transaction spans.
@@ -33,6 +34,24 @@ impl AbortedRange {
 }
 
 impl Log {
+    /// Notes on the disk that the log lacks records of a backup until `epoch` begins.
+    pub fn mark_incomplete(&self, epoch: LeaderEpoch) -> Result<(), StorageError> {
+        let path = self.dir().join(names::INCOMPLETE);
+        self.health.disk().replace(&path, format!("{}\n", epoch.0).as_bytes(), true)
+    }
+
+    /// Whether the epoch of [`Self::mark_incomplete`] has not begun. Once the replica has led or
+    /// followed in it, a mark that is left means nothing.
+    pub fn is_incomplete(&self) -> bool {
+        let text = std::fs::read_to_string(self.dir().join(names::INCOMPLETE)).unwrap_or_default();
+        text.trim().parse().is_ok_and(|epoch| self.latest_epoch() < LeaderEpoch(epoch))
+    }
+
+    /// Removes the mark of [`Self::mark_incomplete`], if there is one.
+    pub fn mark_complete(&self) -> Result<(), StorageError> {
+        self.health.disk().remove(&self.dir().join(names::INCOMPLETE))
+    }
+
     /// The aborted transactions that overlap `offsets`.
     pub fn aborted_ranges(
         &self,

@@ -63,6 +63,35 @@ fn a_lost_log_serves_no_client_until_its_tail_can_be_read() {
     assert_eq!(run(&node, "consume orders --to end", ""), lines(0..101));
 }
 
+#[test]
+fn a_restart_in_the_middle_of_the_tail_continues_its_download() {
+    let store = TestStore::minio();
+    let proxy = store.proxy();
+    let mut node = Broker::start(Kind::Gofka, &with_backups(&store.settings_through(&proxy)));
+    run(&node, &format!("topic create orders {TIERED}"), "");
+    run(&node, "produce orders", &lines(0..5_000));
+    wait_until_uploaded(&node, "orders", &["5000"]);
+    let earlier = store.keys(".tails");
+    run(&node, "produce orders", "5000\n");
+    wait_until_uploaded(&node, "orders", &["5001"]);
+    node.stop();
+    let log = node.data_dir().join("orders-0");
+    fs::remove_dir_all(&log).expect("the log's directory");
+    let later = store.keys(".tails").into_iter().find(|key| !earlier.contains(key));
+    proxy.apply(Action::Status(400), Operation::Get, &later.expect("a second object"));
+    node.resume();
+    let segment = log.join("00000000000000000000.log");
+    wait_until(&node, || segment.metadata().is_ok_and(|file| file.len() > 0));
+    doctor_says(&node, "until it has the records of the latest backup");
+    node.kill();
+
+    proxy.heal();
+    node.resume();
+    run(&node, "produce orders", "5001\n");
+    assert_eq!(run(&node, "consume orders --to end", ""), lines(0..5_002));
+    assert!(!log.join(".gofka_incomplete").exists());
+}
+
 fn wait_until_uploaded(node: &Broker, topics: &str, ends: &[&str]) {
     let line = format!("storage status {topics}");
     wait_until(node, || columns(node, &line, &["next_upload_offset"]) == ends);

@@ -46,7 +46,11 @@ impl Partition {
         let is_elected_alone = image.leader == Some(node) && image.isr == [node];
         let is_empty = self.log.log_end_offset() == Offset::ZERO;
         let is_new = !self.leads() || self.leader_epoch() != image.leader_epoch;
-        let begins = is_elected_alone && is_empty && is_new && !state.is_checked;
+        let begins = is_elected_alone
+            && is_new
+            && !state.is_checked
+            && (is_empty || self.log.is_incomplete());
+        state.was_missing |= begins && !is_empty;
         if !begins && state.waiting.is_none() {
             return false;
         }
@@ -88,6 +92,10 @@ impl Partition {
         let Some((told, first)) = state.waiting.as_ref().zip(batches.first()) else {
             return Ok(());
         };
+        // After a restart, a part of the tail must not pass for a whole log.
+        if !self.log.is_incomplete() {
+            self.log.mark_incomplete(told.epoch)?;
+        }
         // DeleteRecords may have put the start inside a batch.
         let start = start.min(first.header.base_offset);
         if self.log.log_end_offset() < start {

@@ -182,13 +182,17 @@ async fn finish(shared: &Shared, partition: &Arc<Partition>, error: Option<&Reco
     if let Err(error) = append(shared, partition, Offset::ZERO, markers).await {
         return report(shared, partition, &error.into());
     }
+    let local = partition.clone();
+    if let Err(error) = blocking(move || local.log().mark_complete()).await {
+        return report(shared, partition, &AppendError::from(error).into());
+    }
     track(shared, partition, |progress| progress.status.error = None);
     partition.end_tail_wait();
 }
 
 fn report(shared: &Shared, partition: &Partition, error: &RecoveryError) {
     let text = format!(
-        "its log is empty, so it serves no clients until it has the records of the latest backup. \
+        "its log was lost, so it serves no clients until it has the records of the latest backup. \
          To give them up, set remote.backup.interval.ms to 0. The last attempt failed: {error}"
     );
     let earlier = track(shared, partition, |progress| progress.status.error.replace(text.clone()));
