@@ -16,6 +16,8 @@ use serde::{Deserialize, Serialize};
 use crate::bucket::Bucket;
 use crate::error::StoreError;
 use crate::layout::PartitionId;
+use crate::object::Block;
+use crate::remote_log::RemoteLog;
 use crate::store::Condition;
 use crate::tail::Tail;
 use crate::{layout, object};
@@ -101,6 +103,28 @@ impl Backup {
     /// The tail of `partition`, if it has one.
     pub fn tail(&self, partition: PartitionId) -> Option<&Tail> {
         self.cut.as_ref()?.tails.get(&partition)
+    }
+
+    /// The next blocks that end after `from`, of the partition whose own objects in this backup are
+    /// `stored`. Empty at its end.
+    pub async fn blocks(
+        &self,
+        remote: &RemoteLog,
+        stored: &StoredLog,
+        from: Offset,
+    ) -> Result<Vec<Block>, StoreError> {
+        for extents in [&stored.extents, &stored.unstable] {
+            if extents.last().is_some_and(|last| last.end > from) {
+                return Ok(vec![remote.block(extents, from).await?]);
+            }
+        }
+        let slices = self.tail(remote.partition).map(|tail| &tail.slices[..]).unwrap_or_default();
+        let Some(slice) = slices.iter().find(|slice| slice.extent.end > from) else {
+            return Ok(Vec::new());
+        };
+        let mut blocks = slice.read(&remote.bucket, &self.cluster_id).await?;
+        blocks.retain(|block| block.offsets.end > from);
+        Ok(blocks)
     }
 
     /// What a tiered `partition` that has lost its log can get back after its objects `stored`: the

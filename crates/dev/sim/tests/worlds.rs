@@ -67,6 +67,7 @@ fn no_accepted_command_of_an_operator_reduces_what_can_be_restored() {
     let worlds: Vec<_> = (0..30).map(|seed| run_operators(seed, None).unwrap()).collect();
     assert!(worlds.iter().any(|it| it.take_overs > 0 && it.refusals > 0), "{worlds:?}");
     assert!(worlds.iter().any(|it| it.repairs > 0 && it.restorable > 50), "{worlds:?}");
+    assert!(worlds.iter().any(|world| world.kept_segments > 0 && world.restored_records > 50));
     assert_eq!(run_operators(3, None), Ok(worlds[3]));
 }
 
@@ -79,6 +80,8 @@ fn more_operators_find_every_shortcut() {
         Shortcut::StartsOverrideSettings,
         Shortcut::LostLogsIgnoreTails,
         Shortcut::BackupNamesIgnoreTopics,
+        Shortcut::RemovalsTrustTheLastCheck,
+        Shortcut::RestoresTrustTheListing,
     ] {
         assert!((0..100).any(|seed| run_operators(seed, Some(shortcut)).is_err()), "{shortcut:?}");
     }

@@ -99,18 +99,7 @@ impl Snapshot {
         let stored = self.image.stored_log(partition).filter(|it| it.kind != StoredKind::None);
         let Some(stored) = stored else { return Ok(Vec::new()) };
         let remote = RemoteLog { bucket: bucket.clone(), lineage: self.image.lineage(), partition };
-        for extents in [&stored.extents, &stored.unstable] {
-            if extents.last().is_some_and(|last| last.end > from) {
-                return Ok(vec![remote.block(extents, from).await?]);
-            }
-        }
-        let slices = self.backup.tail(partition).map(|tail| &tail.slices[..]).unwrap_or_default();
-        let Some(slice) = slices.iter().find(|slice| slice.extent.end > from) else {
-            return Ok(Vec::new());
-        };
-        let mut blocks = slice.read(bucket, &self.backup.cluster_id).await?;
-        blocks.retain(|block| block.offsets.end > from);
-        Ok(blocks)
+        self.backup.blocks(&remote, stored, from).await
     }
 }
 

@@ -34,6 +34,8 @@ pub enum Fault {
     None,
     /// It fails and has no effect.
     Rejected,
+    /// The store responds 403, as for an archived object.
+    Refused,
     /// It has its effect, but fails.
     ResponseLost,
     /// It seems to succeed. A put stores a changed byte, a get returns one, a listing leaves out
@@ -89,6 +91,7 @@ impl MemoryStore {
         let failed = || StoreError::Failed(format!("{request:?} of {key} was made to fail"));
         match (self.faults)(request, key).await {
             Fault::Rejected => Err(failed()),
+            Fault::Refused => Err(StoreError::Refused(key.to_owned())),
             Fault::ResponseLost => effect(&mut self.objects.lock(), false).and(Err(failed())),
             fault => effect(&mut self.objects.lock(), fault == Fault::Corrupted),
         }

@@ -24,7 +24,7 @@ fn owner_of(bucket: &Bucket, cluster: &str) -> Result<Option<Owner>, StoreError>
 }
 
 /// The readable backups of `cluster`, the newest first.
-fn backups(bucket: &Bucket, cluster: &str) -> Result<Vec<Backup>, StoreError> {
+pub(super) fn backups(bucket: &Bucket, cluster: &str) -> Result<Vec<Backup>, StoreError> {
     let latest = owner_of(bucket, cluster)?.and_then(|owner| owner.backup);
     let entries = done(history::list(bucket, cluster, latest.as_deref()))?;
     let read = entries.iter().map(|it| unless_damaged(done(Backup::read(bucket, &it.key))));
@@ -57,7 +57,7 @@ pub(super) fn restore(outside: &Outside, site: &Site) -> Option<Site> {
         restored_metadata(&old, digest(backup), Environment { node: NodeId(0), fixed, new_id });
     image.cluster_id = format!("restored-{}", outside.now.0 % 1_000_000).into();
     Arc::make_mut(&mut image.bucket).location = location(site.store());
-    Some(Site::start(outside, image, (stored.end, batches)))
+    Some(Site::start(outside, image, (stored.end, batches), &outside.backed_up[&backup.taken_at]))
 }
 
 pub(super) fn take_over(

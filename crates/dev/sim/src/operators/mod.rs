@@ -1,6 +1,6 @@
 //! A world of operators: clusters of one node share object stores, and people restore, rehearse,
-//! take over, copy directories, change buckets, drop settings, delete topics, and lose objects and
-//! logs.
+//! take over, copy directories, change buckets, drop settings, delete and restore topics, archive
+//! objects, and lose objects and logs.
 //!
 //! **Invariant:** no sequence of commands that Gofka accepts without a warning reduces what can be
 //! restored (`restorable.rs`).
@@ -14,14 +14,17 @@ mod deleted_topics;
 mod restorable;
 mod site;
 mod store_tasks;
+mod topic_restore;
 
+use std::collections::{BTreeMap, BTreeSet};
 use std::future::ready;
 use std::sync::{Arc, Mutex};
 
 use futures_util::FutureExt;
+use gofka_core::ids::Offset;
 use gofka_core::time::TimestampMs;
-use gofka_tiered::Bucket;
-use gofka_tiered::store::{Fault, MemoryStore};
+use gofka_tiered::store::{Fault, MemoryStore, Request};
+use gofka_tiered::{Bucket, StoreError};
 
 use self::restorable::Promise;
 use self::site::Site;
@@ -46,6 +49,19 @@ pub enum Shortcut {
     LostLogsIgnoreTails,
     /// The name of a backup does not change with its topics.
     BackupNamesIgnoreTopics,
+    /// A segment leaves the disk although its object has become unreadable since the last check.
+    RemovalsTrustTheLastCheck,
+    /// A topic restore takes a listed object for a readable one.
+    RestoresTrustTheListing,
+}
+
+/// What a single step has broken.
+#[derive(Debug)]
+#[expect(dead_code, reason = "a failing seed prints it")]
+enum Violation {
+    LastCopyRemoved(Offset, StoreError),
+    RestoreNeverEnds(StoreError),
+    OtherRecords { restored: usize, written: usize },
 }
 
 /// What has happened in one world.
@@ -59,12 +75,20 @@ pub struct Operated {
     pub refusals: usize,
     /// The objects that were uploaded again.
     pub repairs: usize,
+    /// How often segments stayed on the disk because the store did not return an object.
+    pub kept_segments: usize,
+    /// The records in all restored topics.
+    pub restored_records: usize,
 }
 
 /// What all clusters share.
 struct Outside {
     /// The stores. A location is a position in this list.
     stores: Vec<MemoryStore>,
+    /// The objects that every store lists, but refuses to return.
+    archived: Arc<BTreeSet<String>>,
+    /// What had been written before each backup, by the backup's time.
+    backed_up: BTreeMap<TimestampMs, Vec<u32>>,
     random: Arc<Mutex<Random>>,
     /// How many of a thousand requests fail.
     failures: u64,
@@ -80,15 +104,33 @@ impl Outside {
 
     /// The store `number` as a node sees it.
     fn bucket(&self, number: usize) -> Bucket {
-        let (random, failures) = (self.random.clone(), self.failures);
-        Bucket::new(Arc::new(self.stores[number].with_faults(move |_, _| {
+        self.bucket_with_failures(number, self.failures)
+    }
+
+    fn bucket_with_failures(&self, number: usize, failures: u64) -> Bucket {
+        let random = self.random.clone();
+        let archived = self.archived.clone();
+        Bucket::new(Arc::new(self.stores[number].with_faults(move |request, key| {
+            if request == Request::Get && archived.contains(key) {
+                return ready(Fault::Refused).boxed();
+            }
             let mut random = random.lock().expect("no panic holds it");
             let fault = *random.pick(&[Fault::Rejected, Fault::ResponseLost]).expect("two");
             ready(if random.permille(failures) { fault } else { Fault::None }).boxed()
         })))
     }
 
-    /// The same without faults.
+    /// Archives some objects of the store `number`, or brings the archived ones back.
+    fn archive(&mut self, number: usize) -> String {
+        let mut keys = self.stores[number].keys();
+        keys.retain(|key| {
+            self.archived.is_empty() && self.below(8) == 0 && !key.ends_with("/owner")
+        });
+        self.archived = Arc::new(keys.into_iter().collect());
+        format!("gets 403 for {:?}", self.archived)
+    }
+
+    /// The store `number` without faults.
     fn truth(&self, number: usize) -> Bucket {
         Bucket::new(Arc::new(self.stores[number].clone()))
     }
@@ -103,6 +145,8 @@ fn done<T>(future: impl Future<Output = T>) -> T {
 pub fn run_operators(seed: u64, shortcut: Option<Shortcut>) -> Result<Operated, String> {
     let mut outside = Outside {
         stores: vec![MemoryStore::default()],
+        archived: Arc::default(),
+        backed_up: BTreeMap::new(),
         random: Arc::new(Mutex::new(Random::new(seed))),
         failures: [0, 30][seed as usize % 2],
         now: TimestampMs(1_700_000_000_000),
@@ -113,7 +157,12 @@ pub fn run_operators(seed: u64, shortcut: Option<Shortcut>) -> Result<Operated, 
     let mut steps = Vec::new();
     for _ in 0..STEPS {
         outside.now.0 += 1 + outside.below(400) as i64;
-        steps.push(step(&mut outside, &mut sites, &mut promise));
+        match step(&mut outside, &mut sites, &mut promise) {
+            Ok(what) => steps.push(what),
+            Err(violation) => {
+                return Err(format!("seed {seed}:\n{}\n{violation:?}", steps.join("\n")));
+            }
+        }
         let report = |why| format!("seed {seed}:\n{}\n{why}", steps.join("\n"));
         promise.check(&outside).map_err(report)?;
         if steps.len().is_multiple_of(STEPS_PER_SEARCH) {
@@ -124,17 +173,21 @@ pub fn run_operators(seed: u64, shortcut: Option<Shortcut>) -> Result<Operated, 
 }
 
 /// Takes one random step, and describes it.
-fn step(outside: &mut Outside, sites: &mut Vec<Site>, promise: &mut Promise) -> String {
+fn step(
+    outside: &mut Outside,
+    sites: &mut Vec<Site>,
+    promise: &mut Promise,
+) -> Result<String, Violation> {
     let at = outside.below(sites.len());
     let (has_room, name) = (sites.len() < SITES_MAX, sites[at].name());
-    let what = match outside.below(100) {
+    let what = match outside.below(106) {
         0..20 => sites[at].write(outside),
         20..24 => deleted_topics::delete_or_create(outside, &mut sites[at]),
         24 => format!("loses its log: {:?}", sites[at].lose_log(outside)),
         25..50 => format!("backs up: {:?}", sites[at].back_up(outside)),
         50..65 => format!("sweeps: {:?}", sites[at].sweep(outside)),
         65..72 => format!("scrubs: {:?}", sites[at].scrub(outside)),
-        72..77 => sites[at].remove_uploaded_segments(),
+        72..77 => sites[at].remove_uploaded_segments(outside)?,
         77..81 => sites[at].restart_with_other_settings(outside),
         81..84 if has_room => {
             let restored = commands::restore(outside, &sites[at]);
@@ -166,11 +219,13 @@ fn step(outside: &mut Outside, sites: &mut Vec<Site>, promise: &mut Promise) -> 
             format!("moves: {moved:?}")
         }
         96..98 => promise.lose_objects(outside, sites[at].store(), sites),
+        98..101 => topic_restore::restore_topic(outside, &sites[at])?,
+        101..104 => outside.archive(sites[at].store()),
         _ if sites.len() > 1 => {
             sites.swap_remove(at);
             "is lost".to_owned()
         }
         _ => "waits".to_owned(),
     };
-    format!("{} {name} {what}", outside.now.0 % 1_000_000)
+    Ok(format!("{} {name} {what}", outside.now.0 % 1_000_000))
 }

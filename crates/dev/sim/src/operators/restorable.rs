@@ -14,7 +14,7 @@ use gofka_tiered::backup::Backup;
 use gofka_tiered::owner::Owner;
 use gofka_tiered::{Block, Bucket, RemoteLog, layout};
 
-use super::site::{RETENTION_MS, Site, image_of, partition_of};
+use super::site::{RETENTION_MS, Site, image_of, partition_of, remote_log};
 use super::{Outside, done};
 
 /// A record, by the checksum of its batch.
@@ -59,7 +59,7 @@ fn read_extents(remote: &RemoteLog, extents: &[Extent], path: &[String], content
 fn content_of(bucket: &Bucket, backup: &Backup) -> Content {
     let (image, mut content) = (image_of(backup), Content::new());
     let partition = partition_of(&image);
-    let remote = RemoteLog { bucket: bucket.clone(), lineage: image.lineage(), partition };
+    let remote = remote_log(&image, bucket.clone());
     let stored = image.stored_log(partition).expect("every backup has it");
     read_extents(&remote, &stored.extents, &[], &mut content);
     for slice in backup.tail(partition).iter().flat_map(|tail| &tail.slices) {
@@ -71,8 +71,7 @@ fn content_of(bucket: &Bucket, backup: &Backup) -> Content {
 
 /// The records in the objects that the metadata of `site` names.
 fn stored_by(outside: &Outside, site: &Site) -> Content {
-    let (lineage, partition) = (site.image.lineage(), partition_of(&site.image));
-    let remote = RemoteLog { bucket: outside.truth(site.store()), lineage, partition };
+    let remote = remote_log(&site.image, outside.truth(site.store()));
     let mut content = Content::new();
     read_extents(&remote, &site.stored().extents, &[], &mut content);
     content

@@ -14,10 +14,10 @@ use gofka_raft::{
     RECOVERY_FEATURE, TieringChange,
 };
 use gofka_storage::{Claim, DirOptions, Log, LogDirs};
-use gofka_tiered::StoreError;
 use gofka_tiered::backup::Backup;
 use gofka_tiered::layout::PartitionId;
 use gofka_tiered::upload::Runtime;
+use gofka_tiered::{Bucket, RemoteLog, StoreError};
 use tempfile::TempDir;
 
 use super::{Outside, Shortcut};
@@ -65,6 +65,8 @@ impl Runtime for Process {
 pub(super) struct Site {
     pub(super) image: MetadataImage,
     pub(super) log: Arc<Log>,
+    /// The checksum of the batch at each offset, also of those that have left the disk.
+    pub(super) written: Vec<u32>,
     /// The identity of its directory.
     directory: u32,
     pub(super) process: Process,
@@ -133,7 +135,7 @@ impl Site {
         decide((&mut image, &process), |image, it| {
             decisions::create_topics(image, it, &topic, false)
         });
-        Self::start(outside, image, (Offset::ZERO, Vec::new()))
+        Self::start(outside, image, (Offset::ZERO, Vec::new()), &[])
     }
 
     /// Starts a node with `image`, on a new directory whose log has `batches` from `start` on.
@@ -141,6 +143,7 @@ impl Site {
         outside: &Outside,
         image: MetadataImage,
         (start, batches): (Offset, Vec<Batch>),
+        written: &[u32],
     ) -> Self {
         let dir = crate::disk().expect("a place for a disk");
         let options = DirOptions {
@@ -158,10 +161,19 @@ impl Site {
         log.begin_restore_at(start).expect("the disk works");
         log.append_as_follower(&batches, outside.now).expect("the disk works");
         let process = Process(outside.random.clone());
+        let written = written[..log.log_end_offset().0 as usize].to_vec();
         let directory = process.random() as u32;
         let (damaged, has_damaged_tail) = (None, false);
-        let mut site =
-            Self { image, log, directory, process, damaged, has_damaged_tail, _disk: (dirs, dir) };
+        let mut site = Self {
+            image,
+            log,
+            written,
+            directory,
+            process,
+            damaged,
+            has_damaged_tail,
+            _disk: (dirs, dir),
+        };
         site.restart();
         site
     }
@@ -178,12 +190,13 @@ impl Site {
             outside,
             self.image.clone(),
             (self.log.log_start_offset(), self.local_batches()),
+            &self.written,
         )
     }
 
     /// Restarts with a log that has only `batches`, from `start` on.
     pub(super) fn replace_log(&mut self, outside: &Outside, start: Offset, batches: Vec<Batch>) {
-        let replaced = Self::start(outside, self.image.clone(), (start, batches));
+        let replaced = Self::start(outside, self.image.clone(), (start, batches), &self.written);
         *self = Self { image: self.image.clone(), directory: self.directory, ..replaced };
         self.restart();
     }
@@ -244,7 +257,7 @@ impl Site {
     }
 
     /// Appends records whose values are unique numbers.
-    pub(super) fn write(&self, outside: &Outside) -> String {
+    pub(super) fn write(&mut self, outside: &Outside) -> String {
         let epoch =
             self.image.partition_by_id(partition_of(&self.image)).expect("it exists").leader_epoch;
         for _ in 0..=outside.below(6) {
@@ -257,9 +270,9 @@ impl Site {
                 value: Some(&value),
                 headers: &[],
             });
-            self.log
-                .append_as_leader(&[batch.build_batch()], epoch, outside.now)
-                .expect("the disk works");
+            let batch = batch.build_batch();
+            self.written.push(batch.header.crc);
+            self.log.append_as_leader(&[batch], epoch, outside.now).expect("the disk works");
         }
         format!("writes up to {}", self.log.log_end_offset())
     }
@@ -268,6 +281,11 @@ impl Site {
 /// The only partition.
 pub(super) fn partition_of(image: &MetadataImage) -> PartitionId {
     (image.topic(TOPIC).expect("every cluster has it").id, PartitionIndex(0))
+}
+
+/// The objects of that partition.
+pub(super) fn remote_log(image: &MetadataImage, bucket: Bucket) -> RemoteLog {
+    RemoteLog { bucket, lineage: image.lineage(), partition: partition_of(image) }
 }
 
 pub(super) fn image_of(backup: &Backup) -> MetadataImage {

@@ -19,8 +19,8 @@ use gofka_tiered::verify::Verifier;
 use gofka_tiered::{RemoteLog, StoreError};
 
 use super::deleted_topics::backup_number;
-use super::site::{RETENTION, Site, Stopped, image_of, partition_of};
-use super::{Outside, Shortcut, done};
+use super::site::{RETENTION, Site, Stopped, image_of, partition_of, remote_log};
+use super::{Outside, Shortcut, Violation, done};
 
 const OBJECT_BYTES_MAX: u64 = 400;
 
@@ -94,6 +94,7 @@ impl Site {
             records: image.backup_records(),
             cut: Some(Cut { previous, tails: [(partition, tail)].into(), ..Cut::default() }),
         };
+        outside.backed_up.insert(outside.now, self.written.clone());
         let number = backup_number(outside, &image, self.process.random());
         let backup = Some(done(backup.write(&bucket, number))?);
         let claim = owner.claim;
@@ -143,6 +144,7 @@ impl Site {
     pub(super) fn verify(&self, outside: &Outside, number: usize) -> Result<Verifier, StoreError> {
         let mut verifier =
             done(Verifier::of_cluster(&outside.bucket(number), self.image.lineage()))?;
+        done(verifier.find_refusals())?;
         done(verifier.log(partition_of(&self.image), &self.stored()))?;
         Ok(verifier)
     }
@@ -163,13 +165,31 @@ impl Site {
         Ok(damaged + verifier.damage.len())
     }
 
-    pub(super) fn remove_uploaded_segments(&self) -> String {
-        if let Some(damaged) = &self.damaged {
-            let on_disk = damaged.iter().filter(|it| it.end > self.log.log_start_offset());
-            let end = on_disk.map(|it| it.start).fold(self.stored().end, Offset::min);
-            self.log.set_log_start_offset(self.log.sealed_end(end)).expect("the disk works");
+    /// Fails if a record that has left the disk cannot be read from the store.
+    pub(super) fn remove_uploaded_segments(
+        &self,
+        outside: &mut Outside,
+    ) -> Result<String, Violation> {
+        let Some(damaged) = &self.damaged else { return Ok("keeps its segments".to_owned()) };
+        let start = self.log.log_start_offset();
+        let stored = self.stored();
+        let on_disk = damaged.iter().filter(|object| object.end > start);
+        let intact_end = on_disk.map(|object| object.start).fold(stored.end, Offset::min);
+        let mut end = self.log.sealed_end(intact_end);
+        let remote = remote_log(&self.image, outside.bucket(self.store()));
+        if outside.shortcut != Some(Shortcut::RemovalsTrustTheLastCheck)
+            && let Some(object) = done(remote.first_unreadable(&stored.extents, start..end))
+        {
+            end = self.log.sealed_end(object.start);
+            outside.summary.kept_segments += 1;
         }
-        format!("keeps its disk from {}", self.log.log_start_offset())
+        self.log.set_log_start_offset(end).expect("the disk works");
+        let remote = remote_log(&self.image, outside.bucket_with_failures(self.store(), 0));
+        for offset in (start.0..self.log.log_start_offset().0).map(Offset) {
+            let read = done(remote.block(&stored.extents, offset));
+            read.map_err(|cause| Violation::LastCopyRemoved(offset, cause))?;
+        }
+        Ok(format!("keeps its disk from {}", self.log.log_start_offset()))
     }
 
     /// Returns the number of deleted objects.
