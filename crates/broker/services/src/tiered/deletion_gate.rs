@@ -95,6 +95,19 @@ mod tests {
         assert_eq!(gate.open(2), Some(HashSet::new()));
     }
 
+    #[tokio::test(start_paused = true)]
+    async fn a_deletion_waits_for_the_rest_of_the_hold_or_for_its_own_timeout() {
+        for (age, timeout, expected) in [(0, 30, 10), (7, 30, 3), (0, 2, 2)] {
+            let gate = DeletionGate::default();
+            gate.close(1, START);
+            let started = gofka_node::clock::timer_now();
+            let now = START.after(Duration::from_secs(age));
+            gate.pass(vec![INPUT], now, Duration::from_secs(timeout)).await;
+            assert_eq!(started.elapsed().as_secs(), expected);
+            assert_eq!(gate.open(1), Some(HashSet::from([INPUT])));
+        }
+    }
+
     #[test]
     fn a_deletion_that_overtakes_a_slow_cut_is_reported() {
         let gate = DeletionGate::default();

@@ -20,6 +20,7 @@ use super::error::FillError;
 use super::{groups, incarnations};
 use crate::tiered::shared::Shared;
 use crate::tiered::snapshot::{Snapshot, abort_markers, empty_batch};
+use crate::tiered::state::PartitionStatus;
 use crate::tiered::{commits, planning, uploads};
 
 /// The partitions that one broker fills at the same time.
@@ -175,26 +176,21 @@ impl Fill<'_> {
     async fn wait_for_uploads(&self) -> Result<(), FillError> {
         let config = self.partition.config();
         let limit = 2 * self.shared.object_bytes_max().min(config.segment_bytes.into());
-        while config.tiering.is_some() {
-            let shared = self.shared.clone();
-            let partition = self.partition.clone();
-            let (has_work, status) = blocking(move || {
-                let has_work = matches!(planning::plan(&shared, &partition, false), Ok(Some(_)));
-                (has_work, planning::track(&shared, &partition, |progress| progress.status.clone()))
-            })
-            .await;
-            if has_work {
-                uploads::start(self.shared, self.partition);
-            }
-            if !has_work || status.lag_bytes <= limit {
-                break;
-            }
-            if let Some(why) = status.error {
-                return Err(FillError::Upload(why));
-            }
-            tokio::time::sleep(UPLOAD_POLL).await;
+        if config.tiering.is_none() {
+            return Ok(());
         }
-        Ok(())
+        wait_for_lag(limit, || self.start_uploads()).await
+    }
+
+    /// Returns the status of the uploads, or `None` if nothing can be uploaded now.
+    async fn start_uploads(&self) -> Option<PartitionStatus> {
+        let shared = self.shared.clone();
+        let partition = self.partition.clone();
+        blocking(move || planning::plan(&shared, &partition, false)).await.ok()??;
+        let status =
+            planning::track(self.shared, self.partition, |progress| progress.status.clone());
+        uploads::start(self.shared, self.partition);
+        Some(status)
     }
 
     /// Appends `batches`, and waits until they are committed.
@@ -228,9 +224,59 @@ impl Fill<'_> {
     }
 }
 
+/// Waits until the uploads are at most `limit` bytes behind, or cannot go on.
+async fn wait_for_lag<F: Future<Output = Option<PartitionStatus>>>(
+    limit: u64,
+    start_uploads: impl Fn() -> F,
+) -> Result<(), FillError> {
+    while let Some(status) = start_uploads().await.filter(|status| status.lag_bytes > limit) {
+        if let Some(why) = status.error {
+            return Err(FillError::Upload(why));
+        }
+        tokio::time::sleep(UPLOAD_POLL).await;
+    }
+    Ok(())
+}
+
 fn disown(batch: &mut Batch) {
     if batch.header.producer_id != ProducerId::NONE {
         batch.header.producer_id.0 |= RESTORED_PRODUCER;
         batch.header.crc = batch.header.compute_crc(batch.payload());
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::future::ready;
+
+    use gofka_node::clock::timer_now;
+
+    use super::*;
+
+    /// How many seconds a fill waits with a limit of 100 bytes, and whether it then continues.
+    /// `uploads` gives the lag at each second, and whether the uploads fail.
+    async fn wait(uploads: fn(u64) -> Option<(u64, bool)>) -> (u64, bool) {
+        let started = timer_now();
+        let result = wait_for_lag(100, || {
+            ready(uploads(started.elapsed().as_secs()).map(|(lag_bytes, fails)| PartitionStatus {
+                lag_bytes,
+                error: fails.then(|| "503".to_owned()),
+                ..PartitionStatus::new(TopicPartition::new("orders", 0))
+            }))
+        })
+        .await;
+        (started.elapsed().as_secs(), result.is_ok())
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn a_fill_waits_for_slow_uploads_and_reports_those_that_fail() {
+        assert_eq!(wait(|second| Some((700 - second, false))).await, (600, true));
+        assert_eq!(wait(|second| Some((700, second >= 30))).await, (30, false));
+        assert_eq!(wait(|_| Some((100, true))).await, (0, true));
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn a_fill_does_not_wait_for_records_that_cannot_be_uploaded_yet() {
+        assert_eq!(wait(|second| (second < 5).then_some((700, false))).await, (5, true));
     }
 }

@@ -177,3 +177,38 @@ async fn check_objects(
     snapshot.verify(&mut verifier, move |(id, _)| id == topic).await?;
     verifier.damage.into_iter().next().map_or(Ok(()), |damage| Err(damage.error))
 }
+
+#[cfg(test)]
+mod tests {
+    use TopicState::{Current, Deleted, Unfinished};
+
+    use super::*;
+
+    /// Chooses among topics in these `states`, whose IDs are their positions.
+    fn chosen(states: &[TopicState], id: Option<&str>) -> Result<String, PlanError> {
+        let mut topics = Vec::new();
+        for (position, state) in states.iter().enumerate() {
+            topics.push(Incarnation {
+                id: position.to_string(),
+                state: *state,
+                partitions: 1,
+                records: 0,
+                bytes: 0,
+                first_ms: 0,
+                last_ms: 0,
+                complete_until_ms: None,
+                key: String::new(),
+            });
+        }
+        let request = TopicRestore { id: id.map(str::to_owned), ..TopicRestore::default() };
+        choose(&request, &topics).map(|topic| topic.id.clone())
+    }
+
+    #[test]
+    fn a_topic_is_chosen_only_if_no_other_complete_one_fits() {
+        assert_eq!(chosen(&[Unfinished, Deleted], None).unwrap(), "1");
+        assert_eq!(chosen(&[Current, Deleted], Some("1")).unwrap(), "1");
+        assert!(matches!(chosen(&[Current, Deleted], None), Err(PlanError::Ambiguous { .. })));
+        assert!(matches!(chosen(&[Deleted], Some("7")), Err(PlanError::NoBackup(_))));
+    }
+}
