@@ -98,6 +98,12 @@ class Broker:
         )
         assert not self._ended(), self._output.read_text()
 
+    def move(self, port: int) -> None:
+        """Has the next `start` listen on another port."""
+        self.port = port
+        self.bootstrap = f"127.0.0.1:{port}"
+        self._command[1] = f"--addr={self.bootstrap}"
+
     def kill(self) -> None:
         """As `kill -9`."""
         assert self._process is not None

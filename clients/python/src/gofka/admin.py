@@ -27,7 +27,8 @@ from confluent_kafka import (
 )
 from confluent_kafka import admin
 
-from .connection import Connection, Place, Settings, invalid, log
+from .admin_handle import AdminHandle
+from .connection import Connection, Place, Settings, log
 from .errors import GofkaError, MetadataError, UnaskableError, explain, reason
 from .groups import (
     Group,
@@ -46,8 +47,6 @@ from .retry import RetryPolicy
 if TYPE_CHECKING:
     from .coordinator import Coordinator
 
-# For one attempt; after it, the request is made again.
-_LIMIT_MS = 10_000
 _STEP = 0.2  # Seconds after which a call that was cancelled ends.
 
 # The library's type stubs leave out some of what it exports.
@@ -80,16 +79,13 @@ class AdminClient:
         self._arguments = (bootstrap, settings, retry)
         self._connection = Connection(bootstrap, settings, retry)
         self._asynchronous: Optional[AsyncAdminClient] = None
-        self._client: Optional[admin.AdminClient] = None
+        self._handle: Optional[AdminHandle] = None
 
     def open(self) -> AdminClient:
         """Connects to the brokers. `with` calls this for you."""
-        try:
-            client = admin.AdminClient(self._connection.config({"socket.timeout.ms": _LIMIT_MS}))
-        except (KafkaException, TypeError, ValueError) as cause:
-            raise invalid(cause) from None
-        self._connection.find_brokers(client)
-        self._client = client
+        handle = AdminHandle(self._connection)
+        self._connection.find_brokers(handle.client)
+        self._handle = handle
         return self
 
     def create_topic(
@@ -114,7 +110,7 @@ class AdminClient:
 
     def topics(self) -> Dict[str, int]:
         """Returns the name and the number of partitions of every topic."""
-        return self._connection.find_brokers(self._open_client())
+        return self._connection.find_brokers(self._open_handle().client)
 
     def groups(self, *types: GroupType) -> List[str]:
         """Returns the names of the groups of these `types`; by default, "classic" and "consumer".
@@ -204,7 +200,7 @@ class AdminClient:
 
     def close(self) -> None:
         """Closes the client. `with` calls this for you."""
-        self._client = None
+        self._handle = None
 
     def __enter__(self) -> AdminClient:
         return self.open()
@@ -291,7 +287,7 @@ class AdminClient:
 
     def _list(self, group: Optional[str]) -> Dict[str, Optional[str]]:
         """One attempt."""
-        client = self._open_client()
+        client = self._open_handle().client
         self._go_on()
         try:
             return self._connection.ask(lambda limit: listed(client, group, limit))
@@ -311,10 +307,11 @@ class AdminClient:
     def _ask(self, what: str, request: _Request, final: Optional[int] = None) -> List[Any]:
         """The answers to a request, in the order of what it asks for; no other attempt fixes the
         error `final`."""
-        client = self._open_client()
+        handle = self._open_handle()
 
         def attempt() -> List[Any]:
             self._go_on()
+            client = handle.client
             try:
                 answers = request(client).values()
                 while wait(answers, _STEP).not_done:
@@ -323,6 +320,8 @@ class AdminClient:
             except KafkaException as cause:
                 error = explain(MetadataError, what, reason(cause))
                 error.retriable = error.retriable and error.code != final
+                if error.code == KafkaError._TIMED_OUT and handle.client is client:
+                    handle.renew()
                 raise error from None
 
         return self._connection.retry.run(attempt)
@@ -331,10 +330,10 @@ class AdminClient:
         if self._connection.given_up:
             raise GofkaError("the call was cancelled")
 
-    def _open_client(self) -> admin.AdminClient:
-        if self._client is None:
+    def _open_handle(self) -> AdminHandle:
+        if self._handle is None:
             raise GofkaError("open the client first: `with AdminClient(...) as admin`")
-        return self._client
+        return self._handle
 
 
 class AsyncAdminClient:

@@ -7,6 +7,7 @@ from __future__ import annotations
 
 import logging
 import os
+import threading
 from typing import (
     Any,
     Callable,
@@ -67,6 +68,8 @@ class Connection:
         self, bootstrap: Optional[Addresses], settings: Optional[Settings], retry: RetryPolicy
     ) -> None:
         self.retry = retry
+        self.call_limit = min(max(retry.limit, _ANSWER_LIMIT_MAX), threading.TIMEOUT_MAX)
+        """Seconds for a call that cannot be cancelled, even if the policy allows no retries."""
         self.given_up = False
         """Set where nobody waits for the client any more: it is not opened then."""
         if isinstance(settings, (str, os.PathLike)):

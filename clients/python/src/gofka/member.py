@@ -77,10 +77,14 @@ class Member(ABC, Generic[R]):
             finally:
                 self._at_work.release()
 
+    def _is_nested(self) -> bool:
+        """Whether the caller is a signal handler or a callback, inside another call."""
+        return self._worker == threading.get_ident()
+
     @contextmanager
     def _call(self) -> Iterator[None]:
         """Around all that reaches Kafka's client."""
-        if self._worker == threading.get_ident():  # From a signal handler, or a callback.
+        if self._is_nested():
             yield
             return
         try:

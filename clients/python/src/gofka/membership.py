@@ -10,12 +10,14 @@ import threading
 import time
 from collections import deque
 from contextlib import suppress
+from functools import partial
 from typing import Any, Deque, Dict, List, Mapping, Optional, Sequence, Set, Tuple
 
 import confluent_kafka
 from confluent_kafka import KafkaError, KafkaException, TopicPartition
 
 from .connection import Connection, Place, invalid, log, places
+from .deadline import BlockingCalls, Overdue
 from .errors import (
     RETRIABLE,
     ConsumeError,
@@ -69,6 +71,8 @@ class Membership(Member[Message]):
         needed: Mapping[str, Any] = {},
     ) -> None:
         super().__init__()
+        self._calls = BlockingCalls()
+        self._is_closing = False
         topics = names(topics)
         config = connection.config({**self._DEFAULTS, "group.id": group}, needed)
         check_group(config["group.id"])
@@ -92,6 +96,7 @@ class Membership(Member[Message]):
         self._fetch_limit = float(config.get("fetch.wait.max.ms", 500)) / 1000
         self._connection = connection
         self._retry = connection.retry
+        self._call_limit = connection.call_limit
         self._ask = connection.ask
         # Guards what follows: a cancelled task may leave a `fill` at work. A signal handler that
         # leaves the group may interrupt who holds it.
@@ -138,6 +143,8 @@ class Membership(Member[Message]):
             return self._given
 
     def _fill(self, timeout: float) -> None:
+        if not self._calls.wait(timeout):
+            return
         self._store()
         try:
             trouble = self._fetch(timeout)
@@ -165,27 +172,40 @@ class Membership(Member[Message]):
 
     def commit(self) -> None:
         """Commits the offsets of all records that were given."""
+        is_nested = self._is_nested()
         with self._call():
-            self._retry.run(self._commit)
+            self._retry.run(lambda: self._commit(is_nested))
 
     def assignment(self) -> List[Place]:
         with self._call():
+            self._wait_for_commit()
             return places(self._client.assignment())
+
+    def _wait_for_commit(self) -> None:
+        """Any call of confluent-kafka would wait behind a commit that is overdue."""
+        if not self._calls.wait(self._call_limit):
+            raise explain(OffsetError, "a commit is pending", reason(Overdue(self._call_limit)))
 
     def _close(self) -> None:
         """With `enable.auto.commit`, after a last commit."""
+        if self._is_closing:
+            return
+        self._is_closing = True
+        processed = self._processed() if self.commits_itself else []
         try:
-            self._store()
-        finally:
-            self._close_client()
+            self._calls.run(lambda: self._close_client(processed), self._call_limit)
+        except Overdue as cause:
+            log.warning("the consumer has not left its group cleanly: %s", reason(cause).str())
 
-    def _close_client(self) -> None:
+    def _close_client(self, processed: Sequence[TopicPartition] = ()) -> None:
         """Takes an incremental assignment that is still queued, and then closes the client.
 
         Otherwise librdkafka (2.16) runs two rebalance callbacks while it closes. The first one
         ends the group, and the second one can wait for ever for that group's response.
         """
         try:
+            if processed:
+                self._client.store_offsets(offsets=list(processed))
             if self._polls_before_close:
                 self._polls_before_close = False
                 with suppress(KafkaException):  # A fatal error does not matter any more.
@@ -209,15 +229,18 @@ class Membership(Member[Message]):
         if processed:
             self._client.store_offsets(offsets=processed)
 
-    def _commit(self) -> None:
+    def _commit(self, is_nested: bool) -> None:
         offsets = self._processed(with_given=True)
         if not offsets:
             return
+        self._wait_for_commit()
         try:
             # A commit waits for a lost broker as long as a session lasts, and so does `close` after
             # it. Asking for what is committed does not: so that comes first.
             self._ask(lambda limit: self._client.committed(offsets, timeout=limit))
-            answers = self._client.commit(offsets=offsets, asynchronous=False)
+            commit = partial(self._client.commit, offsets=offsets, asynchronous=False)
+            # confluent-kafka lets no other thread in before the interrupted call has returned.
+            answers: Any = commit() if is_nested else self._calls.run(commit, self._call_limit)
             error = next((answer.error for answer in answers if answer.error), None)
         except KafkaException as cause:
             error = reason(cause)
@@ -347,6 +370,8 @@ class Membership(Member[Message]):
 
     def _drop(self, _client: confluent_kafka.Consumer, revoked: List[TopicPartition]) -> None:
         """Other members go on from what is committed; nothing of it is given or committed here."""
+        if self._is_closing:  # Perhaps by a signal handler, whose thread holds the lock.
+            return
         gone = set(places(revoked))
         log.info("revoked: %s", sorted(gone))
         with self._lock:

@@ -16,7 +16,7 @@ from confluent_kafka import KafkaError, KafkaException
 from .connection import Connection, invalid, log
 from .errors import GofkaError, ProduceError, explain, reason
 from .message import AnyHeaders, Data
-from .transactions import Transactions
+from .transactions import TRANSACTIONAL_DEFAULTS, Transactions
 
 Report = Callable[[Optional[KafkaError], confluent_kafka.Message], None]
 """Called on the thread, once for each record, with what became of it."""
@@ -47,9 +47,9 @@ class Outbox:
     """Records on their way. `answered` is called on the thread whenever there were answers."""
 
     def __init__(self, connection: Connection, answered: Callable[[], None]) -> None:
-        self._client = _client(connection)
-        connection.find_brokers(self._client)
         is_transactional = connection.config({}).get("transactional.id")
+        self._client = _client(connection, TRANSACTIONAL_DEFAULTS if is_transactional else {})
+        connection.find_brokers(self._client)
         self._transactions = Transactions(connection, self._client) if is_transactional else None
         self._connection = connection
         self._failed = threading.Event()
@@ -170,14 +170,14 @@ class Outbox:
         return serve(self._client.poll, _POLL if len(self._client) else 0) != 0
 
 
-def _client(connection: Connection) -> confluent_kafka.Producer:
+def _client(connection: Connection, defaults: Mapping[str, Any]) -> confluent_kafka.Producer:
     """Kafka's producer. Settings that promise less, such as `acks` of 1, are obeyed."""
     try:
-        return confluent_kafka.Producer(connection.config(_IN_ORDER, _NEEDED))
+        return confluent_kafka.Producer(connection.config({**_IN_ORDER, **defaults}, _NEEDED))
     except (KafkaException, TypeError, ValueError):
         pass
     try:
-        producer = confluent_kafka.Producer(connection.config(_DEFAULTS, _NEEDED))
+        producer = confluent_kafka.Producer(connection.config({**_DEFAULTS, **defaults}, _NEEDED))
     except (KafkaException, TypeError, ValueError) as cause:
         raise invalid(cause) from None
     log.info("records may be duplicated or reordered: the settings rule out `enable.idempotence`")

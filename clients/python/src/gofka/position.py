@@ -40,7 +40,12 @@ def offsets_at(
         except KafkaException as cause:
             error = reason(cause)
         if error is not None:
-            raise explain(OffsetError, "cannot look up offsets", error)
+            failure = explain(OffsetError, "cannot look up offsets", error)
+            # The partitions exist. librdkafka also uses this code if it has lost their leader.
+            if error.code() == KafkaError._UNKNOWN_PARTITION:
+                text = "cannot look up offsets: no leader is known; check that the brokers run"
+                failure = OffsetError(text, error.code(), error.name(), retriable=True)
+            raise failure
         return {(it.topic, it.partition): it.offset for it in found}
 
     def at(time: int) -> dict[Place, int]:

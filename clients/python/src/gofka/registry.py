@@ -18,6 +18,7 @@ HERE = "http://localhost:8080/registry"
 
 _IN_FOLDER = "schema-registry.json"
 _AUTHORITY = "ssl.ca.location"
+_TIMEOUT = 10  # Seconds for each attempt. By default, confluent-kafka waits for ever.
 
 
 class Stored(NamedTuple):
@@ -43,7 +44,7 @@ class Registry:
         settings: Mapping[str, Any] | str | os.PathLike[str] | None = None,
     ) -> None:
         given = _read(settings) if isinstance(settings, (str, os.PathLike)) else settings or {}
-        self._settings = {**given, "url": url or given.get("url", HERE)}
+        self._settings = {"timeout": _TIMEOUT, **given, "url": url or given.get("url", HERE)}
         self._client: Any = None
         self._lock = threading.Lock()
 

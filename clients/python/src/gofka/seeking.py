@@ -22,6 +22,7 @@ class SeekingMembership(Membership):
         """Moves the assigned partitions that match; with their new offsets."""
         check_position(to)
         with self._call():
+            self._wait_for_commit()
             self._wait_for_partitions()
             wanted = self._matching(topic, partition)
             if not wanted:
@@ -35,6 +36,7 @@ class SeekingMembership(Membership):
     def transaction_offsets(self) -> tuple[list[TopicPartition], Any]:
         """What `commit` would commit, and the proof of membership that goes with it."""
         with self._call():
+            self._wait_for_commit()
             if self._has_lost:
                 # Their new owner reads them again, and would repeat what was made of them.
                 why = "a partition with records of it was assigned to another member"
@@ -44,6 +46,7 @@ class SeekingMembership(Membership):
     def rewind(self) -> None:
         """Has all records that were given and not committed read again."""
         with self._call():
+            self._wait_for_commit()
             self._has_lost = False
             self._move(self._uncommitted())
 

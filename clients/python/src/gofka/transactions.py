@@ -1,18 +1,35 @@
-"""The transactions of one producer. Owned by its `Outbox`. All calls but `begin` block."""
+"""The transactions of one producer. Owned by its `Outbox`. All calls but `begin` block.
+
+librdkafka (2.16) caches the broker that coordinates a group, and keeps that entry when it discards
+the broker: after all brokers were down, or when the broker has left the cluster's metadata.
+`send_offsets_to_transaction` then waits for the discarded broker, and ignores its timeout. It looks
+for the coordinator again only when any connection opens or closes (`rd_kafka_coord_req_fsm`).
+So a transactional producer closes idle connections early, which ends that wait.
+
+`metadata.recovery.strategy=none` would prevent only the first case, and the producer would not find
+brokers at new addresses. A new client would fence a producer that has rightly replaced this one.
+"""
 
 from __future__ import annotations
 
+import functools
 import threading
+from contextlib import suppress
 from typing import Callable
 
 import confluent_kafka
 from confluent_kafka import KafkaError, KafkaException
 
 from .connection import Connection, log
+from .deadline import BlockingCalls, Overdue
 from .errors import GofkaError, TransactionError, explain, reason
 from .seeking import SeekingMembership
 
 _STEP = 1.0  # Seconds between two chances for Ctrl-C. librdkafka resumes a call that timed out.
+# Not shorter, because librdkafka also counts the wait for a response as idle time.
+_IDLE = 10
+
+TRANSACTIONAL_DEFAULTS = {"connections.max.idle.ms": _IDLE * 1000}
 
 
 class Transactions:
@@ -22,6 +39,7 @@ class Transactions:
         self._connection = connection
         self._client = client
         self._open = threading.Lock()
+        self._calls = BlockingCalls()
         self._finish("cannot prepare transactions", client.init_transactions)
 
     def begin(self, member: SeekingMembership | None) -> None:
@@ -40,6 +58,10 @@ class Transactions:
         """Commits the records, which all have their answers, and the member's offsets."""
         try:
             offsets = [] if member is None else self._send_offsets(member)
+        except Overdue as cause:  # librdkafka refuses to abort while that call is running.
+            self._open.release()
+            what = "the transaction cannot be committed, so close this producer and its consumer"
+            raise self._failure(what, reason(cause)) from None
         except BaseException:
             self.abort(member)
             raise
@@ -61,6 +83,7 @@ class Transactions:
         """Aborts, and has the member read its records again. Its caller has an error to raise."""
         try:
             try:
+                self._calls.wait(self._connection.call_limit)  # After Ctrl-C in `commit`.
                 self._finish("cannot abort the transaction", self._client.abort_transaction)
             finally:
                 self._open.release()
@@ -74,11 +97,20 @@ class Transactions:
         try:
             if offsets:
                 limit = self._connection.retry.limit
-                self._client.send_offsets_to_transaction(offsets, group, limit)
+                send = self._client.send_offsets_to_transaction
+                call = functools.partial(send, offsets, group, limit)
+                self._calls.run(call, limit + _IDLE + _STEP, self._keep_connected)
+        except Overdue:
+            raise
         except KafkaException as cause:
             what = "the transaction was aborted, because its offsets were refused"
             raise self._failure(what, reason(cause)) from None
         return offsets
+
+    def _keep_connected(self) -> None:
+        """Keeps one connection busy, on which librdkafka can look for the group's coordinator."""
+        with suppress(KafkaException):
+            self._client.list_topics(timeout=_STEP)
 
     def _finish(self, what: str, call: Callable[[float], None]) -> None:
         try:
