@@ -5,6 +5,15 @@ const http = require('node:http')
 const { text } = require('node:stream/consumers')
 
 const TIMEOUT_MS = 30_000
+// After this time, a command or a request counts as hung.
+const HANG_LIMIT_MS = 300_000
+
+/** A misspelled option must not be ignored. */
+function refuseOptions(name, unknown) {
+  if (Object.keys(unknown).length > 0) {
+    throw new TypeError(`${name} has no option ${Object.keys(unknown).join(', ')}`)
+  }
+}
 
 function renamed(object, rename) {
   return Object.fromEntries(Object.entries(object).map(([name, value]) => [rename(name), value]))
@@ -14,9 +23,12 @@ const snakeCase = (name) => name.replace(/[A-Z]/g, (letter) => `_${letter.toLowe
 const camelCase = (name) => name.replace(/_[a-z]/g, (pair) => pair[1].toUpperCase())
 
 // Applications often mock `fetch` in their tests.
-async function call(url, method, body) {
+async function call(url, method, body, waitMs = 0) {
   const response = await new Promise((resolve, reject) => {
     const request = http.request(url, { method, agent: false }, resolve).on('error', reject)
+    request.setTimeout(waitMs + HANG_LIMIT_MS, () => {
+      request.destroy(new Error(`the fault API at ${url} does not respond`))
+    })
     request.end(body && JSON.stringify(renamed(body, snakeCase)))
   })
   const result = JSON.parse(await text(response))
@@ -38,8 +50,9 @@ function connectFaults(url) {
       return {
         id,
         hits: async () => (await call(rule, 'GET')).hits,
-        wait: async ({ hits = 1, timeoutMs = TIMEOUT_MS } = {}) => {
-          await call(`${rule}?hits=${hits}&timeout_ms=${timeoutMs}`, 'GET')
+        wait: async ({ hits = 1, timeoutMs = TIMEOUT_MS, ...unknown } = {}) => {
+          refuseOptions('wait', unknown)
+          await call(`${rule}?hits=${hits}&timeout_ms=${timeoutMs}`, 'GET', undefined, timeoutMs)
         },
         remove: async () => void (await call(rule, 'DELETE')),
       }
@@ -68,4 +81,4 @@ function connectFaults(url) {
   }
 }
 
-module.exports = { connectFaults, TIMEOUT_MS }
+module.exports = { connectFaults, refuseOptions, HANG_LIMIT_MS, TIMEOUT_MS }

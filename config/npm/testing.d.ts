@@ -14,8 +14,8 @@ export interface BrokerOptions {
   autoCreate?: boolean
   tls?: boolean
   kafkaVersion?: string
-  /** The seed of the faults to keep injecting. */
-  chaos?: number
+  /** Keeps injecting faults, from this seed or from a random one. `log()` shows the seed. */
+  chaos?: number | boolean
   settings?: Settings
 }
 
@@ -32,15 +32,45 @@ export interface Broker {
   /** The warnings and errors of the nodes so far, and the faults of `chaos`. */
   log(): string
   stop(): Promise<void>
+  /**
+   * Starts the nodes that are down or paused, and clears the rules and the activity.
+   * After `stop()`, it starts a new broker, with other addresses and without the old data.
+   */
+  reset(): Promise<void>
   /** Runs a `gofka` command against this broker, and returns its output. */
-  run(args: string[], input?: string): Promise<string>
+  run(args: string[], input?: string, options?: { timeoutMs?: number }): Promise<string>
   createTopic(name: string, options?: { partitions?: number; config?: Settings }): Promise<void>
-  /** Writes a record for each value. No fault applies. */
-  produce(topic: string, values: Data[], options?: { key?: Data; partition?: number }): Promise<void>
-  /** The committed records, ordered by partition and offset. No fault applies. */
+  /** Writes a record for each value, each with this key and these headers. */
+  produce(topic: string, values: Data[], options?: ProduceOptions): Promise<void>
+  /**
+   * What a `read_committed` consumer can read now, ordered by partition and offset.
+   * A partition ends at its first open transaction. A topic that does not exist has no records.
+   */
   records(topic: string): Promise<KafkaRecord[]>
-  /** Waits until the group has committed all records of its topics. */
-  waitForNoLag(group: string, options?: { timeoutMs?: number }): Promise<void>
+  /**
+   * The values of `records`, decoded with their schemas in the registry, or else as JSON.
+   * An integer beyond `Number.MAX_SAFE_INTEGER` becomes a string.
+   */
+  decodedValues(topic: string): Promise<unknown[]>
+  /** Waits until `records` has at least `count` records (by default 1), and returns all of them. */
+  waitForRecords(
+    topic: string,
+    count?: number,
+    options?: { timeoutMs?: number },
+  ): Promise<KafkaRecord[]>
+  /**
+   * Waits until the group has committed all records of `topics`, of those in which it has offsets,
+   * and of those assigned to its members. Without `topics`, it warns if `produce` has written to
+   * any other topic.
+   */
+  waitForNoLag(group: string, options?: { topics?: string[]; timeoutMs?: number }): Promise<void>
+}
+
+export interface ProduceOptions {
+  key?: Data
+  partition?: number
+  /** A list of pairs can repeat a name. */
+  headers?: { [name: string]: Data } | [string, Data][]
 }
 
 export type Data = string | Uint8Array | null

@@ -46,6 +46,11 @@ fn rules_and_actions_do_what_they_say() {
 }
 
 #[test]
+fn the_pytest_helpers_work_with_each_option() {
+    pytest("compat-tests/dev/test_helpers.py", &[]);
+}
+
+#[test]
 fn librdkafka_meets_each_fault() {
     pytest("compat-tests/dev/test_clients.py", &[]);
 }
@@ -73,9 +78,11 @@ fn the_guides_consumer_fails_only_under_its_fault() {
 #[test]
 fn the_node_helper_works_and_has_the_right_types() {
     Tool::Linters.ensure();
+    Tool::PythonPackage.ensure();
     let (scratch, file) =
         (tempfile::tempdir().expect("a directory"), "compat-tests/dev/helper.test.js");
-    passes(with_gofka("node", &scratch).arg("--test").arg(source(file)));
+    let mut node = with_gofka("node", &scratch);
+    passes(node.env("PYTHON", setup::newest_python()).arg("--test").arg(source(file)));
     let modules = setup::eslint_modules();
     let mut tsc = Command::new(modules.join(".bin/tsc"));
     tsc.args(["--noEmit", "--strict", "--checkJs", "--module", "node16", "--types", "node"]);

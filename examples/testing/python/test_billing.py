@@ -13,7 +13,7 @@ def total_charged(broker, handle):
     consumer = threading.Thread(target=billing.run, args=(config, ledger, handle, stop))
     consumer.start()
     try:
-        broker.wait_for_no_lag("billing")
+        broker.wait_for_no_lag("billing", topics=["orders"])
     finally:
         stop.set()
         consumer.join()

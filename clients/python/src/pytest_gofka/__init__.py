@@ -4,7 +4,8 @@ pytest finds the fixtures `gofka_broker`, `gofka_shared_broker` and `gofka_clust
 Without pytest, use `with Broker() as broker`.
 """
 
-from .broker import Broker, Record
+from .broker import Broker
+from .commands import Record
 from .errors import GofkaDevError
 from .faults import Activity, Commit, Faults, ReturnedError, Rule
 

@@ -1,36 +1,22 @@
-"""Starts `gofka dev`, and runs `gofka` commands against it."""
+"""Starts and stops `gofka dev`."""
 
 from __future__ import annotations
 
 import json
 import os
 import shutil
+import socket
 import subprocess
 import sys
 import sysconfig
 import tempfile
-from collections.abc import Mapping, Sequence
-from dataclasses import dataclass
+from collections.abc import Mapping
+from contextlib import suppress
 from pathlib import Path
-from typing import Any
 
-from .errors import GofkaDevError
+from .commands import Commands, setting_text
+from .errors import HANG_LIMIT, GofkaDevError
 from .faults import Faults
-
-# No fault applies to this client ID, and its requests are not part of the activity.
-_OWN_CLIENT = "-Xclient.id=gofka-dev"
-
-
-@dataclass(frozen=True)
-class Record:
-    """A record in a topic."""
-
-    partition: int
-    offset: int
-    timestamp: int
-    key: bytes | None
-    value: bytes | None
-    headers: list[tuple[str, bytes | None]]
 
 
 def _find_program() -> str:
@@ -46,21 +32,14 @@ def _find_program() -> str:
     return found
 
 
-def _text(value: object) -> str:
-    return str(value).lower() if isinstance(value, bool) else str(value)
+def _listens(address: str) -> bool:
+    host, _, port = address.rpartition(":")
+    with suppress(OSError), socket.create_connection((host, int(port)), HANG_LIMIT):
+        return True
+    return False
 
 
-def _to_json(data: bytes | str | None) -> object:
-    return {"hex": data.hex()} if isinstance(data, bytes) else data
-
-
-def _from_json(data: Any) -> bytes | None:
-    if data is None:
-        return None
-    return data.encode() if isinstance(data, str) else bytes.fromhex(data["hex"])
-
-
-class Broker:
+class Broker(Commands):
     """A running `gofka dev`: one broker, or a cluster. Its data is deleted when it stops.
 
     The arguments are the flags of `gofka dev`. The broker also stops if this process is killed.
@@ -85,18 +64,24 @@ class Broker:
         auto_create: bool = True,
         tls: bool = False,
         kafka_version: str | None = None,
-        chaos: int | None = None,
+        chaos: bool | int | None = None,
         settings: Mapping[str, object] | None = None,
     ) -> None:
-        values = {"nodes": nodes, "seed": seed, "kafka-version": kafka_version, "chaos": chaos}
+        values = {"nodes": nodes, "seed": seed, "kafka-version": kafka_version}
         flags = [f"--{name}={value}" for name, value in values.items() if value is not None]
+        if chaos is not None and chaos is not False:
+            flags.append("--chaos" if chaos is True else f"--chaos={chaos}")
         flags += ["--tls"] * tls + ["--no-auto-create"] * (not auto_create)
-        flags += [f"--set={name}={_text(value)}" for name, value in (settings or {}).items()]
-        self._program = _find_program()
+        flags += [f"--set={name}={setting_text(it)}" for name, it in (settings or {}).items()]
+        super().__init__(_find_program())
+        self._flags = flags
+        self._start()
+
+    def _start(self) -> None:
         self._log = tempfile.TemporaryFile()
         # In its own session, it survives a kill of this process group long enough to clean up.
         self._process = subprocess.Popen(
-            [self._program, "dev", "--stop-on-eof", *flags],
+            [self._program, "dev", "--stop-on-eof", *self._flags],
             stdin=subprocess.PIPE,
             stdout=subprocess.PIPE,
             stderr=self._log,
@@ -121,6 +106,7 @@ class Broker:
         self.nodes = {node["id"]: node["address"] for node in ready["nodes"]}
         self.passwords = {name: user["password"] for name, user in ready["users"].items()}
         self.faults = Faults(ready["faults"])
+        self.faults.clear_activity()  # It may have requests that created the seed's users.
         self._connection = ["-b", self.bootstrap_servers]
         if "sasl.username" in self.client_config:
             user = ready["users"][self.client_config["sasl.username"]]
@@ -138,69 +124,40 @@ class Broker:
             return
         # A forked child process may hold the pipe open.
         self._process.terminate()
-        self._process.communicate()
-        sys.stderr.write(self.log())
+        try:
+            self._process.communicate(timeout=HANG_LIMIT)
+        except subprocess.TimeoutExpired:
+            self._process.kill()
+            self._process.communicate()
+        self._final_log = self.log()
+        sys.stderr.write(self._final_log)
         self._log.close()
 
     def log(self) -> str:
         """The warnings and errors of the nodes so far, and the faults of `chaos`."""
+        if self._log.closed:
+            return self._final_log
         # A seek would also move the position at which the nodes write.
         file = self._log.fileno()
         return os.pread(file, os.fstat(file).st_size, 0).decode(errors="replace")
 
-    def run(self, *arguments: str, input: str = "") -> str:
-        """Runs a `gofka` command against this broker, and returns its output."""
-        end = arguments.index("--") if "--" in arguments else len(arguments)
-        done = subprocess.run(
-            [self._program, *arguments[:end], *self._connection, *arguments[end:]],
-            input=input,
-            capture_output=True,
-            encoding="utf-8",
-            env={name: it for name, it in os.environ.items() if not name.startswith("GOFKA_")},
-        )
-        if done.returncode != 0:
-            raise GofkaDevError(done.stderr.strip())
-        return done.stdout
+    def reset(self) -> None:
+        """Starts the nodes that are down or paused, and clears the rules and the activity.
 
-    def create_topic(
-        self, name: str, *, partitions: int = 1, config: Mapping[str, object] | None = None
-    ) -> None:
-        flags = [f"--config={key}={_text(value)}" for key, value in (config or {}).items()]
-        self.run("topic", "create", f"--partitions={partitions}", *flags, "--", name)
-
-    def produce(
-        self,
-        topic: str,
-        values: Sequence[bytes | str | None],
-        *,
-        key: bytes | str | None = None,
-        partition: int | None = None,
-    ) -> None:
-        """Writes a record for each value. No fault applies."""
-        if isinstance(values, (str, bytes)):
-            raise TypeError("values must be a list, with one element for each record")
-        lines = [json.dumps({"key": _to_json(key), "value": _to_json(it)}) for it in values]
-        flags = [] if partition is None else [f"--partition={partition}"]
-        self.run(
-            "produce", "--input=json", _OWN_CLIENT, *flags, "--", topic, input="\n".join(lines)
-        )
-
-    def records(self, topic: str) -> list[Record]:
-        """The committed records, ordered by partition and offset. No fault applies."""
-        output = self.run("consume", "--to=end", "--output=json", _OWN_CLIENT, "--", topic)
-        found = [json.loads(line) for line in output.split("\n") if line]
-        return [
-            Record(
-                it["partition"],
-                it["offset"],
-                it["timestamp"],
-                _from_json(it["key"]),
-                _from_json(it["value"]),
-                [(name, _from_json(value)) for name, value in it["headers"]],
-            )
-            for it in sorted(found, key=lambda it: (it["partition"], it["offset"]))
-        ]
-
-    def wait_for_no_lag(self, group: str, *, timeout: float = 30) -> None:
-        """Waits until the group has committed all records of its topics."""
-        self.run("group", "lag", f"--wait={round(timeout * 1000)}ms", "--", group)
+        After `stop`, it starts a new broker, with other addresses and without the old data.
+        """
+        if self._process.poll() is not None:
+            self.stop()
+            self._start()
+        self.faults.clear()
+        for node in self.nodes:
+            with suppress(GofkaDevError):  # It is not paused.
+                self.faults.resume(node)
+        for node, address in self.nodes.items():
+            try:
+                self.faults.start(node)
+            except GofkaDevError:
+                if not _listens(address):
+                    raise
+        self.faults.clear_activity()
+        self._produced_topics.clear()

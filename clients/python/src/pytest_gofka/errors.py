@@ -1,4 +1,7 @@
-"""The exception of this package."""
+"""The exception of this package, and its last deadline."""
+
+#: Seconds after which a command or a request counts as hung.
+HANG_LIMIT = 300.0
 
 
 class GofkaDevError(Exception):

@@ -8,7 +8,7 @@ from dataclasses import dataclass
 from typing import Any
 from urllib.parse import urlsplit
 
-from .errors import GofkaDevError
+from .errors import HANG_LIMIT, GofkaDevError
 
 
 @dataclass(frozen=True)
@@ -52,9 +52,9 @@ def _millis(seconds: float | None) -> int | None:
     return None if seconds is None else round(seconds * 1000)
 
 
-def _call(url: str, method: str, path: str, body: object = None) -> Any:
+def _call(url: str, method: str, path: str, body: object = None, wait: float = 0) -> Any:
     # Unlike urllib, this ignores the proxy variables.
-    connection = http.client.HTTPConnection(urlsplit(url).netloc)
+    connection = http.client.HTTPConnection(urlsplit(url).netloc, timeout=wait + HANG_LIMIT)
     try:
         connection.request(method, path, None if body is None else json.dumps(body))
         response = connection.getresponse()
@@ -82,7 +82,8 @@ class Rule:
 
     def wait(self, hits: int = 1, *, timeout: float = 30) -> None:
         """Waits until the rule has fired this often. Clients retry most faults silently."""
-        _call(self._url, "GET", f"/rules/{self.id}?hits={hits}&timeout_ms={_millis(timeout)}")
+        path = f"/rules/{self.id}?hits={hits}&timeout_ms={_millis(timeout)}"
+        _call(self._url, "GET", path, wait=timeout)
 
     def remove(self) -> None:
         _call(self._url, "DELETE", f"/rules/{self.id}")

@@ -53,10 +53,9 @@ def gofka_session_broker() -> Iterator[Broker]:
 
 @pytest.fixture
 def gofka_shared_broker(request: pytest.FixtureRequest, gofka_session_broker: Broker) -> Broker:
-    """One broker for all tests. Its topics stay, but each test starts without rules or activity."""
+    """One broker for all tests. Its topics stay, and `Broker.reset` runs before each test."""
     if _options(request) and not {"gofka_broker", "gofka_cluster"} & set(request.fixturenames):
         why = "the marker gofka cannot change the shared broker; override gofka_session_broker"
         pytest.fail(why, pytrace=False)
-    gofka_session_broker.faults.clear()
-    gofka_session_broker.faults.clear_activity()
+    gofka_session_broker.reset()
     return gofka_session_broker
