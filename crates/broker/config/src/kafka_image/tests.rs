@@ -293,3 +293,10 @@ fn only_the_node_that_is_the_single_bootstrap_server_founds_the_cluster() {
     assert!(load(&[NODE, servers, "HOSTNAME=a"]).unwrap().bootstrap);
     assert!(!load(&[NODE, servers, "HOSTNAME=b"]).unwrap().bootstrap);
 }
+
+#[test]
+fn the_small_segments_of_kafka_3_are_raised_with_a_warning() {
+    let config = load(&[NODE, "KAFKA_LOG_SEGMENT_BYTES=16384"]).unwrap();
+    assert_eq!(config.fixed.0["log.segment.bytes"], "1048576");
+    assert!(config.warnings.iter().any(|line| line.contains("raised from 16384")));
+}

@@ -138,6 +138,7 @@ impl Variables {
             }
         }
         problems.extend(unknown.iter().filter_map(|it| self.ignored_security_setting(it, &layer)));
+        raise_segment_bytes(&mut layer);
         if !of_jvm.is_empty() {
             let names = of_jvm.join(", ");
             layer.warnings.push(format!(
@@ -165,6 +166,18 @@ impl Variables {
                  it to {PREFIX}{rest}, or remove it"
             )
         })
+    }
+}
+
+/// Files for the images of Kafka 3 may have smaller segments than Kafka 4 allows.
+fn raise_segment_bytes(layer: &mut Layer) {
+    const MIN: u64 = 1 << 20;
+    let Some(value) = layer.settings.get_mut("log.segment.bytes") else { return };
+    if let Ok(bytes @ 1..MIN) = value.trim().parse() {
+        *value = MIN.to_string();
+        layer.warnings.push(format!(
+            "log.segment.bytes is raised from {bytes} to {MIN}, the minimum since Kafka 4"
+        ));
     }
 }
 
