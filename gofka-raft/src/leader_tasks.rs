@@ -24,6 +24,10 @@ use crate::requests::{BalanceLeaders, FenceBroker, FinalizeFeatures, RaiseReplic
 const COPIED_AT_ONCE: usize = 50;
 /// Leaders that change with one decision.
 const ELECTED_AT_ONCE: usize = 1000;
+/// Kubernetes' DNS and a Java client each cache an address for 30 s.
+const DNS_CACHE_TIME: Duration = Duration::from_secs(60);
+/// A broker that keeps restarting delays the election of preferred leaders for this many intervals.
+const POSTPONEMENTS_MAX: u32 = 10;
 /// Between two checks of the brokers.
 const CHECK_PAUSE: Duration = Duration::from_millis(50);
 /// Between two checks, where no lease of a broker can end before the next one.
@@ -132,9 +136,27 @@ struct PartitionChecks {
     /// The metadata in which no partition lacked a copy.
     complete_at: Option<Offset>,
     balanced: MonotonicMs,
+    /// The epoch of the latest registration of a broker, and when it was first seen.
+    registered: (i64, MonotonicMs),
 }
 
 impl PartitionChecks {
+    /// Whether to elect preferred leaders now. A broker that has just registered with
+    /// `newest_epoch` may have an address that the clients' DNS caches do not know yet.
+    fn is_time_to_balance(
+        &mut self,
+        newest_epoch: i64,
+        interval: Duration,
+        now: MonotonicMs,
+    ) -> bool {
+        if self.registered.0 != newest_epoch {
+            self.registered = (newest_epoch, now);
+        }
+        let waited = now.since(self.balanced);
+        let is_settled = now.since(self.registered.1) >= DNS_CACHE_TIME.min(interval);
+        waited >= interval && (is_settled || waited >= interval.saturating_mul(POSTPONEMENTS_MAX))
+    }
+
     /// Adds the replicas that a larger cluster can have, and elects preferred leaders.
     async fn look_after(&mut self, node: &Node, proposer: &Proposer) {
         let image = node.image();
@@ -146,7 +168,8 @@ impl PartitionChecks {
         let seconds =
             layers.number(broker_setting::LEADER_IMBALANCE_CHECK_INTERVAL_SECONDS).unwrap_or(300);
         let now = node.now();
-        if now.since(self.balanced) < Duration::from_secs(seconds) {
+        let newest_epoch = image.brokers.values().map(|broker| broker.epoch).max().unwrap_or(0);
+        if !self.is_time_to_balance(newest_epoch, Duration::from_secs(seconds), now) {
             return;
         }
         self.balanced = now;
@@ -161,5 +184,26 @@ async fn sleep(wait: Option<Duration>) {
     match wait {
         Some(wait) => tokio::time::sleep(wait).await,
         None => std::future::pending().await,
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// The second of the first election, with the newest broker epoch at each second.
+    fn first_election(epoch_at: fn(u64) -> i64) -> Option<u64> {
+        let mut checks = PartitionChecks::default();
+        (0..10_000).find(|second| {
+            let now = MonotonicMs(0).after(Duration::from_secs(*second));
+            checks.is_time_to_balance(epoch_at(*second), Duration::from_secs(300), now)
+        })
+    }
+
+    #[test]
+    fn preferred_leaders_wait_for_a_restarted_broker_but_not_for_ever() {
+        assert_eq!(first_election(|_| 1), Some(300));
+        assert_eq!(first_election(|second| if second < 290 { 1 } else { 2 }), Some(350));
+        assert_eq!(first_election(|second| (second / 10).cast_signed()), Some(3_000));
     }
 }
