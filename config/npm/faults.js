@@ -15,6 +15,13 @@ function refuseOptions(name, unknown) {
   }
 }
 
+/** For the methods that accepted any option in release 0.4.0. */
+function warnAboutOptions(name, unknown) {
+  for (const option of Object.keys(unknown)) {
+    process.emitWarning(`${name} has no option ${option}, and ignores it`)
+  }
+}
+
 function renamed(object, rename) {
   return Object.fromEntries(Object.entries(object).map(([name, value]) => [rename(name), value]))
 }
@@ -51,7 +58,7 @@ function connectFaults(url) {
         id,
         hits: async () => (await call(rule, 'GET')).hits,
         wait: async ({ hits = 1, timeoutMs = TIMEOUT_MS, ...unknown } = {}) => {
-          refuseOptions('wait', unknown)
+          warnAboutOptions('wait', unknown)
           await call(`${rule}?hits=${hits}&timeout_ms=${timeoutMs}`, 'GET', undefined, timeoutMs)
         },
         remove: async () => void (await call(rule, 'DELETE')),
@@ -81,4 +88,4 @@ function connectFaults(url) {
   }
 }
 
-module.exports = { connectFaults, refuseOptions, HANG_LIMIT_MS, TIMEOUT_MS }
+module.exports = { connectFaults, refuseOptions, warnAboutOptions, HANG_LIMIT_MS, TIMEOUT_MS }

@@ -9,7 +9,13 @@ const { text } = require('node:stream/consumers')
 const { setTimeout: sleep } = require('node:timers/promises')
 
 const { findBinary } = require('./binary.js')
-const { connectFaults, refuseOptions, HANG_LIMIT_MS, TIMEOUT_MS } = require('./faults.js')
+const {
+  connectFaults,
+  refuseOptions,
+  warnAboutOptions,
+  HANG_LIMIT_MS,
+  TIMEOUT_MS,
+} = require('./faults.js')
 
 // No fault applies to this client ID, and its requests are not part of the activity.
 const OWN_CLIENT = '-Xclient.id=gofka-dev'
@@ -155,12 +161,12 @@ function topicHelpers(rows, producedTopics) {
   const { exists, openTransactions, read } = topicReader(rows)
   return {
     async createTopic(name, { partitions = 1, config, ...unknown } = {}) {
-      refuseOptions('createTopic', unknown)
+      warnAboutOptions('createTopic', unknown)
       const flags = [`--partitions=${partitions}`, ...pairs('config', config)]
       await rows(['topic', 'create', ...flags, '--', name])
     },
     async produce(topic, values, { key, partition, headers = [], ...unknown } = {}) {
-      refuseOptions('produce', unknown)
+      warnAboutOptions('produce', unknown)
       const entries = Symbol.iterator in headers ? [...headers] : Object.entries(headers)
       const shared = { key: toJson(key), headers: entries.map(([name, it]) => [name, toJson(it)]) }
       const lines = values.map((value) => JSON.stringify({ ...shared, value: toJson(value) }))
@@ -216,7 +222,7 @@ function groupHelpers(rows, producedTopics) {
   }
 
   async function waitForNoLag(group, { topics, timeoutMs = TIMEOUT_MS, ...unknown } = {}) {
-    refuseOptions('waitForNoLag', unknown)
+    warnAboutOptions('waitForNoLag', unknown)
     let why
     for await (const left of attempts(timeoutMs)) {
       const args = ['group', 'lag', `--wait=${left}ms`, '--output=json', '--', group]
