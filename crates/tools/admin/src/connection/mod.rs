@@ -71,8 +71,7 @@ impl ConnectionSettings {
     pub fn of(servers: Option<&str>, settings: &mut Settings) -> Result<Self, String> {
         let named = settings.take(SERVERS).map(|setting| setting.value);
         let has_servers = servers.is_some() || named.is_some();
-        let servers =
-            servers.map(str::to_owned).or(named).unwrap_or_else(|| DEFAULT_SERVERS.to_owned());
+        let servers = servers.or(named.as_deref()).unwrap_or(DEFAULT_SERVERS);
         let protocol = settings.take("security.protocol");
         let (has_tls, has_sasl) = match &protocol {
             None => (false, false),
@@ -91,7 +90,7 @@ impl ConnectionSettings {
         let credentials = if has_sasl { Some(sasl::credentials(settings)?) } else { None };
         let registry = settings.split_off(registry::short_name);
         Ok(Self {
-            servers,
+            servers: without_listener_names(servers),
             has_servers,
             tls,
             credentials,
@@ -144,4 +143,12 @@ impl ConnectionSettings {
     pub fn connect(&self) -> Result<Client, gofka_client::Error> {
         Client::connect(self.config())
     }
+}
+
+/// Accepts `PLAINTEXT://host:9092`. As in Kafka's Java client, the name does not select a protocol.
+fn without_listener_names(servers: &str) -> String {
+    let addresses = servers
+        .split(',')
+        .map(|server| server.split_once("://").map_or(server, |(_, address)| address));
+    addresses.collect::<Vec<_>>().join(",")
 }
