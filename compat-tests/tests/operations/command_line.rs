@@ -8,6 +8,7 @@ mod errors;
 mod every_command;
 mod group_types;
 mod input;
+mod kafka_tools;
 mod mistakes;
 mod open_transactions;
 mod partitions;

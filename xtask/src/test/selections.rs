@@ -32,7 +32,7 @@ pub(crate) struct Selection {
 }
 
 /// The selections that are parts of the full tier, in the order in which they run.
-pub(super) const PARTS: [Selection; 12] = [
+pub(super) const PARTS: [Selection; 13] = [
     SHIPPED_OPENSSL,
     MIXED_RELEASES,
     ROLLBACKS,
@@ -43,6 +43,7 @@ pub(super) const PARTS: [Selection; 12] = [
     STREAMS,
     RESTORES,
     MIRROR,
+    KAFKA_TOOLS,
     SUITES,
     LOGINS,
 ];
@@ -50,6 +51,8 @@ pub(super) const PARTS: [Selection; 12] = [
 pub(crate) const SUITES: Selection = Selection::new("suites", &["clients suites::"]);
 pub(crate) const STREAMS: Selection = Selection::new("streams", &["clients streams_smoke::"]);
 const MIRROR: Selection = Selection::new("mirror", &["clients mirror::from_"]);
+const KAFKA_TOOLS: Selection =
+    Selection::new("kafka-tools", &["operations command_line::kafka_tools::kafkas_own_"]);
 pub(crate) const SECURED: Selection = Selection {
     slots: 3,
     environment: &[("COMPAT_SCENARIOS", "all")],

@@ -93,6 +93,7 @@ const COMMANDS: &[Row] = &[
     ("group list", "", Output, ""),
     ("group reset", "readers --to end --dry-run", Output, "readers --to end --topic nothing"),
     ("group topology", "readers", Complaint, "nobody"),
+    ("kafka-tool", "kafka-topics --help", Output, "nothing"),
     ("listener clients", "", Nothing, ""),
     ("listener close", "", Nothing, ""),
     ("listener open", "", Nothing, ""),
@@ -180,6 +181,7 @@ const COMMANDS: &[Row] = &[
 fn is_alone(command: &str) -> bool {
     ["completions", "dev", "log dump", "log export", "man", "restore"].contains(&command)
         || command.starts_with("profile ")
+        || command == "kafka-tool"
 }
 
 #[test]

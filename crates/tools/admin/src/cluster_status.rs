@@ -217,7 +217,7 @@ pub fn is_quorum_lost(client: &mut Client) -> bool {
 
 /// The reassignments, if any replica of `topics` is out of sync. Without the permission to list
 /// them, or without a quorum, there are none, and their new replicas count as out of sync.
-pub(crate) fn moves_of(
+pub fn moves_of(
     client: &mut Client,
     topics: &[MetadataResponseTopic],
 ) -> BTreeMap<PartitionName, Reassignment> {

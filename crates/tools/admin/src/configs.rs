@@ -183,22 +183,34 @@ pub fn settings(
     client: &mut Client,
     resource: &Resource,
 ) -> Result<Vec<(String, Option<String>, i8)>> {
+    let settings = describe(client, resource, false)?.into_iter().map(|setting| {
+        let value = setting.value.map(|value| value.as_str().to_owned());
+        (setting.name.as_str().to_owned(), value, setting.config_source)
+    });
+    let mut settings: Vec<_> = settings.collect();
+    settings.sort();
+    Ok(settings)
+}
+
+/// The settings as the broker reports them.
+pub fn describe(
+    client: &mut Client,
+    resource: &Resource,
+    with_synonyms: bool,
+) -> Result<Vec<DescribeConfigsResourceResult>> {
     let asked = DescribeConfigsResource::default()
         .with_resource_type(resource.kind)
         .with_resource_name(StrBytes::from_string(resource.name.clone()))
         .with_configuration_keys(None);
     let request = DescribeConfigsRequest::default().with_resources(vec![asked]);
+    let request = request.with_include_synonyms(with_synonyms);
     let response = of_whom(client, resource)?.call(4, &request)?;
     let mut settings = Vec::new();
     for result in response.results {
         let (code, message) = (result.error_code, result.error_message.as_ref());
         check_operation(Operation::DescribeConfigs, &resource.shown(), code, message)?;
-        settings.extend(result.configs.into_iter().map(|setting| {
-            let value = setting.value.map(|value| value.as_str().to_owned());
-            (setting.name.as_str().to_owned(), value, setting.config_source)
-        }));
+        settings.extend(result.configs);
     }
-    settings.sort();
     Ok(settings)
 }
 

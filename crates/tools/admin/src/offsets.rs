@@ -16,6 +16,8 @@ const LATEST: i64 = -1;
 const EARLIEST: i64 = -2;
 /// The timestamp for the first offset on the disk, from version 8 on (KIP-405).
 const EARLIEST_LOCAL: i64 = -4;
+const MAX_TIMESTAMP: i64 = -3;
+const LATEST_TIERED: i64 = -5;
 
 /// The isolation levels: `read_uncommitted` and `read_committed`.
 const ALL: i8 = 0;
@@ -84,6 +86,16 @@ pub fn before(
         }
     }
     Ok(ends)
+}
+
+/// The offsets for a time, or for one of the negative timestamps of ListOffsets down to -5. An
+/// offset is negative if the partition has no such record.
+pub fn at_timestamp(
+    client: &mut Client,
+    topics: &[MetadataResponseTopic],
+    timestamp: i64,
+) -> Result<Offsets> {
+    list(client, topics, timestamp, ALL)
 }
 
 /// The last stable offset of every partition: the limit for `read_committed` consumers, at the
@@ -156,7 +168,13 @@ fn list(
     let codes = |response: &ListOffsetsResponse| {
         response.topics.iter().flat_map(|it| &it.partitions).map(|it| it.error_code).collect()
     };
-    let (version, mut offsets) = (if timestamp == EARLIEST_LOCAL { 8 } else { 6 }, Offsets::new());
+    let version = match timestamp {
+        MAX_TIMESTAMP => 7,
+        EARLIEST_LOCAL => 8,
+        LATEST_TIERED => 9,
+        _ => 6,
+    };
+    let mut offsets = Offsets::new();
     for response in client
         .send_to_leaders(topics, version, request, codes)?
         .into_iter()

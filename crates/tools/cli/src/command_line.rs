@@ -13,6 +13,7 @@ use export::Prepare;
 use gofka_admin::registry;
 use gofka_core::user_messages;
 
+use crate::commands::kafka_tool::KafkaToolArgs;
 use crate::commands::log::{self, export};
 use crate::commands::{
     acl, cert, cluster, completions, config, consume, dev, doctor, fault, feature, group, listener,
@@ -133,6 +134,7 @@ enum Command {
     ///
     /// Example: gofka profile add prod --command-config alice
     Profile(profile::ProfileArgs),
+    KafkaTool(KafkaToolArgs),
     /// Print a shell completion script
     ///
     /// Example: gofka completions bash > /etc/bash_completion.d/gofka
@@ -157,7 +159,7 @@ const GROUPS: &[(&str, &[&str])] = &[
     ("Security", &["user", "acl", "quota", "token", "cert", "listener"]),
     ("Diagnosis", &["doctor", "log", "logger", "telemetry"]),
     ("Testing", &["dev", "fault"]),
-    ("Shell setup", &["profile", "completions", "man"]),
+    ("Shell setup", &["profile", "kafka-tool", "completions", "man"]),
 ];
 
 /// Whether `name` is a command; everything else is for the broker.
@@ -243,6 +245,7 @@ pub fn run(
         Command::Logger(args) => args.run(),
         Command::Telemetry(args) => args.run(),
         Command::Profile(args) => args.run(),
+        Command::KafkaTool(args) => args.run(),
         Command::Log(args) => args.run(export),
         Command::Man { dir } => man::run(program(flags()), &dir),
         Command::Completions { shell } => completions::run(program(flags()), shell),
@@ -307,7 +310,7 @@ mod tests {
     #[test]
     fn every_command_has_one_file_or_directory() {
         let entries = std::fs::read_dir(concat!(env!("CARGO_MANIFEST_DIR"), "/src/commands"));
-        let stem = |path: PathBuf| path.file_stem().unwrap().to_str().unwrap().to_owned();
+        let stem = |path: PathBuf| path.file_stem().unwrap().to_str().unwrap().replace('_', "-");
         let mut modules: Vec<_> = entries.unwrap().map(|it| stem(it.unwrap().path())).collect();
         let mut expected: Vec<&str> = GROUPS.iter().flat_map(|it| it.1.iter().copied()).collect();
         expected.push("mod");

@@ -5,6 +5,8 @@ use std::io::{self, Write};
 use gofka_admin::record_json::{Data, Record, hex};
 use rdkafka::message::{Headers as _, Message};
 
+use crate::commands::kafka_tool::Formatter;
+
 /// How a record is written.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) enum RecordFormat {
@@ -16,6 +18,8 @@ pub(crate) enum RecordFormat {
     Hex,
     /// A custom template.
     Template(Vec<Part>),
+    /// The format of Kafka's console consumer.
+    Console(Box<Formatter>),
 }
 
 /// A piece of a template.
@@ -126,6 +130,7 @@ impl RecordFormat {
                 out.extend_from_slice(hex(record.payload().unwrap_or_default()).as_bytes());
             }
             Self::Json => serde_json::to_writer(&mut *out, &json(record))?,
+            Self::Console(formatter) => return formatter.write(out, record),
             Self::Template(parts) => {
                 return parts.iter().try_for_each(|part| part.write(out, record));
             }

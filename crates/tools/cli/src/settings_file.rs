@@ -85,7 +85,7 @@ fn of_file(servers: Option<&str>, settings: &mut Settings) -> Result<ConnectionS
 }
 
 /// Reads a settings file, or the one in a user's directory.
-fn read(path: &Path) -> Result<Settings, String> {
+pub(crate) fn read(path: &Path) -> Result<Settings, String> {
     read_with_references(path).map(|(settings, _)| settings)
 }
 

@@ -11,6 +11,9 @@ use gofka_core::config::providers::{self, Providers, Sources};
 const SYNONYMS: [(&str, &str); 2] =
     [("sasl.mechanism", "sasl.mechanisms"), ("bootstrap.servers", "metadata.broker.list")];
 
+/// The line number of a setting that is not from the file.
+const NO_LINE: usize = 0;
+
 /// The settings of a file that no module has taken yet.
 #[derive(Clone)]
 pub struct Settings {
@@ -122,9 +125,17 @@ impl Settings {
         Self { file: self.file.clone(), left, overridden: Vec::new() }
     }
 
+    /// Overrides a setting with a value from the command line.
+    pub fn set(&mut self, key: &str, value: &str) {
+        self.left.insert(key.to_owned(), (NO_LINE, value.to_owned()));
+    }
+
     /// The value of `key`, if it has one.
     pub fn take(&mut self, key: &str) -> Option<Setting> {
         let (line, value) = self.left.remove(key)?;
+        if line == NO_LINE {
+            return Some(Setting { place: key.to_owned(), value });
+        }
         Some(Setting { place: format!("{}, line {line}: {key}", self.file), value })
     }
 

@@ -41,6 +41,8 @@ pub struct Found {
 pub struct Described {
     pub state: String,
     pub members: Vec<Member>,
+    /// The name of the assignment strategy; empty if there is none.
+    pub assignor: String,
     /// Why the group rebalanced, as JSON; only Gofka reports this.
     pub rebalances: Option<Bytes>,
     /// The repartition topics of a streams group.
@@ -122,7 +124,7 @@ pub(crate) fn is_missing(code: i16) -> bool {
 impl Described {
     pub fn new(state: &StrBytes, members: impl Iterator<Item = Member>) -> Self {
         let (state, members) = (state.as_str().to_owned(), members.collect());
-        Self { state, members, rebalances: None, repartitions: Vec::new() }
+        Self { state, members, assignor: String::new(), rebalances: None, repartitions: Vec::new() }
     }
 }
 
@@ -144,7 +146,7 @@ impl From<classic::DescribedGroup> for Described {
             let partitions = assigned(&member.member_assignment).unwrap_or_default();
             Member::new(&member.member_id, &member.client_id, &member.client_host, partitions)
         });
-        Self::new(&found.group_state, members)
+        Self { assignor: found.protocol_data.to_string(), ..Self::new(&found.group_state, members) }
     }
 }
 
@@ -159,7 +161,8 @@ macro_rules! from_assigned_by_the_broker {
                     let (id, client) = (&member.member_id, &member.client_id);
                     Member::new(id, client, &member.client_host, read.collect())
                 });
-                Self::new(&found.group_state, members)
+                let assignor = found.assignor_name.to_string();
+                Self { assignor, ..Self::new(&found.group_state, members) }
             }
         }
     )*};

@@ -76,12 +76,22 @@ pub fn set_password(
     mechanism: ScramMechanism,
     password: &str,
 ) -> Result<()> {
+    set_credential(client, user, mechanism, (password, ITERATIONS))
+}
+
+/// Like [`set_password`], with another number of iterations than the default.
+pub fn set_credential(
+    client: &mut Client,
+    user: &str,
+    mechanism: ScramMechanism,
+    (password, iterations): (&str, i32),
+) -> Result<()> {
     let salt = random_text();
-    let salted = mechanism.salted(password, salt.as_bytes(), ITERATIONS);
+    let salted = mechanism.salted(password, salt.as_bytes(), iterations);
     let credential = ScramCredentialUpsertion::default()
         .with_name(text(user))
         .with_mechanism(mechanism as i8)
-        .with_iterations(ITERATIONS)
+        .with_iterations(iterations)
         .with_salt(salt.into())
         .with_salted_password(salted.into());
     let request = AlterUserScramCredentialsRequest::default();

@@ -11,6 +11,7 @@ pub(crate) mod doctor;
 pub(crate) mod fault;
 pub(crate) mod feature;
 pub(crate) mod group;
+pub(crate) mod kafka_tool;
 pub(crate) mod listener;
 pub(crate) mod log;
 pub(crate) mod logger;

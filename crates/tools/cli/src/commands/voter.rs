@@ -10,7 +10,9 @@ use gofka_client::{CHANGE_MS, text, topic};
 use gofka_core::topic_name::CLUSTER_METADATA;
 use kafka_protocol::messages::add_raft_voter_request::Listener;
 use kafka_protocol::messages::describe_quorum_request::{PartitionData, TopicData};
-use kafka_protocol::messages::describe_quorum_response::{PartitionData as Quorum, ReplicaState};
+use kafka_protocol::messages::describe_quorum_response::{
+    Node, PartitionData as Quorum, ReplicaState,
+};
 use kafka_protocol::messages::{
     AddRaftVoterRequest, AddRaftVoterResponse, DescribeQuorumRequest, RemoveRaftVoterRequest,
     RemoveRaftVoterResponse,
@@ -69,6 +71,11 @@ impl Subcommands<Action> {
 }
 
 fn describe(client: &mut Client) -> Result<Quorum> {
+    Ok(describe_with_nodes(client)?.0)
+}
+
+/// The quorum, and the addresses of its voters.
+pub(super) fn describe_with_nodes(client: &mut Client) -> Result<(Quorum, Vec<Node>)> {
     const WHAT: &str = "the metadata quorum";
     let metadata = TopicData::default()
         .with_topic_name(topic(CLUSTER_METADATA))
@@ -84,7 +91,7 @@ fn describe(client: &mut Client) -> Result<Quorum> {
     let quorum = response.topics.into_iter().flat_map(|it| it.partitions).next();
     let quorum = quorum.ok_or("the broker does not report a metadata quorum")?;
     check_operation(Operation::Describe, WHAT, quorum.error_code, quorum.error_message.as_ref())?;
-    Ok(quorum)
+    Ok((quorum, response.nodes))
 }
 
 fn list(quorum: &Quorum) -> List {

@@ -48,7 +48,7 @@ impl Committed<'_> {
                 *begin = until[partition].max(*begin);
             }
             from.retain(|partition, begin| *begin < to[partition]);
-            if from.is_empty() || reader.has_enough() {
+            if from.is_empty() || reader.left() == 0 {
                 return Ok(());
             }
             stable = self.wait(reader, &from, to)?;

@@ -53,7 +53,7 @@ impl Decoding {
         record: &BorrowedMessage<'_>,
     ) -> Result<(), Stop> {
         let has = |wanted: &[Part]| match shape {
-            RecordFormat::Json => true,
+            RecordFormat::Json | RecordFormat::Console(_) => true,
             RecordFormat::Raw | RecordFormat::Hex => wanted.contains(&Part::Value),
             RecordFormat::Template(parts) => parts.iter().any(|part| wanted.contains(part)),
         };

@@ -3,6 +3,7 @@
 mod blocker;
 mod committed;
 mod decode;
+pub(super) mod pattern;
 mod reader;
 
 use std::time::Duration;
@@ -20,7 +21,7 @@ use crate::registry_connection::RegistryFlag;
 use crate::{ClusterFlags, Stop};
 use committed::Committed;
 use decode::Decoding;
-use reader::Reader;
+pub(super) use reader::Reader;
 
 /// Read records from topics
 ///

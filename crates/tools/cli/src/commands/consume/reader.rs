@@ -18,6 +18,7 @@ use rdkafka::topic_partition_list::TopicPartitionList;
 use rdkafka::{ClientContext, Offset};
 
 use super::decode::Decoding;
+use super::pattern::PatternSubscription;
 use crate::librdkafka::plain;
 use crate::record_format::RecordFormat;
 use crate::{Interrupt, Stop, progress, quorum_loss, say};
@@ -40,6 +41,12 @@ pub(crate) struct Reader {
     consumer: BaseConsumer<ErrorReporter>,
     interrupt: Interrupt,
     out: Out,
+    /// Reading ends when no record has come for this long.
+    pub(crate) silence_max: Option<Duration>,
+    /// Whether a missing topic is awaited instead of being an error.
+    pub(crate) awaits_topics: bool,
+    /// Selects the topics of a group member that names none.
+    pub(crate) pattern: Option<PatternSubscription>,
 }
 
 impl Reader {
@@ -62,7 +69,14 @@ impl Reader {
             access: None,
         };
         let consumer = config.create_with_context(ErrorReporter::default())?;
-        Ok(Self { consumer, interrupt: Interrupt::listen(), out })
+        Ok(Self {
+            consumer,
+            interrupt: Interrupt::listen(),
+            out,
+            silence_max: None,
+            awaits_topics: false,
+            pattern: None,
+        })
     }
 
     /// Decodes all records before it writes them.
@@ -84,7 +98,9 @@ impl Reader {
         self.expect(None);
         self.out.access = Some(access.clone());
         let topics: Vec<&str> = topics.iter().map(String::as_str).collect();
-        self.consumer.subscribe(&topics).map_err(|error| plain(&error))?;
+        if !topics.is_empty() {
+            self.consumer.subscribe(&topics).map_err(|error| plain(&error))?;
+        }
         let done = self.until(None);
         self.out.pass_markers(&self.consumer);
         // Having nothing to commit is not an error.
@@ -115,9 +131,9 @@ impl Reader {
         Ok(())
     }
 
-    /// Whether the requested number of records has been read.
-    pub(crate) fn has_enough(&self) -> bool {
-        self.out.left == 0
+    /// How many of the requested records have not been read.
+    pub(crate) fn left(&self) -> u64 {
+        self.out.left
     }
 
     /// Waits a moment, with nothing to read.
@@ -148,13 +164,17 @@ impl Reader {
 
     /// Writes records until the count is reached, or all partitions have reached their `ends`.
     fn until(&mut self, mut ends: Option<BTreeMap<i32, i64>>) -> Result<(), Stop> {
-        let Self { consumer, interrupt, out } = self;
+        let Self { consumer, interrupt, out, silence_max, awaits_topics, pattern } = self;
+        let mut silent_since = None;
         let (mut outage, since) = (Outage::default(), clock::timer_now());
         let mut checks = JOIN_CHECKS.into_iter().peekable();
         while out.left > 0 && ends.as_ref().is_none_or(|ends| !ends.is_empty()) {
             if interrupt.is_received() {
                 out.flush(consumer)?;
                 return Err(Stop::Interrupted);
+            }
+            if let Some(pattern) = pattern {
+                pattern.refresh(consumer)?;
             }
             let mut next = consumer.poll(Duration::ZERO);
             if next.is_none() {
@@ -171,12 +191,17 @@ impl Reader {
                 if is_reader_gone() {
                     return Err(Stop::ReaderGone);
                 }
+                let silence = silent_since.get_or_insert_with(clock::timer_now).elapsed();
+                if silence_max.is_some_and(|limit| silence > limit) {
+                    break;
+                }
                 next = consumer.poll(POLL_TIMEOUT);
             }
             match next {
                 None => {}
                 Some(Ok(record)) => {
                     outage.since = None;
+                    silent_since = None;
                     if is_inside(&record, ends.as_mut())
                         && let Err(stop) = out.take(&record)
                     {
@@ -191,8 +216,9 @@ impl Reader {
                     ends.as_mut().map(|ends| ends.remove(&partition));
                 }
                 Some(Err(error)) if passes(&error) || outage.may_end(&error) => {}
+                Some(Err(error)) if *awaits_topics && is_topic_missing(&error) => {}
                 // librdkafka still looks up a group, for which the user may lack permission.
-                Some(Err(error)) if !out.is_group && is_group_denied(&error) => {}
+                Some(Err(error)) if out.access.is_none() && is_group_denied(&error) => {}
                 Some(Err(error)) => {
                     out.flush(consumer)?;
                     return fail!("stopped consuming: {}", plain(&error));
@@ -255,6 +281,14 @@ fn passes(error: &KafkaError) -> bool {
                 // The reader of the output was slow; this member rejoins the group.
                 | RDKafkaErrorCode::PollExceeded
         )
+    )
+}
+
+fn is_topic_missing(error: &KafkaError) -> bool {
+    use RDKafkaErrorCode::{LeaderNotAvailable, UnknownPartition, UnknownTopicOrPartition};
+    matches!(
+        error.rdkafka_error_code(),
+        Some(LeaderNotAvailable | UnknownPartition | UnknownTopicOrPartition)
     )
 }
 

@@ -5,7 +5,7 @@ mod caught_up;
 mod explain;
 mod offsets_file;
 mod topology;
-mod transfer;
+pub(super) mod transfer;
 
 use std::collections::BTreeMap;
 use std::time::Duration;

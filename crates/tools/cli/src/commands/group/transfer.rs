@@ -122,7 +122,7 @@ impl DeleteOffsets {
     }
 }
 
-fn delete_committed(client: &mut Client, group: &str, offsets: &Offsets) -> Result<()> {
+pub(crate) fn delete_committed(client: &mut Client, group: &str, offsets: &Offsets) -> Result<()> {
     let partition = |index, _| OffsetDeleteRequestPartition::default().with_partition_index(index);
     let topics = offsets::by_topic(offsets, partition).map(|(name, partitions)| {
         OffsetDeleteRequestTopic::default().with_name(name).with_partitions(partitions)

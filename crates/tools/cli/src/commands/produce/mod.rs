@@ -1,38 +1,30 @@
 //! `gofka produce`: records from lines, from JSON, or from a whole file.
 
-mod delivery;
+pub(super) mod delivery;
 mod encode;
-mod input_lines;
+pub(super) mod input_lines;
 mod json;
+pub(super) mod sending;
 
 use std::fs::File;
 use std::io::{self, BufRead, BufReader, IsTerminal as _, Read as _};
 use std::os::fd::AsFd as _;
 use std::path::PathBuf;
-use std::sync::Arc;
 use std::sync::atomic::Ordering;
-use std::time::Duration;
 
 use clap::{Parser, ValueEnum};
 use gofka_admin::record_json::{Data, Record};
-use gofka_admin::{ConnectionSettings, Result, clock, fail};
+use gofka_admin::{Result, clock};
 use gofka_core::user_messages;
-use rdkafka::error::{KafkaError, RDKafkaErrorCode};
 use rdkafka::message::{Header, OwnedHeaders};
 use rdkafka::producer::{BaseRecord, Producer as _};
 
 use super::config;
 use crate::record_format::unescaped;
-use crate::stop::INTERRUPTED;
-use crate::{ClusterFlags, Interrupt, Stop, librdkafka, progress, say};
-use delivery::{Deliveries, Producer, REPORT_DELAY, cause, finish};
+use crate::{ClusterFlags, Interrupt, Stop, progress, say};
+use delivery::{Producer, REPORT_DELAY};
 use encode::{Encoding, SchemaFlags};
 use input_lines::{LINE_BYTES_MAX, Lines, unreadable};
-
-/// The backoff before a record is retried when librdkafka's queue is full.
-const QUEUE_FULL_PAUSE: Duration = Duration::from_millis(5);
-/// How long to wait for metadata before the input is read.
-const METADATA_TIMEOUT: Duration = Duration::from_secs(1);
 
 #[derive(Parser, Debug)]
 /// Produce records to a topic, one for each line of input
@@ -105,39 +97,11 @@ impl ProduceArgs {
         access.connect()?;
         let encoding = self.schemas.load(&access)?;
         let source = self.source()?;
-        let producer = Arc::new(self.producer(&access)?);
-        for _ in 0..2 {
-            // Each response makes librdkafka request its producer ID. Otherwise it waits 500 ms,
-            // because it drops its only connection when it learns the broker's name.
-            let _ = producer.client().fetch_metadata(Some(&self.topic), METADATA_TIMEOUT);
-        }
-        let last = producer.clone();
-        let interrupt = Interrupt::listen_then(move || {
-            // Deliver the records that were already read.
-            let finished = finish(&last, "press Ctrl-C again to discard them");
-            progress::end();
-            if let Err(Stop::Failed(why)) = finished {
-                user_messages::fail(&[why.message]);
-            }
-            std::process::exit(i32::from(INTERRUPTED));
-        });
-        let read = self.send_all(&producer, source, encoding.as_ref(), &interrupt);
-        while interrupt.is_received() {
-            // The signal handler above ends the process.
-            std::thread::park();
-        }
-        // The records before a bad line are still written.
-        let finished = finish(&producer, "still trying");
-        let Err(why) = read else { return finished };
-        match finished {
-            // Both have the same cause.
-            Err(Stop::Failed(more)) if producer.client().fatal_error().is_some() => {
-                Err(more.into())
-            }
-            Err(Stop::Failed(more)) => fail!("{why}; {more}"),
-            _ if producer.context().sent.load(Ordering::Relaxed) == 0 => Err(why.into()),
-            _ => fail!("{why}; the earlier records were written"),
-        }
+        let mut settings = vec![("compression.codec".to_owned(), self.compression.clone())];
+        settings.extend_from_slice(&self.settings);
+        sending::with_producer(&access, &self.topic, &settings, |producer, interrupt| {
+            self.send_all(producer, source, encoding.as_ref(), interrupt)
+        })
     }
 
     fn send_all(
@@ -225,24 +189,6 @@ impl ProduceArgs {
         Ok(Source { input, is_stream: false })
     }
 
-    fn producer(&self, access: &ConnectionSettings) -> Result<Producer> {
-        let mut config = librdkafka::config(access, "gofka");
-        config.set("enable.idempotence", "true");
-        config.set("compression.codec", &self.compression);
-        config.set("partitioner", "murmur2_random");
-        config.set("message.timeout.ms", "60000");
-        // Allows for topic auto-creation. By default, a missing topic causes a 30 s wait.
-        config.set("topic.metadata.propagation.max.ms", "5000");
-        // Limits buffering, so a long input is read only as fast as the brokers accept it.
-        config.set("queue.buffering.max.kbytes", "65536");
-        for (key, value) in &self.settings {
-            config.set(key, value);
-        }
-        config
-            .create_with_context(Deliveries::new(access, &self.topic))
-            .map_err(|error| librdkafka::plain(&error).into())
-    }
-
     /// Whether a line is not a record in this input format and can be skipped silently.
     fn is_blank(&self, separator: &[u8], line: &[u8]) -> bool {
         let has_structure = match self.input {
@@ -289,7 +235,7 @@ impl ProduceArgs {
         Ok((record, doubts))
     }
 
-    /// Hands a record to the producer, and waits while the producer has too many.
+    /// Sends a record with the key, headers and partition of the flags.
     fn send(&self, producer: &Producer, record: &Record<'_>, number: u64) -> Result<()> {
         let own = self.headers.iter().map(|(name, value)| (name.as_str(), Some(value.as_bytes())));
         let its = record.headers.iter().map(|(name, value)| {
@@ -310,27 +256,12 @@ impl ProduceArgs {
                 || format!("line {number} has no partition, which --keep-partitions requires");
             out.partition = Some(record.partition.filter(|it| *it >= 0).ok_or_else(missing)?);
         }
-        loop {
-            let is_alone = producer.in_flight_count() == 0;
-            match producer.send(out) {
-                Ok(()) => {
-                    producer.context().sent.fetch_add(1, Ordering::Relaxed);
-                    return Ok(());
-                }
-                Err((KafkaError::MessageProduction(RDKafkaErrorCode::QueueFull), again))
-                    if !is_alone =>
-                {
-                    out = again;
-                    std::thread::park_timeout(QUEUE_FULL_PAUSE);
-                }
-                Err((why, _)) => return fail!("record {number}: {}", cause(producer, &why)),
-            }
-        }
+        sending::send(producer, out, number)
     }
 }
 
 /// Where `separator` first occurs in `line`.
-fn find(separator: &[u8], line: &[u8]) -> Option<usize> {
+pub(super) fn find(separator: &[u8], line: &[u8]) -> Option<usize> {
     match separator.len() {
         0 => None,
         length => line.windows(length).position(|window| window == separator),
