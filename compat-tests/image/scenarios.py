@@ -247,17 +247,28 @@ def kafkas_tools(engine):
     output(node, f"{topics} --create --topic b --if-not-exists --replication-factor -1")
     assert "LEADER" in output(node, f"{topics} --describe --topic b").upper()
     assert output(node, f"{topics} --describe --topic c --if-exists") == ""
+    broker = "--bootstrap-server PLAINTEXT://localhost:9092"
+    output(node, f"echo hello | kafka-console-producer {broker} --topic b")
     for line, expected in [
-        (f"{topics} --describe --topic c", "topic c does not exist"),
+        (f"kafka-console-consumer {broker} --topic b --from-beginning --max-messages 1", "hello"),
+        (f"kafka-get-offsets.sh {broker} --topic b", "b:0:1"),
+        (f"kafka-configs {broker} --describe --topic b", "Dynamic configs for topic b"),
+        (f"kafka-consumer-groups {broker} --list --state", "GROUP"),
+        (f"kafka-metadata-quorum {broker} describe --status", "ClusterId:"),
+        (f"kafka-cluster cluster-id {broker}", "Cluster ID:"),
+    ]:
+        assert output(node, line).startswith(expected), line
+    for line, expected in [
+        (f"{topics} --describe --topic c", "Topic 'c' does not exist"),
         (f"{topics} --create --topic b", "already exists"),
         (f"{topics} --create --topic '$(touch /tmp/x)'", "$(touch /tmp/x)"),
-        (f"{topics} --delete --topic b", "gofka topic delete"),
+        ("kafka-features describe", "gofka feature"),
         (f"{topics} --list --zookeeper a:2181", "--zookeeper is not supported"),
-        (f"{topics} --list --partitions 1", "only be used with --create"),
+        (f"{topics} --list --partitions 1", "--partitions together with these flags"),
         (f"{topics} --create --topic", "--topic requires a value"),
         ("kafka-cluster list-endpoints --bootstrap-controller b:9094", "gofka cluster status"),
         ("kafka-topics --list", "--bootstrap-server is required"),
-        ("kafka-console-consumer.sh --topic b", "gofka consume"),
+        ("kafka-console-consumer.sh --skip-message-on-error", "gofka consume"),
         ("kafka-storage format -c /etc/kafka/kafka.properties", "requires --cluster-id"),
     ]:
         done = node.exec("sh", "-c", line)
