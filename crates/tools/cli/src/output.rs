@@ -95,6 +95,11 @@ pub(crate) fn write(text: &str) -> Result<(), Stop> {
     Ok(out.flush()?)
 }
 
+/// Writes a line to stdout.
+pub(crate) fn print(line: &str) -> Result<(), Stop> {
+    write(&format!("{line}\n"))
+}
+
 fn render(list: &List, format: Format) -> String {
     let lines = |line: &dyn Fn(&Vec<Value>) -> String| -> String {
         list.rows.iter().map(|row| line(row) + "\n").collect()

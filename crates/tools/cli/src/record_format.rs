@@ -5,7 +5,7 @@ use std::io::{self, Write};
 use gofka_admin::record_json::{Data, Record, hex};
 use rdkafka::message::{Headers as _, Message};
 
-use crate::commands::kafka_tool::Formatter;
+use crate::commands::kafka_tool::console::formatter::Formatter;
 
 /// How a record is written.
 #[derive(Clone, Debug, PartialEq, Eq)]

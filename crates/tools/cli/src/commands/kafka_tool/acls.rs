@@ -12,7 +12,8 @@ use gofka_auth::authorizer::{
 use gofka_client::blocking::Client;
 
 use super::connection::connect;
-use super::{Flags, Tool, print};
+use super::flags::{Flags, Tool};
+use crate::output::print;
 use crate::{Stop, confirm, output};
 
 pub(super) const TOOL: Tool = Tool {

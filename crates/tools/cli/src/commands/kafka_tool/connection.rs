@@ -7,7 +7,7 @@ use gofka_admin::{ConnectionSettings, Result, clock};
 use gofka_client::Error;
 use gofka_client::blocking::Client;
 
-use super::Flags;
+use super::flags::Flags;
 use crate::{say, settings_file};
 
 /// Kafka's `default.api.timeout.ms`. Init containers rely on it while their broker starts.

@@ -10,10 +10,20 @@ use gofka_core::config::{encoding, properties};
 use gofka_core::secrets::shown_path;
 use gofka_core::user_messages;
 
-use super::Tool;
-use crate::say;
+use crate::{Stop, say};
 
 const COMMON: &str = "bootstrap-server|broker-list|b= command-config= help|h version";
+
+/// One of Kafka's scripts.
+pub(super) struct Tool {
+    pub(super) name: &'static str,
+    /// The commands that do the same work.
+    pub(super) instead: &'static str,
+    /// Its flags besides those for the connection. `|` joins the spellings of a flag. A flag that
+    /// requires a value ends with `=`, and one that may have a value ends with `?`.
+    pub(super) flags: &'static str,
+    pub(super) run: fn(Flags) -> Result<(), Stop>,
+}
 
 /// The flags that the tool has not taken yet.
 pub(super) struct Flags {

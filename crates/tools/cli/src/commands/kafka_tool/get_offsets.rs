@@ -6,9 +6,9 @@ use gofka_admin::{Result, fail, offsets};
 use gofka_client::name_of;
 
 use super::connection::connect;
-use super::flags::number;
+use super::flags::{Flags, Tool, number};
 use super::java::TopicPattern;
-use super::{Flags, Tool, print};
+use crate::output::print;
 use crate::{Stop, say};
 
 pub(super) const TOOL: Tool = Tool {

@@ -5,6 +5,9 @@ use base64::prelude::BASE64_URL_SAFE_NO_PAD;
 use gofka_admin::Result;
 use gofka_core::java_pattern::JavaPattern;
 
+/// The package of the exceptions, whose names scripts look for.
+pub(super) const ERRORS: &str = "org.apache.kafka.common.errors";
+
 /// A regular expression for whole topic names, in which a comma means "or".
 pub(super) struct TopicPattern(JavaPattern);
 

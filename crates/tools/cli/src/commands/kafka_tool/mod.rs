@@ -5,7 +5,7 @@
 mod acls;
 mod configs;
 mod connection;
-mod console;
+pub(crate) mod console;
 mod flags;
 mod get_offsets;
 mod groups;
@@ -17,9 +17,9 @@ mod topics;
 use clap::Parser;
 use gofka_admin::fail;
 
+use crate::output::print;
 use crate::{Stop, output, progress};
-pub(crate) use console::formatter::Formatter;
-use flags::Flags;
+use flags::{Flags, Tool};
 
 /// Run a command line that was written for one of Kafka's scripts
 ///
@@ -34,17 +34,6 @@ pub(crate) struct KafkaToolArgs {
     /// The name of the script, with or without .sh, followed by its arguments
     #[arg(value_name = "NAME", required = true, trailing_var_arg = true)]
     words: Vec<String>,
-}
-
-/// One of Kafka's scripts.
-struct Tool {
-    name: &'static str,
-    /// The commands that do the same work.
-    instead: &'static str,
-    /// Its flags besides those for the connection. `|` joins the spellings of a flag. A flag that
-    /// requires a value ends with `=`, and one that may have a value ends with `?`.
-    flags: &'static str,
-    run: fn(Flags) -> Result<(), Stop>,
 }
 
 const TOOLS: &[Tool] = &[
@@ -87,8 +76,4 @@ impl KafkaToolArgs {
         }
         (tool.run)(flags)
     }
-}
-
-fn print(line: &str) -> Result<(), Stop> {
-    output::write(&format!("{line}\n"))
 }

@@ -8,8 +8,10 @@ use kafka_protocol::messages::describe_quorum_response::{
 };
 
 use super::connection::connect;
-use super::{Flags, Tool, java, print, readiness};
+use super::flags::{Flags, Tool};
+use super::{java, readiness};
 use crate::commands::voter;
+use crate::output::print;
 use crate::{Stop, output};
 
 pub(super) const TOOL: Tool = Tool {

@@ -8,8 +8,9 @@ use gofka_client::blocking::Client;
 use kafka_protocol::messages::MetadataRequest;
 
 use super::connection::{Cluster, connect};
-use super::{Flags, Tool, print};
+use super::flags::{Flags, Tool};
 use crate::Stop;
+use crate::output::print;
 
 pub(super) const API_VERSIONS: Tool = Tool {
     name: "kafka-broker-api-versions",

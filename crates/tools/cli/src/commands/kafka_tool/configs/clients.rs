@@ -9,7 +9,8 @@ use gofka_core::quota::{CLIENT_ID, IP, USER};
 
 use super::{Changes, Entity};
 use crate::Stop;
-use crate::commands::kafka_tool::{java, print};
+use crate::commands::kafka_tool::java;
+use crate::output::print;
 
 /// The most that brokers accept. It is checked here, because hashing comes before the request.
 const ITERATIONS_MAX: i32 = 16_384;

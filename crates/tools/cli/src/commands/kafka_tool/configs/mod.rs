@@ -8,9 +8,9 @@ use gofka_client::blocking::Client;
 use gofka_client::name_of;
 
 use super::connection::connect;
-use super::flags::number;
-use super::{Flags, Tool, print};
+use super::flags::{Flags, Tool, number};
 use crate::Stop;
+use crate::output::print;
 
 pub(super) const TOOL: Tool = Tool {
     name: "kafka-configs",

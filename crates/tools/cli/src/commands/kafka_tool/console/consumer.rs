@@ -10,8 +10,7 @@ use super::{Properties, client_settings};
 use crate::commands::consume::Reader;
 use crate::commands::consume::pattern::PatternSubscription;
 use crate::commands::kafka_tool::connection::wait_for_broker;
-use crate::commands::kafka_tool::flags::number;
-use crate::commands::kafka_tool::{Flags, Tool};
+use crate::commands::kafka_tool::flags::{Flags, Tool, number};
 use crate::record_format::RecordFormat;
 use crate::{Stop, librdkafka, say};
 

@@ -6,7 +6,8 @@ use gofka_admin::Result;
 use rdkafka::message::{Headers as _, Message, Timestamp};
 
 use super::Options;
-use crate::commands::kafka_tool::{Flags, java};
+use crate::commands::kafka_tool::flags::Flags;
+use crate::commands::kafka_tool::java;
 
 /// The names that the default formatter has had.
 const CLASSES: [&str; 2] = [

@@ -1,7 +1,7 @@
 //! The console producer and consumer, and how they turn Java's client properties into librdkafka's.
 
 pub(super) mod consumer;
-pub(super) mod formatter;
+pub(crate) mod formatter;
 pub(super) mod producer;
 
 use std::collections::BTreeMap;
@@ -9,8 +9,8 @@ use std::collections::BTreeMap;
 use gofka_admin::connection::settings::Settings;
 use gofka_admin::{ConnectionSettings, Result, fail};
 
-use super::Flags;
 use super::connection::Cluster;
+use super::flags::Flags;
 use crate::{say, settings_file};
 
 type Properties = BTreeMap<String, String>;

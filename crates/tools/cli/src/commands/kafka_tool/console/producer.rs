@@ -10,7 +10,7 @@ use rdkafka::producer::{BaseRecord, Producer as _};
 
 use super::{Options, client_settings};
 use crate::commands::kafka_tool::connection::wait_for_broker;
-use crate::commands::kafka_tool::{Flags, Tool};
+use crate::commands::kafka_tool::flags::{Flags, Tool};
 use crate::commands::produce::input_lines::Lines;
 use crate::commands::produce::{find, sending};
 use crate::{Stop, output};

@@ -8,8 +8,11 @@ use gofka_client::{Offsets, PartitionName, Target, group_id, text};
 use kafka_protocol::messages::consumer_group_describe_response::DescribedGroup;
 use kafka_protocol::messages::{ConsumerGroupDescribeRequest, FindCoordinatorRequest};
 
-use super::{ERRORS, Table, existing, selected};
-use crate::commands::kafka_tool::{Flags, java, print};
+use super::selection::{existing, selected};
+use super::table::Table;
+use crate::commands::kafka_tool::flags::Flags;
+use crate::commands::kafka_tool::java::{self, ERRORS};
+use crate::output::print;
 use crate::{Stop, say};
 
 pub(super) fn run(mut flags: Flags) -> Result<(), Stop> {

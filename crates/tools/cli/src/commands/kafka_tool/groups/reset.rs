@@ -8,9 +8,11 @@ use gofka_admin::{OffsetSpec, Result, clock, fail, offsets};
 use gofka_client::Offsets;
 use gofka_client::blocking::Client;
 
-use super::{Table, existing, partitions, selected};
-use crate::commands::kafka_tool::flags::number;
-use crate::commands::kafka_tool::{Flags, java, print};
+use super::selection::{existing, partitions, selected};
+use super::table::Table;
+use crate::commands::kafka_tool::flags::{Flags, number};
+use crate::commands::kafka_tool::java;
+use crate::output::print;
 use crate::{Stop, say};
 
 #[derive(Clone, Copy)]

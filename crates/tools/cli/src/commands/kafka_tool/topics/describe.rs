@@ -17,8 +17,9 @@ use kafka_protocol::messages::metadata_response::{
 };
 
 use crate::Stop;
+use crate::commands::kafka_tool::flags::Flags;
 use crate::commands::kafka_tool::java::{self, joined};
-use crate::commands::kafka_tool::{Flags, print};
+use crate::output::print;
 
 /// Kafka's `ConfigSource` of a setting that nobody has set.
 const DEFAULT_CONFIG: i8 = 5;

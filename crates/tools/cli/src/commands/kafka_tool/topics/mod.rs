@@ -14,9 +14,9 @@ use kafka_protocol::messages::create_topics_request::{
 use kafka_protocol::messages::metadata_response::MetadataResponseTopic;
 
 use super::connection::Cluster;
-use super::flags::number;
+use super::flags::{Flags, Tool, number};
 use super::java::TopicPattern;
-use super::{Flags, Tool, print};
+use crate::output::print;
 use crate::{Stop, say};
 
 pub(super) const TOOL: Tool = Tool {
