@@ -139,7 +139,7 @@ impl Registry {
         request: gofka_registry::Request,
     ) -> gofka_registry::Response {
         let user = user.map(|user| user.name().to_owned());
-        let client = Client { user, has_certificate: false, address: peer.address };
+        let client = Client { user, has_certificate: false, address: peer.address, owner: None };
         self.serve_client(client, request).await
     }
 

@@ -71,7 +71,7 @@ pub(super) async fn admit(
     };
     let has_certificate = user.is_some() && credentials.is_none();
     let user = user.map(|user| user.name().to_owned());
-    Ok(Client { user, has_certificate, address: peer.address })
+    Ok(Client { user, has_certificate, address: peer.address, owner: None })
 }
 
 async fn log_in(

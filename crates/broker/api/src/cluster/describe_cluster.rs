@@ -6,7 +6,7 @@
 //! response includes this node's slow requests or history; with `WAITING_PARTITIONS`, the offline
 //! partitions; with `REGISTRY_ADDRESS`, where this node serves the schema registry. With
 //! `storage::STORAGE`, the request is one about the object store (`storage.rs`), and with `MIRROR`,
-//! about mirrors (`mirrors.rs`).
+//! about mirrors (`mirrors.rs`). With `REGISTRY_CALL`, the node's owner uses the schema registry.
 //!
 //! ACLs: none, except Describe on the cluster for the authorized operations and for the first three
 //! tagged fields, which name clients, groups and topics.
@@ -22,7 +22,8 @@ use gofka_mirror::api::MIRROR;
 use gofka_node::tasks::blocking;
 use gofka_node::wire::{broker_id, error_parts};
 use gofka_requests::addresses::AdvertisedAddresses;
-use gofka_requests::{Api, Outcome, RequestContext, States, operations, permission};
+use gofka_requests::{Api, ListenerKind, Outcome, RequestContext, States, operations, permission};
+use gofka_services::registry::Client;
 use gofka_wire::storage::STORAGE;
 use kafka_protocol::messages::describe_cluster_response::DescribeClusterBroker;
 use kafka_protocol::messages::{DescribeClusterRequest, DescribeClusterResponse};
@@ -33,6 +34,7 @@ use super::{mirrors, storage};
 /// This API's entry in the API table.
 pub const API: Api = Api::new::<DescribeClusterRequest>(0, 2).sees(States::ROLES);
 
+const REGISTRY_CALL: i32 = 7_021;
 const BROKERS: i8 = 1;
 
 /// Responds from the metadata image.
@@ -43,6 +45,12 @@ pub async fn handle(context: &RequestContext, request: DescribeClusterRequest) -
     let mut fields = request.unknown_tagged_fields.iter();
     if let Some((tag, field)) = fields.find(|(tag, _)| [STORAGE, MIRROR].contains(tag)) {
         return own_request(context.clone(), *tag, field.clone());
+    }
+    if let Some(field) = request.unknown_tagged_fields.get(&REGISTRY_CALL)
+        && context.listener().kind == ListenerKind::Owner
+        && context.broker.schemas.served_at.get().is_some()
+    {
+        return registry_call(context.clone(), field.clone());
     }
     let [wants_slow, wants_history] =
         [SLOW_REQUESTS, HISTORY].map(|tag| request.unknown_tagged_fields.contains_key(&tag));
@@ -116,6 +124,17 @@ fn own_request(context: RequestContext, tag: i32, field: bytes::Bytes) -> Outcom
         };
         let response = DescribeClusterResponse::default();
         context.reply(&response.with_unknown_tagged_field(tag, json.into()))
+    })
+}
+
+fn registry_call(context: RequestContext, field: bytes::Bytes) -> Outcome {
+    Outcome::later(async move {
+        let owner =
+            context.principal().name().strip_prefix("uid=").and_then(|uid| uid.parse().ok());
+        let client = Client { user: None, has_certificate: false, address: context.peer(), owner };
+        let field = context.broker.schemas.router.serve_field(client, &field).await;
+        let response = DescribeClusterResponse::default();
+        context.reply(&response.with_unknown_tagged_field(REGISTRY_CALL, field))
     })
 }
 

@@ -2,7 +2,8 @@
 //!
 //! Behaviour: returns the mechanisms for which a user has a password, but nothing about the
 //! password itself. A request without names describes all users. An unknown user is
-//! RESOURCE_NOT_FOUND, and a user listed twice is DUPLICATE_RESOURCE.
+//! RESOURCE_NOT_FOUND, and a user listed twice is DUPLICATE_RESOURCE. This API also carries
+//! the query of `password_check.rs`.
 //!
 //! ACLs: Describe on the cluster.
 
@@ -20,6 +21,8 @@ use kafka_protocol::messages::{
 };
 use kafka_protocol::protocol::StrBytes;
 
+use super::password_check;
+
 /// This API's entry in the API table.
 pub const API: Api = Api::new::<DescribeUserScramCredentialsRequest>(0, 0);
 
@@ -28,6 +31,9 @@ pub async fn handle(
     context: &RequestContext,
     request: DescribeUserScramCredentialsRequest,
 ) -> Outcome {
+    if let Some(field) = request.unknown_tagged_fields.get(&password_check::PASSWORD_CHECK) {
+        return password_check::respond(context, field);
+    }
     let users = request.users.unwrap_or_default();
     if !context.may_on_cluster(Operation::Describe) {
         let error = ErrorCode::ClusterAuthorizationFailed;

@@ -12,6 +12,7 @@ pub mod describe_client_quotas;
 pub mod describe_delegation_token;
 pub mod describe_user_scram_credentials;
 pub mod expire_delegation_token;
+mod password_check;
 pub mod renew_delegation_token;
 pub mod sasl_authenticate;
 pub mod sasl_handshake;

@@ -304,6 +304,7 @@ impl Acls<'_> {
         let identity = match &self.client.user {
             Some(name) if self.client.has_certificate => Identity::Certificate(name),
             Some(name) => Identity::User(name),
+            None if self.client.owner.is_some() => Identity::Trusted,
             None => Identity::Anonymous,
         };
         let caller = Caller { identity, host: self.client.address.ip(), is_same_machine: false };

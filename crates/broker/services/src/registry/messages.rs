@@ -21,11 +21,17 @@ pub struct Client {
     pub has_certificate: bool,
     /// Where the client connects from.
     pub address: SocketAddr,
+    /// The system user, if the client is the node's owner. Before release 0.5.0, a leader takes
+    /// such a client for an anonymous one.
+    pub owner: Option<u32>,
 }
 
 impl Client {
     /// The client's name in the audit log.
     pub fn principal(&self) -> Principal {
+        if let Some(uid) = self.owner {
+            return Principal::owner(uid);
+        }
         self.user.clone().map_or_else(|| Principal::anonymous().clone(), Principal::user)
     }
 }

@@ -6,13 +6,15 @@
 use std::sync::Arc;
 use std::time::Duration;
 
+use bytes::Bytes;
 use futures_util::future::BoxFuture;
 use gofka_coordinators::cluster::internal::keys::{REGISTRY_DELETE, REGISTRY_QUESTION};
 use gofka_core::error::{ApiError, ErrorCode};
 use gofka_core::ids::NodeId;
 use gofka_core::topic_name::SCHEMAS;
 use gofka_raft::{Controller, MetadataImage, PeerError};
-use gofka_registry::{Call, Effort, QualifiedId, Response};
+use gofka_registry::limits::BODY_BYTES_MAX;
+use gofka_registry::{Call, Effort, QualifiedId, Request, Response};
 use gofka_replicas::replication::Links;
 use tokio::sync::Semaphore;
 use tokio::time::{sleep, timeout};
@@ -56,6 +58,32 @@ impl Router {
     /// Serves a request of the REST API.
     pub fn serve(&self, client: Client, call: Call) -> BoxFuture<'_, Reply> {
         Box::pin(async move { self.ask(&Query::Http(client, call.into()), REQUEST_LIMIT).await })
+    }
+
+    /// Serves a request in the form of `tagged_fields::REGISTRY_CALL`.
+    pub async fn serve_field(&self, client: Client, field: &Bytes) -> Bytes {
+        let head = field.split(|byte| *byte == b'\n').next().unwrap_or_default();
+        let words = str::from_utf8(head).ok().and_then(|head| head.split_once(' '));
+        let Some((method, target)) = words else { return Bytes::new() };
+        let request = Request {
+            method: method.to_owned(),
+            target: target.to_owned(),
+            body: field.slice(field.len().min(head.len() + 1)..),
+            omits_guid: false,
+        };
+        let call = if field.len() > BODY_BYTES_MAX {
+            Err(Response::error(
+                42209,
+                &format!("The request has more than {BODY_BYTES_MAX} bytes"),
+            ))
+        } else {
+            Call::parse(request)
+        };
+        let response = match call {
+            Ok(call) => self.serve(client, call).await.response,
+            Err(response) => response,
+        };
+        [&response.status.to_be_bytes()[..], &response.body].concat().into()
     }
 
     /// What `ids` mean in this cluster. A leader before release 0.5.0 responds with an error.
