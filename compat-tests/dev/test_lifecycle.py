@@ -123,7 +123,7 @@ def test_a_failed_start_names_its_cause(home, tmp_path):
             (f"--port={taken.getsockname()[1]}", "in use"),
             ("--set=num.partition=3", "Did you mean num.partitions?"),
             (f"--set=log.dirs={tmp_path}", "chooses log.dirs itself"),
-            (f"--seed={tmp_path}/seed.toml", "seed.toml: topic a b: "),
+            (f"--seed={tmp_path}/seed.toml", "seed.toml: line 1: the topic name is invalid"),
         ]:
             done = subprocess.run([GOFKA, "dev", flag], capture_output=True, text=True)
             assert (done.returncode, done.stdout) == (1, "") and expected in done.stderr, done

@@ -259,6 +259,14 @@ pub(crate) fn allows_everyone(client: &mut Client) -> Result<bool> {
         .is_none_or(|it| it.eq_ignore_ascii_case("true")))
 }
 
+/// Parses an operation name. Both `describe-configs` and Kafka's `DescribeConfigs` are accepted.
+pub fn operation(text: &str) -> Result<Operation> {
+    let name = text.replace(['-', '_'], "");
+    let all: Vec<Operation> = (0..=i8::MAX).filter_map(Operation::from_number).collect();
+    let found = all.iter().find(|known| format!("{known:?}").eq_ignore_ascii_case(&name));
+    Ok(found.copied().ok_or_else(|| format!("expected one of {all:?}"))?)
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;

@@ -4,6 +4,7 @@
 //! nothing.
 
 pub mod acls;
+pub mod apply;
 pub mod balancer;
 pub mod clock;
 pub mod cluster_status;

@@ -7,7 +7,8 @@ use std::collections::BTreeMap;
 use gofka_auth::authorizer::Operation;
 use gofka_client::blocking::Client;
 use gofka_client::text;
-use gofka_core::quota::USER;
+use gofka_core::config::units;
+use gofka_core::quota::{QuotaKey, USER};
 use kafka_protocol::messages::alter_client_quotas_request::{EntityData, EntryData, OpData};
 use kafka_protocol::messages::describe_client_quotas_request::ComponentData;
 use kafka_protocol::messages::{
@@ -53,6 +54,14 @@ pub fn describe(
 
 /// Sets and deletes quotas.
 pub fn alter(client: &mut Client, changes: Vec<(Entity, Changes)>) -> Result<()> {
+    send(client, changes, false)
+}
+
+pub(crate) fn send(
+    client: &mut Client,
+    changes: Vec<(Entity, Changes)>,
+    validate_only: bool,
+) -> Result<()> {
     let entries = changes.into_iter().map(|(entity, changes)| {
         let parts = entity.iter().map(|(kind, name)| {
             let name = name.as_deref().map(text);
@@ -64,7 +73,9 @@ pub fn alter(client: &mut Client, changes: Vec<(Entity, Changes)>) -> Result<()>
         });
         EntryData::default().with_entity(parts.collect()).with_ops(ops.collect())
     });
-    let request = AlterClientQuotasRequest::default().with_entries(entries.collect());
+    let request = AlterClientQuotasRequest::default()
+        .with_entries(entries.collect())
+        .with_validate_only(validate_only);
     let codes = |response: &AlterClientQuotasResponse| {
         response.entries.iter().map(|result| result.error_code).collect()
     };
@@ -85,4 +96,22 @@ pub fn delete(client: &mut Client, user: &str) -> Result<bool> {
         .map(|(entity, limits)| (entity, limits.into_keys().map(|key| (key, None)).collect()));
     alter(client, deletions.collect())?;
     Ok(true)
+}
+
+/// Parses a limit of the quota `key`, with or without its unit.
+pub fn limit(key: QuotaKey, value: &str) -> Result<f64> {
+    let value = value.trim();
+    let suffix = if key == QuotaKey::RequestPercentage { "%" } else { "/s" };
+    let limit = match (value.strip_suffix(suffix).unwrap_or(value).parse::<f64>(), key) {
+        (Ok(limit), _) => limit,
+        (Err(_), QuotaKey::ProducerByteRate | QuotaKey::ConsumerByteRate) => {
+            units::rate(value)? as f64
+        }
+        (Err(_), _) => f64::NAN,
+    };
+    if !limit.is_finite() || limit <= 0.0 {
+        let why = "the limit must be a number above 0; gofka quota delete removes a limit";
+        return Err(why.into());
+    }
+    Ok(limit)
 }

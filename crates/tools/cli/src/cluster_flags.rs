@@ -1,7 +1,7 @@
 //! The flags that select the cluster, shared by all commands.
 
 use std::io::{self, IsTerminal as _};
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 
 use clap::Args;
 use gofka_admin::ConnectionSettings;
@@ -57,6 +57,9 @@ impl ClusterFlags {
             let file = self.command_config.as_deref();
             return settings_file::of_flag(self.servers.as_deref(), "--command-config", file);
         };
+        if selector == Selector::Environment && Path::new(&name).is_absolute() {
+            return settings_file::of_profile(None, Path::new(&name));
+        }
         let file = Store::locate().and_then(|store| store.file(&name));
         let file = file.map_err(|why| match selector {
             Selector::Default => {

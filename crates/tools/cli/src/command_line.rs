@@ -16,9 +16,9 @@ use gofka_core::user_messages;
 use crate::commands::kafka_tool::KafkaToolArgs;
 use crate::commands::log::{self, export};
 use crate::commands::{
-    acl, cert, cluster, completions, config, consume, dev, doctor, fault, feature, group, listener,
-    logger, man, mirror, partition, produce, profile, queue, quota, restore, schema, storage,
-    telemetry, token, topic, transaction, user, voter,
+    acl, apply, cert, cluster, completions, config, consume, dev, doctor, fault, feature, group,
+    listener, logger, man, mirror, partition, produce, profile, queue, quota, restore, schema,
+    storage, telemetry, token, topic, transaction, user, voter,
 };
 use crate::stop::INTERRUPTED;
 use crate::{Stop, Subcommands, guesses, progress};
@@ -111,6 +111,7 @@ enum Command {
     ///
     /// Example: gofka voter list
     Voter(Subcommands<voter::Action>),
+    Apply(apply::ApplyArgs),
     Restore(restore::RestoreArgs),
     Doctor(doctor::DoctorArgs),
     Dev(dev::DevArgs),
@@ -154,7 +155,7 @@ enum Command {
 /// The commands by task, in the order in which `gofka --help` lists them.
 const GROUPS: &[(&str, &[&str])] = &[
     ("Records", &["produce", "consume", "schema", "transaction"]),
-    ("Topics and groups", &["topic", "partition", "group", "queue"]),
+    ("Topics and groups", &["topic", "partition", "group", "queue", "apply"]),
     ("Cluster", &["cluster", "config", "storage", "restore", "mirror", "feature", "voter"]),
     ("Security", &["user", "acl", "quota", "token", "cert", "listener"]),
     ("Diagnosis", &["doctor", "log", "logger", "telemetry"]),
@@ -235,6 +236,13 @@ pub fn run(
         Command::Mirror(args) => args.run(),
         Command::Feature(args) => args.run(),
         Command::Voter(args) => args.run(),
+        Command::Apply(args) => match registry::with_stack(|| args.run()) {
+            Ok(status) => {
+                progress::end();
+                return ExitCode::from(status);
+            }
+            Err(stop) => Err(stop),
+        },
         Command::Restore(args) => args.run(find),
         Command::Doctor(args) => args.run(),
         Command::Dev(args) => {

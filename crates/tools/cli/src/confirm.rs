@@ -64,6 +64,14 @@ pub(crate) fn restoring(yes: bool) -> Result<(), Stop> {
     Err(Stop::from("nothing was restored; pass --yes to restore without confirmation"))
 }
 
+/// Confirms a plan that the caller has shown.
+pub(crate) fn plan(yes: bool, question: &str) -> Result<(), Stop> {
+    if yes || (io::stdin().is_terminal() && is_affirmed(question)?) {
+        return Ok(());
+    }
+    Err(Stop::from("nothing was changed; pass --yes to apply the plan without confirmation"))
+}
+
 fn is_affirmed(question: &str) -> io::Result<bool> {
     progress::end();
     let profile = PROFILE.get().map(|profile| format!(" ({profile})")).unwrap_or_default();

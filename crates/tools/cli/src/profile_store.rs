@@ -10,8 +10,8 @@ use std::path::{Path, PathBuf};
 
 use gofka_core::user_messages;
 
-/// The environment variable that selects a profile.
-const VARIABLE: &str = "GOFKA_PROFILE";
+/// The environment variable that selects a profile, by its name or by the absolute path of a file.
+pub(crate) const VARIABLE: &str = "GOFKA_PROFILE";
 const EXTENSION: &str = ".properties";
 const NAME_LENGTH_MAX: usize = 64;
 

@@ -4,3 +4,4 @@ mod dead_letter;
 pub mod jobs;
 pub mod partition_io;
 pub mod redrive;
+pub mod settings;

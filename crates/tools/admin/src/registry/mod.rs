@@ -7,8 +7,10 @@ mod client;
 mod decoder;
 pub mod encoder;
 mod line_diff;
+pub mod owner;
 mod references;
 pub mod sample;
+pub mod schema_file;
 mod types;
 
 use gofka_core::containment::{contain, is_contained};

@@ -1,6 +1,7 @@
 //! Creates users and changes their passwords.
 
 pub mod client_files;
+pub(crate) mod comparison;
 pub mod endpoint;
 pub mod permissions;
 pub mod removal;
@@ -43,8 +44,8 @@ pub fn ca_pem(status: &SecurityStatus) -> Option<String> {
     status.files.as_ref().is_none_or(|files| !files.roots.is_empty()).then(|| status.trusted())
 }
 
-/// Refuses a name that a new user cannot have.
-pub fn check_name(client: &mut Client, name: &str) -> Result<()> {
+/// Refuses a name that no user can have.
+pub(crate) fn check_spelling(name: &str) -> Result<()> {
     if !is_plain(name) || name == WILDCARD {
         let why = "a user name must not be empty or *, contain backslashes or control \
             characters, or have leading or trailing spaces";
@@ -53,6 +54,12 @@ pub fn check_name(client: &mut Client, name: &str) -> Result<()> {
     if name == Principal::anonymous().name() {
         return fail!("the name {name} is reserved for unauthenticated clients");
     }
+    Ok(())
+}
+
+/// Refuses a name that a new user cannot have.
+pub fn check_name(client: &mut Client, name: &str) -> Result<()> {
+    check_spelling(name)?;
     if !scram::mechanisms_of(client, name)?.is_empty() {
         let why = format!("user {name} already exists; change its password with gofka user passwd");
         return Err(why.into());

@@ -15,33 +15,33 @@ use crate::acls;
 pub struct Permissions {
     /// The topics that --read and --write apply to
     #[arg(long, value_name = "NAME,...", value_delimiter = ',')]
-    topics: Vec<String>,
+    pub(crate) topics: Vec<String>,
     /// The consumer groups that the user may use
     #[arg(long, value_name = "NAME,...", value_delimiter = ',', requires = "read")]
     pub groups: Vec<String>,
     /// The transactional ids that the user may use
     #[arg(long, value_name = "NAME,...", value_delimiter = ',', requires = "write")]
-    transactional_ids: Vec<String>,
+    pub(crate) transactional_ids: Vec<String>,
     /// The shared schema subjects that only this user and other owners may change, such as
     /// shop/money.proto or 'com.shop.*'
     ///
     /// This is a Write permission on the topics with these names. A subject such as orders-value
     /// follows its topic, and needs no entry here.
     #[arg(long, value_name = "NAME,...", value_delimiter = ',', conflicts_with = "admin")]
-    subjects: Vec<String>,
+    pub(crate) subjects: Vec<String>,
     /// Allow the user to read the topics
     #[arg(long, requires = "topics")]
     pub read: bool,
     /// Allow the user to write to the topics and to create them
     #[arg(long, requires = "topics")]
-    write: bool,
+    pub(crate) write: bool,
     /// Allow the user to read metrics (Describe permission on the cluster); also creates
     /// metrics.token for Prometheus
     #[arg(long)]
     pub metrics: bool,
     /// Allow the user to do everything, including managing users, ACLs and settings
     #[arg(long, conflicts_with = "topics")]
-    admin: bool,
+    pub(crate) admin: bool,
 }
 
 impl Permissions {

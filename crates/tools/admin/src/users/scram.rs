@@ -51,7 +51,7 @@ pub fn mechanisms_of(client: &mut Client, user: &str) -> Result<Vec<i8>> {
 }
 
 /// The credentials of all users, or of one user if it exists, sorted by name.
-fn described(
+pub(crate) fn described(
     client: &mut Client,
     name: Option<&str>,
 ) -> Result<Vec<response::DescribeUserScramCredentialsResult>> {

@@ -1,6 +1,7 @@
 //! One file or directory for each command of `gofka --help`.
 
 pub(crate) mod acl;
+pub(crate) mod apply;
 pub(crate) mod cert;
 pub(crate) mod cluster;
 pub(crate) mod completions;

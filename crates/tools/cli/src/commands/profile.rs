@@ -160,7 +160,8 @@ fn show(store: &Store, name: Option<String>) -> Result<List, String> {
     let active = profile_store::selected()?.map(|(name, _)| name);
     let name = name.or_else(|| active.clone());
     let name = name.ok_or("no profile is active; name one of those in gofka profile list")?;
-    let file = store.file(&name)?;
+    let is_path = active.as_ref() == Some(&name) && name.starts_with('/');
+    let file = if is_path { name.as_str().into() } else { store.file(&name)? };
     let access = settings_file::of_flags(None, Some(&file))?;
     let details = [
         access.credentials.as_ref().map(|credentials| credentials.mechanism.name()).into(),

@@ -4,7 +4,6 @@ use clap::{Args, Subcommand};
 use gofka_admin::quotas::{self, Entity};
 use gofka_admin::{List, Result};
 use gofka_client::blocking::Client;
-use gofka_core::config::units;
 use gofka_core::quota::{CLIENT_ID, IP, QuotaKey, USER};
 use serde_json::Value;
 
@@ -139,20 +138,8 @@ fn key(text: &str) -> Result<QuotaKey> {
 /// Parses `QUOTA=LIMIT`.
 fn limit(text: &str) -> Result<(QuotaKey, f64)> {
     let (name, value) = text.split_once('=').ok_or("expected QUOTA=LIMIT")?;
-    let (key, value) = (key(name)?, value.trim());
-    let suffix = if key == QuotaKey::RequestPercentage { "%" } else { "/s" };
-    let limit = match (value.strip_suffix(suffix).unwrap_or(value).parse::<f64>(), key) {
-        (Ok(limit), _) => limit,
-        (Err(_), QuotaKey::ProducerByteRate | QuotaKey::ConsumerByteRate) => {
-            units::rate(value)? as f64
-        }
-        (Err(_), _) => f64::NAN,
-    };
-    if !limit.is_finite() || limit <= 0.0 {
-        let why = "the limit must be a number above 0; gofka quota delete removes a limit";
-        return Err(why.into());
-    }
-    Ok((key, limit))
+    let key = key(name)?;
+    Ok((key, quotas::limit(key, value)?))
 }
 
 #[cfg(test)]

@@ -33,6 +33,10 @@ pub(crate) struct RegistryFlag {
 }
 
 impl RegistryFlag {
+    pub(crate) fn is_given(&self) -> bool {
+        self.registry.as_deref().is_some_and(|urls| !urls.trim().is_empty())
+    }
+
     pub(crate) fn connect(&self, access: &ConnectionSettings) -> Result<Registry> {
         let urls = self.registry.as_deref().filter(|urls| !urls.trim().is_empty());
         connect(access, urls, "--command-config")

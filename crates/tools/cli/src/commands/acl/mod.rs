@@ -6,7 +6,7 @@ use std::net::{IpAddr, Ipv4Addr};
 
 use clap::{Args, Subcommand};
 use gofka_admin::Result;
-use gofka_admin::acls::{self, check_operations, host, principal};
+use gofka_admin::acls::{self, check_operations, host, operation, principal};
 use gofka_auth::authorizer::{
     AclFilter, CLUSTER_NAME, Operation, PatternFilter, Permission, ResourceType, WILDCARD,
 };
@@ -231,14 +231,6 @@ impl Filter {
         }
         filter
     }
-}
-
-/// Parses an operation name. Both `describe-configs` and Kafka's `DescribeConfigs` are accepted.
-fn operation(text: &str) -> Result<Operation> {
-    let name = text.replace(['-', '_'], "");
-    let all: Vec<Operation> = (0..=i8::MAX).filter_map(Operation::from_number).collect();
-    let found = all.iter().find(|known| format!("{known:?}").eq_ignore_ascii_case(&name));
-    Ok(found.copied().ok_or_else(|| format!("expected one of {all:?}"))?)
 }
 
 #[cfg(test)]

@@ -3,6 +3,7 @@
 use std::ffi::OsString;
 use std::io::{self, IsTerminal as _};
 use std::os::unix::process::ExitStatusExt as _;
+use std::path::Path;
 
 use gofka_core::user_messages::{plain, say};
 use rustix::process::Signal;
@@ -11,6 +12,7 @@ use tokio::process::Command;
 use super::nodes::send;
 use super::report::Report;
 use super::stop_signals::StopSignals;
+use crate::profile_store;
 
 /// A shell's exit statuses.
 const NOT_EXECUTABLE: u8 = 126;
@@ -27,6 +29,7 @@ pub(super) async fn run(
     program: &OsString,
     arguments: &[OsString],
     report: &Report,
+    profile: &Path,
     signals: &mut StopSignals,
 ) -> u8 {
     if io::stderr().is_terminal() {
@@ -35,7 +38,11 @@ pub(super) async fn run(
             report.bootstrap_servers, report.http
         ));
     }
-    let mut child = match Command::new(program).args(arguments).envs(report.variables()).spawn() {
+    let mut command = Command::new(program);
+    command.args(arguments).envs(report.variables());
+    // The user's own profile and registry may be those of production.
+    command.env(profile_store::VARIABLE, profile).env_remove("GOFKA_REGISTRY");
+    let mut child = match command.spawn() {
         Ok(child) => child,
         Err(error) => {
             say(&format!("gofka: cannot run {}: {}", program.display(), plain(&error)));

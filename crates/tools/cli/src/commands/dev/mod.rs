@@ -8,7 +8,7 @@ mod command;
 mod nodes;
 mod ports;
 mod report;
-mod seed_file;
+mod seed_records;
 mod seeding;
 mod settings;
 mod stop_signals;
@@ -21,6 +21,7 @@ use std::sync::Arc;
 
 use clap::Parser;
 use gofka_admin::Result;
+use gofka_admin::apply::file::ClusterFile;
 use gofka_core::user_messages::{self, plain};
 use gofka_faults::{DevNode, Injector, KafkaRelease};
 use tokio::net::TcpListener;
@@ -32,7 +33,6 @@ use crate::dev_directory;
 use nodes::Nodes;
 use ports::NodePorts;
 use report::Report;
-use seed_file::Seed;
 use stop_signals::StopSignals;
 
 #[derive(Parser, Debug)]
@@ -43,7 +43,8 @@ use stop_signals::StopSignals;
 /// The data is deleted when the command stops. See gofka fault for how to inject faults.
 ///
 /// With a COMMAND, gofka dev runs it with the addresses in KAFKA_BOOTSTRAP_SERVERS,
-/// SCHEMA_REGISTRY_URL and GOFKA_FAULTS_URL, and exits with its exit status.
+/// SCHEMA_REGISTRY_URL and GOFKA_FAULTS_URL, and exits with its exit status. The gofka commands
+/// that it runs use this cluster instead of your profile.
 ///
 /// Example: gofka dev --nodes 3 -- pytest
 pub(crate) struct DevArgs {
@@ -54,7 +55,7 @@ pub(crate) struct DevArgs {
     /// The Kafka port of the first node; further nodes use the next ports [default: free ports]
     #[arg(long, value_name = "PORT", value_parser = clap::value_parser!(u16).range(1..=65_500))]
     port: Option<u16>,
-    /// A TOML or JSON file with the topics, schemas, users and records to create
+    /// A file in the format of gofka apply, which may also have records
     #[arg(long, value_name = "FILE")]
     seed: Option<PathBuf>,
     /// Do not create a topic when a client first uses it
@@ -92,15 +93,17 @@ impl DevArgs {
     }
 
     fn in_temporary_directory(&self) -> Result<u8> {
-        let seed = self.seed.as_deref().map(Seed::read).transpose()?.unwrap_or_default();
-        let settings = settings::of_all_nodes(self)?;
+        let seed = seeding::read(self)?;
+        let has_dated_records =
+            seed_records::check(&seed).map_err(|error| seeding::in_file(&seed, error))?;
+        let settings = settings::of_all_nodes(self, has_dated_records)?;
         let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build();
         let runtime = runtime.map_err(|error| format!("cannot start: {}", plain(&error)))?;
         runtime.block_on(async {
             // From here on, a signal must not end the process before it has cleaned up.
             let mut signals = StopSignals::listen(self.stop_on_eof)?;
             let directory = dev_directory::create()?;
-            let status = self.with_nodes(directory.path(), settings, &seed, &mut signals).await;
+            let status = self.with_nodes(directory.path(), settings, seed, &mut signals).await;
             let path = directory.path().display().to_string();
             let removed = directory.close();
             removed.map_err(|error| format!("cannot remove {path}: {}", plain(&error)))?;
@@ -112,7 +115,7 @@ impl DevArgs {
         &self,
         directory: &Path,
         settings: Vec<(String, String)>,
-        seed: &Seed,
+        seed: ClusterFile,
         signals: &mut StopSignals,
     ) -> Result<u8> {
         let (requests, process_requests) = mpsc::channel(16);
@@ -161,7 +164,7 @@ impl DevArgs {
         &self,
         nodes: &mut Nodes,
         injector: &Arc<Injector>,
-        (seed, admin): (&Seed, &str),
+        (seed, admin): (ClusterFile, &str),
         mut report: Report,
     ) -> Result<Report> {
         nodes.start_all().await?;
@@ -175,7 +178,8 @@ impl DevArgs {
     /// Until the command has ended, or this process is told to stop.
     async fn serve(&self, report: &Report, signals: &mut StopSignals) -> Result<u8> {
         if let Some((program, arguments)) = self.command.split_first() {
-            return Ok(command::run(program, arguments, report, signals).await);
+            let profile = report.write_profile()?;
+            return Ok(command::run(program, arguments, report, &profile, signals).await);
         }
         report.print()?;
         signals.next().await;

@@ -5,7 +5,8 @@ use std::io::{self, IsTerminal as _, Write as _};
 use std::path::{Path, PathBuf};
 
 use gofka_admin::Result;
-use gofka_admin::users::client_files::CA_FILE;
+use gofka_admin::connection::CLIENT_FILES;
+use gofka_admin::users::client_files::{self, CA_FILE};
 use gofka_admin::users::scram::MECHANISMS;
 use gofka_core::user_messages::plain;
 use serde::Serialize;
@@ -84,6 +85,18 @@ impl Report {
             ("ssl.ca.location", settings.join(CA_FILE).display().to_string()),
         ]);
         settings
+    }
+
+    /// Returns the absolute path of a file with which `gofka` commands reach this cluster.
+    pub(super) fn write_profile(&self) -> Result<PathBuf> {
+        let mut path = self.directory.join("profile.properties");
+        if let Some(user) = self.client_config.get("sasl.username") {
+            path = self.users[user].settings.join(CLIENT_FILES[0]);
+        } else {
+            client_files::create(&path, &format!("bootstrap.servers={}\n", self.bootstrap_servers))
+                .map_err(|error| client_files::failed(&path, &error))?;
+        }
+        Ok(std::path::absolute(&path).map_err(|error| client_files::failed(&path, &error))?)
     }
 
     /// The environment of the user's command.

@@ -1,167 +1,162 @@
-//! Creates the contents of a seed file, and the user of `--tls`, by running `gofka` commands.
+//! Creates the contents of a seed file, and the user of `--tls`, with the code of `gofka apply`.
 
-use std::fs::File;
-use std::io::{BufRead as _, BufReader, Seek as _, Write as _};
-use std::path::PathBuf;
-use std::process::Stdio;
+use std::path::{Path, PathBuf};
 
-use gofka_admin::{Result, fail};
-use gofka_client::random_text;
-use gofka_core::user_messages::{plain, say};
+use gofka_admin::apply::file::{ClusterFile, Password, User};
+use gofka_admin::apply::{Allowed, Cluster, Plan};
+use gofka_admin::registry::{owner, with_stack};
+use gofka_admin::users::ca_pem;
+use gofka_admin::users::client_files::{CA_FILE, ClientFiles};
+use gofka_admin::users::endpoint::SaslEndpoint;
+use gofka_admin::{ConnectionSettings, Error, Result, fail, security};
+use gofka_client::blocking::Client;
+use gofka_client::{Config, random_text};
+use gofka_core::security::{PlainAccess, SecurityRequest};
+use gofka_core::user_messages::say;
 use gofka_faults::DEV_CLIENT_ID;
-use serde_json::Value;
+use tokio::sync::oneshot;
 
-use super::nodes::{gofka, own_program};
 use super::report::Report;
-use super::seed_file::{Schema, Seed, Topic, User};
+use super::{DevArgs, seed_records};
+use crate::commands::user::serializer_settings;
+use crate::settings_file;
 
 /// The administrator that `--tls` creates, unless the seed file has a user of this name.
 const DEV_USER: &str = "dev";
 
+/// Reads the seed file, and fits a file that was written for production to this cluster.
+pub(super) fn read(args: &DevArgs) -> Result<ClusterFile> {
+    let mut seed = args.seed.as_deref().map(ClusterFile::read).transpose()?.unwrap_or_default();
+    let path = seed.path.display();
+    match seed.users.iter().find(|user| user.name == DEV_USER) {
+        Some(user) if args.tls && !user.is_administrator() => {
+            return fail!("{path}: line {}: with --tls, user dev requires admin = true", user.line);
+        }
+        None if args.tls => seed.users.push(User::administrator(DEV_USER)),
+        _ => {}
+    }
+    for mut user in std::mem::take(&mut seed.users) {
+        if user.password.take_if(|source| !source.is_present(&seed)).is_some() {
+            say(&format!(
+                "gofka: {path}: line {}: user {} gets a random password, because its file or \
+                 variable does not exist",
+                user.line, user.name
+            ));
+        }
+        let password = user.read_password(&seed).map_err(|error| in_file(&seed, error))?;
+        user.password = Some(Password::Text(password.unwrap_or_else(random_text)));
+        seed.users.push(user);
+    }
+    let nodes = i16::from(args.nodes);
+    for topic in seed.topics.iter_mut().filter(|topic| topic.replication_factor > Some(nodes)) {
+        topic.replication_factor = Some(nodes);
+        if let Some(setting) = topic.settings.values.get_mut("min.insync.replicas")
+            && setting.value.parse().is_ok_and(|count: i16| count > nodes)
+        {
+            setting.value = nodes.to_string();
+        }
+    }
+    Ok(seed)
+}
+
 /// `server` is a plaintext address of the cluster.
 pub(super) async fn run(
-    seed: &Seed,
+    mut seed: ClusterFile,
     server: &str,
     has_tls: bool,
     report: &mut Report,
 ) -> Result<()> {
-    let seeder =
-        Seeder { seed, server, program: own_program()?, directory: report.directory.clone() };
-    let about = |kind: &'static str, name: &str| {
-        let prefix = format!("{}: {kind} {name}: ", seed.path.display());
-        move |error: gofka_admin::Error| error.after(prefix)
-    };
-    for schema in &seed.schemas {
-        seeder.register(schema).await.map_err(about("schema", &schema.subject))?;
+    if seed.path.as_os_str().is_empty() && !has_tls {
+        return Ok(());
     }
-    for topic in &seed.topics {
-        seeder.create(topic).await.map_err(about("topic", &topic.name))?;
-    }
-    for (number, user) in (1..).zip(&seed.users) {
-        seeder.add(user, number, report).await.map_err(about("user", &user.name))?;
+    let access = settings_file::of_flags(Some(server), None)?.by_owner_socket();
+    let directory = report.directory.clone();
+    let users = on_thread(move || {
+        with_stack(|| create(&mut seed, access, &directory)).map_err(|error| in_file(&seed, error))
+    });
+    for (files, settings) in users.await? {
+        report.add_user(&files.user, files.password, settings);
     }
     if has_tls {
-        match seed.users.iter().find(|user| user.name == DEV_USER) {
-            Some(user) if user.admin => {}
-            Some(_) => return Err(about("user", DEV_USER)("--tls requires admin = true".into())),
-            None => {
-                let user = User { name: DEV_USER.to_owned(), admin: true, ..User::default() };
-                seeder.add(&user, 0, report).await?;
-            }
-        }
-        let as_admin = format!("--command-config={}", report.connect_as(DEV_USER).display());
-        let seeder = Seeder { server: &report.bootstrap_servers, ..seeder };
-        let arguments = vec!["--local".to_owned(), as_admin];
-        seeder.run(&["listener", "close"], arguments, Stdio::null()).await?;
+        let access = settings_file::of_flags(None, Some(report.connect_as(DEV_USER)))?;
+        let close = SecurityRequest::SetPlainAccess(PlainAccess::Closed);
+        on_thread(move || security::query(&mut connect(&access)?, &close)).await?;
     }
     Ok(())
 }
 
-struct Seeder<'a> {
-    seed: &'a Seed,
-    server: &'a str,
-    program: PathBuf,
-    directory: PathBuf,
+pub(super) fn in_file(seed: &ClusterFile, error: Error) -> Error {
+    if seed.path.as_os_str().is_empty() {
+        return error;
+    }
+    error.after(format_args!("{}: ", seed.path.display()))
 }
 
-/// `--NAME=VALUE`, if there is a value.
-fn flag(name: &str, value: Option<impl std::fmt::Display>) -> Option<String> {
-    value.map(|value| format!("--{name}={value}"))
+/// Unlike a blocking task, the thread does not delay the end of the process after a signal.
+async fn on_thread<T: Send + 'static>(
+    work: impl FnOnce() -> Result<T> + Send + 'static,
+) -> Result<T> {
+    let (sender, receiver) = oneshot::channel();
+    std::thread::spawn(move || drop(sender.send(work())));
+    receiver.await.or(Err("the thread that seeds the cluster has failed"))?
 }
 
-impl Seeder<'_> {
-    /// Runs a command, and returns its messages.
-    async fn run(&self, command: &[&str], arguments: Vec<String>, input: Stdio) -> Result<String> {
-        let mut process = gofka(&self.program);
-        process.args(command).args(["-b", self.server]).args(arguments).stdin(input);
-        let child = process.stdout(Stdio::null()).stderr(Stdio::piped()).spawn();
-        let failed = |error| format!("cannot run gofka {}: {}", command.join(" "), plain(&error));
-        let done = child.map_err(failed)?.wait_with_output().await.map_err(failed)?;
-        let text = String::from_utf8_lossy(&done.stderr);
-        let lines = text.lines().map(|line| line.trim_start_matches("gofka: "));
-        let messages = lines.collect::<Vec<_>>().join("; ");
-        if done.status.success() { Ok(messages) } else { Err(messages.into()) }
-    }
+/// Neither faults nor `--kafka-version` apply to this client.
+fn connect(access: &ConnectionSettings) -> Result<Client> {
+    Ok(Client::connect(Config { client_id: DEV_CLIENT_ID, ..access.config() })?)
+}
 
-    /// A file without a name that has `text`.
-    fn input(&self, text: &str) -> Result<File> {
-        let written = tempfile::tempfile_in(&self.directory).and_then(|mut file| {
-            file.write_all(text.as_bytes())?;
-            file.rewind().map(|()| file)
-        });
-        Ok(written.map_err(|error| format!("cannot write a temporary file: {}", plain(&error)))?)
-    }
-
-    async fn register(&self, schema: &Schema) -> Result<()> {
-        let Schema { subject, file, text, format, references } = schema;
-        let (path, input, format) = match (file, text) {
-            (Some(file), None) => {
-                (self.seed.resolve(file).display().to_string(), Stdio::null(), format.as_deref())
-            }
-            (None, Some(text)) => {
-                ("-".to_owned(), self.input(text)?.into(), format.as_deref().or(Some("avro")))
-            }
-            _ => return fail!("give either file or text"),
+/// Applies `seed`, and returns the settings of each user with their directory.
+fn create(
+    seed: &mut ClusterFile,
+    access: ConnectionSettings,
+    directory: &Path,
+) -> Result<Vec<(ClientFiles, PathBuf)>> {
+    let mut client = connect(&access)?;
+    let registry = if !seed.has_schemas() {
+        None
+    } else if let Some(registry) = owner::connect(&access, client.any())? {
+        Some(registry)
+    } else {
+        Some(crate::registry_connection::connect(&access, None, "--seed")?)
+    };
+    let mut cluster = Cluster { access, client, registry };
+    // ACLs and quotas must not hinder the records.
+    let rules = seed.take_access_rules();
+    apply(seed, &mut cluster)?;
+    seed_records::write(seed, &cluster)?;
+    apply(&rules, &mut cluster)?;
+    let mut users = Vec::new();
+    for (number, user) in (1..).zip(&rules.users) {
+        let status = security::query(&mut cluster.client, &SecurityRequest::Describe)?;
+        // A user name may be any text.
+        let settings = directory.join(format!("user-{number}"));
+        let files = ClientFiles {
+            endpoint: SaslEndpoint::own(&status.tls_addresses),
+            user: user.name.clone(),
+            password: user.read_password(seed)?.unwrap_or_default(),
+            ca_file: Some(settings.join(CA_FILE)),
+            ca_pem: ca_pem(&status),
+            metrics_token: None,
         };
-        let references = references.iter().map(|(name, of)| format!("--reference={name}={of}"));
-        let last = ["--".to_owned(), subject.clone(), path];
-        let arguments = references.chain(flag("format", format)).chain(last).collect();
-        self.run(&["schema", "register"], arguments, input).await.map(drop)
-    }
-
-    async fn create(&self, topic: &Topic) -> Result<()> {
-        let settings = topic.settings().into_iter().map(|pair| format!("--config={pair}"));
-        let arguments = settings
-            .chain(flag("partitions", topic.partitions))
-            .chain(flag("replication-factor", topic.replication_factor))
-            .chain(["--".to_owned(), topic.name.clone()]);
-        self.run(&["topic", "create"], arguments.collect(), Stdio::null()).await?;
-        if !topic.records.is_empty() {
-            let lines: Vec<String> = topic.records.iter().map(Value::to_string).collect();
-            let produced = self.produce(topic, self.input(&lines.join("\n"))?).await;
-            produced.map_err(|error| error.after("records, counted as lines: "))?;
+        files.write(&settings)?;
+        // The proof waits until each node knows the user.
+        let proof = files.prove().map(drop);
+        if let Err(why) =
+            proof.and(serializer_settings::write(cluster.client.any(), &files, &settings))
+        {
+            say(&format!("gofka: warning: user {}: {why}", user.name));
         }
-        let Some(path) = topic.records_file.as_ref().map(|it| self.seed.resolve(it)) else {
-            return Ok(());
-        };
-        let file = File::open(&path).map_err(|it| format!("{}: {}", path.display(), plain(&it)))?;
-        self.produce(topic, file).await.map_err(|it| it.after(format!("{}: ", path.display())))
+        users.push((files, settings));
     }
+    Ok(users)
+}
 
-    async fn produce(&self, topic: &Topic, mut records: File) -> Result<()> {
-        let mut lines = BufReader::new(&records).lines().map_while(std::io::Result::ok);
-        let first = lines.find(|line| !line.trim().is_empty()).unwrap_or_default();
-        let first: Value =
-            serde_json::from_str(first.trim_start_matches('\u{feff}')).unwrap_or_default();
-        records.rewind().map_err(|error| plain(&error))?;
-        let arguments = ["--input=json".to_owned(), format!("-Xclient.id={DEV_CLIENT_ID}")]
-            .into_iter()
-            .chain(first["partition"].is_number().then(|| "--keep-partitions".to_owned()))
-            .chain(flag("schema", topic.schema.as_ref()))
-            .chain(flag("key-schema", topic.key_schema.as_ref()))
-            .chain(["--".to_owned(), topic.name.clone()]);
-        let warnings = self.run(&["produce"], arguments.collect(), records.into()).await?;
-        if !warnings.is_empty() {
-            say(&format!("gofka: {}: topic {}: {warnings}", self.seed.path.display(), topic.name));
-        }
-        Ok(())
+fn apply(seed: &ClusterFile, cluster: &mut Cluster) -> Result<()> {
+    let allowed = Allowed { data_loss: true, permission_loss: true };
+    let remaining = Plan::new(cluster, seed, allowed)?.apply(cluster)?;
+    if let Some(first) = remaining.first() {
+        return fail!("line {}: a client has created {} first", first.line, first.name);
     }
-
-    /// `number` names the directory of the user's settings, because a user name may be any text.
-    async fn add(&self, user: &User, number: usize, report: &mut Report) -> Result<()> {
-        let password = user.password.clone().unwrap_or_else(random_text);
-        let settings = self.directory.join(format!("user-{number}"));
-        let list =
-            |name, names: &[String]| flag(name, (!names.is_empty()).then(|| names.join(",")));
-        let switches = [("--read", user.read), ("--write", user.write), ("--admin", user.admin)];
-        let arguments = (switches.into_iter().filter(|it| it.1).map(|it| it.0.to_owned()))
-            .chain(list("topics", &user.topics))
-            .chain(list("groups", &user.groups))
-            .chain(list("transactional-ids", &user.transactional_ids))
-            .chain(flag("settings", Some(settings.display())))
-            .chain(["--password-file=-".to_owned(), "--".to_owned(), user.name.clone()]);
-        self.run(&["user", "add"], arguments.collect(), self.input(&password)?.into()).await?;
-        report.add_user(&user.name, password, settings);
-        Ok(())
-    }
+    Ok(())
 }

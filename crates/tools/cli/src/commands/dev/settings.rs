@@ -4,6 +4,7 @@ use gofka_admin::{Result, fail};
 
 use super::DevArgs;
 
+const YEAR_MS: u64 = 365 * 24 * 60 * 60 * 1000;
 /// With these, no test waits for a timer that is meant for production.
 const FOR_TESTS: [(&str, &str); 23] = [
     ("log.level", "warn"),
@@ -62,7 +63,10 @@ const RESERVED: [&str; 19] = [
 ];
 
 /// The settings that all nodes share: those for tests, unless the user has given others.
-pub(super) fn of_all_nodes(args: &DevArgs) -> Result<Vec<(String, String)>> {
+pub(super) fn of_all_nodes(
+    args: &DevArgs,
+    has_dated_records: bool,
+) -> Result<Vec<(String, String)>> {
     let mut given = args.settings.clone();
     if let Some((name, _)) = given.iter().find(|it| RESERVED.contains(&it.0.trim())) {
         return fail!(
@@ -75,7 +79,10 @@ pub(super) fn of_all_nodes(args: &DevArgs) -> Result<Vec<(String, String)>> {
     }
     let for_tests = FOR_TESTS.map(|(name, value)| (name, value.to_owned()));
     let counts = PARTITION_COUNTS.map(|name| (name, args.nodes.to_string()));
-    let defaults = for_tests.into_iter().chain(counts);
+    // Retention would delete seeded records with an old date at its first check.
+    let retention =
+        has_dated_records.then(|| ("log.retention.check.interval.ms", YEAR_MS.to_string()));
+    let defaults = for_tests.into_iter().chain(counts).chain(retention);
     let defaults = defaults.filter(|(name, _)| !given.iter().any(|it| it.0.trim() == *name));
     let defaults: Vec<_> = defaults.map(|(name, value)| (name.to_owned(), value)).collect();
     Ok([defaults, given].concat())

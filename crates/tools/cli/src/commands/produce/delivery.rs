@@ -24,7 +24,7 @@ pub(crate) struct Deliveries {
     pub(crate) sent: AtomicU64,
     response: AtomicU64,
     pub(crate) refused: AtomicU64,
-    first_reason: Mutex<Option<KafkaError>>,
+    pub(crate) first_reason: Mutex<Option<KafkaError>>,
     /// The latest client error, which may not have affected any record.
     failures: Mutex<Option<String>>,
     is_received: AtomicBool,

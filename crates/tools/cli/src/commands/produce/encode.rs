@@ -36,8 +36,8 @@ pub(crate) struct SchemaFlags {
 
 /// Encodes keys, values, or both.
 pub(crate) struct Encoding {
-    key: Option<Encoder>,
-    value: Option<Encoder>,
+    pub(crate) key: Option<Encoder>,
+    pub(crate) value: Option<Encoder>,
 }
 
 impl SchemaFlags {

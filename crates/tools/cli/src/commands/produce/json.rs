@@ -1,13 +1,10 @@
 //! Parses a line of `gofka produce --input json`.
 
 use std::borrow::Cow;
-use std::fmt;
 use std::ops::Range;
 
-use gofka_admin::record_json::{Data, Record};
+use gofka_admin::record_json::{Data, Members, Record};
 use gofka_admin::written_time::WrittenTime;
-use serde::de::{MapAccess, Visitor};
-use serde::{Deserialize, Deserializer};
 use serde_json::value::RawValue;
 
 /// As milliseconds, these times are before 1973. As seconds, they are after it.
@@ -21,36 +18,36 @@ pub(crate) struct Encoded {
     pub(crate) value: bool,
 }
 
-/// The members of an object, in their order and with repeated names.
-struct Members<'a>(Vec<(String, &'a RawValue)>);
-
-impl<'de> Deserialize<'de> for Members<'de> {
-    fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
-        deserializer.deserialize_map(Self(Vec::new()))
-    }
+/// What errors tell the user to do, which depends on the command.
+pub(crate) struct Advice {
+    pub(crate) unknown_field: &'static str,
+    pub(crate) key_schema: &'static str,
+    pub(crate) schema: &'static str,
 }
 
-impl<'de> Visitor<'de> for Members<'de> {
-    type Value = Self;
-
-    fn expecting(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str("an object")
-    }
-
-    fn visit_map<A: MapAccess<'de>>(mut self, mut map: A) -> Result<Self, A::Error> {
-        while let Some(member) = map.next_entry()? {
-            self.0.push(member);
-        }
-        Ok(self)
-    }
-}
+/// The fields of a record.
+struct Fields<'a>(Vec<(String, &'a RawValue)>);
 
 /// The record of `line`, and whether the line has the field `value`.
 pub(crate) fn parse(line: &[u8], encoded: Encoded) -> Result<(Record<'static>, bool), String> {
+    let advice = Advice {
+        unknown_field: "To send each line as a value, leave out --input json",
+        key_schema: "pass --key-schema",
+        schema: "pass --schema",
+    };
+    parse_with(line, encoded, &advice)
+}
+
+pub(crate) fn parse_with(
+    line: &[u8],
+    encoded: Encoded,
+    advice: &Advice,
+) -> Result<(Record<'static>, bool), String> {
     let members: Members<'_> = serde_json::from_slice(line).map_err(|error| {
         format!("this line is not a valid JSON object (see column {})", error.column().max(1))
     })?;
-    members.check_names()?;
+    let members = Fields(members.0);
+    members.check_names(advice.unknown_field)?;
     let offset = members.number("offset")?;
     let record = Record {
         topic: None,
@@ -60,25 +57,22 @@ pub(crate) fn parse(line: &[u8], encoded: Encoded) -> Result<(Record<'static>, b
             .get("timestamp")
             .map(|it| timestamp(it, offset.is_some()))
             .transpose()?,
-        key: members.data("key", encoded.key, "--key-schema")?,
-        value: members.data("value", encoded.value, "--schema")?,
+        key: members.data("key", encoded.key, advice.key_schema)?,
+        value: members.data("value", encoded.value, advice.schema)?,
         headers: members.get("headers").map(headers).transpose()?.unwrap_or_default(),
     };
     Ok((record, members.0.iter().any(|(name, _)| name == "value")))
 }
 
-impl Members<'_> {
-    fn check_names(&self) -> Result<(), String> {
+impl Fields<'_> {
+    fn check_names(&self, advice: &str) -> Result<(), String> {
         for (at, (name, _)) in self.0.iter().enumerate() {
             let part = name.strip_suffix("_schema_id").or(name.strip_suffix("_error"));
             let is_known = matches!(part.unwrap_or(name), "key" | "value")
                 || ["headers", "timestamp", "partition", "offset", "topic"]
                     .contains(&name.as_str());
             if !is_known {
-                return Err(format!(
-                    "unknown field {name:?}; the fields are {FIELDS}. To send each line as a \
-                     value, leave out --input json"
-                ));
+                return Err(format!("unknown field {name:?}; the fields are {FIELDS}. {advice}"));
             }
             if self.0[..at].iter().any(|(other, _)| other == name) {
                 return Err(format!("the field {name} is given twice"));
@@ -101,7 +95,7 @@ impl Members<'_> {
         &self,
         name: &str,
         is_encoded: bool,
-        flag: &str,
+        advice: &str,
     ) -> Result<Option<Data<'static>>, String> {
         let was_decoded = self.get(&format!("{name}_schema_id")).is_some();
         // A null with a schema ID was encoded data, and must not become a tombstone.
@@ -111,9 +105,9 @@ impl Members<'_> {
                 Err("the record was not decoded, so it cannot be encoded; remove this line".into())
             }
             (true, _) => Ok(Some(Data(json.as_bytes().to_vec().into()))),
-            (false, true) => Err(format!(
-                "the record has JSON data that needs a schema; pass {flag} to encode it"
-            )),
+            (false, true) => {
+                Err(format!("the record has JSON data that needs a schema; {advice} to encode it"))
+            }
             (false, false) => data(json).map(Some).map_err(|why| format!("{name}: {why}")),
         }
     }

@@ -1,9 +1,9 @@
 //! `gofka produce`: records from lines, from JSON, or from a whole file.
 
 pub(super) mod delivery;
-mod encode;
+pub(super) mod encode;
 pub(super) mod input_lines;
-mod json;
+pub(super) mod json;
 pub(super) mod sending;
 
 use std::fs::File;

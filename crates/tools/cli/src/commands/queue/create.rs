@@ -4,6 +4,7 @@ use std::time::Duration;
 
 use clap::Args;
 use gofka_admin::queue::redrive::DEAD_LETTERS;
+use gofka_admin::queue::settings::{BACKOFF_MS, TAKES_DEAD_LETTERS};
 use gofka_admin::{ConnectionSettings, List, configs, topics};
 use gofka_client::text;
 use gofka_core::config::units;
@@ -11,9 +12,6 @@ use kafka_protocol::messages::create_topics_request::{CreatableTopic, CreatableT
 
 use super::settings::{BACKOFF, COPY, DELIVERY_LIMIT, GroupSettings, RESET};
 use crate::{Output, Stop, say};
-
-const BACKOFF_MS: &str = "30000";
-const TAKES_DEAD_LETTERS: &str = "errors.deadletterqueue.group.enable";
 
 /// Set up a queue with retry backoff and a dead-letter topic
 ///

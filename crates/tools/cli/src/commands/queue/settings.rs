@@ -2,16 +2,12 @@
 
 use gofka_admin::groups::shares;
 use gofka_admin::queue::redrive::DEAD_LETTERS;
+pub(super) use gofka_admin::queue::settings::{BACKOFF, COPY, DELIVERY_LIMIT, RESET};
 use gofka_admin::{OffsetSpec, Result, configs, offsets};
 use gofka_client::blocking::Client;
 use gofka_client::name_of;
 use kafka_protocol::messages::metadata_response::MetadataResponseTopic;
 
-pub(super) const BACKOFF: &str = "share.retry.backoff.ms";
-pub(super) const COPY: &str = "errors.deadletterqueue.copy.record.enable";
-
-pub(super) const DELIVERY_LIMIT: &str = "share.delivery.count.limit";
-pub(super) const RESET: &str = "share.auto.offset.reset";
 /// Kafka's `ConfigEntry.ConfigSource` of a group's own setting.
 const OWN: i8 = 8;
 

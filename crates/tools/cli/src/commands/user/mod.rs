@@ -1,7 +1,7 @@
 //! `gofka user`: manages SCRAM users and grants permissions to new ones.
 
 mod password;
-mod serializer_settings;
+pub(super) mod serializer_settings;
 
 use std::fs;
 use std::path::{Path, PathBuf};

@@ -1,0 +1,213 @@
+//! Plans and makes the changes to ACLs. A principal in the file gets exactly the listed ACLs.
+//!
+//! A new ACL can take a permission away too: a Deny, and the first ACL of a resource that
+//! `allow.everyone.if.no.acl.found` has left open.
+
+use std::collections::{BTreeMap, HashMap, HashSet};
+
+use gofka_auth::authorizer::{
+    Acl, AclFilter, Operation, PatternFilter, PatternType, Permission, WILDCARD,
+};
+use gofka_auth::principal::Principal;
+use gofka_client::blocking::Client;
+use gofka_core::error::ErrorCode;
+use gofka_core::security::SecurityRequest;
+use kafka_protocol::messages::ListTransactionsRequest;
+
+use super::at_line;
+use super::difference::{Action, Allowed, Difference, Entry, Obstacle};
+use super::file::ClusterFile;
+use crate::{Result, acls, security};
+
+/// The ACLs in one request.
+const BATCH: usize = 1_000;
+const EVERYONE: &str = "User:*";
+
+#[derive(Default)]
+pub(super) struct AclChanges {
+    /// Gofka has no ACLs until it is prepared for users.
+    pub(super) needs_preparation: bool,
+    new: Vec<Acl>,
+    surplus: Vec<Acl>,
+}
+
+impl AclChanges {
+    pub(super) fn plan(
+        client: &mut Client,
+        file: &ClusterFile,
+        allowed: Allowed,
+        differences: &mut Vec<Difference>,
+    ) -> Result<Self> {
+        let mut changes = Self::default();
+        let Wanted { principals, acls: wanted } = Wanted::new(client, file)?;
+        let Some(first_line) = principals.values().min() else { return Ok(changes) };
+        // A new cluster has no clients to lock out. Topics are read first, because a node that
+        // applies the same file creates them after the ACLs.
+        let is_open = acls::allows_everyone(client)? && !client.topics(None)?.is_empty();
+        let current = match acls::find(client, &AclFilter::default()) {
+            Err(error) if error.is(ErrorCode::SecurityDisabled) => {
+                let Some(line) = wanted.values().min() else { return Ok(changes) };
+                check_preparation(client, file).map_err(|error| at_line(*line, error))?;
+                changes.needs_preparation = true;
+                Vec::new()
+            }
+            found => found.map_err(|error| at_line(*first_line, error))?,
+        };
+        let existing: HashSet<&Acl> = current.iter().collect();
+        let missing = wanted.iter().filter(|(acl, _)| !existing.contains(acl));
+        let mut held: Vec<&Acl> = missing.clone().map(|(acl, _)| acl).collect();
+        held.retain(|acl| !allowed.permission_loss && restricts(acl, &current, is_open));
+        for (acl, line) in missing {
+            // An Allow without its Deny would grant more than the file does.
+            let is_held = held.iter().any(|other| *other == acl || overrides(other, acl));
+            differences.push(difference(Action::Create, acl, *line, is_held));
+            if !is_held {
+                changes.new.push(acl.clone());
+            }
+        }
+        for acl in current.iter().filter(|acl| !wanted.contains_key(acl)) {
+            let Some(line) = principals.get(&acl.principal) else { continue };
+            differences.push(difference(Action::Remove, acl, *line, !allowed.permission_loss));
+            if allowed.permission_loss {
+                changes.surplus.push(acl.clone());
+            }
+        }
+        // An interrupted run must not leave an Allow without its Deny.
+        changes.new.sort_by_key(|acl| acl.permission == Permission::Allow);
+        changes.surplus.sort_by_key(|acl| acl.permission == Permission::Deny);
+        Ok(changes)
+    }
+
+    pub(super) fn is_empty(&self) -> bool {
+        self.new.is_empty() && self.surplus.is_empty()
+    }
+
+    pub(super) fn create(&self, client: &mut Client) -> Result<()> {
+        self.new.chunks(BATCH).try_for_each(|batch| acls::create(client, batch))
+    }
+
+    pub(super) fn remove(&self, client: &mut Client) -> Result<()> {
+        for acl in &self.surplus {
+            let filter = AclFilter {
+                resource_type: Some(acl.resource_type),
+                resource_name: Some(acl.resource_name.clone()),
+                pattern: PatternFilter::Is(acl.pattern_type),
+                principal: Some(acl.principal.clone()),
+                host: Some(acl.host.clone()),
+                operation: Some(acl.operation),
+                permission: Some(acl.permission),
+            };
+            acls::delete(client, &filter)?;
+        }
+        Ok(())
+    }
+}
+
+/// The principals and ACLs of a file, each with its line.
+#[derive(Default)]
+struct Wanted {
+    principals: HashMap<String, usize>,
+    acls: BTreeMap<Acl, usize>,
+}
+
+impl Wanted {
+    fn new(client: &mut Client, file: &ClusterFile) -> Result<Self> {
+        // Since Kafka 3.0, Write permission also allows idempotent writes (KIP-679).
+        let is_old = !client.any().supports::<ListTransactionsRequest>(0);
+        let mut wanted = Self::default();
+        for user in &file.users {
+            let principal = Principal::user(user.name.clone()).to_string();
+            wanted.add(principal, user.permissions.acls(&user.name, is_old)?, user.line);
+        }
+        for entry in &file.acls {
+            wanted.add(entry.principal.clone(), entry.acls.clone(), entry.line);
+        }
+        Ok(wanted)
+    }
+
+    fn add(&mut self, principal: String, acls: Vec<Acl>, line: usize) {
+        self.principals.entry(principal).or_insert(line);
+        self.acls.extend(acls.into_iter().map(|acl| (acl, line)));
+    }
+}
+
+/// Fails unless the users of `file` will turn ACLs on.
+fn check_preparation(client: &mut Client, file: &ClusterFile) -> Result<()> {
+    if file.users.is_empty()
+        || security::try_request(client.any(), &SecurityRequest::Describe)?.is_none()
+    {
+        let why = "ACLs are turned off in this cluster; set authorizer.class.name on the brokers \
+                   or, with Gofka, add a user to the file";
+        return Err(why.into());
+    }
+    Ok(())
+}
+
+fn difference(action: Action, acl: &Acl, line: usize, is_held: bool) -> Difference {
+    let Acl { permission, operation, resource_type, resource_name, host, .. } = acl;
+    let star = if acl.pattern_type == PatternType::Prefixed { WILDCARD } else { "" };
+    let from = if host == WILDCARD { String::new() } else { format!(" from {host}") };
+    let detail =
+        format!("{permission:?} {operation:?} on {resource_type:?} {resource_name}{star}{from}");
+    let entry = Entry { kind: "acl", name: &acl.principal, line };
+    entry.differs(action, detail).unless(is_held.then_some(Obstacle::PermissionLoss))
+}
+
+/// Whether adding `new` may take a permission from somebody.
+fn restricts(new: &Acl, current: &[Acl], is_open: bool) -> bool {
+    (is_open && !current.iter().any(|acl| covers(acl, new)))
+        || current.iter().any(|acl| overrides(new, acl))
+}
+
+/// Whether `deny` forbids something that `allow` may grant.
+fn overrides(deny: &Acl, allow: &Acl) -> bool {
+    // Other operations imply the permission to describe.
+    let broad = [Operation::All, Operation::Describe, Operation::DescribeConfigs];
+    deny.permission == Permission::Deny
+        && allow.permission == Permission::Allow
+        && (deny.principal == EVERYONE || [&deny.principal, EVERYONE].contains(&&*allow.principal))
+        && (broad.contains(&deny.operation)
+            || [deny.operation, Operation::All].contains(&allow.operation))
+        && (covers(deny, allow) || covers(allow, deny))
+}
+
+/// Whether `wide` applies to all resources of `narrow`.
+fn covers(wide: &Acl, narrow: &Acl) -> bool {
+    wide.resource_type == narrow.resource_type
+        && match wide.pattern_type {
+            PatternType::Prefixed => narrow.resource_name.starts_with(&wide.resource_name),
+            PatternType::Literal if wide.resource_name == WILDCARD => true,
+            PatternType::Literal => {
+                narrow.pattern_type == PatternType::Literal
+                    && narrow.resource_name == wide.resource_name
+            }
+        }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn acl(fields: &str) -> Acl {
+        let file = ClusterFile::parse(&format!("acls: [{{principal: {fields}}}]"), "".as_ref());
+        file.unwrap().acls[0].acls[0].clone()
+    }
+
+    #[test]
+    fn a_new_acl_restricts_if_it_overrides_a_grant_or_closes_an_open_resource() {
+        let current = [acl("ann, allow: read, topic: shop.*")];
+        for (new, if_closed, if_open) in [
+            ("ann, deny: read, topic: shop.a", true, true),
+            ("ann, deny: describe, topic: s*", true, true),
+            ("'*', deny: all, topic: '*'", true, true),
+            ("ann, deny: write, topic: shop.a", false, false),
+            ("bob, deny: read, topic: shop.a", false, false),
+            ("ann, deny: read, group: shop.a", false, true),
+            ("bob, allow: read, topic: shop.a", false, false),
+            ("bob, allow: read, topic: s*", false, true),
+        ] {
+            let found = [false, true].map(|is_open| restricts(&acl(new), &current, is_open));
+            assert_eq!(found, [if_closed, if_open], "{new}");
+        }
+    }
+}

@@ -1,0 +1,61 @@
+//! Decides which changes of settings may delete records that would otherwise be kept.
+
+use crate::queue::redrive::DEAD_LETTERS;
+use crate::queue::settings::{COPY, TAKES_DEAD_LETTERS};
+
+/// `old` is the value in effect, whether it is set or inherited. `new` is `None` for a return to
+/// the default, which brokers do not report reliably, and which may differ between them.
+pub(super) fn is_possible(name: &str, old: &str, new: Option<&str>) -> bool {
+    match name {
+        "retention.ms"
+        | "retention.bytes"
+        | "delete.retention.ms"
+        | "min.compaction.lag.ms"
+        | "max.compaction.lag.ms" => match (limit(old), new.and_then(limit)) {
+            (Some(old), Some(new)) => new < old,
+            _ => true,
+        },
+        // Each policy deletes records that the other one keeps.
+        "cleanup.policy" => new.is_none_or(|new| {
+            new.split_terminator(',').any(|policy| !old.split(',').any(|known| known == policy))
+        }),
+        "remote.storage.enable" | COPY | TAKES_DEAD_LETTERS => old == "true" && new != Some("true"),
+        "unclean.leader.election.enable" => old != "true" && new != Some("false"),
+        DEAD_LETTERS => !old.is_empty() && new.is_none_or(str::is_empty),
+        _ => false,
+    }
+}
+
+/// A negative number means no limit.
+fn limit(value: &str) -> Option<u64> {
+    Some(u64::try_from(value.parse::<i64>().ok()?).unwrap_or(u64::MAX))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_one_direction_of_a_change_loses_records() {
+        for (name, keeps_more, keeps_less) in [
+            ("retention.ms", "1000", "999"),
+            ("retention.ms", "-1", "9223372036854775807"),
+            ("retention.bytes", "-5", "0"),
+            ("delete.retention.ms", "10", "9"),
+            ("min.compaction.lag.ms", "1", "0"),
+            ("cleanup.policy", "compact", "compact,delete"),
+            ("cleanup.policy", "delete", "compact,delete"),
+            ("cleanup.policy", "", "delete"),
+            ("remote.storage.enable", "true", "false"),
+            ("unclean.leader.election.enable", "false", "true"),
+            (DEAD_LETTERS, "dlq.a", ""),
+        ] {
+            assert!(is_possible(name, keeps_more, Some(keeps_less)), "{name}");
+            assert!(is_possible(name, keeps_more, None), "{name}");
+            assert!(!is_possible(name, keeps_less, Some(keeps_more)), "{name}");
+        }
+        assert!(is_possible("cleanup.policy", "compact", Some("delete")));
+        assert!(is_possible("cleanup.policy", "delete", Some("compact")));
+        assert!(!is_possible("max.message.bytes", "5", None));
+    }
+}

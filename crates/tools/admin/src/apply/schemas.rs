@@ -1,0 +1,247 @@
+//! Plans, checks and registers schemas. Nothing here deletes a version.
+//!
+//! A schema may import one that is not registered yet. Until then, that one has a provisional
+//! version number, and whatever depends on it is checked here instead of by the registry.
+
+use std::collections::BTreeMap;
+
+use gofka_schema::Direction;
+use serde_json::{Value, json};
+
+use super::at_line;
+use super::difference::{Action, Difference, Entry};
+use super::file::{ClusterFile, Schema};
+use crate::registry::schema_file::split_version;
+use crate::registry::{Definition, Reference, Registry, Version, escape, one_line};
+use crate::{Error, Result, fail};
+
+pub(super) struct SchemaChanges<'a> {
+    registry: Registry,
+    /// The subjects that get another compatibility level, each with the entry that says so.
+    levels: BTreeMap<&'a str, &'a Schema>,
+    /// All entries, in the order of the file.
+    versions: Vec<Planned<'a>>,
+}
+
+struct Planned<'a> {
+    schema: &'a Schema,
+    definition: Definition,
+    number: i32,
+    is_new: bool,
+}
+
+impl<'a> SchemaChanges<'a> {
+    pub(super) fn plan(
+        registry: Registry,
+        file: &'a ClusterFile,
+        differences: &mut Vec<Difference>,
+    ) -> Result<Self> {
+        let mut changes = Self { registry, levels: BTreeMap::new(), versions: Vec::new() };
+        let mut levels = BTreeMap::new();
+        for schema in &file.schemas {
+            let entry = Entry { kind: "schema", name: &schema.subject, line: schema.line };
+            if let Some(new) = &schema.compatibility {
+                if levels.insert(entry.name, new).is_some_and(|other| other != new) {
+                    return Err(about(schema, "an earlier entry has another compatibility"));
+                }
+                let old = changes.registry.compatibility(Some(entry.name));
+                let old = old.map_err(|error| about(schema, error))?;
+                if old != *new && changes.levels.insert(entry.name, schema).is_none() {
+                    let detail = format!("compatibility: {old} -> {new}");
+                    differences.push(entry.differs(Action::Change, detail));
+                }
+            }
+            let planned =
+                changes.plan_version(schema, file).map_err(|error| about(schema, error))?;
+            if planned.is_new {
+                let detail = format!("a new version in {}", planned.definition.format_name());
+                differences.push(entry.differs(Action::Create, detail));
+            }
+            changes.versions.push(planned);
+        }
+        Ok(changes)
+    }
+
+    fn plan_version(&self, schema: &'a Schema, file: &ClusterFile) -> Result<Planned<'a>> {
+        let subject = &schema.subject;
+        let definition = self.with_references(schema, schema.read(file)?)?;
+        // Read before the look-up, so that it does not count what another run registers meanwhile.
+        let registered = self.registry.live_versions(subject)?;
+        if !self.imports_new(subject, &definition)
+            && let Some(number) = self.look_up(subject, &definition)?
+        {
+            return Ok(Planned { schema, definition, number, is_new: false });
+        }
+        self.parse(subject, &definition)?;
+        let planned = self.of_subject(subject).map(|planned| planned.number);
+        let number = planned.chain(registered).max().unwrap_or(0).saturating_add(1);
+        Ok(Planned { schema, definition, number, is_new: true })
+    }
+
+    fn of_subject(&self, subject: &str) -> impl Iterator<Item = &Planned<'a>> {
+        self.versions.iter().filter(move |planned| planned.schema.subject == subject)
+    }
+
+    /// A reference without a version means the nearest entry above, or else the latest version.
+    fn with_references(&self, schema: &Schema, mut definition: Definition) -> Result<Definition> {
+        let mut references = Vec::new();
+        for (name, target) in &schema.references {
+            let (subject, version) = split_version(target);
+            let reference =
+                Reference { name: name.clone(), subject: subject.to_owned(), version: 0 };
+            let imported = reference.qualified(&schema.subject).subject;
+            let above = self.of_subject(&imported).last().map(|planned| planned.number);
+            let version = match version.or(above) {
+                Some(version) => version,
+                None => self.registry.live_versions(&imported)?.pop().ok_or_else(|| {
+                    format!("the subject {imported} does not exist; list it before this entry")
+                })?,
+            };
+            references.push(Reference { version, ..reference });
+        }
+        if !references.is_empty() {
+            // A saved response has an order of its own, which is part of the schema's identity.
+            let saved = &definition.references;
+            references.sort_by_key(|new| saved.iter().position(|old| old.name == new.name));
+            definition.references = references;
+        }
+        Ok(definition)
+    }
+
+    fn new_version(&self, subject: &str, number: i32) -> Option<&Planned<'a>> {
+        self.of_subject(subject).find(|planned| planned.is_new && planned.number == number)
+    }
+
+    fn imports_new(&self, subject: &str, definition: &Definition) -> bool {
+        let mut imports = definition.references.iter().map(|import| import.qualified(subject));
+        imports.any(|import| self.new_version(&import.subject, import.version).is_some())
+    }
+
+    fn look_up(&self, subject: &str, definition: &Definition) -> Result<Option<i32>> {
+        let target = format!("/subjects/{}", escape(subject));
+        match self.registry.call::<Version>("POST", &target, Some(&json!(definition))) {
+            Err(error) if error.is_not_found() => Ok(None),
+            found => Ok(Some(found?.number)),
+        }
+    }
+
+    fn parse(&self, subject: &str, definition: &Definition) -> Result<gofka_schema::Schema> {
+        let parsed = definition.parse(subject, &|Reference { subject, version, .. }| match self
+            .new_version(subject, *version)
+        {
+            Some(planned) => Ok(planned.definition.clone()),
+            None => Ok(self.registry.stored(subject, Some(*version), true)?.definition),
+        });
+        Ok(parsed?.schema)
+    }
+
+    pub(super) fn validate(&self) -> Result<()> {
+        for planned in self.versions.iter().filter(|planned| planned.is_new) {
+            let schema = planned.schema;
+            let conflict = self.conflict(planned).map_err(|error| about(schema, error))?;
+            // Another run may have registered this version and a later one.
+            if let Some(why) = conflict
+                && !matches!(self.look_up(&schema.subject, &planned.definition), Ok(Some(_)))
+            {
+                let why = format!("it is not compatible with an earlier version: {why}");
+                return Err(about(schema, one_line(&why)));
+            }
+        }
+        Ok(())
+    }
+
+    /// Why the registry would refuse a new version.
+    fn conflict(&self, planned: &Planned<'_>) -> Result<Option<String>> {
+        let subject = planned.schema.subject.as_str();
+        let mut earlier = self.registry.live_versions(subject)?;
+        earlier.extend(self.of_subject(subject).map(|other| other.number));
+        earlier.retain(|number| *number < planned.number);
+        earlier.sort_unstable();
+        earlier.dedup();
+        let Some(previous) = earlier.last() else { return Ok(None) };
+        let new_level = self.levels.get(subject).and_then(|schema| schema.compatibility.clone());
+        let registry_can_tell = new_level.is_none()
+            && self.new_version(subject, *previous).is_none()
+            && !self.imports_new(subject, &planned.definition);
+        let level = new_level.map_or_else(|| self.registry.compatibility(Some(subject)), Ok)?;
+        let directions: &[Direction] = match level.trim_end_matches("_TRANSITIVE") {
+            "BACKWARD" => &[Direction::Backward],
+            "FORWARD" => &[Direction::Forward],
+            "FULL" => &[Direction::Backward, Direction::Forward],
+            _ => return Ok(None),
+        };
+        let count = if level.ends_with("_TRANSITIVE") { earlier.len() } else { 1 };
+        for number in earlier.into_iter().rev().take(count) {
+            let conflict = if registry_can_tell {
+                self.conflict_in_registry(planned, number)?
+            } else {
+                self.conflict_here(planned, number, directions)?
+            };
+            if conflict.is_some() {
+                return Ok(conflict);
+            }
+        }
+        Ok(None)
+    }
+
+    fn conflict_in_registry(&self, planned: &Planned<'_>, number: i32) -> Result<Option<String>> {
+        let subject = escape(&planned.schema.subject);
+        let target = format!("/compatibility/subjects/{subject}/versions/{number}?verbose=true");
+        let verdict: Value =
+            self.registry.call("POST", &target, Some(&json!(planned.definition)))?;
+        let why = verdict["messages"][0].as_str().unwrap_or("the registry gives no details");
+        Ok((verdict["is_compatible"] != true).then(|| why.to_owned()))
+    }
+
+    fn conflict_here(
+        &self,
+        planned: &Planned<'_>,
+        number: i32,
+        directions: &[Direction],
+    ) -> Result<Option<String>> {
+        let subject = &planned.schema.subject;
+        let old = match self.new_version(subject, number) {
+            Some(other) => other.definition.clone(),
+            None => self.registry.stored(subject, Some(number), false)?.definition,
+        };
+        let old = self.parse(subject, &old)?;
+        let new = self.parse(subject, &planned.definition)?;
+        let mut found =
+            directions.iter().flat_map(|direction| new.incompatibilities(&old, *direction));
+        Ok(found.next().map(|found| format!("{}: {}", found.path, found.reason)))
+    }
+
+    pub(super) fn register(mut self) -> Result<()> {
+        for (subject, schema) in &self.levels {
+            let body = json!({"compatibility": schema.compatibility});
+            self.registry
+                .call::<Value>("PUT", &format!("/config/{}", escape(subject)), Some(&body))
+                .map_err(|error| about(schema, error))?;
+        }
+        // Each entry sees the real numbers of those above it.
+        for mut planned in std::mem::take(&mut self.versions) {
+            if planned.is_new {
+                planned.number = self
+                    .register_version(&planned)
+                    .map_err(|error| about(planned.schema, error))?;
+            }
+            self.versions.push(planned);
+        }
+        Ok(())
+    }
+
+    fn register_version(&self, planned: &Planned<'_>) -> Result<i32> {
+        let subject = &planned.schema.subject;
+        let definition = self.with_references(planned.schema, planned.definition.clone())?;
+        let target = format!("/subjects/{}/versions", escape(subject));
+        self.registry.call::<Value>("POST", &target, Some(&json!(definition)))?;
+        match self.look_up(subject, &definition)? {
+            Some(number) => Ok(number),
+            None => fail!("the registry has accepted the schema, but does not find it"),
+        }
+    }
+}
+
+fn about(schema: &Schema, error: impl Into<Error>) -> Error {
+    at_line(schema.line, error.into().after(format_args!("schema {}: ", schema.subject)))
+}

@@ -1,0 +1,63 @@
+//! Reaches the registry of a local node through the owner's socket, which needs no password.
+
+use std::pin::Pin;
+use std::sync::Arc;
+
+use bytes::{Buf as _, Bytes};
+use gofka_client::Connection;
+use gofka_client::blocking::wait;
+use kafka_protocol::messages::DescribeClusterRequest;
+use tokio::runtime::{Builder, Runtime};
+use tokio::sync::Mutex;
+
+use super::{Registry, Transport};
+use crate::{ConnectionSettings, Result};
+
+const REGISTRY_CALL: i32 = 7_021;
+
+struct OwnerTransport {
+    connection: Mutex<Connection>,
+    runtime: Runtime,
+}
+
+/// Whether the broker serves a registry, and takes this connection for its owner's.
+pub(crate) fn is_owner(connection: &mut Connection) -> Result<bool> {
+    Ok(connection.supports::<DescribeClusterRequest>(0)
+        && wait(call(connection, Bytes::new()))?.is_some())
+}
+
+/// The registry of `broker`, if that is a connection of the node's owner.
+pub fn connect(access: &ConnectionSettings, broker: &mut Connection) -> Result<Option<Registry>> {
+    if !is_owner(broker)? {
+        return Ok(None);
+    }
+    let runtime = Builder::new_multi_thread().worker_threads(1).enable_all().build();
+    let runtime = runtime.map_err(|error| format!("cannot start a thread: {error}"))?;
+    let connection =
+        runtime.block_on(Connection::open(&access.config(), broker.address(), true))?;
+    let transport = Arc::new(OwnerTransport { connection: Mutex::new(connection), runtime });
+    let _context = transport.runtime.enter();
+    Ok(Some(Registry::new(transport.clone())))
+}
+
+async fn call(connection: &mut Connection, field: Bytes) -> Result<Option<Bytes>> {
+    let request = DescribeClusterRequest::default().with_unknown_tagged_field(REGISTRY_CALL, field);
+    Ok(connection.send(0, &request).await?.unknown_tagged_fields.remove(&REGISTRY_CALL))
+}
+
+impl Transport for OwnerTransport {
+    fn send(
+        &self,
+        method: &'static str,
+        target: String,
+        body: Vec<u8>,
+    ) -> Pin<Box<dyn Future<Output = Result<(u16, Bytes), String>> + Send + '_>> {
+        Box::pin(async move {
+            let field = [format!("{method} {target}\n").into_bytes(), body].concat();
+            let response = call(&mut *self.connection.lock().await, field.into()).await;
+            let mut response = response.map_err(|error| error.message)?.unwrap_or_default();
+            let status = response.try_get_u16();
+            Ok((status.or(Err("the broker did not pass the request to its registry"))?, response))
+        })
+    }
+}
