@@ -134,12 +134,14 @@ impl<T: Transport> Unauthenticated<'_, T> {
         let Some(entry) = entry.filter(|_| api.serves(prelude.version)) else {
             return Ok(api_versions::unsupported_version());
         };
+        let header = header::parse_rest(rest, api.request_header_version(prelude.version));
+        let client_id = header.map_err(CloseReason::Header)?.client_id;
         let context = RequestContext {
             broker: self.shared.broker.clone(),
             connection: self.info.clone(),
             api_key: ApiKey::ApiVersions,
             api_version: prelude.version,
-            client_id: None,
+            client_id: client_id.map(|id| String::from_utf8_lossy(id).into()),
             now: self.shared.clock.now(),
             reply_memory: self.shared.reply_memory.clone(),
             cost: None,
