@@ -4,6 +4,7 @@ use std::time::Duration;
 
 use gofka_auth::authorizer::Operation;
 use gofka_client::blocking::{Client, wait};
+use gofka_core::error::ErrorCode;
 use gofka_core::security::SecurityRequest;
 use kafka_protocol::messages::DescribeClusterRequest;
 
@@ -16,8 +17,9 @@ use super::schemas::SchemaChanges;
 use super::settings::{self, Alteration, Resource};
 use super::topics::TopicChanges;
 use super::users::{self, NewPassword};
+use crate::queue::redrive::DEAD_LETTERS;
 use crate::registry::{Registry, owner};
-use crate::{ConnectionSettings, Result, clock, fail, security};
+use crate::{ConnectionSettings, Error, Result, clock, configs, fail, security};
 
 /// How long a broker may take to learn of a change that the controller has made.
 const SPREAD_TIMEOUT: Duration = Duration::from_secs(30);
@@ -106,6 +108,9 @@ impl<'a> Plan<'a> {
             schemas.validate()?;
         }
         self.metadata.send(&mut cluster.client, true)?;
+        if !self.metadata.queues.is_empty() {
+            check_dead_letter_topics(&mut cluster.client, self.file)?;
+        }
         if !self.passwords.is_empty() || !self.metadata.acls.is_empty() {
             check_may_alter(&mut cluster.client)?;
         }
@@ -168,6 +173,23 @@ impl<'a> Plan<'a> {
     }
 }
 
+/// Brokers accept a name without their prefix, but then write no dead letters to that topic.
+fn check_dead_letter_topics(client: &mut Client, file: &ClusterFile) -> Result<()> {
+    const PREFIX: &str = "errors.deadletterqueue.topic.name.prefix";
+    let brokers = client.ids()?;
+    let reported = configs::of_one_broker(client, &brokers, &[PREFIX])?;
+    let prefix = configs::value(reported.as_deref(), PREFIX).unwrap_or_default();
+    for queue in file.queues.iter().filter(|queue| queue.topic.is_some()) {
+        let name = &queue.settings.values[DEAD_LETTERS];
+        if !name.value.is_empty() && !name.value.starts_with(prefix) {
+            let why =
+                format!("dead_letter_topic must begin with {prefix:?}, the brokers' {PREFIX}");
+            return Err(at_line(name.line, why));
+        }
+    }
+    Ok(())
+}
+
 /// The requests for users and ACLs cannot be validated, but their permission can.
 fn check_may_alter(client: &mut Client) -> Result<()> {
     if !client.any().supports::<DescribeClusterRequest>(0) {
@@ -179,10 +201,7 @@ fn check_may_alter(client: &mut Client) -> Result<()> {
     if operations & (1 << Operation::Alter as i8) == 0 {
         let why = "changing users and ACLs requires Alter permission on the cluster; connect as an \
                    administrator with --command-config";
-        return Err(crate::Error::new(
-            gofka_core::error::ErrorCode::ClusterAuthorizationFailed,
-            why,
-        ));
+        return Err(Error::new(ErrorCode::ClusterAuthorizationFailed, why));
     }
     Ok(())
 }

@@ -106,7 +106,8 @@ pub(super) fn plan<'a>(
             let old = if old.is_empty() { "empty" } else { &old };
             let origin =
                 if find(current, name).is_some_and(is_override) { "" } else { " (default)" };
-            let detail = format!("{name}: {old}{origin} -> {}", new.unwrap_or("default"));
+            let new = new.map_or("default", |new| if new.is_empty() { "empty" } else { new });
+            let detail = format!("{name}: {old}{origin} -> {new}");
             let difference = Entry { line, ..entry }.differs(Action::Change, detail);
             differences.push(difference.unless(is_held.then_some(Obstacle::DataLoss)));
         }
@@ -131,8 +132,7 @@ fn changed_values<'a>(wanted: &'a Settings, current: &[Current]) -> Vec<(String,
     }
     for setting in current.iter().filter(|setting| wanted.is_complete && is_override(setting)) {
         let name = setting.name.as_str();
-        // A cluster that tiers topics by default sets this one itself.
-        if !wanted.values.contains_key(name) && name != "remote.storage.enable" {
+        if !wanted.values.contains_key(name) {
             values.push((name.to_owned(), None));
         }
     }

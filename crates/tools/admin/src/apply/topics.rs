@@ -6,6 +6,7 @@ use gofka_auth::authorizer::Operation;
 use gofka_client::blocking::Client;
 use gofka_client::{CHANGE_MS, name_of, text};
 use gofka_core::error::ErrorCode;
+use gofka_core::topic_name;
 use kafka_protocol::messages::create_topics_request::{CreatableTopic, CreatableTopicConfig};
 use kafka_protocol::messages::metadata_request::MetadataRequestTopic;
 use kafka_protocol::messages::metadata_response::MetadataResponseTopic;
@@ -44,8 +45,14 @@ impl<'a> TopicChanges<'a> {
         for (topic, found) in topics.iter().zip(look_up(client, topics)?) {
             let entry = Entry { kind: "topic", name: &topic.name, line: topic.line };
             let Some(found) = found else {
-                differences.push(entry.differs(Action::Create, summary(topic)));
-                new.push(topic);
+                let difference = entry.differs(Action::Create, summary(topic));
+                // With the defaults of ordinary topics, retention would delete the cluster's state.
+                if topic_name::is_internal(&topic.name) && !allowed.data_loss {
+                    differences.push(difference.manually("the cluster creates this topic itself"));
+                } else {
+                    differences.push(difference);
+                    new.push(topic);
+                }
                 continue;
             };
             existing.push((entry, &topic.settings));

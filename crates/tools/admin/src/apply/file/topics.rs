@@ -53,7 +53,7 @@ pub(in crate::apply) struct Queue {
     pub(in crate::apply) line: usize,
     pub(in crate::apply) group: String,
     pub(in crate::apply) settings: Settings,
-    topic: Option<String>,
+    pub(in crate::apply) topic: Option<String>,
 }
 
 impl Topic {
@@ -186,6 +186,10 @@ impl Queue {
         find_or_add(topics, jobs, self.line)?;
         let Setting { line, value: name } = &self.settings.values[DEAD_LETTERS];
         if !name.is_empty() {
+            if !topic_name::is_valid(name) {
+                let why = "the name of the dead-letter topic is invalid; set dead_letter_topic";
+                return Err(at_line(*line, why));
+            }
             let settings = &mut find_or_add(topics, name, *line)?.settings;
             settings.set_default(TAKES_DEAD_LETTERS, "true", *line);
             settings.set_default("retention.ms", "-1", *line);
