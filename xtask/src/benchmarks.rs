@@ -8,7 +8,7 @@ use clap::Arg;
 use crate::step;
 
 /// The commands of `gofka-bench`.
-pub const COMMANDS: [&str; 9] = [
+pub const COMMANDS: [&str; 10] = [
     "bench",
     "compare",
     "headline",
@@ -18,6 +18,7 @@ pub const COMMANDS: [&str; 9] = [
     "tiering",
     "micro",
     "sync-cost",
+    "apply",
 ];
 
 /// The entries for xtask's help. They accept any arguments, which `gofka-bench` checks.

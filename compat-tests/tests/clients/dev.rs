@@ -41,6 +41,11 @@ fn it_starts_seeds_and_leaves_nothing_behind() {
 }
 
 #[test]
+fn seeds_keep_their_records_and_commands_reach_the_test_cluster() {
+    pytest("compat-tests/dev/test_seeds.py", &[]);
+}
+
+#[test]
 fn rules_and_actions_do_what_they_say() {
     pytest("compat-tests/dev/test_faults.py", &[]);
 }

@@ -4,6 +4,7 @@
 //! Users, transactions and the newer types of groups meet Apache Kafka in `cargo xtask kafka`.
 
 mod administration;
+mod apply;
 mod errors;
 mod every_command;
 mod group_types;

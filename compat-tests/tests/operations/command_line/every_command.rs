@@ -43,6 +43,7 @@ const COMMANDS: &[Row] = &[
     ("acl explain", "reader-full read --topic orders", Output, ""),
     ("acl list", "--topic orders", Output, ""),
     ("acl remove", "--principal reader-OWN --yes", Output, "--principal nobody --yes"),
+    ("apply", "/dev/null", Nothing, "DATA/nothing.yaml"),
     ("cert renew", "", Output, ""),
     ("cert replace", "", Output, ""),
     ("cert show", "", Output, ""),

@@ -1,5 +1,6 @@
 //! The benchmarks. `cargo xtask` builds this program when one of its commands is used.
 
+mod apply;
 mod benchmark;
 mod benchmarks;
 mod cluster;
@@ -75,6 +76,8 @@ enum Command {
     Micro(micro::Options),
     /// Measure what syncing many files costs on a disk
     SyncCost(sync_cost::Options),
+    /// Measure how long gofka apply takes to plan many topics
+    Apply(apply::Options),
 }
 
 fn main() -> ExitCode {
@@ -97,6 +100,7 @@ fn main() -> ExitCode {
         Command::Tiering(options) => tiering::run(&options),
         Command::Micro(options) => micro::run(&options),
         Command::SyncCost(options) => sync_cost::run(&options),
+        Command::Apply(options) => apply::run(&options),
     })
 }
 
