@@ -76,6 +76,16 @@ pub const FAULTS_ADDRESS: i32 = 7_018;
 /// of a node ID and a sentence.
 pub const STALLS: i32 = 7_020;
 
+/// In DescribeCluster, only on the owner's socket: a request to the schema registry, as the method,
+/// a space, the target, a line break and the body. The response is the status as 2 bytes, and the
+/// body. An empty field gets an empty one.
+pub const REGISTRY_CALL: i32 = 7_021;
+
+/// In DescribeUserScramCredentials: an array of a user, a mechanism and a digest, which is SCRAM's
+/// `Hi(user, StoredKey, 1)`. The response is an array of the salt, the iterations (0 without a
+/// credential), and whether the digest matches.
+pub const PASSWORD_CHECK: i32 = 7_022;
+
 /// A partition without a leader.
 #[derive(Clone, Debug, PartialEq, Eq, serde::Serialize, serde::Deserialize)]
 pub struct WaitingPartition {

@@ -16,7 +16,7 @@
 use gofka_auth::authorizer::Operation;
 use gofka_core::error::{ApiError, ErrorCode};
 use gofka_core::tagged_fields::{
-    FAULTS_ADDRESS, HISTORY, REGISTRY_ADDRESS, SLOW_REQUESTS, WAITING_PARTITIONS,
+    FAULTS_ADDRESS, HISTORY, REGISTRY_ADDRESS, REGISTRY_CALL, SLOW_REQUESTS, WAITING_PARTITIONS,
 };
 use gofka_mirror::api::MIRROR;
 use gofka_node::tasks::blocking;
@@ -34,7 +34,6 @@ use super::{mirrors, storage};
 /// This API's entry in the API table.
 pub const API: Api = Api::new::<DescribeClusterRequest>(0, 2).sees(States::ROLES);
 
-const REGISTRY_CALL: i32 = 7_021;
 const BROKERS: i8 = 1;
 
 /// Responds from the metadata image.

@@ -12,6 +12,7 @@ use std::collections::BTreeMap;
 use gofka_auth::authorizer::Operation;
 use gofka_auth::sasl::{NOBODY, ScramUsers};
 use gofka_core::error::ErrorCode;
+use gofka_core::tagged_fields::PASSWORD_CHECK;
 use gofka_requests::{Api, Outcome, RequestContext};
 use kafka_protocol::messages::describe_user_scram_credentials_response::{
     CredentialInfo, DescribeUserScramCredentialsResult,
@@ -31,7 +32,7 @@ pub async fn handle(
     context: &RequestContext,
     request: DescribeUserScramCredentialsRequest,
 ) -> Outcome {
-    if let Some(field) = request.unknown_tagged_fields.get(&password_check::PASSWORD_CHECK) {
+    if let Some(field) = request.unknown_tagged_fields.get(&PASSWORD_CHECK) {
         return password_check::respond(context, field);
     }
     let users = request.users.unwrap_or_default();

@@ -8,12 +8,11 @@
 
 use gofka_auth::sasl::{NOBODY, ScramMechanism};
 use gofka_core::error::{ApiError, ErrorCode};
+use gofka_core::tagged_fields::PASSWORD_CHECK;
 use gofka_node::wire::error_parts;
 use gofka_requests::{Outcome, RequestContext, permission};
 use kafka_protocol::messages::DescribeUserScramCredentialsResponse;
 use serde_json::{Value, json};
-
-pub(super) const PASSWORD_CHECK: i32 = 7_022;
 
 pub(super) fn respond(context: &RequestContext, field: &[u8]) -> Outcome {
     let response = DescribeUserScramCredentialsResponse::default();

@@ -1,7 +1,8 @@
 //! Makes a cluster match a file, for `gofka apply` and `gofka dev --seed`.
 //!
-//! `document/` parses YAML, TOML or JSON, and `file/` checks the result without a cluster. `plan.rs`
-//! compares the file with a cluster and orders the changes, with one module for each kind of entry.
+//! `document/` parses YAML, TOML or JSON, and `file/` checks the result without a cluster.
+//! `plan.rs` compares the file with a cluster and orders the changes. Each kind of entry has its
+//! own module.
 //!
 //! **Invariant:** each change is safe to repeat, also by another process at the same time.
 

@@ -165,8 +165,8 @@ impl<'a> Plan<'a> {
             Some(Difference { line, kind, name, detail, .. }) => Err(at_line(
                 *line,
                 format!(
-                    "{kind} {name} was changed, but still differs ({detail}); check whether another \
-                 program changes it back"
+                    "{kind} {name} was changed, but still differs ({detail}); check whether \
+                     another program changes it back"
                 ),
             )),
         }

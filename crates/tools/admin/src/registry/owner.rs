@@ -6,14 +6,13 @@ use std::sync::Arc;
 use bytes::{Buf as _, Bytes};
 use gofka_client::Connection;
 use gofka_client::blocking::wait;
+use gofka_core::tagged_fields::REGISTRY_CALL;
 use kafka_protocol::messages::DescribeClusterRequest;
 use tokio::runtime::{Builder, Runtime};
 use tokio::sync::Mutex;
 
 use super::{Registry, Transport};
 use crate::{ConnectionSettings, Result};
-
-const REGISTRY_CALL: i32 = 7_021;
 
 struct OwnerTransport {
     connection: Mutex<Connection>,

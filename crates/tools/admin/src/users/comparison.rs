@@ -4,12 +4,11 @@
 use gofka_auth::sasl::{ALLOWED_ITERATIONS, ScramCredential};
 use gofka_client::blocking::{Client, wait};
 use gofka_client::{Connection, Credentials, Mechanism};
+use gofka_core::tagged_fields::PASSWORD_CHECK;
 use kafka_protocol::messages::DescribeUserScramCredentialsRequest;
 
 use super::scram::MECHANISMS;
 use crate::{ConnectionSettings, Result, check};
-
-const PASSWORD_CHECK: i32 = 7_022;
 
 /// A credential's salt and iterations, and whether the digest in the request matches it.
 type Checked = (Vec<u8>, i32, bool);

@@ -2,15 +2,16 @@
 
 use serde_json::value::RawValue;
 
-use super::{Lines, Node, Value};
+use super::node::{Lines, Node, Value};
 use crate::Result;
+use crate::apply::at_line;
 use crate::record_json::Members;
 
 pub(super) fn parse(text: &str) -> Result<Node> {
     // The first pass finds all errors, and limits the depth.
     let root = serde_json::from_str::<serde_json::Value>(text)
         .and_then(|_| convert(text.trim(), text, &Lines::new(text)));
-    root.map_err(|error| super::at_line(error.line(), format!("this is not valid JSON: {error}")))
+    root.map_err(|error| at_line(error.line(), format!("this is not valid JSON: {error}")))
 }
 
 /// `json` is a part of `whole`.

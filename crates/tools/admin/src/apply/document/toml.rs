@@ -2,8 +2,9 @@
 
 use toml::de::{DeTable, DeValue};
 
-use super::{Lines, Node, Value, at_line};
+use super::node::{Lines, Node, Value};
 use crate::Result;
+use crate::apply::at_line;
 
 pub(super) fn parse(text: &str) -> Result<Node> {
     let lines = Lines::new(text);

@@ -7,8 +7,9 @@ use std::collections::{HashMap, HashSet};
 use saphyr_parser::{Event, Parser, ScalarStyle, StrInput};
 use serde_json::value::RawValue;
 
-use super::{Node, Value, at_line};
+use super::node::{Lines, Node, Value};
 use crate::Result;
+use crate::apply::at_line;
 
 const DEPTH_MAX: usize = 64;
 /// The memory for all copies that anchors and aliases make.
@@ -17,7 +18,7 @@ const COPIED_BYTES_MAX: usize = 64 << 20;
 pub(super) fn parse(text: &str) -> Result<Node> {
     // The parser would take this character for the end of the text.
     if let Some(offset) = text.find('\0') {
-        let line = super::Lines::new(text).at(offset);
+        let line = Lines::new(text).at(offset);
         return Err(at_line(line, "the text has a zero byte; save the file as UTF-8"));
     }
     let mut reader =
