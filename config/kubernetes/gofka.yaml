@@ -25,6 +25,7 @@ spec:
       terminationGracePeriodSeconds: 120
       securityContext:
         runAsNonRoot: true
+        # On OpenShift, which assigns the group, remove fsGroup.
         fsGroup: 65532
         fsGroupChangePolicy: OnRootMismatch
         seccompProfile:
@@ -91,6 +92,9 @@ spec:
             httpGet:
               path: /health/ready
               port: http
+            # Clients must know this pod's new address before the next node hands over to it.
+            # CoreDNS and Java each cache the old one for up to 30 s.
+            initialDelaySeconds: 60
             periodSeconds: 5
           resources:
             requests:

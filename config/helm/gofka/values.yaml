@@ -1,8 +1,15 @@
 # docs/guides/kubernetes.md explains these values, and values.schema.json checks them.
 
+# For a chart that depends on this one with condition: gofka.enabled.
+enabled: true
+
+# The name of the StatefulSet and of the clients' Service. The default is RELEASE-gofka, or RELEASE
+# if that contains gofka. Another name means other volumes, and so a new, empty cluster.
+fullnameOverride: ""
+
 image:
-  # Required, and it must start with the registry's host: registry.example.com/gofka. Build
-  # config/container/Containerfile, and push the image there.
+  # Required: registry.example.com/gofka, or gofka for an image that the machines already have.
+  # Build it from config/container/Containerfile.
   repository: ""
   # The default is the chart's appVersion. The image must have bash, coreutils, grep and sed.
   tag: ""
@@ -19,11 +26,17 @@ clusterSecret: ""
 
 # The DNS domain of the Kubernetes cluster.
 clusterDomain: cluster.local
+# How long clients may use the old address of a replaced pod: 30 s in CoreDNS plus 30 s in Java.
+# With several nodes, a pod is not ready earlier, so that the next one keeps running until then.
+dnsCacheSeconds: 60
 
 # Broker settings, such as num.partitions: 3. A change restarts the nodes one at a time.
 settings: {}
 # More variables for the nodes, in Kubernetes' format. Use them for settings that are secret.
 extraEnv: []
+# More volumes for the nodes, and their mounts, in Kubernetes' format.
+extraVolumes: []
+extraVolumeMounts: []
 
 # The volume of each node. Kubernetes does not let an upgrade change these values.
 storage:
@@ -49,6 +62,13 @@ podAnnotations: {}
 podLabels: {}
 # An existing service account, for example one with a cloud role for tiered storage.
 serviceAccountName: ""
+priorityClassName: ""
+
+# With true, the pods name no user and no group, so that OpenShift assigns them. With false, both
+# are 65532. auto means true if the cluster has the API security.openshift.io/v1.
+openShift: auto
+# Fields that replace those of the pods' securityContext, such as runAsUser and fsGroup.
+podSecurityContext: {}
 
 # Users authenticate on port 9094. A name that ends in * is a prefix. For example:
 #   alice:

@@ -1,10 +1,14 @@
 //! The Helm chart: real Helm renders it, and its commands, probes and hook run as processes, with
-//! kcat as the client. No Kubernetes runs here, so `kubernetes.rs` and `pod.rs` do its part. This
-//! requires root.
+//! kcat as the client. No Kubernetes runs here, so `kubernetes.rs`, `pod.rs` and `dns.rs` do its
+//! part. This requires root.
 
 mod chart;
+mod dependency;
+mod dns;
 mod kubernetes;
+mod platform;
 mod pod;
+mod rollout;
 mod values;
 
 use std::fs;

@@ -1,16 +1,33 @@
+{{/*
+helm upgrade --reuse-values does not read the new values.yaml. So every template must also work
+without the values that an earlier release lacked.
+*/}}
+
+{{- define "gofka.defaultName" -}}
+{{ .Release.Name }}{{ if not (contains "gofka" .Release.Name) }}-gofka{{ end }}
+{{- end }}
+
 {{/* The name of the StatefulSet and of the clients' Service. It leaves room for suffixes. */}}
 {{- define "gofka.name" -}}
-{{- $name := .Release.Name -}}
-{{- if not (contains "gofka" $name) }}{{ $name = printf "%s-gofka" $name }}{{ end -}}
+{{- $name := .Values.fullnameOverride | default (include "gofka.defaultName" .) -}}
 {{- if not (regexMatch "^[a-z][a-z0-9-]{0,45}$" $name) -}}
 {{- fail (printf "%s must start with a letter, and have no dot and at most 46 characters: %s"
-  $name "choose another release name") -}}
+  $name "choose another release name, or set fullnameOverride") -}}
 {{- end -}}
 {{- $name -}}
 {{- end }}
 
+{{/*
+Tells the clusters of one release apart. It does not follow an alias, because it is in the selector,
+which Kubernetes does not let an upgrade change.
+*/}}
+{{- define "gofka.application" -}}
+{{- $name := include "gofka.name" . -}}
+gofka{{ if ne $name (include "gofka.defaultName" .) }}-{{ $name }}{{ end }}
+{{- end }}
+
 {{- define "gofka.labels" -}}
-app.kubernetes.io/name: gofka
+app.kubernetes.io/name: {{ include "gofka.application" . }}
 app.kubernetes.io/instance: {{ .Release.Name | quote }}
 {{- end }}
 
@@ -54,29 +71,33 @@ labels:
 {{ include "gofka.name" . }}-nodes.{{ .Release.Namespace }}.svc.{{ .Values.clusterDomain }}
 {{- end }}
 
+{{- define "gofka.podSecurityContext" -}}
+{{- $context := dict "runAsNonRoot" true "fsGroupChangePolicy" "OnRootMismatch"
+  "seccompProfile" (dict "type" "RuntimeDefault") -}}
+{{- $isOpenShift := .Capabilities.APIVersions.Has "security.openshift.io/v1" -}}
+{{- if kindIs "bool" .Values.openShift }}{{ $isOpenShift = .Values.openShift }}{{ end -}}
+{{- if not $isOpenShift -}}
+{{- range list "runAsUser" "runAsGroup" "fsGroup" }}{{ $_ := set $context . 65532 }}{{ end -}}
+{{- end -}}
+{{- range $field, $value := .Values.podSecurityContext -}}
+{{- $_ := set $context $field $value -}}
+{{- end -}}
+{{- toJson $context -}}
+{{- end }}
+
 {{/* What the nodes' pods and the hook's pod have in common. */}}
 {{- define "gofka.pod" -}}
 automountServiceAccountToken: false
 # Gofka would mistake service variables such as GOFKA_PORT and KAFKA_PORT for settings.
 enableServiceLinks: false
-securityContext:
-  runAsNonRoot: true
-  runAsUser: 65532
-  runAsGroup: 65532
-  fsGroup: 65532
-  fsGroupChangePolicy: OnRootMismatch
-  seccompProfile:
-    type: RuntimeDefault
-{{- with .Values.serviceAccountName }}
-serviceAccountName: {{ quote . }}
-{{- end }}
+securityContext: {{ include "gofka.podSecurityContext" . }}
 {{- with .Values.image.pullSecrets }}
 imagePullSecrets:
   {{- range . }}
   - name: {{ quote . }}
   {{- end }}
 {{- end }}
-{{- range $field := list "nodeSelector" "tolerations" }}
+{{- range $field := list "serviceAccountName" "priorityClassName" "nodeSelector" "tolerations" }}
 {{- with get $.Values $field }}
 {{ $field }}: {{ toJson . }}
 {{- end }}

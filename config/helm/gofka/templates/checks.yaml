@@ -1,5 +1,17 @@
 {{- /* Refuses combinations of values. values.schema.json checks each value by itself. */ -}}
+{{- /* Helm gives all charts of a release the same .Release, so aliases see each other there. */}}
+{{- $claim := print "gofka/" (include "gofka.name" .) }}
+{{- with get .Release $claim }}
+{{- fail (printf "the dependencies %s and %s are both named %s: set fullnameOverride in the new one"
+  . $.Chart.Name (include "gofka.name" $)) }}
+{{- end }}
+{{- $_ := set .Release $claim .Chart.Name }}
+
 {{- with .Values }}
+{{- if eq (toString .enabled) "false" }}
+{{- fail (printf "enabled is false, which works only in a dependency with condition: %s.enabled"
+  $.Chart.Name) }}
+{{- end }}
 {{- if eq (int .replicas) 2 }}
 {{- fail "replicas must be 1, or 3 and more: two nodes do not survive the loss of the first" }}
 {{- end }}
@@ -38,6 +50,23 @@
 {{- range $name, $_ := .podLabels }}
 {{- if regexMatch "^app.kubernetes.io/(name|instance|component)$" $name }}
 {{- fail (printf "podLabels has %s, by which the chart selects its pods: remove it" $name) }}
+{{- end }}
+{{- end }}
+
+{{- $volumes := list "ca" "chart" "passwords" "store-key" "tls" "tmp" "volume" }}
+{{- range .extraVolumes }}
+{{- if has .name $volumes }}
+{{- fail (printf "extraVolumes has %s, which is the name of another volume: rename it" .name) }}
+{{- end }}
+{{- $volumes = append $volumes .name }}
+{{- end }}
+{{- $paths := "^/(tmp|var/lib/gofka(/data)?|etc/gofka(/(ca|chart|passwords|store|tls))?)$" }}
+{{- range .extraVolumeMounts }}
+{{- if not (has .name $volumes) }}
+{{- fail (printf "extraVolumeMounts has %s, which is no volume: add it to extraVolumes" .name) }}
+{{- end }}
+{{- if regexMatch $paths (clean .mountPath) }}
+{{- fail (printf "extraVolumeMounts has %s, which the chart uses: choose another path" .mountPath) }}
 {{- end }}
 {{- end }}
 

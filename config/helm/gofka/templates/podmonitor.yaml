@@ -1,6 +1,6 @@
 {{- if .Values.podMonitor.enabled }}
 {{- /* The alerts and dashboards expect one job per cluster, whose name begins with gofka. */}}
-{{- $job := printf "gofka/%s/%s" .Release.Namespace .Release.Name }}
+{{- $job := printf "%s/%s/%s" (include "gofka.application" .) .Release.Namespace .Release.Name }}
 {{- $endpoint := deepCopy .Values.podMonitor.endpoint }}
 {{- $own := list (dict "action" "replace" "targetLabel" "job" "replacement" $job) }}
 {{- $_ := set $endpoint "relabelings" (concat $own ($endpoint.relabelings | default list)) }}

@@ -142,6 +142,11 @@ spec:
           # or evict the next node.
           readinessProbe:
             httpGet: {path: /health/ready, port: http}
+            {{- if gt (int .Values.replicas) 1 }}
+            # Clients must know this pod's new address before the next node hands over to it.
+            # minReadySeconds does not hold up an eviction, nor in Kubernetes 1.28 a Parallel set.
+            initialDelaySeconds: {{ dig "dnsCacheSeconds" 60 .Values.AsMap | int }}
+            {{- end }}
             periodSeconds: 5
             timeoutSeconds: 5
           resources: {{ toJson .Values.resources }}
@@ -155,6 +160,9 @@ spec:
             {{- if $hasKeyFile }}
             - {name: store-key, mountPath: /etc/gofka/store, readOnly: true}
             {{- end }}
+            {{- range .Values.extraVolumeMounts }}
+            - {{ toJson . }}
+            {{- end }}
       volumes:
         {{- include "gofka.volumes" . | nindent 8 }}
         - name: chart
@@ -166,6 +174,9 @@ spec:
         {{- if $hasKeyFile }}
         - name: store-key
           secret: {secretName: {{ quote $store.credentialsSecret }}, defaultMode: 288}
+        {{- end }}
+        {{- range .Values.extraVolumes }}
+        - {{ toJson . }}
         {{- end }}
   volumeClaimTemplates:
     # Not `data`: the claims of config/kubernetes/gofka.yaml have that name, and another layout.

@@ -1,28 +1,43 @@
 //! Renders the chart with Helm, and looks up the objects that it has rendered.
 
 use std::fs;
+use std::path::{Path, PathBuf};
 use std::process::Command;
 
 use compat_tests::{paths, setup};
 use serde_json::{Value, json};
 use tempfile::NamedTempFile;
 
-use crate::packages::{documents, elements};
+use crate::packages::{documents, elements, text};
 
 const REPOSITORY: &str = "registry.example/gofka";
+
+pub(super) fn path() -> PathBuf {
+    paths::root().join("config/helm/gofka")
+}
 
 /// Runs `helm WORDS CHART` with these values, which are JSON or YAML. The result has the standard
 /// output, or all output after a failure.
 pub(super) fn helm(words: &[&str], values: &str) -> Result<String, String> {
+    let image = json!({"image": {"repository": REPOSITORY}}).to_string();
+    helm_with_chart(&path(), words, &[&image, values])
+}
+
+/// The same for any chart, with a file for each of `values`.
+pub(super) fn helm_with_chart(
+    chart: &Path,
+    words: &[&str],
+    values: &[&str],
+) -> Result<String, String> {
     let home = tempfile::tempdir().expect("a temporary directory");
     let mut command = Command::new(setup::helm());
     // Without the user's configuration, Helm knows no Kubernetes cluster.
     command.env_clear().env("HOME", home.path());
-    command.args(words).arg(paths::root().join("config/helm/gofka"));
-    let image = json!({"image": {"repository": REPOSITORY}}).to_string();
-    for (name, text) in [("image.yaml", image.as_str()), ("values.yaml", values)] {
-        fs::write(home.path().join(name), text).expect("a file");
-        command.arg("--values").arg(home.path().join(name));
+    command.args(words).arg(chart);
+    for (index, text) in values.iter().enumerate() {
+        let file = home.path().join(format!("values-{index}.yaml"));
+        fs::write(&file, text).expect("a file");
+        command.arg("--values").arg(file);
     }
     let output = command.output().expect("helm runs");
     let printed = String::from_utf8_lossy(&output.stdout).into_owned();
@@ -33,12 +48,19 @@ pub(super) fn helm(words: &[&str], values: &str) -> Result<String, String> {
     }
 }
 
-/// The objects of the release `gofka` in the namespace `default`.
+/// The objects of a release in the namespace `default`.
 pub(super) struct Release(pub(super) Vec<Value>);
 
 impl Release {
     pub(super) fn render(values: &str) -> Self {
-        let rendered = helm(&["template", "gofka"], values).unwrap_or_else(|why| panic!("{why}"));
+        Self::render_with(&["template", "gofka"], values)
+    }
+
+    pub(super) fn render_with(words: &[&str], values: &str) -> Self {
+        Self::parse(&helm(words, values).unwrap_or_else(|why| panic!("{why}")))
+    }
+
+    pub(super) fn parse(rendered: &str) -> Self {
         let file = NamedTempFile::new().expect("a file");
         fs::write(&file, rendered).expect("it takes text");
         Self(documents(&file.path().display().to_string()))
@@ -53,6 +75,21 @@ impl Release {
         let found: Vec<&Value> = self.all(kind).collect();
         assert_eq!(found.len(), 1, "{kind}");
         found[0]
+    }
+
+    /// The name of the StatefulSet.
+    pub(super) fn name(&self) -> String {
+        text(&self.the("StatefulSet")["metadata"]["name"])
+    }
+
+    /// The DNS name that Kubernetes gives the pod of `node`.
+    pub(super) fn host(&self, node: usize) -> String {
+        let service = text(&self.the("StatefulSet")["spec"]["serviceName"]);
+        format!("{}-{node}.{service}.default.svc.cluster.local", self.name())
+    }
+
+    pub(super) fn readiness_delay_seconds(&self) -> u16 {
+        self.container()["readinessProbe"].get("initialDelaySeconds").map_or(0, number)
     }
 
     /// The template of the nodes' pods.

@@ -1,9 +1,9 @@
 //! What Helm and Kubernetes do with the rendered objects: the hook, the StatefulSet's pods with
 //! their retained volumes and probes, and the Services. Network policies are not enforced.
+//!
+//! Services and probes do not use DNS, so they reach a pod at the fixed address of its host.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::fmt::Write as _;
-use std::fs;
 use std::net::{Ipv4Addr, SocketAddr};
 use std::path::Path;
 
@@ -14,6 +14,7 @@ use serde_json::Value;
 use tempfile::TempDir;
 
 use super::chart::{Release, number, optional};
+use super::dns::{CLIENT_LAG_SECONDS, Dns, POD_LAG_SECONDS};
 use super::pod::{Data, Placement, Pod};
 use crate::packages::containers::forward;
 use crate::packages::{CLUSTER_IP, LIMIT, text};
@@ -33,6 +34,7 @@ pub(super) struct Kubernetes {
     /// The zones of the machines, by the index of the pod that runs there.
     pub(super) zones: Vec<&'static str>,
     pub(super) release: Release,
+    pub(super) dns: Dns,
     data: Data,
     /// The addresses at which Services listen.
     served: BTreeSet<SocketAddr>,
@@ -46,26 +48,19 @@ impl Kubernetes {
     pub(super) fn new() -> Self {
         let dir = tempfile::tempdir().expect("a temporary directory");
         let network = Network::of(NODES_MAX + 1);
-        let mut hosts = format!("127.0.0.1 localhost\n{MACHINE} machine.example\n");
-        writeln!(hosts, "{CLUSTER_IP} gofka gofka.default.svc.cluster.local").expect("text");
+        let mut dns = Dns::new(dir.path(), NODES_MAX + 1);
+        dns.add_name("machine.example", MACHINE);
         for node in 0..NODES_MAX {
-            let (pod, outside) = (Network::address(node), load_balancer(node));
-            writeln!(hosts, "{pod} gofka-{node}.gofka-nodes.default.svc.cluster.local")
-                .and_then(|()| writeln!(hosts, "{outside} gofka-{node}.example"))
-                .expect("text");
+            dns.add_name(&format!("gofka-{node}.example"), load_balancer(node));
         }
         for address in (0..NODES_MAX).map(load_balancer).chain([CLUSTER_IP, MACHINE]) {
             run(&format!("ip addr add {address}/32 dev lo"));
         }
-        let file = dir.path().join("hosts");
-        fs::write(&file, hosts).expect("a file");
-        run(&format!("chmod 644 {}", file.display()));
-        run(&format!("mount --bind {} /etc/hosts", file.display()));
-        run("mount --bind /dev/null /etc/resolv.conf");
         let mut kubernetes = Self {
             pods: BTreeMap::new(),
             zones: Vec::new(),
             release: Release(Vec::new()),
+            dns,
             data: Data::new(),
             served: BTreeSet::new(),
             _network: network,
@@ -117,7 +112,13 @@ impl Kubernetes {
         for (key, value) in map["data"].as_object().expect("keys") {
             self.set("ConfigMap", &text(&map["metadata"]["name"]), key, &text(value));
         }
-        for spec in release.all("Service").map(|service| &service["spec"]) {
+        for service in release.all("Service") {
+            let spec = &service["spec"];
+            if spec["type"].is_null() && spec["clusterIP"] != "None" {
+                let name = text(&service["metadata"]["name"]);
+                self.dns.add_name(&name, CLUSTER_IP);
+                self.dns.add_name(&format!("{name}.default.svc.cluster.local"), CLUSTER_IP);
+            }
             // Node 0 stands for all ready nodes, because the tests never remove it.
             let index = spec["selector"]["apps.kubernetes.io/pod-index"].as_str();
             let node = index.map_or(0, |index| index.parse().expect("a number"));
@@ -147,25 +148,37 @@ impl Kubernetes {
             }
         }
         self.wait_until_ready();
-        for node in (0..replicas).rev() {
-            if self.pods[&node].template != *self.release.pod() {
-                self.delete_pod(node);
-                self.create_pod(node);
-                self.wait_until_ready();
-            }
-        }
+        self.update_pods(|_, _| {});
+        self.dns.advance_clock(CLIENT_LAG_SECONDS);
         // Node 0 may learn of another node a moment after that node has become ready.
         let online = || self.gofka("cluster status --output tsv").matches("in service").count();
         assert!(eventually(LIMIT, || online() == replicas), "{} nodes are online", online());
     }
 
+    /// Replaces each outdated pod as soon as the previous one is ready, and calls `while_stopped`
+    /// with its node. Like Kubernetes 1.28 for a `Parallel` set, this ignores `minReadySeconds`.
+    pub(super) fn update_pods(&mut self, mut while_stopped: impl FnMut(&Self, usize)) {
+        for node in (0..self.pods.len()).rev() {
+            if self.pods[&node].template != *self.release.pod() {
+                self.delete_pod(node);
+                while_stopped(self, node);
+                self.create_pod(node);
+                // The node starts while its peers still resolve its old address.
+                assert!(eventually(LIMIT, || self.probe(node, "livenessProbe") == Some(200)));
+                self.wait_until_ready();
+            }
+        }
+    }
+
     fn placement(&self, name: String, index: usize) -> Placement {
         let zone = self.zones.get(index).copied().unwrap_or_default().to_owned();
-        Placement { name, index, zone, claims: self.dir.path().to_owned() }
+        let hosts_file = self.dns.hosts_file(index);
+        Placement { name, index, zone, hosts_file, claims: self.dir.path().to_owned() }
     }
 
     pub(super) fn create_pod(&mut self, node: usize) {
-        let placement = self.placement(format!("gofka-{node}"), node);
+        self.dns.assign_address(node, self.release.host(node));
+        let placement = self.placement(format!("{}-{node}", self.release.name()), node);
         self.pods.insert(node, Pod::start(self.release.pod(), placement, &self.data));
     }
 
@@ -202,6 +215,8 @@ impl Kubernetes {
 
     /// A container that ends with success meanwhile is restarted, and a failure ends the test.
     fn wait_until_ready(&mut self) {
+        // A node may need its peers to find it before it can be ready.
+        self.dns.advance_clock(self.release.readiness_delay_seconds().max(POD_LAG_SECONDS));
         for node in self.pods.keys().copied().collect::<Vec<_>>() {
             let is_ready = eventually(LIMIT, || {
                 if !self.pod(node).process().is_running() {

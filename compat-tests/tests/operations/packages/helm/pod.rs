@@ -1,16 +1,16 @@
 //! One pod, run as the kubelet would: with its variables, volumes and command, as process 1 of its
-//! own namespaces, as the image's user, and with a read-only root.
+//! own namespaces, as its user, and with a read-only root.
 
 use std::collections::BTreeMap;
 use std::fs::{self, Permissions};
-use std::os::unix::fs::{PermissionsExt, chown};
+use std::os::unix::fs::{MetadataExt, PermissionsExt, chown};
 use std::path::{Path, PathBuf};
 use std::process::{Command, Output};
 use std::thread;
 
 use compat_tests::cluster::network::Network;
 use compat_tests::paths;
-use compat_tests::process::{Process, eventually, log_file};
+use compat_tests::process::{Process, eventually, log_file, passes};
 use serde_json::Value;
 use tempfile::TempDir;
 
@@ -18,6 +18,8 @@ use super::chart::{expand, number, optional};
 use crate::packages::containers::Container;
 use crate::packages::{LIMIT, elements, text};
 
+/// The user and the `fsGroup` of a pod that names none, as OpenShift assigns them with group 0.
+pub(super) const ASSIGNED_ID: u32 = 1_000_680_000;
 const STARTED: &str = "the container is running";
 /// Takes the pod's name, then a source, a path and `ro` or `rw` for each mount, `--`, and the
 /// command. The mounts are made below `root`, whose directories then cover the machine's.
@@ -47,6 +49,7 @@ pub(super) struct Placement {
     pub(super) index: usize,
     /// The zone of its machine, or an empty text.
     pub(super) zone: String,
+    pub(super) hosts_file: PathBuf,
     /// The directory that has all persistent volumes.
     pub(super) claims: PathBuf,
 }
@@ -76,13 +79,37 @@ impl Pod {
             self.placement.claims.join(format!("{}-{}", text(name), self.placement.name))
         };
         fs::create_dir_all(&dir).expect("a directory");
-        self.give_to_group(&dir, 0o2775);
+        let group = self.id("fsGroup").unwrap_or(ASSIGNED_ID);
+        if fs::metadata(&dir).expect("a directory").gid() != group {
+            passes(Command::new("chgrp").args(["-R", &group.to_string()]).arg(&dir));
+            passes(Command::new("chmod").args(["-R", "g+rwX"]).arg(&dir));
+            self.give_to_group(&dir, 0o2775);
+        }
         dir
     }
 
+    /// A user or group of the pod's security context.
+    fn id(&self, field: &str) -> Option<u32> {
+        let id = self.template["spec"]["securityContext"][field].clone();
+        serde_json::from_value(id).expect("a number")
+    }
+
+    /// Makes the arguments that are added next run as the pod's user, with the variables of the
+    /// image and of `container`.
+    fn as_its_user<'a>(&self, container: &Container, command: &'a mut Command) -> &'a mut Command {
+        let mut in_image = Command::new("env");
+        let variables = container.as_its_user(&mut in_image).get_envs();
+        command.env_clear().envs(variables.filter_map(|(name, value)| Some((name, value?))));
+        command.arg("setpriv").args([
+            format!("--reuid={}", self.id("runAsUser").unwrap_or(ASSIGNED_ID)),
+            format!("--regid={}", self.id("runAsGroup").unwrap_or(0)),
+            format!("--groups={}", self.id("fsGroup").unwrap_or(ASSIGNED_ID)),
+        ])
+    }
+
     fn give_to_group(&self, path: &Path, mode: u32) {
-        let group = number(&self.template["spec"]["securityContext"]["fsGroup"]);
-        chown(path, None, Some(group.into())).expect("root may do that");
+        let group = self.id("fsGroup").unwrap_or(ASSIGNED_ID);
+        chown(path, None, Some(group)).expect("root may do that");
         fs::set_permissions(path, Permissions::from_mode(mode)).expect("root may do that");
     }
 
@@ -131,7 +158,7 @@ impl Pod {
     fn mounts(&self) -> Vec<String> {
         let image = [
             (paths::gofka(), "/var/lib/bin/gofka".to_owned(), "ro"),
-            ("/etc/hosts".into(), "/etc/hosts".to_owned(), "ro"),
+            (self.placement.hosts_file.clone(), "/etc/hosts".to_owned(), "ro"),
             ("/etc/ssl".into(), "/etc/ssl".to_owned(), "ro"),
         ];
         let volumes = elements(&self.template["spec"]["containers"][0]["volumeMounts"]).iter();
@@ -163,7 +190,7 @@ impl Pod {
         command.arg(format!("--net={}", Network::namespace(self.placement.index)));
         command.args(["unshare", "--mount", "--uts", "--pid", "--mount-proc", "--kill-child"]);
         command.args(["sh", "-c", ENTRY, "sh", &container.name]).args(self.mounts()).arg("--");
-        container.as_its_user(&mut command).args(&container.arguments);
+        self.as_its_user(&container, &mut command).args(&container.arguments);
         let log = log_file(&self.dir.path().join("log")).expect("an output file");
         command.stdout(log.try_clone().expect("a second handle")).stderr(log);
         let starts = self.starts();
@@ -197,7 +224,7 @@ impl Pod {
         let mut command = Command::new("nsenter");
         command.arg(format!("--target={}", process.id())).args(["--net", "--mount", "--uts"]);
         command.arg(format!("--pid=/proc/{}/ns/pid_for_children", process.id()));
-        container.as_its_user(&mut command).args(words).output().expect("nsenter runs")
+        self.as_its_user(container, &mut command).args(words).output().expect("nsenter runs")
     }
 }
 

@@ -25,6 +25,11 @@ fn other_values() -> Value {
         "replicas": 1,
         "clusterSecret": "shared",
         "extraEnv": [{"name": "GOFKA_LOG_LEVEL", "value": "warn"}],
+        "extraVolumes": [{"name": "audit", "emptyDir": {}}],
+        "extraVolumeMounts": [{"name": "audit", "mountPath": "/var/log/gofka"}],
+        "fullnameOverride": "kafka",
+        "priorityClassName": "high",
+        "podSecurityContext": {"runAsUser": 1_000_680_000},
         "storage": {"className": "fast"},
         "nodeSelector": {"disk": "ssd"},
         "tolerations": [{"key": "dedicated", "operator": "Exists"}],
@@ -66,6 +71,14 @@ fn the_default_tag_is_the_version_of_the_workspace() {
 }
 
 #[test]
+fn a_repository_needs_no_registry() {
+    for repository in ["gofka", "team/gofka", "localhost:5000/team/gofka"] {
+        let release = render(&json!({"image": {"repository": repository, "tag": "1"}}));
+        assert_eq!(release.container()["image"], format!("{repository}:1"));
+    }
+}
+
+#[test]
 fn invalid_values_are_refused_with_their_name() {
     Tool::Helm.ensure();
     let user = "users: {a: {passwordSecret: {name: a}}}";
@@ -73,9 +86,13 @@ fn invalid_values_are_refused_with_their_name() {
     let monitor = "podMonitor: {enabled: true}\nnetworkPolicy: {enabled: false}";
     let cases: &[(&str, &str)] = &[
         ("image: {repository: ''}", "image.repository is not set"),
-        // A container runtime would look for this name in a public registry.
-        ("image: {repository: gofka}", "/image/repository"),
-        ("image: {repository: someone/gofka}", "/image/repository"),
+        ("image: {repository: 'gofka:1'}", "/image/repository"),
+        ("image: {repository: 'https://a.example/gofka'}", "/image/repository"),
+        ("enabled: false", "condition: gofka.enabled"),
+        ("fullnameOverride: a.b", "/fullnameOverride"),
+        ("extraVolumes: [{name: volume}]", "extraVolumes has volume"),
+        ("extraVolumeMounts: [{name: a, mountPath: /a}]", "add it to extraVolumes"),
+        ("extraVolumeMounts: [{name: tmp, mountPath: /var/lib/gofka/data/}]", "the chart uses"),
         ("image: {tag: latest}", "image.tag must name one version"),
         ("replicas: 0", "/replicas"),
         ("replicas: 2", "replicas must be 1, or 3 and more"),
