@@ -11,7 +11,7 @@ image:
   # Required: registry.example.com/gofka, or gofka for an image that the machines already have.
   # Build it from config/container/Containerfile.
   repository: ""
-  # The default is the chart's appVersion. The image must have bash, coreutils, grep and sed.
+  # The default is the chart's appVersion. The image must have bash, coreutils, grep, sed and nc.
   tag: ""
   pullPolicy: IfNotPresent
   # The names of Secrets for the registry.
@@ -62,6 +62,7 @@ podAnnotations: {}
 podLabels: {}
 # An existing service account, for example one with a cloud role for tiered storage.
 serviceAccountName: ""
+# An existing PriorityClass, for the nodes and the hooks.
 priorityClassName: ""
 
 # With true, the pods name no user and no group, so that OpenShift assigns them. With false, both
@@ -80,6 +81,16 @@ podSecurityContext: {}
 #     metrics: false
 #     admin: false
 users: {}
+
+apply:
+  # The text of a file for gofka apply, with topics, queues, users, ACLs, quotas and schemas.
+  # With Helm's command line: --set-file apply.file=cluster.yaml
+  file: ""
+  # Secrets for the file's users, who have password_file: /etc/gofka/secrets/SECRET/KEY.
+  secrets: []
+  # The flags --allow-data-loss and --remove-permissions of gofka apply.
+  allowDataLoss: false
+  removePermissions: false
 
 plaintext:
   # With false, port 9092 is open only inside each pod, so clients must authenticate.

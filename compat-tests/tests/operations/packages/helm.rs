@@ -2,6 +2,7 @@
 //! kcat as the client. No Kubernetes runs here, so `kubernetes.rs`, `pod.rs` and `dns.rs` do its
 //! part. This requires root.
 
+mod apply;
 mod chart;
 mod dependency;
 mod dns;
@@ -9,6 +10,7 @@ mod kubernetes;
 mod platform;
 mod pod;
 mod rollout;
+mod sidecar;
 mod values;
 
 use std::fs;
@@ -36,7 +38,7 @@ fn in_kubernetes(more: &[Tool], test: impl FnOnce(&mut Kubernetes)) {
     if namespace::is_private() {
         return test(&mut Kubernetes::new());
     }
-    let tools = [&[Tool::Helm, Tool::Linters, Tool::Kcat], more].concat();
+    let tools = [&[Tool::Helm, Tool::Linters, Tool::Kcat, Tool::Image], more].concat();
     namespace::test_again(&tools, DEPLOYMENT_LIMIT);
 }
 
@@ -228,7 +230,9 @@ fn a_node_that_waits_for_its_peers_is_live_but_not_ready() {
         }
         kubernetes.pods.clear();
         waits_alone(kubernetes, 2, "waiting for a majority of the controllers");
-        kubernetes.run_hook(&Release::render("{}")).expect("an upgrade may be the repair");
+        kubernetes
+            .run_hook(&Release::render("{}"), "pre-upgrade")
+            .expect("an upgrade may be the repair");
         kubernetes.reconcile();
         assert_eq!(kubernetes.pod(2).starts(), 1);
         Client::plaintext().reads(3, &["before the outage"]);
@@ -393,7 +397,7 @@ fn a_cluster_with_users_scales_down_as_its_administrator_and_up_again() {
         let has_served = ["test", "-e", "/tmp/has-served"];
         assert!(eventually(LIMIT, || kubernetes.pod(3).exec(has_served).status.success()));
         let release = Release::render(&three.to_string());
-        kubernetes.run_hook(&release).unwrap_or_else(|log| panic!("{log}"));
+        kubernetes.run_hook(&release, "pre-rollback").unwrap_or_else(|log| panic!("{log}"));
         // The kubelet restarts the decommissioned node before Helm removes its pod.
         assert!(kubernetes.pod(3).wait());
         kubernetes.restart_container(3);

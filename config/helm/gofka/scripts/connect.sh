@@ -1,5 +1,5 @@
 # shellcheck shell=bash
-# Runs commands against the cluster's Service. start.sh and scale-down.sh are appended to this file.
+# Runs commands against the cluster's Service. The other scripts are appended to this file.
 # No value of the chart is ever part of a script: values arrive in variables and files.
 set -u -o pipefail
 

@@ -1,5 +1,5 @@
 # shellcheck shell=bash
-# Starts the node with this script's arguments. Node 0 also runs keep_users of users.sh.
+# Starts the node with this script's arguments. Node 0 also runs the loops of users.sh and apply.sh.
 
 readonly DATA=/var/lib/gofka/data
 # /tmp lives as long as the pod, so these files survive a restart of the container.
@@ -69,6 +69,9 @@ if ((NODE > 0)) && [[ -e $DATA/meta.properties && ! -e $HAS_SERVED ]]; then may_
   if [[ -n $may_be_removed ]]; then restart_if_removed; fi
   until is_listening; do sleep 0.5; done
   : > "$HAS_SERVED"
-  if ((NODE == 0)); then keep_users; fi
+  if ((NODE == 0)); then
+    if [[ -v APPLY_POD ]]; then keep_applied & fi
+    keep_users
+  fi
 } &
 exec gofka "${flags[@]}" "$@"

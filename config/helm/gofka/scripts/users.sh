@@ -8,7 +8,10 @@ readonly WANTED=/etc/gofka/chart/users
 readonly PASSWORDS=/etc/gofka/passwords
 # Has a file for each user that the chart manages, with a keyed digest of the password.
 readonly APPLIED=/var/lib/gofka/chart-users
+# apply.sh waits for this file.
+readonly HAS_TRIED_USERS=/tmp/has-tried-users
 
+# The command uses the owner's Unix socket beside this address, and not TCP.
 owner() { gofka "$@" -b 127.0.0.1:9092 --output tsv; }
 has_line() { grep -qxF -e "$2" <<< "$1"; }
 
@@ -99,6 +102,7 @@ keep_users() {
     if [[ $seen != "$tried" || (-n $retry_at && $SECONDS -ge $retry_at) ]]; then
       tried=$seen retry_at=''
       if apply_users; then say "the users match the values"; else retry_at=$((SECONDS + 10)); fi
+      : > "$HAS_TRIED_USERS"
     fi
     sleep 1
   done

@@ -21,7 +21,7 @@
 {{- if eq .image.tag "latest" }}
 {{- fail "image.tag must name one version: with latest, any restart could be an upgrade" }}
 {{- end }}
-{{- if not (or .plaintext.enabled .users) }}
+{{- if not (or .plaintext.enabled .users (.apply).file) }}
 {{- fail "plaintext.enabled is false, so no client could connect: add users" }}
 {{- end }}
 
@@ -38,7 +38,7 @@
 {{- end }}
 {{- end }}
 {{- $taken := list "ADMIN" "EXTERNAL_HOST" "EXTERNAL_PORT" "EXTERNAL_PORT_STEP" "NODE" "SERVICE"
-  "ZONE" }}
+  "ZONE" "APPLY_ADDRESS" "APPLY_POD" }}
 {{- range concat $own (keys .settings) }}
 {{- $taken = append $taken (print "GOFKA_" (upper . | replace "." "_")) }}
 {{- end }}
@@ -55,12 +55,12 @@
 
 {{- $volumes := list "ca" "chart" "passwords" "store-key" "tls" "tmp" "volume" }}
 {{- range .extraVolumes }}
-{{- if has .name $volumes }}
+{{- if or (has .name $volumes) (hasPrefix "apply-secret-" .name) }}
 {{- fail (printf "extraVolumes has %s, which is the name of another volume: rename it" .name) }}
 {{- end }}
 {{- $volumes = append $volumes .name }}
 {{- end }}
-{{- $paths := "^/(tmp|var/lib/gofka(/data)?|etc/gofka(/(ca|chart|passwords|store|tls))?)$" }}
+{{- $paths := "^/(tmp|var/lib/gofka(/data)?|etc/gofka(/(ca|chart|passwords|secrets|store|tls))?)$" }}
 {{- range .extraVolumeMounts }}
 {{- if not (has .name $volumes) }}
 {{- fail (printf "extraVolumeMounts has %s, which is no volume: add it to extraVolumes" .name) }}
@@ -71,7 +71,7 @@
 {{- end }}
 
 {{- if .external.enabled }}
-{{- if not .users }}
+{{- if not (or .users (.apply).file) }}
 {{- fail "external.enabled needs users, because only the port that authenticates is exposed" }}
 {{- end }}
 {{- if not .external.host }}

@@ -9,7 +9,7 @@ spec:
       {{- include "gofka.selector" . | nindent 6 }}
   policyTypes: [Ingress]
   ingress:
-    # The nodes and the hook.
+    # The nodes and the hooks.
     - from:
         - podSelector:
             matchLabels:

@@ -3,6 +3,7 @@
 {{- $secret := .Values.clusterSecret | default $name | quote }}
 {{- $store := .Values.tieredStorage }}
 {{- $hasKeyFile := and $store.credentialsSecret (hasPrefix "gs://" $store.url) }}
+{{- $applySecrets := (.Values.apply).secrets }}
 apiVersion: apps/v1
 kind: StatefulSet
 metadata:
@@ -76,6 +77,14 @@ spec:
                 secretKeyRef: {name: {{ quote $store.credentialsSecret }}, key: {{ . }}.key}
             {{- end }}
             {{- end }}
+            {{- if include "gofka.applyFile" . }}
+            - name: APPLY_POD
+              value: {{ include "gofka.applyPod" . | quote }}
+            - name: APPLY_ADDRESS
+              valueFrom:
+                fieldRef:
+                  fieldPath: status.podIP
+            {{- end }}
             {{- range .Values.extraEnv }}
             - {{ toJson . }}
             {{- end }}
@@ -83,7 +92,7 @@ spec:
             - bash
             - -c
             - |
-              {{- include "gofka.script" (list . "connect" "users" "start") | nindent 14 }}
+              {{- include "gofka.script" (list . "connect" "users" "apply" "start") | nindent 14 }}
             - start.sh
           args:
             - --node.id=$(NODE)
@@ -160,6 +169,11 @@ spec:
             {{- if $hasKeyFile }}
             - {name: store-key, mountPath: /etc/gofka/store, readOnly: true}
             {{- end }}
+            {{- range $index, $secret := $applySecrets }}
+            - name: apply-secret-{{ $index }}
+              mountPath: /etc/gofka/secrets/{{ $secret }}
+              readOnly: true
+            {{- end }}
             {{- range .Values.extraVolumeMounts }}
             - {{ toJson . }}
             {{- end }}
@@ -174,6 +188,10 @@ spec:
         {{- if $hasKeyFile }}
         - name: store-key
           secret: {secretName: {{ quote $store.credentialsSecret }}, defaultMode: 288}
+        {{- end }}
+        {{- range $index, $secret := $applySecrets }}
+        - name: apply-secret-{{ $index }}
+          secret: {secretName: {{ quote $secret }}, defaultMode: 288, optional: true}
         {{- end }}
         {{- range .Values.extraVolumes }}
         - {{ toJson . }}

@@ -77,6 +77,14 @@ impl Release {
         found[0]
     }
 
+    pub(super) fn hook(&self, event: &str) -> Option<&Value> {
+        self.all("Job").find(|job| {
+            text(&job["metadata"]["annotations"]["helm.sh/hook"])
+                .split(',')
+                .any(|name| name == event)
+        })
+    }
+
     /// The name of the StatefulSet.
     pub(super) fn name(&self) -> String {
         text(&self.the("StatefulSet")["metadata"]["name"])

@@ -87,20 +87,21 @@ impl Kubernetes {
     pub(super) fn install(&mut self, values: &Value) {
         self.apply(Release::render(&values.to_string()));
         self.reconcile();
+        self.run_hook(&self.release, "post-install").unwrap_or_else(|log| panic!("{log}"));
     }
 
-    /// As `helm upgrade --wait`. If the hook fails, nothing changes, and the error is its log.
+    /// As `helm upgrade --wait`. A hook that fails ends it, and the error is its log.
     pub(super) fn upgrade(&mut self, values: &Value) -> Result<(), String> {
         let release = Release::render(&values.to_string());
-        self.run_hook(&release)?;
+        self.run_hook(&release, "pre-upgrade")?;
         self.apply(release);
         self.reconcile();
-        Ok(())
+        self.run_hook(&self.release, "post-upgrade")
     }
 
-    pub(super) fn run_hook(&self, release: &Release) -> Result<(), String> {
-        let job = release.the("Job");
-        assert_eq!(job["metadata"]["annotations"]["helm.sh/hook"], "pre-upgrade,pre-rollback");
+    /// Runs the hook of this event, if the release has one.
+    pub(super) fn run_hook(&self, release: &Release, event: &str) -> Result<(), String> {
+        let Some(job) = release.hook(event) else { return Ok(()) };
         let placement = self.placement(text(&job["metadata"]["name"]), NODES_MAX);
         let mut pod = Pod::start(&job["spec"]["template"], placement, &self.data);
         if pod.wait() { Ok(()) } else { Err(pod.log()) }
@@ -172,8 +173,9 @@ impl Kubernetes {
 
     fn placement(&self, name: String, index: usize) -> Placement {
         let zone = self.zones.get(index).copied().unwrap_or_default().to_owned();
+        let address = (index < NODES_MAX).then(|| self.dns.address(index));
         let hosts_file = self.dns.hosts_file(index);
-        Placement { name, index, zone, hosts_file, claims: self.dir.path().to_owned() }
+        Placement { name, index, zone, address, hosts_file, claims: self.dir.path().to_owned() }
     }
 
     pub(super) fn create_pod(&mut self, node: usize) {

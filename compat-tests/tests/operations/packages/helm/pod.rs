@@ -3,6 +3,7 @@
 
 use std::collections::BTreeMap;
 use std::fs::{self, Permissions};
+use std::net::Ipv4Addr;
 use std::os::unix::fs::{MetadataExt, PermissionsExt, chown};
 use std::path::{Path, PathBuf};
 use std::process::{Command, Output};
@@ -49,6 +50,8 @@ pub(super) struct Placement {
     pub(super) index: usize,
     /// The zone of its machine, or an empty text.
     pub(super) zone: String,
+    /// A hook has none of its own.
+    pub(super) address: Option<Ipv4Addr>,
     pub(super) hosts_file: PathBuf,
     /// The directory that has all persistent volumes.
     pub(super) claims: PathBuf,
@@ -141,6 +144,7 @@ impl Pod {
                 Some("metadata.labels['topology.kubernetes.io/zone']") => {
                     Some(self.placement.zone.clone())
                 }
+                Some("status.podIP") => self.placement.address.map(|address| address.to_string()),
                 Some(other) => panic!("{other} is not known here"),
                 None if source.is_null() => Some(expand(&text(&variable["value"]), &environment)),
                 None => {
@@ -159,6 +163,7 @@ impl Pod {
         let image = [
             (paths::gofka(), "/var/lib/bin/gofka".to_owned(), "ro"),
             (self.placement.hosts_file.clone(), "/etc/hosts".to_owned(), "ro"),
+            ("/etc/alternatives".into(), "/etc/alternatives".to_owned(), "ro"),
             ("/etc/ssl".into(), "/etc/ssl".to_owned(), "ro"),
         ];
         let volumes = elements(&self.template["spec"]["containers"][0]["volumeMounts"]).iter();
