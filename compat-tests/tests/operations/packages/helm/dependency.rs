@@ -28,7 +28,12 @@ fn parent(names: &[&str]) -> TempDir {
         dependencies.push(dependency);
         values[name] = json!({"enabled": true, "image": {"repository": "gofka"}});
     }
-    let parent = json!({"apiVersion": "v2", "name": "shop", "version": "1.0.0", "dependencies": dependencies});
+    let parent = json!({
+        "apiVersion": "v2",
+        "name": "shop",
+        "version": "1.0.0",
+        "dependencies": dependencies,
+    });
     fs::write(dir.path().join("Chart.yaml"), parent.to_string()).expect("a file");
     fs::write(dir.path().join("values.yaml"), values.to_string()).expect("a file");
     fs::create_dir(dir.path().join("charts")).expect("a directory");
