@@ -24,6 +24,9 @@ services:
     read_only: true
     restart: unless-stopped
     stop_grace_period: 2m
+    healthcheck:
+      # After a crash, a node can take minutes to recover its logs.
+      start_period: 10m
 
 volumes:
   data:

@@ -57,6 +57,8 @@ enum Command {
     Linux(Box<linux_commands::Command>),
     /// Build and test the archives, wheels, npm packages and Debian package of a release
     Dist(dist::Options),
+    /// Write the licences of the binary's dependencies on this platform, for the container image
+    Licences { file: PathBuf },
 }
 
 /// The root of the workspace.
@@ -83,6 +85,7 @@ pub fn main() -> ExitCode {
         #[cfg(target_os = "linux")]
         Command::Linux(command) => linux_commands::run(*command),
         Command::Dist(options) => step::exit_code(dist::run(&options)),
+        Command::Licences { file } => step::exit_code(dist::write_licences(&file)),
     }
 }
 

@@ -1,23 +1,42 @@
 #!/bin/bash
-# The image's health check.
+# Succeeds if the node of this container is ready, and has applied the mounted file if there is one.
+# The exit status is 1 if it is not ready, and 3 if only the file is not applied.
 set -euo pipefail
 # shellcheck source=common.sh
 . /usr/libexec/gofka/common.sh
+# shellcheck source=node.sh
+. /usr/libexec/gofka/node.sh
 
-replaces_kafka || exec gofka cluster status
-
-# Such a node may have any port, require credentials, or be a controller. Its HTTP port is 8080, or
-# 8081 on a controller.
-ports=(8080 8081)
-if [ -n "${GOFKA_HTTP_ADDR:-}" ]; then
-    ports=("${GOFKA_HTTP_ADDR##*:}")
-fi
-for port in "${ports[@]}"; do
-    response=$(printf 'GET /health HTTP/1.0\r\nHost: localhost\r\n\r\n' |
-        nc -w 5 127.0.0.1 "$port" 2> /dev/null) || continue
-    if [[ $response = HTTP/1.?\ 200* && $response = *'"ready":true'* ]]; then
-        exit
+# A node with Kafka's variables may be a controller. Its HTTP port is 8080, or 8081 on a controller.
+ask_http_port() {
+    local port response ports=(8080 8081)
+    if [ -n "${GOFKA_HTTP_ADDR:-}" ]; then
+        ports=("${GOFKA_HTTP_ADDR##*:}")
     fi
-    fail "the node is not ready: ${response##*$'\n'}"
-done
-fail "the node does not respond on the HTTP port ${ports[*]}"
+    for port in "${ports[@]}"; do
+        response=$(printf 'GET /health HTTP/1.0\r\nHost: localhost\r\n\r\n' |
+            nc -w 5 127.0.0.1 "$port" 2> /dev/null) || continue
+        if [[ $response = HTTP/1.?\ 200* && $response = *'"ready":true'* ]]; then
+            return
+        fi
+        fail "the node is not ready: ${response##*$'\n'}"
+    done
+    fail "the node does not respond on the HTTP port ${ports[*]}"
+}
+
+if replaces_kafka; then
+    ask_http_port
+elif node=$(node_process) && address=$(owner_address "$node"); then
+    gofka cluster status "--bootstrap-server=$address" || exit 1
+else
+    gofka cluster status || exit 1
+fi
+
+file=$(files_to_apply)
+[ -n "$file" ] || exit 0
+state=$(cat "$(state_file apply)" 2> /dev/null) ||
+    state="the file is applied only if it exists when the image's own scripts start the node"
+if [ "$state" != finished ]; then
+    echo "$file is not applied: $state" >&2
+    exit 3
+fi

@@ -7,18 +7,28 @@ from=$(dirname "$(realpath "$0")")
 cd "$1"
 own=/usr/libexec/gofka
 
-install -D --mode 755 --target-directory ".$own" \
-    "$from"/{common,entrypoint,health,kafka-storage,kafka-tool,kafka-topics,launch}.sh
+install -D --mode 755 --target-directory ".$own" "$from"/*.sh
+rm ".$own/install.sh"
 
 # Dash would drop variables with a hyphen in their name, such as a listener's security settings.
 ln -sf bash usr/bin/sh
 
-# Files that the image's user creates. Compose files often choose another user.
-install -d --mode 777 etc/kafka etc/confluent/docker var/lib/kafka/data bitnami/kafka \
-    bitnami/kafka/data tmp/kafka-logs tmp/kraft-combined-logs
-install -d etc/kafka/{docker,secrets} mnt/shared/config opt/kafka/{bin,config} \
-    opt/bitnami/kafka/{bin,config} opt/bitnami/scripts/kafka
-install -d --owner 65532 --group 65532 var/lib/gofka
+# The user of Apache's and Confluent's images. It is also in group 0, which Docker gave user 1000 in
+# earlier images, where that user had no name.
+if ! grep -q ^appuser: etc/passwd; then
+    groupadd --prefix "$PWD" --non-unique --gid 1000 appuser
+    useradd --prefix "$PWD" --no-log-init --non-unique --uid 1000 --gid appuser --groups root \
+        --no-create-home --shell /bin/bash appuser
+fi
+
+# What those images let their user write. That user may be 65532 here, 1000, 1001 or any other.
+install -d --mode 777 --owner 1000 --group 1000 home/appuser
+install -d --mode 777 --owner 65532 --group 65532 var/lib/gofka \
+    etc/kafka{,/docker,/kraft,/secrets} etc/confluent/docker mnt/shared/config usr/logs \
+    var/lib/kafka{,/data} var/log/{confluent,kafka} tmp/{kafka-logs,kraft-combined-logs} \
+    opt/kafka{,/config,/config/kraft} bitnami/kafka{,/config,/data} \
+    opt/bitnami{,/kafka,/kafka/config,/kafka/logs,/kafka/tmp}
+install -d etc/gofka opt/kafka/bin opt/bitnami/kafka/bin opt/bitnami/scripts/kafka
 
 # Start scripts edit these five, so every user may write them.
 script() {

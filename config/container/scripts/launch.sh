@@ -4,6 +4,8 @@
 set -euo pipefail
 # shellcheck source=common.sh
 . /usr/libexec/gofka/common.sh
+# shellcheck source=node.sh
+. /usr/libexec/gofka/node.sh
 
 # The volumes at the default data directories of those images, as MOUNT_POINT:DIRECTORY.
 volumes=(
@@ -29,7 +31,7 @@ if ! reads_kafka_variables; then
             break
         fi
     done
-    exec gofka "$@"
+    exec_node "$@"
 fi
 
 require_access /mnt/shared/config /etc/kafka/docker /opt/kafka/config/kraft \
@@ -71,4 +73,4 @@ if [ -f /etc/kafka/scram-users ]; then
     GOFKA_IMAGE_SCRAM_USERS=$(< /etc/kafka/scram-users)
     export GOFKA_IMAGE_SCRAM_USERS
 fi
-exec gofka "$@"
+exec_node "$@"

@@ -69,6 +69,12 @@ pub(crate) fn default_platforms() -> Vec<&'static Platform> {
     PLATFORMS.iter().filter(|it| it.is_tested()).collect()
 }
 
+/// Writes the `THIRD-PARTY-LICENSES.txt` of this machine's platform to `file`.
+pub(crate) fn write_licences(file: &Path) -> Result<(), String> {
+    let platform = Platform::host().ok_or("Gofka has no packages for this machine's platform")?;
+    files::write(file, &licences::text(platform)?)
+}
+
 /// Builds and tests the packages of one platform.
 pub(crate) fn run_for(platform: &'static Platform) -> Result<(), String> {
     run(&Options { platforms: vec![platform], ..Options::default() })

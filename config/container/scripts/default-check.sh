@@ -1,0 +1,62 @@
+#!/bin/bash
+# The image's HEALTHCHECK. It runs health.sh, except where that could never pass.
+#
+# It waits for the node itself, because a start period would also apply to a user's own check.
+set -euo pipefail
+# shellcheck source=common.sh
+. /usr/libexec/gofka/common.sh
+# shellcheck source=node.sh
+. /usr/libexec/gofka/node.sh
+
+# Whether a node runs here, or a start script is likely to start one.
+expects_node() {
+    node_process > /dev/null && return
+    local command
+    command=$(tr '\0' ' ' < /proc/1/cmdline)
+    command=${command#*/entrypoint.sh }
+    # A tools container may share the variables of the brokers.
+    local idle='^([a-z/]*sh -c )?[a-z/]*(sleep [[:alnum:]]+|tail -[fF] /dev/null|cat|sh) $'
+    [[ ! $command =~ $idle ]] || return 1
+    local start='^$|^-|kafka-server-start|/docker/(run|launch)|/kafka/run\.sh|/gofka/launch\.sh'
+    local roles=${KAFKA_PROCESS_ROLES:-}${KAFKA_CFG_PROCESS_ROLES:-}
+    [[ $command =~ $start || -n $roles$(mounted_settings)$(files_to_apply) ]]
+}
+
+# Whether Docker's DNS hides this container until it is healthy, as it does for the tasks of a
+# Swarm service. That shows only before the first check has passed.
+is_swarm_task() {
+    local state id
+    state=$(state_file swarm)
+    [ ! -e "$state" ] || return 0
+    grep -q '^nameserver 127\.0\.0\.11$' /etc/resolv.conf || return 1
+    id=$(sed -nE 's|.*/([0-9a-f]{12})[0-9a-f]{52}/resolv\.conf /etc/resolv\.conf .*|\1|p' \
+        /proc/self/mountinfo)
+    [ -n "$id" ] || return 1
+    ! RES_OPTIONS=attempts:1 getent --service dns ahosts "$id." > /dev/null || return 1
+    touch "$state" || true
+}
+
+if ! expects_node; then
+    echo "This container runs no node."
+    exit
+fi
+
+in_swarm=false
+! is_swarm_task || in_swarm=true
+# Docker ends a check after 30 s.
+while :; do
+    status=0
+    output=$(timeout $((SECONDS < 15 ? 25 - SECONDS : 10)) /usr/libexec/gofka/health.sh 2>&1) ||
+        status=$?
+    ((status != 0 && SECONDS < 15)) || break
+    sleep 1
+done
+((status != 124)) || output="The node does not respond."
+echo "${output:-The node is ready.}"
+
+# The nodes cannot find each other before they pass, and Swarm would stop one that is recovering.
+if $in_swarm && ((status != 0 && status != 3)); then
+    echo "In a Swarm service, this check does not require the node to be ready."
+    exit
+fi
+((status == 0))
