@@ -24,16 +24,13 @@ expects_node() {
 
 # Whether Docker's DNS hides this container until it is healthy, as it does for the tasks of a
 # Swarm service. That shows only before the first check has passed.
-is_swarm_task() {
-    local state id
-    state=$(state_file swarm)
-    [ ! -e "$state" ] || return 0
+is_hidden() {
+    local id
     grep -q '^nameserver 127\.0\.0\.11$' /etc/resolv.conf || return 1
     id=$(sed -nE 's|.*/([0-9a-f]{12})[0-9a-f]{52}/resolv\.conf /etc/resolv\.conf .*|\1|p' \
         /proc/self/mountinfo)
     [ -n "$id" ] || return 1
-    ! RES_OPTIONS=attempts:1 getent --service dns ahosts "$id." > /dev/null || return 1
-    touch "$state" || true
+    ! RES_OPTIONS=attempts:1 getent --service dns ahosts "$id." > /dev/null
 }
 
 if ! expects_node; then
@@ -41,8 +38,13 @@ if ! expects_node; then
     exit
 fi
 
-in_swarm=false
-! is_swarm_task || in_swarm=true
+state=$(state_file swarm)
+if ! read -r place 2> /dev/null < "$state"; then
+    place=elsewhere
+    ! is_hidden || place=swarm
+    echo $place > "$state" || true
+fi
+
 # Docker ends a check after 30 s.
 while :; do
     status=0
@@ -55,7 +57,7 @@ done
 echo "${output:-The node is ready.}"
 
 # The nodes cannot find each other before they pass, and Swarm would stop one that is recovering.
-if $in_swarm && ((status != 0 && status != 3)); then
+if [ "$place" = swarm ] && ((status != 0 && status != 3)); then
     echo "In a Swarm service, this check does not require the node to be ready."
     exit
 fi
