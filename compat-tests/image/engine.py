@@ -1,4 +1,4 @@
-"""Runs the container image's files in namespaces, because the tests have no container engine.
+"""Runs the container image's files in namespaces, which is much faster than with_docker.py.
 
 The image is a base file system, with the result of the Containerfile's install script and the
 binary on top. Each container gets an overlay of that, the image's user, variables and entry point,
@@ -27,6 +27,7 @@ cd "$1"; hostname "$2"; shift 2
 mount --bind . .; cd "$PWD"
 mount -t proc none proc
 mount --rbind /dev dev
+mount -t tmpfs none dev/shm
 while [ "$1" != -- ]; do
     if [ -d "$1" ]; then mkdir -p ".$2"; else mkdir -p ".${2%/*}"; touch ".$2"; fi
     mount --bind "$1" ".$2"; shift 2
@@ -185,6 +186,10 @@ class Container:
 
     def as_user(self):
         user, _, group = (self.spec.user or instructions("USER")[-1]).partition(":")
+        for line in (self.root / "etc/passwd").read_text().splitlines():
+            name, _, uid, gid, *_ = line.split(":")
+            if user in (name, uid):
+                user, group = uid, group or gid
         variables = [word for line in instructions("ENV") for word in line.split()]
         variables += [f"PATH={PATH}", f"HOSTNAME={self.hostname}"]
         variables += [f"{name}={value}" for name, value in self.spec.environment.items()]
@@ -237,9 +242,12 @@ class Container:
         partial.chmod(mode)
         shutil.move(partial, target)
 
+    def check_health(self, check=None):
+        """Runs this health check once, or else that of the image."""
+        return self.exec(*check or json.loads(instructions("HEALTHCHECK")[-1].split(" CMD ")[1]))
+
     def wait_until_healthy(self, check=None):
-        check = check or json.loads(instructions("HEALTHCHECK")[-1].split(" CMD ")[1])
-        self.wait_until(lambda: self.exec(*check).returncode == 0)
+        self.wait_until(lambda: self.check_health(check).returncode == 0)
 
     def wait(self):
         return self.process.wait(LIMIT)

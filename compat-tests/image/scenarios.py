@@ -10,6 +10,7 @@ from pathlib import Path
 
 import compose
 from engine import Engine, Spec, run
+from mounted_file import applied_in_a_cluster, bad_files_to_apply
 from traffic import is_refused, kcat, read, round_trip, sasl
 
 # 127.0.0.1 and ::1, as /proc/net shows them.
@@ -199,6 +200,36 @@ def confluent_tls(engine):
     assert "overrides listeners=PLAINTEXT://:9092" in node.output()
 
 
+def users_and_directories(engine: Engine) -> None:
+    writable = "/etc/kafka/{.,secrets} /opt/kafka/{.,config} /mnt/shared/config /home/appuser "
+    writable += "/var/{lib,log}/kafka /usr/logs {/opt,}/bitnami/kafka/config"
+    for user, directory in [
+        ("", "/var/lib/kafka/logs"),
+        ("1000", ""),
+        ("appuser", "/opt/kafka/data"),
+        ("123456:0", ""),
+    ]:
+        variables = KRAFT | {"KAFKA_LOG_DIRS": directory}
+        node = engine.start(Spec("kafka", environment=variables, user=user))
+        node.wait_until_healthy()
+        output(node, f"test -f {directory or '/var/lib/gofka'}/meta.properties")
+        output(node, f"set -e; for directory in {writable}; do touch $directory/new; done")
+        assert output(node, "id -u appuser") == "1000\n"
+        assert node.stop() == 0
+
+
+def tools_containers(engine: Engine) -> None:
+    """The check passes without a node, unless a script is about to start one."""
+    for command, variables in [
+        (["sleep", "infinity"], KRAFT),
+        (["sh", "-c", "true; sleep 1d; true"], {"KAFKA_BROKER_ID": "ignored"}),
+        (["cluster", "wait", "-b", "localhost:9092"], {}),
+    ]:
+        engine.start(Spec("tools", command=command, environment=variables)).wait_until_healthy()
+    late = engine.start(Spec("late", command=["sh", "-c", "sleep 1d; /etc/kafka/docker/run"]))
+    assert late.check_health().returncode == 1
+
+
 def testcontainers(engine):
     """The ways in which the modules start a container: a shell waits for a script of theirs."""
     scripts = "/etc/confluent/docker"
@@ -283,6 +314,10 @@ SCENARIOS = [
     bitnamis_default_password,
     bitnami_users,
     confluent_tls,
+    users_and_directories,
+    tools_containers,
+    applied_in_a_cluster,
+    bad_files_to_apply,
     testcontainers,
     kafkas_tools,
 ]

@@ -7,6 +7,7 @@ mod azurite;
 mod cargo_deny;
 mod chromium;
 mod conda;
+mod docker_guest;
 mod examples;
 mod go;
 mod java;
@@ -33,6 +34,7 @@ pub use azurite::script as azurite;
 pub use cargo_deny::program as cargo_deny;
 pub use chromium::PROGRAM as CHROMIUM;
 pub use conda::{actionlint, docker_compose, helm, minio, seaweedfs, shellcheck};
+pub use docker_guest::directory as docker_guest;
 pub use examples::folder as example;
 pub use go::{
     agent as go_agent, bench as go_bench, dashboards, driver as go_driver, faults,
@@ -137,6 +139,8 @@ pub enum Tool {
     Strace,
     /// What runs the scripts of the container image.
     Image,
+    /// A virtual machine with a Docker engine.
+    DockerGuest,
     /// The linters of units, containers, manifests, Python and JavaScript.
     Linters,
     /// Lints and renders the Helm chart.
@@ -187,6 +191,7 @@ impl Tool {
         // Tools that take minutes to compile do not wait for each other.
         let _lock = lock(match self {
             Self::CargoDeny => ".lock-cargo-deny",
+            Self::DockerGuest => ".lock-docker-guest",
             Self::Go => ".lock-go",
             Self::Rust => ".lock-rust",
             Self::SuitesRust => ".lock-suites-rust",
@@ -220,6 +225,7 @@ impl Tool {
             Self::Azurite => azurite::install(),
             Self::Chromium => chromium::install(),
             Self::Image => system("nc").and_then(|()| conda::DOCKER_COMPOSE.install()),
+            Self::DockerGuest => docker_guest::install(),
             Self::Linters => linters::install().and_then(|()| conda::SHELLCHECK.install()),
             Self::Helm => conda::HELM.install(),
             Self::Actionlint => conda::ACTIONLINT.install(),

@@ -61,6 +61,8 @@ const PROGRAMS: &[(&[&str], &str, NeededBy)] = &[
     (&["losetup", "--version"], "mount", Root),
     (&["xz", "--version"], "xz-utils", Other),
     (&["debootstrap", "--version"], "debootstrap", Other),
+    (&["mmdebstrap", "--version"], "mmdebstrap", Other),
+    (&["qemu-system-x86_64", "--version"], "qemu-system-x86", Other),
 ];
 
 /// Makes sure that all programs are there that this user's run of a tier needs.

@@ -24,7 +24,7 @@ fn ruff_accepts_new_python() {
 fn shellcheck_accepts_the_scripts_that_are_shipped() {
     Tool::Linters.ensure();
     let mut find = Command::new("find");
-    find.args(["config", "-name", "*.sh", "-exec"]).arg(setup::shellcheck());
+    find.args(["config", "compat-tests/image", "-name", "*.sh", "-exec"]).arg(setup::shellcheck());
     find.args(["--external-sources", "--source-path=SCRIPTDIR", "{}", "+"]);
     passes(find.current_dir(paths::root()));
 }

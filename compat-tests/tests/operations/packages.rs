@@ -3,6 +3,7 @@
 //! requires root.
 
 mod containers;
+mod docker;
 mod helm;
 mod image;
 mod service;

@@ -32,7 +32,7 @@ pub(crate) struct Selection {
 }
 
 /// The selections that are parts of the full tier, in the order in which they run.
-pub(super) const PARTS: [Selection; 13] = [
+pub(super) const PARTS: [Selection; 14] = [
     SHIPPED_OPENSSL,
     MIXED_RELEASES,
     ROLLBACKS,
@@ -44,6 +44,7 @@ pub(super) const PARTS: [Selection; 13] = [
     RESTORES,
     MIRROR,
     KAFKA_TOOLS,
+    DOCKER,
     SUITES,
     LOGINS,
 ];
@@ -76,6 +77,7 @@ const RESTORES: Selection = Selection::new(
         "storage restore::copiers::kafka_streams_",
     ],
 );
+const DOCKER: Selection = Selection::new("docker", &["operations packages::docker::"]);
 const OTHER_STORES: Selection = Selection::new("other-stores", &["storage other_stores::"]);
 const OLDEST_PYTHON: Selection =
     Selection::new("oldest-python", &["clients python_package::the_wheel_works_with_the_oldest_"]);

@@ -51,6 +51,7 @@ const FULL: &[&str] = &[
     "cluster mixed_releases::",
     "cluster recovery_matrix::",
     "cluster rollback_matrix::",
+    "operations packages::docker::",
     "operations packages::the_binary_needs_only_what_the_image_has",
     "security logins::",
     "storage other_stores::",

@@ -66,3 +66,23 @@ fn scripts_like_those_of_testcontainers_start_a_node() {
 fn kafkas_tools_work_or_name_a_command() {
     scenario("kafkas_tools");
 }
+
+#[test]
+fn any_user_can_write_the_directories_of_kafkas_images() {
+    scenario("users_and_directories");
+}
+
+#[test]
+fn the_health_check_passes_in_a_tools_container() {
+    scenario("tools_containers");
+}
+
+#[test]
+fn each_node_of_a_secured_cluster_applies_the_mounted_file() {
+    scenario("applied_in_a_cluster");
+}
+
+#[test]
+fn a_node_with_a_bad_mounted_file_is_never_healthy() {
+    scenario("bad_files_to_apply");
+}
