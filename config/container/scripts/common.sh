@@ -61,18 +61,3 @@ split_options() {
         esac
     done
 }
-
-# Waits up to a minute until one of the addresses in $1 accepts connections, as Kafka's tools do.
-# Init containers rely on that. After the minute, the caller's command reports the failure.
-wait_for_broker() {
-    local address addresses deadline=$((SECONDS + 60))
-    IFS=', ' read -ra addresses <<< "$1"
-    while ((SECONDS < deadline)); do
-        for address in "${addresses[@]}"; do
-            address=${address#*://}
-            local host=${address%:*}
-            nc -z -w 2 -- "${host//[][]/}" "${address##*:}" 2> /dev/null && return
-        done
-        sleep 0.2
-    done
-}

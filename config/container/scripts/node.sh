@@ -60,7 +60,8 @@ exec_node() {
     require_access /etc/gofka
     file=$(files_to_apply)
     if [ -n "$file" ]; then
-        [[ $file != *$'\n'* ]] || fail "only one file can be applied. Mount one of: ${file//$'\n'/ }"
+        [[ $file != *$'\n'* ]] ||
+            fail "only one file can be applied. Mount one of: ${file//$'\n'/ }"
         [ ! -d "$file" ] || fail "$file is a directory. Docker creates one if the source of a" \
             "mount does not exist, so check that path"
         [ -r "$file" ] || fail "user $(id -u) cannot read $file. Change its permissions"
