@@ -62,7 +62,7 @@ def one_node() -> None:
     compose = f"docker compose {OWN_FILE}.yaml"
     run(f"{compose} up --wait")
     value = round_trip("127.0.0.1:9092", "orders")
-    assert b"<html" in urlopen("http://localhost:8080/").read()
+    assert b"<html" in urlopen("http://localhost:8080/console/").read()
     assert json.load(urlopen("http://localhost:8080/registry/subjects")) == []
     run(f"{compose} down")
     # Earlier images created their volume like this.

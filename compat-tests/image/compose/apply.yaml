@@ -7,3 +7,6 @@ users:
     topics: [orders]
     read: true
     write: true
+schemas:
+  - subject: orders-value
+    text: '"string"'
