@@ -23,7 +23,7 @@ def run_job(guest: Path, job: Path) -> bool:
     words = ["timeout", "--foreground", str(LIMIT), "qemu-system-x86_64", "-nodefaults"]
     words += ["-nic", "none", "-smp", "1", "-m", "3G", "-no-reboot"]
     words += ["-display", "none", "-serial", "stdio", "-device", "virtio-rng"]
-    words += ["-kernel", str(guest / "kernel"), "-append", f"{kernel} mitigations=off"]
+    words += ["-kernel", str(guest / "kernel"), "-append", f"{kernel} mitigations=off tsc=reliable"]
     words += ["-drive", f"file={guest / 'disk'},format=raw,if=none,id=root,snapshot=on"]
     words += ["-device", "nvme,drive=root,serial=root"]
     words += ["-drive", f"file={archive},format=raw,if=virtio,readonly=on"]

@@ -7,6 +7,7 @@ from traffic import is_refused, round_trip, sasl
 
 TARGET = "/etc/gofka/apply.yaml"
 HEALTH = "/usr/libexec/gofka/health.sh"
+AUTHORIZER = "org.apache.kafka.metadata.authorizer.StandardAuthorizer"
 
 
 def write(engine: Engine, text: str) -> Path:
@@ -32,6 +33,7 @@ def applied_in_a_cluster(engine: Engine) -> None:
             "KAFKA_LISTENER_SECURITY_PROTOCOL_MAP": "CONTROLLER:PLAINTEXT,USERS:SASL_PLAINTEXT",
             "KAFKA_SASL_ENABLED_MECHANISMS": "SCRAM-SHA-512",
             "KAFKA_AUTO_CREATE_TOPICS_ENABLE": "false",
+            "KAFKA_AUTHORIZER_CLASS_NAME": AUTHORIZER,
             "BILLING_PASSWORD": "green tea",
         }
         name = f"k{number}"
@@ -61,9 +63,9 @@ def applied_in_a_cluster(engine: Engine) -> None:
 def bad_files_to_apply(engine: Engine) -> None:
     file = write(engine, "topics:\n  - name: orders\n    partitons: 2\n")
     node = engine.start(Spec("kafka", mounts=[(TARGET, file)], command=["--addr=:7000"]))
-    node.wait_until(lambda: "partitons" in node.output())
+    node.wait_until(lambda: "line 3" in node.output())
     check = node.check_health()
-    assert check.returncode == 1 and "partitons" in check.stdout, check
+    assert check.returncode == 1 and "line 3" in check.stdout, check
     write(engine, "topics:\n  - name: orders\n    partitions: 2\n")
     node.wait_until_healthy()
     assert "orders\t2\t" in node.exec("gofka", "topic", "list", "-b", "localhost:7000").stdout

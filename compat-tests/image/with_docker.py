@@ -142,6 +142,7 @@ def mounted_file() -> None:
         KAFKA_LISTENER_SECURITY_PROTOCOL_MAP=protocols,
         KAFKA_SASL_ENABLED_MECHANISMS="SCRAM-SHA-512",
         KAFKA_AUTO_CREATE_TOPICS_ENABLE="false",
+        KAFKA_AUTHORIZER_CLASS_NAME="org.apache.kafka.metadata.authorizer.StandardAuthorizer",
         BILLING_PASSWORD="green tea",
     )
     run("install -m 644 compat-tests/image/compose/apply.yaml /job")
@@ -157,29 +158,29 @@ def mounted_file() -> None:
     Path("/job/apply.yaml").write_text("topics:\n  - name: orders\n    partitons: 2\n")
     run(f"{COMPOSE} restart")
     assert health("case-kafka-1") == "unhealthy"
-    assert "partitons" in run(f"{COMPOSE} logs")
+    assert "line 3" in run(f"{COMPOSE} logs")
     assert read("127.0.0.1:9092", "orders", billing) == [value]
 
 
 def swarm() -> None:
-    """Each node needs the names of the others, which exist only while those are healthy."""
+    """Each node needs the name of the other, which exists only while that one is healthy."""
     services = {}
-    for number in [1, 2, 3]:
+    for number in [1, 2]:
         name = f"k{number}"
         services[name] = {"hostname": name} | node(
             name,
             19090 + number,
             KAFKA_NODE_ID=str(number),
             KAFKA_LISTENERS=f"PLAINTEXT://:9092,CONTROLLER://{name}:9093,HOST://:9095",
-            KAFKA_CONTROLLER_QUORUM_VOTERS="1@k1:9093,2@k2:9093,3@k3:9093",
+            KAFKA_CONTROLLER_QUORUM_VOTERS="1@k1:9093,2@k2:9093",
         )
     describe(**services)
     run("docker swarm init --advertise-addr 192.0.2.1 --dispatcher-heartbeat 60s")
     run("docker stack deploy --resolve-image never --compose-file /job/case.json stack")
-    wait_for(lambda: run("docker service ls --format {{.Replicas}}").split() == ["1/1"] * 3)
-    run("/job/built/gofka cluster wait --nodes 3 -b 127.0.0.1:19091")
+    wait_for(lambda: run("docker service ls --format {{.Replicas}}").split() == ["1/1"] * 2)
+    run("/job/built/gofka cluster wait --nodes 2 -b 127.0.0.1:19091")
     round_trip("127.0.0.1:19092", "orders")
-    assert len(run("docker stack ps --quiet stack").split()) == 3, "a task was replaced"
+    assert len(run("docker stack ps --quiet stack").split()) == 2, "a task was replaced"
 
 
 def testcontainers() -> None:

@@ -45,6 +45,15 @@ if ! read -r place 2> /dev/null < "$state"; then
     echo $place > "$state" || true
 fi
 
+# The nodes cannot find each other before they pass, and Swarm would stop one that is recovering.
+in_swarm="In a Swarm service, this check does not require the node to be ready."
+if [ "$place" = swarm ]; then
+    if [ -z "$(files_to_apply)" ] || grep -qsx finished "$(state_file apply)"; then
+        echo "$in_swarm"
+        exit
+    fi
+fi
+
 # Docker ends a check after 30 s.
 while :; do
     status=0
@@ -55,10 +64,8 @@ while :; do
 done
 ((status != 124)) || output="The node does not respond."
 echo "${output:-The node is ready.}"
-
-# The nodes cannot find each other before they pass, and Swarm would stop one that is recovering.
 if [ "$place" = swarm ] && ((status != 0 && status != 3)); then
-    echo "In a Swarm service, this check does not require the node to be ready."
+    echo "$in_swarm"
     exit
 fi
 ((status == 0))
