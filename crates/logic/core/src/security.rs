@@ -99,6 +99,10 @@ pub struct SecurityStatus {
     /// The certificate that the responding node presents to its users instead of its own.
     #[serde(default)]
     pub files: Option<CertificateFiles>,
+    /// Whether the settings have a SASL listener, so that the first user turns on neither
+    /// [`TLS_LISTENER`] nor ACLs.
+    #[serde(default)]
+    pub has_own_sasl_listener: bool,
 }
 
 impl SecurityStatus {

@@ -78,13 +78,16 @@ async fn run(
     Ok(SecurityStatus { token, ..status(broker) })
 }
 
-async fn prepare_for_users(broker: &Broker) -> Result<(), ApiError> {
-    broker.trust.encrypt_for_users().await?;
-    let image = broker.controller.image();
+fn has_own_sasl_listener(image: &MetadataImage) -> bool {
     let mut endpoints = image.brokers.values().flat_map(|broker| &broker.endpoints);
     let with_login = [SecurityProtocol::SaslPlaintext as i16, SecurityProtocol::SaslSsl as i16];
-    let has_own = endpoints.any(|endpoint| with_login.contains(&endpoint.security_protocol));
-    if has_own && !image.trust.policy.has_tls_listener {
+    !image.trust.policy.has_tls_listener
+        && endpoints.any(|endpoint| with_login.contains(&endpoint.security_protocol))
+}
+
+async fn prepare_for_users(broker: &Broker) -> Result<(), ApiError> {
+    broker.trust.encrypt_for_users().await?;
+    if has_own_sasl_listener(&broker.controller.image()) {
         return Ok(());
     }
     broker.controller.change_trust(TrustChange::OpenTlsListener).await?;
@@ -242,6 +245,7 @@ fn status(broker: &Broker) -> SecurityStatus {
         plain: policy.plain,
         exposed: exposed.map(|listener| listener.address.to_string()).collect(),
         plain_clients: broker.plain_clients.list(broker.clock.now()),
+        has_own_sasl_listener: has_own_sasl_listener(&image),
         is_unguarded: of_node(&broker.config, &|| Some(of_cluster(&image))).is_unguarded(),
         token: None,
         files: broker.trust.certificate().files(),

@@ -133,14 +133,14 @@ impl Wanted {
 
 /// Fails unless the users of `file` will turn ACLs on.
 fn check_preparation(client: &mut Client, file: &ClusterFile) -> Result<()> {
-    if file.users.is_empty()
-        || security::try_request(client.any(), &SecurityRequest::Describe)?.is_none()
-    {
-        let why = "ACLs are turned off in this cluster; set authorizer.class.name on the brokers \
-                   or, with Gofka, add a user to the file";
-        return Err(why.into());
-    }
-    Ok(())
+    let status = security::try_request(client.any(), &SecurityRequest::Describe)?;
+    let advice = match status {
+        Some(status) if !status.has_own_sasl_listener && !file.users.is_empty() => return Ok(()),
+        Some(status) if !status.has_own_sasl_listener => ", or add a user to the file",
+        _ => "",
+    };
+    let why = "ACLs are turned off in this cluster; set authorizer.class.name on the brokers";
+    Err(format!("{why}{advice}").into())
 }
 
 fn difference(action: Action, acl: &Acl, line: usize, is_held: bool) -> Difference {
