@@ -3,7 +3,7 @@
 //! Built from `-b`, `--command-config` or a profile before the first request. It applies to both
 //! clients, `gofka-client` and librdkafka: files are read only here, and both get their contents.
 
-mod owner_socket;
+pub mod owner_socket;
 mod registry;
 mod sasl;
 pub mod settings;

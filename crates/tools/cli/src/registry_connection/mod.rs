@@ -22,6 +22,7 @@ use http::Http;
 use tls::TlsSources;
 
 pub(crate) use built_in::{BuiltIn, host_of};
+pub(crate) use endpoint::is_local_host;
 
 /// The flag that selects a schema registry.
 #[derive(Args, Debug)]

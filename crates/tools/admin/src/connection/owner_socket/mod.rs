@@ -22,7 +22,7 @@ use portable::beside;
 ///
 /// A bootstrap server must be a loopback address, or one that a listener is bound to specifically,
 /// because only for these the broker addresses are the same as without the socket.
-pub(super) fn connect(address: &str, is_bootstrapped: bool) -> Option<UnixStream> {
+pub fn connect(address: &str, is_bootstrapped: bool) -> Option<UnixStream> {
     address.to_socket_addrs().ok()?.find_map(|dialled| {
         let is_here = || is_bootstrapped && UdpSocket::bind((dialled.ip(), 0)).is_ok();
         let everywhere = [Ipv6Addr::UNSPECIFIED.into(), Ipv4Addr::UNSPECIFIED.into()];

@@ -3,11 +3,13 @@
 use std::path::Path;
 use std::time::Duration;
 
+use gofka_admin::connection::owner_socket;
 use gofka_admin::{ConnectionSettings, Result, clock};
 use gofka_client::Error;
 use gofka_client::blocking::Client;
 
 use super::flags::Flags;
+use crate::registry_connection::{host_of, is_local_host};
 use crate::{say, settings_file};
 
 /// Kafka's `default.api.timeout.ms`. Init containers rely on it while their broker starts.
@@ -51,10 +53,16 @@ pub(super) fn connect(mut flags: Flags) -> Result<Client> {
 
 /// Connects as soon as one of the bootstrap servers accepts connections.
 pub(super) fn wait_for_broker(access: &ConnectionSettings) -> Result<Client> {
+    let mut config = access.config();
+    if access.uses_owner_socket {
+        // `docker exec` lines often name the container itself instead of localhost.
+        config.owner_socket =
+            |address, _| owner_socket::connect(address, is_local_host(host_of(address)));
+    }
     let since = clock::timer_now();
     let mut is_reported = false;
     loop {
-        match access.connect() {
+        match Client::connect(config.clone()) {
             Err(Error::Bootstrap(errors))
                 if may_be_starting(&errors) && since.elapsed() < START_TIMEOUT =>
             {
