@@ -39,11 +39,7 @@ def broker(option: str) -> Iterator[Broker]:
         yield broker
 
 
-def test_no_fault_applies_to_the_helpers(
-    broker: Broker, option: str, request: pytest.FixtureRequest
-) -> None:
-    why = "with credentials, the commands use the client ID gofka"
-    request.applymarker(pytest.mark.xfail(option == "tls", reason=why, strict=True))
+def test_no_fault_applies_to_the_helpers(broker: Broker) -> None:
     rule = broker.faults.add(delay=0.001, always=True)
     broker.faults.clear_activity()
     broker.create_topic("unseen")

@@ -87,7 +87,7 @@ function commandLine(binary, dev) {
     const end = args.includes('--') ? args.indexOf('--') : args.length
     const variables = Object.entries(process.env).filter(([name]) => !name.startsWith('GOFKA_'))
     const words = [...args.slice(0, end), ...connection, ...args.slice(end)]
-    const env = Object.fromEntries(variables)
+    const env = { ...Object.fromEntries(variables), GOFKA_TEST_HELPER: 'true' }
     const child = spawn(binary, words, { env, timeout: timeoutMs, killSignal: 'SIGKILL' })
     // A command that fails does not read its input.
     child.stdin.on('error', () => {}).end(input)

@@ -80,13 +80,14 @@ class Commands:
     def run(self, *arguments: str, input: str = "", timeout: float = HANG_LIMIT) -> str:
         """Runs a `gofka` command against this broker, and returns its output."""
         end = arguments.index("--") if "--" in arguments else len(arguments)
+        inherited = {name: it for name, it in os.environ.items() if not name.startswith("GOFKA_")}
         try:
             done = subprocess.run(
                 [self._program, *arguments[:end], *self._connection, *arguments[end:]],
                 input=input,
                 capture_output=True,
                 encoding="utf-8",
-                env={name: it for name, it in os.environ.items() if not name.startswith("GOFKA_")},
+                env={**inherited, "GOFKA_TEST_HELPER": "true"},
                 timeout=timeout,
             )
         except subprocess.TimeoutExpired as late:

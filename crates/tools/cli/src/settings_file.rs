@@ -74,10 +74,14 @@ pub(crate) fn to_store(
 }
 
 fn of_file(servers: Option<&str>, settings: &mut Settings) -> Result<ConnectionSettings, String> {
-    let access = ConnectionSettings {
+    let mut access = ConnectionSettings {
         on_wait: progress::waits_for,
         ..ConnectionSettings::of(servers, settings)?
     };
+    // The test helpers set this, so that no fault applies to their commands.
+    if std::env::var_os("GOFKA_TEST_HELPER").is_some() {
+        access.client_id = gofka_faults::DEV_CLIENT_ID;
+    }
     if let Some(unused) = settings.unused() {
         say(&format!("gofka: {unused}"));
     }

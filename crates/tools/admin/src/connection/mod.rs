@@ -50,6 +50,8 @@ pub struct ConnectionSettings {
     pub registry: Settings,
     /// Gets each address that the client begins to wait for.
     pub on_wait: fn(&str),
+    /// The client ID of our own client.
+    pub client_id: &'static str,
 }
 
 impl ConnectionSettings {
@@ -98,6 +100,7 @@ impl ConnectionSettings {
             uses_owner_socket: false,
             registry,
             on_wait: |_| {},
+            client_id: gofka_core::tagged_fields::COMMANDS,
         })
     }
 
@@ -133,6 +136,7 @@ impl ConnectionSettings {
         let mut config = Config::new(&self.servers);
         config.tls = self.tls.clone().map(|tls| Arc::new(tls) as _);
         config.credentials.clone_from(&self.credentials);
+        config.client_id = self.client_id;
         config.on_wait = self.on_wait;
         if self.uses_owner_socket {
             config.owner_socket = owner_socket::connect;
