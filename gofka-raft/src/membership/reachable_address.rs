@@ -101,7 +101,7 @@ fn is_loopback(address: &str) -> bool {
 /// to it can be found.
 async fn own_host_towards(other: &str) -> Option<IpAddr> {
     let other = lookup_host(other).await.ok()?.next()?;
-    outward_address(other).filter(|own| *own != other.ip())
+    outward_address(other).filter(|own| *own != other.ip() && !own.is_loopback())
 }
 
 /// The address that packets to `other` would leave from. No packet is sent: connecting a UDP socket
@@ -119,6 +119,11 @@ pub fn outward_address(other: SocketAddr) -> Option<IpAddr> {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[tokio::test]
+    async fn another_loopback_address_is_not_another_machine() {
+        assert_eq!(own_host_towards("127.0.0.3:9093").await, None);
+    }
 
     #[test]
     fn loopback_has_several_spellings() {
