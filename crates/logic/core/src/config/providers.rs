@@ -76,8 +76,7 @@ impl<'a> Providers<'a> {
         Self { settings, sources }
     }
 
-    /// Replaces the references in `value`. Text that names no provider stays as it is, and so does
-    /// a reference in what a provider returns.
+    /// Replaces the references in `value`. A reference in what a provider returns stays as it is.
     pub fn resolve(&self, value: &str) -> Result<String, Unresolved> {
         let mut resolved = String::new();
         let mut rest = value;
@@ -103,7 +102,12 @@ impl<'a> Providers<'a> {
         let class = self.setting(&format!("{PREFIX}{name}.class"));
         let names = self.setting(broker_setting::CONFIG_PROVIDERS.name());
         if name.is_empty() || names.split(',').all(|listed| listed.trim() != name) {
-            return if class.is_empty() { Ok(None) } else { Err(Cause::NotListed(name.into())) };
+            // Without any provider, this may be a password of an earlier release.
+            return if class.is_empty() && names.is_empty() {
+                Ok(None)
+            } else {
+                Err(Cause::NotListed(name.into()))
+            };
         }
         let value = match class.strip_prefix(PACKAGE) {
             Some("FileConfigProvider") => self.property(name, path, key)?,
@@ -205,9 +209,16 @@ mod tests {
         assert_eq!(resolve("${file:/a:user} '${dir:/secrets:password}';"), "ann 'p w';");
         assert_eq!(resolve("${env:MY_KEY}${env::MY_KEY}"), "keykey");
         assert_eq!(resolve("${file:/a:next}"), "${env:MY_KEY}");
-        for text in ["", "${HOME}", "${other:a:b}", "${:a}", "a${env:MY_KEY", "$}{"] {
+        for text in ["", "${HOME}", "a${env:MY_KEY", "$}{"] {
             assert_eq!(resolve(text), text);
         }
+    }
+
+    #[test]
+    fn without_providers_a_reference_is_plain_text() {
+        let sources = Sources { file: &|_| unreachable!(), variable: &|_| unreachable!() };
+        let settings = BTreeMap::new();
+        assert_eq!(Providers::new(&settings, sources).resolve("${env:A}").unwrap(), "${env:A}");
     }
 
     #[test]
@@ -222,6 +233,7 @@ mod tests {
             ("${env:NOT_MY_KEY}", "allowlist.pattern does not allow it"),
             ("${env:MY_OTHER}", "is not set"),
             ("${vault:a:b}", "cannot load Java classes"),
+            ("${ENV:MY_KEY}", "does not list ENV"),
             ("${unlisted:MY_KEY}", "does not list unlisted"),
         ] {
             let error = resolve(value);
