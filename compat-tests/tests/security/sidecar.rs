@@ -50,6 +50,10 @@ fn only_a_connection_to_loopback_needs_no_credentials() {
     assert!(eventually(LIMIT, || !kcat(&remote, "-L -m 1").output().unwrap().status.success()));
     // The advertised address would refuse this client.
     assert_eq!(passes(&mut kcat(&broker.bootstrap(), "-C -t orders -c 1")), "tea\n");
+    for command in ["topic list", "schema list"] {
+        let as_owner = shell::run(&format!("{command} -b {remote}"), "");
+        assert!(as_owner.status.success(), "{as_owner:?}");
+    }
     for path in ["metrics", "registry/subjects", "console/api/topics"] {
         assert_eq!(status("127.0.0.1", &format!("http://127.0.0.1:{http}/{path}")), "200");
         for source in ["127.0.0.6", POD] {

@@ -73,6 +73,13 @@ impl Connection {
             Err(Error::Malformed { cause, .. }) => cause.to_string(),
             started => return started,
         };
+        // A closed listener refuses the node's own address, but not its owner.
+        if !is_bootstrapped
+            && let Some(socket) = (config.owner_socket)(address, true)
+            && let Ok(started) = Self::start(config, address, Box::new(socket)).await
+        {
+            return Ok(started);
+        }
         Err(Error::Handshake(if config.tls.is_some() {
             format!(
                 "the server at {address} accepts TLS but does not respond to the Kafka protocol \
@@ -81,7 +88,8 @@ impl Connection {
         } else {
             format!(
                 "the server at {address} does not respond to the Kafka protocol in plaintext \
-                 ({cause}); if it uses TLS, pass {} with a file that sets security.protocol=SSL",
+                 ({cause}); if it uses TLS, pass {} with a file that sets security.protocol=SSL. \
+                 After gofka listener close, connect to localhost or as a user",
                 config.settings_flag
             )
         }))

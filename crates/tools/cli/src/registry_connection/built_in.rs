@@ -2,6 +2,7 @@
 
 use std::net::{IpAddr, SocketAddr};
 
+use gofka_admin::connection::owner_socket::is_local_address;
 use gofka_admin::registry::{Registry, RegistryError};
 use gofka_admin::{Result, fail};
 use gofka_client::Connection;
@@ -9,7 +10,7 @@ use gofka_core::tagged_fields::REGISTRY_ADDRESS;
 use kafka_protocol::messages::DescribeClusterRequest;
 use serde_json::Value;
 
-use super::endpoint::{Endpoint, is_local_address, is_local_host};
+use super::endpoint::{Endpoint, is_local_host};
 
 /// The schema registry of a Gofka broker.
 pub(crate) struct BuiltIn {

@@ -1,8 +1,9 @@
 //! The URL of a schema registry, and whether it is on this machine.
 
-use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr, ToSocketAddrs as _, UdpSocket};
+use std::net::{SocketAddr, ToSocketAddrs as _};
 
 use gofka_admin::connection::Credentials;
+use gofka_admin::connection::owner_socket::is_local_address;
 use percent_encoding::percent_decode_str;
 use reqwest::Url;
 
@@ -66,21 +67,4 @@ impl Endpoint {
 pub(crate) fn is_local_host(host: &str) -> bool {
     let found = (host.trim_matches(['[', ']']), 0).to_socket_addrs();
     found.is_ok_and(|mut found| found.len() > 0 && found.all(|it| is_local_address(it.ip())))
-}
-
-pub(crate) fn is_local_address(address: IpAddr) -> bool {
-    // With `ip_nonlocal_bind`, a socket can also be bound to the address of another machine.
-    let is_own = || UdpSocket::bind((address, 0)).is_ok() && source_for(address) == Some(address);
-    address.is_loopback() || address.is_unspecified() || is_own()
-}
-
-/// The address from which this machine would send to `address`. Nothing is sent.
-fn source_for(address: IpAddr) -> Option<IpAddr> {
-    let any = match address {
-        IpAddr::V4(_) => IpAddr::V4(Ipv4Addr::UNSPECIFIED),
-        IpAddr::V6(_) => IpAddr::V6(Ipv6Addr::UNSPECIFIED),
-    };
-    let socket = UdpSocket::bind((any, 0)).ok()?;
-    socket.connect((address, 1)).ok()?;
-    Some(socket.local_addr().ok()?.ip())
 }

@@ -12,17 +12,16 @@ mod endpoint;
 mod http;
 mod tls;
 
-use clap::Args;
-use gofka_admin::connection::{Credentials, RegistrySettings};
-use gofka_admin::registry::Registry;
-use gofka_admin::{ConnectionSettings, Result, fail};
-
-use endpoint::Endpoint;
-use http::Http;
-use tls::TlsSources;
+use std::net::ToSocketAddrs as _;
 
 pub(crate) use built_in::{BuiltIn, host_of};
-pub(crate) use endpoint::is_local_host;
+use clap::Args;
+use endpoint::Endpoint;
+use gofka_admin::connection::{Credentials, RegistrySettings};
+use gofka_admin::registry::{Registry, owner};
+use gofka_admin::{ConnectionSettings, Result, fail};
+use http::Http;
+use tls::TlsSources;
 
 /// The flag that selects a schema registry.
 #[derive(Args, Debug)]
@@ -110,6 +109,15 @@ fn of_broker(
     let Some(own) = BuiltIn::query(client.any())? else {
         return fail!("the broker at {broker} does not serve a schema registry; {advice}");
     };
+    // Over HTTP, a node takes only a connection to loopback for a local one.
+    let mut addresses = broker.to_socket_addrs().into_iter().flatten();
+    if access.uses_owner_socket
+        && settings.credentials.is_none()
+        && !addresses.any(|address| address.ip().is_loopback())
+        && let Some(registry) = owner::connect(access, client.any())?
+    {
+        return Ok(registry);
+    }
     let has_credentials = access.credentials.is_some() || settings.credentials.is_some();
     let endpoint = own.endpoint(&broker, access.tls.is_some(), has_credentials)?;
     let url = endpoint.url.clone();

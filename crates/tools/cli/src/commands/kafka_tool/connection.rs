@@ -9,7 +9,6 @@ use gofka_client::Error;
 use gofka_client::blocking::Client;
 
 use super::flags::Flags;
-use crate::registry_connection::{host_of, is_local_host};
 use crate::{say, settings_file};
 
 /// Kafka's `default.api.timeout.ms`. Init containers rely on it while their broker starts.
@@ -56,8 +55,7 @@ pub(super) fn wait_for_broker(access: &ConnectionSettings) -> Result<Client> {
     let mut config = access.config();
     if access.uses_owner_socket {
         // `docker exec` lines often name the container itself instead of localhost.
-        config.owner_socket =
-            |address, _| owner_socket::connect(address, is_local_host(host_of(address)));
+        config.owner_socket = |address, _| owner_socket::connect(address, true);
     }
     let since = clock::timer_now();
     let mut is_reported = false;
