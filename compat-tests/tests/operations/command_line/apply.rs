@@ -201,3 +201,60 @@ fn three_nodes_apply_the_same_file_at_once_through_their_sockets() {
     }
     assert_eq!(export(&cluster.nodes[0]).matches("- subject:").count(), 5);
 }
+
+#[test]
+fn a_removal_neither_opens_a_topic_nor_locks_the_caller_out() {
+    let open = [AUTHORIZER[0], ("allow.everyone.if.no.acl.found", "true")];
+    let broker = &Broker::start(Kind::Gofka, &open);
+    let flags = "--yes --remove-permissions";
+    apply(broker, flags, "acls: [{principal: bob, allow: [read], topic: orders}]", 0);
+    let done = apply(broker, flags, "acls: [{principal: bob}]", DIFFERS);
+    assert!(done.complaint.contains("would open the resource"), "{done:?}");
+    apply(broker, flags, "acls: [{principal: bob, deny: [all], topic: orders}]", 0);
+
+    let node = Node::start(&[]);
+    node.add("root", "--admin");
+    node.add("ann", "--topics orders --groups billing --read");
+    let file = "users: [{name: root}, {name: ann}]";
+    let done = apply_with(&as_user(&node, "root", flags), file, DIFFERS);
+    assert!(done.complaint.contains("stop being an administrator"), "{done:?}");
+    assert!(!node.as_user("root", "acl list").contains("User:ann"));
+}
+
+#[test]
+fn a_queue_keeps_the_settings_that_the_file_does_not_name() {
+    let broker = &Broker::start(Kind::Gofka, &[]);
+    apply(broker, "--yes", "queues: [{group: q, topic: j, dead_letter_topic: dlq.mine}]", 0);
+    apply(broker, "--yes", "queues: [{group: q, topic: j}]", 0);
+    assert!(export(broker).contains("topic.name: dlq.mine"));
+}
+
+#[test]
+fn an_export_copes_with_a_stricter_level_and_with_another_registry() {
+    let [first, second, third] = &[(); 3].map(|()| Broker::start(Kind::Gofka, &[]));
+    let history = r#"schemas: [{subject: n, text: '"int"'}, {subject: n, text: '"long"'}]"#;
+    apply(first, "--yes", history, 0);
+    apply(first, "--yes", &history.replace("}]", ", compatibility: full}]"), 0);
+    apply(second, "--yes", &export(first), 0);
+    assert_eq!(export(second), export(first));
+
+    output_at(third, "topic create orders _schemas");
+    assert!(export(third).contains("orders"));
+}
+
+#[test]
+fn what_the_cluster_would_refuse_is_found_before_the_first_change() {
+    let broker = &Broker::start(Kind::Gofka, &[]);
+    output_at(broker, "schema mode --set readonly");
+    let done = apply(broker, "--yes", FOR_GOFKA, 1);
+    assert!(done.complaint.contains("mode is READONLY"), "{done:?}");
+    assert_eq!(export(broker), "");
+}
+
+#[test]
+fn a_file_with_tiering_and_acls_for_certificates_is_a_seed() {
+    let file = "topics: [{name: orders, config: {remote.storage.enable: true}}]\n\
+                acls: [{principal: CN=reports, allow: [read], topic: orders}]";
+    let done = shell::run("dev --seed - -- true", file);
+    assert!(done.status.success() && done.complaint.contains("not tiered"), "{done:?}");
+}

@@ -6,7 +6,7 @@
 use std::collections::{BTreeMap, HashMap, HashSet};
 
 use gofka_auth::authorizer::{
-    Acl, AclFilter, Operation, PatternFilter, PatternType, Permission, WILDCARD,
+    Acl, AclFilter, Operation, PatternFilter, PatternType, Permission, ResourceType, WILDCARD,
 };
 use gofka_auth::principal::Principal;
 use gofka_client::blocking::Client;
@@ -36,6 +36,7 @@ impl AclChanges {
         client: &mut Client,
         file: &ClusterFile,
         allowed: Allowed,
+        caller: Option<&str>,
         differences: &mut Vec<Difference>,
     ) -> Result<Self> {
         let mut changes = Self::default();
@@ -43,7 +44,8 @@ impl AclChanges {
         let Some(first_line) = principals.values().min() else { return Ok(changes) };
         // A new cluster has no clients to lock out. Topics are read first, because a node that
         // applies the same file creates them after the ACLs.
-        let is_open = acls::allows_everyone(client)? && !client.topics(None)?.is_empty();
+        let allows_everyone = acls::allows_everyone(client)?;
+        let is_open = allows_everyone && !client.topics(None)?.is_empty();
         let current = match acls::find(client, &AclFilter::default()) {
             Err(error) if error.is(ErrorCode::SecurityDisabled) => {
                 let Some(line) = wanted.values().min() else { return Ok(changes) };
@@ -65,16 +67,26 @@ impl AclChanges {
                 changes.new.push(acl.clone());
             }
         }
-        for acl in current.iter().filter(|acl| !wanted.contains_key(acl)) {
-            let Some(line) = principals.get(&acl.principal) else { continue };
-            differences.push(difference(Action::Remove, acl, *line, !allowed.permission_loss));
-            if allowed.permission_loss {
+        let (surplus, mut kept): (Vec<&Acl>, Vec<&Acl>) = current
+            .iter()
+            .partition(|acl| principals.contains_key(&acl.principal) && !wanted.contains_key(acl));
+        kept.extend(&changes.new);
+        let harmful = harmful_removals(&surplus, &kept, allows_everyone, caller);
+        for acl in surplus {
+            let line = principals[&acl.principal];
+            let mut removal = difference(Action::Remove, acl, line, !allowed.permission_loss);
+            if let Some(why) = harmful.get(acl) {
+                removal =
+                    removal.manually(format!("{why}; if you want that, use gofka acl remove"));
+            } else if allowed.permission_loss {
                 changes.surplus.push(acl.clone());
             }
+            differences.push(removal);
         }
         // An interrupted run must not leave an Allow without its Deny.
         changes.new.sort_by_key(|acl| acl.permission == Permission::Allow);
-        changes.surplus.sort_by_key(|acl| acl.permission == Permission::Deny);
+        // A caller with a certificate has no name here, and may be removing its own permission.
+        changes.surplus.sort_by_key(|acl| (acl.permission == Permission::Deny, administers(acl)));
         Ok(changes)
     }
 
@@ -151,6 +163,39 @@ fn difference(action: Action, acl: &Acl, line: usize, is_held: bool) -> Differen
         format!("{permission:?} {operation:?} on {resource_type:?} {resource_name}{star}{from}");
     let entry = Entry { kind: "acl", name: &acl.principal, line };
     entry.differs(action, detail).unless(is_held.then_some(Obstacle::PermissionLoss))
+}
+
+/// The ACLs of `surplus` whose removal would do more than take their permission away, and why.
+fn harmful_removals<'a>(
+    surplus: &[&'a Acl],
+    kept: &[&Acl],
+    allows_everyone: bool,
+    caller: Option<&str>,
+) -> HashMap<&'a Acl, &'static str> {
+    let is_own = |acl: &Acl| Some(acl.principal.as_str()) == caller;
+    let may_administer = |acls: &[&Acl]| acls.iter().any(|acl| is_own(acl) && administers(acl));
+    let locks_out = may_administer(surplus) && !may_administer(kept);
+    let mut harmful = HashMap::new();
+    for &acl in surplus {
+        if locks_out && is_own(acl) {
+            harmful.insert(acl, "this command's own user would stop being an administrator");
+        } else if allows_everyone && !kept.iter().any(|other| covers(other, acl)) {
+            harmful.insert(acl, "allow.everyone.if.no.acl.found would open the resource to all");
+        }
+    }
+    for &deny in surplus.iter().filter(|acl| acl.permission == Permission::Deny) {
+        if harmful.keys().any(|allow| overrides(deny, allow)) {
+            harmful.insert(deny, "an Allow that stays would grant more");
+        }
+    }
+    harmful
+}
+
+/// Whether `acl` lets its principal change ACLs.
+fn administers(acl: &Acl) -> bool {
+    acl.resource_type == ResourceType::Cluster
+        && acl.permission == Permission::Allow
+        && [Operation::All, Operation::Alter].contains(&acl.operation)
 }
 
 /// Whether adding `new` may take a permission from somebody.

@@ -3,6 +3,7 @@
 use std::time::Duration;
 
 use gofka_auth::authorizer::Operation;
+use gofka_auth::principal::Principal;
 use gofka_client::blocking::{Client, wait};
 use gofka_core::error::ErrorCode;
 use gofka_core::security::SecurityRequest;
@@ -56,7 +57,10 @@ struct MetadataChanges<'a> {
 }
 
 impl<'a> MetadataChanges<'a> {
-    fn plan(client: &mut Client, file: &'a ClusterFile, allowed: Allowed) -> Result<Self> {
+    fn plan(cluster: &mut Cluster, file: &'a ClusterFile, allowed: Allowed) -> Result<Self> {
+        let Cluster { access, client, .. } = cluster;
+        let login = access.credentials.as_ref();
+        let caller = login.map(|login| Principal::user(login.user.clone()).to_string());
         let mut differences = Vec::new();
         let queues = file.queues.iter().map(|queue| {
             (Entry { kind: "queue", name: &queue.group, line: queue.line }, &queue.settings)
@@ -71,7 +75,7 @@ impl<'a> MetadataChanges<'a> {
                 &mut differences,
             )?,
             quotas: QuotaChanges::plan(client, &file.quotas, &mut differences)?,
-            acls: AclChanges::plan(client, file, allowed, &mut differences)?,
+            acls: AclChanges::plan(client, file, allowed, caller.as_deref(), &mut differences)?,
             differences,
         })
     }
@@ -95,7 +99,7 @@ impl<'a> Plan<'a> {
             None if file.has_schemas() => return fail!("the cluster has no schema registry"),
             None => None,
         };
-        let metadata = MetadataChanges::plan(&mut cluster.client, file, allowed)?;
+        let metadata = MetadataChanges::plan(cluster, file, allowed)?;
         let mut differences = [&others[..], &metadata.differences].concat();
         differences.sort_by_key(|difference| difference.line);
         others.retain(|difference| difference.obstacle.is_some());
@@ -140,7 +144,7 @@ impl<'a> Plan<'a> {
             self.passwords.iter().partition(|password| Some(&password.user.name) == caller);
         others.iter().try_for_each(|password| password.set(cluster))?;
         acls.remove(&mut cluster.client)?;
-        let remaining = self.confirm(&mut cluster.client, was_overtaken)?;
+        let remaining = self.confirm(cluster, was_overtaken)?;
         // This closes the caller's connections.
         own.iter().try_for_each(|password| password.set(cluster))?;
         self.unresolved.extend(remaining);
@@ -149,13 +153,13 @@ impl<'a> Plan<'a> {
     }
 
     /// Waits until the broker shows the changes, so that the next run finds nothing to do.
-    fn confirm(&self, client: &mut Client, was_overtaken: bool) -> Result<Vec<Difference>> {
+    fn confirm(&self, cluster: &mut Cluster, was_overtaken: bool) -> Result<Vec<Difference>> {
         let mut remaining = Vec::new();
         wait_until(&mut || {
-            let changes = MetadataChanges::plan(client, self.file, self.allowed)?;
+            let changes = MetadataChanges::plan(cluster, self.file, self.allowed)?;
             if was_overtaken {
                 // A producer may have created the topic with the broker's defaults.
-                changes.topics.send(client, false)?;
+                changes.topics.send(&mut cluster.client, false)?;
             }
             remaining = changes.differences;
             Ok(remaining.iter().all(|difference| difference.obstacle.is_some()))

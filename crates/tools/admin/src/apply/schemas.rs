@@ -135,9 +135,24 @@ impl<'a> SchemaChanges<'a> {
         Ok(parsed?.schema)
     }
 
+    fn check_mode(&self, schema: &Schema) -> Result<()> {
+        let target = format!("/mode/{}?defaultToGlobal=true", escape(&schema.subject));
+        // Not every registry has modes, or shows them to a user who may only write.
+        let response: Value = self.registry.get(&target).unwrap_or_default();
+        match response["mode"].as_str() {
+            None | Some("READWRITE") => Ok(()),
+            Some(mode) => Err(about(schema, format!("its mode is {mode}; see gofka schema mode"))),
+        }
+    }
+
     pub(super) fn validate(&self) -> Result<()> {
+        self.levels.values().try_for_each(|schema| self.check_mode(schema))?;
         for planned in self.versions.iter().filter(|planned| planned.is_new) {
             let schema = planned.schema;
+            self.check_mode(schema)?;
+            if schema.is_forced {
+                continue;
+            }
             let conflict = self.conflict(planned).map_err(|error| about(schema, error))?;
             // Another run may have registered this version and a later one.
             if let Some(why) = conflict
@@ -173,7 +188,7 @@ impl<'a> SchemaChanges<'a> {
         let count = if level.ends_with("_TRANSITIVE") { earlier.len() } else { 1 };
         for number in earlier.into_iter().rev().take(count) {
             let conflict = if registry_can_tell {
-                self.conflict_in_registry(planned, number)?
+                conflict_in_registry(&self.registry, subject, &planned.definition, number)?
             } else {
                 self.conflict_here(planned, number, directions)?
             };
@@ -182,15 +197,6 @@ impl<'a> SchemaChanges<'a> {
             }
         }
         Ok(None)
-    }
-
-    fn conflict_in_registry(&self, planned: &Planned<'_>, number: i32) -> Result<Option<String>> {
-        let subject = escape(&planned.schema.subject);
-        let target = format!("/compatibility/subjects/{subject}/versions/{number}?verbose=true");
-        let verdict: Value =
-            self.registry.call("POST", &target, Some(&json!(planned.definition)))?;
-        let why = verdict["messages"][0].as_str().unwrap_or("the registry gives no details");
-        Ok((verdict["is_compatible"] != true).then(|| why.to_owned()))
     }
 
     fn conflict_here(
@@ -212,11 +218,9 @@ impl<'a> SchemaChanges<'a> {
     }
 
     pub(super) fn register(mut self) -> Result<()> {
-        for (subject, schema) in &self.levels {
-            let body = json!({"compatibility": schema.compatibility});
-            self.registry
-                .call::<Value>("PUT", &format!("/config/{}", escape(subject)), Some(&body))
-                .map_err(|error| about(schema, error))?;
+        for schema in self.levels.values() {
+            let set = self.set_level(&schema.subject, schema.compatibility.as_deref());
+            set.map_err(|error| about(schema, error))?;
         }
         // Each entry sees the real numbers of those above it.
         for mut planned in std::mem::take(&mut self.versions) {
@@ -230,16 +234,43 @@ impl<'a> SchemaChanges<'a> {
         Ok(())
     }
 
+    fn set_level(&self, subject: &str, level: Option<&str>) -> Result<()> {
+        let body = json!({"compatibility": level});
+        self.registry.call::<Value>("PUT", &format!("/config/{}", escape(subject)), Some(&body))?;
+        Ok(())
+    }
+
     fn register_version(&self, planned: &Planned<'_>) -> Result<i32> {
         let subject = &planned.schema.subject;
         let definition = self.with_references(planned.schema, planned.definition.clone())?;
         let target = format!("/subjects/{}/versions", escape(subject));
-        self.registry.call::<Value>("POST", &target, Some(&json!(definition)))?;
+        if planned.schema.is_forced {
+            self.set_level(subject, Some("NONE"))?;
+        }
+        let registered = self.registry.call::<Value>("POST", &target, Some(&json!(definition)));
+        if planned.schema.is_forced {
+            self.set_level(subject, planned.schema.compatibility.as_deref())?;
+        }
+        registered?;
         match self.look_up(subject, &definition)? {
             Some(number) => Ok(number),
             None => fail!("the registry has accepted the schema, but does not find it"),
         }
     }
+}
+
+/// Why the subject's level does not allow `definition` after its version `number`.
+pub(super) fn conflict_in_registry(
+    registry: &Registry,
+    subject: &str,
+    definition: &Definition,
+    number: i32,
+) -> Result<Option<String>> {
+    let subject = escape(subject);
+    let target = format!("/compatibility/subjects/{subject}/versions/{number}?verbose=true");
+    let verdict: Value = registry.call("POST", &target, Some(&json!(definition)))?;
+    let why = verdict["messages"][0].as_str().unwrap_or("the registry gives no details");
+    Ok((verdict["is_compatible"] != true).then(|| why.to_owned()))
 }
 
 fn about(schema: &Schema, error: impl Into<Error>) -> Error {

@@ -126,7 +126,8 @@ fn changed_values<'a>(wanted: &'a Settings, current: &[Current]) -> Vec<(String,
         let sources = [ConfigSource::Topic as i8, ConfigSource::Group as i8];
         let is_set =
             find(current, name).is_some_and(|found| sources.contains(&found.config_source));
-        if !is_set || value_of(current, name) != normal(name, &setting.value) {
+        let may_stay = setting.is_implied && !wanted.is_complete;
+        if !is_set || (!may_stay && value_of(current, name) != normal(name, &setting.value)) {
             values.push((name.clone(), Some(setting.value.as_str())));
         }
     }

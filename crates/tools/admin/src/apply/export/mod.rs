@@ -20,6 +20,7 @@ use super::file::{DEFAULT_ENTITY, ENTITY_FIELDS, RESOURCES};
 use super::plan::Cluster;
 use super::settings::{self, Resource};
 use super::topics::replication_factor;
+use crate::registry::{Registry, RegistryError};
 use crate::users::scram;
 use crate::{Result, acls, check_operation, quotas};
 
@@ -53,11 +54,20 @@ pub fn export(cluster: &mut Cluster, note: &mut dyn FnMut(&str)) -> Result<Strin
     } else {
         note("quotas are not exported, because this broker cannot list them");
     }
-    match &cluster.registry {
+    match cluster.registry.as_ref().filter(|registry| !yields_to_another(registry)) {
         Some(registry) => text += &yaml::list("schemas", &schemas::items(registry)?),
         None => note("schemas are not exported; pass --registry URL to include them"),
     }
     Ok(text)
+}
+
+/// Whether this is Gofka's registry, while another one has the topic `_schemas`.
+fn yields_to_another(registry: &Registry) -> bool {
+    const FOREIGN_TOPIC: i32 = 50301;
+    matches!(
+        registry.subjects(false),
+        Err(RegistryError::Refused { code: Some(FOREIGN_TOPIC), .. })
+    )
 }
 
 fn topics(client: &mut Client) -> Result<Vec<Item>> {

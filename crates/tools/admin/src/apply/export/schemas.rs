@@ -6,6 +6,7 @@ use serde_json::{Map, json};
 
 use super::Item;
 use crate::Result;
+use crate::apply::schemas::conflict_in_registry;
 use crate::registry::sample::is_sample;
 use crate::registry::{Registry, Version, about};
 
@@ -25,16 +26,32 @@ pub(super) fn items(registry: &Registry) -> Result<Vec<Item>> {
     let mut items = Vec::new();
     while let Some((subject, version)) = take_next(&mut waiting) {
         let mut item = item(&subject, &version, &written);
-        if !written.contains_key(&subject) {
-            let level = registry.compatibility(Some(&subject)).map_err(about(&subject))?;
-            if level != DEFAULT_LEVEL {
-                item.insert(1, ("compatibility", level.into()));
-            }
+        let level = registry.compatibility(Some(&subject)).map_err(about(&subject))?;
+        let is_first = !written.contains_key(&subject);
+        let is_forced = !is_first && violates(registry, &subject, &version, &level)?;
+        if is_forced {
+            item.insert(1, ("force", true.into()));
+        }
+        if is_forced || (is_first && level != DEFAULT_LEVEL) {
+            item.insert(1, ("compatibility", level.into()));
         }
         written.insert(subject, version.number);
         items.push(item);
     }
     Ok(items)
+}
+
+/// Whether `version` was registered under a weaker level than today's `level`.
+fn violates(registry: &Registry, subject: &str, version: &Version, level: &str) -> Result<bool> {
+    let mut earlier = registry.live_versions(subject)?;
+    earlier.retain(|number| *number < version.number);
+    let count = if level.ends_with("_TRANSITIVE") { earlier.len() } else { 1 };
+    for number in earlier.into_iter().rev().take(count) {
+        if conflict_in_registry(registry, subject, &version.definition, number)?.is_some() {
+            return Ok(true);
+        }
+    }
+    Ok(false)
 }
 
 /// The oldest version whose imports have been taken.

@@ -29,6 +29,9 @@ impl AclEntry {
         // With a pattern, nothing is interpreted, so that an export can describe any ACL.
         let pattern = fields.parsed("pattern", pattern_type)?;
         let mut principal = fields.required("principal")?;
+        if pattern.is_none() && principal.to_lowercase().starts_with("group:") {
+            return Err(node.error("a principal of the type Group requires the field pattern"));
+        }
         if pattern.is_none() || !principal.contains(':') {
             principal = acls::principal(&principal).map_err(|error| node.error(error))?;
         }

@@ -116,6 +116,19 @@ impl ClusterFile {
         }
     }
 
+    pub fn is_empty(&self) -> bool {
+        self.topics.is_empty()
+            && self.users.is_empty()
+            && self.queues.is_empty()
+            && self.quotas.is_empty()
+            && !self.has_acls()
+            && !self.has_schemas()
+    }
+
+    pub fn has_acls(&self) -> bool {
+        !self.acls.is_empty()
+    }
+
     pub fn has_schemas(&self) -> bool {
         !self.schemas.is_empty()
     }

@@ -17,6 +17,8 @@ pub(in crate::apply) struct Schema {
     /// `SUBJECT` or `SUBJECT@VERSION` for each name that the schema imports.
     pub(in crate::apply) references: BTreeMap<String, String>,
     pub(in crate::apply) compatibility: Option<String>,
+    /// Whether the version is registered even if it violates that level.
+    pub(in crate::apply) is_forced: bool,
     source: Source,
     format: Option<Format>,
 }
@@ -28,7 +30,7 @@ enum Source {
 
 impl Schema {
     pub(super) fn parse(node: &Node) -> Result<Self> {
-        let known = ["subject", "file", "text", "format", "references", "compatibility"];
+        let known = ["subject", "file", "text", "format", "references", "compatibility", "force"];
         let fields = node.fields("a schema", &known)?;
         let source = match (fields.text("file")?, fields.text("text")?) {
             (Some(path), None) => Source::File(path.into()),
@@ -41,7 +43,13 @@ impl Schema {
                 references.insert(name.clone(), subject.text("a reference")?);
             }
         }
+        let is_forced = fields.flag("force")?;
+        // An interrupted run leaves the level NONE, which the next one must be able to correct.
+        if is_forced && fields.get("compatibility").is_none() {
+            return Err(node.error("a schema with force requires compatibility"));
+        }
         Ok(Self {
+            is_forced,
             line: node.line,
             subject: fields.required("subject")?,
             references,

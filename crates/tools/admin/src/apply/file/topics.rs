@@ -47,6 +47,8 @@ pub struct Setting {
     pub line: usize,
     /// Without a unit.
     pub value: String,
+    /// Whether a queue implies it, so that a value in the cluster takes precedence.
+    pub is_implied: bool,
 }
 
 pub(in crate::apply) struct Queue {
@@ -58,7 +60,7 @@ pub(in crate::apply) struct Queue {
 
 impl Topic {
     pub(super) fn parse(node: &Node) -> Result<Self> {
-        if matches!(node.value, Value::Text(_) | Value::Number(_)) {
+        if matches!(node.value, Value::Text(_) | Value::Number(_) | Value::Bool(_)) {
             return Self::named(node.text("a topic")?, node.line);
         }
         let known = [
@@ -138,7 +140,7 @@ impl Settings {
         {
             key.parse(&value).map_err(|why| node.error(why))?;
         }
-        let setting = Setting { line: node.line, value: value.clone() };
+        let setting = Setting { line: node.line, value: value.clone(), is_implied: false };
         match self.values.insert(name.to_owned(), setting) {
             Some(other) if other.value != value => {
                 Err(node.error(format!("line {} gives this setting another value", other.line)))
@@ -148,7 +150,11 @@ impl Settings {
     }
 
     fn set_default(&mut self, name: &str, value: &str, line: usize) {
-        self.values.entry(name.to_owned()).or_insert(Setting { line, value: value.to_owned() });
+        self.values.entry(name.to_owned()).or_insert(Setting {
+            line,
+            value: value.to_owned(),
+            is_implied: true,
+        });
     }
 }
 
@@ -184,7 +190,7 @@ impl Queue {
     pub(super) fn add_topics(&self, topics: &mut Vec<Topic>) -> Result<()> {
         let Some(jobs) = &self.topic else { return Ok(()) };
         find_or_add(topics, jobs, self.line)?;
-        let Setting { line, value: name } = &self.settings.values[DEAD_LETTERS];
+        let Setting { line, value: name, .. } = &self.settings.values[DEAD_LETTERS];
         if !name.is_empty() {
             if !topic_name::is_valid(name) {
                 let why = "the name of the dead-letter topic is invalid; set dead_letter_topic";

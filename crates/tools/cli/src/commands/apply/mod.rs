@@ -86,6 +86,9 @@ impl ApplyArgs {
 
     fn apply(&self, path: &Path) -> Result<u8, Stop> {
         let file = ClusterFile::read(path)?;
+        if file.is_empty() {
+            say(&format!("gofka: warning: {} has no entries", path.display()));
+        }
         warn_about_seed_fields(&file);
         let mut cluster = self.connect(file.has_schemas())?;
         let allowed =

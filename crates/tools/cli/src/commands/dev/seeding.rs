@@ -27,12 +27,21 @@ const DEV_USER: &str = "dev";
 /// Reads the seed file, and fits a file that was written for production to this cluster.
 pub(super) fn read(args: &DevArgs) -> Result<ClusterFile> {
     let mut seed = args.seed.as_deref().map(ClusterFile::read).transpose()?.unwrap_or_default();
+    if args.settings.iter().all(|(name, _)| name != "remote.storage.url") {
+        keep_records_local(&mut seed);
+    }
+    if args.tls && seed.has_acls() {
+        // An export has only the user's name here, and its permissions among the ACLs.
+        seed.users.retain(|user| user.name != DEV_USER || user.password.is_some());
+    }
     let path = seed.path.display();
+    // The first user turns ACLs on.
+    let needs_user = args.tls || (seed.has_acls() && seed.users.is_empty());
     match seed.users.iter().find(|user| user.name == DEV_USER) {
         Some(user) if args.tls && !user.is_administrator() => {
             return fail!("{path}: line {}: with --tls, user dev requires admin = true", user.line);
         }
-        None if args.tls => seed.users.push(User::administrator(DEV_USER)),
+        None if needs_user => seed.users.push(User::administrator(DEV_USER)),
         _ => {}
     }
     for mut user in std::mem::take(&mut seed.users) {
@@ -57,6 +66,20 @@ pub(super) fn read(args: &DevArgs) -> Result<ClusterFile> {
         }
     }
     Ok(seed)
+}
+
+fn keep_records_local(seed: &mut ClusterFile) {
+    for topic in &mut seed.topics {
+        if let Some(setting) = topic.settings.values.get_mut("remote.storage.enable")
+            && setting.value.eq_ignore_ascii_case("true")
+        {
+            say(&format!(
+                "gofka: topic {} is not tiered, because remote.storage.url is not set",
+                topic.name
+            ));
+            setting.value = false.to_string();
+        }
+    }
 }
 
 /// `server` is a plaintext address of the cluster.
