@@ -48,7 +48,8 @@ ln -sf $own/entrypoint.sh opt/bitnami/scripts/kafka/entrypoint.sh
 ln -sf $own/kafka-tool.sh usr/bin/cub
 for tool in acls broker-api-versions cluster configs console-consumer console-producer \
     consumer-groups features get-offsets leader-election log-dirs metadata-quorum \
-    reassign-partitions server-start storage topics transactions; do
+    {consumer,producer}-perf-test run-class reassign-partitions \
+    server-start storage topics transactions; do
     for link in "usr/bin/kafka-$tool" {usr,opt/kafka,opt/bitnami/kafka}"/bin/kafka-$tool.sh"; do
         ln -sf $own/kafka-tool.sh "$link"
     done

@@ -20,8 +20,9 @@ use compat_tests::shell::{self, Shell};
 use super::LIMIT;
 
 const SHARED: [&str; 6] = ["topics", "records", "groups", "members", "configs", "acls"];
-const CLASSES: [(&str, &str); 8] = [
+const CLASSES: [(&str, &str); 9] = [
     ("kafka-acls", "AclCommand"),
+    ("kafka-broker-api-versions", "BrokerApiVersionsCommand"),
     ("kafka-configs", "ConfigCommand"),
     ("kafka-console-consumer", "consumer.ConsoleConsumer"),
     ("kafka-console-producer", "ConsoleProducer"),

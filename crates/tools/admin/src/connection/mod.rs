@@ -151,8 +151,12 @@ impl ConnectionSettings {
 
 /// Accepts `PLAINTEXT://host:9092`. As in Kafka's Java client, the name does not select a protocol.
 fn without_listener_names(servers: &str) -> String {
-    let addresses = servers
-        .split(',')
-        .map(|server| server.split_once("://").map_or(server, |(_, address)| address));
-    addresses.collect::<Vec<_>>().join(",")
+    let mut addresses = Vec::new();
+    for server in servers.split(',') {
+        let address = server.split_once("://").map_or(server, |(_, address)| address);
+        // Java takes an empty host for this machine.
+        let host = if address.rfind(':') == Some(0) { "localhost" } else { "" };
+        addresses.push(format!("{host}{address}"));
+    }
+    addresses.join(",")
 }

@@ -118,6 +118,13 @@ fn alter(client: &mut Client, request: &AlterUserScramCredentialsRequest) -> Res
     };
     all_done(client.send_to_controller(0, request, codes)?.results.into_iter().map(|result| {
         let what = format!("user {}", result.user.as_str());
-        check(&what, result.error_code, result.error_message.as_ref())
+        let mut checked = check(&what, result.error_code, result.error_message.as_ref());
+        if let Err(error) = &mut checked
+            && error.is_denial()
+        {
+            error.message += ". Without credentials, run the command on a Gofka node's own \
+                              machine, or in its container with docker exec";
+        }
+        checked
     }))
 }

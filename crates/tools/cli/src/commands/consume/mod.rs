@@ -3,6 +3,7 @@
 mod blocker;
 mod committed;
 mod decode;
+mod errors;
 pub(super) mod pattern;
 mod reader;
 

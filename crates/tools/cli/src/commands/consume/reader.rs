@@ -18,6 +18,7 @@ use rdkafka::topic_partition_list::TopicPartitionList;
 use rdkafka::{ClientContext, Offset};
 
 use super::decode::Decoding;
+use super::errors::{Outage, is_group_denied, is_topic_missing, passes};
 use super::pattern::PatternSubscription;
 use crate::librdkafka::plain;
 use crate::record_format::RecordFormat;
@@ -29,8 +30,6 @@ const POLL_TIMEOUT: Duration = Duration::from_millis(100);
 const BUFFER_BYTES: usize = 64 << 10;
 /// After this long without new output, the group's offsets are moved past transaction markers.
 const IDLE_TIMEOUT: Duration = Duration::from_secs(5);
-/// How long the reader waits for records while a broker reports `UNKNOWN_SERVER_ERROR`.
-const SERVER_ERROR_TIMEOUT: Duration = Duration::from_secs(60);
 /// A member that has no partitions after these seconds asks whether the cluster has a quorum.
 const JOIN_CHECKS: [u64; 4] = [4, 10, 20, 40];
 /// Limits how much output is duplicated after a group member is killed.
@@ -65,6 +64,7 @@ impl Reader {
             buffer: Vec::new(),
             written: Offsets::new(),
             stored: Offsets::new(),
+            starts: Offsets::new(),
             stored_at: clock::timer_now(),
             access: None,
         };
@@ -77,6 +77,12 @@ impl Reader {
             awaits_topics: false,
             pattern: None,
         })
+    }
+
+    /// Commits these offsets for assigned partitions that have none, as the Java client does.
+    /// Otherwise the group's next run would start at a later end, and skip records.
+    pub(crate) fn commit_starts(&mut self, starts: Offsets) {
+        self.out.starts = starts;
     }
 
     /// Decodes all records before it writes them.
@@ -102,6 +108,7 @@ impl Reader {
             self.consumer.subscribe(&topics).map_err(|error| plain(&error))?;
         }
         let done = self.until(None);
+        let _ = self.out.commit_starts(&self.consumer);
         self.out.pass_markers(&self.consumer);
         // Having nothing to commit is not an error.
         let _ = self.consumer.commit_consumer_state(CommitMode::Sync);
@@ -179,6 +186,8 @@ impl Reader {
             let mut next = consumer.poll(Duration::ZERO);
             if next.is_none() {
                 out.flush(consumer)?;
+                // The next idle moment tries again.
+                let _ = out.commit_starts(consumer);
                 if out.stored_at.elapsed() > IDLE_TIMEOUT {
                     out.pass_markers(consumer);
                 }
@@ -229,29 +238,6 @@ impl Reader {
     }
 }
 
-/// A time in which fetches fail with `UNKNOWN_SERVER_ERROR`, which is Kafka's code for every
-/// failure of tiered storage.
-#[derive(Default)]
-struct Outage {
-    /// The first such error since the last record.
-    since: Option<Instant>,
-    is_reported: bool,
-}
-
-impl Outage {
-    /// Whether `error` belongs to an outage that is still worth waiting for.
-    fn may_end(&mut self, error: &KafkaError) -> bool {
-        if error.rdkafka_error_code() != Some(RDKafkaErrorCode::Unknown) {
-            return false;
-        }
-        if !std::mem::replace(&mut self.is_reported, true) {
-            say("gofka: a broker cannot read the next records (UNKNOWN_SERVER_ERROR), possibly \
-                 because the object store fails; still trying. Run gofka doctor to find the cause");
-        }
-        self.since.get_or_insert_with(clock::timer_now).elapsed() < SERVER_ERROR_TIMEOUT
-    }
-}
-
 /// Whether stdout is a closed pipe. This ends `gofka consume t | head` even while no records
 /// arrive.
 fn is_reader_gone() -> bool {
@@ -267,33 +253,6 @@ fn is_inside(record: &BorrowedMessage<'_>, ends: Option<&mut BTreeMap<i32, i64>>
         ends.remove(&record.partition());
     }
     record.offset() < end
-}
-
-/// Whether librdkafka retries after this error by itself.
-fn passes(error: &KafkaError) -> bool {
-    matches!(
-        error.rdkafka_error_code(),
-        Some(
-            RDKafkaErrorCode::AllBrokersDown
-                | RDKafkaErrorCode::BrokerTransportFailure
-                | RDKafkaErrorCode::Resolve
-                | RDKafkaErrorCode::OperationTimedOut
-                // The reader of the output was slow; this member rejoins the group.
-                | RDKafkaErrorCode::PollExceeded
-        )
-    )
-}
-
-fn is_topic_missing(error: &KafkaError) -> bool {
-    use RDKafkaErrorCode::{LeaderNotAvailable, UnknownPartition, UnknownTopicOrPartition};
-    matches!(
-        error.rdkafka_error_code(),
-        Some(LeaderNotAvailable | UnknownPartition | UnknownTopicOrPartition)
-    )
-}
-
-fn is_group_denied(error: &KafkaError) -> bool {
-    error.rdkafka_error_code() == Some(RDKafkaErrorCode::GroupAuthorizationFailed)
 }
 
 /// Converts offsets to a librdkafka partition list.
@@ -318,6 +277,8 @@ struct Out {
     /// Offsets stored for commit that have not yet been checked for trailing transaction markers.
     stored: Offsets,
     stored_at: Instant,
+    /// See [`Reader::commit_starts`]. A partition is removed once it has an offset.
+    starts: Offsets,
     /// The connection settings for that check; only set for a group.
     access: Option<ConnectionSettings>,
 }
@@ -351,8 +312,31 @@ impl Out {
         self.buffer.clear();
         let written = std::mem::take(&mut self.written);
         store(consumer, &written);
+        for partition in written.keys() {
+            self.starts.remove(partition);
+        }
         self.stored.extend(written);
         self.stored_at = clock::timer_now();
+        Ok(())
+    }
+
+    fn commit_starts(&mut self, consumer: &BaseConsumer<ErrorReporter>) -> KafkaResult<()> {
+        if self.starts.is_empty()
+            || consumer
+                .assignment()?
+                .to_topic_map()
+                .keys()
+                .all(|key| !self.starts.contains_key(key))
+        {
+            return Ok(());
+        }
+        let mut missing = Offsets::new();
+        for (partition, committed) in consumer.committed(IDLE_TIMEOUT)?.to_topic_map() {
+            missing.extend(
+                self.starts.remove_entry(&partition).filter(|_| committed == Offset::Invalid),
+            );
+        }
+        store(consumer, &missing);
         Ok(())
     }
 

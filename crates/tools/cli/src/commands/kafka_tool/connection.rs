@@ -32,9 +32,13 @@ impl Cluster {
     }
 
     pub(super) fn connect(&self) -> Result<Client> {
+        wait_for_broker(&self.access()?)
+    }
+
+    pub(super) fn access(&self) -> Result<ConnectionSettings> {
         let file = self.file.as_deref().map(Path::new);
         let access = settings_file::of_flag(Some(&self.servers), "--command-config", file)?;
-        wait_for_broker(&access.by_owner_socket())
+        Ok(access.by_owner_socket())
     }
 }
 

@@ -18,7 +18,7 @@ use clap::Parser;
 use gofka_admin::fail;
 
 use crate::output::print;
-use crate::{Stop, output, progress};
+use crate::{Interrupt, Stop, output, progress};
 use flags::{Flags, Tool};
 
 /// Run a command line that was written for one of Kafka's scripts
@@ -73,6 +73,10 @@ impl KafkaToolArgs {
         }
         if flags.switch("version") {
             return print(concat!(env!("CARGO_PKG_VERSION"), " (Gofka)"));
+        }
+        // The first process of a container gets only the signals that it handles.
+        if std::process::id() == 1 && !name.starts_with("kafka-console-") {
+            Interrupt::listen_then(|| std::process::exit(crate::stop::INTERRUPTED.into()));
         }
         (tool.run)(flags)
     }

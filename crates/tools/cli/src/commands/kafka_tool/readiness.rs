@@ -2,21 +2,28 @@
 
 use std::os::unix::process::CommandExt as _;
 use std::process::Command;
+use std::time::Duration;
 
-use gofka_admin::{Result, fail};
-use gofka_client::blocking::Client;
-use kafka_protocol::messages::MetadataRequest;
+use gofka_admin::{ConnectionSettings, Result, fail};
+use gofka_client::Connection;
+use gofka_client::blocking::{Client, wait};
+use gofka_wire::ApiKey;
+use kafka_protocol::messages::{ApiVersionsRequest, MetadataRequest, MetadataResponse};
+use tokio::time::timeout;
 
-use super::connection::{Cluster, connect};
+use super::connection::{Cluster, connect, wait_for_broker};
 use super::flags::{Flags, Tool};
 use crate::Stop;
 use crate::output::print;
+
+/// A health check must not fail because of another broker.
+const BROKER_TIMEOUT: Duration = Duration::from_secs(2);
 
 pub(super) const API_VERSIONS: Tool = Tool {
     name: "kafka-broker-api-versions",
     instead: "gofka cluster status",
     flags: "",
-    run: features,
+    run: api_versions,
 };
 pub(super) const CLUSTER: Tool = Tool {
     name: "kafka-cluster",
@@ -31,10 +38,40 @@ pub(super) const CUB: Tool = Tool {
     run: kafka_ready,
 };
 
-fn features(mut flags: Flags) -> Result<(), Stop> {
-    let cluster = Cluster::from_flags(&mut flags)?;
-    cluster.connect()?;
-    become_gofka(&["feature", "list", "--output=table"], cluster)
+/// As in Kafka, a broker that does not respond is listed with its error, and is no failure.
+fn api_versions(mut flags: Flags) -> Result<(), Stop> {
+    let access = Cluster::from_flags(&mut flags)?.access()?;
+    for broker in metadata(&mut wait_for_broker(&access)?)?.brokers {
+        let host = broker.host.as_str();
+        let host = if host.contains(':') { format!("[{host}]") } else { host.to_owned() };
+        let address = format!("{host}:{}", broker.port);
+        let asking = async { timeout(BROKER_TIMEOUT, versions_at(&access, &address)).await };
+        let versions = wait(asking).unwrap_or_else(|_| fail!("it does not respond"));
+        print(&format!(
+            "{address} (id: {} rack: {} isFenced: false) -> {}",
+            broker.node_id.0,
+            broker.rack.as_deref().unwrap_or("null"),
+            versions.unwrap_or_else(|error| format!("ERROR: {error}"))
+        ))?;
+    }
+    Ok(())
+}
+
+async fn versions_at(access: &ConnectionSettings, address: &str) -> Result<String> {
+    let mut connection = Connection::open(&access.config(), address, true).await?;
+    let mut lines = Vec::new();
+    for api in connection.send(0, &ApiVersionsRequest::default()).await?.api_keys {
+        let name = ApiKey::of(api.api_key).map_or("UNKNOWN".to_owned(), |key| format!("{key:?}"));
+        let max = api.max_version;
+        let from =
+            if api.min_version < max { format!("{} to ", api.min_version) } else { String::new() };
+        lines.push(format!("\t{name}({}): {from}{max} [usable: {max}]", api.api_key));
+    }
+    Ok(format!("(\n{}\n)", lines.join(",\n")))
+}
+
+fn metadata(client: &mut Client) -> Result<MetadataResponse> {
+    Ok(client.any().call(12, &MetadataRequest::default().with_topics(Some(Vec::new())))?)
 }
 
 fn cluster(mut flags: Flags) -> Result<(), Stop> {
@@ -45,8 +82,7 @@ fn cluster(mut flags: Flags) -> Result<(), Stop> {
 }
 
 pub(super) fn cluster_id(client: &mut Client) -> Result<String> {
-    let response =
-        client.any().call(12, &MetadataRequest::default().with_topics(Some(Vec::new())))?;
+    let response = metadata(client)?;
     Ok(response.cluster_id.ok_or("the broker does not report a cluster ID")?.to_string())
 }
 

@@ -3,7 +3,10 @@
 use std::time::Duration;
 
 use gofka_admin::{OffsetSpec, Result, fail, offsets};
-use gofka_client::random_text;
+use gofka_client::blocking::Client;
+use gofka_client::{Offsets, random_text, text};
+use kafka_protocol::messages::MetadataRequest;
+use kafka_protocol::messages::metadata_request::MetadataRequestTopic;
 
 use super::formatter::Formatter;
 use super::{Properties, client_settings};
@@ -79,6 +82,9 @@ fn run(mut flags: Flags) -> Result<(), Stop> {
     let mut client = wait_for_broker(&access)?;
     // librdkafka would keep trying if the listener requires authentication.
     client.ids()?;
+    if config.get("allow.auto.create.topics") == Some("true") {
+        request_creation(&mut client, &topics[0])?;
+    }
     let mut reader =
         Reader::new(&config, format, count, commits).map_err(|error| librdkafka::plain(&error))?;
     reader.silence_max = timeout_ms.map(Duration::from_millis);
@@ -89,10 +95,34 @@ fn run(mut flags: Flags) -> Result<(), Stop> {
         offsets::choose(&mut found, &[partition])?;
         reader.follow(&offsets::resolve(&mut client, &found, offset)?)
     } else {
+        if commits {
+            // The consumer waits for a topic that is missing, and reports other errors itself.
+            let starts = start_offsets(&mut client, &topics, config.get("auto.offset.reset"));
+            reader.commit_starts(starts.unwrap_or_default());
+        }
         reader.share(&topics, &access)
     };
     say(&format!("Processed a total of {} messages", count - reader.left()));
     done
+}
+
+/// The Java client has its topic created at once, and so does not miss the first records.
+fn request_creation(client: &mut Client, topic: &str) -> Result<()> {
+    let topic = MetadataRequestTopic::default().with_name(Some(text(topic).into()));
+    let request = MetadataRequest::default().with_topics(Some(vec![topic]));
+    client.any().call(12, &request.with_allow_auto_topic_creation(true))?;
+    Ok(())
+}
+
+/// Where a group without offsets begins in `topics`, or in all topics if that is empty.
+fn start_offsets(client: &mut Client, topics: &[String], reset: Option<&str>) -> Result<Offsets> {
+    let start = match reset {
+        None | Some("latest") => OffsetSpec::End,
+        Some("earliest") => OffsetSpec::Beginning,
+        Some(_) => return Ok(Offsets::new()),
+    };
+    let found = client.topics(Some(topics).filter(|topics| !topics.is_empty()))?;
+    offsets::resolve(client, &offsets::led(&found), start)
 }
 
 /// The partition of `--partition`, and where to start in it.
