@@ -222,12 +222,22 @@ def tools_containers(engine: Engine) -> None:
     """The check passes without a node, unless a script is about to start one."""
     for command, variables in [
         (["sleep", "infinity"], KRAFT),
+        (["bash", "-c", "while true; do sleep 30; done"], KRAFT),
         (["sh", "-c", "true; sleep 1d; true"], {"KAFKA_BROKER_ID": "ignored"}),
         (["cluster", "wait", "-b", "localhost:9092"], {}),
     ]:
         engine.start(Spec("tools", command=command, environment=variables)).wait_until_healthy()
     late = engine.start(Spec("late", command=["sh", "-c", "sleep 1d; /etc/kafka/docker/run"]))
     assert late.check_health().returncode == 1
+
+
+def other_http_address(engine: Engine) -> None:
+    """The check finds such a node, and leaves no process behind."""
+    node = engine.start(Spec("kafka", command=["--http.addr=:9644"], environment=KRAFT))
+    node.wait_until_healthy()
+    for _ in range(10):
+        assert node.check_health().returncode == 0
+    assert node.exec("sh", "-c", "grep -s zombie /proc/[0-9]*/status").stdout == ""
 
 
 def testcontainers(engine):
@@ -316,6 +326,7 @@ SCENARIOS = [
     confluent_tls,
     users_and_directories,
     tools_containers,
+    other_http_address,
     applied_in_a_cluster,
     bad_files_to_apply,
     testcontainers,

@@ -16,6 +16,7 @@ expects_node() {
     command=${command#*/entrypoint.sh }
     # A tools container may share the variables of the brokers.
     local idle='^([a-z/]*sh -c )?[a-z/]*(sleep [[:alnum:]]+|tail -[fF] /dev/null|cat|sh) $'
+    idle+='|^[a-z/]*sh -c while (true|:) ?; ?do sleep [[:alnum:]]+ ?; ?done;? $'
     [[ ! $command =~ $idle ]] || return 1
     local start='^$|^-|kafka-server-start|/docker/(run|launch)|/kafka/run\.sh|/gofka/launch\.sh'
     local roles=${KAFKA_PROCESS_ROLES:-}${KAFKA_CFG_PROCESS_ROLES:-}

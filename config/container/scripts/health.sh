@@ -8,6 +8,7 @@ set -euo pipefail
 . /usr/libexec/gofka/node.sh
 
 # A node with Kafka's variables may be a controller. Its HTTP port is 8080, or 8081 on a controller.
+# Returns 1 if nothing responds there, as with another http.addr.
 ask_http_port() {
     local port response ports=(8080 8081)
     if [ -n "${GOFKA_HTTP_ADDR:-}" ]; then
@@ -21,15 +22,17 @@ ask_http_port() {
         fi
         fail "the node is not ready: ${response##*$'\n'}"
     done
-    fail "the node does not respond on the HTTP port ${ports[*]}"
+    return 1
 }
 
-if replaces_kafka; then
-    ask_http_port
-elif node=$(node_process) && address=$(owner_address "$node"); then
-    gofka cluster status "--bootstrap-server=$address" || exit 1
-else
-    gofka cluster status || exit 1
+if ! replaces_kafka || ! ask_http_port; then
+    if node=$(node_process) && address=$(owner_address "$node"); then
+        gofka cluster status "--bootstrap-server=$address" || exit 1
+    elif replaces_kafka; then
+        fail "the node does not respond on its HTTP port"
+    else
+        gofka cluster status || exit 1
+    fi
 fi
 
 file=$(files_to_apply)

@@ -21,6 +21,7 @@ node_process() {
 owner_address() {
     local sockets inode name
     sockets=$(find "/proc/$1/fd" -lname 'socket:*' -printf %l 2> /dev/null) || true
+    # A process substitution could outlive this script, and the node reaps no orphans.
     while read -r _ _ _ _ _ _ inode name; do
         if [[ $sockets = *"[$inode]"* ]]; then
             name=${name#@gofka/}
@@ -28,7 +29,7 @@ owner_address() {
             echo "${name/#\[::\]/127.0.0.1}"
             return
         fi
-    done < <(grep ' @gofka/' /proc/net/unix | sort --key 8)
+    done <<< "$(grep ' @gofka/' /proc/net/unix | sort --key 8)"
     return 1
 }
 

@@ -86,3 +86,8 @@ fn each_node_of_a_secured_cluster_applies_the_mounted_file() {
 fn a_node_with_a_bad_mounted_file_is_never_healthy() {
     scenario("bad_files_to_apply");
 }
+
+#[test]
+fn the_health_check_works_with_another_http_address() {
+    scenario("other_http_address");
+}
