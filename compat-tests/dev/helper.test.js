@@ -129,8 +129,8 @@ test('an open transaction, wrong calls, and a reset after a stop', async (t) => 
 
   await assert.rejects(broker.decodedValues('orders'), /offset 0 of orders-0 has no schema/)
   await assert.rejects(broker.run(['consume', 'orders'], '', { timeoutMs: 100 }), /has not ended/)
-  // @ts-expect-error: the name is misspelled.
   const ignored = new Promise((resolve) => process.once('warning', resolve))
+  // @ts-expect-error: the name is misspelled.
   await broker.createTopic('misspelled', { partition: 2 })
   assert.match((await ignored).message, /has no option partition/)
 
