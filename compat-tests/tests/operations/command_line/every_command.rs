@@ -35,7 +35,7 @@ enum Writes {
 
 /// A command, arguments, what it writes, and arguments that name what does not exist, if any can.
 /// `DATA` is the broker's directory; `OWN` differs each time, for what can be done only once.
-/// `FILES` is a directory with schemas.
+/// `FILES` is a directory with schemas and a file to apply.
 type Row = (&'static str, &'static str, Writes, &'static str);
 
 const COMMANDS: &[Row] = &[
@@ -43,7 +43,7 @@ const COMMANDS: &[Row] = &[
     ("acl explain", "reader-full read --topic orders", Output, ""),
     ("acl list", "--topic orders", Output, ""),
     ("acl remove", "--principal reader-OWN --yes", Output, "--principal nobody --yes"),
-    ("apply", "/dev/null", Nothing, "DATA/nothing.yaml"),
+    ("apply", "FILES/cluster.yaml", Nothing, "DATA/nothing.yaml"),
     ("cert renew", "", Output, ""),
     ("cert replace", "", Output, ""),
     ("cert show", "", Output, ""),
@@ -241,6 +241,7 @@ fn prepare(shell: &Shell) {
         shell.output(&format!("telemetry set {user} --metrics nothing."), "");
     }
     let dir = files(&shell.broker);
+    fs::write(format!("{dir}/cluster.yaml"), "topics: [orders]").expect("a file");
     fs::write(format!("{dir}/v1.avsc"), "\"int\"").expect("a file");
     fs::write(format!("{dir}/v2.avsc"), "\"long\"").expect("a file");
     for topic in ["orders", "full", "closed"] {
