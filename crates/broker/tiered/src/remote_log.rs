@@ -120,11 +120,8 @@ impl RemoteLog {
                 return extents.iter().find(|extent| extent.end > from).copied();
             };
             let object = object?;
-            let size = object.record_bytes.saturating_add(object.index_bytes.into());
-            let key = remote.key(&object);
-            let last_byte = size.saturating_sub(1)..size;
-            let read = async { remote.bucket.open(&key, last_byte).await?.take_unchecked(1).await };
-            if read.await.is_err() {
+            let last_byte = object_size(&object).saturating_sub(1);
+            if read_byte_at(&remote.bucket, &remote.key(&object), last_byte).await.is_err() {
                 return Some(object);
             }
             from = object.end;
@@ -225,4 +222,16 @@ impl RemoteLog {
             }
         }
     }
+}
+
+pub(crate) fn object_size(records: &Extent) -> u64 {
+    records.record_bytes.saturating_add(records.index_bytes.into())
+}
+
+pub(crate) async fn read_byte_at(
+    bucket: &Bucket,
+    key: &str,
+    position: u64,
+) -> Result<(), StoreError> {
+    bucket.open(key, position..position + 1).await?.take_unchecked(1).await.map(drop)
 }

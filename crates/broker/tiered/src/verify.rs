@@ -15,7 +15,7 @@ use gofka_core::tiered::{Extent, ObjectId, StoredLog};
 use crate::bucket::Bucket;
 use crate::error::StoreError;
 use crate::layout::{self, PartitionId};
-use crate::remote_log::RemoteLog;
+use crate::remote_log::{RemoteLog, object_size, read_byte_at};
 use crate::tail::{Slice, Tail};
 
 /// Once reads have confirmed this many missing objects, the listing is believed.
@@ -260,12 +260,8 @@ async fn twice<T, F: Future<Output = Result<T, StoreError>>>(
     }
 }
 
-fn object_size(records: &Extent) -> u64 {
-    records.record_bytes.saturating_add(records.index_bytes.into())
-}
-
 async fn read_one_byte(bucket: &Bucket, key: &str) -> Result<(), StoreError> {
-    twice(|| async { bucket.open(key, 0..1).await?.take_unchecked(1).await.map(drop) }).await
+    twice(|| read_byte_at(bucket, key, 0)).await
 }
 
 async fn read_records(remote: &RemoteLog, extent: &Extent) -> Result<(), StoreError> {

@@ -134,7 +134,7 @@ impl Partition {
         if expired.max(self.log_start_offset()) >= self.log.log_end_offset() {
             self.log.roll()?;
         }
-        self.remove_uploaded_segments(Offset::ZERO, now)
+        self.remove_segments_below_start()
     }
 
     /// Notes that the leader of `epoch` has checked the objects, and that the segments from
@@ -155,6 +155,12 @@ impl Partition {
         let from = self.log.log_start_offset().max(start);
         let to = self.log.sealed_end(expired.min(end).min(intact_end));
         (from < to).then_some(from..to)
+    }
+
+    /// Removes the segments below the log start offset of a tiered leader. Waits for the disk.
+    pub fn remove_segments_below_start(&self) -> Result<(), StorageError> {
+        let Some(stored) = self.stored().filter(|_| self.leads()) else { return Ok(()) };
+        self.trimming(|log| log.set_log_start_offset(stored.start))
     }
 
     /// Removes the segments below the log start offset, and those of [`Self::removable_offsets`]

@@ -104,7 +104,7 @@ fn check_all(shared: &Arc<Shared>, backs_up: bool) -> Vec<(Arc<Partition>, Tieri
 async fn expire(shared: &Shared, partition: Arc<Partition>, change: TieringChange) {
     if commits::commit(shared, change).await.is_ok() {
         // The partition's task reports a disk that fails.
-        let _ = remove_segments(shared, &partition, Offset::ZERO).await;
+        let _ = remove_segments(&partition, Partition::remove_segments_below_start).await;
     }
 }
 
@@ -203,7 +203,7 @@ async fn take_step(
     match commits::commit(shared, change).await {
         Ok(()) => {
             scrubber::note_step(shared, id, &step, true);
-            remove_segments(shared, partition, Offset::ZERO).await.map(|()| true)
+            remove_segments(partition, Partition::remove_segments_below_start).await.map(|()| true)
         }
         Err(error) if is_obsolete(error.code) => Ok(false),
         Err(error) => Err(format!("the controller has not committed the change: {error}")),
@@ -248,20 +248,18 @@ async fn remove_uploaded_segments(
         partition.keep_segments_from(partition.leader_epoch(), readable_end);
         scrubber::suspect(shared, vec![(partition.id(), object)]);
     }
-    remove_segments(shared, partition, readable_end).await
+    remove_segments(partition, move |local| local.remove_uploaded_segments(readable_end, now)).await
 }
 
 async fn remove_segments(
-    shared: &Shared,
     partition: &Arc<Partition>,
-    readable_end: Offset,
+    remove: impl FnOnce(&Partition) -> Result<(), StorageError> + Send + 'static,
 ) -> Result<(), String> {
     if partition.config().tiering.is_none() {
         return Ok(());
     }
     let partition = partition.clone();
-    let now = shared.options.clock.now().wall;
-    match blocking(move || partition.remove_uploaded_segments(readable_end, now)).await {
+    match blocking(move || remove(&partition)).await {
         Ok(()) | Err(StorageError::Closed) => Ok(()),
         Err(error) => Err(format!("uploaded segments cannot be removed from the disk: {error}")),
     }
