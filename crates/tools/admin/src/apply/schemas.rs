@@ -185,8 +185,7 @@ impl<'a> SchemaChanges<'a> {
             "FULL" => &[Direction::Backward, Direction::Forward],
             _ => return Ok(None),
         };
-        let count = if level.ends_with("_TRANSITIVE") { earlier.len() } else { 1 };
-        for number in earlier.into_iter().rev().take(count) {
+        for number in compared_versions(&earlier, &level) {
             let conflict = if registry_can_tell {
                 conflict_in_registry(&self.registry, subject, &planned.definition, number)?
             } else {
@@ -257,6 +256,12 @@ impl<'a> SchemaChanges<'a> {
             None => fail!("the registry has accepted the schema, but does not find it"),
         }
     }
+}
+
+/// Those of the `earlier` versions that `level` compares a new one with, the newest first.
+pub(super) fn compared_versions(earlier: &[i32], level: &str) -> impl Iterator<Item = i32> {
+    let count = if level.ends_with("_TRANSITIVE") { earlier.len() } else { 1 };
+    earlier.iter().rev().take(count).copied()
 }
 
 /// Why the subject's level does not allow `definition` after its version `number`.

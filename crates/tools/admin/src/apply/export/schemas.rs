@@ -6,7 +6,7 @@ use serde_json::{Map, json};
 
 use super::Item;
 use crate::Result;
-use crate::apply::schemas::conflict_in_registry;
+use crate::apply::schemas::{compared_versions, conflict_in_registry};
 use crate::registry::sample::is_sample;
 use crate::registry::{Registry, Version, about};
 
@@ -15,7 +15,10 @@ const DEFAULT_LEVEL: &str = "BACKWARD";
 
 pub(super) fn items(registry: &Registry) -> Result<Vec<Item>> {
     let mut waiting: BTreeMap<String, VecDeque<Version>> = BTreeMap::new();
+    let mut levels = BTreeMap::new();
     for subject in registry.subjects(false)? {
+        let level = registry.compatibility(Some(&subject)).map_err(about(&subject))?;
+        levels.insert(subject.clone(), level);
         for number in registry.live_versions(&subject).map_err(about(&subject))? {
             let version =
                 registry.stored(&subject, Some(number), false).map_err(about(&subject))?;
@@ -26,27 +29,29 @@ pub(super) fn items(registry: &Registry) -> Result<Vec<Item>> {
     let mut items = Vec::new();
     while let Some((subject, version)) = take_next(&mut waiting) {
         let mut item = item(&subject, &version, &written);
-        let level = registry.compatibility(Some(&subject)).map_err(about(&subject))?;
-        let is_first = !written.contains_key(&subject);
-        let is_forced = !is_first && violates(registry, &subject, &version, &level)?;
+        let level = levels[&subject].as_str();
+        let earlier = written.entry(subject.clone()).or_default();
+        let is_forced = violates(registry, &subject, &version, compared_versions(earlier, level))?;
         if is_forced {
             item.insert(1, ("force", true.into()));
         }
-        if is_forced || (is_first && level != DEFAULT_LEVEL) {
+        if is_forced || (earlier.is_empty() && level != DEFAULT_LEVEL) {
             item.insert(1, ("compatibility", level.into()));
         }
-        written.insert(subject, version.number);
+        earlier.push(version.number);
         items.push(item);
     }
     Ok(items)
 }
 
-/// Whether `version` was registered under a weaker level than today's `level`.
-fn violates(registry: &Registry, subject: &str, version: &Version, level: &str) -> Result<bool> {
-    let mut earlier = registry.live_versions(subject)?;
-    earlier.retain(|number| *number < version.number);
-    let count = if level.ends_with("_TRANSITIVE") { earlier.len() } else { 1 };
-    for number in earlier.into_iter().rev().take(count) {
+/// Whether `version` was registered under a weaker level than today's, which checks `numbers`.
+fn violates(
+    registry: &Registry,
+    subject: &str,
+    version: &Version,
+    numbers: impl Iterator<Item = i32>,
+) -> Result<bool> {
+    for number in numbers {
         if conflict_in_registry(registry, subject, &version.definition, number)?.is_some() {
             return Ok(true);
         }
@@ -70,13 +75,14 @@ fn take_next(waiting: &mut BTreeMap<String, VecDeque<Version>>) -> Option<(Strin
     Some((subject, version))
 }
 
-/// `written` has the last version of each subject above this entry.
-fn item(subject: &str, version: &Version, written: &BTreeMap<String, i32>) -> Item {
+/// `written` has the versions of each subject above this entry.
+fn item(subject: &str, version: &Version, written: &BTreeMap<String, Vec<i32>>) -> Item {
     let definition = &version.definition;
     let mut references = Map::new();
     for import in &definition.references {
         // Another registry may number the versions differently.
-        let is_nearest = written.get(&import.qualified(subject).subject) == Some(&import.version);
+        let numbers = written.get(&import.qualified(subject).subject);
+        let is_nearest = numbers.and_then(|numbers| numbers.last()) == Some(&import.version);
         let target = if is_nearest && !import.subject.contains('@') {
             import.subject.clone()
         } else {
