@@ -4,10 +4,12 @@ use std::os::unix::process::CommandExt as _;
 use std::process::Command;
 use std::time::Duration;
 
+use futures_util::future::join_all;
 use gofka_admin::{ConnectionSettings, Result, fail};
 use gofka_client::Connection;
 use gofka_client::blocking::{Client, wait};
 use gofka_wire::ApiKey;
+use kafka_protocol::messages::metadata_response::MetadataResponseBroker;
 use kafka_protocol::messages::{ApiVersionsRequest, MetadataRequest, MetadataResponse};
 use tokio::time::timeout;
 
@@ -41,20 +43,23 @@ pub(super) const CUB: Tool = Tool {
 /// As in Kafka, a broker that does not respond is listed with its error, and is no failure.
 fn api_versions(mut flags: Flags) -> Result<(), Stop> {
     let access = Cluster::from_flags(&mut flags)?.access()?;
-    for broker in metadata(&mut wait_for_broker(&access)?)?.brokers {
-        let host = broker.host.as_str();
-        let host = if host.contains(':') { format!("[{host}]") } else { host.to_owned() };
-        let address = format!("{host}:{}", broker.port);
-        let asking = async { timeout(BROKER_TIMEOUT, versions_at(&access, &address)).await };
-        let versions = wait(asking).unwrap_or_else(|_| fail!("it does not respond"));
-        print(&format!(
-            "{address} (id: {} rack: {} isFenced: false) -> {}",
-            broker.node_id.0,
-            broker.rack.as_deref().unwrap_or("null"),
-            versions.unwrap_or_else(|error| format!("ERROR: {error}"))
-        ))?;
-    }
-    Ok(())
+    let brokers = metadata(&mut wait_for_broker(&access)?)?.brokers;
+    let lines = wait(join_all(brokers.iter().map(|broker| describe_broker(&access, broker))));
+    lines.iter().try_for_each(|line| print(line))
+}
+
+async fn describe_broker(access: &ConnectionSettings, broker: &MetadataResponseBroker) -> String {
+    let host = broker.host.as_str();
+    let host = if host.contains(':') { format!("[{host}]") } else { host.to_owned() };
+    let address = format!("{host}:{}", broker.port);
+    let versions = timeout(BROKER_TIMEOUT, versions_at(access, &address)).await;
+    let versions = versions.unwrap_or_else(|_| fail!("it does not respond"));
+    format!(
+        "{address} (id: {} rack: {} isFenced: false) -> {}",
+        broker.node_id.0,
+        broker.rack.as_deref().unwrap_or("null"),
+        versions.unwrap_or_else(|error| format!("ERROR: {error}"))
+    )
 }
 
 async fn versions_at(access: &ConnectionSettings, address: &str) -> Result<String> {
@@ -86,22 +91,18 @@ pub(super) fn cluster_id(client: &mut Client) -> Result<String> {
     Ok(response.cluster_id.ok_or("the broker does not report a cluster ID")?.to_string())
 }
 
+/// Replaces this process with `gofka cluster wait`.
 fn kafka_ready(mut flags: Flags) -> Result<(), Stop> {
-    match &std::mem::take(&mut flags.words)[..] {
-        [action, nodes, seconds] if action == "kafka-ready" => become_gofka(
-            &["cluster", "wait", &format!("--nodes={nodes}"), &format!("--timeout={seconds}s")],
-            Cluster::from_flags(&mut flags)?,
-        ),
-        _ => Err(flags.unsupported("a form other than kafka-ready BROKERS SECONDS").into()),
-    }
-}
-
-/// Replaces this process with another command of the same program.
-fn become_gofka(words: &[&str], cluster: Cluster) -> Result<(), Stop> {
+    let words = std::mem::take(&mut flags.words);
+    let ["kafka-ready", nodes, seconds] = words.iter().map(String::as_str).collect::<Vec<_>>()[..]
+    else {
+        return Err(flags.unsupported("a form other than kafka-ready BROKERS SECONDS").into());
+    };
+    let cluster = Cluster::from_flags(&mut flags)?;
     let error = Command::new(std::env::current_exe().unwrap_or_else(|_| "gofka".into()))
-        .args(words)
+        .args(["cluster", "wait", &format!("--nodes={nodes}"), &format!("--timeout={seconds}s")])
         .arg(format!("--bootstrap-server={}", cluster.servers))
         .args(cluster.file.map(|file| format!("--command-config={file}")))
         .exec();
-    fail!("cannot run gofka {}: {error}", words[0])
+    fail!("cannot run gofka cluster wait: {error}")
 }
