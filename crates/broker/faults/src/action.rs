@@ -9,8 +9,8 @@ use serde::{Deserialize, Serialize};
 pub enum Action {
     /// Start a rebalance of a group
     ///
-    /// The members of a classic group must join again. Other groups get a new epoch, and their
-    /// members keep their partitions; use expel to take those away.
+    /// Consumers revoke all their partitions, and get a new assignment. The members of share groups
+    /// and of Kafka Streams keep theirs; use expel to take those away.
     ///
     /// Example: gofka fault rebalance billing
     Rebalance {

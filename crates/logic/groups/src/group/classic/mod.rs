@@ -120,6 +120,8 @@ pub(super) struct ClassicGroup {
     joined_during_delay: bool,
     /// The group was stored in the middle of a downgrade, so some partitions have no owner.
     owes_rebalance: bool,
+    /// A test has forced a rebalance, whose assignment has not arrived yet.
+    is_rebalance_forced: bool,
 }
 
 impl ClassicGroup {
@@ -142,6 +144,7 @@ impl ClassicGroup {
             initial_delay: None,
             joined_during_delay: false,
             owes_rebalance: false,
+            is_rebalance_forced: false,
         }
     }
 

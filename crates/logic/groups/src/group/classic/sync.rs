@@ -93,6 +93,7 @@ impl ClassicGroup {
             member.assignment =
                 assignments.get(&member.id).map(|bytes| Bytes::clone(bytes)).unwrap_or_default();
         }
+        self.revoke_if_forced();
         if self.to_metadata().encoded_bytes() > cx.settings.record_bytes_max {
             self.fail_syncs(cx, ErrorCode::UnknownServerError);
             let detail = sync.member.member.to_string();

@@ -34,6 +34,10 @@ pub(in crate::group) struct Live {
     pub(super) compared_with: Option<Offset>,
     /// Which topics each member with a regular expression may see.
     pub(super) sights: BTreeMap<MemberId, TopicVisibility>,
+    /// After a forced rebalance: the members that have not yet been told to revoke everything.
+    pub(super) must_revoke: BTreeSet<MemberId>,
+    /// After a forced rebalance: the next assignment offers each member another one's partitions.
+    pub(super) rotates: bool,
 }
 
 /// The next step of a decision.

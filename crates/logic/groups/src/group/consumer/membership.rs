@@ -190,6 +190,8 @@ impl Decider<'_> {
             }
         } else if !members.is_empty() {
             self.raise_epoch(reason, String::new());
+            self.live.must_revoke = members.iter().cloned().collect_tree();
+            self.live.rotates = true;
         }
         members
     }

@@ -26,8 +26,15 @@ impl<'a> Decider<'a> {
             return None;
         }
         let topics = self.topics_of(id, &member.subscription);
-        let subscribed: BTreeSet<TopicId> =
+        let mut subscribed: BTreeSet<TopicId> =
             topics.filter_map(|name| self.cluster.topic(name)).map(|topic| topic.id).collect_tree();
+        let mut held = member.current.assigned.keys();
+        if self.live.must_revoke.remove(id)
+            && held.any(|partition| owned.is_none_or(|owned| owned.contains(partition)))
+        {
+            // It gets its target once it has confirmed the revocation.
+            subscribed.clear();
+        }
         let next = self.next(id, &member.current, &subscribed, owned);
         if next == member.current {
             return None;

@@ -105,15 +105,18 @@ impl<'a> Decider<'a> {
         let group = self.group;
         let shapes: Vec<TopicShape> = topics.values().copied().collect();
         let numbers: BTreeMap<&TopicName, usize> = topics.keys().copied().zip(0..).collect_tree();
-        let candidates = group.members.iter().map(|(id, member)| {
-            let names = self.topics_of(id, &member.subscription);
-            Candidate {
-                instance: member.subscription.instance.as_ref(),
-                rack: member.subscription.rack.as_deref(),
-                topics: names.filter_map(|name| numbers.get(name).copied()).collect_tree(),
-                before: group.target(id),
-            }
-        });
+        let shift = usize::from(std::mem::take(&mut self.live.rotates));
+        let predecessors = group.members.keys().cycle().skip(shift);
+        let candidates =
+            group.members.iter().zip(predecessors).map(|((id, member), predecessor)| {
+                let names = self.topics_of(id, &member.subscription);
+                Candidate {
+                    instance: member.subscription.instance.as_ref(),
+                    rack: member.subscription.rack.as_deref(),
+                    topics: names.filter_map(|name| numbers.get(name).copied()).collect_tree(),
+                    before: group.target(predecessor),
+                }
+            });
         let candidates: Vec<Candidate<'_>> = candidates.collect();
         let assignor = group.assignor(self.settings);
         let mut targets = assignor.assign(&candidates, &shapes, self.cluster);

@@ -137,7 +137,7 @@ pub struct Sync {
 /// What fault injection does to a group.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Disruption {
-    /// Starts a rebalance.
+    /// Starts a rebalance, in which consumers revoke all their partitions.
     Rebalance,
     /// Removes the members with this member ID or client ID, or all members.
     Expel(Option<String>),

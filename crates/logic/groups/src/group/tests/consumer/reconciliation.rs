@@ -3,6 +3,7 @@
 use std::time::Duration;
 
 use super::*;
+use crate::group::command::Disruption;
 
 #[test]
 fn the_first_member_gets_all_with_its_first_answer() {
@@ -27,6 +28,27 @@ fn a_partition_is_given_only_when_its_owner_has_given_it_up() {
     group.beat(&mut one);
     group.beat(&mut two);
     assert_eq!((one.epoch, indexes(&one.owned), indexes(&two.owned)), (3, vec![0], vec![1]));
+}
+
+#[test]
+fn a_forced_rebalance_revokes_all_partitions_and_moves_them_if_it_can() {
+    let mut group = Group::new(2);
+    let mut one = consumer("a");
+    let rebalance = Command::Disrupt(GroupId::new(GROUP), Disruption::Rebalance);
+    group.settle(&mut [&mut one]);
+    group.world.ask(rebalance.clone());
+    group.beat(&mut one);
+    assert!(one.owned.is_empty());
+    group.restart();
+    group.beat(&mut one);
+    assert_eq!(indexes(&one.owned), [0, 1]);
+
+    let mut two = consumer("b");
+    group.settle(&mut [&mut one, &mut two]);
+    assert_eq!([indexes(&one.owned), indexes(&two.owned)], [[0], [1]]);
+    group.world.ask(rebalance);
+    group.settle(&mut [&mut one, &mut two]);
+    assert_eq!([indexes(&one.owned), indexes(&two.owned)], [[1], [0]]);
 }
 
 #[test]
