@@ -87,7 +87,7 @@ class Commands:
                 input=input,
                 capture_output=True,
                 encoding="utf-8",
-                env={**inherited, "GOFKA_TEST_HELPER": "true"},
+                env={**inherited, "GOFKA_TEST_HELPER": "python"},
                 timeout=timeout,
             )
         except subprocess.TimeoutExpired as late:
@@ -169,7 +169,7 @@ class Commands:
     ) -> None:
         """Waits until the group has committed all records of its topics.
 
-        These are `topics`, those in which it has offsets, and those assigned to its members.
+        These are `topics`, those in which it has offsets, and those that its members subscribe to.
         Without `topics`, it warns if `produce` has written to any other topic.
         """
         if isinstance(topics, str):
@@ -178,10 +178,7 @@ class Commands:
             flags = [f"--wait={round(left * 1000)}ms", "--output=json"]
             rows = self._rows("group", "lag", *flags, "--", group, timeout=left + HANG_LIMIT)
             known = {row["topic"] for row in rows}
-            if topics is None:
-                why = self._unassigned(group, rows)
-            else:
-                why = self._unread(group, set(topics) - known)
+            why = self._unread(group, set(topics or ()) - known)
             if why is None:
                 break
         else:
@@ -189,14 +186,6 @@ class Commands:
         if topics is None and (others := ", ".join(sorted(self._produced_topics - known))):
             advice = "pass the topics that it must read to wait_for_no_lag as topics=[...]"
             warnings.warn(f"group {group} has never read {others}; {advice}", stacklevel=2)
-
-    def _unassigned(self, group: str, lag: list[Any]) -> str | None:
-        """During a rebalance, the lag lacks the topics in which the group has no offsets."""
-        if any(row["client"] is not None for row in lag):
-            return None
-        rows = self._rows("group", "describe", "--output=json", "--", group)
-        has_members = any(row["member"] for row in rows)
-        return f"the members of group {group} have no partitions" if has_members else None
 
     def _unread(self, group: str, topics: set[str]) -> str | None:
         for topic in sorted(topics):

@@ -3,7 +3,7 @@
 //! The broker reports the lag of a share group. For other groups, the lag is the distance from the
 //! committed offset to the end offset.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::{BTreeMap, BTreeSet, HashSet};
 
 use gofka_auth::authorizer::Operation;
 use gofka_client::blocking::Client;
@@ -162,6 +162,36 @@ fn reading<'a>(
         }
     }
     Ok(Reading { group, position, readers })
+}
+
+/// Why `listed`, the lag of `group`, may lack records that its members have yet to read.
+pub fn missing_from(client: &mut Client, group: &str, listed: &List) -> Result<Option<String>> {
+    let found = members::find(client, group)?;
+    if found.kind.is_none() {
+        return Ok(None);
+    }
+    let described = found.described?;
+    if ["PreparingRebalance", "CompletingRebalance"].contains(&described.state.as_str()) {
+        return Ok(Some(format!(
+            "the members of group {group} have no partitions in its rebalance"
+        )));
+    }
+    let mut known = HashSet::new();
+    for row in listed.rows.iter().map(|row| listed.object(row)).filter(|row| row["group"] == group)
+    {
+        known.insert(format!("{}-{}", row["topic"].as_str().unwrap_or_default(), row["partition"]));
+    }
+    let mut topics = client.topics(None)?;
+    topics.retain(|topic| described.subscribed.iter().any(|name| name == name_of(topic)));
+    for ((topic, index), end) in ends(client, &topics)? {
+        let partition = format!("{topic}-{index}");
+        if end != Some(0) && !known.contains(&partition) {
+            return Ok(Some(format!(
+                "group {group} subscribes to {topic}, but has not read {partition}"
+            )));
+        }
+    }
+    Ok(None)
 }
 
 /// The total lag of each group, given as its name and whether it is a share group. Groups that have

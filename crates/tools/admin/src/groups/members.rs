@@ -47,6 +47,8 @@ pub struct Described {
     pub rebalances: Option<Bytes>,
     /// The repartition topics of a streams group.
     pub repartitions: Vec<String>,
+    /// The topics that members subscribe to by name. A classic group reports none in a rebalance.
+    pub subscribed: Vec<String>,
 }
 
 pub struct Member {
@@ -124,7 +126,14 @@ pub(crate) fn is_missing(code: i16) -> bool {
 impl Described {
     pub fn new(state: &StrBytes, members: impl Iterator<Item = Member>) -> Self {
         let (state, members) = (state.as_str().to_owned(), members.collect());
-        Self { state, members, assignor: String::new(), rebalances: None, repartitions: Vec::new() }
+        Self {
+            state,
+            members,
+            assignor: String::new(),
+            rebalances: None,
+            repartitions: Vec::new(),
+            subscribed: Vec::new(),
+        }
     }
 }
 
@@ -146,7 +155,13 @@ impl From<classic::DescribedGroup> for Described {
             let partitions = assigned(&member.member_assignment).unwrap_or_default();
             Member::new(&member.member_id, &member.client_id, &member.client_host, partitions)
         });
-        Self { assignor: found.protocol_data.to_string(), ..Self::new(&found.group_state, members) }
+        let consumers = found.members.iter().filter(|_| found.protocol_type.as_str() == "consumer");
+        let topics = consumers.filter_map(|member| subscribed(&member.member_metadata)).flatten();
+        Self {
+            assignor: found.protocol_data.to_string(),
+            subscribed: topics.collect(),
+            ..Self::new(&found.group_state, members)
+        }
     }
 }
 
@@ -162,7 +177,9 @@ macro_rules! from_assigned_by_the_broker {
                     Member::new(id, client, &member.client_host, read.collect())
                 });
                 let assignor = found.assignor_name.to_string();
-                Self { assignor, ..Self::new(&found.group_state, members) }
+                let topics = found.members.iter().flat_map(|member| &member.subscribed_topic_names);
+                let subscribed = topics.map(|topic| topic.as_str().to_owned()).collect();
+                Self { assignor, subscribed, ..Self::new(&found.group_state, members) }
             }
         }
     )*};
@@ -182,14 +199,24 @@ fn assigned(mut bytes: &[u8]) -> Option<Vec<(String, i32)>> {
     let _version = bytes.try_get_i16().ok().filter(|version| *version >= 0)?;
     let mut partitions = Vec::new();
     for _ in 0..bytes.try_get_i32().ok()? {
-        let length =
-            bytes.try_get_u16().ok().filter(|it| usize::from(*it) <= topic_name::LENGTH_MAX)?;
-        let name = str::from_utf8(bytes.split_off(..length.into())?).ok()?;
+        let name = next_topic(&mut bytes)?;
         for _ in 0..bytes.try_get_i32().ok()? {
             partitions.push((name.to_owned(), bytes.try_get_i32().ok()?));
         }
     }
     Some(partitions)
+}
+
+/// The topics in a classic consumer's subscription, which the member wrote too.
+fn subscribed(mut bytes: &[u8]) -> Option<Vec<String>> {
+    let _version = bytes.try_get_i16().ok()?;
+    (0..bytes.try_get_i32().ok()?).map(|_| next_topic(&mut bytes).map(str::to_owned)).collect()
+}
+
+fn next_topic<'a>(bytes: &mut &'a [u8]) -> Option<&'a str> {
+    let length = usize::from(bytes.try_get_u16().ok()?);
+    let name = bytes.split_off(..length).filter(|_| length <= topic_name::LENGTH_MAX)?;
+    str::from_utf8(name).ok()
 }
 
 fn named(topic: &TopicName, partitions: &[i32]) -> impl Iterator<Item = (String, i32)> {

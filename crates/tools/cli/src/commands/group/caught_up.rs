@@ -18,11 +18,9 @@ pub(super) fn wait(
 ) -> Result<List> {
     let since = clock::timer_now();
     loop {
-        let obstacle = match lag::lag(client, groups, query) {
-            Ok((list, _)) => match groups.iter().find_map(|group| behind(&list, group)) {
-                Some(why) => why,
-                None => return Ok(list),
-            },
+        let obstacle = match attempt(client, groups, query) {
+            Ok((list, None)) => return Ok(list),
+            Ok((_, Some(why))) => why,
             Err(error) if error.is_denial() => return Err(error),
             Err(error) => {
                 // The group may not exist yet, or a node may be restarting.
@@ -35,6 +33,18 @@ pub(super) fn wait(
         }
         std::thread::park_timeout(INTERVAL.max(since.elapsed() / 10).min(Duration::from_secs(1)));
     }
+}
+
+/// The lag of `groups`, and why one of them has not caught up.
+fn attempt(client: &mut Client, groups: &[String], query: Query) -> Result<(List, Option<String>)> {
+    let (list, _) = lag::lag(client, groups, query)?;
+    let mut obstacle = groups.iter().find_map(|group| behind(&list, group));
+    for group in groups {
+        if obstacle.is_none() {
+            obstacle = lag::missing_from(client, group, &list)?;
+        }
+    }
+    Ok((list, obstacle))
 }
 
 /// Why `group` has not caught up, by its rows in `list`.
