@@ -53,6 +53,11 @@ pub fn agent() -> PathBuf {
     paths::tools().join("go/agent")
 }
 
+/// A consumer with a bug that chaos must find.
+pub fn shipping() -> PathBuf {
+    paths::tools().join("go/shipping")
+}
+
 pub(super) fn install() -> Result<(), SetupError> {
     let source = paths::clients().join("go");
     let mut inputs = paths::files(&source, "go")?;
@@ -62,11 +67,13 @@ pub(super) fn install() -> Result<(), SetupError> {
     }
     inputs.extend(paths::files(&source.join("login"), "go")?);
     inputs.extend(paths::files(&source.join("agent"), "go")?);
+    inputs.extend(paths::files(&source.join("shipping"), "go")?);
     inputs.extend([source.join("go.mod"), source.join("go.sum")]);
     once(&paths::tools().join("go"), &inputs, || {
         let programs = [
             (driver(), "."),
             (agent(), "./agent"),
+            (shipping(), "./shipping"),
             (requests(), "./requests"),
             (faults(), "./faults"),
             (bench(), "./bench"),

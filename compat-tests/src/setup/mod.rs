@@ -39,7 +39,7 @@ pub use examples::folder as example;
 pub use go::{
     agent as go_agent, bench as go_bench, dashboards, driver as go_driver, faults,
     oauth as go_oauth, requests as go_requests, secured as go_secured,
-    serializers as go_serializers,
+    serializers as go_serializers, shipping as go_shipping,
 };
 pub use java::class_path as java_class_path;
 pub use kafka::{Release, class_archive, streams_smoke_test};
