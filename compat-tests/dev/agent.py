@@ -7,7 +7,8 @@ Each line gets one response: `ok [RESULT]`, or `error CODE TEXT`.
     flush                                              Waits for the results of all sends.
     throttled                                          true or false
     begin, commit-transaction
-    consumer SERVERS TOPIC classic|consumer            The group is "billing".
+    consumer SERVERS TOPIC PROTOCOL                    The group is "billing". The protocol is
+                                                       classic, cooperative or consumer.
     poll COUNT                                         At least this many new values.
     await-assignment COUNT                             Polls until it has had this many.
     commit
@@ -57,6 +58,9 @@ class Agent:
 
     def consumer(self, servers, topic, protocol):
         settings = {"bootstrap.servers": servers, "client.id": "app", "group.id": "billing"}
+        if protocol == "cooperative":
+            settings["partition.assignment.strategy"] = "cooperative-sticky"
+            protocol = "classic"
         settings |= {"group.protocol": protocol, "auto.offset.reset": "earliest", "log_level": 2}
         settings |= {"enable.auto.commit": False, "socket.timeout.ms": 5000}
         if protocol == "classic":

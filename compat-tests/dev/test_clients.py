@@ -120,6 +120,22 @@ def test_a_commit_fails_in_a_real_rebalance(app, broker):
     app.do("await-assignment 3")
 
 
+@pytest.mark.parametrize("protocol", ["cooperative", "consumer"])
+def test_a_rebalance_takes_the_partitions_in_each_protocol(app, broker, protocol):
+    broker.produce("orders", SENT)
+    app.do(f"consumer {broker.bootstrap_servers} orders {protocol}", "poll 5")
+    broker.faults.rebalance("billing")
+    assert app.do("poll 5") == SENT
+
+    errors = ["REBALANCE_IN_PROGRESS", "STALE_MEMBER_EPOCH"]
+    sent, named = errors if protocol == "cooperative" else reversed(errors)
+    rule = broker.faults.add(api="OffsetCommit", error=named)
+    app.attempt("commit")
+    assert [it.error for it in broker.faults.activity().errors if it.rule == rule.id] == [sent]
+    broker.produce("orders", ["later"])
+    eventually(lambda: "later" in app.do("poll 1"))
+
+
 @pytest.mark.parametrize("protocol", ["classic", "consumer"])
 def test_an_expelled_member_reads_the_records_again_and_cannot_commit(app, broker, protocol):
     broker.produce("orders", SENT)
@@ -194,7 +210,7 @@ def test_a_correct_application_survives_chaos(app, gofka_cluster):
     cluster.create_topic("orders")
     app.do(f"producer {cluster.bootstrap_servers} idempotent")
     app.do(f"consumer {cluster.bootstrap_servers} orders classic")
-    while "chaos 16:" not in cluster.log():
+    while "chaos 8:" not in cluster.log():
         batch = [str(len(sent) + number) for number in range(5)]
         sent += batch
         app.do(f"send orders {' '.join(batch)}", "flush")

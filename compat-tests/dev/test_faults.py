@@ -61,6 +61,7 @@ def test_the_commands_add_list_await_and_remove_rules(gofka_broker):
     for words, expected in [
         ("remove 1", "rule 1 does not exist"),
         ("add --api Produce --error NOT_COORDINATOR", "cannot be injected into Produce"),
+        ("add --node 2 --disconnect", "there is no node 2"),
         ("rebalance nobody", "has no members"),
         ("fence nobody", "no producer has used"),
         ("move-leader orders", "only one replica"),
@@ -215,6 +216,30 @@ def test_production_is_imitated(gofka_broker):
     assert Connection(address).send(METADATA, 11, b"\0\1\0\0\0").receive() is not None
     topic = Producer(gofka_broker.client_config).list_topics("missing").topics["missing"]
     assert topic.error.code() == KafkaError.UNKNOWN_TOPIC_OR_PART
+
+
+def test_rules_for_the_registry_say_whether_a_schema_was_registered(gofka_broker):
+    broker = gofka_broker
+
+    def call(path, body=None):
+        headers = {"Content-Type": "application/json", "User-Agent": "app"}
+        request = urllib.request.Request(f"{broker.registry_url}/subjects{path}", body, headers)
+        return json.load(urllib.request.urlopen(request))
+
+    for_kafka = broker.faults.add(disconnect=True, always=True)
+    for effect, expected, subjects in [
+        ({"error": 503}, "503", []),
+        ({"disconnect": True}, "without response", []),
+        ({"lose_response": True}, "without response", ["a b"]),
+    ]:
+        rule = broker.faults.add(api="schema-registry", subject="a b", **effect)
+        assert call("") == []
+        with pytest.raises(OSError, match=expected):
+            call("/a%20b/versions", json.dumps({"schema": '"int"'}).encode())
+        assert (rule.hits, call("")) == (1, subjects)
+    [error] = broker.faults.activity().errors
+    assert (error.client_id, error.api, error.error) == ("app", "SchemaRegistry", "503")
+    assert for_kafka.hits == 0
 
 
 def test_a_web_page_cannot_add_a_rule(gofka_broker):

@@ -10,7 +10,7 @@ from typing import Any
 
 import pytest
 from confluent_kafka import Consumer, Producer
-from conftest import LIMIT, eventually, values
+from conftest import LIMIT, eventually, rebalance_reasons, values
 from pytest_gofka import Broker, GofkaDevError
 
 pytestmark = pytest.mark.filterwarnings("error::UserWarning")
@@ -51,6 +51,7 @@ def test_no_fault_applies_to_the_helpers(broker: Broker) -> None:
 
 
 def test_headers_and_decoded_values(broker: Broker) -> None:
+    broker.faults.add(api="SchemaRegistry", error=403, always=True)
     headers = [("a", b"\xff"), ("a", None), ("b", b"")]
     broker.produce("seeded", ['{"id": 9007199254740993}', None], headers=headers)
     assert broker.wait_for_records("seeded", 3, timeout=LIMIT)[2].headers == headers
@@ -117,6 +118,23 @@ def test_a_rebalance_hides_no_lag(gofka_broker: Broker) -> None:
         rule.remove()
         eventually(lambda: consumer.poll(0.1) is None and consumer.assignment())
         with pytest.raises(GofkaDevError, match="no known position in unread-0"):
+            broker.wait_for_no_lag("billing", timeout=0)
+
+
+def test_a_subscribed_topic_counts_while_it_has_no_owner(gofka_broker: Broker) -> None:
+    broker = gofka_broker
+    for topic in ("read", "unread"):
+        broker.produce(topic, ["a"])
+    broker.run("consume", "read", "--group=billing", "--count=1")
+    # The group gets only its first assignment.
+    broker.run("config", "set", "--group=billing", "consumer.assignment.interval.ms=15000")
+    settings = {"group.id": "billing", "group.protocol": "consumer"}
+    with closing(Consumer({**broker.client_config, **settings})) as consumer:
+        consumer.subscribe(["read"])
+        eventually(lambda: consumer.poll(0.1) is None and consumer.assignment())
+        consumer.subscribe(["read", "unread"])
+        eventually(lambda: "member updated" in rebalance_reasons(broker))
+        with pytest.raises(GofkaDevError, match="unread-0"):
             broker.wait_for_no_lag("billing", timeout=0)
 
 

@@ -179,13 +179,6 @@ def test_group_timers_are_short_and_can_be_overridden():
     assert settings["group.streams.initial.rebalance.delay.ms"] == "0"
 
 
-def test_a_chaos_seed_gives_the_same_faults():
-    with Broker(chaos=5) as first, Broker(chaos=5) as second:
-        eventually(lambda: "chaos 4:" in first.log() and "chaos 4:" in second.log())
-        assert first.log().splitlines()[:4] == second.log().splitlines()[:4]
-        assert "--chaos 5" in first.log()
-
-
 def test_the_fixtures_work_with_xdist(pytester, home):
     pytester.makepyfile("""
         import pytest

@@ -72,6 +72,9 @@ function connectFaults(url) {
       return { requests, commits, errors, dropped }
     },
     clearActivity: async () => void (await call(`${url}/activity`, 'DELETE')),
+    pauseChaos: async () => void (await call(`${url}/chaos/pause`, 'POST')),
+    resumeChaos: async () => void (await call(`${url}/chaos/resume`, 'POST')),
+    resetChaos: async () => void (await call(`${url}/chaos/reset`, 'POST')),
     rebalance: (group) => act('rebalance', { group }),
     expel: (group, member) => act('expel', { group, member }),
     fence: (transactionalId) => act('fence', { transactionalId }),

@@ -14,8 +14,12 @@ export interface BrokerOptions {
   autoCreate?: boolean
   tls?: boolean
   kafkaVersion?: string
-  /** Keeps injecting faults, from this seed or from a random one. `log()` shows the seed. */
+  /** Injects faults, from this seed or from a random one. `stop()` prints them and the seed. */
   chaos?: number | boolean
+  /** Limits `chaos` to these kinds of faults, such as `['lost-ack', 'rebalance']`. */
+  chaosKinds?: string[]
+  chaosTopics?: string[]
+  chaosGroups?: string[]
   settings?: Settings
 }
 
@@ -34,6 +38,7 @@ export interface Broker {
   stop(): Promise<void>
   /**
    * Starts the nodes that are down or paused, and clears the rules and the activity.
+   * Chaos starts again with its seed.
    * After `stop()`, it starts a new broker, with other addresses and without the old data.
    */
   reset(): Promise<void>
@@ -60,8 +65,8 @@ export interface Broker {
   ): Promise<KafkaRecord[]>
   /**
    * Waits until the group has committed all records of `topics`, of those in which it has offsets,
-   * and of those assigned to its members. Without `topics`, it warns if `produce` has written to
-   * any other topic.
+   * and of those that its members subscribe to. Without `topics`, it warns if `produce` has written
+   * to any other topic.
    */
   waitForNoLag(group: string, options?: { topics?: string[]; timeoutMs?: number }): Promise<void>
 }
@@ -93,6 +98,11 @@ export interface Faults {
   clear(): Promise<void>
   activity(): Promise<Activity>
   clearActivity(): Promise<void>
+  /** Stops the faults of `chaos`, and waits until a node that it has stopped is back. */
+  pauseChaos(): Promise<void>
+  resumeChaos(): Promise<void>
+  /** Starts `chaos` again with its seed, as if no client had sent a request. */
+  resetChaos(): Promise<void>
   /** Starts a rebalance of one group, or of all groups. */
   rebalance(group?: string): Promise<string[]>
   /** Removes the members with this member ID or client ID, or all members. */
@@ -122,13 +132,15 @@ export interface RuleSpec {
   partition?: number
   group?: string
   transactionalId?: string
+  subject?: string
   clientId?: string
   node?: number
-  error?: string
+  error?: string | number
   delayMs?: number
   disconnect?: boolean
   loseResponse?: boolean
   throttleMs?: number
+  rebalance?: boolean
   times?: number
   always?: boolean
   rate?: number

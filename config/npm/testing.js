@@ -26,12 +26,17 @@ const toJson = (data) =>
 const fromJson = (data) =>
   data === null ? null : typeof data === 'string' ? Buffer.from(data) : Buffer.from(data.hex, 'hex')
 
-function flagsOf({ nodes, seed, kafkaVersion, chaos, tls, autoCreate, settings, ...unknown }) {
+const hasChaos = (flags) => flags.some((flag) => flag.startsWith('--chaos'))
+
+function flagsOf({ nodes, seed, kafkaVersion, chaos, tls, autoCreate, settings, ...others }) {
+  const { chaosKinds = [], chaosTopics = [], chaosGroups = [], ...unknown } = others
   refuseOptions('startBroker', unknown)
+  const limits = Object.entries({ kinds: chaosKinds, topics: chaosTopics, groups: chaosGroups })
   const values = Object.entries({ nodes, seed, 'kafka-version': kafkaVersion, chaos })
   const given = values.filter(([, value]) => (value ?? false) !== false)
   return [
     ...given.map(([name, value]) => (value === true ? `--${name}` : `--${name}=${value}`)),
+    ...limits.flatMap(([name, words]) => [words].flat().map((word) => `--chaos-${name}=${word}`)),
     ...(tls ? ['--tls'] : []),
     ...(autoCreate === false ? ['--no-auto-create'] : []),
     ...pairs('set', settings),
@@ -87,7 +92,7 @@ function commandLine(binary, dev) {
     const end = args.includes('--') ? args.indexOf('--') : args.length
     const variables = Object.entries(process.env).filter(([name]) => !name.startsWith('GOFKA_'))
     const words = [...args.slice(0, end), ...connection, ...args.slice(end)]
-    const env = { ...Object.fromEntries(variables), GOFKA_TEST_HELPER: 'true' }
+    const env = { ...Object.fromEntries(variables), GOFKA_TEST_HELPER: 'node' }
     const child = spawn(binary, words, { env, timeout: timeoutMs, killSignal: 'SIGKILL' })
     // A command that fails does not read its input.
     child.stdin.on('error', () => {}).end(input)
@@ -199,16 +204,6 @@ function topicHelpers(rows, producedTopics) {
 function groupHelpers(rows, producedTopics) {
   const { exists, read } = topicReader(rows)
 
-  /** During a rebalance, the lag lacks the topics in which the group has no offsets. */
-  async function unassigned(group, lag) {
-    if (lag.some((row) => row.client !== null)) {
-      return null
-    }
-    const members = await rows(['group', 'describe', '--output=json', '--', group])
-    const hasMembers = members.some((row) => row.member)
-    return hasMembers ? `the members of group ${group} have no partitions` : null
-  }
-
   async function unread(group, topics) {
     for (const topic of topics) {
       if (!(await exists(topic))) {
@@ -229,7 +224,7 @@ function groupHelpers(rows, producedTopics) {
       const lag = await rows(args, '', { timeoutMs: left + HANG_LIMIT_MS })
       const isUnknown = (topic) => !lag.some((row) => row.topic === topic)
       const others = (topics ?? [...producedTopics]).filter(isUnknown)
-      why = await (topics ? unread(group, others) : unassigned(group, lag))
+      why = topics ? await unread(group, others) : null
       if (why === null) {
         if (!topics && others.length > 0) {
           const advice = 'pass the topics that it must read to waitForNoLag as { topics: [...] }'
@@ -245,8 +240,9 @@ function groupHelpers(rows, producedTopics) {
 }
 
 async function startDev(binary, flags) {
+  const env = { ...process.env, GOFKA_TEST_HELPER: 'node' }
   // In its own session, it survives a kill of this process group long enough to clean up.
-  const child = spawn(binary, ['dev', '--stop-on-eof', ...flags], { detached: true })
+  const child = spawn(binary, ['dev', '--stop-on-eof', ...flags], { detached: true, env })
   let log = ''
   child.stderr.setEncoding('utf8').on('data', (chunk) => (log += chunk))
   const closed = once(child, 'close')
@@ -260,8 +256,12 @@ async function startDev(binary, flags) {
   const ready = JSON.parse(line)
   const stop = async () => {
     handles.forEach((handle) => handle.ref())
-    child.kill()
+    const wasRunning = child.kill()
     await closed
+    // A failed test can only be repeated with the seed.
+    if (wasRunning && hasChaos(flags)) {
+      process.stderr.write(log)
+    }
   }
   const hasEnded = () => child.exitCode !== null || child.signalCode !== null
   // It may have requests that created the seed's users.
@@ -324,6 +324,9 @@ async function startBroker(options = {}) {
         Object.assign(broker, addressesOf(dev.ready))
       }
       await broker.faults.clear()
+      if (hasChaos(flags)) {
+        await broker.faults.resetChaos()
+      }
       await reviveNodes(broker.faults, dev.ready.nodes)
       await broker.faults.clearActivity()
       producedTopics.clear()

@@ -26,13 +26,46 @@ fn with_gofka(program: impl AsRef<Path>, scratch: &TempDir) -> Command {
 
 /// Runs the tests in `file`. `agent` is the command of the client; by default, that is librdkafka.
 fn pytest(file: &str, agent: &[String]) -> String {
+    pytest_with(file, &[("AGENT", serde_json::json!(agent).to_string())])
+}
+
+fn pytest_with(file: &str, variables: &[(&str, String)]) -> String {
     Tool::PythonPackage.ensure();
     Tool::Pgrep.ensure();
     let scratch = tempfile::tempdir().expect("a directory");
     let mut python = with_gofka(setup::newest_python(), &scratch);
     python.args(["-B", "-m", "pytest", "-q", "-p", "no:cacheprovider", "--basetemp"]);
     python.arg(scratch.path().join("pytest")).arg(source(file));
-    passes(python.env("AGENT", serde_json::json!(agent).to_string()))
+    passes(python.envs(variables.iter().cloned()))
+}
+
+/// Runs six applications under chaos, each with its bug and with its fix.
+fn applications(seeds: u32) {
+    for tool in [Tool::Go, Tool::Java, Tool::Node] {
+        tool.ensure();
+    }
+    let variables = [
+        ("CHAOS_SEEDS", seeds.to_string()),
+        ("CLASSPATH", setup::java_class_path(Release::Newest)),
+        ("GO_SHIPPING", setup::go_shipping().display().to_string()),
+        ("NODE_PATH", setup::node_modules().display().to_string()),
+    ];
+    println!("{}", pytest_with("compat-tests/dev/test_applications.py", &variables));
+}
+
+#[test]
+fn chaos_tells_bugs_from_their_fixes_with_one_seed() {
+    applications(1);
+}
+
+#[test]
+fn chaos_tells_bugs_from_their_fixes_with_twenty_seeds() {
+    applications(20);
+}
+
+#[test]
+fn chaos_is_limited_paused_and_listed() {
+    pytest("compat-tests/dev/test_chaos.py", &[]);
 }
 
 #[test]

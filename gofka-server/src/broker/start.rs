@@ -122,6 +122,7 @@ impl Running {
         guard.serve(broker.controller.clone());
         if let Some(faults) = &mut faults {
             faults.attach(&broker);
+            pages.inject_faults(&broker);
         }
         if broker.faults.get().is_some() {
             net_options.find_api = crate::faults::find;

@@ -15,7 +15,7 @@ use gofka_core::record::BatchHeader;
 use gofka_core::tagged_fields::CONSOLE;
 use gofka_faults::{
     Batch, ClientRequest, Completion, DEV_CLIENT_ID, Effect, Fault, NodeFaults, NodeMessage,
-    Subject, is_after_effect,
+    Property, Subject, is_after_effect,
 };
 use gofka_raft::MetadataImage;
 use gofka_requests::{
@@ -27,7 +27,7 @@ use kafka_protocol::messages::{self as codec, FetchRequest, ProduceRequest};
 use kafka_protocol::protocol::Decodable;
 
 use super::inspected::{Failure, Inspected, Item, encoded};
-use super::older_release;
+use super::{group_protocol, older_release};
 
 /// The handler of every API on a node with fault injection.
 pub(super) fn handle(
@@ -216,16 +216,29 @@ impl Call {
         let partitions = items.iter().map(|item| (self.topic_of(item), item.partition)).collect();
         self.completion.group = subject.groups.first().cloned();
         self.completion.transactional_id = subject.transactional_ids.first().cloned();
-        let Completion { node, api, .. } = self.completion;
-        let (client_id, subject) =
-            (self.completion.client_id.clone(), Subject { partitions, ..subject });
-        let begin = NodeMessage::Begin(ClientRequest { node, api, client_id, subject, is_decided });
-        let Ok(Some(Fault { rule, effect, selected })) = faults.link.call(begin).await else {
+        let connection = &self.context.connection;
+        let begin = NodeMessage::Begin(ClientRequest {
+            node: self.completion.node,
+            api: self.completion.api,
+            version: self.context.api_version,
+            client_id: self.completion.client_id.clone(),
+            connection: (connection.id, connection.peer.port()),
+            time_ms: self.context.now.wall.0,
+            subject: Subject { partitions, ..subject.clone() }
+                .with(Property::Idempotent, !batches.is_empty())
+                .with(Property::NamedSoftware, connection.software.get().is_some()),
+            is_decided,
+        });
+        let Ok(Some(Fault { rule, mut effect, selected })) = faults.link.call(begin).await else {
             return;
         };
         self.selected = selected.into_iter().filter_map(|at| items.get(at).cloned()).collect();
+        if let Effect::Error(code) = effect {
+            let code = group_protocol::error_for(&self.context, &subject, code).await;
+            effect = Effect::Error(self.context.known(code));
+        }
         self.effect = Some(effect);
-        self.completion.rule = Some((rule, self.error()));
+        self.completion.rule = Some((rule, effect));
         match effect {
             Effect::Throttle(ms) => self.context.cost = Some(Arc::new(Cost::throttled(ms))),
             Effect::Error(code) if !is_after_effect(code) => {
@@ -237,15 +250,11 @@ impl Call {
         }
     }
 
-    /// The injected error, as a client of this version knows it.
-    fn error(&self) -> Option<ErrorCode> {
-        let Some(Effect::Error(code)) = self.effect else { return None };
-        Some(self.context.known(code))
-    }
-
     /// `handled` is the handler's response, if a handler has run.
     fn with_error(&mut self, handled: Option<Reply>) -> Option<Reply> {
-        let (Some(code), Some(request)) = (self.error(), &self.request) else { return handled };
+        let (Some(Effect::Error(code)), Some(request)) = (self.effect, &self.request) else {
+            return handled;
+        };
         let errors = handled.as_ref().map(|it| it.errors().to_vec()).unwrap_or_default();
         let handled = match handled.map(|it| if it.closes() { None } else { body_of(it) }) {
             Some(None) => return Some(Reply::close()),

@@ -4,6 +4,7 @@
 //! lead to `intercept.rs`. Other nodes never run this code, and no handler knows of it.
 
 mod actions;
+mod group_protocol;
 mod inspected;
 mod intercept;
 mod leader_moves;
@@ -11,6 +12,7 @@ mod older_release;
 mod per_partition;
 mod per_request;
 mod per_topic;
+pub(crate) mod registry;
 #[cfg(test)]
 mod tests;
 

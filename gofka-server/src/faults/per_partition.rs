@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 
 use bytes::Bytes;
-use gofka_faults::Subject;
+use gofka_faults::{Property, Subject};
 use gofka_requests::{Reply, RequestContext, decode};
 use gofka_wire::messages::list_offsets::{
     ListOffsetsPartitionResponse, ListOffsetsRequest, ListOffsetsResponse, ListOffsetsTopicResponse,
@@ -22,6 +22,8 @@ use super::inspected::{Failure, Inspected, Item, encoded, entry, of_group, of_tr
 impl Inspected for ProduceRequest {
     fn subject(&self) -> Subject {
         of_transaction(self.transactional_id.as_ref().map(|id| id.as_str()))
+            .with(Property::AcksAll, self.acks == -1)
+            .with(Property::AcksNone, self.acks == 0)
     }
 
     fn items(&self) -> Vec<Item> {
@@ -64,6 +66,12 @@ impl Inspected for ProduceRequest {
 }
 
 impl Inspected for FetchRequest {
+    fn subject(&self) -> Subject {
+        let mut partitions = self.topics.iter().flat_map(|topic| &topic.partitions);
+        let has_epochs = partitions.all(|partition| partition.current_leader_epoch >= 0);
+        Subject::default().with(Property::LeaderEpoch, has_epochs)
+    }
+
     fn items(&self) -> Vec<Item> {
         let all = self.topics.iter().flat_map(|topic| {
             let indexes = topic.partitions.iter().map(|it| it.partition);
@@ -101,6 +109,12 @@ impl Inspected for FetchRequest {
 }
 
 impl Inspected for ListOffsetsRequest {
+    fn subject(&self) -> Subject {
+        let mut partitions = self.topics.iter().flat_map(|topic| &topic.partitions);
+        let has_epochs = partitions.all(|partition| partition.current_leader_epoch >= 0);
+        Subject::default().with(Property::LeaderEpoch, has_epochs)
+    }
+
     fn items(&self) -> Vec<Item> {
         let all = self.topics.iter().flat_map(|topic| {
             let indexes = topic.partitions.iter().map(|it| it.partition_index);
@@ -188,6 +202,7 @@ macro_rules! commit_methods {
 impl Inspected for OffsetCommitRequest {
     fn subject(&self) -> Subject {
         of_group(&self.group_id, &self.member_id)
+            .with(Property::StaticMember, self.group_instance_id.is_some())
     }
 
     commit_methods!(OffsetCommitResponse, offset_commit);
@@ -196,7 +211,11 @@ impl Inspected for OffsetCommitRequest {
 impl Inspected for TxnOffsetCommitRequest {
     fn subject(&self) -> Subject {
         let transactional_ids = vec![self.transactional_id.to_string()];
-        Subject { transactional_ids, ..of_group(&self.group_id, &self.member_id) }
+        Subject {
+            transactional_ids,
+            ..of_group(&self.group_id, &self.member_id)
+                .with(Property::StaticMember, self.group_instance_id.is_some())
+        }
     }
 
     commit_methods!(TxnOffsetCommitResponse, txn_offset_commit);

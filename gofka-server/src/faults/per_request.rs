@@ -1,7 +1,7 @@
 //! The requests that an injected error fails as a whole.
 
 use gofka_core::error::ErrorCode;
-use gofka_faults::Subject;
+use gofka_faults::{Property, Subject};
 use gofka_requests::{Reply, RequestContext};
 use gofka_wire::messages::offset_fetch::{self, OffsetFetchRequest, OffsetFetchResponse};
 use gofka_wire::messages::share_acknowledge::{ShareAcknowledgeRequest, ShareAcknowledgeResponse};
@@ -46,9 +46,12 @@ macro_rules! with_error_code {
 }
 
 with_error_code! {
-    JoinGroupRequest => JoinGroupResponse, |it| of_group(&it.group_id, &it.member_id);
-    SyncGroupRequest => SyncGroupResponse, |it| of_group(&it.group_id, &it.member_id);
-    HeartbeatRequest => HeartbeatResponse, |it| of_group(&it.group_id, &it.member_id);
+    JoinGroupRequest => JoinGroupResponse, |it| of_group(&it.group_id, &it.member_id)
+        .with(Property::StaticMember, it.group_instance_id.is_some());
+    SyncGroupRequest => SyncGroupResponse, |it| of_group(&it.group_id, &it.member_id)
+        .with(Property::StaticMember, it.group_instance_id.is_some());
+    HeartbeatRequest => HeartbeatResponse, |it| of_group(&it.group_id, &it.member_id)
+        .with(Property::StaticMember, it.group_instance_id.is_some());
     LeaveGroupRequest => LeaveGroupResponse, |it| of_group(&it.group_id, &it.member_id);
     ConsumerGroupHeartbeatRequest => ConsumerGroupHeartbeatResponse,
         |it| of_member(&it.group_id, &it.member_id, it.member_epoch);
@@ -56,10 +59,17 @@ with_error_code! {
         |it| of_member(&it.group_id, &it.member_id, it.member_epoch);
     StreamsGroupHeartbeatRequest => StreamsGroupHeartbeatResponse,
         |it| of_member(&it.group_id, &it.member_id, it.member_epoch);
-    ShareFetchRequest => ShareFetchResponse,
-        |it| of_group(it.group_id.as_ref().map_or("", |id| id.as_str()), "");
-    ShareAcknowledgeRequest => ShareAcknowledgeResponse,
-        |it| of_group(it.group_id.as_ref().map_or("", |id| id.as_str()), "");
+    ShareFetchRequest => ShareFetchResponse, |request| {
+        let mut partitions = request.topics.iter().flat_map(|topic| &topic.partitions);
+        let acknowledges = partitions.any(|one| !one.acknowledgement_batches.is_empty());
+        of_group(request.group_id.as_ref().map_or("", |id| id.as_str()), "")
+            .with(Property::OpensShareSession, request.share_session_epoch == 0)
+            .with(Property::Acknowledges, acknowledges)
+    };
+    ShareAcknowledgeRequest => ShareAcknowledgeResponse, |request| {
+        of_group(request.group_id.as_ref().map_or("", |id| id.as_str()), "")
+            .with(Property::Acknowledges, !request.topics.is_empty())
+    };
     EndTxnRequest => EndTxnResponse, |it| of_transaction(Some(it.transactional_id.as_str()));
     AddOffsetsToTxnRequest => AddOffsetsToTxnResponse, |it| Subject {
         groups: vec![it.group_id.to_string()],
@@ -148,6 +158,11 @@ impl Inspected for FindCoordinatorRequest {
 
 impl Inspected for OffsetFetchRequest {
     fn subject(&self) -> Subject {
+        if let [group] = &self.groups[..]
+            && let Some(member) = &group.member_id
+        {
+            return of_member(&group.group_id, member, group.member_epoch);
+        }
         let groups = self.groups.iter().map(|it| &it.group_id).chain([&self.group_id]);
         let groups = groups.filter(|id| !id.is_empty()).map(|id| id.to_string());
         Subject { groups: groups.collect(), ..Subject::default() }

@@ -102,6 +102,13 @@ impl Pages {
         Self { has_registry_path: has_path && registry.is_some(), registry, ..self }
     }
 
+    /// Applies the fault rules of `broker` to the schema registry, if there is one.
+    pub(crate) fn inject_faults(&self, broker: &Arc<gofka_assembly::Broker>) {
+        if let Some(registry) = &self.registry {
+            registry.inject_faults(broker);
+        }
+    }
+
     /// Starts to serve the schema registry, if there is one, through `router`.
     pub fn open_registry(&self, router: gofka_services::registry::Router) {
         if let Some(registry) = &self.registry {

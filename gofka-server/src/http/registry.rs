@@ -5,14 +5,16 @@
 //! clients fail on any other.
 
 use std::future::poll_fn;
+use std::io;
 use std::pin::Pin;
-use std::sync::{Arc, OnceLock};
+use std::sync::{Arc, OnceLock, Weak};
 use std::time::Duration;
 
 use axum::body::{Body, Bytes, HttpBody, to_bytes};
 use axum::extract::Request;
 use axum::http::{HeaderMap, StatusCode, header};
 use axum::response::{IntoResponse, Response};
+use gofka_assembly::Broker;
 use gofka_auth::authorizer::{CLUSTER_NAME, ResourceType};
 use gofka_auth::principal::Principal;
 use gofka_node::audit::{self, Denied};
@@ -29,6 +31,7 @@ use super::guard::{Guard, Refusal};
 use super::kafka_listeners::KafkaListeners;
 use super::registry_access::{Arrival, admit};
 use super::tls::{Accepted, Peer};
+use crate::faults;
 
 /// The path of the registry on `http.addr`.
 pub(crate) const PREFIX: &str = "/registry";
@@ -55,6 +58,8 @@ pub struct Registry {
     metrics: Arc<Metrics>,
     /// Set once the node is ready.
     router: Arc<OnceLock<Router>>,
+    /// Set on a broker with fault injection.
+    faulty_broker: Arc<OnceLock<Weak<Broker>>>,
     bodies: Arc<Semaphore>,
     responses: Arc<Semaphore>,
 }
@@ -64,7 +69,15 @@ impl Registry {
     pub fn new(guard: Arc<Guard>, listeners: KafkaListeners, metrics: Arc<Metrics>) -> Self {
         let bodies = Semaphore::new(BODIES_BYTES_MAX).into();
         let (responses, router) = (Semaphore::new(RESPONSES_BYTES_MAX).into(), Arc::default());
-        Self { guard, listeners: listeners.into(), metrics, router, bodies, responses }
+        Self {
+            guard,
+            listeners: listeners.into(),
+            metrics,
+            router,
+            faulty_broker: Arc::default(),
+            bodies,
+            responses,
+        }
     }
 
     /// The TLS settings with which `registry.addr` asks for client certificates, if it does.
@@ -75,6 +88,11 @@ impl Registry {
     /// Starts to serve requests through `router`.
     pub(super) fn open(&self, router: Router) {
         let _ = self.router.set(router);
+    }
+
+    /// Applies the fault rules of `broker` from now on.
+    pub(super) fn inject_faults(&self, broker: &Arc<Broker>) {
+        let _ = self.faulty_broker.set(Arc::downgrade(broker));
     }
 
     /// Serves `request`, whose path starts with `prefix`.
@@ -91,18 +109,20 @@ impl Registry {
         let omits_guid = is_old_java_client(arrival.headers());
         let served = async {
             if method == "GET" && target == CLUSTER_PATH {
-                return self.name_cluster();
+                return self.name_cluster().map(Some);
             }
             let client = admit(&self.guard, &self.listeners, &arrival).await?;
             let (body, _memory) = self.read_body(request).await?;
             let request = gofka_registry::Request { method, target, body, omits_guid };
-            count_response(&self.responses, self.serve_client(client, request).await)
+            let response = self.serve_with_faults(client, arrival.headers(), request).await;
+            response.map(|response| count_response(&self.responses, response)).transpose()
         };
         // The text of a schema is user text, which a browser must not take for a page.
         let headers =
             [(header::CONTENT_TYPE, MEDIA_TYPE), (header::X_CONTENT_TYPE_OPTIONS, "nosniff")];
         let response = match served.await {
-            Ok(gofka_registry::Response { status, body }) => {
+            Ok(None) => return closed_connection(),
+            Ok(Some(gofka_registry::Response { status, body })) => {
                 let status =
                     StatusCode::from_u16(status).unwrap_or(StatusCode::INTERNAL_SERVER_ERROR);
                 (status, headers, body).into_response()
@@ -141,6 +161,21 @@ impl Registry {
         let user = user.map(|user| user.name().to_owned());
         let client = Client { user, has_certificate: false, address: peer.address, owner: None };
         self.serve_client(client, request).await
+    }
+
+    /// `None` if a fault rule closes the connection.
+    async fn serve_with_faults(
+        &self,
+        client: Client,
+        headers: &HeaderMap,
+        request: gofka_registry::Request,
+    ) -> Option<gofka_registry::Response> {
+        let Some(broker) = self.faulty_broker.get().and_then(Weak::upgrade) else {
+            return Some(self.serve_client(client, request).await);
+        };
+        let agent = headers.get(header::USER_AGENT).and_then(|agent| agent.to_str().ok());
+        let handling = Box::pin(self.serve_client(client, request.clone()));
+        faults::registry::intercept(&broker, agent.unwrap_or_default(), request, handling).await
     }
 
     async fn serve_client(
@@ -203,6 +238,12 @@ impl Registry {
             || Refusal::new(StatusCode::REQUEST_TIMEOUT, "the request's body came too slowly");
         timeout(BODY_LIMIT, read).await.unwrap_or_else(|_| Err(late()))
     }
+}
+
+/// hyper closes the connection, without sending the head, if the body fails at once.
+fn closed_connection() -> Response {
+    let failure: io::Result<Bytes> = Err(io::ErrorKind::ConnectionAborted.into());
+    Response::new(Body::from_stream(futures_util::stream::iter([failure])))
 }
 
 async fn discard(mut body: Body) {

@@ -32,7 +32,7 @@ pub(crate) struct Selection {
 }
 
 /// The selections that are parts of the full tier, in the order in which they run.
-pub(super) const PARTS: [Selection; 14] = [
+pub(super) const PARTS: [Selection; 15] = [
     SHIPPED_OPENSSL,
     MIXED_RELEASES,
     ROLLBACKS,
@@ -44,6 +44,7 @@ pub(super) const PARTS: [Selection; 14] = [
     RESTORES,
     MIRROR,
     KAFKA_TOOLS,
+    CHAOS,
     DOCKER,
     SUITES,
     LOGINS,
@@ -77,6 +78,8 @@ const RESTORES: Selection = Selection::new(
         "storage restore::copiers::kafka_streams_",
     ],
 );
+const CHAOS: Selection =
+    Selection::new("chaos", &["clients dev::chaos_tells_bugs_from_their_fixes_with_twenty_"]);
 const DOCKER: Selection = Selection::new("docker", &["operations packages::docker::"]);
 const OTHER_STORES: Selection = Selection::new("other-stores", &["storage other_stores::"]);
 const OLDEST_PYTHON: Selection =

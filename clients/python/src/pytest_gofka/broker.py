@@ -10,7 +10,7 @@ import subprocess
 import sys
 import sysconfig
 import tempfile
-from collections.abc import Mapping
+from collections.abc import Mapping, Sequence
 from contextlib import suppress
 from pathlib import Path
 
@@ -65,12 +65,20 @@ class Broker(Commands):
         tls: bool = False,
         kafka_version: str | None = None,
         chaos: bool | int | None = None,
+        chaos_kinds: Sequence[str] = (),
+        chaos_topics: Sequence[str] = (),
+        chaos_groups: Sequence[str] = (),
         settings: Mapping[str, object] | None = None,
     ) -> None:
         values = {"nodes": nodes, "seed": seed, "kafka-version": kafka_version}
         flags = [f"--{name}={value}" for name, value in values.items() if value is not None]
-        if chaos is not None and chaos is not False:
+        self._has_chaos = chaos is not None and chaos is not False
+        if self._has_chaos:
             flags.append("--chaos" if chaos is True else f"--chaos={chaos}")
+        limits = {"kinds": chaos_kinds, "topics": chaos_topics, "groups": chaos_groups}
+        for name, limit in limits.items():
+            words = [limit] if isinstance(limit, str) else limit
+            flags += [f"--chaos-{name}={word}" for word in words]
         flags += ["--tls"] * tls + ["--no-auto-create"] * (not auto_create)
         flags += [f"--set={name}={setting_text(it)}" for name, it in (settings or {}).items()]
         super().__init__(_find_program())
@@ -85,6 +93,7 @@ class Broker(Commands):
             stdin=subprocess.PIPE,
             stdout=subprocess.PIPE,
             stderr=self._log,
+            env={**os.environ, "GOFKA_TEST_HELPER": "python"},
             start_new_session=True,
         )
         try:
@@ -144,12 +153,15 @@ class Broker(Commands):
     def reset(self) -> None:
         """Starts the nodes that are down or paused, and clears the rules and the activity.
 
-        After `stop`, it starts a new broker, with other addresses and without the old data.
+        Chaos starts again with its seed. After `stop`, this starts a new broker, with other
+        addresses and without the old data.
         """
         if self._process.poll() is not None:
             self.stop()
             self._start()
         self.faults.clear()
+        if self._has_chaos:
+            self.faults.reset_chaos()
         for node in self.nodes:
             with suppress(GofkaDevError):  # It is not paused.
                 self.faults.resume(node)

@@ -103,13 +103,15 @@ class Faults:
         partition: int | None = None,
         group: str | None = None,
         transactional_id: str | None = None,
+        subject: str | None = None,
         client_id: str | None = None,
         node: int | None = None,
-        error: str | None = None,
+        error: str | int | None = None,
         delay: float | None = None,
         disconnect: bool = False,
         lose_response: bool = False,
         throttle: float | None = None,
+        rebalance: bool = False,
         times: int | None = None,
         always: bool = False,
         rate: float | None = None,
@@ -123,6 +125,7 @@ class Faults:
             "partition": partition,
             "group": group,
             "transactional_id": transactional_id,
+            "subject": subject,
             "client_id": client_id,
             "node": node,
             "error": error,
@@ -130,13 +133,16 @@ class Faults:
             "disconnect": disconnect,
             "lose_response": lose_response,
             "throttle_ms": _millis(throttle),
+            "rebalance": rebalance or None,
             "times": times,
             "always": always,
             "rate": rate,
             "seed": seed,
             "skip": skip,
         }
-        return Rule(_call(self.url, "POST", "/rules", rule)["id"], self.url)
+        # An older gofka refuses the fields that it does not know.
+        given = {name: value for name, value in rule.items() if value is not None}
+        return Rule(_call(self.url, "POST", "/rules", given)["id"], self.url)
 
     def clear(self) -> None:
         """Removes all rules."""
@@ -153,6 +159,17 @@ class Faults:
 
     def clear_activity(self) -> None:
         _call(self.url, "DELETE", "/activity")
+
+    def pause_chaos(self) -> None:
+        """Stops the faults of `chaos`, and waits until a node that it has stopped is back."""
+        _call(self.url, "POST", "/chaos/pause")
+
+    def resume_chaos(self) -> None:
+        _call(self.url, "POST", "/chaos/resume")
+
+    def reset_chaos(self) -> None:
+        """Starts `chaos` again with its seed, as if no client had sent a request."""
+        _call(self.url, "POST", "/chaos/reset")
 
     def _act(self, action: str, **fields: object) -> list[str]:
         return list(_call(self.url, "POST", "/actions", {"action": action, **fields})["changes"])

@@ -64,6 +64,7 @@ const COMMANDS: &[Row] = &[
     // This broker has no fault injection. `clients dev::` uses these commands.
     ("fault activity", "", Complaint, ""),
     ("fault add", "--disconnect", Complaint, ""),
+    ("fault chaos", "", Complaint, ""),
     ("fault compact", "orders", Complaint, ""),
     ("fault expel", "readers", Complaint, ""),
     ("fault fence", "pays", Complaint, ""),

@@ -2,10 +2,10 @@
 
 use std::collections::{BTreeMap, VecDeque};
 
-use gofka_wire::ApiKey;
 use serde::{Deserialize, Serialize};
 
-use crate::messages::{ClientRequest, Completion};
+use crate::api_table::api_name;
+use crate::messages::{ClientRequest, Completion, Effect};
 
 /// The most entries in each list.
 const ENTRIES_MAX: usize = 100_000;
@@ -75,10 +75,18 @@ impl Recorder {
 
     pub(crate) fn end(&mut self, done: Completion) {
         let client_id = cut(&done.client_id);
+        let mut errors = Vec::new();
         for error in done.errors {
-            let rule = done.rule.filter(|it| it.1 == Some(error)).map(|it| it.0);
-            let (client_id, api, error) = (client_id.clone(), name(done.api), error.name().into());
-            let entry = ReturnedError { client_id, api, node: done.node, error, rule };
+            let rule = done.rule.filter(|(_, effect)| *effect == Effect::Error(error));
+            errors.push((error.name().to_owned(), rule.map(|(id, _)| id)));
+        }
+        if let Some((id, Effect::Status(status))) = done.rule {
+            errors.push((status.to_string(), Some(id)));
+        }
+        for (error, rule) in errors {
+            let api = api_name(done.api);
+            let entry =
+                ReturnedError { client_id: client_id.clone(), api, node: done.node, error, rule };
             self.dropped += push(&mut self.errors, entry);
         }
         for (topic, partition, offset) in done.commits {
@@ -97,7 +105,7 @@ impl Recorder {
     pub(crate) fn activity(&self) -> Activity {
         let requests = self.requests.iter().map(|((client_id, api), count)| RequestCount {
             client_id: client_id.clone(),
-            api: name(*api),
+            api: api_name(*api),
             count: *count,
         });
         Activity {
@@ -118,10 +126,6 @@ fn push<T>(list: &mut VecDeque<T>, entry: T) -> u64 {
 
 fn cut(name: &str) -> String {
     name.chars().take(NAME_CHARS_MAX).collect()
-}
-
-fn name(api: i16) -> String {
-    ApiKey::of(api).map_or_else(|| api.to_string(), |api| format!("{api:?}"))
 }
 
 #[cfg(test)]

@@ -1,11 +1,13 @@
 //! For each API, what rules can select by and which errors they can inject.
 //!
 //! The errors are those that Apache Kafka returns for the API and that leave a state which the node
-//! can reproduce exactly.
+//! can reproduce exactly. `equivalents.rs` decides which requests of the API can get each.
 
 #[allow(clippy::enum_glob_use, reason = "the table names most of the codes")]
 use gofka_core::error::ErrorCode::{self, *};
 use gofka_wire::ApiKey;
+
+use crate::messages::REGISTRY_API;
 
 /// A name that some requests have.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -17,6 +19,9 @@ pub(crate) enum Selector {
 }
 
 use Selector::{Group, Partition, Topic, TransactionalId};
+
+/// The HTTP statuses that any request to a schema registry, or to a proxy before it, can get.
+pub(crate) const REGISTRY_STATUSES: [u16; 8] = [401, 403, 408, 429, 500, 502, 503, 504];
 
 const OF_LEADERS: &[ErrorCode] =
     &[UnknownTopicOrPartition, NotLeaderOrFollower, KafkaStorageError, TopicAuthorizationFailed];
@@ -31,6 +36,8 @@ const OF_COMMITS: &[ErrorCode] = &[
     TopicAuthorizationFailed,
     OffsetMetadataTooLarge,
     InvalidCommitOffsetSize,
+    StaleMemberEpoch,
+    UnknownTopicId,
 ];
 const OF_TRANSACTIONS: &[ErrorCode] = &[
     ConcurrentTransactions,
@@ -55,6 +62,7 @@ const OF_PRODUCE: &[ErrorCode] = &[
     InvalidTxnState,
     TransactionAbortable,
     TransactionalIdAuthorizationFailed,
+    UnknownTopicId,
 ];
 const OF_TOPIC_CHANGES: &[ErrorCode] =
     &[NotController, TopicAuthorizationFailed, ThrottlingQuotaExceeded, RequestTimedOut];
@@ -66,7 +74,7 @@ type Row = (ApiKey, &'static [Selector], &'static [&'static [ErrorCode]]);
 const ROWS: &[Row] = &[
     (ApiKey::Produce, &[Topic, Partition, TransactionalId], &[OF_LEADERS, OF_PRODUCE]),
     (ApiKey::Fetch, &[Topic, Partition],
-        &[OF_LEADERS, OF_READS, &[OffsetOutOfRange, CorruptMessage]]),
+        &[OF_LEADERS, OF_READS, &[OffsetOutOfRange, CorruptMessage, UnknownTopicId]]),
     (ApiKey::ListOffsets, &[Topic, Partition], &[OF_LEADERS, OF_READS, &[OffsetNotAvailable]]),
     (ApiKey::Metadata, &[Topic], &[&[
         UnknownTopicOrPartition, LeaderNotAvailable, InvalidTopicException,
@@ -74,7 +82,8 @@ const ROWS: &[Row] = &[
     ]]),
     (ApiKey::OffsetCommit, &[Topic, Partition, Group],
         &[OF_COORDINATORS, OF_GROUPS, OF_MEMBERS, OF_COMMITS, &[RebalanceInProgress]]),
-    (ApiKey::OffsetFetch, &[Group], &[OF_COORDINATORS, OF_GROUPS]),
+    (ApiKey::OffsetFetch, &[Group],
+        &[OF_COORDINATORS, OF_GROUPS, &[StaleMemberEpoch, UnknownMemberId]]),
     (ApiKey::FindCoordinator, &[Group, TransactionalId],
         &[OF_GROUPS, &[CoordinatorNotAvailable, TransactionalIdAuthorizationFailed]]),
     (ApiKey::JoinGroup, &[Group], &[OF_COORDINATORS, OF_GROUPS, &[
@@ -117,8 +126,28 @@ fn row(api: ApiKey) -> Option<&'static Row> {
     ROWS.iter().find(|row| row.0 == api)
 }
 
-pub(crate) fn has_selector(api: ApiKey, selector: Selector) -> bool {
-    row(api).is_some_and(|row| row.1.contains(&selector))
+pub(crate) fn has_selector(api: i16, selector: Selector) -> bool {
+    ApiKey::of(api).and_then(row).is_some_and(|row| row.1.contains(&selector))
+}
+
+/// Whether requests of `api` can have the ID of a group member that stays in its group.
+pub(crate) fn names_member(api: i16) -> bool {
+    ApiKey::of(api).is_some_and(|api| errors_of(api).contains(&UnknownMemberId))
+}
+
+pub(crate) fn api_name(api: i16) -> String {
+    match ApiKey::of(api) {
+        Some(api) => format!("{api:?}"),
+        Option::None if api == REGISTRY_API => "SchemaRegistry".to_owned(),
+        Option::None => api.to_string(),
+    }
+}
+
+/// Whether `error` is about the sender or its coordinator, so that no partition can succeed.
+pub(crate) fn fails_all_partitions(error: ErrorCode) -> bool {
+    OF_COORDINATORS.contains(&error)
+        || matches!(error, GroupAuthorizationFailed | TransactionalIdAuthorizationFailed)
+        || matches!(cause_of(error), Some(Cause::Rebalance | Cause::MemberExpelled))
 }
 
 /// The errors that a rule can inject into responses of `api`.
@@ -141,7 +170,7 @@ pub(crate) enum Cause {
 
 pub(crate) fn cause_of(error: ErrorCode) -> Option<Cause> {
     match error {
-        RebalanceInProgress => Some(Cause::Rebalance),
+        RebalanceInProgress | StaleMemberEpoch => Some(Cause::Rebalance),
         UnknownMemberId | IllegalGeneration | FencedInstanceId | FencedMemberEpoch => {
             Some(Cause::MemberExpelled)
         }

@@ -18,7 +18,8 @@ use serde_json::{Value, json};
 use tokio::net::TcpListener;
 
 use crate::activity::{Activity, Recorder};
-use crate::injector::Injector;
+use crate::chaos::ChaosReport;
+use crate::injector::{Injector, RunningChaos};
 use crate::rule_set::RuleState;
 
 const DEFAULT_WAIT_MS: u32 = 10_000;
@@ -49,8 +50,15 @@ pub async fn serve(listener: TcpListener, injector: Arc<Injector>) -> io::Result
         .route("/rules/{id}", get(await_hits).delete(remove_rule))
         .route("/actions", post(perform))
         .route("/activity", get(activity).delete(clear_activity))
+        .route("/chaos", get(chaos_report))
+        .route("/chaos/pause", post(pause_chaos))
+        .route("/chaos/resume", post(resume_chaos))
+        .route("/chaos/reset", post(reset_chaos))
         .fallback(async || {
-            Failure(StatusCode::NOT_FOUND, "the paths are /rules, /actions and /activity".into())
+            Failure(
+                StatusCode::NOT_FOUND,
+                "the paths are /rules, /actions, /activity and /chaos".into(),
+            )
         })
         .layer(middleware::from_fn(refuse_browsers));
     axum::serve(listener, router.with_state(injector)).await
@@ -138,4 +146,30 @@ async fn activity(State(injector): Shared) -> Json<Activity> {
 async fn clear_activity(State(injector): Shared) -> Json<Value> {
     *injector.recorder.lock() = Recorder::default();
     Json(json!({}))
+}
+
+fn running_chaos(injector: &Injector) -> Result<&RunningChaos, Failure> {
+    let why = "this cluster runs without chaos; start it with gofka dev --chaos";
+    injector.chaos.get().ok_or_else(|| Failure(StatusCode::CONFLICT, why.to_owned()))
+}
+
+async fn chaos_report(State(injector): Shared) -> Result<Json<ChaosReport>, Failure> {
+    Ok(Json(running_chaos(&injector)?.state.lock().report.clone()))
+}
+
+async fn pause_chaos(State(injector): Shared) -> Result<Json<Value>, Failure> {
+    running_chaos(&injector)?.pause().await;
+    Ok(Json(json!({})))
+}
+
+async fn resume_chaos(State(injector): Shared) -> Result<Json<Value>, Failure> {
+    running_chaos(&injector)?.state.lock().report.paused = false;
+    Ok(Json(json!({})))
+}
+
+async fn reset_chaos(State(injector): Shared) -> Result<Json<Value>, Failure> {
+    let chaos = running_chaos(&injector)?;
+    chaos.pause().await;
+    chaos.state.lock().reset();
+    Ok(Json(json!({})))
 }

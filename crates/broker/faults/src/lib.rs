@@ -9,6 +9,7 @@ mod action;
 mod activity;
 mod api_table;
 mod chaos;
+mod equivalents;
 mod http;
 mod injector;
 mod kafka_release;
@@ -22,14 +23,15 @@ mod rule_set;
 pub use action::{Action, NodeAction, ProcessChange};
 pub use activity::{Activity, Commit, RequestCount, ReturnedError};
 pub use api_table::{errors_of, is_after_effect};
-pub use chaos::{Chaos, ChaosStep};
+pub use chaos::{ChaosFault, ChaosLimits, ChaosReport, ImpossibleKind, Syntax};
+pub use equivalents::for_member;
 pub use http::serve;
 pub use injector::{ActionError, Injector, ProcessRequest};
 pub use kafka_release::KafkaRelease;
 pub use link::{Closed, Link};
 pub use messages::{
     ClientRequest, Completion, DEV_CLIENT_ID, DEV_DIRECTORY_PREFIX, DEV_NODE_VARIABLE, DevNode,
-    Effect, Fault, NodeMessage, NodeOutcome, Subject,
+    Effect, Fault, NodeMessage, NodeOutcome, Property, REGISTRY_API, Subject,
 };
 pub use node::{Batch, NodeFaults, RefusedBatches};
 pub use rule::{InvalidRule, RuleSpec};

@@ -13,6 +13,9 @@ pub const DEV_NODE_VARIABLE: &str = "GOFKA_DEV_NODE";
 /// How the name of the temporary directory of `gofka dev` begins.
 pub const DEV_DIRECTORY_PREFIX: &str = "gofka-dev-";
 
+/// Stands for the schema registry among Kafka's API keys.
+pub const REGISTRY_API: i16 = -1;
+
 /// What a node of `gofka dev` needs beside its settings.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub struct DevNode {
@@ -29,14 +32,22 @@ pub enum NodeMessage {
     Begin(ClientRequest),
     /// A request has ended with a fault, an error or a commit.
     End(Completion),
+    /// The console asks for the rules and for the state of chaos.
+    Describe,
 }
 
 /// A request of a client.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
 pub struct ClientRequest {
     pub node: i32,
+    /// A Kafka API key, or [`REGISTRY_API`].
     pub api: i16,
+    pub version: i16,
     pub client_id: String,
+    /// The node's number for the connection, and the client's port.
+    pub connection: (u64, u16),
+    /// The time of its arrival, on the wall clock.
+    pub time_ms: i64,
     pub subject: Subject,
     /// The node rejects the request by itself, so it is only counted.
     pub is_decided: bool,
@@ -51,6 +62,40 @@ pub struct Subject {
     pub transactional_ids: Vec<String>,
     /// The topics, each with one of its partitions if the API names partitions.
     pub partitions: Vec<(String, Option<i32>)>,
+    /// The subject in the path of a request to the schema registry.
+    pub schema_subject: Option<String>,
+    pub properties: Vec<Property>,
+}
+
+impl Subject {
+    /// Adds `property` if the request has it.
+    #[must_use]
+    pub fn with(mut self, property: Property, has_it: bool) -> Self {
+        self.properties.extend(has_it.then_some(property));
+        self
+    }
+
+    pub(crate) fn has(&self, property: Property) -> bool {
+        self.properties.contains(&property)
+    }
+}
+
+/// A fact about a request that decides which faults it can get.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub enum Property {
+    AcksAll,
+    AcksNone,
+    /// It has batches with a producer ID.
+    Idempotent,
+    /// It has a group instance ID.
+    StaticMember,
+    /// It says which leader epoch the client knows.
+    LeaderEpoch,
+    OpensShareSession,
+    /// It acknowledges records of a share group.
+    Acknowledges,
+    /// The client has named its software in ApiVersions (KIP-511).
+    NamedSoftware,
 }
 
 /// What a rule does to a request.
@@ -65,6 +110,10 @@ pub enum Effect {
     LoseResponse,
     /// The client is throttled for this many milliseconds.
     Throttle(u32),
+    /// The sender's group starts a rebalance after the request has taken effect.
+    Rebalance,
+    /// The schema registry responds with this HTTP status.
+    Status(u16),
 }
 
 /// The decision that a rule fires for a request.
@@ -84,8 +133,8 @@ pub struct Completion {
     pub client_id: String,
     pub group: Option<String>,
     pub transactional_id: Option<String>,
-    /// The rule that has fired, with its error if it has one.
-    pub rule: Option<(u64, Option<ErrorCode>)>,
+    /// The rule that has fired, with the effect that the client sees.
+    pub rule: Option<(u64, Effect)>,
     /// The errors that the client receives.
     pub errors: Vec<ErrorCode>,
     /// The topic, partition and offset of each successful commit.

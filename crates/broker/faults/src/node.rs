@@ -6,9 +6,11 @@ use std::time::Duration;
 
 use gofka_core::time::MonotonicMs;
 use parking_lot::Mutex;
+use serde_json::Value;
 
 use crate::kafka_release::KafkaRelease;
 use crate::link::Link;
+use crate::messages::NodeMessage;
 
 /// Requests that were in flight beside a refused one have arrived by then.
 const IN_FLIGHT_TIME: Duration = Duration::from_secs(1);
@@ -23,6 +25,13 @@ pub struct NodeFaults {
     /// The release whose API versions the node offers.
     pub kafka_release: Option<KafkaRelease>,
     pub refused_batches: RefusedBatches,
+}
+
+impl NodeFaults {
+    /// The rules and the state of chaos, for the console. Null if the injector has ended.
+    pub async fn describe(&self) -> Value {
+        self.link.call(NodeMessage::Describe).await.unwrap_or_default()
+    }
 }
 
 /// A batch of an idempotent producer.

@@ -1,6 +1,8 @@
 //! Seeded random numbers. The algorithm (SplitMix64) is fixed, so that a seed gives the same faults
 //! on every machine.
 
+use std::ops::Range;
+
 #[derive(Clone, Debug)]
 pub(crate) struct Random(u64);
 
@@ -18,6 +20,14 @@ impl Random {
 
     pub(crate) fn below(&mut self, bound: u64) -> u64 {
         self.next() % bound
+    }
+
+    pub(crate) fn within(&mut self, range: Range<i64>) -> i64 {
+        range.start + self.below(range.end.abs_diff(range.start)).cast_signed()
+    }
+
+    pub(crate) fn pick<T: Copy>(&mut self, list: &[T]) -> Option<T> {
+        (!list.is_empty()).then(|| list[self.below(list.len() as u64) as usize])
     }
 
     /// True with the probability `rate`.

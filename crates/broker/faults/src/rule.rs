@@ -5,11 +5,13 @@ use std::fmt;
 use clap::Args;
 use gofka_core::error::ErrorCode;
 use gofka_wire::ApiKey;
-use serde::{Deserialize, Serialize};
+use serde::{Deserialize, Deserializer, Serialize};
+use serde_json::Value;
 
-use crate::api_table::{self, Cause, Selector};
+use crate::api_table::{self, REGISTRY_STATUSES, Selector, api_name};
+use crate::equivalents;
 use crate::kafka_release::client_apis;
-use crate::messages::{ClientRequest, Effect};
+use crate::messages::{ClientRequest, Effect, REGISTRY_API};
 
 /// A longer delay or throttle time is most likely in the wrong unit.
 const DURATION_MS_MAX: u32 = 3_600_000;
@@ -20,8 +22,9 @@ const FREQUENCY: &str = "How often";
 /// A rule as the user has written it.
 #[derive(Args, Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 #[serde(default, deny_unknown_fields)]
+#[expect(clippy::struct_excessive_bools, reason = "each is a flag")]
 pub struct RuleSpec {
-    /// Only requests of this API, such as Produce, Fetch or OffsetCommit
+    /// Only requests of this API, such as Produce, Fetch or OffsetCommit, or SchemaRegistry
     #[arg(long, value_name = "NAME", help_heading = SELECTION)]
     pub api: Option<String>,
     /// Only requests for this topic. In this and the other names, a trailing * matches any ending
@@ -36,14 +39,19 @@ pub struct RuleSpec {
     /// Only requests with this transactional ID
     #[arg(long, value_name = "NAME", help_heading = SELECTION)]
     pub transactional_id: Option<String>,
+    /// Only requests to the schema registry that have this subject in their path
+    #[arg(long, value_name = "NAME", help_heading = SELECTION)]
+    pub subject: Option<String>,
     /// Only requests of clients with this client ID
     #[arg(long, value_name = "NAME", help_heading = SELECTION)]
     pub client_id: Option<String>,
     /// Only requests to the node with this ID
     #[arg(long, value_name = "ID", help_heading = SELECTION)]
     pub node: Option<i32>,
-    /// Respond with this Kafka error, such as NOT_ENOUGH_REPLICAS; requires --api
+    /// Respond with this Kafka error, such as NOT_ENOUGH_REPLICAS, or with this HTTP status of the
+    /// schema registry, such as 503; requires --api
     #[arg(long, value_name = "NAME", help_heading = EFFECT)]
+    #[serde(deserialize_with = "name_or_number")]
     pub error: Option<String>,
     /// Handle the request, and send the response this much later, such as 2s
     #[arg(long = "delay", value_name = "DURATION", value_parser = millis, help_heading = EFFECT)]
@@ -57,6 +65,9 @@ pub struct RuleSpec {
     /// Throttle the client for this long, as an exceeded quota does
     #[arg(long = "throttle", value_name = "DURATION", value_parser = millis, help_heading = EFFECT)]
     pub throttle_ms: Option<u32>,
+    /// Handle the request of a group member, and then start a rebalance of its group
+    #[arg(long, help_heading = EFFECT)]
+    pub rebalance: bool,
     /// Fire this many times [default: 1; with --rate, no limit]
     #[arg(long, value_name = "N", help_heading = FREQUENCY)]
     pub times: Option<u64>,
@@ -74,6 +85,11 @@ pub struct RuleSpec {
     pub skip: Option<u64>,
 }
 
+fn name_or_number<'de, D: Deserializer<'de>>(input: D) -> Result<Option<String>, D::Error> {
+    let value = Option::<Value>::deserialize(input)?;
+    Ok(value.map(|value| value.as_str().map_or_else(|| value.to_string(), str::to_owned)))
+}
+
 fn millis(text: &str) -> Result<u32, String> {
     let duration = humantime::parse_duration(text).map_err(|error| error.to_string())?;
     Ok(u32::try_from(duration.as_millis()).unwrap_or(u32::MAX))
@@ -89,8 +105,8 @@ pub struct InvalidRule(pub(crate) String);
 pub(crate) struct Rule {
     /// With the API and the error in Kafka's spelling.
     pub(crate) spec: RuleSpec,
-    api: Option<ApiKey>,
-    pub(crate) effect: Effect,
+    api: Option<i16>,
+    effect: Effect,
 }
 
 impl Rule {
@@ -99,46 +115,45 @@ impl Rule {
         let effect = spec.effect(api)?;
         spec.check_selectors(api)?;
         spec.check_frequency()?;
-        spec.api = api.map(|api| format!("{api:?}"));
+        spec.api = api.map(api_name);
         if let Effect::Error(error) = effect {
             spec.error = Some(error.name().to_owned());
         }
         Ok(Self { spec, api, effect })
     }
 
-    /// If the rule matches `request`: the positions of the partitions that it selects.
-    pub(crate) fn select(&self, request: &ClientRequest) -> Option<Vec<usize>> {
+    /// If the rule matches `request`: its effect, and the positions of the partitions that get it.
+    pub(crate) fn select(&self, request: &ClientRequest) -> Option<(Effect, Vec<usize>)> {
         let (spec, subject) = (&self.spec, &request.subject);
-        let any = |pattern: Option<&String>, names: &[String]| {
+        let any = |pattern: Option<&str>, names: &[String]| {
             pattern.is_none() || names.iter().any(|name| matches(pattern, name))
         };
         let is_selected = |(topic, partition): &(String, Option<i32>)| {
-            matches(spec.topic.as_ref(), topic)
+            matches(spec.topic.as_deref(), topic)
                 && spec.partition.is_none_or(|wanted| *partition == Some(wanted.into()))
         };
         let positions = subject.partitions.iter().enumerate().filter(|it| is_selected(it.1));
-        let selected: Vec<usize> = positions.map(|it| it.0).collect();
+        let mut selected: Vec<usize> = positions.map(|it| it.0).collect();
         let error = if let Effect::Error(error) = self.effect { Some(error) } else { None };
         let is_per_topic = self.api.is_some_and(|it| api_table::has_selector(it, Selector::Topic));
         let needs_partition =
             spec.topic.is_some() || spec.partition.is_some() || (error.is_some() && is_per_topic);
-        let can_be_true = match error.and_then(api_table::cause_of) {
-            None => true,
-            Some(Cause::Rebalance | Cause::MemberExpelled) => subject.member.is_some(),
-            Some(Cause::ProducerFenced) => !subject.transactional_ids.is_empty(),
-        };
-        let is_match = self.api.is_none_or(|api| api as i16 == request.api)
+        let is_match = self.api.map_or(request.api != REGISTRY_API, |api| api == request.api)
             && spec.node.is_none_or(|node| node == request.node)
-            && matches(spec.client_id.as_ref(), &request.client_id)
-            && any(spec.group.as_ref(), &subject.groups)
-            && any(spec.transactional_id.as_ref(), &subject.transactional_ids)
-            && !(needs_partition && selected.is_empty())
-            && can_be_true;
-        is_match.then_some(selected)
+            && matches(spec.client_id.as_deref(), &request.client_id)
+            && any(spec.group.as_deref(), &subject.groups)
+            && any(spec.transactional_id.as_deref(), &subject.transactional_ids)
+            && any(spec.subject.as_deref(), subject.schema_subject.as_slice())
+            && !(needs_partition && selected.is_empty());
+        if error.is_some_and(api_table::fails_all_partitions) {
+            selected = (0..subject.partitions.len()).collect();
+        }
+        let effect = equivalents::for_request(self.effect, request)?;
+        is_match.then_some((effect, selected))
     }
 }
 
-fn matches(pattern: Option<&String>, name: &str) -> bool {
+pub(crate) fn matches(pattern: Option<&str>, name: &str) -> bool {
     pattern.is_none_or(|it| it.strip_suffix('*').map_or(name == it, |it| name.starts_with(it)))
 }
 
@@ -147,7 +162,10 @@ fn folded(name: &str) -> String {
     name.chars().filter(char::is_ascii_alphanumeric).map(|it| it.to_ascii_lowercase()).collect()
 }
 
-fn api_named(name: &str) -> Result<ApiKey, InvalidRule> {
+fn api_named(name: &str) -> Result<i16, InvalidRule> {
+    if folded(name) == folded(&api_name(REGISTRY_API)) {
+        return Ok(REGISTRY_API);
+    }
     match client_apis().find(|api| folded(&format!("{api:?}")) == folded(name)) {
         Some(api @ (ApiKey::SaslHandshake | ApiKey::SaslAuthenticate)) => {
             Err(InvalidRule(format!(
@@ -155,25 +173,26 @@ fn api_named(name: &str) -> Result<ApiKey, InvalidRule> {
              wrong password"
             )))
         }
-        Some(api) => Ok(api),
+        Some(api) => Ok(api as i16),
         None => Err(InvalidRule(format!(
-            "{name:?} is not an API for Kafka clients. Use a name such as Produce, Fetch or \
-             OffsetCommit"
+            "{name:?} is not an API for Kafka clients. Use a name such as Produce, Fetch, \
+             OffsetCommit or SchemaRegistry"
         ))),
     }
 }
 
-fn error_named(name: &str, api: Option<ApiKey>) -> Result<ErrorCode, InvalidRule> {
+fn error_named(name: &str, api: Option<i16>) -> Result<Effect, InvalidRule> {
     let api = api.ok_or_else(|| {
         InvalidRule("an error requires an API, because each API has its own errors".to_owned())
     })?;
+    let Some(api) = ApiKey::of(api) else { return status_named(name) };
     let possible = api_table::errors_of(api);
     let is_named = |error: &&ErrorCode| {
         name.trim()
             .parse::<i16>()
             .map_or(folded(error.name()) == folded(name), |it| error.code() == it)
     };
-    possible.iter().find(is_named).copied().ok_or_else(|| {
+    possible.iter().find(is_named).copied().map(Effect::Error).ok_or_else(|| {
         let names: Vec<&str> = possible.iter().map(|error| error.name()).collect();
         InvalidRule(if names.is_empty() {
             format!("no error can be injected into {api:?} responses. Choose another effect")
@@ -184,42 +203,68 @@ fn error_named(name: &str, api: Option<ApiKey>) -> Result<ErrorCode, InvalidRule
     })
 }
 
+fn status_named(name: &str) -> Result<Effect, InvalidRule> {
+    let status = name.trim().parse().ok().filter(|status| REGISTRY_STATUSES.contains(status));
+    status.map(Effect::Status).ok_or_else(|| {
+        let statuses = REGISTRY_STATUSES.map(|status| status.to_string()).join(", ");
+        InvalidRule(format!(
+            "{name:?} cannot be injected into SchemaRegistry responses. Use one of {statuses}"
+        ))
+    })
+}
+
 impl RuleSpec {
-    fn effect(&self, api: Option<ApiKey>) -> Result<Effect, InvalidRule> {
+    fn effect(&self, api: Option<i16>) -> Result<Effect, InvalidRule> {
         let mut durations = self.delay_ms.iter().chain(&self.throttle_ms);
         if durations.any(|ms| !(1..=DURATION_MS_MAX).contains(ms)) {
             return Err(InvalidRule("a delay or throttle time must be from 1 ms to 1 hour".into()));
         }
         let error = self.error.as_deref().map(|name| error_named(name, api)).transpose()?;
         let given = [
-            error.map(Effect::Error),
+            error,
             self.delay_ms.map(Effect::Delay),
             self.disconnect.then_some(Effect::Disconnect),
             self.lose_response.then_some(Effect::LoseResponse),
             self.throttle_ms.map(Effect::Throttle),
+            self.rebalance.then_some(Effect::Rebalance),
         ];
         match given.into_iter().flatten().collect::<Vec<_>>()[..] {
+            [Effect::Throttle(_)] if api == Some(REGISTRY_API) => Err(InvalidRule(
+                "the schema registry has no throttle time. Use a delay, or the error 429".into(),
+            )),
+            [Effect::Rebalance] if api.is_some_and(|api| !api_table::names_member(api)) => {
+                Err(InvalidRule(
+                    "a rebalance can follow only a request that names a group member. Use an API \
+                     such as OffsetCommit or Heartbeat"
+                        .to_owned(),
+                ))
+            }
             [effect] => Ok(effect),
             _ => Err(InvalidRule(
-                "a rule needs exactly one effect: error, delay, disconnect, lose-response or \
-                 throttle"
+                "a rule needs exactly one effect: error, delay, disconnect, lose-response, \
+                 throttle or rebalance"
                     .to_owned(),
             )),
         }
     }
 
     /// Refuses a rule that could never fire.
-    fn check_selectors(&self, api: Option<ApiKey>) -> Result<(), InvalidRule> {
+    fn check_selectors(&self, api: Option<i16>) -> Result<(), InvalidRule> {
         let given = [
             (Selector::Topic, "topic", self.topic.is_some()),
             (Selector::Partition, "partition", self.partition.is_some()),
             (Selector::Group, "group", self.group.is_some()),
             (Selector::TransactionalId, "transactional ID", self.transactional_id.is_some()),
         ];
+        if self.subject.is_some() && api != Some(REGISTRY_API) {
+            return Err(InvalidRule("a subject requires the API SchemaRegistry".to_owned()));
+        }
         let Some(api) = api else { return Ok(()) };
         match given.iter().find(|it| it.2 && !api_table::has_selector(api, it.0)) {
             Some((_, name, _)) => Err(InvalidRule(format!(
-                "{api:?} requests cannot be selected by {name}. Select them by client ID instead"
+                "{} requests cannot be selected by {name}. Select them by {} instead",
+                api_name(api),
+                if api == REGISTRY_API { "subject" } else { "client ID" }
             ))),
             None => Ok(()),
         }
@@ -251,13 +296,17 @@ impl fmt::Display for RuleSpec {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let mut words = Vec::new();
         let mut flag = |name: &str, value: Option<String>| {
-            words.extend(value.map(|value| format!("--{name} {value}").trim_end().to_owned()));
+            let Some(value) = value else { return };
+            let separator =
+                if value.trim_start_matches(['\'', '"']).starts_with('-') { '=' } else { ' ' };
+            words.push(format!("--{name}{separator}{value}").trim_end().to_owned());
         };
         flag("api", self.api.clone());
         flag("topic", self.topic.as_deref().map(quoted));
         flag("partition", self.partition.map(|it| it.to_string()));
         flag("group", self.group.as_deref().map(quoted));
         flag("transactional-id", self.transactional_id.as_deref().map(quoted));
+        flag("subject", self.subject.as_deref().map(quoted));
         flag("client-id", self.client_id.as_deref().map(quoted));
         flag("node", self.node.map(|it| it.to_string()));
         flag("error", self.error.clone());
@@ -265,6 +314,7 @@ impl fmt::Display for RuleSpec {
         flag("disconnect", self.disconnect.then(String::new));
         flag("lose-response", self.lose_response.then(String::new));
         flag("throttle", self.throttle_ms.map(|ms| format!("{ms}ms")));
+        flag("rebalance", self.rebalance.then(String::new));
         flag("times", self.times.map(|it| it.to_string()));
         flag("always", self.always.then(String::new));
         flag("rate", self.rate.map(|it| it.to_string()));
@@ -275,7 +325,7 @@ impl fmt::Display for RuleSpec {
 }
 
 /// `text` as one word of a shell.
-fn quoted(text: &str) -> String {
+pub(crate) fn quoted(text: &str) -> String {
     shlex::try_quote(text).map_or_else(|_| format!("{text:?}"), Into::into)
 }
 
@@ -313,7 +363,7 @@ pub(crate) mod tests {
     #[test]
     fn the_text_of_a_rule_gives_the_same_rule() {
         let given = spec(
-            "--topic 'a b*' --partition 2 --group g --transactional-id t --client-id '$x' \
+            "--topic 'a b*' --partition 2 --group=-g --transactional-id t --client-id '$x' \
              --node 3 --delay 2s --times 4 --rate 0.5 --seed 7 --skip 1",
         );
         assert_eq!(spec(&given.to_string()), given);
@@ -331,6 +381,10 @@ pub(crate) mod tests {
             ("--api Vote --disconnect", "not an API for Kafka clients"),
             ("--api SaslAuthenticate --disconnect", "wrong password"),
             ("--api Fetch --group g --disconnect", "cannot be selected by group"),
+            ("--api SchemaRegistry --error 200", "Use one of 401"),
+            ("--api SchemaRegistry --topic t --disconnect", "by subject instead"),
+            ("--subject s --disconnect", "requires the API SchemaRegistry"),
+            ("--api Fetch --rebalance", "names a group member"),
             ("--delay 2h", "1 ms to 1 hour"),
             ("--disconnect --rate 10", "at most 1"),
             ("--disconnect --rate NaN", "at most 1"),
@@ -356,7 +410,8 @@ pub(crate) mod tests {
             // Only a producer with a transactional ID can be fenced.
             ("--api Produce --error INVALID_PRODUCER_EPOCH", None),
         ] {
-            assert_eq!(Rule::new(spec(flags)).unwrap().select(&request), expected, "{flags}");
+            let selected = Rule::new(spec(flags)).unwrap().select(&request);
+            assert_eq!(selected.map(|(_, positions)| positions), expected, "{flags}");
         }
     }
 }

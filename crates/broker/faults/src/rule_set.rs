@@ -48,8 +48,14 @@ impl RuleSet {
             random: Random::new(spec.seed.unwrap_or(0)),
             rule: Rule::new(spec)?,
         };
+        let id = self.next_id();
+        Ok(self.entries.entry(id).or_insert(entry).state(id))
+    }
+
+    /// An ID that no other rule has. The faults of chaos get one too.
+    pub(crate) fn next_id(&mut self) -> u64 {
         self.last_id += 1;
-        Ok(self.entries.entry(self.last_id).or_insert(entry).state(self.last_id))
+        self.last_id
     }
 
     pub(crate) fn get(&self, id: u64) -> Option<RuleState> {
@@ -71,8 +77,8 @@ impl RuleSet {
     /// The oldest rule that fires for `request`. Later rules do not see that request.
     pub(crate) fn decide(&mut self, request: &ClientRequest) -> Option<Fault> {
         self.entries.iter_mut().filter(|it| it.1.remaining != Some(0)).find_map(|(id, entry)| {
-            let selected = entry.rule.select(request)?;
-            entry.fires().then_some(Fault { rule: *id, effect: entry.rule.effect, selected })
+            let (effect, selected) = entry.rule.select(request)?;
+            entry.fires().then_some(Fault { rule: *id, effect, selected })
         })
     }
 

@@ -86,6 +86,10 @@ pub const REGISTRY_CALL: i32 = 7_021;
 /// credential), and whether the digest matches.
 pub const PASSWORD_CHECK: i32 = 7_022;
 
+/// In DescribeCluster: the fault rules and the state of chaos, as an object for the console. A node
+/// without fault injection leaves the field out.
+pub const FAULT_RULES: i32 = 7_023;
+
 /// A partition without a leader.
 #[derive(Clone, Debug, PartialEq, Eq, serde::Serialize, serde::Deserialize)]
 pub struct WaitingPartition {

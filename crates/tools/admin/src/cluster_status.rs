@@ -9,7 +9,9 @@ use bytes::Bytes;
 use gofka_client::blocking::{Client, wait};
 use gofka_client::{PartitionName, address};
 use gofka_core::error::ErrorCode;
-use gofka_core::tagged_fields::{STALLS, VERSIONS, WAITING_PARTITIONS, WaitingPartition};
+use gofka_core::tagged_fields::{
+    FAULT_RULES, STALLS, VERSIONS, WAITING_PARTITIONS, WaitingPartition,
+};
 use gofka_core::topic_name::CLUSTER_METADATA;
 use gofka_core::user_messages::short_list;
 use kafka_protocol::messages::describe_quorum_request::{PartitionData, TopicData};
@@ -18,6 +20,7 @@ use kafka_protocol::messages::{
     DescribeClusterRequest, DescribeQuorumRequest, MetadataRequest, MetadataResponse, TopicName,
 };
 use kafka_protocol::protocol::StrBytes;
+use serde::de::DeserializeOwned;
 use serde_json::{Value, json};
 
 use crate::moves::{self, Reassignment};
@@ -328,14 +331,23 @@ fn risk(brokers: usize, voters: &BTreeSet<i32>) -> Option<String> {
 
 /// The partitions without a leader; `None` if the broker does not list them.
 pub fn waiting_partitions(client: &mut Client) -> Result<Option<Vec<WaitingPartition>>> {
+    tagged_field(client, WAITING_PARTITIONS)
+}
+
+/// The fault rules and the state of chaos; `None` if the broker has no fault injection.
+pub fn fault_rules(client: &mut Client) -> Result<Option<Value>> {
+    tagged_field(client, FAULT_RULES)
+}
+
+fn tagged_field<T: DeserializeOwned>(client: &mut Client, tag: i32) -> Result<Option<T>> {
     let connection = client.any();
     if !connection.supports::<DescribeClusterRequest>(0) {
         return Ok(None);
     }
     let mut request = DescribeClusterRequest::default();
-    request.unknown_tagged_fields.insert(WAITING_PARTITIONS, Bytes::new());
+    request.unknown_tagged_fields.insert(tag, Bytes::new());
     let response = connection.call(2, &request)?;
-    let json = response.unknown_tagged_fields.get(&WAITING_PARTITIONS);
+    let json = response.unknown_tagged_fields.get(&tag);
     Ok(json.and_then(|json| serde_json::from_slice(json).ok()))
 }
 

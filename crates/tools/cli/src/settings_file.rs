@@ -73,13 +73,20 @@ pub(crate) fn to_store(
     Ok(stored)
 }
 
+/// The test helpers set this to their language.
+pub(crate) const TEST_HELPER_VARIABLE: &str = "GOFKA_TEST_HELPER";
+
+/// Whether a test helper runs this command, so that no fault may apply to it.
+pub(crate) fn is_test_helper() -> bool {
+    std::env::var_os(TEST_HELPER_VARIABLE).is_some()
+}
+
 fn of_file(servers: Option<&str>, settings: &mut Settings) -> Result<ConnectionSettings, String> {
     let mut access = ConnectionSettings {
         on_wait: progress::waits_for,
         ..ConnectionSettings::of(servers, settings)?
     };
-    // The test helpers set this, so that no fault applies to their commands.
-    if std::env::var_os("GOFKA_TEST_HELPER").is_some() {
+    if is_test_helper() {
         access.client_id = gofka_faults::DEV_CLIENT_ID;
     }
     if let Some(unused) = settings.unused() {

@@ -17,10 +17,32 @@ export function nodeBadge(node) {
   return isOffline(node) ? badge('offline', 'bad') : badge('online', 'good')
 }
 
+/** Says on every page that requests fail on purpose. */
+function faultBadges(faults) {
+  const active = faults?.rules.filter(({ remaining }) => remaining !== 0) ?? []
+  const parts = [
+    faults?.chaos?.paused === false && 'chaos',
+    active.length > 0 && count(active.length, 'fault rule'),
+  ].filter(Boolean)
+  if (parts.length === 0) return []
+  return [h('a', { href: '#/cluster' }, badge(parts.join(', '), 'busy')), ' ']
+}
+
+const faultDetails = (page, { rules, chaos }) => [
+  chaos !== null && notice('plain', `Chaos with seed ${chaos.seed} is `,
+    chaos.paused ? 'paused' : 'running', `, and has injected ${count(chaos.hits, 'fault')}.`),
+  rules.length > 0 && table(page, 'fault rule', {
+    id: null,
+    rule: null,
+    hits: ({ hits }) => number(hits),
+    remaining: ({ remaining }) => remaining === null ? 'no limit' : number(remaining),
+  }, rules),
+]
+
 export const health = {
   ask: 'cluster',
   placeholder: () => '',
-  draw({ nodes, leaderless, lacking, warning: risk }) {
+  draw({ nodes, leaderless, lacking, warning: risk, faults }) {
     const offline = nodes.filter(isOffline).length
     const problems = [
       leaderless.length > 0 && `${count(leaderless.length, 'partition')} without a leader`,
@@ -28,8 +50,9 @@ export const health = {
       lacking.length > 0 && count(lacking.length, 'under-replicated partition'),
       risk !== null && 'at risk',
     ].filter(Boolean)
-    if (problems.length === 0) return [badge('all replicas in sync', 'good')]
-    return [h('a', { href: '#/cluster' }, badge(problems.join(', '), 'bad'))]
+    if (problems.length === 0) return [...faultBadges(faults), badge('all replicas in sync', 'good')]
+    return [...faultBadges(faults),
+      h('a', { href: '#/cluster' }, badge(problems.join(', '), 'bad'))]
   },
 }
 
@@ -100,6 +123,7 @@ export const cluster = (page) => ({
         Replicas: number(total(brokers, 'copies')),
         'Size on disk': size(total(online, 'bytes')),
       }),
+      ...(status.faults ? faultDetails(page, status.faults) : []),
       nodeTable(page, nodes),
       diskTable(page, nodes),
       Object.entries(status.no_log_dirs).map(([node, why]) =>

@@ -16,7 +16,8 @@
 use gofka_auth::authorizer::Operation;
 use gofka_core::error::{ApiError, ErrorCode};
 use gofka_core::tagged_fields::{
-    FAULTS_ADDRESS, HISTORY, REGISTRY_ADDRESS, REGISTRY_CALL, SLOW_REQUESTS, WAITING_PARTITIONS,
+    FAULT_RULES, FAULTS_ADDRESS, HISTORY, REGISTRY_ADDRESS, REGISTRY_CALL, SLOW_REQUESTS,
+    WAITING_PARTITIONS,
 };
 use gofka_mirror::api::MIRROR;
 use gofka_node::tasks::blocking;
@@ -94,6 +95,13 @@ pub async fn handle(context: &RequestContext, request: DescribeClusterRequest) -
         && let Some(faults) = context.broker.faults.get()
     {
         response.unknown_tagged_fields.insert(FAULTS_ADDRESS, json(&faults.address));
+    }
+    if request.unknown_tagged_fields.contains_key(&FAULT_RULES)
+        && let Some(faults) = context.broker.faults.get()
+        && permission::on_cluster(context, Operation::Describe).is_ok()
+    {
+        let rules = Box::pin(faults.describe()).await;
+        response.unknown_tagged_fields.insert(FAULT_RULES, json(&rules));
     }
     if !wants_slow && !wants_history {
         return context.now(&response);

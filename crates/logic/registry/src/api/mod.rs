@@ -104,6 +104,11 @@ impl Call {
         &self.request
     }
 
+    /// The subject in the request's path, if there is one.
+    pub fn subject(&self) -> Option<&str> {
+        Some(self.target.subject.as_str()).filter(|subject| !subject.is_empty())
+    }
+
     /// The methods and paths that the API has.
     pub fn routes() -> impl Iterator<Item = (&'static str, &'static str)> {
         routes::ROUTES.iter().map(|route| (route.method, route.path))

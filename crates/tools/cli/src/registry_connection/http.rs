@@ -23,6 +23,7 @@ use tokio::runtime::Runtime;
 use super::endpoint::Endpoint;
 use super::tls::TlsSources;
 use crate::progress;
+use crate::settings_file::is_test_helper;
 
 const MEDIA_TYPE: &str = "application/vnd.schemaregistry.v1+json";
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(10);
@@ -56,7 +57,7 @@ impl Http {
             let mut builder = Client::builder()
                 .tls_backend_preconfigured(tls.clone())
                 .redirect(Policy::none())
-                .user_agent("gofka")
+                .user_agent(if is_test_helper() { gofka_faults::DEV_CLIENT_ID } else { "gofka" })
                 .connect_timeout(CONNECT_TIMEOUT)
                 .timeout(REQUEST_TIMEOUT);
             if endpoint.is_local() {

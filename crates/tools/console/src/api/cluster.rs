@@ -3,7 +3,7 @@
 
 use std::collections::BTreeMap;
 
-use gofka_admin::cluster_status::Status;
+use gofka_admin::cluster_status::{Status, fault_rules};
 use gofka_admin::log_dirs::{LogDir, LogDirs, SHORT_WAIT};
 use gofka_admin::mirrors::{cut_over_notes, describe, item_list, mirror_list, topic_list};
 use gofka_admin::moves::{self, Move, MoveKind};
@@ -30,6 +30,7 @@ pub(crate) fn status(settings: &ClientSettings) -> Result<Value> {
 fn status_of(client: &mut Client) -> Result<Value> {
     let mut found = Status::query(client)?.to_json();
     found["version"] = env!("CARGO_PKG_VERSION").into();
+    found["faults"] = fault_rules(client)?.into();
     Ok(found)
 }
 

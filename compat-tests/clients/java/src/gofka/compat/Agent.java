@@ -13,6 +13,7 @@ import java.util.concurrent.ExecutionException;
 import java.util.concurrent.Future;
 import java.util.function.BooleanSupplier;
 import org.apache.kafka.clients.consumer.ConsumerRebalanceListener;
+import org.apache.kafka.clients.consumer.CooperativeStickyAssignor;
 import org.apache.kafka.clients.consumer.KafkaConsumer;
 import org.apache.kafka.clients.producer.KafkaProducer;
 import org.apache.kafka.clients.producer.ProducerRecord;
@@ -105,7 +106,11 @@ public final class Agent implements ConsumerRebalanceListener {
                 "bootstrap.servers", servers, "client.id", "app", "group.id", "billing",
                 "group.protocol", protocol, "auto.offset.reset", "earliest",
                 "enable.auto.commit", false, "request.timeout.ms", 5000));
-        if (protocol.equals("classic")) {
+        if (protocol.equals("cooperative")) {
+            settings.put("group.protocol", "classic");
+            settings.put("partition.assignment.strategy", CooperativeStickyAssignor.class.getName());
+        }
+        if (!protocol.equals("consumer")) {
             settings.putAll(Map.of("heartbeat.interval.ms", 100, "session.timeout.ms", 10_000));
         }
         consumer = new KafkaConsumer<>(settings, new StringDeserializer(), new StringDeserializer());

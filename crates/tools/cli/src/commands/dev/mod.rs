@@ -23,13 +23,14 @@ use clap::Parser;
 use gofka_admin::Result;
 use gofka_admin::apply::file::ClusterFile;
 use gofka_core::user_messages::{self, plain};
-use gofka_faults::{DevNode, Injector, KafkaRelease};
+use gofka_faults::{ChaosReport, DevNode, Injector, KafkaRelease};
 use tokio::net::TcpListener;
 use tokio::sync::mpsc;
 use tokio::task::JoinSet;
 
 use super::config;
 use crate::dev_directory;
+use chaos::ChaosArgs;
 use nodes::Nodes;
 use ports::NodePorts;
 use report::Report;
@@ -68,11 +69,8 @@ pub(crate) struct DevArgs {
     /// Offer only the API versions of this Apache Kafka release, such as 3.6
     #[arg(long, value_name = "RELEASE")]
     kafka_version: Option<KafkaRelease>,
-    /// Keep injecting faults that a correct application survives, and print each one. The same seed
-    /// gives the same faults [default: a random seed]
-    #[arg(long, value_name = "SEED", num_args = 0..=1)]
-    #[expect(clippy::option_option, reason = "the flag and its value are both optional")]
-    chaos: Option<Option<u64>>,
+    #[command(flatten)]
+    chaos: ChaosArgs,
     /// Set a broker setting on all nodes; can be repeated
     #[arg(long = "set", value_name = "KEY=VALUE", value_parser = config::pair)]
     settings: Vec<(String, String)>,
@@ -86,29 +84,40 @@ pub(crate) struct DevArgs {
 
 impl DevArgs {
     pub(crate) fn run(&self) -> ExitCode {
-        match self.in_temporary_directory() {
+        match self.exit_status() {
             Ok(status) => ExitCode::from(status),
             Err(error) => user_messages::fail(&[error.message]),
         }
     }
 
-    fn in_temporary_directory(&self) -> Result<u8> {
-        let seed = seeding::read(self)?;
-        let has_dated_records =
-            seed_records::check(&seed).map_err(|error| seeding::in_file(&seed, error))?;
-        let settings = settings::of_all_nodes(self, has_dated_records)?;
+    fn exit_status(&self) -> Result<u8> {
         let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build();
         let runtime = runtime.map_err(|error| format!("cannot start: {}", plain(&error)))?;
         runtime.block_on(async {
             // From here on, a signal must not end the process before it has cleaned up.
             let mut signals = StopSignals::listen(self.stop_on_eof)?;
-            let directory = dev_directory::create()?;
-            let status = self.with_nodes(directory.path(), settings, seed, &mut signals).await;
-            let path = directory.path().display().to_string();
-            let removed = directory.close();
-            removed.map_err(|error| format!("cannot remove {path}: {}", plain(&error)))?;
-            status
+            chaos::try_seeds(&self.chaos, self.nodes, &mut signals, async |seed, signals| {
+                self.in_temporary_directory(seed, signals).await
+            })
+            .await
         })
+    }
+
+    /// Runs one cluster. Returns the exit status, and what chaos has done.
+    async fn in_temporary_directory(
+        &self,
+        chaos_seed: Option<u64>,
+        signals: &mut StopSignals,
+    ) -> Result<(u8, Option<ChaosReport>)> {
+        let seed = seeding::read(self)?;
+        let has_dated_records =
+            seed_records::check(&seed).map_err(|error| seeding::in_file(&seed, error))?;
+        let settings = settings::of_all_nodes(self, has_dated_records)?;
+        let directory = dev_directory::create()?;
+        let outcome = self.with_nodes(directory.path(), settings, seed, chaos_seed, signals).await;
+        let path = directory.path().display().to_string();
+        directory.close().map_err(|error| format!("cannot remove {path}: {}", plain(&error)))?;
+        outcome
     }
 
     async fn with_nodes(
@@ -116,8 +125,9 @@ impl DevArgs {
         directory: &Path,
         settings: Vec<(String, String)>,
         seed: ClusterFile,
+        chaos_seed: Option<u64>,
         signals: &mut StopSignals,
-    ) -> Result<u8> {
+    ) -> Result<(u8, Option<ChaosReport>)> {
         let (requests, process_requests) = mpsc::channel(16);
         let (injector, mut tasks) = (Injector::new(Some(requests)), JoinSet::new());
         let (listener, faults_port) = listen().await?;
@@ -145,19 +155,20 @@ impl DevArgs {
             started = self.start(&mut nodes, &injector, (seed, &admin), report) => Ok(started),
             signal = signals.next() => Err(signal),
         };
-        let chaos_seed = self.chaos.map(chaos::seed);
         let status = match started {
             Ok(Ok(report)) => tokio::select! {
                 status = self.serve(&report, signals) => status,
                 never = nodes.serve(process_requests) => match never {},
-                never = chaos::run(chaos_seed, self.nodes, &injector) => match never {},
+                never = chaos::start(&self.chaos, chaos_seed, self.nodes, &injector) => {
+                    match never {}
+                }
             },
             Ok(Err(error)) => Err(error),
             // The command has not run, so it has not succeeded.
             Err(signal) => Ok(if self.command.is_empty() { 0 } else { command::status_of(signal) }),
         };
         nodes.kill_all().await;
-        status
+        Ok((status?, injector.chaos_report()))
     }
 
     async fn start(

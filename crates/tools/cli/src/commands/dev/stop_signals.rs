@@ -13,6 +13,8 @@ pub(super) struct StopSignals {
     /// `None` under `nohup`.
     hangup: Option<unix::Signal>,
     end_of_input: mpsc::Receiver<()>,
+    /// The signal that `next` has returned last.
+    pub(super) last: Option<Signal>,
 }
 
 impl StopSignals {
@@ -32,17 +34,20 @@ impl StopSignals {
             terminate: listen(SignalKind::terminate())?,
             hangup: (!is_ignored).then(|| listen(SignalKind::hangup())).transpose()?,
             end_of_input,
+            last: None,
         })
     }
 
     /// The next signal. The end of the input counts as a hangup.
     pub(super) async fn next(&mut self) -> Signal {
-        let Self { interrupt, terminate, hangup, end_of_input } = self;
-        tokio::select! {
+        let Self { interrupt, terminate, hangup, end_of_input, last } = self;
+        let signal = tokio::select! {
             _ = interrupt.recv() => Signal::INT,
             _ = terminate.recv() => Signal::TERM,
             Some(()) = async { hangup.as_mut()?.recv().await } => Signal::HUP,
             Some(()) = end_of_input.recv() => Signal::HUP,
-        }
+        };
+        *last = Some(signal);
+        signal
     }
 }

@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use clap::{Parser, Subcommand, ValueEnum};
 use gofka_admin::{List, Result};
-use gofka_faults::{Action, Activity, RuleSpec, RuleState};
+use gofka_faults::{Action, Activity, ChaosReport, RuleSpec, RuleState, Syntax};
 use reqwest::Method;
 use serde::Deserialize;
 use serde_json::{Value, json};
@@ -88,8 +88,28 @@ enum Command {
         #[arg(long)]
         clear: bool,
     },
+    /// List the faults that gofka dev --chaos has injected, or pause it
+    ///
+    /// Example: gofka fault chaos pause
+    Chaos {
+        /// What to do
+        #[arg(default_value = "list")]
+        step: ChaosStep,
+    },
     #[command(flatten)]
     Action(Action),
+}
+
+#[derive(ValueEnum, Clone, Copy, Debug)]
+enum ChaosStep {
+    /// List the faults that have hit, as commands that repeat them
+    List,
+    /// Inject no more faults, and wait until a node that chaos has stopped is back
+    Pause,
+    /// Inject faults again
+    Resume,
+    /// Start again with the same seed and an empty list, for the next test
+    Reset,
 }
 
 #[derive(ValueEnum, Clone, Copy, Debug)]
@@ -131,6 +151,17 @@ impl FaultArgs {
             Command::Activity { kind, .. } => {
                 return self.output.print_found(&activity(&api, kind)?);
             }
+            Command::Chaos { step } => {
+                let path = match step {
+                    ChaosStep::List => {
+                        return self.output.print_or(&chaos_faults(&api)?, "no fault has hit");
+                    }
+                    ChaosStep::Pause => "/chaos/pause",
+                    ChaosStep::Resume => "/chaos/resume",
+                    ChaosStep::Reset => "/chaos/reset",
+                };
+                return Ok(api.call::<Value>(Method::POST, path, None).map(drop)?);
+            }
             Command::Action(action) => {
                 let done: Performed = api.call(Method::POST, "/actions", Some(json!(action)))?;
                 let mut list = List::new(&["change"]);
@@ -146,6 +177,18 @@ impl FaultArgs {
         }
         self.output.print_or(&list, "there are no rules")
     }
+}
+
+fn chaos_faults(api: &Api) -> Result<List> {
+    let report: ChaosReport = api.call(Method::GET, "/chaos", None)?;
+    if report.dropped > 0 {
+        say(&format!("gofka: {} later faults are not listed", report.dropped));
+    }
+    let mut list = List::new(&["fault"]);
+    for fault in report.faults {
+        list.push([fault.line(Syntax::Shell).into()]);
+    }
+    Ok(list)
 }
 
 fn activity(api: &Api, kind: Kind) -> Result<List> {

@@ -1,7 +1,9 @@
 //! The owner of the rules and of the activity: responds to nodes, and routes actions to them.
 
+mod chaos;
+
 use std::collections::BTreeMap;
-use std::sync::Arc;
+use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
 use parking_lot::Mutex;
@@ -13,9 +15,12 @@ use crate::action::{Action, NodeAction, ProcessChange};
 use crate::activity::Recorder;
 use crate::api_table::{Cause, cause_of};
 use crate::link::Link;
-use crate::messages::{ClientRequest, Effect, Fault, NodeMessage, NodeOutcome, Subject};
+use crate::messages::{
+    ClientRequest, Completion, Effect, Fault, NodeMessage, NodeOutcome, Subject,
+};
 use crate::rule::{InvalidRule, RuleSpec};
 use crate::rule_set::{RuleSet, RuleState};
+pub(crate) use chaos::RunningChaos;
 
 /// How long an action may wait for a leader or a coordinator.
 const ACTION_TIMEOUT: Duration = Duration::from_secs(30);
@@ -42,16 +47,23 @@ pub struct Injector {
     pub(crate) recorder: Mutex<Recorder>,
     /// Changes with each hit, and when a rule is removed.
     pub(crate) changes: watch::Sender<()>,
-    /// The nodes that are ready and not paused.
-    nodes: Mutex<BTreeMap<i32, Link>>,
+    pub(crate) chaos: OnceLock<RunningChaos>,
+    /// All nodes, with the links of those that are ready and not paused.
+    nodes: Mutex<BTreeMap<i32, Option<Link>>>,
     processes: Option<mpsc::Sender<ProcessRequest>>,
 }
 
 impl Injector {
     /// Without `processes`, nodes cannot be stopped or started.
     pub fn new(processes: Option<mpsc::Sender<ProcessRequest>>) -> Arc<Self> {
-        let (rules, recorder, nodes) = Default::default();
-        Arc::new(Self { rules, recorder, changes: watch::Sender::new(()), nodes, processes })
+        Arc::new(Self {
+            rules: Mutex::default(),
+            recorder: Mutex::default(),
+            changes: watch::Sender::new(()),
+            chaos: OnceLock::new(),
+            nodes: Mutex::default(),
+            processes,
+        })
     }
 
     /// The link to the node at the other end of `stream`, and the future that serves that node.
@@ -64,23 +76,29 @@ impl Injector {
 
     /// Sends actions to this node from now on, or with `None`, no longer.
     pub fn set_link(&self, node: i32, link: Option<Link>) {
-        match link {
-            Some(link) => self.nodes.lock().insert(node, link),
-            None => self.nodes.lock().remove(&node),
-        };
+        self.nodes.lock().insert(node, link);
     }
 
     /// The nodes that are ready and not paused, with their links.
     pub fn responding_nodes(&self) -> Vec<(i32, Link)> {
         let nodes = self.nodes.lock();
-        nodes.iter().filter(|it| !it.1.is_closed()).map(|(id, link)| (*id, link.clone())).collect()
+        let linked = nodes.iter().filter_map(|(id, link)| Some((*id, link.clone()?)));
+        linked.filter(|(_, link)| !link.is_closed()).collect()
     }
 
-    pub fn add_rule(&self, spec: RuleSpec) -> Result<RuleState, InvalidRule> {
+    pub(crate) fn add_rule(&self, spec: RuleSpec) -> Result<RuleState, InvalidRule> {
+        let nodes: Vec<String> = self.nodes.lock().keys().map(i32::to_string).collect();
+        if let Some(node) = spec.node.filter(|node| !nodes.contains(&node.to_string())) {
+            return Err(InvalidRule(format!(
+                "the rule could never fire, because there is no node {node} with this fault \
+                 injection. Use one of these IDs: {}",
+                nodes.join(", ")
+            )));
+        }
         self.rules.lock().add(spec)
     }
 
-    pub fn remove_rule(&self, id: u64) -> Option<RuleState> {
+    pub(crate) fn remove_rule(&self, id: u64) -> Option<RuleState> {
         let removed = self.rules.lock().remove(id);
         self.changes.send_replace(());
         removed
@@ -90,14 +108,42 @@ impl Injector {
         match message {
             NodeMessage::Begin(request) => json!(self.begin(request).await),
             NodeMessage::End(done) => {
-                let rule = done.rule;
-                self.recorder.lock().end(done);
-                if let Some((id, _)) = rule {
-                    self.rules.lock().count_hit(id);
-                    self.changes.send_replace(());
-                }
+                self.end(done).await;
                 Value::Null
             }
+            NodeMessage::Describe => self.describe(),
+        }
+    }
+
+    /// The rules and the state of chaos, for the console.
+    fn describe(&self) -> Value {
+        let mut rules = Vec::new();
+        for RuleState { id, hits, remaining, rule } in self.rules.lock().list() {
+            let rule = rule.to_string();
+            rules.push(json!({ "id": id, "hits": hits, "remaining": remaining, "rule": rule }));
+        }
+        let chaos = self.chaos.get().map(|chaos| {
+            let report = &chaos.state.lock().report;
+            let hits = report.faults.len() as u64 + report.dropped;
+            // A browser would round a large number.
+            json!({ "seed": report.seed.to_string(), "paused": report.paused, "hits": hits })
+        });
+        json!({ "rules": rules, "chaos": chaos })
+    }
+
+    async fn end(&self, done: Completion) {
+        let rule = done.rule;
+        if let Some((_, Effect::Rebalance)) = rule {
+            // The action is refused if the group has no members any more.
+            let _ = self.perform(Action::Rebalance { group: done.group.clone() }).await;
+        }
+        if let Some(chaos) = self.chaos.get() {
+            chaos.state.lock().note_completion(&done);
+        }
+        self.recorder.lock().end(done);
+        if let Some((id, _)) = rule {
+            self.rules.lock().count_hit(id);
+            self.changes.send_replace(());
         }
     }
 
@@ -106,7 +152,8 @@ impl Injector {
         if request.is_decided {
             return None;
         }
-        let fault = self.rules.lock().decide(&request)?;
+        let of_rule = self.rules.lock().decide(&request);
+        let fault = of_rule.or_else(|| self.chaos_fault(&request))?;
         if let Effect::Error(error) = fault.effect
             && let Some(action) = cause_of(error).and_then(|it| causing(it, request.subject))
         {
