@@ -13,6 +13,12 @@ pub(super) const ACTIONLINT: Package = Package { name: "actionlint", version: "1
 pub(super) const MINIO: Package = Package { name: "minio-server", version: "2025.01.20.14.49.07" };
 pub(super) const SEAWEEDFS: Package = Package { name: "seaweedfs", version: "4.18" };
 pub(super) const HELM: Package = Package { name: "kubernetes-helm", version: "4.2.0" };
+pub(super) const POSTGRESQL: Package = Package { name: "postgresql", version: "18.6" };
+
+/// The directory of PostgreSQL's programs.
+pub fn postgresql() -> PathBuf {
+    POSTGRESQL.home().join("prefix/bin")
+}
 
 /// Helm, which lints and renders the chart.
 pub fn helm() -> PathBuf {

@@ -33,7 +33,7 @@ use std::{io, thread};
 pub use azurite::script as azurite;
 pub use cargo_deny::program as cargo_deny;
 pub use chromium::PROGRAM as CHROMIUM;
-pub use conda::{actionlint, docker_compose, helm, minio, seaweedfs, shellcheck};
+pub use conda::{actionlint, docker_compose, helm, minio, postgresql, seaweedfs, shellcheck};
 pub use docker_guest::directory as docker_guest;
 pub use examples::folder as example;
 pub use go::{
@@ -131,6 +131,8 @@ pub enum Tool {
     SeaweedFs,
     /// An emulator of Azure Blob Storage.
     Azurite,
+    /// A database server.
+    Postgresql,
     /// A browser.
     Chromium,
     /// Lists processes.
@@ -223,6 +225,7 @@ impl Tool {
             Self::Minio => system("curl").and_then(|()| conda::MINIO.install()),
             Self::SeaweedFs => system("curl").and_then(|()| conda::SEAWEEDFS.install()),
             Self::Azurite => azurite::install(),
+            Self::Postgresql => conda::POSTGRESQL.install(),
             Self::Chromium => chromium::install(),
             Self::Image => system("nc").and_then(|()| conda::DOCKER_COMPOSE.install()),
             Self::DockerGuest => docker_guest::install(),
