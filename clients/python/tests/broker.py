@@ -47,6 +47,12 @@ def ends(work: Callable[[], None]) -> None:
     outcome.result(LIMIT)
 
 
+def client_threads() -> List[str]:
+    """The package's threads, without the spare one that a process keeps on Python 3.12."""
+    names = [thread.name for thread in threading.enumerate()]
+    return [name for name in names if name.startswith("gofka") and name != "gofka-spare"]
+
+
 def free_port() -> int:
     """Below the range of outgoing connections, so that a restart finds it free."""
     while True:

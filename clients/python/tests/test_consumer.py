@@ -24,7 +24,7 @@ from gofka import (
     RetryPolicy,
 )
 
-from broker import LIMIT, PYTHON, RUNS_OUT, Broker, ends, eventually
+from broker import LIMIT, PYTHON, RUNS_OUT, Broker, client_threads, ends, eventually
 
 
 def send(bootstrap: str, topic: str, count: int) -> None:
@@ -201,17 +201,13 @@ def test_a_cancelled_read_loses_nothing(bootstrap: str, topic: str) -> None:
     assert asyncio.run(read()) == [b"%d" % number for number in range(200)]
 
 
-def left() -> List[str]:
-    return [t.name for t in threading.enumerate() if t.name.startswith("gofka")]
-
-
 def test_no_thread_is_left(bootstrap: str, topic: str) -> None:
     async def read() -> None:
         async with Consumer(bootstrap, topic, [topic]) as c:
             await c.poll(0)
 
     asyncio.run(read())
-    eventually(lambda: not left(), "the consumer's thread ends")
+    eventually(lambda: not client_threads(), "the consumer's thread ends")
 
 
 def test_who_is_not_waited_for_does_not_look_for_brokers() -> None:
@@ -221,7 +217,7 @@ def test_who_is_not_waited_for_does_not_look_for_brokers() -> None:
             await asyncio.wait_for(consumer.open(), 0.2)
 
     asyncio.run(read())
-    eventually(lambda: not left(), "the consumer's thread ends")
+    eventually(lambda: not client_threads(), "the consumer's thread ends")
 
 
 @pytest.mark.parametrize("strategy", ["range", "cooperative-sticky", "KIP-848"])

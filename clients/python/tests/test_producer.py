@@ -24,7 +24,7 @@ from gofka import (
     Producer,
 )
 
-from broker import Broker
+from broker import Broker, client_threads
 
 TOO_LARGE = bytes(2_000_000)
 LARGE = {"message.max.bytes": 5_000_000}
@@ -164,12 +164,12 @@ def test_no_thread_is_left(bootstrap: str, topic: str, used: str) -> None:
     async def send() -> None:
         async with Producer(bootstrap) as p:
             await p.send(topic, b"value")
-        assert not [t for t in threading.enumerate() if t.name.startswith("gofka")]
+        assert not client_threads()
 
     if used == "with":
         with Producer(bootstrap) as p:
             p.send(topic, b"value")
-        assert not [t for t in threading.enumerate() if t.name.startswith("gofka")]
+        assert not client_threads()
     else:
         asyncio.run(send())
 

@@ -6,10 +6,13 @@ in the background, and the client's next call has to wait for it.
 
 from __future__ import annotations
 
+import functools
+import os
 import sys
 import threading
 import time
 from concurrent.futures import Future, wait
+from queue import SimpleQueue
 from typing import Any, Callable, TypeVar
 
 from confluent_kafka import KafkaError, KafkaException
@@ -32,6 +35,8 @@ class BlockingCalls:
 
     def __init__(self) -> None:
         self._last: Future[Any] | None = None
+        if sys.version_info[:2] == (3, 12):  # It starts no threads in exit handlers.
+            _spare_thread(os.getpid())
 
     def wait(self, limit: float) -> bool:
         """Waits until no call is running. Returns False if one still is after `limit` seconds."""
@@ -66,12 +71,28 @@ class BlockingCalls:
 
 
 def _start(work: Callable[[], None]) -> bool:
-    """Returns False if Python starts no more threads, because the program is exiting."""
+    """Returns False if no other thread can run it, because the program is exiting."""
     if sys.is_finalizing():
         return False
     try:
         # The threads of an executor would keep the program from exiting.
         threading.Thread(target=work, name="gofka-call", daemon=True).start()
     except RuntimeError:
-        return False
+        try:
+            _spare_thread(os.getpid()).put(work)
+        except RuntimeError:
+            return False
     return True
+
+
+@functools.cache
+def _spare_thread(_process: int) -> SimpleQueue[Callable[[], None]]:
+    """The queue of a thread that is started once in each process."""
+    calls: SimpleQueue[Callable[[], None]] = SimpleQueue()
+
+    def serve() -> None:
+        while True:
+            calls.get()()
+
+    threading.Thread(target=serve, name="gofka-spare", daemon=True).start()
+    return calls

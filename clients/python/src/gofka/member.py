@@ -5,8 +5,11 @@ Only one call at a time may reach Kafka's client; only `leave` may be called fro
 
 from __future__ import annotations
 
+import atexit
 import functools
+import os
 import threading
+import weakref
 from abc import ABC, abstractmethod
 from collections.abc import Iterator, Sequence
 from contextlib import contextmanager
@@ -41,6 +44,9 @@ class Closed(GofkaError):
 class Member(ABC, Generic[R]):
     """Gives records of the type `R`, until `leave`."""
 
+    # The process that leaves if the program forgets to. `__del__` can run without `__init__`.
+    _left_by: int | None = None
+
     def __init__(self) -> None:
         self.ended = False
         """Set where no more records are wanted. What was given may still be committed."""
@@ -49,6 +55,9 @@ class Member(ABC, Generic[R]):
         self._fatal: GofkaError | None = None
         self._at_work = threading.Lock()
         self._worker: int | None = None
+
+    def __del__(self) -> None:
+        self._leave_forgotten()
 
     @abstractmethod
     def take(self) -> R | None:
@@ -77,9 +86,26 @@ class Member(ABC, Generic[R]):
             finally:
                 self._at_work.release()
 
+    def _leave_when_forgotten(self) -> None:
+        """Has this member leave when it is garbage-collected, or when the program exits.
+
+        The destructor of Kafka's client has no deadline. It waits for pending commits, and for ever
+        for somebody to take an incremental assignment (KIP-848, `cooperative-sticky`).
+        """
+        self._left_by = os.getpid()
+        _LEAVE_AT_EXIT.add(self)
+
+    def _leave_forgotten(self) -> None:
+        if self._left_by == os.getpid() and not self._leaving:
+            self.leave()
+
     def _is_nested(self) -> bool:
         """Whether the caller is a signal handler or a callback, inside another call."""
         return self._worker == threading.get_ident()
+
+    def _check_open(self) -> None:
+        if self._leaving:
+            raise Closed()
 
     @contextmanager
     def _call(self) -> Iterator[None]:
@@ -87,13 +113,14 @@ class Member(ABC, Generic[R]):
         if self._is_nested():
             yield
             return
+        self._check_open()  # A signal handler would wait for the `leave` that it interrupts.
+        caller = threading.get_ident()
         try:
             with self._at_work:
-                if self._leaving:
-                    raise Closed()
+                self._check_open()
                 if self._fatal is not None:
                     raise self._fatal.with_traceback(None)
-                self._worker = threading.get_ident()
+                self._worker = caller
                 try:
                     yield
                 finally:
@@ -108,6 +135,19 @@ class Member(ABC, Generic[R]):
     @abstractmethod
     def _close(self) -> None:
         """Ends Kafka's client. It may be called again."""
+
+
+_LEAVE_AT_EXIT: weakref.WeakSet[Member[Any]] = weakref.WeakSet()
+
+
+@atexit.register
+def _leave_at_exit() -> None:
+    """Runs after the exit handlers that the program has registered since this import.
+
+    `__del__` would be too late: by then, no other thread runs, and so no call has a deadline.
+    """
+    for member in list(_LEAVE_AT_EXIT):
+        member._leave_forgotten()
 
 
 def names(topics: Sequence[str]) -> list[str]:

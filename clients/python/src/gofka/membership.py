@@ -5,7 +5,6 @@ Used by `Consumer` on the caller's thread, by `AsyncConsumer` on a thread of its
 
 from __future__ import annotations
 
-import os
 import threading
 import time
 from collections import deque
@@ -34,6 +33,7 @@ _BATCH = 500
 # After so many seconds the client is asked again, although records are waiting here: this is when
 # it takes part in rebalances, and tells the group that the program is alive.
 _ASK_AGAIN = 1.0
+_TIMEOUT_MAX = 2**31 // 1000  # Seconds. librdkafka takes milliseconds as a 32-bit number.
 
 # The group goes on without this member until it has asked to come back, which `fill` does.
 _REJOINS = (
@@ -53,8 +53,6 @@ _RESETS = {
 
 class Membership(Member[Message]):
     """A member, from `Membership(...)` to `leave`."""
-
-    _closed_by: Optional[int] = None  # The process in which `__del__` has to close the client.
 
     _DEFAULTS: Mapping[str, Any] = {
         "auto.offset.reset": "earliest",
@@ -90,8 +88,6 @@ class Membership(Member[Message]):
         strategy = str(config.get("partition.assignment.strategy"))
         protocol = str(config.get("group.protocol")).lower()
         self._polls_before_close = protocol == "consumer" or "cooperative" in strategy
-        if self._polls_before_close:
-            self._closed_by = os.getpid()
         # A broker answers one request after the other, and a fetch may wait so long for records.
         self._fetch_limit = float(config.get("fetch.wait.max.ms", 500)) / 1000
         self._connection = connection
@@ -113,19 +109,14 @@ class Membership(Member[Message]):
         self._has_lost = False  # Whether a partition was revoked with such records.
         self._ask_at = 0.0
         self._early_trouble: Optional[GofkaError] = None
+        if self._polls_before_close or self.commits_itself:
+            self._leave_when_forgotten()
         try:
             self._find_topics(topics)
             self._subscribe(topics)
         except BaseException:
             self.leave()
             raise
-
-    def __del__(self) -> None:
-        """Kafka's client would end without being closed. Where partitions come one by one (KIP-848,
-        `cooperative-sticky`), it then waits for ever that somebody takes those it was given."""
-        if self._closed_by == os.getpid() and not self._leaving:
-            self._leaving = True
-            self._close_client()
 
     def take(self) -> Optional[Message]:
         """The next record. The one before it counts as processed.
@@ -197,7 +188,7 @@ class Membership(Member[Message]):
         except Overdue as cause:
             log.warning("the consumer has not left its group cleanly: %s", reason(cause).str())
 
-    def _close_client(self, processed: Sequence[TopicPartition] = ()) -> None:
+    def _close_client(self, processed: Sequence[TopicPartition]) -> None:
         """Takes an incremental assignment that is still queued, and then closes the client.
 
         Otherwise librdkafka (2.16) runs two rebalance callbacks while it closes. The first one
@@ -238,20 +229,41 @@ class Membership(Member[Message]):
             # A commit waits for a lost broker as long as a session lasts, and so does `close` after
             # it. Asking for what is committed does not: so that comes first.
             self._ask(lambda limit: self._client.committed(offsets, timeout=limit))
-            commit = partial(self._client.commit, offsets=offsets, asynchronous=False)
-            # confluent-kafka lets no other thread in before the interrupted call has returned.
-            answers: Any = commit() if is_nested else self._calls.run(commit, self._call_limit)
-            error = next((answer.error for answer in answers if answer.error), None)
+            error = self._commit_nested(offsets) if is_nested else self._commit_on_thread(offsets)
         except KafkaException as cause:
             error = reason(cause)
         if error is None:
             self.note_committed(offsets)
             return
         if error.code() in _REJOINS:
-            self._fill(0)
+            if not is_nested:  # A poll inside a callback aborts the process.
+                self._fill(0)
             what = "cannot commit offsets while the group is rebalancing"
             raise OffsetError(what, error.code(), error.name(), retriable=True)
         raise explain(OffsetError, "cannot commit offsets", error)
+
+    def _commit_on_thread(self, offsets: List[TopicPartition]) -> Optional[KafkaError]:
+        commit = partial(self._client.commit, offsets=offsets, asynchronous=False)
+        answers: Any = self._calls.run(commit, self._call_limit)
+        return next((answer.error for answer in answers if answer.error), None)
+
+    def _commit_nested(self, offsets: List[TopicPartition]) -> Optional[KafkaError]:
+        """Sends the commit without waiting, and reads the offsets back on the same connection.
+
+        confluent-kafka lets no other thread in before the interrupted call has returned.
+        """
+        self._commit_in_background(offsets)
+        limit = min(self._call_limit, _TIMEOUT_MAX)
+        stored = self._client.committed(offsets, timeout=limit)
+        error = next((answer.error for answer in stored if answer.error), None)
+        if error is not None or _by_place(stored) == _by_place(offsets):
+            return error
+        why = "the group may be rebalancing, or the user may lack the permission"
+        raise OffsetError(f"the coordinator has not stored the offsets: {why}", retriable=True)
+
+    def _commit_in_background(self, offsets: List[TopicPartition]) -> None:
+        self._leave_when_forgotten()
+        self._client.commit(offsets=offsets, asynchronous=True)
 
     def note_committed(self, offsets: List[TopicPartition]) -> None:
         """After a commit, by this member or by a transaction."""
@@ -332,7 +344,7 @@ class Membership(Member[Message]):
                 return
             self._committed[place] = end
         try:
-            self._client.commit(offsets=[TopicPartition(*place, end)], asynchronous=True)
+            self._commit_in_background([TopicPartition(*place, end)])
         except KafkaException as cause:  # It stands where its last record was.
             log.info("cannot commit the end offset of %s: %s", place, reason(cause).str())
 
@@ -394,6 +406,10 @@ class Membership(Member[Message]):
                     del offsets[place]
             if self._given is not None and _place(self._given) in gone:
                 self._given = None
+
+
+def _by_place(offsets: List[TopicPartition]) -> Dict[Place, int]:
+    return {(offset.topic, offset.partition): offset.offset for offset in offsets}
 
 
 def _place(message: Message) -> Place:

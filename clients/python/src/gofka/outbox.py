@@ -75,6 +75,12 @@ class Outbox:
         if self._process != os.getpid():
             raise GofkaError("the producer belongs to another process: open one after the fork")
 
+    def check_may_wait(self) -> None:
+        """Raises in a callback, which would block the thread that takes the answers."""
+        if threading.current_thread() is self._thread:
+            why = "a callback of a producer cannot wait for that producer's records"
+            raise ProduceError(f"{why}: make this call on another thread")
+
     def transactions(self) -> Transactions:
         """Raises unless the producer is open and has a `transactional.id`."""
         if self._closed:
@@ -140,7 +146,8 @@ class Outbox:
         atexit.unregister(self._send_last)
         self._closed = True
         self._sent.set()
-        self._thread.join()
+        if threading.current_thread() is not self._thread:
+            self._thread.join()
 
     def _send_last(self) -> None:
         if self.is_open() and (left := self._connection.serve(self._client.flush, _LAST)):

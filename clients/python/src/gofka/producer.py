@@ -159,6 +159,7 @@ class Producer:
                 outbox.put(delivery._report, topic, value, key, headers, partition, timestamp_ms)
                 return delivery
             except Full:
+                outbox.check_may_wait()
                 with self._progress:
                     self._progress.wait(_STEP)
 
@@ -283,5 +284,7 @@ class Producer:
 
     def _wait(self, done: Callable[[], bool], timeout: Optional[float]) -> bool:
         outbox = self._open_outbox()  # Raises after a fork, where no answer would ever come.
+        if timeout is None and not done() and outbox.is_open():
+            outbox.check_may_wait()
         with self._progress:
             return self._progress.wait_for(lambda: done() or not outbox.is_open(), timeout)
