@@ -7,6 +7,7 @@ mod azurite;
 mod cargo_deny;
 mod chromium;
 mod conda;
+mod connect;
 mod docker_guest;
 mod examples;
 mod go;
@@ -34,6 +35,7 @@ pub use azurite::script as azurite;
 pub use cargo_deny::program as cargo_deny;
 pub use chromium::PROGRAM as CHROMIUM;
 pub use conda::{actionlint, docker_compose, helm, minio, postgresql, seaweedfs, shellcheck};
+pub use connect::{plugins as connect_plugins, source as connect_source};
 pub use docker_guest::directory as docker_guest;
 pub use examples::folder as example;
 pub use go::{
@@ -155,6 +157,8 @@ pub enum Tool {
     Keycloak,
     /// The smoke test of Kafka Streams.
     StreamsSmokeTest,
+    /// Kafka Connect with Debezium, a sink and an Avro converter.
+    Connect,
     /// The oldest Kafka broker that a mirror supports.
     OldestKafka,
     /// franz-go's tests, compiled.
@@ -235,6 +239,7 @@ impl Tool {
             Self::Kerberos => logins::install_kerberos(),
             Self::Keycloak => logins::install_keycloak(),
             Self::StreamsSmokeTest => kafka::install_streams_smoke_test(),
+            Self::Connect => connect::install(),
             Self::OldestKafka => kafka::install_oldest(),
             Self::SuiteFranz => suites::install_franz(),
             Self::SuitesRust => suites::install_rust(),

@@ -1,6 +1,7 @@
 //! Tests in which each client family does its ordinary work: scenarios, groups, queues, Kafka
 //! Streams, schemas, the examples and the Python package.
 
+mod connect;
 mod consumer_groups;
 mod cut_over;
 mod dev;

@@ -32,7 +32,7 @@ pub(crate) struct Selection {
 }
 
 /// The selections that are parts of the full tier, in the order in which they run.
-pub(super) const PARTS: [Selection; 15] = [
+pub(super) const PARTS: [Selection; 16] = [
     SHIPPED_OPENSSL,
     MIXED_RELEASES,
     ROLLBACKS,
@@ -41,6 +41,7 @@ pub(super) const PARTS: [Selection; 15] = [
     OLDEST_PYTHON,
     SECURED,
     STREAMS,
+    CONNECT,
     RESTORES,
     MIRROR,
     KAFKA_TOOLS,
@@ -52,6 +53,7 @@ pub(super) const PARTS: [Selection; 15] = [
 
 pub(crate) const SUITES: Selection = Selection::new("suites", &["clients suites::"]);
 pub(crate) const STREAMS: Selection = Selection::new("streams", &["clients streams_smoke::"]);
+const CONNECT: Selection = Selection::new("connect", &["clients connect::"]);
 const MIRROR: Selection = Selection::new("mirror", &["clients mirror::from_"]);
 const KAFKA_TOOLS: Selection =
     Selection::new("kafka-tools", &["operations command_line::kafka_tools::kafkas_own_"]);

@@ -45,6 +45,7 @@ const CI: &[&str] = &[
 /// The tests that only the full tier runs.
 const FULL: &[&str] = &[
     "clients dev::chaos_tells_bugs_from_their_fixes_with_twenty_",
+    "clients connect::",
     "clients mirror::from_",
     "clients python_package::the_wheel_works_with_the_oldest_",
     "clients streams_smoke::",
