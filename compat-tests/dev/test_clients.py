@@ -45,6 +45,14 @@ def test_an_idempotent_producer_writes_each_record_once_and_in_order(app, broker
         assert (rule.hits, values(broker, topic)) == (1, SENT), spec
 
 
+def test_an_error_after_a_lost_acknowledgement_duplicates_nothing(app, broker):
+    app.do(f"producer {broker.bootstrap_servers} idempotent")
+    for error in ["REQUEST_TIMED_OUT", "NOT_ENOUGH_REPLICAS"]:
+        broker.faults.add(api="Produce", error=error)
+    app.do(SEND, "flush")
+    assert values(broker) == SENT
+
+
 def test_an_error_says_whether_the_record_was_written(app, broker):
     app.do(f"producer {broker.bootstrap_servers} idempotent")
     for error, value, written in [

@@ -9,7 +9,6 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use bytes::Bytes;
-use gofka_core::error::ErrorCode;
 use gofka_core::ids::TopicId;
 use gofka_core::record::BatchHeader;
 use gofka_core::tagged_fields::CONSOLE;
@@ -205,11 +204,13 @@ impl Call {
 
     async fn decide(&mut self, faults: &NodeFaults, batches: &[(Item, Batch)]) {
         let now = self.context.now.monotonic;
-        let overtaking =
-            batches.iter().filter(|it| faults.refused_batches.is_overtaking(&it.1, now));
-        self.selected = overtaking.map(|it| it.0.clone()).collect();
-        let is_decided = !self.selected.is_empty();
-        self.effect = is_decided.then_some(Effect::Error(ErrorCode::OutOfOrderSequenceNumber));
+        for (item, batch) in batches {
+            if let Some(error) = faults.refused_batches.error_for(batch, now) {
+                self.selected.insert(item.clone());
+                self.effect = Some(Effect::Error(error));
+            }
+        }
+        let is_decided = self.effect.is_some();
 
         let (subject, items) =
             self.request.as_ref().map(|it| (it.subject(), it.items())).unwrap_or_default();
@@ -243,7 +244,7 @@ impl Call {
             Effect::Throttle(ms) => self.context.cost = Some(Arc::new(Cost::throttled(ms))),
             Effect::Error(code) if !is_after_effect(code) => {
                 for (_, batch) in batches.iter().filter(|it| self.selected.contains(&it.0)) {
-                    faults.refused_batches.add(batch, now);
+                    faults.refused_batches.add(batch, code, now);
                 }
             }
             _ => {}

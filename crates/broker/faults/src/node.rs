@@ -4,6 +4,7 @@ use std::collections::HashMap;
 use std::net::SocketAddr;
 use std::time::Duration;
 
+use gofka_core::error::ErrorCode;
 use gofka_core::time::MonotonicMs;
 use parking_lot::Mutex;
 use serde_json::Value;
@@ -14,6 +15,14 @@ use crate::messages::NodeMessage;
 
 /// Requests that were in flight beside a refused one have arrived by then.
 const IN_FLIGHT_TIME: Duration = Duration::from_secs(1);
+/// The retriable errors of a write whose cause is the state of its partition.
+const OF_PARTITIONS: [ErrorCode; 5] = [
+    ErrorCode::NotLeaderOrFollower,
+    ErrorCode::NotEnoughReplicas,
+    ErrorCode::KafkaStorageError,
+    ErrorCode::UnknownTopicOrPartition,
+    ErrorCode::UnknownTopicId,
+];
 
 /// A node's side of fault injection.
 #[derive(Debug)]
@@ -45,29 +54,43 @@ pub struct Batch {
 
 type Writer = ((String, i32), (i64, i16));
 
-/// The first batches of producers that a rule has refused.
+/// The batches of idempotent producers that a rule has refused.
 ///
-/// A partition accepts any sequence number from a producer that it does not know. A second batch
-/// that is already in flight would overtake the refused one, which could then never be written. A
-/// real cause of such an error lasts long enough to fail both.
+/// A real cause of a retriable error also fails the batches in flight behind the first. Otherwise
+/// they would get OUT_OF_ORDER_SEQUENCE_NUMBER, at which librdkafka takes a new epoch and writes
+/// its unacknowledged batches twice. A partition that does not know the producer would even accept
+/// them, and then never the refused one.
 #[derive(Debug, Default)]
-pub struct RefusedBatches(Mutex<HashMap<Writer, MonotonicMs>>);
+pub struct RefusedBatches(Mutex<HashMap<Writer, Refusal>>);
+
+#[derive(Debug)]
+struct Refusal {
+    sequence: i32,
+    /// For the batches behind it.
+    error: ErrorCode,
+    since: MonotonicMs,
+}
 
 impl RefusedBatches {
-    pub fn add(&self, batch: &Batch, now: MonotonicMs) {
-        if batch.sequence == 0 {
-            self.0.lock().insert((batch.partition.clone(), batch.producer), now);
+    pub fn add(&self, batch: &Batch, error: ErrorCode, now: MonotonicMs) {
+        let is_of_partition = error.is_retriable() && error != ErrorCode::CorruptMessage;
+        if is_of_partition || batch.sequence == 0 {
+            let error = if is_of_partition { error } else { ErrorCode::OutOfOrderSequenceNumber };
+            let refusal = Refusal { sequence: batch.sequence, error, since: now };
+            self.0.lock().insert((batch.partition.clone(), batch.producer), refusal);
         }
     }
 
-    /// Whether `batch` follows a refused first batch that has not been sent again.
-    pub fn is_overtaking(&self, batch: &Batch, now: MonotonicMs) -> bool {
-        let (mut refused, writer) = (self.0.lock(), (batch.partition.clone(), batch.producer));
-        refused.retain(|_, since| now.since(*since) < IN_FLIGHT_TIME);
-        if batch.sequence == 0 {
+    /// The error for `batch`, if it follows a refused batch that has not been sent again.
+    pub fn error_for(&self, batch: &Batch, now: MonotonicMs) -> Option<ErrorCode> {
+        let mut refused = self.0.lock();
+        let writer = (batch.partition.clone(), batch.producer);
+        refused.retain(|_, refusal| now.since(refusal.since) < IN_FLIGHT_TIME);
+        let Refusal { sequence, error, .. } = *refused.get(&writer)?;
+        if batch.sequence == sequence {
             refused.remove(&writer);
         }
-        refused.contains_key(&writer)
+        (batch.sequence > sequence).then_some(error)
     }
 }
 
@@ -76,17 +99,19 @@ mod tests {
     use super::*;
 
     #[test]
-    fn later_batches_fail_until_the_first_is_sent_again() {
+    fn later_batches_fail_until_the_refused_one_is_sent_again() {
         let batch = |sequence| Batch { partition: ("t".into(), 0), producer: (7, 0), sequence };
-        let (refused, now) = (RefusedBatches::default(), MonotonicMs(0));
-        refused.add(&batch(0), now);
-        assert!(refused.is_overtaking(&batch(5), now));
-        assert!(!refused.is_overtaking(&Batch { producer: (7, 1), ..batch(5) }, now));
-        assert!(!refused.is_overtaking(&batch(0), now));
-        assert!(!refused.is_overtaking(&batch(5), now));
+        let refused = RefusedBatches::default();
+        let now = MonotonicMs(0);
+        let error = ErrorCode::NotEnoughReplicas;
+        refused.add(&batch(3), error, now);
+        assert_eq!(refused.error_for(&Batch { producer: (7, 1), ..batch(5) }, now), None);
+        let errors = [2, 5, 3, 5].map(|sequence| refused.error_for(&batch(sequence), now));
+        assert_eq!(errors, [None, Some(error), None, None]);
 
+        refused.add(&batch(0), ErrorCode::InvalidRecord, now);
+        assert_eq!(refused.error_for(&batch(5), now), Some(ErrorCode::OutOfOrderSequenceNumber));
         // The first batch may have gone to another leader.
-        refused.add(&batch(0), now);
-        assert!(!refused.is_overtaking(&batch(5), now.after(IN_FLIGHT_TIME)));
+        assert_eq!(refused.error_for(&batch(5), now.after(IN_FLIGHT_TIME)), None);
     }
 }
