@@ -10,7 +10,8 @@
 // wide.go and scale.go have the commands for very many partitions, and floor.go one without a broker.
 // security.go and handshakes.go have those of `cargo xtask compare --security`, and groups.go and queues.go
 // those of `--groups`. s3.go and tiered.go have those of `cargo xtask tiering`.
-// partition.go has loads from many connections, and delay.go links with delay.
+// partition.go has loads from many connections, and delay.go links with delay. waiting.go has
+// single writes and transactions.
 package main
 
 import (
@@ -77,6 +78,12 @@ func must(err error) {
 
 // client is a producer that waits for nothing before it sends.
 func client(o options, more ...kgo.Opt) *kgo.Client {
+	c, err := kgo.NewClient(clientOptions(o, more...)...)
+	must(err)
+	return c
+}
+
+func clientOptions(o options, more ...kgo.Opt) []kgo.Opt {
 	common := []kgo.Opt{
 		kgo.SeedBrokers(strings.Split(o.bootstrap, ",")...),
 		kgo.DefaultProduceTopic(o.topic),
@@ -85,9 +92,7 @@ func client(o options, more ...kgo.Opt) *kgo.Client {
 		kgo.ProducerBatchCompression(kgo.NoCompression()),
 		kgo.ProducerLinger(0),
 	}
-	c, err := kgo.NewClient(slices.Concat(common, login(o), more)...)
-	must(err)
-	return c
+	return slices.Concat(common, login(o), more)
 }
 
 func latency(o options) map[string]float64 {
@@ -126,6 +131,7 @@ func main() {
 		"workers": workers, "queue": queue, "given-back": givenBack, "under-way": underWay,
 		"s3-upload": s3Upload, "s3-download": s3Download,
 		"uploaded": uploaded, "offloaded": offloaded, "history": history,
+		"single-writes": singleWrites, "transactions": transactions, "relay": relay,
 	}
 	command, known := commands[os.Args[1]]
 	if !known {

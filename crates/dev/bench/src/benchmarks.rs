@@ -7,7 +7,7 @@ use super::benchmark::{Benchmark, row};
 use super::fixed_rate::Java;
 use super::open_messaging::{most, tail};
 use super::steady::Batches;
-use super::{disk, journal, lifecycle, plan, scale, search, steady};
+use super::{disk, journal, lifecycle, plan, scale, search, steady, waiting};
 
 pub(super) const BENCHMARKS: &[Benchmark] = &[
     Benchmark {
@@ -271,6 +271,33 @@ pub(super) const BENCHMARKS: &[Benchmark] = &[
             row("drain", "time with one drained node, s"),
             row("balanced", "time when nothing has to move, s"),
         ],
+    },
+    Benchmark {
+        name: "waiting",
+        workload: "Clients that wait",
+        short: false,
+        repeat: Twice,
+        mode: PageCache,
+        measure: waiting::one_node,
+        rows: waiting::ROWS,
+    },
+    Benchmark {
+        name: "waiting-fsync",
+        workload: "Clients that wait for a sync",
+        short: false,
+        repeat: Twice,
+        mode: Fsync,
+        measure: waiting::one_node,
+        rows: waiting::ROWS,
+    },
+    Benchmark {
+        name: "waiting-slow-disk",
+        workload: "One waiting client, 2 ms more per sync",
+        short: false,
+        repeat: Twice,
+        mode: Fsync,
+        measure: waiting::slow_disk,
+        rows: waiting::RATIO_ROWS,
     },
     tail!("tail-1x100b", steady::java, 1, 100),
     tail!("tail-1x1kb", steady::java, 1, 1024),

@@ -33,6 +33,7 @@ mod security;
 mod steady;
 mod sync_cost;
 mod tiering;
+mod waiting;
 mod warm;
 
 use std::process::ExitCode;

@@ -15,6 +15,8 @@ use gofka_node::log;
 use gofka_storage::{Journal, Log};
 use parking_lot::{Condvar, Mutex};
 
+use super::shared_sync;
+
 /// The longest time between a commit and the start of the syncs of its segments.
 const CLEAR_DELAY: Duration = Duration::from_secs(1);
 /// With fewer requests in [`CLEAR_DELAY`], the journal would add more syncs than it saves.
@@ -42,7 +44,7 @@ pub(super) struct JournalThreads<P> {
     file_bytes_max: u64,
     clock: Clock,
     state: Mutex<State<P>>,
-    has_partitions: Condvar,
+    has_partitions: Arc<Condvar>,
     has_entries: Condvar,
 }
 
@@ -108,7 +110,7 @@ impl<P: Journaled> JournalThreads<P> {
         }
         state.partitions.push(partition.clone());
         drop(state);
-        self.has_partitions.notify_one();
+        shared_sync::wake(&self.has_partitions);
         true
     }
 

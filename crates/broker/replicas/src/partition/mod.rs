@@ -33,6 +33,7 @@ mod replica_reports;
 mod replication_throttle;
 mod rules;
 mod settings;
+mod shared_sync;
 mod subscribers;
 mod suspension;
 mod sync_policy;
@@ -61,6 +62,7 @@ pub use read::{Isolation, PartitionRead, ReadRequest};
 pub use replica::Partition;
 pub use replication_throttle::ReplicationLimit;
 pub use settings::PartitionSettings;
+pub use shared_sync::with_shared_sync;
 pub use suspension::Suspensions;
 pub use tier::RemoteStore;
 

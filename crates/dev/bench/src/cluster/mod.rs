@@ -24,7 +24,7 @@ use super::benchmark::{Benchmark, row};
 use super::fixed_rate::Java;
 use super::open_messaging::{most, tail};
 use super::run::Run;
-use super::scale;
+use super::{scale, waiting};
 
 /// Of each topic.
 const PARTITIONS: usize = 6;
@@ -277,6 +277,15 @@ pub(super) const BENCHMARKS: &[Benchmark] = &[
         mode: PageCache,
         measure: |run| scale::three_nodes(run, 100_000),
         rows: scale::THREE_NODES,
+    },
+    Benchmark {
+        name: "waiting",
+        workload: "Three nodes, one waiting client",
+        short: false,
+        repeat: Twice,
+        mode: PageCache,
+        measure: waiting::three_nodes,
+        rows: waiting::RATIO_ROWS,
     },
     tail!("tail-1x100b", steady::java, 1, 100),
     tail!("tail-1x1kb", steady::java, 1, 1024),

@@ -17,8 +17,8 @@ pub(super) const TRANSACTIONS: &[ConfigKey] = &[
         "add.partitions.to.txn.retry.backoff.ms",
         Kind::Int(1, i32::MAX),
         Some("20"),
-        "How often a waiting produce request checks whether the producer's previous transaction \
-         has finished.",
+        "How long the coordinator holds a request that begins a transaction while the producer's \
+         previous one finishes, before the sender must ask again.",
     )
     .unit(Unit::Milliseconds),
     ConfigKey::new(

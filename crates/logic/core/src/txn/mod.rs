@@ -11,6 +11,7 @@
 //! partition is in the transaction before it appends.
 
 mod command;
+mod early_adds;
 mod record;
 mod settings;
 mod shard;

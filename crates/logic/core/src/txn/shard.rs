@@ -8,6 +8,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use super::command::{Add, Command, End, Event, Init, ListFilter, Listed, Marker, Reply};
+use super::early_adds::EarlyAdds;
 use super::record::TransactionRecord;
 use super::settings::TransactionSettings;
 use super::transaction::{State, Transaction};
@@ -33,6 +34,7 @@ pub struct Shard {
     last_record: Option<Offset>,
     /// When each transaction has to have ended.
     timers: Timers<TransactionalId>,
+    early_adds: EarlyAdds,
 }
 
 /// The state of an id, and its position in the log.
@@ -68,7 +70,7 @@ impl StateMachine for Shard {
 
     fn new(settings: Arc<TransactionSettings>) -> Self {
         let (transactions, timers) = (BTreeMap::new(), Timers::default());
-        Self { settings, transactions, last_record: None, timers }
+        Self { settings, transactions, last_record: None, timers, early_adds: EarlyAdds::default() }
     }
 
     fn unavailable(error: ErrorCode) -> Reply {
@@ -124,8 +126,12 @@ impl StateMachine for Shard {
                 let decided = self.init(now.wall, &init);
                 self.settle(now, init.id, decided, to, &mut step);
             }
+            Command::Add(add) if self.is_early(&add) => {
+                self.early_adds.push(to, add, now.monotonic, self.settings.add_wait);
+            }
             Command::Add(add) => {
-                let (id, decided) = (add.id.clone(), self.add(now.wall, add));
+                let id = add.id.clone();
+                let decided = self.add(now.wall, self.known(&id), add);
                 self.settle(now, id, decided, to, &mut step);
             }
             Command::End(end) => {
@@ -134,7 +140,10 @@ impl StateMachine for Shard {
             }
             Command::Ended(marker) => {
                 let decided = self.ended(now.wall, &marker);
-                self.settle(now, marker.id, decided, to, &mut step);
+                self.settle(now, marker.id.clone(), decided, to, &mut step);
+                if !step.records.is_empty() {
+                    self.begin_next(now, &marker.id, &mut step);
+                }
             }
             Command::Describe(id) => {
                 let known = self.transactions.get(&id).map(|known| known.transaction.clone());
@@ -154,12 +163,16 @@ impl StateMachine for Shard {
     }
 
     fn next_deadline(&self) -> Option<MonotonicMs> {
-        self.timers.next()
+        self.timers.next().into_iter().chain(self.early_adds.next_deadline()).min()
     }
 
     /// Aborts what has taken too long.
     fn on_timer(&mut self, now: Now) -> Step {
         let mut step = Step::default();
+        for (to, add) in self.early_adds.take_overdue(now.monotonic) {
+            let refusal = Decided::Respond(Reply::Missing(Err(ErrorCode::ConcurrentTransactions)));
+            self.settle(now, add.id, refusal, to, &mut step);
+        }
         while let Some(id) = self.timers.pop_due(now.monotonic) {
             let known = self.transactions.get(&id);
             let open = known.filter(|known| known.transaction.state == State::Ongoing);
@@ -210,6 +223,30 @@ impl Shard {
         step.answers.push(PendingReply { to, reply, wait });
     }
 
+    /// Decides the waiting requests of `id`, whose transaction `step` completes. The records of a
+    /// step are replayed only after it, so each request sees the last of them.
+    fn begin_next(&mut self, now: Now, id: &TransactionalId, step: &mut Step) {
+        for (to, add) in self.early_adds.take(id) {
+            let latest = step.records.last().and_then(|record| record.value.as_ref());
+            match self.add(now.wall, latest, add) {
+                Decided::Respond(reply) => {
+                    step.answers.push(PendingReply { to, reply, wait: Wait::Records });
+                }
+                decided @ Decided::Store(..) => self.settle(now, id.clone(), decided, to, step),
+            }
+        }
+    }
+
+    /// Whether `add` begins the next transaction of a producer whose markers are being written.
+    fn is_early(&self, add: &Add) -> bool {
+        let ending = self.known(&add.id).filter(|transaction| transaction.state.is_ending());
+        !add.only_asks && ending.is_some_and(|transaction| transaction.after_end() == add.producer)
+    }
+
+    fn known(&self, id: &TransactionalId) -> Option<&Transaction> {
+        self.transactions.get(id).map(|stored| &stored.transaction)
+    }
+
     fn is_open(&self, id: &TransactionalId) -> bool {
         self.transactions.get(id).is_some_and(|known| known.transaction.state == State::Ongoing)
     }
@@ -252,27 +289,9 @@ impl Shard {
         begins(transaction.begun(fresh, init.current.is_some(), timeout_ms, now))
     }
 
-    /// The transaction of `id`, if `producer` may add to it or end it.
-    fn owned(
-        &self,
-        id: &TransactionalId,
-        producer: ProducerIdAndEpoch,
-    ) -> Result<&Transaction, ErrorCode> {
-        if id.as_str().is_empty() {
-            return Err(ErrorCode::InvalidRequest);
-        }
-        let known = self.transactions.get(id).map(|known| &known.transaction);
-        if known.is_some_and(|transaction| transaction.is_to_be(producer)) {
-            return Err(ErrorCode::ConcurrentTransactions);
-        }
-        let its = known.filter(|transaction| transaction.producer.id == producer.id);
-        let its = its.ok_or(ErrorCode::InvalidProducerIdMapping)?;
-        if its.producer.epoch == producer.epoch { Ok(its) } else { Err(ErrorCode::ProducerFenced) }
-    }
-
-    fn add(&self, now: TimestampMs, add: Add) -> Decided {
+    fn add(&self, now: TimestampMs, known: Option<&Transaction>, add: Add) -> Decided {
         let refuse = |error| Decided::Respond(Reply::Missing(Err(error)));
-        let transaction = match self.owned(&add.id, add.producer) {
+        let transaction = match owned(&add.id, known, add.producer) {
             Ok(transaction) if transaction.state.is_ending() => {
                 return refuse(ErrorCode::ConcurrentTransactions);
             }
@@ -295,12 +314,12 @@ impl Shard {
     }
 
     fn end(&self, now: TimestampMs, end: &End) -> Decided {
-        let known = self.transactions.get(&end.id).map(|known| &known.transaction);
+        let known = self.known(&end.id);
         let is_again = |it: &&Transaction| end.raises_epoch && it.has_ended_for(end.producer);
         if let Some(transaction) = known.filter(is_again) {
             return ends_again(transaction, end.commits);
         }
-        let transaction = match self.owned(&end.id, end.producer) {
+        let transaction = match owned(&end.id, known, end.producer) {
             Ok(transaction) => transaction,
             Err(error) => return Decided::refuse(error),
         };
@@ -329,7 +348,7 @@ impl Shard {
     }
 
     fn ended(&self, now: TimestampMs, marker: &Marker) -> Decided {
-        let known = self.transactions.get(&marker.id).map(|known| &known.transaction);
+        let known = self.known(&marker.id);
         let is_its = |it: &&Transaction| it.state.is_ending() && it.marker(&marker.id) == *marker;
         match known.filter(is_its) {
             Some(transaction) => Decided::Store(transaction.ended(now), Reply::Done),
@@ -369,6 +388,23 @@ impl Shard {
     pub fn states(&self) -> impl Iterator<Item = State> {
         self.transactions.values().map(|known| known.transaction.state)
     }
+}
+
+/// The `known` transaction of `id`, if `producer` may add to it or end it.
+fn owned<'a>(
+    id: &TransactionalId,
+    known: Option<&'a Transaction>,
+    producer: ProducerIdAndEpoch,
+) -> Result<&'a Transaction, ErrorCode> {
+    if id.as_str().is_empty() {
+        return Err(ErrorCode::InvalidRequest);
+    }
+    if known.is_some_and(|transaction| transaction.is_to_be(producer)) {
+        return Err(ErrorCode::ConcurrentTransactions);
+    }
+    let its = known.filter(|transaction| transaction.producer.id == producer.id);
+    let its = its.ok_or(ErrorCode::InvalidProducerIdMapping)?;
+    if its.producer.epoch == producer.epoch { Ok(its) } else { Err(ErrorCode::ProducerFenced) }
 }
 
 fn begins(transaction: Transaction) -> Decided {

@@ -10,7 +10,7 @@ use super::{
     Add, Command, End, Event, Init, ListFilter, Marker, Reply, Shard, State, Step, Transaction,
     TransactionRecord, TransactionSettings,
 };
-use crate::coordinator::{Decoded, LogRecord, ReplyTo, StateMachine};
+use crate::coordinator::{Decoded, LogRecord, ReplyTo, StateMachine, Wait};
 use crate::error::ErrorCode;
 use crate::ids::{
     Offset, ProducerEpoch, ProducerId, ProducerIdAndEpoch, TopicPartition, TransactionalId,
@@ -55,11 +55,16 @@ impl World {
         self.events.extend(step.events);
     }
 
-    fn ask(&mut self, command: Command) -> Reply {
+    fn send(&mut self, command: Command) -> ReplyTo {
         self.asked += 1;
         let to = ReplyTo(self.asked);
         let step = self.shard.handle(self.now, to, command);
         self.settle(step);
+        to
+    }
+
+    fn ask(&mut self, command: Command) -> Reply {
+        let to = self.send(command);
         self.replies.remove(&to).expect("answered at once")
     }
 
@@ -105,7 +110,12 @@ impl World {
     }
 
     fn add(&mut self, producer: (i64, i16), partition: i32) -> ErrorCode {
-        match self.ask(add(producer, partition, false)) {
+        let to = self.send(add(producer, partition, false));
+        if !self.replies.contains_key(&to) {
+            assert_eq!(self.shard.next_deadline(), Some(MonotonicMs(self.now.monotonic.0 + 20)));
+            self.pass(20);
+        }
+        match self.replies.remove(&to).expect("answered at its deadline") {
             Reply::Missing(Ok(missing)) if missing.is_empty() => ErrorCode::None,
             Reply::Missing(Err(error)) => error,
             other => panic!("not added but {other:?}"),
@@ -159,6 +169,31 @@ fn add(producer: (i64, i16), partition: i32, only_asks: bool) -> Command {
     let partitions = vec![TopicPartition::new("a", partition)];
     let (id, producer) = (TransactionalId::new(ID), identity(producer));
     Command::Add(Add { id, producer, partitions, only_asks })
+}
+
+#[test]
+fn the_next_transaction_begins_in_the_step_that_completes_the_previous_one() {
+    for raises_epoch in [false, true] {
+        let mut world = World::new();
+        let first = world.init(None).unwrap();
+        world.add(first, 0);
+        let next = world.end(first, true, raises_epoch).unwrap();
+        let early = [1, 2, 1].map(|partition| world.send(add(next, partition, false)));
+        assert_eq!(world.is_part(next, 1), Err(ErrorCode::ConcurrentTransactions));
+        assert_eq!(world.add((next.0, next.1 + 1), 3), ErrorCode::ProducerFenced);
+        let marker = world.marker().0;
+        world.ask(Command::Ended(Marker { commits: false, ..marker.clone() }));
+        assert!(world.replies.is_empty(), "that was not the marker of this transaction");
+
+        let step = world.shard.handle(world.now, ReplyTo(0), Command::Ended(marker));
+        assert!(step.answers.iter().all(|answer| answer.wait == Wait::Records));
+        assert_eq!(step.records[0].value.as_ref().unwrap().state, State::CompleteCommit);
+        world.settle(step);
+        assert!(early.iter().all(|to| world.replies[to] == Reply::Missing(Ok(Vec::new()))));
+        assert_eq!([0, 1, 2].map(|index| world.is_part(next, index)), [false, true, true].map(Ok));
+        world.pass(TIMEOUT_MS as u64);
+        assert_eq!(world.described().state, State::PrepareAbort);
+    }
 }
 
 #[test]

@@ -31,6 +31,7 @@ public final class Bench {
         Map<String, Double> seen = new HashMap<>(switch (args[0]) {
             case "write" -> new BenchWriter(cluster, a).measure();
             case "read" -> read(cluster, a);
+            case "transactions" -> BenchTransactions.measure(cluster, a);
             default -> throw new IllegalArgumentException("no command " + args[0]);
         });
         seen.put("client_cpu_seconds", cpuSeconds() - cpuWhenReady);

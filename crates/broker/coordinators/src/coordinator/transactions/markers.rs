@@ -14,7 +14,7 @@ use gofka_core::time::Now;
 use gofka_core::topic_name::CONSUMER_OFFSETS;
 use gofka_core::txn::{Command, Marker, Shard};
 use gofka_node::log;
-use gofka_replicas::partition::{Appended, Ended, Partition};
+use gofka_replicas::partition::{Appended, Ended, Partition, with_shared_sync};
 
 use super::commit_gate::CommitPermit;
 use super::{TransactionReporter, wire};
@@ -38,7 +38,7 @@ impl TransactionReporter {
     ) -> Vec<ErrorCode> {
         let now = self.options.clock.now();
         let append = |name| self.append(ended, name, now);
-        let appended: Vec<_> = partitions.iter().map(append).collect();
+        let appended: Vec<_> = with_shared_sync(|| partitions.iter().map(append).collect());
         let outcomes = appended.into_iter().map(|appended| async {
             match appended {
                 Ok((partition, appended)) => committed(&partition, &appended).await,

@@ -41,6 +41,7 @@ pub(super) fn limits(layers: &ConfigLayers<'_>, record_bytes_max: usize) -> Tran
         timeout_max_ms: number(layers, broker_setting::TRANSACTION_MAX_TIMEOUT_MS),
         id_expiration_ms: number(layers, broker_setting::TRANSACTIONAL_ID_EXPIRATION_MS),
         record_bytes_max,
+        add_wait: millis(layers, broker_setting::ADD_PARTITIONS_TO_TXN_RETRY_BACKOFF_MS),
     }
 }
 

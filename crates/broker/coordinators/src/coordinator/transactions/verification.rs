@@ -8,6 +8,7 @@ use std::time::Duration;
 use gofka_core::error::ErrorCode;
 use gofka_core::ids::TopicPartition;
 use gofka_core::txn::{Add, Command, Reply};
+use gofka_node::clock::timer_now;
 
 use super::{TransactionCoordinator, TransactionReporter, wire};
 
@@ -29,6 +30,7 @@ impl TransactionCoordinator {
         let mut waited = Duration::ZERO;
         loop {
             let seen = see();
+            let asked_at = timer_now();
             let excluded = self.include_once(&add).await;
             // The producer begins its next transaction while the last one is still being ended: its
             // marker may come now, and be none of this one's.
@@ -38,7 +40,8 @@ impl TransactionCoordinator {
                 return (seen, excluded);
             }
             if is_early {
-                tokio::time::sleep(pause).await;
+                // The coordinator has held the request for this time, unless its release is older.
+                tokio::time::sleep_until(asked_at + pause).await;
             }
             waited += pause;
         }

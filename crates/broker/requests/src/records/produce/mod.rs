@@ -34,7 +34,9 @@ use gofka_core::record::BatchRejection;
 use gofka_core::time::TimestampMs;
 use gofka_core::topic_name::is_internal;
 use gofka_node::trace::Waits;
-use gofka_replicas::partition::{AppendOptions, Appended, Partition, PartitionMap, TopicEntry};
+use gofka_replicas::partition::{
+    AppendOptions, Appended, Partition, PartitionMap, TopicEntry, with_shared_sync,
+};
 use kafka_protocol::messages::produce_request::{PartitionProduceData, TopicProduceData};
 use kafka_protocol::messages::produce_response::{
     BatchIndexAndErrorMessage, PartitionProduceResponse, TopicProduceResponse,
@@ -84,9 +86,15 @@ pub async fn handle(context: &RequestContext, request: ProduceRequest) -> Outcom
     let topics = request.topic_data.iter();
     let partitions: usize = topics.map(|topic| topic.partition_data.len()).sum();
     let may_write = |topic: &str| context.may(Operation::Write, ResourceType::Topic, topic);
+    let is_transactional = work.transaction.is_some();
     let append = || work.append_all(&map, request, may_write);
-    let mut response =
-        if partitions < MANY { append() } else { tokio::task::block_in_place(append) };
+    let mut response = if partitions >= MANY {
+        tokio::task::block_in_place(append)
+    } else if is_transactional {
+        with_shared_sync(append)
+    } else {
+        append()
+    };
     if !work.deferred.is_empty() {
         Box::pin(deferred::append(context, &mut work, &mut response)).await;
     }
