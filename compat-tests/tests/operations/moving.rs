@@ -75,7 +75,7 @@ fn mirror_maker_takes_topics_records_and_places_there_and_back() {
     }
 
     let settings =
-        document::text_for("operations/moving.rs", "docs/getting-started/moving-from-kafka.md");
+        document::text_for("operations/moving.rs", "docs/reference/migration-methods.md");
     let settings = settings.replace("KAFKA:9092", &kafka.broker.bootstrap());
     let settings = settings.replace("GOFKA:9092", &gofka.broker.bootstrap());
     let dir = tempfile::tempdir().expect("a folder");

@@ -33,7 +33,7 @@ fn what_is_let_in(kafka: &Secured) {
     let Secured { login, certificate, .. } = kafka;
     let java = document::text_for(
         "operations/command_line/secured.rs",
-        "docs/getting-started/moving-from-kafka.md",
+        "docs/reference/connection-settings.md",
     );
     let java = java.replace("KAFKA:9092", login).replace("=trust.p12", "=DIR/trust.p12");
     let librdkafka = [
