@@ -30,6 +30,8 @@ mod newcomer;
 mod recorded;
 #[cfg(target_os = "linux")]
 mod sim;
+#[cfg(target_os = "linux")]
+mod site;
 pub mod step;
 #[cfg(target_os = "linux")]
 mod test;
@@ -37,6 +39,7 @@ mod test;
 mod tidy;
 #[cfg(target_os = "linux")]
 mod upgrade;
+mod venv;
 
 use std::path::{Path, PathBuf};
 use std::process::ExitCode;

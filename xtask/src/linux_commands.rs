@@ -6,7 +6,8 @@ use clap::Subcommand;
 
 use crate::test::selections;
 use crate::{
-    check, code_size, dist, faults, fuzz, guard, newcomer, root, sim, step, test, tidy, upgrade,
+    check, code_size, dist, faults, fuzz, guard, newcomer, root, sim, site, step, test, tidy,
+    upgrade,
 };
 
 #[derive(Subcommand)]
@@ -33,6 +34,8 @@ pub(crate) enum Command {
     Tidy,
     /// Format the code and rewrite the generated documents
     Fix,
+    /// Build the docs as a site, and check their links
+    Docs(site::Options),
     /// Hold the instructions of the micro-benchmarks to the recorded ones, as the CI tier does
     Guard(guard::Options),
     /// Compare each crate's amount of machine code with the recorded one, as the CI tier does
@@ -64,6 +67,7 @@ pub(crate) fn run(command: Command) -> ExitCode {
         Command::TimeLimits => return selections::TIME_LIMITS.command(),
         Command::Tidy => tidy::run(&root()),
         Command::Fix => check::fix(),
+        Command::Docs(options) => site::run(&options),
         Command::Guard(options) => guard::run(&options),
         Command::CodeSize(options) => code_size::run(&options),
         Command::Faults(options) => faults::run(&options),

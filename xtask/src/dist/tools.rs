@@ -4,9 +4,8 @@
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
-use super::files;
 use super::platform::{Platform, System};
-use crate::{builds, root, step};
+use crate::{builds, root, step, venv};
 
 /// The programs that every platform needs, and where to get them.
 const PROGRAMS: [(&str, &str); 7] = [
@@ -37,16 +36,7 @@ pub(super) fn install() -> Result<(), String> {
     for (program, source) in PROGRAMS {
         require(program, source)?;
     }
-    let (requirements, stamp) =
-        (root().join("xtask/packages/requirements.txt"), home().join("requirements.txt"));
-    if files::read(&stamp).ok() == Some(files::read(&requirements)?) {
-        return Ok(());
-    }
-    println!("== installing the tools of {}", requirements.display());
-    run(Command::new("python3").args(["-m", "venv", "--clear"]).arg(home()))?;
-    let mut pip = Command::new(program("pip"));
-    run(pip.args(["install", "--quiet", "--requirement"]).arg(&requirements))?;
-    files::copy(&requirements, &stamp)
+    venv::install(&home(), &root().join("xtask/packages/requirements.txt"))
 }
 
 /// Checks the programs that inspect and run the binary of a platform.

@@ -26,7 +26,7 @@ use self::execute::Conditions;
 use self::listing::Test;
 use self::tally::Tally;
 use self::tiers::Tier;
-use crate::{builds, check, code_size, guard, root, tidy};
+use crate::{builds, check, code_size, guard, root, site, tidy};
 
 /// Only a test that hangs takes so long.
 const LIMIT: Duration = Duration::from_secs(15 * 60);
@@ -112,6 +112,7 @@ fn ci_tier(tally: &Tally) {
             let tools = [&Tool::DRIVERS[..], &Tool::OTHERS, &[Tool::CargoDeny]].concat();
             tally.step("installation of the clients and tools", || install(&tools));
             tally.step("cargo-deny", check::dependencies);
+            tally.step("the site of the docs", site::build);
         });
         tally.step("clippy", || check::clippy(&[]));
         tally.step("build", || Ok((builds::tests()?, builds::examples_and_benchmarks()?)))
