@@ -25,7 +25,7 @@ theme:
       scheme: slate
 plugins:
   - search:
-      separator: '[\s\-.,:=()`"/]+' # So that a search finds each part of a setting's name.
+      separator: '[\s\-,:;=()`"/]+|\.(?!\w)' # The name of a setting is one word.
 markdown_extensions:
   - pymdownx.highlight
   - pymdownx.superfences
