@@ -16,13 +16,7 @@ use crate::messages::NodeMessage;
 /// Requests that were in flight beside a refused one have arrived by then.
 const IN_FLIGHT_TIME: Duration = Duration::from_secs(1);
 /// The retriable errors of a write whose cause is the state of its partition.
-const OF_PARTITIONS: [ErrorCode; 5] = [
-    ErrorCode::NotLeaderOrFollower,
-    ErrorCode::NotEnoughReplicas,
-    ErrorCode::KafkaStorageError,
-    ErrorCode::UnknownTopicOrPartition,
-    ErrorCode::UnknownTopicId,
-];
+const OF_PARTITIONS: [ErrorCode; 5] = [ErrorCode::NotLeaderOrFollower, ErrorCode::NotEnoughReplicas, ErrorCode::KafkaStorageError, ErrorCode::UnknownTopicOrPartition, ErrorCode::UnknownTopicId];
 
 /// A node's side of fault injection.
 #[derive(Debug)]
@@ -73,7 +67,7 @@ struct Refusal {
 
 impl RefusedBatches {
     pub fn add(&self, batch: &Batch, error: ErrorCode, now: MonotonicMs) {
-        let is_of_partition = error.is_retriable() && error != ErrorCode::CorruptMessage;
+        let is_of_partition = OF_PARTITIONS.contains(&error);
         if is_of_partition || batch.sequence == 0 {
             let error = if is_of_partition { error } else { ErrorCode::OutOfOrderSequenceNumber };
             let refusal = Refusal { sequence: batch.sequence, error, since: now };
