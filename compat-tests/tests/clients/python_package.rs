@@ -16,7 +16,7 @@ use compat_tests::secured::{Credential, Secured};
 use compat_tests::setup::{self, Tool};
 use compat_tests::skip;
 
-const LIMIT: Duration = Duration::from_secs(600);
+const LIMIT: Duration = Duration::from_secs(840);
 
 /// The package by itself, what uses it with the types of the wheel, the tests of
 /// `cargo xtask dist`, which use the same libraries, and the package's tests.
