@@ -2,6 +2,7 @@
 
 use std::sync::{Arc, OnceLock};
 
+use futures_util::future::BoxFuture;
 use gofka_config::{Address, ServerConfig};
 use gofka_coordinators::cluster::internal::link::Link;
 use gofka_coordinators::cluster::internal::{Calls, ClusterSecret};
@@ -9,6 +10,7 @@ use gofka_core::config::{Setting, broker_setting};
 use gofka_core::ids::NodeId;
 use gofka_node::security::trust::keyring::Keyring;
 use gofka_node::security::trust::server_certificate::ServerCertificate;
+use gofka_node::transport::Duplex;
 use gofka_raft::image::trust::Encryption;
 use gofka_raft::{Admission, Controller, Identity, RpcServer};
 
@@ -75,6 +77,12 @@ fn check_first_link(config: &ServerConfig, keyring: &Keyring) -> Result<(), RunE
     }
 }
 
+/// Serves the requests that other brokers forward for their HTTP clients.
+pub trait TunnelServer: Send + Sync + std::fmt::Debug {
+    /// Serves `tunnel` until it ends.
+    fn serve(&self, tunnel: Duplex) -> BoxFuture<'_, std::io::Result<()>>;
+}
+
 /// The parts that serve requests. Each is set once it is running.
 #[derive(Clone, Debug)]
 pub struct Served {
@@ -82,6 +90,8 @@ pub struct Served {
     pub rpc_server: RpcServer,
     /// Serves the fetches of followers.
     pub broker: Arc<OnceLock<Arc<Broker>>>,
+    /// Serves the tunnels of the REST API.
+    pub rest: Arc<OnceLock<Arc<dyn TunnelServer>>>,
     /// Issues certificates to new nodes.
     pub controller: Arc<OnceLock<Controller>>,
     /// This node's keys and certificates.
@@ -91,7 +101,13 @@ pub struct Served {
 impl Served {
     /// The parts of a node that is still starting.
     pub fn new(rpc_server: RpcServer, keyring: Keyring) -> Self {
-        Self { rpc_server, broker: Arc::default(), controller: Arc::default(), keyring }
+        Self {
+            rpc_server,
+            broker: Arc::default(),
+            rest: Arc::default(),
+            controller: Arc::default(),
+            keyring,
+        }
     }
 
     /// Whether `link` may still be used. This also checks the metadata, because this node may have

@@ -23,11 +23,11 @@ pub mod systemd;
 pub use self::common::Common;
 pub use self::error::RunError;
 pub use self::internal_port::InternalPort;
-pub use self::internal_port::Served;
+pub use self::internal_port::{Served, TunnelServer};
 pub use self::metadata::Metadata;
 pub use self::open::open_broker;
 pub use self::open::{broker_for_tests, broker_without_sockets};
-pub use self::registration::SUPPORTED_FEATURES;
+pub use self::registration::{REST_FEATURE, SUPPORTED_FEATURES};
 pub use self::state::Broker;
 
 #[cfg(test)]

@@ -23,6 +23,10 @@ use crate::endpoint_names::is_of_tls_listener;
 
 const RETRY_PAUSE: Duration = Duration::from_millis(300);
 
+/// A broker that registers with this feature serves the tunnels of the REST API. The feature is
+/// never finalized, because nothing on disk depends on it.
+pub const REST_FEATURE: &str = "gofka.rest.version";
+
 /// The feature levels that this broker supports. It also registers with these levels.
 pub const SUPPORTED_FEATURES: &[(&str, FeatureRange)] = &[
     ("eligible.leader.replicas.version", FeatureRange { min: 0, max: 1 }),
@@ -88,6 +92,7 @@ fn of(
             .chain([&(RECOVERY_FEATURE, FeatureRange { min: 0, max: RECOVERY_LEVEL_MAX })])
             .chain([&(BACKUP_FEATURE, FeatureRange { min: 0, max: 2 })])
             .chain([&(MIRROR_FEATURE, FeatureRange { min: 0, max: MIRROR_LEVEL_MAX })])
+            .chain([&(REST_FEATURE, FeatureRange { min: 0, max: 1 })])
             .chain(
                 config
                     .object_store

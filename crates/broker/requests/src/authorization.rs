@@ -8,7 +8,7 @@ use gofka_auth::access::{self, Action, Caller, Identity};
 use gofka_auth::authorizer::{CLUSTER_NAME, Operation, ResourceType, WILDCARD};
 use gofka_core::error::ErrorCode;
 use gofka_core::ids::NodeId;
-use gofka_core::security::TLS_LISTENER;
+use gofka_core::security::{REST_LISTENER, TLS_LISTENER};
 use gofka_node::audit::{self, Denied};
 use gofka_node::security::policy;
 
@@ -89,12 +89,19 @@ impl RequestContext {
         }
     }
 
+    /// Whether a broker makes this request for a client of the REST API.
+    pub fn is_from_http(&self) -> bool {
+        self.listener().name == REST_LISTENER
+    }
+
     fn caller(&self) -> Caller<'_> {
         let (listener, logins) = (self.listener(), &self.broker.config.logins);
         let has_sasl = || listener.name == TLS_LISTENER || logins.contains_key(&listener.name);
         let identity = match (listener.kind, self.connection.principal.get()) {
             (ListenerKind::Client, None) => Identity::Anonymous,
-            (ListenerKind::Client, Some(user)) if has_sasl() => Identity::User(user.name()),
+            (ListenerKind::Client, Some(user)) if has_sasl() || self.is_from_http() => {
+                Identity::User(user.name())
+            }
             (ListenerKind::Client, Some(user)) => Identity::Certificate(user.name()),
             (_, None) => Identity::PlaintextNode,
             (_, Some(_)) => Identity::Trusted,

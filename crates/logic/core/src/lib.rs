@@ -14,6 +14,7 @@ pub mod fetch_session;
 pub mod ids;
 pub mod java_pattern;
 pub mod leader_lease;
+pub mod partitioner;
 pub mod quota;
 pub mod rate;
 pub mod record;

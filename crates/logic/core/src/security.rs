@@ -12,6 +12,11 @@ use crate::time::TimestampMs;
 
 /// The listener with TLS and passwords that each broker opens for the first user.
 pub const TLS_LISTENER: &str = "GOFKA_TLS";
+/// The listener of the requests that a broker makes for its HTTP clients. No configured listener
+/// can have this name.
+pub const REST_LISTENER: &str = "HTTP, below /rest";
+/// The client ID of those requests.
+pub const REST_CLIENT_ID: &str = "gofka-rest";
 
 /// What the log, `gofka cert show` and `gofka doctor` say when a CA key has left the cluster.
 pub const EXPOSED_CA_KEY: &str = "a node that had the key of the cluster's CA has left the \

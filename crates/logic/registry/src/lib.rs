@@ -24,6 +24,7 @@ mod stored_schema;
 pub use api::{Call, Decision, Effort, Request, Response};
 pub use digest::{Digest, QualifiedId};
 pub use error::Denial;
+pub use names::context_of;
 pub use permissions::Permissions;
 pub use record::Record;
 pub use shard::{Commit, SchemaShard, UnsupportedSchemas};

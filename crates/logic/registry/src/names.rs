@@ -19,7 +19,7 @@ pub(crate) fn split(subject: &str) -> (&str, &str) {
     }
 }
 
-pub(crate) fn context_of(subject: &str) -> &str {
+pub fn context_of(subject: &str) -> &str {
     split(subject).0
 }
 

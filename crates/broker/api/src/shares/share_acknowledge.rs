@@ -38,7 +38,9 @@ fn begin(context: &RequestContext, request: &ShareAcknowledgeRequest) -> Result<
     let (shares, epoch) = (&context.broker.shares, request.share_session_epoch);
     let (group, member) = (request.group_id.as_ref(), request.member_id.as_ref());
     let session = share_wire::session_key(context, group, member)?;
-    shares.sessions().acknowledge(&session, epoch)?;
+    if !context.is_from_http() {
+        shares.sessions().acknowledge(&session, epoch)?;
+    }
     let receipts =
         share_wire::acknowledge(context, &session, &request.topics, request.is_renew_ack);
     if epoch == SESSION_CLOSES {

@@ -9,6 +9,8 @@
 //!
 //! Version notes: 2 can make `max_records` a strict limit (KIP-1206), and renews locks (KIP-1222).
 
+mod lease;
+
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::Duration;
@@ -63,6 +65,10 @@ struct ShareFetch {
 
 /// Advances the session and applies the acknowledgements; records are fetched in stage two.
 pub async fn handle(context: &RequestContext, request: ShareFetchRequest) -> Outcome {
+    if context.is_from_http() {
+        return lease::begin(context, request)
+            .unwrap_or_else(|error| Outcome::Now(refusal(context, error)));
+    }
     let wait = max_wait(&request);
     let error = match begin(context, request) {
         Ok((fetch, receipts)) => return Outcome::later(fetch.answer(receipts)),

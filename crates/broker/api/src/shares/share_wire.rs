@@ -157,6 +157,9 @@ pub(crate) fn acknowledge(
         check_partition(context, &image, id)?;
         match all?.as_slice() {
             [] => Ok(Receipt::default()),
+            all if context.is_from_http() => {
+                context.broker.shares.acknowledge_lease(session, id, all)
+            }
             all => context.broker.shares.acknowledge(session, id, all),
         }
     };

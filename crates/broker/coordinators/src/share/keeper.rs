@@ -87,6 +87,8 @@ impl Keeper<'_> {
             let now = share.clock.now();
             let pause = share.state.lock().machine.as_ref().map(|machine| machine.next_timer(now));
             let Some(pause) = pause else { continue };
+            let kept = share.state.lock().kept_until.map(|until| until.since(now.monotonic));
+            let pause = pause.into_iter().chain(kept).min();
             let pause = pause.map(|pause| pause.min(SLEEP_MAX) + Duration::from_millis(1));
             tokio::select! {
                 () = share.work.notified() => {}
@@ -119,7 +121,9 @@ impl Keeper<'_> {
     /// Leaves the table, if nobody needs the share partition any more.
     fn retires(&self) -> bool {
         let mut table = self.shares.inner.table.lock();
+        let is_kept = self.share.is_kept_for_leases();
         let retires = !table.sessions.has_group(&self.share.key.group)
+            && !is_kept
             && !self.share.state.lock().machine.as_ref().is_some_and(SharePartition::is_busy);
         if retires {
             table.remove(self.share);

@@ -8,6 +8,7 @@ use std::sync::atomic::{AtomicBool, AtomicUsize};
 
 use gofka_core::error::{ApiError, ErrorCode};
 use gofka_core::ids::LeaderEpoch;
+use gofka_core::time::MonotonicMs;
 use gofka_groups::group::MemberId;
 use gofka_groups::share::{Acknowledgement, ShareKey, SharePartition, WriteNumber};
 use gofka_node::clock::Clock;
@@ -51,8 +52,19 @@ pub(super) struct State {
     pub(super) is_doubted: bool,
     /// The partition's leader epoch when the state was last loaded or verified.
     pub(super) verified_epoch: LeaderEpoch,
+    /// Until when it stays loaded for HTTP workers, which have no session.
+    pub(super) kept_until: Option<MonotonicMs>,
+    /// The latest group memberships under which brokers have leased from it.
+    pub(super) memberships: Vec<i32>,
     fetches: Vec<Arc<Delayed>>,
     receipts: Vec<(WriteNumber, oneshot::Sender<Result<(), ErrorCode>>)>,
+}
+
+/// How to treat an acknowledgement of a record before the start offset.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum Completed {
+    Ignore,
+    Refuse,
 }
 
 /// Tells whether acknowledgements hold.
@@ -125,9 +137,16 @@ impl LedShare {
         &self,
         member: &MemberId,
         all: &[Acknowledgement],
+        completed: Completed,
     ) -> Result<Receipt, ApiError> {
         self.check_leader()?;
         let mut state = self.state.lock();
+        if completed == Completed::Refuse
+            && let Some((machine, first)) = state.machine.as_ref().zip(all.first())
+            && first.first < machine.start()
+        {
+            return Err(ApiError::new(ErrorCode::InvalidRecordState, "The job is finished."));
+        }
         let refusal = state.ended.unwrap_or(ErrorCode::InvalidRecordState);
         let now = self.clock.now();
         let taken = state.change(|machine| machine.acknowledge(now, member, all));

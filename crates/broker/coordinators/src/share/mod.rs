@@ -8,6 +8,7 @@ mod dead_letters;
 mod delivery;
 mod jobs;
 mod keeper;
+mod leases;
 mod led;
 mod read;
 
@@ -34,6 +35,7 @@ pub use read::ShareFetchBudget;
 use tokio::sync::Semaphore;
 use tokio_util::sync::CancellationToken;
 
+use self::led::Completed;
 use crate::coordinator::{CoordinatorOptions, ShareCoordinator};
 
 /// Partitions in all sessions of a broker.
@@ -248,14 +250,22 @@ impl Shares {
     /// A share partition to fetch from; it is loaded if nobody has done so in this term.
     pub fn open(&self, key: &ShareKey) -> Result<Arc<LedShare>, ErrorCode> {
         let partition = self.led(key.partition)?;
-        let mut table = self.inner.table.lock();
+        Ok(self.open_in(&mut self.inner.table.lock(), key, partition))
+    }
+
+    fn open_in(
+        &self,
+        table: &mut Table,
+        key: &ShareKey,
+        partition: Arc<Partition>,
+    ) -> Arc<LedShare> {
         if let Some(share) = table.partitions.get(key).filter(|share| share.is_of(&partition)) {
-            return Ok(share.clone());
+            return share.clone();
         }
         let share = Arc::new(LedShare::new(key.clone(), partition, self.inner.options.clock));
         table.partitions.insert(key.clone(), share.clone());
         self.inner.tasks.spawn(keeper::run(self.clone(), share.clone()));
-        Ok(share)
+        share
     }
 
     /// Applies what the member of `session` says about records of one partition.
@@ -270,7 +280,7 @@ impl Shares {
         let share = self.inner.table.lock().partitions.get(&key).cloned();
         let why = "No member of the group has fetched the partition from this leader.";
         let unknown = || ApiError::new(ErrorCode::UnknownTopicOrPartition, why);
-        share.ok_or_else(unknown)?.acknowledge(&session.member, all)
+        share.ok_or_else(unknown)?.acknowledge(&session.member, all, Completed::Ignore)
     }
 
     fn led(&self, id: TopicIdPartition) -> Result<Arc<Partition>, ErrorCode> {

@@ -55,7 +55,7 @@ pub(super) fn isolation(settings: &ShareSettings) -> Isolation {
 
 impl LedShare {
     /// A read of the first records that may be delivered, if there are any.
-    fn next_read(&self, max_bytes: usize) -> Result<Option<ReadRequest>, ErrorCode> {
+    pub(super) fn next_read(&self, max_bytes: usize) -> Result<Option<ReadRequest>, ErrorCode> {
         self.check_leader()?;
         let log_start = self.partition.log_start_offset();
         let mut state = self.state.lock();

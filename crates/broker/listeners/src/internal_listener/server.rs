@@ -16,7 +16,7 @@ use gofka_coordinators::cluster::internal::enrolment;
 use gofka_coordinators::cluster::internal::frame::{self, Request};
 use gofka_coordinators::cluster::internal::keys::{
     AUTHORITY_KEY, BACKUP, DISK_REPORT, ENROL, LOG_SUMMARIES, MIRROR, REGISTRY_DELETE,
-    REGISTRY_QUESTION, REPLICATION_STREAM,
+    REGISTRY_QUESTION, REPLICATION_STREAM, REST_TUNNEL,
 };
 use gofka_coordinators::cluster::internal::link::{Link, key_of_peer};
 use gofka_coordinators::cluster::internal::secret::{ClusterSecret, Purpose};
@@ -330,6 +330,10 @@ async fn serve_broker(
             slot.keep_for(STREAM_GRACE);
             return Box::pin(lead_stream(link, request, shared)).await;
         }
+        if request.key == REST_TUNNEL {
+            slot.keep_for(STREAM_GRACE);
+            return Box::pin(serve_tunnel(link, request, shared)).await;
+        }
         let id = request.correlation_id;
         let (parts, permit) = match PeerApi::from_key(request.key) {
             Some(api) => (
@@ -391,6 +395,19 @@ async fn lead_stream(link: Link, request: Request, shared: &Shared) -> io::Resul
     };
     let stream = stream::lead(Duplex::new(link, is_trusted), opening, partitions, shared.clock);
     shared.streams.run(contain_future(stream)).await.unwrap_or(Ok(()))
+}
+
+/// Serves the HTTP clients of the broker at `link` until the connection ends.
+async fn serve_tunnel(link: Link, request: Request, shared: &Shared) -> io::Result<()> {
+    let server = shared.served.rest.get().ok_or(io::ErrorKind::ConnectionAborted)?;
+    frame::reply(&link, request.correlation_id, &[]).await?;
+    let link = Arc::new(link);
+    let parts = shared.served.clone();
+    let tunnel = Duplex::new(link.clone(), move || {
+        parts.may_use(&link)
+            && link.key().is_none_or(|key| parts.rpc_server.member_with(key).is_some())
+    });
+    server.serve(tunnel).await
 }
 
 type ResponseParts = (Vec<Part>, Option<gofka_node::transport::MemoryPermit>);

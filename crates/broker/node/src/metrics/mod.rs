@@ -13,6 +13,7 @@ mod process;
 mod pushed;
 mod remote;
 mod requests;
+mod rest;
 mod schemas;
 mod series;
 mod state;
@@ -36,6 +37,7 @@ pub use mirrors::{MirrorMetrics, MirrorTopicMetrics};
 pub use pushed::{PushedByClient, PushedMetrics, PushedSeries};
 pub use remote::{RemoteMetrics, RemoteOperation, RemoteTopic};
 pub use requests::RequestMetrics;
+pub use rest::RestMetrics;
 pub use schemas::SchemaMetrics;
 use series::Series;
 use state::StateCollector;
@@ -80,6 +82,8 @@ pub struct Metrics {
     pub access: AccessMetrics,
     /// Requests to the schema registry.
     pub schemas: SchemaMetrics,
+    /// Requests to the REST API.
+    pub rest: RestMetrics,
     /// Bytes read from client connections, frames' length fields included.
     pub bytes_received: Counter,
     /// Bytes written to client connections.
@@ -120,6 +124,7 @@ impl Metrics {
         let requests = RequestMetrics::register(gofka);
         let access = AccessMetrics::register(gofka);
         let schemas = SchemaMetrics::register(gofka);
+        let rest = RestMetrics::register(gofka);
         let bytes_received = counter(gofka, "bytes_received", "Bytes read from clients");
         let bytes_sent = counter(gofka, "bytes_sent", "Bytes written to clients");
         let help = "Bytes of record batches that leaders have streamed to this broker";
@@ -163,6 +168,7 @@ impl Metrics {
             requests,
             access,
             schemas,
+            rest,
             bytes_received,
             bytes_sent,
             streamed_bytes,

@@ -40,12 +40,16 @@ impl SchemaMetrics {
 
     /// Counts a response with this HTTP status.
     pub fn responded(&self, status: u16) {
-        let status = match status {
-            ..400 => "2xx",
-            400..500 => "4xx",
-            _ => "5xx",
-        };
+        let status = status_class(status);
         self.requests.with(StatusLabels { status }).inc();
+    }
+}
+
+pub(super) fn status_class(status: u16) -> &'static str {
+    match status {
+        ..400 => "2xx",
+        400..500 => "4xx",
+        _ => "5xx",
     }
 }
 

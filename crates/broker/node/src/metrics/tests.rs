@@ -29,6 +29,8 @@ fn moved() -> Metrics {
     metrics.access.refused(UNKNOWN_LOGIN);
     metrics.access.denied(ResourceType::Topic);
     metrics.schemas.responded(409);
+    metrics.rest.responded("write", 200);
+    metrics.rest.waiting.inc();
     metrics.bytes_received.inc_by(11);
     metrics.streamed_bytes.inc_by(31);
     metrics.bytes_sent.inc_by(12);
@@ -199,6 +201,9 @@ const PROMISED: &[&str] = &[
     "gofka_registry_subjects 53",
     "gofka_registry_versions 54",
     "gofka_registry_schema_bytes 55",
+    "gofka_rest_requests_total{operation=\"write\",status=\"2xx\"} 1",
+    "gofka_rest_requests_total{operation=\"write\",status=\"5xx\"} 0",
+    "gofka_rest_waiting_requests 1",
 ];
 
 #[test]

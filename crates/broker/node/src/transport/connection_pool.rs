@@ -83,6 +83,17 @@ impl Slot {
         self.entry.silent_from.store(self.pool.clock.monotonic().after(time).0, Relaxed);
     }
 
+    /// Frees the slot while another limit counts the connection.
+    pub fn leave_pool(&self) {
+        self.pool.state.lock().open.remove(&self.id);
+    }
+
+    /// Ends [`Slot::leave_pool`], even if the pool is full.
+    pub fn return_to_pool(&self) {
+        self.keep_for(FIRST_BYTES_GRACE);
+        self.pool.state.lock().open.insert(self.id, self.entry.clone());
+    }
+
     /// Cancelled when the connection has to close to free its slot for another one.
     pub fn evicted(&self) -> &CancellationToken {
         &self.entry.evicted

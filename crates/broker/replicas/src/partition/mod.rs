@@ -61,6 +61,7 @@ pub use read::part_of;
 pub use read::{Isolation, PartitionRead, ReadRequest};
 pub use replica::Partition;
 pub use replication_throttle::ReplicationLimit;
+pub use rules::rules as validation_rules;
 pub use settings::PartitionSettings;
 pub use shared_sync::with_shared_sync;
 pub use suspension::Suspensions;

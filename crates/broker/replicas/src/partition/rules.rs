@@ -7,7 +7,7 @@ use gofka_core::record::{
 use gofka_core::time::TimestampMs;
 
 /// The rules for an append at `now`.
-pub(super) fn rules(config: &TopicConfig, origin: Origin, now: TimestampMs) -> ValidationRules {
+pub fn rules(config: &TopicConfig, origin: Origin, now: TimestampMs) -> ValidationRules {
     ValidationRules {
         max_message_bytes: config.max_message_bytes as usize,
         max_record_bytes: config.max_record_bytes.map(|limit| limit as usize),

@@ -79,6 +79,13 @@ pub enum Action<'a> {
         /// Whether the caller could connect to a PLAINTEXT listener.
         reaches_plaintext: bool,
     },
+    /// To send requests to the REST API. Each is then decided like a Kafka request.
+    UseRest {
+        /// `rest.access`.
+        access: RestAccess,
+        /// Whether the node has a PLAINTEXT listener.
+        has_plaintext: bool,
+    },
     /// To open the console. Its requests to the brokers are then decided one by one.
     OpenConsole {
         /// `console.access`.
@@ -99,6 +106,19 @@ pub enum Action<'a> {
         /// Whether the caller could itself use the listener that the console uses for it.
         reaches_listener: bool,
     },
+}
+
+/// The clients that may use the REST API.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum RestAccess {
+    /// Nobody.
+    None,
+    /// Programs on this machine.
+    Local,
+    /// Also authenticated clients on other machines.
+    Users,
+    /// Also anonymous clients on other machines.
+    All,
 }
 
 /// The browsers that may request changes in the console.
@@ -200,6 +220,21 @@ pub fn decide(caller: Caller<'_>, action: Action<'_>, policy: &Policy<'_>) -> bo
         }
         Action::UseRegistry { reaches_plaintext } => {
             !is_anonymous || (reaches_plaintext && policy.serves_anonymous(caller))
+        }
+        Action::UseRest { access, has_plaintext } => {
+            let is_in_reach = match access {
+                RestAccess::None => false,
+                RestAccess::Local => caller.is_same_machine,
+                RestAccess::Users => caller.is_same_machine || !is_anonymous,
+                RestAccess::All => true,
+            };
+            let has_listener = if is_anonymous {
+                has_plaintext && policy.serves_anonymous(caller)
+            } else {
+                policy.has_sasl_listener
+                    || (policy.cluster)().is_some_and(|cluster| cluster.has_tls_listener)
+            };
+            is_in_reach && has_listener
         }
         Action::OpenConsole { .. } if !is_anonymous => true,
         Action::OpenConsole { access, names_localhost, has_tls } => {

@@ -260,6 +260,36 @@ pub(super) const OWN: &[ConfigKey] = &[
     .unit(Unit::Bytes)
     .dynamic(Dynamic::ClusterWide),
     ConfigKey::new(
+        "rest.access",
+        Kind::OneOf(&["auto", "local", "users", "all", "none"]),
+        Some("auto"),
+        "Who may use records and queues below `/rest`. `local` allows programs on this machine, \
+         but no proxy. `users` adds authenticated clients from anywhere. `all` adds anonymous \
+         clients, as long as the node has an open PLAINTEXT listener. `auto` is `local`, but \
+         `none` with `console.access=none`, `console.changes=none` or `registry.addr.only=true`. \
+         ACLs apply in any case.",
+    ),
+    ConfigKey::new(
+        "rest.cors.origins",
+        Kind::List,
+        None,
+        "The websites whose scripts may use `/rest`, for example `https://app.example.com`.",
+    ),
+    ConfigKey::new(
+        "rest.max.body.bytes",
+        Kind::Int(1_024, 64 << 20),
+        Some("8388608"),
+        "The largest body of a request to `/rest`, both before and after decompression.",
+    )
+    .unit(Unit::Bytes),
+    ConfigKey::new(
+        "rest.max.waiting.requests",
+        Kind::Int(0, 10_000_000),
+        Some("20000"),
+        "How many event streams and long polls this node serves at once. They also take at most \
+         three quarters of the files that the process may open.",
+    ),
+    ConfigKey::new(
         "tls.addr",
         Kind::NonEmptyText,
         Some(":9094"),

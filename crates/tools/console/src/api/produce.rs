@@ -8,6 +8,7 @@ use gofka_admin::registry::{Registry, about};
 use gofka_admin::{Result, clock, offsets};
 use gofka_client::blocking::wait;
 use gofka_client::produce::Producer;
+use gofka_core::partitioner::partition_of_key;
 use gofka_core::record::NewRecord;
 use serde::Deserialize;
 use serde_json::{Value, json};
@@ -94,8 +95,7 @@ impl Change for Produce {
             )));
         }
         let count = topics[0].partitions.len().max(1) as u32;
-        let by_key =
-            self.key.as_ref().map(Part::bytes).map(|key| (murmur2(key) & 0x7fff_ffff) % count);
+        let by_key = self.key.as_ref().map(Part::bytes).map(|key| partition_of_key(key, count));
         let chosen = self.partition.or(by_key.map(u32::cast_signed));
         offsets::choose(&mut topics, chosen.as_slice()).map_err(invalid)?;
         let led: Vec<_> = topics[0].partitions.iter().filter(|it| it.leader_id.0 >= 0).collect();
@@ -115,22 +115,4 @@ impl Change for Produce {
         let offset = wait(Producer::default().send(&mut client, (&topics[0], index), &[record]))?;
         Ok(json!({"partition": index, "offset": offset}))
     }
-}
-
-/// MurmurHash2 with the seed of Kafka's default partitioner.
-fn murmur2(key: &[u8]) -> u32 {
-    const SEED: u32 = 0x9747_b28c;
-    const FACTOR: u32 = 0x5bd1_e995;
-    let mut hash = SEED ^ key.len() as u32;
-    let (words, tail) = key.as_chunks::<4>();
-    for word in words {
-        let word = u32::from_le_bytes(*word).wrapping_mul(FACTOR);
-        hash = hash.wrapping_mul(FACTOR) ^ (word ^ (word >> 24)).wrapping_mul(FACTOR);
-    }
-    if !tail.is_empty() {
-        let word = tail.iter().rev().fold(0, |word, byte| (word << 8) | u32::from(*byte));
-        hash = (hash ^ word).wrapping_mul(FACTOR);
-    }
-    hash = (hash ^ (hash >> 13)).wrapping_mul(FACTOR);
-    hash ^ (hash >> 15)
 }

@@ -150,7 +150,17 @@ impl Calls {
     /// Turns a connection to the member at `address` into a replication stream.
     pub async fn open_stream(
         &self,
+        destination: Destination<'_>,
+        opening: &[u8],
+    ) -> Result<Duplex, PeerError> {
+        self.open_duplex(destination, REPLICATION_STREAM, opening).await
+    }
+
+    /// Sends the request `key`, after which both ends may send frames at any time.
+    pub async fn open_duplex(
+        &self,
         Destination { address, directory }: Destination<'_>,
+        key: i16,
         opening: &[u8],
     ) -> Result<Duplex, PeerError> {
         let mut connection = match self.take(address) {
@@ -158,7 +168,7 @@ impl Calls {
             None => self.open(address).await?,
         };
         connection.check_node(directory).await?;
-        let accepted = connection.call(REPLICATION_STREAM, 0, opening).await;
+        let accepted = connection.call(key, 0, opening).await;
         accepted.map_err(|error| PeerError::NoAnswer(error.to_string()))?;
         let (link, calls) = (Arc::new(connection.link), self.clone());
         Ok(Duplex::new(link.clone(), move || calls.may_use(&link)))

@@ -24,6 +24,8 @@ pub(super) const MEMBER_MISSED: i16 = 21_009;
 pub const BACKUP: i16 = 21_010;
 /// A broker asks another one about a mirror, see `mirror/peers.rs`.
 pub const MIRROR: i16 = 21_011;
+/// A broker turns the connection into a tunnel for its HTTP clients, see `rest/src/tunnel/`.
+pub const REST_TUNNEL: i16 = 21_012;
 
 /// The start of the response to a plaintext [`HELLO`] if TLS is required. The CA certificates
 /// follow, as JSON. It has the length of the nonce that it replaces.

@@ -3,10 +3,13 @@
 //! Topics with the same subscribers form a pool. If a pool has more members than partitions,
 //! members share partitions as needed. A pool's partitions are balanced across its members, which
 //! keep their current partitions as far as the balance allows.
+//!
+//! A broker that joins for its HTTP workers gets all partitions, and takes none from other members.
 
 use std::collections::{BTreeMap, BTreeSet};
 
 use gofka_core::ids::TopicName;
+use gofka_core::security::REST_CLIENT_ID;
 
 use crate::collect_tree::CollectTree as _;
 use crate::group::durable::share::Member;
@@ -17,15 +20,20 @@ pub(super) fn assign(
     members: &[&Member],
     topics: &BTreeMap<&TopicName, Vec<TopicIdPartition>>,
 ) -> Vec<Assignment> {
+    let mut targets = vec![Assignment::new(); members.len()];
     let mut pools: BTreeMap<Vec<usize>, Assignment> = BTreeMap::new();
     for (name, partitions) in topics.iter().filter(|(_, partitions)| !partitions.is_empty()) {
         let subscribes = |at: &usize| members[*at].subscription.topics.contains(*name);
-        pools
-            .entry((0..members.len()).filter(subscribes).collect())
-            .or_default()
-            .extend(partitions);
+        let mut subscribers = Vec::new();
+        for at in (0..members.len()).filter(subscribes) {
+            if &*members[at].subscription.client_id == REST_CLIENT_ID {
+                targets[at].extend(partitions);
+            } else {
+                subscribers.push(at);
+            }
+        }
+        pools.entry(subscribers).or_default().extend(partitions);
     }
-    let mut targets = vec![Assignment::new(); members.len()];
     for (subscribers, partitions) in pools.iter().filter(|(it, _)| !it.is_empty()) {
         let before: Vec<_> = subscribers.iter().map(|at| &members[*at].target).collect();
         for (at, mut given) in subscribers.iter().zip(spread(&before, partitions)) {
