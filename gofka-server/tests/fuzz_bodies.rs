@@ -40,6 +40,8 @@ mod registry_requests;
 mod request;
 #[path = "../../fuzz/bodies/responses.rs"]
 mod responses;
+#[path = "../../fuzz/bodies/rest.rs"]
+mod rest;
 #[path = "../../fuzz/bodies/schemas.rs"]
 mod schemas;
 #[path = "../../fuzz/bodies/settings.rs"]
@@ -187,6 +189,11 @@ fn acls_decide_as_their_rules_are_told() {
 #[test]
 fn the_registry_takes_any_request() {
     feed(registry_requests::seeds(), 50, registry_requests::run);
+}
+
+#[test]
+fn the_rest_api_takes_any_request() {
+    feed(rest::seeds(), 500, rest::run);
 }
 
 #[test]

@@ -12,7 +12,7 @@ use crate::{root, step};
 const CARGO_FUZZ: &str = "0.13.1";
 
 /// Every target, and what it gets.
-const TARGETS: [&str; 24] = [
+const TARGETS: [&str; 25] = [
     "request",
     "responses",
     "handler",
@@ -35,6 +35,7 @@ const TARGETS: [&str; 24] = [
     "client_metrics",
     "registry_requests",
     "registry_records",
+    "rest",
     "schemas",
     "stored_objects",
 ];

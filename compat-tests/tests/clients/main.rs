@@ -11,6 +11,7 @@ mod group_migration;
 mod mirror;
 mod python_package;
 mod queues;
+mod rest;
 mod restarts;
 mod scenarios;
 mod schema_validation;

@@ -102,7 +102,7 @@ fn keys_are_fetched_through_a_proxy_with_a_client_certificate_and_a_redirect() {
 }
 
 #[test]
-fn the_schema_registry_accepts_the_tokens_of_the_listeners() {
+fn the_schema_registry_and_the_rest_api_accept_the_tokens_of_the_listeners() {
     Tool::Go.ensure();
     let both = Setup::start();
     let with_token = |token: &str| {
@@ -116,6 +116,12 @@ fn the_schema_registry_accepts_the_tokens_of_the_listeners() {
     tells(&both.broker, &["schema change made", "User:ann"]);
     assert_eq!(with_token("gofka-metrics.YW5u.YQ").get("/subjects").code(), 40101);
     assert_eq!(with_token(&token_of("stranger")).get("/subjects").code(), 40101);
+    for (client, status) in [("ann", 200), ("stranger", 401)] {
+        let mut rest = Client::new(both.broker.http_address(), "/rest")
+            .with_header("authorization", &format!("Bearer {}", token_of(client)));
+        assert_eq!(rest.send("POST", "/topics/orders", "1").status, status);
+        assert_eq!(rest.get("/topics/orders/records").status, status);
+    }
     tells(&both.broker, &["the token's aud claim is \"coffee\"", "HTTP"]);
     assert!(!both.broker.output().contains("eyJ"), "{}", both.broker.output());
 }

@@ -83,6 +83,27 @@ fn only_users_and_clients_of_the_plaintext_listener_are_admitted() {
     a_node_can_serve_the_registry_only_on_its_own_port();
 }
 
+/// A firewall may admit other machines to the HTTP port, and not to the Kafka port.
+#[test]
+fn other_machines_reach_records_only_with_rest_access() {
+    if !namespace::is_private() {
+        return namespace::test_again(&[Tool::Https], Duration::from_secs(180));
+    }
+    run("ip addr add 10.77.0.2/32 dev lo");
+    for (access, anonymous, user) in [("auto", 403, 403), ("users", 401, 200), ("all", 200, 200)] {
+        let node = Node::start(&[("rest.access", access)]);
+        let authority = node.file("writer", "ca.pem");
+        let [http, https] = ["http", "https"].map(|scheme| {
+            Site(format!("{scheme}://{}/rest", node.shell.broker.http_address()), &authority)
+        });
+        node.add("writer", "--topics orders --write");
+        http.expect("/topics/orders", &["--data local"], 200, "offsets");
+        http.expect("/topics/orders/records", &[AFAR], anonymous, "");
+        https.expect("/topics/orders", &[AFAR, &login("writer"), "--data x"], user, "");
+        http.expect("/topics/orders", &[AFAR, &login("writer"), "--data x"], 403, "");
+    }
+}
+
 fn login(user: &str) -> String {
     format!("--user {user}:{PASSWORD}")
 }

@@ -15,6 +15,7 @@ use gofka_node::logging::Logging;
 use gofka_node::metrics::StateMetrics;
 use gofka_node::quorum_runtime::QuorumRuntime;
 use gofka_raft::{Controller, RpcServer};
+use gofka_rest::RestApi;
 use gofka_services::registry::Router;
 use gofka_tls::settings::ClientAuth;
 
@@ -24,7 +25,9 @@ use super::sampler::Sampler;
 use super::side_servers::{SideServers, SideSockets};
 use super::watchdog::{BrokerWatch, SpareThreads, Watchdog};
 use super::{endpoints, health, options, state_metrics};
-use crate::http::{Guard, Health, KafkaListeners, Pages, Registry};
+use crate::http::{
+    Guard, Health, KafkaListeners, Pages, Registry, Rest, RestGuard, open_files_max,
+};
 
 /// How long answers in flight may take to leave when the broker stops.
 const DRAIN_MAX: Duration = Duration::from_secs(5);
@@ -45,6 +48,7 @@ enum Serving {
         listeners: Listeners,
         settings: DynamicSettings,
         sampler: Sampler,
+        rest: Arc<RestApi>,
     },
     Controller {
         controller: Controller,
@@ -85,8 +89,12 @@ impl Running {
         let (port, internal) = sockets.open_internal(&common, started.clone())?;
         let rpc_server = port.served.rpc_server.clone();
         let health = move || health::of_broker(seen.get().map(AsRef::as_ref), &rpc_server);
-        let admitted = KafkaListeners::new(&config, &specs, &addresses, &net_options.providers);
-        let (pages, guard) = pages(&common, &port, (&specs, admitted), health);
+        let admitted =
+            Arc::new(KafkaListeners::new(&config, &specs, &addresses, &net_options.providers));
+        let (pages, guard) = pages(&common, &port, (&specs, admitted.clone()), health);
+        let rest_guard = RestGuard::new(guard.clone(), admitted)?;
+        let rest_routes = Arc::new(Rest::new(rest_guard, common.metrics.clone()));
+        let pages = pages.with_rest(rest_routes.clone());
         #[cfg(feature = "commands")]
         let pages = super::console::add(pages, &config, &specs, &addresses, started.clone());
         let spare_http = sockets.duplicate_http().map_err(RunError::new)?;
@@ -127,6 +135,9 @@ impl Running {
         if broker.faults.get().is_some() {
             net_options.find_api = crate::faults::find;
         }
+        let rest =
+            Arc::new(RestApi::new(broker.clone(), &port, net_options.find_api, open_files_max()));
+        rest_routes.open(rest.clone());
         let listeners = bound.start(broker.clone(), net_options).map_err(RunError::new)?;
         let settings = DynamicSettings::follow(broker.clone(), listeners.control(), known);
         let sampler = Sampler::start(broker.clone());
@@ -139,7 +150,7 @@ impl Running {
         let ready_line = broker_ready_line(&broker, &addresses, &side_servers, &hint);
         let cluster = &broker.controller.image().cluster_id;
         log::debug!(node = %broker.node, %cluster, "serving");
-        let serving = Serving::Broker { broker, listeners, settings, sampler };
+        let serving = Serving::Broker { broker, listeners, settings, sampler, rest };
         let rpc_server = port.served.rpc_server;
         Ok(Self { side_servers, serving, watchdog, ready_line, rpc_server, _faults: faults })
     }
@@ -153,7 +164,7 @@ impl Running {
         let (port, internal) = sockets.open_internal(&common, Arc::default())?;
         let rpc_server = port.served.rpc_server.clone();
         let health = move || health::of_controller(seen.get(), &rpc_server);
-        let (pages, guard) = pages(&common, &port, (&[], KafkaListeners::default()), health);
+        let (pages, guard) = pages(&common, &port, (&[], Arc::default()), health);
         let http = sockets.open_pages(&pages)?;
         let metadata = Box::new(Metadata::open(&common, dir, &port).await?);
         sockets.warn(&config, &port);
@@ -211,13 +222,15 @@ impl Running {
     pub(super) async fn stop(self) -> Result<(), RunError> {
         log::info!("stopping");
         let closed = match self.serving {
-            Serving::Broker { broker, listeners, settings, sampler } => {
+            Serving::Broker { broker, listeners, settings, sampler, rest } => {
                 broker.metrics.broker_up.set(0);
                 settings.stop().await;
+                rest.drain().await;
                 // While others take over, clients are still served.
                 broker.lifecycle.leave().await;
                 broker.stopping.cancel();
                 tokio::join!(listeners.stop(DRAIN_MAX), broker.stop_coordinating(), sampler.join());
+                rest.join().await;
                 broker.close().await
             }
             Serving::Controller { controller, metadata } => {
@@ -240,7 +253,7 @@ impl Running {
 fn pages(
     common: &Common,
     port: &InternalPort,
-    (listeners, admitted): (&[ListenerSpec], KafkaListeners),
+    (listeners, admitted): (&[ListenerSpec], Arc<KafkaListeners>),
     health: impl Fn() -> Health + Send + Sync + 'static,
 ) -> (Pages, Arc<Guard>) {
     let Common { config, clock, metrics, .. } = common.clone();

@@ -53,7 +53,7 @@ async fn intercept(
     faults: &NodeFaults,
     body: Bytes,
 ) -> Result<Outcome, UndecodableBody> {
-    context.connection.mute.over(context.broker.clock, || true).await;
+    context.connection.mute.over(context.broker.clock, || !context.is_from_http()).await;
     if let Some(outcome) = faults.kafka_release.and_then(|it| older_release::refusal(context, it)) {
         return Ok(outcome);
     }

@@ -10,7 +10,7 @@ use gofka_wire::messages::api_versions::{ApiVersion, ApiVersionsResponse};
 pub(super) fn refusal(context: &RequestContext, release: KafkaRelease) -> Option<Outcome> {
     let (api, version) = (context.api_key, context.api_version);
     let highest = release.highest_version(api);
-    if highest.is_some_and(|highest| version <= highest) {
+    if highest.is_some_and(|highest| version <= highest) || context.is_from_http() {
         return None;
     }
     let Some(max_version) = highest.filter(|_| api == ApiKey::ApiVersions) else {

@@ -58,6 +58,15 @@ impl KafkaListeners {
         })
     }
 
+    pub(super) fn has_plaintext(&self) -> bool {
+        !self.plaintext.is_empty()
+    }
+
+    /// Whether a token that was accepted before still is.
+    pub(super) fn is_token_valid(&self, token: &str, clock: Clock) -> bool {
+        self.providers.iter().any(|provider| provider.check(token, clock).is_ok())
+    }
+
     /// Whether a listener accepts OAuth tokens.
     pub(super) fn accept_tokens(&self) -> bool {
         !self.providers.is_empty()

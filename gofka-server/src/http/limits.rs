@@ -5,10 +5,11 @@
 use std::io;
 use std::net::SocketAddr;
 use std::pin::Pin;
+use std::sync::Arc;
 use std::task::{Context, Poll};
 use std::time::Duration;
 
-use gofka_node::clock::Clock;
+use gofka_node::clock::{Clock, timer_now};
 use gofka_node::transport::{ConnectionPool, FIRST_BYTES_GRACE, Slot};
 use rustix::process::{Resource, getrlimit};
 use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
@@ -31,9 +32,13 @@ const ACCEPT_PAUSE: Duration = Duration::from_millis(100);
 
 /// How many connections a port accepts: at most an eighth of the files that the process may open.
 pub(super) fn capacity() -> usize {
+    (open_files_max() / 8).clamp(CONNECTIONS_MIN, CONNECTIONS_MAX)
+}
+
+pub(crate) fn open_files_max() -> usize {
     // The node raises its soft limit while it starts.
     let files = getrlimit(Resource::Nofile).maximum.unwrap_or(u64::MAX);
-    usize::try_from(files / 8).unwrap_or(usize::MAX).clamp(CONNECTIONS_MIN, CONNECTIONS_MAX)
+    usize::try_from(files).unwrap_or(usize::MAX)
 }
 
 /// A listener that accepts no more than so many connections.
@@ -63,8 +68,10 @@ impl axum::serve::Listener for Limited {
                 Err(_) => sleep(ACCEPT_PAUSE).await,
             }
         }
-        let slot = self.pool.enter().await;
+        let slot = Arc::new(self.pool.enter().await);
         let (stream, peer) = self.waiting.take().expect("the loop has accepted one");
+        // An event must not wait until the client has acknowledged the previous one.
+        let _ = stream.set_nodelay(true);
         let (idle, idle_max) = (Box::pin(sleep(self.idle_max)), self.idle_max);
         let evicted = Box::pin(slot.evicted().clone().cancelled_owned());
         (Connection { stream, idle, idle_max, is_answered: true, slot, evicted }, peer)
@@ -82,7 +89,7 @@ pub(super) struct Connection {
     idle_max: Duration,
     /// Nothing was asked since the last answer.
     is_answered: bool,
-    slot: Slot,
+    pub(super) slot: Arc<Slot>,
     evicted: Pin<Box<WaitForCancellationFutureOwned>>,
 }
 
@@ -91,9 +98,20 @@ impl Connection {
         self.stream.local_addr()
     }
 
+    /// Peeks, so that no connection keeps a buffer for this. `None` if the client has left.
+    pub(super) async fn first_byte(&mut self) -> io::Result<Option<u8>> {
+        let mut byte = [0];
+        let peeking = std::future::poll_fn(|context| {
+            self.check(context)?;
+            self.stream.poll_peek(context, &mut ReadBuf::new(&mut byte))
+        });
+        let count = peeking.await?;
+        self.slot.keep_for(REQUEST_GRACE);
+        Ok((count > 0).then_some(byte[0]))
+    }
+
     fn restart(&mut self) {
-        let idle_max = self.idle_max;
-        self.idle.as_mut().set(sleep(idle_max));
+        self.idle.as_mut().reset(timer_now() + self.idle_max);
     }
 
     fn check(&mut self, context: &mut Context<'_>) -> io::Result<()> {
@@ -125,11 +143,24 @@ impl AsyncRead for Connection {
 
 impl AsyncWrite for Connection {
     fn poll_write(
-        mut self: Pin<&mut Self>,
+        self: Pin<&mut Self>,
         context: &mut Context<'_>,
         bytes: &[u8],
     ) -> Poll<io::Result<usize>> {
-        let written = Pin::new(&mut self.stream).poll_write(context, bytes);
+        self.poll_write_vectored(context, &[io::IoSlice::new(bytes)])
+    }
+
+    /// Otherwise hyper copies each body, and its memory is no longer counted while it is unsent.
+    fn is_write_vectored(&self) -> bool {
+        true
+    }
+
+    fn poll_write_vectored(
+        mut self: Pin<&mut Self>,
+        context: &mut Context<'_>,
+        parts: &[io::IoSlice<'_>],
+    ) -> Poll<io::Result<usize>> {
+        let written = Pin::new(&mut self.stream).poll_write_vectored(context, parts);
         if written.is_ready() {
             self.restart();
             self.slot.keep_for(FIRST_BYTES_GRACE);

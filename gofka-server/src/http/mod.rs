@@ -1,4 +1,4 @@
-//! Metrics, health, the console and the schema registry over HTTP and HTTPS.
+//! Metrics, health, the console, the schema registry and the REST API over HTTP and HTTPS.
 //!
 //! Started and joined by `broker/`. `/metrics` is Prometheus text, or OpenMetrics on request.
 //! `/health` reports each component, and responds with 503 if one of them makes the node unusable.
@@ -17,6 +17,9 @@ mod passwords;
 mod reference;
 mod registry;
 mod registry_access;
+mod rest;
+mod rest_access;
+mod routes;
 mod tls;
 
 use std::future::Future;
@@ -42,8 +45,12 @@ pub use guard::Guard;
 pub use health::{Component, Health, Status};
 pub use kafka_listeners::KafkaListeners;
 use limits::Limited;
+pub(crate) use limits::open_files_max;
 pub(crate) use registry::PREFIX as REGISTRY_PREFIX;
 pub use registry::Registry;
+pub use rest::Rest;
+pub use rest_access::RestGuard;
+use routes::Routes;
 pub use tls::Peer;
 use tls::{Accepted, CurrentTls, PortTls, WithTls};
 
@@ -55,6 +62,7 @@ type Probe = dyn Fn() -> Health + Send + Sync;
 /// What somebody reads who has only the address.
 const CONSOLE: &str = "/console/      topics, records, groups and the cluster, in a browser\n";
 const REGISTRY: &str = "/registry      the schema registry: use this URL as schema.registry.url\n";
+const REST: &str = "/rest          records and queues: /rest/openapi.json lists the routes\n";
 const INDEX: &str = "\
     /metrics       metrics for Prometheus\n\
     /health        the status of each component; 503 if any component is unhealthy\n\
@@ -71,6 +79,7 @@ pub struct Pages {
     registry: Option<Registry>,
     /// Whether `http.addr` serves the registry too.
     has_registry_path: bool,
+    rest: Option<Arc<Rest>>,
     #[cfg(feature = "commands")]
     console: Option<console::Console>,
 }
@@ -91,6 +100,7 @@ impl Pages {
             tls: Arc::new(tls),
             registry: None,
             has_registry_path: false,
+            rest: None,
             #[cfg(feature = "commands")]
             console: None,
         }
@@ -107,6 +117,11 @@ impl Pages {
         if let Some(registry) = &self.registry {
             registry.inject_faults(broker);
         }
+    }
+
+    /// The same with the REST API below `/rest`.
+    pub fn with_rest(self, rest: Arc<Rest>) -> Self {
+        Self { rest: Some(rest), ..self }
     }
 
     /// Starts to serve the schema registry, if there is one, through `router`.
@@ -219,11 +234,12 @@ pub async fn serve(
         None => PortTls::ServerOnly(pages.tls.clone()),
     };
     let listener = WithTls::new(listener, tls, guard.clock());
+    let rest = pages.rest.clone().filter(|_| port == Port::Pages);
     let router = match port {
         Port::Pages => router(&pages),
         Port::Registry => contained(Router::new().fallback(registry_at_root).with_state(pages)),
     };
-    let service = router.into_make_service_with_connect_info::<Accepted>();
+    let service = Routes { router: router.with_state(()), rest };
     let mut serving =
         pin!(axum::serve(listener, service).with_graceful_shutdown(stop).into_future());
     loop {
@@ -299,7 +315,8 @@ async fn index(
     }
     let console = if pages.has_console() { CONSOLE } else { "" };
     let registry = if pages.has_registry_path { REGISTRY } else { "" };
-    format!("gofka\n\n{console}{registry}{INDEX}").into_response()
+    let rest = if pages.rest.is_some() { REST } else { "" };
+    format!("gofka\n\n{console}{registry}{rest}{INDEX}").into_response()
 }
 
 fn accepts(headers: &HeaderMap, kind: &str) -> bool {

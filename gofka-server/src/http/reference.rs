@@ -23,8 +23,8 @@ routes at `http.addr`. The default is `127.0.0.1:8080`, or port 8081 on a dedica
 the node has a certificate, the same port also serves HTTPS.
 
 No `GET` route changes anything, and each in the table also accepts `HEAD`. The
-[schema registry](#schema-registry) has the paths below `/registry`. Any other path returns status
-404.
+[schema registry](#schema-registry) has the paths below `/registry`, and a broker's
+[REST API](rest-api.md) those below `/rest`. Any other path returns status 404.
 ";
 
 const ACCESS: &str = "\

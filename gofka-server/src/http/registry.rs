@@ -66,12 +66,12 @@ pub struct Registry {
 
 impl Registry {
     /// The registry of a starting node.
-    pub fn new(guard: Arc<Guard>, listeners: KafkaListeners, metrics: Arc<Metrics>) -> Self {
+    pub fn new(guard: Arc<Guard>, listeners: Arc<KafkaListeners>, metrics: Arc<Metrics>) -> Self {
         let bodies = Semaphore::new(BODIES_BYTES_MAX).into();
         let (responses, router) = (Semaphore::new(RESPONSES_BYTES_MAX).into(), Arc::default());
         Self {
             guard,
-            listeners: listeners.into(),
+            listeners,
             metrics,
             router,
             faulty_broker: Arc::default(),

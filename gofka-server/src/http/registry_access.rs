@@ -19,6 +19,15 @@ use super::kafka_listeners::KafkaListeners;
 use super::origin::{host_name, may_be_proxied, names_address};
 use super::tls::{Accepted, Peer};
 
+/// What a client logs in to, for messages and for the audit log.
+#[derive(Clone, Copy)]
+pub(super) struct Service {
+    pub(super) name: &'static str,
+    pub(super) path: &'static str,
+}
+
+const REGISTRY: Service = Service { name: "the schema registry", path: "/registry" };
+
 /// What admission needs to know of a request.
 pub(super) struct Arrival {
     peer: Peer,
@@ -29,7 +38,7 @@ pub(super) struct Arrival {
 
 impl Arrival {
     /// Takes the headers of `request`.
-    pub(super) fn of(Accepted { peer, certificate }: Accepted, request: &mut Request) -> Self {
+    pub(super) fn of(Accepted { peer, certificate, .. }: Accepted, request: &mut Request) -> Self {
         let is_proxied = may_be_proxied(request);
         Self { peer, certificate, headers: std::mem::take(request.headers_mut()), is_proxied }
     }
@@ -56,7 +65,9 @@ pub(super) async fn admit(
         return Err(Refusal::new(StatusCode::FORBIDDEN, why));
     }
     let user = match (&credentials, &arrival.certificate) {
-        (Some(credentials), _) => Some(log_in(guard, listeners, peer, credentials).await?),
+        (Some(credentials), _) => {
+            Some(log_in(guard, listeners, peer, credentials, REGISTRY).await?)
+        }
         (None, Some(name)) => {
             Some(guard.log_in_with(peer, CERTIFICATE_LOGIN, async { name.clone() }).await?)
         }
@@ -74,11 +85,12 @@ pub(super) async fn admit(
     Ok(Client { user, has_certificate, address: peer.address, owner: None })
 }
 
-async fn log_in(
+pub(super) async fn log_in(
     guard: &Guard,
     listeners: &KafkaListeners,
     peer: Peer,
     credentials: &Credentials,
+    service: Service,
 ) -> Result<Principal, Refusal> {
     let why = match credentials {
         Credentials::Token(token) if listeners.accept_tokens() => {
@@ -87,20 +99,20 @@ async fn log_in(
         }
         // `Guard::log_in` would accept a metrics token.
         Credentials::Token(_) => {
-            "the schema registry accepts only OAuth tokens, and no listener of this node accepts \
+            "accepts only OAuth tokens, and no listener of this node accepts \
              those. Send a user name and a password (HTTP Basic)"
         }
         Credentials::Password { .. }
             if listeners.sasl_requires_certificate
                 && !guard.image()?.trust.policy.has_tls_listener =>
         {
-            "the schema registry accepts no password, because all SASL listeners of this node also \
+            "accepts no password, because all SASL listeners of this node also \
              require a client certificate"
         }
         Credentials::Password { .. } => return guard.log_in(peer, credentials).await,
     };
-    guard.tell_denied(Principal::anonymous(), peer, Operation::Read, "/registry");
-    Err(Refusal::new(StatusCode::UNAUTHORIZED, why))
+    guard.tell_denied(Principal::anonymous(), peer, Operation::Read, service.path);
+    Err(Refusal::new(StatusCode::UNAUTHORIZED, format!("{} {why}", service.name)))
 }
 
 fn admit_anonymous(
@@ -135,7 +147,7 @@ fn admit_anonymous(
 
 /// Whether a browser has sent the request for a page of another website. Such a page can also have
 /// this node's address under its own name, but it then gets no password of this node.
-fn is_from_another_site(headers: &HeaderMap, has_credentials: bool) -> bool {
+pub(super) fn is_from_another_site(headers: &HeaderMap, has_credentials: bool) -> bool {
     let text = |name| headers.get(name).map(|value| value.to_str().unwrap_or_default());
     let Some(origin) = text(header::ORIGIN) else { return false };
     let is_same = origin.split_once("://").map(|(_, host)| host) == text(header::HOST);
@@ -146,13 +158,18 @@ fn is_from_another_site(headers: &HeaderMap, has_credentials: bool) -> bool {
 /// another website.
 fn is_on_this_machine(arrival: &Arrival, image: &MetadataImage) -> bool {
     let Arrival { peer, headers, is_proxied, .. } = arrival;
+    peer.is_same_machine && !is_proxied && names_this_node(headers, image)
+}
+
+/// Whether `Host` has a name that cannot belong to another website.
+pub(super) fn names_this_node(headers: &HeaderMap, image: &MetadataImage) -> bool {
     let is_own_name = || {
         let host = host_name(headers);
         let mut endpoints = image.brokers.values().flat_map(|broker| &broker.endpoints);
         // A website's name has a dot.
         !host.contains('.') || endpoints.any(|it| it.host.eq_ignore_ascii_case(host))
     };
-    peer.is_same_machine && !is_proxied && (names_address(headers) || is_own_name())
+    names_address(headers) || is_own_name()
 }
 
 /// Whether `peer` could connect to a broker's PLAINTEXT listener. A dedicated controller knows only

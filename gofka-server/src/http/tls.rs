@@ -7,16 +7,14 @@ use std::io;
 use std::net::{IpAddr, SocketAddr};
 use std::sync::Arc;
 
-use axum::extract::connect_info::Connected;
-use axum::serve::{IncomingStream, Listener};
+use axum::serve::Listener;
 use gofka_auth::access::is_loopback_connection;
 use gofka_core::containment::contain_future;
 use gofka_node::clock::Clock;
 use gofka_node::log;
-use gofka_node::transport::HandshakePace;
+use gofka_node::transport::{HandshakePace, Slot};
 use gofka_tls::listener::TlsConfig;
 use gofka_tls::name::subject;
-use tokio::io::{AsyncBufReadExt, BufReader};
 use tokio::task::JoinSet;
 use tokio_rustls::TlsAcceptor;
 use tokio_rustls::server::TlsStream;
@@ -30,7 +28,7 @@ const HANDSHAKE: u8 = 22;
 /// What new connections are shown, if there is a certificate by now.
 pub(super) type CurrentTls = Arc<dyn Fn() -> Option<TlsConfig> + Send + Sync>;
 
-type Stream = Either<BufReader<Connection>, Box<TlsStream<BufReader<Connection>>>>;
+type Stream = Either<Connection, Box<TlsStream<Connection>>>;
 
 /// Who is at the other end of a connection.
 #[derive(Clone, Copy, Debug)]
@@ -54,11 +52,13 @@ impl Peer {
 }
 
 /// A connection's peer, and what its TLS handshake has proved.
-#[derive(Clone, Debug)]
+#[derive(Clone)]
 pub(super) struct Accepted {
     pub(super) peer: Peer,
     /// The principal name of the client's verified certificate, or why it has no such name.
     pub(super) certificate: Option<Result<String, String>>,
+    /// The connection's place among those of its port.
+    pub(super) slot: Option<Arc<Slot>>,
 }
 
 /// The TLS settings of one port.
@@ -68,6 +68,12 @@ pub(super) enum PortTls {
     ServerOnly(CurrentTls),
     /// Clients may present a certificate that the Kafka listener with these settings trusts.
     WithClientCertificates(TlsConfig),
+}
+
+impl std::fmt::Debug for Accepted {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        self.peer.fmt(f)
+    }
 }
 
 /// A listener for both protocols.
@@ -116,18 +122,12 @@ impl Listener for WithTls {
     fn local_addr(&self) -> io::Result<Accepted> {
         let address = self.listener.local_addr()?;
         let peer = Peer { address, local: address.ip(), is_same_machine: true, has_tls: false };
-        Ok(Accepted { peer, certificate: None })
-    }
-}
-
-impl Connected<IncomingStream<'_, WithTls>> for Accepted {
-    fn connect_info(stream: IncomingStream<'_, WithTls>) -> Self {
-        stream.remote_addr().clone()
+        Ok(Accepted { peer, certificate: None, slot: None })
     }
 }
 
 async fn open(
-    connection: Connection,
+    mut connection: Connection,
     address: SocketAddr,
     tls: PortTls,
     pace: HandshakePace,
@@ -136,8 +136,8 @@ async fn open(
     let ip = address.ip().to_canonical();
     let local = connection.local_addr()?.ip().to_canonical();
     let is_same_machine = is_loopback_connection(ip, local);
-    let mut connection = BufReader::new(connection);
-    let is_handshake = connection.fill_buf().await?.first() == Some(&HANDSHAKE);
+    let slot = Some(connection.slot.clone());
+    let is_handshake = connection.first_byte().await? == Some(HANDSHAKE);
     // Without a certificate the client is answered in plain text, which it names as the cause.
     let tls = match tls {
         _ if !is_handshake => None,
@@ -147,14 +147,14 @@ async fn open(
     let address = SocketAddr::new(ip, address.port());
     let peer = Peer { address, local, is_same_machine, has_tls: tls.is_some() };
     let Some(tls) = tls else {
-        return Ok((Either::Left(connection), Accepted { peer, certificate: None }));
+        return Ok((Either::Left(connection), Accepted { peer, certificate: None, slot }));
     };
     pace.turn(ip, clock.monotonic()).await?;
     let agreed = TlsAcceptor::from(tls.server_with_optional_certificate()).accept(connection).await;
     let stream = Box::new(agreed.inspect_err(|_| pace.failed(ip, clock.monotonic()))?);
     let presented = stream.get_ref().1.peer_certificates().and_then(<[_]>::first);
     let certificate = presented.map(|certificate| principal_name(certificate, &tls));
-    Ok((Either::Right(stream), Accepted { peer, certificate }))
+    Ok((Either::Right(stream), Accepted { peer, certificate, slot }))
 }
 
 fn principal_name(certificate: &[u8], tls: &TlsConfig) -> Result<String, String> {

@@ -67,8 +67,13 @@ pub(crate) const LOGINS: Selection = Selection {
     broker: with_kerberos,
     ..Selection::new("logins", &["security logins::"])
 };
-const MIXED_RELEASES: Selection =
-    Selection { slots: 2, ..Selection::new("mixed-releases", &["cluster mixed_releases::"]) };
+const MIXED_RELEASES: Selection = Selection {
+    slots: 2,
+    ..Selection::new(
+        "mixed-releases",
+        &["cluster mixed_releases::", "clients rest::a_broker_of_release_"],
+    )
+};
 const ROLLBACKS: Selection =
     Selection { slots: 3, ..Selection::new("rollbacks", &["cluster rollback_matrix::"]) };
 const RECOVERY: Selection =

@@ -48,6 +48,7 @@ const FULL: &[&str] = &[
     "clients connect::",
     "clients mirror::from_",
     "clients python_package::the_wheel_works_with_the_oldest_",
+    "clients rest::a_broker_of_release_",
     "clients streams_smoke::",
     "clients suites::",
     "cluster mixed_releases::",

@@ -1,0 +1,47 @@
+//! The route that reads committed records, as one response or as a stream of events.
+
+mod reader;
+mod start;
+mod stream;
+
+use axum::http::HeaderMap;
+use axum::response::Response;
+use gofka_node::clock::timer_now;
+use gofka_rest_format::Result;
+use gofka_rest_format::cursor::Cursor;
+use gofka_rest_format::query::{Query, Start};
+
+use self::reader::Reader;
+use crate::client::Client;
+use crate::responses;
+
+const DEFAULT_LIMIT: usize = 100;
+const PAGE_BYTES: usize = 1 << 20;
+
+pub(crate) async fn serve(
+    client: Client,
+    topic: &str,
+    query: Query,
+    headers: &HeaderMap,
+) -> Result<Response> {
+    client.check_reader(topic)?;
+    let is_stream = responses::wants_stream(headers);
+    // A browser reconnects with its original query.
+    let last_event = headers.get("last-event-id").filter(|id| !id.is_empty());
+    let given = last_event.map(|id| id.to_str().unwrap_or_default()).or(query.cursor.as_deref());
+    let cursor = if let Some(text) = given {
+        start::resume(&client, topic, Cursor::parse(text)?, query.partition).await?
+    } else {
+        let from = query.from.unwrap_or(if is_stream { Start::End } else { Start::Beginning });
+        start::locate(&client, topic, from, query.partition).await?
+    };
+    let mut reader = Reader::new(client, topic, cursor, query.format);
+    if is_stream {
+        return stream::open(reader).await;
+    }
+    let items = reader
+        .next(query.limit.unwrap_or(DEFAULT_LIMIT), PAGE_BYTES, timer_now() + query.wait)
+        .await?;
+    let text = reader.renderer().page(&items, &reader.cursor);
+    Ok(responses::json(reader.client.gateway.limits.count_response(text, None)?))
+}

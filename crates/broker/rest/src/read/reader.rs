@@ -1,0 +1,232 @@
+//! Advances a cursor: fetches from the leaders, and waits at them when there is nothing.
+//!
+//! A fetch itself never waits, so a reader takes memory for records only when it has its turn.
+
+use gofka_core::error::ErrorCode;
+use gofka_node::clock::timer_now;
+use gofka_raft::{MetadataImage, TopicImage};
+use gofka_rest_format::cursor::Cursor;
+use gofka_rest_format::fetched::{Fetched, Item, Page};
+use gofka_rest_format::render::{Format, Renderer};
+use gofka_rest_format::routes::check_partition;
+use gofka_rest_format::{Error, Result};
+use kafka_protocol::messages::FetchRequest;
+use kafka_protocol::messages::fetch_request::{FetchPartition, FetchTopic};
+use tokio::sync::OwnedSemaphorePermit;
+use tokio::time::{Instant, sleep};
+
+use crate::backoff::Backoff;
+use crate::client::{Client, THROTTLE_WAIT_MAX, check_code};
+use crate::gateway::Traffic;
+use crate::leader::Watch;
+use crate::limits::Waiting;
+use crate::schemas;
+use crate::topics::{Led, Woken};
+
+/// The first version with topic IDs.
+const VERSION: i16 = 13;
+pub(super) const READ_COMMITTED: i8 = 1;
+/// What is fetched for each record that is wanted. Quotas count all fetched bytes.
+const BYTES_PER_RECORD: usize = 1 << 10;
+
+pub(super) struct Reader {
+    pub(super) client: Client,
+    pub(super) cursor: Cursor,
+    pub(super) waiting: Option<Waiting>,
+    topic: String,
+    format: Format,
+    /// Tells which leaders may have records.
+    woken: Woken,
+}
+
+/// The result of asking the leaders once.
+struct Round {
+    page: Page,
+    /// A leader has records beyond the cursor.
+    is_behind: bool,
+    failure: Option<Error>,
+    /// Held until the records are decoded, which bounds their memory.
+    turn: Option<OwnedSemaphorePermit>,
+}
+
+/// The topic of `cursor`, if it still exists under this `name`.
+pub(super) fn topic_of<'a>(
+    image: &'a MetadataImage,
+    name: &str,
+    cursor: &Cursor,
+) -> Result<&'a TopicImage> {
+    let Some(topic) = image.topic(name).filter(|topic| topic.id == cursor.topic) else {
+        let why =
+            "the cursor belongs to a deleted topic, or to another one. Start again without it";
+        return Err(Error::new(410, why));
+    };
+    check_partition(cursor.last_partition(), topic.partitions.len())?;
+    Ok(topic)
+}
+
+impl Reader {
+    pub(super) fn new(client: Client, topic: &str, cursor: Cursor, format: Format) -> Self {
+        Self {
+            client,
+            cursor,
+            waiting: None,
+            topic: topic.to_owned(),
+            format,
+            woken: Woken::Changed,
+        }
+    }
+
+    pub(super) fn renderer(&self) -> Renderer<'_> {
+        Renderer { topic: &self.topic, format: self.format }
+    }
+
+    /// The next records. None means that the cursor is at the end, and `deadline` has passed.
+    pub(super) async fn next(
+        &mut self,
+        records: usize,
+        bytes: usize,
+        deadline: Instant,
+    ) -> Result<Vec<Item>> {
+        let gateway = self.client.gateway.clone();
+        let mut backoff = Backoff::default();
+        loop {
+            let image = self.client.check_reader(&self.topic)?;
+            let topic = topic_of(&image, &self.topic, &self.cursor)?;
+            if image.restore_source(&self.topic).is_some() {
+                return Err(Error::new(503, "gofka topic restore is still filling this topic"));
+            }
+            if self.client.throttle_time(Traffic::Reads) > THROTTLE_WAIT_MAX
+                && timer_now() < deadline
+            {
+                self.client.start_waiting(&mut self.waiting)?;
+                Box::pin(sleep(THROTTLE_WAIT_MAX)).await;
+                continue;
+            }
+            self.client.pass_throttle(Traffic::Reads).await?;
+            let leaders = gateway.leaders(topic, self.cursor.only());
+            let page = Page::new(records, gateway.limits.page_bytes(bytes));
+            let before = self.cursor.clone();
+            let round = Box::pin(self.fetch_round(topic, &leaders, page)).await?;
+            let has_moved = before != self.cursor;
+            drop(before);
+            let was_woken =
+                matches!(std::mem::replace(&mut self.woken, Woken::Changed), Woken::By(_));
+            if !round.page.items.is_empty() {
+                return Ok(round.page.items);
+            } else if has_moved {
+                // There were only markers and aborted records.
+                backoff = Backoff::default();
+                tokio::task::yield_now().await;
+            } else if let Some(error) = round.failure {
+                backoff.retry(error).await?;
+            } else if round.is_behind {
+                let why = "a quota, a download or a repair is delaying the records. Try again";
+                backoff.retry(Error::new(503, why)).await?;
+            } else if was_woken {
+                backoff.pause().await;
+            } else if timer_now() >= deadline {
+                return Ok(Vec::new());
+            } else {
+                backoff.succeeded();
+                self.client.start_waiting(&mut self.waiting)?;
+                let mut watches = Vec::new();
+                for led in leaders {
+                    let partitions = led
+                        .partitions
+                        .iter()
+                        .map(|&index| (index, self.cursor.offset(index)))
+                        .collect();
+                    watches
+                        .push((led.node()?, Watch { topic: topic.id.0, partitions, queue: None }));
+                }
+                self.woken =
+                    gateway.wait(gateway.watch_all(watches), &image, &self.topic, deadline).await;
+                if self.woken == Woken::Deadline {
+                    return Ok(Vec::new());
+                }
+            }
+        }
+    }
+
+    async fn fetch_round(
+        &mut self,
+        topic: &TopicImage,
+        leaders: &[Led],
+        page: Page,
+    ) -> Result<Round> {
+        let mut round = Round { page, is_behind: false, failure: None, turn: None };
+        let woken = self.woken;
+        for led in leaders {
+            if woken.concerns(led) && !round.page.is_full() {
+                match self.fetch(topic, led, &mut round).await {
+                    Err(error) if error.is_temporary() => round.failure = Some(error),
+                    result => result?,
+                }
+            }
+        }
+        if self.format == Format::Schema {
+            round.page.items = schemas::decode(&self.client, &self.topic, round.page.items).await?;
+        }
+        round.turn = None;
+        Ok(round)
+    }
+
+    async fn fetch(&mut self, topic: &TopicImage, led: &Led, round: &mut Round) -> Result<()> {
+        let node = led.node()?;
+        let limits = &self.client.gateway.limits;
+        if round.page.items.is_empty() {
+            round.turn = None;
+            round.turn = Some(limits.fetch_turn(node).await);
+        }
+        let max_bytes =
+            round.page.bytes_left.min(round.page.records_left * BYTES_PER_RECORD) as i32;
+        let partitions = led.partitions.iter().map(|&index| {
+            // With the epoch, a former leader does not report a valid offset as out of range.
+            FetchPartition::default()
+                .with_partition(index)
+                .with_current_leader_epoch(topic.partitions[index as usize].leader_epoch.0)
+                .with_fetch_offset(self.cursor.offset(index))
+                .with_partition_max_bytes(max_bytes)
+        });
+        let wanted =
+            FetchTopic::default().with_topic_id(topic.id.0).with_partitions(partitions.collect());
+        let request = FetchRequest::default()
+            .with_isolation_level(READ_COMMITTED)
+            .with_max_bytes(max_bytes)
+            .with_topics(vec![wanted]);
+        let response = self.client.call(node, VERSION, &request).await?;
+        self.client.note_throttle(Traffic::Reads, response.throttle_time_ms);
+        check_code(response.error_code, None)?;
+        // A throttled response has no partitions.
+        round.is_behind |= response.responses.is_empty();
+        for data in response.responses.into_iter().flat_map(|topic| topic.partitions) {
+            let partition = data.partition_index;
+            let from = self.cursor.offset(partition);
+            if data.error_code != 0 {
+                let mut error = Error::from(ErrorCode::from(data.error_code));
+                error.message = format!("partition {partition}, offset {from}: {}", error.message);
+                if !error.is_temporary() {
+                    return Err(error);
+                }
+                round.failure = Some(error);
+                continue;
+            }
+            round.is_behind |= from < data.last_stable_offset;
+            let Some(batches) = data.records.filter(|batches| !batches.is_empty()) else {
+                continue;
+            };
+            let aborted = data.aborted_transactions.iter().flatten();
+            let aborted = aborted
+                .map(|transaction| (transaction.producer_id.0, transaction.first_offset))
+                .collect();
+            let fetched = Fetched {
+                partition,
+                batches,
+                wanted: std::iter::once(from..i64::MAX).collect(),
+                aborted,
+            };
+            self.cursor.set(partition, limits.fill(&mut round.page, fetched).await);
+        }
+        Ok(())
+    }
+}
