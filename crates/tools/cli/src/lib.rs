@@ -12,6 +12,7 @@ mod dev_directory;
 mod documents;
 mod elections;
 mod guesses;
+mod http_error;
 mod interrupt;
 mod librdkafka;
 mod move_progress;

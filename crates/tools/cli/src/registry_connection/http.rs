@@ -4,7 +4,6 @@
 //! except for `NO_PROXY` and this machine.
 
 use std::error::Error;
-use std::io;
 use std::pin::Pin;
 use std::sync::atomic::{AtomicUsize, Ordering};
 use std::sync::{Arc, OnceLock};
@@ -13,7 +12,6 @@ use std::time::Duration;
 use bytes::Bytes;
 use gofka_admin::connection::Credentials;
 use gofka_admin::registry::{Registry, Transport};
-use gofka_core::user_messages;
 use reqwest::header::{ACCEPT, CONTENT_TYPE};
 use reqwest::redirect::Policy;
 use reqwest::{Client, Method, RequestBuilder, Response, StatusCode, Url};
@@ -22,8 +20,8 @@ use tokio::runtime::Runtime;
 
 use super::endpoint::Endpoint;
 use super::tls::TlsSources;
-use crate::progress;
 use crate::settings_file::is_test_helper;
+use crate::{http_error, progress};
 
 const MEDIA_TYPE: &str = "application/vnd.schemaregistry.v1+json";
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(10);
@@ -170,12 +168,9 @@ impl Http {
 
     fn explain(&self, base: &str, error: reqwest::Error) -> String {
         let error = error.without_url();
-        let causes = || std::iter::successors(Some(&error as &dyn Error), |&it| inner(it));
-        let innermost = causes().last().expect("an error is its own first cause");
-        let cause =
-            innermost.downcast_ref().map_or_else(|| innermost.to_string(), user_messages::plain);
+        let cause = http_error::root_cause(&error);
         let failed = format!("no response from the schema registry at {base} ({cause})");
-        match causes().find_map(|it| it.downcast_ref()) {
+        match http_error::tls_cause(&error) {
             Some(rustls::Error::InvalidCertificate(_)) => format!(
                 "{failed}; use a host name that is in the certificate, and set \
                  schema.registry.ssl.ca.location to its CA in {}",
@@ -186,14 +181,6 @@ impl Http {
             }
             _ => failed,
         }
-    }
-}
-
-/// The cause of `error`. An `io::Error` leaves the error that it wraps out of its sources.
-fn inner<'a>(error: &'a (dyn Error + 'static)) -> Option<&'a (dyn Error + 'static)> {
-    match error.downcast_ref::<io::Error>().and_then(io::Error::get_ref) {
-        Some(wrapped) => Some(wrapped),
-        None => error.source(),
     }
 }
 

@@ -17,6 +17,7 @@ use std::net::ToSocketAddrs as _;
 pub(crate) use built_in::{BuiltIn, host_of};
 use clap::Args;
 use endpoint::Endpoint;
+pub(crate) use endpoint::is_local_host;
 use gofka_admin::connection::{Credentials, RegistrySettings};
 use gofka_admin::registry::{Registry, owner};
 use gofka_admin::{ConnectionSettings, Result, fail};

@@ -15,12 +15,12 @@ use std::time::Duration;
 use std::{env, thread};
 
 use gofka_admin::record_json::hex;
-use gofka_core::record::Record;
 use parking_lot::Mutex;
 use rustix::process::{Pid, Signal, kill_process_group};
 
+use super::delivery::{Job, Outcome, StartError};
 use super::guard::{self, Event, Guard};
-use super::membership::Identity;
+use super::session::Verdict;
 use crate::platform;
 
 const PREFIX: &str = "GOFKA_JOB_";
@@ -28,7 +28,7 @@ const PREFIX: &str = "GOFKA_JOB_";
 const ENVIRONMENT_BYTES_MAX: usize = 100_000;
 
 /// The variables of one job, without their common prefix.
-pub(super) type Variables = BTreeMap<String, Vec<u8>>;
+type Variables = BTreeMap<String, Vec<u8>>;
 
 /// The user's command, and its running processes.
 #[derive(Clone)]
@@ -37,6 +37,7 @@ pub(super) struct JobCommand {
     /// The worker's stdout is reserved for its own output.
     writes_to_stderr: bool,
     timeout: Option<Duration>,
+    reject_status: i32,
     running: Arc<Mutex<HashSet<Pid>>>,
     guard: Arc<Guard>,
 }
@@ -47,6 +48,7 @@ impl JobCommand {
         words: Vec<OsString>,
         writes_to_stderr: bool,
         timeout: Option<Duration>,
+        reject_status: i32,
     ) -> Result<Self, String> {
         let program = Path::new(&words[0]);
         let mut places: Vec<PathBuf> = vec![program.to_owned()];
@@ -64,15 +66,32 @@ impl JobCommand {
             ));
         }
         let guard = Guard::start().map_err(|error| format!("cannot start a process: {error}"))?;
-        Ok(Self { words, writes_to_stderr, timeout, running: Arc::default(), guard: guard.into() })
+        Ok(Self {
+            words,
+            writes_to_stderr,
+            timeout,
+            reject_status,
+            running: Arc::default(),
+            guard: guard.into(),
+        })
     }
 
-    /// Starts the command with `value` on its stdin, and calls `ended` from another thread.
+    /// Starts the command for `job`, and calls `ended` from another thread.
     pub(super) fn start(
+        &self,
+        job: &Job<'_>,
+        ended: impl FnOnce(Outcome) + Send + 'static,
+    ) -> Result<(), StartError> {
+        let variables = variables(job).map_err(|why| StartError::ThisJob(why.into()))?;
+        let value = job.record.value.as_deref().unwrap_or_default();
+        self.spawn(variables, value, ended).map_err(|why| StartError::EveryJob(why.into()))
+    }
+
+    fn spawn(
         &self,
         variables: Variables,
         value: &[u8],
-        ended: impl FnOnce(io::Result<ExitStatus>) + Send + 'static,
+        ended: impl FnOnce(Outcome) + Send + 'static,
     ) -> Result<(), String> {
         let mut command = Command::new(&self.words[0]);
         let input = file_with(value).map_err(|error| format!("cannot store a job: {error}"))?;
@@ -104,9 +123,20 @@ impl JobCommand {
             let late = timer.and_then(|timer| timer.join().ok().flatten());
             this.running.lock().remove(&pid);
             this.guard.tell(Event::Ended, pid);
-            ended(late.map_or(status, Err));
+            ended(this.outcome(&late.map_or(status, Err)));
         });
         Ok(())
+    }
+
+    fn outcome(&self, exit: &io::Result<ExitStatus>) -> Outcome {
+        let status = exit.as_ref().ok().and_then(ExitStatus::code);
+        let verdict = match status {
+            Some(0) => Verdict::Accept,
+            Some(code) if code == self.reject_status => Verdict::Reject,
+            _ => Verdict::Release,
+        };
+        let description = exit.as_ref().map_or_else(ToString::to_string, ToString::to_string);
+        Outcome { verdict, status, description, pause: Duration::ZERO }
     }
 
     /// Sends SIGTERM to all running commands and their children.
@@ -137,11 +167,8 @@ fn end_if_late(group: Pid, limit: Duration, end: &mpsc::Receiver<()>) -> Option<
 }
 
 /// The variables that describe a job, or why they do not fit into an environment.
-pub(super) fn variables(
-    identity: &Identity,
-    (partition, deliveries): (i32, i16),
-    record: &Record,
-) -> Result<Variables, String> {
+fn variables(job: &Job<'_>) -> Result<Variables, String> {
+    let Job { identity, partition, deliveries, record, .. } = job;
     let mut all = Variables::new();
     for (name, value) in [
         ("GROUP", identity.group.clone()),

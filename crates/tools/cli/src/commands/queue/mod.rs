@@ -3,13 +3,16 @@
 //! librdkafka's Rust binding has no share consumer, so these commands speak the protocol directly.
 
 mod create;
+mod delivery;
 mod failures;
 mod guard;
 mod job_process;
 pub(crate) mod jobs;
 mod member_id;
 mod membership;
+mod push;
 pub(crate) mod redrive;
+mod runner;
 mod session;
 mod settings;
 mod work;

@@ -12,13 +12,15 @@ use gofka_wire::messages::share_fetch::ShareFetchRequest;
 use super::job_process::JobCommand;
 use super::member_id;
 use super::membership::{Identity, Membership};
+use super::push::{Push, PushFlags};
+use super::runner::Runner;
 use super::session::VERSION;
 use super::settings::{DELIVERY_LIMIT, GroupSettings};
 use super::worker::{Options, Worker};
 use crate::interrupt::on_hangup_or_quit;
 use crate::{Interrupt, Stop, progress};
 
-/// Run a command for each job of a queue
+/// Run a command for each job of a queue, or post each job to a URL
 ///
 /// The worker joins the share group and starts COMMAND, without a shell, for each record. It renews
 /// the job's lock while the command runs. Exit status 0 accepts the job, 65 rejects it, and any
@@ -28,6 +30,10 @@ use crate::{Interrupt, Stop, progress};
 /// The command gets the record's value on stdin, and these variables: `GOFKA_JOB_GROUP`,
 /// `GOFKA_JOB_TOPIC`, `GOFKA_JOB_PARTITION`, `GOFKA_JOB_OFFSET`, `GOFKA_JOB_TIMESTAMP`,
 /// `GOFKA_JOB_DELIVERY_COUNT`, `GOFKA_JOB_KEY`, and `GOFKA_JOB_HEADER_NAME` for each header.
+///
+/// With --url, the worker posts each value to a service instead. A status from 200 to 299 accepts
+/// the job, 422 rejects it, and any other status or a timeout releases it. The header
+/// `Gofka-Job-Id` is the same in each delivery of a job.
 ///
 /// After Ctrl-C or SIGTERM, the worker lets the running commands finish. A second signal terminates
 /// them, and their jobs are delivered again. If the worker is killed, its commands are terminated.
@@ -39,7 +45,7 @@ pub(super) struct Work {
     group: String,
     /// The topic that has the jobs
     topic: String,
-    /// The most commands that run at the same time, up to 256
+    /// The most commands or requests that run at the same time, up to 256
     #[arg(short = 'j', long, value_name = "N", default_value = "1")]
     #[arg(value_parser = clap::value_parser!(u16).range(1..=256))]
     concurrency: u16,
@@ -50,6 +56,8 @@ pub(super) struct Work {
     #[arg(long)]
     until_empty: bool,
     /// Terminate a command after this time, and release its job; SIGKILL follows 10 s after SIGTERM
+    ///
+    /// With --url, this limits each request, and the default is 30s.
     #[arg(long, value_name = "DURATION", value_parser = units::duration)]
     timeout: Option<Duration>,
     /// The exit status that rejects a job
@@ -59,8 +67,10 @@ pub(super) struct Work {
     /// Print the outcome of each job, and send the command's stdout to stderr
     #[arg(long, value_name = "FORMAT")]
     output: Option<Format>,
+    #[command(flatten)]
+    push: PushFlags,
     /// The program to run, and its arguments
-    #[arg(value_name = "COMMAND", last = true, required = true)]
+    #[arg(value_name = "COMMAND", last = true, required_unless_present = "url")]
     command: Vec<OsString>,
 }
 
@@ -72,7 +82,16 @@ enum Format {
 
 impl Work {
     pub(super) fn run(self, access: ConnectionSettings) -> Result<(), Stop> {
-        let command = JobCommand::new(self.command, self.output.is_some(), self.timeout)?;
+        let runner = if self.command.is_empty() {
+            Runner::Push(Push::new(self.push, self.timeout)?)
+        } else {
+            Runner::Command(JobCommand::new(
+                self.command,
+                self.output.is_some(),
+                self.timeout,
+                self.reject_status.into(),
+            )?)
+        };
         let mut client = access.connect()?;
         let topics = client.topics(Some(std::slice::from_ref(&self.topic)))?;
         if !client.any().supports::<ShareFetchRequest>(VERSION) {
@@ -97,18 +116,26 @@ impl Work {
             concurrency: self.concurrency.into(),
             count: self.count.unwrap_or(usize::MAX),
             until_empty: self.until_empty,
-            reject_status: self.reject_status.into(),
             delivery_limit: setting(DELIVERY_LIMIT).and_then(|limit| limit.parse().ok()),
             has_dead_letters: setting(DEAD_LETTERS).is_some_and(|topic| !topic.is_empty()),
             prints_outcomes: self.output.is_some(),
         };
-        let running = command.clone();
-        let terminate = move || running.terminate();
-        on_hangup_or_quit(terminate.clone());
-        let interrupt = Interrupt::listen_with(|| {}, terminate);
+        let interrupt = listen_for_signals(&runner);
         let membership = Membership::join(identity.clone(), access);
-        let outcome = Worker::new(identity, options, command, &membership).run(&interrupt);
+        let outcome = Worker::new(identity, options, runner, &membership).run(&interrupt);
         membership.leave();
         outcome
+    }
+}
+
+fn listen_for_signals(runner: &Runner) -> Interrupt {
+    match runner {
+        Runner::Command(command) => {
+            let command = command.clone();
+            let terminate = move || command.terminate();
+            on_hangup_or_quit(terminate.clone());
+            Interrupt::listen_with(|| {}, terminate)
+        }
+        Runner::Push(push) => Interrupt::listen_then(push.on_interrupt()),
     }
 }

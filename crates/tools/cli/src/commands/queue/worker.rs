@@ -1,25 +1,25 @@
-//! The loop of `gofka queue work`: it fetches jobs, starts their commands, renews their locks and
+//! The loop of `gofka queue work`: it fetches jobs, starts them, renews their locks and
 //! acknowledges them.
 //!
 //! **Invariants:** the worker acquires no more jobs than it can start at once. A job is accepted or
-//! rejected only after its command has ended with that status.
+//! rejected only after its command or request has ended with that status.
 
 use std::collections::BTreeMap;
 use std::collections::btree_map::Entry;
-use std::io;
-use std::process::ExitStatus;
 use std::sync::mpsc::{self, Receiver, SyncSender};
 use std::time::{Duration, Instant};
 
 use gofka_admin::groups::shares;
 use gofka_admin::{Error, Result, clock};
 use gofka_client::blocking::Client;
+use gofka_core::ids::Uuid;
 use gofka_core::record::Record;
 use serde_json::json;
 
+use super::delivery::{Job, Outcome, StartError};
 use super::failures::{self, Failures};
-use super::job_process::{self, JobCommand};
 use super::membership::{Identity, Membership, View};
+use super::runner::Runner;
 use super::session::{Acquired, Session, Verdict};
 use crate::{Interrupt, Stop, output, say};
 
@@ -39,14 +39,13 @@ pub(super) struct Options {
     /// The number of deliveries that the worker may still take.
     pub(super) count: usize,
     pub(super) until_empty: bool,
-    pub(super) reject_status: i32,
     /// The group's settings at the start, if the user may read them.
     pub(super) delivery_limit: Option<i16>,
     pub(super) has_dead_letters: bool,
     pub(super) prints_outcomes: bool,
 }
 
-/// A job whose command runs.
+/// A job whose command or request runs.
 struct Running {
     partition: i32,
     record: Record,
@@ -59,13 +58,13 @@ struct Running {
     renew_at: Option<Instant>,
 }
 
-/// The number of a running job, and how its command has ended.
-type Ended = (u64, io::Result<ExitStatus>);
+/// The number of a running job, and how it has ended.
+type Ended = (u64, Outcome);
 
 pub(super) struct Worker<'a> {
     identity: Identity,
     options: Options,
-    command: JobCommand,
+    runner: Runner,
     membership: &'a Membership,
     sessions: BTreeMap<i32, Session>,
     running: BTreeMap<u64, Running>,
@@ -75,6 +74,8 @@ pub(super) struct Worker<'a> {
     fetches: usize,
     /// The number of fetches in a row that have found nothing, and the time of the first.
     idle: Option<(usize, Instant)>,
+    /// No job is fetched before this time.
+    paused_until: Instant,
     failures: BTreeMap<Option<i32>, Failures>,
     /// The connections for `--until-empty`.
     client: Option<Client>,
@@ -86,7 +87,7 @@ impl<'a> Worker<'a> {
     pub(super) fn new(
         identity: Identity,
         options: Options,
-        command: JobCommand,
+        runner: Runner,
         membership: &'a Membership,
     ) -> Self {
         let ended = mpsc::sync_channel(options.concurrency);
@@ -95,7 +96,7 @@ impl<'a> Worker<'a> {
         Self {
             identity,
             options,
-            command,
+            runner,
             membership,
             sessions,
             running,
@@ -103,6 +104,7 @@ impl<'a> Worker<'a> {
             ended,
             fetches,
             idle,
+            paused_until: clock::timer_now(),
             failures,
             client,
             stop,
@@ -114,7 +116,8 @@ impl<'a> Worker<'a> {
             if interrupt.is_received() && self.stop.is_none() {
                 self.stop = Some(Stop::Interrupted);
                 if !self.running.is_empty() {
-                    say("gofka: waiting for the running commands; a second signal terminates them");
+                    let waiting = format!("waiting for the running {}s", self.runner.noun());
+                    say(&format!("gofka: {waiting}; a second signal terminates them"));
                 }
             }
             self.renew();
@@ -124,13 +127,13 @@ impl<'a> Worker<'a> {
             }
             let free = wanted.min(self.options.concurrency - self.running.len());
             let mut pause = TICK;
-            match (free > 0).then(|| self.fetch(free)) {
+            match (free > 0 && clock::timer_now() >= self.paused_until).then(|| self.fetch(free)) {
                 Some(Ok(true)) => pause = Duration::ZERO,
                 Some(Err(why)) => self.stop = Some(why.into()),
                 Some(Ok(false)) | None => {}
             }
-            while let Ok((number, status)) = self.ended.1.recv_timeout(std::mem::take(&mut pause)) {
-                self.finish(number, &status);
+            while let Ok((number, end)) = self.ended.1.recv_timeout(std::mem::take(&mut pause)) {
+                self.finish(number, end);
                 self.renew();
             }
         }
@@ -167,8 +170,9 @@ impl<'a> Worker<'a> {
         // A partition without a leader may have jobs that no fetch could find.
         let since = if view.lacks_leader { clock::timer_now() } else { since };
         self.idle = jobs.is_empty().then_some((fetches.saturating_add(1), since));
+        let topic_id = self.sessions.get(&leader).map_or(view.topic_id, |open| open.topic_id);
         for job in jobs {
-            self.start(leader, job);
+            self.start(leader, topic_id, job);
         }
         if self.failures.entry(Some(leader)).or_default().note(outcome)?.is_none() {
             self.membership.refresh();
@@ -212,7 +216,8 @@ impl<'a> Worker<'a> {
         }
     }
 
-    fn start(&mut self, leader: i32, Acquired { partition, offset, deliveries, record }: Acquired) {
+    fn start(&mut self, leader: i32, topic_id: Uuid, acquired: Acquired) {
+        let Acquired { partition, offset, deliveries, record } = acquired;
         let (at, leader) = ((partition, offset), Some(leader));
         let record = match record {
             Ok(Some(record)) => record,
@@ -236,42 +241,43 @@ impl<'a> Worker<'a> {
             return self.give_back(leader, at, deliveries, why);
         }
         self.options.count -= 1;
-        let variables =
-            match job_process::variables(&self.identity, (partition, deliveries), &record) {
-                Ok(variables) => variables,
-                Err(why) => return self.give_back(leader, at, deliveries, &why),
-            };
         self.started += 1;
         let (number, sender) = (self.started, self.ended.0.clone());
-        let ended = move |status| drop(sender.send((number, status)));
-        match self.command.start(variables, record.value.as_deref().unwrap_or_default(), ended) {
+        let ended = move |outcome| drop(sender.send((number, outcome)));
+        let job =
+            Job { identity: &self.identity, topic_id, partition, deliveries, record: &record };
+        match self.runner.start(&job, ended) {
             Ok(()) => {
                 let job = Running { partition, record, deliveries, leader, locked_at, renew_at };
                 self.running.insert(number, job);
             }
-            // Every job would fail in the same way. Closing the session releases this one.
-            Err(why) => self.stop = Some(why.into()),
+            Err(StartError::ThisJob(why)) => {
+                self.give_back(leader, at, deliveries, &why.to_string());
+            }
+            // Closing the session releases the job.
+            Err(StartError::EveryJob(why)) => self.stop = Some(why.into()),
         }
     }
 
-    /// Releases a job whose command cannot be started.
+    /// Releases a job that cannot be started.
     fn give_back(&mut self, leader: Option<i32>, at: (i32, i64), deliveries: i16, why: &str) {
-        self.report(at, &format!("is released without running the command, because {why}"));
+        let noun = self.runner.noun();
+        self.report(at, &format!("is released without running the {noun}, because {why}"));
         // If this fails, the lock expires.
         let is_acknowledged = self.acknowledge(leader, at, Verdict::Release).is_ok();
         self.print_outcome(at, deliveries, None, ("released", is_acknowledged));
     }
 
-    fn finish(&mut self, number: u64, status: &io::Result<ExitStatus>) {
+    fn finish(&mut self, number: u64, end: Outcome) {
         let Some(job) = self.running.remove(&number) else { return };
         let at = (job.partition, job.record.offset.0);
-        let code = status.as_ref().ok().and_then(ExitStatus::code);
-        let (verdict, outcome) = match code {
-            Some(0) => (Verdict::Accept, "accepted"),
-            Some(code) if code == self.options.reject_status => (Verdict::Reject, "rejected"),
-            _ => (Verdict::Release, "released"),
+        let Outcome { verdict, status: code, description: status, pause } = end;
+        self.paused_until = self.paused_until.max(clock::timer_now() + pause);
+        let outcome = match verdict {
+            Verdict::Accept => "accepted",
+            Verdict::Reject => "rejected",
+            _ => "released",
         };
-        let status = status.as_ref().map_or_else(ToString::to_string, ToString::to_string);
         #[expect(clippy::disallowed_methods, reason = "only a retry shows that a refusal is over")]
         let acknowledged = loop {
             // No lock is renewed while the broker stores the acknowledgement.
@@ -318,7 +324,7 @@ impl<'a> Worker<'a> {
                 "partition": at.0,
                 "offset": at.1,
                 "deliveries": deliveries,
-                "exit_status": code,
+                self.runner.status_field(): code,
                 "outcome": outcome,
                 "archived": is_archived,
                 "acknowledged": is_acknowledged,
