@@ -11,6 +11,7 @@ mod connect;
 mod docker_guest;
 mod examples;
 mod go;
+mod http_peers;
 mod java;
 mod kafka;
 mod kcat;
@@ -121,6 +122,8 @@ pub enum Tool {
     Drive,
     /// curl and openssl.
     Https,
+    /// nginx, Alertmanager, syslog-ng, npm's kafka-rest and schemathesis.
+    HttpPeers,
     /// Counts instructions.
     Valgrind,
     /// Creates the files of a new Debian system.
@@ -221,6 +224,7 @@ impl Tool {
             Self::Probes => recovery::install_probes(),
             Self::Drive => recovery::install_drive(),
             Self::Https => https(),
+            Self::HttpPeers => http_peers::install(),
             Self::Strace => system("strace"),
             Self::Pgrep => system("pgrep"),
             Self::Valgrind => system("valgrind"),
@@ -335,7 +339,7 @@ fn https() -> Result<(), SetupError> {
 }
 
 /// Puts the files of Debian's `packages` into `dir`, so that none of their services begins to run.
-fn unpack(dir: &Path, packages: &[&'static str]) -> Result<(), SetupError> {
+fn unpack(dir: &Path, packages: &[&str]) -> Result<(), SetupError> {
     once(dir, &[], || {
         // As for what is installed: an old index may do, and only root has a new one made.
         let _stale = run(Command::new("apt-get").args(["update", "-qq"]));

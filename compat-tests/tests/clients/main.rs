@@ -8,6 +8,7 @@ mod dev;
 mod end_to_end;
 mod examples;
 mod group_migration;
+mod http;
 mod mirror;
 mod python_package;
 mod queues;

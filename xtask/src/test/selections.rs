@@ -32,7 +32,7 @@ pub(crate) struct Selection {
 }
 
 /// The selections that are parts of the full tier, in the order in which they run.
-pub(super) const PARTS: [Selection; 16] = [
+pub(super) const PARTS: [Selection; 17] = [
     SHIPPED_OPENSSL,
     MIXED_RELEASES,
     ROLLBACKS,
@@ -42,6 +42,7 @@ pub(super) const PARTS: [Selection; 16] = [
     SECURED,
     STREAMS,
     CONNECT,
+    HTTP,
     RESTORES,
     MIRROR,
     KAFKA_TOOLS,
@@ -87,6 +88,7 @@ const RESTORES: Selection = Selection::new(
 );
 const CHAOS: Selection =
     Selection::new("chaos", &["clients dev::chaos_tells_bugs_from_their_fixes_with_twenty_"]);
+const HTTP: Selection = Selection::new("http", &["clients http::peers_"]);
 const DOCKER: Selection = Selection::new("docker", &["operations packages::docker::"]);
 const OTHER_STORES: Selection = Selection::new("other-stores", &["storage other_stores::"]);
 const OLDEST_PYTHON: Selection =

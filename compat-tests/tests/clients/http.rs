@@ -1,0 +1,52 @@
+//! The REST API with real senders and readers, and `gofka queue work --url`. The tests are in
+//! `compat-tests/http`. Only the full tier runs those whose names start with `peers_`.
+
+use std::process::Command;
+
+use compat_tests::paths;
+use compat_tests::process::passes;
+use compat_tests::setup::{self, Tool};
+
+fn pytest(file: &str, tools: &[Tool]) {
+    Tool::PythonPackage.ensure();
+    for tool in tools {
+        tool.ensure();
+    }
+    let scratch = tempfile::tempdir().expect("a directory");
+    let mut python = Command::new(setup::newest_python());
+    python.env("GOFKA_BIN", paths::gofka()).env("COMPAT_TOOLS", paths::tools());
+    python.env("CHROMIUM", setup::CHROMIUM);
+    python.args(["-B", "-m", "pytest", "-q", "-p", "no:cacheprovider", "--basetemp"]);
+    python.arg(scratch.path().join("pytest"));
+    passes(python.arg(paths::root().join("compat-tests/http").join(file)));
+}
+
+#[test]
+fn the_worker_posts_jobs_to_a_service() {
+    pytest("test_push.py", &[Tool::Https]);
+}
+
+#[test]
+fn curl_writes_reads_and_works_off_a_queue() {
+    pytest("test_curl.py", &[Tool::Https]);
+}
+
+#[test]
+fn the_guides_programs_run_in_chromium_and_node() {
+    pytest("test_guide.py", &[Tool::Node, Tool::Chromium]);
+}
+
+#[test]
+fn peers_write_alerts_logs_and_records() {
+    pytest("test_senders.py", &[Tool::HttpPeers]);
+}
+
+#[test]
+fn peers_can_rely_on_the_openapi_document() {
+    pytest("test_openapi.py", &[Tool::HttpPeers]);
+}
+
+#[test]
+fn peers_behind_nginx_lose_nothing_while_nodes_and_workers_are_killed() {
+    pytest("test_failover.py", &[Tool::HttpPeers, Tool::Node, Tool::Chromium]);
+}
