@@ -1,6 +1,6 @@
 // Opens a copy of examples/http/orders.html in Chromium, and prints each line that the page shows.
-// It prints "closed" if the browser gives the stream up. Usage: node browser.js URL
-/* global document, stream, MutationObserver, report */
+// Usage: node browser.js URL
+/* global document, MutationObserver, report */
 'use strict'
 
 const { launch } = require('../clients/node/console-visitor')
@@ -11,11 +11,8 @@ function watch() {
     report(orders.textContent)
     orders.replaceChildren()
   }
-  const reportEnd = () => stream.readyState === stream.CLOSED && report('closed\n')
   new MutationObserver(reportLines).observe(orders, { childList: true })
-  stream.addEventListener('error', reportEnd)
   reportLines()
-  reportEnd()
 }
 
 async function main() {

@@ -11,6 +11,7 @@ from programs import HERE, ROOT, peer_environment, running
 from service import Response, serving
 
 EXAMPLES = ROOT / "examples/http"
+REFUSED = "The stream was refused."
 
 
 @contextmanager

@@ -168,7 +168,7 @@ def test_nothing_is_lost_skipped_or_repeated(tmp_path: Path) -> None:
         eventually(clients.abandon_job)
 
         def counts() -> list[int]:
-            assert "closed" not in lines(shown), "the browser has given up"
+            assert guide.REFUSED not in lines(shown), "the browser has given up"
             return list(map(len, [lines(shown), clients.polled, lines(mailed), service.requests]))
 
         def await_progress() -> None:
