@@ -26,6 +26,10 @@ def test_a_failed_write_never_gets_200(cluster: Broker, nodes: list[Api], topic:
         assert api.metric('gofka_rest_requests_total{operation="write",status="5xx"}') > 0
         cluster.faults.add(api="Produce", topic=topic, error="NOT_LEADER_OR_FOLLOWER")
         api.post(f"/topics/{topic}/partitions/1", "kept")
+    # The first leader may have appended the record, so the second one's refusal is no 4xx.
+    for code in ("NOT_LEADER_OR_FOLLOWER", "TOPIC_AUTHORIZATION_FAILED"):
+        cluster.faults.add(api="Produce", topic=topic, error=code)
+    nodes[0].post(f"/topics/{topic}/partitions/1", "uncertain", status=503)
     assert values(nodes[0].records(topic, "partition=1")) == ["kept"] * 3
 
 

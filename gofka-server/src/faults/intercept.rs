@@ -4,7 +4,6 @@
 //! a response finds its commit, its error and its hit.
 
 use std::collections::BTreeSet;
-use std::os::unix::fs::FileExt as _;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -20,8 +19,8 @@ use gofka_raft::MetadataImage;
 use gofka_requests::{
     BoxFuture, Cost, ListenerKind, Outcome, Reply, RequestContext, UndecodableBody, decode,
 };
+use gofka_wire::ApiKey;
 use gofka_wire::messages as own;
-use gofka_wire::{ApiKey, Part};
 use kafka_protocol::messages::{self as codec, FetchRequest, ProduceRequest};
 use kafka_protocol::protocol::Decodable;
 
@@ -156,22 +155,6 @@ fn batches(call: &Call, body: &Bytes) -> Result<Vec<(Item, Batch)>, UndecodableB
     Ok(batches.collect())
 }
 
-/// The body of a response, with the records that it would send from files.
-pub(super) fn body_of(reply: Reply) -> Option<Bytes> {
-    let mut body = Vec::with_capacity(reply.len());
-    for part in reply.into_parts().0 {
-        match part {
-            Part::Bytes(bytes) => body.extend_from_slice(&bytes),
-            Part::File(range) => {
-                let start = body.len();
-                body.resize(start + range.len, 0);
-                range.file.read_exact_at(&mut body[start..], range.position).ok()?;
-            }
-        }
-    }
-    Some(body.into())
-}
-
 /// One request, from the injector's decision to the response.
 struct Call {
     context: RequestContext,
@@ -257,7 +240,7 @@ impl Call {
             return handled;
         };
         let errors = handled.as_ref().map(|it| it.errors().to_vec()).unwrap_or_default();
-        let handled = match handled.map(|it| if it.closes() { None } else { body_of(it) }) {
+        let handled = match handled.map(Reply::into_body) {
             Some(None) => return Some(Reply::close()),
             body => body.flatten(),
         };
@@ -275,7 +258,7 @@ impl Call {
             return reply;
         }
         let errors = reply.errors().to_vec();
-        let body = body_of(reply).expect("only records are sent from files");
+        let body = reply.into_body().expect("only records are sent from files");
         if let Some(release) = release {
             let mut response = decode(version, body).expect("a handler's response can be decoded");
             older_release::limit(&mut response, release);

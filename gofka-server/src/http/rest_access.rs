@@ -103,7 +103,8 @@ impl RestGuard {
     fn refusal(&self, identity: Identity<'_>, peer: Peer) -> Error {
         let why = match self.access {
             _ if self.allows(Identity::User(""), peer) => {
-                let why = "the REST API requires a user name and a password (HTTP Basic), or an OAuth token";
+                let why = "the REST API requires a user name and a password (HTTP Basic), or an \
+                           OAuth token";
                 return Error::new(40101, why);
             }
             RestAccess::None => {
@@ -132,7 +133,8 @@ impl RestGuard {
             .get("sec-fetch-site")
             .is_some_and(|site| site != "same-origin" && site != "none");
         if is_embedded || is_from_another_site(headers, has_credentials) {
-            let why = "the REST API accepts requests from a website only if its origin is in rest.cors.origins";
+            let why = "the REST API accepts requests from a website only if its origin is in \
+                       rest.cors.origins";
             return Err(Error::new(40301, why));
         }
         // Nor has the GET request of a listed website that a proxy serves under the same name.

@@ -3,9 +3,10 @@
 //! Created by handlers; `net::connection` prepends the size and header and writes it.
 
 use std::fmt;
+use std::os::unix::fs::FileExt;
 use std::pin::Pin;
 
-use bytes::{BufMut, BytesMut};
+use bytes::{BufMut, Bytes, BytesMut};
 use gofka_core::error::ErrorCode;
 use gofka_core::trace::Stage;
 use gofka_node::log;
@@ -157,6 +158,31 @@ impl Reply {
     pub fn with_permit(mut self, permit: MemoryPermit) -> Self {
         self.permit = Some(permit);
         self
+    }
+
+    /// The body in one piece. `None` if the reply closes the connection, or a file cannot be read.
+    /// Fetch leaves records in their file only if they are verified and in the page cache.
+    pub fn into_body(self) -> Option<Bytes> {
+        if self.closes() {
+            return None;
+        }
+        let size = self.len();
+        let (parts, _permit) = self.into_parts();
+        if let [Part::Bytes(only)] = &parts[..] {
+            return Some(only.clone());
+        }
+        let mut body = Vec::with_capacity(size);
+        for part in parts {
+            match part {
+                Part::Bytes(bytes) => body.extend_from_slice(&bytes),
+                Part::File(range) => {
+                    let start = body.len();
+                    body.resize(start + range.len, 0);
+                    range.file.read_exact_at(&mut body[start..], range.position).ok()?;
+                }
+            }
+        }
+        Some(body.into())
     }
 
     /// The body, and the memory that was reserved for it.

@@ -2,7 +2,6 @@
 
 use std::future::poll_fn;
 use std::net::SocketAddr;
-use std::os::unix::fs::FileExt;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -17,10 +16,9 @@ use gofka_groups::share::ShareKey;
 use gofka_node::transport::MemoryBudget;
 use gofka_replicas::partition::{Delayed, DelayedGuard, Isolation, Partition};
 use gofka_requests::{
-    ConnectionInfo, Cost, Entry, ListenerInfo, ListenerKind, Outcome, Reply, RequestContext,
-    counted,
+    ConnectionInfo, Cost, Entry, ListenerInfo, ListenerKind, Outcome, RequestContext, counted,
 };
-use gofka_wire::{ApiKey, Part};
+use gofka_wire::ApiKey;
 use serde::{Deserialize, Serialize};
 
 use crate::Caller;
@@ -117,8 +115,8 @@ impl Leader {
             handling.await
         };
         match outcome.ok()? {
-            Outcome::Now(reply) => body_of(reply),
-            Outcome::Later(reply) => body_of(reply.await),
+            Outcome::Now(reply) => reply.into_body(),
+            Outcome::Later(reply) => reply.await.into_body(),
             Outcome::Silent | Outcome::Close => None,
         }
     }
@@ -171,28 +169,4 @@ impl Leader {
             () = self.outdated(&first) => Err(ErrorCode::NotLeaderOrFollower),
         }
     }
-}
-
-/// Fetch leaves records in their file only if they are verified and in the page cache.
-fn body_of(reply: Reply) -> Option<Bytes> {
-    if reply.closes() {
-        return None;
-    }
-    let size = reply.len();
-    let (parts, _permit) = reply.into_parts();
-    if let [Part::Bytes(only)] = &parts[..] {
-        return Some(only.clone());
-    }
-    let mut body = Vec::with_capacity(size);
-    for part in parts {
-        match part {
-            Part::Bytes(bytes) => body.extend_from_slice(&bytes),
-            Part::File(range) => {
-                let start = body.len();
-                body.resize(start + range.len, 0);
-                range.file.read_exact_at(&mut body[start..], range.position).ok()?;
-            }
-        }
-    }
-    Some(body.into())
 }

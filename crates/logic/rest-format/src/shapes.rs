@@ -7,7 +7,8 @@ use crate::render::Format;
 use crate::routes::Action;
 
 const RECORD: &str = "topic:string partition:integer offset:integer timestamp:integer key:any \
-                      key_format:Format value:any value_format:Format headers:Header[] error?:string";
+                      key_format:Format value:any value_format:Format headers:Header[] \
+                      error?:string";
 
 /// The members of each object, as `name:type`. A `?` marks one that may be absent or null.
 const OBJECTS: &[(&str, &[&str])] = &[

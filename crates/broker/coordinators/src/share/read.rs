@@ -100,7 +100,7 @@ impl LedShare {
         if self.next_read(0)?.is_none() || wanted.records <= 0 {
             return Ok(Delivery::default());
         }
-        let _turn = tokio::time::timeout(TURN_WAIT_MAX, self.reading.lock()).await;
+        let turn = tokio::time::timeout(TURN_WAIT_MAX, self.reading.lock()).await;
         for _ in 0..READS_MAX {
             let offset_bytes = self.offset_bytes.load(Relaxed);
             let likely = offset_bytes.saturating_mul(usize::try_from(wanted.records).unwrap_or(0));
@@ -144,7 +144,11 @@ impl LedShare {
                 (!is_stale).then(|| machine.acquire(now, wanted, request.from, &batches))
             });
             if let Some(ranges) = ranges.flatten().filter(|ranges| !ranges.is_empty()) {
-                let delivery = if delays.are_set() {
+                drop(turn);
+                // A batch of one record cannot be trimmed, so it needs no other thread.
+                let may_trim = delays.are_set()
+                    && batches.iter().any(|batch| batch.offsets.end > batch.offsets.start.plus(1));
+                let delivery = if may_trim {
                     blocking(move || Delivery::of(&bytes, ranges, true)).await
                 } else {
                     Delivery::of(&bytes, ranges, false)

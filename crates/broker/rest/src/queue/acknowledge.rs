@@ -50,15 +50,13 @@ pub(crate) async fn acknowledge(
         lost.extend(result?.iter().map(Receipt::encode));
     }
     if !lost.is_empty() {
-        let mut error = Error::new(
-            40901,
-            format!(
-                "{} of {} locks are lost: they have expired, their leader has changed, or their \
+        let why = format!(
+            "{} of {} locks are lost: they have expired, their leader has changed, or their \
              receipts were already used. Unfinished jobs are delivered again",
-                lost.len(),
-                receipts.len()
-            ),
+            lost.len(),
+            receipts.len()
         );
+        let mut error = Error::new(40901, why);
         error.lost = lost;
         return Err(error);
     }

@@ -78,15 +78,10 @@ async fn store_several(
     let may_have_stored =
         results.iter().any(|result| result.as_ref().err().is_none_or(Error::is_temporary));
     let mut stored = vec![Stored::default(); records.len()];
+    // Results and batches correspond up to the first error, which ends this loop.
     for (batch, result) in batches.iter().zip(results) {
         let response = match result {
-            // A 4xx promises that nothing is stored.
-            Err(error) if may_have_stored => {
-                return Err(Error::new(
-                    503,
-                    format!("some records may be stored, but not all: {}", error.message),
-                ));
-            }
+            Err(error) if may_have_stored => return Err(uncertain(&error)),
             result => result?,
         };
         for (delta, &index) in (0..).zip(&batch.indexes) {
@@ -95,6 +90,11 @@ async fn store_several(
         }
     }
     Ok(stored)
+}
+
+/// A 4xx promises that nothing is stored, so it cannot follow a possible append.
+fn uncertain(error: &Error) -> Error {
+    Error::new(503, format!("some records may be stored: {}", error.message))
 }
 
 fn position(response: &PartitionProduceResponse, delta: i64, created: TimestampMs) -> Stored {
@@ -157,6 +157,7 @@ async fn send(
         .with_timeout_ms(TIMEOUT_MS)
         .with_topic_data(vec![data]);
     let mut backoff = Backoff::default();
+    let mut may_have_stored = false;
     loop {
         let node = match client.leader_of(topic.id, batch.partition) {
             Ok(node) => node,
@@ -181,10 +182,13 @@ async fn send(
         else {
             return Ok(result);
         };
+        // A broker can lose its leadership after the append.
+        may_have_stored |= error.code == ErrorCode::NotLeaderOrFollower;
         match error.code {
             ErrorCode::NotLeaderOrFollower
             | ErrorCode::UnknownTopicId
             | ErrorCode::UnknownTopicOrPartition => backoff.retry(error.into()).await?,
+            _ if may_have_stored => return Err(uncertain(&error.into())),
             _ => return Err(batch.refusal(error, record.map(|record| record.batch_index))),
         }
     }
