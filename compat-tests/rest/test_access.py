@@ -32,7 +32,8 @@ def assert_refused(api: Api, status: int) -> None:
 def test_by_default_only_local_programs_are_served(api: Api) -> None:
     assert_refused(proxied(api), 403)
     assert_refused(as_user(proxied(api), "anyone"), 403)
-    assert_refused(api.having(host="metrics.example.com"), 403)
+    for host in ("metrics.example.com", "upstream", "192.0.2.1:8080"):
+        assert_refused(api.having(host=host), 403)
     assert "rest.access" in proxied(api).get("/topics", 403)["message"]
     assert proxied(api).metric("gofka_broker_up") == 1
 

@@ -98,6 +98,7 @@ fn other_machines_reach_records_only_with_rest_access() {
         });
         node.add("writer", "--topics orders --write");
         http.expect("/topics/orders", &["--data local"], 200, "offsets");
+        https.expect("/topics/orders/records", &[], anonymous.min(401), "");
         http.expect("/topics/orders/records", &[AFAR], anonymous, "");
         https.expect("/topics/orders", &[AFAR, &login("writer"), "--data x"], user, "");
         http.expect("/topics/orders", &[AFAR, &login("writer"), "--data x"], 403, "");

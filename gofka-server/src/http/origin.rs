@@ -16,7 +16,6 @@ pub(super) fn names_address(headers: &HeaderMap) -> bool {
 /// Whether the browser used a name that can only mean this machine. Another site's name that
 /// resolves to it (DNS rebinding) would let that site read the responses. A proxy, which admits
 /// remote clients, names the client for which it forwards.
-#[cfg_attr(not(any(test, feature = "commands")), expect(dead_code, reason = "for the console"))]
 pub(super) fn is_local(headers: &HeaderMap) -> bool {
     let host = host_name(headers);
     let is_loopback = |ip: IpAddr| ip.is_loopback();

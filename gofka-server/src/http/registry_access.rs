@@ -158,18 +158,13 @@ pub(super) fn is_from_another_site(headers: &HeaderMap, has_credentials: bool) -
 /// another website.
 fn is_on_this_machine(arrival: &Arrival, image: &MetadataImage) -> bool {
     let Arrival { peer, headers, is_proxied, .. } = arrival;
-    peer.is_same_machine && !is_proxied && names_this_node(headers, image)
-}
-
-/// Whether `Host` has a name that cannot belong to another website.
-pub(super) fn names_this_node(headers: &HeaderMap, image: &MetadataImage) -> bool {
     let is_own_name = || {
         let host = host_name(headers);
         let mut endpoints = image.brokers.values().flat_map(|broker| &broker.endpoints);
         // A website's name has a dot.
         !host.contains('.') || endpoints.any(|it| it.host.eq_ignore_ascii_case(host))
     };
-    names_address(headers) || is_own_name()
+    peer.is_same_machine && !is_proxied && (names_address(headers) || is_own_name())
 }
 
 /// Whether `peer` could connect to a broker's PLAINTEXT listener. A dedicated controller knows only

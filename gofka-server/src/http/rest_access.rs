@@ -20,7 +20,8 @@ use gofka_rest_format::{Error, Result};
 
 use super::guard::{Credentials, Guard, Refusal};
 use super::kafka_listeners::KafkaListeners;
-use super::registry_access::{Service, is_from_another_site, log_in, names_this_node};
+use super::origin::is_local;
+use super::registry_access::{Service, is_from_another_site, log_in};
 use super::tls::{Accepted, Peer};
 
 const SERVICE: Service = Service { name: "the REST API", path: PREFIX };
@@ -70,13 +71,16 @@ impl RestGuard {
     ) -> Result<Admitted> {
         let image = self.guard.image()?;
         let mut peer = accepted.peer;
-        peer.is_same_machine &= !is_proxied && names_this_node(headers, &image);
         // A webhook's sender may have credentials that mean nothing without users.
         let credentials = Credentials::of(headers).filter(|_| self.guard.can_authenticate());
+        // These are the console's rules, so a proxy that it has kept from records gets none here.
+        let must_log_in = peer.has_tls && credentials.is_none() && self.guard.can_authenticate();
+        peer.is_same_machine &= !is_proxied && is_local(headers);
+        let judged = Peer { is_same_machine: peer.is_same_machine && !must_log_in, ..peer };
         // Any user would do here, so a client that is out of reach cannot try passwords.
         let identity = if credentials.is_some() { Identity::User("") } else { Identity::Anonymous };
         let mut checked = self.check_website(headers, credentials.is_some());
-        if checked.is_ok() && !self.allows(identity, peer) {
+        if checked.is_ok() && !self.allows(identity, judged) {
             checked = Err(self.refusal(identity, peer));
         }
         checked.inspect_err(|_| {
@@ -91,7 +95,7 @@ impl RestGuard {
         Ok(Admitted {
             caller,
             slot: accepted.slot,
-            is_valid: self.clone().validity(credentials, peer, &image),
+            is_valid: self.clone().validity(credentials, judged, &image),
         })
     }
 
@@ -111,9 +115,9 @@ impl RestGuard {
                 "the REST API is turned off on this broker. See the setting rest.access"
             }
             RestAccess::Local if !peer.is_same_machine => {
-                "the REST API is open only to programs on the broker's machine, without a proxy. \
-                 Set rest.access=users to admit authenticated clients, or rest.access=all to admit \
-                 everyone who can reach this port"
+                "the REST API is open only to programs on the broker's machine that use \
+                 localhost, without a proxy. Set rest.access=users to admit authenticated \
+                 clients, or rest.access=all to admit everyone who can reach this port"
             }
             _ if identity == Identity::Anonymous => {
                 "the REST API requires a user. Create one with gofka user add"

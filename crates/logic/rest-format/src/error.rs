@@ -64,8 +64,8 @@ impl From<ApiError> for Error {
             | ErrorCode::PolicyViolation => (40301, "the operation is not permitted"),
             ErrorCode::OffsetOutOfRange => (
                 410,
-                "the position is not in the log, usually because retention has deleted its \
-                 records. Start again with from=beginning or from=end",
+                "the position is beyond the end of the log, or its records have been deleted. \
+                 Start again with from=beginning or from=end",
             ),
             ErrorCode::MessageTooLarge | ErrorCode::RecordListTooLarge => {
                 (413, "it is larger than the topic's max.message.bytes")
