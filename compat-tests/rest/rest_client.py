@@ -120,6 +120,10 @@ class Api:
         receipts = {"receipts": [job["receipt"] for job in jobs]}
         return self.post(f"/queues/{queue}/{verdict}", receipts, status=status)
 
+    def catch_up(self) -> None:
+        """A broker fetches the latest metadata before it calls a topic missing."""
+        self.get("/topics/missing", 404)
+
     def metric(self, name: str) -> float:
         text = replace(self, prefix="").open("GET", "/metrics").read().decode()
         return float(re.findall(rf"^{re.escape(name)} (\S+)$", text, re.MULTILINE)[0])

@@ -79,6 +79,8 @@ def test_users_have_their_acls_until_they_are_revoked() -> None:
         broker.run("queue", "create", "ann", "t", "-p1")
         broker.create_topic("secret")
         for api in nodes:
+            as_user(api, "dev", broker.passwords["dev"]).catch_up()
+        for api in nodes:
             writer, ann, bob = (as_user(api, name) for name in rights)
             assert_refused(api, 401)
             as_user(api, "writer", "wrong").post("/topics/t", "x", status=401)

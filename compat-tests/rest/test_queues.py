@@ -3,11 +3,12 @@
 import asyncio
 import json
 from concurrent.futures import ThreadPoolExecutor
+from pathlib import Path
 
 import pytest
 from gofka import Worker
 from pytest_gofka import Broker, GofkaDevError
-from rest_client import LIMIT, LINES, Api, until, v2, values
+from rest_client import LIMIT, LINES, Api, api_of, until, v2, values
 
 
 @pytest.fixture
@@ -51,9 +52,11 @@ def test_an_old_receipt_finishes_nothing(cluster: Broker, nodes: list[Api], queu
         nodes[0].settle(queue, "renew", [job], 409)
 
 
-def test_delays_expiry_and_resets(cluster: Broker, api: Api, queue: str) -> None:
+def test_delays_expiry_and_resets(cluster: Broker, nodes: list[Api], queue: str) -> None:
     settings = ["share.delivery.time.header=due", "share.record.lock.duration.ms=1000"]
     cluster.run("config", "set", "--group", queue, *settings)
+    for api in nodes:
+        api.catch_up()
     for delay in ("1h", "300ms"):
         api.having(due=delay).post(f"/topics/{queue}?header=due&key=k", delay)
     jobs = api.lease(queue) + api.lease(queue)
@@ -118,3 +121,38 @@ def test_compacted_offsets_and_new_partitions(cluster: Broker, api: Api, queue: 
     assert values(jobs) == [3, 4]
     api.settle(queue, "accept", jobs)
     cluster.wait_for_no_lag(queue)
+
+
+def test_jobs_that_do_not_fit_lose_no_attempt(cluster: Broker, api: Api, queue: str) -> None:
+    cluster.run("topic", "alter", queue, "-c", "compression.type=zstd")
+    for _ in range(12):
+        api.post(f"/topics/{queue}/partitions/0", "\n" * 400_000)
+    jobs = []
+    while leased := api.lease(queue, "limit=500&format=base64"):
+        assert len(leased) <= 3
+        api.settle(queue, "accept", leased)
+        jobs += [(job["offset"], job["delivery_count"]) for job in leased]
+    assert jobs == [(offset, 1) for offset in range(12)]
+
+
+def test_unreadable_jobs_are_no_empty_queue(tmp_path: Path) -> None:
+    settings = {
+        "remote.storage.url": f"file://{tmp_path}/bucket",
+        "remote.log.manager.task.interval.ms": 200,
+        "log.retention.check.interval.ms": 200,
+    }
+    with Broker(settings=settings) as broker:
+        api = api_of(broker)
+        broker.create_topic("t", config={"remote.storage.enable": True, "local.retention.ms": 1000})
+        broker.run("queue", "create", "t", "t")
+        listed = broker.run("config", "list", "--broker=1", "--all").split()
+        api.post("/topics/t", "job")
+        segment = Path(listed[listed.index("log.dirs") + 1], "t-0", f"{0:020}.log")
+        assert segment.parent.exists()
+        until(lambda: not segment.exists())
+        broker.faults.stop(1)
+        for stored in tmp_path.rglob("*"):
+            if stored.is_file():
+                stored.unlink()
+        broker.faults.start(1)
+        api.post("/queues/t/lease?topic=t", status=503)

@@ -12,12 +12,13 @@ from rest_client import EVENTS, LIMIT, LINES, Api, api_of, until, v2, values
 def test_no_record_stops_a_reader(cluster: Broker, nodes: list[Api], topic: str) -> None:
     cluster.create_topic(topic, config={"max.message.bytes": 4 << 20, "compression.type": "lz4"})
     texts = ["{not json", "", "x" * (2 << 20), "[" * 9999 + "]" * 9999, "9" * 5000, "a\n\nid: 1\r"]
-    for body in [*texts, b"\xff", '{\r\n"a": 1}']:
+    texts.append(r'{"half an emoji": "\ud83d"}')
+    for body in [*texts, b"\xff", b'\xef\xbb\xbf{\r\n"a": "\\ud83d\\ude00"}']:
         nodes[0].post(f"/topics/{topic}", body)
-    expected = [*texts, "/w==", {"a": 1}]
+    expected = [*texts, "/w==", {"a": "\U0001f600"}]
     records = nodes[1].records(topic, "limit=1")
     assert values(records) == expected
-    assert [record["value_format"] for record in records] == ["text"] * 6 + ["base64", "json"]
+    assert [record["value_format"] for record in records] == ["text"] * 7 + ["base64", "json"]
     stream = nodes[2].stream(topic, "from=beginning")
     assert [stream.value() for _ in expected] == expected
 
@@ -44,11 +45,13 @@ def test_positions_and_cursors_that_are_gone(cluster: Broker, api: Api, topic: s
     days = [{"value": day, "timestamp": 1_767_225_600_000 + day * 86_400_000} for day in range(3)]
     api.post(f"/topics/{topic}", {"records": [*days, {"value": 3}]}, v2("json"))
     starts = {"1": 1, "-2": 2, "-9": 0, "2026-01-02": 1, "1h": 3, "END": 4, "2999-01-01": 4}
+    starts |= {"99": 4, "2026-01-02T01:00:00+02:00": 1}
     for start, first in starts.items():
         assert values(api.records(topic, f"from={start}")) == list(range(first, 4)), start
     old = api.get(f"{path}?limit=1")["cursor"]
     api.get(f"{path}?cursor={old[:-2]}", 400)
     cluster.run("topic", "trim", topic, "--before=2", "--yes")
+    assert values(api.records(topic, "from=0")) == [2, 3]
     api.get(f"{path}?cursor={old}", 410)
     api.having(accept=EVENTS, last_event_id=old).get(path, 410)
     stream = api.stream(topic)
@@ -147,3 +150,10 @@ def test_a_stream_outlasts_a_leader_that_hangs(gofka_cluster: Broker) -> None:
     gofka_cluster.faults.pause(partition["leader"])
     until(lambda: api.open("POST", "/topics/t", "1").status == 200)
     assert stream.value() == 1
+
+
+def test_a_stream_may_begin_before_its_topic(api: Api, topic: str) -> None:
+    early = api.stream(topic)
+    assert early.failure() == 40401
+    api.post(f"/topics/{topic}", "1\n2", "application/jsonlines")
+    assert api.having(last_event_id=early.last_id).stream(topic).value() == 1

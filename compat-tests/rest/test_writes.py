@@ -157,6 +157,8 @@ def test_references_and_unknown_schemas(api: Api, topic: str) -> None:
 def test_metadata_and_unknown_routes(api: Api, topic: str) -> None:
     assert api.get(f"/topics/{topic}/records", 404)["error_code"] == 40401
     api.post(f"/topics/{topic}", "creates it")
+    api.post("/topics/__cluster_metadata", "1", status=404)
+    api.post(f"/queues/q/lease?topic={topic}", {"limit": 2}, status=400)
     assert topic in api.get("/topics") and api.get("/brokers") == {"brokers": [1, 2, 3]}
     assert api.get(f"/topics/{topic}")["partitions"][0] == api.get(f"/topics/{topic}/partitions/0")
     assert "/lease" in api.post("/consumers/group", status=404)["message"]

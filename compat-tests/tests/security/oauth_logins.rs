@@ -57,6 +57,7 @@ impl Setup {
             ("sasl.enabled.mechanisms", "OAUTHBEARER"),
             ("sasl.oauthbearer.expected.issuer", "https://login.example"),
             ("sasl.oauthbearer.expected.audience", "tea"),
+            ("rest.access", "local"),
             ("sasl.oauthbearer.jwks.endpoint.url", &format!("https://{secure}/keys")),
             ("listener.name.web.oauthbearer.sasl.jaas.config", &trust),
             (

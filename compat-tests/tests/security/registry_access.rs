@@ -90,15 +90,16 @@ fn other_machines_reach_records_only_with_rest_access() {
         return namespace::test_again(&[Tool::Https], Duration::from_secs(180));
     }
     run("ip addr add 10.77.0.2/32 dev lo");
-    for (access, anonymous, user) in [("auto", 403, 403), ("users", 401, 200), ("all", 200, 200)] {
+    for (access, anonymous, user) in [("auto", 403, 403), ("users", 401, 200), ("all", 401, 200)] {
         let node = Node::start(&[("rest.access", access)]);
         let authority = node.file("writer", "ca.pem");
         let [http, https] = ["http", "https"].map(|scheme| {
             Site(format!("{scheme}://{}/rest", node.shell.broker.http_address()), &authority)
         });
+        http.expect("/topics", &[AFAR], if access == "all" { 200 } else { 403 }, "");
         node.add("writer", "--topics orders --write");
         http.expect("/topics/orders", &["--data local"], 200, "offsets");
-        https.expect("/topics/orders/records", &[], anonymous.min(401), "");
+        https.expect("/topics/orders/records", &[], 401, "");
         http.expect("/topics/orders/records", &[AFAR], anonymous, "");
         https.expect("/topics/orders", &[AFAR, &login("writer"), "--data x"], user, "");
         http.expect("/topics/orders", &[AFAR, &login("writer"), "--data x"], 403, "");

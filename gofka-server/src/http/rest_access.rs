@@ -11,6 +11,7 @@ use gofka_assembly::RunError;
 use gofka_auth::access::{Action, Identity, RestAccess};
 use gofka_auth::authorizer::Operation;
 use gofka_auth::principal::Principal;
+use gofka_auth::sasl::Mechanism;
 use gofka_config::ServerConfig;
 use gofka_core::config::{ConfigValue, broker_setting};
 use gofka_raft::MetadataImage;
@@ -35,6 +36,9 @@ pub struct RestGuard {
     guard: Arc<Guard>,
     listeners: Arc<KafkaListeners>,
     access: RestAccess,
+    is_auto: bool,
+    /// Whether a password is enough on a listener of the settings.
+    takes_passwords: bool,
     origins: Vec<String>,
 }
 
@@ -53,7 +57,13 @@ impl RestGuard {
             }
             _ => Vec::new(),
         };
-        Ok(Self { access: access_of(&guard.config), guard, listeners, origins })
+        let config = &guard.config;
+        let is_auto = config.text(broker_setting::REST_ACCESS) == "auto";
+        let logins = config.logins.iter().filter(|(name, _)| !config.requires_certificate(name));
+        let takes_passwords = logins
+            .flat_map(|(_, rules)| &rules.mechanisms)
+            .any(|mechanism| matches!(mechanism, Mechanism::Plain | Mechanism::Scram(_)));
+        Ok(Self { access: access_of(config), is_auto, takes_passwords, guard, listeners, origins })
     }
 
     /// The request's `Origin`, if `rest.cors.origins` has it.
@@ -88,6 +98,7 @@ impl RestGuard {
         })?;
         let mut caller = Caller { user: None, peer: peer.address, local: peer.local };
         if let Some(credentials) = &credentials {
+            self.check_kind(credentials, &image)?;
             let user =
                 Box::pin(log_in(&self.guard, &self.listeners, peer, credentials, SERVICE)).await?;
             caller.user = Some(user.name().to_owned());
@@ -99,8 +110,26 @@ impl RestGuard {
         })
     }
 
+    fn check_kind(&self, credentials: &Credentials, image: &MetadataImage) -> Result<()> {
+        let why = match credentials {
+            // The console accepts no tokens.
+            Credentials::Token(_) if self.is_auto => {
+                "the REST API accepts tokens only with rest.access=local, users or all"
+            }
+            Credentials::Password { .. }
+                if !self.takes_passwords && !image.trust.policy.has_tls_listener =>
+            {
+                "the REST API accepts no password, because no Kafka listener does"
+            }
+            _ => return Ok(()),
+        };
+        Err(Error::new(40101, why))
+    }
+
     fn allows(&self, identity: Identity<'_>, peer: Peer) -> bool {
-        let has_plaintext = self.listeners.has_plaintext();
+        // Once there are users, a listener on loopback must not let others bypass their ACLs.
+        let has_plaintext = self.listeners.is_plaintext_open_to(peer)
+            || (self.listeners.has_plaintext() && !self.guard.can_authenticate());
         self.guard.decide(identity, peer, Action::UseRest { access: self.access, has_plaintext })
     }
 
@@ -177,8 +206,9 @@ impl RestGuard {
 }
 
 fn access_of(config: &ServerConfig) -> RestAccess {
-    // Whoever has set one of these does not trust the port, perhaps because of a local proxy.
-    let is_restricted = config.text(broker_setting::CONSOLE_ACCESS) == "none"
+    // `auto` opens no more than the console does, because a local proxy can be invisible.
+    let is_restricted = !cfg!(feature = "commands")
+        || config.text(broker_setting::CONSOLE_ACCESS) == "none"
         || config.text(broker_setting::CONSOLE_CHANGES) == "none"
         || config.is_on(broker_setting::REGISTRY_ADDR_ONLY);
     match config.text(broker_setting::REST_ACCESS).as_str() {

@@ -11,7 +11,7 @@ use gofka_core::security::REST_CLIENT_ID;
 use gofka_groups::share::Verdict;
 use gofka_rest_format::query::Query;
 use gofka_rest_format::routes::{Action, PREFIX, Route};
-use gofka_rest_format::{Result, openapi, receipt};
+use gofka_rest_format::{Error, Result, openapi, receipt};
 use gofka_wire::ApiKey;
 
 use crate::client::Client;
@@ -67,6 +67,12 @@ impl RestApi {
                 Action::Read => {
                     drop((body, memory));
                     return Box::pin(read::serve(client, &target.name, query, &head.headers)).await;
+                }
+                Action::Lease if !matches!(body.trim_ascii(), b"" | b"{}" | b"null") => {
+                    return Err(Error::new(
+                        400,
+                        "a lease takes its parameters in the URL, and no body",
+                    ));
                 }
                 Action::Lease => {
                     drop((body, memory));

@@ -123,7 +123,10 @@ impl Layout {
     pub fn from_content_type(header: &str) -> Result<Self> {
         let name = header.split(';').next().unwrap_or_default().trim().to_ascii_lowercase();
         let subtype = name.strip_prefix("application/").unwrap_or_default();
-        if matches!(subtype, "x-ndjson" | "ndjson" | "jsonl" | "x-jsonlines") {
+        if matches!(
+            subtype.trim_start_matches("x-"),
+            "ndjson" | "jsonl" | "jsonlines" | "json-lines"
+        ) {
             return Ok(Self::Lines);
         }
         let Some(rest) = subtype.strip_prefix("vnd.kafka") else { return Ok(Self::OneRecord) };

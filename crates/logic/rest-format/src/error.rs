@@ -36,6 +36,10 @@ impl Error {
         Self::new(40401, format!("the topic {name} does not exist"))
     }
 
+    pub fn is_no_topic(&self) -> bool {
+        self.code == 40401
+    }
+
     /// The same error, caused by the record at `index`.
     pub fn in_record(self, index: usize) -> Self {
         Self { message: format!("record {index}: {}", self.message), record: Some(index), ..self }
@@ -65,7 +69,7 @@ impl From<ApiError> for Error {
             ErrorCode::OffsetOutOfRange => (
                 410,
                 "the position is beyond the end of the log, or its records have been deleted. \
-                 Start again with from=beginning or from=end",
+                 Start again without the cursor",
             ),
             ErrorCode::MessageTooLarge | ErrorCode::RecordListTooLarge => {
                 (413, "it is larger than the topic's max.message.bytes")

@@ -164,7 +164,10 @@ fn parse_start(text: &str) -> Option<Start> {
         _ if !text.is_ascii() => return None,
         _ => match humantime::parse_duration(text) {
             Ok(age) => Start::Age(age),
-            Err(_) => Start::Time(TimestampMs::parse(text)?),
+            // The + of a zone has become a space, unless the client has escaped it.
+            Err(_) => Start::Time(
+                TimestampMs::parse(text).or_else(|| TimestampMs::parse(&text.replace(' ', "+")))?,
+            ),
         },
     })
 }

@@ -152,9 +152,9 @@ fn push_data(out: &mut String, name: &str, data: &Data, format: Format) {
     let _ = write!(out, r#","{name}":"#);
     let is_decoded = matches!(data, Data::Decoded(_));
     let used = match str::from_utf8(bytes) {
-        Ok(text) if (is_decoded || format >= Format::Json) && can_embed(text) => {
+        Ok(text) if (is_decoded || format >= Format::Json) && can_embed(without_bom(text)) => {
             // In valid JSON, a line break can only be white space.
-            out.extend(text.split(['\r', '\n']));
+            out.extend(without_bom(text).split(['\r', '\n']));
             if is_decoded { Format::Schema } else { Format::Json }
         }
         Ok(text) if format >= Format::Text => {
@@ -175,7 +175,7 @@ fn push_data(out: &mut String, name: &str, data: &Data, format: Format) {
 fn can_embed(text: &str) -> bool {
     // Python refuses an integer with thousands of digits.
     const DIGITS_MAX: usize = 300;
-    if serde_json::from_str::<&RawValue>(text).is_err() {
+    if serde_json::from_str::<&RawValue>(text).is_err() || has_lone_surrogate(text) {
         return false;
     }
     let mut depth = 0;
@@ -189,4 +189,23 @@ fn can_embed(text: &str) -> bool {
         digits = if byte.is_ascii_digit() { digits + 1 } else { 0 };
         depth <= DEPTH_MAX && digits <= DIGITS_MAX
     })
+}
+
+fn without_bom(text: &str) -> &str {
+    text.trim_start_matches('\u{feff}')
+}
+
+/// JavaScript writes half an emoji in this way, and jq refuses it. `json` is valid.
+fn has_lone_surrogate(json: &str) -> bool {
+    let mut at = 0;
+    let units = std::iter::from_fn(|| {
+        let (length, unit) = match json.as_bytes().get(at..)? {
+            [b'\\', b'u', ..] => (6, u16::from_str_radix(json.get(at + 2..at + 6)?, 16).ok()?),
+            [b'\\', ..] => (2, 0),
+            _ => (1, 0),
+        };
+        at += length;
+        Some(unit)
+    });
+    json.contains("\\u") && char::decode_utf16(units).any(|decoded| decoded.is_err())
 }

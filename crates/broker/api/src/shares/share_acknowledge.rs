@@ -9,7 +9,9 @@
 //!
 //! Version notes: 2 renews locks (KIP-1222).
 
+use gofka_coordinators::share::Shares;
 use gofka_core::error::ApiError;
+use gofka_core::ids::Offset;
 use gofka_groups::share::SESSION_CLOSES;
 use gofka_node::wire::error_parts;
 use gofka_requests::{Api, Outcome, Reply, RequestContext};
@@ -40,6 +42,20 @@ fn begin(context: &RequestContext, request: &ShareAcknowledgeRequest) -> Result<
     let session = share_wire::session_key(context, group, member)?;
     if !context.is_from_http() {
         shares.sessions().acknowledge(&session, epoch)?;
+    } else if epoch == Shares::UNDOES_LEASE {
+        for topic in &request.topics {
+            for partition in &topic.partitions {
+                let id = share_wire::partition_id(topic.topic_id, partition.partition_index);
+                for batch in &partition.acknowledgement_batches {
+                    shares.undo_lease(
+                        &session,
+                        id,
+                        Offset(batch.first_offset)..Offset(batch.last_offset).plus(1),
+                    );
+                }
+            }
+        }
+        return Ok(context.now(&ShareAcknowledgeResponse::default()));
     }
     let receipts =
         share_wire::acknowledge(context, &session, &request.topics, request.is_renew_ack);

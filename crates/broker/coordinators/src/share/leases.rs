@@ -1,9 +1,11 @@
 //! Share partitions for HTTP workers, whose locks belong to no session and to no connection.
 
+use std::ops::Range;
 use std::sync::Arc;
 use std::time::Duration;
 
 use gofka_core::error::{ApiError, ErrorCode};
+use gofka_core::ids::Offset;
 use gofka_groups::group::TopicIdPartition;
 use gofka_groups::share::{Acknowledgement, SessionKey, ShareKey};
 use gofka_replicas::partition::{Delayed, DelayedGuard};
@@ -17,6 +19,23 @@ const KEPT: Duration = Duration::from_secs(70);
 const MEMBERSHIPS_MAX: usize = 256;
 
 impl Shares {
+    /// In place of a session epoch, this makes an HTTP worker's acknowledgements undo their lease.
+    pub const UNDOES_LEASE: i32 = 0;
+
+    /// Unlocks jobs that a lease has locked, but has not sent to its worker.
+    pub fn undo_lease(
+        &self,
+        lease: &SessionKey,
+        partition: TopicIdPartition,
+        offsets: Range<Offset>,
+    ) {
+        let key = ShareKey { group: lease.group.clone(), partition };
+        let share = self.inner.table.lock().partitions.get(&key).cloned();
+        if let Some(share) = share {
+            share.change(|machine| machine.undo_acquire(&lease.member, offsets));
+        }
+    }
+
     /// As [`Shares::open`], without a session. A broker picks a new `membership` whenever it joins
     /// the group, which may have been reset before that.
     pub fn open_for_lease(

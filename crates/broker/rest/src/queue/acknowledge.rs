@@ -5,6 +5,7 @@ use std::sync::Arc;
 use axum::response::Response;
 use futures_util::future::join_all;
 use gofka_auth::authorizer::{Operation, ResourceType};
+use gofka_coordinators::share::Shares;
 use gofka_core::error::ErrorCode;
 use gofka_core::ids::PartitionIndex;
 use gofka_groups::share::{ShareKey, Verdict};
@@ -106,29 +107,7 @@ pub(super) async fn send(
     lot: &[Receipt],
 ) -> Result<bool> {
     let first = &lot[0];
-    let code = match verdict {
-        Verdict::Gap => 0,
-        Verdict::Accept => 1,
-        Verdict::Release => 2,
-        Verdict::Reject => 3,
-        Verdict::Renew => 4,
-    };
-    let batches = lot.iter().map(|receipt| AcknowledgementBatch {
-        first_offset: receipt.offset,
-        last_offset: receipt.offset,
-        acknowledge_types: vec![code],
-    });
-    let partition = AcknowledgePartition {
-        partition_index: first.partition,
-        acknowledgement_batches: batches.collect(),
-    };
-    let request = ShareAcknowledgeRequest {
-        group_id: Some(GroupId(group.to_owned().into())),
-        member_id: Some(first.lease.to_string().into()),
-        share_session_epoch: 1,
-        is_renew_ack: verdict == Verdict::Renew,
-        topics: vec![AcknowledgeTopic { topic_id: first.topic.0, partitions: vec![partition] }],
-    };
+    let request = request(group, verdict, lot);
     let mut backoff = Backoff::default();
     while has_partition(&client.image(), first) {
         match send_once(client, first, &request).await {
@@ -158,5 +137,46 @@ async fn send_once(
             Ok(false)
         }
         Err(error) => Err(error.into()),
+    }
+}
+
+/// Unlocks jobs of one lease that its worker does not get. After a failure, their locks expire.
+pub(super) async fn undo(client: &Client, group: &str, receipts: &[Receipt]) {
+    let mut rest = receipts;
+    while let Some(first) = rest.first() {
+        let count = rest.iter().take_while(|receipt| receipt.partition == first.partition).count();
+        let mut request = request(group, Verdict::Release, &rest[..count]);
+        request.share_session_epoch = Shares::UNDOES_LEASE;
+        if let Ok(node) = client.leader_of(first.topic, first.partition) {
+            let _ = client.call(node, VERSION, &request).await;
+        }
+        rest = &rest[count..];
+    }
+}
+
+fn request(group: &str, verdict: Verdict, lot: &[Receipt]) -> ShareAcknowledgeRequest {
+    let first = &lot[0];
+    let code = match verdict {
+        Verdict::Gap => 0,
+        Verdict::Accept => 1,
+        Verdict::Release => 2,
+        Verdict::Reject => 3,
+        Verdict::Renew => 4,
+    };
+    let batches = lot.iter().map(|receipt| AcknowledgementBatch {
+        first_offset: receipt.offset,
+        last_offset: receipt.offset,
+        acknowledge_types: vec![code],
+    });
+    let partition = AcknowledgePartition {
+        partition_index: first.partition,
+        acknowledgement_batches: batches.collect(),
+    };
+    ShareAcknowledgeRequest {
+        group_id: Some(GroupId(group.to_owned().into())),
+        member_id: Some(first.lease.to_string().into()),
+        share_session_epoch: 1,
+        is_renew_ack: verdict == Verdict::Renew,
+        topics: vec![AcknowledgeTopic { topic_id: first.topic.0, partitions: vec![partition] }],
     }
 }

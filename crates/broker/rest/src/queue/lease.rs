@@ -4,12 +4,13 @@
 use std::sync::Arc;
 
 use axum::response::Response;
+use bytes::Bytes;
 use gofka_auth::authorizer::{Operation, ResourceType};
 use gofka_core::ids::Uuid;
 use gofka_groups::share::{ShareKey, Verdict};
 use gofka_node::clock::timer_now;
 use gofka_raft::TopicImage;
-use gofka_rest_format::fetched::{Fetched, Page};
+use gofka_rest_format::fetched::{Fetched, Item, Page};
 use gofka_rest_format::query::Query;
 use gofka_rest_format::receipt::Receipt;
 use gofka_rest_format::render::{Format, Lock, Renderer};
@@ -19,7 +20,7 @@ use gofka_wire::messages::share_acknowledge::{AcknowledgePartition, AcknowledgeT
 use gofka_wire::messages::share_fetch::{PartitionData, ShareFetchRequest};
 use kafka_protocol::messages::GroupId;
 
-use super::acknowledge::send;
+use super::acknowledge::{send, undo};
 use super::{Queues, VERSION};
 use crate::backoff::Backoff;
 use crate::client::{Client, check_code};
@@ -28,16 +29,13 @@ use crate::leader::Watch;
 use crate::topics::{Led, Woken};
 use crate::{responses, schemas};
 
-/// What a leader reads for one job, and for several. The first batch comes whatever its size.
+/// What a leader reads for one job. The first batch comes whatever its size.
 const ONE_JOB_BYTES: usize = 4 << 10;
-const FETCH_BYTES: usize = 1 << 20;
-/// The size of the jobs after decompression. Further ones are released.
-const PAGE_BYTES: usize = 16 << 20;
+/// What it reads for several, and their size after decompression.
+const PAGE_BYTES: usize = 1 << 20;
 /// How long a leader may take to load the group's state.
 const LOAD_WAIT_MS: i32 = 1_000;
 const STRICT_LIMIT: i8 = 1;
-/// Other workers may win a job this often in a row before a request pauses.
-const RACES_MAX: usize = 8;
 
 pub(crate) async fn lease(
     client: &Client,
@@ -53,7 +51,6 @@ pub(crate) async fn lease(
     let mut backoff = Backoff::default();
     let mut waiting = None;
     let mut woken = Woken::Changed;
-    let mut races = 0;
     while woken != Woken::Deadline {
         let image = client.check_reader(name)?;
         client.check(Operation::Read, ResourceType::Group, group)?;
@@ -66,21 +63,14 @@ pub(crate) async fn lease(
             Attempt { client, group, topic: &topic, query, membership: membership.number };
         let leaders = gateway.leaders(&topic, None);
         match Box::pin(attempt.take_from_any(&leaders, woken)).await {
-            Ok(Some(jobs)) => {
-                return Ok(responses::json(gateway.limits.count_response(jobs, None)?));
-            }
+            Ok(Some(jobs)) => return Ok(responses::json(jobs)),
             Ok(None) if timer_now() >= deadline => break,
-            Ok(None) => backoff.succeeded(),
+            Ok(None) => backoff = Backoff::default(),
             Err(error) => {
                 backoff.retry(error).await?;
                 woken = Woken::Changed;
                 continue;
             }
-        }
-        // A leader also reports jobs that it is still downloading or repairing.
-        races += 1;
-        if races % RACES_MAX == 0 {
-            backoff.pause().await;
         }
         client.start_waiting(&mut waiting)?;
         let mut watches = Vec::new();
@@ -117,7 +107,7 @@ struct Taken {
 
 impl Attempt<'_> {
     /// The response with the jobs of the first leader that has any.
-    async fn take_from_any(&self, leaders: &[Led], woken: Woken) -> Result<Option<String>> {
+    async fn take_from_any(&self, leaders: &[Led], woken: Woken) -> Result<Option<Bytes>> {
         let mut failure = None;
         for led in leaders {
             if !woken.concerns(led) {
@@ -132,7 +122,7 @@ impl Attempt<'_> {
         failure.map_or(Ok(None), Err)
     }
 
-    async fn take(&self, led: &Led) -> Result<Option<String>> {
+    async fn take(&self, led: &Led) -> Result<Option<Bytes>> {
         let node = led.node()?;
         let gateway = &self.client.gateway;
         let _turn = gateway.limits.fetch_turn(node).await;
@@ -146,7 +136,7 @@ impl Attempt<'_> {
             let mut taken = Taken {
                 lease,
                 expires_at,
-                page: Page::new(usize::MAX, PAGE_BYTES),
+                page: Page::new(usize::MAX, gateway.limits.page_bytes(PAGE_BYTES)),
                 locks: Vec::new(),
             };
             let mut outcome = Ok(());
@@ -156,15 +146,13 @@ impl Attempt<'_> {
                 has_locked |= !data.acquired_records.is_empty();
                 self.unpack(data, &mut taken).await;
             }
-            let mut items = taken.page.items;
-            if !items.is_empty() {
-                let topic = self.topic.name.as_str();
-                if self.query.format == Format::Schema {
-                    items = Box::pin(schemas::decode(self.client, topic, items)).await?;
+            if !taken.locks.is_empty() {
+                let response = self.render(taken.page.items, &taken.locks).await;
+                if response.is_err() {
+                    let receipts: Vec<_> = taken.locks.iter().map(|lock| lock.receipt).collect();
+                    Box::pin(undo(self.client, self.group, &receipts)).await;
                 }
-                return Ok(Some(
-                    Renderer { topic, format: self.query.format }.jobs(&items, &taken.locks),
-                ));
+                return response.map(Some);
             }
             outcome?;
             if !has_locked {
@@ -173,12 +161,21 @@ impl Attempt<'_> {
         }
     }
 
+    async fn render(&self, mut items: Vec<Item>, locks: &[Lock]) -> Result<Bytes> {
+        let topic = self.topic.name.as_str();
+        if self.query.format == Format::Schema {
+            items = Box::pin(schemas::decode(self.client, topic, items)).await?;
+        }
+        let text = Renderer { topic, format: self.query.format }.jobs(&items, locks);
+        self.client.gateway.limits.count_response(text, None)
+    }
+
     fn request(&self, lease: Uuid, led: &Led) -> ShareFetchRequest {
         let limit = self.query.limit.unwrap_or(1) as i32;
         let bytes = if limit == 1 {
             ONE_JOB_BYTES
         } else {
-            self.client.gateway.limits.page_bytes(FETCH_BYTES)
+            self.client.gateway.limits.page_bytes(PAGE_BYTES)
         };
         let partitions = led
             .partitions
@@ -234,11 +231,12 @@ impl Attempt<'_> {
                 }
             }
         }
-        for (verdict, receipts) in [(Verdict::Gap, compacted), (Verdict::Release, left_out)] {
-            if !receipts.is_empty() {
-                // After a failure, these locks expire.
-                let _ = Box::pin(send(self.client, self.group, verdict, &receipts)).await;
-            }
+        if !compacted.is_empty() {
+            // After a failure, these locks expire.
+            let _ = Box::pin(send(self.client, self.group, Verdict::Gap, &compacted)).await;
+        }
+        if !left_out.is_empty() {
+            Box::pin(undo(self.client, self.group, &left_out)).await;
         }
     }
 }

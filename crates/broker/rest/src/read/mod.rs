@@ -6,6 +6,7 @@ mod stream;
 
 use axum::http::HeaderMap;
 use axum::response::Response;
+use gofka_core::ids::TopicId;
 use gofka_node::clock::timer_now;
 use gofka_rest_format::Result;
 use gofka_rest_format::cursor::Cursor;
@@ -29,11 +30,22 @@ pub(crate) async fn serve(
     // A browser reconnects with its original query.
     let last_event = headers.get("last-event-id").filter(|id| !id.is_empty());
     let given = last_event.map(|id| id.to_str().unwrap_or_default()).or(query.cursor.as_deref());
-    let cursor = if let Some(text) = given {
-        start::resume(&client, topic, Cursor::parse(text)?, query.partition).await?
-    } else {
-        let from = query.from.unwrap_or(if is_stream { Start::End } else { Start::Beginning });
-        start::locate(&client, topic, from, query.partition).await?
+    let from = query.from.unwrap_or(if is_stream { Start::End } else { Start::Beginning });
+    let located = match given.map(Cursor::parse).transpose()? {
+        Some(cursor) if cursor.topic != TopicId::NONE => {
+            start::resume(&client, topic, cursor, query.partition).await
+        }
+        // The stream has begun before its topic existed, so all records are new.
+        Some(_) if matches!(from, Start::End | Start::Last(_)) => {
+            start::locate(&client, topic, Start::Beginning, query.partition).await
+        }
+        _ => start::locate(&client, topic, from, query.partition).await,
+    };
+    let cursor = match located {
+        Err(error) if is_stream && error.is_no_topic() => {
+            return Ok(stream::try_again(&Cursor::new(TopicId::NONE, None), &error));
+        }
+        located => located?,
     };
     let mut reader = Reader::new(client, topic, cursor, query.format);
     if is_stream {

@@ -66,24 +66,21 @@ async fn try_locate(
     let now = client.gateway.broker.clock.now().wall.0;
     // The end comes first, so that no record falls between it and a search that finds nothing.
     let searches: &[i64] = match from {
-        Start::Offset(_) => &[],
         Start::Beginning => &[EARLIEST],
         Start::End => &[LATEST],
-        Start::Last(_) => &[LATEST, EARLIEST],
+        Start::Offset(_) | Start::Last(_) => &[LATEST, EARLIEST],
         Start::Time(TimestampMs(time)) => &[LATEST, time],
         Start::Age(age) => &[LATEST, now - i64::try_from(age.as_millis()).unwrap_or(now).min(now)],
     };
     let mut cursor = Cursor::new(topic.id, only);
     for led in client.gateway.leaders(topic, only) {
-        if let Start::Offset(offset) = from {
-            for &partition in &led.partitions {
-                cursor.set(partition, offset);
-            }
-        }
         for &search in searches {
             for (partition, found) in list_offsets(client, topic, &led, search).await? {
                 match (from, search) {
                     _ if found < 0 => {}
+                    (Start::Offset(offset), EARLIEST) => {
+                        cursor.set(partition, found.max(offset.min(cursor.offset(partition))));
+                    }
                     (Start::Last(count), EARLIEST) => {
                         cursor.set(partition, found.max(cursor.offset(partition) - count));
                     }

@@ -10,8 +10,9 @@ use bytes::Bytes;
 use futures_util::{StreamExt, stream};
 use gofka_core::containment::contain_future;
 use gofka_node::clock::timer_now;
-use gofka_rest_format::Result;
+use gofka_rest_format::cursor::Cursor;
 use gofka_rest_format::render::{KEEP_ALIVE, STREAM_START, cursor_event, failure_event};
+use gofka_rest_format::{Error, Result};
 use tokio::sync::Semaphore;
 use tokio::time::timeout;
 
@@ -33,15 +34,10 @@ struct Events {
 /// Reads once before it responds, so that a bad position gets its status.
 pub(super) async fn open(mut reader: Reader) -> Result<Response> {
     reader.client.start_waiting(&mut reader.waiting)?;
-    // Without a first ID, a reconnection would find `from=end` anew, and skip records.
-    let start = Bytes::from([STREAM_START, &cursor_event(&reader.cursor)].concat());
+    let cursor = reader.cursor.clone();
     let mut events = Box::new(Events { reader, turn: Semaphore::new(1).into() });
     let first = match events.next(Duration::ZERO).await {
-        Err(error) if error.is_temporary() => {
-            return Ok(responses::events(
-                [&start, failure_event(&error).as_bytes()].concat().into(),
-            ));
-        }
+        Err(error) if error.is_temporary() => return Ok(try_again(&cursor, &error)),
         first => first?,
     };
     let rest = stream::unfold(Some(events), |events| async {
@@ -56,8 +52,15 @@ pub(super) async fn open(mut reader: Reader) -> Result<Response> {
         let next = timeout(KEEP_ALIVE_EVERY, rest.next()).await;
         Some((next.unwrap_or(Some(KEEP_ALIVE.into()))?, rest))
     });
+    // Without a first ID, a reconnection would find `from=end` anew, and skip records.
+    let start = Bytes::from([STREAM_START, &cursor_event(&cursor)].concat());
     let chunks = stream::iter([start, first]).chain(rest);
     Ok(responses::events(Body::from_stream(chunks.map(Ok::<_, Infallible>))))
+}
+
+/// A stream that ends at once, so that its client comes back with `cursor`.
+pub(super) fn try_again(cursor: &Cursor, error: &Error) -> Response {
+    responses::events([STREAM_START, &cursor_event(cursor), &failure_event(error)].concat().into())
 }
 
 impl Events {

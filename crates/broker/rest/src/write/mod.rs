@@ -10,7 +10,7 @@ use bytes::Bytes;
 use gofka_auth::authorizer::{Operation, ResourceType};
 use gofka_core::config::broker_setting;
 use gofka_core::error::ErrorCode;
-use gofka_core::topic_name::is_internal;
+use gofka_core::topic_name::{CLUSTER_METADATA, is_internal};
 use gofka_node::transport::MemoryPermit;
 use gofka_node::wire::topic_name;
 use gofka_raft::TopicImage;
@@ -164,7 +164,7 @@ async fn create(client: &Client, name: &str) -> Result<Arc<TopicImage>> {
         .is_on(broker_setting::AUTO_CREATE_TOPICS_ENABLE);
     match client.topic(name, None).await {
         // A sender drops its records after a 404, although the creation may only have been slow.
-        Err(_) if is_enabled && !is_denied && !is_internal(name) => {
+        Err(_) if is_enabled && !is_denied && !is_internal(name) && name != CLUSTER_METADATA => {
             let why = format!(
                 "the topic {name} could not be created yet. Try again, or see the broker's log"
             );

@@ -56,8 +56,16 @@ async fn respond(mut fetch: ShareFetch) -> Reply {
     let bytes_max = fetch.context.fetch_bytes_max(fetch.request.max_bytes.max(0) as usize);
     let permit = fetch.context.reply_memory.permit();
     let mut room = ShareFetchBudget { bytes_max, bytes: 0, permit, is_unfinished: false };
+    let expected: Vec<_> =
+        fetch.shares.iter().filter(|(_, share)| share.has_news()).cloned().collect();
     while !fetch.deliver(&mut room).await && std::mem::take(&mut room.is_unfinished) {
         tokio::task::yield_now().await;
+    }
+    for (id, share) in expected {
+        // Its jobs are being downloaded or repaired, which must not look like an empty queue.
+        if room.bytes == 0 && share.has_news() {
+            fetch.found.entry(id).or_insert(Err(ErrorCode::OffsetNotAvailable));
+        }
     }
     room.permit.release_to(room.bytes);
     fetch.context.count_delivered(room.bytes);

@@ -130,6 +130,17 @@ impl SharePartition {
         taking.ranges
     }
 
+    /// Undoes [`Self::acquire`] for records that were never sent, so that they lose no attempt.
+    /// An acquisition is not stored, so this needs no write.
+    pub fn undo_acquire(&mut self, member: &MemberId, offsets: Range<Offset>) {
+        self.runs.change(offsets, |run| {
+            if let Some(lock) = run.lock().filter(|lock| lock.member == *member) {
+                run.stage = if lock.have_waited { Stage::Due } else { Stage::Available };
+                run.count -= 1;
+            }
+        });
+    }
+
     fn window_of(&self, taking: &Acquisition) -> Window {
         taking.window.unwrap_or_else(|| self.window())
     }
