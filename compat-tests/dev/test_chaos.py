@@ -5,6 +5,7 @@ import os
 import subprocess
 import urllib.request
 
+import gofka
 import pytest
 from conftest import LIMIT, values
 from pytest_gofka import Broker, GofkaDevError
@@ -75,6 +76,19 @@ def test_chaos_is_limited_paused_and_reset(gofka_broker):
         "chaos": {"seed": "3", "paused": False, "hits": 1},
         "rules": [{"id": rule.id, "hits": 0, "remaining": 1, "rule": "--api Fetch --disconnect"}],
     }
+
+
+@pytest.mark.parametrize("protocol", ["classic", "consumer"])
+@pytest.mark.parametrize("error", ["REBALANCE_IN_PROGRESS", "UNKNOWN_MEMBER_ID"])
+def test_the_python_package_continues_after_a_failed_commit(gofka_broker, protocol, error):
+    gofka_broker.produce("orders", ["tea"])
+    rule = gofka_broker.faults.add(api="OffsetCommit", error=error)
+    settings = {"group.protocol": protocol}
+    with gofka.Consumer(gofka_broker.bootstrap_servers, "g", ["orders"], settings) as consumer:
+        while not gofka_broker.faults.activity().commits:
+            assert consumer.poll(LIMIT)
+            consumer.commit()
+    assert rule.hits == 1
 
 
 def test_limits_that_could_have_no_effect_are_refused(gofka_broker):
