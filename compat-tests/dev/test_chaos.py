@@ -36,6 +36,14 @@ def test_seeds_are_tried_until_one_fails(tmp_path):
 def test_runs_without_any_fault_prove_nothing():
     done = dev("--chaos --chaos-runs 2 --chaos-topics other", IS_WRITTEN_ONCE)
     assert done.returncode == 1 and "has injected no fault" in done.stderr
+    with pytest.warns(UserWarning, match="has injected no fault"):
+        Broker(chaos=True).stop()
+
+
+def test_the_queue_worker_meets_chaos():
+    job = "echo tea | gofka produce orders; gofka queue work cooks orders --until-empty -- cat"
+    done = dev("--chaos --chaos-groups cooks", f"gofka queue create cooks orders >&2; {job}")
+    assert (done.returncode, done.stdout) == (0, "teatea"), done.stderr
 
 
 def test_the_listed_commands_repeat_a_failure():
@@ -50,11 +58,13 @@ def write(broker, topic):
     return len(values(broker, topic))
 
 
-def test_the_listed_python_repeats_a_failure(gofka_broker):
-    with Broker(chaos=True) as broker:
-        assert write(broker, "orders") == 2
-    exec(listed(broker.log()), {"gofka_broker": gofka_broker})
-    assert write(gofka_broker, "orders") == 2
+@pytest.mark.gofka(chaos=True, nodes=1)
+def test_the_listed_python_repeats_a_failure(gofka_cluster):
+    assert write(gofka_cluster, "orders") == 2
+    gofka_cluster.stop()
+    with Broker() as calm:
+        exec(listed(gofka_cluster.log()), {"gofka_cluster": calm})
+        assert write(calm, "orders") == 2
 
 
 @pytest.mark.gofka(chaos=3, chaos_kinds=["LOST-ACK"], chaos_topics="or*")

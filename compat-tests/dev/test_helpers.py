@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import re
 from collections.abc import Iterator
+from concurrent.futures import ThreadPoolExecutor
 from contextlib import closing
 from pathlib import Path
 from typing import Any
@@ -37,6 +38,11 @@ def broker(option: str) -> Iterator[Broker]:
         assert broker.faults.activity().requests == {}
         assert bool(re.search(r"--chaos \d+", broker.log())) == (option == "chaos")
         yield broker
+        if option == "chaos":
+            # Only an application meets faults, and `stop` warns if there was none.
+            assert broker.faults.chaos_hits() == 0
+            with pytest.warns(UserWarning, match="has injected no fault"):
+                broker.stop()
 
 
 def test_no_fault_applies_to_the_helpers(broker: Broker) -> None:
@@ -136,6 +142,20 @@ def test_a_subscribed_topic_counts_while_it_has_no_owner(gofka_broker: Broker) -
         eventually(lambda: "member updated" in rebalance_reasons(broker))
         with pytest.raises(GofkaDevError, match="unread-0"):
             broker.wait_for_no_lag("billing", timeout=0)
+
+
+def test_a_wait_outlasts_a_node_that_is_down(gofka_broker: Broker) -> None:
+    broker = gofka_broker
+    broker.produce("orders", ["a"])
+    broker.run("group", "reset", "billing", "--topic=orders", "--to=end")
+    broker.faults.kill(1)
+    with ThreadPoolExecutor() as pool:
+        records = pool.submit(broker.wait_for_records, "orders", timeout=LIMIT)
+        no_lag = pool.submit(broker.wait_for_no_lag, "billing", timeout=LIMIT)
+        with pytest.raises(GofkaDevError, match="after 1 s, cannot read orders"):
+            broker.wait_for_records("orders", timeout=1)
+        broker.faults.start(1)
+    assert (len(records.result()), no_lag.result()) == (1, None)
 
 
 def test_failures_name_their_cause(gofka_broker: Broker) -> None:

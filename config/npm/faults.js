@@ -72,6 +72,10 @@ function connectFaults(url) {
       return { requests, commits, errors, dropped }
     },
     clearActivity: async () => void (await call(`${url}/activity`, 'DELETE')),
+    async chaosHits() {
+      const { faults, dropped } = await call(`${url}/chaos`, 'GET')
+      return faults.length + dropped
+    },
     pauseChaos: async () => void (await call(`${url}/chaos/pause`, 'POST')),
     resumeChaos: async () => void (await call(`${url}/chaos/resume`, 'POST')),
     resetChaos: async () => void (await call(`${url}/chaos/reset`, 'POST')),

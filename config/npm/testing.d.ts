@@ -98,6 +98,8 @@ export interface Faults {
   clear(): Promise<void>
   activity(): Promise<Activity>
   clearActivity(): Promise<void>
+  /** How many faults `chaos` has injected since its start or its last reset. */
+  chaosHits(): Promise<number>
   /** Stops the faults of `chaos`, and waits until a node that it has stopped is back. */
   pauseChaos(): Promise<void>
   resumeChaos(): Promise<void>

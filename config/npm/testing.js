@@ -184,8 +184,15 @@ function topicHelpers(rows, producedTopics) {
     async waitForRecords(topic, count = 1, { timeoutMs = TIMEOUT_MS, ...unknown } = {}) {
       refuseOptions('waitForRecords', unknown)
       let found = []
-      for (const waiting = attempts(timeoutMs); !(await waiting.next()).done; ) {
-        found = await read(topic)
+      for await (const left of attempts(timeoutMs)) {
+        try {
+          found = await read(topic)
+        } catch (cause) {
+          if (left > 0) {
+            continue // A node may be restarting.
+          }
+          throw new Error(`after ${timeoutMs} ms, cannot read ${topic}: ${cause.message}`, { cause })
+        }
         if (found.length >= count) {
           return found.map(toRecord)
         }
@@ -218,10 +225,19 @@ function groupHelpers(rows, producedTopics) {
 
   async function waitForNoLag(group, { topics, timeoutMs = TIMEOUT_MS, ...unknown } = {}) {
     warnAboutOptions('waitForNoLag', unknown)
+    const end = process.uptime() * 1000 + timeoutMs
     let why
     for await (const left of attempts(timeoutMs)) {
       const args = ['group', 'lag', `--wait=${left}ms`, '--output=json', '--', group]
-      const lag = await rows(args, '', { timeoutMs: left + HANG_LIMIT_MS })
+      let lag
+      try {
+        lag = await rows(args, '', { timeoutMs: left + HANG_LIMIT_MS })
+      } catch (error) {
+        if (process.uptime() * 1000 < end) {
+          continue // The command does not wait for its first connection.
+        }
+        throw error
+      }
       const isUnknown = (topic) => !lag.some((row) => row.topic === topic)
       const others = (topics ?? [...producedTopics]).filter(isUnknown)
       why = topics ? await unread(group, others) : null

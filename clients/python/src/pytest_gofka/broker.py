@@ -10,6 +10,7 @@ import subprocess
 import sys
 import sysconfig
 import tempfile
+import warnings
 from collections.abc import Mapping, Sequence
 from contextlib import suppress
 from pathlib import Path
@@ -55,6 +56,8 @@ class Broker(Commands):
     #: The password of each user.
     passwords: dict[str, str]
     faults: Faults
+    #: What the test calls this broker, for the rules that chaos lists.
+    _fixture_name = "gofka_broker"
 
     def __init__(
         self,
@@ -83,6 +86,7 @@ class Broker(Commands):
         flags += [f"--set={name}={setting_text(it)}" for name, it in (settings or {}).items()]
         super().__init__(_find_program())
         self._flags = flags
+        self._has_met_fault = False
         self._start()
 
     def _start(self) -> None:
@@ -131,6 +135,7 @@ class Broker(Commands):
         """Stops all nodes, deletes their data, and prints their warnings for pytest to capture."""
         if self._log.closed:
             return
+        is_untouched = self._has_chaos and self._has_met_no_fault()
         # A forked child process may hold the pipe open.
         self._process.terminate()
         try:
@@ -138,9 +143,19 @@ class Broker(Commands):
         except subprocess.TimeoutExpired:
             self._process.kill()
             self._process.communicate()
-        self._final_log = self.log()
+        self._final_log = self.log().replace("  gofka_broker.", f"  {self._fixture_name}.")
         sys.stderr.write(self._final_log)
         self._log.close()
+        if is_untouched:
+            advice = "check that the clients use this broker, and the limits of chaos"
+            warnings.warn(f"chaos has injected no fault; {advice}", stacklevel=2)
+
+    def _has_met_no_fault(self) -> bool:
+        """False if the broker has not started, or has ended."""
+        if hasattr(self, "faults") and not self._has_met_fault:
+            with suppress(GofkaDevError):
+                return self.faults.chaos_hits() == 0
+        return False
 
     def log(self) -> str:
         """The warnings and errors of the nodes so far, and the faults of `chaos`."""
@@ -161,6 +176,7 @@ class Broker(Commands):
             self._start()
         self.faults.clear()
         if self._has_chaos:
+            self._has_met_fault |= self.faults.chaos_hits() > 0
             self.faults.reset_chaos()
         for node in self.nodes:
             with suppress(GofkaDevError):  # It is not paused.

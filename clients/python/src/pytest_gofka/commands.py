@@ -153,8 +153,13 @@ class Commands:
 
     def wait_for_records(self, topic: str, count: int = 1, *, timeout: float = 30) -> list[Record]:
         """Waits until `records` has at least `count` records, and returns all of them."""
-        for _ in _attempts(timeout):
-            found = self.records(topic)
+        for left in _attempts(timeout):
+            try:
+                found = self.records(topic)
+            except GofkaDevError as error:
+                if left > 0:  # A node may be restarting.
+                    continue
+                raise GofkaDevError(f"after {timeout:g} s, cannot read {topic}: {error}") from None
             if len(found) >= count:
                 return found
         why = f"has {len(found)} of {count} records"
@@ -174,9 +179,15 @@ class Commands:
         """
         if isinstance(topics, str):
             raise TypeError("topics must be a list of names")
+        end = time.monotonic() + timeout
         for left in _attempts(timeout):
             flags = [f"--wait={round(left * 1000)}ms", "--output=json"]
-            rows = self._rows("group", "lag", *flags, "--", group, timeout=left + HANG_LIMIT)
+            try:
+                rows = self._rows("group", "lag", *flags, "--", group, timeout=left + HANG_LIMIT)
+            except GofkaDevError:
+                if time.monotonic() < end:  # The command does not wait for its first connection.
+                    continue
+                raise
             known = {row["topic"] for row in rows}
             why = self._unread(group, set(topics or ()) - known)
             if why is None:

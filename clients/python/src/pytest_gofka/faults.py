@@ -160,6 +160,11 @@ class Faults:
     def clear_activity(self) -> None:
         _call(self.url, "DELETE", "/activity")
 
+    def chaos_hits(self) -> int:
+        """How many faults `chaos` has injected since its start or its last reset."""
+        report = _call(self.url, "GET", "/chaos")
+        return len(report["faults"]) + int(report["dropped"])
+
     def pause_chaos(self) -> None:
         """Stops the faults of `chaos`, and waits until a node that it has stopped is back."""
         _call(self.url, "POST", "/chaos/pause")

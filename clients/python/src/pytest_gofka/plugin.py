@@ -41,6 +41,7 @@ def gofka_broker(request: pytest.FixtureRequest) -> Iterator[Broker]:
 def gofka_cluster(request: pytest.FixtureRequest) -> Iterator[Broker]:
     """A new cluster of three nodes, only for this test."""
     with Broker(**{"nodes": 3, **_options(request)}) as cluster:
+        cluster._fixture_name = "gofka_cluster"
         yield cluster
 
 
@@ -57,5 +58,6 @@ def gofka_shared_broker(request: pytest.FixtureRequest, gofka_session_broker: Br
     if _options(request) and not {"gofka_broker", "gofka_cluster"} & set(request.fixturenames):
         why = "the marker gofka cannot change the shared broker; override gofka_session_broker"
         pytest.fail(why, pytrace=False)
+    gofka_session_broker._fixture_name = "gofka_shared_broker"
     gofka_session_broker.reset()
     return gofka_session_broker

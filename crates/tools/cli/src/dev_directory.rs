@@ -42,6 +42,12 @@ pub(crate) fn announce(directory: &Path, addresses: &Addresses) -> io::Result<Fi
     Ok(file)
 }
 
+/// The running `gofka dev` that the first of the bootstrap `servers` belongs to.
+pub(crate) fn running_at(servers: &str) -> Option<Addresses> {
+    let first = servers.split(',').next()?.trim().replace("localhost:", "127.0.0.1:");
+    running().into_iter().find(|dev| dev.servers.contains(&first))
+}
+
 /// Each `gofka dev` of this user that is running with this process's `TMPDIR`.
 pub(crate) fn running() -> Vec<Addresses> {
     let entries = fs::read_dir(std::env::temp_dir()).into_iter().flatten().flatten();

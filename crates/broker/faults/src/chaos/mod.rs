@@ -1,8 +1,8 @@
 //! `gofka dev --chaos`: decides for each request of a client whether it gets a fault.
 //!
 //! The injector calls this for the requests that no rule has fired for. Each topic, group and
-//! transactional ID has its own schedule, so the faults go where the clients are. Nothing here reads
-//! a clock: the time is that of the newest request.
+//! transactional ID has its own schedule, so the faults go where the clients are. Nothing here
+//! reads a clock: the time is that of the newest request.
 
 mod limits;
 mod moments;
@@ -29,7 +29,7 @@ use schedule::Schedule;
 
 /// The most faults in the report, and the most names and connections that are remembered.
 const ENTRIES_MAX: usize = 100_000;
-/// A closed connection fails the requests for all topics on it. KafkaJS retries for about this long.
+/// A closed connection fails the requests for all topics on it. KafkaJS retries about this long.
 const BETWEEN_CLOSURES_MS: i64 = 10_000;
 const BEFORE_FIRST_ACTION_MS: Range<i64> = 0..2_000;
 const BETWEEN_ACTIONS_MS: Range<i64> = 4_000..8_000;
@@ -209,11 +209,12 @@ fn can_recover(request: &ClientRequest) -> bool {
     }
 }
 
-/// KafkaJS sends EndTxn only once. It does not name its software, so all such clients are spared.
+/// KafkaJS sends EndTxn only once, and TxnOffsetCommit not after a closed connection. It does not
+/// name its software, so all such clients are spared.
 fn is_never_retried(request: &ClientRequest, kind: Kind) -> bool {
-    request.api == ApiKey::EndTxn as i16
+    matches!(ApiKey::of(request.api), Some(ApiKey::EndTxn | ApiKey::TxnOffsetCommit))
         && !request.subject.has(Property::NamedSoftware)
-        && !matches!(kind, Kind::Delay | Kind::Fence)
+        && matches!(kind, Kind::LostAck | Kind::Error | Kind::Disconnect)
 }
 
 fn closes(effect: Effect) -> bool {

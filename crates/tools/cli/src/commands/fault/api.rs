@@ -93,9 +93,7 @@ fn locate(cluster: &ClusterFlags) -> Result<String> {
         }
     }
     let access = cluster.access()?;
-    let first = access.servers.split(',').next().unwrap_or_default().trim();
-    let first = first.replace("localhost:", "127.0.0.1:");
-    match dev_directory::running().into_iter().find(|dev| dev.servers.contains(&first)) {
+    match dev_directory::running_at(&access.servers) {
         Some(dev) => Ok(dev.faults),
         None => of_broker(&access),
     }

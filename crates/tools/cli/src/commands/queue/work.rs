@@ -81,7 +81,9 @@ enum Format {
 }
 
 impl Work {
-    pub(super) fn run(self, access: ConnectionSettings) -> Result<(), Stop> {
+    pub(super) fn run(self, mut access: ConnectionSettings) -> Result<(), Stop> {
+        // A worker is part of the application under test, and faults apply only to the Kafka port.
+        access.uses_owner_socket &= crate::dev_directory::running_at(&access.servers).is_none();
         let runner = if self.command.is_empty() {
             Runner::Push(Push::new(self.push, self.timeout)?)
         } else {
