@@ -36,7 +36,30 @@ def test_cursors_pass_markers_and_aborted_records(cluster: Broker, api: Api, top
         (producer.abort_transaction if "aborted" in value else producer.commit_transaction)(LIMIT)
     assert [stream.value(), stream.value()] == ["first", "second"]
     assert values(api.records(topic, "limit=1")) == ["first", "second"]
-    assert stream.last_id == api.get(f"/topics/{topic}/records?from=end")["cursor"]
+    assert stream.last_id == api.get(f"/topics/{topic}/records?from=-1")["cursor"]
+
+
+def test_a_cursor_outlasts_a_clean_election_but_not_lost_records() -> None:
+    with Broker(nodes=3) as cluster:
+        flags = ["--config=unclean.leader.election.enable=true", "--config=min.insync.replicas=1"]
+        cluster.run("topic", "create", "t", "--replication-factor=2", *flags)
+        api = api_of(cluster)
+        api.post("/topics/t", "kept")
+        valid = api.get("/topics/t/records")["cursor"]
+        follower = api.get("/topics/t/partitions/0")["leader"]
+        cluster.faults.move_leader("t")
+        leader = api.get("/topics/t/partitions/0")["leader"]
+        api = api_of(cluster, (set(cluster.nodes) - {leader, follower}).pop())
+        cluster.faults.stop(follower)
+        cluster.produce("t", ["lost"])
+        outdated = api.get(f"/topics/t/records?cursor={valid}")["cursor"]
+        cluster.faults.kill(leader)
+        cluster.faults.start(follower)
+        until(lambda: api.get("/topics/t/partitions/0")["leader"] == follower)
+        cluster.produce("t", ["new", "newer"])
+        assert "from offset 1" in api.get(f"/topics/t/records?cursor={outdated}", 410)["message"]
+        cluster.run("topic", "trim", "t", "--before=1", "--yes")
+        assert values(api.records("t", cursor=valid)) == ["new", "newer"]
 
 
 def test_positions_and_cursors_that_are_gone(cluster: Broker, api: Api, topic: str) -> None:
@@ -139,7 +162,7 @@ def test_a_cursor_of_1000_partitions_is_short(gofka_broker: Broker) -> None:
     gofka_broker.create_topic("t", partitions=1000)
     stream = api.stream("t")
     api.post("/topics/t/partitions/999", "1")
-    assert stream.value() == 1 and len(stream.last_id) < 1500
+    assert stream.value() == 1 and len(stream.last_id) < 3000
 
 
 def test_a_stream_outlasts_a_leader_that_hangs(gofka_cluster: Broker) -> None:

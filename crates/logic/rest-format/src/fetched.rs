@@ -47,6 +47,7 @@ impl Data {
 pub struct Item {
     pub partition: i32,
     pub offset: i64,
+    pub leader_epoch: i32,
     pub timestamp: i64,
     pub key: Data,
     pub value: Data,
@@ -61,6 +62,7 @@ impl Item {
         Self {
             partition,
             offset: header.offset_of(record).0,
+            leader_epoch: header.leader_epoch.0,
             timestamp: header.timestamp_of(record).0,
             key: record.key.into(),
             value: record.value.into(),
@@ -145,6 +147,7 @@ impl Page {
                     Err(why) => self.push(Item {
                         partition: fetched.partition,
                         offset: last,
+                        leader_epoch: header.leader_epoch.0,
                         timestamp: header.max_timestamp.0,
                         error: Some(format!("offsets {next} to {last} cannot be read: {why}")),
                         ..Item::default()
@@ -194,6 +197,12 @@ impl Page {
         self.bytes_left = self.bytes_left.saturating_sub(item.size());
         self.items.push(item);
     }
+}
+
+/// The leader epoch of the last of `batches` that begins before `offset`.
+pub fn epoch_before(batches: &[u8], offset: i64) -> Option<i32> {
+    let before = whole_batches(batches).take_while(|batch| batch.header.base_offset.0 < offset);
+    before.last().map(|batch| batch.header.leader_epoch.0)
 }
 
 fn whole_batches(mut bytes: &[u8]) -> impl Iterator<Item = BatchView<'_>> {

@@ -93,7 +93,7 @@ impl Renderer<'_> {
     pub fn events(self, items: &[Item], mut cursor: Cursor, next: &Cursor) -> String {
         let mut out = String::new();
         for (count, item) in (1..).zip(items) {
-            cursor.set(item.partition, item.offset + 1);
+            cursor.advance(item.partition, item.offset + 1, item.leader_epoch);
             let id = if count == items.len() { next } else { &cursor };
             let _ = write!(out, "id: {}\ndata: {{", id.encode());
             self.members(&mut out, item);

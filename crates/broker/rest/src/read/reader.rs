@@ -6,7 +6,7 @@ use gofka_core::error::ErrorCode;
 use gofka_node::clock::timer_now;
 use gofka_raft::{MetadataImage, TopicImage};
 use gofka_rest_format::cursor::Cursor;
-use gofka_rest_format::fetched::{Fetched, Item, Page};
+use gofka_rest_format::fetched::{Fetched, Item, Page, epoch_before};
 use gofka_rest_format::render::{Format, Renderer};
 use gofka_rest_format::routes::check_partition;
 use gofka_rest_format::{Error, Result};
@@ -62,6 +62,14 @@ pub(super) fn topic_of<'a>(
     };
     check_partition(cursor.last_partition(), topic.partitions.len())?;
     Ok(topic)
+}
+
+fn diverged(partition: i32, offset: i64) -> Error {
+    let why = format!(
+        "a restore or an unclean election has replaced records that the cursor has passed, in \
+         partition {partition} from offset {offset} or earlier. Start again without the cursor"
+    );
+    Error::new(410, why)
 }
 
 impl Reader {
@@ -186,6 +194,7 @@ impl Reader {
                 .with_partition(index)
                 .with_current_leader_epoch(topic.partitions[index as usize].leader_epoch.0)
                 .with_fetch_offset(self.cursor.offset(index))
+                .with_last_fetched_epoch(self.cursor.epoch(index))
                 .with_partition_max_bytes(max_bytes)
         });
         let wanted =
@@ -211,6 +220,9 @@ impl Reader {
                 round.failure = Some(error);
                 continue;
             }
+            if data.diverging_epoch.end_offset >= 0 {
+                return Err(diverged(partition, from.min(data.diverging_epoch.end_offset)));
+            }
             round.is_behind |= from < data.last_stable_offset;
             let Some(batches) = data.records.filter(|batches| !batches.is_empty()) else {
                 continue;
@@ -221,11 +233,14 @@ impl Reader {
                 .collect();
             let fetched = Fetched {
                 partition,
-                batches,
+                batches: batches.clone(),
                 wanted: std::iter::once(from..i64::MAX).collect(),
                 aborted,
             };
-            self.cursor.set(partition, limits.fill(&mut round.page, fetched).await);
+            let next = limits.fill(&mut round.page, fetched).await;
+            if let Some(epoch) = epoch_before(&batches, next) {
+                self.cursor.advance(partition, next, epoch);
+            }
         }
         Ok(())
     }
