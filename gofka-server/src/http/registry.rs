@@ -69,15 +69,7 @@ impl Registry {
     pub fn new(guard: Arc<Guard>, listeners: Arc<KafkaListeners>, metrics: Arc<Metrics>) -> Self {
         let bodies = Semaphore::new(BODIES_BYTES_MAX).into();
         let (responses, router) = (Semaphore::new(RESPONSES_BYTES_MAX).into(), Arc::default());
-        Self {
-            guard,
-            listeners,
-            metrics,
-            router,
-            faulty_broker: Arc::default(),
-            bodies,
-            responses,
-        }
+        Self { guard, listeners, metrics, router, faulty_broker: Arc::default(), bodies, responses }
     }
 
     /// The TLS settings with which `registry.addr` asks for client certificates, if it does.
