@@ -134,7 +134,8 @@ def test_string_keys_and_values_with_schemas(
     for api in nodes:
         error = api.post(f"{path}?value_schema={number}", '{"id":4}\n{"id":"x"}', LINES, 422)
         assert error["record"] == 1
-        assert "schema.validation" in api.post(path, {"id": 5}, status=422)["message"]
+        message = api.post(path, {"id": 5}, status=422)["message"]
+        assert "schema.validation" in message and "?value_schema=latest" in message
         assert values(api.records(topic, "format=schema")) == expected
     assert cluster.decoded_values(topic) == expected
     assert cluster.records(topic)[0].key == b"k"

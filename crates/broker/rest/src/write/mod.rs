@@ -8,7 +8,7 @@ use axum::http::{HeaderMap, HeaderValue, header};
 use axum::response::Response;
 use bytes::Bytes;
 use gofka_auth::authorizer::{Operation, ResourceType};
-use gofka_core::config::broker_setting;
+use gofka_core::config::{SchemaRule, broker_setting};
 use gofka_core::error::ErrorCode;
 use gofka_core::topic_name::{CLUSTER_METADATA, is_internal};
 use gofka_node::transport::MemoryPermit;
@@ -143,7 +143,26 @@ async fn write(client: &Client, name: &str, drafts: &mut Drafts) -> Result<Writt
         Err(error) if error.status() == 404 => Box::pin(create(client, name)).await?,
         found => found?,
     };
-    Ok(Written { memory, stored: produce::store(client, &topic, &drafts.records).await?, schemas })
+    match produce::store(client, &topic, &drafts.records).await {
+        Ok(stored) => Ok(Written { memory, stored, schemas }),
+        Err(mut error) => {
+            if error.status() == 422
+                && drafts.value_schema.is_none()
+                && validates_values(client, name)
+            {
+                error
+                    .message
+                    .push_str(" (?value_schema=latest encodes JSON with the topic's schema)");
+            }
+            Err(error)
+        }
+    }
+}
+
+fn validates_values(client: &Client, topic: &str) -> bool {
+    let broker = &client.gateway.broker;
+    let config = client.image().topic_config(topic, broker.node, &broker.config.fixed);
+    matches!(config.schema_rule, SchemaRule::Validate { values: true, .. })
 }
 
 /// Creates a topic if a producer's Metadata request would.
