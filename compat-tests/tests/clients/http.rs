@@ -1,24 +1,12 @@
 //! The REST API with real senders and readers, and `gofka queue work --url`. The tests are in
 //! `compat-tests/http`. Only the full tier runs those whose names start with `peers_`.
 
-use std::process::Command;
-
-use compat_tests::paths;
-use compat_tests::process::passes;
 use compat_tests::setup::{self, Tool};
 
+use crate::pytest::{command, passes};
+
 fn pytest(file: &str, tools: &[Tool]) {
-    Tool::PythonPackage.ensure();
-    for tool in tools {
-        tool.ensure();
-    }
-    let scratch = tempfile::tempdir().expect("a directory");
-    let mut python = Command::new(setup::newest_python());
-    python.env("GOFKA_BIN", paths::gofka()).env("COMPAT_TOOLS", paths::tools());
-    python.env("CHROMIUM", setup::CHROMIUM);
-    python.args(["-B", "-m", "pytest", "-q", "-p", "no:cacheprovider", "--basetemp"]);
-    python.arg(scratch.path().join("pytest"));
-    passes(python.arg(paths::root().join("compat-tests/http").join(file)));
+    passes(command("http", tools).env("CHROMIUM", setup::CHROMIUM).arg(file));
 }
 
 #[test]

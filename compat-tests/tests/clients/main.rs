@@ -10,6 +10,7 @@ mod examples;
 mod group_migration;
 mod http;
 mod mirror;
+mod pytest;
 mod python_package;
 mod queues;
 mod rest;

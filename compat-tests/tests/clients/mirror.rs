@@ -1,22 +1,11 @@
 //! `gofka mirror`. The tests are in `compat-tests/mirror`.
 
-use std::process::Command;
+use compat_tests::setup::Tool;
 
-use compat_tests::paths;
-use compat_tests::process::passes;
-use compat_tests::setup::{self, Tool};
+use crate::pytest::{command, passes};
 
 fn pytest(file: &str, tools: &[Tool]) {
-    Tool::PythonPackage.ensure();
-    for tool in tools {
-        tool.ensure();
-    }
-    let scratch = tempfile::tempdir().expect("a directory");
-    let mut python = Command::new(setup::newest_python());
-    python.env("GOFKA_BIN", paths::gofka()).env("COMPAT_TOOLS", paths::tools());
-    python.args(["-B", "-m", "pytest", "-q", "-p", "no:cacheprovider", "--basetemp"]);
-    python.arg(scratch.path().join("pytest"));
-    passes(python.arg(paths::root().join("compat-tests/mirror").join(file)));
+    passes(command("mirror", tools).arg(file));
 }
 
 #[test]

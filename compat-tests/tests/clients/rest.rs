@@ -2,15 +2,13 @@
 
 use std::process::Command;
 
-use compat_tests::paths;
-use compat_tests::process::passes;
-use compat_tests::setup::{self, Tool};
+use compat_tests::setup;
+
+use crate::pytest::{command, passes};
 
 fn pytest(files: &[&str]) -> Command {
-    Tool::PythonPackage.ensure();
-    let mut python = Command::new(setup::newest_python());
-    python.args(["-B", "-m", "pytest", "-q", "-p", "no:cacheprovider"]).args(files);
-    python.current_dir(paths::root().join("compat-tests/rest")).env("GOFKA_BIN", paths::gofka());
+    let mut python = command("rest", &[]);
+    python.args(files);
     python
 }
 
