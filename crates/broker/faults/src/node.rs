@@ -16,7 +16,13 @@ use crate::messages::NodeMessage;
 /// Requests that were in flight beside a refused one have arrived by then.
 const IN_FLIGHT_TIME: Duration = Duration::from_secs(1);
 /// The retriable errors of a write whose cause is the state of its partition.
-const OF_PARTITIONS: [ErrorCode; 5] = [ErrorCode::NotLeaderOrFollower, ErrorCode::NotEnoughReplicas, ErrorCode::KafkaStorageError, ErrorCode::UnknownTopicOrPartition, ErrorCode::UnknownTopicId];
+const OF_PARTITIONS: [ErrorCode; 5] = [
+    ErrorCode::NotLeaderOrFollower,
+    ErrorCode::NotEnoughReplicas,
+    ErrorCode::KafkaStorageError,
+    ErrorCode::UnknownTopicOrPartition,
+    ErrorCode::UnknownTopicId,
+];
 
 /// A node's side of fault injection.
 #[derive(Debug)]

@@ -80,7 +80,8 @@ pub(super) static MOMENTS: [Moment; 8] = [
         api: ApiKey::Fetch as i16,
         target: Target::Topic,
         opening: &[],
-        others: &[NOT_LEADER, DISCONNECT, DELAY, THROTTLE],
+        // KafkaJS can keep its process alive if a fetch loses its connection during a shutdown.
+        others: &[NOT_LEADER, DELAY, THROTTLE],
         pause_ms: 2_000..8_000,
     },
     Moment {
