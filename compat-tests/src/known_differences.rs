@@ -97,6 +97,7 @@ pub const KNOWN_DIFFERENCES: &[KnownDifference] = &[
     known("describe-configs/all-keys", 4..=4, "BROKER raft.dir", OURS),
     known("describe-configs/all-keys", 4..=4, "BROKER recovery.", OURS),
     known("describe-configs/all-keys", 4..=4, "BROKER registry.", OURS),
+    known("describe-configs/all-keys", 4..=4, "BROKER rest.", OURS),
     known("describe-configs/all-keys", 4..=4, "BROKER remote.backup.", OURS),
     known("describe-configs/all-keys", 4..=4, "BROKER remote.storage.", OURS),
     known("describe-configs/all-keys", 4..=4, "BROKER replica.balancing", OURS),
