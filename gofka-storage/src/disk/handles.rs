@@ -159,7 +159,7 @@ const STEPS_PER_OPENING: usize = 32;
 /// The open slots of a disk, oldest first.
 #[derive(Debug)]
 pub(super) struct Handles {
-    limit: usize,
+    pub(super) limit: usize,
     open: Mutex<OpenSlots>,
 }
 

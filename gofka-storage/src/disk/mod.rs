@@ -101,6 +101,11 @@ impl Disk {
         self.pending_io.get().map_or(&[], Vec::as_slice)
     }
 
+    /// Each log directory's share of the files that may be open.
+    pub(crate) fn open_files_per_dir(&self) -> usize {
+        self.handles.limit / self.pending_io().len().max(1)
+    }
+
     /// The operations of the log directory that contains `path`.
     pub(crate) fn pending_io_of(&self, path: &Path) -> Option<&Arc<PendingIo>> {
         match self.pending_io() {

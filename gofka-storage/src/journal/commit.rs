@@ -3,6 +3,7 @@
 //! Called by the server's flusher. The batches are read back from the page cache, so appends know
 //! nothing of the journal.
 
+use std::cell::LazyCell;
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
 
@@ -71,10 +72,8 @@ impl Journal {
         buffer: &mut Vec<u8>,
     ) -> Result<Vec<Option<DurableEnd>>, StorageError> {
         let health = &self.health;
-        let may_grow = file.is_open()
-            && file.used + WRITTEN_AT_ONCE as u64 > file.size
-            && health.space().has_plenty(health.path(), file_bytes_max);
-        let limit = if may_grow { file_bytes_max } else { file.size.min(file_bytes_max) };
+        let has_space = LazyCell::new(|| health.space().has_plenty(health.path(), file_bytes_max));
+        let size_before = file.size;
         let (mut position, mut filled) = (file.used, 0);
         let mut ends = Vec::with_capacity(logs.len());
         for log in logs {
@@ -85,7 +84,9 @@ impl Journal {
                     return Some(new.to);
                 }
                 let end = filled + HEADER_BYTES + (new.to.position - new.from.position) as usize;
-                (position + end as u64 <= limit).then_some(())?;
+                let needed = position + end as u64;
+                let fits = file.is_open() && (needed <= file.size || *has_space);
+                (fits && needed <= file_bytes_max).then_some(())?;
                 buffer.resize(end.max(buffer.len()), 0);
                 new.read(&mut buffer[filled + HEADER_BYTES..end])?;
                 file.add(log);
@@ -102,6 +103,9 @@ impl Journal {
         if filled > 0 {
             file.write(health, position, &buffer[..filled])?;
             position += filled as u64;
+        }
+        if file.size > size_before {
+            file.add_zeros(health, file_bytes_max)?;
         }
         if position > file.used {
             file.commit(health, position)?;

@@ -18,6 +18,9 @@ use crate::log::Log;
 
 /// From so many logs on, one sync of their file system is cheaper (ADR 5).
 const LOGS_TOGETHER_MIN: usize = 64;
+/// A file grows by a quarter of its size, within these bounds.
+const GROWTH_BYTES_MIN: u64 = 64 << 10;
+const GROWTH_BYTES_MAX: u64 = 512 << 10;
 
 /// All positions and lengths exclude the file's header.
 #[derive(Debug)]
@@ -84,6 +87,10 @@ impl JournalFile {
         self.logs.is_empty()
     }
 
+    pub(super) fn log_count(&self) -> usize {
+        self.logs.len()
+    }
+
     /// Prepares for an entry of `log`.
     pub(super) fn add(&mut self, log: &Arc<Log>) {
         self.logs.entry(Arc::as_ptr(log).addr()).or_insert_with(|| {
@@ -101,6 +108,18 @@ impl JournalFile {
         self.write_at(health, FILE_HEADER_BYTES as u64 + position, bytes)?;
         self.size = self.size.max(position + bytes.len() as u64);
         Ok(())
+    }
+
+    /// Extends the file, so that the next commits only overwrite it. The sync of a longer file also
+    /// waits for the file system's own journal, which takes a second flush of the drive.
+    pub(super) fn add_zeros(
+        &mut self,
+        health: &DirHealth,
+        size_max: u64,
+    ) -> Result<(), StorageError> {
+        let wanted = (self.size / 4).clamp(GROWTH_BYTES_MIN, GROWTH_BYTES_MAX);
+        let length = wanted.min(size_max.saturating_sub(self.size));
+        self.write(health, self.size, &vec![0; length as usize])
     }
 
     fn write_header(&mut self, health: &DirHealth, header: FileHeader) -> Result<(), StorageError> {

@@ -55,6 +55,11 @@ impl Journal {
         self.current.lock().used
     }
 
+    /// Whether its logs take a large share of the open files. Each keeps one until it is cleared.
+    pub fn has_many_logs(&self) -> bool {
+        self.current.lock().log_count() >= self.health.disk().open_files_per_dir() / 4
+    }
+
     /// Syncs the segments of all logs that have entries, and discards the entries. Commits continue
     /// meanwhile. After an error that leaves the directory online, the call has to be repeated.
     pub fn clear(&self) -> Result<(), StorageError> {

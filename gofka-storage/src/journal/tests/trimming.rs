@@ -94,3 +94,16 @@ fn a_commit_under_a_steady_load_is_one_write_and_one_sync_without_growth() {
         }
     }
 }
+
+#[test]
+fn small_commits_to_a_new_journal_do_not_change_its_length() {
+    let root = memory_dir();
+    let dirs = open_dirs(root.path());
+    let log = create(&dirs, 0);
+    let mut lengths = Vec::new();
+    for _ in 0..100 {
+        add(&dirs, &log, "a");
+        lengths.push(fs::metadata(root.path().join(names::JOURNAL[0])).unwrap().len());
+    }
+    assert_eq!(lengths, [lengths[0]; 100]);
+}

@@ -17,10 +17,10 @@ use parking_lot::{Condvar, Mutex};
 
 use super::shared_sync;
 
-/// The longest time between a commit and the start of the syncs of its segments.
+/// The time after which a journal with many logs is cleared. Any other waits for its next trim.
 const CLEAR_DELAY: Duration = Duration::from_secs(1);
-/// With fewer requests in [`CLEAR_DELAY`], the journal would add more syncs than it saves.
-const BUSY_REQUESTS: u32 = 100;
+/// With fewer requests in [`TRIM_INTERVAL`], the journal would add more flushes than it saves.
+const BUSY_REQUESTS: u32 = 30;
 /// A record leaves the journal's files within two such intervals after its commit.
 const TRIM_INTERVAL: Duration = Duration::from_secs(15);
 
@@ -62,7 +62,8 @@ struct State<P> {
 enum Clearing {
     #[default]
     Never,
-    Later,
+    AtTrim,
+    Soon,
     Now,
 }
 
@@ -77,12 +78,12 @@ struct Activity {
 impl Activity {
     /// Counts a request, and returns whether the directory is busy.
     fn note(&mut self, now: MonotonicMs) -> bool {
-        if now.since(self.since) >= CLEAR_DELAY {
+        if now.since(self.since) >= TRIM_INTERVAL {
             (self.since, self.requests) = (now, 0);
         }
         self.requests = self.requests.saturating_add(1);
         if self.requests >= BUSY_REQUESTS {
-            self.busy_until = now.after(CLEAR_DELAY);
+            self.busy_until = now.after(TRIM_INTERVAL);
         }
         now < self.busy_until
     }
@@ -142,7 +143,13 @@ impl<P: Journaled> JournalThreads<P> {
             }
             // The rest of the file is for the commits until the files have changed places.
             let is_filled = self.journal.used_bytes() >= self.file_bytes_max / 4 * 3;
-            self.want_clearing(if is_filled { Clearing::Now } else { Clearing::Later });
+            self.want_clearing(if is_filled {
+                Clearing::Now
+            } else if self.journal.has_many_logs() {
+                Clearing::Soon
+            } else {
+                Clearing::AtTrim
+            });
         }
     }
 
@@ -168,12 +175,13 @@ impl<P: Journaled> JournalThreads<P> {
             let mut state = self.state.lock();
             let is_before =
                 |when| move |state: &mut State<P>| state.clearing < when && !state.is_stopping;
-            if let Some(due) = next_trim {
-                let timeout = due.since(self.clock.monotonic());
-                self.has_entries.wait_while_for(&mut state, is_before(Clearing::Later), timeout);
-            } else {
-                self.has_entries.wait_while(&mut state, is_before(Clearing::Later));
+            if next_trim.is_none() {
+                self.has_entries.wait_while(&mut state, is_before(Clearing::AtTrim));
             }
+            let now = self.clock.monotonic();
+            let due = *next_trim.get_or_insert(now.after(TRIM_INTERVAL));
+            let timeout = due.since(now).saturating_sub(CLEAR_DELAY);
+            self.has_entries.wait_while_for(&mut state, is_before(Clearing::Soon), timeout);
             self.has_entries.wait_while_for(&mut state, is_before(Clearing::Now), CLEAR_DELAY);
             if state.is_stopping {
                 return;
@@ -182,10 +190,10 @@ impl<P: Journaled> JournalThreads<P> {
             drop(state);
             // Any other error has taken the directory offline, and was logged.
             if self.journal.clear().is_err_and(|error| error.is_transient()) {
-                self.want_clearing(Clearing::Later);
+                self.want_clearing(Clearing::Soon);
             }
             let now = self.clock.monotonic();
-            if now >= *next_trim.get_or_insert(now.after(TRIM_INTERVAL)) {
+            if now >= due {
                 let has_files = self.journal.trim().unwrap_or_else(|error| error.is_transient());
                 next_trim = has_files.then(|| now.after(TRIM_INTERVAL));
             }
@@ -214,13 +222,13 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_directory_is_busy_from_a_hundred_requests_a_second_on() {
+    fn a_directory_is_busy_from_two_requests_a_second_on() {
         let is_busy = |pause_ms: u64| {
             let mut activity = Activity::default();
             let busy: Vec<_> = (0..500).map(|n| activity.note(MonotonicMs(n * pause_ms))).collect();
-            assert!(!activity.note(MonotonicMs(500 * pause_ms + 1000)), "the load has ended");
+            assert!(!activity.note(MonotonicMs(500 * pause_ms + 15_000)), "the load has ended");
             busy.iter().filter(|is_busy| **is_busy).count()
         };
-        assert_eq!((is_busy(11), is_busy(10), is_busy(5)), (0, 401, 401));
+        assert_eq!((is_busy(520), is_busy(500), is_busy(5)), (0, 471, 471));
     }
 }
