@@ -9,17 +9,18 @@ use crate::checkpoint;
 use crate::disk::Disk;
 use crate::error::StorageError;
 use gofka_core::ids::{LeaderEpoch, Offset};
+use serde::{Deserialize, Serialize};
 use std::path::Path;
 
 /// The start offset of an epoch.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 struct Entry {
     epoch: LeaderEpoch,
     start: Offset,
 }
 
 /// The epochs of one log, both numbers strictly rising.
-#[derive(Clone, Debug, Default, PartialEq, Eq)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct EpochCache {
     entries: Vec<Entry>,
     /// Changed since the file was written.

@@ -43,6 +43,7 @@ mod roll;
 mod scan;
 mod segment;
 mod space;
+mod summary;
 mod tail;
 #[cfg(test)]
 mod testing;

@@ -22,6 +22,7 @@ use gofka_core::config::TopicConfig;
 use gofka_core::ids::{LeaderEpoch, Offset, ProducerId, TopicId, TopicPartition};
 use gofka_core::time::TimestampMs;
 use parking_lot::{Mutex, RwLock};
+use serde::{Deserialize, Serialize};
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::sync::atomic::{
@@ -128,6 +129,17 @@ pub(crate) struct Writer {
     pub(crate) durable: Option<DurableEnd>,
     /// Those of the active segment.
     pub(crate) index_files: IndexFiles,
+    /// What the log had when it was last summarized.
+    pub(crate) summarized: Option<Extent>,
+}
+
+/// Changes with almost every change of a log's records.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) struct Extent {
+    pub(crate) start: Offset,
+    pub(crate) end: Offset,
+    pub(crate) bytes: u64,
+    pub(crate) segments: usize,
 }
 
 /// Up to where a log survives a power loss, by its own files and the journal together.
@@ -140,7 +152,7 @@ pub(crate) struct DurableEnd {
 }
 
 /// What the index files of a segment that may grow are worth.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) enum IndexFiles {
     /// They may exist, and lack entries.
     #[default]

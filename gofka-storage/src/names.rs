@@ -41,6 +41,8 @@ pub(crate) const INCARNATION: &str = ".gofka_incarnation";
 pub(crate) const RESTORING: &str = ".gofka_restoring";
 /// Not Kafka's: the two files of the directory's journal.
 pub(crate) const JOURNAL: [&str; 2] = [".gofka_journal_0", ".gofka_journal_1"];
+/// Not Kafka's: the summaries of the directory's idle logs.
+pub(crate) const SUMMARIES: &str = ".gofka_summaries";
 pub(crate) const RECOVERY_POINTS: &str = "recovery-point-offset-checkpoint";
 pub(crate) const LOG_STARTS: &str = "log-start-offset-checkpoint";
 pub(crate) const HIGH_WATERMARKS: &str = "replication-offset-checkpoint";

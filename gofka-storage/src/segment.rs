@@ -14,6 +14,7 @@ use gofka_core::ids::Offset;
 use gofka_core::record::BatchHeader;
 use gofka_core::time::TimestampMs;
 use parking_lot::Mutex;
+use serde::{Deserialize, Serialize};
 use std::io::{ErrorKind, IoSlice};
 use std::ops::Range;
 use std::path::{Path, PathBuf};
@@ -49,7 +50,7 @@ pub(crate) enum Largest {
 }
 
 /// The writer's state of the active segment.
-#[derive(Clone, Copy, Debug, Default)]
+#[derive(Clone, Copy, Debug, Default, Serialize, Deserialize)]
 pub(crate) struct Growth {
     /// Bytes since the last index entry.
     pub(crate) unindexed: u64,

@@ -11,6 +11,7 @@ use crate::names;
 use gofka_core::ids::{Offset, TopicPartition};
 use gofka_core::time::TimestampMs;
 use std::sync::Arc;
+use std::sync::atomic::Ordering;
 
 pub(super) type Offsets = Vec<(TopicPartition, Offset)>;
 
@@ -213,6 +214,7 @@ pub(super) fn write_recovery_points(
     // Taken before the epochs are stored, so the epochs of all earlier records are then on disk.
     let points: Vec<Offset> = logs.iter().map(|log| log.recovery_point()).collect();
     store_epochs(dir, logs)?;
+    dir.lacks_summaries.store(true, Ordering::Relaxed);
     write(dir, names::RECOVERY_POINTS, || {
         let all = logs.iter().zip(points).filter(|(log, _)| which(log));
         // One may have been cut since.

@@ -7,6 +7,8 @@
 use std::path::Path;
 use std::sync::atomic::Ordering;
 
+use gofka_core::ids::Offset;
+
 use super::broker_epoch::parse_marker;
 use super::{Dir, LogDirs};
 use crate::disk;
@@ -19,7 +21,7 @@ impl LogDirs {
         let epoch = self.epoch.load(Ordering::Acquire);
         self.each_online(|dir| {
             let (root, disk) = (dir.health.path(), dir.health.disk());
-            disk.replace(&root.join(names::CLEAN_SHUTDOWN), marker(root, epoch)?.as_bytes(), true)
+            disk.replace(&root.join(names::CLEAN_SHUTDOWN), marker(dir, epoch)?.as_bytes(), true)
         })
     }
 
@@ -42,25 +44,39 @@ fn unchanged_since(dir: &Dir) -> Option<i64> {
     dir.health.check().ok()?;
     let text = String::from_utf8(disk::read_file(&root.join(names::CLEAN_SHUTDOWN)).ok()??).ok()?;
     let epoch = parse_marker(&text).filter(|_| text.contains(FIELD))?;
-    (marker(root, epoch).ok()? == text).then_some(epoch)
+    (marker(dir, epoch).ok()? == text).then_some(epoch)
 }
 
 const FIELD: &str = "segmentSizes";
 
-fn marker(root: &Path, epoch: i64) -> Result<String, StorageError> {
+/// The base offset and the size of each segment of the log in `dir`.
+fn segment_sizes(dir: &Path) -> Result<Vec<(Offset, u64)>, StorageError> {
+    let mut sizes = Vec::new();
+    for name in disk::list(dir)? {
+        if let Some((base, names::LOG)) = names::parse_file(&name) {
+            let path = dir.join(&name);
+            let size = path.metadata().map_err(|error| StorageError::io(&path, error))?.len();
+            sizes.push((base, size));
+        }
+    }
+    Ok(sizes)
+}
+
+fn marker(dir: &Dir, epoch: i64) -> Result<String, StorageError> {
+    let root = dir.health.path();
+    let summaries = dir.found_summaries.lock();
     let mut checksum = 0_u32;
     for log in disk::list(root)? {
-        let dir = root.join(&log);
-        if !matches!(names::parse_folder(&log), DirKind::Log(_)) || !dir.is_dir() {
-            continue;
-        }
-        for name in disk::list(&dir)? {
-            if let Some((_, names::LOG)) = names::parse_file(&name) {
-                let path = dir.join(&name);
-                let size = path.metadata().map_err(|error| StorageError::io(&path, error))?.len();
-                let segment = crc32c::crc32c(format!("{log}/{name} {size}").as_bytes());
-                checksum = checksum.wrapping_add(segment);
-            }
+        let path = root.join(&log);
+        let sizes = match (names::parse_folder(&log), summaries.get(&log)) {
+            (_, Some(summary)) => summary.segment_sizes().collect(),
+            (DirKind::Log(_), None) if path.is_dir() => segment_sizes(&path)?,
+            _ => continue,
+        };
+        for (base, size) in sizes {
+            let name = names::file(base, names::LOG);
+            let segment = crc32c::crc32c(format!("{log}/{name} {size}").as_bytes());
+            checksum = checksum.wrapping_add(segment);
         }
     }
     Ok(format!("{{\"version\":0,\"brokerEpoch\":{epoch},\"{FIELD}\":{checksum}}}"))

@@ -46,6 +46,7 @@ impl LogDirs {
         let log = make_log(place).map_err(|error| health.judge_write(error))?;
         let log = Arc::new(log);
         dir.log_count.fetch_add(1, Ordering::Relaxed);
+        dir.lacks_summaries.store(true, Ordering::Relaxed);
         logs.insert(partition.clone(), Arc::clone(&log));
         Ok(log)
     }

@@ -6,12 +6,14 @@ use std::io::ErrorKind;
 use std::path::{Path, PathBuf};
 
 use gofka_core::ids::{TopicId, TopicPartition};
+use parking_lot::Mutex;
 
-use super::{LogDirs, meta, parallel};
+use super::{Dir, LogDirs, meta, parallel};
 use crate::disk;
 use crate::error::StorageError;
 use crate::names::{self, DirKind};
 use crate::own_files::is_foreign;
+use crate::summary::LogSummary;
 
 /// A subdirectory that belongs to the broker, by its name.
 pub(super) enum Subdirectory {
@@ -28,22 +30,36 @@ pub(super) struct FoundLog {
     pub(super) topic_id: TopicId,
     /// A move has created it, and nothing was appended to it since.
     pub(super) is_unused_copy: bool,
+    pub(super) summary: Option<Box<LogSummary>>,
 }
 
 impl LogDirs {
-    /// The subdirectories of `root`, sorted by name.
-    pub(super) fn inspect(&self, root: &Path) -> Result<Vec<Subdirectory>, StorageError> {
-        let inspect = |name: &String| inspect_one(root.join(name), name).transpose();
+    /// The subdirectories of `dir`, sorted by name. Those with a current summary are not opened.
+    pub(super) fn inspect(&self, dir: &Dir) -> Result<Vec<Subdirectory>, StorageError> {
+        let root = dir.health.path();
+        let summaries = Mutex::new(std::mem::take(&mut *dir.found_summaries.lock()));
+        let inspect = |name: &String| {
+            let summary = summaries.lock().remove(name);
+            inspect_one(root.join(name), name, summary).transpose()
+        };
         parallel::map(self.threads, &disk::list(root)?, inspect).into_iter().flatten().collect()
     }
 }
 
-fn inspect_one(folder: PathBuf, name: &str) -> Result<Option<Subdirectory>, StorageError> {
+fn inspect_one(
+    folder: PathBuf,
+    name: &str,
+    summary: Option<Box<LogSummary>>,
+) -> Result<Option<Subdirectory>, StorageError> {
     let partition = match names::parse_folder(name) {
         DirKind::Log(partition) => partition,
         DirKind::Deleted if folder.is_dir() => return Ok(Some(Subdirectory::Deleted(folder))),
         _ => return Ok(None),
     };
+    if let Some(topic_id) = summary.as_ref().map(|summary| summary.topic_id) {
+        let log = FoundLog { partition, folder, topic_id, is_unused_copy: false, summary };
+        return Ok(Some(Subdirectory::Log(log)));
+    }
     let files = match disk::list(&folder) {
         Ok(files) => files,
         Err(StorageError::Io { source, .. })
@@ -58,7 +74,7 @@ fn inspect_one(folder: PathBuf, name: &str) -> Result<Option<Subdirectory>, Stor
     }
     let is_unused_copy = files.iter().any(|name| name == names::UNUSED_COPY);
     let topic_id = read_topic_id(&folder)?;
-    Ok(Some(Subdirectory::Log(FoundLog { partition, folder, topic_id, is_unused_copy })))
+    Ok(Some(Subdirectory::Log(FoundLog { partition, folder, topic_id, is_unused_copy, summary })))
 }
 
 pub(super) fn read_topic_id(folder: &Path) -> Result<TopicId, StorageError> {

@@ -8,10 +8,11 @@ use super::{Dir, LogDirs, compacted_start, meta};
 use crate::disk;
 use crate::error::StorageError;
 use crate::journal::{FoundJournal, JournaledBatches};
-use crate::log::{Log, LogLocation};
+use crate::log::{LoadedLog, Log, LogLocation};
 use crate::names::{self, DirKind};
 use crate::own_files::remove_log_dir;
 use crate::recovery::{self, RecoveryInput};
+use crate::summary::LogSummary;
 use gofka_core::config::{Durability, TopicConfig};
 use gofka_core::ids::{LeaderEpoch, Offset, TopicId, TopicPartition};
 use gofka_core::time::{MonotonicMs, TimestampMs};
@@ -51,6 +52,7 @@ struct Pending {
     before: RecoveryInput,
     first_dirty: Offset,
     journal: JournaledBatches,
+    summary: Option<Box<LogSummary>>,
 }
 
 impl LogDirs {
@@ -63,7 +65,7 @@ impl LogDirs {
         claim: impl Fn(&TopicPartition, TopicId) -> Claim,
         now: TimestampMs,
     ) -> Result<Vec<(TopicPartition, Arc<Log>)>, StorageError> {
-        let mut pending: HashMap<TopicPartition, Pending> = HashMap::new();
+        let mut pending = Vec::new();
         let (mut taken, mut unclaimed) = (BTreeSet::new(), Vec::new());
         for dir in self.online() {
             let journal =
@@ -73,19 +75,12 @@ impl LogDirs {
                 unclaimed.push((dir, journal));
                 Ok(logs)
             });
-            for log in found.unwrap_or_else(|error| {
-                dir.health.fail(&error);
-                Vec::new()
-            }) {
-                let partition = log.place.partition.clone();
-                if let Some(other) = pending.insert(partition, log) {
-                    let what = "the partition also exists in another log directory";
-                    let error = StorageError::corrupt(&other.place.dir, what);
-                    return Err(dir.health.fail(&error));
-                }
+            match found {
+                Ok(logs) => pending.extend(logs),
+                Err(error) => drop(dir.health.fail(&error)),
             }
         }
-        let pending: Vec<Pending> = pending.into_values().collect();
+        check_unique(&pending)?;
         let opened = self.open_all(&pending)?;
         for (dir, journal) in unclaimed {
             keep_journaled(&dir.health, journal, pending.iter().map(|one| &one.place));
@@ -167,8 +162,8 @@ impl LogDirs {
     ) -> Result<Vec<Pending>, StorageError> {
         let notes = read_notes(dir)?;
         let mut pending = Vec::new();
-        for found in self.inspect(dir.health.path())? {
-            let FoundLog { partition, folder, topic_id, is_unused_copy } = match found {
+        for found in self.inspect(dir)? {
+            let FoundLog { partition, folder, topic_id, is_unused_copy, summary } = match found {
                 Subdirectory::Log(log) => log,
                 Subdirectory::Foreign(folder) => {
                     let dir = folder.display();
@@ -216,7 +211,7 @@ impl LogDirs {
             let (first_dirty, health) = (notes.first_dirty(&partition), Arc::clone(&dir.health));
             let journal = journal.take(topic_id, partition.partition);
             let place = LogLocation { partition, topic_id, dir: folder, health, config };
-            pending.push(Pending { place, before, first_dirty, journal });
+            pending.push(Pending { place, before, first_dirty, journal, summary });
         }
         // Another log of that name may be in another directory by now.
         let mut known = notes.high_watermarks.unwrap_or_default();
@@ -278,14 +273,34 @@ fn discard_deleted(
     }
 }
 
-fn open_one(pending: &Pending) -> Result<Log, StorageError> {
-    pending.place.health.check()?;
+fn check_unique(pending: &[Pending]) -> Result<(), StorageError> {
+    let mut seen = HashMap::with_capacity(pending.len());
+    for Pending { place, .. } in pending {
+        if let Some(other) = seen.insert(&place.partition, &place.dir) {
+            let what = "the partition also exists in another log directory";
+            return Err(place.health.fail(&StorageError::corrupt(other, what)));
+        }
+    }
+    Ok(())
+}
+
+fn load_one(pending: &Pending) -> Result<LoadedLog, StorageError> {
+    if pending.journal.is_empty()
+        && let Some(summary) = &pending.summary
+        && let Some(loaded) = summary.load(&pending.place, &pending.before)
+    {
+        return Ok(loaded);
+    }
     let LogLocation { config, health, dir, .. } = &pending.place;
     if compacted_start::keeps_its_start(config) {
         unless_full(compacted_start::repair(health.disk(), dir, &pending.before))?;
     }
-    let loaded = recovery::load_files(&pending.place, pending.before, &pending.journal)?;
-    let log = Log::assemble(pending.place.clone(), loaded);
+    recovery::load_files(&pending.place, pending.before, &pending.journal)
+}
+
+fn open_one(pending: &Pending) -> Result<Log, StorageError> {
+    pending.place.health.check()?;
+    let log = Log::assemble(pending.place.clone(), load_one(pending)?);
     log.set_first_dirty(pending.first_dirty);
     if pending.before.compacted {
         log.note_compacted();

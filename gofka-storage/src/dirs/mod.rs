@@ -25,6 +25,7 @@ mod open;
 mod parallel;
 mod preflight;
 mod strays;
+mod summaries;
 mod switch;
 
 use crate::disk::PendingIo;
@@ -33,6 +34,7 @@ use crate::health::DirHealth;
 use crate::journal::{FoundJournal, Journal, OutsideJournal};
 use crate::log::Log;
 use crate::names;
+use crate::summary::{FoundSummaries, SummaryFile};
 use delete::DeletedDir;
 use gofka_core::config::CordonedDirs;
 use gofka_core::ids::{NodeId, Offset, TopicPartition, Uuid};
@@ -114,6 +116,11 @@ struct Dir {
     journal: Arc<Journal>,
     /// The entries that the last process has left, until `load` takes them.
     found_journal: Mutex<Result<FoundJournal, StorageError>>,
+    /// Until `load` takes them.
+    found_summaries: Mutex<FoundSummaries>,
+    summary_file: Mutex<SummaryFile>,
+    /// A log may have changed since it was summarized.
+    lacks_summaries: AtomicBool,
     id: Uuid,
     /// The number of its logs.
     log_count: AtomicUsize,

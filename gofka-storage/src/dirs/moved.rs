@@ -26,7 +26,8 @@ pub(super) fn find_moved(
     for name in disk::list(root)? {
         let DirKind::Log(partition) = names::parse_folder(&name) else { continue };
         let point = points.get(&partition).copied().unwrap_or(Offset::ZERO);
-        if reaches_past(&root.join(name), point)? {
+        let end = dir.found_summaries.lock().get(&name).map(|summary| summary.end);
+        if end != Some(point) && reaches_past(&root.join(name), point)? {
             moved.push(partition);
         }
     }

@@ -4,7 +4,7 @@ use super::broker_epoch::{self, UNREGISTERED};
 use super::lock::DirLock;
 use super::meta::{self, MetaProperties};
 use super::preflight::preflight;
-use super::{Dir, DirOptions, LogDirs};
+use super::{Dir, DirOptions, LogDirs, summaries};
 use crate::checkpoint;
 use crate::disk::{self, Disk, PowerLoss};
 use crate::error::{OpenError, StorageError};
@@ -43,8 +43,10 @@ impl LogDirs {
         let found: Vec<Option<MetaProperties>> =
             dirs.iter().map(|dir| look(dir, options)).collect::<Result<_, _>>()?;
         let cluster_id = agree(dirs, &found, options)?;
-        preflight(dirs, &found, options.recovery_threads)?;
         let locks = lock_existing(dirs)?;
+        let (mut summary_files, mut summaries): (Vec<_>, Vec<_>) =
+            dirs.iter().map(|dir| summaries::find(dir, options.recovery_threads)).unzip();
+        preflight(dirs, &found, &summaries, options.recovery_threads)?;
         disk.watch(dirs);
         let journals = read_journals(dirs)?;
         let mut opened = Vec::with_capacity(dirs.len());
@@ -70,6 +72,9 @@ impl LogDirs {
             opened.push(Dir {
                 journal: Journal::new(&health),
                 found_journal: Mutex::new(journal),
+                found_summaries: Mutex::new(summaries.remove(0)),
+                summary_file: Mutex::new(summary_files.remove(0)),
+                lacks_summaries: true.into(),
                 health,
                 id,
                 is_new,

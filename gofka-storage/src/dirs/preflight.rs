@@ -11,6 +11,7 @@ use crate::error::OpenError;
 use crate::names::{self, DirKind};
 use crate::own_files::is_foreign;
 use crate::scan;
+use crate::summary::FoundSummaries;
 use gofka_core::ids::{TopicId, TopicPartition};
 use std::collections::HashMap;
 use std::fs::{self, DirEntry};
@@ -22,24 +23,25 @@ use std::path::{Path, PathBuf};
 pub(super) fn preflight(
     dirs: &[PathBuf],
     found: &[Option<MetaProperties>],
+    summaries: &[FoundSummaries],
     threads: usize,
 ) -> Result<(), OpenError> {
     let mut seen: HashMap<TopicPartition, PathBuf> = HashMap::new();
-    for (dir, meta) in dirs.iter().zip(found) {
+    for ((dir, meta), summaries) in dirs.iter().zip(found).zip(summaries) {
         let foreign = |problem| OpenError::Foreign { dir: dir.clone(), problem };
         let closed = closed_at(dir);
         let mut old = Vec::new();
         let is_marked = meta.is_some() || dir.join(names::META_PROPERTIES).exists();
-        let check = |entry: &DirEntry| check_entry(entry, is_marked, closed);
+        let check = |entry: &DirEntry| check_entry(entry, is_marked, closed, summaries);
         for checked in parallel::map(threads, &entries(dir).collect::<Vec<_>>(), check) {
             let Some(log) = checked.map_err(foreign)? else { continue };
             let (partition, name) = (log.partition.clone(), log.partition);
-            let folder = dir.join(name.to_string());
             old.extend(log.old_format.map(|problem| format!("{name}: {problem}")));
             // `load` knows what to do with the copy that a move has left.
             if dirs.len() == 1 || log.is_unused_copy {
                 continue;
             }
+            let folder = dir.join(name.to_string());
             if let Some(other) = seen.insert(partition, folder.clone())
                 && may_be_same(&folder, &other)
             {
@@ -76,9 +78,13 @@ fn check_entry(
     entry: &DirEntry,
     is_marked: bool,
     closed: Option<FileTime>,
+    summaries: &FoundSummaries,
 ) -> Result<Option<CheckedLog>, String> {
     let (name, folder) = (entry.file_name().to_string_lossy().into_owned(), entry.path());
     let partition = match names::parse_folder(&name) {
+        DirKind::Log(partition) if is_marked && summaries.contains_key(&name) => {
+            return Ok(Some(CheckedLog { partition, old_format: None, is_unused_copy: false }));
+        }
         DirKind::Log(partition) => Some(partition),
         _ if names::is_metadata_log(&name) => None,
         _ => return Ok(None),

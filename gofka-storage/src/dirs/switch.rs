@@ -209,4 +209,5 @@ fn take_files(writer: &mut Writer, opened: Writer) {
     writer.new_entries = opened.new_entries;
     writer.last_snapshot = opened.last_snapshot;
     writer.index_files = opened.index_files;
+    writer.summarized = None;
 }

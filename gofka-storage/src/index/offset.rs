@@ -5,9 +5,10 @@
 //! ```
 
 use super::file::Entry;
+use serde::{Deserialize, Serialize};
 
 /// One batch and its position.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct OffsetEntry {
     /// Offset of the batch's last record, counted from the segment's base offset.
     pub(crate) relative: u32,

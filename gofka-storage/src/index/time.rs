@@ -7,9 +7,10 @@
 
 use super::file::Entry;
 use gofka_core::time::TimestampMs;
+use serde::{Deserialize, Serialize};
 
 /// The largest timestamp up to some point, and the batch it is in.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct TimeEntry {
     /// The largest timestamp.
     pub(crate) timestamp: TimestampMs,

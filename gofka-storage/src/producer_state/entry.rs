@@ -3,12 +3,13 @@
 use gofka_core::ids::{Offset, ProducerEpoch, Sequence};
 use gofka_core::record::{BatchHeader, EndTransactionMarker};
 use gofka_core::time::TimestampMs;
+use serde::{Deserialize, Serialize};
 
 /// Batches remembered of each producer, as many as a client has in flight at most.
 const BATCHES: usize = 5;
 
 /// The metadata of one batch of a producer.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct BatchMetadata {
     pub(crate) last_sequence: Sequence,
     pub(crate) last_offset: Offset,
@@ -108,9 +109,14 @@ impl ProducerEntry {
         }
     }
 
+    /// Its last batches, the oldest first.
+    pub(super) fn batches(&self) -> &[BatchMetadata] {
+        &self.batches[..usize::from(self.count)]
+    }
+
     /// Its last batch.
     pub(crate) fn last(&self) -> Option<&BatchMetadata> {
-        self.batches[..usize::from(self.count)].last()
+        self.batches().last()
     }
 
     /// The batch with the same epoch and sequences, where it is one of the last five.
@@ -122,6 +128,6 @@ impl ProducerEntry {
             metadata.first_sequence() == header.base_sequence
                 && metadata.last_sequence == header.last_sequence()
         };
-        self.batches[..usize::from(self.count)].iter().find(same).copied()
+        self.batches().iter().find(same).copied()
     }
 }

@@ -6,8 +6,10 @@
 
 mod entry;
 mod snapshot;
+mod summary;
 
 pub(crate) use entry::{BatchMetadata, ProducerEntry};
+pub(crate) use summary::ProducerSummary;
 
 use crate::error::AppendError;
 use gofka_core::error::ErrorCode;

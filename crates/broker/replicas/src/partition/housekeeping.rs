@@ -183,6 +183,9 @@ fn checkpoint_recovery_points(partitions: &Partitions, dir: usize) {
         // A full disk was logged when it was met.
         _ => {}
     }
+    if let Err(error) = partitions.dirs().summarize(dir, partitions.now().wall) {
+        log::warn!(%error, "could not summarize the idle logs, so the next start may be slower");
+    }
 }
 
 fn expire_producers(partitions: &Partitions) {

@@ -4,12 +4,14 @@
 //! removes logs on a blocking thread, one image at a time. A handler that creates a topic awaits
 //! it, so that the topic is usable when the response is sent.
 
+use std::collections::HashMap;
 use std::str::FromStr;
 use std::sync::Arc;
 use std::sync::atomic::AtomicBool;
 use std::time::Duration;
 
 use arc_swap::ArcSwap;
+use gofka_core::config::TopicConfig;
 use gofka_core::config::{Numeric, Setting, StaticConfig, broker_setting};
 use gofka_core::error::ErrorCode;
 use gofka_core::ids::{NodeId, Offset, PartitionIndex, ProducerId, TopicId, TopicPartition};
@@ -160,7 +162,10 @@ impl Partitions {
         blocking(move || {
             let options = &inner.options;
             let now = options.clock.now().wall;
-            options.dirs.load(|name, id| inner.claim(&image, name, id), now)
+            let configs =
+                image.topics.values().map(|topic| (topic.id, inner.config_of(&image, topic)));
+            let configs = configs.collect();
+            options.dirs.load(|name, id| inner.claim(&image, &configs, name, id), now)
         })
         .await
     }
@@ -438,7 +443,13 @@ impl Inner {
     }
 
     /// What is to be done with a log that is found at start.
-    fn claim(&self, image: &MetadataImage, name: &TopicPartition, id: TopicId) -> Claim {
+    fn claim(
+        &self,
+        image: &MetadataImage,
+        configs: &HashMap<TopicId, Arc<TopicConfig>>,
+        name: &TopicPartition,
+        id: TopicId,
+    ) -> Claim {
         // A log that does not know its topic can only be told by its name.
         let is_its = |topic: &&Arc<TopicImage>| {
             topic.id == id || id == TopicId::NONE || id.is_misread(topic.id)
@@ -449,7 +460,7 @@ impl Inner {
                 let partition = image.partition(topic.name.as_str(), name.partition);
                 Claim::Wanted {
                     topic_id: topic.id,
-                    config: self.config_of(image, topic),
+                    config: configs[&topic.id].clone(),
                     leader_epoch: partition.map(|partition| partition.leader_epoch),
                 }
             }
@@ -465,11 +476,7 @@ impl Inner {
         }
     }
 
-    pub(super) fn config_of(
-        &self,
-        image: &MetadataImage,
-        topic: &TopicImage,
-    ) -> Arc<gofka_core::config::TopicConfig> {
+    pub(super) fn config_of(&self, image: &MetadataImage, topic: &TopicImage) -> Arc<TopicConfig> {
         let options = &self.options;
         Arc::new(image.topic_config(topic.name.as_str(), options.node, &options.fixed))
     }

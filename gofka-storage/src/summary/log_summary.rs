@@ -1,0 +1,199 @@
+//! The state that recovery would derive from the files of one log.
+
+use std::path::Path;
+use std::sync::Arc;
+use std::sync::atomic::Ordering;
+
+use gofka_core::ids::{Offset, TopicId};
+use gofka_core::time::TimestampMs;
+use serde::{Deserialize, Serialize};
+
+use super::stamp::Stamp;
+use crate::epoch_cache::EpochCache;
+use crate::index::{OffsetEntry, TimeEntry};
+use crate::log::{Extent, IndexFiles, LoadedLog, Log, LogLocation, Writer};
+use crate::names;
+use crate::producer_state::ProducerSummary;
+use crate::recovery::RecoveryInput;
+use crate::segment::{Growth, Segment};
+
+/// These limits keep a summary within some kilobytes.
+const ACTIVE_BYTES_MAX: u64 = 16 << 20;
+const SEGMENTS_MAX: usize = 100;
+const PRODUCERS_MAX: usize = 100;
+const INDEX_INTERVAL_BYTES: u32 = 32 << 10;
+
+/// Stored with postcard: a change of any type in it needs another `file::MAGIC`.
+#[derive(Debug, Serialize, Deserialize)]
+pub(crate) struct LogSummary {
+    pub(crate) topic_id: TopicId,
+    pub(crate) end: Offset,
+    start: Offset,
+    directory: Stamp,
+    segments: Vec<(Offset, Stamp)>,
+    epochs: EpochCache,
+    producers: ProducerSummary,
+    last_snapshot: Option<Offset>,
+    growth: Growth,
+    index_files: IndexFiles,
+    /// Some of the active segment's index entries.
+    index: Vec<(OffsetEntry, Option<TimeEntry>)>,
+    allocated_bytes: u64,
+}
+
+/// Why a log gets no new summary.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Unsummarized {
+    /// It has changed just now, and may be idle at the next attempt.
+    Busy,
+    /// It has a summary, or cannot have one.
+    Skipped,
+}
+
+impl Log {
+    /// Blocks, but holds no lock of the log meanwhile.
+    pub(crate) fn summarize(&self, now: TimestampMs) -> Result<LogSummary, Unsummarized> {
+        let extent = self.extent_to_summarize(&self.writer.lock())?;
+        // The stamps come first, so that any change of the state after them outdates the summary.
+        let settled = |path: &Path| {
+            let stamp = Stamp::read(path).ok_or(Unsummarized::Skipped)?;
+            if stamp.is_settled(now) { Ok(stamp) } else { Err(Unsummarized::Busy) }
+        };
+        let directory = settled(self.dir())?;
+        if self.dir().join(names::UNUSED_COPY).exists() {
+            return Err(Unsummarized::Skipped);
+        }
+        let segments = self.all_segments();
+        let mut stamps = Vec::with_capacity(segments.len());
+        for segment in &segments {
+            let stamp = settled(segment.log.path())?;
+            if stamp.size != segment.size() {
+                return Err(Unsummarized::Skipped);
+            }
+            stamps.push((segment.base, stamp));
+        }
+        // A change that has begun before the stamps holds one of these locks.
+        let _alone = self.maintenance.try_lock().ok_or(Unsummarized::Busy)?;
+        let mut writer = self.writer.lock();
+        let current = self.all_segments();
+        if self.extent_to_summarize(&writer)? != extent
+            || !current.iter().map(Arc::as_ptr).eq(segments.iter().map(Arc::as_ptr))
+        {
+            return Err(Unsummarized::Busy);
+        }
+        writer.summarized = Some(extent);
+        let active = segments.last();
+        Ok(LogSummary {
+            topic_id: self.topic_id,
+            start: extent.start,
+            end: extent.end,
+            directory,
+            segments: stamps,
+            epochs: self.epochs.read().clone(),
+            producers: ProducerSummary::new(&writer.producers),
+            last_snapshot: writer.last_snapshot,
+            growth: writer.growth,
+            index_files: writer.index_files,
+            index: active.map(|active| sparse_index(active)).unwrap_or_default(),
+            allocated_bytes: active.map_or(0, |active| active.allocated.load(Ordering::Relaxed)),
+        })
+    }
+
+    fn extent_to_summarize(&self, writer: &Writer) -> Result<Extent, Unsummarized> {
+        let active_bytes = self.segments.read().last().map_or(0, |active| active.size());
+        let extent = Extent {
+            start: self.log_start_offset(),
+            end: self.log_end_offset(),
+            bytes: self.size_bytes(),
+            segments: self.segment_count(),
+        };
+        if writer.summarized == Some(extent)
+            || self.check_usable().is_err()
+            || active_bytes > ACTIVE_BYTES_MAX
+            || extent.segments > SEGMENTS_MAX
+            || writer.producers.len() > PRODUCERS_MAX
+            || writer.producers.first_unstable_offset().is_some()
+            // The next sync causes another attempt.
+            || self.recovery_point() < extent.end
+            || (extent.segments > 0 && !writer.dirty.is_empty())
+        {
+            return Err(Unsummarized::Skipped);
+        }
+        Ok(extent)
+    }
+}
+
+/// Any part of an index is a valid index, with which a lookup reads more batch headers.
+fn sparse_index(active: &Segment) -> Vec<(OffsetEntry, Option<TimeEntry>)> {
+    let mut index = Vec::new();
+    let mut next_position = INDEX_INTERVAL_BYTES;
+    for entry in active.offsets.entries().unwrap_or_default() {
+        if entry.position >= next_position {
+            next_position = entry.position + INDEX_INTERVAL_BYTES;
+            let time = active.times.last_where(|time| time.relative <= entry.relative);
+            index.push((entry, time.unwrap_or_default()));
+        }
+    }
+    index
+}
+
+impl LogSummary {
+    /// Whether it still describes the log in `dir`.
+    pub(crate) fn is_current(&self, dir: &Path) -> bool {
+        Stamp::read(dir) == Some(self.directory)
+            && self.segments.iter().all(|(base, stamp)| {
+                Stamp::read(&dir.join(names::file(*base, names::LOG))) == Some(*stamp)
+            })
+    }
+
+    /// The base offset and the size of each segment.
+    pub(crate) fn segment_sizes(&self) -> impl Iterator<Item = (Offset, u64)> {
+        self.segments.iter().map(|(base, stamp)| (*base, stamp.size))
+    }
+
+    /// The log, if the checkpoints and the metadata agree with the summary.
+    pub(crate) fn load(&self, place: &LogLocation, before: &RecoveryInput) -> Option<LoadedLog> {
+        let first = self.segments.first().map_or(Offset::ZERO, |(base, _)| *base);
+        if self.topic_id != place.topic_id
+            || self.end != before.recovery_point
+            || self.start != first.max(before.start)
+            || before.newest_epoch.is_some_and(|newest| self.epochs.latest() > newest)
+        {
+            return None;
+        }
+        let disk = place.health.disk();
+        let segments: Vec<_> = self
+            .segment_sizes()
+            .map(|(base, size)| Arc::new(Segment::on_disk(disk, &place.dir, base, size)))
+            .collect();
+        if let Some(active) = segments.last() {
+            active.offsets.restart(self.index.iter().map(|(entry, _)| *entry).collect());
+            active.times.restart(Vec::new());
+            for (_, time) in &self.index {
+                active.push_time(*time);
+            }
+            active.set_largest(self.growth.largest);
+            active.note_found(self.allocated_bytes);
+        }
+        let bytes = segments.iter().map(|segment| segment.size()).sum();
+        let extent = Extent { start: self.start, end: self.end, bytes, segments: segments.len() };
+        let writer = Writer {
+            growth: self.growth,
+            producers: self.producers.to_state(before.now)?,
+            last_snapshot: self.last_snapshot,
+            index_files: self.index_files,
+            summarized: Some(extent),
+            ..Writer::default()
+        };
+        let mut epochs = self.epochs.clone();
+        epochs.truncate_from_end(self.end);
+        Some(LoadedLog {
+            segments,
+            writer,
+            epochs,
+            start: self.start,
+            end: self.end,
+            synced: self.end,
+        })
+    }
+}
