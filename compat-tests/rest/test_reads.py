@@ -1,10 +1,14 @@
 """Pages, cursors and event streams."""
 
 import json
+import os
 import resource
+import shutil
 from dataclasses import replace
+from pathlib import Path
 
 from confluent_kafka import Producer
+from plain_node import running
 from pytest_gofka import Broker
 from rest_client import EVENTS, LIMIT, LINES, Api, api_of, until, v2, values
 
@@ -36,7 +40,7 @@ def test_cursors_pass_markers_and_aborted_records(cluster: Broker, api: Api, top
         (producer.abort_transaction if "aborted" in value else producer.commit_transaction)(LIMIT)
     assert [stream.value(), stream.value()] == ["first", "second"]
     assert values(api.records(topic, "limit=1")) == ["first", "second"]
-    assert stream.last_id == api.get(f"/topics/{topic}/records?from=-1")["cursor"]
+    assert stream.last_id == api.get(f"/topics/{topic}/records?from=-2")["cursor"]
 
 
 def test_a_cursor_outlasts_a_clean_election_but_not_lost_records() -> None:
@@ -60,6 +64,25 @@ def test_a_cursor_outlasts_a_clean_election_but_not_lost_records() -> None:
         assert "from offset 1" in api.get(f"/topics/t/records?cursor={outdated}", 410)["message"]
         cluster.run("topic", "trim", "t", "--before=1", "--yes")
         assert values(api.records("t", cursor=valid)) == ["new", "newer"]
+
+
+def test_a_cursor_outlasts_a_restart_but_not_an_older_copy_of_the_directory(tmp_path: Path) -> None:
+    program, data, copy = os.environ["GOFKA_BIN"], tmp_path / "1", tmp_path / "copy" / "1"
+    path = "/topics/t/records"
+    with running(program, data) as (_, api):
+        api.post("/topics/t", "kept")
+        valid = api.get(path)["cursor"]
+    shutil.copytree(data, copy)
+    with running(program, data) as (_, api):
+        api.post("/topics/t", "1\n2", LINES)
+        stream = api.stream("t", f"cursor={valid}")
+        assert stream.value() == 1
+        outdated = [stream.last_id, api.get(path)["cursor"]]
+    with running(program, copy) as (_, api):
+        api.post("/topics/t", "3\n4\n5", LINES)
+        for cursor in outdated:
+            assert "has replaced records" in api.get(f"{path}?cursor={cursor}", 410)["message"]
+        assert values(api.get(f"{path}?cursor={valid}")["records"]) == [3, 4, 5]
 
 
 def test_positions_and_cursors_that_are_gone(cluster: Broker, api: Api, topic: str) -> None:

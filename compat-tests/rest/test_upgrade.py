@@ -1,30 +1,13 @@
 """A cluster that still has a broker of release 0.4.0, whose binary is in GOFKA_0_4."""
 
 import os
-import re
 import socket
 import subprocess
-from collections.abc import Iterator
-from contextlib import ExitStack, contextmanager
+from contextlib import ExitStack
 from pathlib import Path
 
-from rest_client import LIMIT, Api, until, values
-
-
-@contextmanager
-def running(program: str, data: Path, *flags: str) -> Iterator[tuple[str, Api]]:
-    """Yields the node's Kafka address and its API."""
-    log = data.with_suffix(".log")
-    ports = ["--addr=127.0.0.1:0", "--http.addr=127.0.0.1:0"]
-    command = [program, f"--node.id={data.name}", f"--log.dir={data}", *ports, *flags]
-    with log.open("w") as output, subprocess.Popen(command, stdout=output, stderr=output) as node:
-        try:
-            until(lambda: "try: echo" in log.read_text() or node.poll() is not None)
-            ready = re.search(r"listening on ([\d.:]+);.* http://([\d.:]+)", log.read_text())
-            assert ready, log.read_text()
-            yield ready[1], Api(ready[2])
-        finally:
-            node.terminate()
+from plain_node import running
+from rest_client import LIMIT, until, values
 
 
 def test_an_older_leader_is_named_until_it_is_upgraded(tmp_path: Path) -> None:

@@ -205,6 +205,12 @@ pub fn epoch_before(batches: &[u8], offset: i64) -> Option<i32> {
     before.last().map(|batch| batch.header.leader_epoch.0)
 }
 
+/// Whether `batches` have a transaction marker at `offset`.
+pub fn is_marker(batches: &[u8], offset: i64) -> bool {
+    whole_batches(batches)
+        .any(|batch| batch.header.base_offset.0 == offset && batch.header.attributes.is_control())
+}
+
 fn whole_batches(mut bytes: &[u8]) -> impl Iterator<Item = BatchView<'_>> {
     std::iter::from_fn(move || {
         let header = BatchHeader::parse(bytes).ok()?;

@@ -94,6 +94,7 @@ impl Renderer<'_> {
         let mut out = String::new();
         for (count, item) in (1..).zip(items) {
             cursor.advance(item.partition, item.offset + 1, item.leader_epoch);
+            cursor.sample(item);
             let id = if count == items.len() { next } else { &cursor };
             let _ = write!(out, "id: {}\ndata: {{", id.encode());
             self.members(&mut out, item);

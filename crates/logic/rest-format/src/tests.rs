@@ -4,7 +4,7 @@ use gofka_core::ids::{Offset, TopicId, Uuid};
 use gofka_core::record::{BatchBuilder, Compression, NewRecord, TimestampType, seal};
 
 use crate::cursor::Cursor;
-use crate::fetched::{Fetched, Page};
+use crate::fetched::{Fetched, Item, Page};
 use crate::query::Query;
 use crate::routes::ROUTES;
 
@@ -14,19 +14,23 @@ const TOPIC: TopicId = TopicId(Uuid::from_bytes([0; 16]));
 fn a_cursor_of_1000_uneven_partitions_fits_the_header_limit_of_nginx() {
     let mut cursor = Cursor::new(TOPIC, None);
     for partition in 0..1_000 {
-        cursor.advance(partition, i64::from(partition % 2) * 10_000_000_000, partition % 60);
+        let offset = i64::from(partition % 2) * 10_000_000_000;
+        cursor.advance(partition, offset + 1, partition % 60);
+        cursor.sample(&Item { partition, offset, timestamp: 60_000, ..Item::default() });
     }
     let text = cursor.encode();
-    assert!(text.len() < 8_100, "{}", text.len());
+    assert!(format!("Last-Event-ID: {text}\r\n").len() <= 8_192, "{}", text.len());
     assert_eq!(Cursor::parse(&text), Ok(cursor));
 }
 
 #[test]
 fn a_stored_cursor_stays_readable_and_a_truncated_one_is_refused() {
-    let text = "AQAAAAAAAAAAAAAAAAAAAAAAAgoDAQ4";
+    let text = "AQAAAAAAAAAAAAAAAAAAAAAAAgoDAQ4BAAIJBg";
     let cursor = Cursor::parse(text).unwrap();
     assert_eq!([0, 1, 2].map(|partition| cursor.offset(partition)), [5, 3, 0]);
     assert_eq!([0, 1].map(|partition| cursor.epoch(partition)), [7, -1]);
+    let last = Item { offset: 4, timestamp: 9, ..Item::default() };
+    assert_eq!((cursor.samples(), cursor.processes), (&[(&last).into()][..], 6));
     for length in 0..text.len() {
         assert!(Cursor::parse(&text[..length]).is_err());
     }

@@ -1,5 +1,7 @@
 //! The route that reads committed records, as one response or as a stream of events.
 
+mod divergence;
+mod fetch;
 mod reader;
 mod start;
 mod stream;

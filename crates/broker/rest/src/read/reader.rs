@@ -10,22 +10,19 @@ use gofka_rest_format::fetched::{Fetched, Item, Page, epoch_before};
 use gofka_rest_format::render::{Format, Renderer};
 use gofka_rest_format::routes::check_partition;
 use gofka_rest_format::{Error, Result};
-use kafka_protocol::messages::FetchRequest;
-use kafka_protocol::messages::fetch_request::{FetchPartition, FetchTopic};
 use tokio::sync::OwnedSemaphorePermit;
 use tokio::time::{Instant, sleep};
 
+use super::divergence::{self, diverged};
+use super::fetch;
 use crate::backoff::Backoff;
-use crate::client::{Client, THROTTLE_WAIT_MAX, check_code};
+use crate::client::{Client, THROTTLE_WAIT_MAX};
 use crate::gateway::Traffic;
 use crate::leader::Watch;
 use crate::limits::Waiting;
 use crate::schemas;
 use crate::topics::{Led, Woken};
 
-/// The first version with topic IDs.
-const VERSION: i16 = 13;
-pub(super) const READ_COMMITTED: i8 = 1;
 /// What is fetched for each record that is wanted. Quotas count all fetched bytes.
 const BYTES_PER_RECORD: usize = 1 << 10;
 
@@ -62,14 +59,6 @@ pub(super) fn topic_of<'a>(
     };
     check_partition(cursor.last_partition(), topic.partitions.len())?;
     Ok(topic)
-}
-
-fn diverged(partition: i32, offset: i64) -> Error {
-    let why = format!(
-        "a restore or an unclean election has replaced records that the cursor has passed, in \
-         partition {partition} from offset {offset} or earlier. Start again without the cursor"
-    );
-    Error::new(410, why)
 }
 
 impl Reader {
@@ -113,8 +102,12 @@ impl Reader {
             self.client.pass_throttle(Traffic::Reads).await?;
             let leaders = gateway.leaders(topic, self.cursor.only());
             let page = Page::new(records, gateway.limits.page_bytes(bytes));
+            let processes = divergence::processes(&image);
+            if self.cursor.samples().is_empty() {
+                self.cursor.processes = processes;
+            }
             let before = self.cursor.clone();
-            let round = Box::pin(self.fetch_round(topic, &leaders, page)).await?;
+            let round = Box::pin(self.fetch_round(topic, &leaders, page, processes)).await?;
             let has_moved = before != self.cursor;
             drop(before);
             let was_woken =
@@ -161,10 +154,22 @@ impl Reader {
         topic: &TopicImage,
         leaders: &[Led],
         page: Page,
+        processes: u32,
     ) -> Result<Round> {
         let mut round = Round { page, is_behind: false, failure: None, turn: None };
         let woken = self.woken;
+        let mut checked = Vec::new();
         for led in leaders {
+            match divergence::check(&self.client, topic, led, &self.cursor, processes).await {
+                Ok(()) => checked.push(led),
+                Err(error) if error.is_temporary() => round.failure = Some(error),
+                Err(error) => return Err(error),
+            }
+        }
+        if round.failure.is_none() {
+            self.cursor.processes = processes;
+        }
+        for led in checked {
             if woken.concerns(led) && !round.page.is_full() {
                 match self.fetch(topic, led, &mut round).await {
                     Err(error) if error.is_temporary() => round.failure = Some(error),
@@ -189,26 +194,13 @@ impl Reader {
         let max_bytes =
             round.page.bytes_left.min(round.page.records_left * BYTES_PER_RECORD) as i32;
         let partitions = led.partitions.iter().map(|&index| {
-            // With the epoch, a former leader does not report a valid offset as out of range.
-            FetchPartition::default()
-                .with_partition(index)
-                .with_current_leader_epoch(topic.partitions[index as usize].leader_epoch.0)
-                .with_fetch_offset(self.cursor.offset(index))
+            fetch::partition(topic, index, self.cursor.offset(index), max_bytes)
                 .with_last_fetched_epoch(self.cursor.epoch(index))
-                .with_partition_max_bytes(max_bytes)
         });
-        let wanted =
-            FetchTopic::default().with_topic_id(topic.id.0).with_partitions(partitions.collect());
-        let request = FetchRequest::default()
-            .with_isolation_level(READ_COMMITTED)
-            .with_max_bytes(max_bytes)
-            .with_topics(vec![wanted]);
-        let response = self.client.call(node, VERSION, &request).await?;
-        self.client.note_throttle(Traffic::Reads, response.throttle_time_ms);
-        check_code(response.error_code, None)?;
+        let found = fetch::send(&self.client, node, topic, partitions.collect(), max_bytes).await?;
         // A throttled response has no partitions.
-        round.is_behind |= response.responses.is_empty();
-        for data in response.responses.into_iter().flat_map(|topic| topic.partitions) {
+        round.is_behind |= found.is_empty();
+        for data in found {
             let partition = data.partition_index;
             let from = self.cursor.offset(partition);
             if data.error_code != 0 {
@@ -240,6 +232,9 @@ impl Reader {
             let next = limits.fill(&mut round.page, fetched).await;
             if let Some(epoch) = epoch_before(&batches, next) {
                 self.cursor.advance(partition, next, epoch);
+            }
+            if let Some(item) = round.page.items.last().filter(|item| item.partition == partition) {
+                self.cursor.sample(item);
             }
         }
         Ok(())

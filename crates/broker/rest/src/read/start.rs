@@ -11,7 +11,8 @@ use gofka_wire::messages::list_offsets::{
     ListOffsetsPartition, ListOffsetsRequest, ListOffsetsTopic,
 };
 
-use super::reader::{READ_COMMITTED, topic_of};
+use super::fetch::READ_COMMITTED;
+use super::reader::topic_of;
 use crate::backoff::Backoff;
 use crate::client::{Client, check_code};
 use crate::topics::Led;

@@ -75,7 +75,7 @@ impl Events {
             .image()
             .topic_by_id(before.topic)
             .map_or(1, |topic| topic.partitions.len());
-        let records = bytes.div_ceil(32 + 4 * before.only().map_or(partitions, |_| 1));
+        let records = bytes.div_ceil(48 + 4 * before.only().map_or(partitions, |_| 1));
         let items = reader.next(records, bytes, timer_now() + wait).await?;
         let text = if !items.is_empty() {
             reader.renderer().events(&items, before, &reader.cursor)
