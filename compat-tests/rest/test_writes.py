@@ -141,6 +141,25 @@ def test_string_keys_and_values_with_schemas(
     assert cluster.records(topic)[0].key == b"k"
 
 
+def test_a_refused_record_registers_no_schema(cluster: Broker, api: Api, topic: str) -> None:
+    cluster.create_topic(topic, config={"max.message.bytes": 1000, "cleanup.policy": "compact"})
+    good = {"key": "k", "value": {"id": 1}}
+    changes: list[tuple[dict[str, object], int]] = [
+        ({"value": {"id": "x"}}, 422),
+        ({"key": None}, 422),
+        ({"key": "k" * 1000}, 413),
+        ({"partition": 9}, 404),
+        ({}, 200),
+    ]
+    for change, status in changes:
+        body = {"key_schema": '"string"', "value_schema": ORDER, "records": [{**good, **change}]}
+        api.post(f"/topics/{topic}", body, v2("avro"), status)
+        subjects = replace(api, prefix="/registry").get(f"/subjects?subjectPrefix={topic}")
+        assert len(subjects) == (2 if status == 200 else 0), change
+    [record] = api.records(topic, "format=schema")
+    assert {"key": record["key"], "value": record["value"]} == good
+
+
 def test_references_and_unknown_schemas(api: Api, topic: str) -> None:
     registry = replace(api, prefix="/registry/subjects")
     registry.post(f"/{topic}/versions", {"schema": ORDER})

@@ -5,6 +5,7 @@ use std::time::Duration;
 
 use bytes::{Bytes, BytesMut};
 use gofka_auth::authorizer::{Operation, ResourceType};
+use gofka_core::config::TopicConfig;
 use gofka_core::error::{ApiError, ErrorCode};
 use gofka_core::ids::NodeId;
 use gofka_node::audit;
@@ -38,6 +39,11 @@ impl Client {
 
     pub(crate) fn image(&self) -> Arc<MetadataImage> {
         self.gateway.broker.controller.image()
+    }
+
+    pub(crate) fn topic_config(&self, topic: &str) -> TopicConfig {
+        let broker = &self.gateway.broker;
+        self.image().topic_config(topic, broker.node, &broker.config.fixed)
     }
 
     /// For permission checks.

@@ -20,16 +20,16 @@ use serde_json::{Value, json};
 use crate::client::Client;
 use crate::codec::Source;
 
-/// The ID and the texts of the schema that a write names.
+/// The ID and texts of the schema that a write names. A text has no ID before [`register`].
 pub(super) async fn chosen(
     client: &Client,
     subject: &str,
     version: &SchemaVersion,
-) -> Result<(i32, Source)> {
+) -> Result<(Option<i32>, Source)> {
     let versions = format!("/subjects/{}/versions", escape(subject));
     let found = match version {
         SchemaVersion::Id(id) => {
-            return Ok((*id, by_id(client, subject, SchemaId::Id(*id)).await?));
+            return Ok((Some(*id), by_id(client, subject, SchemaId::Id(*id)).await?));
         }
         SchemaVersion::Latest => ask(client, format!("{versions}/latest"), None).await?,
         SchemaVersion::Number(number) => ask(client, format!("{versions}/{number}"), None).await?,
@@ -40,15 +40,21 @@ pub(super) async fn chosen(
             ));
         }
         SchemaVersion::Text(format, text) => {
-            let mut schema = json!({"schemaType": format.name(), "schema": text});
-            schema["id"] = ask(client, versions, Some(&schema)).await?["id"].take();
-            schema
+            return Ok((None, Source { format: *format, text: text.clone(), imports: Vec::new() }));
         }
     };
-    let id = found["id"]
-        .as_i64()
-        .ok_or_else(|| Error::new(503, "the schema registry returned no ID"))?;
-    Ok((id as i32, with_imports(client, &found, context_of(subject)).await?))
+    Ok((Some(id_of(&found)?), with_imports(client, &found, context_of(subject)).await?))
+}
+
+/// Returns the ID of `source`, which may be registered already.
+pub(super) async fn register(client: &Client, subject: &str, source: &Source) -> Result<i32> {
+    let schema = json!({"schemaType": source.format.name(), "schema": source.text});
+    id_of(&ask(client, format!("/subjects/{}/versions", escape(subject)), Some(&schema)).await?)
+}
+
+fn id_of(response: &Value) -> Result<i32> {
+    let id = response["id"].as_i64().and_then(|id| id.try_into().ok());
+    id.ok_or_else(|| Error::new(503, "the schema registry returned no ID"))
 }
 
 /// The schema with this ID. `subject` selects its context.

@@ -11,6 +11,7 @@ use gofka_schema::Format;
 use gofka_schema::framing::{self, SchemaId};
 
 use crate::client::Client;
+use crate::codec::Source;
 
 /// The decoded JSON in one response, and the texts of its schemas. Further records stay bytes.
 const DECODED_BYTES_MAX: usize = 32 << 20;
@@ -19,18 +20,49 @@ fn part_name(is_key: bool) -> &'static str {
     if is_key { "key" } else { "value" }
 }
 
-/// Encodes the keys or the values of `records`. Returns the schema's ID and format.
+/// The schema of the keys or the values of a write.
+pub(crate) struct Encoding {
+    is_key: bool,
+    subject: String,
+    source: Source,
+    /// `None` if the request has the schema's text. Its records then have the ID 0.
+    pub(crate) id: Option<i32>,
+}
+
+impl Encoding {
+    /// Registers a text, and puts its ID into `records`. Returns the schema's ID and format.
+    pub(crate) async fn finish(
+        self,
+        client: &Client,
+        records: &mut [Draft],
+    ) -> Result<(i32, Format)> {
+        if let Some(id) = self.id {
+            return Ok((id, self.source.format));
+        }
+        let id = lookup::register(client, &self.subject, &self.source).await?;
+        for draft in records {
+            if let Some(data) = if self.is_key { &mut draft.key } else { &mut draft.value }
+                && let Some((_, encoded)) = framing::split(data)
+            {
+                *data = framing::join(id, encoded).into();
+            }
+        }
+        Ok((id, self.source.format))
+    }
+}
+
+/// Encodes the keys or the values of `records`, and changes nothing in the registry.
 pub(crate) async fn encode(
     client: &Client,
     topic: &str,
     is_key: bool,
     choice: &SchemaChoice,
     records: &mut Vec<Draft>,
-) -> Result<(i32, Format)> {
+) -> Result<Encoding> {
     let part = part_name(is_key);
     let subject = choice.subject.clone().unwrap_or_else(|| format!("{topic}-{part}"));
     let (id, source) = lookup::chosen(client, &subject, &choice.version).await?;
-    let format = source.format;
+    let name = id.map_or_else(|| "its schema".to_owned(), |id| format!("schema {id}"));
     let mut drafts = std::mem::take(records);
     let mut bytes_left = client.gateway.limits.body_bytes_max;
     let encoding = client.gateway.codec.run(move |cache| {
@@ -44,19 +76,20 @@ pub(crate) async fn encode(
             })?;
             let encoded =
                 schema.encode(json.trim_start_matches('\u{feff}'), None).map_err(|why| {
-                    Error::new(42203, format!("the {part} does not match schema {id}: {why}"))
+                    Error::new(42203, format!("the {part} does not match {name}: {why}"))
                         .in_record(index)
                 })?;
             // Defaults can make the data much larger than its JSON.
             bytes_left = bytes_left
                 .checked_sub(encoded.len())
                 .ok_or_else(|| Error::new(413, "the encoded records exceed rest.max.body.bytes"))?;
-            *data = framing::join(id, &encoded).into();
+            *data = framing::join(id.unwrap_or(0), &encoded).into();
         }
-        Ok(drafts)
+        Ok((drafts, source))
     });
-    *records = encoding.await?;
-    Ok((id, format))
+    let (encoded, source) = encoding.await?;
+    *records = encoded;
+    Ok(Encoding { is_key, subject, source, id })
 }
 
 /// The schema ID of a key or a value, and the parts of the data that follows it.
@@ -88,7 +121,7 @@ pub(crate) async fn decode(
                     Err(error) if error.is_temporary() => return Err(error),
                     source => source,
                 };
-                size += source.as_ref().map_or(0, crate::codec::Source::size);
+                size += source.as_ref().map_or(0, Source::size);
                 sources.insert((is_key, id), source);
             }
         }

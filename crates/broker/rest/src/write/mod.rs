@@ -131,11 +131,11 @@ async fn write(client: &Client, name: &str, drafts: &mut Drafts) -> Result<Writt
         .map(|record| 2 * record.size() + ELEMENT_BYTES * (1 + record.headers.len()));
     let memory = client.gateway.limits.reserve(sizes.sum())?;
     client.pass_throttle(Traffic::Writes).await?;
-    let mut schemas = [None; 2];
+    let mut encodings = Vec::new();
     for (index, choice) in [&drafts.key_schema, &drafts.value_schema].into_iter().enumerate() {
         if let Some(choice) = choice {
             let encoding = schemas::encode(client, name, index == 0, choice, &mut drafts.records);
-            schemas[index] = Some(Box::pin(encoding).await?);
+            encodings.push((index, Box::pin(encoding).await?));
         }
     }
     let highest = drafts.records.iter().filter_map(|record| record.partition).max();
@@ -143,6 +143,14 @@ async fn write(client: &Client, name: &str, drafts: &mut Drafts) -> Result<Writt
         Err(error) if error.status() == 404 => Box::pin(create(client, name)).await?,
         found => found?,
     };
+    if encodings.iter().any(|(_, encoding)| encoding.id.is_none()) {
+        Box::pin(produce::check_without_schemas(client, &topic, &drafts.records)).await?;
+    }
+    let mut schemas = [None; 2];
+    // The value's schema comes first, because it is the one that may have become incompatible.
+    for (index, encoding) in encodings.into_iter().rev() {
+        schemas[index] = Some(Box::pin(encoding.finish(client, &mut drafts.records)).await?);
+    }
     match produce::store(client, &topic, &drafts.records).await {
         Ok(stored) => Ok(Written { memory, stored, schemas }),
         Err(mut error) => {
@@ -160,8 +168,7 @@ async fn write(client: &Client, name: &str, drafts: &mut Drafts) -> Result<Writt
 }
 
 fn validates_values(client: &Client, topic: &str) -> bool {
-    let broker = &client.gateway.broker;
-    let config = client.image().topic_config(topic, broker.node, &broker.config.fixed);
+    let config = client.topic_config(topic);
     matches!(config.schema_rule, SchemaRule::Validate { values: true, .. })
 }
 

@@ -31,46 +31,77 @@ pub(super) async fn store(
     topic: &TopicImage,
     records: &[Draft],
 ) -> Result<Vec<Stored>> {
+    let packing = packing(client, topic);
+    if let [record] = records {
+        let response = send(client, topic, &packing.pack(records)?[0]).await?;
+        return Ok(vec![position(&response, 0, record.timestamp.unwrap_or(packing.now))]);
+    }
+    Box::pin(store_several(client, topic, records, packing)).await
+}
+
+/// Finds the invalid records of a request before its schemas are registered.
+pub(super) async fn check_without_schemas(
+    client: &Client,
+    topic: &TopicImage,
+    records: &[Draft],
+) -> Result<()> {
+    let config = TopicConfig {
+        schema_rule: TopicConfig::default().schema_rule,
+        ..client.topic_config(topic.name.as_str())
+    };
+    check_all(client, topic, &config, &pack(packing(client, topic), &config, records)?).await
+}
+
+fn packing(client: &Client, topic: &TopicImage) -> Packing {
     let broker = &client.gateway.broker;
     let count = topic.partitions.len();
     let first = client.gateway.pick(count);
     let led =
         (first..count).chain(0..first).find(|index| topic.partitions[*index].leader.is_some());
     let now = broker.clock.now().wall;
-    let packing = Packing {
+    Packing {
         partition_count: count,
         keyless_partition: led.unwrap_or(first) as i32,
         batch_bytes_max: BATCH_BYTES_MAX,
         now,
-    };
-    if let [record] = records {
-        let response = send(client, topic, &packing.pack(records)?[0]).await?;
-        return Ok(vec![position(&response, 0, record.timestamp.unwrap_or(now))]);
     }
-    Box::pin(store_several(client, topic, records, packing)).await
+}
+
+fn pack(mut packing: Packing, config: &TopicConfig, records: &[Draft]) -> Result<Vec<Packed>> {
+    // A record that is too large is then alone in its batch, so the error can name it.
+    let topic_limit = config.max_message_bytes.min(config.max_record_bytes.unwrap_or(u32::MAX));
+    packing.batch_bytes_max = packing.batch_bytes_max.min(topic_limit as usize);
+    packing.pack(records)
+}
+
+async fn check_all(
+    client: &Client,
+    topic: &TopicImage,
+    config: &TopicConfig,
+    batches: &[Packed],
+) -> Result<()> {
+    for batch in batches {
+        check(client, topic, config, batch).await.map_err(|rejection| {
+            let first = rejection.record_errors.into_iter().next();
+            let index = first.as_ref().map(|error| error.batch_index);
+            let message = first.map_or(rejection.message, |error| error.message);
+            batch.refusal(ApiError::new(rejection.error, message), index)
+        })?;
+    }
+    Ok(())
 }
 
 async fn store_several(
     client: &Client,
     topic: &TopicImage,
     records: &[Draft],
-    mut packing: Packing,
+    packing: Packing,
 ) -> Result<Vec<Stored>> {
-    let broker = &client.gateway.broker;
-    let config =
-        client.image().topic_config(topic.name.as_str(), broker.node, &broker.config.fixed);
-    // A record that is too large is then alone in its batch, so the error can name it.
-    let topic_limit = config.max_message_bytes.min(config.max_record_bytes.unwrap_or(u32::MAX));
-    packing.batch_bytes_max = packing.batch_bytes_max.min(topic_limit as usize);
-    let batches = packing.pack(records)?;
+    let config = client.topic_config(topic.name.as_str());
+    let batches = pack(packing, &config, records)?;
     // A leader stores or refuses one batch as a whole.
-    for batch in batches.iter().filter(|_| batches.len() > 1) {
-        check(client, topic, &config, batch).await.map_err(|rejection| {
-            let first = rejection.record_errors.into_iter().next();
-            let index = first.as_ref().map(|error| error.batch_index);
-            let message = first.map_or(rejection.message, |error| error.message);
-            batch.refusal(ApiError::new(rejection.error, message), index)
-        })?;
+    if batches.len() > 1 {
+        check_all(client, topic, &config, &batches).await?;
     }
     let partitions = batches.chunk_by(|one, next| one.partition == next.partition);
     let sending: Vec<_> = partitions.map(|batches| send_in_order(client, topic, batches)).collect();
