@@ -39,7 +39,7 @@ pub(crate) async fn intercept(
         Effect::Disconnect => None,
         Effect::Status(status) => {
             let message = format!("Fault rule {rule} has made this request fail");
-            Some(Response::error(error_code(status), &message))
+            Some(Response::with_status(status, &message))
         }
         _ => Some(handling.await),
     };
@@ -51,14 +51,4 @@ pub(crate) async fn intercept(
         broker.stopping.run_until_cancelled(delay).await;
     }
     response.filter(|_| effect != Effect::LoseResponse)
-}
-
-/// The code in the body, as in the registry's own errors.
-fn error_code(status: u16) -> u32 {
-    match status {
-        401 => 40101,
-        403 => 40301,
-        500 => 50001,
-        other => other.into(),
-    }
 }

@@ -120,13 +120,9 @@ impl Registry {
                 (status, headers, body).into_response()
             }
             Err(refusal) => {
-                let code = match refusal.code {
-                    StatusCode::UNAUTHORIZED => 40101,
-                    StatusCode::FORBIDDEN => 40301,
-                    StatusCode::UNPROCESSABLE_ENTITY => 42209,
-                    other => u32::from(other.as_u16()),
-                };
-                refusal.with((headers, gofka_registry::Response::error(code, &refusal.why).body))
+                let error =
+                    gofka_registry::Response::with_status(refusal.code.as_u16(), &refusal.why);
+                refusal.with((headers, error.body))
             }
         };
         self.metrics.schemas.responded(response.status().as_u16());

@@ -68,9 +68,7 @@ impl Shares {
         partition: TopicIdPartition,
         all: &[Acknowledgement],
     ) -> Result<Receipt, ApiError> {
-        self.led(partition)?;
-        let key = ShareKey { group: lease.group.clone(), partition };
-        let share = self.inner.table.lock().partitions.get(&key).cloned();
+        let share = self.existing_share(lease, partition)?;
         share.ok_or(ErrorCode::InvalidRecordState)?.acknowledge(
             &lease.member,
             all,

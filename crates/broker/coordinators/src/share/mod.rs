@@ -275,12 +275,20 @@ impl Shares {
         partition: TopicIdPartition,
         all: &[Acknowledgement],
     ) -> Result<Receipt, ApiError> {
-        self.led(partition)?;
-        let key = ShareKey { group: session.group.clone(), partition };
-        let share = self.inner.table.lock().partitions.get(&key).cloned();
+        let share = self.existing_share(session, partition)?;
         let why = "No member of the group has fetched the partition from this leader.";
         let unknown = || ApiError::new(ErrorCode::UnknownTopicOrPartition, why);
         share.ok_or_else(unknown)?.acknowledge(&session.member, all, Completed::Ignore)
+    }
+
+    fn existing_share(
+        &self,
+        session: &SessionKey,
+        partition: TopicIdPartition,
+    ) -> Result<Option<Arc<LedShare>>, ErrorCode> {
+        self.led(partition)?;
+        let key = ShareKey { group: session.group.clone(), partition };
+        Ok(self.inner.table.lock().partitions.get(&key).cloned())
     }
 
     fn led(&self, id: TopicIdPartition) -> Result<Arc<Partition>, ErrorCode> {

@@ -55,6 +55,18 @@ impl Response {
         let status = if code < 1_000 { code } else { code / 100 } as u16;
         Self { status, body: to_json(&json!({ "error_code": code, "message": message })).into() }
     }
+
+    /// An error from outside the registry, with the code that clients expect for `status`.
+    pub fn with_status(status: u16, message: &str) -> Self {
+        let code = match status {
+            401 => 40101,
+            403 => 40301,
+            422 => 42209,
+            500 => 50001,
+            other => other.into(),
+        };
+        Self::error(code, message)
+    }
 }
 
 /// How much work a request may be.
