@@ -8,8 +8,7 @@ use clap::Arg;
 use crate::step;
 
 /// The commands of `gofka-bench`.
-pub const COMMANDS: [&str; 10] = [
-    "bench",
+pub const COMMANDS: [&str; 9] = [
     "compare",
     "headline",
     "pair",

@@ -14,6 +14,8 @@ const END: &str = "<!-- end of the result -->\n";
 #[derive(Clone, Copy, Debug)]
 pub enum Place {
     Headline,
+    /// The second headline table.
+    Waiting,
     /// The benchmarks of one node and of three nodes.
     Compare,
     Security,
@@ -27,7 +29,7 @@ pub enum Place {
 impl Place {
     fn document(self) -> &'static str {
         match self {
-            Self::Headline => "docs/design/performance.md",
+            Self::Headline | Self::Waiting => "docs/design/performance.md",
             Self::Compare => "docs/design/performance/results.md",
             Self::Security => "docs/design/performance/security.md",
             Self::Groups => "docs/design/performance/groups.md",
@@ -40,6 +42,7 @@ impl Place {
     fn begin(self) -> &'static str {
         match self {
             Self::Headline => "<!-- result of `cargo xtask headline --write` -->\n",
+            Self::Waiting => "<!-- result of `cargo xtask headline --waiting --write` -->\n",
             Self::Compare => "<!-- result of `cargo xtask compare --write` -->\n",
             Self::Security => "<!-- result of `cargo xtask compare --security --write` -->\n",
             Self::Groups => "<!-- result of `cargo xtask compare --groups --write` -->\n",
@@ -106,8 +109,9 @@ fn replaced(document: &str, begin: &str, change: impl FnOnce(&str) -> String) ->
 mod tests {
     use super::*;
 
-    const PLACES: [Place; 7] = [
+    const PLACES: [Place; 8] = [
         Place::Headline,
+        Place::Waiting,
         Place::Compare,
         Place::Security,
         Place::Groups,

@@ -1,4 +1,4 @@
-"""Loads for `cargo xtask bench` and `compare`: one a run, one JSON line with what the client saw.
+"""Loads for the benchmarks: one a run, one JSON line with what the client saw.
 
 produce / consume / configure use librdkafka; the others use plain sockets, so that the time
 measured is the broker's and not a client's start.
@@ -8,10 +8,8 @@ import argparse
 import json
 import os
 import random
-import resource
 import socket
 import struct
-import sys
 import time
 
 import wire
@@ -67,35 +65,6 @@ def first_ack(args, host, port):
     raise SystemExit("no record was acknowledged within 600 s")
 
 
-def partitions(args, host, port):
-    """Creates topics, then writes until each of their partitions has acknowledged a record."""
-    batch = wire.one_record_batch()
-    left = {topic: list(range(args.partitions)) for topic in topics_of(args)}
-    with socket.create_connection((host, port), timeout=600) as sock:
-        begin = now()
-        wire.call(sock, wire.create_topics(list(left), args.partitions))
-        created = now()
-        while not acknowledged(sock, left, batch):
-            time.sleep(0.001)
-        return {"seconds": now() - begin, "created_seconds": created - begin}
-
-
-def connections(args, host, port):
-    """Opens connections one after the other, each with one request, and holds them."""
-    soft, hard = resource.getrlimit(resource.RLIMIT_NOFILE)
-    resource.setrlimit(resource.RLIMIT_NOFILE, (min(hard, args.count + 100), hard))
-    request = wire.frame(18, 0, b"")
-    begin, held = time.monotonic(), []
-    for _ in range(args.count):
-        sock = socket.create_connection((host, port), timeout=30)
-        wire.call(sock, request)
-        held.append(sock)
-    seconds = time.monotonic() - begin
-    print(json.dumps({"seconds": seconds, "count": len(held)}), flush=True)
-    sys.stdin.readline()
-    return None
-
-
 def payloads_for(args):
     """Values that do not compress, or with a codec, words that do."""
     if args.codec == "none":
@@ -105,11 +74,6 @@ def payloads_for(args):
              for _ in range(2000)]
     return [" ".join(dice.choices(words, k=args.size // 3))[:args.size].encode()
             for _ in range(4096)]
-
-
-def key_of(args, index):
-    """Each key of a block comes twice, so that of every batch one half is out of date."""
-    return b"%d" % (index // 100 * 50 + index % 50) if args.keyed else None
 
 
 def access(args):
@@ -138,7 +102,7 @@ def produce(args, _host, _port):
     for index in range(args.count):
         while True:
             try:
-                producer.produce(args.topic, payloads[index & mask], key_of(args, index))
+                producer.produce(args.topic, payloads[index & mask])
                 break
             except BufferError:
                 producer.poll(0.05)
@@ -171,21 +135,42 @@ def consume(args, _host, _port):
 
 
 def configure(args, _host, _port):
-    """Changes settings of the topic."""
+    """Changes settings of the only broker."""
     from confluent_kafka.admin import (AdminClient, AlterConfigOpType, ConfigEntry,
                                        ConfigResource, ResourceType)
     pairs = [pair.split("=", 1) for pair in args.set]
     entries = [ConfigEntry(name, value, incremental_operation=AlterConfigOpType.SET)
                for name, value in pairs]
-    resource_of = ConfigResource(ResourceType.TOPIC, args.topic, incremental_configs=entries)
     client = AdminClient({"bootstrap.servers": args.bootstrap})
+    [node] = client.list_topics(timeout=60).brokers
+    resource_of = ConfigResource(ResourceType.BROKER, str(node), incremental_configs=entries)
     for future in client.incremental_alter_configs([resource_of]).values():
         future.result(60)
     return {}
 
 
-LOADS = {"produce": produce, "consume": consume, "connections": connections, "configure": configure,
-         "first-ack": first_ack, "partitions": partitions}
+def transactions(args: argparse.Namespace, _host: str, _port: int) -> dict[str, int]:
+    """Commits transactions of three records, one after the other."""
+    from confluent_kafka import Producer
+    if args.producers != 1:
+        raise SystemExit("transactions supports only --producers 1")
+    producer = Producer({**access(args), "transactional.id": "librdkafka", "linger.ms": 0})
+    producer.list_topics(args.topic, 60)
+    producer.init_transactions(60)
+    value = os.urandom(args.size)
+    print("READY", flush=True)
+    end, count = now() + args.seconds, 0
+    while now() < end:
+        producer.begin_transaction()
+        for _ in range(3):
+            producer.produce(args.topic, value, os.urandom(8))
+        producer.commit_transaction(60)
+        count += 1
+    return {"count": count}
+
+
+LOADS = {"produce": produce, "consume": consume, "configure": configure,
+         "first-ack": first_ack, "transactions": transactions}
 
 
 def main():
@@ -195,19 +180,17 @@ def main():
     parser.add_argument("--topic", default="bench")
     parser.add_argument("--count", type=int, default=1)
     parser.add_argument("--size", type=int, default=1000)
+    parser.add_argument("--seconds", type=int, default=1)
+    parser.add_argument("--producers", type=int, default=1)
     parser.add_argument("--codec", default="none")
-    parser.add_argument("--keyed", action="store_true")
     parser.add_argument("--create", action="store_true", help="first-ack creates the topic")
     parser.add_argument("--topics", type=int, default=1)
     parser.add_argument("--partitions", type=int, default=1)
     parser.add_argument("--set", action="append", default=[])
-    parser.add_argument("--core", default="any", help="the only one to run on")
     parser.add_argument("--ca", help="the broker's certificate: speak TLS, and log in")
     parser.add_argument("--user")
     parser.add_argument("--password")
     args = parser.parse_args()
-    if args.core != "any":
-        os.sched_setaffinity(0, {int(args.core)})
     host, port = args.bootstrap.rsplit(":", 1)
     seen = LOADS[args.load](args, host, int(port))
     if seen is not None:

@@ -2,8 +2,6 @@
 // client of its own, with franz-go's defaults.
 //
 //	bench cold --count N       N members begin at once, on three partitions each
-//	bench come-and-go          a member comes to a quiet group of ten, and leaves it again
-//	bench killed               one of ten is not heard any more
 //	bench idle --count N       N groups of two with nothing to read, for --seconds
 //	bench heartbeats --count N the same, but members only report, each by one connection
 
@@ -13,7 +11,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"net"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -124,96 +121,6 @@ func cold(o options) (seen map[string]float64) {
 		closing.Wait()
 	}
 	return seen
-}
-
-// pauses keeps the longest time between two records of a partition.
-type pauses struct {
-	sync.Mutex
-	last map[int32]time.Time
-	by   map[int32]*reader
-	// Where the same member has read both, and where another one has read the second.
-	stayed, moved time.Duration
-}
-
-func (p *pauses) note(by *reader, record *kgo.Record) {
-	p.Lock()
-	defer p.Unlock()
-	if last, known := p.last[record.Partition]; known && p.by[record.Partition] == by {
-		p.stayed = max(p.stayed, time.Since(last))
-	} else if known {
-		p.moved = max(p.moved, time.Since(last))
-	}
-	p.last[record.Partition], p.by[record.Partition] = time.Now(), by
-}
-
-// during gives the longest pauses, in ms, from now until the members have their shares and read them.
-func (p *pauses) during(members []*reader, change func()) (stayed, moved float64) {
-	p.Lock()
-	p.stayed, p.moved = 0, 0
-	p.Unlock()
-	change()
-	until("each has its share", func() bool { return haveShares(members, len(p.last)) })
-	shared := time.Now()
-	until("all are read", func() bool {
-		p.Lock()
-		defer p.Unlock()
-		for _, last := range p.last {
-			if last.Before(shared) {
-				return false
-			}
-		}
-		stayed, moved = p.stayed.Seconds()*1e3, p.moved.Seconds()*1e3
-		return true
-	})
-	return stayed, moved
-}
-
-// retryAtOnce keeps a pause of franz-go's own out of the figures. When its partitions change it closes
-// the connection of its fetch; where the next fetch still goes there, it waits for 250 ms by default.
-var retryAtOnce = kgo.RetryBackoffFn(func(int) time.Duration { return 5 * time.Millisecond })
-
-// quietGroup is ten members on 33 partitions, each of which gets a record every 5 ms. The options
-// are the first member's.
-func quietGroup(o options, first ...kgo.Opt) ([]*reader, *pauses) {
-	write := filled(o, 33)
-	go func() {
-		for range time.Tick(5 * time.Millisecond) {
-			write()
-		}
-	}()
-	p := &pauses{last: map[int32]time.Time{}, by: map[int32]*reader{}}
-	members := []*reader{join(o, "quiet", p.note, append(first, retryAtOnce)...)}
-	for len(members) < 10 {
-		members = append(members, join(o, "quiet", p.note, retryAtOnce))
-	}
-	until("each has its share", func() bool { return haveShares(members, 33) })
-	time.Sleep(quietAfter)
-	return members, p
-}
-
-func comeAndGo(o options) map[string]float64 {
-	members, p := quietGroup(o)
-	seen := map[string]float64{}
-	seen["control_ms"], _ = p.during(members, func() { time.Sleep(5 * time.Second) })
-	all := append(members, nil)
-	seen["comes_stayed_ms"], seen["comes_moved_ms"] = p.during(all, func() { all[10] = join(o, "quiet", p.note) })
-	time.Sleep(quietAfter)
-	seen["goes_stayed_ms"], seen["goes_moved_ms"] = p.during(members, all[10].Close)
-	return seen
-}
-
-func killed(o options) map[string]float64 {
-	alive, kill := context.WithCancel(context.Background())
-	dial := func(_ context.Context, network, address string) (net.Conn, error) {
-		conn, err := new(net.Dialer).DialContext(alive, network, address)
-		if err == nil {
-			context.AfterFunc(alive, func() { _ = conn.Close() })
-		}
-		return conn, err
-	}
-	members, p := quietGroup(o, kgo.Dialer(dial))
-	stayed, moved := p.during(members[1:], kill)
-	return map[string]float64{"stayed_ms": stayed, "moved_ms": moved}
 }
 
 func idle(o options) map[string]float64 {

@@ -2,20 +2,13 @@
 // tell brokers apart. Each command writes to a topic, says READY when it is warm, measures, and
 // prints one JSON line.
 //
-//	bench latency --count N      one record at a time, each waiting for the one before
 //	bench paced --rate N         N records a second whatever the answers do (open loop), until
 //	                             --seconds have passed or the standard input is closed
-//	bench many --producers N     N producers as fast as they can for --seconds
 //
-// wide.go and scale.go have the commands for very many partitions, and floor.go one without a broker.
-// security.go and handshakes.go have those of `cargo xtask compare --security`, and groups.go and queues.go
-// those of `--groups`. s3.go and tiered.go have those of `cargo xtask tiering`.
-// partition.go has loads from many connections, and delay.go links with delay. waiting.go has
-// single writes and transactions.
+// The other files describe their own commands.
 package main
 
 import (
-	"context"
 	"encoding/json"
 	"flag"
 	"fmt"
@@ -33,9 +26,7 @@ type options struct {
 	bootstrap, topic                 string
 	count, warm, size, rate, seconds int
 	producers, partitions, killed    int
-	countFailures, singly            bool
 	ca, user, password               string
-	cores                            float64
 	consumers                        int
 	bucket, file, config             string
 	every                            time.Duration
@@ -52,14 +43,11 @@ func parse(words []string) options {
 	set.IntVar(&o.rate, "rate", 20000, "records a second")
 	set.IntVar(&o.seconds, "seconds", 0, "how long; 0: until the standard input is closed")
 	set.IntVar(&o.producers, "producers", 16, "how many write at once")
-	set.BoolVar(&o.countFailures, "count-failures", false, "go on when a paced write fails")
-	set.BoolVar(&o.singly, "singly", false, "each paced record is a batch, to the next partition")
 	set.IntVar(&o.partitions, "partitions", 1, "of all topics together")
 	set.IntVar(&o.killed, "killed", 0, "the node that is about to be killed")
 	set.StringVar(&o.ca, "ca", "", "the broker's certificate: speak TLS, and log in")
 	set.StringVar(&o.user, "user", "", "who logs in")
 	set.StringVar(&o.password, "password", "", "the user's")
-	set.Float64Var(&o.cores, "cores", 1, "how much processor time the control takes")
 	set.IntVar(&o.consumers, "consumers", 1, "how many read at once")
 	set.StringVar(&o.bucket, "bucket", "", "the S3 bucket")
 	set.StringVar(&o.file, "file", "", "upload this file, and compare checksums")
@@ -95,43 +83,23 @@ func clientOptions(o options, more ...kgo.Opt) []kgo.Opt {
 	return slices.Concat(common, login(o), more)
 }
 
-func latency(o options) map[string]float64 {
-	c := client(o)
-	defer c.Close()
-	value := payload(o.size)
-	var seen []time.Duration
-	for i := 0; i < o.warm+o.count; i++ {
-		if i == o.warm {
-			ready()
-		}
-		begin := time.Now()
-		must(c.ProduceSync(context.Background(), &kgo.Record{Value: value}).FirstErr())
-		if i >= o.warm {
-			seen = append(seen, time.Since(begin))
-		}
-	}
-	return percentiles(seen)
-}
-
 func main() {
 	if len(os.Args) < 2 {
 		must(fmt.Errorf("which command?"))
 	}
 	commands := map[string]func(options) map[string]float64{
-		"latency": latency, "paced": paced, "many": many, "floor": floor, "floor-read": floorRead,
+		"paced":  paced,
 		"create": create, "spread": spread, "large-batches": largeBatches,
 		"delay": delay, "echo": echo, "link": link,
-		"wide-topics": wideTopics, "wide": wide, "led-again": ledAgain,
+		"led-again":    ledAgain,
 		"scale-create": scaleCreate, "scale-write": scaleWrite,
 		"scale-in-sync": scaleInSync, "scale-topic": scaleTopic,
-		"logins": logins, "quotas": quotas, "share": share, "acls": acls, "busy": busy,
-		"stall": stall, "renegotiate": renegotiate, "garbage": garbage, "hellos": hellos,
-		"unanswered": unanswered, "sink": sink,
-		"cold": cold, "come-and-go": comeAndGo, "killed": killed, "idle": idle, "heartbeats": heartbeats,
-		"workers": workers, "queue": queue, "given-back": givenBack, "under-way": underWay,
+		"logins": logins,
+		"cold":   cold, "idle": idle, "heartbeats": heartbeats,
+		"workers": workers, "queue": queue, "given-back": givenBack,
 		"s3-upload": s3Upload, "s3-download": s3Download,
 		"uploaded": uploaded, "offloaded": offloaded, "history": history,
-		"single-writes": singleWrites, "transactions": transactions, "relay": relay,
+		"single-writes": singleWrites, "transactions": transactions, "relay": relay, "services": services,
 	}
 	command, known := commands[os.Args[1]]
 	if !known {

@@ -3,7 +3,6 @@
 //
 //	bench queue --count N       four members accept N records that are there, after --warm
 //	bench given-back --count N  one member releases N records, one after the other, and gets them again
-//	bench under-way --count N   one member locks N records, 2,000 of each partition, and keeps them
 //	bench workers               one member accepts what comes, without end
 
 package main
@@ -18,9 +17,6 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
-
-// locksMax is the default of share.partition.max.record.locks.
-const locksMax = 2000
 
 // backlog makes the topic, with so many records in each partition, and a group of its name that
 // begins at the first. It gives the producer.
@@ -111,52 +107,4 @@ func givenBack(o options) map[string]float64 {
 		must(member.FlushAcks(context.Background()))
 	}
 	return percentiles(seen)
-}
-
-// underWay says READY before the first fetch, and again with all records locked. It sends the
-// requests itself: franz-go's member accepts what it has when it polls again.
-func underWay(o options) map[string]float64 {
-	c := backlog(o, o.count/locksMax, locksMax, "share.record.lock.duration.ms", "60000")
-	ready()
-	heartbeat, fetch := kmsg.NewPtrShareGroupHeartbeatRequest(), kmsg.NewPtrShareFetchRequest()
-	heartbeat.GroupID, heartbeat.MemberID = o.topic, "AAAAAAAAAAAAAAAAAAAAAg"
-	heartbeat.SubscribedTopicNames = []string{o.topic}
-	var assigned kmsg.ShareFetchRequestTopic
-	until("all is assigned", func() bool {
-		answer, err := heartbeat.RequestWith(context.Background(), c)
-		if kerr.IsRetriable(err) {
-			return false
-		}
-		must(err)
-		heartbeat.MemberEpoch = answer.MemberEpoch
-		if answer.Assignment != nil && len(answer.Assignment.TopicPartitions) > 0 {
-			topic := answer.Assignment.TopicPartitions[0]
-			assigned = kmsg.ShareFetchRequestTopic{TopicID: topic.TopicID}
-			for _, index := range topic.Partitions {
-				assigned.Partitions = append(assigned.Partitions, kmsg.ShareFetchRequestTopicPartition{Partition: index})
-			}
-		}
-		return len(assigned.Partitions) == o.count/locksMax
-	})
-	fetch.GroupID, fetch.MemberID = &heartbeat.GroupID, &heartbeat.MemberID
-	fetch.MaxWaitMillis, fetch.MinBytes, fetch.MaxRecords, fetch.BatchSize = 500, 1, 500, 500
-	fetch.Topics = append(fetch.Topics, assigned)
-	held := 0
-	until("all is locked", func() bool {
-		answer, err := fetch.RequestWith(context.Background(), c.SeedBrokers()[0])
-		must(err)
-		must(kerr.ErrorForCode(answer.ErrorCode))
-		fetch.ShareSessionEpoch, fetch.Topics = fetch.ShareSessionEpoch+1, nil
-		for _, topic := range answer.Topics {
-			for _, partition := range topic.Partitions {
-				for _, got := range partition.AcquiredRecords {
-					held += int(got.LastOffset - got.FirstOffset + 1)
-				}
-			}
-		}
-		return held >= o.count
-	})
-	ready()
-	time.Sleep(time.Second)
-	return map[string]float64{}
 }

@@ -42,7 +42,6 @@ func onSchedule(o options, written *produceRequests, send sender) map[string]flo
 	values := percentiles(seen.took)
 	values["late_p99_ms"] = percentiles(seen.late)["p99_ms"]
 	values["requests"] = float64(written.Load() - before)
-	values["failed"] = float64(seen.failed)
 	values["bytes"] = values["count"] * float64(o.size)
 	values["per_second"] = values["count"] / seen.lasted.Seconds()
 	values["kept"] = values["per_second"] / float64(o.rate)
@@ -55,7 +54,6 @@ func awaitEndOfInput() { _, _ = io.Copy(io.Discard, os.Stdin) }
 type stretch struct {
 	// From when a record was due to its answer, and to when the client was given it.
 	took, late []time.Duration
-	failed     int
 	// Until the last answer.
 	lasted time.Duration
 }
@@ -78,10 +76,6 @@ func keepTo(o options, send sender, stop func(sent int) bool) stretch {
 			defer unanswered.Done()
 			lock.Lock()
 			defer lock.Unlock()
-			if err != nil && o.countFailures {
-				seen.failed++
-				return
-			}
 			must(err)
 			seen.took = append(seen.took, took)
 		})

@@ -180,3 +180,5 @@ func (w *writer) batch(count int) []byte {
 	binary.BigEndian.PutUint32(bytes[checksumAt:], crc32.Checksum(bytes[attributesAt:], castagnoli))
 	return bytes
 }
+
+var castagnoli = crc32.MakeTable(crc32.Castagnoli)

@@ -9,8 +9,6 @@ pub(super) struct Benchmark {
     pub(super) name: &'static str,
     /// What each row of the table calls the load.
     pub(super) workload: &'static str,
-    /// Whether `cargo xtask bench` runs the benchmark, too.
-    pub(super) short: bool,
     pub(super) repeat: Repeat,
     pub(super) mode: Mode,
     pub(super) measure: fn(&mut Run<'_>) -> Result<(), String>,
@@ -24,9 +22,6 @@ pub(super) enum Repeat {
     Twice,
     /// Every round that the command asks for.
     EveryRound,
-    /// Every round, on the nodes that the one before it has used if that is of the same series:
-    /// Kafka takes longer to start and to warm up than such a benchmark does.
-    InSeries(&'static str),
 }
 
 /// The durability of an acknowledged record.
@@ -44,12 +39,6 @@ pub(super) struct Row {
     pub(super) key: &'static str,
     /// What the value is, with its unit. With the workload, it is clear without other rows.
     pub(super) name: &'static str,
-}
-
-impl Benchmark {
-    pub(super) fn leaves_nodes_to(&self, next: &Self) -> bool {
-        matches!(self.repeat, Repeat::InSeries(_)) && self.repeat == next.repeat
-    }
 }
 
 impl Mode {

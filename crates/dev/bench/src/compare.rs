@@ -1,5 +1,4 @@
-//! `cargo xtask compare` and its short form `cargo xtask bench`: the numbers of one node, beside
-//! Apache Kafka doing the same work.
+//! `cargo xtask compare`: the benchmarks that add to the headline tables.
 //!
 //! What is compared is the broker's own CPU time and memory, from `/proc`; wall-clock rates on a
 //! small machine are the client's. One broker is alive at a time, in rounds of A B and B A; between
@@ -24,7 +23,7 @@ use xtask::document::{self, Place};
 use crate::benchmark::{Benchmark, Repeat};
 use crate::benchmarks::BENCHMARKS;
 use crate::report::Report;
-use crate::run::{Nodes, Outcome, Run};
+use crate::run::{Outcome, Run};
 use crate::{Options, cluster, groups, merge, process, security};
 
 /// For one round of all that is measured of a cluster.
@@ -33,11 +32,10 @@ const CLUSTER_LIMIT: Duration = Duration::from_secs(4 * 3600);
 /// What is measured unless benchmarks are named.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Selection {
-    Short,
     Whole,
     /// Other benchmarks, with three nodes.
     Cluster,
-    /// Other benchmarks, of TLS, logins, rights and quotas.
+    /// Other benchmarks, of TLS and authentication.
     Security,
     /// Other benchmarks, of consumer groups.
     Groups,
@@ -51,9 +49,6 @@ pub(crate) fn run(options: &Options, selection: Selection) -> Result<(), String>
         return Ok(());
     }
     let place = selection.place();
-    if options.write && place.is_none() {
-        return Err("the documents have what `cargo xtask compare --write` measures".to_owned());
-    }
     let benchmarks = selected(options, selection)?;
     let rounds = options.rounds.unwrap_or(if options.quick { 1 } else { selection.rounds() });
     if !namespace::is_private() {
@@ -74,21 +69,21 @@ pub(crate) fn run(options: &Options, selection: Selection) -> Result<(), String>
     // Not counted: who runs first would still find pages that nobody has touched.
     let first = benchmarks.iter().find(|benchmark| benchmark.repeat != Repeat::Twice);
     if let Some(first) = first.filter(|_| !options.quick) {
-        measure(&[first], Kind::Gofka, options, &mut kept)?;
+        measure(first, Kind::Gofka, options, &mut kept)?;
     }
     let mut failed = Vec::new();
-    for series in benchmarks.chunk_by(|one, next| one.leaves_nodes_to(next)) {
+    for benchmark in &benchmarks {
         // What others have shown in an hour is not lost to one that fails.
-        match (every_round(series, rounds, options, &mut report, &mut kept), place) {
-            (Err(cause), _) => {
+        match every_round(benchmark, rounds, options, &mut report, &mut kept) {
+            Err(cause) => {
                 eprintln!("{cause}");
                 failed.push(cause);
             }
-            (Ok(()), Some(place)) if options.write => {
-                let new = format!("{heading}\n\n{}", report.table_of(series));
+            Ok(()) if options.write => {
+                let new = format!("{heading}\n\n{}", report.table_of(&[benchmark]));
                 document::change(place, |old| merge::merged(old, &new, &selection.order()))?;
             }
-            (Ok(()), _) => {}
+            Ok(()) => {}
         }
     }
     let text = format!("{heading}\n\n{}", report.table_of(&benchmarks));
@@ -120,7 +115,7 @@ pub(crate) fn in_a_network(limit: Duration) -> Result<(), String> {
 impl Selection {
     fn benchmarks(self) -> &'static [Benchmark] {
         match self {
-            Self::Short | Self::Whole => BENCHMARKS,
+            Self::Whole => BENCHMARKS,
             Self::Cluster => cluster::BENCHMARKS,
             Self::Security => security::BENCHMARKS,
             Self::Groups => groups::BENCHMARKS,
@@ -129,7 +124,7 @@ impl Selection {
 
     fn rounds(self) -> u32 {
         match self {
-            Self::Short | Self::Security | Self::Groups => 6,
+            Self::Security | Self::Groups => 6,
             Self::Whole | Self::Cluster => 5,
         }
     }
@@ -159,7 +154,6 @@ impl Selection {
 
     fn name(self) -> &'static str {
         match self {
-            Self::Short => "bench",
             Self::Whole => "compare",
             Self::Cluster => "compare --cluster",
             Self::Security => "compare --security",
@@ -167,13 +161,12 @@ impl Selection {
         }
     }
 
-    /// Where the documents have the result. That of the short form is in the whole one.
-    fn place(self) -> Option<Place> {
+    /// Where the documents have the result.
+    fn place(self) -> Place {
         match self {
-            Self::Short => None,
-            Self::Whole | Self::Cluster => Some(Place::Compare),
-            Self::Security => Some(Place::Security),
-            Self::Groups => Some(Place::Groups),
+            Self::Whole | Self::Cluster => Place::Compare,
+            Self::Security => Place::Security,
+            Self::Groups => Place::Groups,
         }
     }
 }
@@ -185,59 +178,48 @@ fn selected(options: &Options, selection: Selection) -> Result<Vec<&'static Benc
         return Err(format!("there is no benchmark {name}; `--only list` prints the names"));
     }
     let wanted = |benchmark: &&Benchmark| match options.only.as_slice() {
-        [] => benchmark.short || selection != Selection::Short,
+        [] => true,
         only => only.iter().any(|name| benchmark.name == name),
     };
     Ok(benchmarks.iter().filter(wanted).collect())
 }
 
-/// A benchmark or a series, as many times as it is repeated. The brokers take turns to be first.
+/// A benchmark, as many times as it is repeated. The brokers take turns to be first.
 fn every_round(
-    series: &[&'static Benchmark],
+    benchmark: &'static Benchmark,
     rounds: u32,
     options: &Options,
     report: &mut Report,
     kept: &mut Vec<TempDir>,
 ) -> Result<(), String> {
     let mut order = if options.alone { vec![Kind::Gofka] } else { vec![Kind::Gofka, Kind::Kafka] };
-    let times = if series[0].repeat == Repeat::Twice { rounds.min(2) } else { rounds };
+    let times = if benchmark.repeat == Repeat::Twice { rounds.min(2) } else { rounds };
     for _ in 0..times {
         for kind in &order {
-            for (benchmark, outcome) in series.iter().zip(measure(series, *kind, options, kept)?) {
-                report.add(*kind, benchmark, outcome);
-            }
+            report.add(*kind, benchmark, measure(benchmark, *kind, options, kept)?);
         }
         order.reverse();
     }
     Ok(())
 }
 
-/// A run of each on one broker. Nothing of it is alive afterwards, nor on disk but what is kept.
+/// A run on one broker. Nothing of it is alive afterwards, nor on disk but what is kept.
 fn measure(
-    series: &[&Benchmark],
+    benchmark: &Benchmark,
     kind: Kind,
     options: &Options,
     kept: &mut Vec<TempDir>,
-) -> Result<Vec<Outcome>, String> {
-    let mut nodes: Option<Nodes> = None;
-    let once = |(at, benchmark): (usize, &&Benchmark)| {
-        let named = |cause| format!("{kind:?} {}: {cause}", benchmark.name);
-        process::write_dirty_pages();
-        if let Some(nodes) = &nodes {
-            // Each of a series finds as much free memory.
-            nodes.target.forget(series[at - 1].name).map_err(named)?;
-        }
-        let mut run = Run::new(kind, benchmark, options, &mut nodes);
-        let before = process::Times::now()?;
-        // A broker that does not start panics, and has said why.
-        let done = catch_unwind(AssertUnwindSafe(|| (benchmark.measure)(&mut run)));
-        let done = done.unwrap_or_else(|_| Err("it was given up".to_owned()));
-        done.map_err(named)?;
-        let (mut outcome, mut left) = run.end();
-        let stolen = process::Times::now()?.stolen_since(&before);
-        outcome.stolen = outcome.left_out.is_none().then_some(stolen);
-        kept.append(&mut left);
-        Ok(outcome)
-    };
-    series.iter().enumerate().map(once).collect()
+) -> Result<Outcome, String> {
+    process::write_dirty_pages();
+    let mut run = Run::new(kind, benchmark, options);
+    let before = process::Times::now()?;
+    // A broker that does not start panics, and has said why.
+    let done = catch_unwind(AssertUnwindSafe(|| (benchmark.measure)(&mut run)));
+    let done = done.unwrap_or_else(|_| Err("it was given up".to_owned()));
+    done.map_err(|cause| format!("{kind:?} {}: {cause}", benchmark.name))?;
+    let (mut outcome, mut left) = run.end();
+    let stolen = process::Times::now()?.stolen_since(&before);
+    outcome.stolen = outcome.left_out.is_none().then_some(stolen);
+    kept.append(&mut left);
+    Ok(outcome)
 }

@@ -1,6 +1,5 @@
-//! `cargo xtask compare --groups`: how soon consumer groups (KIP-848) read, who waits when they
-//! change, and what idle ones cost; how fast share groups are. The members are in
-//! `compat-tests/clients/go/bench/groups.go` and `queues.go`.
+//! `cargo xtask compare --groups`: how soon consumer groups (KIP-848) read, what idle ones cost,
+//! and how fast share groups are. The members are in `go/bench/groups.go` and `queues.go`.
 
 use compat_tests::broker::Kind;
 
@@ -15,7 +14,6 @@ pub(super) const BENCHMARKS: &[Benchmark] = &[
     Benchmark {
         name: "cold",
         workload: "100 members start on 300 partitions",
-        short: false,
         repeat: EveryRound,
         mode: PageCache,
         measure: |run| times(run, "cold", &["--count", "100"], &["read_ms", "shared_ms"]),
@@ -25,45 +23,8 @@ pub(super) const BENCHMARKS: &[Benchmark] = &[
         ],
     },
     Benchmark {
-        name: "come-and-go",
-        workload: "A group of ten members",
-        short: false,
-        repeat: Twice,
-        mode: PageCache,
-        measure: |run| {
-            let keys = [
-                "control_ms",
-                "comes_stayed_ms",
-                "comes_moved_ms",
-                "goes_stayed_ms",
-                "goes_moved_ms",
-            ];
-            times(run, "come-and-go", &[], &keys)
-        },
-        rows: &[
-            row("control_ms", "longest pause without a change, ms"),
-            row("comes_stayed_ms", "a member joins: longest pause of partitions that stay, ms"),
-            row("comes_moved_ms", "a member joins: longest pause of partitions that move, ms"),
-            row("goes_stayed_ms", "a member leaves: longest pause of partitions that stay, ms"),
-            row("goes_moved_ms", "a member leaves: longest pause of partitions that move, ms"),
-        ],
-    },
-    Benchmark {
-        name: "killed",
-        workload: "One of ten members is killed",
-        short: false,
-        repeat: Twice,
-        mode: PageCache,
-        measure: |run| times(run, "killed", &[], &["stayed_ms", "moved_ms"]),
-        rows: &[
-            row("stayed_ms", "longest pause of the other members' partitions, ms"),
-            row("moved_ms", "longest pause of its partitions, ms"),
-        ],
-    },
-    Benchmark {
         name: "idle",
         workload: "1,000 idle groups of two members",
-        short: false,
         repeat: Twice,
         mode: PageCache,
         measure: |run| idle(run, "idle"),
@@ -72,7 +33,6 @@ pub(super) const BENCHMARKS: &[Benchmark] = &[
     Benchmark {
         name: "heartbeats",
         workload: "1,000 groups that only send heartbeats",
-        short: false,
         repeat: Twice,
         mode: PageCache,
         measure: |run| idle(run, "heartbeats"),
@@ -81,7 +41,6 @@ pub(super) const BENCHMARKS: &[Benchmark] = &[
     Benchmark {
         name: "queue",
         workload: "A share group of four, 100-byte records",
-        short: false,
         repeat: EveryRound,
         mode: PageCache,
         measure: queue,
@@ -94,7 +53,6 @@ pub(super) const BENCHMARKS: &[Benchmark] = &[
     Benchmark {
         name: "given-back",
         workload: "A share consumer releases a record",
-        short: false,
         repeat: Twice,
         mode: PageCache,
         measure: given_back,
@@ -102,15 +60,6 @@ pub(super) const BENCHMARKS: &[Benchmark] = &[
             row("p50_ms", "p50 time to the next delivery, ms"),
             row("p99_ms", "p99 time to the next delivery, ms"),
         ],
-    },
-    Benchmark {
-        name: "under-way",
-        workload: "A share group locks a million records",
-        short: false,
-        repeat: Twice,
-        mode: PageCache,
-        measure: under_way,
-        rows: &[row("memory", "added resident memory, MB")],
     },
 ];
 
@@ -169,18 +118,4 @@ fn given_back(run: &mut Run<'_>) -> Result<(), String> {
     // Kafka would need many minutes for as many.
     let count = if run.kind == Kind::Gofka { "1000" } else { "10" };
     times(run, "given-back", &["--count", count, "--warm", count], &["p50_ms", "p99_ms"])
-}
-
-fn under_way(run: &mut Run<'_>) -> Result<(), String> {
-    let mut broker = run.prepare(&[]);
-    broker.resume();
-    let words = ["--size", "100", "--count", "1000000"];
-    let mut member = Load::spawn_go("under-way", &broker.bootstrap(), &words)?;
-    member.line()?;
-    let before = process::resident_bytes(pid(&broker)?)?;
-    member.line()?;
-    run.add("memory", (process::resident_bytes(pid(&broker)?)? - before) / 1e6);
-    member.seen()?;
-    broker.stop();
-    Ok(())
 }

@@ -10,6 +10,8 @@ use compat_tests::process::Process;
 use compat_tests::setup::Release;
 use compat_tests::{paths, setup};
 
+use super::process::{cpu_seconds, sum};
+
 /// How long a load has to end by itself.
 const END_LIMIT: Duration = Duration::from_secs(10);
 /// A producer fills so large a young generation in about a minute, and finds its pages touched:
@@ -96,6 +98,14 @@ impl Load {
         drop(self.process.child().stdin.take());
         self.seen()
     }
+}
+
+/// What a load that says when it is warm has seen, and what it cost these processes.
+pub(super) fn from_ready(mut load: Load, pids: &[u32]) -> Result<(Seen, f64), String> {
+    load.line()?;
+    let before = sum(pids, cpu_seconds)?;
+    let seen = load.seen()?;
+    Ok((seen, sum(pids, cpu_seconds)? - before))
 }
 
 /// What a load has seen.

@@ -5,18 +5,14 @@ mod benchmark;
 mod benchmarks;
 mod cluster;
 mod compare;
-mod disk;
-mod fixed_rate;
 mod groups;
 mod headline;
 mod idle_node;
 mod journal;
 mod json_records;
-mod lifecycle;
 mod load;
 mod merge;
 mod micro;
-mod open_messaging;
 mod options;
 mod pair;
 mod partition;
@@ -25,12 +21,9 @@ mod process;
 mod recovery;
 mod registry;
 mod report;
-mod round_trip;
 mod run;
 mod scale;
-mod search;
 mod security;
-mod steady;
 mod sync_cost;
 mod tiering;
 mod waiting;
@@ -47,14 +40,12 @@ use self::options::Options;
 #[derive(Parser)]
 #[command(name = "cargo xtask", bin_name = "cargo xtask")]
 enum Command {
-    /// Measure one node, beside Apache Kafka doing the same work: what changes most often
-    Bench(Options),
-    /// Measure one node, beside Apache Kafka doing the same work: everything
+    /// Measure one node: the journal, many partitions, the planner and a slow disk
     Compare {
         /// Measure three nodes instead, beside three of Apache Kafka (as root)
         #[arg(long)]
         cluster: bool,
-        /// Measure TLS, logins, rights and quotas instead (needs valgrind)
+        /// Measure TLS and authentication instead
         #[arg(long, conflicts_with = "cluster")]
         security: bool,
         /// Measure consumer groups (KIP-848) and share groups instead
@@ -83,7 +74,6 @@ enum Command {
 
 fn main() -> ExitCode {
     step::exit_code(match Command::parse() {
-        Command::Bench(options) => compare::run(&options, Selection::Short),
         Command::Compare { groups: true, options, .. } => compare::run(&options, Selection::Groups),
         Command::Compare { security: true, options, .. } => {
             compare::run(&options, Selection::Security)

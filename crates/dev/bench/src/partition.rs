@@ -1,10 +1,12 @@
 //! The loads of `go/bench/partition.go`: one partition, written from many connections.
 
-use super::fixed_rate::{KEPT_LEAST, from_ready};
-use super::load::{Load, Seen};
+use super::load::{Load, Seen, from_ready};
 use super::run::Target;
 use super::warm::settled;
 
+/// A load that has taken longer than its schedule, so that less than this share of its rate was
+/// acknowledged, has fallen behind.
+const KEPT_LEAST: f64 = 0.98;
 /// Enough for each to have one write in flight, at 400 writes a second and 100 ms each.
 const PRODUCERS: &str = "40";
 /// Records a second while a JIT compiler warms up.

@@ -5,7 +5,6 @@ use std::fs::{self, File};
 use std::io::Write;
 use std::num::NonZeroU64;
 use std::path::{Path, PathBuf};
-use std::process::Command;
 use std::thread;
 use std::time::Duration;
 
@@ -16,7 +15,6 @@ use rustix::time::ClockId;
 /// Kernel ticks a second: fixed at 100 in what `/proc` shows on Linux.
 const TICKS_PER_SECOND: f64 = 100.0;
 const SETTLE: Duration = Duration::from_secs(5);
-const POLL_INTERVAL: Duration = Duration::from_millis(100);
 
 /// User and system time of `pid` since it started.
 pub(super) fn cpu_seconds(pid: u32) -> Result<f64, String> {
@@ -66,16 +64,6 @@ fn thread_times(pids: &[u32]) -> BTreeMap<PathBuf, u64> {
     threads.flatten().flatten().filter_map(|thread| time(thread.path())).collect()
 }
 
-/// Leaves one core to all threads of `pid`.
-pub(super) fn keep_on_core(pid: u32, core: &str) -> Result<(), String> {
-    let mut command = Command::new("taskset");
-    let output = command.args(["-acp", core, &pid.to_string()]).output();
-    match output.map_err(|cause| format!("taskset, of the package util-linux: {cause}"))? {
-        done if done.status.success() => Ok(()),
-        failed => Err(format!("taskset: {}", String::from_utf8_lossy(&failed.stderr))),
-    }
-}
-
 /// Resident memory of `pid`.
 pub(super) fn resident_bytes(pid: u32) -> Result<f64, String> {
     field(&format!("/proc/{pid}/status"), "VmRSS:").map(|kb| kb * 1024.0)
@@ -89,11 +77,6 @@ pub(super) fn anonymous_bytes(pid: u32) -> Result<f64, String> {
 /// The most that was ever resident of `pid`.
 pub(super) fn most_resident_bytes(pid: u32) -> Result<f64, String> {
     field(&format!("/proc/{pid}/status"), "VmHWM:").map(|kb| kb * 1024.0)
-}
-
-/// What `pid` has had read from the disk.
-pub(super) fn disk_read_bytes(pid: u32) -> Result<f64, String> {
-    field(&format!("/proc/{pid}/io"), "read_bytes:")
 }
 
 /// The share of one core that these processes use together over a while in which nothing is asked
@@ -136,19 +119,9 @@ pub(super) fn settle() {
     pause(SETTLE);
 }
 
-/// Leaves the machine to other processes before the next look at a condition.
-pub(super) fn wait_between_polls() {
-    pause(POLL_INTERVAL);
-}
-
 /// The clock that the loads print, so that both ends of a duration agree.
 pub(super) fn monotonic_seconds() -> f64 {
     seconds_of(ClockId::Monotonic)
-}
-
-/// User and system time of this thread.
-pub(super) fn thread_cpu_seconds() -> f64 {
-    seconds_of(ClockId::ThreadCPUTime)
 }
 
 fn seconds_of(clock: ClockId) -> f64 {
@@ -208,17 +181,6 @@ pub(super) fn allow_many_files() -> Result<(), String> {
     let mut limit = getrlimit(Resource::Nofile);
     limit.current = limit.maximum;
     setrlimit(Resource::Nofile, limit).map_err(|cause| format!("open files: {cause}"))
-}
-
-/// How many files a process may have open.
-pub(super) fn open_files_max() -> u64 {
-    getrlimit(Resource::Nofile).maximum.unwrap_or(u64::MAX)
-}
-
-/// How many mappings a process may have.
-pub(super) fn mappings_max() -> Result<u64, String> {
-    let path = "/proc/sys/vm/max_map_count";
-    read(path)?.trim().parse().map_err(|cause| format!("{path}: {cause}"))
 }
 
 /// Bytes of the files of a folder with this extension.

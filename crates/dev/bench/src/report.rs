@@ -1,6 +1,6 @@
 //! The table that a benchmark prints: median, smallest and largest of each measurement, the
 //! ratio between the two brokers, and the floor. Further rows
-//! show the steal time, and the runs that fell behind their rate or were left out.
+//! show the steal time, and the runs that were left out.
 //! `docs/design/performance/benchmarks.md` explains the columns.
 
 use compat_tests::broker::Kind;
@@ -15,8 +15,6 @@ pub(super) struct Report {
     arguments: (&'static str, String),
     values: Vec<(Kind, Id, f64)>,
     floors: Vec<(Id, f64)>,
-    /// For each run that fell behind, by the name of its benchmark, the share of the rate it kept.
-    behind: Vec<(Kind, &'static str, f64)>,
     left_out: Vec<(Kind, &'static str, String)>,
 }
 
@@ -45,7 +43,6 @@ impl Report {
         };
         self.values.extend(outcome.values.into_iter().map(|(key, value)| (kind, id(key), value)));
         self.floors.extend(outcome.floors.into_iter().map(|(key, value)| (id(key), value)));
-        self.behind.extend(outcome.behind.map(|kept| (kind, name, kept)));
         self.left_out.extend(outcome.left_out.map(|why| (kind, name, why)));
         self.values.extend(outcome.stolen.map(|share| (kind, (name, STOLEN), share * 100.0)));
     }
@@ -68,17 +65,12 @@ impl Report {
         let id = (benchmark.name, row.key);
         let (gofka, kafka) = (self.of(Kind::Gofka, id), self.of(Kind::Kafka, id));
         let ratio = ratio(median(&gofka), median(&kafka));
-        let is_behind = |kind| !self.kept(kind, benchmark.name).is_empty();
-        let marked = |kind, values: &[f64]| match cell(values, 2) {
-            cell if is_behind(kind) => format!("{cell} behind"),
-            cell => cell,
-        };
         let cells = [
             benchmark.workload.to_owned(),
             row.name.to_owned(),
             benchmark.mode.name().to_owned(),
-            marked(Kind::Gofka, &gofka),
-            marked(Kind::Kafka, &kafka),
+            cell(&gofka, 2),
+            cell(&kafka, 2),
             ratio.map_or_else(|| "-".to_owned(), |ratio| format!("{ratio:.2}")),
             self.floor(id),
         ];
@@ -92,12 +84,6 @@ impl Report {
             // A round trip takes hundredths of a millisecond.
             Some(least) => cell(&floors, if *least < 0.1 { 3 } else { 2 }),
         }
-    }
-
-    /// The shares of their rate that the runs which fell behind have kept, smallest first.
-    fn kept(&self, kind: Kind, name: &str) -> Vec<f64> {
-        let mine = self.behind.iter().filter(|(k, n, _)| *k == kind && *n == name);
-        sorted(mine.map(|(_, _, kept)| *kept))
     }
 
     /// Rows about the runs themselves, where there is something to say of either broker.
@@ -114,20 +100,11 @@ impl Report {
             let shares = self.of(kind, (name, STOLEN));
             (!shares.is_empty()).then(|| cell(&shares, 1))
         };
-        let behind = |kind| {
-            let kept = self.kept(kind, name);
-            let least = kept.first()? * 100.0;
-            Some(format!("{}, the slowest at {least:.0} % of the rate", kept.len()))
-        };
         let left_out = |kind| {
             let found = self.left_out.iter().find(|(k, n, _)| *k == kind && *n == name);
             found.map(|(_, _, why)| why.clone())
         };
-        let rows = [
-            row("steal time, %", &stolen),
-            row("runs that fell behind", &behind),
-            row("left out", &left_out),
-        ];
+        let rows = [row("steal time, %", &stolen), row("left out", &left_out)];
         rows.into_iter().flatten()
     }
 
@@ -176,7 +153,6 @@ mod tests {
     const PACED: Benchmark = Benchmark {
         name: "paced",
         workload: "load",
-        short: false,
         repeat: Repeat::Twice,
         mode: Mode::PageCache,
         measure: |_| Ok(()),
@@ -209,15 +185,6 @@ mod tests {
             "{table:?}"
         );
         assert!(table.iter().all(|line| line.matches('|').count() == 9), "{table:?}");
-    }
-
-    #[test]
-    fn a_run_that_fell_behind_is_marked() {
-        let behind = |value| Outcome { behind: Some(0.7), ..p99(value) };
-        let table = lines(behind(1.0), p99(4.0));
-        assert!(table[2].contains("1.00) behind | 4.00 (4.00-4.00) |"), "{table:?}");
-        assert!(table[3].contains("fell behind* | | 1, the slowest at 70 % of the rate |  |"));
-        assert!(lines(p99(1.0), behind(4.0))[2].contains("4.00) behind |"));
     }
 
     #[test]

@@ -1,17 +1,13 @@
 //! One run of one benchmark: its broker, what it was told to do, and the values that it has seen.
 
-use std::any::Any;
 use std::path::PathBuf;
 
 use compat_tests::broker::{Broker, Kind, SHIPPED_JVM};
 use tempfile::TempDir;
 
 use super::benchmark::{Benchmark, Mode};
-use super::load::Load;
 use super::options::Options;
 use super::process;
-
-pub(super) const TOPICS: u64 = 5;
 
 pub(super) struct Run<'a> {
     pub(super) kind: Kind,
@@ -19,9 +15,6 @@ pub(super) struct Run<'a> {
     benchmark: &'a Benchmark,
     outcome: Outcome,
     kept: Vec<TempDir>,
-    /// Those of its series.
-    nodes: &'a mut Option<Nodes>,
-    is_first: bool,
 }
 
 /// Nodes that run.
@@ -30,12 +23,6 @@ pub(super) struct Target {
     pub(super) bootstrap: String,
     pub(super) pids: Vec<u32>,
     pub(super) data_dirs: Vec<PathBuf>,
-}
-
-/// Nodes that run until this is dropped.
-pub(super) struct Nodes {
-    pub(super) target: Target,
-    _owner: Box<dyn Any>,
 }
 
 impl Target {
@@ -55,8 +42,6 @@ pub(super) struct Outcome {
     pub(super) values: Vec<(&'static str, f64)>,
     /// What the machine takes for the same without a broker, by the keys of rows.
     pub(super) floors: Vec<(&'static str, f64)>,
-    /// The share of its rate that a load has reached, if that was not all.
-    pub(super) behind: Option<f64>,
     /// Why nothing was measured.
     pub(super) left_out: Option<String>,
     /// The share of the time in which the host of a virtual machine has kept its cores waiting.
@@ -64,31 +49,8 @@ pub(super) struct Outcome {
 }
 
 impl<'a> Run<'a> {
-    pub(super) fn new(
-        kind: Kind,
-        benchmark: &'a Benchmark,
-        options: &'a Options,
-        nodes: &'a mut Option<Nodes>,
-    ) -> Self {
-        let (outcome, is_first) = (Outcome::default(), nodes.is_none());
-        Self { kind, options, benchmark, outcome, kept: Vec::new(), nodes, is_first }
-    }
-
-    pub(super) fn name(&self) -> &'static str {
-        self.benchmark.name
-    }
-
-    /// The nodes of this benchmark's series, which the first one has to `start`.
-    pub(super) fn nodes<T: Any>(
-        &mut self,
-        start: impl FnOnce(&Self) -> Result<(Target, T), String>,
-    ) -> Result<Target, String> {
-        if let Some(nodes) = &self.nodes {
-            return Ok(nodes.target.clone());
-        }
-        let (target, owner) = start(self)?;
-        *self.nodes = Some(Nodes { target: target.clone(), _owner: Box::new(owner) });
-        Ok(target)
+    pub(super) fn new(kind: Kind, benchmark: &'a Benchmark, options: &'a Options) -> Self {
+        Self { kind, options, benchmark, outcome: Outcome::default(), kept: Vec::new() }
     }
 
     /// A value of the row `key` of this benchmark.
@@ -102,34 +64,10 @@ impl<'a> Run<'a> {
         self.benchmark.rows.iter().map(|row| row.key)
     }
 
-    /// Floors are taken beside Gofka, which is held against them.
-    pub(super) fn takes_floors(&self) -> bool {
-        self.kind == Kind::Gofka
-    }
-
     /// What the row `key` would have without a broker.
     pub(super) fn add_floor(&mut self, key: &'static str, value: f64) {
         eprintln!("floor {} {key} {value:.3}", self.benchmark.name);
         self.outcome.floors.push((key, value));
-    }
-
-    /// The same for a row that has its value already. The row `ratio` gets value : floor.
-    pub(super) fn add_floor_and_ratio(
-        &mut self,
-        key: &'static str,
-        floor: f64,
-        ratio: &'static str,
-    ) {
-        let value =
-            self.outcome.values.iter().rfind(|(of, _)| *of == key).expect("the row has a value").1;
-        self.add_floor(key, floor);
-        self.add(ratio, value / floor);
-    }
-
-    /// Only this share of a load's rate was acknowledged.
-    pub(super) fn fell_behind(&mut self, kept: f64) {
-        eprintln!("{:?} {} kept {:.0} % of its rate", self.kind, self.benchmark.name, kept * 100.0);
-        self.outcome.behind = Some(self.outcome.behind.map_or(kept, |other| other.min(kept)));
     }
 
     /// This broker cannot be measured here.
@@ -178,38 +116,12 @@ impl<'a> Run<'a> {
         }
     }
 
-    /// A broker that runs and has produced and consumed: a JIT compiler has seen the work before
-    /// it is measured.
-    pub(super) fn warm(&self, settings: &[(&str, &str)]) -> Result<Broker, String> {
-        let mut broker = self.prepare(settings);
-        broker.resume();
-        self.warm_up(&broker)?;
-        Ok(broker)
-    }
-
     /// Records of 1 kB before anything is measured: most for the one with the compiler.
     pub(super) fn warm_records(&self) -> u64 {
         match self.kind {
             Kind::Kafka => self.options.warm_megabytes * 1000,
             Kind::Gofka => self.options.warm_megabytes * 100,
         }
-    }
-
-    /// Seconds of a load at a fixed rate before it is measured: its requests are of another kind.
-    pub(super) fn warm_seconds(&self) -> u64 {
-        match self.kind {
-            Kind::Kafka if self.is_first => self.options.warm_seconds * 3,
-            Kind::Kafka | Kind::Gofka => self.options.warm_seconds,
-        }
-    }
-
-    fn warm_up(&self, broker: &Broker) -> Result<(), String> {
-        let records = self.warm_records().to_string();
-        let warm = ["--topic", "warm", "--count", &records];
-        Load::spawn("produce", &broker.bootstrap(), &warm)?.seen()?;
-        Load::spawn("consume", &broker.bootstrap(), &warm)?.seen()?;
-        process::write_dirty_pages();
-        Ok(())
     }
 }
 

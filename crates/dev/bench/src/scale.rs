@@ -8,7 +8,7 @@ use compat_tests::cluster::fault::known;
 use compat_tests::cluster::{Cluster, Environment};
 
 use super::benchmark::{Row, row};
-use super::cluster::{self, steady};
+use super::cluster;
 use super::load::Load;
 use super::process::{self, cpu_seconds, monotonic_seconds, sum};
 use super::run::{Run, Target, pid};
@@ -61,7 +61,7 @@ pub(super) fn three_nodes(run: &mut Run<'_>, partitions: u64) -> Result<(), Stri
     }
     let mut cluster = cluster::prepare(run.kind, Environment::Loopback);
     cluster.form();
-    let target = steady::target(&cluster);
+    let target = cluster::target(&cluster);
     fill(run, &target, partitions)?;
     run.add("idle", process::over_a_while(&target.pids, run.options.idle_seconds)? * 100.0);
     let is_alarm = |line: &&str| ALARMS.iter().any(|alarm| line.contains(alarm));

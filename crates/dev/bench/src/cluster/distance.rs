@@ -4,7 +4,7 @@ use compat_tests::broker::Kind;
 use compat_tests::cluster::Environment;
 
 use super::delay::{DelayedLinks, tcp_throughput};
-use super::steady::target;
+use super::target;
 use crate::benchmark::{Row, row};
 use crate::load::Seen;
 use crate::run::{Run, Target};

@@ -1,5 +1,5 @@
 //! Benchmarks of failover: how long a partition takes no writes, or the cluster no metadata
-//! changes, when a node is lost; and how long writes wait while a cluster grows.
+//! changes, when a node is lost.
 //!
 //! librdkafka writes to all partitions all the time, with its default time-outs.
 
@@ -24,7 +24,6 @@ use compat_tests::{paths, setup};
 use tempfile::TempDir;
 
 use super::{PARTITIONS, start};
-use crate::load::Load;
 use crate::process::monotonic_seconds;
 use crate::run::Run;
 
@@ -34,8 +33,6 @@ pub(super) const TOPIC: &str = "load";
 const RATE: usize = 600;
 /// How many records each partition has to acknowledge before clients count as served.
 const SERVED: usize = 10;
-/// The number of records in the topic before the cluster grows.
-const WARM: usize = 20_000;
 /// The time-out of a question about the cluster, with all its requests.
 const ANSWER: Duration = Duration::from_secs(60);
 /// The time-out of one request. A node without a controller answers a CreateTopics late.
@@ -152,20 +149,6 @@ pub(super) fn leader_killed(run: &mut Run<'_>) -> Result<(), String> {
         test_bed.inject(|cluster| cluster.nodes[leader].kill())?;
         test_bed.fault_ends();
         test_bed.cluster.start_again();
-    }
-    test_bed.end(run)
-}
-
-/// Isolates a leader from the other nodes. Clients still reach the leader.
-pub(super) fn leader_isolated(run: &mut Run<'_>) -> Result<(), String> {
-    let mut test_bed = TestBed::start(run, Environment::Hosts)?;
-    for _ in 0..times(run) {
-        test_bed.is_whole()?;
-        let leader = test_bed.leader()?;
-        test_bed.inject(|cluster| network(cluster).isolate(leader))?;
-        test_bed.fault_ends();
-        network(&test_bed.cluster).heal();
-        test_bed.cluster.wait_until_whole();
     }
     test_bed.end(run)
 }
@@ -292,29 +275,4 @@ fn ask(address: SocketAddr, (key, version): (i16, i16), body: &Body) -> io::Resu
     let mut stream = wire::connect(address, REQUEST_TIMEOUT)?;
     stream.write_all(&wire::frame(key, version, 1, &body.0))?;
     Ok(Reader::of(wire::read_response(&mut stream)?.1))
-}
-
-/// Two nodes join a node that clients write to, and replicate its partitions. Kafka cannot grow so.
-pub(super) fn growth(run: &mut Run<'_>) -> Result<(), String> {
-    if run.kind == Kind::Kafka {
-        return Ok(());
-    }
-    let mut cluster = super::prepare(run.kind, Environment::Loopback);
-    cluster.nodes[0].resume();
-    let first = cluster.nodes[0].bootstrap();
-    let warm = WARM.to_string();
-    let words = ["--topic", TOPIC, "--warm", &warm, "--count-failures"];
-    let mut load = Load::spawn_go("paced", &first, &words)?;
-    load.line()?;
-    let begin = monotonic_seconds();
-    cluster.start_again();
-    if !cluster.is_in_sync(TOPIC) {
-        return Err("the replicas do not come in sync".to_owned());
-    }
-    run.add("copied", monotonic_seconds() - begin);
-    let seen = load.end()?;
-    run.add("longest", seen.number("max_ms")? / 1e3);
-    let acknowledged = WARM + seen.number("count")? as usize;
-    run.add("failed", seen.number("failed")? + missing(&cluster, acknowledged) as f64);
-    Ok(())
 }

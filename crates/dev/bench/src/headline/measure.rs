@@ -6,7 +6,7 @@ use compat_tests::secured::Secured;
 use super::systems::{Node, System};
 use super::table::Row;
 use crate::cluster::delay::DelayedLinks;
-use crate::cluster::{self, distance, steady};
+use crate::cluster::{self, distance};
 use crate::json_records::Producer;
 use crate::load::Load;
 use crate::partition::{self, spread};
@@ -73,7 +73,7 @@ pub(super) fn three_nodes(system: &System, add: Add<'_>) -> Result<(), String> {
     process::write_dirty_pages();
     let mut cluster = cluster::prepare(kind, Environment::Hosts);
     cluster.form();
-    let target = steady::target(&cluster);
+    let target = cluster::target(&cluster);
     partition::create(&target, SMALL, 1, "")?;
     partition::warm_up(&target, SMALL)?;
     small_writes(&target, [Row::ReplicatedLatency, Row::ReplicatedWriteCpu], add)?;

@@ -6,14 +6,17 @@
 
 mod chart;
 mod measure;
+mod postgresql;
 mod systems;
 mod table;
+mod waiting;
 
 use std::path::PathBuf;
 use std::time::Duration;
 
 use clap::{Args, value_parser};
 use compat_tests::faults::namespace;
+use compat_tests::setup::Tool;
 use xtask::document::{self, Place};
 
 use self::systems::System;
@@ -29,6 +32,9 @@ pub(crate) struct Options {
     /// A directory with Krabka's `crabka-broker` and `crabka-format`, to measure one node of it too
     #[arg(long)]
     krabka: Option<PathBuf>,
+    /// Measure the second table instead: transactions, single writes and 40 topics
+    #[arg(long, conflicts_with = "krabka")]
+    waiting: bool,
     /// Rounds, each with new nodes of every system
     #[arg(long, default_value_t = 2, value_parser = value_parser!(u32).range(1..))]
     rounds: u32,
@@ -37,12 +43,29 @@ pub(crate) struct Options {
     write: bool,
 }
 
+fn run_waiting(options: &Options) -> Result<(), String> {
+    process::allow_many_files()?;
+    let table = waiting::measure(options.rounds)?.table(waiting::ROWS);
+    let command = format!("cargo xtask headline --waiting --rounds {}", options.rounds);
+    let text = format!("{}\n\n{table}", document::describe(&command));
+    println!("{text}");
+    document::keep("headline --waiting", &text)?;
+    if options.write { document::write(Place::Waiting, &text) } else { Ok(()) }
+}
+
 pub(crate) fn run(options: &Options) -> Result<(), String> {
     let mut systems = vec![System::Gofka, System::GofkaPageCache, System::Kafka];
     systems.extend(options.krabka.as_deref().map(System::krabka).transpose()?);
     if !namespace::is_private() {
         crate::compare::prepare()?;
+        if options.waiting {
+            Tool::Postgresql.ensure();
+            Tool::Pgrep.ensure();
+        }
         return crate::compare::in_a_network(ROUND_LIMIT * options.rounds);
+    }
+    if options.waiting {
+        return run_waiting(options);
     }
     process::touch_free_memory()?;
     let mut figures = Figures::new(systems.iter().map(System::name).collect());
@@ -58,7 +81,7 @@ pub(crate) fn run(options: &Options) -> Result<(), String> {
     }
     let krabka = if options.krabka.is_some() { " --krabka DIR" } else { "" };
     let command = format!("cargo xtask headline{krabka} --rounds {}", options.rounds);
-    let text = format!("{}\n\n{}", document::describe(&command), figures.table());
+    let text = format!("{}\n\n{}", document::describe(&command), figures.table(&table::ROWS));
     println!("{text}");
     document::keep("headline", &text)?;
     if options.write {

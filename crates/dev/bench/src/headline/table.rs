@@ -27,6 +27,12 @@ pub(super) enum Row {
     ReplicatedLatency,
     ReplicatedWriteCpu,
     DistantLatency,
+    /// With the client library and the number of clients.
+    Transactions(&'static str, u32),
+    Relay,
+    SingleRate(u32),
+    SingleCpu(u32),
+    DeliveryCpu,
 }
 
 /// Each row with its label and its unit, in the order of the table.
@@ -84,14 +90,14 @@ impl Figures {
         Some([*values.first()?, median(&values)?, *values.last()?])
     }
 
-    pub(super) fn table(&self) -> String {
+    pub(super) fn table(&self, rows: &[(Row, &str, &str)]) -> String {
         let line = |cells: Vec<String>| format!("| {} |\n", cells.join(" | "));
         let mut text = format!(
             "| | {} |\n|---|{}\n",
             self.systems.join(" | "),
             "---|".repeat(self.systems.len())
         );
-        for (row, label, unit) in ROWS {
+        for &(row, label, unit) in rows {
             let cell = |system: &&str| match self.range(system, row).map(|range| range.map(rounded))
             {
                 Some([least, median, most]) => format!("{median} {unit} ({least}-{most})"),
@@ -121,7 +127,7 @@ mod tests {
         for value in [250.0, 0.5, 21.26] {
             figures.add("one", Row::Start, value);
         }
-        let table = figures.table();
+        let table = figures.table(&ROWS);
         let lines: Vec<&str> = table.lines().collect();
         assert_eq!(lines[..2], ["| | one | other |", "|---|---|---|"]);
         assert!(lines[2].ends_with("record | 21.3 ms (0.50-250) | not measured |"), "{table}");

@@ -1,18 +1,22 @@
 package gofka.compat;
 
-import java.util.Map;
 import java.util.UUID;
+import java.util.concurrent.Executors;
+import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicLong;
 import org.apache.kafka.clients.producer.ProducerRecord;
 
-/** {@code Bench transactions}: each of {@code --producers} commits transactions of three records. */
+/**
+ * {@code Bench transactions}: each of {@code --producers} commits transactions of three records. It
+ * prints their number after each {@code --seconds}, until its input is closed.
+ */
 final class BenchTransactions {
     /** For the JIT compiler of this client. */
-    private static final long WARM_MS = 5_000;
+    private static final long WARM_MS = 10_000;
 
     private BenchTransactions() {}
 
-    static Map<String, Double> measure(Cluster cluster, Args args) throws InterruptedException {
+    static void measure(Cluster cluster, Args args) throws Exception {
         AtomicLong commits = new AtomicLong();
         byte[] value = new byte[Integer.parseInt(args.get("size"))];
         for (int index = 0; index < Integer.parseInt(args.get("producers")); index++) {
@@ -33,7 +37,9 @@ final class BenchTransactions {
         Thread.sleep(WARM_MS);
         Bench.ready();
         commits.set(0);
-        Thread.sleep(1_000 * Long.parseLong(args.get("seconds")));
-        return Map.of("count", commits.doubleValue());
+        long period = Long.parseLong(args.get("seconds"));
+        Executors.newSingleThreadScheduledExecutor().scheduleAtFixedRate(
+                () -> Bench.printCount(commits.getAndSet(0)), period, period, TimeUnit.SECONDS);
+        System.in.readAllBytes();
     }
 }
