@@ -136,6 +136,9 @@ pub fn run(run: &Run) -> Result<Report, String> {
     if run.topic == Topic::Tiered {
         test_bed.add_store(DISK_BYTES)?;
     }
+    if run.topic == Topic::Transactions {
+        test_bed.client_flags = &["--transactional"];
+    }
     test_bed.broker.resume();
     let outcome = match run.disks {
         Disks::Second => one_of_two(&mut test_bed, run),

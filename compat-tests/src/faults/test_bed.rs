@@ -11,7 +11,7 @@ use super::bucket::BACKUPS;
 use super::checks::Outage;
 use super::disk::{Cut, Disk, PowerSwitch};
 use super::history::{History, Nanos, now};
-use super::load::{Load, Workload, read_everything};
+use super::load::{Load, Workload, read_with};
 use super::seed::Seed;
 use crate::broker::{Broker, Kind};
 use crate::object_store::TestStore;
@@ -32,6 +32,8 @@ pub(super) struct TestBed {
     disks: Vec<Disk>,
     pub(super) broker: Broker,
     pub(super) seed: Seed,
+    /// For the load, and for the reader afterwards.
+    pub(super) client_flags: &'static [&'static str],
     traces: PathBuf,
     /// The periods in which the broker ran without power: from the moment before the power went
     /// until the disks were mounted again. If only one disk lost its power, also the partitions on
@@ -74,7 +76,16 @@ impl TestBed {
             broker.set("log.dirs", &dirs);
         }
         let (seed, powerless, back_after) = (Seed::new(seed), Vec::new(), Duration::ZERO);
-        Ok(Self { store: None, disks, broker, seed, traces, powerless, back_after })
+        Ok(Self {
+            store: None,
+            disks,
+            broker,
+            seed,
+            client_flags: &[],
+            traces,
+            powerless,
+            back_after,
+        })
     }
 
     /// Gives a broker with one disk a `file://` store on a second disk, and turns backups on.
@@ -96,7 +107,7 @@ impl TestBed {
     /// producer.
     pub(super) fn load(&self, workload: Workload) -> Load {
         let lines = self.traces.join(format!("load-{}", workload.first));
-        Load::start(&mut workload.command(&self.broker.bootstrap()), &lines)
+        Load::start(workload.command(&self.broker.bootstrap()).args(self.client_flags), &lines)
     }
 
     /// Waits until the broker has acknowledged records, and then for a random time.
@@ -232,7 +243,7 @@ impl TestBed {
     /// Reads all topics and committed offsets, and adds them to `history`.
     pub(super) fn read_into(&self, history: &mut History) -> Result<(), String> {
         let lines = self.traces.join(format!("read-{}", history.readings.len()));
-        read_everything(&self.broker.bootstrap(), &lines)?;
+        read_with(&self.broker.bootstrap(), &lines, self.client_flags)?;
         history.add_reading(&lines);
         Ok(())
     }

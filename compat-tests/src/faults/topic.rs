@@ -52,6 +52,8 @@ pub enum Topic {
     FlushedSoon,
     /// Segments move to a `file://` store, on a disk that loses its power too.
     Tiered,
+    /// Producers commit and abort transactions, each right after the previous one.
+    Transactions,
 }
 
 impl Topic {
@@ -78,12 +80,15 @@ impl Topic {
             Self::Flushed => "flush.messages",
             Self::FlushedSoon => "flush.ms",
             Self::Tiered => "tiered",
+            Self::Transactions => "transactions",
         }
     }
 
     pub(super) fn workload(self) -> Workload {
         let configs = match self {
-            Self::Kept | Self::Many | Self::Recreated => "segment.bytes=1048576",
+            Self::Kept | Self::Many | Self::Transactions | Self::Recreated => {
+                "segment.bytes=1048576"
+            }
             Self::Expiring => {
                 "segment.bytes=1048576,retention.bytes=4194304,file.delete.delay.ms=100"
             }
@@ -121,6 +126,7 @@ impl Topic {
             Self::Tombstones => {
                 Workload { keys: FEW_KEYS, tombstones: true, partitions: 3, ..usual }
             }
+            Self::Transactions => Workload { every: 1, admin: false, ..usual },
             Self::Removed => Workload { removals: true, ..usual },
             Self::Recreated => Workload { recreated: 3, rate: 200, ..usual },
             // Each producer writes to most of the partitions at once.
@@ -139,7 +145,7 @@ impl Topic {
     /// Settings of the broker.
     pub(super) fn settings(self) -> &'static [(&'static str, &'static str)] {
         match self {
-            Self::Kept | Self::Many => &[],
+            Self::Kept | Self::Many | Self::Transactions => &[],
             Self::Flushed | Self::FlushedSoon => LEFT_ALONE,
             Self::Tiered => bucket::SETTINGS,
             _ => OFTEN,
@@ -166,6 +172,7 @@ impl Topic {
         };
         let retained = (self == Self::Expiring).then_some(LEFT);
         let removals = self == Self::Removed;
-        Guarantees { loss, retained, keys, removals, ..Guarantees::default() }
+        let transactions = self == Self::Transactions;
+        Guarantees { loss, retained, keys, removals, transactions, ..Guarantees::default() }
     }
 }

@@ -41,6 +41,7 @@ fn lose_power() {
         power(Durability::PageCache, Topic::Removed, Disks::One, SOON),
         power(Durability::PageCache, Topic::Flushed, Disks::One, SOON),
         power(Durability::PageCache, Topic::FlushedSoon, Disks::One, late),
+        power(Durability::Fsync, Topic::Transactions, Disks::One, SOON),
         kill::run(&kills),
     ];
     for report in reports {

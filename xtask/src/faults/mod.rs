@@ -28,7 +28,8 @@ const POWER: (Duration, Duration) = (Duration::from_secs(2), Duration::from_secs
 const LATER: (Duration, Duration) = (Duration::from_secs(7), Duration::from_secs(14));
 
 /// The runs of each seed, with how often the power goes in them.
-const POWER_LOSSES: [(Durability, Topic, Disks, usize); 19] = [
+const POWER_LOSSES: [(Durability, Topic, Disks, usize); 20] = [
+    (Durability::Fsync, Topic::Transactions, Disks::Both, 5),
     (Durability::Fsync, Topic::Kept, Disks::One, 3),
     (Durability::Fsync, Topic::Expiring, Disks::One, 2),
     (Durability::Auto, Topic::Compacted, Disks::One, 2),

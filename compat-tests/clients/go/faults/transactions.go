@@ -11,9 +11,9 @@ import (
 )
 
 const (
-	transactionInterval = 50 * time.Millisecond
-	// A long transaction stays open for this time, and spans several uploads.
-	longTransaction = time.Second
+	retryInterval = 50 * time.Millisecond
+	// A long transaction stays open for so many intervals, and spans several uploads.
+	longTransaction = 20
 	recordsPerRound = 6
 )
 
@@ -24,17 +24,18 @@ func transact(ctx context.Context, j *journal, o options, producer int, known *e
 	random := rand.New(rand.NewPCG(uint64(producer), 0))
 	client := transactional(o, producer)
 	sequence := 0
-	pace(ctx, transactionInterval, func() {
+	interval := time.Duration(o.every) * time.Millisecond
+	pace(ctx, interval, func() {
 		until := time.Now()
 		if random.IntN(16) == 0 {
-			until = until.Add(longTransaction)
+			until = until.Add(longTransaction * interval)
 		}
 		first := sequence
 		var records []*kgo.Record
 		err := client.BeginTransaction()
 		for round := 0; err == nil && (round == 0 || time.Now().Before(until)); round++ {
 			if round > 0 {
-				time.Sleep(transactionInterval)
+				time.Sleep(interval)
 			}
 			for range recordsPerRound {
 				records = append(records, next(j, o, producer, sequence, random.IntN(o.partitions)))
@@ -77,7 +78,7 @@ func transactional(o options, producer int) *kgo.Client {
 		}
 		fmt.Fprintln(os.Stderr, "initialization of producer", producer, err)
 		client.Close()
-		time.Sleep(transactionInterval)
+		time.Sleep(retryInterval)
 	}
 }
 

@@ -114,7 +114,8 @@ impl TieredCluster {
     pub(super) fn start_loads(&self) -> [Load; 2] {
         TOPICS.map(|topic| {
             let (partitions, admin) = (topic.partitions, !topic.is_transactional);
-            let workload = Workload { partitions, admin, ..self.workload };
+            let every = if topic.is_transactional { 50 } else { self.workload.every };
+            let workload = Workload { partitions, every, admin, ..self.workload };
             let mut command = workload.command(&self.test_bed.cluster.bootstrap());
             command.args(topic.flags()).arg("--seeks");
             Load::start(&mut command, &self.test_bed.trace(topic.name))
