@@ -18,6 +18,7 @@ mod restarts;
 mod scenarios;
 mod schema_validation;
 mod schemas;
+mod soak;
 mod stops;
 mod streams;
 mod streams_smoke;

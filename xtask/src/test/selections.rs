@@ -26,13 +26,15 @@ pub(crate) struct Selection {
     pub(super) tests: &'static [&'static str],
     /// How many of them run at a time.
     slots: usize,
+    /// How long each of them may take.
+    limit: Duration,
     environment: &'static [(&'static str, &'static str)],
     /// Builds the broker, and returns its path.
     broker: fn() -> Result<String, String>,
 }
 
 /// The selections that are parts of the full tier, in the order in which they run.
-pub(super) const PARTS: [Selection; 17] = [
+pub(super) const PARTS: [Selection; 18] = [
     SHIPPED_OPENSSL,
     MIXED_RELEASES,
     ROLLBACKS,
@@ -49,12 +51,16 @@ pub(super) const PARTS: [Selection; 17] = [
     CHAOS,
     DOCKER,
     SUITES,
+    SOAK,
     LOGINS,
 ];
 
 pub(crate) const SUITES: Selection = Selection::new("suites", &["clients suites::"]);
 pub(crate) const STREAMS: Selection = Selection::new("streams", &["clients streams_smoke::"]);
 const CONNECT: Selection = Selection::new("connect", &["clients connect::"]);
+/// It runs for two hours.
+const SOAK: Selection =
+    Selection { limit: LIMIT.saturating_mul(3), ..Selection::new("soak", &["clients soak::"]) };
 const MIRROR: Selection = Selection::new("mirror", &["clients mirror::from_"]);
 const KAFKA_TOOLS: Selection =
     Selection::new("kafka-tools", &["operations command_line::kafka_tools::kafkas_own_"]);
@@ -125,7 +131,7 @@ pub(crate) const TIME_LIMITS: Selection = Selection {
 impl Selection {
     /// Tests that run one at a time against the release build.
     const fn new(name: &'static str, tests: &'static [&'static str]) -> Self {
-        Self { name, tests, slots: 1, environment: &[], broker: release }
+        Self { name, tests, slots: 1, limit: LIMIT, environment: &[], broker: release }
     }
 
     pub(crate) fn command(self) -> ExitCode {
@@ -139,7 +145,7 @@ impl Selection {
         let environment = &[self.environment, &[("GOFKA_BIN", &binary)]].concat();
         let all = listing::list(&builds::tests()?)?;
         let tests: Vec<&Test> = all.iter().filter(|test| test.is_among(self.tests)).collect();
-        schedule::run(&tests, self.slots, Conditions { environment, limit: LIMIT }, tally)
+        schedule::run(&tests, self.slots, Conditions { environment, limit: self.limit }, tally)
     }
 }
 

@@ -50,6 +50,7 @@ const FULL: &[&str] = &[
     "clients mirror::from_",
     "clients python_package::the_wheel_works_with_the_oldest_",
     "clients rest::a_broker_of_release_",
+    "clients soak::",
     "clients streams_smoke::",
     "clients suites::",
     "cluster mixed_releases::",
