@@ -212,12 +212,7 @@ impl Segment {
         completed: &CompletedTxn,
         last_stable_offset: Offset,
     ) -> Result<(), StorageError> {
-        self.txns.append(&TxnEntry {
-            producer_id: completed.producer_id,
-            first_offset: completed.first_offset,
-            last_offset: completed.last_offset,
-            last_stable_offset,
-        })
+        self.txns.append(&TxnEntry::new(completed, last_stable_offset))
     }
 
     /// Batches without timestamps (-1) leave no entry.

@@ -80,6 +80,26 @@ pub(crate) fn idempotent(id: i64, epoch: i16, sequence: i32, count: usize) -> Ba
     builder.build_batch()
 }
 
+pub(crate) fn marker(id: i64, commits: bool) -> Batch {
+    let mut marker = BatchBuilder::new(Offset(0), Compression::None, TimestampType::CreateTime)
+        .producer(ProducerId(id), ProducerEpoch(0), Sequence(-1))
+        .transactional()
+        .control();
+    let (key, value) = ([0, 0, 0, u8::from(commits)], [0u8, 0, 0, 0, 0, 1]);
+    let (key, value) = (Some(&key[..]), Some(&value[..]));
+    marker.push(&NewRecord { timestamp: NOW, key, value, headers: &[] });
+    marker.build_batch()
+}
+
+/// One record in a transaction.
+pub(crate) fn in_transaction(id: i64, sequence: i32) -> Batch {
+    let mut builder = BatchBuilder::new(Offset(0), Compression::None, TimestampType::CreateTime)
+        .producer(ProducerId(id), ProducerEpoch(0), Sequence(sequence))
+        .transactional();
+    builder.push(&NewRecord { timestamp: NOW, ..NewRecord::default() });
+    builder.build_batch()
+}
+
 pub(crate) fn append(log: &Log, batch: &Batch) -> AppendInfo {
     log.append_as_leader(std::slice::from_ref(batch), EPOCH, NOW).unwrap()
 }

@@ -17,6 +17,7 @@ use gofka_core::config::{Durability, TopicConfig};
 use gofka_core::ids::{LeaderEpoch, Offset, TopicId, TopicPartition};
 use gofka_core::time::{MonotonicMs, TimestampMs};
 use parking_lot::Mutex;
+use std::cell::RefCell;
 use std::collections::{BTreeSet, HashMap};
 use std::path::Path;
 use std::sync::Arc;
@@ -66,6 +67,14 @@ impl LogDirs {
         now: TimestampMs,
     ) -> Result<Vec<(TopicPartition, Arc<Log>)>, StorageError> {
         let mut pending = Vec::new();
+        let unwanted = RefCell::new(BTreeSet::new());
+        let claim = |partition: &TopicPartition, topic_id| {
+            let claim = claim(partition, topic_id);
+            if !matches!(claim, Claim::Wanted { .. }) {
+                unwanted.borrow_mut().insert(partition.clone());
+            }
+            claim
+        };
         let (mut taken, mut unclaimed) = (BTreeSet::new(), Vec::new());
         for dir in self.online() {
             let journal =
@@ -92,6 +101,11 @@ impl LogDirs {
         for (_, log) in opened.iter().filter(|(_, log)| log.synced_offset() > Offset::ZERO) {
             log.health.note_synced_more();
         }
+        let unwanted = unwanted.take();
+        self.report_missing(|partition| {
+            !unwanted.contains(partition)
+                && matches!(claim(partition, TopicId::NONE), Claim::Wanted { .. })
+        });
         let lowered = self.lower_recovery_points();
         let moved = unless_full(self.note_moved());
         let journaled: HashMap<_, _> = pending
@@ -107,6 +121,24 @@ impl LogDirs {
             Ok(opened)
         } else {
             Err(self.dirs[0].health.check().unwrap_err())
+        }
+    }
+
+    /// Reports the logs that had synced records and are expected, but are in no directory.
+    fn report_missing(&self, is_expected: impl Fn(&TopicPartition) -> bool) {
+        if self.is_any_offline() {
+            return;
+        }
+        for dir in &self.dirs {
+            let written = dir.written.lock();
+            for (partition, end) in written.get(names::RECOVERY_POINTS).into_iter().flatten() {
+                if *end > Offset::ZERO && self.get(partition).is_none() && is_expected(partition) {
+                    self.has_lost_synced_records.store(true, Ordering::Relaxed);
+                    tracing::error!(%partition, %end, dir = %dir.health.path().display(),
+                        "the directory of a partition is missing, so its log starts empty. Its \
+                         records return only from another replica or a backup");
+                }
+            }
         }
     }
 

@@ -8,6 +8,7 @@
 
 use crate::disk::{self, FileSlot};
 use crate::error::StorageError;
+use crate::producer_state::CompletedTxn;
 use gofka_core::ids::{Offset, ProducerId};
 use std::io::IoSlice;
 use std::sync::Arc;
@@ -29,7 +30,16 @@ pub(crate) struct TxnEntry {
 }
 
 impl TxnEntry {
-    fn encode(&self) -> [u8; ENTRY_SIZE] {
+    pub(crate) fn new(completed: &CompletedTxn, last_stable_offset: Offset) -> Self {
+        Self {
+            producer_id: completed.producer_id,
+            first_offset: completed.first_offset,
+            last_offset: completed.last_offset,
+            last_stable_offset,
+        }
+    }
+
+    pub(crate) fn encode(&self) -> [u8; ENTRY_SIZE] {
         let mut out = [0; ENTRY_SIZE];
         out[..2].copy_from_slice(&VERSION.to_be_bytes());
         out[2..10].copy_from_slice(&self.producer_id.0.to_be_bytes());

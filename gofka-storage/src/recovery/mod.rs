@@ -6,6 +6,7 @@
 //! on are rebuilt. A recovery that is killed leaves a directory in which the next one finds the
 //! same: it removes the data after a bad batch from the end backwards, and the bad batch last.
 
+mod aborted;
 mod epochs;
 mod recent_batches;
 mod scan;
@@ -206,6 +207,7 @@ impl Recovery<'_> {
             Some(()) => self.segments.len(),
             None => self.first_in_doubt(before.recovery_point),
         };
+        self.rebuild_aborted(scan_from)?;
         let doubt_from = self.segments.get(scan_from).map_or(self.end, |segment| segment.base);
         let epochs_known = stored.is_some();
         // The file was on the disk before the recovery point was.

@@ -31,6 +31,8 @@ pub(crate) struct LogSummary {
     start: Offset,
     directory: Stamp,
     segments: Vec<(Offset, Stamp)>,
+    /// The active segment's index of aborted transactions, which recovery would rebuild.
+    aborted: Option<(Offset, Stamp)>,
     epochs: EpochCache,
     producers: ProducerSummary,
     last_snapshot: Option<Offset>,
@@ -72,6 +74,10 @@ impl Log {
             }
             stamps.push((segment.base, stamp));
         }
+        let aborted = match segments.last().filter(|active| active.txns.slot().path().exists()) {
+            Some(active) => Some((active.base, settled(active.txns.slot().path())?)),
+            None => None,
+        };
         // A change that has begun before the stamps holds one of these locks.
         let _alone = self.maintenance.try_lock().ok_or(Unsummarized::Busy)?;
         let mut writer = self.writer.lock();
@@ -89,6 +95,7 @@ impl Log {
             end: extent.end,
             directory,
             segments: stamps,
+            aborted,
             epochs: self.epochs.read().clone(),
             producers: ProducerSummary::new(&writer.producers),
             last_snapshot: writer.last_snapshot,
@@ -141,6 +148,9 @@ impl LogSummary {
     /// Whether it still describes the log in `dir`.
     pub(crate) fn is_current(&self, dir: &Path) -> bool {
         Stamp::read(dir) == Some(self.directory)
+            && self.aborted.is_none_or(|(base, stamp)| {
+                Stamp::read(&dir.join(names::file(base, names::TXN_INDEX))) == Some(stamp)
+            })
             && self.segments.iter().all(|(base, stamp)| {
                 Stamp::read(&dir.join(names::file(*base, names::LOG))) == Some(*stamp)
             })

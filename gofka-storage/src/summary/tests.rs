@@ -109,7 +109,7 @@ fn a_log_that_the_broker_has_changed_is_recovered() {
 
 #[test]
 fn a_restored_overwritten_or_removed_segment_is_reported() {
-    for damage in ["restored", "overwritten", "removed"] {
+    for damage in ["restored", "overwritten", "removed", "no directory"] {
         let home = killed();
         let mut bytes = fs::read(segment(&home)).unwrap();
         let half = bytes.len() / 2;
@@ -117,6 +117,7 @@ fn a_restored_overwritten_or_removed_segment_is_reported() {
         match damage {
             "restored" => fs::write(segment(&home), &bytes[..half]).unwrap(),
             "overwritten" => fs::write(segment(&home), bytes).unwrap(),
+            "no directory" => fs::remove_dir_all(home.log_dir()).unwrap(),
             _ => fs::remove_file(segment(&home)).unwrap(),
         }
         assert!(home.open().0.has_lost_synced_records(), "{damage}");
@@ -176,4 +177,33 @@ fn a_clean_shutdown_counts_with_summaries() {
     }
     assert_eq!(open_dirs(home.root.path()).clean_shutdown_epoch(), Some(7));
     assert!(is_from_summary(&home.open().1));
+}
+
+#[test]
+fn deleted_or_emptied_indexes_lose_no_aborted_transaction() {
+    for deletes_all in [false, true] {
+        let home = Home::in_memory(config());
+        let (dirs, log) = home.open();
+        for sequence in 0..3 {
+            append(&log, &in_transaction(7, sequence));
+            log.roll().unwrap();
+            append(&log, &marker(7, false));
+        }
+        log.note_high_watermark(log.log_end_offset());
+        summarize(&dirs, &log);
+        drop((dirs, log));
+        let aborted = |log: &Log| -> Vec<_> {
+            log.all_segments().iter().flat_map(|segment| segment.txns.entries().unwrap()).collect()
+        };
+        assert!(is_from_summary(&home.open().1));
+        let expected = aborted(&home.open().1);
+        assert_eq!(expected.len(), 3);
+        for base in [3, 5].map(Offset) {
+            fs::write(home.log_dir().join(names::file(base, names::TXN_INDEX)), "").unwrap();
+        }
+        for name in home.files().iter().filter(|name| deletes_all && name.ends_with("index")) {
+            fs::remove_file(home.log_dir().join(name)).unwrap();
+        }
+        assert_eq!(aborted(&home.open().1), expected);
+    }
 }

@@ -82,17 +82,6 @@ fn batch_for(
     builder.build_batch()
 }
 
-fn marker(id: i64, commits: bool) -> record::Batch {
-    let mut marker = BatchBuilder::new(Offset(0), Compression::None, TimestampType::CreateTime)
-        .producer(ProducerId(id), ProducerEpoch(0), Sequence(-1))
-        .transactional()
-        .control();
-    let (key, value) = ([0, 0, 0, u8::from(commits)], [0u8, 0, 0, 0, 0, 1]);
-    let (key, value) = (Some(&key[..]), Some(&value[..]));
-    marker.push(&NewRecord { timestamp: NOW, key, value, headers: &[] });
-    marker.build_batch()
-}
-
 /// What a reader of committed records finds, as it leaves out the others.
 fn committed(log: &Log) -> Vec<Record> {
     let end = log.last_stable_offset();
