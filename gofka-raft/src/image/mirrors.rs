@@ -8,7 +8,7 @@ use gofka_core::config::MIRROR_STATE;
 use gofka_mirror::local_state::View;
 use gofka_mirror::{Mirror, MirrorState, MirrorTopic};
 
-use super::{ConfigResource, MetadataImage, ResourceKind, TopicImage};
+use super::{ConfigResource, MetadataImage, MirrorImage, ResourceKind, TopicImage};
 
 /// Finalized with the first mirror. It keeps out the releases that cannot read its records.
 pub const MIRROR_FEATURE: &str = "gofka.mirror.version";
@@ -91,6 +91,21 @@ impl MetadataImage {
         match mirror {
             Some(it) => Arc::make_mut(mirrors.entry(name.into()).or_default()).mirror = it.clone(),
             None => drop(mirrors.remove(name)),
+        }
+    }
+
+    /// Drops the state of a deleted copy. After a cut-over it stays, so that the topic is not
+    /// copied again. Release 0.4.0 always keeps it, and all nodes must have the same image.
+    pub(super) fn forget_copy(&mut self, topic: &str) {
+        let has_copy = |mirror: &Arc<MirrorImage>| {
+            mirror.topics.get(topic).is_some_and(|copy| !copy.state.is_final())
+        };
+        if self.has_checked_mirrors() && self.mirrors.values().any(has_copy) {
+            for mirror in
+                Arc::make_mut(&mut self.mirrors).values_mut().filter(|mirror| has_copy(mirror))
+            {
+                Arc::make_mut(mirror).topics.remove(topic);
+            }
         }
     }
 

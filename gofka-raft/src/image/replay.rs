@@ -148,6 +148,7 @@ impl MetadataImage {
             .remove(&id)
             .ok_or_else(|| ReplayError(format!("topic id {id}")))?;
         Arc::make_mut(&mut self.topics).remove(&name);
+        self.forget_copy(name.as_str());
         if self.stored_logs.contains_key(&id) {
             Arc::make_mut(&mut self.stored_logs).remove(&id);
         }

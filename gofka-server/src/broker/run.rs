@@ -22,12 +22,15 @@ const LEFTOVERS_MAX: Duration = Duration::from_millis(500);
 /// The modules of Testcontainers and many scripts wait for one of these two lines of Kafka's.
 const KAFKA_READY_LINE: &str =
     "for tools that read Kafka's log: Transitioning from RECOVERY to RUNNING; Kafka Server started";
+/// Idle threads take turns, so with a longer time the periodic tasks would keep all of them alive,
+/// each with the memory that the allocator holds for it.
+const BLOCKING_THREAD_IDLE: Duration = Duration::from_millis(500);
 
 /// Runs a broker until it is told to stop.
 pub fn run(mut config: ServerConfig, logging: &Logging) -> Result<(), RunError> {
     panics::exit_on_panic();
     let start = |builder: &mut Builder| {
-        let runtime = builder.enable_all().build();
+        let runtime = builder.enable_all().thread_keep_alive(BLOCKING_THREAD_IDLE).build();
         runtime.map_err(|error| RunError(format!("cannot start threads: {error}")))
     };
     let runtime = start(Builder::new_multi_thread().thread_name("gofka"))?;

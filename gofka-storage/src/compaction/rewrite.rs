@@ -14,6 +14,7 @@ use crate::disk::Disk;
 use crate::error::StorageError;
 use crate::index::TxnEntry;
 use crate::log::Log;
+use crate::names;
 use crate::retention::remove_snapshots_below;
 use crate::segment::{Growth, Segment};
 use gofka_core::config::TopicConfig;
@@ -73,6 +74,9 @@ impl Log {
         let cleaned = output.segment;
         let size = cleaned.size();
         self.swap_in(group, &cleaned)?;
+        for merged in &group[1..] {
+            disk.remove(&self.dir.join(names::file(merged.base, names::SNAPSHOT)))?;
+        }
         Ok(Cleaned::Smaller(size))
     }
 

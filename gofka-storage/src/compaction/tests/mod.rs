@@ -64,3 +64,16 @@ fn groups_keep_within_a_segment() {
     let sizes: Vec<usize> = groups(&segments, &config()).map(<[_]>::len).collect();
     assert_eq!(sizes, [2, 1, 2]);
 }
+
+#[test]
+fn merged_segments_leave_no_producer_snapshots() {
+    let home = Home::in_memory(compacted());
+    let (_dirs, log) = home.open();
+    for _ in 0..10 {
+        put(&log, "key", Some("value"));
+        log.roll().unwrap();
+        compact(&log, NOW.0);
+    }
+    let snapshots = home.files().iter().filter(|name| name.ends_with(".snapshot")).count();
+    assert_eq!((log.segment_count(), snapshots), (2, 1));
+}

@@ -62,6 +62,9 @@ fn a_cut_over_ends_one_quiet_period_after_the_last_record() {
 fn a_consumer_cannot_create_a_topic_in_place_of_a_deleted_copy() {
     let (mut world, mut keeper) = copied();
     world.target.delete("orders");
+    assert!(
+        world.target.image.mirrors.values().all(|mirror| !mirror.topics.contains_key("orders"))
+    );
     world.target.consume("trial", "orders");
     assert_eq!(cut_over(&mut world, &mut keeper, "*"), Ok(()));
     assert_eq!(world.target.log("orders").unwrap().end, Offset(100));
