@@ -29,6 +29,9 @@ final class BenchTransactions {
                         byte[] key = UUID.randomUUID().toString().getBytes();
                         producer.send(new ProducerRecord<>(cluster.topic, key, value));
                     }
+                    // The sender looks for unsent batches before it takes the next request, without
+                    // a lock. On a busy machine, EndTxn could otherwise overtake the records.
+                    producer.flush();
                     producer.commitTransaction();
                     commits.incrementAndGet();
                 }
