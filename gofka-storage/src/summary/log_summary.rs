@@ -133,7 +133,8 @@ impl Log {
 /// Any part of an index is a valid index, with which a lookup reads more batch headers.
 fn sparse_index(active: &Segment) -> Vec<(OffsetEntry, Option<TimeEntry>)> {
     let mut index = Vec::new();
-    let mut next_position = INDEX_INTERVAL_BYTES;
+    // The first entry stays, because an empty index of a sealed segment counts as damaged.
+    let mut next_position = 0;
     for entry in active.offsets.entries().unwrap_or_default() {
         if entry.position >= next_position {
             next_position = entry.position + INDEX_INTERVAL_BYTES;

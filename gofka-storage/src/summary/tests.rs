@@ -88,6 +88,18 @@ fn a_summarized_log_has_its_records_epochs_timestamps_and_producers() {
 }
 
 #[test]
+fn a_small_segment_keeps_its_first_index_entry() {
+    let home = Home::in_memory(TopicConfig::default());
+    let (dirs, log) = home.open();
+    for _ in 0..4 {
+        append(&log, &batch(&"x".repeat(5_000), 1));
+    }
+    summarize(&dirs, &log);
+    drop((dirs, log));
+    assert_eq!(home.open().1.all_segments()[0].offsets.growing_len(), 1);
+}
+
+#[test]
 fn a_log_that_the_broker_has_changed_is_recovered() {
     for truncates in [false, true] {
         let home = killed();
