@@ -197,6 +197,8 @@ fn each_ends_with_one_line_and_its_exit_code() {
         ("authorizer.class.name", STANDARD_AUTHORIZER),
         ("super.users", "User:ANONYMOUS"),
         ("tls.addr", "127.0.0.1:0"),
+        // `log dump` adds a warning while the journal is in use, which depends on the timing.
+        ("log.dir.journal.bytes", "0"),
     ];
     let shell = Shell { broker: Broker::start(Kind::Gofka, &settings) };
     prepare(&shell);
