@@ -25,7 +25,7 @@ pub(super) enum Subdirectory {
 
 pub(super) struct FoundLog {
     pub(super) partition: TopicPartition,
-    pub(super) folder: PathBuf,
+    pub(super) path: PathBuf,
     /// [`TopicId::NONE`] if it cannot be read.
     pub(super) topic_id: TopicId,
     /// A move has created it, and nothing was appended to it since.
@@ -47,20 +47,20 @@ impl LogDirs {
 }
 
 fn inspect_one(
-    folder: PathBuf,
+    path: PathBuf,
     name: &str,
     summary: Option<Box<LogSummary>>,
 ) -> Result<Option<Subdirectory>, StorageError> {
     let partition = match names::parse_folder(name) {
         DirKind::Log(partition) => partition,
-        DirKind::Deleted if folder.is_dir() => return Ok(Some(Subdirectory::Deleted(folder))),
+        DirKind::Deleted if path.is_dir() => return Ok(Some(Subdirectory::Deleted(path))),
         _ => return Ok(None),
     };
     if let Some(topic_id) = summary.as_ref().map(|summary| summary.topic_id) {
-        let log = FoundLog { partition, folder, topic_id, is_unused_copy: false, summary };
+        let log = FoundLog { partition, path, topic_id, is_unused_copy: false, summary };
         return Ok(Some(Subdirectory::Log(log)));
     }
-    let files = match disk::list(&folder) {
+    let files = match disk::list(&path) {
         Ok(files) => files,
         Err(StorageError::Io { source, .. })
             if matches!(source.kind(), ErrorKind::NotFound | ErrorKind::NotADirectory) =>
@@ -69,16 +69,16 @@ fn inspect_one(
         }
         Err(error) => return Err(error),
     };
-    if !files.iter().any(|name| names::is_own_file(name)) && is_foreign(&folder) {
-        return Ok(Some(Subdirectory::Foreign(folder)));
+    if !files.iter().any(|name| names::is_own_file(name)) && is_foreign(&path) {
+        return Ok(Some(Subdirectory::Foreign(path)));
     }
     let is_unused_copy = files.iter().any(|name| name == names::UNUSED_COPY);
-    let topic_id = read_topic_id(&folder)?;
-    Ok(Some(Subdirectory::Log(FoundLog { partition, folder, topic_id, is_unused_copy, summary })))
+    let topic_id = read_topic_id(&path)?;
+    Ok(Some(Subdirectory::Log(FoundLog { partition, path, topic_id, is_unused_copy, summary })))
 }
 
-pub(super) fn read_topic_id(folder: &Path) -> Result<TopicId, StorageError> {
-    let bytes = disk::read_file(&folder.join(names::PARTITION_METADATA))?;
+pub(super) fn read_topic_id(path: &Path) -> Result<TopicId, StorageError> {
+    let bytes = disk::read_file(&path.join(names::PARTITION_METADATA))?;
     let text = bytes.map(|bytes| String::from_utf8_lossy(&bytes).into_owned());
     let id = text.and_then(|text| meta::parse_partition_metadata(&text));
     Ok(id.unwrap_or(TopicId::NONE))

@@ -17,7 +17,6 @@ use gofka_core::config::{Durability, TopicConfig};
 use gofka_core::ids::{LeaderEpoch, Offset, TopicId, TopicPartition};
 use gofka_core::time::{MonotonicMs, TimestampMs};
 use parking_lot::Mutex;
-use std::cell::RefCell;
 use std::collections::{BTreeSet, HashMap};
 use std::path::Path;
 use std::sync::Arc;
@@ -67,20 +66,14 @@ impl LogDirs {
         now: TimestampMs,
     ) -> Result<Vec<(TopicPartition, Arc<Log>)>, StorageError> {
         let mut pending = Vec::new();
-        let unwanted = RefCell::new(BTreeSet::new());
-        let claim = |partition: &TopicPartition, topic_id| {
-            let claim = claim(partition, topic_id);
-            if !matches!(claim, Claim::Wanted { .. }) {
-                unwanted.borrow_mut().insert(partition.clone());
-            }
-            claim
-        };
+        let mut unwanted = BTreeSet::new();
         let (mut taken, mut unclaimed) = (BTreeSet::new(), Vec::new());
         for dir in self.online() {
             let journal =
                 std::mem::replace(&mut *dir.found_journal.lock(), Ok(FoundJournal::default()));
             let found = journal.and_then(|mut journal| {
-                let logs = self.find_logs(dir, &claim, &mut journal, &mut taken, now)?;
+                let logs =
+                    self.find_logs(dir, &claim, &mut journal, &mut taken, &mut unwanted, now)?;
                 unclaimed.push((dir, journal));
                 Ok(logs)
             });
@@ -101,7 +94,6 @@ impl LogDirs {
         for (_, log) in opened.iter().filter(|(_, log)| log.synced_offset() > Offset::ZERO) {
             log.health.note_synced_more();
         }
-        let unwanted = unwanted.take();
         self.report_missing(|partition| {
             !unwanted.contains(partition)
                 && matches!(claim(partition, TopicId::NONE), Claim::Wanted { .. })
@@ -183,31 +175,33 @@ impl LogDirs {
         })
     }
 
-    /// Takes the entries of these logs out of `journal`.
+    /// Takes the entries of these logs out of `journal`. The other logs are added to `unwanted`.
     fn find_logs(
         &self,
         dir: &Dir,
         claim: &impl Fn(&TopicPartition, TopicId) -> Claim,
         journal: &mut FoundJournal,
         taken: &mut BTreeSet<TopicPartition>,
+        unwanted: &mut BTreeSet<TopicPartition>,
         now: TimestampMs,
     ) -> Result<Vec<Pending>, StorageError> {
         let notes = read_notes(dir)?;
         let mut pending = Vec::new();
         for found in self.inspect(dir)? {
-            let FoundLog { partition, folder, topic_id, is_unused_copy, summary } = match found {
-                Subdirectory::Log(log) => log,
-                Subdirectory::Foreign(folder) => {
-                    let dir = folder.display();
-                    tracing::info!(%dir, "ignoring a directory that only looks like a partition");
-                    continue;
-                }
-                Subdirectory::Deleted(folder) => {
-                    discard_deleted(journal, &folder, claim);
-                    self.remove_later(folder, &dir.health, MonotonicMs::default());
-                    continue;
-                }
-            };
+            let FoundLog { partition, path: folder, topic_id, is_unused_copy, summary } =
+                match found {
+                    Subdirectory::Log(log) => log,
+                    Subdirectory::Foreign(folder) => {
+                        let dir = folder.display();
+                        tracing::info!(%dir, "ignoring a directory that only looks like a partition");
+                        continue;
+                    }
+                    Subdirectory::Deleted(folder) => {
+                        unwanted.extend(discard_deleted(journal, &folder, claim));
+                        self.remove_later(folder, &dir.health, MonotonicMs::default());
+                        continue;
+                    }
+                };
             if is_unused_copy && !self.is_the_log(dir, &partition, &folder, taken)? {
                 continue;
             }
@@ -226,6 +220,7 @@ impl LogDirs {
                     journal.take(topic_id, partition.partition);
                     let due = MonotonicMs::default();
                     self.rename_to_delete(&dir.health, &partition, &folder, due)?;
+                    unwanted.insert(partition);
                     continue;
                 }
                 other => {
@@ -235,6 +230,7 @@ impl LogDirs {
                     let is_lost = matches!(other, Claim::Lost) && has_records(&folder)?;
                     let set_aside = if is_lost { keep_lost_log } else { rename_to_stray };
                     unless_full(set_aside(&dir.health, &partition, &folder))?;
+                    unwanted.insert(partition);
                     continue;
                 }
             };
@@ -290,19 +286,20 @@ impl LogDirs {
 
 /// Drops the entries of the deleted log in `directory`, which an interrupted start may have
 /// renamed. They would otherwise be saved as the records of a missing log.
+/// Returns its partition if the metadata confirms the deletion.
 fn discard_deleted(
     journal: &mut FoundJournal,
     directory: &Path,
     claim: &dyn Fn(&TopicPartition, TopicId) -> Claim,
-) {
-    let name = directory.file_stem().unwrap_or_default().to_string_lossy();
-    if !journal.is_empty()
-        && let DirKind::Log(partition) = names::parse_folder(&name)
-        && let Ok(topic_id) = read_topic_id(directory)
-        && matches!(claim(&partition, topic_id), Claim::Deleted)
-    {
-        journal.take(topic_id, partition.partition);
+) -> Option<TopicPartition> {
+    let name = directory.file_stem()?.to_string_lossy();
+    let DirKind::Log(partition) = names::parse_folder(&name) else { return None };
+    let topic_id = read_topic_id(directory).ok()?;
+    if !matches!(claim(&partition, topic_id), Claim::Deleted) {
+        return None;
     }
+    journal.take(topic_id, partition.partition);
+    Some(partition)
 }
 
 fn check_unique(pending: &[Pending]) -> Result<(), StorageError> {

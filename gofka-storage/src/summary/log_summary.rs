@@ -61,18 +61,20 @@ impl Log {
             let stamp = Stamp::read(path).ok_or(Unsummarized::Skipped)?;
             if stamp.is_settled(now) { Ok(stamp) } else { Err(Unsummarized::Busy) }
         };
-        let directory = settled(self.dir())?;
-        if self.dir().join(names::UNUSED_COPY).exists() {
-            return Err(Unsummarized::Skipped);
-        }
         let segments = self.all_segments();
         let mut stamps = Vec::with_capacity(segments.len());
-        for segment in &segments {
+        // The active segment is the most likely to be busy.
+        for segment in segments.iter().rev() {
             let stamp = settled(segment.log.path())?;
             if stamp.size != segment.size() {
                 return Err(Unsummarized::Skipped);
             }
             stamps.push((segment.base, stamp));
+        }
+        stamps.reverse();
+        let directory = settled(self.dir())?;
+        if self.dir().join(names::UNUSED_COPY).exists() {
+            return Err(Unsummarized::Skipped);
         }
         let aborted = match segments.last().filter(|active| active.txns.slot().path().exists()) {
             Some(active) => Some((active.base, settled(active.txns.slot().path())?)),
