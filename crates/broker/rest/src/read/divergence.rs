@@ -1,5 +1,7 @@
 //! After any broker has restarted, checks that the logs still have the samples of a cursor.
 
+use std::collections::HashMap;
+
 use gofka_core::error::ErrorCode;
 use gofka_raft::{MetadataImage, TopicImage};
 use gofka_rest_format::cursor::{Cursor, Sample};
@@ -25,13 +27,15 @@ pub(super) fn processes(image: &MetadataImage) -> u32 {
 }
 
 /// Fails if this leader has another record in the place of a sample. Retention and compaction may
-/// have removed a sample, which is no error.
+/// have removed a sample, which is no error. `verified` spares a second check of a partition while
+/// another leader is down.
 pub(super) async fn check(
     client: &Client,
     topic: &TopicImage,
     led: &Led,
     cursor: &Cursor,
     processes: u32,
+    verified: &mut HashMap<i32, u32>,
 ) -> Result<()> {
     if cursor.processes == processes {
         return Ok(());
@@ -42,6 +46,9 @@ pub(super) async fn check(
         cursor.samples().iter().filter(|sample| led.partitions.contains(&sample.partition))
     {
         let Sample { partition, offset, .. } = *sample;
+        if verified.get(&partition) == Some(&processes) {
+            continue;
+        }
         let node = led.node()?;
         client.pass_throttle(Traffic::Reads).await?;
         let _turn = limits.fetch_turn(node).await;
@@ -62,6 +69,7 @@ pub(super) async fn check(
         if has_marker || page.items.iter().any(|item| Sample::from(item) != *sample) {
             return Err(diverged(partition, offset));
         }
+        verified.insert(partition, processes);
     }
     Ok(())
 }

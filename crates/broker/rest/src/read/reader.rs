@@ -2,6 +2,8 @@
 //!
 //! A fetch itself never waits, so a reader takes memory for records only when it has its turn.
 
+use std::collections::HashMap;
+
 use gofka_core::error::ErrorCode;
 use gofka_node::clock::timer_now;
 use gofka_raft::{MetadataImage, TopicImage};
@@ -34,6 +36,8 @@ pub(super) struct Reader {
     format: Format,
     /// Tells which leaders may have records.
     woken: Woken,
+    /// For each partition, the broker processes with which its sample was last found.
+    verified: HashMap<i32, u32>,
 }
 
 /// The result of asking the leaders once.
@@ -70,6 +74,7 @@ impl Reader {
             topic: topic.to_owned(),
             format,
             woken: Woken::Changed,
+            verified: HashMap::new(),
         }
     }
 
@@ -160,7 +165,8 @@ impl Reader {
         let woken = self.woken;
         let mut checked = Vec::new();
         for led in leaders {
-            match divergence::check(&self.client, topic, led, &self.cursor, processes).await {
+            let Self { client, cursor, verified, .. } = self;
+            match divergence::check(client, topic, led, cursor, processes, verified).await {
                 Ok(()) => checked.push(led),
                 Err(error) if error.is_temporary() => round.failure = Some(error),
                 Err(error) => return Err(error),
