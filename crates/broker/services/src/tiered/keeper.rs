@@ -8,6 +8,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use gofka_core::config::{broker_setting, topic_setting};
+use gofka_core::error::ErrorCode;
 use gofka_core::ids::TopicName;
 use gofka_core::topic_name;
 use gofka_node::log;
@@ -164,7 +165,12 @@ async fn opt_in_topics(shared: &Shared, image: &MetadataImage) {
         changes: changes.clone(),
     });
     let results = shared.options.controller.alter_configs(alterations.collect(), false).await;
-    let mut failures = names.iter().zip(results).filter_map(|(name, it)| Some((name, it.err()?)));
+    let mut failures = names
+        .iter()
+        .zip(results)
+        .filter_map(|(name, it)| Some((name, it.err()?)))
+        // The topic has been deleted meanwhile.
+        .filter(|(_, error)| error.code != ErrorCode::UnknownTopicOrPartition);
     if let Some((topic, error)) = failures.next() {
         let others = failures.count();
         log::warn!(topic, others, "cannot apply log.remote.storage.enable to a topic: {error}");
