@@ -91,7 +91,7 @@ fn name_or_number<'de, D: Deserializer<'de>>(input: D) -> Result<Option<String>,
 }
 
 fn millis(text: &str) -> Result<u32, String> {
-    let duration = humantime::parse_duration(text).map_err(|error| error.to_string())?;
+    let duration = gofka_core::time::parse_duration(text).map_err(|error| error.to_string())?;
     Ok(u32::try_from(duration.as_millis()).unwrap_or(u32::MAX))
 }
 

@@ -5,6 +5,7 @@
 use std::fmt;
 use std::time::{Duration, UNIX_EPOCH};
 
+use humantime::DurationError;
 use serde::{Deserialize, Serialize};
 
 /// Wall-clock time in milliseconds since 1970, as records and metadata carry it. Never a timer.
@@ -75,4 +76,38 @@ pub struct Now {
     pub monotonic: MonotonicMs,
     /// For timestamps that are stored or sent.
     pub wall: TimestampMs,
+}
+
+/// Reads a duration such as `1h 30m`.
+///
+/// `humantime` panics if the terms add up to exactly 2^64 seconds, so they are added here first.
+#[expect(clippy::disallowed_methods, reason = "this is the checked form")]
+pub fn parse_duration(text: &str) -> Result<Duration, DurationError> {
+    let mut sum = Duration::ZERO;
+    let mut rest = text;
+    while let Some(unit_at) = rest.find(char::is_alphabetic) {
+        let after = rest[unit_at..].trim_start_matches(char::is_alphabetic);
+        match humantime::parse_duration(&rest[..rest.len() - after.len()]) {
+            Ok(term) => sum = sum.checked_add(term).ok_or(DurationError::NumberOverflow)?,
+            Err(error @ DurationError::NumberOverflow) => return Err(error),
+            // The whole text fails at this term too, and its error has the right position.
+            Err(_) => break,
+        }
+        rest = after;
+    }
+    humantime::parse_duration(text)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_duration_that_overflows_by_a_carry_is_refused() {
+        for rest in ["s 1000ms", "s1000000µs", ".5s 0.5s", "s 1000.0000000001ms", "s 1000ms 1x"] {
+            let text = format!("{}{rest}", u64::MAX);
+            assert_eq!(parse_duration(&text), Err(DurationError::NumberOverflow), "{text}");
+        }
+        assert_eq!(parse_duration("1m 0.5s500ms"), Ok(Duration::from_secs(61)));
+    }
 }

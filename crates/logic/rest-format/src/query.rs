@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use gofka_core::time::TimestampMs;
+use gofka_core::time::{TimestampMs, parse_duration};
 
 use crate::body::{RECORDS_MAX, SchemaVersion};
 use crate::receipt::JOBS_MAX;
@@ -162,7 +162,7 @@ fn parse_start(text: &str) -> Option<Start> {
         (_, Ok(number @ TIMES_FROM..)) => Start::Time(TimestampMs(number)),
         (_, Ok(number)) => Start::Offset(number),
         _ if !text.is_ascii() => return None,
-        _ => match humantime::parse_duration(text) {
+        _ => match parse_duration(text) {
             Ok(age) => Start::Age(age),
             // The + of a zone has become a space, unless the client has escaped it.
             Err(_) => Start::Time(

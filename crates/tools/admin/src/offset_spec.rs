@@ -6,7 +6,7 @@
 use std::ops::Range;
 use std::str::FromStr;
 
-use gofka_core::time::TimestampMs;
+use gofka_core::time::{TimestampMs, parse_duration};
 use gofka_core::user_messages;
 
 use crate::clock;
@@ -125,7 +125,7 @@ impl FromStr for OffsetSpec {
             });
         }
         let ms = |since: std::time::Duration| i64::try_from(since.as_millis()).unwrap_or(i64::MAX);
-        if let Ok(age) = humantime::parse_duration(text) {
+        if let Ok(age) = parse_duration(text) {
             return Ok(Self::Ago(ms(age)));
         }
         let written = WrittenTime::parse(text).ok_or_else(|| format!("expected {OFFSET_SPECS}"))?;

@@ -39,7 +39,7 @@ pub fn duration(text: &str) -> Result<Duration, String> {
     if text.split(|letter: char| !letter.is_alphabetic()).any(|unit| unit == "M") {
         return Err("the unit M is ambiguous; write m for minutes, or months".to_owned());
     }
-    humantime::parse_duration(&text.trim().to_lowercase()).map_err(|error| match error {
+    crate::time::parse_duration(&text.trim().to_lowercase()).map_err(|error| match error {
         humantime::DurationError::NumberOverflow => "the duration is out of range".to_owned(),
         _ => "expected a duration such as 500ms, 90s, 1h30m or 7d".to_owned(),
     })

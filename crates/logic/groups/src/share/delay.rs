@@ -9,7 +9,7 @@ use std::time::Duration;
 use gofka_core::config::iso_duration;
 use gofka_core::ids::Offset;
 use gofka_core::record::{BatchError, BatchView, RecordWalk};
-use gofka_core::time::TimestampMs;
+use gofka_core::time::{TimestampMs, parse_duration};
 
 /// The size limit when a batch is decompressed for due times or dead letters.
 pub const DECOMPRESSED_BYTES_MAX: usize = 64 << 20;
@@ -137,9 +137,9 @@ fn time_of(value: &[u8]) -> Option<TimestampMs> {
 
 /// Adds a delay such as `10m`, `1h 30m` or `PT10M` to a record's timestamp, if the record has one.
 fn delayed(timestamp: TimestampMs, value: &[u8]) -> Option<TimestampMs> {
-    // In lower case, because `humantime` would read `10M` as months.
+    // In lower case, because `parse_duration` would read `10M` as months.
     let text = std::str::from_utf8(value).ok()?.trim().trim_matches('"').to_ascii_lowercase();
-    let delay = iso_duration(&text).or_else(|| humantime::parse_duration(&text).ok())?;
+    let delay = iso_duration(&text).or_else(|| parse_duration(&text).ok())?;
     let due = timestamp.0.checked_add(delay.as_nanos().div_ceil(1_000_000).try_into().ok()?)?;
     (timestamp.0 >= 0 && (due as f64) < MILLIS_FROM * 1e3).then_some(TimestampMs(due))
 }

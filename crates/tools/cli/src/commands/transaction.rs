@@ -45,7 +45,7 @@ pub(crate) enum Action {
         #[arg(long = "producer-id", value_name = "ID")]
         producers: Vec<i64>,
         /// List only transactions that started more than this long ago, for example 10m
-        #[arg(long, value_name = "DURATION", value_parser = humantime::parse_duration)]
+        #[arg(long, value_name = "DURATION", value_parser = gofka_core::time::parse_duration)]
         older_than: Option<Duration>,
     },
     /// Show the producer, start time and partitions of transactions
@@ -77,7 +77,7 @@ pub(crate) enum Action {
         #[arg(value_name = "TOPIC")]
         topics: Vec<String>,
         /// Show only transactions whose latest record is older than this
-        #[arg(long, value_name = "DURATION", value_parser = humantime::parse_duration)]
+        #[arg(long, value_name = "DURATION", value_parser = gofka_core::time::parse_duration)]
         #[arg(default_value = "15m")]
         max_transaction_timeout: Duration,
     },

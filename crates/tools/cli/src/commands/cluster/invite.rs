@@ -9,8 +9,8 @@ use gofka_admin::security;
 use gofka_admin::users::client_files::create;
 use gofka_client::blocking::Client;
 use gofka_core::security::SecurityRequest;
+use gofka_core::time::parse_duration;
 use gofka_core::user_messages::plain;
-use humantime::parse_duration;
 
 use crate::{Stop, output};
 

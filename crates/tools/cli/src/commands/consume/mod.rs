@@ -48,7 +48,7 @@ pub(crate) struct ConsumeArgs {
     to: Option<OffsetSpec>,
     /// How long --to waits for open transactions, which block the records after them
     #[arg(long, value_name = "DURATION", default_value = "90s")]
-    #[arg(value_parser = humantime::parse_duration)]
+    #[arg(value_parser = gofka_core::time::parse_duration)]
     wait: Duration,
     /// Stop after this number of records
     #[arg(short = 'n', long, value_name = "N")]

@@ -74,7 +74,7 @@ enum Command {
         hits: u64,
         /// How long to wait
         #[arg(long, value_name = "DURATION", default_value = "30s")]
-        #[arg(value_parser = humantime::parse_duration)]
+        #[arg(value_parser = gofka_core::time::parse_duration)]
         timeout: Duration,
     },
     /// Show the requests of each client, their commits, or the errors that they received

@@ -70,7 +70,7 @@ pub(crate) enum Action {
         /// Wait up to this long until the groups have committed all records, and fail if they have
         /// not
         #[arg(long, value_name = "DURATION", requires = "groups")]
-        #[arg(value_parser = humantime::parse_duration)]
+        #[arg(value_parser = gofka_core::time::parse_duration)]
         wait: Option<Duration>,
     },
     /// Reset the offsets of an inactive group

@@ -59,7 +59,7 @@ pub(super) fn duration_ms(text: &str) -> Option<i64> {
         // An M before the T would mean months.
         days.strip_suffix('d')?.parse::<u32>().ok()?;
     }
-    humantime::parse_duration(&format!("{days}{time}")).ok()?.as_millis().try_into().ok()
+    gofka_core::time::parse_duration(&format!("{days}{time}")).ok()?.as_millis().try_into().ok()
 }
 
 #[cfg(test)]
