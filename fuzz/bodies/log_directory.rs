@@ -14,7 +14,7 @@ use gofka_core::record::{BatchBuilder, Compression, NewRecord, TimestampType, sp
 use gofka_core::time::TimestampMs;
 use gofka_storage::{Claim, DirOptions, Log, LogDirs};
 
-const NOW: TimestampMs = TimestampMs(1_700_000_000_000);
+pub(crate) const NOW: TimestampMs = TimestampMs(1_700_000_000_000);
 const NAMES: [&str; 16] = [
     "meta.properties",
     "recovery-point-offset-checkpoint",
@@ -34,7 +34,7 @@ const NAMES: [&str; 16] = [
     "t-0/00000000000000000008.snapshot",
 ];
 
-fn open(dir: &Path) -> Option<(LogDirs, Option<Arc<Log>>)> {
+pub(crate) fn open(dir: &Path) -> Option<(LogDirs, Option<Arc<Log>>)> {
     let options = DirOptions {
         node_id: NodeId(0),
         cluster_id: None,
@@ -53,11 +53,11 @@ fn open(dir: &Path) -> Option<(LogDirs, Option<Arc<Log>>)> {
     Some((dirs, log))
 }
 
-fn config() -> TopicConfig {
+pub(crate) fn config() -> TopicConfig {
     TopicConfig { segment_bytes: 400, ..TopicConfig::default() }
 }
 
-fn append(log: &Log) {
+pub(crate) fn append(log: &Log) {
     let mut batch = BatchBuilder::new(Offset::ZERO, Compression::None, TimestampType::CreateTime);
     for index in 0..4 {
         let timestamp = TimestampMs(NOW.0 + index);
@@ -108,6 +108,11 @@ pub(crate) fn run(dir: &Path, data: &[u8]) {
         rest = after;
     }
     let Some((dirs, Some(log))) = open(&dir) else { return };
+    check_restart(&dir, dirs, log);
+}
+
+/// Appends to the log and closes it. The next start must find the same records.
+pub(crate) fn check_restart(dir: &Path, dirs: LogDirs, log: Arc<Log>) {
     append(&log);
     let found = (log.log_start_offset(), log.log_end_offset());
     let whole = read(&log);
@@ -115,14 +120,14 @@ pub(crate) fn run(dir: &Path, data: &[u8]) {
         return;
     }
     drop((dirs, log));
-    let (_dirs, log) = open(&dir).expect("it was closed");
+    let (_dirs, log) = open(dir).expect("it was closed");
     let log = log.expect("it was there");
     assert_eq!((log.log_start_offset(), log.log_end_offset()), found);
     assert_eq!(read(&log), whole);
 }
 
 /// The bytes of all batches, or nothing where one is damaged.
-fn read(log: &Log) -> Option<Vec<u8>> {
+pub(crate) fn read(log: &Log) -> Option<Vec<u8>> {
     let end = log.log_end_offset();
     let mut from = log.log_start_offset();
     let mut whole = Vec::new();

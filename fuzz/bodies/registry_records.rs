@@ -35,6 +35,11 @@ pub(crate) fn seeds() -> Vec<Vec<u8>> {
             (version("a"), json!({"id": 4, "schemaType": "XML", "schema": "<a/>"})),
             (key("MODE", "a".into()), Value::Null),
         ],
+        // Redpanda's keys have the offset that their writer expected.
+        [("a", 0), ("b", 0), ("c", 1), ("d", 3), ("e", 9)].map(|(subject, seq)| {
+            let key = json!({"keytype": "SCHEMA", "subject": subject, "version": 1, "seq": seq});
+            (key, json!({"id": 1, "schema": "\"int\""}))
+        }),
     ];
     let line = |(key, value): (Value, Value)| match value {
         Value::Null => key.to_string(),

@@ -1,5 +1,6 @@
 //! Everything that a client of the REST API sends, and any stored value on its way back as JSON.
 
+use base64::prelude::{BASE64_URL_SAFE_NO_PAD, Engine};
 use bytes::Bytes;
 use gofka_core::ids::TopicId;
 use gofka_core::time::TimestampMs;
@@ -18,6 +19,10 @@ pub(crate) fn seeds() -> Vec<Vec<u8>> {
     let receipt = Receipt { lease: TopicId::NONE.0, topic: TopicId::NONE, partition: 1, offset: 2 };
     let receipts = format!(r#"{{"receipts":["{}"]}}"#, receipt.encode());
     let cursor = Cursor::new(TopicId::NONE, Some(3)).encode();
+    // A cursor without its base64: two offsets, their epochs, one sample and the processes.
+    let sampled = format!("\x01{}\x02\x08\x02\x02\x02\x02\x01\x02\x02\x05\x07", "\0".repeat(17));
+    let parsed = Cursor::parse(&BASE64_URL_SAFE_NO_PAD.encode(&sampled));
+    assert!(parsed.is_ok_and(|cursor| cursor.samples().len() == 1));
     let seeds = [
         ("/topics/a%2Db/partitions/1", "{\"a\\\"\":\r\n[1e9,{}]}"),
         ("from=2026-01-31T12:00:00%2B02:00&limit=5&wait=10ms&format=text", ""),
@@ -36,6 +41,7 @@ pub(crate) fn seeds() -> Vec<Vec<u8>> {
             r#"{"records":[{"headers":[{"key":"a","value":"YQ=="}]}]}"#,
         ),
         (&cursor, &receipts),
+        ("from=18446744073709551615s1000ms", sampled.as_str()),
     ];
     seeds.map(|(line, body)| format!("{line}\n{body}").into_bytes()).into()
 }
@@ -48,7 +54,12 @@ pub(crate) fn run(data: &[u8]) {
         let _ = Query::parse(route.action, &line);
         let _ = route.matches(&line).then(|| route.target(&line));
     }
-    if let Ok(cursor) = Cursor::parse(&line) {
+    // The fuzzer changes the fields of a cursor more easily without base64.
+    let cursors = [Cursor::parse(&line), Cursor::parse(&BASE64_URL_SAFE_NO_PAD.encode(&body))];
+    for cursor in cursors.into_iter().flatten() {
+        for sample in cursor.samples() {
+            assert!((0..cursor.offset(sample.partition)).contains(&sample.offset));
+        }
         assert_eq!(Cursor::parse(&cursor.encode()), Ok(cursor));
     }
     for receipt in receipt::parse_all(Vec::new(), &body).unwrap_or_default() {

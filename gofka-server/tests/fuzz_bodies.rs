@@ -1,5 +1,6 @@
 //! The body of every fuzz target on the stable toolchain: its seeds as they are, and each of them
 //! with a few changes. It keeps the targets compiling, and finds what needs no luck.
+//! `gofka-cli` runs the body of `commands`.
 
 #[path = "../../fuzz/bodies/acls.rs"]
 mod acls;
@@ -9,6 +10,8 @@ mod certificates;
 mod client_metrics;
 #[path = "../../fuzz/bodies/codecs.rs"]
 mod codecs;
+#[path = "../../fuzz/feed.rs"]
+mod feed;
 #[path = "../../fuzz/bodies/group_records.rs"]
 mod group_records;
 #[path = "../../fuzz/bodies/handler.rs"]
@@ -29,9 +32,10 @@ mod login_modules;
 mod logins;
 #[path = "../../fuzz/bodies/name_rules.rs"]
 mod name_rules;
-mod random;
 #[path = "../../fuzz/bodies/records.rs"]
 mod records;
+#[path = "../../fuzz/bodies/recovery.rs"]
+mod recovery;
 #[path = "../../fuzz/bodies/registry_records.rs"]
 mod registry_records;
 #[path = "../../fuzz/bodies/registry_requests.rs"]
@@ -53,39 +57,9 @@ mod tokens;
 #[path = "../../fuzz/bodies/topic_patterns.rs"]
 mod topic_patterns;
 
-use random::Random;
+use feed::feed;
 use std::panic;
 use std::sync::atomic::{AtomicUsize, Ordering};
-
-impl Random {
-    /// `seed` with one to four changes: a bit, a claim, a cut, a part that comes twice.
-    fn changed(&mut self, seed: &[u8]) -> Vec<u8> {
-        let mut input = seed.to_vec();
-        for _ in 0..=self.below(4) {
-            let at = self.below(input.len() + 1);
-            match self.below(5) {
-                0 => input.truncate(at),
-                1 => drop(input.splice(at..at, [0x7f, 0xff, 0xff, 0xff])),
-                2 => input.extend_from_within(at..),
-                _ if at < input.len() => input[at] ^= 1 << self.below(8),
-                _ => input.push(self.below(256) as u8),
-            }
-        }
-        input
-    }
-}
-
-/// Runs `body` on each of `seeds`, and on so many changed forms of each.
-fn feed(seeds: impl IntoIterator<Item = Vec<u8>>, changes: usize, body: impl Fn(&[u8])) {
-    let mut random = Random(0x9e37_79b9_7f4a_7c15);
-    let mut count = 0;
-    for seed in seeds {
-        body(&seed);
-        (0..changes).for_each(|_| body(&random.changed(&seed)));
-        count += 1;
-    }
-    assert!(count > 0, "there are no seeds");
-}
 
 #[test]
 fn codecs_take_any_bytes() {
@@ -112,6 +86,12 @@ fn the_files_of_a_log_take_any_bytes() {
 fn a_log_directory_takes_any_bytes() {
     let dir = tempfile::tempdir().unwrap();
     feed(log_directory::seeds(), 300, |input| log_directory::run(dir.path(), input));
+}
+
+#[test]
+fn no_journal_or_summary_costs_a_synced_record() {
+    let dir = tempfile::tempdir().unwrap();
+    feed(recovery::seeds(), 50, |input| recovery::run(dir.path(), input));
 }
 
 #[test]

@@ -11,33 +11,35 @@ use crate::{root, step};
 
 const CARGO_FUZZ: &str = "0.13.1";
 
-/// Every target, and what it gets.
-const TARGETS: [&str; 25] = [
-    "request",
-    "responses",
-    "handler",
-    "records",
-    "codecs",
-    "settings",
-    "group_records",
-    "topic_patterns",
-    "log_files",
-    "log_directory",
-    "certificates",
-    "key_stores",
-    "logins",
-    "login_modules",
-    "invitations",
-    "tokens",
-    "name_rules",
-    "kerberos_names",
-    "acls",
-    "client_metrics",
-    "registry_requests",
-    "registry_records",
-    "rest",
-    "schemas",
-    "stored_objects",
+/// Every target, and the feature that it requires in `fuzz/Cargo.toml`.
+const TARGETS: [(&str, Option<&str>); 27] = [
+    ("request", Some("logic")),
+    ("responses", Some("logic")),
+    ("handler", Some("broker")),
+    ("records", Some("logic")),
+    ("codecs", None),
+    ("settings", Some("broker")),
+    ("group_records", Some("logic")),
+    ("topic_patterns", Some("logic")),
+    ("log_files", None),
+    ("log_directory", None),
+    ("certificates", Some("broker")),
+    ("key_stores", Some("broker")),
+    ("logins", Some("logic")),
+    ("login_modules", None),
+    ("invitations", Some("broker")),
+    ("tokens", Some("broker")),
+    ("name_rules", Some("logic")),
+    ("kerberos_names", Some("logic")),
+    ("acls", Some("logic")),
+    ("client_metrics", Some("broker")),
+    ("registry_requests", Some("logic")),
+    ("registry_records", Some("logic")),
+    ("rest", None),
+    ("schemas", None),
+    ("stored_objects", Some("broker")),
+    ("recovery", None),
+    ("commands", Some("commands")),
 ];
 
 /// What an input may be at most; long ones are slow and find little.
@@ -60,15 +62,24 @@ pub(crate) fn run(options: &Options) -> Result<(), String> {
     let target_dir = root().join("target");
     install(&target_dir.join("tools"))?;
     let seconds = format!("-max_total_time={}", options.seconds);
+    let names = TARGETS.map(|(name, _)| name);
     let asked = options.targets.iter().map(String::as_str);
     let targets: Vec<&str> =
-        if options.targets.is_empty() { TARGETS.into() } else { asked.collect() };
+        if options.targets.is_empty() { names.into() } else { asked.collect() };
+    // All targets get the same features, so that no library is compiled twice.
+    let mut features: Vec<&str> = Vec::new();
+    for target in &targets {
+        let Some((_, feature)) = TARGETS.into_iter().find(|(name, _)| name == target) else {
+            return Err(format!("no fuzz target {target}; there are {}", names.join(", ")));
+        };
+        features.extend(feature);
+    }
+    features.sort_unstable();
+    features.dedup();
+    let features = features.join(",");
     let path = std::env::var("PATH").unwrap_or_default();
     let path = format!("{}:{path}", target_dir.join("tools/bin").display());
     for target in targets {
-        if !TARGETS.contains(&target) {
-            return Err(format!("no fuzz target {target}; there are {}", TARGETS.join(", ")));
-        }
         let corpus = target_dir.join("fuzz-corpus").join(target);
         std::fs::create_dir_all(&corpus).map_err(|e| format!("{}: {e}", corpus.display()))?;
         let artifacts = format!("-artifact_prefix={}/fuzz-found-{target}-", target_dir.display());
@@ -85,6 +96,9 @@ pub(crate) fn run(options: &Options) -> Result<(), String> {
             // The sanitizer makes the build slow and finds nothing in code without `unsafe`.
             "--sanitizer",
             "none",
+            "--codegen-units=16",
+            "--features",
+            &features,
             target,
             &corpus,
             "--",

@@ -31,11 +31,8 @@ impl LogDirs {
         self.write_summaries(number, now)
     }
 
-    pub(crate) fn write_summaries(
-        &self,
-        number: usize,
-        now: TimestampMs,
-    ) -> Result<(), StorageError> {
+    /// The same, however few logs the directory has.
+    pub fn write_summaries(&self, number: usize, now: TimestampMs) -> Result<(), StorageError> {
         let dir = &self.dirs[number];
         let mut file = dir.summary_file.lock();
         let logs = self.logs_in(dir);
