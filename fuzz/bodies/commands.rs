@@ -84,9 +84,9 @@ static TOOL: Tool =
     Tool { name: "tool", instead: "gofka", flags: "topic|t= config= state? list", run: |_| Ok(()) };
 
 pub(crate) fn seeds() -> Vec<Vec<u8>> {
-    let folder = tempfile::tempdir().expect("a folder");
+    let directory = tempfile::tempdir().expect("a directory");
     for text in CLUSTER_FILES {
-        assert_eq!(cluster_file(folder.path(), text.as_bytes()), Ok(()), "{text}");
+        assert_eq!(cluster_file(directory.path(), text.as_bytes()), Ok(()), "{text}");
     }
     let mut seeds =
         vec![(FLAGS, "-t a --config=b=c --state --list=true word"), (PROVIDERS, PROPERTIES)];
@@ -108,7 +108,7 @@ pub(crate) fn run(dir: &Path, data: &[u8]) {
 
 fn cluster_file(dir: &Path, input: &[u8]) -> gofka_admin::Result<()> {
     let path = dir.join("cluster");
-    std::fs::write(&path, input).expect("the folder takes files");
+    std::fs::write(&path, input).expect("the directory takes files");
     let file = ClusterFile::read(&path)?;
     let mut names = HashSet::new();
     for topic in &file.topics {

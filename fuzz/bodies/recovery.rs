@@ -34,8 +34,8 @@ const FILE_HEADER_BYTES: usize = 64;
 const ENTRY_HEADER_BYTES: usize = 60;
 
 pub(crate) fn seeds() -> Vec<Vec<u8>> {
-    let folder = tempfile::tempdir().expect("a folder");
-    let dir = folder.path().join("data");
+    let directory = tempfile::tempdir().expect("a directory");
+    let dir = directory.path().join("data");
     let entries = [journal_entry(2, GENERATION ^ 1), journal_entry(3, GENERATION)].concat();
     let journal = [journal_header(entries.len()), entries].concat();
     let format_4 = [journal_entry(2, GENERATION), journal_entry(3, GENERATION)].concat();
@@ -93,7 +93,7 @@ fn batch(offset: i32) -> bytes::Bytes {
 /// Replaces `dir` with that of a killed broker, whose one log is synced and summarized.
 fn write_log(dir: &Path) {
     let _ = fs::remove_dir_all(dir);
-    fs::create_dir_all(dir).expect("a folder");
+    fs::create_dir_all(dir).expect("a directory");
     let (dirs, _) = open(dir).expect("a new directory");
     let id = TopicId(Uuid::from_u128(TOPIC));
     let log = dirs.create(&TopicPartition::new("t", 0), id, Arc::new(config())).expect("a new log");
