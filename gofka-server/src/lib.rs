@@ -11,3 +11,7 @@ mod faults;
 pub mod http;
 #[cfg(feature = "commands")]
 mod restore;
+
+#[cfg(test)]
+#[path = "../../fuzz/mutation.rs"]
+mod mutation;

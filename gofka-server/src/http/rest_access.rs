@@ -236,3 +236,20 @@ fn parse_origin(text: &str) -> Result<String, RunError> {
         ))),
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::mutation::fuzz;
+
+    #[test]
+    fn fuzzed_origins_have_no_path_or_wildcard() {
+        fuzz(&["https://App.example:443/", "http://[::1]:8080"], |input| {
+            let text = str::from_utf8(input).ok()?;
+            let origin = parse_origin(text).ok()?;
+            assert!(text.to_ascii_lowercase().starts_with(&origin));
+            assert!(!origin.split_once("://").unwrap().1.contains(['/', '*']));
+            Some(())
+        });
+    }
+}

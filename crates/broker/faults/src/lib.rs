@@ -36,3 +36,7 @@ pub use messages::{
 pub use node::{Batch, NodeFaults, RefusedBatches};
 pub use rule::{InvalidRule, RuleSpec};
 pub use rule_set::RuleState;
+
+#[cfg(test)]
+#[path = "../../../../fuzz/mutation.rs"]
+mod mutation;

@@ -335,6 +335,7 @@ pub(crate) mod tests {
 
     use super::*;
     use crate::messages::Subject;
+    use crate::mutation::fuzz;
 
     #[derive(Parser)]
     struct Line {
@@ -413,5 +414,22 @@ pub(crate) mod tests {
             let selected = Rule::new(spec(flags)).unwrap().select(&request);
             assert_eq!(selected.map(|(_, positions)| positions), expected, "{flags}");
         }
+    }
+
+    #[test]
+    fn fuzzed_rules_are_shown_as_flags_that_give_the_same_rule() {
+        let seeds = [
+            r#"{"api":"offset_commit","error":16,"group":"a b*","times":2}"#,
+            r#"{"api":"SchemaRegistry","error":"503","subject":"é*","skip":1}"#,
+            r#"{"topic":"o*","partition":0,"node":1,"delay_ms":5,"rate":0.5,"seed":7}"#,
+        ];
+        fuzz(&seeds, |input| {
+            let rule = Rule::new(serde_json::from_slice(input).ok()?).ok()?;
+            let _ = rule.select(&produce(&[("orders", 0)]));
+            let words = shlex::split(&format!("add {}", rule.spec)).unwrap();
+            let again = Rule::new(Line::try_parse_from(words).unwrap().spec).unwrap();
+            assert_eq!(again.spec, rule.spec);
+            Some(())
+        });
     }
 }

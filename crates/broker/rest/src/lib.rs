@@ -26,3 +26,7 @@ mod write;
 pub use caller::{Admitted, Caller};
 pub use dispatch::RestApi;
 pub use responses::{error_response, wants_stream};
+
+#[cfg(test)]
+#[path = "../../../../fuzz/mutation.rs"]
+mod mutation;

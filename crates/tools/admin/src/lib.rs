@@ -37,3 +37,7 @@ pub use connection::ConnectionSettings;
 pub use error::{Error, Result, all_done, check, check_operation, first_errors};
 pub use list::List;
 pub use offset_spec::OffsetSpec;
+
+#[cfg(test)]
+#[path = "../../../../fuzz/mutation.rs"]
+mod mutation;

@@ -34,3 +34,7 @@ use interrupt::Interrupt;
 use output::Output;
 use progress::say;
 use stop::Stop;
+
+#[cfg(test)]
+#[path = "../../../../fuzz/mutation.rs"]
+mod mutation;

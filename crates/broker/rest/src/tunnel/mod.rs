@@ -59,3 +59,31 @@ impl Frame {
 fn invalid_frame() -> io::Error {
     io::Error::new(io::ErrorKind::InvalidData, "received an invalid frame of the REST API")
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::mutation::fuzz;
+
+    #[test]
+    fn fuzzed_frames_keep_their_body_when_written_again() {
+        let peer: std::net::SocketAddr = "[::1]:1".parse().unwrap();
+        let caller = Caller { user: Some("é".into()), peer, local: peer.ip() };
+        let watch = Watch {
+            topic: gofka_core::ids::Uuid::nil(),
+            partitions: vec![(0, 1), (i32::MIN, i64::MAX)],
+            queue: Some(("workers".into(), 1)),
+        };
+        let heads = [Head::Request { caller, key: 1, version: 12 }, Head::Watch(watch), Head::Ping];
+        let seeds = heads.map(|head| postcard::to_stdvec(&(u64::MAX, head, *b"body")).unwrap());
+        fuzz(&seeds, |input| {
+            let frame = Frame::parse(&Bytes::copy_from_slice(input)).ok()?;
+            assert!(input.ends_with(&frame.body));
+            let mut written = postcard::to_stdvec(&(frame.id, &frame.head)).unwrap();
+            written.extend_from_slice(&frame.body);
+            let again = Frame::parse(&Bytes::from(written)).unwrap();
+            assert_eq!((again.id, again.body), (frame.id, frame.body));
+            Some(())
+        });
+    }
+}

@@ -225,7 +225,8 @@ fn named(topic: &TopicName, partitions: &[i32]) -> impl Iterator<Item = (String,
 
 #[cfg(test)]
 mod tests {
-    use super::assigned;
+    use super::{assigned, subscribed};
+    use crate::mutation::fuzz;
 
     #[test]
     fn an_assignment_is_read_without_trusting_its_counts() {
@@ -233,5 +234,18 @@ mod tests {
         assert_eq!(assigned(bytes), Some(vec![("t".to_owned(), 4), ("t".to_owned(), 7)]));
         assert_eq!(assigned(b"\0\0\x7f\xff\xff\xff"), None);
         assert_eq!(assigned(b""), None);
+    }
+
+    #[test]
+    fn fuzzed_subscriptions_give_the_topics_that_were_written() {
+        fuzz(&[b"\0\x03\0\0\0\x02\0\x01t\0\x06orders\xff\xff\xff\xff"], |input| {
+            let mut written = Vec::new();
+            for topic in subscribed(input)? {
+                written.extend_from_slice(&(topic.len() as u16).to_be_bytes());
+                written.extend_from_slice(topic.as_bytes());
+            }
+            assert!(input[6..].starts_with(&written));
+            Some(())
+        });
     }
 }

@@ -185,3 +185,30 @@ fn explain(producer: &Producer, error: &KafkaError) -> Error {
         _ => cause(producer, error).into(),
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::mutation::fuzz;
+
+    #[test]
+    fn fuzzed_files_give_a_value_only_to_records_that_have_one() {
+        let seeds = [
+            r#"[{"key":7,"value":{"hex":"00ff"}},{"timestamp":1,"partition":0}]"#,
+            r#"{"headers":{"a":null,"b":"é"},"timestamp":"2026-01-31T12:00:00Z"}"#,
+            "\u{feff}{\"value\":1}\r\n\r\n{\"headers\":[[\"a\",2]]}",
+        ];
+        let directory = tempfile::tempdir().unwrap();
+        let path = directory.path().join("records");
+        fuzz(&seeds, |input| {
+            std::fs::write(&path, input).unwrap();
+            let result = each_in_file(&path, &mut |line| {
+                let (record, has_value) = json::parse(line, Encoded::default())?;
+                assert!(has_value || record.value.is_none());
+                Ok(())
+            });
+            std::fs::remove_file(&path).unwrap();
+            result.ok()
+        });
+    }
+}

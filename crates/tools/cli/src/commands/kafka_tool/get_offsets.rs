@@ -94,3 +94,21 @@ fn range(flag: &str, text: &str) -> Result<Range<i32>> {
     let start = if start.is_empty() { 0 } else { number(flag, start)? };
     Ok(start..if end.is_empty() { i32::MAX } else { number(flag, end)? })
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::mutation::fuzz;
+
+    #[test]
+    fn fuzzed_partition_lists_give_one_rule_for_each_item() {
+        fuzz(&["a:1,b:2-5", "a:-3,b:4-,c"], |input| {
+            let text = str::from_utf8(input).ok()?;
+            let mut flags = Flags::parse(&TOOL, &[format!("--topic-partitions={text}")]).ok()?;
+            let rules = rules(&mut flags).ok()?;
+            assert_eq!(rules.len(), text.split(',').count());
+            assert!(rules.iter().all(|(_, range)| range.start >= 0));
+            Some(())
+        });
+    }
+}

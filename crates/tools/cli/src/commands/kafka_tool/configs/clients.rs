@@ -132,3 +132,20 @@ fn alter_quotas(
     }
     quotas::alter(client, vec![(entity, limits)])
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::mutation::fuzz;
+
+    #[test]
+    fn fuzzed_credentials_keep_the_whole_password() {
+        fuzz(&["password=a,b=é", "iterations=8192,password=a"], |input| {
+            let text = str::from_utf8(input).ok()?;
+            let (password, iterations) = credential(ScramMechanism::Sha256, text).ok()?;
+            assert_eq!(password, text.split_once("password=").unwrap().1);
+            assert!((ITERATIONS..=ITERATIONS_MAX).contains(&iterations));
+            Some(())
+        });
+    }
+}

@@ -202,3 +202,24 @@ fn describe(client: &mut Client, entity: &Entity, with_defaults: bool) -> Result
     }
     Ok(())
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::mutation::fuzz;
+
+    #[test]
+    fn fuzzed_settings_are_split_in_order() {
+        fuzz(&["a=1,b=[x,y],c=", "a = [password=é]"], |input| {
+            let mut rest = str::from_utf8(input).ok()?;
+            while !rest.is_empty() {
+                let (key, value, more) = first_setting(rest)?;
+                assert!(!key.contains([',', '=']));
+                let between = rest.strip_prefix(key).unwrap().strip_suffix(more).unwrap();
+                assert!(between.starts_with('=') && between.contains(value));
+                rest = more;
+            }
+            Some(())
+        });
+    }
+}

@@ -168,3 +168,32 @@ impl LineFormat {
         self.null_marker.as_ref().is_none_or(|marker| marker.as_bytes() != data).then_some(data)
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::mutation::fuzz;
+
+    #[test]
+    fn fuzzed_lines_keep_their_key_and_value() {
+        for (separator, ignores_errors) in [(",", false), ("€", true), ("", true)] {
+            let format = LineFormat {
+                headers_end: Some("\t".into()),
+                key_end: Some("é".into()),
+                headers_separator: separator.into(),
+                header_key_end: ":".into(),
+                null_marker: Some("null".into()),
+                ignores_errors,
+            };
+            fuzz(&["a:1,b:null€c:\tkeyévalue", "null\tnullénull"], |line| {
+                let record = format.parse("orders", line).ok()?;
+                let rest = line.strip_suffix(record.payload.unwrap_or(b"null")).unwrap();
+                if let Some(key) = record.key {
+                    assert!(rest.ends_with(&[key, "é".as_bytes()].concat()));
+                    assert_eq!(find("é".as_bytes(), key), None);
+                }
+                Some(())
+            });
+        }
+    }
+}

@@ -170,3 +170,22 @@ fn create(
     }
     printed
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::mutation::fuzz;
+
+    #[test]
+    fn fuzzed_assignments_keep_each_replica() {
+        fuzz(&["1", "1:2, 2:3,3 : 1"], |input| {
+            let text = str::from_utf8(input).ok()?;
+            let mut flags = Flags::parse(&TOOL, &[format!("--replica-assignment={text}")]).ok()?;
+            let partitions = model(&mut flags).ok()?.assignments;
+            assert_eq!(partitions.len(), text.split(',').count());
+            let replicas = partitions.iter().flat_map(|partition| &partition.broker_ids);
+            assert_eq!(replicas.count(), text.split([',', ':']).count());
+            Some(())
+        });
+    }
+}

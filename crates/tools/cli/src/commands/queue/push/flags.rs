@@ -119,3 +119,20 @@ fn parse_header(line: &str) -> Option<(HeaderName, HeaderValue)> {
     let (name, value) = line.split_once(':')?;
     Some((name.trim().parse().ok()?, value.trim().parse().ok()?))
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::mutation::fuzz;
+
+    #[test]
+    fn fuzzed_header_lines_cannot_set_the_headers_of_a_job() {
+        fuzz(&["Authorization: Bearer a:b", "Content-Length0: 1", "0Gofka-Job-Id: 1"], |input| {
+            let mut headers = HeaderMap::new();
+            add_header(&mut headers, str::from_utf8(input).ok()?, "the line").ok()?;
+            let name = headers.keys().next().unwrap().as_str();
+            assert!(name != "content-length" && !name.starts_with(PREFIX));
+            Some(())
+        });
+    }
+}

@@ -92,3 +92,44 @@ impl JobHeaders {
         Ok(())
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use bytes::Bytes;
+    use gofka_core::ids::{Offset, Uuid};
+    use gofka_core::time::TimestampMs;
+    use percent_encoding::percent_decode;
+
+    use super::*;
+    use crate::commands::queue::membership::Identity;
+    use crate::mutation::fuzz;
+
+    #[test]
+    fn fuzzed_records_keep_their_key_and_set_only_their_own_headers() {
+        let identity = Identity { group: "é".into(), member: "m".into(), topic: "t".into() };
+        fuzz(&["a %41|{}|Host|b", "é|1|Content-Type|text/plain", "||a"], |input| {
+            let mut parts = input.split(|byte| *byte == b'|').map(Bytes::copy_from_slice);
+            let record = Record {
+                offset: Offset(i64::MAX),
+                timestamp: TimestampMs(i64::MIN),
+                key: parts.next(),
+                value: parts.next(),
+                headers: vec![(parts.next()?, parts.next())],
+            };
+            let job = Job {
+                identity: &identity,
+                topic_id: Uuid::nil(),
+                partition: 0,
+                deliveries: 1,
+                record: &record,
+            };
+            let mut headers = for_job(&job).ok()?;
+            let key: Bytes = percent_decode(headers["gofka-job-key"].as_bytes()).collect();
+            assert_eq!(Some(key), record.key);
+            headers.remove(CONTENT_TYPE).unwrap();
+            headers.remove(CONTENT_LENGTH).unwrap();
+            assert!(headers.keys().all(|name| name.as_str().starts_with(PREFIX)));
+            Some(())
+        });
+    }
+}

@@ -172,6 +172,7 @@ async fn excerpt(mut response: Response) -> String {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::mutation::fuzz;
 
     #[test]
     fn only_an_unavailable_service_gets_a_pause_and_that_has_a_limit() {
@@ -187,5 +188,15 @@ mod tests {
             let headers = HeaderMap::from_iter([(RETRY_AFTER, retry_after.parse().unwrap())]);
             assert_eq!(pause(status, &headers).as_secs(), seconds, "{status} {retry_after}");
         }
+    }
+
+    #[test]
+    fn fuzzed_pauses_stay_within_the_limit() {
+        fuzz(&["7", "Fri, 01 Jan 2027 12:00:00 GMT"], |input| {
+            let value = reqwest::header::HeaderValue::from_bytes(input).ok()?;
+            let headers = HeaderMap::from_iter([(RETRY_AFTER, value)]);
+            assert!(pause(503, &headers).as_secs() <= PAUSE_SECONDS_MAX);
+            Some(())
+        });
     }
 }
