@@ -15,51 +15,26 @@ import time
 import wire
 
 
-def topics_of(args):
-    """Topics whose partitions are all wanted: one has the name, more have numbers."""
-    if args.topics == 1:
-        return [args.topic]
-    return [f"{args.topic}{index}" for index in range(args.topics)]
-
-
-def acknowledged(sock, left, batch):
-    """Sends to every partition in `left`, and takes out those that acknowledge."""
-    for topic in list(left):
-        still = wire.refused(topic, wire.call(sock, wire.produce_to(topic, left[topic], batch)))
-        if still:
-            left[topic] = still
-        else:
-            del left[topic]
-    return not left
-
-
 def now():
     return time.clock_gettime(time.CLOCK_MONOTONIC)
 
 
 def first_ack(args, host, port):
-    """Says READY, then tries until one record is acknowledged, then one on every partition."""
+    """Says READY, then creates the topic and tries until one record is acknowledged."""
     batch = wire.one_record_batch()
-    topics = topics_of(args)
-    metadata = wire.frame(3, 4, struct.pack(">i", 1) + wire.text(topics[0]) + b"\x01")
-    first = None
-    left = {topic: list(range(args.partitions)) for topic in topics}
+    metadata = wire.frame(3, 4, struct.pack(">i", 1) + wire.text(args.topic) + b"\x01")
     print("READY", flush=True)
     deadline = time.monotonic() + 600
     while time.monotonic() < deadline:
         try:
             with socket.create_connection((host, port), timeout=120) as sock:
-                while first is None and time.monotonic() < deadline:
-                    if args.create:
-                        wire.call(sock, wire.create_topics(topics, args.partitions))
+                while time.monotonic() < deadline:
+                    wire.call(sock, wire.create_topics([args.topic], 1))
                     wire.call(sock, metadata)
-                    if acknowledged(sock, {topics[0]: [0]}, batch):
-                        first = now()
-                    else:
-                        time.sleep(0.001)
-                while not acknowledged(sock, left, batch) and time.monotonic() < deadline:
+                    response = wire.call(sock, wire.produce_to(args.topic, [0], batch))
+                    if not wire.refused(args.topic, response):
+                        return {"acknowledged_at": now()}
                     time.sleep(0.001)
-                return {"acknowledged_at": first, "all_acknowledged_at": now()}
         except OSError:
             time.sleep(0.001)
     raise SystemExit("no record was acknowledged within 600 s")
@@ -183,9 +158,6 @@ def main():
     parser.add_argument("--seconds", type=int, default=1)
     parser.add_argument("--producers", type=int, default=1)
     parser.add_argument("--codec", default="none")
-    parser.add_argument("--create", action="store_true", help="first-ack creates the topic")
-    parser.add_argument("--topics", type=int, default=1)
-    parser.add_argument("--partitions", type=int, default=1)
     parser.add_argument("--set", action="append", default=[])
     parser.add_argument("--ca", help="the broker's certificate: speak TLS, and log in")
     parser.add_argument("--user")

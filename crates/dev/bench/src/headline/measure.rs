@@ -97,7 +97,7 @@ pub(super) fn three_nodes(system: &System, add: Add<'_>) -> Result<(), String> {
 /// Starts a new node while a client tries to write, and then lets it idle.
 fn start(system: &System, add: Add<'_>) -> Result<(Node, Target), String> {
     let mut node = system.prepare()?;
-    let mut first = Load::spawn("first-ack", &node.bootstrap(), &["--topic", SMALL, "--create"])?;
+    let mut first = Load::spawn("first-ack", &node.bootstrap(), &["--topic", SMALL])?;
     first.line()?;
     process::write_dirty_pages();
     let begin = process::monotonic_seconds();
