@@ -234,3 +234,14 @@ fn records_that_the_source_deletes_with_their_topic_stay_in_the_check() {
     let warnings = &keeper.readiness().summary().items[0].warnings;
     assert_eq!(warnings[1], "at least 90 records were deleted before their copy");
 }
+
+#[test]
+fn the_keeper_forgets_a_topic_that_both_clusters_have_deleted() {
+    let (mut world, mut keeper) = copied();
+    let count = r#""orders": 0"#;
+    assert!(format!("{keeper:?}").contains(count));
+    world.source.delete("orders");
+    world.target.delete("orders");
+    world.run(&mut keeper, INTERVAL);
+    assert!(!format!("{keeper:?}").contains(count));
+}

@@ -118,6 +118,7 @@ impl Keeper {
         match round::run(clusters, &mut self.queues).await {
             Ok(mut round) => {
                 self.note_lost_records(&mut round.readiness);
+                self.uncopied.retain(|topic, _| round.view.copies.contains_key(topic));
                 self.last = Some(round);
                 self.problem = None;
             }
