@@ -116,8 +116,10 @@ impl Rule {
         spec.check_selectors(api)?;
         spec.check_frequency()?;
         spec.api = api.map(api_name);
-        if let Effect::Error(error) = effect {
-            spec.error = Some(error.name().to_owned());
+        match effect {
+            Effect::Error(error) => spec.error = Some(error.name().to_owned()),
+            Effect::Status(status) => spec.error = Some(status.to_string()),
+            _ => {}
         }
         Ok(Self { spec, api, effect })
     }
