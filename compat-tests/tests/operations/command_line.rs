@@ -10,6 +10,7 @@ mod every_command;
 mod group_types;
 mod input;
 mod kafka_tools;
+mod lost_records;
 mod mistakes;
 mod open_transactions;
 mod partitions;

@@ -147,4 +147,10 @@ pub struct NodeFacts {
     /// Whether it has lost contact with the controller quorum.
     #[serde(default)]
     pub is_cut_off: bool,
+    /// Whether its start has found a log missing, or shorter than it was synced.
+    #[serde(default)]
+    pub has_lost_synced_records: bool,
+    /// The value of `gofka_kept_truncations_total`.
+    #[serde(default)]
+    pub kept_truncations: u64,
 }

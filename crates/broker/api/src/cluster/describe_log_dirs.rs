@@ -69,6 +69,8 @@ fn node_facts(context: &RequestContext, dirs: &[DirDescription]) -> Option<NodeF
         full_dirs: full.map(|dir| dir.path.display().to_string()).collect(),
         stalls: broker.disks().iter().filter_map(|disk| disk.describe_stall()).collect(),
         is_cut_off: broker.partitions.may_be_replaced() && !broker.controller.hears_quorum(),
+        has_lost_synced_records: broker.partitions.dirs().has_lost_synced_records(),
+        kept_truncations: broker.partitions.dirs().kept_truncations(),
     })
 }
 

@@ -7,6 +7,7 @@
 mod balance;
 mod findings;
 mod half_dead;
+mod lost_records;
 mod mirrors;
 mod racks;
 mod slow;
@@ -250,6 +251,7 @@ fn check_facts(id: i32, facts: &NodeFacts, between: (i64, i64), findings: &mut F
         findings.wrong(format!("node {id}: disk"), detail);
     }
     half_dead::check_facts(id, facts, findings);
+    lost_records::check(id, facts, findings);
     let check = format!("node {id}: open files");
     let NodeFacts { open_files, open_files_max, .. } = facts;
     let detail = format!("{open_files} of {open_files_max}");
