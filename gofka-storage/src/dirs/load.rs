@@ -134,6 +134,17 @@ impl LogDirs {
         }
     }
 
+    /// Recovery cannot see that whole batches or segments are missing at the end.
+    fn report_if_shorter(&self, log: &Log, recovery_point: Offset) {
+        let end = log.log_end_offset();
+        if end < recovery_point {
+            self.has_lost_synced_records.store(true, Ordering::Relaxed);
+            tracing::error!(partition = %log.partition, %end, %recovery_point,
+                "the log ends before records that were synced. They return only from another \
+                 replica or a backup");
+        }
+    }
+
     /// Records found after a kill may be only in memory. If the topic promises durability, they are
     /// synced before they are served; otherwise the next background flush syncs them. The journal
     /// is removed once the logs that were `journaled`, from these offsets on, are synced.
@@ -260,8 +271,7 @@ impl LogDirs {
             while let Some(one) = pending.get(next.fetch_add(1, Ordering::Relaxed)) {
                 match open_one(one) {
                     Ok(log) => {
-                        let is_shorter = log.log_end_offset() < one.before.recovery_point;
-                        self.has_lost_synced_records.fetch_or(is_shorter, Ordering::Relaxed);
+                        self.report_if_shorter(&log, one.before.recovery_point);
                         opened.lock().push((one.place.partition.clone(), Arc::new(log)));
                     }
                     Err(error) if error.is_transient() => {
