@@ -199,30 +199,29 @@ impl LogDirs {
         let notes = read_notes(dir)?;
         let mut pending = Vec::new();
         for found in self.inspect(dir)? {
-            let FoundLog { partition, path: folder, topic_id, is_unused_copy, summary } =
-                match found {
-                    Subdirectory::Log(log) => log,
-                    Subdirectory::Foreign(folder) => {
-                        let dir = folder.display();
-                        tracing::info!(%dir, "ignoring a directory that only looks like a partition");
-                        continue;
-                    }
-                    Subdirectory::Deleted(folder) => {
-                        unwanted.extend(discard_deleted(journal, &folder, claim));
-                        self.remove_later(folder, &dir.health, MonotonicMs::default());
-                        continue;
-                    }
-                };
-            if is_unused_copy && !self.is_the_log(dir, &partition, &folder, taken)? {
+            let FoundLog { partition, path, topic_id, is_unused_copy, summary } = match found {
+                Subdirectory::Log(log) => log,
+                Subdirectory::Foreign(path) => {
+                    let dir = path.display();
+                    tracing::info!(%dir, "ignoring a directory that only looks like a partition");
+                    continue;
+                }
+                Subdirectory::Deleted(path) => {
+                    unwanted.extend(discard_deleted(journal, &path, claim));
+                    self.remove_later(path, &dir.health, MonotonicMs::default());
+                    continue;
+                }
+            };
+            if is_unused_copy && !self.is_the_log(dir, &partition, &path, taken)? {
                 continue;
             }
-            if topic_id == TopicId::NONE && remove_if_empty(dir, &folder)? {
+            if topic_id == TopicId::NONE && remove_if_empty(dir, &path)? {
                 continue;
             }
             let (config, topic_id, newest_epoch) = match claim(&partition, topic_id) {
                 Claim::Wanted { topic_id: id, config, leader_epoch } => {
                     if id != topic_id {
-                        unless_full(name_topic(dir, &partition, &folder, id))?;
+                        unless_full(name_topic(dir, &partition, &path, id))?;
                     }
                     (config, id, leader_epoch)
                 }
@@ -230,17 +229,17 @@ impl LogDirs {
                     tracing::info!(%partition, "deleting the log of a deleted or moved replica");
                     journal.take(topic_id, partition.partition);
                     let due = MonotonicMs::default();
-                    self.rename_to_delete(&dir.health, &partition, &folder, due)?;
+                    self.rename_to_delete(&dir.health, &partition, &path, due)?;
                     unwanted.insert(partition);
                     continue;
                 }
                 other => {
                     journal
                         .take(topic_id, partition.partition)
-                        .keep_missing(dir.health.disk(), &folder);
-                    let is_lost = matches!(other, Claim::Lost) && has_records(&folder)?;
+                        .keep_missing(dir.health.disk(), &path);
+                    let is_lost = matches!(other, Claim::Lost) && has_records(&path)?;
                     let set_aside = if is_lost { keep_lost_log } else { rename_to_stray };
-                    unless_full(set_aside(&dir.health, &partition, &folder))?;
+                    unless_full(set_aside(&dir.health, &partition, &path))?;
                     unwanted.insert(partition);
                     continue;
                 }
@@ -249,7 +248,7 @@ impl LogDirs {
             let before = RecoveryInput { newest_epoch, now, ..known };
             let (first_dirty, health) = (notes.first_dirty(&partition), Arc::clone(&dir.health));
             let journal = journal.take(topic_id, partition.partition);
-            let place = LogLocation { partition, topic_id, dir: folder, health, config };
+            let place = LogLocation { partition, topic_id, dir: path, health, config };
             pending.push(Pending { place, before, first_dirty, journal, summary });
         }
         // Another log of that name may be in another directory by now.
