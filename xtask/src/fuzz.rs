@@ -3,44 +3,16 @@
 //! Needs a nightly toolchain. cargo-fuzz is installed below the target directory where it is
 //! missing; inputs that the fuzzer finds stay there too.
 
+use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
+use std::process::Command;
 
 use clap::Args;
+use serde_json::Value;
 
 use crate::{root, step};
 
 const CARGO_FUZZ: &str = "0.13.1";
-
-/// Every target, and the feature that it requires in `fuzz/Cargo.toml`.
-const TARGETS: [(&str, Option<&str>); 27] = [
-    ("request", Some("logic")),
-    ("responses", Some("logic")),
-    ("handler", Some("broker")),
-    ("records", Some("logic")),
-    ("codecs", None),
-    ("settings", Some("broker")),
-    ("group_records", Some("logic")),
-    ("topic_patterns", Some("logic")),
-    ("log_files", None),
-    ("log_directory", None),
-    ("certificates", Some("broker")),
-    ("key_stores", Some("broker")),
-    ("logins", Some("logic")),
-    ("login_modules", None),
-    ("invitations", Some("broker")),
-    ("tokens", Some("broker")),
-    ("name_rules", Some("logic")),
-    ("kerberos_names", Some("logic")),
-    ("acls", Some("logic")),
-    ("client_metrics", Some("broker")),
-    ("registry_requests", Some("logic")),
-    ("registry_records", Some("logic")),
-    ("rest", None),
-    ("schemas", None),
-    ("stored_objects", Some("broker")),
-    ("recovery", None),
-    ("commands", Some("commands")),
-];
 
 /// What an input may be at most; long ones are slow and find little.
 const INPUT_BYTES_MAX: &str = "-max_len=8192";
@@ -62,21 +34,20 @@ pub(crate) fn run(options: &Options) -> Result<(), String> {
     let target_dir = root().join("target");
     install(&target_dir.join("tools"))?;
     let seconds = format!("-max_total_time={}", options.seconds);
-    let names = TARGETS.map(|(name, _)| name);
+    let required = required_features()?;
+    let names: Vec<&str> = required.keys().map(String::as_str).collect();
     let asked = options.targets.iter().map(String::as_str);
     let targets: Vec<&str> =
-        if options.targets.is_empty() { names.into() } else { asked.collect() };
+        if options.targets.is_empty() { names.clone() } else { asked.collect() };
     // All targets get the same features, so that no library is compiled twice.
-    let mut features: Vec<&str> = Vec::new();
+    let mut features = BTreeSet::new();
     for target in &targets {
-        let Some((_, feature)) = TARGETS.into_iter().find(|(name, _)| name == target) else {
+        let Some(needed) = required.get(*target) else {
             return Err(format!("no fuzz target {target}; there are {}", names.join(", ")));
         };
-        features.extend(feature);
+        features.extend(needed.iter().map(String::as_str));
     }
-    features.sort_unstable();
-    features.dedup();
-    let features = features.join(",");
+    let features = Vec::from_iter(features).join(",");
     let path = std::env::var("PATH").unwrap_or_default();
     let path = format!("{}:{path}", target_dir.join("tools/bin").display());
     for target in targets {
@@ -114,6 +85,23 @@ pub(crate) fn run(options: &Options) -> Result<(), String> {
     Ok(())
 }
 
+/// Every target of `fuzz/Cargo.toml`, with the features that it requires.
+fn required_features() -> Result<BTreeMap<String, Vec<String>>, String> {
+    let mut cargo = Command::new(step::cargo_program());
+    cargo.args(["metadata", "--no-deps", "--format-version=1", "--manifest-path"]);
+    let text = step::output(cargo.arg(root().join("fuzz/Cargo.toml")))?;
+    let metadata: Value = serde_json::from_str(&text)
+        .map_err(|cause| format!("cannot read the output of cargo metadata: {cause}"))?;
+    let mut required = BTreeMap::new();
+    for target in metadata["packages"][0]["targets"].as_array().into_iter().flatten() {
+        let name = target["name"].as_str().ok_or("cargo lists a fuzz target without a name")?;
+        let features = target["required-features"].as_array().into_iter().flatten();
+        let features = features.filter_map(Value::as_str).map(str::to_owned).collect();
+        required.insert(name.to_owned(), features);
+    }
+    Ok(required)
+}
+
 fn install(tools: &Path) -> Result<(), String> {
     if tools.join("bin/cargo-fuzz").exists() {
         return Ok(());
@@ -122,4 +110,18 @@ fn install(tools: &Path) -> Result<(), String> {
     let arguments =
         ["install", "--root", &tools, "cargo-fuzz", "--version", CARGO_FUZZ, "--locked"];
     step::cargo("cargo-fuzz", &arguments, &[])
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn every_target_is_found_with_its_features() {
+        let required = required_features().unwrap();
+        let files = std::fs::read_dir(root().join("fuzz/fuzz_targets")).unwrap();
+        assert_eq!(required.len(), files.count());
+        assert_eq!(required["handler"], ["broker"]);
+        assert!(required["codecs"].is_empty());
+    }
 }
