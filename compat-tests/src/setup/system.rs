@@ -5,7 +5,7 @@
 use std::collections::BTreeSet;
 use std::process::Command;
 
-use super::{CHROMIUM, SetupError, run};
+use super::{CHROMIUM, SetupError, lock, run};
 
 /// The packages of a tier of tests.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -109,12 +109,16 @@ pub(super) fn apt_install(packages: &[&str]) -> bool {
     if !is_root() {
         return false;
     }
+    // Tools are installed in parallel, and apt-get fails while another one runs.
+    let Ok(_lock) = lock(".lock-apt") else { return false };
     let apt = |arguments: &[&str]| {
         run(Command::new("apt-get").env("DEBIAN_FRONTEND", "noninteractive").args(arguments))
     };
     // On a new machine, an installation needs a fresh index. Offline, an old one may do.
     let _stale = apt(&["update", "-qq"]);
-    apt(&[&["install", "-y", "-qq"], packages].concat()).is_ok()
+    apt(&[&["install", "-y", "-qq"], packages].concat())
+        .inspect_err(|error| eprintln!("{error}"))
+        .is_ok()
 }
 
 #[cfg(test)]
