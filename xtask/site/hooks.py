@@ -17,6 +17,7 @@ from mkdocs.config.defaults import MkDocsConfig
 from mkdocs.structure.files import File, Files, InclusionLevel
 
 DOCS = Path(__file__).resolve().parents[2] / "docs"
+CODE = re.compile(r"`[^`]+`")
 COMMENT = re.compile(r"^ *<!--.*?-->\n", re.MULTILINE | re.DOTALL)
 # The words after the language only say how the block is tested.
 FENCE = re.compile(r"^( *```\w*)[^\n]*(\n.*?^ *```$)", re.MULTILINE | re.DOTALL)
@@ -112,7 +113,10 @@ def site_link(page: str, linked: list[str], link: re.Match[str]) -> str:
 
 
 def from_github_markdown(prose: str) -> str:
-    """Python-Markdown needs a blank line before a list, and four spaces before a nested one."""
+    """Python-Markdown needs a blank line before a list, and four spaces before a nested one.
+
+    In the code of a table, it would show the backslash before a `|`.
+    """
     lines = []
     is_in_list = False
     for line in prose.split("\n"):
@@ -124,5 +128,7 @@ def from_github_markdown(prose: str) -> str:
             line = "    " + line.lstrip()
         elif line:
             is_in_list = False
+        if line.startswith("|"):
+            line = CODE.sub(lambda code: code[0].replace("\\|", "|"), line)
         lines.append(line)
     return "\n".join(lines)
