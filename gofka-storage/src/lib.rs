@@ -53,6 +53,7 @@ mod tiering;
 mod timestamps;
 mod truncate;
 mod truncated_records;
+mod unreadable;
 mod verified_ranges;
 
 pub use compaction::{CompactionOutcome, CompactionRun, IsLogAlive};

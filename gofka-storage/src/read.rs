@@ -159,6 +159,9 @@ impl Log {
                 return Ok(Some((this, place)));
             }
             segment = self.segment_after(&this)?;
+            if let Some(next) = &segment {
+                self.check_gap(&this, from, next);
+            }
         }
         Ok(None)
     }

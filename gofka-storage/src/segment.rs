@@ -35,6 +35,8 @@ pub(crate) struct Segment {
     pub(crate) verified: Arc<VerifiedRanges>,
     /// How often bytes were overwritten, counted afterwards.
     pub(crate) repairs: AtomicU32,
+    /// Where records were found missing or corrupt, in this segment or next to it.
+    pub(crate) unreadable: Mutex<Option<Offset>>,
     /// Up to where disk blocks were taken ahead of appends; 0 where none were.
     pub(crate) allocated: AtomicU64,
     /// The largest timestamp and the batch that has it; unknown until a sealed segment is asked.
@@ -93,6 +95,7 @@ impl Segment {
             end_offset: AtomicI64::new(i64::MAX),
             verified: Arc::new(VerifiedRanges::new(size)),
             repairs: AtomicU32::new(0),
+            unreadable: Mutex::new(None),
             allocated: AtomicU64::new(0),
             largest: Mutex::new(if growing { Largest::Known(None) } else { Largest::Unknown }),
             rebuilding: Mutex::new(()),

@@ -154,6 +154,16 @@ impl LogDirs {
         self.dirs[0].health.disk().kept_truncations.load(Ordering::Relaxed)
     }
 
+    /// The partitions that have a [`Log::unreadable_offset`], with that offset, sorted.
+    pub fn unreadable_offsets(&self) -> Vec<(TopicPartition, Offset)> {
+        let mut found = Vec::new();
+        for log in self.dirs.iter().flat_map(|dir| self.logs_in(dir)) {
+            found.extend(log.unreadable_offset().map(|offset| (log.partition.clone(), offset)));
+        }
+        found.sort_unstable();
+        found
+    }
+
     /// Whether there is a directory for `partition` in one of the directories with these `ids`. Not
     /// the copy that a move has left, which may be old: call this before `load` adopts it.
     pub fn has_folder(&self, partition: &TopicPartition, ids: &[Uuid]) -> bool {

@@ -118,6 +118,9 @@ pub(crate) fn load_files(
         end: before.start,
     };
     recovery.run(&before)?;
+    if recovery.contiguous {
+        crate::unreadable::report_gaps(&recovery.segments, &names, &before);
+    }
     journal.keep_after(&recovery.disk, &place.dir, recovery.end);
     let first = recovery.segments.first().map(|segment| segment.base);
     let start = first.unwrap_or(Offset::ZERO).max(before.start);

@@ -1,4 +1,4 @@
-//! `gofka doctor` reports the records that a start has found missing or has truncated.
+//! `gofka doctor` reports the records that a node has found missing or corrupt, or has truncated.
 
 use std::fs;
 use std::path::Path;
@@ -46,4 +46,28 @@ fn a_missing_segment_is_reported() {
 fn a_truncation_is_reported() {
     let found = doctor_after(|dir| fs::write(dir.join(SEGMENT), [0xab; 100]).unwrap());
     assert!(found.contains("node 0: records\twarning\tthe node has truncated"), "{found}");
+}
+
+#[test]
+fn a_corrupt_batch_is_reported_after_a_read_until_it_is_deleted() {
+    let mut shell = Shell::start(Kind::Gofka);
+    shell.output("topic create orders --partitions 1", "");
+    shell.output("produce orders", "first\n");
+    shell.output("produce orders", "second\n");
+    shell.broker.stop();
+    let path = shell.broker.data_dir().join("orders-0").join(SEGMENT);
+    let mut bytes = fs::read(&path).unwrap();
+    let value = bytes.windows(5).position(|window| window == b"first").unwrap();
+    bytes[value] = b'F';
+    fs::write(path, bytes).unwrap();
+    shell.broker.resume();
+
+    assert_eq!(shell.run("consume orders --to end", "").out, "");
+    let found = shell.run("doctor", "").out;
+    assert!(found.contains("orders-0 has missing or corrupt records at offset 0"), "{found}");
+
+    shell.output("topic trim orders --before 1 --yes", "");
+    assert_eq!(shell.output("consume orders --to end", ""), "second\n");
+    let found = shell.run("doctor", "").out;
+    assert!(!found.contains("node 0: records"), "{found}");
 }

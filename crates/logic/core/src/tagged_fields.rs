@@ -153,4 +153,7 @@ pub struct NodeFacts {
     /// The value of `gofka_kept_truncations_total`.
     #[serde(default)]
     pub kept_truncations: u64,
+    /// The partitions in which it has found missing or corrupt records, each with an offset.
+    #[serde(default)]
+    pub unreadable_offsets: Vec<(String, i64)>,
 }

@@ -61,6 +61,7 @@ pub async fn handle(context: &RequestContext, request: DescribeLogDirsRequest) -
 fn node_facts(context: &RequestContext, dirs: &[DirDescription]) -> Option<NodeFacts> {
     let broker = &context.broker;
     let full = dirs.iter().filter(|dir| dir.low_on_space);
+    let unreadable = broker.partitions.dirs().unreadable_offsets().into_iter();
     Some(NodeFacts {
         node: broker.node.0,
         time_ms: context.now.wall.0,
@@ -71,6 +72,7 @@ fn node_facts(context: &RequestContext, dirs: &[DirDescription]) -> Option<NodeF
         is_cut_off: broker.partitions.may_be_replaced() && !broker.controller.hears_quorum(),
         has_lost_synced_records: broker.partitions.dirs().has_lost_synced_records(),
         kept_truncations: broker.partitions.dirs().kept_truncations(),
+        unreadable_offsets: unreadable.map(|(name, offset)| (name.to_string(), offset.0)).collect(),
     })
 }
 

@@ -258,9 +258,12 @@ impl Partition {
         {
             log::error!(partition = %self.name(), %error, "storage failed during read");
         }
-        if matches!(error, ReadError::Storage(StorageError::Corrupt { .. })) && self.is_replicated()
-        {
-            self.shared.corrupt_records.found(self.name(), from);
+        if matches!(error, ReadError::Storage(StorageError::Corrupt { .. })) {
+            if self.is_replicated() {
+                self.shared.corrupt_records.found(self.name(), from);
+            } else {
+                self.log.note_corrupt(from);
+            }
         }
         error.code()
     }

@@ -33,6 +33,7 @@ pub(super) async fn run(options: Arc<ReplicationOptions>) {
                 partition = %name, problem,
                 "could not use another replica's data to repair unreadable records"
             );
+            partition.log().note_corrupt(offset);
             corrupt_records.give_up(&name);
         };
         match repair(&options, &partition, offset).await {
