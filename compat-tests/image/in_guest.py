@@ -22,6 +22,8 @@ def run_job(guest: Path, job: Path) -> bool:
     kernel = "root=/dev/nvme0n1 rootwait rw init=/init.sh console=ttyS0 loglevel=1 panic=-1"
     words = ["timeout", "--foreground", str(LIMIT), "qemu-system-x86_64", "-nodefaults"]
     words += ["-nic", "none", "-smp", "1", "-m", "3G", "-no-reboot"]
+    # QEMU 7.2 corrupts the flags register in cmpxchg16b, which makes some boots panic.
+    words += ["-cpu", "qemu64,-cx16"]
     words += ["-display", "none", "-serial", "stdio", "-device", "virtio-rng"]
     words += ["-kernel", str(guest / "kernel"), "-append", f"{kernel} mitigations=off tsc=reliable"]
     words += ["-drive", f"file={guest / 'disk'},format=raw,if=none,id=root,snapshot=on"]
