@@ -105,7 +105,7 @@ pub fn run(run: &Run) -> Result<Report, String> {
         history.deleted.values_mut().for_each(|deletion| deletion.acknowledged = None);
     }
     let differences = compare(&mut test_bed.cluster, &history, run.workload().replicas)?;
-    let (healed, steady) = (test_bed.healed, test_bed.steady);
+    let (healed, steady) = (test_bed.healed.clone(), test_bed.steady.clone());
     let guarantees = Guarantees { loss, healed, steady, ..Guarantees::default() };
     let mut report = Report::of(kind, &title, &history, &guarantees);
     report.fault = match run.faults {

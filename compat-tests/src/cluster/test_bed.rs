@@ -236,3 +236,11 @@ impl TestBed {
         }
     }
 }
+
+impl Drop for TestBed {
+    fn drop(&mut self) {
+        if std::thread::panicking() {
+            self.leave_traces();
+        }
+    }
+}

@@ -254,6 +254,14 @@ impl TestBed {
     }
 }
 
+impl Drop for TestBed {
+    fn drop(&mut self) {
+        if std::thread::panicking() {
+            self.leave_traces();
+        }
+    }
+}
+
 /// Creates an empty directory for the traces of a run. The traces stay until the next run with this
 /// title.
 pub(crate) fn traces(kind: Kind, title: &str) -> io::Result<PathBuf> {
