@@ -52,6 +52,15 @@ def health(container: str) -> str:
     return str(inspect(container)["State"]["Health"]["Status"])
 
 
+def start_daemon(program: str, probe: str) -> None:
+    """Waits until the command `probe` succeeds."""
+    log = Path(f"/var/log/{program}.log")
+    with log.open("w") as file:
+        daemon = subprocess.Popen([program], stdout=file, stderr=file)
+    wait_for(lambda: daemon.poll() is not None or attempt(probe).returncode == 0)
+    assert daemon.poll() is None, f"{program} has ended:\n{log.read_text()}"
+
+
 def start() -> None:
     run("hostname guest")
     Path("/etc/hosts").write_text("127.0.0.1 localhost guest\n")
@@ -59,9 +68,9 @@ def start() -> None:
     # Swarm needs an address other than loopback. This one leads nowhere.
     links = "link set lo up\nlink add lan0 up type dummy\naddress add 192.0.2.1/24 dev lan0\n"
     run("ip -batch -", input=links)
-    with open("/var/log/dockerd.log", "w") as log:
-        subprocess.Popen(["dockerd"], stdout=log, stderr=log)
-    wait_for(lambda: Path("/run/docker.sock").exists())
+    # If dockerd starts containerd, it waits only 15 s for it. A busy emulator can need longer.
+    start_daemon("containerd", probe="ctr version")
+    start_daemon("dockerd", probe="docker version")
     print("Docker", run("docker version --format {{.Server.Version}}"), end="")
 
 
