@@ -66,7 +66,7 @@ impl Log {
         segment.repairs.fetch_add(1, Ordering::Release);
         written.map_err(|error| self.health.judge_write(error))?;
         disk.sync_file(&file, path).map_err(|error| self.health.judge_sync(error))?;
-        *segment.unreadable.lock() = None;
+        segment.unreadable.lock().corrupt = None;
         Ok(true)
     }
 }

@@ -9,6 +9,7 @@ use crate::index::{IndexFile, OffsetEntry, TimeEntry, TxnEntry, TxnIndex};
 use crate::names;
 use crate::producer_state::CompletedTxn;
 use crate::scan;
+use crate::unreadable::UnreadableOffsets;
 use crate::verified_ranges::VerifiedRanges;
 use gofka_core::ids::Offset;
 use gofka_core::record::BatchHeader;
@@ -35,8 +36,7 @@ pub(crate) struct Segment {
     pub(crate) verified: Arc<VerifiedRanges>,
     /// How often bytes were overwritten, counted afterwards.
     pub(crate) repairs: AtomicU32,
-    /// Where records were found missing or corrupt, in this segment or next to it.
-    pub(crate) unreadable: Mutex<Option<Offset>>,
+    pub(crate) unreadable: Mutex<UnreadableOffsets>,
     /// Up to where disk blocks were taken ahead of appends; 0 where none were.
     pub(crate) allocated: AtomicU64,
     /// The largest timestamp and the batch that has it; unknown until a sealed segment is asked.
@@ -95,7 +95,7 @@ impl Segment {
             end_offset: AtomicI64::new(i64::MAX),
             verified: Arc::new(VerifiedRanges::new(size)),
             repairs: AtomicU32::new(0),
-            unreadable: Mutex::new(None),
+            unreadable: Mutex::default(),
             allocated: AtomicU64::new(0),
             largest: Mutex::new(if growing { Largest::Known(None) } else { Largest::Unknown }),
             rebuilding: Mutex::new(()),

@@ -11,11 +11,20 @@ use crate::names;
 use crate::recovery::RecoveryInput;
 use crate::segment::Segment;
 
+/// Where the records of a segment were found to be unreadable.
+#[derive(Clone, Copy, Debug, Default)]
+pub(crate) struct UnreadableOffsets {
+    /// A read has failed here. A repair of the segment clears it.
+    pub(crate) corrupt: Option<Offset>,
+    /// Records are missing here, in this segment or next to it. No repair brings them back.
+    missing: Option<Offset>,
+}
+
 impl Log {
     /// Notes that a read at `offset` has met corrupt records that no other replica provides.
     pub fn note_corrupt(&self, offset: Offset) {
         if let Some(segment) = self.segment_at(offset) {
-            *segment.unreadable.lock() = Some(offset);
+            segment.unreadable.lock().corrupt = Some(offset);
         }
     }
 
@@ -24,7 +33,8 @@ impl Log {
         let start = self.log_start_offset();
         self.segments.read().iter().find_map(|segment| {
             let deleted = segment.base..start;
-            segment.unreadable.lock().filter(|offset| !deleted.contains(offset))
+            let UnreadableOffsets { corrupt, missing } = *segment.unreadable.lock();
+            corrupt.into_iter().chain(missing).filter(|offset| !deleted.contains(offset)).min()
         })
     }
 
@@ -45,7 +55,7 @@ impl Segment {
     }
 
     fn report_missing(&self, from: Offset, until: Offset) {
-        let is_new = self.unreadable.lock().replace(from).is_none();
+        let is_new = self.unreadable.lock().missing.replace(from).is_none();
         if is_new {
             tracing::error!(near = %self.log.path().display(), %from, %until,
                 "records are missing because a segment was removed or shortened, and consumers \
@@ -80,6 +90,7 @@ mod tests {
     use std::path::PathBuf;
 
     use gofka_core::config::TopicConfig;
+    use gofka_core::record::{BATCH_HEADER_SIZE, split};
 
     use super::*;
     use crate::testing::{Home, append, batch, compacted, config, no_watermark, read_all};
@@ -152,5 +163,22 @@ mod tests {
         assert_eq!(log.unreadable_offset(), Some(Offset(2)));
         log.set_log_start_offset(Offset(3)).unwrap();
         assert_eq!(log.unreadable_offset(), None);
+    }
+
+    #[test]
+    fn a_repair_ends_the_report_of_its_batch_but_not_that_of_a_gap() {
+        let home = closed(config());
+        fs::remove_file(segment(&home, 4)).unwrap();
+        let mut bytes = fs::read(segment(&home, 2)).unwrap();
+        let copy = split(bytes.clone().into()).unwrap();
+        bytes[BATCH_HEADER_SIZE] ^= 1;
+        fs::write(segment(&home, 2), bytes).unwrap();
+        let (_dirs, log) = home.open();
+        log.note_corrupt(Offset(2));
+        assert_eq!(log.unreadable_offset(), Some(Offset(2)));
+
+        let corrupt = log.find_corrupt(Offset(2)).unwrap().unwrap();
+        assert!(log.repair(&corrupt, &copy).unwrap());
+        assert_eq!(log.unreadable_offset(), Some(Offset(4)));
     }
 }

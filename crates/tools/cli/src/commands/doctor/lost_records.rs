@@ -16,7 +16,7 @@ pub(super) fn check(id: i32, facts: &NodeFacts, findings: &mut Findings) {
     for (partition, offset) in &facts.unreadable_offsets {
         let detail = format!(
             "{partition} has missing or corrupt records at offset {offset}; restore them from \
-             another replica or a backup; the node's log names the file"
+             another replica or a backup; an ERROR in the node's log has the details"
         );
         findings.warn(&check, detail);
     }
