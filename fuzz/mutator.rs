@@ -36,16 +36,17 @@ impl Mutator {
     fn mutate(&mut self, seed: &[u8]) -> Vec<u8> {
         let Self { random, tokens } = self;
         let mut input = seed.to_vec();
-        for _ in 0..=random.below(3) {
+        for _ in 0..=random.below(4) {
             let at = random.below(input.len() + 1);
             let end = at + random.below(input.len() - at + 1);
-            match random.below(11) {
+            match random.below(12) {
                 0 => drop(input.drain(at..end)),
                 1 => input.extend_from_within(at..end),
                 2 => input[at..end].fill(0xff),
                 3 => input.truncate(at),
                 4 => drop(input.splice(at..at, i32::MAX.to_be_bytes())),
                 5..=7 if at < input.len() => input[at] ^= 1 << random.below(8),
+                8 => input.push(random.below(256).to_le_bytes()[0]),
                 _ => {
                     let digits = input[at..].iter().take_while(|it| it.is_ascii_digit()).count();
                     input.splice(at..at + digits, tokens[random.below(tokens.len())].bytes());
