@@ -40,8 +40,8 @@ pub(super) fn install_kerberos() -> Result<(), SetupError> {
     for package in LIBRARIES {
         let status = ["--show", "--showformat=${db:Status-Status}", package];
         let found = Command::new("dpkg-query").args(status).output();
-        if !found.is_ok_and(|found| found.stdout == b"installed") && !apt_install(&[package]) {
-            return Err(SetupError::Missing(package.to_owned()));
+        if !found.is_ok_and(|found| found.stdout == b"installed") {
+            apt_install(&[package])?;
         }
     }
     unpack(&kdc(), &["krb5-kdc", "krb5-admin-server"])?;

@@ -89,7 +89,8 @@ fn ensure(is_needed: impl Fn(&str, NeededBy) -> bool) -> Result<(), SetupError> 
         missing.map(|(_, package, _)| *package).collect::<BTreeSet<_>>().into_iter().collect()
     };
     let mut packages = missing();
-    if !packages.is_empty() && apt_install(&packages) {
+    if !packages.is_empty() {
+        apt_install(&packages)?;
         packages = missing();
     }
     if packages.is_empty() { Ok(()) } else { Err(SetupError::Missing(packages.join(" "))) }
@@ -104,21 +105,19 @@ fn is_root() -> bool {
     rustix::process::geteuid().is_root()
 }
 
-/// Whether `packages` could be installed, which only root can do.
-pub(super) fn apt_install(packages: &[&str]) -> bool {
+/// Installs `packages`, which only root can do.
+pub(super) fn apt_install(packages: &[&str]) -> Result<(), SetupError> {
     if !is_root() {
-        return false;
+        return Err(SetupError::Missing(packages.join(" ")));
     }
     // Tools are installed in parallel, and apt-get fails while another one runs.
-    let Ok(_lock) = lock(".lock-apt") else { return false };
+    let _lock = lock(".lock-apt")?;
     let apt = |arguments: &[&str]| {
         run(Command::new("apt-get").env("DEBIAN_FRONTEND", "noninteractive").args(arguments))
     };
     // On a new machine, an installation needs a fresh index. Offline, an old one may do.
     let _stale = apt(&["update", "-qq"]);
     apt(&[&["install", "-y", "-qq"], packages].concat())
-        .inspect_err(|error| eprintln!("{error}"))
-        .is_ok()
 }
 
 #[cfg(test)]
