@@ -98,7 +98,6 @@ pub fn run(run: &Run) -> Result<Report, String> {
     let mut test_bed = TestBed::new(cluster, traces, run.workload());
     test_bed.users = users;
     let outcome = inject_faults(&mut test_bed, run);
-    test_bed.leave_traces();
     let (mut history, loss) = outcome.map_err(|error| format!("{kind:?} {title}: {error}"))?;
     if run.faults.contains(&Fault::MetadataRolledBack) {
         // The older metadata may lack the deletion of a topic (durability.md).

@@ -227,20 +227,14 @@ impl TestBed {
         history.add_reading(&lines);
         Ok(())
     }
-
-    /// Writes the output of each node to the traces of the run.
-    pub(super) fn leave_traces(&self) {
-        for node in &self.cluster.nodes {
-            let name = format!("node-{}", node.id());
-            fs::write(self.trace(&name), node.output()).ok();
-        }
-    }
 }
 
 impl Drop for TestBed {
+    /// Writes the output of each node to the traces of the run.
     fn drop(&mut self) {
-        if std::thread::panicking() {
-            self.leave_traces();
+        for node in &self.cluster.nodes {
+            let name = format!("node-{}", node.id());
+            fs::write(self.trace(&name), node.output()).ok();
         }
     }
 }

@@ -59,7 +59,6 @@ pub fn run(programs: Programs, nodes: usize) -> Result<Report, String> {
     let before = fill(&cluster.bootstrap());
     let mut test_bed = TestBed::new(cluster, traces, Workload { replicas: nodes, ..WORKLOAD });
     let outcome = roll(&mut test_bed, programs.later, nodes);
-    test_bed.leave_traces();
     let history = outcome.map_err(|error| format!("{title}: {error}"))?;
     let after = fixture::read_with(&test_bed.cluster.bootstrap(), GROUP);
 

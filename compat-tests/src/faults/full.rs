@@ -47,7 +47,6 @@ pub fn run(run: &Run) -> Result<Report, String> {
     let settings = [run.durability.settings(), topic.settings(), KEPT_FREE].concat();
     let mut test_bed = TestBed::start((kind, &title), &settings, &[DISK_BYTES], run.seed)?;
     let outcome = fill(&mut test_bed, run);
-    test_bed.leave_traces();
     let (history, done) = outcome.map_err(|error| format!("{kind:?} {title}: {error}"))?;
     let mut report = Report::of(kind, &title, &history, &topic.guarantees(None));
     report.fault = format!("full {} times ({done})", run.fills);

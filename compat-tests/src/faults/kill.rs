@@ -39,7 +39,6 @@ pub fn run(run: &Run) -> Result<Report, String> {
     let settings = [run.durability.settings(), run.topic.settings()].concat();
     let mut test_bed = TestBed::start((kind, &title), &settings, &[], run.seed)?;
     let history = kills(&mut test_bed, run);
-    test_bed.leave_traces();
     let history = history.map_err(|error| format!("{kind:?} {title}: {error}"))?;
     let mut report = Report::of(kind, &title, &history, &run.topic.guarantees(None));
     report.fault = format!("killed {} times", run.kills);

@@ -145,7 +145,6 @@ pub fn run(run: &Run) -> Result<Report, String> {
         _ if run.ends_with_power() => read_at_once(&mut test_bed, run),
         _ => lossless(&mut test_bed, run),
     };
-    test_bed.leave_traces();
     let outcome = outcome.map_err(|error| format!("{kind:?} {title}: {error}"))?;
     let mut report = Report::of(kind, &title, &outcome.history, &outcome.guarantees);
     let moments = outcome.moments.iter().map(|at| format!("{:.1}", at.as_secs_f32()));

@@ -247,18 +247,12 @@ impl TestBed {
         history.add_reading(&lines);
         Ok(())
     }
-
-    /// Writes the output of the broker to the traces of the run.
-    pub(super) fn leave_traces(&self) {
-        fs::write(self.traces.join("broker"), self.broker.output()).ok();
-    }
 }
 
 impl Drop for TestBed {
+    /// Writes the output of the broker to the traces of the run.
     fn drop(&mut self) {
-        if std::thread::panicking() {
-            self.leave_traces();
-        }
+        fs::write(self.traces.join("broker"), self.broker.output()).ok();
     }
 }
 

@@ -50,7 +50,6 @@ pub fn run(run: &Run) -> Result<Report, String> {
     let title = run.title();
     let mut tiered = TieredCluster::start(&title, run.is_unclean(), run.has_backups, run.seed)?;
     let report = inject_faults(&mut tiered, run).and_then(|it| judge(&mut tiered, run, it));
-    tiered.test_bed.leave_traces();
     report.map_err(|error| format!("{title}: {error}"))
 }
 
