@@ -56,10 +56,15 @@ impl User {
 
 /// What `gofka LINE` prints on the machine of `node`. It must succeed.
 pub fn as_owner(node: &Broker, line: &str) -> String {
+    passes(&mut owner_command(node, line))
+}
+
+/// `gofka LINE` on the machine of `node`.
+pub(crate) fn owner_command(node: &Broker, line: &str) -> Command {
     let mut command = gofka_command();
     command.args(line.split_whitespace()).args(["-b", &node.bootstrap()]);
     if let Some(namespace) = &node.node_address().namespace {
         command = within(namespace, &command);
     }
-    passes(&mut command)
+    command
 }

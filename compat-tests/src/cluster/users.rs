@@ -9,7 +9,7 @@ use std::time::Duration;
 
 use super::{Cluster, metadata};
 use crate::process::eventually;
-use crate::user::{User, as_owner};
+use crate::user::{User, as_owner, owner_command};
 use crate::{ports, setup};
 
 /// For a node to have what is committed of the metadata.
@@ -63,9 +63,24 @@ impl Users {
         Self { addresses, administrator, reader, leaving, removed: 0 }
     }
 
-    /// Removes the next user.
+    /// Removes the next user. A controller election leaves the outcome of a request unknown, and
+    /// the command then advises another attempt.
     pub(super) fn remove_one(&mut self, cluster: &Cluster) {
-        as_owner(&cluster.nodes[0], &format!("user remove leaving-{} --yes", self.removed));
+        let line = format!("user remove leaving-{} --yes", self.removed);
+        let mut has_timed_out = false;
+        let is_decided = eventually(LIMIT, || {
+            let output = owner_command(&cluster.nodes[0], &line).output().expect("gofka runs");
+            let error = String::from_utf8_lossy(&output.stderr);
+            if error.contains("(REQUEST_TIMED_OUT)") {
+                eprint!("{line}: {error}");
+                has_timed_out = true;
+                return false;
+            }
+            // The earlier attempt may have removed the user, which `check` verifies.
+            assert!(output.status.success() || has_timed_out, "{line}: {error}");
+            true
+        });
+        assert!(is_decided, "{line}: each attempt has timed out");
         self.removed += 1;
     }
 
