@@ -267,9 +267,13 @@ impl Segment {
 
     /// The offset after the last batch; the base offset of an empty segment.
     pub(crate) fn next_offset(&self) -> Result<Offset, StorageError> {
-        let start = self.offsets.last()?.map_or(0, |entry| u64::from(entry.position));
-        let mut headers = self.headers(start)?;
-        let mut next = self.base;
+        let entry = self.offsets.last()?;
+        let mut headers = self.headers(entry.map_or(0, |entry| u64::from(entry.position)))?;
+        let first = headers.next_header()?;
+        if let Some(entry) = entry {
+            self.check_entry(entry, first.as_ref())?;
+        }
+        let mut next = first.map_or(self.base, |placed| placed.header.next_offset());
         while let Some(placed) = headers.next_header()? {
             next = placed.header.next_offset();
         }

@@ -284,6 +284,11 @@ impl Recovery<'_> {
     /// Makes the last segment of a closed log ready to grow; an error where its files disagree.
     fn reopen(&mut self, last: &Segment) -> Result<(), StorageError> {
         let end = last.next_offset()?;
+        if end < self.synced {
+            // Its indexes still describe the lost batches.
+            let what = "the segment ends before the recovery point";
+            return Err(StorageError::corrupt(last.log.path(), what));
+        }
         let largest = last.largest()?;
         let mut headers = Headers::new(&last.log, 0, last.size(), last.base).ok();
         let first = match &mut headers {

@@ -3,6 +3,7 @@
 mod append;
 mod crash;
 mod cut_over;
+mod damaged_end;
 mod epochs;
 mod flipped;
 mod follower_append;
