@@ -25,13 +25,13 @@ impl Segment {
     /// Rebuilds both indexes from the verified batches of a sealed segment.
     pub(crate) fn rebuild_indexes(&self, problem: &StorageError) -> Result<(), StorageError> {
         let _alone = self.rebuilding.lock();
-        tracing::warn!(%problem, "rebuilding the indexes of {}", self.log.path().display());
         let scratch = Self::with(self.log.disk(), Path::new(""), self.base, 0, true);
         let mut growth = Growth::default();
         let range = self.base..self.end_offset();
         // The bytes that this reads are verified only for this rebuild, not for other readers.
         self.verified.mark_unverified(0..u64::MAX);
         let mut batches = Batches::new(&self.log, 0, self.size(), range)?;
+        tracing::warn!(%problem, "rebuilding the indexes of {}", self.log.path().display());
         loop {
             match batches.next_batch()? {
                 Found::Batch(position, batch) => {

@@ -6,6 +6,7 @@ use std::sync::Arc;
 
 use gofka_core::ids::Offset;
 
+use crate::error::StorageError;
 use crate::log::Log;
 use crate::names;
 use crate::recovery::RecoveryInput;
@@ -24,6 +25,18 @@ impl Log {
     /// Notes that a read at `offset` has met corrupt records that no other replica provides.
     pub fn note_corrupt(&self, offset: Offset) {
         if let Some(segment) = self.segment_at(offset) {
+            segment.unreadable.lock().corrupt = Some(offset);
+        }
+    }
+
+    /// Notes that the system cannot read a segment's file, for example because it was removed.
+    #[cold]
+    pub(crate) fn note_failed_read(&self, offset: Offset, error: &StorageError) {
+        let StorageError::Io { path, .. } = error else { return };
+        let Some(segment) = self.segment_at(offset) else { return };
+        // The error may be that of an earlier segment of this name, which compaction has replaced.
+        let is_replaced = error.is_not_found() && path.exists();
+        if segment.log.path() == path && !is_replaced && !segment.log.is_retired() {
             segment.unreadable.lock().corrupt = Some(offset);
         }
     }
@@ -133,6 +146,19 @@ mod tests {
         assert_eq!(log.unreadable_offset(), Some(Offset(3)));
         log.set_log_start_offset(Offset(4)).unwrap();
         assert_eq!(log.unreadable_offset(), None);
+    }
+
+    #[test]
+    fn a_read_finds_a_segment_that_was_removed_after_the_start() {
+        for extensions in [&[names::LOG][..], &[names::LOG, names::INDEX, names::TIME_INDEX]] {
+            let home = closed(config());
+            let (_dirs, log) = home.open();
+            for extension in extensions {
+                fs::remove_file(segment(&home, 2).with_extension(extension)).unwrap();
+            }
+            log.read(Offset(2), 1000, Offset(6), true).unwrap_err();
+            assert_eq!(log.unreadable_offset(), Some(Offset(2)));
+        }
     }
 
     #[test]
