@@ -9,7 +9,6 @@ use crate::index::{IndexFile, OffsetEntry, TimeEntry, TxnEntry, TxnIndex};
 use crate::names;
 use crate::producer_state::CompletedTxn;
 use crate::scan;
-use crate::unreadable::UnreadableOffsets;
 use crate::verified_ranges::VerifiedRanges;
 use gofka_core::ids::Offset;
 use gofka_core::record::BatchHeader;
@@ -49,6 +48,15 @@ pub(crate) struct Segment {
 pub(crate) enum Largest {
     Unknown,
     Known(Option<TimeEntry>),
+}
+
+/// Where the records of a segment were found to be unreadable.
+#[derive(Clone, Copy, Debug, Default)]
+pub(crate) struct UnreadableOffsets {
+    /// A read has failed here. A repair of the segment clears it.
+    pub(crate) corrupt: Option<Offset>,
+    /// Records are missing here, in this segment or next to it. No repair brings them back.
+    pub(crate) missing: Option<Offset>,
 }
 
 /// The writer's state of the active segment.

@@ -10,16 +10,7 @@ use crate::error::StorageError;
 use crate::log::Log;
 use crate::names;
 use crate::recovery::RecoveryInput;
-use crate::segment::Segment;
-
-/// Where the records of a segment were found to be unreadable.
-#[derive(Clone, Copy, Debug, Default)]
-pub(crate) struct UnreadableOffsets {
-    /// A read has failed here. A repair of the segment clears it.
-    pub(crate) corrupt: Option<Offset>,
-    /// Records are missing here, in this segment or next to it. No repair brings them back.
-    missing: Option<Offset>,
-}
+use crate::segment::{Segment, UnreadableOffsets};
 
 impl Log {
     /// Notes that a read at `offset` has met corrupt records that no other replica provides.
