@@ -100,7 +100,7 @@ impl Log {
             }
             self.read_once(from, max_bytes, up_to, at_least_one_batch).map(Ok)
         });
-        found.inspect_err(|error| self.note_failed_read(from, error))?
+        found?
     }
 
     /// Whether a read from `from` on begins without waiting for the disk, as far as one can tell.

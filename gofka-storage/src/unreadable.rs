@@ -21,8 +21,7 @@ impl Log {
     }
 
     /// Notes that the system cannot read a segment's file, for example because it was removed.
-    #[cold]
-    pub(crate) fn note_failed_read(&self, offset: Offset, error: &StorageError) {
+    pub fn note_failed_read(&self, offset: Offset, error: &StorageError) {
         let StorageError::Io { path, .. } = error else { return };
         let Some(segment) = self.segment_at(offset) else { return };
         // The error may be that of an earlier segment of this name, which compaction has replaced.
@@ -97,6 +96,7 @@ mod tests {
     use gofka_core::record::{BATCH_HEADER_SIZE, split};
 
     use super::*;
+    use crate::error::ReadError;
     use crate::testing::{Home, append, batch, compacted, config, no_watermark, read_all};
 
     /// A closed log with the segments 0, 2, 4 and 6. The first three have two batches each.
@@ -147,7 +147,9 @@ mod tests {
             for extension in extensions {
                 fs::remove_file(segment(&home, 2).with_extension(extension)).unwrap();
             }
-            log.read(Offset(2), 1000, Offset(6), true).unwrap_err();
+            let read = log.read(Offset(2), 1000, Offset(6), true);
+            let Err(ReadError::Storage(error)) = read else { panic!("{read:?}") };
+            log.note_failed_read(Offset(2), &error);
             assert_eq!(log.unreadable_offset(), Some(Offset(2)));
         }
     }

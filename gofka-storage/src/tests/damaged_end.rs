@@ -83,3 +83,19 @@ fn a_transaction_that_has_lost_its_abort_marker_is_no_longer_aborted() {
     assert_eq!(log.log_end_offset(), Offset(1));
     assert!(log.aborted_transactions(Offset::ZERO, Offset(1)).unwrap().is_empty());
 }
+
+#[test]
+fn a_corrupt_batch_before_a_removed_last_segment_is_saved_with_the_batches_after_it() {
+    let two_segments = |log: &Log| {
+        fill(log);
+        log.roll().unwrap();
+        fill(log);
+    };
+    let size = batch("old", 1).bytes.len();
+    let home = damaged(two_segments, names::LOG, |bytes| bytes[5 * size - 1] ^= 1);
+    let file = |base, extension| home.log_dir().join(names::file(Offset(base), extension));
+    fs::remove_file(file(BATCHES as i64, names::LOG)).unwrap();
+    let before = fs::read(file(0, names::LOG)).unwrap();
+    assert_continues(&home, 4, "a removed segment");
+    assert_eq!(fs::read(file(4, "1.truncated")).unwrap(), before[4 * size..]);
+}

@@ -257,6 +257,7 @@ impl Partition {
             && !matches!(storage, StorageError::Closed)
         {
             log::error!(partition = %self.name(), %error, "storage failed during read");
+            self.log.note_failed_read(from, storage);
         }
         if matches!(error, ReadError::Storage(StorageError::Corrupt { .. })) {
             if self.is_replicated() {

@@ -249,6 +249,20 @@ async fn a_log_that_may_be_in_an_offline_directory_is_not_recreated() {
 }
 
 #[tokio::test]
+async fn a_read_of_a_removed_segment_is_noted_for_the_doctor() {
+    let mut fixture = Fixture::start("fsync").await;
+    fixture.create("t", 1, 1).await;
+    let appended = append(&fixture.partition(0), batch(1)).unwrap();
+    fixture.partition(0).committed(appended.commit_offset(), EPOCH).await.unwrap();
+    fixture.partition(0).log().roll().unwrap();
+    let fixture = fixture.restart_after(|_| {}).await;
+    let partition = fixture.partition(0);
+    std::fs::remove_file(partition.log().dir().join(format!("{:020}.log", 0))).unwrap();
+    assert_eq!(read(&partition, 0).unwrap_err(), ErrorCode::KafkaStorageError);
+    assert_eq!(partition.log().unreadable_offset(), Some(Offset::ZERO));
+}
+
+#[tokio::test]
 async fn the_cleaner_gets_each_partition_of_a_compacted_topic_and_no_other() {
     let mut fixture = Fixture::with_topic(3).await;
     fixture.create("other", 2, 2).await;
