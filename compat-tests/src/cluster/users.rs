@@ -77,7 +77,8 @@ impl Users {
                 return false;
             }
             // The earlier attempt may have removed the user, which `check` verifies.
-            assert!(output.status.success() || has_timed_out, "{line}: {error}");
+            let was_removed = has_timed_out && error.contains("does not exist");
+            assert!(output.status.success() || was_removed, "{line}: {error}");
             true
         });
         assert!(is_decided, "{line}: each attempt has timed out");
