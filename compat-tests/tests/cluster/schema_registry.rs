@@ -8,6 +8,7 @@ use std::thread;
 
 use compat_tests::broker::{Broker, Kind, NodeAddress};
 use compat_tests::cluster::{Cluster, Environment, NODES};
+use compat_tests::faults::namespace;
 use compat_tests::process::eventually;
 use compat_tests::raw::{self, INVALID_RECORD, NONE};
 use compat_tests::registry::{Client, TOPIC, avro, framed};
@@ -143,6 +144,25 @@ fn another_broker_validates_records(cluster: &Cluster) {
     // The broker opens the partition a little after it has learnt of the topic.
     assert!(eventually(HANG, || send(1) == NONE), "{}", cluster.output());
     assert_eq!(send(2), INVALID_RECORD, "this id belongs to another subject");
+}
+
+#[test]
+fn a_replaced_leader_behind_a_firewall_does_not_deny_a_new_schema() {
+    if !namespace::is_private() {
+        return namespace::test_again(&[], 3 * HANG);
+    }
+    let cluster = Cluster::start(Kind::Gofka, &[], Environment::Hosts);
+    Client::of(&cluster.nodes[0]).register("first", &avro("first"));
+    let replaced = leader(&cluster);
+    let network = cluster.network.as_ref().expect("hosts");
+    network.reject(replaced);
+    let id = Client::of(&cluster.nodes[(replaced + 1) % NODES]).register("late", &avro("late"));
+    let mut client = Client::of(&cluster.nodes[replaced]);
+    let response = client.get(&format!("/schemas/ids/{id}"));
+    assert_eq!(response.status, 500, "{response:?}");
+    network.heal();
+    assert!(cluster.is_in_sync(TOPIC), "{}", cluster.output());
+    assert_eq!(client.get(&format!("/schemas/ids/{id}")).ok()["schema"], avro("late"));
 }
 
 #[test]

@@ -315,6 +315,10 @@ impl Plan {
         ];
         let configs = configs.map(|(name, value)| (name.to_owned(), Some(value.to_owned()))).into();
         self.topics.push(TopicPlan { name: SCHEMAS.to_owned(), partitions: 1, configs });
+        // A new leader changes nothing at first, and frequent faults would replace it before that.
+        if self.mutation == Some(Mutation::IsolatedRegistriesAnswer) || random.below(3) == 0 {
+            self.fault_interval = Duration::from_secs(5);
+        }
     }
 
     /// Whether clients use the schema registry.

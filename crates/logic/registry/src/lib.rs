@@ -11,6 +11,7 @@ mod api;
 mod config;
 mod digest;
 mod error;
+mod failover;
 pub mod limits;
 mod names;
 mod permissions;

@@ -107,10 +107,16 @@ fn begin<C: CoordinatorType>(
     let limits = Arc::new(C::limits(&layers, record_bytes_max));
     let log = partition.log();
     let is_blank = log.log_end_offset() == log.log_start_offset();
-    let shard =
-        ShardRuntime::new(partition.clone(), epoch, message_bytes_max, inner.shared.clone());
+    let now = options.clock.now();
+    let shard = ShardRuntime::new(
+        partition.clone(),
+        epoch,
+        now.monotonic,
+        message_bytes_max,
+        inner.shared.clone(),
+    );
     if is_blank {
-        shard.activate(C::new(limits), options.clock.now());
+        shard.activate(C::new(limits), now);
         return Some(shard);
     }
     let (loading, inner) = (shard.clone(), inner.clone());

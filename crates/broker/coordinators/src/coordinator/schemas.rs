@@ -101,7 +101,12 @@ impl SchemaLeader {
 
     /// Appends the records of a decision that was made on a snapshot of this shard.
     pub fn commit(&self, now: Now, commit: Commit) -> Pending<SchemaShard> {
-        self.0.submit(now, commit)
+        let shard = &self.0;
+        let led_for = now.monotonic.since(shard.created_at());
+        if commit.is_too_early(shard.partition().is_replicated(), shard.epoch(), led_for) {
+            return Pending::refused(ErrorCode::CoordinatorLoadInProgress);
+        }
+        shard.submit(now, commit)
     }
 
     /// Runs `task` to its end, unless the coordinator stops first.

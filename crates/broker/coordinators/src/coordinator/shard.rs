@@ -41,6 +41,7 @@ pub(super) struct Shared<C: CoordinatorType> {
 pub struct ShardRuntime<C: CoordinatorType> {
     partition: Arc<Partition>,
     epoch: LeaderEpoch,
+    created_at: MonotonicMs,
     /// The `max.message.bytes` that the limits of the shard were made for.
     message_bytes_max: u32,
     shared: Arc<Shared<C>>,
@@ -70,12 +71,21 @@ impl<C: CoordinatorType> ShardRuntime<C> {
     pub(super) fn new(
         partition: Arc<Partition>,
         epoch: LeaderEpoch,
+        created_at: MonotonicMs,
         message_bytes_max: u32,
         shared: Arc<Shared<C>>,
     ) -> Arc<Self> {
         let state = Mutex::new(State::Loading(Vec::new()));
         let has_started = AtomicBool::new(false);
-        Arc::new(Self { partition, epoch, message_bytes_max, shared, state, has_started })
+        Arc::new(Self {
+            partition,
+            epoch,
+            created_at,
+            message_bytes_max,
+            shared,
+            state,
+            has_started,
+        })
     }
 
     pub(super) fn partition(&self) -> &Arc<Partition> {
@@ -88,6 +98,10 @@ impl<C: CoordinatorType> ShardRuntime<C> {
 
     pub(super) fn epoch(&self) -> LeaderEpoch {
         self.epoch
+    }
+
+    pub(super) fn created_at(&self) -> MonotonicMs {
+        self.created_at
     }
 
     /// Where events are reported to.

@@ -9,6 +9,7 @@ use gofka_core::coordinator::{DecidedReply, Runner, ShardLog, StateMachine, repl
 use gofka_core::error::ErrorCode;
 use gofka_core::ids::{LeaderEpoch, Offset};
 use gofka_core::record::{Batch, Compression};
+use gofka_core::time::MonotonicMs;
 use gofka_core::txn::{self, TransactionSettings};
 use gofka_groups::group::{self, GroupSettings};
 use gofka_groups::share::{self, CoordinatorSettings};
@@ -106,6 +107,7 @@ impl<M: Simulated> Default for Coordinators<M> {
 
 struct Shard<M: Simulated> {
     id: ShardId,
+    created_at: MonotonicMs,
     /// `None` until everything up to `end` is committed and has been replayed.
     runner: Option<Runner<M, Caller>>,
     end: Offset,
@@ -182,6 +184,11 @@ impl<M: Simulated> Coordinators<M> {
         Some(self.shards.get(&partition)?.runner.as_ref()?.machine())
     }
 
+    /// When this node began to load a shard that it has.
+    pub(super) fn created_at(&self, partition: PartitionId) -> MonotonicMs {
+        self.shards[&partition].created_at
+    }
+
     /// Whether this load of a shard is in service.
     pub(super) fn is_here(&self, id: ShardId) -> bool {
         let shard = self.shards.get(&id.partition);
@@ -218,7 +225,7 @@ impl<M: Simulated> Coordinators<M> {
             }
             let shard = self.shards.entry(*id).or_insert_with(|| {
                 self.loads += 1;
-                Shard::new(replica, self.loads)
+                Shard::new(replica, self.loads, cx.now.monotonic)
             });
             if shard.follow(cx, replica, &mut self.events).is_err() {
                 self.stop(cx, *id);
@@ -239,9 +246,10 @@ impl<M: Simulated> Coordinators<M> {
 }
 
 impl<M: Simulated> Shard<M> {
-    fn new(replica: &Replica, load: u64) -> Self {
+    fn new(replica: &Replica, load: u64, created_at: MonotonicMs) -> Self {
         Self {
             id: ShardId { partition: replica.id, epoch: replica.image.leader_epoch, load },
+            created_at,
             runner: None,
             end: replica.log.log_end_offset(),
             held: Vec::new(),

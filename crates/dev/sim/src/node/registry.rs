@@ -74,6 +74,12 @@ impl Node {
         };
         let Decision { response, mut commit, .. } =
             request.decide(&shard.snapshot(), &AllowAll, shard.record_bytes_max());
+        let replica = &replicas[&id];
+        let led_for = cx.now.monotonic.since(self.registry.shards.created_at(id));
+        if commit.is_too_early(replica.runner.is_replicated(), replica.image.leader_epoch, led_for)
+        {
+            return cx.send(client, Message::SchemasReply(call, None));
+        }
         if cx.has(Mutation::HighestIdIsNotWritten) {
             commit.records.retain(|record| !is_highest_id(record));
         }
