@@ -90,7 +90,10 @@ impl Segment {
                     continue;
                 }
                 Item::Broken { position, problem: what } => {
-                    problem = Some(self.changed(*position, what));
+                    // The error names the position at which the damage begins.
+                    if known.is_some() || problem.is_none() {
+                        problem = Some(self.changed(*position, what));
+                    }
                     known = None;
                     continue;
                 }

@@ -156,9 +156,10 @@ impl Segment {
         }
         let mut bytes = self.read_bytes(place.position, len)?;
         let (mut whole, _) = whole_batches(&bytes, place.header.base_offset, up_to);
-        bytes.truncate(whole);
+        // If the file ends inside the first batch, the check must report that.
+        bytes.truncate(whole.max(first));
         let bytes = Bytes::from(bytes);
-        if !self.verified.covers(&(place.position..place.position + whole as u64)) {
+        if whole == 0 || !self.verified.covers(&(place.position..place.position + whole as u64)) {
             let offsets = place.header.base_offset..up_to;
             whole = match self.check(place.position, &bytes, offsets) {
                 Err(problem) => {

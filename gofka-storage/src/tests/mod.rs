@@ -16,3 +16,4 @@ mod read;
 mod recovery;
 mod repair;
 mod retention;
+mod shortened_while_open;
