@@ -21,6 +21,8 @@ impl Commit {
 
 #[cfg(test)]
 mod tests {
+    use gofka_core::leader_lease::times::LEADER_LEASE;
+
     use super::*;
     use crate::names;
     use crate::store::Store;
@@ -30,7 +32,7 @@ mod tests {
         let record = Store::default().highest_id_record(names::context_of("orders"));
         let change = Commit { based_on: None, records: vec![record] };
         let (first, later) = (LeaderEpoch(0), LeaderEpoch(1));
-        assert!(change.is_too_early(true, later, BROKER_LEASE - Duration::from_millis(1)));
+        assert!(change.is_too_early(true, later, LEADER_LEASE));
         assert!(!change.is_too_early(true, later, BROKER_LEASE));
         assert!(!change.is_too_early(true, first, Duration::ZERO));
         assert!(!change.is_too_early(false, later, Duration::ZERO));
