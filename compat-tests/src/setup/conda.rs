@@ -14,6 +14,13 @@ pub(super) const MINIO: Package = Package { name: "minio-server", version: "2025
 pub(super) const SEAWEEDFS: Package = Package { name: "seaweedfs", version: "4.18" };
 pub(super) const HELM: Package = Package { name: "kubernetes-helm", version: "4.2.0" };
 pub(super) const POSTGRESQL: Package = Package { name: "postgresql", version: "18.6" };
+pub(super) const OLDEST_RUST: Package =
+    Package { name: "rust", version: env!("CARGO_PKG_RUST_VERSION") };
+
+/// A program of the oldest Rust that Gofka supports, such as `cargo`.
+pub fn oldest_rust(program: &str) -> PathBuf {
+    OLDEST_RUST.program(program)
+}
 
 /// The directory of PostgreSQL's programs.
 pub fn postgresql() -> PathBuf {

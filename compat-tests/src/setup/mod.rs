@@ -35,7 +35,9 @@ use std::{io, thread};
 pub use azurite::script as azurite;
 pub use cargo_deny::program as cargo_deny;
 pub use chromium::PROGRAM as CHROMIUM;
-pub use conda::{actionlint, docker_compose, helm, minio, postgresql, seaweedfs, shellcheck};
+pub use conda::{
+    actionlint, docker_compose, helm, minio, oldest_rust, postgresql, seaweedfs, shellcheck,
+};
 pub use connect::{plugins as connect_plugins, source as connect_source};
 pub use docker_guest::directory as docker_guest;
 pub use examples::folder as example;
@@ -138,6 +140,8 @@ pub enum Tool {
     Azurite,
     /// A database server.
     Postgresql,
+    /// The Rust of `rust-version` in `Cargo.toml`.
+    OldestRust,
     /// A browser.
     Chromium,
     /// Lists processes.
@@ -233,6 +237,7 @@ impl Tool {
             Self::Minio => system("curl").and_then(|()| conda::MINIO.install()),
             Self::SeaweedFs => system("curl").and_then(|()| conda::SEAWEEDFS.install()),
             Self::Azurite => azurite::install(),
+            Self::OldestRust => conda::OLDEST_RUST.install(),
             Self::Postgresql => conda::POSTGRESQL.install(),
             Self::Chromium => chromium::install(),
             Self::Image => system("nc").and_then(|()| conda::DOCKER_COMPOSE.install()),

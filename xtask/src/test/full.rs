@@ -9,6 +9,7 @@ use std::process::{Command, ExitCode};
 use std::time::Instant;
 use std::{env, fs};
 
+use compat_tests::setup::{self, Tool};
 use compat_tests::skip;
 
 use super::tally::Tally;
@@ -39,6 +40,7 @@ fn parts() -> Vec<Part> {
         part("first", tier(super::first_tier)),
         part("ci", tier(super::ci_tier)),
         part("clippy-no-default-features", Box::new(|_| clippy_without_default_features())),
+        part("oldest-rust", Box::new(|_| check_with_oldest_rust())),
     ];
     parts.extend(selections::PARTS.map(|it| part(it.name, Box::new(move |tally| it.run(tally)))));
     parts.extend([
@@ -157,6 +159,17 @@ fn hash_of_sources() -> Result<String, String> {
 fn clippy_without_default_features() -> Result<(), String> {
     let targets = ["clippy", "--package", "gofka-server", "--no-default-features"];
     step::cargo("clippy", &[&targets[..], &["--", "-D", "warnings"]].concat(), &[])
+}
+
+/// The README and the container image use this compiler. Clippy knows which functions it lacks, but
+/// not which implementations of traits.
+fn check_with_oldest_rust() -> Result<(), String> {
+    Tool::OldestRust.install().map_err(|cause| format!("cannot install Rust: {cause}"))?;
+    let [cargo, rustc] = ["cargo", "rustc"].map(|it| setup::oldest_rust(it).display().to_string());
+    let target = builds::target().join("oldest-rust").display().to_string();
+    let arguments = ["check", "--locked", "--workspace", "--all-targets", "--keep-going"];
+    let environment = [("RUSTC", rustc.as_str()), ("CARGO_TARGET_DIR", &target)];
+    step::run("oldest Rust", &cargo, &arguments, &environment)
 }
 
 /// The other tiers run the seeds before these.

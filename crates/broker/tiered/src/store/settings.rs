@@ -102,7 +102,8 @@ impl StoreSettings {
     /// is no `remote.storage.url`.
     pub fn read(mut settings: BTreeMap<String, String>) -> Result<Option<Self>, SettingError> {
         let file = settings.get(broker_setting::REMOTE_STORAGE_CREDENTIALS_FILE.name());
-        if let Some(file) = file.map(|it| PathBuf::from(it.trim())).filter(|it| it != "") {
+        if let Some(file) = file.map(|it| it.trim()).filter(|it| !it.is_empty()) {
+            let file = PathBuf::from(file);
             add_credentials(&file, &mut settings).map_err(|why| {
                 let file = shown_path(&file);
                 SettingError::new(
