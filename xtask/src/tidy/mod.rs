@@ -2,6 +2,7 @@
 //!
 //! Each check reads the files that git tracks and returns its complaints; nothing is written.
 
+mod conflicts;
 mod cycles;
 mod error_text;
 mod layers;
@@ -62,6 +63,7 @@ pub(crate) fn run(root: &Path) -> Result<(), String> {
     complaints.extend(cycles::check(&files));
     complaints.extend(sizes::check(&files));
     complaints.extend(text::check(&files));
+    complaints.extend(conflicts::check(&files));
     complaints.extend(error_text::check(&files));
     complaints.extend(links::check(root, &files));
     complaints.extend(readme_numbers::check(&files));
@@ -77,12 +79,12 @@ pub(crate) fn run(root: &Path) -> Result<(), String> {
 /// The tracked and the new, not ignored, text files at or below `path`.
 pub(crate) fn tracked_files(root: &Path, path: &str) -> Result<Vec<SourceFile>, String> {
     let listed = Command::new("git")
-        .args(["ls-files", "--cached", "--others", "--exclude-standard", path])
+        .args(["ls-files", "-z", "--cached", "--others", "--exclude-standard", path])
         .current_dir(root)
         .output()
         .map_err(|cause| format!("tidy: git ls-files: {cause}"))?;
     let mut files = Vec::new();
-    for path in String::from_utf8_lossy(&listed.stdout).lines() {
+    for path in String::from_utf8_lossy(&listed.stdout).split_terminator('\0') {
         let full: PathBuf = root.join(path);
         // Binary fixtures and files deleted from the work tree have no text to look at.
         if let Ok(text) = fs::read_to_string(full) {
