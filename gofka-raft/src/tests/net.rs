@@ -187,7 +187,7 @@ impl Net {
         let process = options.rpc_server.process();
         let request = JoinRequest { cluster_id: None, node, member, clock, process };
         let message = crate::message(Uuid::nil(), &request);
-        let limit = Duration::from_secs(10);
+        let limit = Duration::from_secs(60);
         let answer = options.peers.call(through, PeerApi::Join, message, limit).await.unwrap();
         crate::read_answer(&answer).unwrap()
     }

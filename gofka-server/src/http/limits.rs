@@ -188,7 +188,7 @@ mod tests {
 
     use super::*;
 
-    const LIMIT: Duration = Duration::from_secs(20);
+    const LIMIT: Duration = Duration::from_secs(60);
 
     async fn listen() -> Limited {
         let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();

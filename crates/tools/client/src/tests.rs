@@ -293,7 +293,17 @@ async fn a_silent_broker_does_not_hide_the_responses_of_the_others() {
     let silent = Broker::start(vec![(ListGroupsRequest::KEY, 0, vec![Reply::Silence])]).await;
     let mut client = Broker::start(vec![metadata(&[&silent, &working])]).await.client().await;
     let request = ListGroupsRequest::default();
-    let all = client.on_each_node(Duration::from_secs(2), async |it| it.send(0, &request).await);
+    // The timeout is below that of a single response, which would end the wait too.
+    let all = client.on_each_node(Duration::from_secs(30), async |it| {
+        let response = it.send(0, &request).await;
+        assert!(response.is_ok(), "the silent broker is given up earlier: {response:?}");
+        while silent.count::<ListGroupsRequest>() == 0 {
+            tokio::task::yield_now().await;
+        }
+        // Only the silent broker is left, so the clock can skip to the timeout.
+        tokio::time::pause();
+        response
+    });
     let all = all.await.unwrap();
     assert_eq!(all[&7], Err(Error::Late(silent.address.to_string())));
     assert_eq!(all[&8], Ok(groups(ErrorCode::None)));

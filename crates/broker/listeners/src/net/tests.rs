@@ -278,19 +278,27 @@ fn api_versions_of_an_unknown_version_is_answered_in_version_0() {
     });
 }
 
-#[test]
-fn idle_connections_are_closed_and_waiting_ones_are_not() {
-    let idle_max = Some(Duration::from_millis(50));
-    with_server(NetOptions { idle_max, ..NetOptions::default() }, |address, _| async move {
-        let mut waiting = TcpStream::connect(address).await.unwrap();
-        waiting.write_all(&heartbeat(1, "wait")).await.unwrap();
-        let mut idle = TcpStream::connect(address).await.unwrap();
-        idle.write_all(&heartbeat(1, "x")).await.unwrap();
+#[tokio::test]
+async fn idle_connections_are_closed_and_waiting_ones_are_not() {
+    let idle_max = Some(Duration::from_secs(1));
+    let server = server(NetOptions { idle_max, ..NetOptions::default() }, find).await;
+    // The server runs on this thread, so both requests are sent before their idle time begins.
+    let [waiting, idle] = ["wait", "x"].map(|client_id| {
+        let mut stream = std::net::TcpStream::connect(server.address).unwrap();
+        std::io::Write::write_all(&mut stream, &heartbeat(1, client_id)).unwrap();
+        stream.set_nonblocking(true).unwrap();
+        stream
+    });
+    let mut idle = TcpStream::from_std(idle).unwrap();
+    let closed = async {
         assert_eq!(reply(&mut idle).await.1, b"x");
         assert!(is_closed(&mut idle).await);
-        let mut byte = [0];
-        assert!(waiting.try_read(&mut byte).is_err(), "it still waits");
-    });
+    };
+    tokio::time::timeout(Duration::from_secs(60), closed).await.expect("the idle one is closed");
+    let error = waiting.peek(&mut [0]).expect_err("it still waits");
+    assert_eq!(error.kind(), std::io::ErrorKind::WouldBlock);
+    server.listeners.stop(Duration::ZERO).await;
+    assert_eq!(server.broker.metrics.active_connections.get(), 0);
 }
 
 #[test]

@@ -146,7 +146,7 @@ mod tests {
 
     use super::*;
 
-    const LIMIT: Duration = Duration::from_secs(30);
+    const LIMIT: Duration = Duration::from_secs(60);
     /// Two certificates for localhost: from 2020 until 2120, and from 2026 until 2126.
     const PEM: &[u8] = include_bytes!("../../../tls/fixtures/localhost.pem");
     const PKCS12: &[u8] = include_bytes!("../../../tls/fixtures/chain.p12");

@@ -1,5 +1,7 @@
 //! Fetch over real logs.
 
+use std::task::Poll;
+
 use gofka_core::ids::{LeaderEpoch, Offset, TopicId, Uuid};
 use gofka_core::record::split;
 use gofka_core::time::MonotonicMs;
@@ -308,8 +310,11 @@ async fn records_of_an_earlier_run_are_verified_once_in_reserved_memory() {
     assert!(all.try_hold(fetch.memory.available_bytes()));
     beyond.hold(1).await;
     let mut reading = Box::pin(fetch.read());
-    let waits = tokio::time::timeout(Duration::from_millis(50), &mut reading).await.is_err();
-    assert!(waits && fetch.memory.is_awaited());
+    let awaited = std::future::poll_fn(|context| {
+        assert!(reading.as_mut().poll(context).is_pending(), "it has not waited for memory");
+        if fetch.memory.is_awaited() { Poll::Ready(()) } else { Poll::Pending }
+    });
+    tokio::time::timeout(Duration::from_secs(60), awaited).await.expect("it asks for memory");
     drop((all, beyond));
     let reads = reading.await;
     assert_eq!(count_records(&reads.all[0]), 10 * 500);
