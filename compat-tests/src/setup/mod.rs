@@ -58,7 +58,9 @@ pub use python_package::{
     readme_interpreter as readme_python, source as package_source,
 };
 pub use recovery::{drive_server, probes};
-pub use released::{LAST_RELEASE, RELEASE_0_1, RELEASE_0_2, RELEASE_0_3, RELEASE_0_4, released};
+pub use released::{
+    LAST_RELEASE, RELEASE_0_1, RELEASE_0_2, RELEASE_0_3, RELEASE_0_4, RELEASE_0_5, released,
+};
 pub use rust::driver as rust_driver;
 pub use suites::{franz_source, franz_suite, node_suite, rust_suite, rust_suite_source};
 pub use system::{Packages, ensure_system_packages};

@@ -18,10 +18,12 @@ pub const RELEASE_0_2: &str = "7b81ed69";
 pub const RELEASE_0_3: &str = "25a099fc";
 /// The commit of release 0.4.0.
 pub const RELEASE_0_4: &str = "8bbccbd1";
+/// The commit of release 0.5.0.
+pub const RELEASE_0_5: &str = "5ce3f1d5";
 /// The commit of the newest release.
-pub const LAST_RELEASE: &str = RELEASE_0_4;
+pub const LAST_RELEASE: &str = RELEASE_0_5;
 
-const RELEASES: [&str; 4] = [RELEASE_0_1, RELEASE_0_2, RELEASE_0_3, RELEASE_0_4];
+const RELEASES: [&str; 5] = [RELEASE_0_1, RELEASE_0_2, RELEASE_0_3, RELEASE_0_4, RELEASE_0_5];
 
 /// Writes the content of the archive `$1` to `$2`, completely or not at all.
 const UNPACK: &str = r#"xz --decompress --stdout "$1" > "$2.part" && chmod +x "$2.part" &&

@@ -1,6 +1,6 @@
 //! Clusters in which nodes of an earlier release run beside nodes of this one.
 //!
-//! These tests are in the full tier, because they build the earlier releases first.
+//! These tests are in the gate, because they need the binaries of the earlier releases.
 
 use std::path::{Path, PathBuf};
 
@@ -12,7 +12,9 @@ use compat_tests::object_store::TestStore;
 use compat_tests::process::{eventually, passes};
 use compat_tests::queue_worker::{HOLDING, QueueWorker};
 use compat_tests::registry::{self, Client, avro};
-use compat_tests::setup::{RELEASE_0_1, RELEASE_0_2, RELEASE_0_3, RELEASE_0_4, Tool, released};
+use compat_tests::setup::{
+    RELEASE_0_1, RELEASE_0_2, RELEASE_0_3, RELEASE_0_4, RELEASE_0_5, Tool, released,
+};
 use compat_tests::time_limits::HANG;
 use compat_tests::user::as_owner;
 use compat_tests::{paths, raw, shell};
@@ -57,11 +59,25 @@ fn upgrade_from_0_4_under_load() {
     upgrade_under_load(RELEASE_0_4);
 }
 
-/// Each node in turn is upgraded. After each step, new records and group offsets of the source must
-/// reach the cluster, and from there a backup.
+#[test]
+fn upgrade_from_0_5_under_load() {
+    upgrade_under_load(RELEASE_0_5);
+}
+
 #[test]
 fn a_mirror_and_backups_continue_during_an_upgrade_from_0_4() {
-    let earlier = binary(RELEASE_0_4);
+    upgrade_with_mirror_and_backups(RELEASE_0_4);
+}
+
+#[test]
+fn a_mirror_and_backups_continue_during_an_upgrade_from_0_5() {
+    upgrade_with_mirror_and_backups(RELEASE_0_5);
+}
+
+/// Each node in turn is upgraded. After each step, new records and group offsets of the source must
+/// reach the cluster, and from there a backup.
+fn upgrade_with_mirror_and_backups(commit: &str) {
+    let earlier = binary(commit);
     let source = shell::Shell::start(Kind::Gofka);
     source.output(&format!("topic create orders --partitions {NODES}"), "");
     let store = TestStore::directory();
