@@ -49,7 +49,9 @@ fn peak_bytes(work: impl FnOnce()) -> usize {
     std::fs::write("/proc/self/clear_refs", "5").expect("the peak can be started anew");
     let before = status_kib("VmRSS");
     work();
-    status_kib("VmHWM").saturating_sub(before) * 1024
+    let grown_kib = status_kib("VmHWM").saturating_sub(before);
+    println!("the process grew by {} MiB", grown_kib / 1024);
+    grown_kib * 1024
 }
 
 /// A request that begins with an array of `count` real elements.

@@ -7,7 +7,7 @@ use std::net::{Shutdown, SocketAddr, TcpStream};
 use std::time::Duration;
 
 use compat_tests::broker::{Broker, Kind};
-use compat_tests::hostile_client::{ask, undisturbed};
+use compat_tests::hostile_client::{ask, undisturbed, undisturbed_after};
 use compat_tests::process::eventually;
 use compat_tests::raw::Client;
 use compat_tests::wire::{Body, Reader, api_versions, connect, frame, read_response};
@@ -142,7 +142,8 @@ fn sockets_that_announce_much_and_send_little_cost_little() {
         let announce = |_| -> TcpStream {
             let mut stream = connect(broker.address(), LIMIT).expect("a connection");
             stream.write_all(&100_000_000_i32.to_be_bytes()).expect("a size");
-            stream.write_all(&[0]).expect("one byte");
+            // Produce may be that large. The broker needs the header before it reads a body.
+            stream.write_all(&frame(0, 7, 1, &[0])[4..]).expect("a header and one byte");
             stream
         };
         let waiting: Vec<TcpStream> = (0..500).map(announce).collect();
@@ -196,9 +197,9 @@ fn false_counts_are_refused_before_memory_is_allocated() {
         for key in 0..=94 {
             for version in 0..=18 {
                 for body in bodies {
-                    // Sent without waiting: what counts is that nothing breaks.
-                    let mut stream = connect(broker.address(), LIMIT).expect("a connection");
-                    stream.write_all(&frame(key, version, 1, body)).ok();
+                    // One at a time, or the memory would depend on how many connections pile up.
+                    let end = send(broker.address(), &frame(key, version, 1, body), true);
+                    assert_ne!(end, End::Silent, "key {key}, version {version}, {body:?}");
                 }
             }
         }
@@ -207,16 +208,15 @@ fn false_counts_are_refused_before_memory_is_allocated() {
 
 #[test]
 fn millions_of_real_tagged_fields_are_refused() {
-    let mut body = Body(vec![0x01, 0x01]);
+    // A header without tagged fields, and two empty names.
+    let mut body = Body(vec![0, 1, 1]);
     body.varint(20_000_000);
     for tag in 0..20_000_000 {
         body.varint(tag).i8(0);
     }
-    body.0.truncate(100_000_000);
     let bytes = frame(18, 3, 1, &body.0);
-    let size = bytes.len() as u64;
-    undisturbed(size + 64 * MIB, |broker| {
-        send(broker.address(), &bytes, true);
+    undisturbed(16 * MIB, |broker| {
+        assert_eq!(send(broker.address(), &bytes, true), End::Closed);
     });
 }
 
@@ -240,7 +240,8 @@ fn a_million_verdicts_are_taken_and_a_million_ranges_get_an_error() {
         body.i16(0).0.extend(if key == SHARE_FETCH { &[1, 0][..] } else { &[0] });
         frame(key, 1, 1, &body.0)
     };
-    undisturbed(64 * MIB, |broker| {
+    // The largest frame has 19 MB, and a runtime thread may keep its buffers for a while.
+    undisturbed(128 * MIB, |broker| {
         let mut stream = connect(broker.address(), LIMIT).expect("a connection");
         for key in [SHARE_FETCH, SHARE_FETCH + 1] {
             let mut error = |(ranges, verdicts)| {
@@ -270,13 +271,16 @@ fn five_thousand_members_of_one_group_disturb_no_other_client() {
         };
         members.map(error).collect()
     };
-    undisturbed(128 * MIB, |broker| {
+    let create_group = |broker: &Broker| {
         assert_eq!(Client::connect(broker.address()).create("t", 50, &[]), 0);
         let mut stream = connect(broker.address(), LIMIT).expect("a connection");
         let mut find = Body::default();
         stream.write_all(&frame(10, 0, 0, &find.text("g").0)).expect("a request");
         read_response(&mut stream).expect("an answer");
         assert!(eventually(LIMIT, || join(&mut stream, 0..1) == [0]), "{}", broker.output());
+    };
+    undisturbed_after(create_group, 64 * MIB, |broker| {
+        let mut stream = connect(broker.address(), LIMIT).expect("a connection");
         for first in (0..5_000).step_by(100) {
             assert_eq!(join(&mut stream, first..first + 100), [0; 100]);
         }
@@ -296,7 +300,7 @@ fn pipelined_requests_are_answered_in_order() {
 
 #[test]
 fn a_thousand_connections_that_are_reset_leave_nothing_behind() {
-    undisturbed(32 * MIB, |broker| {
+    undisturbed(24 * MIB, |broker| {
         let pid = broker.pid().expect("it runs");
         let files = || fs::read_dir(format!("/proc/{pid}/fd")).expect("it lives").count();
         let before = files();
@@ -305,7 +309,9 @@ fn a_thousand_connections_that_are_reset_leave_nothing_behind() {
             stream.write_all(&api_versions(1)[..9]).ok();
             // Unread data in either direction makes the close a reset.
         }
-        let settled = compat_tests::process::eventually(LIMIT, || files() <= before + 16);
+        // The broker accepts connections in order, so after this response it has seen them all.
+        ask(&mut connect(broker.address(), LIMIT).expect("a connection")).expect("a response");
+        let settled = eventually(LIMIT, || files() <= before + 16);
         assert!(settled, "{} files open, {before} before", files());
     });
 }

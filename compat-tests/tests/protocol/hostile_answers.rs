@@ -4,20 +4,19 @@
 
 use std::io::{ErrorKind, Write};
 use std::net::TcpStream;
-use std::slice;
 use std::time::Duration;
 
 use compat_tests::broker::Broker;
-use compat_tests::hostile_client::undisturbed;
+use compat_tests::hostile_client::{undisturbed, undisturbed_after};
 use compat_tests::process::eventually;
 use compat_tests::wire::{connect, frame, read_response};
 
 const LIMIT: Duration = Duration::from_secs(60);
 const MIB: u64 = 1 << 20;
 /// That never read.
-const CLIENTS: u64 = 60;
-/// What one request may cost beside its frame.
-const COST: u64 = 64 * MIB;
+const CLIENTS: u64 = 120;
+/// The largest response takes about 40 MiB. Without the broker's limit, it would take gigabytes.
+const LARGE_RESPONSE: u64 = 128 * MIB;
 
 const PRODUCE: i16 = 0;
 const FETCH: i16 = 1;
@@ -71,7 +70,7 @@ fn create(broker: &Broker, topic: &str, partitions: i32, settings: &[(&str, &str
 fn settings_requested_many_times_are_returned_within_bounds() {
     let resource = [vec![4], text("0"), int(-1)].concat();
     let body = [array(&vec![resource; 49_000]), vec![1, 1]].concat();
-    undisturbed(COST, |broker| {
+    undisturbed(LARGE_RESPONSE, |broker| {
         let answer = ask(broker, DESCRIBE_CONFIGS, 3, &body).expect("an answer");
         // The first one is returned, and the last one is refused.
         assert_eq!(code(&answer, 8), 0);
@@ -90,8 +89,8 @@ fn commit_much(broker: &Broker) {
     let topic = [text("wide"), array(&partitions)].concat();
     let outside = [text("g"), int(-1), text(""), vec![0xff; 8]].concat();
     let body = [outside, array(&[topic])].concat();
-    ask(broker, FIND_COORDINATOR, 0, &text("g")).expect("an answer");
     let committed = eventually(LIMIT, || {
+        ask(broker, FIND_COORDINATOR, 0, &text("g")).expect("an answer");
         let answer = ask(broker, OFFSET_COMMIT, 2, &body).expect("an answer");
         answer.ends_with(&[0, 0])
     });
@@ -104,14 +103,22 @@ fn offsets_of_one_group_named_often_are_returned_within_bounds() {
     let mut body = vec![0, 0xa1, 0x9c, 0x01];
     body.extend([2, b'g', 0, 0].repeat(20_000));
     body.extend([0, 0]);
-    // Committing them is a request of 12 MB.
-    undisturbed(12 * MIB + COST, |broker| {
-        commit_much(broker);
+    undisturbed_after(commit_much, LARGE_RESPONSE, |broker| {
         let answer = ask(broker, OFFSET_FETCH, 8, &body).expect("an answer");
         assert!(answer.len() > 12_000_000, "the group is told once: {} bytes", answer.len());
         let last = answer.len() - 4;
         assert_eq!(code(&answer, last), INVALID_REQUEST, "{:?}", &answer[last - 6..]);
     });
+}
+
+/// Waits until the group `j` has a coordinator.
+fn load_coordinator(broker: &Broker) {
+    let is_loaded = eventually(LIMIT, || {
+        ask(broker, FIND_COORDINATOR, 0, &text("j")).expect("a response");
+        let response = ask(broker, DESCRIBE_GROUPS, 0, &array(&[text("j")])).expect("a response");
+        code(&response, 4) == 0
+    });
+    assert!(is_loaded, "{}", broker.output());
 }
 
 #[test]
@@ -122,15 +129,10 @@ fn members_with_very_many_or_huge_protocols_are_refused() {
     let many: Vec<_> =
         (0..45_000).map(|index| [text(&index.to_string()), blob(&[])].concat()).collect();
     let huge = [text("p"), blob(&vec![7; 7 << 20])].concat();
-    undisturbed(COST, |broker| {
-        ask(broker, FIND_COORDINATOR, 0, &text("j")).expect("an answer");
+    undisturbed_after(load_coordinator, 64 * MIB, |broker| {
         assert_eq!(ask(broker, JOIN_GROUP, 2, &join(&many)), None, "the connection is closed");
-        let refused = eventually(LIMIT, || {
-            let answer =
-                ask(broker, JOIN_GROUP, 2, &join(slice::from_ref(&huge))).expect("an answer");
-            code(&answer, 4) == INVALID_REQUEST
-        });
-        assert!(refused, "{}", broker.output());
+        let answer = ask(broker, JOIN_GROUP, 2, &join(&[huge])).expect("an answer");
+        assert_eq!(code(&answer, 4), INVALID_REQUEST, "{}", broker.output());
         let groups = array(&vec![text("j"); 49_000]);
         let answer = ask(broker, DESCRIBE_GROUPS, 0, &groups).expect("an answer");
         assert!(answer.len() < 100, "a group is described once: {} bytes", answer.len());
@@ -142,7 +144,7 @@ fn a_topic_with_its_own_assignment_counts_its_partitions() {
     let assignment: Vec<_> =
         (0..10_001).map(|index| [int(index), array(&[int(0)])].concat()).collect();
     let topic = [text("a"), int(-1), vec![0xff; 2], array(&assignment), array(&[])].concat();
-    undisturbed(COST, |broker| {
+    undisturbed(32 * MIB, |broker| {
         let body = [array(&[topic]), int(10_000), vec![0]].concat();
         let answer = ask(broker, CREATE_TOPICS, 2, &body).expect("an answer");
         // Throttle time, one topic, its name, its error.
@@ -212,10 +214,12 @@ fn snappy_bomb() -> Vec<u8> {
 
 #[test]
 fn bombs_are_opened_to_their_bound() {
-    // The largest window of zstd that Kafka's clients may ask for.
-    undisturbed(COST + 128 * MIB, |broker| {
+    let create_topics = |broker: &Broker| {
         create(broker, "open", 1, &[("compression.type", "uncompressed")]);
         create(broker, "keys", 1, &[("cleanup.policy", "compact")]);
+    };
+    // The largest window of zstd that Kafka's clients may ask for has 128 MiB.
+    undisturbed_after(create_topics, 384 * MIB, |broker| {
         for topic in ["open", "keys"] {
             for (codec, bomb, expected) in
                 [(4, zstd_bomb(), MESSAGE_TOO_LARGE), (2, snappy_bomb(), 87)]
@@ -235,10 +239,9 @@ fn unread_responses_hold_a_bounded_part_of_memory() {
     let topic = [text("t"), array(&[partition])].concat();
     let limits = [int(-1), int(100), int(1), int(50 << 20), vec![0]].concat();
     let fetch = frame(FETCH, 4, 1, &[limits, array(&[topic])].concat());
-    // The budget, one response in the making, and a batch or two for each client beyond it.
-    undisturbed((256 + 64 + 3 * CLIENTS) * MIB, |broker| {
+    let record = vec![0x5a; 900_000];
+    let fill_topic = |broker: &Broker| {
         create(broker, "t", 1, &[]);
-        let record = vec![0x5a; 900_000];
         // Attributes, deltas and key, then the value; no headers.
         let mut body = vec![0, 0, 0, 1];
         body.extend([0xc0, 0xee, 0x6d]);
@@ -251,6 +254,10 @@ fn unread_responses_hold_a_bounded_part_of_memory() {
             let answer = ask(broker, PRODUCE, 7, &produce).expect("an answer");
             assert_eq!(code(&answer, 4 + 3 + 4 + 4), 0);
         }
+    };
+    // Responses from the page cache take no memory, and others share a budget of 256 MiB. Without
+    // that, each client would hold 16 MiB.
+    undisturbed_after(fill_topic, 512 * MIB, |broker| {
         let unread: Vec<TcpStream> = (0..CLIENTS)
             .map(|_| {
                 let mut stream = connect(broker.address(), LIMIT).expect("a connection");

@@ -18,7 +18,8 @@ const CLIENTS: u64 = 8;
 const SEEDS: u64 = 4;
 /// After the client has closed its side, the connection closes soon, whatever the request.
 const ANSWER_MAX: Duration = Duration::from_secs(60);
-const MEMORY_BYTES_MAX: usize = 512 << 20;
+/// The requests usually add about 20 MiB.
+const MEMORY_BYTES_MAX: usize = 128 << 20;
 
 #[derive(Clone, Copy)]
 struct Case {
@@ -118,6 +119,9 @@ fn every_request_gets_an_answer_or_an_end() {
         bound.listen(&NetOptions::default()).unwrap();
         let address = bound.addresses()[0][0];
         let listeners = bound.start(broker, NetOptions::default()).unwrap();
+
+        std::fs::write("/proc/self/clear_refs", "5").expect("the kernel resets the peak");
+        let before = peak_bytes();
         let mut clients = JoinSet::new();
         for client in 0..CLIENTS {
             clients.spawn(async move {
@@ -129,7 +133,10 @@ fn every_request_gets_an_answer_or_an_end() {
         while let Some(client) = clients.join_next().await {
             client.expect("no client found a fault");
         }
+        let grown = peak_bytes().saturating_sub(before);
+
         listeners.stop(Duration::ZERO).await;
+        println!("the process grew by {} MiB", grown >> 20);
+        assert!(grown < MEMORY_BYTES_MAX, "the broker took too much memory");
     });
-    assert!(peak_bytes() < MEMORY_BYTES_MAX, "{} bytes at the peak", peak_bytes());
 }
