@@ -18,6 +18,9 @@ from pytest_gofka import Broker
 HERE = Path(__file__).with_name("applications")
 NUMBERS = [str(number) for number in range(1, 41)]
 SEEDS = range(1, 1 + int(os.environ["CHAOS_SEEDS"]))
+# A fix must pass with any seed. A bug escapes some seeds, so the limit on those needs fixed ones.
+FIRST_SEED_OF_FIXES = int(os.environ.get("COMPAT_SEED", "1"))
+SEEDS_OF_FIXES = range(FIRST_SEED_OF_FIXES, FIRST_SEED_OF_FIXES + len(SEEDS))
 CONSUMERS = {
     "side effect": [sys.executable, HERE / "billing.py"],
     "commit first": [os.environ["GO_SHIPPING"]],
@@ -57,7 +60,7 @@ def test_chaos_catches_the_bug_and_passes_the_fix(name, capsys):
     with ThreadPoolExecutor(3) as pool:
         without_chaos = pool.submit(is_right, name, "bug", None)
         bugs = {seed: pool.submit(is_right, name, "bug", seed) for seed in SEEDS}
-        fixes = {seed: pool.submit(is_right, name, "fixed", seed) for seed in SEEDS}
+        fixes = {seed: pool.submit(is_right, name, "fixed", seed) for seed in SEEDS_OF_FIXES}
     missed = [seed for seed, run in bugs.items() if run.result()]
     failed = [seed for seed, run in fixes.items() if not run.result()]
     with capsys.disabled():

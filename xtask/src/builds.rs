@@ -120,6 +120,21 @@ pub(crate) fn check_names_commit(binary: &Path, commit: &str) -> Result<(), Stri
     Err(format!("{path} lacks the version {version}: check gofka-server/build.rs"))
 }
 
+/// The binary that `GOFKA_BIN` names. Tests run in other directories, so the path is absolute.
+pub(crate) fn given_binary() -> Option<PathBuf> {
+    std::path::absolute(std::env::var_os("GOFKA_BIN")?).ok()
+}
+
+/// Copies the broker of a test build with a feature, because the next build replaces it.
+pub(crate) fn keep_debug_binary(feature: &str) -> Result<String, String> {
+    let directory = target().join("tested").join(feature);
+    let binary = directory.join("gofka");
+    std::fs::create_dir_all(directory)
+        .and_then(|()| std::fs::copy(debug_binary(), &binary))
+        .map_err(|cause| format!("cannot write {}: {cause}", binary.display()))?;
+    Ok(binary.display().to_string())
+}
+
 /// Where the test build leaves the broker.
 pub(crate) fn debug_binary() -> PathBuf {
     target().join("debug/gofka")

@@ -4,13 +4,15 @@
 //! missing; inputs that the fuzzer finds stay there too.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::path::Path;
+use std::fs;
+use std::hash::{BuildHasher as _, RandomState};
+use std::path::{Path, PathBuf};
 use std::process::Command;
 
 use clap::Args;
 use serde_json::Value;
 
-use crate::{root, step};
+use crate::{builds, root, step};
 
 const CARGO_FUZZ: &str = "0.13.1";
 
@@ -25,20 +27,34 @@ pub(crate) struct Options {
     /// How long each target runs, in seconds
     #[arg(long, default_value_t = 60)]
     seconds: u32,
+    /// The seed of the fuzzer; a new one by default
+    #[arg(long)]
+    seed: Option<u64>,
+    /// Run only this input, to repeat a failure
+    #[arg(long, value_name = "FILE", requires = "targets", conflicts_with_all = ["seconds", "seed"])]
+    input: Option<PathBuf>,
     /// Which targets; all where none is named
     targets: Vec<String>,
 }
 
-/// Fuzzes each target that was asked for.
+/// A seed above those that tests use anyway. Every tool accepts it, because it fits into 31 bits.
+pub(crate) fn new_seed() -> u64 {
+    10_000 + RandomState::new().hash_one(0) % 1_000_000_000
+}
+
+/// The part of the search.
+pub(crate) fn run_all(seed: u64) -> Result<(), String> {
+    run(&Options { seconds: 30, seed: Some(seed), input: None, targets: Vec::new() })
+}
+
+/// Fuzzes each target that was asked for, even after one has failed.
 pub(crate) fn run(options: &Options) -> Result<(), String> {
-    let target_dir = root().join("target");
-    install(&target_dir.join("tools"))?;
-    let seconds = format!("-max_total_time={}", options.seconds);
     let required = required_features()?;
     let names: Vec<&str> = required.keys().map(String::as_str).collect();
     let asked = options.targets.iter().map(String::as_str);
     let targets: Vec<&str> =
         if options.targets.is_empty() { names.clone() } else { asked.collect() };
+
     // All targets get the same features, so that no library is compiled twice.
     let mut features = BTreeSet::new();
     for target in &targets {
@@ -48,39 +64,74 @@ pub(crate) fn run(options: &Options) -> Result<(), String> {
         features.extend(needed.iter().map(String::as_str));
     }
     let features = Vec::from_iter(features).join(",");
-    let path = std::env::var("PATH").unwrap_or_default();
-    let path = format!("{}:{path}", target_dir.join("tools/bin").display());
+
+    install(&builds::target().join("tools"))?;
+    let mut failures = Vec::new();
     for target in targets {
-        let corpus = target_dir.join("fuzz-corpus").join(target);
-        std::fs::create_dir_all(&corpus).map_err(|e| format!("{}: {e}", corpus.display()))?;
-        let artifacts = format!("-artifact_prefix={}/fuzz-found-{target}-", target_dir.display());
-        let corpus = corpus.display().to_string();
-        let fuzz_target_dir = target_dir.join("fuzz").display().to_string();
-        let arguments = [
-            "+nightly",
-            "fuzz",
-            "run",
-            "--fuzz-dir",
-            "fuzz",
-            "--target-dir",
-            &fuzz_target_dir,
-            // The sanitizer makes the build slow and finds nothing in code without `unsafe`.
-            "--sanitizer",
-            "none",
-            "--codegen-units=16",
-            "--features",
-            &features,
-            target,
-            &corpus,
-            "--",
-            &seconds,
-            &artifacts,
-            INPUT_BYTES_MAX,
-            RESIDENT_MIB_MAX,
-            INPUT_SECONDS_MAX,
-            "-print_final_stats=1",
-        ];
-        step::cargo(&format!("fuzz {target}"), &arguments, &[("PATH", &path)])?;
+        let result = match &options.input {
+            Some(input) => cargo_fuzz(target, &features, input, &[]),
+            None => fuzz(target, &features, options),
+        };
+        failures.extend(result.err());
+    }
+    if failures.is_empty() { Ok(()) } else { Err(failures.join("\n")) }
+}
+
+fn fuzz(target: &str, features: &str, options: &Options) -> Result<(), String> {
+    let corpus = builds::target().join("fuzz-corpus").join(target);
+    let results = builds::target().join("results");
+    for directory in [&corpus, &results] {
+        fs::create_dir_all(directory)
+            .map_err(|cause| format!("cannot create {}: {cause}", directory.display()))?;
+    }
+
+    let seed = options.seed.unwrap_or_else(new_seed);
+    let found = results.join(format!("fuzz-found-{target}-{seed}"));
+    // The corpus has grown since this seed failed, so the fuzzer may not find that input again.
+    let repeated = if found.exists() { cargo_fuzz(target, features, &found, &[]) } else { Ok(()) };
+    let flags = [
+        format!("-seed={seed}"),
+        format!("-max_total_time={}", options.seconds),
+        format!("-exact_artifact_path={}", found.display()),
+    ];
+
+    match repeated.and_then(|()| cargo_fuzz(target, features, &corpus, &flags)) {
+        Err(error) if found.exists() => {
+            let input = step::quote(&found.to_string_lossy());
+            Err(format!("{error}. To repeat it: cargo xtask fuzz {target} --input {input}"))
+        }
+        result => result,
+    }
+}
+
+/// Builds a target, and runs it with a corpus or with one input. `flags` are for libFuzzer.
+fn cargo_fuzz(target: &str, features: &str, inputs: &Path, flags: &[String]) -> Result<(), String> {
+    let inputs = fs::canonicalize(inputs)
+        .map_err(|cause| format!("cannot read {}: {cause}", inputs.display()))?;
+    let inputs = inputs.display().to_string();
+    let target_dir = builds::target().join("fuzz").display().to_string();
+
+    let mut arguments = vec!["+nightly", "fuzz", "run", "--fuzz-dir", "fuzz"];
+    // The sanitizer makes the build slow and finds nothing in code without `unsafe`.
+    arguments.extend(["--sanitizer", "none", "--codegen-units=16", "--target-dir", &target_dir]);
+    arguments.extend(["--features", features, target, &inputs, "--", "-print_final_stats=1"]);
+    arguments.extend([INPUT_BYTES_MAX, RESIDENT_MIB_MAX, INPUT_SECONDS_MAX]);
+    arguments.extend(flags.iter().map(String::as_str));
+
+    let path = std::env::var("PATH").unwrap_or_default();
+    let path = format!("{}:{path}", builds::target().join("tools/bin").display());
+    step::cargo(&format!("fuzz {target}"), &arguments, &[("PATH", &path)])
+}
+
+/// Checks that each target compiles with only the features that it requires. A run of all targets
+/// enables all features, and so would not notice a missing one.
+pub(crate) fn check_features() -> Result<(), String> {
+    for features in BTreeSet::from_iter(required_features()?.into_values()) {
+        let features = format!("--features={}", features.join(","));
+        let arguments =
+            ["check", "--locked", "--manifest-path=fuzz/Cargo.toml", "--bins", &features];
+        let target_dir = builds::target().display().to_string();
+        step::cargo("fuzz targets", &arguments, &[("CARGO_TARGET_DIR", &target_dir)])?;
     }
     Ok(())
 }

@@ -65,6 +65,11 @@ pub fn quietly(command: &mut Command) -> Result<(), String> {
     Err(String::from_utf8_lossy(&[output.stdout, output.stderr].concat()).into_owned())
 }
 
+/// `word` as a shell needs it.
+pub(crate) fn quote(word: &str) -> String {
+    shlex::try_quote(word).expect("no path or argument has a NUL byte").into_owned()
+}
+
 /// Prints the error of a command that has failed.
 pub fn exit_code(done: Result<(), String>) -> ExitCode {
     match done {

@@ -25,7 +25,7 @@ enum NeededBy {
     Clients,
     /// Only tests that need root use it.
     Root,
-    /// Only the full tier or another command uses it.
+    /// Only the gate, the search or another command uses it.
     Other,
 }
 use NeededBy::{Clients, Everyone, Other, Root};

@@ -1,5 +1,5 @@
 //! The REST API with real senders and readers, and `gofka queue work --url`. The tests are in
-//! `compat-tests/http`. Only the full tier runs those whose names start with `peers_`.
+//! `compat-tests/http`. Only the gate runs those whose names start with `peers_`.
 
 use compat_tests::setup::{self, Tool};
 

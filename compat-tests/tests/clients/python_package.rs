@@ -64,7 +64,7 @@ fn oldest_python() -> PathBuf {
     })
 }
 
-/// This test is in the full tier. The CI tier has the next one instead.
+/// This test is in the gate. The CI tier has the next one instead.
 #[test]
 fn the_wheel_works_with_the_oldest_python() {
     check(&oldest_python(), &CHECKS);

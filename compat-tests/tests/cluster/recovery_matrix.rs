@@ -1,4 +1,4 @@
-//! The faults of `cargo xtask recovery` as tests of the full tier: every default client recovers,
+//! The faults of `cargo xtask recovery` as tests of the search: every default client recovers,
 //! the node returns, and no acknowledged record is lost. The node is also the active controller.
 
 use std::time::Duration;

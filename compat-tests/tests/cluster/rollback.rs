@@ -1,6 +1,6 @@
 //! A disk goes back in time, or a firewall refuses connections, and no acknowledged record is lost.
 //!
-//! `rollback_matrix.rs` in the full tier has the outage for every node, mode and start order.
+//! `rollback_matrix.rs` in the search has the outage for every node, mode and start order.
 
 use std::time::Duration;
 

@@ -1,6 +1,6 @@
 //! The outage of `rollback.rs` for every damage, node, durability mode and start order.
 //!
-//! These tests are in the full tier, because they form more than 100 clusters.
+//! These tests are in the search, because they form more than 100 clusters.
 
 use compat_tests::cluster::damage::Damage;
 use compat_tests::cluster::outage::{Nodes, RECORDS, TOPIC};

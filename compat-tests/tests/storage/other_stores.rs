@@ -1,4 +1,4 @@
-//! Tiered storage and backups with the object stores of the full tier: SeaweedFS, a second S3
+//! Tiered storage and backups with the object stores of the gate: SeaweedFS, a second S3
 //! server, and Azurite, Microsoft's emulator of Azure Blob Storage.
 
 use compat_tests::broker::{Broker, Kind};

@@ -16,6 +16,8 @@ use std::os::unix::fs::MetadataExt;
 use std::path::Path;
 
 const LIVES: u64 = 60;
+/// Higher seeds that have found bugs.
+const FAILED_SEEDS: [u64; 2] = [424, 624];
 const OUTAGES: usize = 4;
 
 /// xorshift: the same lives at every run.
@@ -228,7 +230,7 @@ fn check(log: &Log, model: &Model) {
 
 #[test]
 fn what_was_synced_survives_and_nothing_else_is_made_up() {
-    for seed in 1..=LIVES {
+    for seed in (1..=LIVES).chain(FAILED_SEEDS) {
         let mut life = Life::begin(seed);
         for _ in 0..OUTAGES {
             (0..90).for_each(|_| life.step());

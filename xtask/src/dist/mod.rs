@@ -65,14 +65,41 @@ fn given_binary(text: &str) -> Result<(&'static Platform, PathBuf), String> {
 }
 
 /// The platforms that this machine builds for when none is selected.
-pub(crate) fn default_platforms() -> Vec<&'static Platform> {
+fn default_platforms() -> Vec<&'static Platform> {
     PLATFORMS.iter().filter(|it| it.is_tested()).collect()
+}
+
+/// The same without this machine's own.
+pub(crate) fn other_platforms() -> impl Iterator<Item = &'static Platform> {
+    default_platforms().into_iter().filter(|platform| !platform.is_host())
 }
 
 /// Writes the `THIRD-PARTY-LICENSES.txt` of this machine's platform to `file`.
 pub(crate) fn write_licences(file: &Path) -> Result<(), String> {
-    let platform = Platform::host().ok_or("Gofka has no packages for this machine's platform")?;
-    files::write(file, &licences::text(platform)?)
+    files::write(file, &licences::text(host()?)?)
+}
+
+fn host() -> Result<&'static Platform, String> {
+    Platform::host().ok_or_else(|| "Gofka has no packages for this machine's platform".to_owned())
+}
+
+/// Compiles the binary of this machine's packages, and returns its path.
+pub(crate) fn compile_for_host() -> Result<PathBuf, String> {
+    tools::install()?;
+    binary::compile(host()?)
+}
+
+/// Fails if the binary does not suit this machine's packages.
+pub(crate) fn check_for_host(binary: &Path) -> Result<(), String> {
+    binary::check(host()?, binary)
+}
+
+/// Builds and tests this machine's packages, from `binary` if it is given.
+pub(crate) fn run_for_host(binary: Option<PathBuf>) -> Result<(), String> {
+    match binary {
+        Some(binary) => run(&Options { binaries: vec![(host()?, binary)], ..Options::default() }),
+        None => run_for(host()?),
+    }
 }
 
 /// Builds and tests the packages of one platform.

@@ -17,7 +17,7 @@ use compat_tests::faults::topic::Topic;
 use compat_tests::faults::{full, kill, namespace, power};
 use compat_tests::setup::Tool;
 
-use crate::{builds, document};
+use crate::{builds, document, step};
 use results::Results;
 
 /// For everything together.
@@ -142,7 +142,7 @@ pub(crate) fn run(options: &Options) -> Result<(), String> {
     if results.runs == 0 {
         return Err("no run was selected: check --only, --slice and --rounds".to_owned());
     }
-    // Each selection of runs has its own file, so the parts of the full tier keep their results.
+    // Each selection of runs has its own file, so the parts of the gate keep their results.
     let words: Vec<String> = std::env::args().skip(1).filter(|it| it != "--write").collect();
     let name = words.join(" ").replace(" --", "-").replace([' ', '/'], "-");
     let heading = document::describe(&command(&words));
@@ -155,8 +155,8 @@ pub(crate) fn run(options: &Options) -> Result<(), String> {
 
 /// The command line with these arguments.
 fn command(arguments: &[String]) -> String {
-    let quoted = |it: &String| if it.contains(' ') { format!("'{it}'") } else { it.clone() };
-    format!("cargo xtask {}", arguments.iter().map(quoted).collect::<Vec<_>>().join(" "))
+    let quoted: Vec<String> = arguments.iter().map(|word| step::quote(word)).collect();
+    format!("cargo xtask {}", quoted.join(" "))
 }
 
 /// How many runs are wrong.

@@ -45,7 +45,7 @@ fn run(
     command.args([test.name(), "--exact", "--nocapture"]).current_dir(&test.program.directory);
     // Every run tries the same cases. A plain `cargo test` looks for new ones.
     command.env("PROPTEST_RNG_SEED", env::var_os("PROPTEST_RNG_SEED").unwrap_or("1".into()));
-    command.env("GOFKA_BIN", env::var_os("GOFKA_BIN").unwrap_or(builds::debug_binary().into()));
+    command.env("GOFKA_BIN", builds::given_binary().unwrap_or_else(builds::debug_binary));
     command.env("CARGO_MANIFEST_DIR", &test.program.directory);
     command.envs(conditions.environment.iter().copied());
     // A pipe would stay open for as long as any process that the test has left behind.

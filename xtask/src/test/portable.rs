@@ -1,4 +1,4 @@
-//! The parts of the full tier that test the code that macOS runs, through the feature `portable`.
+//! The parts of the search that test the code that macOS runs, through the feature `portable`.
 
 use std::time::Duration;
 
@@ -40,7 +40,7 @@ pub(super) const LINUX_ONLY: &[&str] = &[
     "storage directories::a_service_that_is_killed_finds_",
 ];
 
-/// Runs [`TESTS`], except for [`LINUX_ONLY`] and those that have another part of the full tier.
+/// Runs [`TESTS`], except for [`LINUX_ONLY`] and those that have another part.
 pub(super) fn run(tally: &Tally) -> Result<(), String> {
     let (built, binary) = build()?;
     let all = listing::list(&built)?;
@@ -56,9 +56,5 @@ pub(super) fn run(tally: &Tally) -> Result<(), String> {
 pub(super) fn build() -> Result<(Built, String), String> {
     let built = builds::portable_tests()?;
     crate::check::clippy(&["--features", "gofka-server/portable"])?;
-    // The next build puts the usual broker back in its place.
-    let binary = builds::target().join("gofka-portable");
-    let copied = std::fs::copy(builds::debug_binary(), &binary);
-    copied.map_err(|cause| format!("cannot write {}: {cause}", binary.display()))?;
-    Ok((built, binary.display().to_string()))
+    Ok((built, builds::keep_debug_binary("portable")?))
 }

@@ -1,6 +1,6 @@
 //! Selections of black-box tests that take long or need another broker than the test build.
 //!
-//! Most are parts of the full tier. Some have a command of their own.
+//! Most are parts of the gate or the search. Some have a command of their own.
 
 use std::process::ExitCode;
 use std::time::Duration;
@@ -11,7 +11,7 @@ use compat_tests::time_limits;
 use super::execute::Conditions;
 use super::listing::{self, Test};
 use super::tally::Tally;
-use super::{schedule, summarized};
+use super::{schedule, summarized, tiers};
 use crate::builds::{self, release_binary, release_build};
 use crate::{check, step};
 
@@ -29,32 +29,67 @@ pub(crate) struct Selection {
     /// How long each of them may take.
     limit: Duration,
     environment: &'static [(&'static str, &'static str)],
-    /// Builds the broker, and returns its path.
-    broker: fn() -> Result<String, String>,
+    /// Whether its tests read `COMPAT_SEED`.
+    pub(super) is_seeded: bool,
+    broker: Broker,
 }
 
-/// The selections that are parts of the full tier, in the order in which they run.
-pub(super) const PARTS: [Selection; 18] = [
+#[derive(Clone, Copy)]
+enum Broker {
+    /// The binary that `GOFKA_BIN` names, or else the release build.
+    Release,
+    /// The binary that `GOFKA_BIN` names, or else a build with its own OpenSSL.
+    Packaged,
+    /// The test build with this feature, which needs these tools.
+    Feature(&'static str, &'static [Tool]),
+}
+
+/// The selections of the gate, in the order in which they start. Those that often wait come first,
+/// because they run beside the fault runs.
+pub(super) const GATE: [Selection; 15] = [
+    OLD_DATA,
     SHIPPED_OPENSSL,
     MIXED_RELEASES,
-    ROLLBACKS,
-    RECOVERY,
     OTHER_STORES,
     OLDEST_PYTHON,
-    SECURED,
-    STREAMS,
-    CONNECT,
     HTTP,
-    RESTORES,
+    KAFKAJS_CHAOS,
+    CLIENTS,
     MIRROR,
     KAFKA_TOOLS,
-    CHAOS,
-    DOCKER,
+    KEYCLOAK,
+    CONNECT,
+    STREAMS,
     SUITES,
-    SOAK,
-    LOGINS,
+    DOCKER,
 ];
 
+/// The selections of the search, each with an estimate of its minutes.
+pub(super) const SEARCH: [(Selection, u64); 8] = [
+    (SOAK, 122),
+    (CHAOS, 25),
+    (ROLLBACKS, 10),
+    (RECOVERY, 8),
+    (RESTORES, 4),
+    (SECURED, 12),
+    (LOGINS, 8),
+    (JEMALLOC, 5),
+];
+
+pub(super) fn of_all_parts() -> impl Iterator<Item = Selection> {
+    GATE.into_iter().chain(SEARCH.map(|(selection, _)| selection))
+}
+
+const OLD_DATA: Selection =
+    Selection { slots: 2, ..Selection::new("old-data", &["storage fixtures::"]) };
+const CLIENTS: Selection =
+    Selection { slots: 2, ..Selection::new("clients", &["clients scenarios::"]) };
+const KEYCLOAK: Selection = Selection::new("keycloak", &["security logins::keycloak::"]);
+const JEMALLOC: Selection = Selection {
+    slots: 3,
+    broker: Broker::Feature("jemalloc", &[]),
+    ..Selection::new("jemalloc", tiers::FIRST)
+};
 pub(crate) const SUITES: Selection = Selection::new("suites", &["clients suites::"]);
 pub(crate) const STREAMS: Selection = Selection::new("streams", &["clients streams_smoke::"]);
 const CONNECT: Selection = Selection::new("connect", &["clients connect::"]);
@@ -71,14 +106,18 @@ pub(crate) const SECURED: Selection = Selection {
 };
 pub(crate) const LOGINS: Selection = Selection {
     slots: 2,
-    broker: with_kerberos,
+    broker: Broker::Feature("gssapi", &[Tool::Kerberos]),
     ..Selection::new("logins", &["security logins::"])
 };
 const MIXED_RELEASES: Selection = Selection {
     slots: 2,
     ..Selection::new(
         "mixed-releases",
-        &["cluster mixed_releases::", "clients rest::a_broker_of_release_"],
+        &[
+            "cluster mixed_releases::",
+            "clients rest::a_broker_of_release_",
+            "cluster rollback_matrix::a_cluster_that_is_half_upgraded_",
+        ],
     )
 };
 const ROLLBACKS: Selection =
@@ -92,8 +131,15 @@ const RESTORES: Selection = Selection::new(
         "storage restore::copiers::kafka_streams_",
     ],
 );
-const CHAOS: Selection =
-    Selection::new("chaos", &["clients dev::chaos_tells_bugs_from_their_fixes_with_twenty_"]);
+const CHAOS: Selection = Selection {
+    is_seeded: true,
+    ..Selection::new("chaos", &["clients dev::chaos_tells_bugs_from_their_fixes_with_twenty_"])
+};
+/// Two of the first twenty seeds have made an application with KafkaJS hang.
+const KAFKAJS_CHAOS: Selection = Selection {
+    environment: &[("PYTEST_ADDOPTS", "-k 'kept or retries'")],
+    ..Selection::new("kafkajs-chaos", CHAOS.tests)
+};
 const HTTP: Selection = Selection::new("http", &["clients http::peers_"]);
 const DOCKER: Selection = Selection::new("docker", &["operations packages::docker::"]);
 const OTHER_STORES: Selection = Selection::new("other-stores", &["storage other_stores::"]);
@@ -102,7 +148,7 @@ const OLDEST_PYTHON: Selection =
 /// The tests in which the commands use OpenSSL, or that look at the libraries of the binary.
 const SHIPPED_OPENSSL: Selection = Selection {
     slots: 3,
-    broker: packaged,
+    broker: Broker::Packaged,
     ..Selection::new(
         "shipped-openssl",
         &[
@@ -131,51 +177,62 @@ pub(crate) const TIME_LIMITS: Selection = Selection {
 impl Selection {
     /// Tests that run one at a time against the release build.
     const fn new(name: &'static str, tests: &'static [&'static str]) -> Self {
-        Self { name, tests, slots: 1, limit: LIMIT, environment: &[], broker: release }
+        Self {
+            name,
+            tests,
+            slots: 1,
+            limit: LIMIT,
+            environment: &[],
+            is_seeded: false,
+            broker: Broker::Release,
+        }
     }
 
     pub(crate) fn command(self) -> ExitCode {
         summarized(self.name, |tally| {
-            tally.step(self.name, || self.run(tally));
+            tally.group(self.name, || self.run(&[], tally));
         })
     }
 
-    pub(super) fn run(self, tally: &Tally) -> Result<(), String> {
-        let binary = (self.broker)()?;
-        let environment = &[self.environment, &[("GOFKA_BIN", &binary)]].concat();
+    pub(super) fn compiles_broker(self) -> bool {
+        matches!(self.broker, Broker::Feature(..))
+    }
+
+    pub(super) fn run(self, environment: &[(&str, &str)], tally: &Tally) -> Result<(), String> {
+        let binary = self.broker.build()?;
+        let environment = &[self.environment, environment, &[("GOFKA_BIN", &binary)]].concat();
+
         let all = listing::list(&builds::tests()?)?;
         let tests: Vec<&Test> = all.iter().filter(|test| test.is_among(self.tests)).collect();
         schedule::run(&tests, self.slots, Conditions { environment, limit: self.limit }, tally)
     }
 }
 
-/// The binary that `GOFKA_BIN` names, or else the release build.
-fn release() -> Result<String, String> {
-    std::env::var("GOFKA_BIN")
-        .or_else(|_| release_build().map(|()| release_binary().display().to_string()))
+impl Broker {
+    /// Returns the path of the binary.
+    fn build(self) -> Result<String, String> {
+        let path = match (self, builds::given_binary()) {
+            (Self::Feature(feature, tools), _) => return build_with(feature, tools),
+            (_, Some(given)) => given,
+            (Self::Release, None) => release_build().map(|()| release_binary())?,
+            (Self::Packaged, None) => builds::dist_build()?,
+        };
+        Ok(path.display().to_string())
+    }
 }
 
-/// The binary that `GOFKA_BIN` names, or else a build with its own OpenSSL.
-fn packaged() -> Result<String, String> {
-    std::env::var("GOFKA_BIN").or_else(|_| Ok(builds::dist_build()?.display().to_string()))
-}
+fn build_with(feature: &str, tools: &[Tool]) -> Result<String, String> {
+    super::install(tools)?;
 
-/// The test build of the broker with the feature `gssapi`.
-fn with_kerberos() -> Result<String, String> {
-    Tool::Kerberos.install().map_err(|error| error.to_string())?;
-    let features = "--features=gofka-server/gssapi";
-    step::cargo("build with Kerberos", &["build", "--bin", "gofka", features], &[])?;
-    check::clippy(&[features])?;
-    // The next build puts the usual broker back in its place.
-    let binary = builds::target().join("gofka-gssapi");
-    let copied = std::fs::copy(builds::debug_binary(), &binary);
-    copied.map_err(|cause| format!("cannot write {}: {cause}", binary.display()))?;
-    Ok(binary.display().to_string())
+    let flag = format!("--features=gofka-server/{feature}");
+    step::cargo(&format!("build with {feature}"), &["build", "--bin", "gofka", &flag], &[])?;
+    check::clippy(&[&flag])?;
+    builds::keep_debug_binary(feature)
 }
 
 /// Runs every scenario of every client against three nodes, one of which is killed.
 pub(crate) fn three_nodes() -> Result<(), String> {
-    let binary = release()?;
+    let binary = Broker::Release.build()?;
     builds::tests()?;
     let program = builds::target().join("debug/three-nodes").display().to_string();
     step::run("three nodes", &program, &[], &[("GOFKA_BIN", &binary)])

@@ -15,7 +15,7 @@ const PROGRESS_EVERY: usize = 100;
 /// The results of a run so far. Threads share it.
 pub(super) struct Tally {
     begin: Instant,
-    /// Continuous integration has to run every test.
+    /// Continuous integration, the gate and the search have to run every test.
     skips_fail: bool,
     results: Mutex<Results>,
 }
@@ -63,6 +63,17 @@ impl Tally {
         result.ok()
     }
 
+    /// Runs a step that counts tests of its own. It has passed only if they all have.
+    pub(super) fn group(&self, name: &str, step: impl FnOnce() -> Result<(), String>) {
+        let begin = Instant::now();
+        let not_passed = self.not_passed();
+        let failure = step().err();
+
+        if failure.is_some() || self.not_passed() == not_passed {
+            self.add(name, &Outcome { took: begin.elapsed(), cpu: None, failure });
+        }
+    }
+
     /// Counts a test.
     pub(super) fn add(&self, name: &str, outcome: &Outcome) {
         let mut results = self.results.lock().expect("no panic");
@@ -76,7 +87,7 @@ impl Tally {
                 }
             }
             Some((_, Some(reason))) if self.skips_fail => {
-                self.say(&format!("FAILED  {name}: {reason}, and CI=true allows no skipped test"));
+                self.say(&format!("FAILED  {name}: {reason}, and this run allows no skipped test"));
                 results.failed.push(name.to_owned());
             }
             Some((_, Some(reason))) => {
@@ -91,7 +102,7 @@ impl Tally {
     }
 
     /// How many tests and steps have failed or were skipped so far.
-    pub(super) fn not_passed(&self) -> usize {
+    fn not_passed(&self) -> usize {
         let results = self.results.lock().expect("no panic");
         results.failed.len() + results.skipped.len()
     }
@@ -147,6 +158,16 @@ mod tests {
         assert_eq!(summary(false, &[("b", "SKIPPED: no root")]), (false, named.to_owned()));
         let failed = "failed: b\n1 passed, 1 failed, 0 skipped";
         assert_eq!(summary(true, &[("b", SKIP)]), (true, failed.to_owned()));
+    }
+
+    #[test]
+    fn a_group_with_a_failed_test_is_not_reported_as_passed() {
+        let tally = Tally::new(false);
+        tally.group("part", || {
+            tally.step("test", || Err::<(), _>(FAILURE.to_owned()));
+            Ok(())
+        });
+        assert_eq!(tally.summary(), (true, "failed: test\n0 passed, 1 failed, 0 skipped".into()));
     }
 
     #[test]

@@ -8,7 +8,7 @@ use super::{portable, selections};
 
 /// The black-box tests of the first tier. They work for any user, and need no other tool than the
 /// Python clients.
-const FIRST: &[&str] = &[
+pub(super) const FIRST: &[&str] = &[
     "clients scenarios::confluent_kafka_",
     "cluster failover::confluent_kafka_",
     "operations readme::",
@@ -42,7 +42,7 @@ const CI: &[&str] = &[
     "worlds the_same_seed_",
 ];
 
-/// The tests that only the full tier runs.
+/// The tests that only the gate or the search runs.
 const FULL: &[&str] = &[
     "clients dev::chaos_tells_bugs_from_their_fixes_with_twenty_",
     "clients connect::",
@@ -70,7 +70,7 @@ pub(super) enum Tier {
     First,
     /// `cargo xtask test --ci`
     Ci,
-    /// `cargo xtask test --full`
+    /// `cargo xtask test --gate` or `--search`
     Full,
 }
 
@@ -88,7 +88,7 @@ impl Tier {
     }
 }
 
-/// Fails if a table names a test that does not exist, or if no part of the full tier runs one of
+/// Fails if a table names a test that does not exist, or if no part of the long tests runs one of
 /// its tests. A renamed test would otherwise change its tier without notice.
 pub(super) fn check(tests: &[Test]) -> Result<(), String> {
     let tables = [
@@ -102,12 +102,14 @@ pub(super) fn check(tests: &[Test]) -> Result<(), String> {
         portable::TESTS,
         portable::LINUX_ONLY,
     ];
-    let prefixes = tables.into_iter().chain(selections::PARTS.map(|it| it.tests)).flatten();
+    let prefixes =
+        tables.into_iter().chain(selections::of_all_parts().map(|it| it.tests)).flatten();
     let unused = prefixes.filter(|prefix| !tests.iter().any(|test| test.is_among(&[prefix])));
     let mut problems: Vec<String> =
         unused.map(|prefix| format!("no test starts with \"{prefix}\"")).collect();
-    let is_run = |test: &Test| selections::PARTS.iter().any(|it| test.is_among(it.tests));
+    let is_run = |test: &Test| selections::of_all_parts().any(|it| test.is_among(it.tests));
     let left_out = tests.iter().filter(|test| Tier::of(test) == Tier::Full && !is_run(test));
-    problems.extend(left_out.map(|test| format!("no part of the full tier runs {}", test.id)));
+    problems
+        .extend(left_out.map(|test| format!("no part of the gate or the search runs {}", test.id)));
     super::nothing(&problems).map_err(|it| format!("{it}\nCorrect the tables in xtask/src/test"))
 }

@@ -75,6 +75,9 @@ fn main() -> ExitCode {
             }
             Err(failure) => {
                 eprintln!("{failure}");
+                if options.mutation.is_none() && options.absence.is_none() {
+                    eprintln!("To repeat this seed: cargo xtask sim --seed {seed} --trace");
+                }
                 return ExitCode::FAILURE;
             }
         }

@@ -1,0 +1,67 @@
+//! Every seed that has failed, as the arguments of `cargo xtask` that repeat it.
+//!
+//! Add a line with the fix of each failure of the search. A seed gives other events once its test
+//! changes, so the fix also needs a test of its own. The part `kafkajs-chaos` has the seeds of
+//! chaos that have failed.
+
+use super::{Part, work};
+
+/// These test the binary.
+pub(super) const OF_BINARY: &[&str] = &[
+    "faults cluster --rounds 1 --seed 1 --only 'auto mix' --no-users",
+    "faults cluster --rounds 1 --seed 1 --only 'auto controller slow'",
+    "faults cluster --rounds 1 --seed 1 --only 'auto last in sync without power'",
+    "faults cluster --rounds 1 --seed 1 --only \"auto outage with leader's running snapshot\"",
+    "faults cluster --rounds 1 --seed 1 --only \"auto outage with leader's corrupt tail\"",
+    "faults cluster --rounds 1 --seed 3 --only 'auto controller slow'",
+    "faults cluster --rounds 1 --seed 3 --only 'auto controller wiped'",
+    "faults cluster --rounds 1 --seed 43 --only 'auto mix' --times 4",
+];
+
+/// These compile the broker's sources.
+pub(super) const OF_SOURCES: &[&str] = &[
+    "sim --seed 1",
+    "sim --seed 56",
+    "sim --seed 116",
+    "sim --seed 125",
+    "sim --seed 203",
+    "sim --seed 251",
+    "sim --seed 275",
+    "sim --seed 447",
+    "sim --seed 516",
+    "sim --seed 752",
+    "sim --seed 923",
+    "sim --seed 933",
+    "sim --seed 986",
+    "sim --seed 1054",
+    "sim --seed 1107",
+    "sim --seed 1410",
+    "sim --seed 1470",
+    "sim --seed 1519",
+    "sim --seed 1671",
+    "sim --seed 2175",
+    "sim --seed 2286",
+    "sim --operators --seed 154",
+];
+
+pub(super) fn part(name: &str, lines: &'static [&str]) -> Part {
+    Part::new(name, move |_, tally| {
+        for line in lines {
+            tally.step(&format!("cargo xtask {line}"), || work::xtask(line, &[]));
+        }
+        Ok(())
+    })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn each_line_is_a_command() {
+        for line in [OF_BINARY, OF_SOURCES].concat() {
+            let words = shlex::split(&format!("xtask {line}")).unwrap();
+            crate::command_line().try_get_matches_from(words).expect(line);
+        }
+    }
+}
