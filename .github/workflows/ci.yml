@@ -1,10 +1,24 @@
-# Runs .ci/run on each push. That needs neither the git history nor the binaries of earlier
-# releases, which only the full tier uses.
+# Runs .ci/run on each push and pull request, and the search (docs/design/testing.md) each night.
 name: CI
 
 on:
   push:
+  pull_request:
+  schedule:
+    - cron: "17 2 * * *"
   workflow_dispatch:
+    inputs:
+      search:
+        description: Run the search instead of .ci/run
+        type: boolean
+
+env:
+  SEARCH: ${{ github.event_name == 'schedule' || inputs.search == true }}
+  # The search continues with the part that ran longest ago, and with the fuzzer's corpus.
+  SEARCH_STATE: |
+    target/results/parts/history.jsonl
+    target/results/fuzz-found-*
+    target/fuzz-corpus
 
 permissions:
   contents: read
@@ -16,7 +30,7 @@ defaults:
 jobs:
   test:
     runs-on: ubuntu-24.04
-    timeout-minutes: 240
+    timeout-minutes: 360
     container:
       # The instruction guard is skipped without Debian 12's glibc and Valgrind and this compiler,
       # and a skipped test fails the run.
@@ -40,6 +54,8 @@ jobs:
       - uses: actions/checkout@v5
         with:
           persist-credentials: false
+          # The search builds earlier releases from the git history.
+          fetch-depth: ${{ env.SEARCH == 'true' && '0' || '1' }}
       - uses: actions/setup-go@v6
         with:
           go-version-file: compat-tests/clients/go/go.mod
@@ -62,8 +78,38 @@ jobs:
         run: |
           rustup component add clippy rustfmt
           git config --system --add safe.directory "$GITHUB_WORKSPACE"
+      - uses: Swatinem/rust-cache@v2
+        with:
+          key: search-${{ env.SEARCH }}
+          cache-directories: ~/.cache/gofka-tests
+          cache-on-failure: true
+          save-if: ${{ github.ref_name == github.event.repository.default_branch }}
+      # The action keeps only the build of the dependencies whole.
+      - name: Remove what the cache has left of the installed tools
+        run: rm -rf target/compat target/tools
       - name: Test
+        if: env.SEARCH != 'true'
         run: .ci/run
+      - uses: actions/cache/restore@v4
+        if: env.SEARCH == 'true'
+        with:
+          path: ${{ env.SEARCH_STATE }}
+          key: search-state-${{ github.run_id }}-${{ github.run_attempt }}
+          restore-keys: search-state-
+      - name: Search
+        if: env.SEARCH == 'true'
+        # Leaves time to save the results.
+        timeout-minutes: 330
+        run: |
+          rustup toolchain install nightly --profile minimal
+          apt-get update
+          apt-get install --yes qemu-user libc6-arm64-cross
+          .ci/run test --search 180
+      - uses: actions/cache/save@v4
+        if: ${{ !cancelled() && env.SEARCH == 'true' }}
+        with:
+          path: ${{ env.SEARCH_STATE }}
+          key: search-state-${{ github.run_id }}-${{ github.run_attempt }}
       - uses: actions/upload-artifact@v4
         if: ${{ !cancelled() }}
         with:
