@@ -31,7 +31,8 @@ pub(crate) struct Options {
     #[arg(long)]
     seed: Option<u64>,
     /// Run only this input, to repeat a failure
-    #[arg(long, value_name = "FILE", requires = "targets", conflicts_with_all = ["seconds", "seed"])]
+    #[arg(long, value_name = "FILE", requires = "targets")]
+    #[arg(conflicts_with_all = ["seconds", "seed"])]
     input: Option<PathBuf>,
     /// Which targets; all where none is named
     targets: Vec<String>,
@@ -126,7 +127,8 @@ fn cargo_fuzz(target: &str, features: &str, inputs: &Path, flags: &[String]) -> 
 /// Checks that each target compiles with only the features that it requires. A run of all targets
 /// enables all features, and so would not notice a missing one.
 pub(crate) fn check_features() -> Result<(), String> {
-    for features in BTreeSet::from_iter(required_features()?.into_values()) {
+    let sets: BTreeSet<Vec<String>> = required_features()?.into_values().collect();
+    for features in sets {
         let features = format!("--features={}", features.join(","));
         let arguments =
             ["check", "--locked", "--manifest-path=fuzz/Cargo.toml", "--bins", &features];

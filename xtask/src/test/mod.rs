@@ -59,7 +59,8 @@ pub(crate) struct Options {
     full: bool,
     /// The binary to test; by default GOFKA_BIN, or else a new dist build (for --search, a release
     /// build)
-    #[arg(long, value_name = "FILE", requires = "parts", conflicts_with_all = ["package", "ci", "part"])]
+    #[arg(long, value_name = "FILE", requires = "parts")]
+    #[arg(conflicts_with_all = ["package", "ci", "part"])]
     binary: Option<PathBuf>,
     /// List the parts and their results, and run nothing
     #[arg(long, requires = "parts", conflicts_with_all = ["package", "ci", "part"])]

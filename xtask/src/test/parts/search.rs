@@ -1,5 +1,5 @@
-//! `cargo xtask test --search MINUTES`: runs parts with new seeds, one at a time, beginning with the
-//! one that ran longest ago.
+//! `cargo xtask test --search MINUTES`: runs parts with new seeds, one at a time, beginning with
+//! the one that ran longest ago.
 
 use std::time::Instant;
 
