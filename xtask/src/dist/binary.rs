@@ -69,8 +69,10 @@ pub(super) fn compile(platform: &Platform) -> Result<PathBuf, String> {
 
 /// Fails if the binary would not run on every machine that its packages are for.
 pub(super) fn check(platform: &Platform, binary: &Path) -> Result<(), String> {
-    let is_mach_o = files::read(binary)?.starts_with(&MACH_O_ARM64);
+    let bytes = files::read(binary)?;
+    let is_mach_o = bytes.starts_with(&MACH_O_ARM64);
     let problems = match platform.elf_machine {
+        Some(_) if !bytes.starts_with(b"\x7fELF") => vec!["it is not an ELF file".to_owned()],
         Some(machine) => elf::problems(&elf::describe(binary)?, machine),
         None if is_mach_o => Vec::new(),
         None => vec!["it is not a Mach-O file for arm64".to_owned()],

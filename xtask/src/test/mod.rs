@@ -58,7 +58,7 @@ pub(crate) struct Options {
     #[arg(long)]
     full: bool,
     /// The binary to test; by default GOFKA_BIN, or else a new dist build (for --search, a release
-    /// build)
+    /// build). For --part, set GOFKA_BIN
     #[arg(long, value_name = "FILE", requires = "parts")]
     #[arg(conflicts_with_all = ["package", "ci", "part"])]
     binary: Option<PathBuf>,

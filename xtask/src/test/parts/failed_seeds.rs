@@ -1,8 +1,8 @@
 //! Every seed that has failed, as the arguments of `cargo xtask` that repeat it.
 //!
-//! Add a line with the fix of each failure of the search. A seed gives other events once its test
-//! changes, so the fix also needs a test of its own. The part `kafkajs-chaos` has the seeds of
-//! chaos that have failed.
+//! Add a line with the fix of each failure of the search: `test --part NAME --seed N`, or better a
+//! command that repeats only the failed run. A seed gives other events once its test changes, so
+//! the fix also needs a test of its own. The part `kafkajs-chaos` has further seeds.
 
 use super::{Part, work};
 

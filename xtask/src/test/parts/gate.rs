@@ -48,7 +48,7 @@ pub(in crate::test) fn run(options: &Options) -> Result<(), String> {
     ended?;
     match not_passed(&chosen, binary, &history)?.len() {
         0 => Ok(()),
-        count => Err(format!("{count} of {} parts did not pass", chosen.len())),
+        count => Err(format!("{count} of the {} chosen parts did not pass", chosen.len())),
     }
 }
 
@@ -90,6 +90,7 @@ fn run_parts(
     binary: Option<&Binary>,
     history: &mut History,
 ) -> Result<(), String> {
+    let sources = Sources::read()?;
     let mut running: Vec<&Part> = Vec::new();
     let mut result = Ok(());
     let (sender, ends) = mpsc::channel();
@@ -98,7 +99,7 @@ fn run_parts(
         while !waiting.is_empty() || !running.is_empty() {
             if let Some(index) = waiting.iter().position(|part| may_start(part, &running)) {
                 let part = waiting.remove(index);
-                let seed = runner::seed_for(part, history);
+                let seed = runner::seed_for(part, &sources.key(part.subject, binary), history);
                 let sender = sender.clone();
                 running.push(part);
                 scope.spawn(move || sender.send((&part.name, runner.run(part, binary, seed))).ok());

@@ -70,10 +70,12 @@ impl History {
         self.runs.iter().rposition(|run| run.part == part)
     }
 
-    /// The seed of a part's last run, if that has failed.
-    pub(super) fn failed_seed(&self, part: &str) -> Option<u64> {
+    /// The part's last run with these inputs if it has failed, or else its very last run if that
+    /// has. So a pass of another binary does not hide the failure of this one.
+    pub(super) fn open_failure(&self, part: &str, key: &str) -> Option<&Run> {
         let last = &self.runs[self.last_position(part)?];
-        if last.has_passed { None } else { last.seed }
+        let last_with_key = self.runs_with(part, key).pop().unwrap_or(last);
+        [last_with_key, last].into_iter().find(|run| !run.has_passed)
     }
 }
 
@@ -98,7 +100,17 @@ pub(super) mod tests {
         assert!(history.has_passed("a", "key"));
         assert!(!history.has_passed("b", "key"));
         assert!(!history.has_passed("c", "other"));
-        assert_eq!(["b", "c", "d"].map(|part| history.failed_seed(part)), [Some(7), None, None]);
+    }
+
+    #[test]
+    fn a_failure_stays_open_for_its_inputs_after_others_have_passed() {
+        let mut history = History::default();
+        history.runs.push(run("a", false));
+        assert_eq!(history.open_failure("a", "fixed"), Some(&run("a", false)));
+
+        history.runs.push(Run { key: "fixed".into(), ..run("a", true) });
+        assert_eq!(history.open_failure("a", "fixed"), None);
+        assert_eq!(history.open_failure("a", "key"), Some(&run("a", false)));
     }
 
     #[test]

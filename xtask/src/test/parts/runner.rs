@@ -14,6 +14,7 @@ use super::history::{History, Run};
 use super::inputs::{Binary, Sources};
 use super::{Part, Subject};
 use crate::test::tally::Tally;
+use crate::test::{listing, tiers};
 use crate::{builds, fuzz, root, step};
 
 /// Catches a part that hangs outside of its tests, which have shorter limits.
@@ -39,8 +40,13 @@ pub(super) fn history() -> Result<History, String> {
 }
 
 /// A new seed, unless the last one has failed: another seed would hide that failure.
-pub(super) fn seed_for(part: &Part, history: &History) -> Option<u64> {
-    part.is_seeded.then(|| history.failed_seed(&part.name).unwrap_or_else(fuzz::new_seed))
+pub(super) fn seed_for(part: &Part, key: &str, history: &History) -> Option<u64> {
+    if !part.is_seeded {
+        return None;
+    }
+
+    let failed = history.open_failure(&part.name, key).and_then(|run| run.seed);
+    Some(failed.unwrap_or_else(fuzz::new_seed))
 }
 
 impl Runner {
@@ -72,9 +78,13 @@ impl Runner {
 
     /// Does once what most parts need, so that it counts for the time of none.
     pub(super) fn prepare(&self) -> Result<(), String> {
-        self.progress.say("building the tests");
+        self.progress.say("checking the system packages, and installing those that are missing");
         crate::test::system_packages(Packages::CiTier)?;
-        builds::tests().map(drop)
+
+        self.progress.say("building the tests");
+        tiers::check(&listing::list(&builds::tests()?)?)?;
+        self.progress.say("after an interruption, the same command continues with the other parts");
+        Ok(())
     }
 
     /// A part that fails is no error here.

@@ -4,7 +4,7 @@
 use std::time::Instant;
 
 use super::history::History;
-use super::inputs::Binary;
+use super::inputs::{Binary, Sources};
 use super::report::{self, Row};
 use super::runner::{self, Runner};
 use super::{Part, Stage, Subject, catalog, choose};
@@ -15,8 +15,8 @@ pub(in crate::test) fn run(options: &Options, minutes: u64) -> Result<(), String
     let parts = catalog::search();
     let mut chosen = choose(&parts, &options.names)?;
     if options.list {
-        list(&mut chosen, &runner::history()?);
-        return Ok(());
+        let binary = options.binary().as_deref().map(Binary::open).transpose()?;
+        return list(&mut chosen, binary.as_ref());
     }
 
     let mut candidates = Vec::new();
@@ -50,8 +50,8 @@ pub(in crate::test) fn run(options: &Options, minutes: u64) -> Result<(), String
     if runs.iter().all(|run| run.has_passed) {
         return Ok(());
     }
-    Err("the search has found a failure. With its fix, add its seed to \
-         xtask/src/test/parts/failed_seeds.rs"
+    Err("the search has found a failure. If it has a seed, add the command that repeats it to \
+         xtask/src/test/parts/failed_seeds.rs, with the fix"
         .to_owned())
 }
 
@@ -81,7 +81,8 @@ fn search(
         let minutes_left = minutes.saturating_sub(begin.elapsed().as_secs().div_ceil(60));
         let Some(part) = next(&parts, history, minutes_left) else { return Ok(()) };
 
-        let run = runner.run(part, binary, runner::seed_for(part, history))?;
+        let key = Sources::read()?.key(part.subject, binary);
+        let run = runner.run(part, binary, runner::seed_for(part, &key, history))?;
         if !part.is_seeded || !run.has_passed {
             parts.retain(|other| other.name != part.name);
         }
@@ -102,19 +103,24 @@ fn estimate(part: &Part) -> u64 {
     }
 }
 
-fn list(parts: &mut [&Part], history: &History) {
+fn list(parts: &mut [&Part], binary: Option<&Binary>) -> Result<(), String> {
+    let history = runner::history()?;
+    let sources = Sources::read()?;
     parts.sort_by_key(|part| history.last_position(&part.name));
 
     let mut lines = vec![format!("{:24}minutes  last result", "next part")];
     for part in parts {
-        let result = match history.last_position(&part.name).map(|index| &history.runs[index]) {
-            None => "not run".to_owned(),
-            Some(run) if run.has_passed => "passed".to_owned(),
+        let key = sources.key(part.subject, binary);
+        let result = match history.open_failure(&part.name, &key) {
             Some(run) => format!("FAILED: {}", run.command),
+            None if history.has_passed(&part.name, &key) => "passed".to_owned(),
+            None if history.last_position(&part.name).is_none() => "not run".to_owned(),
+            None => "passed with another binary or other sources".to_owned(),
         };
         lines.push(format!("{:24}{:7}  {result}", part.name, estimate(part)));
     }
     report::write(&(lines.join("\n") + "\n"));
+    Ok(())
 }
 
 #[cfg(test)]
