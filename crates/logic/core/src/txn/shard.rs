@@ -1,7 +1,7 @@
 //! The transactions of one partition of `__transaction_state`, and the decision of each command.
 //!
 //! Owned and locked by the server's coordinator, one shard a partition. Errors follow Kafka 4.4.0
-//! (`TransactionCoordinator`).
+//! (`TransactionCoordinator`) with KAFKA-20785.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -317,6 +317,11 @@ impl Shard {
         let known = self.known(&end.id);
         let is_again = |it: &&Transaction| end.raises_epoch && it.has_ended_for(end.producer);
         if let Some(transaction) = known.filter(is_again) {
+            if end.commits && !transaction.state.commits() {
+                // No retry changes its outcome, so the coordinator has aborted the transaction.
+                // Kafka Streams recovers from this error, but not from `InvalidTxnState`.
+                return Decided::refuse(ErrorCode::ProducerFenced);
+            }
             return ends_again(transaction, end.commits);
         }
         let transaction = match owned(&end.id, known, end.producer) {

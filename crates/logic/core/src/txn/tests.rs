@@ -331,7 +331,6 @@ fn a_late_transaction_is_aborted_and_a_restart_gives_no_more_time() {
     assert_eq!(world.described().state, State::PrepareAbort);
     assert!(world.events.contains(&Event::TimedOut(TransactionalId::new(ID))));
     assert_eq!(world.marker().1, 2);
-    assert_eq!(world.end(producer, true, true), Err(ErrorCode::InvalidTxnState));
     assert_eq!(world.end(producer, false, false), Err(ErrorCode::ProducerFenced));
     world.complete();
     // A current producer is told to abort, and continues.
@@ -339,6 +338,26 @@ fn a_late_transaction_is_aborted_and_a_restart_gives_no_more_time() {
     assert_eq!(next, (producer.0, producer.1 + 1));
     assert_eq!(world.init(Some(producer)).unwrap(), next);
     assert!(world.init(None).unwrap().1 > next.1);
+}
+
+#[test]
+fn a_commit_after_the_timeout_is_fenced() {
+    for epoch in [0, i16::MAX - 1] {
+        let mut world = World::new();
+        let mut producer = world.init(None).unwrap();
+        while producer.1 < epoch {
+            producer = world.init(Some(producer)).unwrap();
+        }
+        world.add(producer, 0);
+        world.pass(TIMEOUT_MS as u64);
+
+        for next_step in [|_: &mut World| (), World::complete, World::restart] {
+            next_step(&mut world);
+            for raises_epoch in [false, true] {
+                assert_eq!(world.end(producer, true, raises_epoch), Err(ErrorCode::ProducerFenced));
+            }
+        }
+    }
 }
 
 #[test]
