@@ -10,6 +10,7 @@ mod faults;
 mod followers;
 mod growth;
 mod hung_disks;
+mod idle_compacted;
 mod idle_connections;
 mod mixed_releases;
 mod new_addresses;

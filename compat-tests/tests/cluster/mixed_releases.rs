@@ -19,8 +19,8 @@ use compat_tests::time_limits::HANG;
 use compat_tests::user::as_owner;
 use compat_tests::{paths, raw, shell};
 
-use super::queues;
 use super::secret::{NEW, OLD, PREVIOUS};
+use super::{idle_compacted, queues};
 
 fn binary(commit: &str) -> PathBuf {
     released(commit).unwrap_or_else(|error| panic!("{error}"))
@@ -62,6 +62,30 @@ fn upgrade_from_0_4_under_load() {
 #[test]
 fn upgrade_from_0_5_under_load() {
     upgrade_under_load(RELEASE_0_5);
+}
+
+#[test]
+fn a_new_tombstone_mends_a_log_whose_last_record_0_5_has_removed() {
+    Tool::Python.ensure();
+    let mut cluster =
+        Cluster::prepare(Kind::Gofka, &idle_compacted::SETTINGS, Environment::Loopback, &[]);
+    for node in &mut cluster.nodes {
+        node.run_program(&binary(RELEASE_0_5));
+    }
+    cluster.form();
+    idle_compacted::write_and_move(&cluster);
+    assert_eq!(idle_compacted::read_to_end(&cluster, "table"), "a at 1 of 3");
+
+    for node in 0..NODES {
+        cluster.nodes[node].stop();
+        cluster.nodes[node].run_program(&paths::gofka());
+        cluster.start_again();
+    }
+    let produce = format!("produce table -p 0 --input json -b {}", cluster.bootstrap());
+    let produced = shell::run(&produce, r#"{"key": "unused", "value": null}"#);
+    assert!(produced.status.success(), "{produced:?}");
+
+    assert_eq!(idle_compacted::read_to_end(&cluster, "table"), "a unused at 4 of 4");
 }
 
 #[test]

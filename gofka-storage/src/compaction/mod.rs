@@ -132,7 +132,7 @@ impl Log {
             offset_map,
             aborted,
             producers: self.writer.lock().producers.last_records(),
-            sealed_end: self.sealed_end(Offset(i64::MAX)),
+            sealed_end: self.sealed_end(up_to),
         };
         let touched = segments.partition_point(|segment| segment.base < clean_up_to);
         let mut outcome = CompactionOutcome { clean_up_to, ..CompactionOutcome::default() };

@@ -15,7 +15,8 @@ pub(super) struct Rules {
     pub(super) offset_map: OffsetMap,
     pub(super) aborted: Aborted,
     pub(super) producers: HashMap<ProducerId, LastRecords>,
-    /// The end of the sealed segments. Part of the last batch stays, so that followers reach it.
+    /// The end of the sealed segments that consumers can read. Part of the last batch stays, so
+    /// that followers reach it.
     pub(super) sealed_end: Offset,
 }
 
@@ -27,7 +28,14 @@ impl Rules {
 
     /// A record stays when it is the last of its key; a tombstone only until its batch's horizon,
     /// which the first run that meets it sets (KIP-534).
+    ///
+    /// The last record always stays, because nothing may follow it, and many consumers move their
+    /// position only past a record. Kafka has it in the active segment, but Gofka rolls idle logs.
     pub(super) fn keep(&self, header: &BatchHeader, record: &Found<'_>) -> bool {
+        if record.offset.plus(1) == self.sealed_end {
+            return true;
+        }
+
         let Some(key) = record.key else { return false };
         if self.offset_map.is_superseded(key, record.hash, record.offset) {
             return false;

@@ -125,6 +125,9 @@ fn check(log: &Log, model: &[Record], what: &str) {
         let at = at.unwrap_or_else(|_| panic!("{what}: {one:?} was never committed"));
         assert_eq!(&model[at], one, "{what}");
     }
+    if let Some(last) = model.last().filter(|last| last.offset.plus(1) == end) {
+        assert_eq!(found.last(), Some(last), "{what}: a consumer does not reach the end");
+    }
     let stable: Vec<Record> = model.iter().filter(|one| one.offset < end).cloned().collect();
     let (found, wanted) = (last_of_each(&found), last_of_each(&stable));
     for (key, last) in &wanted {

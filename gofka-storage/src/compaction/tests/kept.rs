@@ -136,6 +136,37 @@ fn a_follower_reaches_the_end_of_a_compacted_log() {
 }
 
 #[test]
+fn the_last_record_stays_until_a_readable_one_follows() {
+    // The cleaner does not decompress a batch with the long key at once.
+    let long_key = [b'k'; 2 * DECOMPRESSED_MAX];
+    for key in [Some(&b"b"[..]), Some(&long_key), None] {
+        let home = Home::new(compacted());
+        let (_dirs, log) = home.open();
+        let mut batch = BatchBuilder::new(Offset(0), Compression::Zstd, TimestampType::CreateTime);
+        for (key, value) in [(Some(&b"a"[..]), Some(&b"1"[..])), (key, Some(b"2")), (key, None)] {
+            batch.push(&NewRecord { timestamp: NOW, key, value, headers: &[] });
+        }
+        append(&log, &batch.build_batch());
+
+        assert_eq!(offsets_after_compacting_all(&log, NOW.0, 3), [0, 2]);
+        assert_eq!(offsets_after_compacting_all(&log, NOW.0 + 9000, 3), [0, 2]);
+
+        put(&log, "c", Some("3"));
+        assert_eq!(offsets_after_compacting_all(&log, NOW.0 + 9000, 3), [0, 2, 3]);
+        assert_eq!(offsets_after_compacting_all(&log, NOW.0 + 9000, 4), [0, 3]);
+    }
+}
+
+/// Compacts as a new replica does, for which the whole log is dirty.
+fn offsets_after_compacting_all(log: &Log, now: i64, high_watermark: i64) -> Vec<i64> {
+    log.roll().unwrap();
+    log.published.first_dirty.store(0, Ordering::Release);
+    compact_log(log, TimestampMs(now), Offset(high_watermark), MAP_BYTES).unwrap().unwrap();
+
+    contents(log).iter().map(|(.., offset)| *offset).collect()
+}
+
+#[test]
 fn timestamps_and_headers_survive_a_delete_horizon() {
     let home = Home::new(compacted());
     let (_dirs, log) = home.open();
