@@ -243,17 +243,21 @@ fn check_condition(
             writer.producers.check_guard(batch.header.producer(), guard)?;
             writer.producers.check_expected(&batch.header)?;
         }
-        (Condition::NewMarker(number), Some(marker)) if number >= 0 => {
+        (Condition::NewMarker { number, raises_epoch }, Some(marker)) => {
             if let Some(at) = writer.producers.find_marker(batch.header.producer_id, marker, number)
             {
                 return Ok(Some(at));
             }
-            if let Some(next) = &mut batch.producer {
+            if raises_epoch {
+                writer.producers.check_raised(batch.header.producer())?;
+            }
+            if number >= 0
+                && let Some(next) = &mut batch.producer
+            {
                 next.marker_number = number;
             }
         }
-        (Condition::NewMarker(_), _) => {}
-        (Condition::RaisedEpoch, _) => writer.producers.check_raised(batch.header.producer())?,
+        (Condition::NewMarker { .. }, None) => {}
     }
     Ok(None)
 }

@@ -8,7 +8,8 @@
 //! disk, `metadata_log` what the controllers have; `metadata` changes topics at all nodes and
 //! checks the responses; `upgrade` moves nodes from one release to another; `users` checks that
 //! users and their ACLs survive; `outage` takes a cluster through one outage in which a disk
-//! suffers `damage`; `tiering` has the runs with an object store; `revocation` unregisters a node.
+//! suffers `damage`; `tiering` has the runs with an object store; `revocation` unregisters a node;
+//! `relay` delays a request between nodes.
 
 pub mod admin_client;
 mod all_down;
@@ -22,6 +23,7 @@ pub mod metadata;
 mod metadata_log;
 pub mod network;
 pub mod outage;
+pub mod relay;
 pub mod revocation;
 pub mod run;
 mod test_bed;

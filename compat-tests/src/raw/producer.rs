@@ -17,14 +17,22 @@ pub struct Producer {
     sequence: i32,
 }
 
+impl Client {
+    /// FindCoordinator (10) version 1, which creates the coordinator's topic; the error code.
+    pub fn find_transaction_coordinator(&mut self, transactional_id: &str) -> i16 {
+        let mut response = self.must(10, 1, Body::default().text(transactional_id).i8(1));
+        response.i32();
+        response.i16()
+    }
+}
+
 impl Producer {
-    /// Gets a producer id. With a transactional id, the broker must be the cluster's only one.
+    /// Gets a producer id. With a transactional id, the broker must be its coordinator.
     pub fn new(client: &mut Client, transactional_id: Option<&'static str>) -> Self {
         let mut producer = Self { transactional_id, id: -1, epoch: -1, sequence: 0 };
         until_accepted("InitProducerId", || {
             if let Some(name) = transactional_id {
-                // FindCoordinator creates the coordinator's topic.
-                client.must(10, 1, Body::default().text(name).i8(1));
+                client.find_transaction_coordinator(name);
             }
             let mut body = Body::default();
             let body = body.optional_text(transactional_id).i32(TRANSACTION_TIMEOUT_MS);
@@ -52,12 +60,22 @@ impl Producer {
 
     /// Adds `batch`, which has one record, to the transaction in partition 0; its offset.
     pub fn send(&mut self, client: &mut Client, topic: &str, batch: Vec<u8>) -> i64 {
+        self.add_partition(client, topic);
+        self.produce(client, topic, batch)
+    }
+
+    /// Adds partition 0 to the transaction, once the previous transaction has all its markers.
+    pub fn add_partition(&self, client: &mut Client, topic: &str) {
         until_accepted("AddPartitionsToTxn", || {
             let mut response = client.must(24, 0, self.identity().i32(1).text(topic).i32(1).i32(0));
             response.i32();
             skip_to_partition(&mut response);
             response.i16()
         });
+    }
+
+    /// Sends `batch`, which has one record, to the leader of partition 0; its offset.
+    pub fn produce(&mut self, client: &mut Client, topic: &str, batch: Vec<u8>) -> i64 {
         let batches = [(0, self.sign(batch))];
         let (_, error, offset) = client.produce_as(self.transactional_id, topic, &batches)[0];
         assert_eq!(error, NONE, "{topic}");
@@ -71,6 +89,24 @@ impl Producer {
             response.i32();
             response.i16()
         });
+    }
+
+    /// The same in transaction version 2, where each end raises the epoch.
+    pub fn end_and_raise_epoch(&mut self, client: &mut Client, commits: bool) {
+        // A flexible version: the header and the body end with tagged fields.
+        let mut body = Body::default();
+        body.i8(0).compact(self.transactional_id.unwrap_or_default().as_bytes());
+        body.i64(self.id).i16(self.epoch).i8(commits.into()).i8(0);
+
+        until_accepted("EndTxn", || {
+            let mut response = client.must(26, 5, &body);
+            response.tagged();
+            response.i32();
+            let error = response.i16();
+            (self.id, self.epoch) = (response.i64(), response.i16());
+            error
+        });
+        self.sequence = 0;
     }
 
     fn identity(&self) -> Body {

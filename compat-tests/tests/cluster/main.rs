@@ -12,6 +12,7 @@ mod growth;
 mod hung_disks;
 mod idle_compacted;
 mod idle_connections;
+mod late_requests;
 mod mixed_releases;
 mod new_addresses;
 mod outages;

@@ -7,6 +7,7 @@ use std::path::{Path, PathBuf};
 use compat_tests::broker::{Broker, Kind, NodeAddress, gofka_command};
 use compat_tests::cluster::upgrade::{self, Programs};
 use compat_tests::cluster::{Cluster, Environment, NODES, revocation};
+use compat_tests::faults::namespace;
 use compat_tests::fixture::{mirror, tiered};
 use compat_tests::object_store::TestStore;
 use compat_tests::process::{eventually, passes};
@@ -20,7 +21,7 @@ use compat_tests::user::as_owner;
 use compat_tests::{paths, raw, shell};
 
 use super::secret::{NEW, OLD, PREVIOUS};
-use super::{idle_compacted, queues};
+use super::{idle_compacted, late_requests, queues};
 
 fn binary(commit: &str) -> PathBuf {
     released(commit).unwrap_or_else(|error| panic!("{error}"))
@@ -62,6 +63,22 @@ fn upgrade_from_0_4_under_load() {
 #[test]
 fn upgrade_from_0_5_under_load() {
     upgrade_under_load(RELEASE_0_5);
+}
+
+#[test]
+fn a_leader_of_0_5_refuses_a_late_marker_of_transaction_version_2() {
+    let earlier = binary(RELEASE_0_5);
+    if !namespace::is_private() {
+        return namespace::test_again(&[Tool::Python], late_requests::LIMIT);
+    }
+    let (mut cluster, relay) = late_requests::start(&earlier);
+
+    let coordinator = &mut cluster.nodes[late_requests::COORDINATOR];
+    coordinator.stop();
+    coordinator.run_program(&paths::gofka());
+    cluster.start_again();
+
+    late_requests::check_marker_after_two_elections(&(cluster, relay), late_requests::VERSION_2);
 }
 
 #[test]

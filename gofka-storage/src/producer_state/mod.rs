@@ -89,11 +89,14 @@ pub struct VerificationGuard {
 pub enum Condition {
     /// The transaction has not ended since it was verified.
     NotEnded(VerificationGuard),
-    /// The marker that is appended is not there yet. Its coordinator numbers them, so that one that
-    /// was delayed does not end the next transaction.
-    NewMarker(i64),
-    /// The marker that is appended has a higher epoch than a transaction that is open (KIP-1228).
-    RaisedEpoch,
+    /// The marker that is appended is not there yet, so it does not end the next transaction.
+    NewMarker {
+        /// Rises with each marker of a coordinator; -1 for none. Only the leader that has appended
+        /// a marker knows its number.
+        number: i64,
+        /// The marker must have a higher epoch than a transaction that is open (KIP-1228).
+        raises_epoch: bool,
+    },
 }
 
 /// All producers of one log.
@@ -214,8 +217,9 @@ impl ProducerState {
         number: i64,
     ) -> Option<Offset> {
         let known = self.producers.get(&producer)?;
-        let is_known =
-            known.coordinator_epoch == marker.coordinator_epoch && known.marker_number >= number;
+        let is_known = number >= 0
+            && known.coordinator_epoch == marker.coordinator_epoch
+            && known.marker_number >= number;
         is_known.then_some(known.last_marker)
     }
 

@@ -196,3 +196,26 @@ fn nothing_overtakes_the_first_batch_of_a_transaction() {
     accept(&mut state, &batch(1, 0, 3, 0));
     assert!(state.check_expected(&batch(1, 3, 1, 3)).is_ok());
 }
+
+#[test]
+fn a_second_copy_of_a_marker_does_not_end_the_next_transaction() {
+    use crate::testing::{self, Home, config, in_transaction, marker};
+
+    let home = Home::new(config());
+    let (_dirs, log) = home.open();
+    let is_duplicate = |number, raises_epoch| {
+        let condition = Condition::NewMarker { number, raises_epoch };
+        let appended = log.append_if(&[marker(7, true)], log.latest_epoch(), NOW, condition);
+        appended.map(|info| info.duplicate).map_err(|error| error.code())
+    };
+    testing::append(&log, &in_transaction(7, 0));
+    assert_eq!(is_duplicate(5, false), Ok(false));
+
+    testing::append(&log, &in_transaction(7, 1));
+    assert_eq!(is_duplicate(5, false), Ok(true));
+    assert_eq!(is_duplicate(5, true), Ok(true));
+    assert_eq!(is_duplicate(6, true), Err(ErrorCode::InvalidProducerEpoch));
+
+    assert_eq!(is_duplicate(-1, false), Ok(false), "an administrator's marker has no number");
+    assert_eq!(is_duplicate(5, false), Ok(true));
+}

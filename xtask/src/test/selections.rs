@@ -165,6 +165,7 @@ pub(crate) const TIME_LIMITS: Selection = Selection {
         "time-limits",
         &[
             "cluster faults::",
+            "cluster late_requests::a_late_marker_",
             "cluster mixed_releases::upgrade_",
             "operations process::sigterm",
             "protocol hostile::",

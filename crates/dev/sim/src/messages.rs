@@ -229,6 +229,8 @@ pub(crate) struct WriteMarker {
     pub(crate) producer: ProducerIdAndEpoch,
     pub(crate) marker: EndTransactionMarker,
     pub(crate) number: i64,
+    pub(crate) raises_epoch: bool,
+    pub(crate) leader_epoch: LeaderEpoch,
 }
 
 #[derive(Clone, Copy, Debug)]

@@ -90,6 +90,13 @@ pub const PASSWORD_CHECK: i32 = 7_022;
 /// without fault injection leaves the field out.
 pub const FAULT_RULES: i32 = 7_023;
 
+/// In each topic of WriteTxnMarkers: the topic's ID, as 16 bytes.
+pub const MARKER_TOPIC_ID: i32 = 7_030;
+
+/// In each topic of WriteTxnMarkers: for each of its partitions, the only leader epoch in which the
+/// marker may be written, as a compact array of 4-byte numbers.
+pub const MARKER_LEADER_EPOCHS: i32 = 7_031;
+
 /// A partition without a leader.
 #[derive(Clone, Debug, PartialEq, Eq, serde::Serialize, serde::Deserialize)]
 pub struct WaitingPartition {

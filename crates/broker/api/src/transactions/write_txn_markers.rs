@@ -2,8 +2,8 @@
 //!
 //! Behaviour: sent to partition leaders by the transaction coordinator, and by
 //! `kafka-transactions.sh abort` for a hanging transaction (KIP-664). The response waits until the
-//! markers are committed. A Gofka coordinator numbers its markers (`tagged_fields::MARKER_NUMBER`),
-//! so that a delayed marker cannot end a transaction.
+//! markers are committed. A Gofka coordinator adds a number, topic IDs and leader epochs as tagged
+//! fields, so that a delayed marker cannot end the next transaction (ADR 45).
 //!
 //! ACLs: Alter or ClusterAction on the cluster.
 //!
@@ -11,8 +11,9 @@
 //! transaction; such a marker only ends a transaction with a lower epoch (KIP-1228).
 
 use gofka_auth::authorizer::Operation;
+use gofka_coordinators::coordinator::MarkerTarget;
 use gofka_core::error::ErrorCode;
-use gofka_core::ids::TopicPartition;
+use gofka_core::ids::{LeaderEpoch, TopicId};
 use gofka_core::record::EndTransactionMarker;
 use gofka_core::topic_name::TRANSACTION_STATE;
 use gofka_replicas::partition::Ended;
@@ -43,13 +44,11 @@ pub async fn handle(context: &RequestContext, request: WriteTxnMarkersRequest) -
         let mut errors = Vec::new();
         let mut results = Vec::with_capacity(request.markers.len());
         for marker in &request.markers {
-            let topics = marker.topics.iter();
-            let names = topics.flat_map(|it| partitions(it.name.as_str(), &it.partition_indexes));
-            let names: Vec<TopicPartition> = names.collect();
-            let ended = checked.and_then(|()| ended(&context, marker, &names));
+            let targets = targets(marker);
+            let ended = checked.and_then(|()| ended(&context, marker, &targets));
             let written = match ended {
-                Ok(ended) => context.broker.transactions.write_markers(&ended, &names).await,
-                Err(error) => vec![error; names.len()],
+                Ok(ended) => context.broker.transactions.write_markers(&ended, &targets).await,
+                Err(error) => vec![error; targets.len()],
             };
             errors.extend(written.iter().copied());
             results.push(result(marker, &written));
@@ -59,11 +58,24 @@ pub async fn handle(context: &RequestContext, request: WriteTxnMarkersRequest) -
     })
 }
 
+/// The partitions of a marker, in the order of the request.
+fn targets(marker: &Marker) -> Vec<MarkerTarget> {
+    let mut targets = Vec::new();
+    for topic in &marker.topics {
+        let mut epochs = topic.leader_epochs.iter().copied();
+        for name in partitions(topic.name.as_str(), &topic.partition_indexes) {
+            let leader_epoch = epochs.next().map_or(LeaderEpoch::NONE, LeaderEpoch);
+            targets.push(MarkerTarget { name, topic_id: TopicId(topic.topic_id), leader_epoch });
+        }
+    }
+    targets
+}
+
 /// Converts a marker. A marker from an administrator must not fence the real coordinator.
 fn ended(
     context: &RequestContext,
     marker: &Marker,
-    names: &[TopicPartition],
+    targets: &[MarkerTarget],
 ) -> Result<Ended, ErrorCode> {
     let is_member = context.listener().kind == ListenerKind::Internal;
     if !is_member {
@@ -73,13 +85,13 @@ fn ended(
         // The transaction state topic may have been lost. Its replacement starts at epoch 0, while
         // the partition still has the coordinator epoch from the old topic.
         let epoch = marker.coordinator_epoch;
-        let is_known = |name| {
-            let partition = context.broker.partitions.get(name);
+        let is_known = |target: &MarkerTarget| {
+            let partition = context.broker.partitions.get(&target.name);
             let known = partition.map(|it| it.log().active_producers()).unwrap_or_default();
             let mut known = known.iter().filter(|it| it.producer_id.0 == marker.producer_id.0);
             known.any(|producer| epoch <= producer.coordinator_epoch)
         };
-        if epoch > epochs.max().unwrap_or(0) && !names.iter().all(is_known) {
+        if epoch > epochs.max().unwrap_or(0) && !targets.iter().all(is_known) {
             return Err(ErrorCode::InvalidRequest);
         }
     }

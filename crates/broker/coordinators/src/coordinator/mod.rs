@@ -47,7 +47,7 @@ use shard_timers::ShardTimers;
 pub use shares::ShareCoordinator;
 use tokio::sync::Notify;
 use tokio_util::sync::CancellationToken;
-pub use transactions::{Excluded, TransactionCoordinator};
+pub use transactions::{Excluded, MarkerTarget, TransactionCoordinator};
 
 /// What a coordinator is started with.
 #[derive(Clone, Debug)]

@@ -12,7 +12,6 @@ use bytes::Bytes;
 use gofka_assembly::Broker;
 use gofka_assembly::Served;
 use gofka_auth::principal::Principal;
-use gofka_coordinators::cluster::internal::enrolment;
 use gofka_coordinators::cluster::internal::frame::{self, Request};
 use gofka_coordinators::cluster::internal::keys::{
     AUTHORITY_KEY, BACKUP, DISK_REPORT, ENROL, LOG_SUMMARIES, MIRROR, REGISTRY_DELETE,
@@ -20,9 +19,10 @@ use gofka_coordinators::cluster::internal::keys::{
 };
 use gofka_coordinators::cluster::internal::link::{Link, key_of_peer};
 use gofka_coordinators::cluster::internal::secret::{ClusterSecret, Purpose};
+use gofka_coordinators::cluster::internal::{Deadlines, enrolment};
 use gofka_coordinators::cluster::{disk_report, log_comparison};
 use gofka_core::containment::contain_future;
-use gofka_node::clock::Clock;
+use gofka_node::clock::{Clock, timer_now};
 use gofka_node::quorum_runtime::QuorumRuntime;
 use gofka_node::security::trust::certificates::MEMBER_NAME;
 use gofka_node::security::trust::keyring::Keyring;
@@ -256,6 +256,7 @@ async fn serve(stream: TcpStream, slot: Arc<Slot>, shared: Arc<Shared>) -> io::R
     let _ = stream.set_nodelay(true);
     let _ = SockRef::from(&stream).set_keepalive(true);
     let ends = Ends { peer: stream.peer_addr()?, local: stream.local_addr()? };
+    let mut deadlines = Deadlines::new(timer_now());
     let identified = Box::pin(tokio::time::timeout(INTRODUCTION_LIMIT, identify(stream, &shared)));
     let caller = identified.await??;
     slot.keep_for(MEMBER_GRACE);
@@ -270,11 +271,11 @@ async fn serve(stream: TcpStream, slot: Arc<Slot>, shared: Arc<Shared>) -> io::R
         Caller::Nobody => return Ok(Ending::Closed),
     };
     let mut connection = PeerConnection::new(ends);
-    while let Some(request) = next_request(&link, &slot, &shared).await? {
+    while let Some(request) = next_request(&link, &mut deadlines, &slot, &shared).await? {
         let Some(api) = PeerApi::from_key(request.key) else {
             let (own_slot, own_shared) = (slot.clone(), shared.clone());
             let serving = async move {
-                let (link, member) = (link.on_this_runtime()?, (ends, connection));
+                let (link, member) = (link.on_this_runtime()?, (ends, connection, deadlines));
                 Box::pin(serve_broker(link, request, member, &own_slot, &own_shared)).await?;
                 Ok(Ending::Closed)
             };
@@ -289,10 +290,20 @@ async fn serve(stream: TcpStream, slot: Arc<Slot>, shared: Arc<Shared>) -> io::R
 }
 
 /// `None` if the connection has ended, or may no longer be used.
-async fn next_request(link: &Link, slot: &Slot, shared: &Shared) -> io::Result<Option<Request>> {
-    let request = frame::read_lone_request(link).await?;
+async fn next_request(
+    link: &Link,
+    deadlines: &mut Deadlines,
+    slot: &Slot,
+    shared: &Shared,
+) -> io::Result<Option<Request>> {
+    let Some(request) = frame::read_lone_request(link).await? else { return Ok(None) };
     slot.keep_for(MEMBER_GRACE);
-    Ok(request.filter(|_| shared.served.may_use(link)))
+
+    if !deadlines.admit(request.correlation_id, timer_now()) {
+        let why = format!("a request with API key {} arrived after its timeout", request.key);
+        return Err(io::Error::new(io::ErrorKind::InvalidData, why));
+    }
+    Ok(shared.served.may_use(link).then_some(request))
 }
 
 async fn respond(link: &Link, correlation_id: i32, mut parts: Vec<Part>) -> io::Result<()> {
@@ -319,7 +330,7 @@ async fn quorum_request(
 async fn serve_broker(
     link: Link,
     first: Request,
-    (ends, mut connection): (Ends, PeerConnection),
+    (ends, mut connection, mut deadlines): (Ends, PeerConnection, Deadlines),
     slot: &Slot,
     shared: &Shared,
 ) -> io::Result<()> {
@@ -369,7 +380,7 @@ async fn serve_broker(
         };
         respond(&link, id, parts).await?;
         drop(permit);
-        next = next_request(&link, slot, shared).await?;
+        next = next_request(&link, &mut deadlines, slot, shared).await?;
     }
     Ok(())
 }

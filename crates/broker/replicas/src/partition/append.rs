@@ -104,7 +104,7 @@ pub struct Ended {
     pub marker: EndTransactionMarker,
     /// Rises with each end that a coordinator decides; -1 of who counts none.
     pub number: i64,
-    /// In the place of a number: its epoch is above that of the transaction that it ends.
+    /// Its epoch is above that of the transaction that it ends.
     pub raises_epoch: bool,
 }
 
@@ -195,11 +195,9 @@ impl Partition {
         if self.config.load().read_only.is_some_and(ReadOnly::is_mirror) {
             return self.skip_marker(ended, epoch);
         }
-        let condition = Some(if ended.raises_epoch {
-            Condition::RaisedEpoch
-        } else {
-            Condition::NewMarker(ended.number)
-        });
+
+        let Ended { number, raises_epoch, .. } = *ended;
+        let condition = Some(Condition::NewMarker { number, raises_epoch });
         let options = AppendOptions { condition, epoch, ..AppendOptions::internal(now) };
         let appended = self.append(ended.marker.batch(ended.producer, now).bytes, options);
         appended.map_err(|rejection| rejection.error)

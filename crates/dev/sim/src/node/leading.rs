@@ -133,8 +133,11 @@ impl Replica {
         cx: &mut Cx<'_>,
         asked: &WriteMarker,
     ) -> Result<(Offset, Offset), ErrorCode> {
+        let WriteMarker { number, raises_epoch, leader_epoch, .. } = *asked;
+        self.runner.status().check_leader(leader_epoch)?;
+
         let batch = asked.marker.batch(asked.producer, cx.now.wall);
-        self.append_if(cx, &[batch], Some(Condition::NewMarker(asked.number)))
+        self.append_if(cx, &[batch], Some(Condition::NewMarker { number, raises_epoch }))
     }
 
     fn append_if(

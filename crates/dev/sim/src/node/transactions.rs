@@ -252,19 +252,22 @@ impl Ending {
         let of = |name: &TopicPartition| {
             let topic = image.topic(name.topic.as_str())?;
             let id = PartitionId { topic: topic.id, index: name.partition };
-            Some((id, partition(image, id)?.leader))
+            Some((id, partition(image, id)?))
         };
         // A deleted partition needs no marker.
         self.left.retain(|name| of(name).is_some());
         for name in &self.left {
             let is_asked = self.asked.values().any(|(asked, _)| asked == name);
-            let Some((partition, Some(leader))) = of(name).filter(|_| !is_asked) else { continue };
+            let Some((partition, state)) = of(name).filter(|_| !is_asked) else { continue };
+            let Some(leader) = state.leader else { continue };
             let (commits, coordinator_epoch) = (self.marker.commits, self.shard.epoch.0);
             let marker = WriteMarker {
                 partition,
                 producer: self.marker.producer,
                 marker: EndTransactionMarker { commits, coordinator_epoch },
                 number: self.decided.0,
+                raises_epoch: self.marker.raises_epoch,
+                leader_epoch: state.leader_epoch,
             };
             let call = cx.call();
             self.asked.insert(call, (name.clone(), now.after(ANSWER_LIMIT)));

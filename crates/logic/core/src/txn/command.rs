@@ -73,6 +73,8 @@ pub struct Marker {
     pub producer: ProducerIdAndEpoch,
     /// Committed, or else aborted.
     pub commits: bool,
+    /// The producer's next transaction has the marker's epoch, and this one had a lower epoch.
+    pub raises_epoch: bool,
 }
 
 impl Marker {

@@ -182,6 +182,7 @@ fn the_next_transaction_begins_in_the_step_that_completes_the_previous_one() {
         assert_eq!(world.is_part(next, 1), Err(ErrorCode::ConcurrentTransactions));
         assert_eq!(world.add((next.0, next.1 + 1), 3), ErrorCode::ProducerFenced);
         let marker = world.marker().0;
+        assert_eq!(marker.raises_epoch, raises_epoch);
         world.ask(Command::Ended(Marker { commits: false, ..marker.clone() }));
         assert!(world.replies.is_empty(), "that was not the marker of this transaction");
 
@@ -408,7 +409,15 @@ fn an_end_that_was_decided_is_carried_out_after_a_restart() {
     world.restart();
     assert_eq!(
         world.marker(),
-        (Marker { id: TransactionalId::new(ID), producer: identity(producer), commits: true }, 1,)
+        (
+            Marker {
+                id: TransactionalId::new(ID),
+                producer: identity(producer),
+                commits: true,
+                raises_epoch: false
+            },
+            1,
+        )
     );
     world.complete();
     let records = world.log.len();

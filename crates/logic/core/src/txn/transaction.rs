@@ -239,6 +239,11 @@ impl Transaction {
 
     /// The marker for its partitions.
     pub(super) fn marker(&self, id: &TransactionalId) -> Marker {
-        Marker { id: id.clone(), producer: self.producer, commits: self.state.commits() }
+        Marker {
+            id: id.clone(),
+            producer: self.producer,
+            commits: self.state.commits(),
+            raises_epoch: self.raised_epoch,
+        }
     }
 }

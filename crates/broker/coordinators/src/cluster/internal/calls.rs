@@ -10,15 +10,18 @@ use std::time::Duration;
 use bytes::Bytes;
 use futures_util::future::BoxFuture;
 use gofka_core::ids::Uuid;
+use gofka_node::clock::timer_now;
 use gofka_node::security::trust::certificates::PrivateKey;
 use gofka_node::security::trust::keyring::Keyring;
-use gofka_node::transport::Duplex;
+use gofka_node::transport::{Duplex, Transport};
 use gofka_raft::image::trust::{Encryption, Fingerprint};
 use gofka_raft::{Handshake, PeerApi, PeerError, PeerReply, Peers, RpcServer};
 use parking_lot::Mutex;
 use rustls::ClientConfig;
 use tokio::net::TcpStream;
+use tokio::time::Instant;
 
+use super::deadline::{self, Deadlines};
 use super::frame;
 use super::keys::{AUTHORITY_KEY, REGISTRY_DELETE, REPLICATION_STREAM};
 use super::link::{Link, connect};
@@ -42,7 +45,8 @@ pub struct Calls {
 #[derive(Debug)]
 struct Connection {
     link: Link,
-    calls: i32,
+    deadlines: Deadlines,
+    resets_on_close: bool,
     /// The directory of the node at the other end; nil until a handshake has shown it.
     directory: Uuid,
 }
@@ -120,11 +124,13 @@ impl Calls {
         body: &[u8],
         limit: Duration,
     ) -> Result<Bytes, PeerError> {
+        let deadline =
+            if deadline::applies_to(key) { timer_now().checked_add(limit) } else { None };
         let work = async {
             if let Some(mut kept) = self.take(address)
                 && kept.check_node(directory).await.is_ok()
             {
-                match kept.call(key, version, body).await {
+                match kept.call((key, version), body, deadline).await {
                     Ok(answer) => {
                         self.keep(address, kept);
                         return Ok(answer);
@@ -138,7 +144,7 @@ impl Calls {
             }
             let mut new = self.open(address).await?;
             new.check_node(directory).await?;
-            let answer = new.call(key, version, body).await;
+            let answer = new.call((key, version), body, deadline).await;
             let answer = answer.map_err(|error| PeerError::NoAnswer(error.to_string()))?;
             self.keep(address, new);
             Ok(answer)
@@ -168,7 +174,8 @@ impl Calls {
             None => self.open(address).await?,
         };
         connection.check_node(directory).await?;
-        let accepted = connection.call(key, 0, opening).await;
+        connection.reset_on_close();
+        let accepted = connection.call((key, 0), opening, None).await;
         accepted.map_err(|error| PeerError::NoAnswer(error.to_string()))?;
         let (link, calls) = (Arc::new(connection.link), self.clone());
         Ok(Duplex::new(link.clone(), move || calls.may_use(&link)))
@@ -179,14 +186,16 @@ impl Calls {
     }
 
     async fn open(&self, address: &str) -> Result<Connection, PeerError> {
+        let deadlines = Deadlines::new(timer_now());
         let socket = connect(address).await?;
         let tls = self.keyring.tls().filter(|tls| tls.credentials.encryption >= Encryption::Spoken);
         let Some(tls) = tls else {
             self.secret.introduce(&socket, Purpose::Requests).await?;
-            return Ok(Connection::new(Link::Plain(socket)));
+            return Ok(Connection::new(Link::Plain(socket), deadlines));
         };
         // It is rare, and its state is large.
-        Box::pin(self.open_with_tls(address, socket, tls.client.clone())).await.map(Connection::new)
+        let link = Box::pin(self.open_with_tls(address, socket, tls.client.clone())).await?;
+        Ok(Connection::new(link, deadlines))
     }
 
     async fn open_with_tls(
@@ -219,7 +228,10 @@ impl Calls {
         let mut idle = self.idle.lock();
         let kept = idle.get_mut(address)?;
         while let Some(connection) = kept.pop() {
-            if self.may_use(&connection.link) && connection.link.is_quiet() {
+            if self.may_use(&connection.link)
+                && connection.link.is_quiet()
+                && !connection.deadlines.is_stale(timer_now())
+            {
                 return Some(connection);
             }
         }
@@ -236,8 +248,8 @@ impl Calls {
 }
 
 impl Connection {
-    fn new(link: Link) -> Self {
-        Self { link, calls: 0, directory: Uuid::nil() }
+    fn new(link: Link, deadlines: Deadlines) -> Self {
+        Self { link, deadlines, resets_on_close: false, directory: Uuid::nil() }
     }
 
     /// Fails unless the node with `directory` is at the other end. The caller then drops the
@@ -247,7 +259,7 @@ impl Connection {
             return Ok(());
         }
         let request = gofka_raft::message(Uuid::nil(), &());
-        let response = self.call(PeerApi::Greet as i16, 0, &request).await;
+        let response = self.call((PeerApi::Greet as i16, 0), &request, None).await;
         let response = response.map_err(|error| PeerError::Unreachable(error.to_string()))?;
         self.directory = gofka_raft::read_answer::<Handshake>(&response)?.directory;
         if self.directory == directory {
@@ -256,9 +268,25 @@ impl Connection {
         Err(PeerError::Unreachable("a different node responds at that address".to_owned()))
     }
 
-    async fn call(&mut self, key: i16, version: i16, body: &[u8]) -> io::Result<Bytes> {
-        self.calls = self.calls.wrapping_add(1);
-        frame::call(&self.link, (key, version), self.calls, body).await
+    /// After a usual close, the kernel would keep sending a request that nobody waits for.
+    fn reset_on_close(&mut self) {
+        if !self.resets_on_close {
+            self.resets_on_close = self.link.socket().set_zero_linger().is_ok();
+        }
+    }
+
+    async fn call(
+        &mut self,
+        api: (i16, i16),
+        body: &[u8],
+        deadline: Option<Instant>,
+    ) -> io::Result<Bytes> {
+        if deadline.is_some() {
+            self.reset_on_close();
+        }
+
+        let correlation_id = self.deadlines.send(deadline, timer_now());
+        frame::call(&self.link, api, correlation_id, body).await
     }
 }
 

@@ -15,7 +15,7 @@ use std::sync::Arc;
 use consumers::{Consumers, Members};
 use gofka_core::config::ConfigLayers;
 use gofka_core::error::ErrorCode;
-use gofka_core::ids::{Offset, PartitionIndex, TopicName};
+use gofka_core::ids::{LeaderEpoch, Offset, PartitionIndex, TopicName};
 use gofka_core::time::{Now, TimestampMs};
 use gofka_groups::group::{
     Command, Event, GroupId, GroupSettings, GroupSummary, Shard, StoredOffset,
@@ -147,11 +147,12 @@ impl Coordinator<Shard> {
     pub(super) fn end_transaction(
         &self,
         partition: PartitionIndex,
+        epoch: LeaderEpoch,
         ended: &Ended,
         now: Now,
     ) -> Result<Appended, ErrorCode> {
-        let shard = self.inner.shard(partition).ok_or(ErrorCode::NotLeaderOrFollower)?;
-        shard.end_transaction(ended, now)
+        let shard = self.inner.shard(partition).filter(|shard| shard.epoch() == epoch);
+        shard.ok_or(ErrorCode::NotLeaderOrFollower)?.end_transaction(ended, now)
     }
 
     /// The groups coordinated here, for metrics.

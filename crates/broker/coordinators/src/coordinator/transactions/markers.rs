@@ -7,6 +7,8 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
+use futures_util::StreamExt;
+use futures_util::stream::FuturesUnordered;
 use gofka_core::error::ErrorCode;
 use gofka_core::ids::{NodeId, Offset, TopicPartition};
 use gofka_core::record::EndTransactionMarker;
@@ -17,6 +19,7 @@ use gofka_node::log;
 use gofka_replicas::partition::{Appended, Ended, Partition, with_shared_sync};
 
 use super::commit_gate::CommitPermit;
+use super::marker_target::{MarkerTarget, Route};
 use super::{TransactionReporter, wire};
 use crate::coordinator::shard::ShardRuntime;
 
@@ -31,14 +34,10 @@ const PAUSE_MAX: Duration = Duration::from_secs(1);
 impl TransactionReporter {
     /// Writes a marker to partitions that are led here; returns when they are committed, with an
     /// outcome for each.
-    pub(super) async fn write(
-        &self,
-        ended: &Ended,
-        partitions: &[TopicPartition],
-    ) -> Vec<ErrorCode> {
+    pub(super) async fn write(&self, ended: &Ended, targets: &[MarkerTarget]) -> Vec<ErrorCode> {
         let now = self.options.clock.now();
-        let append = |name| self.append(ended, name, now);
-        let appended: Vec<_> = with_shared_sync(|| partitions.iter().map(append).collect());
+        let append = |target| self.append(ended, target, now);
+        let appended: Vec<_> = with_shared_sync(|| targets.iter().map(append).collect());
         let outcomes = appended.into_iter().map(|appended| async {
             match appended {
                 Ok((partition, appended)) => committed(&partition, &appended).await,
@@ -51,35 +50,60 @@ impl TransactionReporter {
     fn append(
         &self,
         ended: &Ended,
-        name: &TopicPartition,
+        target: &MarkerTarget,
         now: Now,
     ) -> Result<(Arc<Partition>, Appended), ErrorCode> {
+        let name = &target.name;
         let partition = self.options.partitions.get(name)?;
+        let epoch = target.check(&partition)?;
+
         let appended = if name.topic.as_str() == CONSUMER_OFFSETS {
             // The offsets of the transaction count from here on, or never will.
-            self.groups.end_transaction(name.partition, ended, now)?
+            self.groups.end_transaction(name.partition, epoch, ended, now)?
         } else {
-            partition.append_marker(ended, None, now.wall)?
+            partition.append_marker(ended, Some(epoch), now.wall)?
         };
         Ok((partition, appended))
     }
 
-    /// Has the leaders of `partitions` write a marker; those that could not be told are left.
-    async fn tell_leaders(&self, ended: &Ended, partitions: &mut Vec<TopicPartition>) {
-        let image = self.options.controller.image();
-        let mut by_leader: BTreeMap<NodeId, Vec<TopicPartition>> = BTreeMap::new();
-        partitions.retain(|name| {
-            let partition = image.partition(name.topic.as_str(), name.partition);
-            if let Some(leader) = partition.and_then(|partition| partition.leader) {
-                by_leader.entry(leader).or_default().push(name.clone());
+    /// Has the leaders write a marker, and removes the routes that are done. Stops waiting when one
+    /// of the others is outdated, because a leader that is cut off never responds.
+    async fn tell_leaders(&self, ended: &Ended, routes: &mut Vec<Route>) {
+        let mut by_leader: BTreeMap<NodeId, Vec<MarkerTarget>> = BTreeMap::new();
+        for route in routes.iter() {
+            if let Some(leader) = route.leader {
+                by_leader.entry(leader).or_default().push(route.target.clone());
             }
-            // One that is gone has nobody left who reads it.
-            partition.is_some()
-        });
-        let told = by_leader.into_iter().map(|(leader, its)| self.tell_leader(ended, leader, its));
-        for done in futures_util::future::join_all(told).await {
-            partitions.retain(|name| !done.contains(name));
         }
+
+        let mut calls = FuturesUnordered::new();
+        for (leader, targets) in by_leader {
+            calls.push(self.tell_leader(ended, leader, targets));
+        }
+
+        loop {
+            let done = tokio::select! {
+                biased;
+                done = calls.next() => done,
+                () = self.any_outdated(routes) => None,
+            };
+            let Some(done) = done else { return };
+            routes.retain(|route| !done.contains(&route.target.name));
+        }
+    }
+
+    /// Returns when the metadata no longer matches one of `routes`.
+    async fn any_outdated(&self, routes: &[Route]) {
+        let mut images = self.options.controller.subscribe();
+        let changed = images.wait_for(|image| routes.iter().any(|route| route.is_outdated(image)));
+        if changed.await.is_err() {
+            std::future::pending::<()>().await;
+        }
+    }
+
+    fn routes(&self, partitions: &[TopicPartition]) -> Vec<Route> {
+        let image = self.options.controller.image();
+        partitions.iter().filter_map(|name| Route::find(&image, name)).collect()
     }
 
     /// The partitions of one leader that are done.
@@ -87,16 +111,20 @@ impl TransactionReporter {
         &self,
         ended: &Ended,
         leader: NodeId,
-        mut partitions: Vec<TopicPartition>,
+        targets: Vec<MarkerTarget>,
     ) -> Vec<TopicPartition> {
+        let mut partitions: Vec<_> = targets.iter().map(|target| target.name.clone()).collect();
         let outcomes: BTreeMap<TopicPartition, ErrorCode> = if leader == self.options.node {
-            let outcomes = self.write(ended, &partitions).await;
+            let outcomes = self.write(ended, &targets).await;
             partitions.iter().cloned().zip(outcomes).collect()
         } else {
-            let body = wire::encode_marker(ended, &partitions);
-            let answer = self.links.call(leader, wire::MARKERS, body, ANSWER_LIMIT).await;
-            answer.ok().and_then(wire::decode_marked).unwrap_or_default()
+            let version = wire::markers_version(&self.options.controller.image(), leader);
+            let body = wire::encode_marker(ended, &targets, version);
+            let answer =
+                self.links.call(leader, (wire::MARKERS, version), body, ANSWER_LIMIT).await;
+            answer.ok().and_then(|answer| wire::decode_marked(answer, version)).unwrap_or_default()
         };
+
         partitions.retain(|name| match outcomes.get(name) {
             Some(ErrorCode::None) => true,
             Some(code) if Marker::is_late(*code) => {
@@ -145,23 +173,28 @@ pub(super) async fn tell(
         producer: marker.producer,
         marker: EndTransactionMarker { commits, coordinator_epoch },
         number: decided.0,
-        raises_epoch: false,
+        raises_epoch: marker.raises_epoch,
     };
     if commits && pass.is_none() {
         pass = Some(reporter.gate.enter().await);
     }
+
     let mut pause = PAUSE_MIN;
     loop {
-        reporter.tell_leaders(&ended, &mut partitions).await;
-        if partitions.is_empty() {
+        let mut routes = reporter.routes(&partitions);
+        reporter.tell_leaders(&ended, &mut routes).await;
+        if routes.is_empty() {
             break;
         }
+
         pass.iter_mut().for_each(CommitPermit::note_retry);
-        tokio::time::sleep(pause).await;
-        pause = (pause * 2).min(PAUSE_MAX);
+        let has_moved = tokio::time::timeout(pause, reporter.any_outdated(&routes)).await.is_ok();
         if shard.is_stopped() {
             return;
         }
+
+        pause = if has_moved { PAUSE_MIN } else { (pause * 2).min(PAUSE_MAX) };
+        partitions = routes.into_iter().map(|route| route.target.name).collect();
     }
     shard.command(reporter.options.clock.now(), Command::Ended(marker));
 }

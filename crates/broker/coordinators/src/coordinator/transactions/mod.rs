@@ -5,6 +5,7 @@
 //! transaction (`verification`). `markers` completes transactions at their partitions.
 
 mod commit_gate;
+mod marker_target;
 mod markers;
 mod settings;
 mod state_metrics;
@@ -16,7 +17,7 @@ use std::time::Duration;
 
 use gofka_core::config::{ConfigLayers, broker_setting};
 use gofka_core::error::ErrorCode;
-use gofka_core::ids::{LeaderEpoch, Offset, PartitionIndex, TopicPartition};
+use gofka_core::ids::{LeaderEpoch, Offset, PartitionIndex};
 use gofka_core::time::Now;
 use gofka_core::txn::{Command, Event, Shard, TransactionSettings};
 use gofka_node::clock::timer_now;
@@ -24,6 +25,7 @@ use gofka_node::log;
 use gofka_raft::MetadataImage;
 use gofka_replicas::partition::Ended;
 use gofka_replicas::replication::Links;
+pub use marker_target::MarkerTarget;
 pub use verification::Excluded;
 
 use self::commit_gate::CommitGate;
@@ -137,11 +139,7 @@ impl Coordinator<Shard> {
 
     /// Writes the end of a transaction to partitions that are led here; an outcome for each, once
     /// they are committed.
-    pub async fn write_markers(
-        &self,
-        ended: &Ended,
-        partitions: &[TopicPartition],
-    ) -> Vec<ErrorCode> {
-        self.reporter().write(ended, partitions).await
+    pub async fn write_markers(&self, ended: &Ended, targets: &[MarkerTarget]) -> Vec<ErrorCode> {
+        self.reporter().write(ended, targets).await
     }
 }

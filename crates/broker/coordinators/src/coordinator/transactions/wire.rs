@@ -4,10 +4,11 @@ use std::collections::BTreeMap;
 
 use bytes::Bytes;
 use gofka_core::error::ErrorCode;
-use gofka_core::ids::{TopicName, TopicPartition};
+use gofka_core::ids::{NodeId, TopicName, TopicPartition};
 use gofka_core::record::EndTransactionMarker;
 use gofka_core::txn::Add;
-use gofka_node::wire::{by_topic, wire_transactional_id};
+use gofka_node::wire::{by_topic, topic_name, wire_transactional_id};
+use gofka_raft::{GROUP_FEATURE, MetadataImage};
 use gofka_replicas::partition::Ended;
 use gofka_replicas::replication::call_body;
 use gofka_wire::ApiKey;
@@ -20,13 +21,14 @@ use kafka_protocol::messages::add_partitions_to_txn_request::{
 use kafka_protocol::messages::{AddPartitionsToTxnRequest, AddPartitionsToTxnResponse};
 use kafka_protocol::protocol::Decodable;
 
+use super::marker_target::MarkerTarget;
+
 const ADD_VERSION: i16 = 5;
-const MARKERS_VERSION: i16 = 1;
 
 /// A call of AddPartitionsToTxn.
 pub(super) const ADD: (i16, i16) = (ApiKey::AddPartitionsToTxn as i16, ADD_VERSION);
-/// A call of WriteTxnMarkers.
-pub(super) const MARKERS: (i16, i16) = (ApiKey::WriteTxnMarkers as i16, MARKERS_VERSION);
+/// The key of WriteTxnMarkers.
+pub(super) const MARKERS: i16 = ApiKey::WriteTxnMarkers as i16;
 
 /// What became of each partition.
 type Outcomes = BTreeMap<TopicPartition, ErrorCode>;
@@ -64,10 +66,23 @@ pub(super) fn decode_added(mut answer: Bytes) -> Option<Outcomes> {
     Some(outcomes)
 }
 
+/// The version of WriteTxnMarkers for `leader`. Only release 0.1.0 lacks version 2 (KIP-1228), and
+/// only that release lacks the feature.
+pub(super) fn markers_version(image: &MetadataImage, leader: NodeId) -> i16 {
+    let broker = image.brokers.get(&leader);
+    if broker.is_some_and(|broker| broker.features.contains_key(GROUP_FEATURE)) { 2 } else { 1 }
+}
+
 /// Asks for a marker to be written to partitions.
-pub(super) fn encode_marker(ended: &Ended, partitions: &[TopicPartition]) -> Vec<u8> {
-    let topics = by_topic(partitions);
-    let topics = topics.map(|(name, partition_indexes)| MarkerTopic { name, partition_indexes });
+pub(super) fn encode_marker(ended: &Ended, targets: &[MarkerTarget], version: i16) -> Vec<u8> {
+    let topics = targets.chunk_by(|one, other| one.topic_id == other.topic_id);
+    let topics = topics.map(|targets| MarkerTopic {
+        name: topic_name(targets[0].name.topic.as_str()),
+        partition_indexes: targets.iter().map(|target| target.name.partition.0).collect(),
+        topic_id: targets[0].topic_id.0,
+        leader_epochs: targets.iter().map(|target| target.leader_epoch.0).collect(),
+    });
+
     let EndTransactionMarker { commits, coordinator_epoch } = ended.marker;
     let marker = Marker {
         producer_id: ended.producer.id.0.into(),
@@ -76,14 +91,14 @@ pub(super) fn encode_marker(ended: &Ended, partitions: &[TopicPartition]) -> Vec
         topics: topics.collect(),
         coordinator_epoch,
         number: ended.number,
-        ..Marker::default()
+        transaction_version: if ended.raises_epoch { 2 } else { 1 },
     };
-    call_body(&WriteTxnMarkersRequest { markers: vec![marker] }, MARKERS_VERSION)
+    call_body(&WriteTxnMarkersRequest { markers: vec![marker] }, version)
 }
 
 /// What became of the one marker; `None` where the answer cannot be read.
-pub(super) fn decode_marked(mut answer: Bytes) -> Option<Outcomes> {
-    let response = WriteTxnMarkersResponse::decode(&mut answer, MARKERS_VERSION).ok()?;
+pub(super) fn decode_marked(mut answer: Bytes, version: i16) -> Option<Outcomes> {
+    let response = WriteTxnMarkersResponse::decode(&mut answer, version).ok()?;
     let mut outcomes = Outcomes::new();
     for topic in response.markers.into_iter().flat_map(|marker| marker.topics) {
         let name = TopicName::new(topic.name.as_str());
