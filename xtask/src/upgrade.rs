@@ -4,7 +4,6 @@
 //! The runs and their judge are in `compat_tests::cluster::upgrade`; a bounded part is one of its
 //! tests.
 
-use std::path::PathBuf;
 use std::process::Command;
 
 use clap::Args;
@@ -32,7 +31,7 @@ pub(crate) fn run(options: &Options) -> Result<(), String> {
     let commit = commit(&options.from)?;
     println!("== the binary of {commit}");
     let earlier = released(&commit).map_err(|error| error.to_string())?;
-    let named = std::env::var_os("GOFKA_BIN").map(PathBuf::from);
+    let named = crate::builds::given_binary();
     if named.is_none() {
         release_build()?;
     }

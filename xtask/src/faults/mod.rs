@@ -107,8 +107,7 @@ fn slice(text: &str) -> Result<(usize, usize), String> {
 pub(crate) fn run(options: &Options) -> Result<(), String> {
     if !namespace::is_private() {
         namespace::requirements().map_err(|error| error.to_string())?;
-        // `GOFKA_BIN` names one that is there.
-        if std::env::var_os("GOFKA_BIN").is_none() {
+        if builds::given_binary().is_none() {
             builds::release_build()?;
         }
         for tool in [Tool::Go, Tool::Kafka, Tool::Python, Tool::Java, Tool::Network, Tool::Minio] {
