@@ -86,6 +86,21 @@ tests:
               summary: gofka is waiting for node 1, which may have newer data.
               runbook: docs/guides/alerts.md#gofkawaitingfornode
 
+  - name: damage that is repaired, and damage that stays
+    interval: 1m
+    input_series:
+      - {series: 'gofka_damaged_offsets{job="gofka",instance="one",topic="orders",partition="0",first_offset="0",last_offset="14"}', values: "15 15 stale"}
+      - {series: 'gofka_damaged_offsets{job="gofka",instance="two",topic="orders",partition="1",first_offset="15",last_offset="29"}', values: "15x10"}
+    alert_rule_test:
+      - {alertname: GofkaReplicaDamaged, eval_time: 4m}
+      - alertname: GofkaReplicaDamaged
+        eval_time: 6m
+        exp_alerts:
+          - exp_labels: {severity: critical, job: gofka, instance: two, topic: orders, partition: "1", first_offset: "15", last_offset: "29"}
+            exp_annotations:
+              summary: orders-1 on two has missing or corrupt records at offsets 15 to 29.
+              runbook: docs/guides/alerts.md#gofkareplicadamaged
+
   - name: a truncation before the first scrape, which is reported for a day
     interval: 1m
     input_series:

@@ -47,6 +47,14 @@ groups:
           summary: "{{ $labels.job }} is waiting for node {{ $labels.replica }}, which may have newer data."
           runbook: docs/guides/alerts.md#gofkawaitingfornode
 
+      - alert: GofkaReplicaDamaged
+        expr: gofka_damaged_offsets > 0
+        for: 5m
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.topic }}-{{ $labels.partition }} on {{ $labels.instance }} has missing or corrupt records at offsets {{ $labels.first_offset }} to {{ $labels.last_offset }}."
+          runbook: docs/guides/alerts.md#gofkareplicadamaged
+
       # A node often truncates before its first scrape, which increase() would miss.
       - alert: GofkaRecordsTruncated
         expr: >-

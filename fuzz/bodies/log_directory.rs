@@ -44,10 +44,19 @@ pub(crate) fn open(dir: &Path) -> Option<(LogDirs, Option<Arc<Log>>)> {
     };
     let dirs = LogDirs::open(&[dir.to_owned()], &options).ok()?;
     let config = Arc::new(config());
-    let wanted = |_: &TopicPartition, topic_id| Claim::Wanted {
-        topic_id: if topic_id == TopicId::NONE { TopicId(Uuid::from_u128(7)) } else { topic_id },
-        config: Arc::clone(&config),
-        leader_epoch: None,
+    let wanted = |name: &TopicPartition, topic_id| {
+        if *name != TopicPartition::new("t", 0) {
+            return Claim::Unknown;
+        }
+        Claim::Wanted {
+            topic_id: if topic_id == TopicId::NONE {
+                TopicId(Uuid::from_u128(7))
+            } else {
+                topic_id
+            },
+            config: Arc::clone(&config),
+            leader_epoch: None,
+        }
     };
     let log = dirs.load(wanted, NOW).ok()?.pop().map(|(_, log)| log);
     Some((dirs, log))

@@ -1,5 +1,5 @@
-//! Any bytes as the journal or the summaries that a killed broker has left beside a synced log.
-//! Neither file may cost a synced record.
+//! Any bytes as the journal, the summaries or the manifest that a killed broker has left beside a
+//! synced log. Only the manifest, which has the log start offset, may cost a synced record.
 //!
 //! The first byte chooses the file. Checksums are corrected, so that changes get past them.
 
@@ -22,11 +22,14 @@ const OTHER_JOURNAL: u8 = 1;
 /// The fields of a summary that follow its stamps, and bytes after the last entry of the file.
 const SUMMARY_FIELDS: u8 = 2;
 const SUMMARY_TAIL: u8 = 3;
+/// The manifest after its checksum.
+const MANIFEST_BODY: u8 = 4;
 
 const TOPIC: u128 = 7;
 const SYNCED_END: Offset = Offset(2);
 const SEGMENT: &str = "t-0/00000000000000000000.log";
 const SUMMARIES: &str = ".gofka_summaries";
+const MANIFEST: &str = "t-0/.gofka_manifest";
 const JOURNAL_MAGIC: &[u8] = b"GOFKAJ05";
 const JOURNAL_ID: u64 = 9;
 const GENERATION: u64 = 0x0123_4567_89ab_cdef;
@@ -53,15 +56,38 @@ pub(crate) fn seeds() -> Vec<Vec<u8>> {
     assert!(fields.starts_with(&[0, 1, 2, 0]), "nothing is aborted, and epoch 1 begins at 0");
     seeds.push([vec![SUMMARY_FIELDS], fields].concat());
     seeds.push([vec![SUMMARY_TAIL], summary_entry(b"\x03t-0\x10")].concat());
+
+    let (dirs, log) = open(&dir).expect("a valid directory");
+    let log = log.expect("a log");
+    (0..3).for_each(|_| append(&log));
+    dirs.close(|_| None).expect("a sound disk");
+    let manifest = fs::read(dir.join(MANIFEST)).expect("the log has several segments");
+    seeds.push([&[MANIFEST_BODY], &manifest[12..]].concat());
     seeds
+}
+
+fn open_with_manifest(dir: &Path, body: &[u8]) {
+    let file = [&b"GOFKAM06"[..], &crc32c::crc32c(body).to_be_bytes(), body].concat();
+    fs::write(dir.join(MANIFEST), file).expect("a writable directory");
+
+    if let Some((_dirs, Some(log))) = open(dir) {
+        read(&log);
+        let _ = log.offset_for_timestamp(NOW, log.log_end_offset());
+        let _ = log.verify(Offset::ZERO..log.log_end_offset(), &|_| true);
+        append(&log);
+    }
 }
 
 /// One input.
 pub(crate) fn run(dir: &Path, data: &[u8]) {
     let [kind, input @ ..] = data else { return };
-    let kind = kind % (SUMMARY_TAIL + 1);
+    let kind = kind % (MANIFEST_BODY + 1);
     let dir = dir.join("data");
     write_log(&dir);
+    if kind == MANIFEST_BODY {
+        return open_with_manifest(&dir, input);
+    }
+
     let synced = fs::read(dir.join(SEGMENT)).expect("a segment");
     if matches!(kind, NEEDED_JOURNAL | OTHER_JOURNAL) {
         write_journal(&dir, kind, input);
@@ -74,7 +100,13 @@ pub(crate) fn run(dir: &Path, data: &[u8]) {
         let (_dirs, log) = open(&dir).expect("no summary prevents a start");
         let log = log.expect("no summary hides a log");
         assert_eq!(log.log_end_offset(), SYNCED_END);
-        assert!(read(&log).is_none_or(|found| found == synced));
+        // A read takes the leader epochs from the summary.
+        let has_own_epochs = (0..SYNCED_END.0).all(|at| log.epoch_of(Offset(at)) == LeaderEpoch(1));
+        assert!(read(&log).is_none_or(|found| if has_own_epochs {
+            found == synced
+        } else {
+            found.len() == synced.len()
+        }));
         let _ = log.offset_for_timestamp(NOW, SYNCED_END);
         append(&log);
     }

@@ -36,7 +36,7 @@ impl Log {
     /// Syncs what `seal` has written.
     pub(crate) fn finish_close(&self) -> Result<(), StorageError> {
         self.sync_files()?;
-        self.store_epochs(true)?;
+        self.store_epochs_and_manifest(true)?;
         self.close_files();
         Ok(())
     }
@@ -56,6 +56,9 @@ impl Log {
         if writer.index_files != IndexFiles::Complete(end) {
             writer.index_files = IndexFiles::Unknown;
             active.write_indexes(&writer.growth)?;
+            if active.offsets.growing_len() > 0 || self.needs_manifest() {
+                self.note_manifest_change();
+            }
             for slot in [active.offsets.slot(), active.times.slot()] {
                 writer.note_dirty(slot);
             }

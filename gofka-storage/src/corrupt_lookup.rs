@@ -116,7 +116,7 @@ impl Segment {
         }))
     }
 
-    fn changed(&self, position: u64, problem: &str) -> StorageError {
+    pub(crate) fn changed(&self, position: u64, problem: &str) -> StorageError {
         let what = format!("the batch at position {position} is corrupt: {problem}");
         StorageError::corrupt(self.log.path(), what)
     }

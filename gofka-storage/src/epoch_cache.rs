@@ -10,6 +10,7 @@ use crate::disk::Disk;
 use crate::error::StorageError;
 use gofka_core::ids::{LeaderEpoch, Offset};
 use serde::{Deserialize, Serialize};
+use std::ops::Range;
 use std::path::Path;
 
 /// The start offset of an epoch.
@@ -78,6 +79,19 @@ impl EpochCache {
     ) -> impl Iterator<Item = (LeaderEpoch, Offset)> + '_ {
         let newer = self.entries.iter().rev().take_while(move |entry| entry.epoch > known);
         newer.map(|entry| (entry.epoch, entry.start))
+    }
+
+    /// The first offset of each epoch.
+    pub(crate) fn starts(&self) -> impl Iterator<Item = Offset> {
+        self.entries.iter().map(|entry| entry.start)
+    }
+
+    /// Whether both have the same epoch for each of `offsets`.
+    pub(crate) fn agrees(&self, other: &Self, offsets: &Range<Offset>) -> bool {
+        let borders = self.starts().chain(other.starts()).chain([offsets.start]);
+        borders
+            .filter(|border| offsets.contains(border))
+            .all(|border| self.epoch_of(border) == other.epoch_of(border))
     }
 
     /// The newest epoch, or -1.

@@ -3,6 +3,7 @@
 //! Returned by every public function of the crate; the server turns it into protocol codes with
 //! the `code` functions here.
 
+use crate::names;
 use gofka_core::error::ErrorCode;
 use gofka_core::ids::{LeaderEpoch, Offset};
 use std::io;
@@ -85,6 +86,12 @@ impl StorageError {
     /// out of service.
     pub const fn is_transient(&self) -> bool {
         matches!(self, Self::Full { .. } | Self::LowSpace { .. } | Self::OpenFiles { .. })
+    }
+
+    /// The base offset of the segment whose file is corrupt or cannot be read.
+    pub fn segment(&self) -> Option<Offset> {
+        let (Self::Corrupt { path, .. } | Self::Io { path, .. }) = self else { return None };
+        names::parse_file(path.file_name()?.to_str()?).map(|(base, _)| base)
     }
 
     pub(crate) fn io(path: &Path, source: io::Error) -> Self {

@@ -180,14 +180,27 @@ impl Log {
         self.raise_synced(self.log_end_offset());
     }
 
-    /// Writes the leader epochs where they have changed, and with `sync` waits until they are on
-    /// the disk. Before the recovery point is.
-    pub(crate) fn store_epochs(&self, sync: bool) -> Result<(), StorageError> {
+    /// Whether [`Log::store_epochs_and_manifest`] has anything to write.
+    pub(crate) fn has_unstored_changes(&self) -> bool {
+        let has_new_epochs = self.epochs.read().dirty;
+        has_new_epochs || self.is_manifest_outdated()
+    }
+
+    /// Writes both if they have changed, and with `sync` waits until they are on the disk. Before
+    /// the recovery point is.
+    pub(crate) fn store_epochs_and_manifest(&self, sync: bool) -> Result<(), StorageError> {
+        self.store_epochs(sync)?;
+        if self.is_manifest_outdated() { self.store_manifest(sync) } else { Ok(()) }
+    }
+
+    fn store_epochs(&self, sync: bool) -> Result<(), StorageError> {
         let changed = {
             let mut epochs = self.epochs.write();
             std::mem::take(&mut epochs.dirty).then(|| epochs.clone())
         };
         let Some(epochs) = changed else { return Ok(()) };
+        self.manifest.lock().stored = None;
+
         let path = self.dir.join(names::LEADER_EPOCHS);
         epochs.store(self.health.disk(), &path, sync).map_err(|error| {
             if error.is_transient() {

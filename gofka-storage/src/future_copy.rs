@@ -1,8 +1,8 @@
 //! The copy of a log's files that grows in another directory while the log is written (KIP-113).
 //!
-//! Called by `dirs/future_logs.rs`, one call at a time. Only a repair changes the bytes of a
-//! segment; compaction and truncation make new ones. So what was copied of a segment is valid while
-//! the log has that very segment, unrepaired. All that is written here is synced at once.
+//! Called by `dirs/future_logs.rs`, one call at a time. The bytes of a segment never change:
+//! compaction, truncation and repairs make new ones. So what was copied of a segment is valid while
+//! the log has that very segment. All that is written here is synced at once.
 
 use crate::disk::{self, Disk};
 use crate::error::StorageError;
@@ -14,7 +14,6 @@ use std::collections::BTreeMap;
 use std::io::IoSlice;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
-use std::sync::atomic::Ordering;
 
 /// Bytes that are in memory at once.
 const CHUNK_BYTES: u64 = 1 << 20;
@@ -40,8 +39,7 @@ impl From<StorageError> for Failure {
 #[derive(Debug)]
 struct Copied {
     segment: Arc<Segment>,
-    /// Those of the segment before any of it was read.
-    repairs: u32,
+
     bytes: u64,
     /// It is sealed, and the files beside it are copied, too.
     is_whole: bool,
@@ -92,7 +90,6 @@ impl FutureCopy {
         let is_gone = |copied: &&Copied| {
             let found = segments.binary_search_by_key(&copied.segment.base, |segment| segment.base);
             !found.is_ok_and(|at| Arc::ptr_eq(&segments[at], &copied.segment))
-                || copied.segment.repairs.load(Ordering::Acquire) != copied.repairs
         };
         let gone: Vec<_> =
             self.segments.values().filter(is_gone).map(|it| it.segment.base).collect();
@@ -120,8 +117,7 @@ impl FutureCopy {
         if *budget == 0 {
             return Ok(false);
         }
-        let repairs = segment.repairs.load(Ordering::Acquire);
-        let new = || Copied { segment: Arc::clone(segment), repairs, bytes: 0, is_whole: false };
+        let new = || Copied { segment: Arc::clone(segment), bytes: 0, is_whole: false };
         let copied = self.segments.entry(segment.base).or_insert_with(new);
         let path = self.folder.join(names::file(segment.base, names::LOG));
         let file = self.disk.open(&path, true)?;
@@ -160,6 +156,7 @@ impl FutureCopy {
             return Err(Failure::Source(StorageError::Closed));
         }
         let (disk, folder) = (&self.disk, &self.folder);
+        let mut manifest = log.to_manifest(log.log_end_offset());
         if let Some(active) = segments.last() {
             copy_beside(
                 disk,
@@ -171,6 +168,7 @@ impl FutureCopy {
             copy.offsets.restart(active.offsets.entries().map_err(Failure::Source)?);
             copy.times.restart(active.times.entries().map_err(Failure::Source)?);
             copy.write_indexes(&writer.growth)?;
+            manifest.active_indexes = Some(copy.index_checksum()?);
             [copy.offsets.slot(), copy.times.slot()].iter().try_for_each(|slot| slot.sync())?;
             copy.retire();
             let snapshot = folder.join(names::file(log.log_end_offset(), names::SNAPSHOT));
@@ -178,6 +176,9 @@ impl FutureCopy {
         }
         let epochs = log.epochs.read().clone();
         epochs.store(disk, &folder.join(names::LEADER_EPOCHS), true)?;
+        if log.needs_manifest() {
+            write_synced(disk, &folder.join(names::MANIFEST), &manifest.encode())?;
+        }
         Ok(disk.sync_dir(folder)?)
     }
 }

@@ -10,6 +10,7 @@ mod checkpoint;
 mod close;
 mod compaction;
 mod corrupt_lookup;
+mod damage;
 pub mod dirs;
 mod disk;
 mod epoch_cache;
@@ -24,6 +25,7 @@ mod index;
 mod journal;
 pub mod log;
 mod lookup;
+mod manifest;
 mod movable;
 mod names;
 mod own_files;
@@ -35,7 +37,7 @@ mod read;
 mod recovery;
 mod reindex;
 mod removed;
-mod repair;
+
 mod replica_log;
 mod restore;
 mod retention;
@@ -53,10 +55,11 @@ mod tiering;
 mod timestamps;
 mod truncate;
 mod truncated_records;
-mod unreadable;
+
 mod verified_ranges;
 
 pub use compaction::{CompactionOutcome, CompactionRun, IsLogAlive};
+pub use damage::{Pace, RepairError, RepairRun, SourceRecords};
 pub use dirs::{
     Claim, DirDescription, DirNumbers, DirOptions, FutureLog, LogDirs, any_log, new_id,
 };
@@ -70,7 +73,6 @@ pub use lookup::LOADED_BYTES_MAX;
 pub use producer_state::{Condition, ProducerStatus, VerificationGuard};
 pub use range::LogRange;
 pub use read::{LogRead, Records};
-pub use repair::CorruptRange;
 pub use replica_log::LogInDirs;
 pub use restore::{RESTORED_SETTINGS, RestoreTarget};
 pub use tiering::AbortedRange;

@@ -10,10 +10,12 @@
 //! by a truncation and at the end of a move; readers take only `segments`, for as long as it takes
 //! to clone a pointer.
 
+use crate::damage::Damage;
 use crate::disk::FileSlot;
 use crate::epoch_cache::EpochCache;
 use crate::error::StorageError;
 use crate::health::DirHealth;
+use crate::manifest::ManifestState;
 use crate::movable::Movable;
 use crate::names;
 use crate::producer_state::ProducerState;
@@ -28,6 +30,7 @@ use std::sync::Arc;
 use std::sync::atomic::{
     AtomicBool, AtomicI64, AtomicU8, AtomicU32, AtomicU64, AtomicUsize, Ordering,
 };
+use std::time::SystemTime;
 
 /// The result of an append.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -74,6 +77,8 @@ pub struct Log {
     /// These two change when it moves, under all of its locks.
     pub(crate) dir: Movable<PathBuf>,
     pub(crate) health: Movable<Arc<DirHealth>>,
+    /// Held for a whole repair, before any other lock.
+    pub(crate) repairing: Mutex<()>,
     pub(crate) maintenance: Mutex<()>,
     /// How many callers wait for `maintenance` and want a running compaction to be aborted.
     pub(crate) compaction_aborts: AtomicUsize,
@@ -85,7 +90,12 @@ pub struct Log {
     pub(crate) writer: Mutex<Writer>,
     /// Sorted by base offset; the last one is the active segment. Empty before the first append.
     pub(crate) segments: RwLock<Vec<Arc<Segment>>>,
-    pub(crate) epochs: RwLock<EpochCache>,
+    pub(crate) epochs: Arc<RwLock<EpochCache>>,
+    /// Neither of these two is held while the log waits for the disk or for another lock.
+    pub(crate) damage: Mutex<Damage>,
+    pub(crate) manifest: Mutex<ManifestState>,
+    /// The modification time of `dir` when its files were last looked for.
+    pub(crate) dir_modified: Mutex<Option<SystemTime>>,
     pub(crate) published: Published,
     config: RwLock<Arc<TopicConfig>>,
     closed: AtomicBool,
@@ -106,6 +116,10 @@ pub(crate) struct Published {
     pub(crate) first_dirty: AtomicI64,
     /// It may have been compacted: the cleaner's checkpoint names it.
     pub(crate) compacted: AtomicBool,
+    /// `damage` needs a repair.
+    pub(crate) damaged: AtomicBool,
+    /// See [`Log::has_unconfirmed_start`].
+    pub(crate) unconfirmed_start: AtomicBool,
     pub(crate) size: AtomicU64,
 }
 
@@ -171,6 +185,13 @@ pub(crate) struct LoadedLog {
     pub(crate) start: Offset,
     pub(crate) end: Offset,
     pub(crate) synced: Offset,
+    pub(crate) damage: Damage,
+    pub(crate) manifest: ManifestState,
+    /// The manifest says that the log may have gaps.
+    pub(crate) has_gaps: bool,
+    /// The manifest's copy of the cleaner's offset.
+    pub(crate) first_dirty: Option<Offset>,
+    pub(crate) has_unconfirmed_start: bool,
 }
 
 /// A log's identity and location.
@@ -195,7 +216,9 @@ impl Log {
             recovery_point: AtomicI64::new(opened.synced.0),
             first_unstable: AtomicI64::new(unstable.map_or(i64::MAX, |offset| offset.0)),
             first_dirty: AtomicI64::new(opened.start.0),
-            compacted: AtomicBool::new(false),
+            compacted: AtomicBool::new(opened.has_gaps),
+            damaged: AtomicBool::new(opened.damage.needs_repair()),
+            unconfirmed_start: AtomicBool::new(opened.has_unconfirmed_start),
             size: AtomicU64::new(opened.segments.iter().map(|segment| segment.size()).sum()),
         };
         Self {
@@ -203,6 +226,7 @@ impl Log {
             topic_id: place.topic_id,
             dir: Movable::new(place.dir),
             health: Movable::new(place.health),
+            repairing: Mutex::default(),
             maintenance: Mutex::default(),
             compaction_aborts: AtomicUsize::new(0),
             syncing: Mutex::default(),
@@ -210,7 +234,10 @@ impl Log {
             journal_bans: AtomicU32::new(0),
             writer: Mutex::new(opened.writer),
             segments: RwLock::new(opened.segments),
-            epochs: RwLock::new(opened.epochs),
+            epochs: Arc::new(RwLock::new(opened.epochs)),
+            damage: Mutex::new(opened.damage),
+            manifest: Mutex::new(opened.manifest),
+            dir_modified: Mutex::default(),
             published,
             config: RwLock::new(place.config),
             closed: AtomicBool::new(false),

@@ -158,7 +158,7 @@ impl Segment {
         let (mut whole, _) = whole_batches(&bytes, place.header.base_offset, up_to);
         // If the file ends inside the first batch, the check must report that.
         bytes.truncate(whole.max(first));
-        let bytes = Bytes::from(bytes);
+        let mut bytes = Bytes::from(bytes);
         if whole == 0 || !self.verified.covers(&(place.position..place.position + whole as u64)) {
             let offsets = place.header.base_offset..up_to;
             whole = match self.check(place.position, &bytes, offsets) {
@@ -168,6 +168,7 @@ impl Segment {
                 }
                 good => good?,
             };
+            bytes = self.with_known_epochs(place.position, bytes.slice(..whole));
         }
         let bytes = bytes.slice(..whole);
         let (_, next_offset) = whole_batches(&bytes, place.header.base_offset, up_to);
@@ -317,7 +318,23 @@ impl Segment {
             return Err(StorageError::corrupt(path, "the index has no entries"));
         };
         self.check_time(entry)?;
+        self.check_last_time(entry)?;
         Ok(last)
+    }
+
+    /// Fails if one of the last batches is newer than `last`, as after a truncation of the index.
+    fn check_last_time(&self, last: TimeEntry) -> Result<(), StorageError> {
+        let from = self.size().saturating_sub(4 * INDEX_INTERVAL);
+        let entry = self.offsets.last_where(|entry| u64::from(entry.position) <= from)?;
+
+        let mut headers = self.headers(entry.map_or(0, |entry| u64::from(entry.position)))?;
+        while let Ok(Some(placed)) = headers.next_header() {
+            if placed.header.max_timestamp > last.timestamp && self.load(&placed).is_ok() {
+                let what = "the index lacks its last entries";
+                return Err(StorageError::corrupt(self.times.slot().path(), what));
+            }
+        }
+        Ok(())
     }
 
     /// The largest timestamp of a segment that is appended to again.
@@ -360,11 +377,9 @@ impl Segment {
     pub(crate) fn load(&self, place: &BatchPosition) -> Result<Batch, StorageError> {
         let bytes = self.read_bytes(place.position, place.header.size())?;
         let batch = Batch::parse(Bytes::from(bytes));
-        batch.and_then(|batch| batch.check_crc().map(|()| batch)).map_err(|problem| {
-            let position = place.position;
-            let what = format!("the batch at position {position} is corrupt: {problem}");
-            StorageError::corrupt(self.log.path(), what)
-        })
+        batch
+            .and_then(|batch| batch.check_crc().map(|()| batch))
+            .map_err(|problem| self.changed(place.position, &problem.to_string()))
     }
 }
 

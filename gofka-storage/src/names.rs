@@ -28,6 +28,8 @@ pub(crate) const UNUSED_COPY: &str = ".gofka_unused_copy";
 /// Not Kafka's: a leader epoch that must not begin before the log has the records of a backup.
 pub(crate) const INCOMPLETE: &str = ".gofka_incomplete";
 
+/// Not Kafka's: what the directory of a log should contain.
+pub(crate) const MANIFEST: &str = ".gofka_manifest";
 pub(crate) const META_PROPERTIES: &str = "meta.properties";
 pub(crate) const LOCK: &str = ".lock";
 pub(crate) const CLEAN_SHUTDOWN: &str = ".kafka_cleanshutdown";
@@ -72,7 +74,9 @@ pub(crate) fn is_own_file(name: &str) -> bool {
     match parse_file(stem) {
         Some((_, LOG | INDEX | TIME_INDEX | TXN_INDEX | SNAPSHOT)) => true,
         Some((_, other)) => other.strip_suffix(".truncated").is_some_and(is_plain_number),
-        None => [LEADER_EPOCHS, PARTITION_METADATA, UNUSED_COPY, INCOMPLETE].contains(&stem),
+        None => {
+            [LEADER_EPOCHS, PARTITION_METADATA, UNUSED_COPY, INCOMPLETE, MANIFEST].contains(&stem)
+        }
     }
 }
 

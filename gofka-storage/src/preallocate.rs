@@ -54,7 +54,7 @@ impl Segment {
         if self.allocated.swap(0, Ordering::Relaxed) <= self.size() {
             return Ok(());
         }
-        let file = self.log.file()?;
+        let file = self.log.file().or_else(|error| self.replace_removed_file(error))?;
         self.log.disk().set_len(&file, self.log.path(), self.size())
     }
 }

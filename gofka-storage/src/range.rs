@@ -10,7 +10,7 @@ use crate::error::StorageError;
 use crate::segment::Segment;
 use crate::verified_ranges::TAIL_BYTES;
 use bytes::Bytes;
-use gofka_core::ids::Offset;
+use gofka_core::ids::{LeaderEpoch, Offset};
 use gofka_core::record::{BATCH_HEADER_SIZE, Batch, BatchHeader};
 use std::fs::File;
 use std::ops::Range;
@@ -83,7 +83,7 @@ impl LogRange {
             Ok(good) => bytes.truncate(good),
             Err(problem) => return self.load_another(problem),
         }
-        Ok(bytes)
+        Ok(self.segment.with_known_epochs(self.position, bytes))
     }
 
     /// The batch that was asked for, where the first one only seemed to be it.
@@ -151,12 +151,32 @@ impl Segment {
         }
         self.verified.mark_verified(position..position + good as u64);
         match problem {
-            Some(problem) if good == 0 => {
-                let what = format!("the batch at position {position} is corrupt: {problem}");
-                Err(StorageError::corrupt(self.log.path(), what))
-            }
+            Some(problem) if good == 0 => Err(self.changed(position, &problem)),
             _ => Ok(good),
         }
+    }
+
+    /// The verified batches `bytes` from `position` on, with the leader epochs that the log has for
+    /// their offsets. No checksum covers that field, and a wrong one would stall consumers and
+    /// mislead followers.
+    pub(crate) fn with_known_epochs(&self, position: u64, bytes: Bytes) -> Bytes {
+        let Some(epochs) = self.epochs.get().map(|epochs| epochs.read()) else { return bytes };
+        let mut corrected: Option<Vec<u8>> = None;
+        let mut start = 0;
+
+        while let Some(Ok(header)) = bytes.get(start..).map(BatchHeader::parse) {
+            let leader_epoch = epochs.epoch_of(header.base_offset);
+            if leader_epoch != header.leader_epoch && leader_epoch != LeaderEpoch::NONE {
+                let head = BatchHeader { leader_epoch, ..header }.to_bytes();
+                let copy = corrected.get_or_insert_with(|| bytes.to_vec());
+                copy[start..start + head.len()].copy_from_slice(&head);
+            }
+            start += header.size();
+        }
+
+        let Some(corrected) = corrected else { return bytes };
+        self.verified.mark_unverified(position..position + bytes.len() as u64);
+        corrected.into()
     }
 
     /// Whether a batch that ends at `end`, where `rest` follows, has offsets of the next one.

@@ -139,12 +139,15 @@ impl Log {
         up_to: Offset,
         at_least_one_batch: bool,
     ) -> Result<LogRead, StorageError> {
-        let tail = self.segment_at(from).and_then(|it| it.read_tail(max_bytes, from..up_to));
+        let up_to_damage = self.intact_end(from..up_to)?;
+        let tail = self.segment_at(from).and_then(|it| it.read_tail(max_bytes, from..up_to_damage));
         if let Some(tail) = tail {
             return Ok(tail);
         }
         let Some((segment, place)) = self.find(from)? else { return Ok(LogRead::default()) };
-        let wanted = from.max(segment.base)..up_to;
+        segment.epochs.get_or_init(|| Arc::clone(&self.epochs));
+        // The lookup may have found more damage.
+        let wanted = from.max(segment.base)..self.intact_end(from..up_to)?;
         segment.read(&place, max_bytes, wanted, at_least_one_batch)
     }
 
@@ -155,7 +158,9 @@ impl Log {
     ) -> Result<Option<(Arc<Segment>, BatchPosition)>, StorageError> {
         let mut segment = self.segment_at(from);
         while let Some(this) = segment {
-            if let Some(place) = this.locate(from)? {
+            self.check_before_read(&this)?;
+            if let Some(place) = self.locate_past_damage(&this, from)? {
+                self.check_intact(from..place.header.next_offset())?;
                 return Ok(Some((this, place)));
             }
             segment = self.segment_after(&this)?;
@@ -163,6 +168,7 @@ impl Log {
                 self.check_gap(&this, from, next);
             }
         }
+        self.check_intact(from..self.log_end_offset())?;
         Ok(None)
     }
 
@@ -209,8 +215,8 @@ impl Log {
     ) -> Result<Vec<AbortedRange>, StorageError> {
         let mut found = Vec::new();
         let mut segment = self.segment_at(from);
-        while let Some(this) = segment {
-            for entry in this.txns.entries()? {
+        'segments: while let Some(this) = segment {
+            for entry in self.aborted_in(&this)? {
                 if entry.last_offset >= from && entry.first_offset < up_to {
                     let (producer_id, first_offset) = (entry.producer_id, entry.first_offset);
                     let marker_offset = entry.last_offset;
@@ -218,11 +224,13 @@ impl Log {
                 }
                 // Everything that ends later began at or after this last stable offset.
                 if entry.last_stable_offset >= up_to {
-                    return Ok(found);
+                    break 'segments;
                 }
             }
             segment = self.segment_after(&this)?;
         }
+
+        self.check_decided(&(from..up_to))?;
         Ok(found)
     }
 

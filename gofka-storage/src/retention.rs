@@ -118,7 +118,11 @@ impl Log {
             if next > high_watermark || empty_end {
                 break;
             }
-            let too_old = limits.ms.is_some_and(|limit| is_older(segment, now, limit));
+            // Lost records have no known age, but are older than the next intact segment.
+            let is_dated =
+                |one: &&Arc<Segment>| self.check_intact(one.base..one.end_offset()).is_ok();
+            let dated = segments[at..].iter().find(is_dated).unwrap_or(segment);
+            let too_old = limits.ms.is_some_and(|limit| is_older(dated, now, limit));
             let too_much = excess > 0 && excess >= segment.size();
             if !too_old && !too_much {
                 break;
@@ -155,6 +159,9 @@ impl Log {
         if before < offset.0 {
             self.epochs.write().truncate_from_start(offset);
             self.published.first_dirty.fetch_max(offset.0, Ordering::AcqRel);
+            self.change_damage(|damage| damage.remove(&(Offset::ZERO..offset)));
+            self.published.unconfirmed_start.store(false, Ordering::Relaxed);
+            self.note_manifest_change();
         }
         before < offset.0
     }
@@ -171,6 +178,7 @@ impl Log {
         if self.recovery_point() < self.synced_offset().min(start) {
             self.sync_files()?;
         }
+        self.unlist_below_start()?;
         let removed: Vec<Arc<Segment>> = {
             let mut segments = self.segments.write();
             let keep_from = segments.partition_point(|segment| segment.base <= start);

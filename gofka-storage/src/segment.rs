@@ -1,9 +1,10 @@
 //! One segment: a file of batches, and the indexes beside it.
 //!
 //! Called by `log` and its parts. One thread at a time appends (it holds the log's writer);
-//! any number read what is published. **Invariant:** only a repair changes bytes below `size`.
+//! any number read what is published. **Invariant:** the bytes below `size` never change.
 
 use crate::disk::{Disk, FileSlot};
+use crate::epoch_cache::EpochCache;
 use crate::error::StorageError;
 use crate::index::{IndexFile, OffsetEntry, TimeEntry, TxnEntry, TxnIndex};
 use crate::names;
@@ -13,13 +14,14 @@ use crate::verified_ranges::VerifiedRanges;
 use gofka_core::ids::Offset;
 use gofka_core::record::BatchHeader;
 use gofka_core::time::TimestampMs;
-use parking_lot::Mutex;
+use parking_lot::{Mutex, RwLock};
 use serde::{Deserialize, Serialize};
+use std::fs::File;
 use std::io::{ErrorKind, IoSlice};
 use std::ops::Range;
 use std::path::{Path, PathBuf};
-use std::sync::Arc;
-use std::sync::atomic::{AtomicI64, AtomicU32, AtomicU64, Ordering};
+use std::sync::atomic::{AtomicBool, AtomicI64, AtomicU64, Ordering};
+use std::sync::{Arc, OnceLock};
 
 /// One segment of a log.
 #[derive(Debug)]
@@ -33,9 +35,17 @@ pub(crate) struct Segment {
     /// No batch in it ends after this offset: its own end, or where the next segment begins.
     end_offset: AtomicI64,
     pub(crate) verified: Arc<VerifiedRanges>,
-    /// How often bytes were overwritten, counted afterwards.
-    pub(crate) repairs: AtomicU32,
-    pub(crate) unreadable: Mutex<UnreadableOffsets>,
+    /// The log's leader epochs, once the log has read from this segment.
+    pub(crate) epochs: OnceLock<Arc<RwLock<EpochCache>>>,
+    pub(crate) expected: Mutex<Expected>,
+    /// The file has not been compared with [`Expected::digest`] yet.
+    pub(crate) has_unchecked_digest: AtomicBool,
+    /// Its records are intact, but its file has lost its name or has a wrong leader epoch.
+    pub(crate) needs_rewrite: AtomicBool,
+    /// The offset that no source had when its last repair failed.
+    pub(crate) unavailable_at: Mutex<Option<Offset>>,
+    /// A swap has begun, so the manifest must not list it.
+    replaced: AtomicBool,
     /// Up to where disk blocks were taken ahead of appends; 0 where none were.
     pub(crate) allocated: AtomicU64,
     /// The largest timestamp and the batch that has it; unknown until a sealed segment is asked.
@@ -50,13 +60,23 @@ pub(crate) enum Largest {
     Known(Option<TimeEntry>),
 }
 
-/// Where the records of a segment were found to be unreadable.
+/// What the file of a sealed segment should be.
 #[derive(Clone, Copy, Debug, Default)]
-pub(crate) struct UnreadableOffsets {
-    /// A read has failed here. A repair of the segment clears it.
-    pub(crate) corrupt: Option<Offset>,
-    /// Records are missing here, in this segment or next to it. No repair brings them back.
-    pub(crate) missing: Option<Offset>,
+pub(crate) struct Expected {
+    /// Its size, if the file has another one.
+    pub(crate) size: Option<u64>,
+    /// The CRC-32C of the base offsets and checksums of its batches, if compaction has written it.
+    /// Nothing else tells such a file from an older one.
+    pub(crate) digest: Option<u32>,
+}
+
+impl Expected {
+    /// The file lacks an unknown number of bytes.
+    pub(crate) const LONGER: Self = Self { size: Some(u64::MAX), digest: None };
+
+    pub(crate) fn known_size(self) -> Option<u64> {
+        self.size.filter(|size| *size != u64::MAX)
+    }
 }
 
 /// The writer's state of the active segment.
@@ -102,8 +122,12 @@ impl Segment {
             size: AtomicU64::new(size),
             end_offset: AtomicI64::new(i64::MAX),
             verified: Arc::new(VerifiedRanges::new(size)),
-            repairs: AtomicU32::new(0),
-            unreadable: Mutex::default(),
+            epochs: OnceLock::new(),
+            expected: Mutex::default(),
+            has_unchecked_digest: AtomicBool::new(false),
+            needs_rewrite: AtomicBool::new(false),
+            unavailable_at: Mutex::default(),
+            replaced: AtomicBool::new(false),
             allocated: AtomicU64::new(0),
             largest: Mutex::new(if growing { Largest::Known(None) } else { Largest::Unknown }),
             rebuilding: Mutex::new(()),
@@ -113,6 +137,32 @@ impl Segment {
     /// A segment that is on disk with `size` bytes.
     pub(crate) fn on_disk(disk: &Arc<Disk>, dir: &Path, base: Offset, size: u64) -> Self {
         Self::with(disk, dir, base, size, false)
+    }
+
+    /// Creates an empty file for a segment that is missing. Its `.txnindex` stays.
+    pub(crate) fn in_place_of_missing(
+        disk: &Arc<Disk>,
+        dir: &Path,
+        base: Offset,
+    ) -> Result<Self, StorageError> {
+        let segment = Self::on_disk(disk, dir, base, 0);
+        segment.log.file_or_create()?;
+        disk.sync_dir(dir)?;
+
+        Ok(segment)
+    }
+
+    pub(crate) fn expect(&self, expected: Expected) {
+        *self.expected.lock() = expected;
+        self.has_unchecked_digest.store(expected.digest.is_some(), Ordering::Release);
+    }
+
+    pub(crate) fn set_being_replaced(&self, is_replaced: bool) {
+        self.replaced.store(is_replaced, Ordering::Release);
+    }
+
+    pub(crate) fn is_being_replaced(&self) -> bool {
+        self.replaced.load(Ordering::Acquire)
     }
 
     /// Creates an empty segment, and truncates the leftovers of a segment with this name.
@@ -164,12 +214,31 @@ impl Segment {
     /// Writes `slices`, whole batches, at the end, and hides them until `publish`. On an error the
     /// file is as before, as far as the disk lets it.
     pub(crate) fn write(&self, slices: &mut [IoSlice<'_>]) -> Result<(), StorageError> {
-        let file = self.log.file()?;
+        let file = self.log.file().or_else(|error| self.replace_removed_file(error))?;
         let (path, disk, end) = (self.log.path(), self.log.disk(), self.size());
         disk.write_at(&file, path, slices, end).inspect_err(|_| {
             // Recovery cuts a torn tail as well; this spares the reader of the file the sight.
             let _ = disk.set_len(&file, path, end);
         })
+    }
+
+    /// Lets appends continue in a new file, in which a check then finds the earlier bytes missing.
+    #[cold]
+    pub(crate) fn replace_removed_file(
+        &self,
+        error: StorageError,
+    ) -> Result<Arc<File>, StorageError> {
+        if !error.is_not_found() {
+            return Err(error);
+        }
+
+        let file = self.log.file_or_create()?;
+        self.verified.mark_unverified(0..self.size());
+        self.needs_rewrite.store(true, Ordering::Relaxed);
+        if let Some(dir) = self.log.path().parent() {
+            self.log.disk().sync_dir(dir)?;
+        }
+        Ok(file)
     }
 
     /// Enters a batch that was written at `position` into the indexes.
@@ -208,6 +277,12 @@ impl Segment {
         self.push_time(growth.largest);
         self.offsets.store()?;
         self.times.store()
+    }
+
+    /// The CRC-32C of the entries of both indexes.
+    pub(crate) fn index_checksum(&self) -> Result<u32, StorageError> {
+        let entries = (self.offsets.entries()?, self.times.entries()?);
+        Ok(crc32c::crc32c(&postcard::to_stdvec(&entries).expect("their lengths are known")))
     }
 
     /// Keeps the indexes, which are written, on disk only; nothing is appended any more.

@@ -196,7 +196,10 @@ pub(crate) fn dir_options() -> DirOptions {
 
 /// Claims every log, with these settings.
 pub(crate) fn claim(config: &Arc<TopicConfig>) -> impl Fn(&TopicPartition, TopicId) -> Claim {
-    |_, topic_id| wants(topic_id, config)
+    |name, topic_id| {
+        let is_known_by_name = topic_id == TopicId::NONE && *name == partition();
+        wants(if is_known_by_name { TOPIC_ID } else { topic_id }, config)
+    }
 }
 
 /// Claims one log, whatever its leader epochs are.

@@ -24,7 +24,10 @@ impl Log {
         timestamp: TimestampMs,
         up_to: Offset,
     ) -> Result<Option<(Offset, TimestampMs)>, StorageError> {
-        self.retrying(|| self.find_timestamp(timestamp, up_to))
+        let found = self.retrying(|| self.find_timestamp(timestamp, up_to))?;
+
+        self.check_intact(Offset::ZERO..found.map_or(up_to, |(offset, _)| offset.plus(1)))?;
+        Ok(found)
     }
 
     fn find_timestamp(
@@ -38,6 +41,7 @@ impl Log {
             if largest < timestamp {
                 continue;
             }
+            self.check_before_read(&segment)?;
             if let Some(found) = segment.first_at_or_after(timestamp, start)? {
                 return Ok(Some(found).filter(|(offset, _)| *offset < up_to));
             }
@@ -50,6 +54,7 @@ impl Log {
         &self,
         up_to: Offset,
     ) -> Result<Option<(Offset, TimestampMs)>, StorageError> {
+        self.check_intact(Offset::ZERO..up_to)?;
         self.retrying(|| self.find_max_timestamp(up_to))
     }
 

@@ -3,6 +3,7 @@
 //! Called by a follower whose leader has other records, or has removed those that would continue
 //! the follower's log.
 
+use crate::damage::{IntactBatches, Item};
 use crate::error::StorageError;
 use crate::journal::JournaledBatches;
 use crate::log::{self, LoadedLog, Log, LogLocation, Writer};
@@ -25,10 +26,18 @@ impl Log {
         if offset >= self.log_end_offset() {
             return Ok(());
         }
+        // The log must not end with damaged offsets, which the leader has to send again.
+        let mut damaged = self.damaged_offsets().into_iter();
+        let offset = damaged
+            .find(|range| range.contains(&offset.plus(-1)))
+            .map_or(offset, |range| range.start);
+
+        self.unlist_from(offset)?;
         self.cut_files(offset).map_err(|error| self.health.judge_write(error))?;
         // The remaining state is recovered as at a start, so that there is only one way to do it.
         let before = RecoveryInput {
             clean: false,
+            has_all_writes: true,
             recovery_point: self.recovery_point().min(offset),
             start: self.log_start_offset().min(offset),
             compacted: self.was_compacted(),
@@ -52,6 +61,7 @@ impl Log {
         let _no_sync = self.syncing.lock();
         let mut writer = self.writer.lock();
         self.check_usable()?;
+        self.remove_manifest().map_err(|error| self.health.judge_write(error))?;
         self.drop_files(offset).map_err(|error| self.health.judge_write(error))?;
         let before =
             RecoveryInput { start: offset, recovery_point: offset, now, ..RecoveryInput::UNKNOWN };
@@ -64,7 +74,12 @@ impl Log {
         self.health.note_synced_more();
         self.published.first_dirty.store(offset.0, Ordering::Release);
         drop(writer);
-        self.store_epochs(true)
+        self.change_damage(|damage| {
+            damage.note_rebuilt_state();
+            damage.is_recopying = false;
+        });
+        self.published.unconfirmed_start.store(false, Ordering::Relaxed);
+        self.store_epochs_and_manifest(true)
     }
 
     /// Aborts a running compaction. No other one begins before the guard is dropped.
@@ -102,9 +117,9 @@ impl Log {
         let Some(last) = segments.last().cloned() else { return Ok(()) };
         let (disk, path) = (self.health.disk(), last.log.path());
         let mut cut = None;
-        if let Some(place) = last.locate(offset)? {
-            let file = last.log.file()?;
-            disk.set_len(&file, path, place.position)?;
+        if let Some(position) = last.end_position_before(offset)? {
+            let file = last.log.file_or_create()?;
+            disk.set_len(&file, path, position)?;
             cut = Some(file);
         }
         segments.iter().for_each(|segment| segment.retire());
@@ -148,5 +163,27 @@ impl Log {
         self.published.first_dirty.fetch_min(opened.end.0, Ordering::AcqRel);
         self.published.start.store(opened.start.0, Ordering::Release);
         self.published.end.store(opened.end.0, Ordering::Release);
+        self.change_damage(|damage| damage.merge(opened.damage));
+    }
+}
+
+impl Segment {
+    /// Where the intact batches before `offset` end, if anything follows them.
+    pub(crate) fn end_position_before(&self, offset: Offset) -> Result<Option<u64>, StorageError> {
+        match self.locate(offset) {
+            Err(StorageError::Corrupt { .. }) => {}
+            Err(error) if error.is_not_found() => {}
+            found => return Ok(found?.map(|place| place.position)),
+        }
+
+        let mut position = 0;
+        let mut batches = IntactBatches::new(self, offset, true)?;
+        while let Some(item) = batches.next_item()? {
+            if matches!(item, Item::Batch(_)) {
+                position = batches.position();
+            }
+        }
+
+        Ok(Some(position))
     }
 }

@@ -5,7 +5,7 @@
 //! followers before they truncate, and by `recovery` before it truncates synced bytes.
 
 use std::fs::File;
-use std::io::IoSlice;
+use std::io::{self, IoSlice};
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
@@ -19,6 +19,8 @@ use crate::names;
 use crate::segment::Segment;
 
 const CHUNK_BYTES: u64 = 1 << 20;
+/// Saved files leave a tenth of the file system free, or this much if that is less.
+const RESERVE_BYTES_MAX: u64 = 1 << 30;
 
 /// The end of a log: `segments` without the first `position` bytes of the first one.
 pub(crate) struct LogTail<'a> {
@@ -44,12 +46,73 @@ pub(crate) fn keep(
         disk.remove(&temporary)?;
         return Err(error);
     }
-    disk.rename(&temporary, &path)?;
+    // A replica that truncates the same records again and again keeps them only once.
+    let earlier = saved_files(dir)?.into_iter().filter(|(first, _)| *first == offset);
+    let mut earlier = earlier.map(|(_, earlier)| earlier);
+    let path = match earlier.find(|earlier| is_one_a_prefix(earlier, &file).unwrap_or(false)) {
+        Some(earlier) if size_of_file(&earlier) >= size_of_file(&temporary) => {
+            disk.remove(&temporary)?;
+            earlier
+        }
+        earlier => {
+            let path = earlier.unwrap_or(path);
+            disk.rename(&temporary, &path)?;
+            path
+        }
+    };
     disk.sync_dir(dir)?;
     disk.kept_truncations.fetch_add(1, Ordering::Relaxed);
     tracing::error!(file = %path.display(), %offset,
         "this replica is truncating records that may have been acknowledged. They were saved to a \
          file: read it with `gofka log dump FILE --records`, and then delete it");
+    Ok(())
+}
+
+/// The saved files in `dir`, each with its first offset.
+fn saved_files(dir: &Path) -> Result<Vec<(Offset, PathBuf)>, StorageError> {
+    let mut saved = Vec::new();
+    for name in disk::list(dir)? {
+        if let Some((offset, extension)) = names::parse_file(&name)
+            && extension.ends_with(".truncated")
+        {
+            saved.push((offset, dir.join(&name)));
+        }
+    }
+
+    Ok(saved)
+}
+
+fn size_of_file(path: &Path) -> u64 {
+    path.metadata().map_or(0, |metadata| metadata.len())
+}
+
+/// Whether the longer of the two files begins with the shorter one.
+fn is_one_a_prefix(one: &Path, other: &File) -> io::Result<bool> {
+    let one = File::open(one)?;
+    let size = one.metadata()?.len().min(other.metadata()?.len());
+
+    for position in (0..size).step_by(CHUNK_BYTES as usize) {
+        let length = CHUNK_BYTES.min(size - position) as usize;
+        if disk::read_at(&one, position, length)? != disk::read_at(other, position, length)? {
+            return Ok(false);
+        }
+    }
+    Ok(true)
+}
+
+/// Fails unless `bytes` more leave enough free space: as much as the log's saved files take, and a
+/// reserve for the other logs.
+fn check_room(dir: &Path, bytes: u64) -> Result<(), StorageError> {
+    let Some(stat) = rustix::fs::statvfs(dir).ok().filter(|stat| stat.f_blocks > 0) else {
+        return Ok(());
+    };
+    let free = stat.f_bavail.saturating_mul(stat.f_frsize);
+    let reserve = (stat.f_blocks.saturating_mul(stat.f_frsize) / 10).min(RESERVE_BYTES_MAX);
+    let saved: u64 = saved_files(dir)?.iter().map(|(_, path)| size_of_file(path)).sum();
+
+    if free.saturating_sub(bytes) < reserve.max(saved + bytes) {
+        return Err(StorageError::Full { path: dir.join("*.truncated") });
+    }
     Ok(())
 }
 
@@ -61,6 +124,9 @@ fn unused_path(dir: &Path, offset: Offset) -> PathBuf {
 impl LogTail<'_> {
     /// Copies the tail into a new file in `dir`, and syncs the file.
     pub(crate) fn keep(&self, disk: &Disk, dir: &Path) -> Result<(), StorageError> {
+        let size = self.segments.iter().map(|segment| segment.size()).sum::<u64>();
+        check_room(dir, size.saturating_sub(self.position))?;
+
         keep(disk, dir, self.offset, |file, path| self.copy(disk, file, path))
     }
 
@@ -91,8 +157,11 @@ impl Log {
         let segments = self.segments.read().clone();
         let first = segments.partition_point(|segment| segment.base <= from).saturating_sub(1);
         for (index, segment) in segments.iter().enumerate().skip(first) {
-            let Some(batch) = segment.locate(from.max(segment.base))? else { continue };
-            let (offset, position) = (batch.header.base_offset, batch.position);
+            let Some(position) = segment.end_position_before(from.max(segment.base))? else {
+                continue;
+            };
+            let offset =
+                segment.locate(from).ok().flatten().map_or(from, |batch| batch.header.base_offset);
             let tail = LogTail { offset, segments: &segments[index..], position };
             let kept = tail.keep(self.health.disk(), &self.dir);
             return kept.map_err(|error| self.health.judge_write(error));

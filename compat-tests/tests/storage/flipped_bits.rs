@@ -283,6 +283,8 @@ fn a_bit_that_flips_while_it_runs_is_found() {
         judge_log(&broker, position, place);
         flip(&first_segment(&broker), position + at);
         // What is as it was can be read again.
+        let mut client = Client::connect(broker.address());
+        assert!(eventually(LIMIT, || read_on(&mut client, 0, 8 << 20).1 == NONE), "{place}");
         assert!(all_batches(&mut Client::connect(broker.address()), 0) == good, "{place}");
     }
     flip(&first_segment(&broker), position + PLACES[0].1);
@@ -333,6 +335,6 @@ fn a_bit_that_flips_on_one_of_three_nodes_is_put_right() {
     let end = good.last().expect("batches").next_offset;
     assert_eq!(confluent(leader, 0, end - 1), ((0..end).collect(), vec![]));
     let said = leader.output();
-    assert!(said.contains("repaired corrupt records on disk"), "{said}");
+    assert!(said.contains("repaired a damaged replica"), "{said}");
     any_file::is_repaired_or_told_of(&mut cluster, number, &good);
 }

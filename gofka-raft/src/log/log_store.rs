@@ -192,6 +192,11 @@ impl LogStore {
         self.shared.disk_space.wait_for(|| long_work::blocking(purge)).await
     }
 
+    /// The offset below which only a snapshot has the metadata.
+    pub(super) fn purged_end(&self) -> Offset {
+        self.shared.log.lock().purged.map_or(Offset::ZERO, |purged| purged.end)
+    }
+
     /// The space on its disk.
     pub(crate) fn disk_space(&self) -> &DiskSpace {
         &self.shared.disk_space

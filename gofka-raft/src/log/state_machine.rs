@@ -86,6 +86,11 @@ impl StateMachine {
             Some((stored, image)) => (Some(stored), image),
             None => (None, MetadataImage { cluster_id, ..MetadataImage::default() }),
         };
+        let start = log.purged_end();
+        if image.offset < start {
+            let what = format!("the log starts at offset {start}, and no snapshot reaches it");
+            return Err(StartError::Corrupt { path: dir.join("*.checkpoint"), what });
+        }
         if let Some(Stored { meta: SnapshotMeta { last_log_id: Some(id), .. }, end, .. }) = &stored
         {
             log.note_snapshot(id.index, *end);

@@ -125,6 +125,7 @@ fn storage(broker: &Broker) -> Component {
             }
         })
         .chain(stalls)
+        .chain(damage(broker))
         .collect();
     let status = match problems.len() {
         0 => Status::Healthy,
@@ -137,6 +138,20 @@ fn storage(broker: &Broker) -> Component {
         problems.join("; ")
     };
     Component { name: "storage", status, detail }
+}
+
+/// The first replicas with missing or corrupt records, or with a leader that denies their records.
+fn damage(broker: &Broker) -> Vec<String> {
+    const LISTED_MAX: usize = 10;
+
+    let mut problems = broker.partitions.refused_truncations();
+    problems.extend(broker.partitions.damaged().iter().map(ToString::to_string));
+
+    if problems.len() > LISTED_MAX {
+        let more = problems.drain(LISTED_MAX..).count();
+        problems.push(format!("gofka doctor lists {more} more"));
+    }
+    problems
 }
 
 /// The object store. A broker that cannot use it still serves what is on its disks.

@@ -274,6 +274,9 @@ fn controllers_replication(controller: &Controller) -> ReplicationMetrics {
 fn replication(broker: &Broker) -> ReplicationMetrics {
     let mut metrics = controllers_replication(&broker.controller);
     metrics.kept_truncations = broker.partitions.dirs().kept_truncations();
+    metrics.damage.replicas = broker.partitions.damaged();
+    metrics.damage.repairs = broker.partitions.repairs().repaired();
+    metrics.damage.scrub_passes = broker.partitions.scrub_passes();
     let image = broker.controller.image();
     for partition in image.topics.values().flat_map(|topic| &topic.partitions) {
         let is_short = partition.isr.len() < partition.copies();

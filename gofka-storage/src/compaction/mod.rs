@@ -17,6 +17,7 @@ mod rules;
 mod swap;
 mod transactions;
 
+pub(crate) use rewrite::Output;
 pub(crate) use swap::finish_swaps;
 
 use crate::error::StorageError;
@@ -117,12 +118,17 @@ impl Log {
         self.remove_expired(&config, now, up_to)?;
         let segments = self.cleanable(&config, now, up_to)?;
         let first_dirty = self.first_dirty();
-        if !is_worth_it(&segments, (first_dirty, dirty_ratio), &config, now)? {
+        if self.is_damaged() || !is_worth_it(&segments, (first_dirty, dirty_ratio), &config, now)? {
             return Ok(None);
         }
         // A power loss must not take what replaces a record when the record is gone already.
         self.sync_files()?;
         let aborted = self.aborted(up_to)?;
+        segments.iter().try_for_each(|segment| self.check_digest(segment))?;
+        // A missing record may be the newer value of a key, or the marker of a transaction.
+        if self.is_damaged() {
+            return Ok(None);
+        }
         let offset_map = self.map_keys(&segments, first_dirty, &aborted, run)?;
         let Some(offset_map) = offset_map else { return Ok(None) };
         let clean_up_to = offset_map.end();

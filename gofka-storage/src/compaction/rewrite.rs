@@ -150,7 +150,7 @@ impl Log {
                 Kept::Nothing => {}
             }
         }
-        for entry in segment.txns.entries()? {
+        for entry in self.aborted_in(segment)? {
             if !output.gone_markers.contains(&entry.last_offset) {
                 output.push_aborted(&entry)?;
             }
@@ -279,8 +279,8 @@ fn with_horizon(rules: &Rules, header: &BatchHeader, payload: &[u8]) -> Result<B
 }
 
 /// The segment that a group becomes, under the names of unfinished files.
-struct Output {
-    segment: Segment,
+pub(crate) struct Output {
+    pub(crate) segment: Segment,
     growth: Growth,
     index_interval: u64,
     /// Collected, but not written.
@@ -292,7 +292,7 @@ struct Output {
 }
 
 impl Output {
-    fn create(
+    pub(crate) fn create(
         disk: &Arc<Disk>,
         dir: &Path,
         first: &Segment,
@@ -309,8 +309,17 @@ impl Output {
         })
     }
 
+    pub(crate) fn size(&self) -> u64 {
+        self.segment.size() + self.buffer.len() as u64
+    }
+
+    /// Appends bytes that are no batch, so that a later check sees that records are missing here.
+    pub(crate) fn push_invalid(&mut self) {
+        self.buffer.extend([0xff; BATCH_HEADER_SIZE]);
+    }
+
     /// Appends a batch as it is.
-    fn push(&mut self, batch: &BatchView<'_>) -> Result<(), StorageError> {
+    pub(crate) fn push(&mut self, batch: &BatchView<'_>) -> Result<(), StorageError> {
         let start = self.buffer.len();
         self.buffer.extend_from_slice(&batch.header.to_bytes());
         self.buffer.extend_from_slice(batch.payload);
@@ -363,12 +372,12 @@ impl Output {
         Ok(())
     }
 
-    fn push_aborted(&mut self, entry: &TxnEntry) -> Result<(), StorageError> {
+    pub(crate) fn push_aborted(&mut self, entry: &TxnEntry) -> Result<(), StorageError> {
         self.segment.txns.append(entry)
     }
 
     /// Writes what is left, and waits until all files are on the disk.
-    fn finish(&mut self) -> Result<(), StorageError> {
+    pub(crate) fn finish(&mut self) -> Result<(), StorageError> {
         self.write()?;
         self.segment.write_indexes(&self.growth)?;
         self.segment.txns.slot().file_or_create()?;
@@ -378,7 +387,7 @@ impl Output {
         Ok(())
     }
 
-    fn discard(self) -> Result<(), StorageError> {
+    pub(crate) fn discard(self) -> Result<(), StorageError> {
         self.segment.remove()
     }
 }

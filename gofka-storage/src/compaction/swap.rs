@@ -15,7 +15,7 @@ use crate::disk::{self, Disk};
 use crate::error::StorageError;
 use crate::log::Log;
 use crate::names;
-use crate::segment::Segment;
+use crate::segment::{Expected, Segment};
 use gofka_core::ids::Offset;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
@@ -32,47 +32,72 @@ fn path(dir: &Path, base: Offset, extension: &str, suffix: &str) -> PathBuf {
 
 impl Log {
     /// Replaces the segments of `group` by `cleaned`, whose files are synced.
-    pub(super) fn swap_in(
+    pub(crate) fn swap_in(
         &self,
         group: &[Arc<Segment>],
         cleaned: &Segment,
     ) -> Result<(), StorageError> {
         let disk = self.health.disk();
-        let (dir, base, size) = (&*self.dir, cleaned.base, cleaned.size());
+        let (dir, base) = (&*self.dir, cleaned.base);
+
+        let new = Segment::on_disk(disk, dir, base, cleaned.size());
+        let digest =
+            if self.config().cleanup_policy.compact { cleaned.read_digest().ok() } else { None };
+        *new.expected.lock() = Expected { size: None, digest };
+        *new.largest.lock() = *cleaned.largest.lock();
+        new.txns.expect(cleaned.txns.checksum()?);
+
+        for segment in group {
+            segment.set_being_replaced(true);
+        }
+        if let Err(error) = self.sync_manifest() {
+            for segment in group {
+                segment.set_being_replaced(false);
+            }
+            cleaned.remove()?;
+            return Err(error);
+        }
+
         cleaned.retire();
         for extension in EXTENSIONS {
             let from = path(dir, base, extension, names::CLEANED);
             disk.rename(&from, &path(dir, base, extension, names::SWAP))?;
         }
         disk.sync_dir(dir).map_err(|error| self.health.fail(&error))?;
-        self.replace(group, base, size).map_err(|error| self.health.fail(&error))?;
+        self.replace(group, new).map_err(|error| self.health.fail(&error))?;
         for segment in group {
             remove_old(disk, dir, segment.base, segment.base != base)?;
         }
         self.writer.lock().new_entries = true;
+        self.note_manifest_change();
         Ok(())
     }
 
     /// Steps 3 and 4, and the list of segments. Readers wait meanwhile: they must not meet a name
     /// whose file has changed.
-    fn replace(&self, group: &[Arc<Segment>], base: Offset, size: u64) -> Result<(), StorageError> {
+    fn replace(&self, group: &[Arc<Segment>], new: Segment) -> Result<(), StorageError> {
+        let (base, size) = (new.base, new.size());
         let disk = self.health.disk();
         let mut segments = self.segments.write();
         for segment in group {
             segment.retire();
             let log = path(&self.dir, segment.base, names::LOG, "");
-            disk.rename(&log, &path(&self.dir, segment.base, names::LOG, names::DELETED))?;
+            match disk.rename(&log, &path(&self.dir, segment.base, names::LOG, names::DELETED)) {
+                // A repair replaces a file that was removed.
+                Err(error) if error.is_not_found() => {}
+                renamed => renamed?,
+            }
         }
         take_names(disk, &self.dir, base)?;
         let first = segments.partition_point(|segment| segment.base < base);
-        let new = Arc::new(Segment::on_disk(disk, &self.dir, base, size));
+
         if let Some(next) = segments.get(first + group.len()) {
             new.ends_before(next.base);
         }
-        if new.txns.entries()?.is_empty() {
+        if new.txns.is_empty() {
             new.txns.reset()?;
         }
-        segments.splice(first..first + group.len(), [new]);
+        segments.splice(first..first + group.len(), [Arc::new(new)]);
         let before: u64 = group.iter().map(|segment| segment.size()).sum();
         self.published.size.fetch_add(size.wrapping_sub(before), Ordering::Relaxed);
         Ok(())

@@ -31,7 +31,7 @@ impl Log {
     pub(super) fn aborted(&self, up_to: Offset) -> Result<Aborted, StorageError> {
         let mut aborted = Aborted::default();
         for segment in self.all_segments() {
-            for entry in segment.txns.entries()? {
+            for entry in self.aborted_in(&segment)? {
                 if entry.first_offset < up_to {
                     let txns = aborted.0.entry(entry.producer_id).or_default();
                     txns.push((entry.first_offset, entry.last_offset));

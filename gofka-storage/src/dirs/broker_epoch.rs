@@ -90,12 +90,23 @@ impl LogDirs {
         })
     }
 
+    /// Adds an empty line to the registration, which says that the logs are recovered.
+    pub(super) fn note_loaded(&self) -> Result<(), StorageError> {
+        self.is_loaded.store(true, Ordering::Release);
+
+        match self.epoch.load(Ordering::Acquire) {
+            UNREGISTERED => Ok(()),
+            epoch => self.note_epoch(epoch),
+        }
+    }
+
     fn note_epoch(&self, epoch: i64) -> Result<(), StorageError> {
         self.epoch.store(epoch, Ordering::Release);
         self.each_online(|dir| {
             let health = &dir.health;
             let Some(page_cache) = disk::page_cache_id(health.path()) else { return Ok(()) };
-            let text = format!("{epoch}\n{page_cache}\n");
+            let mark = if self.is_loaded.load(Ordering::Acquire) { "\n" } else { "" };
+            let text = format!("{epoch}\n{page_cache}\n{mark}");
             let path = health.path().join(names::REGISTRATION);
             // Not synced: the next process needs the file only where the page cache is kept.
             match health.disk().replace(&path, text.as_bytes(), false) {
@@ -133,6 +144,12 @@ pub(super) fn registered(path: &Path) -> Result<Option<(i64, bool)>, StorageErro
     let Some((epoch, page_cache)) = text.trim_end().split_once('\n') else { return Ok(None) };
     let is_kept = disk::page_cache_id(path).as_deref() == Some(page_cache);
     Ok(epoch.parse().ok().map(|epoch| (epoch, is_kept)))
+}
+
+/// Whether the last process had recovered the logs in `path`, and its page cache was kept.
+pub(super) fn has_all_writes(path: &Path) -> bool {
+    matches!(registered(path), Ok(Some((_, true))))
+        && std::fs::read(path.join(names::REGISTRATION)).is_ok_and(|text| text.ends_with(b"\n\n"))
 }
 
 /// The text of `.kafka_cleanshutdown`, as Kafka writes it.

@@ -222,18 +222,18 @@ pub(super) fn write_recovery_points(
     })
 }
 
-/// Puts every leader epoch on the disk; after a start, those of every log that is written to.
-fn store_epochs(dir: &Dir, logs: &[Arc<Log>]) -> Result<(), StorageError> {
+/// Puts the leader epochs and the manifests that have changed on the disk.
+pub(super) fn store_epochs(dir: &Dir, logs: &[Arc<Log>]) -> Result<(), StorageError> {
     // The copy of one that moves here gets its epochs by itself; where it comes from may be full.
     let here = logs.iter().filter(|log| Arc::ptr_eq(&log.health, &dir.health));
-    let changed: Vec<&Arc<Log>> = here.filter(|log| log.epochs.read().dirty).collect();
+    let changed: Vec<&Arc<Log>> = here.filter(|log| log.has_unstored_changes()).collect();
     let many = changed.len() > SYNCED_ONE_BY_ONE;
     let file_system = dir.health.file_system().filter(|_| many);
     for log in &changed {
         // Keeps the directory from being renamed.
         let _not_deleted = log.syncing.lock();
         if is_open(log) {
-            log.store_epochs(file_system.is_none())?;
+            log.store_epochs_and_manifest(file_system.is_none())?;
         }
     }
     match file_system {

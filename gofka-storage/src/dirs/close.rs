@@ -60,13 +60,16 @@ impl LogDirs {
         };
         self.for_each(logs, |log| {
             log.close_files();
-            log.store_epochs(false)
+            Ok(())
         })?;
         dir.health.sync_file_system(file_system)?;
         for log in logs {
             log.note_synced();
         }
-        Ok(())
+
+        // A manifest may list only what is synced already.
+        self.for_each(logs, |log| log.store_epochs_and_manifest(false))?;
+        dir.health.sync_file_system(file_system)
     }
 
     /// Does something to every log, several at a time; the first error.

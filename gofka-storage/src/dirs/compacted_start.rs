@@ -48,6 +48,9 @@ pub(super) fn repair(
         return Ok(());
     }
     let names = disk::list(partition_dir)?;
+    if names.iter().any(|name| name == names::MANIFEST) {
+        return Ok(());
+    }
     let files = || names.iter().filter_map(|name| names::parse_file(name));
     let segments = files().filter(|(_, extension)| *extension == names::LOG);
     let Some((base, _)) = segments.min() else { return Ok(()) };

@@ -44,6 +44,8 @@ impl LogDirs {
         log.segments.read().iter().for_each(|segment| segment.retire());
         let health = &log.health;
         health.check()?;
+        // Its recovery point must not pass for that of a later topic with its name.
+        health.note_synced_more();
         let delay = Duration::from_millis(log.config().file_delete_delay_ms);
         self.rename_to_delete(health, partition, &log.dir, now.after(delay))
             .map_err(|error| health.judge_write(error))
@@ -65,6 +67,7 @@ impl LogDirs {
                 self.remove_later(to, health, due);
                 Ok(())
             }
+            Err(error) if error.is_not_found() && health.path().is_dir() => Ok(()),
             Err(StorageError::Full { .. }) => remove_log_dir(health.disk(), folder, true),
             Err(error) => Err(error),
         }
@@ -97,6 +100,15 @@ impl LogDirs {
             let mut deleted = self.deleted.lock();
             deleted.extract_if(.., |folder| folder.due <= now).collect()
         };
+        if !due.is_empty() {
+            // Until then, the directory shows that its recovery point is of no lost log. A full
+            // disk must not prevent the removal.
+            for (number, dir) in self.dirs.iter().enumerate() {
+                if due.iter().any(|folder| Arc::ptr_eq(&folder.health, &dir.health)) {
+                    let _judged = self.checkpoint_recovery_points(number);
+                }
+            }
+        }
         for mut folder in due {
             if folder.health.offline().is_some() {
                 continue;

@@ -92,7 +92,7 @@ impl LogDirs {
         Ok(end)
     }
 
-    fn note_compacted(&self, dir: &Dir, log: &Log) -> Result<(), StorageError> {
+    pub(super) fn note_compacted(&self, dir: &Dir, log: &Log) -> Result<(), StorageError> {
         if log.was_compacted() {
             return Ok(());
         }
@@ -103,7 +103,7 @@ impl LogDirs {
     }
 
     /// Raises the log's recovery point on disk to at least `wanted`, and returns it.
-    fn raise_recovery_point(
+    pub(super) fn raise_recovery_point(
         &self,
         dir: &Dir,
         log: &Log,

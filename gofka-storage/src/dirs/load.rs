@@ -1,6 +1,6 @@
 //! Loads the logs of all directories at start, several at a time.
 
-use super::checkpoints::SYNCED_ONE_BY_ONE;
+use super::checkpoints::{SYNCED_ONE_BY_ONE, is_open, log_starts, store_epochs, write};
 use super::inspect::{FoundLog, Subdirectory, read_topic_id};
 use super::notes::read_notes;
 use super::strays::{has_records, keep_journaled, keep_lost_log, rename_to_stray};
@@ -83,7 +83,7 @@ impl LogDirs {
             }
         }
         check_unique(&pending)?;
-        let opened = self.open_all(&pending)?;
+        let mut opened = self.open_all(&pending)?;
         for (dir, journal) in unclaimed {
             keep_journaled(&dir.health, journal, pending.iter().map(|one| &one.place));
         }
@@ -94,17 +94,21 @@ impl LogDirs {
         for (_, log) in opened.iter().filter(|(_, log)| log.synced_offset() > Offset::ZERO) {
             log.health.note_synced_more();
         }
-        self.report_missing(|partition| {
-            !unwanted.contains(partition)
-                && matches!(claim(partition, TopicId::NONE), Claim::Wanted { .. })
-        });
+        opened.extend(self.replace_missing(|partition| {
+            if unwanted.contains(partition) {
+                Claim::Deleted
+            } else {
+                claim(partition, TopicId::NONE)
+            }
+        })?);
+        let noted = unless_full(self.store_damage());
         let lowered = self.lower_recovery_points();
         let moved = unless_full(self.note_moved());
         let journaled: HashMap<_, _> = pending
             .iter()
             .filter_map(|one| Some((&one.place.partition, one.journal.first_offset()?)))
             .collect();
-        for done in [lowered, moved, self.sync_found(&journaled)] {
+        for done in [noted, lowered, moved, self.sync_found(&journaled), self.note_loaded()] {
             // Anything else has taken its directory offline.
             done.or_else(|error| if error.is_transient() { Err(error) } else { Ok(()) })?;
         }
@@ -116,28 +120,61 @@ impl LogDirs {
         }
     }
 
-    /// Reports the logs that had synced records and are expected, but are in no directory.
-    fn report_missing(&self, is_expected: impl Fn(&TopicPartition) -> bool) {
+    /// Creates the logs that had synced records and are expected, but are in no directory.
+    fn replace_missing(
+        &self,
+        claim: impl Fn(&TopicPartition) -> Claim,
+    ) -> Result<Vec<(TopicPartition, Arc<Log>)>, StorageError> {
+        let mut created = Vec::new();
         if self.is_any_offline() {
-            return;
+            return Ok(created);
         }
+
         for dir in &self.dirs {
-            let written = dir.written.lock();
-            for (partition, end) in written.get(names::RECOVERY_POINTS).into_iter().flatten() {
-                if *end > Offset::ZERO && self.get(partition).is_none() && is_expected(partition) {
-                    self.has_lost_synced_records.store(true, Ordering::Relaxed);
-                    tracing::error!(%partition, %end, dir = %dir.health.path().display(),
-                        "the directory of a partition is missing, so its log starts empty. Its \
-                         records return only from another replica or a backup");
+            let mut missing =
+                dir.written.lock().get(names::RECOVERY_POINTS).cloned().unwrap_or_default();
+            missing.retain(|(partition, end)| *end > Offset::ZERO && self.get(partition).is_none());
+
+            for (partition, end) in missing {
+                let Claim::Wanted { topic_id, config, .. } = claim(&partition) else { continue };
+                if topic_id == TopicId::NONE {
+                    continue;
                 }
+                let health = Arc::clone(&dir.health);
+                let path = health.path().join(partition.to_string());
+
+                self.has_lost_synced_records.store(true, Ordering::Relaxed);
+                tracing::error!(%partition, %end, dir = %health.path().display(),
+                    "the directory of a partition is missing, so its log starts empty. Its \
+                     records return only from another replica or a backup");
+
+                let place = LogLocation { partition, topic_id, dir: path, health, config };
+                let log = self.replace_lost_log(place, end)?;
+                created.push((log.partition.clone(), log));
             }
         }
+
+        Ok(created)
     }
 
-    /// Recovery cannot see that whole batches or segments are missing at the end.
-    fn report_if_shorter(&self, log: &Log, recovery_point: Offset) {
-        let end = log.log_end_offset();
-        if end < recovery_point {
+    /// Stores what the logs have lost, before their recovery points are lowered.
+    fn store_damage(&self) -> Result<(), StorageError> {
+        self.each_online(|dir| {
+            let all = self.logs_in(dir);
+            let damaged = all.iter().filter(|log| log.is_damaged() || log.lost_end().is_some());
+            let damaged: Vec<_> = damaged.cloned().collect();
+            if damaged.is_empty() {
+                return Ok(());
+            }
+
+            store_epochs(dir, &damaged)?;
+            write(dir, names::LOG_STARTS, || log_starts(&all, is_open))
+        })
+    }
+
+    fn report_if_shorter(&self, log: &Log) {
+        if let Some(recovery_point) = log.lost_end() {
+            let end = log.log_end_offset();
             self.has_lost_synced_records.store(true, Ordering::Relaxed);
             tracing::error!(partition = %log.partition, %end, %recovery_point,
                 "the log ends before records that were synced. They return only from another \
@@ -270,7 +307,7 @@ impl LogDirs {
             while let Some(one) = pending.get(next.fetch_add(1, Ordering::Relaxed)) {
                 match open_one(one) {
                     Ok(log) => {
-                        self.report_if_shorter(&log, one.before.recovery_point);
+                        self.report_if_shorter(&log);
                         opened.lock().push((one.place.partition.clone(), Arc::new(log)));
                     }
                     Err(error) if error.is_transient() => {
@@ -338,11 +375,17 @@ fn load_one(pending: &Pending) -> Result<LoadedLog, StorageError> {
 
 fn open_one(pending: &Pending) -> Result<Log, StorageError> {
     pending.place.health.check()?;
-    let log = Log::assemble(pending.place.clone(), load_one(pending)?);
-    log.set_first_dirty(pending.first_dirty);
+    let loaded = load_one(pending)?;
+    // The cleaner's checkpoint has no checksum, and too high an offset would skip records.
+    let first_dirty = pending.first_dirty.min(loaded.first_dirty.unwrap_or(pending.first_dirty));
+
+    let log = Log::assemble(pending.place.clone(), loaded);
+    log.set_first_dirty(first_dirty);
     if pending.before.compacted {
         log.note_compacted();
     }
+
+    log.verify_changed_segments()?;
     Ok(log)
 }
 

@@ -10,6 +10,7 @@ mod clean_shutdown;
 mod close;
 mod compacted_start;
 mod create;
+mod damage;
 mod delete;
 mod future_logs;
 mod holes;
@@ -35,6 +36,7 @@ use crate::journal::{FoundJournal, Journal, OutsideJournal};
 use crate::log::Log;
 use crate::names;
 use crate::summary::{FoundSummaries, SummaryFile};
+pub(crate) use damage::restore_partition_metadata;
 use delete::DeletedDir;
 use gofka_core::config::CordonedDirs;
 use gofka_core::ids::{NodeId, Offset, TopicPartition, Uuid};
@@ -98,6 +100,8 @@ pub struct LogDirs {
     epoch: AtomicI64,
     /// `load` has found a log that ends before its recovery point.
     has_lost_synced_records: AtomicBool,
+    /// `load` has recovered the logs.
+    is_loaded: AtomicBool,
     threads: usize,
     logs: RwLock<BTreeMap<TopicPartition, Arc<Log>>>,
     high_watermarks: RwLock<HashMap<TopicPartition, Offset>>,
@@ -128,6 +132,8 @@ struct Dir {
     is_new: bool,
     /// All that the process before this one wrote is there, synced or not: nothing can be lost.
     keeps_page_cache: bool,
+    /// That process had also recovered the logs, so no file has a trace of a power loss.
+    has_all_writes: bool,
     /// Held as long as the process lives; none for a directory that could not be used.
     _lock: Option<DirLock>,
     /// The last contents of each checkpoint, sorted, so that an idle broker writes nothing.
@@ -152,16 +158,6 @@ impl LogDirs {
     pub fn kept_truncations(&self) -> u64 {
         // All directories share one `Disk`.
         self.dirs[0].health.disk().kept_truncations.load(Ordering::Relaxed)
-    }
-
-    /// The partitions that have a [`Log::unreadable_offset`], with that offset, sorted.
-    pub fn unreadable_offsets(&self) -> Vec<(TopicPartition, Offset)> {
-        let mut found = Vec::new();
-        for log in self.dirs.iter().flat_map(|dir| self.logs_in(dir)) {
-            found.extend(log.unreadable_offset().map(|offset| (log.partition.clone(), offset)));
-        }
-        found.sort_unstable();
-        found
     }
 
     /// Whether there is a directory for `partition` in one of the directories with these `ids`. Not

@@ -326,13 +326,17 @@ fn what_is_repaired_meanwhile_is_copied_again() {
     let (dirs, log, _) = disks.moving();
     let first = log.read(Offset(0), 1 << 20, log.log_end_offset(), true).unwrap();
     let batches = gofka_core::record::split(first.records.load().unwrap()).unwrap();
+    let home = Home::new(config());
+    let (_source_dirs, source) = home.open();
+    source.append_as_follower(&batches, NOW).unwrap();
     let name = names::file(Offset(0), names::LOG);
     let good = std::fs::read(disks.folder(0).join(&name)).unwrap();
     let mut bad = good.clone();
     bad[65] ^= 4;
     std::fs::write(disks.folder(0).join(&name), bad).unwrap();
     assert_eq!(dirs.move_on(100, NOW), Some(100));
-    assert!(log.repair(&log.find_corrupt(Offset(0)).unwrap().unwrap(), &batches).unwrap());
+    log.verify(Offset(0)..Offset(1), &|_| true).unwrap();
+    crate::damage::tests::with_sources(&[&source], |run| dirs.repair(&log, run)).unwrap();
     finish(&dirs);
     assert!(std::fs::read(disks.folder(1).join(&name)).unwrap() == good);
 }

@@ -86,6 +86,7 @@ impl Notes {
         let is_untold = was_copy && point.is_none();
         RecoveryInput {
             clean: self.clean,
+            has_all_writes: dir.has_all_writes && point.is_some(),
             recovery_point: point.unwrap_or(Offset::ZERO),
             start: offset_in(&self.starts, partition).unwrap_or(Offset::ZERO),
             compacted: is_untold || self.may_have_holes(partition),

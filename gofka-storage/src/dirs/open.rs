@@ -18,6 +18,10 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicI64, AtomicUsize, Ordering};
 
+const IF_DAMAGED: &str = "If meta.properties is damaged, restore that file from a backup, or \
+    write it with the lines version=1, node.id=ID and cluster.id=ID. Both IDs are in \
+    __cluster_metadata-0/quorum-state";
+
 impl LogDirs {
     /// Locks and checks the directories, creating those that are missing. A directory that cannot
     /// be used is offline from the start, as long as another one can.
@@ -79,6 +83,7 @@ impl LogDirs {
                 id,
                 is_new,
                 keeps_page_cache: matches!(broker_epoch::registered(path), Ok(Some((_, true)))),
+                has_all_writes: broker_epoch::has_all_writes(path),
                 _lock: lock,
                 written: Mutex::default(),
                 recovery_points: Mutex::default(),
@@ -99,6 +104,7 @@ impl LogDirs {
             cluster_id,
             epoch: AtomicI64::new(UNREGISTERED),
             has_lost_synced_records: false.into(),
+            is_loaded: false.into(),
             threads: options.recovery_threads.max(1),
             logs: RwLock::default(),
             high_watermarks: RwLock::new(HashMap::new()),
@@ -117,11 +123,13 @@ fn look(dir: &Path, options: &DirOptions) -> Result<Option<MetaProperties>, Open
     let Ok(Some(bytes)) = disk::read_file(&dir.join(names::META_PROPERTIES)) else {
         return Ok(None);
     };
-    let meta = MetaProperties::parse(&String::from_utf8_lossy(&bytes)).map_err(foreign)?;
+    let meta = MetaProperties::parse(&String::from_utf8_lossy(&bytes));
+    let meta = meta.map_err(|problem| foreign(format!("{problem}. {IF_DAMAGED}")))?;
     if meta.node_id != options.node_id {
         let (is, wanted) = (meta.node_id, options.node_id);
         let problem = format!(
-            "belongs to node {is} according to its meta.properties, but this is node {wanted}"
+            "belongs to node {is} according to its meta.properties, but this is node {wanted}. \
+             {IF_DAMAGED}"
         );
         return Err(foreign(problem));
     }
@@ -142,7 +150,7 @@ fn agree(
                 let is = &meta.cluster_id;
                 let problem = format!(
                     "belongs to cluster {is} according to its meta.properties, not to cluster \
-                     {cluster}"
+                     {cluster}. {IF_DAMAGED}"
                 );
                 return Err(OpenError::Foreign { dir: dir.clone(), problem });
             }

@@ -219,6 +219,8 @@ impl Life {
 }
 
 fn check(log: &Log, model: &Model) {
+    log.verify(Offset::ZERO..log.log_end_offset(), &|_| true).unwrap();
+    assert_eq!((log.damaged_offsets(), log.lost_end()), (Vec::new(), None), "a false alarm");
     let (start, end) = (log.log_start_offset().0 as usize, log.log_end_offset().0 as usize);
     assert!(end >= model.synced && end <= model.values.len(), "{start}..{end} of {model:?}");
     assert!(start <= model.start, "{start}..{end} of {model:?}");

@@ -73,11 +73,11 @@ fn a_directory_that_hangs_keeps_no_other_one_waiting() {
         log
     });
     assert_eq!([0, 1], [dirs.number_of(&logs[0]), dirs.number_of(&logs[1])]);
+    logs[0].set_log_start_offset(Offset(30)).unwrap();
     disk.set(true);
     let slow: Vec<_> = [LogDirs::checkpoint_recovery_points, LogDirs::checkpoint_log_starts]
         .into_iter()
         .map(|checkpoint| {
-            logs[0].set_log_start_offset(Offset(30)).unwrap();
             let dirs = Arc::clone(&dirs);
             std::thread::spawn(move || checkpoint(&dirs, 0))
         })

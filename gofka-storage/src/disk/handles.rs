@@ -116,6 +116,25 @@ impl FileSlot {
         *open = None;
     }
 
+    pub(crate) fn is_open(&self) -> bool {
+        self.open.lock().is_some()
+    }
+
+    /// Replaces and syncs a small file, or removes it for no `bytes`. Fails if it is retired.
+    pub(crate) fn replace_contents(&self, bytes: &[u8]) -> Result<(), StorageError> {
+        let mut open = self.open.lock();
+        if self.is_retired() {
+            return Err(StorageError::io(&self.path, io::ErrorKind::NotFound.into()));
+        }
+
+        *open = None;
+        if bytes.is_empty() {
+            self.disk.remove(&self.path)
+        } else {
+            self.disk.replace(&self.path, bytes, true)
+        }
+    }
+
     pub(crate) fn is_retired(&self) -> bool {
         self.retired.load(Ordering::Acquire)
     }
@@ -127,7 +146,7 @@ impl FileSlot {
 
     /// Closes the handle unless it is pinned or being opened: the opening thread may be waiting for
     /// the list of open files, which the caller holds.
-    fn close_unpinned(&self) -> bool {
+    pub(crate) fn close_unpinned(&self) -> bool {
         let open = self.open.try_lock().filter(|_| self.pins.load(Ordering::Acquire) == 0);
         open.is_some_and(|mut open| open.take().is_some())
     }

@@ -14,13 +14,14 @@ pub(crate) use file_system::FileSystem;
 pub(crate) use handles::FileSlot;
 pub use pending_io::{IoGuard, PendingIo};
 pub(crate) use platform::{
-    blocks_read, fill_from_page_cache, is_in_page_cache, page_cache_id, read_ahead,
+    blocks_read, fill_from_page_cache, is_in_page_cache, open_direct, page_cache_id, read_ahead,
     stream_into_page_cache,
 };
 pub use power_loss::PowerLoss;
 pub use write_probe::WriteProbe;
 
 use crate::error::StorageError;
+use crate::names::{self, DirKind};
 use handles::Handles;
 use rustix::io::Errno;
 use std::fs::{self, File, OpenOptions};
@@ -59,6 +60,8 @@ pub(crate) struct Disk {
     pending_io: OnceLock<Vec<Arc<PendingIo>>>,
     /// How many files `truncated_records` has written.
     pub(crate) kept_truncations: AtomicU64,
+    /// Whether a log has found damage that the server has not asked for yet.
+    pub(crate) has_new_damage: AtomicBool,
     /// Whether the file systems of all directories report the write errors of closed files.
     pub(crate) may_close_unsynced: AtomicBool,
     /// How often a file with unsynced bytes was closed, to open another one.
@@ -82,6 +85,7 @@ impl Disk {
             pending_io: OnceLock::new(),
             handles: Handles::new(max_open_files),
             kept_truncations: AtomicU64::new(0),
+            has_new_damage: AtomicBool::new(false),
             may_close_unsynced: AtomicBool::new(false),
             closed_unsynced: AtomicU64::new(0),
         })
@@ -135,7 +139,14 @@ impl Disk {
         let _pending = if create { self.gate(Operation::Create, path)? } else { None };
         let mut options = OpenOptions::new();
         options.read(true).write(true).create(create).truncate(false);
-        let file = self.open_with(&options, path)?;
+        let file = match self.open_with(&options, path) {
+            Err(error)
+                if create && path.parent().is_some_and(|dir| self.restore_dir(dir, &error)) =>
+            {
+                self.open_with(&options, path)?
+            }
+            opened => opened?,
+        };
         platform::limit_readahead(&file);
         Ok(file)
     }
@@ -215,7 +226,19 @@ impl Disk {
 
     /// Opens a directory, for [`sync_open_dir`](Self::sync_open_dir).
     pub(crate) fn open_dir(&self, path: &Path) -> Result<File, StorageError> {
-        self.open_with(OpenOptions::new().read(true), path)
+        let open = || self.open_with(OpenOptions::new().read(true), path);
+        open().or_else(|error| if self.restore_dir(path, &error) { open() } else { Err(error) })
+    }
+
+    /// Creates the directory of a partition again if `error` is from its removal. That is damage of
+    /// one log, which must not take the whole log directory offline.
+    fn restore_dir(&self, dir: &Path, error: &StorageError) -> bool {
+        let Some((root, name)) = dir.parent().zip(dir.file_name()) else { return false };
+
+        error.is_not_found()
+            && matches!(names::parse_folder(&name.to_string_lossy()), DirKind::Log(_))
+            && root.join(names::META_PROPERTIES).exists()
+            && self.create_new_dir(dir).and_then(|_| self.sync_dir(root)).is_ok()
     }
 
     /// As [`sync_dir`](Self::sync_dir), but cannot fail for a lack of open files.
@@ -265,7 +288,7 @@ impl Disk {
     /// the new text is on the disk when this returns.
     pub(crate) fn replace(&self, path: &Path, text: &[u8], sync: bool) -> Result<(), StorageError> {
         let mut name = path.as_os_str().to_owned();
-        name.push(format!(".{}", crate::names::TEMPORARY));
+        name.push(format!(".{}", names::TEMPORARY));
         let tmp = PathBuf::from(name);
         self.remove(&tmp)?;
         let file = self.open(&tmp, true)?;

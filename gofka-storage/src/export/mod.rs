@@ -63,7 +63,14 @@ impl Export {
         for dir in from {
             locks.extend(lock(dir)?);
             check_closed(dir)?;
-            for source in source::find(dir, &wanted)? {
+            for mut source in source::find(dir, &wanted)? {
+                if let Some(offset) = source.compare_with_manifest()? {
+                    let problem = format!(
+                        "has missing or corrupt records at or after offset {offset}: start its \
+                         node and run gofka doctor, or export from another replica"
+                    );
+                    return Err(ExportError::refused(&source.folder, problem));
+                }
                 if let Some(other) = sources.insert(source.partition.clone(), source) {
                     let problem = format!(
                         "contains a partition that also exists in {}: export from only one of them",

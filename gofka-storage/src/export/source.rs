@@ -3,6 +3,7 @@
 use crate::checkpoint;
 use crate::disk;
 use crate::error::StorageError;
+use crate::manifest::Manifest;
 use crate::names::{self, DirKind};
 use gofka_core::ids::{Offset, TopicPartition};
 use std::path::{Path, PathBuf};
@@ -32,6 +33,23 @@ pub(super) fn find(
         }
     }
     Ok(found)
+}
+
+impl Source {
+    /// Takes the log start offset from the manifest too. Returns the first offset of the records
+    /// that the directory should have and lacks, which a copy would hide.
+    pub(super) fn compare_with_manifest(&mut self) -> Result<Option<Offset>, StorageError> {
+        let bytes = disk::read_file(&self.folder.join(names::MANIFEST))?;
+        let Some(manifest) = bytes.as_deref().and_then(Manifest::decode) else { return Ok(None) };
+        self.start = self.start.max(manifest.outline.start);
+
+        let shortened = manifest.sealed.iter().chain(&manifest.active).find(|record| {
+            let file = self.folder.join(names::file(record.base, names::LOG)).metadata();
+            file.map_or(0, |file| file.len()) < record.size
+        });
+        let damaged = manifest.damage.ranges().first().map(|range| range.start);
+        Ok(damaged.or(shortened.map(|record| record.base)))
+    }
 }
 
 /// The segments in a directory, in offset order.

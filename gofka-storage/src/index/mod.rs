@@ -9,4 +9,4 @@ mod txn;
 pub(crate) use file::IndexFile;
 pub(crate) use offset::OffsetEntry;
 pub(crate) use time::TimeEntry;
-pub(crate) use txn::{TxnEntry, TxnIndex};
+pub(crate) use txn::{TxnChecksum, TxnEntry, TxnIndex};

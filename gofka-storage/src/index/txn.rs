@@ -4,15 +4,17 @@
 //! 0 version i16 (0) | 2 producer id i64 | 10 first offset i64 | 18 last offset i64
 //! 26 last stable offset when it ended i64
 //! ```
-//! The file exists only where there are any. Called by `segment`.
+//! The file exists only where there are any. Each read compares it with a checksum, which the
+//! manifest keeps between processes. Called by `segment`.
 
 use crate::disk::{self, FileSlot};
 use crate::error::StorageError;
 use crate::producer_state::CompletedTxn;
 use gofka_core::ids::{Offset, ProducerId};
+use serde::{Deserialize, Serialize};
 use std::io::IoSlice;
 use std::sync::Arc;
-use std::sync::atomic::{AtomicU8, Ordering};
+use std::sync::atomic::{AtomicU64, Ordering};
 
 const ENTRY_SIZE: usize = 34;
 const VERSION: i16 = 0;
@@ -64,70 +66,139 @@ impl TxnEntry {
     }
 }
 
+/// The number of entries of an index in the upper half, and their CRC-32C in the lower half.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) struct TxnChecksum(u64);
+
+impl TxnChecksum {
+    pub(crate) const EMPTY: Self = Self(0);
+    /// No file has it, even after more entries.
+    const INVALID: Self = Self(1);
+    /// The file is believed as it is.
+    const UNKNOWN: Self = Self(u64::MAX);
+
+    fn extended(self, bytes: &[u8]) -> Self {
+        let count = (self.0 >> 32) + (bytes.len() / ENTRY_SIZE) as u64;
+        Self(count << 32 | u64::from(crc32c::crc32c_append(self.0 as u32, bytes)))
+    }
+
+    const fn file_size(self) -> u64 {
+        (self.0 >> 32) * ENTRY_SIZE as u64
+    }
+}
+
 /// The aborted transactions of one segment.
 #[derive(Debug)]
 pub(crate) struct TxnIndex {
     slot: Arc<FileSlot>,
-    /// One of the following. It saves a file lookup in every read of a log without transactions.
-    state: AtomicU8,
+    /// A [`TxnChecksum`]. It also saves a file lookup in each read of a log without transactions.
+    checksum: AtomicU64,
 }
-
-const UNKNOWN: u8 = 0;
-const EMPTY: u8 = 1;
-const HAS_ENTRIES: u8 = 2;
 
 impl TxnIndex {
     pub(crate) fn new(slot: Arc<FileSlot>) -> Self {
-        Self { slot, state: AtomicU8::new(UNKNOWN) }
+        Self { slot, checksum: AtomicU64::new(TxnChecksum::UNKNOWN.0) }
     }
 
     pub(crate) fn slot(&self) -> &Arc<FileSlot> {
         &self.slot
     }
 
-    /// Adds one, at the end.
-    pub(crate) fn append(&self, entry: &TxnEntry) -> Result<(), StorageError> {
-        self.state.store(HAS_ENTRIES, Ordering::Release);
-        let file = self.slot.file_or_create()?;
-        let path = self.slot.path();
-        let len = file.metadata().map_err(|e| StorageError::io(path, e))?.len();
-        let end = len - len % ENTRY_SIZE as u64;
-        self.slot.disk().write_at(&file, path, &mut [IoSlice::new(&entry.encode())], end)
+    fn expected(&self) -> TxnChecksum {
+        TxnChecksum(self.checksum.load(Ordering::Acquire))
     }
 
-    /// All of them; none when there is no file.
+    pub(crate) fn expect(&self, checksum: TxnChecksum) {
+        self.checksum.store(checksum.0, Ordering::Release);
+    }
+
+    /// Makes reads fail until the index is replaced.
+    pub(crate) fn invalidate(&self) {
+        self.expect(TxnChecksum::INVALID);
+    }
+
+    pub(crate) fn has_checksum(&self) -> bool {
+        self.expected() != TxnChecksum::UNKNOWN
+    }
+
+    /// Whether it is known to have no entries.
+    pub(crate) fn is_empty(&self) -> bool {
+        self.expected() == TxnChecksum::EMPTY
+    }
+
+    /// The checksum that the file should have. Without a known one, it is taken from the file.
+    pub(crate) fn checksum(&self) -> Result<TxnChecksum, StorageError> {
+        if !self.has_checksum() {
+            let found = match self.read(u64::MAX)? {
+                None => TxnChecksum::EMPTY,
+                Some(bytes) if bytes.is_empty() || bytes.len() % ENTRY_SIZE != 0 => {
+                    TxnChecksum::INVALID
+                }
+                Some(bytes) => TxnChecksum::EMPTY.extended(&bytes),
+            };
+
+            // An append may have set it meanwhile.
+            let (set, failed) = (Ordering::AcqRel, Ordering::Acquire);
+            let _ = self.checksum.compare_exchange(TxnChecksum::UNKNOWN.0, found.0, set, failed);
+        }
+
+        Ok(self.expected())
+    }
+
+    /// Adds one, at the end.
+    pub(crate) fn append(&self, entry: &TxnEntry) -> Result<(), StorageError> {
+        let before = self.checksum()?;
+        let bytes = entry.encode();
+
+        let file = self.slot.file_or_create()?;
+        let slices = &mut [IoSlice::new(&bytes)];
+        self.slot.disk().write_at(&file, self.slot.path(), slices, before.file_size())?;
+
+        self.expect(before.extended(&bytes));
+        Ok(())
+    }
+
+    /// All of them. Fails with [`StorageError::Corrupt`] if the file has changed or is missing.
     pub(crate) fn entries(&self) -> Result<Vec<TxnEntry>, StorageError> {
-        if self.state.load(Ordering::Acquire) == EMPTY {
+        let expected = self.checksum()?;
+        if expected == TxnChecksum::EMPTY {
             return Ok(Vec::new());
         }
-        let path = self.slot.path();
-        let file = match self.slot.file() {
-            Ok(file) => file,
-            // A segment that was replaced is another matter: its transactions are elsewhere.
-            Err(error) if error.is_not_found() && !self.slot.is_retired() => {
-                // Unless one was added since it was looked for.
-                let (set, failed) = (Ordering::AcqRel, Ordering::Acquire);
-                let _ = self.state.compare_exchange(UNKNOWN, EMPTY, set, failed);
-                return Ok(Vec::new());
-            }
-            Err(error) => return Err(error),
-        };
-        let len = file.metadata().map_err(|e| StorageError::io(path, e))?.len() as usize;
-        let bytes = disk::read_at(&file, 0, len).map_err(|e| StorageError::io(path, e))?;
-        let mut entries = Vec::with_capacity(len / ENTRY_SIZE);
-        for chunk in bytes.chunks_exact(ENTRY_SIZE) {
-            let Some(entry) = TxnEntry::decode(chunk) else {
-                return Err(StorageError::corrupt(path, "an entry has an unknown version"));
-            };
-            entries.push(entry);
+
+        let bytes = self.read(expected.file_size())?.unwrap_or_default();
+        let entries: Option<_> = bytes.chunks_exact(ENTRY_SIZE).map(TxnEntry::decode).collect();
+        match entries {
+            Some(entries) if TxnChecksum::EMPTY.extended(&bytes) == expected => Ok(entries),
+            _ => Err(StorageError::corrupt(self.slot.path(), "the file is missing or corrupt")),
         }
-        Ok(entries)
+    }
+
+    /// The first bytes of the file, if it exists.
+    fn read(&self, bytes_max: u64) -> Result<Option<Vec<u8>>, StorageError> {
+        let file = match self.slot.file() {
+            // A segment that was replaced is another matter: its transactions are elsewhere.
+            Err(error) if error.is_not_found() && !self.slot.is_retired() => return Ok(None),
+            file => file?,
+        };
+
+        let size = file.metadata().map(|metadata| metadata.len().min(bytes_max));
+        let bytes = size.and_then(|size| disk::read_at(&file, 0, size as usize));
+        bytes.map(Some).map_err(|error| StorageError::io(self.slot.path(), error))
+    }
+
+    /// Writes and syncs the file with `entries`.
+    pub(crate) fn replace(&self, entries: &[TxnEntry]) -> Result<(), StorageError> {
+        let bytes: Vec<u8> = entries.iter().flat_map(TxnEntry::encode).collect();
+        self.slot.replace_contents(&bytes)?;
+
+        self.expect(TxnChecksum::EMPTY.extended(&bytes));
+        Ok(())
     }
 
     /// Forgets all.
     pub(crate) fn reset(&self) -> Result<(), StorageError> {
         self.slot.close();
-        self.state.store(UNKNOWN, Ordering::Release);
+        self.expect(TxnChecksum::EMPTY);
         self.slot.disk().remove(self.slot.path())
     }
 }

@@ -336,6 +336,18 @@ impl ProducerState {
         }
     }
 
+    /// Takes what refuses late markers, and is not in the log, from the state that this replaces.
+    pub(crate) fn keep_marker_fences(&mut self, replaced: &Self) {
+        for (id, entry) in &mut self.producers {
+            if let Some(old) = replaced.producers.get(id)
+                && old.last_marker >= entry.last_marker
+            {
+                entry.last_marker = old.last_marker;
+                entry.marker_number = old.marker_number;
+            }
+        }
+    }
+
     /// Takes the batches before the last one from a state that ends where this one does.
     pub(crate) fn restore_batches(&mut self, earlier: &Self) {
         for (id, entry) in &mut self.producers {
@@ -351,6 +363,15 @@ impl ProducerState {
         let open = self.open_txns.keys().next();
         let unreplicated = self.unreplicated_txns.keys().next();
         open.into_iter().chain(unreplicated).min().copied()
+    }
+
+    /// Each open transaction, with its first offset.
+    pub(crate) fn open_transactions(&self) -> impl Iterator<Item = (ProducerId, Offset)> {
+        self.open_txns.iter().map(|(first, producer)| (*producer, *first))
+    }
+
+    pub(crate) fn first_open_offset(&self) -> Option<Offset> {
+        self.open_txns.keys().next().copied()
     }
 
     /// The last stable offset once `completed` counts as ended.

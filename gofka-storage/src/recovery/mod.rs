@@ -2,37 +2,50 @@
 //!
 //! Called by `dirs` at start, one thread per log. After a clean shutdown only the end of the last
 //! segment is checked. Otherwise everything from the recovery point on is read and its checksums
-//! compared; the log ends before the first batch that is invalid, and the derived files from there
-//! on are rebuilt. A recovery that is killed leaves a directory in which the next one finds the
+//! compared; the log ends before the first batch that a crash can have torn, and the derived files
+//! from there on are rebuilt. Other invalid batches are noted as damage, and stay in place.
+//!
+//! A recovery that is killed leaves a directory in which the next one finds the
 //! same: it removes the data after a bad batch from the end backwards, and the bad batch last.
 
 mod aborted;
+mod decisive;
 mod epochs;
+mod expected;
 mod recent_batches;
 mod scan;
+mod stored_epochs;
 
+pub(crate) use stored_epochs::read_epochs;
+
+use crate::damage::{Damage, Replay};
 use crate::disk::{self, Disk};
 use crate::epoch_cache::EpochCache;
 use crate::error::StorageError;
 use crate::journal::JournaledBatches;
 use crate::log::{IndexFiles, LoadedLog, Log, LogLocation, LogOptions, Writer};
+use crate::manifest::{Manifest, ManifestState};
 use crate::names;
 use crate::producer_state::ProducerState;
-use crate::scan::{BatchPosition, Headers};
+use crate::scan::Headers;
 use crate::segment::{Growth, Segment};
 use epochs::RecoveredEpochs;
+use expected::FoundFiles;
 use gofka_core::ids::{LeaderEpoch, Offset};
-use gofka_core::record::{BATCH_HEADER_SIZE, EndTransactionMarker};
+
 use gofka_core::time::TimestampMs;
 use std::os::unix::fs::MetadataExt;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
 /// What is known of a log before its files are opened.
+#[expect(clippy::struct_excessive_bools, reason = "independent facts from different files")]
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct RecoveryInput {
     /// It was closed properly.
     pub(crate) clean: bool,
+    /// No write was lost, so only the last one can be incomplete.
+    pub(crate) has_all_writes: bool,
     /// Everything below was on the disk.
     pub(crate) recovery_point: Offset,
     /// Log start offset as it was checkpointed.
@@ -50,6 +63,7 @@ impl RecoveryInput {
     /// Nothing is known.
     pub(crate) const UNKNOWN: Self = Self {
         clean: false,
+        has_all_writes: false,
         recovery_point: Offset::ZERO,
         start: Offset::ZERO,
         compacted: false,
@@ -81,13 +95,16 @@ impl Log {
 /// Opens the log in an existing directory. Its records may still be unsynced.
 pub(crate) fn recover(place: LogLocation, before: RecoveryInput) -> Result<Log, StorageError> {
     let opened = load_files(&place, before, JournaledBatches::NONE)?;
-    Ok(Log::assemble(place, opened))
+    let log = Log::assemble(place, opened);
+
+    log.verify_changed_segments()?;
+    Ok(log)
 }
 
 /// Loads the files of a log, and repairs what a crash has left, with its batches in the `journal`.
 pub(crate) fn load_files(
     place: &LogLocation,
-    before: RecoveryInput,
+    mut before: RecoveryInput,
     journal: &JournaledBatches,
 ) -> Result<LoadedLog, StorageError> {
     let disk = Arc::clone(place.health.disk());
@@ -95,7 +112,23 @@ pub(crate) fn load_files(
     if crate::compaction::finish_swaps(&disk, &place.dir, &names)? {
         names = disk::list(&place.dir)?;
     }
-    let segments = find_segments(&disk, &place.dir, &names)?;
+    let mut segments = find_segments(&disk, &place.dir, &names)?;
+
+    let mut found = FoundFiles { place, names: &names, segments: &mut segments };
+    let manifest = found.read_manifest(before.recovery_point)?;
+    let mut durable_end = before.recovery_point;
+    if let Some(manifest) = &manifest {
+        before.start = before.start.max(found.start(manifest, before.clean));
+        before.compacted |= manifest.outline.has_gaps;
+        before.recovery_point = before.recovery_point.max(manifest.synced);
+        durable_end = before.recovery_point.max(manifest.damage.lost_end.unwrap_or_default());
+        found.apply(manifest, before.start)?;
+    } else if before.clean {
+        found.apply_indexes(before.start)?;
+    }
+    found.note_absent_indexes();
+    remove_leftovers(&disk, &place.dir, &names, &segments)?;
+
     let mut recovery = Recovery {
         disk,
         dir: place.dir.clone(),
@@ -109,6 +142,9 @@ pub(crate) fn load_files(
         contiguous: !place.config.cleanup_policy.compact && !before.compacted,
         holes_are_synced: before.holes_are_synced,
         synced: before.recovery_point,
+        durable_end,
+        has_all_writes: before.has_all_writes,
+        damage: manifest.as_ref().map(|manifest| manifest.damage.clone()).unwrap_or_default(),
         now: before.now,
         segments,
         names: &names,
@@ -117,15 +153,31 @@ pub(crate) fn load_files(
         epochs: RecoveredEpochs::default(),
         end: before.start,
     };
-    recovery.run(&before)?;
-    if recovery.contiguous {
-        crate::unreadable::report_gaps(&recovery.segments, &names, &before);
-    }
+    recovery.run(&before, manifest.as_ref())?;
     journal.keep_after(&recovery.disk, &place.dir, recovery.end);
     let first = recovery.segments.first().map(|segment| segment.base);
     let start = first.unwrap_or(Offset::ZERO).max(before.start);
     let synced = if before.clean { recovery.end } else { before.recovery_point.min(recovery.end) };
+
+    let mut damage = recovery.damage;
+    damage.limit_to(start..recovery.end);
+    damage.lost_end = (recovery.end < recovery.durable_end).then_some(recovery.durable_end);
+    if let Some(Manifest { epochs, .. }) = &manifest {
+        let lost = epochs.starts().filter(|start| (recovery.end..durable_end).contains(start));
+        damage.lost_epochs.splice(..0, lost.map(|start| (epochs.epoch_of(start), start)));
+    }
+    let has_file = names.iter().any(|name| name == names::MANIFEST);
+    let state = match &manifest {
+        Some(manifest) if manifest.damage == damage => manifest.state(),
+        _ => ManifestState { stored: None, is_needed: has_file || damage != Damage::default() },
+    };
+
     Ok(LoadedLog {
+        damage,
+        manifest: state,
+        has_gaps: manifest.as_ref().is_some_and(|manifest| manifest.outline.has_gaps),
+        first_dirty: manifest.as_ref().map(|manifest| manifest.outline.first_dirty),
+        has_unconfirmed_start: manifest.is_none() && start > before.start,
         segments: recovery.segments,
         writer: recovery.writer,
         epochs: recovery.epochs.finish(start, recovery.end),
@@ -135,7 +187,7 @@ pub(crate) fn load_files(
     })
 }
 
-/// The segments in a directory, sorted; files that belong to none are removed.
+/// The segments in a directory, sorted.
 fn find_segments(
     disk: &Arc<Disk>,
     dir: &Path,
@@ -151,7 +203,17 @@ fn find_segments(
         segment.note_found(metadata.blocks().saturating_mul(512));
         segments.push(Arc::new(segment));
     }
-    for name in names.iter().filter(|name| !is_log(name)) {
+    Ok(segments)
+}
+
+/// Removes the files that belong to none of `segments`.
+fn remove_leftovers(
+    disk: &Disk,
+    dir: &Path,
+    names: &[String],
+    segments: &[Arc<Segment>],
+) -> Result<(), StorageError> {
+    for name in names {
         let leftover = match names::parse_file(name) {
             Some((base, names::INDEX | names::TIME_INDEX | names::TXN_INDEX)) => {
                 segments.binary_search_by_key(&base, |segment| segment.base).is_err()
@@ -163,7 +225,7 @@ fn find_segments(
             disk.remove(&dir.join(name))?;
         }
     }
-    Ok(segments)
+    Ok(())
 }
 
 struct Recovery<'a> {
@@ -181,6 +243,10 @@ struct Recovery<'a> {
     holes_are_synced: bool,
     /// The recovery point: everything below was on the disk.
     synced: Offset,
+    /// The log has reached this offset, so no crash explains missing records below it.
+    durable_end: Offset,
+    has_all_writes: bool,
+    damage: Damage,
     now: TimestampMs,
     segments: Vec<Arc<Segment>>,
     writer: Writer,
@@ -197,15 +263,28 @@ impl Recovery<'_> {
         self.has_file(base, names::INDEX) || self.has_file(base, names::TIME_INDEX)
     }
 
-    fn run(&mut self, before: &RecoveryInput) -> Result<(), StorageError> {
-        let stored = EpochCache::load(&self.dir.join(names::LEADER_EPOCHS))?;
+    /// Where the segment at `index` ends, unless it is in doubt.
+    fn end_of(&self, index: usize) -> Offset {
+        self.segments.get(index + 1).map_or(self.end, |next| next.base)
+    }
+
+    fn run(
+        &mut self,
+        before: &RecoveryInput,
+        manifest: Option<&Manifest>,
+    ) -> Result<(), StorageError> {
+        let first = self.segments.first().map_or(before.start, |first| first.base);
+        let synced = first.max(before.start)..self.synced;
+        let in_manifest = manifest.map(|manifest| &manifest.epochs);
+        let stored = stored_epochs::load(&self.dir, &self.segments, in_manifest, &synced)?;
+
         let Some(last) = self.segments.last().cloned() else {
             self.load_epochs(stored, self.end, before);
             return self.remove_snapshots(|_| true);
         };
         // A closed log whose end does not add up is treated as one that was not closed.
         let may_reopen = before.clean && self.has_index_files(last.base);
-        let reopened = if may_reopen { self.reopen(&last).ok() } else { None };
+        let reopened = if may_reopen { self.reopen(&last, manifest).ok() } else { None };
         let scan_from = match reopened {
             Some(()) => self.segments.len(),
             None => self.first_in_doubt(before.recovery_point),
@@ -217,8 +296,13 @@ impl Recovery<'_> {
         self.load_epochs(stored, doubt_from.max(before.recovery_point), before);
         let snapshot = self.load_snapshot(doubt_from)?;
         self.restore_recent_batches(snapshot)?;
-        let replay_from = if epochs_known { snapshot } else { Offset::ZERO };
-        self.replay(replay_from, snapshot, scan_from)?;
+        if !epochs_known {
+            for index in 0..scan_from {
+                let end = self.end_of(index);
+                stored_epochs::observe_segment(&mut self.epochs, &self.segments[index], end)?;
+            }
+        }
+        self.replay(snapshot, scan_from)?;
         for at in scan_from..self.segments.len() {
             if !self.scan(at)? {
                 break;
@@ -282,13 +366,29 @@ impl Recovery<'_> {
     }
 
     /// Makes the last segment of a closed log ready to grow; an error where its files disagree.
-    fn reopen(&mut self, last: &Segment) -> Result<(), StorageError> {
+    fn reopen(&mut self, last: &Segment, manifest: Option<&Manifest>) -> Result<(), StorageError> {
         let end = last.next_offset()?;
         if end < self.synced {
             // Its indexes still describe the lost batches.
             let what = "the segment ends before the recovery point";
             return Err(StorageError::corrupt(last.log.path(), what));
         }
+        // No checksum covers the base offset of the last batch, but a stop names a snapshot by it.
+        let is_confirmed = end == self.synced
+            || self.synced == Offset::ZERO
+            || self.has_file(end, names::SNAPSHOT);
+        let record = manifest.and_then(|manifest| manifest.active);
+        let found = (last.base, end, last.size());
+        if !is_confirmed
+            || record.is_some_and(|record| (record.base, record.end, record.size) != found)
+        {
+            return Err(StorageError::corrupt(last.log.path(), "the segment has changed"));
+        }
+        if let Some(record) = record {
+            record.apply(last);
+        }
+        last.txns.entries()?;
+
         let largest = last.largest()?;
         let mut headers = Headers::new(&last.log, 0, last.size(), last.base).ok();
         let first = match &mut headers {
@@ -297,6 +397,11 @@ impl Recovery<'_> {
         };
         last.offsets.unseal()?;
         last.times.unseal()?;
+        if let Some(expected) = manifest.and_then(|manifest| manifest.active_indexes)
+            && expected != last.index_checksum()?
+        {
+            return Err(StorageError::corrupt(last.offsets.slot().path(), "an index has changed"));
+        }
         // Until someone reads or writes it, the log costs no open file.
         last.slots().iter().for_each(|slot| slot.close());
         let largest = largest.map(|(timestamp, offset)| last.time_entry(timestamp, offset));
@@ -335,54 +440,16 @@ impl Recovery<'_> {
         Ok(self.segments.first().map_or(Offset::ZERO, |segment| segment.base))
     }
 
-    /// Takes in the headers of the segments that are not in doubt, from `from` on; producers
-    /// only from the snapshot on.
-    fn replay(
-        &mut self,
-        from: Offset,
-        snapshot: Offset,
-        doubtful: usize,
-    ) -> Result<(), StorageError> {
-        for at in 0..doubtful {
-            let next = self.segments.get(at + 1).map_or(self.end, |next| next.base);
-            if next <= from {
-                continue;
-            }
-            let segment = Arc::clone(&self.segments[at]);
-            let first = match segment.locate(from) {
-                Ok(Some(first)) => first,
-                Ok(None) | Err(StorageError::Corrupt { .. }) => continue,
-                Err(error) => return Err(error),
-            };
-            match self.replay_segment(&segment, first.position, snapshot) {
-                // Readers of that batch get the error; the rest of the log is unaffected.
-                Err(problem @ StorageError::Corrupt { .. }) => {
-                    tracing::error!(
-                        %problem,
-                        "a segment is corrupt, so the producer state and leader epochs may be \
-                         incomplete"
-                    );
-                }
-                other => other?,
-            }
+    /// Replays the first `count` segments from the offset of the loaded `snapshot` on.
+    fn replay(&mut self, snapshot: Offset, count: usize) -> Result<(), StorageError> {
+        let producers = std::mem::take(&mut self.writer.producers);
+        let mut replay = Replay::new(producers, snapshot, !self.contiguous, self.now);
+        for index in (0..count).filter(|index| self.end_of(*index) > snapshot) {
+            replay.segment(&self.segments[index], self.end_of(index))?;
         }
-        Ok(())
-    }
 
-    fn replay_segment(
-        &mut self,
-        segment: &Segment,
-        position: u64,
-        snapshot: Offset,
-    ) -> Result<(), StorageError> {
-        let mut headers = Headers::new(&segment.log, position, segment.size(), segment.base)?;
-        while let Some(placed) = headers.next_header()? {
-            self.epochs.observe(placed.header.leader_epoch, placed.header.base_offset);
-            if placed.header.base_offset >= snapshot {
-                let marker = read_marker(segment, &placed)?;
-                self.writer.producers.replay(&placed.header, marker, self.now);
-            }
-        }
+        self.writer.producers = replay.producers;
+        self.damage.merge(replay.damage);
         Ok(())
     }
 
@@ -423,16 +490,4 @@ impl Recovery<'_> {
         }
         Ok(())
     }
-}
-
-/// The marker inside a control batch.
-fn read_marker(
-    segment: &Segment,
-    placed: &BatchPosition,
-) -> Result<Option<EndTransactionMarker>, StorageError> {
-    if !placed.header.attributes.is_control() {
-        return Ok(None);
-    }
-    let bytes = segment.read_bytes(placed.position, placed.header.size())?;
-    Ok(bytes.get(BATCH_HEADER_SIZE..).and_then(EndTransactionMarker::parse))
 }

@@ -1,15 +1,19 @@
-//! Reads segments that are in doubt, and truncates the log at the first invalid batch.
+//! Reads segments that are in doubt, and truncates the log where a crash has torn it.
 //!
 //! Batches below the recovery point were synced before the stop, so only their headers are read, to
 //! rebuild the indexes and the producer state. Batches above it are read completely. If the headers
 //! do not lead to the recovery point, all batches are read completely. Where the valid
-//! batches end, the journal may have the next ones.
+//! batches end, the journal may have the next ones. Invalid bytes that no crash explains are
+//! skipped, and their offsets are noted as damage.
 
-use super::{Recovery, read_marker};
+use super::Recovery;
+use super::decisive::LastHeaders;
+use crate::damage::IntactBatches;
 use crate::error::StorageError;
+use crate::index::TxnChecksum;
 use crate::names;
 use crate::scan::{BadBatch, BatchPosition, Batches, Found, Headers};
-use crate::segment::{Growth, Segment};
+use crate::segment::{Expected, Growth, Segment};
 use crate::timestamps::corrected_header;
 use crate::truncated_records::LogTail;
 use gofka_core::ids::Offset;
@@ -37,19 +41,15 @@ impl Recovery<'_> {
             self.begin(&segment)?;
             0
         };
-        let (mut size, mut end) = self.check_from(at, &segment, walked)?;
-        // A batch that is invalid in the journal too must not be written again and again.
-        let mut continued_at = None;
-        while continued_at.replace(size) != Some(size)
-            && self.journal.continue_segment(&segment, size, self.end)?
-        {
-            (size, end) = self.check_from(at, &segment, size)?;
+        let (mut size, mut end) = self.read_valid(at, &segment, walked)?;
+        while let Some(position) = self.skip_damage(at, &segment, size, &end)? {
+            (size, end) = self.read_valid(at, &segment, position)?;
         }
-        segment.verified.mark_verified(walked..size);
+
         if size > 0 {
             self.writer.growth.first_append = Some(self.now);
         }
-        let goes_on = self.close_end(at, size, &end)?;
+        let goes_on = self.skip_damaged_end(at, &end) || self.close_end(at, size, &end)?;
         segment.set_largest(self.writer.growth.largest);
         let is_last = at + 1 == self.segments.len();
         if self.end > self.synced || !matches!(end, End::Whole) || !self.journal.is_empty() {
@@ -65,6 +65,81 @@ impl Recovery<'_> {
         Ok(goes_on)
     }
 
+    /// Reads the valid batches from `position` on, and those that the journal has after them.
+    fn read_valid(
+        &mut self,
+        at: usize,
+        segment: &Segment,
+        position: u64,
+    ) -> Result<(u64, End), StorageError> {
+        let (mut size, mut end) = self.check_from(at, segment, position)?;
+
+        // A batch that is invalid in the journal too must not be written again and again.
+        let mut continued_at = None;
+        while continued_at.replace(size) != Some(size)
+            && self.journal.continue_segment(segment, size, self.end)?
+        {
+            (size, end) = self.check_from(at, segment, size)?;
+        }
+
+        segment.verified.mark_verified(position..size);
+        Ok((size, end))
+    }
+
+    /// The position of the next intact batch after `invalid`, unless a crash explains these bytes.
+    fn skip_damage(
+        &mut self,
+        at: usize,
+        segment: &Segment,
+        invalid: u64,
+        end: &End,
+    ) -> Result<Option<u64>, StorageError> {
+        let End::Bad(problem) = end else { return Ok(None) };
+        let was_complete = self.has_all_writes && !matches!(problem, BadBatch::Unfinished(_));
+        if self.end >= self.durable_end && !was_complete {
+            return Ok(None);
+        }
+
+        let mut batches = IntactBatches::new(segment, self.end_max(at, segment), true)?;
+        if let Some(next) = batches.find_after(invalid, self.end)? {
+            self.skip_to(next.header.base_offset);
+            return Ok(Some(next.position));
+        }
+
+        // The last batch is truncated, but its offsets may have been acknowledged.
+        if was_complete
+            && let Some(header) = batches.header_at(invalid)?
+            && header.base_offset == self.end
+            && header.last_offset_delta.checked_add(1) == Some(header.record_count)
+        {
+            self.durable_end = self.durable_end.max(header.next_offset());
+        }
+        Ok(None)
+    }
+
+    /// Continues with the next segment if this one ends too early, and no crash explains that.
+    fn skip_damaged_end(&mut self, at: usize, end: &End) -> bool {
+        let Some(next) = self.segments.get(at + 1).map(|next| next.base) else { return false };
+        let is_incomplete = self.contiguous || !matches!(end, End::Whole);
+        let is_damaged = if self.end < self.durable_end {
+            is_incomplete || self.loses_to(next)
+        } else {
+            is_incomplete && self.has_all_writes
+        };
+        if !is_damaged || self.end >= next {
+            return false;
+        }
+
+        self.segments[at].expect(Expected::LONGER);
+        self.skip_to(next);
+        true
+    }
+
+    fn skip_to(&mut self, next: Offset) {
+        self.damage.add_skipped(self.end..next, self.writer.producers.first_open_offset());
+        self.end = next;
+    }
+
     /// Forgets what was derived from the segment.
     fn begin(&mut self, segment: &Segment) -> Result<(), StorageError> {
         segment.offsets.restart(Vec::new());
@@ -73,6 +148,8 @@ impl Recovery<'_> {
         if self.has_file(segment.base, names::TXN_INDEX) || !self.writer.dirty.is_empty() {
             segment.txns.reset()?;
         }
+        segment.txns.expect(TxnChecksum::EMPTY);
+        segment.expect(Expected::default());
         self.writer.growth = Growth::default();
         self.end = segment.base;
         Ok(())
@@ -102,6 +179,7 @@ impl Recovery<'_> {
         let mut headers = Headers::new(&segment.log, 0, segment.size(), segment.base)?;
         let mut last: Option<BatchPosition> = None;
         let mut is_doubtful = false;
+        let mut last_headers = LastHeaders::default();
         while self.end < self.synced
             && let Some(placed) = headers.next_header()?
         {
@@ -116,8 +194,13 @@ impl Recovery<'_> {
                 return Err(StorageError::corrupt(segment.log.path(), what));
             }
             is_doubtful = self.contiguous && header.base_offset != self.end;
-            let marker = read_marker(segment, &placed)?;
-            self.enter(segment, header, marker, placed.position)?;
+            if last_headers.is_decisive(header) || header.understates_time() {
+                let batch = segment.load(&placed)?;
+                let marker = EndTransactionMarker::of(header, batch.payload());
+                self.enter(segment, &corrected_header(&batch.view()), marker, placed.position)?;
+            } else {
+                self.enter(segment, header, None, placed.position)?;
+            }
             last = Some(placed);
         }
         // Batches at the end of a compacted segment may be gone.

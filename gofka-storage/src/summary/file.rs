@@ -16,7 +16,7 @@ use crate::error::StorageError;
 use crate::health::DirHealth;
 use crate::names;
 
-const MAGIC: &[u8] = b"GOFKAS01";
+const MAGIC: &[u8] = b"GOFKAS02";
 
 /// The valid part of the file.
 #[derive(Debug, Default)]

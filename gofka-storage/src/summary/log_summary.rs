@@ -10,8 +10,9 @@ use serde::{Deserialize, Serialize};
 
 use super::stamp::Stamp;
 use crate::epoch_cache::EpochCache;
-use crate::index::{OffsetEntry, TimeEntry};
+use crate::index::{OffsetEntry, TimeEntry, TxnChecksum};
 use crate::log::{Extent, IndexFiles, LoadedLog, Log, LogLocation, Writer};
+use crate::manifest::Manifest;
 use crate::names;
 use crate::producer_state::ProducerSummary;
 use crate::recovery::RecoveryInput;
@@ -41,6 +42,7 @@ pub(crate) struct LogSummary {
     /// Some of the active segment's index entries.
     index: Vec<(OffsetEntry, Option<TimeEntry>)>,
     allocated_bytes: u64,
+    manifest: Option<Box<Manifest>>,
 }
 
 /// Why a log gets no new summary.
@@ -92,6 +94,7 @@ impl Log {
         writer.summarized = Some(extent);
         let active = segments.last();
         Ok(LogSummary {
+            manifest: self.needs_manifest().then(|| Box::new(self.to_manifest(extent.end))),
             topic_id: self.topic_id,
             start: extent.start,
             end: extent.end,
@@ -123,7 +126,7 @@ impl Log {
             || writer.producers.len() > PRODUCERS_MAX
             || writer.producers.first_unstable_offset().is_some()
             // The next sync causes another attempt.
-            || self.recovery_point() < extent.end
+            || self.recovery_point() < extent.end || self.is_manifest_outdated() || self.is_damaged() || self.lost_end().is_some()
             || (extent.segments > 0 && !writer.dirty.is_empty())
         {
             return Err(Unsummarized::Skipped);
@@ -179,6 +182,14 @@ impl LogSummary {
             .segment_sizes()
             .map(|(base, size)| Arc::new(Segment::on_disk(disk, &place.dir, base, size)))
             .collect();
+        let manifest = self.manifest.as_deref();
+        for segment in &segments {
+            match manifest.and_then(|manifest| manifest.record_at(segment.base)) {
+                Some(record) => record.apply(segment),
+                None if manifest.is_none() => segment.txns.expect(TxnChecksum::EMPTY),
+                None => {}
+            }
+        }
         if let Some(active) = segments.last() {
             active.offsets.restart(self.index.iter().map(|(entry, _)| *entry).collect());
             active.times.restart(Vec::new());
@@ -207,6 +218,11 @@ impl LogSummary {
             start: self.start,
             end: self.end,
             synced: self.end,
+            damage: manifest.map(|manifest| manifest.damage.clone()).unwrap_or_default(),
+            manifest: manifest.map(Manifest::state).unwrap_or_default(),
+            has_gaps: manifest.is_some_and(|manifest| manifest.outline.has_gaps),
+            first_dirty: manifest.map(|manifest| manifest.outline.first_dirty),
+            has_unconfirmed_start: false,
         })
     }
 }

@@ -205,7 +205,7 @@ fn deleted_or_emptied_indexes_lose_no_aborted_transaction() {
         summarize(&dirs, &log);
         drop((dirs, log));
         let aborted = |log: &Log| -> Vec<_> {
-            log.all_segments().iter().flat_map(|segment| segment.txns.entries().unwrap()).collect()
+            log.all_segments().iter().flat_map(|segment| log.aborted_in(segment).unwrap()).collect()
         };
         assert!(is_from_summary(&home.open().1));
         let expected = aborted(&home.open().1);

@@ -96,6 +96,8 @@ fn at_every_call(
             }
         }
         let log = open_from(dir.path(), Disk::new(8), config, synced).unwrap();
+        log.verify(Offset::ZERO..log.log_end_offset(), &|_| true).unwrap();
+        assert_eq!(log.damaged_offsets(), [], "a false alarm after {allowed} calls");
         check(&log, acknowledged);
         let next = append(&log, &batch("next", 1));
         assert_eq!(next.last_offset, log.log_end_offset().plus(-1));

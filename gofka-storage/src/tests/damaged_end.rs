@@ -85,7 +85,7 @@ fn a_transaction_that_has_lost_its_abort_marker_is_no_longer_aborted() {
 }
 
 #[test]
-fn a_corrupt_batch_before_a_removed_last_segment_is_saved_with_the_batches_after_it() {
+fn a_corrupt_batch_before_a_removed_last_segment_stays_with_the_batches_after_it() {
     let two_segments = |log: &Log| {
         fill(log);
         log.roll().unwrap();
@@ -96,6 +96,10 @@ fn a_corrupt_batch_before_a_removed_last_segment_is_saved_with_the_batches_after
     let file = |base, extension| home.log_dir().join(names::file(Offset(base), extension));
     fs::remove_file(file(BATCHES as i64, names::LOG)).unwrap();
     let before = fs::read(file(0, names::LOG)).unwrap();
-    assert_continues(&home, 4, "a removed segment");
-    assert_eq!(fs::read(file(4, "1.truncated")).unwrap(), before[4 * size..]);
+
+    let (_dirs, log) = home.open();
+    log.verify(Offset::ZERO..log.log_end_offset(), &|_| true).unwrap();
+    assert_eq!(log.damaged_offsets().pop(), Some(Offset(4)..Offset(5)));
+    assert_eq!(log.lost_end(), Some(Offset(2 * BATCHES as i64)));
+    assert_eq!(fs::read(file(0, names::LOG)).unwrap(), before);
 }

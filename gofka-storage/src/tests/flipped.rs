@@ -189,9 +189,12 @@ fn flip(known: &Known, victim: usize, bit: usize) -> Damage {
     let changed = Bytes::copy_from_slice(&bytes[position..][..known.batches[victim].bytes.len()]);
     let header = record::BatchHeader::parse(&changed);
     let byte = bit / 8;
+    if LEADER_EPOCH.contains(&byte) {
+        // A read corrects it.
+        return Damage::none(known);
+    }
     let is_moved = BASE_OFFSET.contains(&byte);
-    let is_undetected = LEADER_EPOCH.contains(&byte)
-        || is_moved && header.is_ok_and(|header| known.is_in_place(victim, &header));
+    let is_undetected = is_moved && header.is_ok_and(|header| known.is_in_place(victim, &header));
     let lost =
         if LENGTH.contains(&byte) { victim..known.next_entry(victim) } else { victim..victim + 1 };
     if !is_undetected {

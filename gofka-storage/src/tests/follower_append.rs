@@ -92,10 +92,11 @@ fn a_full_truncation_that_a_crash_interrupts_leaves_a_log_that_opens() {
     log.sync().unwrap();
     dirs.checkpoint(0, |_| Some(Offset(50))).unwrap();
     drop((dirs, log));
-    // The truncation removes segments from the end backwards.
+    // The truncation removes the manifest, and then the segments from the end backwards.
     loop {
         let segments = home.files().into_iter().filter(|name| name.ends_with(".log"));
         let Some(last) = segments.max() else { break };
+        fs::remove_file(home.log_dir().join(crate::names::MANIFEST)).unwrap();
         fs::remove_file(home.log_dir().join(last)).unwrap();
         let (_dirs, log) = home.open();
         let end = log.log_end_offset();
@@ -170,6 +171,7 @@ fn the_start_of_a_compacted_replica_of_an_earlier_release_is_repaired() {
         dirs.append_as_follower(&log, &[90, 99].map(|at| numbered("v", 1, at, 0)), NOW).unwrap();
         dirs.close(no_watermark).unwrap();
         drop((dirs, log));
+        fs::remove_file(home.log_dir().join(crate::names::MANIFEST)).unwrap();
         if !is_in_checkpoint {
             fs::remove_file(home.root.path().join("log-start-offset-checkpoint")).unwrap();
         }

@@ -157,8 +157,14 @@ fn no_bit_of_any_batchs_offset_makes_a_hole() {
                 fs::write(&path, changed).unwrap();
                 fs::write(&points, &point).unwrap();
                 let (_dirs, log) = home.open();
-                let end = log.log_end_offset();
-                assert_eq!(end, Offset(batch), "bit {bit} of batch {batch}, {synced} synced");
+                let found = (log.log_end_offset(), log.damaged_offsets().pop());
+                let expected = if batch < i64::from(synced).min(9) {
+                    (Offset(10), Some(Offset(batch)..Offset(batch + 1)))
+                } else {
+                    (Offset(batch), None)
+                };
+                assert_eq!(found, expected, "bit {bit} of batch {batch}, {synced} synced");
+                log.remove_manifest().unwrap();
             }
             position += BatchHeader::parse(&bytes[position..]).unwrap().size();
         }

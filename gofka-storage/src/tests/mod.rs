@@ -14,6 +14,6 @@ mod model;
 pub(crate) mod old_formats;
 mod read;
 mod recovery;
-mod repair;
+
 mod retention;
 mod shortened_while_open;

@@ -126,11 +126,12 @@ fn after_a_clean_stop_nothing_is_scanned_and_everything_is_there() {
     assert!(retried.duplicate);
     assert_eq!(retried.first_offset, Offset(78));
     drop((dirs, log));
-    // Without the marker, it is still below the recovery point, so only a reader finds it.
+    // Without the marker, it is still below the recovery point, so the log keeps its end.
     let (dirs, log) = home.open();
     assert_eq!(log.log_end_offset(), Offset(81));
     drop((dirs, log));
-    // Without a recovery point, the same bit ends the log.
+    // Without a recovery point and a manifest, the same bit ends the log.
+    fs::remove_file(home.log_dir().join(crate::names::MANIFEST)).unwrap();
     fs::remove_file(home.root.path().join("recovery-point-offset-checkpoint")).unwrap();
     let (_dirs, log) = home.open();
     assert!(log.log_end_offset() < Offset(81));
@@ -334,9 +335,8 @@ fn a_log_cut_below_its_recovery_point_is_not_believed_to_be_on_the_disk() {
         drop((dirs, log));
         let path = home.log_dir().join(format!("{:020}.log", 0));
         let at = boundaries(&fs::read(&path).unwrap());
-        // The last batch has to be whole, of the one before only the header has.
-        let (batch, end) = if byte == 62 { (4, 4) } else { (3, 3) };
-        flip(&path, at[batch] + byte);
+        let end = 4;
+        flip(&path, at[4] + byte);
         let points = home.root.path().join("recovery-point-offset-checkpoint");
         assert_eq!(fs::read_to_string(&points).unwrap(), checkpoint_of("orders 0 5\n"));
         assert_eq!(reopened_end(&home), end);

@@ -4,7 +4,9 @@ use std::fs;
 use std::path::Path;
 
 use compat_tests::broker::Kind;
+use compat_tests::process::eventually;
 use compat_tests::shell::Shell;
+use compat_tests::time_limits::HANG;
 
 const SEGMENT: &str = "00000000000000000000.log";
 const MISSING: &str = "node 0: records\twarning\tsynced records were missing";
@@ -63,8 +65,8 @@ fn a_corrupt_batch_is_reported_after_a_read_until_it_is_deleted() {
     shell.broker.resume();
 
     assert_eq!(shell.run("consume orders --to end", "").out, "");
-    let found = shell.run("doctor", "").out;
-    assert!(found.contains("orders-0 has missing or corrupt records at offset 0"), "{found}");
+    let named = "orders-0 has missing or corrupt records at offsets 0 to 0";
+    assert!(eventually(HANG, || shell.run("doctor", "").out.contains(named)));
 
     shell.output("topic trim orders --before 1 --yes", "");
     assert_eq!(shell.output("consume orders --to end", ""), "second\n");

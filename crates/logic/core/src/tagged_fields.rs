@@ -97,6 +97,45 @@ pub const MARKER_TOPIC_ID: i32 = 7_030;
 /// marker may be written, as a compact array of 4-byte numbers.
 pub const MARKER_LEADER_EPOCHS: i32 = 7_031;
 
+/// In AlterReplicaLogDirs: a [`DamagedReplica`] of this broker, whose loss the operator accepts.
+/// The response is empty, or says why the replica is still damaged.
+pub const ACCEPT_LOSS: i32 = 7_032;
+
+/// A replica with missing or corrupt records.
+#[derive(Clone, Debug, PartialEq, Eq, serde::Serialize, serde::Deserialize)]
+pub struct DamagedReplica {
+    /// The topic.
+    pub topic: String,
+    /// The partition.
+    pub partition: i32,
+    /// The first and the last offset of each range of such records.
+    pub offsets: Vec<(i64, i64)>,
+    /// The same for intact records with transactions whose markers may be among them.
+    pub undecided: Option<(i64, i64)>,
+    /// Why the last repair has failed; `None` until one has.
+    pub repair_error: Option<String>,
+}
+
+impl DamagedReplica {
+    /// The damaged offsets, such as `15 to 29, 45 to 59`.
+    pub fn describe_offsets(&self) -> String {
+        let ranges = self.offsets.iter().map(|(first, last)| format!("{first} to {last}"));
+        ranges.collect::<Vec<_>>().join(", ")
+    }
+}
+
+impl std::fmt::Display for DamagedReplica {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        let Self { topic, partition, .. } = self;
+        if self.offsets.is_empty() {
+            return write!(f, "{topic}-{partition} has an unfinished repair");
+        }
+
+        let offsets = self.describe_offsets();
+        write!(f, "{topic}-{partition} has missing or corrupt records at offsets {offsets}")
+    }
+}
+
 /// A partition without a leader.
 #[derive(Clone, Debug, PartialEq, Eq, serde::Serialize, serde::Deserialize)]
 pub struct WaitingPartition {
@@ -163,4 +202,10 @@ pub struct NodeFacts {
     /// The partitions in which it has found missing or corrupt records, each with an offset.
     #[serde(default)]
     pub unreadable_offsets: Vec<(String, i64)>,
+    /// The same partitions in detail; `None` from 0.5.0 and earlier releases.
+    #[serde(default)]
+    pub damaged_replicas: Option<Vec<DamagedReplica>>,
+    /// One sentence for each follower that refuses to truncate committed records.
+    #[serde(default)]
+    pub refused_truncations: Vec<String>,
 }

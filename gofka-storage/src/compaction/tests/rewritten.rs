@@ -160,6 +160,7 @@ fn segments_that_span_too_many_offsets_together_stay_apart() {
     dirs.close(no_watermark).unwrap();
     drop((dirs, log));
     // The second and the third segment are moved far from the first.
+    std::fs::remove_file(home.log_dir().join(crate::names::MANIFEST)).unwrap();
     let file = |offset: i64| home.log_dir().join(crate::names::file(Offset(offset), "log"));
     for (from, to) in [(2, FAR), (9, FAR + 7)] {
         let mut bytes = std::fs::read(file(from)).unwrap();
@@ -172,6 +173,7 @@ fn segments_that_span_too_many_offsets_together_stay_apart() {
         }
         std::fs::write(file(to), bytes).unwrap();
         std::fs::remove_file(file(from)).unwrap();
+        std::fs::remove_file(file(from).with_extension("index")).unwrap();
     }
     let (dirs, log) = home.open();
     assert_eq!(log.log_end_offset(), Offset(FAR + 8));

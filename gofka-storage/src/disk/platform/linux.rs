@@ -94,3 +94,10 @@ pub(crate) fn stream_into_page_cache(file: &File, mut bytes: Range<u64>) -> io::
     }
     Ok(())
 }
+
+/// Another descriptor of `file`, whose reads bypass the page cache; `None` without support for it.
+pub(crate) fn open_direct(file: &File) -> Option<File> {
+    let path = format!("/proc/self/fd/{}", file.as_raw_fd());
+    let flags = OFlags::RDONLY | OFlags::DIRECT | OFlags::CLOEXEC;
+    rustix::fs::open(path, flags, Mode::empty()).ok().map(File::from)
+}

@@ -59,3 +59,8 @@ pub(crate) fn blocks_read() -> i64 {
 pub(crate) fn page_cache_id(_path: &Path) -> Option<String> {
     None
 }
+
+/// All reads go through the page cache.
+pub(crate) fn open_direct(_file: &File) -> Option<File> {
+    None
+}

@@ -61,7 +61,10 @@ pub async fn handle(context: &RequestContext, request: DescribeLogDirsRequest) -
 fn node_facts(context: &RequestContext, dirs: &[DirDescription]) -> Option<NodeFacts> {
     let broker = &context.broker;
     let full = dirs.iter().filter(|dir| dir.low_on_space);
-    let unreadable = broker.partitions.dirs().unreadable_offsets().into_iter();
+    let damaged = broker.partitions.damaged();
+    let unreadable = damaged.iter().filter_map(|replica| {
+        Some((format!("{}-{}", replica.topic, replica.partition), replica.offsets.first()?.0))
+    });
     Some(NodeFacts {
         node: broker.node.0,
         time_ms: context.now.wall.0,
@@ -72,7 +75,9 @@ fn node_facts(context: &RequestContext, dirs: &[DirDescription]) -> Option<NodeF
         is_cut_off: broker.partitions.may_be_replaced() && !broker.controller.hears_quorum(),
         has_lost_synced_records: broker.partitions.dirs().has_lost_synced_records(),
         kept_truncations: broker.partitions.dirs().kept_truncations(),
-        unreadable_offsets: unreadable.map(|(name, offset)| (name.to_string(), offset.0)).collect(),
+        unreadable_offsets: unreadable.collect(),
+        damaged_replicas: Some(damaged),
+        refused_truncations: broker.partitions.refused_truncations(),
     })
 }
 

@@ -12,6 +12,7 @@ use gofka_core::config::is_sensitive;
 use gofka_core::ids::{TopicId, TopicName};
 use gofka_core::secrets::holds_secret;
 use gofka_core::security::SecurityRequest;
+use gofka_core::tagged_fields::DamagedReplica;
 use gofka_core::time::TimestampMs;
 use gofka_node::audit::{self, TARGET};
 use gofka_node::log;
@@ -58,6 +59,12 @@ pub(crate) fn security_changed(context: &RequestContext, request: &SecurityReque
 pub(crate) fn balancing_changed(context: &RequestContext, request: gofka_balance::Request) {
     let (principal, peer, client) = who(context);
     log::info!(target: TARGET, ?request, principal, %peer, client, "balancing changed");
+}
+
+/// An operator gives up the damaged records of a replica.
+pub(crate) fn loss_accepted(context: &RequestContext, replica: &DamagedReplica) {
+    let (principal, peer, client) = who(context);
+    log::info!(target: TARGET, principal, %peer, client, "loss accepted: {replica}");
 }
 
 /// The broker writes to the object store on a client's request; `what` says why.

@@ -233,6 +233,7 @@ async fn stay(controller: Controller, node: NodeId, epoch: BrokerEpoch, partitio
                     }
                 };
                 step_aside(partitions.without_room(), "the disk is full").await;
+                step_aside(partitions.damaged_leaders(), "replicas are being repaired").await;
                 has_kept_up = has_kept_up || !slow_link::is_left_behind(&image, node);
                 let mut disks = partitions.dirs().pending_io().iter();
                 let blames_disk =

@@ -124,7 +124,7 @@ fn begin<C: CoordinatorType>(
     tasks.spawn(async move {
         tokio::select! {
             () = inner.shared.stop.cancelled() => {}
-            loaded = load::load(partition, limits) => match loaded {
+            loaded = load::load(partition.clone(), limits) => match loaded {
                 Ok(loaded) => {
                     loading.activate(loaded, inner.options.clock.now());
                     log::debug!(partition = %name, "loaded the coordinator state");
@@ -135,7 +135,8 @@ fn begin<C: CoordinatorType>(
                         "could not load the coordinator state; retrying"
                     );
                     loading.stop();
-                    tokio::time::sleep(RETRY_PAUSE).await;
+                    let pause = tokio::time::timeout(RETRY_PAUSE, load::end_of_damage(&partition));
+                    inner.shared.stop.run_until_cancelled(pause).await;
                     inner.shared.reload.notify_one();
                 }
             }

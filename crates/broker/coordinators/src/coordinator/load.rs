@@ -27,6 +27,11 @@ pub(super) async fn load<C: CoordinatorType>(
 ) -> Result<C, ErrorCode> {
     let end = partition.log().log_end_offset();
     loop {
+        // A repair may be replacing the segments, so that they do not fit together yet.
+        while partition.log().is_damaged() && partition.is_being_repaired() {
+            tokio::time::sleep(REPAIR_PAUSE).await;
+        }
+
         let (limits, partition_here) = (limits.clone(), partition.clone());
         let loaded = blocking(move || {
             let mut machine = C::new(limits);
@@ -39,6 +44,15 @@ pub(super) async fn load<C: CoordinatorType>(
                 tokio::time::sleep(REPAIR_PAUSE).await;
             }
             loaded => return loaded,
+        }
+    }
+}
+
+/// Returns when the partition has been seen damaged, and then whole.
+pub(super) async fn end_of_damage(partition: &Partition) {
+    for awaited in [true, false] {
+        while partition.log().is_damaged() != awaited {
+            tokio::time::sleep(REPAIR_PAUSE).await;
         }
     }
 }

@@ -10,6 +10,7 @@ use gofka_core::config::{ConfigLayers, broker_setting, topic_setting};
 use gofka_core::error::ErrorCode;
 use gofka_core::ids::{Offset, PartitionIndex};
 use gofka_core::record::Compression;
+use gofka_core::tagged_fields::DamagedReplica;
 use gofka_core::time::Now;
 use gofka_node::log;
 use gofka_raft::{MetadataImage, TopicImage};
@@ -97,6 +98,18 @@ impl SchemaLeader {
         // The registry that had the topic before may have written to it during the hand-over.
         self.0.reload_if_behind();
         self.0.look(|shard| (shard.snapshot(), shard.record_bytes_max()))
+    }
+
+    /// The damage that keeps the shard from loading, unless a repair may still succeed.
+    pub fn lasting_damage(&self) -> Option<DamagedReplica> {
+        let partition = self.0.partition();
+        let damage = partition.damage()?;
+        (self.0.is_stopped() && !partition.is_being_repaired()).then_some(damage)
+    }
+
+    /// The log end offset when an operator last accepted a loss of records in `_schemas`.
+    pub fn accepted_loss_at(&self) -> Option<Offset> {
+        self.0.partition().log().accepted_loss_at()
     }
 
     /// Appends the records of a decision that was made on a snapshot of this shard.

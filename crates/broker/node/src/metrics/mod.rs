@@ -5,6 +5,7 @@
 //! gauges that mirror state are read from it at each scrape (`state`).
 
 mod access;
+mod damage;
 mod gauges;
 mod histogram;
 mod labels;
@@ -29,6 +30,7 @@ use prometheus_client::metrics::gauge::Gauge;
 use prometheus_client::registry::Registry;
 
 pub use access::{AccessMetrics, CERTIFICATE_LOGIN, HTTP_LOGIN, UNKNOWN_LOGIN};
+pub use damage::DamageMetrics;
 use histogram::AtomicHistogram;
 use labels::{
     ConsumedLabels, PartitionLabels, RebalanceLabels, ResultLabels, TopicLabel, TopicLabels,

@@ -13,6 +13,7 @@ use prometheus_client::encoding::{DescriptorEncoder, EncodeMetric};
 use prometheus_client::metrics::MetricType;
 use prometheus_client::metrics::counter::ConstCounter;
 
+use super::damage::{self, DamageMetrics};
 use super::gauges::gauges;
 use super::labels::{
     BuildLabels, DirLabels, GroupLabels, LagLabels, ListenerLabels, LogDirLabels, PartitionLabels,
@@ -145,6 +146,8 @@ pub struct ReplicationMetrics {
     pub awaited_voters: BTreeMap<i32, u64>,
     /// How often records that may have been acknowledged were truncated here.
     pub kept_truncations: u64,
+    /// The replicas here that have missing or corrupt records.
+    pub damage: DamageMetrics,
 }
 
 /// Transactions, at their coordinator and in partitions.
@@ -313,7 +316,8 @@ fn recovery(encoder: &mut DescriptorEncoder, metrics: &ReplicationMetrics) -> fm
     let help = "Log truncations that removed records which may have been acknowledged. A copy of \
                 the records is kept";
     let metric = encoder.encode_descriptor("kept_truncations", help, None, MetricType::Counter)?;
-    ConstCounter::new(metrics.kept_truncations).encode(metric)
+    ConstCounter::new(metrics.kept_truncations).encode(metric)?;
+    damage::encode(encoder, &metrics.damage)
 }
 
 fn disks(

@@ -94,6 +94,17 @@ fn replication() -> ReplicationMetrics {
         waiting_partitions: [(3, 51)].into(),
         awaited_voters: [(4, 1)].into(),
         kept_truncations: 52,
+        damage: DamageMetrics {
+            replicas: vec![gofka_core::tagged_fields::DamagedReplica {
+                topic: "t".to_owned(),
+                partition: 1,
+                offsets: vec![(5, 9), (20, 21)],
+                undecided: None,
+                repair_error: None,
+            }],
+            repairs: 53,
+            scrub_passes: 54,
+        },
     }
 }
 
@@ -190,6 +201,10 @@ const PROMISED: &[&str] = &[
     "gofka_waiting_partitions{replica=\"3\"} 51",
     "gofka_raft_waiting_for_voter{replica=\"4\"} 1",
     "gofka_kept_truncations_total 52",
+    "gofka_damaged_replicas 1",
+    r#"gofka_damaged_offsets{topic="t",partition="1",first_offset="5",last_offset="21"} 7"#,
+    "gofka_replica_repairs_total 53",
+    "gofka_scrub_passes_total 54",
     "gofka_isr_shrinks_total 1",
     "gofka_isr_expands_total 2",
     "gofka_transactions{state=\"Ongoing\"} 30",

@@ -146,6 +146,9 @@ impl Partition {
         let epoch = options.epoch.unwrap_or(status.epoch());
         let checked = status.check_append(options.origin, options.waits_for_all);
         checked.map_err(|code| BatchRejection::new(code, ""))?;
+        if self.awaits_producer_state() {
+            return Err(BatchRejection::new(ErrorCode::NotLeaderOrFollower, ""));
+        }
         let config = self.config.load();
         if matches!(config.schema_rule, SchemaRule::RegistryStore)
             && options.origin == Origin::Client

@@ -246,7 +246,7 @@ impl MetadataChange<'_> {
         let name =
             TopicPartition { topic: topic.name.clone(), partition: PartitionIndex(index as i32) };
         let found = self.loaded.as_mut().map(|loaded| loaded.remove(&name));
-        let is_created = !matches!(found, Some(Some(_)));
+        let may_be_lost = !matches!(&found, Some(Some(log)) if log.lost_end().is_none());
         let log = match found {
             Some(Some(log)) => Ok(log),
             Some(None) if options.dirs.is_any_offline() => return Ok(Slot::Lost),
@@ -274,9 +274,10 @@ impl MetadataChange<'_> {
         if options.has_rebuilt_metadata || !self.new.compares_logs() {
             partition.leadership.runner().protect_records(&*partition.log);
         }
-        if is_created && self.has_existed(&topic.partitions[index]) {
+        if may_be_lost && self.has_existed(&topic.partitions[index]) {
             partition.note_lost_log();
         }
+        partition.set_awaits_repair(partition.log.is_damaged());
         self.set_stored(std::iter::once(&partition));
         self.set_leadership(&partition, &topic.partitions[index]);
         Ok(Slot::Here(partition))

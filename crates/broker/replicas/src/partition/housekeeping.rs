@@ -17,10 +17,14 @@ use tokio::time::Instant;
 use super::partitions::Partitions;
 use super::read::Isolation;
 use super::replica::Partition;
+use super::scrub;
 
 /// How often free space is looked at beside the looks of appends: a producer that waits for room
 /// hears of it, and so does who watches the log.
 const SPACE_INTERVAL: Duration = Duration::from_secs(1);
+/// How often the logs are asked whether they have found damage that no read has reported.
+const DAMAGE_INTERVAL: Duration = Duration::from_secs(1);
+
 /// How often recovery points are written where they have moved: what was written since is read
 /// whole by a start after a crash.
 const RECOVERY_POINT_INTERVAL: Duration = Duration::from_secs(5);
@@ -43,6 +47,7 @@ pub(super) fn spawn(partitions: &Partitions) {
     let every = |interval: Interval, work| repeat(partitions, start, interval, work);
     flush_when_due(partitions);
     every(|_| SPACE_INTERVAL, Work::Inline(look_at_space));
+    every(|_| DAMAGE_INTERVAL, Work::Inline(Partitions::report_new_damage));
     every(|p| p.settings().replica_lag_max.min(LAG_INTERVAL_MAX) / 2, Work::Inline(look_at_lag));
     every(|p| p.settings().retention_interval, Work::Blocking(apply_retention));
     for dir in 0..partitions.dirs().count() {
@@ -53,6 +58,8 @@ pub(super) fn spawn(partitions: &Partitions) {
         partitions.tasks().0.spawn(blocking(move || checkpoint_recovery_points(&first, dir)));
         let work = Work::InDirectory(checkpoint_recovery_points, dir);
         every(|_| RECOVERY_POINT_INTERVAL, work);
+        every(|_| scrub::FILES_INTERVAL, Work::InDirectory(scrub::find_removed_files, dir));
+        every(scrub::interval, Work::InDirectory(scrub::run, dir));
     }
     every(|p| p.settings().producer_check_interval, Work::Blocking(expire_producers));
     every(|_| PURGE_INTERVAL, Work::BlockingIf(|p| p.dirs().has_deleted(), purge));
@@ -262,6 +269,7 @@ fn compact_one(partitions: &Partitions, partition: &Partition) {
         ),
         Err(error) => {
             log::error!(partition = %partition.name(), %error, "compaction failed");
+            partition.suspect(&error);
         }
     }
 }

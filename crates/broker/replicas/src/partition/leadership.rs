@@ -177,7 +177,7 @@ impl Partition {
         now: Now,
     ) {
         let told = image.appointment(brokers);
-        if self.prepare_to_lead(&told, dirs, now) {
+        if self.prepare_to_lead(&told, dirs, now) && self.settle_lost_end(&told, dirs) {
             self.leadership.runner.set_leadership(&mut Owner(self), &told, now.monotonic);
         }
         self.tell_removed();

@@ -7,7 +7,7 @@
 use std::collections::HashMap;
 use std::str::FromStr;
 use std::sync::Arc;
-use std::sync::atomic::AtomicBool;
+use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::time::Duration;
 
 use arc_swap::ArcSwap;
@@ -28,13 +28,13 @@ use tokio::sync::{Mutex, Notify, watch};
 use tokio_util::sync::CancellationToken;
 
 use super::apply_metadata::MetadataChange;
-use super::corrupt_records::CorruptRecords;
 use super::flusher::Flusher;
 use super::housekeeping;
 use super::isr_changes::IsrChanges;
 use super::journal_threads::JournalThreads;
 use super::lease::BrokerLease;
 use super::map::PartitionMap;
+use super::repair_queue::RepairQueue;
 use super::replica::{Partition, PartitionShared};
 use super::replica_reports::UnavailableReplicas;
 use super::settings::PartitionSettings;
@@ -81,7 +81,7 @@ pub(super) struct Inner {
     unsynced: Arc<Unsynced<Partition>>,
     unsettled: Arc<Unsettled<Partition>>,
     isr_changes: Arc<IsrChanges<Partition>>,
-    corrupt_records: CorruptRecords,
+    repairs: RepairQueue,
     pub(super) unavailable_replicas: UnavailableReplicas,
     map: ArcSwap<PartitionMap>,
     /// The image that the map was made from; held while the next one is applied.
@@ -90,6 +90,7 @@ pub(super) struct Inner {
     /// By which this broker leads.
     lease: Arc<BrokerLease>,
     has_suspended: AtomicBool,
+    scrub_passes: AtomicU64,
     stop: CancellationToken,
     tasks: Tasks,
     cleaner_throttle: Throttle,
@@ -133,13 +134,14 @@ impl Partitions {
             unsynced,
             unsettled: Arc::new(Unsettled::new()),
             isr_changes: Arc::new(IsrChanges::new()),
-            corrupt_records: CorruptRecords::default(),
+            repairs: RepairQueue::default(),
             unavailable_replicas: UnavailableReplicas::default(),
             map: ArcSwap::default(),
             applied: Arc::new(Mutex::new(empty.clone())),
             applied_images: watch::Sender::new(empty),
             lease: Arc::new(lease),
             has_suspended: AtomicBool::new(false),
+            scrub_passes: AtomicU64::new(0),
             stop: CancellationToken::new(),
             tasks: Tasks::new(),
             cleaner_throttle: Throttle::default(),
@@ -149,6 +151,7 @@ impl Partitions {
         let partitions = Self { inner };
         let loaded = partitions.load(image.clone()).await?;
         partitions.apply_with(image, Some(loaded)).await;
+        partitions.report_new_damage();
         housekeeping::spawn(&partitions);
         partitions.spawn_mover();
         Ok(partitions)
@@ -317,9 +320,9 @@ impl Partitions {
         &self.inner.options.settings
     }
 
-    /// Records that have changed on the disk here, to be repaired from other replicas.
-    pub fn corrupt_records(&self) -> &CorruptRecords {
-        &self.inner.corrupt_records
+    /// The replicas that wait for a check or a repair.
+    pub fn repairs(&self) -> &RepairQueue {
+        &self.inner.repairs
     }
 
     /// Changes of in-sync replicas that the leaders here want.
@@ -329,6 +332,15 @@ impl Partitions {
 
     pub(super) fn unsettled(&self) -> &Unsettled<Partition> {
         &self.inner.unsettled
+    }
+
+    /// How often the background check has finished a log directory.
+    pub fn scrub_passes(&self) -> u64 {
+        self.inner.scrub_passes.load(Ordering::Relaxed)
+    }
+
+    pub(super) fn scrub_counter(&self) -> &AtomicU64 {
+        &self.inner.scrub_passes
     }
 
     pub(super) fn suspended_flag(&self) -> &AtomicBool {
@@ -428,7 +440,7 @@ impl Inner {
             unsynced: self.unsynced.clone(),
             unsettled: self.unsettled.clone(),
             isr_changes: self.isr_changes.clone(),
-            corrupt_records: self.corrupt_records.clone(),
+            repairs: self.repairs.clone(),
             unavailable_replicas: self.unavailable_replicas.clone(),
             lease: self.lease.clone(),
             replica_lag_max: self.options.settings.replica_lag_max,

@@ -176,7 +176,7 @@ impl Partition {
             aborted = self
                 .log
                 .aborted_transactions(request.from, read.next_offset)
-                .map_err(|error| self.storage_failure(&error, "read"))?;
+                .map_err(|error| self.read_failure(&error.into(), request.from))?;
             if self.log.log_start_offset() > request.from {
                 // Retention may have taken what tells of them since the records were found.
                 return Err(ErrorCode::OffsetOutOfRange);
@@ -231,9 +231,20 @@ impl Partition {
         Ok(if is_cached { records } else { Records::Loaded(bytes) })
     }
 
-    /// Whether other replicas are being asked for records that are corrupt here.
-    pub fn is_being_repaired(&self) -> bool {
-        self.is_replicated() && self.shared.corrupt_records.is_being_repaired(self.name())
+    /// Reads batches from the object store, whether or not the disk has them. Empty if `from` is
+    /// not uploaded, and `None` while the batches are being downloaded.
+    pub(crate) fn read_uploaded(
+        &self,
+        from: Offset,
+        max_bytes: usize,
+    ) -> Result<Option<Bytes>, ErrorCode> {
+        match self.remote() {
+            Some(remote) if (remote.stored.start..remote.stored.end).contains(&from) => {
+                let batches = remote.read(from..remote.stored.end, max_bytes, true)?;
+                Ok(batches.map(|batches| batches.bytes))
+            }
+            _ => Ok(Some(Bytes::new())),
+        }
     }
 
     /// Does `work`, which may let go of the oldest records, and has followers hear if it did.
@@ -256,15 +267,10 @@ impl Partition {
         if let ReadError::Storage(storage) = error
             && !matches!(storage, StorageError::Closed)
         {
-            log::error!(partition = %self.name(), %error, "storage failed during read");
-            self.log.note_failed_read(from, storage);
-        }
-        if matches!(error, ReadError::Storage(StorageError::Corrupt { .. })) {
-            if self.is_replicated() {
-                self.shared.corrupt_records.found(self.name(), from);
-            } else {
-                self.log.note_corrupt(from);
+            if !self.is_known_damage(storage) {
+                log::error!(partition = %self.name(), %from, %error, "storage failed during read");
             }
+            self.suspect(storage);
         }
         error.code()
     }

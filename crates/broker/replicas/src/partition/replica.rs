@@ -17,11 +17,11 @@ use gofka_node::log;
 use gofka_node::metrics::PartitionMetrics;
 use gofka_storage::{DirNumbers, Log, StorageError};
 
-use super::corrupt_records::CorruptRecords;
 use super::flusher::{FlushState, Flusher};
 use super::isr_changes::IsrChanges;
 use super::leadership::Leadership;
 use super::lease::BrokerLease;
+use super::repair_queue::RepairQueue;
 use super::replica_reports::UnavailableReplicas;
 use super::tier::Tier;
 use super::unsettled::Unsettled;
@@ -47,8 +47,8 @@ pub(super) struct PartitionShared {
     pub(super) unsettled: Arc<Unsettled<Partition>>,
     /// Changes of in-sync replicas to ask the controller for.
     pub(super) isr_changes: Arc<IsrChanges<Partition>>,
-    /// Records that have changed on the disk, to be repaired from other replicas.
-    pub(super) corrupt_records: CorruptRecords,
+    /// The replicas that wait for a check or a repair.
+    pub(super) repairs: RepairQueue,
     /// Reports for the controller.
     pub(super) unavailable_replicas: UnavailableReplicas,
     /// By which this broker leads.
@@ -65,6 +65,8 @@ pub struct Partition {
     pub(super) config: ArcSwap<TopicConfig>,
     /// Whether `config` has `schema.validation`. Produce reads this for every batch.
     pub(super) validates_schemas: AtomicBool,
+    /// See [`Partition::awaits_repair`].
+    pub(super) awaits_repair: AtomicBool,
     pub(super) leadership: Leadership,
     pub(super) tier: Tier,
     flush_state: FlushState,
@@ -97,6 +99,7 @@ impl Partition {
             config: ArcSwap::new(config),
             leadership,
             tier: Tier::default(),
+            awaits_repair: AtomicBool::new(false),
             flush_state: FlushState::default(),
             queued_for_background_flush: AtomicBool::new(false),
             flushed_early: AtomicU64::new(u64::MAX),
@@ -278,7 +281,10 @@ impl Partition {
                 self.shared.unavailable_replicas.no_room(partition);
             }
         } else {
-            log::error!(partition = %self.name(), %error, "storage failed during {doing}");
+            if !self.is_known_damage(error) {
+                log::error!(partition = %self.name(), %error, "storage failed during {doing}");
+            }
+            self.suspect(error);
         }
         // What passes by itself, a full disk above all, leaves the partition in service.
         if matches!(error, StorageError::Offline { .. }) {

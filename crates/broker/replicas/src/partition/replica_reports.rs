@@ -2,7 +2,7 @@
 //!
 //! Written by partitions, housekeeping and `apply_metadata`; read by `unavailable_replicas`.
 
-use std::collections::HashMap;
+use std::collections::{HashMap, HashSet};
 use std::mem;
 use std::sync::Arc;
 use std::time::Duration;
@@ -30,6 +30,8 @@ struct Shared {
     /// The partitions without room, each with the time of the report and whether the report was
     /// read.
     without_room: Mutex<HashMap<Key, (Instant, bool)>>,
+    /// The damaged leaders whose records another in-sync replica has.
+    damaged: Mutex<HashSet<Key>>,
 }
 
 impl UnavailableReplicas {
@@ -56,6 +58,15 @@ impl UnavailableReplicas {
             (concerned(partition) && !mem::replace(is_read, true)).then_some(*partition)
         };
         without_room.iter_mut().filter_map(is_new).collect()
+    }
+
+    pub(super) fn damaged(&self, partition: Key) {
+        self.0.damaged.lock().insert(partition);
+        self.wake();
+    }
+
+    pub(super) fn take_damaged(&self) -> Vec<Key> {
+        self.0.damaged.lock().drain().collect()
     }
 
     /// Returns when there is a new report.

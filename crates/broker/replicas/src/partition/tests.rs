@@ -249,7 +249,7 @@ async fn a_log_that_may_be_in_an_offline_directory_is_not_recreated() {
 }
 
 #[tokio::test]
-async fn a_read_of_a_removed_segment_is_noted_for_the_doctor() {
+async fn a_read_of_a_removed_segment_has_that_segment_verified() {
     let mut fixture = Fixture::start("fsync").await;
     fixture.create("t", 1, 1).await;
     let appended = append(&fixture.partition(0), batch(1)).unwrap();
@@ -259,7 +259,10 @@ async fn a_read_of_a_removed_segment_is_noted_for_the_doctor() {
     let partition = fixture.partition(0);
     std::fs::remove_file(partition.log().dir().join(format!("{:020}.log", 0))).unwrap();
     assert_eq!(read(&partition, 0).unwrap_err(), ErrorCode::KafkaStorageError);
-    assert_eq!(partition.log().unreadable_offset(), Some(Offset::ZERO));
+
+    let mut job = fixture.partitions.repairs().next().await;
+    partition.log().verify(job.suspects.remove(0), &|_| true).unwrap();
+    assert_eq!(partition.damage().unwrap().offsets, [(0, 0)]);
 }
 
 #[tokio::test]

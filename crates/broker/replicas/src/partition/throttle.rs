@@ -1,6 +1,7 @@
 //! How fast the cleaner may go (`log.cleaner.io.max.bytes.per.second`).
 //!
-//! Used by the cleaner's one thread. Waits on a condition, so that a stop need not wait for it.
+//! Used by the cleaner's one thread, and for the pauses of the background check. Waits on a
+//! condition, so that a stop need not wait for it.
 
 use std::time::Duration;
 
@@ -50,6 +51,13 @@ impl Throttle {
             state.rate.take_back(bytes);
         }
         passed
+    }
+
+    /// Waits for `time`, whatever the rate is; false when all waiting is over.
+    pub(super) fn pause(&self, time: Duration) -> bool {
+        let mut state = self.state.lock();
+        self.stopped.wait_while_for(&mut state, |state| !state.stop, time);
+        !state.stop
     }
 
     /// Lets nothing through any more.

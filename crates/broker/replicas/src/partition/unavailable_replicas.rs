@@ -1,5 +1,5 @@
 //! The replicas on this broker that need a failover, because their log directory is offline or
-//! full.
+//! full, or because they are damaged.
 //!
 //! Partitions and housekeeping report them (`replica_reports`). `cluster/lifecycle.rs` reads them
 //! here and informs the controller.
@@ -47,6 +47,11 @@ impl Partitions {
             let partition = topic.and_then(|topic| topic.partitions.get(index.0 as usize));
             partition.is_some_and(|it| it.isr.len() > 1 && it.isr.contains(&self.node()))
         })
+    }
+
+    /// The leaders that should hand over while they are repaired. Each report is read once.
+    pub fn damaged_leaders(&self) -> Vec<(TopicId, PartitionIndex)> {
+        self.unavailable_replicas().take_damaged()
     }
 
     /// Returns when more replicas may be lost or without room.

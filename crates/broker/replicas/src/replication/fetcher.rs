@@ -37,6 +37,8 @@ const FAILURE_PAUSE: Duration = Duration::from_millis(20);
 const FIRST_FETCH_WAIT: Duration = Duration::from_millis(250);
 /// Before a log directory that is full or stalled is checked again.
 const CROWDED_PAUSE: Duration = Duration::from_secs(1);
+/// Before it is checked again whether a replica has been repaired.
+const REPAIR_PAUSE: Duration = Duration::from_millis(100);
 /// Before it is asked again how long copying has to wait: the limit may have been raised.
 const LIMITED_PAUSE: Duration = Duration::from_secs(1);
 
@@ -195,6 +197,9 @@ impl Fetcher {
         let is_safe = || follower.partition.log().synced_offset() >= following.position.offset;
         if follower.partition.is_suspended() || follower.has_no_room() {
             CROWDED_PAUSE
+        } else if !follower.is_in_sync && follower.partition.awaits_repair() {
+            // A fetch would take it into the ISR, and so let it lead.
+            REPAIR_PAUSE
         } else if follower.partition.config().durability == Durability::Fsync && !is_safe() {
             // An answer that was given up is still being written, or the setting is new, and the
             // partition is about to move to a fetcher that syncs.

@@ -3,7 +3,7 @@
 //!
 //! Owned by `Broker`. One task assigns partitions to fetchers (`assign`), and each fetcher has two
 //! that receive records (`fetcher` and `stream`). Further tasks request ISR changes (`isr`), repair
-//! corrupt records (`repair`), query the offsets of remote partitions (`peer_lag`), and renew the
+//! damaged logs (`repair`), query the offsets of remote partitions (`peer_lag`), and renew the
 //! leader lease (`leader_lease`). [`Replication::stop`] joins them before the logs are closed.
 //! `gofka_core::replica` makes the decisions, through `partition/`.
 
@@ -18,6 +18,7 @@ mod links;
 mod options;
 mod peer_lag;
 mod repair;
+mod repair_sources;
 mod session;
 mod stalls;
 pub mod stream;
@@ -27,17 +28,22 @@ use std::sync::Arc;
 
 use gofka_node::quorum_runtime::QuorumRuntime;
 use gofka_node::tasks::Tasks;
+use gofka_storage::RepairError;
 pub use links::{Links, Reply, call_body};
 pub use options::COMMIT_NEWS_WAIT;
 pub use options::{ReplicationOptions, ReplicationSettings};
 pub use peer_lag::{Oldest, PeerLag, Reader};
+use repair::Repairer;
 use tokio_util::sync::CancellationToken;
+
+use crate::partition::Partition;
 
 /// The running tasks.
 #[derive(Debug)]
 pub struct Replication {
     /// The lag of groups on partitions that only other brokers hold.
     pub peer_lag: Arc<PeerLag>,
+    repairer: Repairer,
     stop: CancellationToken,
     tasks: Tasks,
 }
@@ -53,10 +59,13 @@ impl Replication {
         tasks.spawn_on(stop.clone().run_until_cancelled_owned(lease), quorum.handle());
         let watchdog = stalls::watch(probe(), options.partitions.clone());
         tasks.spawn_on(stop.clone().run_until_cancelled_owned(watchdog), quorum.handle());
+        let repairer = Repairer { options: options.clone(), stop: stop.clone() };
+        for _ in 0..repair::TASKS {
+            tasks.spawn(repairer.clone().run());
+        }
         for task in [
             Box::pin(isr::run(options.clone()))
                 as std::pin::Pin<Box<dyn Future<Output = ()> + Send>>,
-            Box::pin(repair::run(options.clone())),
             Box::pin(peer_lag::run(options.clone(), peer_lag.clone())),
             Box::pin(assign::run(options, tasks.clone())),
         ] {
@@ -68,7 +77,17 @@ impl Replication {
                 }
             });
         }
-        Self { peer_lag, stop, tasks }
+        Self { peer_lag, repairer, stop, tasks }
+    }
+
+    /// Gives up the damaged records of `partition` that no other copy has.
+    pub async fn accept_loss(&self, partition: Arc<Partition>) -> Result<(), RepairError> {
+        let (sender, result) = tokio::sync::oneshot::channel();
+        let repairer = self.repairer.clone();
+
+        // The work continues if the operator's connection closes.
+        self.tasks.spawn(async move { drop(sender.send(repairer.accept_loss(&partition).await)) });
+        result.await.unwrap_or(Err(RepairError::Interrupted))
     }
 
     /// Ends every task and waits for it.

@@ -1,132 +1,175 @@
-//! Repairs corrupt records on this broker with the bytes of other replicas.
+//! Repairs the damaged replicas of this broker from their other copies (ADR 44).
 //!
-//! All replicas hold the same bytes, so the records are rewritten at their old position, and
-//! neither the leader nor the ISR changes.
+//! A few tasks take replicas from the `RepairQueue`. Each attempt runs on a blocking thread, which
+//! its task awaits even at a stop.
 
+use std::pin::pin;
 use std::sync::Arc;
 use std::time::Duration;
 
-use gofka_core::error::ErrorCode;
-use gofka_core::ids::{NodeId, Offset};
-use gofka_core::record::{Batch, split};
 use gofka_node::log;
 use gofka_node::tasks::blocking;
-use gofka_storage::CorruptRange;
+use gofka_storage::{Log, LogDirs, RepairError, RepairRun};
+use tokio::runtime::Handle;
+use tokio_util::sync::CancellationToken;
 
-use super::{ReplicationOptions, ReplicationSettings, wire};
-use crate::partition::Partition;
+use super::options::ReplicationOptions;
+use super::repair_sources::Sources;
+use crate::partition::{Partition, RepairJob, RepairOutcome};
 
-/// The longest wait for the answer of another replica.
-const ANSWER_LIMIT: Duration = Duration::from_secs(10);
+/// One long repair must not delay all others.
+pub(super) const TASKS: usize = 4;
+/// A leader whose repair takes longer hands the partition over. A shorter repair disturbs the
+/// clients less than a change of the leader would.
+const HAND_OVER_AFTER: Duration = Duration::from_secs(2);
 
-/// Repairs one partition after the other, until the task is stopped.
-pub(super) async fn run(options: Arc<ReplicationOptions>) {
-    let corrupt_records = options.partitions.corrupt_records();
-    loop {
-        let (name, offset) = corrupt_records.next().await;
-        let Ok(partition) = options.partitions.get(&name) else {
-            corrupt_records.dismiss(&name);
-            continue;
-        };
-        let give_up = |problem: &str| {
-            log::error!(
-                partition = %name, problem,
-                "could not use another replica's data to repair unreadable records"
-            );
-            partition.log().note_corrupt(offset);
-            corrupt_records.give_up(&name);
-        };
-        match repair(&options, &partition, offset).await {
-            Ok(true) => corrupt_records.repaired(&name),
-            Ok(false) if corrupt_records.was_just_repaired(&name) => corrupt_records.dismiss(&name),
-            Ok(false) => give_up("no corrupt batch was found"),
-            Err(problem) => give_up(&problem),
-        }
-        partition.wake_waiters();
-    }
+const CANCEL_INTERVAL: Duration = Duration::from_millis(20);
+
+/// [`LogDirs::repair`] or [`LogDirs::accept_loss`].
+type Operation = fn(&LogDirs, &Log, &RepairRun<'_>) -> Result<(), RepairError>;
+
+/// Runs repairs.
+#[derive(Clone, Debug)]
+pub(super) struct Repairer {
+    pub(super) options: Arc<ReplicationOptions>,
+    pub(super) stop: CancellationToken,
 }
 
-/// Repairs all corrupt records in the segment that holds `offset`. Returns whether it had any.
-async fn repair(
-    options: &ReplicationOptions,
-    partition: &Arc<Partition>,
-    offset: Offset,
-) -> Result<bool, String> {
-    let mut next = find(partition, offset).await?;
-    let had_any = next.is_some();
-    while let Some(corrupt) = next {
-        let filled = fill(options, partition, &corrupt).await;
-        filled.map_err(|problem| format!("{corrupt}: {problem}"))?;
-        next = find(partition, offset).await?;
-    }
-    Ok(had_any)
-}
-
-/// Finds the first corrupt records in the segment that holds `offset`.
-async fn find(partition: &Partition, offset: Offset) -> Result<Option<CorruptRange>, String> {
-    let log = partition.log().clone();
-    let found = blocking(move || log.find_corrupt(offset)).await;
-    found.map_err(|error| error.to_string())
-}
-
-/// Overwrites one range of corrupt records in a log with the first copy that fits there.
-async fn fill(
-    options: &ReplicationOptions,
-    partition: &Arc<Partition>,
-    corrupt: &CorruptRange,
-) -> Result<(), String> {
-    let mut problem = "no other replica is in sync".to_owned();
-    for node in others(options, partition) {
-        let copy = match copy(options, partition, node, corrupt.offset()).await {
-            Ok(copy) => copy,
-            Err(error) => {
-                problem = format!("node {node}: {error}");
+impl Repairer {
+    /// Repairs one replica after the other, until the broker stops.
+    pub(super) async fn run(self) {
+        let queue = self.options.partitions.repairs();
+        while let Some(job) = self.stop.run_until_cancelled(queue.next()).await {
+            let Ok(partition) = self.options.partitions.get(&job.name) else {
+                queue.finish(job, &RepairOutcome::NothingFound);
                 continue;
-            }
-        };
-        let (log, place) = (partition.log().clone(), corrupt.clone());
-        let fits = blocking(move || log.repair(&place, &copy)).await;
-        if fits.map_err(|error| error.to_string())? {
-            log::warn!(
-                partition = %partition.name(), damage = %corrupt, from = %node,
-                "repaired corrupt records on disk by copying them from another replica"
-            );
-            return Ok(());
+            };
+
+            let outcome =
+                self.attempt(&partition, &job).await.unwrap_or_else(RepairOutcome::Failed);
+            let gives_up = queue.finish(job, &outcome);
+            log_outcome(&partition, &outcome, gives_up);
+
+            // If no replica is whole, this one is as good as the others, and the ISR needs it.
+            partition.set_awaits_repair(match outcome {
+                RepairOutcome::Repaired | RepairOutcome::NothingFound => false,
+                RepairOutcome::Failed(RepairError::Storage(_) | RepairError::NoSpace(_)) => {
+                    partition.log().is_damaged()
+                }
+                RepairOutcome::Failed(_) => !queue.has_given_up(partition.name()),
+            });
+            partition.wake_waiters();
         }
-        problem = format!(
-            "the records of node {node} from offset {} do not match the corrupt range",
-            corrupt.offset()
-        );
     }
-    Err(problem)
+
+    async fn attempt(
+        &self,
+        partition: &Arc<Partition>,
+        job: &RepairJob,
+    ) -> Result<RepairOutcome, RepairError> {
+        for suspect in job.suspects.clone() {
+            let log = partition.log().clone();
+            let stop = self.stop.clone();
+            blocking(move || log.verify(suspect, &|_| !stop.is_cancelled())).await?;
+        }
+
+        if !partition.log().is_damaged() && !partition.log().needs_rewrite() {
+            return Ok(RepairOutcome::NothingFound);
+        }
+
+        self.copy(partition, LogDirs::repair).await?;
+        Ok(RepairOutcome::Repaired)
+    }
+
+    /// Repairs what the other copies have, and gives up the other damaged records.
+    pub(super) async fn accept_loss(&self, partition: &Arc<Partition>) -> Result<(), RepairError> {
+        let Some(damage) = partition.damage() else { return Ok(()) };
+
+        self.copy(partition, LogDirs::accept_loss).await?;
+        log::warn!(partition = %partition.name(), offsets = damage.describe_offsets(),
+            "an operator has accepted the loss of records; consumers now skip their offsets");
+
+        partition.set_awaits_repair(false);
+        partition.wake_waiters();
+        Ok(())
+    }
+
+    async fn copy(
+        &self,
+        partition: &Arc<Partition>,
+        operation: Operation,
+    ) -> Result<(), RepairError> {
+        let sources = Arc::new(Sources::new(self.options.clone(), partition.clone()));
+        let mut copied =
+            pin!(self.clone().copy_from(sources.clone(), partition.clone(), operation));
+
+        loop {
+            let result = tokio::time::timeout(HAND_OVER_AFTER, &mut copied).await;
+
+            let is_delayed = matches!(
+                result,
+                Err(_) | Ok(Err(RepairError::Storage(_) | RepairError::NoSpace(_)))
+            );
+            if is_delayed && sources.has_in_sync_copy() {
+                partition.set_awaits_repair(true);
+                partition.hand_over();
+            }
+            if let Ok(result) = result {
+                return result;
+            }
+        }
+    }
+
+    /// A truncation that waits for the repair delays its whole log directory.
+    async fn unless_cancelled<T>(&self, log: &Log, fetch: impl Future<Output = T>) -> Option<T> {
+        let mut fetch = pin!(fetch);
+        while !self.stop.is_cancelled() && !log.is_maintenance_awaited() {
+            if let Ok(fetched) = tokio::time::timeout(CANCEL_INTERVAL, &mut fetch).await {
+                return Some(fetched);
+            }
+        }
+
+        None
+    }
+
+    async fn copy_from(
+        self,
+        sources: Arc<Sources>,
+        partition: Arc<Partition>,
+        operation: Operation,
+    ) -> Result<(), RepairError> {
+        let runtime = Handle::current();
+        blocking(move || {
+            let run = RepairRun {
+                source_count: sources.count(),
+                fetch: &|source, from| {
+                    runtime.block_on(
+                        self.unless_cancelled(partition.log(), sources.fetch(source, from)),
+                    )?
+                },
+                is_wanted: &|| !self.stop.is_cancelled(),
+                high_watermark: &|| partition.high_watermark(),
+                now: self.options.clock.now().wall,
+            };
+            let result = operation(self.options.partitions.dirs(), partition.log(), &run);
+
+            // It may have risen while the producer state was replaced.
+            partition.log().note_high_watermark(partition.high_watermark());
+            result
+        })
+        .await
+    }
 }
 
-/// The other in-sync replicas: they have all committed records.
-fn others(options: &ReplicationOptions, partition: &Partition) -> Vec<NodeId> {
-    let image = options.partitions.applied().borrow().clone();
-    let name = partition.name();
-    let isr = image.partition(name.topic.as_str(), name.partition).map(|known| known.isr.clone());
-    let mut others = isr.unwrap_or_default();
-    others.retain(|node| *node != options.node);
-    others
-}
-
-/// Fetches the batches of `node` from `from` on, as many as one answer holds.
-async fn copy(
-    options: &ReplicationOptions,
-    partition: &Partition,
-    node: NodeId,
-    from: Offset,
-) -> Result<Vec<Batch>, String> {
-    let key = partition.id();
-    let ReplicationSettings { partition_max_bytes, response_max_bytes, .. } = options.settings;
-    let body = wire::encode_copy(key, from, partition_max_bytes, response_max_bytes, wire::ALL);
-    let answer = options.links.call(node, wire::FETCH, body, ANSWER_LIMIT).await;
-    let response = wire::decode(answer.map_err(|error| error.to_string())?);
-    let answered = response.and_then(|response| response.partitions.into_iter().next());
-    let answered = answered.ok_or("the response could not be decoded")?;
-    match answered.answer.error {
-        ErrorCode::None => split(answered.records).map_err(|error| error.to_string()),
-        error => Err(error.to_string()),
+fn log_outcome(partition: &Partition, outcome: &RepairOutcome, gives_up: bool) {
+    let partition = partition.name();
+    match outcome {
+        RepairOutcome::Repaired => {
+            log::warn!(%partition, "repaired a damaged replica; check this node's disk");
+        }
+        RepairOutcome::Failed(error) if gives_up => log::error!(%partition, %error,
+            "could not repair a damaged replica, so reads of its damaged offsets fail. The node \
+             keeps trying; `gofka doctor` says what to do"),
+        RepairOutcome::Failed(_) | RepairOutcome::NothingFound => {}
     }
 }

@@ -229,7 +229,10 @@ impl Query {
             _ => partition.check_leader_for_client(epoch),
         };
         led()?;
-        let found = self.look(partition, asked)?;
+        let found = match self.look(partition, asked) {
+            Err(ErrorCode::CorruptMessage) if partition.is_being_repaired() => Err(self.not_yet()),
+            found => found,
+        }?;
         // If this broker has become a follower meanwhile, the result may be incomplete.
         led().map(|()| found)
     }

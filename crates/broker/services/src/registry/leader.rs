@@ -100,6 +100,10 @@ impl Leader {
                 return Err(NoReply::NotReady);
             }
         }
+        if let Some(damage) = shard.as_ref().and_then(SchemaLeader::lasting_damage) {
+            let why = format!("The registry is unavailable, because {damage}. Run gofka doctor");
+            return Ok(Response::error(50001, &why).into());
+        }
         match query {
             Query::Http(client, call) => self.answer_request(shard, client, call).await,
             Query::Registration(registration) => self.is_registered(shard, registration).await,
@@ -236,7 +240,10 @@ impl Leader {
         let image = &self.controller.image();
         let acls = Acls { config: &self.config, image, client };
         let decision = match call.effort() {
-            Effort::Change => call.decide(&for_new_ids(store, image), &acls, record_bytes_max),
+            Effort::Change => {
+                let store = for_new_ids(store, image, self.coordinator.leader().as_ref());
+                call.decide(&store, &acls, record_bytes_max)
+            }
             Effort::Lookup | Effort::Compute => call.decide(store, &acls, record_bytes_max),
         };
         if decision.commit.records.is_empty() || !image.is_mirrored(SCHEMAS) {
@@ -255,11 +262,19 @@ impl Leader {
     }
 }
 
-/// `store`, set to avoid the IDs that a mirror's source or a backup's original may have assigned.
-fn for_new_ids<'a>(store: &'a Store, image: &MetadataImage) -> Cow<'a, Store> {
+/// `store`, set to avoid the IDs of a mirror's source, of a backup's original and of lost records.
+fn for_new_ids<'a>(
+    store: &'a Store,
+    image: &MetadataImage,
+    shard: Option<&SchemaLeader>,
+) -> Cow<'a, Store> {
+    let topic = image.topic(SCHEMAS).map(|topic| topic.id).unwrap_or_default();
+    if let Some(offset) = shard.and_then(SchemaLeader::accepted_loss_at) {
+        return Cow::Owned(store.with_own_range(&format!("{} {offset}", image.cluster_id), topic));
+    }
+
     // The first mirror sets this feature. It outlasts the mirror, and is part of a backup.
     if image.features.contains_key(MIRROR_FEATURE) {
-        let topic = image.topic(SCHEMAS).map(|topic| topic.id).unwrap_or_default();
         return Cow::Owned(store.with_own_range(&image.cluster_id, topic));
     }
     match image.bucket.origins.len() {

@@ -88,6 +88,8 @@ impl Broker {
         let mut loaded = self.dirs.load(claim, cx.now.wall).expect("the disk works");
         loaded.sort_by(|(one, _), (other, _)| one.cmp(other));
         for (name, log) in loaded {
+            assert!(!log.is_damaged(), "{name}: a crash was taken for damage");
+            log.forget_lost_end();
             let id = PartitionId { topic: log.topic_id(), index: name.partition };
             let replica = Replica::new(id, name, self.node, &self.dirs, log);
             let (start, batches) = (replica.log.log_start_offset(), replica.written());

@@ -39,6 +39,25 @@ pub(super) const LOG: &[ConfigKey] = &[
     )
     .unit(Unit::Bytes),
     ConfigKey::new(
+        "log.scrub.interval.ms",
+        Kind::Long(1, i64::MAX),
+        Some("86400000"),
+        "The pause between two passes of the background check, which reads all local segments to \
+         find damage while another replica still has the records. The first pass begins within a \
+         minute after the start.",
+    )
+    .unit(Unit::Milliseconds)
+    .dynamic(Dynamic::ClusterWide),
+    ConfigKey::new(
+        "log.scrub.io.max.bytes.per.second",
+        Kind::Long(0, i64::MAX),
+        Some("8388608"),
+        "The most bytes per second that the background check reads from each log directory. 0 \
+         turns the check off.",
+    )
+    .unit(Unit::BytesPerSecond)
+    .dynamic(Dynamic::ClusterWide),
+    ConfigKey::new(
         "log.dir.min.free.bytes",
         Kind::Long(0, i64::MAX),
         Some("67108864"),

@@ -79,6 +79,10 @@ impl PartitionRunner {
         }
         let own = self.own_log(owner.log());
         let act = interpret(&own, answer, |epoch| owner.log().end_offset_for_epoch(epoch));
+        if self.refuses(act) {
+            return Ok(Some(FollowerAction::Wait));
+        }
+
         match act {
             FollowerAction::Append => {
                 self.take_records(owner, log, asked.epoch, answer, records)?;
@@ -102,6 +106,33 @@ impl PartitionRunner {
             FollowerAction::Wait => {}
         }
         Ok(Some(act))
+    }
+
+    /// Whether `action` would drop committed records without a recorded reason. A leader has all
+    /// that its in-sync followers know as committed, unless an unclean election or a rollback has
+    /// happened. So such an order shows that the leader is damaged.
+    fn refuses(&self, action: FollowerAction) -> bool {
+        let is_witness =
+            self.was_in_sync.load(Ordering::Relaxed) || self.refused_truncation().is_some();
+        let refused = match action {
+            FollowerAction::Truncate { to, loses_committed: true }
+            | FollowerAction::StartOver { at: to, loses_committed: true }
+                if is_witness && to.0 >= self.protected_end.load(Ordering::Relaxed) =>
+            {
+                to
+            }
+            FollowerAction::Wait => return false,
+            _ => Offset::NONE,
+        };
+
+        self.refused_truncation.store(refused.0, Ordering::Relaxed);
+        refused != Offset::NONE
+    }
+
+    /// The offset to which the leader wants this follower to truncate committed records, in vain.
+    pub fn refused_truncation(&self) -> Option<Offset> {
+        let offset = Offset(self.refused_truncation.load(Ordering::Relaxed));
+        (offset != Offset::NONE).then_some(offset)
     }
 
     /// Treats all records that are in `log` now as possibly acknowledged, whatever the high

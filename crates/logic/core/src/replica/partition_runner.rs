@@ -122,6 +122,10 @@ pub struct PartitionRunner {
     pub(super) leaders_high_watermark: AtomicI64,
     /// Records below this offset may have been acknowledged, see [`Self::protect_records`].
     pub(super) protected_end: AtomicI64,
+    /// Whether this replica has been in the ISR in the current leader epoch.
+    pub(super) was_in_sync: AtomicBool,
+    /// The offset to which this follower refuses to truncate, or -1.
+    pub(super) refused_truncation: AtomicI64,
 }
 
 impl PartitionRunner {
@@ -141,6 +145,8 @@ impl PartitionRunner {
             high_watermark: AtomicI64::new(high_watermark.0),
             leaders_high_watermark: AtomicI64::new(-1),
             protected_end: AtomicI64::new(0),
+            was_in_sync: AtomicBool::new(false),
+            refused_truncation: AtomicI64::new(Offset::NONE.0),
         }
     }
 
@@ -307,6 +313,13 @@ impl PartitionRunner {
             if told.unclean_epoch.is_some_and(missed) {
                 self.protect_records(owner.log());
             }
+        }
+        let is_in_sync = members.replicas.iter().any(|one| one.id == self.node && one.in_isr);
+        if is_new_epoch || is_in_sync {
+            self.was_in_sync.store(is_in_sync, Ordering::Relaxed);
+        }
+        if leader == Some(self.node) {
+            self.refused_truncation.store(Offset::NONE.0, Ordering::Relaxed);
         }
         if is_alone || leader != Some(self.node) {
             *locked = None;

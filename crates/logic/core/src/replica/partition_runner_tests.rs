@@ -98,6 +98,7 @@ struct Case {
     /// The epochs that the log has entered, each with the one that requests saw then.
     entered: RefCell<Vec<(i32, i32)>>,
     unclean_epoch: Cell<Option<LeaderEpoch>>,
+    out_of_sync: Cell<Option<i32>>,
 }
 
 /// Only what is synced counts.
@@ -148,14 +149,20 @@ impl Case {
     fn new() -> Self {
         let log = MemoryLog::default();
         let runner = PartitionRunner::new(NodeId(1), &log, Offset::ZERO);
-        Self { runner, log, entered: RefCell::default(), unclean_epoch: Cell::default() }
+        Self {
+            runner,
+            log,
+            entered: RefCell::default(),
+            unclean_epoch: Cell::default(),
+            out_of_sync: Cell::default(),
+        }
     }
 
-    /// Begins a new epoch in which all `replicas` are in sync.
+    /// Begins a new epoch in which all `replicas` but `out_of_sync` are in sync.
     fn begin(&self, epoch: i32, leader: i32, replicas: &[i32]) {
         let replica = |id: &i32| Replica {
             id: NodeId(*id),
-            in_isr: true,
+            in_isr: self.out_of_sync.get() != Some(*id),
             broker_epoch: BrokerEpoch(0),
             may_join: true,
             is_slow: false,
@@ -278,6 +285,7 @@ fn truncated_records_are_kept_if_they_may_have_been_acknowledged() {
         case.write(3, 10);
         case.runner = PartitionRunner::new(NodeId(1), &case.log, Offset(committed));
         case.unclean_epoch.set(unclean_epoch.map(LeaderEpoch));
+        case.out_of_sync.set(Some(1));
         case.begin(5, 2, &[1, 2]);
         let asked = case.runner.following(&case.log).unwrap();
         let answer = LeaderResponse {
@@ -294,4 +302,32 @@ fn truncated_records_are_kept_if_they_may_have_been_acknowledged() {
     assert_eq!(kept(6, Some(3)), [0_i64; 0], "the records were written after the unclean election");
     assert_eq!(kept(7, None), [6], "a record below the high watermark");
     assert_eq!(kept(0, Some(4)), [6], "a stale high watermark after an unclean election");
+}
+
+#[test]
+fn an_in_sync_follower_drops_committed_records_only_after_an_unclean_election() {
+    let truncate = answer(Some((LeaderEpoch(3), Offset(6))), 6);
+    let start_over = LeaderResponse { error: ErrorCode::OffsetOutOfRange, ..answer(None, 6) };
+
+    for (order, to) in [(truncate, Offset(6)), (start_over, Offset::ZERO)] {
+        let mut case = Case::new();
+        case.write(3, 10);
+        case.runner = PartitionRunner::new(NodeId(1), &case.log, Offset(10));
+        let follow_in = |epoch| {
+            case.begin(epoch, 2, &[1, 2]);
+            case.follow(&case.runner.following(&case.log).unwrap(), &order, Bytes::new());
+            (case.log.log_end_offset(), case.runner.refused_truncation())
+        };
+        assert_eq!(follow_in(4), (Offset(10), Some(to)));
+
+        // The damaged leader removes the follower from the ISR, and restarts.
+        case.out_of_sync.set(Some(1));
+        assert_eq!(follow_in(4), (Offset(10), Some(to)));
+        assert_eq!(follow_in(5), (Offset(10), Some(to)));
+        assert!(case.log.kept.borrow().is_empty());
+
+        case.unclean_epoch.set(Some(LeaderEpoch(6)));
+        assert_eq!(follow_in(6), (to, None));
+        assert_eq!(case.log.kept.take(), [to.0]);
+    }
 }

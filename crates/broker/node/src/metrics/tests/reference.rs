@@ -36,6 +36,7 @@ const LABELS: &str = "\
 | `client_id`, `client_instance_id` | The client that pushed the metric, as it identifies itself. |
 | `dir` | The path of a log directory or of the metadata directory. |
 | `error_code` | The name of a Kafka error, such as `NOT_LEADER_OR_FOLLOWER`. |
+| `first_offset`, `last_offset` | The first and the last damaged offset of a replica. |
 | `group` | A group ID. It is empty if the group is not known, or if there are too many groups. |
 | `listener` | The name of a listener. |
 | `log_dir` | The path of a log directory. |

@@ -1,10 +1,10 @@
 //! The check for records that a node has lost, has truncated or cannot read.
 
-use gofka_core::tagged_fields::NodeFacts;
+use gofka_core::tagged_fields::{DamagedReplica, NodeFacts};
 
 use super::findings::Findings;
 
-/// These are warnings, because other replicas may have restored the records.
+/// Past losses are only warnings, because other replicas may have restored the records.
 pub(super) fn check(id: i32, facts: &NodeFacts, findings: &mut Findings) {
     let check = format!("node {id}: records");
     if facts.has_lost_synced_records {
@@ -13,7 +13,16 @@ pub(super) fn check(id: i32, facts: &NodeFacts, findings: &mut Findings) {
                       warning stays until the next restart, even if they have returned";
         findings.warn(&check, detail);
     }
-    for (partition, offset) in &facts.unreadable_offsets {
+    for replica in facts.damaged_replicas.iter().flatten() {
+        findings.wrong(&check, format!("{replica}; {}", advice(replica)));
+    }
+    for refusal in &facts.refused_truncations {
+        findings.wrong(&check, format!("{refusal}; keep this node running, and stop that one"));
+    }
+    // Releases up to 0.5.0 report only these offsets.
+    let unreadable =
+        if facts.damaged_replicas.is_none() { &facts.unreadable_offsets[..] } else { &[] };
+    for (partition, offset) in unreadable {
         let detail = format!(
             "{partition} has missing or corrupt records at offset {offset}; restore them from \
              another replica or a backup; an ERROR in the node's log has the details"
@@ -25,4 +34,14 @@ pub(super) fn check(id: i32, facts: &NodeFacts, findings: &mut Findings) {
                       names the .truncated files or -stray directories with what was left of them";
         findings.warn(check, detail);
     }
+}
+
+fn advice(replica: &DamagedReplica) -> String {
+    let DamagedReplica { topic, partition, repair_error, .. } = replica;
+    let Some(error) = repair_error else { return "the node is trying to repair it".to_owned() };
+
+    format!(
+        "the repair has failed: {error}. The node keeps trying. If no replica or backup has the \
+         records, run: gofka partition accept-loss --topic={topic} -p {partition}"
+    )
 }

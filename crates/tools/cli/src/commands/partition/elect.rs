@@ -112,7 +112,7 @@ impl Elect {
 }
 
 /// Prints the list unless it is empty. A closed pipe does not end the command.
-fn print_if_any(list: &List, output: Output) -> Result<(), Stop> {
+pub(super) fn print_if_any(list: &List, output: Output) -> Result<(), Stop> {
     if list.is_empty() {
         return Ok(());
     }

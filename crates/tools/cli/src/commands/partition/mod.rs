@@ -3,6 +3,7 @@
 //! Each subcommand has a file. `selection.rs` reads the partitions that the user names,
 //! `placement.rs` chooses nodes, and `waiting.rs` follows the moves that a command has started.
 
+mod accept_loss;
 pub(crate) mod balance;
 mod cancel;
 mod disk_move;
@@ -47,6 +48,13 @@ pub(crate) enum Action {
     ///
     /// Example: gofka partition elect --all
     Elect(elect::Elect),
+    /// Give up the missing or corrupt records that no replica has
+    ///
+    /// Consumers get an error at such records until you restore them or run this command. After it,
+    /// they skip these offsets. A node still copies all records that another replica has.
+    ///
+    /// Example: gofka partition accept-loss orders -p 0
+    AcceptLoss(accept_loss::AcceptLoss),
     /// Remove the replication throttles from all topics and all live nodes
     ///
     /// A command with --throttle removes its own throttle. Use this command if that command was
@@ -68,6 +76,7 @@ impl Subcommands<Action> {
             Action::Move(moving) => moving.run(nodes, self.output),
             Action::Cancel(cancel) => cancel.run(nodes, self.output),
             Action::Elect(elect) => elect.run(nodes, self.output),
+            Action::AcceptLoss(accept) => accept.run(nodes, self.output),
             Action::Unthrottle { dry_run } => {
                 let removed = throttle::remove_all(nodes, dry_run)?;
                 self.output.print_or(&removed, "no throttle is set")

@@ -1,0 +1,24 @@
+//! Missing and corrupt records: how a log finds, remembers and repairs them (ADR 44).
+//!
+//! All damage is a range of offsets. A log refuses reads of such a range, and serves the rest. A
+//! repair writes the segment again, from its intact batches and those of other replicas.
+
+mod accept;
+mod intact;
+mod known;
+mod rebuild;
+mod repair;
+mod replay;
+mod rewrite;
+mod sources;
+mod state;
+mod verify;
+
+pub(crate) use intact::{IntactBatches, Item};
+pub(crate) use replay::Replay;
+pub use sources::{RepairError, RepairRun, SourceRecords};
+pub(crate) use state::Damage;
+pub use verify::Pace;
+
+#[cfg(test)]
+pub(crate) mod tests;

@@ -1,0 +1,121 @@
+//! What a log knows about its own damage. It is a part of the manifest.
+
+use std::ops::Range;
+
+use gofka_core::ids::{LeaderEpoch, Offset};
+use serde::{Deserialize, Serialize};
+
+/// The damage of one log.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) struct Damage {
+    /// The offsets whose records are missing or corrupt: sorted, and with space between them.
+    ranges: Vec<Range<Offset>>,
+    /// From here on, the producer state and the indexes of aborted transactions may be wrong.
+    pub(crate) stale_from: Option<Offset>,
+    /// Intact records, of which some are in transactions whose markers may be lost.
+    pub(crate) undecided: Option<Range<Offset>>,
+    /// A repair is replacing all sealed segments of this compacted log.
+    pub(crate) is_recopying: bool,
+    /// The log has once reached this offset, and ends before it now.
+    pub(crate) lost_end: Option<Offset>,
+    /// The leader epochs that began in that lost part, each with its first offset.
+    pub(crate) lost_epochs: Vec<(LeaderEpoch, Offset)>,
+    /// The log end offset when an operator last accepted a loss.
+    pub(crate) accepted_at: Option<Offset>,
+}
+
+impl Damage {
+    pub(crate) fn needs_repair(&self) -> bool {
+        !self.ranges.is_empty() || self.stale_from.is_some()
+    }
+
+    pub(crate) fn ranges(&self) -> &[Range<Offset>] {
+        &self.ranges
+    }
+
+    /// The damaged parts of `offsets`.
+    pub(crate) fn within(&self, offsets: Range<Offset>) -> impl Iterator<Item = Range<Offset>> {
+        self.ranges
+            .iter()
+            .map(move |range| range.start.max(offsets.start)..range.end.min(offsets.end))
+            .filter(|part| !part.is_empty())
+    }
+
+    pub(crate) fn first_in(&self, offsets: Range<Offset>) -> Option<Range<Offset>> {
+        self.within(offsets).next()
+    }
+
+    pub(crate) fn contains(&self, offset: Offset) -> bool {
+        self.ranges.iter().any(|range| range.contains(&offset))
+    }
+
+    pub(crate) fn is_undecided(&self, offsets: &Range<Offset>) -> bool {
+        let undecided = self.undecided.as_ref();
+        undecided.is_some_and(|range| range.start < offsets.end && offsets.start < range.end)
+    }
+
+    pub(crate) fn add(&mut self, mut new: Range<Offset>) {
+        if new.is_empty() {
+            return;
+        }
+
+        let first = self.ranges.partition_point(|range| range.end < new.start);
+        let after = self.ranges.partition_point(|range| range.start <= new.end);
+        for merged in self.ranges.drain(first..after) {
+            new = new.start.min(merged.start)..new.end.max(merged.end);
+        }
+        self.ranges.insert(first, new);
+    }
+
+    /// Adds offsets that a replay has skipped, while transactions were open from `first_open` on.
+    pub(crate) fn add_skipped(&mut self, skipped: Range<Offset>, first_open: Option<Offset>) {
+        self.mark_stale(skipped.start);
+        if let Some(first) = first_open {
+            self.mark_undecided(first..skipped.start);
+        }
+        self.add(skipped);
+    }
+
+    pub(crate) fn mark_stale(&mut self, from: Offset) {
+        self.stale_from = Some(self.stale_from.map_or(from, |known| known.min(from)));
+    }
+
+    pub(crate) fn mark_undecided(&mut self, new: Range<Offset>) {
+        self.undecided = Some(match self.undecided.take() {
+            Some(known) => known.start.min(new.start)..known.end.max(new.end),
+            None => new,
+        });
+    }
+
+    /// Adds what a replay has found.
+    pub(crate) fn merge(&mut self, found: Self) {
+        for range in found.ranges {
+            self.add(range);
+        }
+        if let Some(from) = found.stale_from {
+            self.mark_stale(from);
+        }
+        if let Some(undecided) = found.undecided {
+            self.mark_undecided(undecided);
+        }
+    }
+
+    pub(crate) fn remove(&mut self, offsets: &Range<Offset>) {
+        if offsets.is_empty() {
+            return;
+        }
+
+        let before = self.within(Offset::ZERO..offsets.start);
+        self.ranges = before.chain(self.within(offsets.end..Offset(i64::MAX))).collect();
+    }
+
+    /// Forgets the damage outside of the offsets that the log has.
+    pub(crate) fn limit_to(&mut self, offsets: Range<Offset>) {
+        self.ranges = self.within(offsets).collect();
+    }
+
+    pub(crate) fn note_rebuilt_state(&mut self) {
+        self.stale_from = None;
+        self.undecided = None;
+    }
+}

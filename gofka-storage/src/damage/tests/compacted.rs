@@ -1,0 +1,91 @@
+//! A compacted log has gaps by design, and its replicas compact at different times.
+
+use std::collections::BTreeMap;
+
+use bytes::Bytes;
+use gofka_core::time::TimestampMs;
+
+use super::*;
+use crate::compaction::CompactionRun;
+
+/// The key `gone` has a value in the first segment, and its tombstone in the second.
+fn with_tombstone() -> Replica {
+    let replica = Replica::open(Home::in_memory(compacted()));
+    for (segment, value) in [Some("old"), None].into_iter().enumerate() {
+        append(&replica.log, &batch_of(&[("gone", value, 0)]));
+        for index in 0..10 {
+            append(&replica.log, &batch_of(&[(&format!("{segment}-{index}"), Some("v"), 0)]));
+        }
+        replica.log.roll().unwrap();
+    }
+
+    replica
+}
+
+/// Returns whether the cleaner has run.
+fn compact(replica: &Replica, seconds: i64) -> bool {
+    append(&replica.log, &batch("newer", 1));
+    replica.log.roll().unwrap();
+
+    let now = TimestampMs(NOW.0 + 1000 * seconds);
+    let run = CompactionRun { now, up_to: ALL.end, map_bytes: 1 << 20, pace: &|_, _| true };
+    replica.dirs.compact(&replica.log, &run).unwrap().is_some()
+}
+
+fn values(replica: &Replica) -> BTreeMap<Bytes, Option<Bytes>> {
+    let records = read_all(&replica.log, Offset::ZERO, 1000).into_iter();
+    let mut values: BTreeMap<_, _> = records.map(|one| (one.key.unwrap(), one.value)).collect();
+    values.retain(|key, value| value.is_some() && key != "k");
+    values
+}
+
+#[test]
+fn a_repair_from_a_replica_that_has_compacted_more_or_less_revives_no_key() {
+    for (lost, is_source_ahead) in [(1, true), (0, false)] {
+        let [replica, source] = [with_tombstone(), with_tombstone()];
+        let ahead = if is_source_ahead { &source } else { &replica };
+        assert!(compact(ahead, 0) && compact(ahead, 10));
+
+        let home = replica.stop();
+        fs::remove_file(&segments(&home)[lost].1).unwrap();
+        let replica = Replica::open(home);
+        assert!(!compact(&replica, 20));
+
+        replica.repair_from(&[&source]).unwrap();
+        assert_eq!(values(&replica).len(), 20);
+        assert_eq!(values(&replica), values(&source));
+        assert_eq!(Replica::open(replica.kill()).verify(), []);
+    }
+}
+
+#[test]
+fn another_file_of_the_same_size_is_found_before_its_first_read() {
+    let replica = with_tombstone();
+    assert!(compact(&replica, 0));
+    let home = replica.stop();
+
+    // The batch moves from offset 1 into the gap at offset 0.
+    flip(&home, 1, 7);
+    let replica = Replica::open(home);
+    assert!(replica.batches().is_err());
+    assert_eq!(replica.damaged(), [(0, 11)]);
+}
+
+#[test]
+fn a_missing_index_does_not_make_compaction_keep_an_aborted_record() {
+    let replica = Replica::open(Home::in_memory(compacted()));
+    append(&replica.log, &batch_of(&[("key", Some("committed"), NOW.0)]));
+    let mut aborted = batch_of(&[("key", Some("aborted"), 0)]);
+    let txn = in_transaction(7, 0).header;
+    aborted.header = record::BatchHeader { batch_length: aborted.header.batch_length, ..txn };
+    aborted.header.crc = aborted.header.compute_crc(aborted.payload());
+    append(&replica.log, &aborted);
+    append(&replica.log, &marker(7, false));
+    replica.log.roll().unwrap();
+
+    let home = replica.stop();
+    fs::remove_file(segments(&home)[0].1.with_extension(names::TXN_INDEX)).unwrap();
+    let replica = Replica::open(home);
+    assert!(compact(&replica, 0));
+    assert_eq!(values(&replica)[&b"key"[..]], Some("committed".into()));
+}

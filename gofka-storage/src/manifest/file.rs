@@ -1,0 +1,141 @@
+//! The contents and the format of `.gofka_manifest`.
+//!
+//! ```text
+//! 0 "GOFKAM06" | 8 CRC-32C of the body u32 | 12 body: a `Manifest` in postcard
+//! ```
+
+use std::path::Path;
+
+use gofka_core::ids::{Offset, TopicId};
+use serde::{Deserialize, Serialize};
+
+use crate::damage::Damage;
+use crate::disk;
+use crate::epoch_cache::EpochCache;
+use crate::error::StorageError;
+use crate::index::{TimeEntry, TxnChecksum};
+use crate::names;
+use crate::segment::{Expected, Largest, Segment};
+
+const MAGIC: &[u8] = b"GOFKAM06";
+
+/// A change of any type in it is a new on-disk format, and needs another [`MAGIC`].
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub(crate) struct Manifest {
+    pub(crate) topic_id: TopicId,
+    pub(crate) outline: Outline,
+    /// The recovery point when the manifest was written.
+    pub(crate) synced: Offset,
+    pub(crate) epochs: EpochCache,
+    /// The sealed segments that are synced, except those that compaction is replacing.
+    pub(crate) sealed: Vec<SegmentRecord>,
+    /// The active segment. It counts only while its size is the same.
+    pub(crate) active: Option<SegmentRecord>,
+    /// The checksum of its offset and time indexes, which are not rebuilt while it grows.
+    pub(crate) active_indexes: Option<u32>,
+    pub(crate) damage: Damage,
+}
+
+/// The part of a manifest that each checkpoint compares with the log.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) struct Outline {
+    pub(crate) start: Offset,
+    /// The base offset of the first segment that is active or not synced.
+    pub(crate) sealed_end: Offset,
+    pub(crate) first_dirty: Offset,
+    pub(crate) has_gaps: bool,
+}
+
+/// What a log remembers about its manifest.
+#[derive(Clone, Copy, Debug, Default)]
+pub(crate) struct ManifestState {
+    /// The outline on the disk; `None` after a change that the outline does not show.
+    pub(crate) stored: Option<Outline>,
+    /// The log has a manifest, or needs one whatever its outline is.
+    pub(crate) is_needed: bool,
+}
+
+/// One segment in a manifest.
+#[derive(Clone, Copy, Debug, Serialize, Deserialize)]
+pub(crate) struct SegmentRecord {
+    pub(crate) base: Offset,
+    pub(crate) end: Offset,
+    pub(crate) size: u64,
+    /// See [`Expected::digest`].
+    pub(crate) digest: Option<u32>,
+    pub(crate) aborted: Option<TxnChecksum>,
+    /// The last entry of the time index, if the log has read or written it.
+    pub(crate) largest: Option<TimeEntry>,
+}
+
+impl Manifest {
+    /// The manifest in `dir`; `None` if it is missing, damaged or of another topic.
+    pub(crate) fn read(dir: &Path, topic_id: TopicId) -> Result<Option<Self>, StorageError> {
+        let path = dir.join(names::MANIFEST);
+        let Some(bytes) = disk::read_file(&path)? else { return Ok(None) };
+
+        let manifest = Self::decode(&bytes);
+        if manifest.is_none() {
+            tracing::warn!(path = %path.display(), "rebuilding a corrupt manifest from the log");
+        }
+
+        Ok(manifest.filter(|manifest| manifest.topic_id == topic_id))
+    }
+
+    pub(crate) fn decode(bytes: &[u8]) -> Option<Self> {
+        let (checksum, body) = bytes.strip_prefix(MAGIC)?.split_first_chunk()?;
+        if crc32c::crc32c(body) != u32::from_be_bytes(*checksum) {
+            return None;
+        }
+
+        postcard::from_bytes(body).ok()
+    }
+
+    pub(crate) fn encode(&self) -> Vec<u8> {
+        let body = postcard::to_stdvec(self).expect("its lengths are known");
+        [MAGIC, &crc32c::crc32c(&body).to_be_bytes(), &body].concat()
+    }
+
+    /// The state of a log that has not changed since this manifest.
+    pub(crate) const fn state(&self) -> ManifestState {
+        ManifestState { stored: Some(self.outline), is_needed: true }
+    }
+
+    /// The record of the segment at `base`.
+    pub(crate) fn record_at(&self, base: Offset) -> Option<&SegmentRecord> {
+        self.sealed.iter().chain(&self.active).find(|record| record.base == base)
+    }
+}
+
+impl SegmentRecord {
+    pub(crate) fn new(segment: &Segment, end: Offset) -> Self {
+        let Expected { size, digest } = *segment.expected.lock();
+        let largest = match *segment.largest.lock() {
+            // The time index has no entry without a timestamp either.
+            Largest::Known(largest) => largest.filter(|entry| entry.timestamp.0 >= 0),
+            Largest::Unknown => None,
+        };
+
+        Self {
+            base: segment.base,
+            end,
+            size: size.unwrap_or_else(|| segment.size()),
+            digest,
+            aborted: segment.txns.checksum().ok(),
+            largest,
+        }
+    }
+
+    /// Tells a segment that was just found what it should contain.
+    pub(crate) fn apply(&self, segment: &Segment) {
+        let size = (self.size != segment.size()).then_some(self.size);
+        segment.expect(Expected { size, digest: self.digest });
+
+        if let Some(checksum) = self.aborted {
+            segment.txns.expect(checksum);
+        }
+        if self.largest.is_some() && segment.size() <= self.size {
+            segment.set_largest(self.largest);
+        }
+    }
+}

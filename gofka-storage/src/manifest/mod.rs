@@ -1,0 +1,9 @@
+//! The manifest of a log: a checksummed record of what its directory should contain (ADR 44).
+//!
+//! **Invariant:** a manifest lists only what is synced, and is replaced before any of that is
+//! removed. So a difference between the manifest and the files is never the result of a crash.
+
+mod file;
+mod store;
+
+pub(crate) use file::{Manifest, ManifestState};

@@ -1,0 +1,136 @@
+//! Compares the segments in a directory with the log's manifest.
+//!
+//! A missing segment is replaced by an empty file. So the log keeps its start and the segment's
+//! other files, and a missing segment is just a shortened one.
+
+use std::sync::Arc;
+
+use gofka_core::ids::Offset;
+
+use crate::error::StorageError;
+use crate::index::TxnChecksum;
+use crate::log::LogLocation;
+use crate::manifest::Manifest;
+use crate::names;
+use crate::segment::{Expected, Segment};
+
+/// The files that recovery has found.
+pub(super) struct FoundFiles<'a> {
+    pub(super) place: &'a LogLocation,
+    /// Sorted.
+    pub(super) names: &'a [String],
+    pub(super) segments: &'a mut Vec<Arc<Segment>>,
+}
+
+impl FoundFiles<'_> {
+    /// The manifest, unless the segments show that it is older than they are. That happens if an
+    /// old copy of it is restored, or if Kafka or an earlier release has used the directory.
+    pub(super) fn read_manifest(
+        &self,
+        recovery_point: Offset,
+    ) -> Result<Option<Manifest>, StorageError> {
+        if !self.has(names::MANIFEST) {
+            return Ok(None);
+        }
+        let Some(manifest) = Manifest::read(&self.place.dir, self.place.topic_id)? else {
+            return Ok(None);
+        };
+
+        let unlisted = manifest.outline.sealed_end.plus(1)..recovery_point;
+        let has_rolled = self.segments.iter().any(|segment| unlisted.contains(&segment.base));
+        if has_rolled || listed_bases(&manifest).any(|base| self.is_inside_a_segment(base)) {
+            tracing::warn!(dir = %self.place.dir.display(),
+                "the manifest is older than the log's segments; rebuilding it from them");
+            return Ok(None);
+        }
+
+        Ok(Some(manifest))
+    }
+
+    /// The log start offset by `manifest`. An operator can undo retention by renaming the
+    /// `.deleted` files of a stopped node.
+    pub(super) fn start(&self, manifest: &Manifest, is_clean: bool) -> Offset {
+        let start = manifest.outline.start;
+        let is_undone = is_clean && self.find(start).is_ok_and(|index| index > 0);
+        if is_undone { Offset::ZERO } else { start }
+    }
+
+    /// Replaces the missing segments from `start` on, and tells all what they should contain.
+    pub(super) fn apply(&mut self, manifest: &Manifest, start: Offset) -> Result<(), StorageError> {
+        for record in manifest.sealed.iter().filter(|record| record.end > start) {
+            let segment = self.find_or_replace(record.base)?;
+            record.apply(&segment);
+            self.find_or_replace(record.end)?;
+
+            let has_index = self.has(&names::file(record.base, names::TXN_INDEX));
+            if has_index && segment.txns.is_empty() {
+                segment.txns.invalidate();
+            }
+        }
+
+        let sealed_end = manifest.outline.sealed_end;
+        if self.segments.first().is_none_or(|first| first.base > start) {
+            self.find_or_replace(sealed_end)?;
+        }
+        Ok(())
+    }
+
+    /// Without a manifest, an index that a clean shutdown has left shows a missing segment.
+    pub(super) fn apply_indexes(&mut self, start: Offset) -> Result<(), StorageError> {
+        let Some(last) = self.segments.last().map(|last| last.base) else { return Ok(()) };
+
+        for name in self.names {
+            if let Some((base, names::INDEX)) = names::parse_file(name)
+                && (start..last).contains(&base)
+                && self.find(base).is_err()
+                && !self.is_inside_a_segment(base)
+            {
+                self.find_or_replace(base)?.expect(Expected::LONGER);
+            }
+        }
+        Ok(())
+    }
+
+    /// Notes the segments without an index of aborted transactions, unless all their indexes were
+    /// deleted.
+    pub(super) fn note_absent_indexes(&self) {
+        for segment in self.segments.iter().filter(|segment| !segment.txns.has_checksum()) {
+            let has = |extension| self.has(&names::file(segment.base, extension));
+            if !has(names::TXN_INDEX) && (has(names::INDEX) || has(names::TIME_INDEX)) {
+                segment.txns.expect(TxnChecksum::EMPTY);
+            }
+        }
+    }
+
+    fn has(&self, name: &str) -> bool {
+        self.names.binary_search_by(|found| found.as_str().cmp(name)).is_ok()
+    }
+
+    fn find(&self, base: Offset) -> Result<usize, usize> {
+        self.segments.binary_search_by_key(&base, |segment| segment.base)
+    }
+
+    /// Whether an earlier segment has batches from `base` on, and no segment begins there.
+    fn is_inside_a_segment(&self, base: Offset) -> bool {
+        let Err(after @ 1..) = self.find(base) else { return false };
+        matches!(self.segments[after - 1].locate(base), Ok(Some(_)))
+    }
+
+    fn find_or_replace(&mut self, base: Offset) -> Result<Arc<Segment>, StorageError> {
+        let index = match self.find(base) {
+            Ok(index) => index,
+            Err(index) => {
+                let LogLocation { health, dir, .. } = self.place;
+                let segment = Segment::in_place_of_missing(health.disk(), dir, base)?;
+                self.segments.insert(index, Arc::new(segment));
+                index
+            }
+        };
+
+        Ok(Arc::clone(&self.segments[index]))
+    }
+}
+
+fn listed_bases(manifest: &Manifest) -> impl Iterator<Item = Offset> {
+    manifest.sealed.iter().flat_map(|record| [record.base, record.end])
+}
