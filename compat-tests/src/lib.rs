@@ -10,6 +10,7 @@ pub mod batch;
 pub mod broker;
 pub mod cluster;
 pub mod compare;
+pub mod damage_report;
 pub mod doc_test;
 pub mod document;
 pub mod driver;

@@ -3,6 +3,7 @@
 
 mod producer;
 mod reads;
+mod state;
 
 use std::io::{self, Write};
 use std::net::{SocketAddr, TcpStream};
@@ -13,6 +14,7 @@ use crate::wire::{self, Body, Reader};
 
 pub use producer::Producer;
 pub use reads::Listed;
+pub use state::{Consumed, Isolation, MARKER_TYPE_AT, check};
 
 /// The time limit for one response.
 const LIMIT: Duration = Duration::from_secs(120);

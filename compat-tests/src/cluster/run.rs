@@ -11,6 +11,7 @@ use super::users::Users;
 use super::watch::Watch;
 use super::{Cluster, Environment, NODE_JVM, NODES, logs, metadata, metadata_log};
 use crate::broker::Broker;
+use crate::damage_report::false_alarms;
 use crate::faults::background_sync;
 use crate::faults::checks::{Guarantees, Loss};
 use crate::faults::history::{History, Nanos, now};
@@ -55,6 +56,13 @@ impl Run {
     /// Whether clients that continued would hide a loss.
     fn ends_with_power(&self) -> bool {
         self.faults.contains(&Fault::AllLosePower) && self.durability != Durability::Fsync
+    }
+
+    /// Whether a fault corrupts files or puts older ones back. A power loss does neither.
+    fn damages_files(&self) -> bool {
+        self.faults.iter().any(|fault| {
+            matches!(fault, Fault::Outage(..) | Fault::OutageWithoutOne | Fault::MetadataRolledBack)
+        })
     }
 
     /// The environment that all faults of the run need.
@@ -102,6 +110,9 @@ pub fn run(run: &Run) -> Result<Report, String> {
     if run.faults.contains(&Fault::MetadataRolledBack) {
         // The older metadata may lack the deletion of a topic (durability.md).
         history.deleted.values_mut().for_each(|deletion| deletion.acknowledged = None);
+    }
+    if !run.damages_files() {
+        test_bed.complaints.extend(test_bed.cluster.nodes.iter().flat_map(false_alarms));
     }
     let differences = compare(&mut test_bed.cluster, &history, run.workload().replicas)?;
     let (healed, steady) = (test_bed.healed.clone(), test_bed.steady.clone());

@@ -57,7 +57,7 @@ fn identity(log: &Path) -> Option<String> {
 
 /// Waits until the logs in `log_dirs` are synced up to where they end now, and returns that time.
 /// `only` restricts the wait to one topic.
-pub(crate) fn wait(
+pub fn wait(
     brokers: &[SocketAddr],
     log_dirs: &[PathBuf],
     only: Option<&str>,

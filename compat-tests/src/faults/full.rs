@@ -11,6 +11,7 @@ use super::power::Durability;
 use super::report::Report;
 use super::test_bed::TestBed;
 use super::topic::Topic;
+use crate::damage_report::false_alarms;
 use crate::process::eventually;
 
 const DISK_BYTES: u64 = 192 << 20;
@@ -51,6 +52,7 @@ pub fn run(run: &Run) -> Result<Report, String> {
     let mut report = Report::of(kind, &title, &history, &topic.guarantees(None));
     report.fault = format!("full {} times ({done})", run.fills);
     report.back_after = test_bed.back_after;
+    report.complaints.extend(false_alarms(&test_bed.broker));
     Ok(report)
 }
 

@@ -8,6 +8,7 @@ use super::power::Durability;
 use super::report::Report;
 use super::test_bed::TestBed;
 use super::topic::Topic;
+use crate::damage_report::false_alarms;
 
 /// The kill comes between these, counted from the first responses.
 const AFTER: (Duration, Duration) = (Duration::ZERO, Duration::from_millis(500));
@@ -43,6 +44,7 @@ pub fn run(run: &Run) -> Result<Report, String> {
     let mut report = Report::of(kind, &title, &history, &run.topic.guarantees(None));
     report.fault = format!("killed {} times", run.kills);
     report.back_after = test_bed.back_after;
+    report.complaints.extend(false_alarms(&test_bed.broker));
     Ok(report)
 }
 

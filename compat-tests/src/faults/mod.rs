@@ -6,7 +6,7 @@
 //! or `full` injects the faults, `history` reads the lines, and `checks` checks them. The same run
 //! on Apache Kafka shows what the checks can find.
 
-pub(crate) mod background_sync;
+pub mod background_sync;
 pub(crate) mod bucket;
 pub mod checks;
 pub mod disk;

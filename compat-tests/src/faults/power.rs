@@ -16,6 +16,7 @@ use super::report::Report;
 use super::test_bed::TestBed;
 use super::topic::Topic;
 use crate::broker::Kind;
+use crate::damage_report::false_alarms;
 use crate::time_limits;
 
 const DISK_BYTES: u64 = 2 << 30;
@@ -150,6 +151,7 @@ pub fn run(run: &Run) -> Result<Report, String> {
     let moments = outcome.moments.iter().map(|at| format!("{:.1}", at.as_secs_f32()));
     report.fault = format!("power lost after {} s", moments.collect::<Vec<_>>().join(", "));
     report.back_after = test_bed.back_after;
+    report.complaints.extend(false_alarms(&test_bed.broker));
     if let Some(store) = &test_bed.store {
         let reading = outcome.history.last();
         let expected = Expected::internal_topics(reading, true).with(TOPIC, reading);

@@ -29,13 +29,22 @@ impl Client {
 impl Producer {
     /// Gets a producer id. With a transactional id, the broker must be its coordinator.
     pub fn new(client: &mut Client, transactional_id: Option<&'static str>) -> Self {
+        Self::with_timeout(client, transactional_id, TRANSACTION_TIMEOUT_MS)
+    }
+
+    /// The same with another transaction timeout.
+    pub fn with_timeout(
+        client: &mut Client,
+        transactional_id: Option<&'static str>,
+        timeout_ms: i32,
+    ) -> Self {
         let mut producer = Self { transactional_id, id: -1, epoch: -1, sequence: 0 };
         until_accepted("InitProducerId", || {
             if let Some(name) = transactional_id {
                 client.find_transaction_coordinator(name);
             }
             let mut body = Body::default();
-            let body = body.optional_text(transactional_id).i32(TRANSACTION_TIMEOUT_MS);
+            let body = body.optional_text(transactional_id).i32(timeout_ms);
             let mut response = client.must(22, 0, body);
             response.i32();
             let error = response.i16();

@@ -4,6 +4,7 @@ mod addresses;
 mod administration;
 mod balancing;
 mod cut_off;
+mod damage;
 mod emptied_founder;
 mod failover;
 mod faults;

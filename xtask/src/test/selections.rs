@@ -65,10 +65,11 @@ pub(super) const GATE: [Selection; 15] = [
 ];
 
 /// The selections of the search, each with an estimate of its minutes.
-pub(super) const SEARCH: [(Selection, u64); 8] = [
+pub(super) const SEARCH: [(Selection, u64); 9] = [
     (SOAK, 122),
     (CHAOS, 25),
     (ROLLBACKS, 10),
+    (DAMAGE, 10),
     (RECOVERY, 8),
     (RESTORES, 4),
     (SECURED, 12),
@@ -122,6 +123,11 @@ const MIXED_RELEASES: Selection = Selection {
 };
 const ROLLBACKS: Selection =
     Selection { slots: 3, ..Selection::new("rollbacks", &["cluster rollback_matrix::"]) };
+const DAMAGE: Selection = Selection {
+    slots: 4,
+    is_seeded: true,
+    ..Selection::new("damage", &["cluster damage::matrix::all_"])
+};
 const RECOVERY: Selection =
     Selection { slots: 2, ..Selection::new("recovery", &["cluster recovery_matrix::"]) };
 const RESTORES: Selection = Selection::new(
