@@ -122,7 +122,10 @@ impl Log {
             let is_dated =
                 |one: &&Arc<Segment>| self.check_intact(one.base..one.end_offset()).is_ok();
             let dated = segments[at..].iter().find(is_dated).unwrap_or(segment);
-            let too_old = limits.ms.is_some_and(|limit| is_older(dated, now, limit));
+            let too_old = limits.ms.is_some_and(|limit| {
+let has_newer_records = || matches!(segment.largest(), Ok(Some((largest, _))) if u64::try_from(now.0.saturating_sub(largest.0)).unwrap_or(0) <= limit);
+is_older(dated, now, limit) && !(self.is_damaged() && has_newer_records())
+});
             let too_much = excess > 0 && excess >= segment.size();
             if !too_old && !too_much {
                 break;

@@ -21,6 +21,8 @@ pub(super) struct RecoveredEpochs {
     has_unreached: bool,
     /// An epoch that only one batch has had so far.
     rise: Option<EpochStart>,
+    /// The same below `known_to`, with the offset of that batch.
+    unstored: Option<(LeaderEpoch, Offset)>,
 }
 
 /// A batch's epoch, where it is newer than all before.
@@ -56,7 +58,10 @@ impl RecoveredEpochs {
 
     /// Adds the epoch of the batch at `start`, which follows all earlier ones.
     pub(super) fn observe(&mut self, epoch: LeaderEpoch, start: Offset) {
-        if epoch <= LeaderEpoch::NONE || start < self.known_to {
+        if start < self.known_to {
+            return self.observe_known(epoch, start);
+        }
+        if epoch <= LeaderEpoch::NONE {
             return;
         }
         if let Some(newest) = self.newest.filter(|newest| epoch > *newest) {
@@ -83,6 +88,23 @@ impl RecoveredEpochs {
                 self.settle(rise);
                 self.observe(epoch, start);
             }
+        }
+    }
+
+    /// Older copies of the stored epochs lack the newest ones. Two batches in a row prove such an
+    /// epoch, which one flipped bit cannot.
+    fn observe_known(&mut self, epoch: LeaderEpoch, start: Offset) {
+        let previous = self.unstored.take();
+        if epoch <= self.believed.latest()
+            || self.newest.is_some_and(|newest| epoch > newest)
+            || self.believed.epoch_of(start) != self.believed.latest()
+        {
+            return;
+        }
+
+        match previous {
+            Some((same, first)) if same == epoch => self.believed.assign(epoch, first),
+            _ => self.unstored = Some((epoch, start)),
         }
     }
 

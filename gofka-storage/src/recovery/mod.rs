@@ -5,8 +5,8 @@
 //! compared; the log ends before the first batch that a crash can have torn, and the derived files
 //! from there on are rebuilt. Other invalid batches are noted as damage, and stay in place.
 //!
-//! A recovery that is killed leaves a directory in which the next one finds the
-//! same: it removes the data after a bad batch from the end backwards, and the bad batch last.
+//! A recovery that is killed leaves a directory in which the next one finds the same: it removes
+//! the data after a bad batch from the end backwards, and the bad batch last.
 
 mod aborted;
 mod decisive;
@@ -32,7 +32,6 @@ use crate::segment::{Growth, Segment};
 use epochs::RecoveredEpochs;
 use expected::FoundFiles;
 use gofka_core::ids::{LeaderEpoch, Offset};
-
 use gofka_core::time::TimestampMs;
 use std::os::unix::fs::MetadataExt;
 use std::path::{Path, PathBuf};

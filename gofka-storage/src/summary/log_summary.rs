@@ -126,7 +126,10 @@ impl Log {
             || writer.producers.len() > PRODUCERS_MAX
             || writer.producers.first_unstable_offset().is_some()
             // The next sync causes another attempt.
-            || self.recovery_point() < extent.end || self.is_manifest_outdated() || self.is_damaged() || self.lost_end().is_some()
+            || self.recovery_point() < extent.end
+            || self.is_manifest_outdated()
+            || self.is_damaged()
+            || self.lost_end().is_some()
             || (extent.segments > 0 && !writer.dirty.is_empty())
         {
             return Err(Unsummarized::Skipped);

@@ -180,3 +180,19 @@ fn repair_within(calls: usize, home: &Home, source: &Replica) -> Option<()> {
     let (_, log) = dirs.load(claim(&home.config), NOW).ok()?.pop()?;
     with_sources(&[&source.log], |run| dirs.repair(&log, run)).ok()
 }
+
+#[test]
+fn older_copies_of_both_the_manifest_and_the_epoch_file_hide_no_epoch() {
+    let replica = Replica::open(Home::in_memory(config()));
+    replica.write(0..11);
+    let older = replica.stop();
+    let replica = Replica::open(copy_of(&older));
+    replica.write(11..13);
+    let expected = results(&replica);
+
+    let home = replica.kill();
+    for name in [names::MANIFEST, names::LEADER_EPOCHS] {
+        fs::copy(older.log_dir().join(name), home.log_dir().join(name)).unwrap();
+    }
+    assert_eq!(results(&Replica::open(home)), expected);
+}
