@@ -317,6 +317,8 @@ fn every_panel_shows_nodes_under_load_and_alerts_tell_a_healthy_one_from_a_dead_
     let mut silent = panels(&prometheus);
     let alerts = prometheus.alerts();
     silent.extend(watched(&alerts));
+    // Only a damaged replica has this series, which the tests of `damage::losses` read.
+    silent.retain(|question| question.expression != "gofka_damaged_offsets");
     all_give_data(&prometheus, silent);
 
     let runbooks = fs::read_to_string(paths::root().join("docs/guides/alerts.md")).expect("a file");

@@ -117,6 +117,7 @@ const COMMANDS: &[Row] = &[
     ("mirror resume", "old", Complaint, ""),
     ("mirror stop", "old --yes", Complaint, ""),
     ("mirror verify", "old", Complaint, ""),
+    ("partition accept-loss", "orders", Nothing, "nothing"),
     ("partition cancel", "orders", Nothing, "nothing"),
     ("partition elect", "orders", Nothing, "nothing"),
     ("partition list", "orders", Output, "nothing"),

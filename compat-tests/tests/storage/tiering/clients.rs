@@ -219,6 +219,7 @@ fn a_lost_abort_marker_does_not_hide_later_commits_of_its_producer() {
     bed.node.stop();
     fs::remove_dir_all(bed.node.data_dir().join("payments-0")).expect("the log exists");
     bed.node.resume();
+    compat_tests::shell::output_at(&bed.node, "partition accept-loss payments --yes");
     let mut topic = Topic::open(&bed.node, "payments", 0);
     let mut producer = Producer::new(&mut topic.client, Some("shop"));
     let committed = producer.send(&mut topic.client, "payments", record(1, batch::now_ms()));

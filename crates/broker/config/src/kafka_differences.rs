@@ -24,6 +24,8 @@ pub(super) const DIFFERENCES: &[(&str, &[&str])] = &[
             "broker log.dir.journal.bytes: ours",
             "broker log.dir.min.free.bytes: ours",
             "broker log.encoding: ours",
+            "broker log.scrub.interval.ms: ours",
+            "broker log.scrub.io.max.bytes.per.second: ours",
             "broker log.level: ours",
             "broker peers: ours",
             "broker raft.addr: ours",

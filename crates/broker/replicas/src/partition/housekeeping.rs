@@ -17,7 +17,6 @@ use tokio::time::Instant;
 use super::partitions::Partitions;
 use super::read::Isolation;
 use super::replica::Partition;
-use super::scrub;
 
 /// How often free space is looked at beside the looks of appends: a producer that waits for room
 /// hears of it, and so does who watches the log.
@@ -58,8 +57,11 @@ pub(super) fn spawn(partitions: &Partitions) {
         partitions.tasks().0.spawn(blocking(move || checkpoint_recovery_points(&first, dir)));
         let work = Work::InDirectory(checkpoint_recovery_points, dir);
         every(|_| RECOVERY_POINT_INTERVAL, work);
-        every(|_| scrub::FILES_INTERVAL, Work::InDirectory(scrub::find_removed_files, dir));
-        every(scrub::interval, Work::InDirectory(scrub::run, dir));
+        every(
+            |_| Partitions::FILES_INTERVAL,
+            Work::InDirectory(Partitions::find_removed_files, dir),
+        );
+        every(Partitions::scrub_interval, Work::InDirectory(Partitions::scrub, dir));
     }
     every(|p| p.settings().producer_check_interval, Work::Blocking(expire_producers));
     every(|_| PURGE_INTERVAL, Work::BlockingIf(|p| p.dirs().has_deleted(), purge));

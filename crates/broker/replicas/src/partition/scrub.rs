@@ -25,73 +25,77 @@ const PAUSE_FACTOR: u32 = 9;
 /// One stalled read must not stop the check for long.
 const YIELD_MAX: Duration = Duration::from_secs(10);
 
-/// How often [`find_removed_files`] runs, and how many logs it looks at.
-pub(super) const FILES_INTERVAL: Duration = Duration::from_secs(5);
+/// How many logs one search for removed files looks at.
 const FILES_LOGS_MAX: usize = 1_000;
 
-/// Looks for segments that someone has removed, long before the next pass would. A file that is
-/// still open can then be saved even without another replica.
-pub(super) fn find_removed_files(partitions: &Partitions, dir: usize) {
-    let map = partitions.snapshot();
-    let turns = map.here().count().div_ceil(FILES_LOGS_MAX).max(1);
-    let running = partitions.now().monotonic.since(MonotonicMs::default());
-    let turn = (running.as_secs() / FILES_INTERVAL.as_secs()) as usize % turns;
+impl Partitions {
+    /// How often [`Partitions::find_removed_files`] runs.
+    pub(super) const FILES_INTERVAL: Duration = Duration::from_secs(5);
 
-    for partition in map.here().skip(turn).step_by(turns) {
-        if partitions.dirs().number_of(partition.log()) == dir {
-            for offset in partition.log().find_removed_segments() {
-                partitions.repairs().report(partition.name(), Some(offset..offset.plus(1)));
+    /// Looks for segments that someone has removed, long before the next pass would. A file that is
+    /// still open can then be saved even without another replica.
+    pub(super) fn find_removed_files(&self, dir: usize) {
+        let map = self.snapshot();
+        let turns = map.here().count().div_ceil(FILES_LOGS_MAX).max(1);
+        let running = self.now().monotonic.since(MonotonicMs::default());
+        let turn = (running.as_secs() / Self::FILES_INTERVAL.as_secs()) as usize % turns;
+
+        for partition in map.here().skip(turn).step_by(turns) {
+            if self.dirs().number_of(partition.log()) == dir {
+                for offset in partition.log().find_removed_segments() {
+                    self.repairs().report(partition.name(), Some(offset..offset.plus(1)));
+                }
             }
         }
     }
-}
 
-/// The pause before the next pass.
-pub(super) fn interval(partitions: &Partitions) -> Duration {
-    let interval = partitions.millis_now(broker_setting::LOG_SCRUB_INTERVAL_MS);
-    if partitions.scrub_passes() == 0 { interval.min(FIRST_WAIT) } else { interval }
-}
-
-/// Checks the logs of the directory `dir`.
-pub(super) fn run(partitions: &Partitions, dir: usize) {
-    let mut replicas: Vec<_> = partitions
-        .snapshot()
-        .here()
-        .filter(|partition| partitions.dirs().number_of(partition.log()) == dir)
-        .map(Arc::downgrade)
-        .collect();
-    // In random order, so that a node that often restarts reaches all of them too.
-    let random = RandomState::new();
-    replicas.sort_by_cached_key(|replica| random.hash_one(replica.as_ptr()));
-
-    let resumed = Cell::new(partitions.now().monotonic);
-    let pace = |bytes| {
-        let Some(rate) = rate(partitions) else { return false };
-        let took = partitions.now().monotonic.since(resumed.get());
-
-        let continues = partitions.cleaner_throttle().pause(pause(bytes, took, rate));
-        resumed.set(partitions.now().monotonic);
-        continues
-    };
-
-    for partition in replicas.iter().filter_map(std::sync::Weak::upgrade) {
-        if rate(partitions).is_none() {
-            break;
-        }
-
-        let log = partition.log();
-        match log.verify(Offset::ZERO..log.log_end_offset(), &pace) {
-            Ok(()) | Err(StorageError::Closed | StorageError::Offline { .. }) => {}
-            Err(error) => log::error!(partition = %partition.name(), %error,
-                "the background check could not read a log; the next pass tries again"),
-        }
-        if log.is_damaged() || log.needs_rewrite() {
-            partitions.repairs().report(partition.name(), None);
-        }
+    /// The pause before the next pass.
+    pub(super) fn scrub_interval(&self) -> Duration {
+        let interval = self.millis_now(broker_setting::LOG_SCRUB_INTERVAL_MS);
+        if self.scrub_passes() == 0 { interval.min(FIRST_WAIT) } else { interval }
     }
 
-    if rate(partitions).is_some() {
-        partitions.scrub_counter().fetch_add(1, Ordering::Relaxed);
+    /// Checks the logs of the directory `dir`.
+    pub(super) fn scrub(&self, dir: usize) {
+        let mut replicas: Vec<_> = self
+            .snapshot()
+            .here()
+            .filter(|partition| self.dirs().number_of(partition.log()) == dir)
+            .map(Arc::downgrade)
+            .collect();
+        // In random order, so that a node that often restarts reaches all of them too.
+        let random = RandomState::new();
+        replicas.sort_by_cached_key(|replica| random.hash_one(replica.as_ptr()));
+
+        let resumed = Cell::new(self.now().monotonic);
+        let pace = |bytes| {
+            let Some(rate) = rate(self) else { return false };
+            let took = self.now().monotonic.since(resumed.get());
+
+            let continues = self.cleaner_throttle().pause(pause(bytes, took, rate));
+            resumed.set(self.now().monotonic);
+            continues
+        };
+
+        for partition in replicas.iter().filter_map(std::sync::Weak::upgrade) {
+            if rate(self).is_none() {
+                break;
+            }
+
+            let log = partition.log();
+            match log.verify(Offset::ZERO..log.log_end_offset(), &pace) {
+                Ok(()) | Err(StorageError::Closed | StorageError::Offline { .. }) => {}
+                Err(error) => log::error!(partition = %partition.name(), %error,
+                "the background check could not read a log; the next pass tries again"),
+            }
+            if log.is_damaged() || log.needs_rewrite() {
+                self.repairs().report(partition.name(), None);
+            }
+        }
+
+        if rate(self).is_some() {
+            self.scrub_counter().fetch_add(1, Ordering::Relaxed);
+        }
     }
 }
 
