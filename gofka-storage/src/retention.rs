@@ -123,9 +123,9 @@ impl Log {
                 |one: &&Arc<Segment>| self.check_intact(one.base..one.end_offset()).is_ok();
             let dated = segments[at..].iter().find(is_dated).unwrap_or(segment);
             let too_old = limits.ms.is_some_and(|limit| {
-let has_newer_records = || matches!(segment.largest(), Ok(Some((largest, _))) if u64::try_from(now.0.saturating_sub(largest.0)).unwrap_or(0) <= limit);
-is_older(dated, now, limit) && !(self.is_damaged() && has_newer_records())
-});
+                is_older(dated, now, limit)
+                    && !(self.is_damaged() && is_known_newer(segment, now, limit))
+            });
             let too_much = excess > 0 && excess >= segment.size();
             if !too_old && !too_much {
                 break;
@@ -203,6 +203,12 @@ is_older(dated, now, limit) && !(self.is_damaged() && has_newer_records())
             why, "removed segments");
         Ok(removed.len())
     }
+}
+
+/// Whether a segment has a readable timestamp within `limit_ms`.
+fn is_known_newer(segment: &Segment, now: TimestampMs, limit_ms: u64) -> bool {
+    let Ok(Some((largest, _))) = segment.largest() else { return false };
+    u64::try_from(now.0.saturating_sub(largest.0)).unwrap_or(0) <= limit_ms
 }
 
 /// Whether every record of a segment is older than `limit_ms`; without timestamps, whether its file
