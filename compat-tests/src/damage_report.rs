@@ -38,7 +38,7 @@ pub fn damaged_offsets(node: &Broker, topic: &str) -> Vec<RangeInclusive<i64>> {
 }
 
 /// Each sign that a node has found damage, for a run in which no file was damaged.
-pub(crate) fn false_alarms(node: &Broker) -> Vec<String> {
+pub fn false_alarms(node: &Broker) -> Vec<String> {
     if node.kind() == Kind::Kafka {
         return Vec::new();
     }

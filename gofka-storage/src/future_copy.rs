@@ -39,7 +39,6 @@ impl From<StorageError> for Failure {
 #[derive(Debug)]
 struct Copied {
     segment: Arc<Segment>,
-
     bytes: u64,
     /// It is sealed, and the files beside it are copied, too.
     is_whole: bool,

@@ -191,7 +191,6 @@ pub(crate) struct LoadedLog {
     pub(crate) has_gaps: bool,
     /// The manifest's copy of the cleaner's offset.
     pub(crate) first_dirty: Option<Offset>,
-    pub(crate) has_unconfirmed_start: bool,
 }
 
 /// A log's identity and location.
@@ -218,7 +217,7 @@ impl Log {
             first_dirty: AtomicI64::new(opened.start.0),
             compacted: AtomicBool::new(opened.has_gaps),
             damaged: AtomicBool::new(opened.damage.needs_repair()),
-            unconfirmed_start: AtomicBool::new(opened.has_unconfirmed_start),
+            unconfirmed_start: AtomicBool::new(opened.damage.has_unconfirmed_start),
             size: AtomicU64::new(opened.segments.iter().map(|segment| segment.size()).sum()),
         };
         Self {

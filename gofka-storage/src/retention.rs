@@ -162,8 +162,10 @@ impl Log {
         if before < offset.0 {
             self.epochs.write().truncate_from_start(offset);
             self.published.first_dirty.fetch_max(offset.0, Ordering::AcqRel);
-            self.change_damage(|damage| damage.remove(&(Offset::ZERO..offset)));
-            self.published.unconfirmed_start.store(false, Ordering::Relaxed);
+            self.change_damage(|damage| {
+                damage.remove(&(Offset::ZERO..offset));
+                damage.has_unconfirmed_start = false;
+            });
             self.note_manifest_change();
         }
         before < offset.0

@@ -77,8 +77,8 @@ impl Log {
         self.change_damage(|damage| {
             damage.note_rebuilt_state();
             damage.is_recopying = false;
+            damage.has_unconfirmed_start = false;
         });
-        self.published.unconfirmed_start.store(false, Ordering::Relaxed);
         self.store_epochs_and_manifest(true)
     }
 

@@ -13,6 +13,7 @@ use super::test_bed::{PARTITIONS, TOPIC, TestBed, WORKLOAD};
 use super::watch::Watch;
 use super::{Cluster, Environment, NODES};
 use crate::broker::{Broker, Kind};
+use crate::damage_report::false_alarms;
 use crate::faults::checks::Guarantees;
 use crate::faults::history::{Ack, History};
 use crate::faults::load::{Load, Workload};
@@ -69,6 +70,7 @@ pub fn run(programs: Programs, nodes: usize) -> Result<Report, String> {
     if before.is_empty() || before.lines().count() != after.lines().count() {
         report.complaints.push(format!("before the upgrade: {before}\nafter it: {after}"));
     }
+    report.complaints.extend(test_bed.cluster.nodes[..nodes].iter().flat_map(false_alarms));
     if nodes > 1 {
         report.complaints.extend(compare(&mut test_bed.cluster, &history, NODES)?);
         report.complaints.extend(no_topic_was_made(&test_bed, &history));

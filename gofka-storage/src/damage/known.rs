@@ -100,37 +100,6 @@ impl Log {
         Ok(())
     }
 
-    /// Whether only the name of the first segment says where this log starts.
-    pub fn has_unconfirmed_start(&self) -> bool {
-        self.published.unconfirmed_start.load(Ordering::Relaxed)
-    }
-
-    /// Compares such a start with the leader's. If no retention explains the difference, the first
-    /// segments were lost together with the manifest. Waits for the disk.
-    pub fn confirm_start(&self, leaders_start: Offset) -> Result<(), StorageError> {
-        let config = self.config();
-        let retention = config.retention();
-        let has_limit = retention.ms.is_some() || retention.bytes.is_some();
-        let removes_segments =
-            (config.cleanup_policy.delete && has_limit) || config.tiering.is_some();
-        let _alone = self.abort_compaction();
-        let start = self.log_start_offset();
-        let is_explained = removes_segments || self.start_is_inside_a_segment();
-
-        if !is_explained && (Offset::ZERO..start).contains(&leaders_start) {
-            self.check_usable()?;
-
-            self.insert_missing_segment(leaders_start)?;
-            self.change_damage(|damage| {
-                self.published.start.store(leaders_start.0, Ordering::Release);
-                damage.add(leaders_start..start);
-            });
-        }
-
-        self.published.unconfirmed_start.store(false, Ordering::Relaxed);
-        Ok(())
-    }
-
     /// Adds an empty sealed segment, which a repair fills. The caller holds `maintenance`.
     pub(super) fn insert_missing_segment(&self, base: Offset) -> Result<(), StorageError> {
         let segment = Segment::in_place_of_missing(self.health.disk(), &self.dir, base)?;
@@ -156,6 +125,7 @@ impl Log {
         }
 
         self.published.damaged.store(damage.needs_repair(), Ordering::Release);
+        self.published.unconfirmed_start.store(damage.has_unconfirmed_start, Ordering::Release);
         let mut new = damage.ranges().to_vec();
         drop(damage);
 

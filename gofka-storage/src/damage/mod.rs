@@ -11,6 +11,7 @@ mod repair;
 mod replay;
 mod rewrite;
 mod sources;
+mod start;
 mod state;
 mod verify;
 

@@ -22,6 +22,8 @@ pub(crate) struct Damage {
     pub(crate) lost_epochs: Vec<(LeaderEpoch, Offset)>,
     /// The log end offset when an operator last accepted a loss.
     pub(crate) accepted_at: Option<Offset>,
+    /// Segments may be missing before the first one.
+    pub(crate) has_unconfirmed_start: bool,
 }
 
 impl Damage {

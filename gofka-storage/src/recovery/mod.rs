@@ -160,6 +160,7 @@ pub(crate) fn load_files(
 
     let mut damage = recovery.damage;
     damage.limit_to(start..recovery.end);
+    damage.has_unconfirmed_start |= manifest.is_none() && start > before.start;
     damage.lost_end = (recovery.end < recovery.durable_end).then_some(recovery.durable_end);
     if let Some(Manifest { epochs, .. }) = &manifest {
         let lost = epochs.starts().filter(|start| (recovery.end..durable_end).contains(start));
@@ -176,7 +177,6 @@ pub(crate) fn load_files(
         manifest: state,
         has_gaps: manifest.as_ref().is_some_and(|manifest| manifest.outline.has_gaps),
         first_dirty: manifest.as_ref().map(|manifest| manifest.outline.first_dirty),
-        has_unconfirmed_start: manifest.is_none() && start > before.start,
         segments: recovery.segments,
         writer: recovery.writer,
         epochs: recovery.epochs.finish(start, recovery.end),

@@ -225,7 +225,6 @@ impl LogSummary {
             manifest: manifest.map(Manifest::state).unwrap_or_default(),
             has_gaps: manifest.is_some_and(|manifest| manifest.outline.has_gaps),
             first_dirty: manifest.map(|manifest| manifest.outline.first_dirty),
-            has_unconfirmed_start: false,
         })
     }
 }

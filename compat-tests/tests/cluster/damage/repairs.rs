@@ -34,7 +34,7 @@ fn assert_whole(nodes: &Nodes, replicas: usize, end: i64) {
 
 /// Starts the stopped nodes, and checks the records below `end` and a new one.
 #[track_caller]
-fn assert_repaired(nodes: &mut Nodes, replicas: usize, end: i64) {
+pub(super) fn assert_repaired(nodes: &mut Nodes, replicas: usize, end: i64) {
     nodes.resume();
     assert_eq!(read(nodes), lines(0..end));
 

@@ -117,7 +117,7 @@ fn after_a_kill() {
 }
 
 #[test]
-fn first_segments_that_are_lost_with_the_manifest_are_found_by_the_leaders_start() {
+fn first_segments_that_are_lost_with_the_manifest_leave_the_start_unconfirmed() {
     let source = Replica::open(Home::in_memory(TopicConfig { retention_ms: None, ..config() }));
     source.write(0..13);
     let home = source.stop();
@@ -130,13 +130,32 @@ fn first_segments_that_are_lost_with_the_manifest_are_found_by_the_leaders_start
         }
     }
 
-    let replica = Replica::open(home);
-    assert!(replica.log.has_unconfirmed_start());
-    replica.log.confirm_start(Offset::ZERO).unwrap();
+    // The manifest that the first start writes must not confirm the start.
+    let replica = Replica::open(Replica::open(home).stop());
+    assert_eq!(replica.log.log_start_offset(), Offset(kept));
+    assert_eq!(replica.log.confirmed_start(), Offset::ZERO);
+
+    replica.log.lower_start(Offset::ZERO..Offset(kept)).unwrap();
+    assert!(!replica.log.has_unconfirmed_start());
     assert_eq!(replica.damaged(), [(0, kept)]);
 
     replica.repair_from(&[&source]).unwrap();
     assert_eq!(results(&replica), results(&source));
+}
+
+#[test]
+fn retention_explains_a_start_only_if_it_would_remove_the_records_before_it() {
+    let has_expired = |retention_ms, retention_bytes| {
+        let config = TopicConfig { retention_ms, retention_bytes, ..config() };
+        let replica = Replica::open(Home::in_memory(config));
+        replica.write(0..1);
+        replica.log.has_expired_before_start(TimestampMs(1_000), TimestampMs(3_000))
+    };
+
+    assert!(!has_expired(None, None));
+    assert!(!has_expired(Some(2_000), Some(1 << 20)));
+    assert!(has_expired(Some(1_999), None));
+    assert!(has_expired(None, Some(1)));
 }
 
 /// Fails every call that changes the disk after this many.

@@ -246,6 +246,8 @@ impl MetadataChange<'_> {
         let name =
             TopicPartition { topic: topic.name.clone(), partition: PartitionIndex(index as i32) };
         let found = self.loaded.as_mut().map(|loaded| loaded.remove(&name));
+        let found_unconfirmed_start =
+            matches!(&found, Some(Some(log)) if log.has_unconfirmed_start());
         let may_be_lost = !matches!(&found, Some(Some(log)) if log.lost_end().is_none());
         let log = match found {
             Some(Some(log)) => Ok(log),
@@ -278,6 +280,7 @@ impl MetadataChange<'_> {
             partition.note_lost_log();
         }
         partition.set_awaits_repair(partition.log.is_damaged());
+        partition.set_awaits_start_check(found_unconfirmed_start);
         self.set_stored(std::iter::once(&partition));
         self.set_leadership(&partition, &topic.partitions[index]);
         Ok(Slot::Here(partition))

@@ -49,6 +49,27 @@ impl Partition {
         self.awaits_repair.store(awaits, Ordering::Relaxed);
     }
 
+    /// Whether this leader does not say yet where the partition starts, because other replicas may
+    /// have earlier records that it has lost.
+    pub fn awaits_start_check(&self) -> bool {
+        self.awaits_start_check.load(Ordering::Relaxed)
+            && self.log.has_unconfirmed_start()
+            && self.is_replicated()
+            && self.leads()
+    }
+
+    pub(crate) fn set_awaits_start_check(&self, awaits: bool) {
+        self.awaits_start_check.store(awaits, Ordering::Relaxed);
+    }
+
+    /// Has the records repaired that are `lost` before an unconfirmed start. Waits for the disk.
+    pub(crate) fn lower_start(&self, lost: Range<Offset>) {
+        match self.log.lower_start(lost) {
+            Ok(()) => self.shared.repairs.report(self.name(), None),
+            Err(error) => _ = self.storage_failure(&error, "a repair"),
+        }
+    }
+
     /// Whether appends have to wait, because the replica could take a retry for a new batch.
     pub(super) fn awaits_producer_state(&self) -> bool {
         self.awaits_repair() && self.is_replicated() && self.log.has_stale_state()

@@ -61,13 +61,6 @@ impl Partition {
         }
         let log = LogInDirs { dirs, log: &self.log, now };
         let runner = self.leadership.runner();
-        if answer.error == ErrorCode::None
-            && self.log.has_unconfirmed_start()
-            && let Err(error) = self.log.confirm_start(answer.log_start)
-        {
-            self.storage_failure(&error, "replication");
-            return Followed::Later;
-        }
 
         let has_refused = runner.refused_truncation().is_some();
         match runner.follow(&mut Owner(self), &log, asked, answer, records) {
@@ -88,7 +81,6 @@ impl Partition {
     /// Whether applying `answer` removes records, from the end of the log or from its start.
     pub fn follow_blocks(&self, answer: &LeaderResponse) -> bool {
         answer.diverging.is_some()
-            || self.log.has_unconfirmed_start()
             || answer.error == ErrorCode::OffsetOutOfRange
             || answer.error == ErrorCode::OffsetMovedToTieredStorage
             || answer.log_start > self.log.log_start_offset()

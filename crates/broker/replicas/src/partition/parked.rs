@@ -109,7 +109,7 @@ impl ParkedPartitions {
 
 /// Whether the follower knows where `partition` begins, and what is committed.
 fn is_as_told(partition: &Partition, state: &TargetState) -> bool {
-    partition.log().log_start_offset() == state.log_start_offset
+    partition.log().confirmed_start() == state.log_start_offset
         && partition.high_watermark() == state.high_watermark
 }
 

@@ -34,7 +34,7 @@ pub struct PartitionRead {
     pub high_watermark: Offset,
     /// When it was read; never above the high watermark.
     pub last_stable_offset: Offset,
-    /// When it was read.
+    /// When it was read; for a follower, [`Log::confirmed_start`].
     pub log_start_offset: Offset,
     /// When it was read.
     pub log_end_offset: Offset,
@@ -153,8 +153,12 @@ impl Partition {
             Isolation::ReadUncommitted => high_watermark,
             Isolation::ReadCommitted => last_stable_offset,
         };
-        let log_start_offset = self.log.log_start_offset();
-        if request.from == up_to && request.from >= log_start_offset {
+        let local_start = self.log.log_start_offset();
+        let log_start_offset = match request.isolation {
+            Isolation::Everything => self.log.confirmed_start(),
+            Isolation::ReadUncommitted | Isolation::ReadCommitted => local_start,
+        };
+        if request.from == up_to && request.from >= local_start {
             // At the end, where most readers are most of the time.
             return Ok(PartitionRead {
                 records: Records::default(),

@@ -67,6 +67,8 @@ pub struct Partition {
     pub(super) validates_schemas: AtomicBool,
     /// See [`Partition::awaits_repair`].
     pub(super) awaits_repair: AtomicBool,
+    /// See [`Partition::awaits_start_check`].
+    pub(super) awaits_start_check: AtomicBool,
     pub(super) leadership: Leadership,
     pub(super) tier: Tier,
     flush_state: FlushState,
@@ -100,6 +102,7 @@ impl Partition {
             leadership,
             tier: Tier::default(),
             awaits_repair: AtomicBool::new(false),
+            awaits_start_check: AtomicBool::new(false),
             flush_state: FlushState::default(),
             queued_for_background_flush: AtomicBool::new(false),
             flushed_early: AtomicU64::new(u64::MAX),

@@ -229,6 +229,10 @@ impl Query {
             _ => partition.check_leader_for_client(epoch),
         };
         led()?;
+        if asked.timestamp != LATEST && partition.awaits_start_check() {
+            return Err(self.not_yet());
+        }
+
         let found = match self.look(partition, asked) {
             Err(ErrorCode::CorruptMessage) if partition.is_being_repaired() => Err(self.not_yet()),
             found => found,

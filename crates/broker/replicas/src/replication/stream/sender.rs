@@ -193,7 +193,7 @@ impl Sender {
         let Some(entry) = entry else { return };
         let (partition, subscription) = (&entry.partition, &mut entry.subscription);
         let (start, high_watermark) =
-            (partition.log().log_start_offset(), partition.high_watermark());
+            (partition.log().confirmed_start(), partition.high_watermark());
         // In this order: the high watermark of a later epoch is for other records.
         if partition.check_leader(subscription.epoch).is_err() {
             return self.subscribed.end(id);

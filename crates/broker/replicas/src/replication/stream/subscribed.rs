@@ -192,7 +192,7 @@ impl Subscribed {
         if partition.check_leader(subscription.epoch).is_err() {
             return self.end(id);
         }
-        let (start, end) = (partition.log().log_start_offset(), partition.log().log_end_offset());
+        let (start, end) = (partition.log().confirmed_start(), partition.log().log_end_offset());
         let unsent = subscription.unsent(start, partition.high_watermark(), end);
         match (*listed, unsent) {
             (Unsent::Nothing | Unsent::HighWatermark, Unsent::Log) => self.ready.push_back(id),

@@ -174,7 +174,10 @@ pub(super) fn read_all(
                     let is_misled = is_client && is_at_end && partition.may_be_outdated();
                     if is_misled { Err(ErrorCode::NotLeaderOrFollower) } else { Ok(outcome) }
                 });
-                read.unwrap_or_else(|code| {
+                read.unwrap_or_else(|mut code| {
+                    if code == ErrorCode::OffsetOutOfRange && partition.awaits_start_check() {
+                        code = ErrorCode::ReplicaNotAvailable;
+                    }
                     let readable_end = partition.readable_end(limits.isolation);
                     let mut failed = Outcome::error(code);
                     (failed.is_urgent, failed.readable_end) = (true, readable_end);
