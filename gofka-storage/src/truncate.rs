@@ -38,6 +38,7 @@ impl Log {
         let before = RecoveryInput {
             clean: false,
             has_all_writes: true,
+            expects_manifest: false,
             recovery_point: self.recovery_point().min(offset),
             start: self.log_start_offset().min(offset),
             compacted: self.was_compacted(),
@@ -78,6 +79,7 @@ impl Log {
             damage.note_rebuilt_state();
             damage.is_recopying = false;
             damage.has_unconfirmed_start = false;
+            damage.unverified_end = None;
         });
         self.store_epochs_and_manifest(true)
     }

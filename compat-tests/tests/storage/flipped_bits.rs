@@ -335,6 +335,6 @@ fn a_bit_that_flips_on_one_of_three_nodes_is_put_right() {
     let end = good.last().expect("batches").next_offset;
     assert_eq!(confluent(leader, 0, end - 1), ((0..end).collect(), vec![]));
     let said = leader.output();
-    assert!(said.contains("repaired a damaged replica"), "{said}");
+    assert!(said.contains("repaired a replica"), "{said}");
     any_file::is_repaired_or_told_of(&mut cluster, number, &good);
 }

@@ -36,8 +36,14 @@ impl Log {
     }
 
     /// The log end offset when an operator last accepted a loss.
-    pub fn accepted_loss_at(&self) -> Option<Offset> {
+    pub(crate) fn accepted_loss_at(&self) -> Option<Offset> {
         self.damage.lock().accepted_at
+    }
+
+    /// A number that changes whenever the log loses records for good; `None` if it never has.
+    pub fn last_loss(&self) -> Option<i64> {
+        let damage = self.damage.lock();
+        damage.accepted_at.map(|offset| offset.0).or(damage.replaced_at.map(|time| time.0))
     }
 
     /// The offset that the log had reached before a start found it shorter.

@@ -11,8 +11,8 @@ mod repair;
 mod replay;
 mod rewrite;
 mod sources;
-mod start;
 mod state;
+mod unverified;
 mod verify;
 
 pub(crate) use intact::{IntactBatches, Item};

@@ -159,7 +159,11 @@ impl Log {
         }
 
         result?;
-        self.change_damage(|damage| damage.is_recopying = false);
+        self.change_damage(|damage| {
+            if std::mem::take(&mut damage.is_recopying) {
+                damage.unverified_end = None;
+            }
+        });
         Ok(())
     }
 
@@ -194,17 +198,12 @@ impl Log {
         run: &RepairRun<'_>,
         mode: Mode<'_>,
     ) -> Result<Offset, RepairError> {
-        let Rewritten { end, still_missing, has_new_aborts, has_new_epochs } =
+        let Rewritten { end, still_missing, has_new_aborts, has_new_epochs, drops_bytes } =
             Rewrite::new(self, segment, run, mode, output)?.write()?;
         let start = self.log_start_offset();
 
         if matches!(mode, Mode::Repair) && self.mixes_compactions(segment, &output.segment)? {
-            self.published.first_dirty.store(start.0, Ordering::Release);
-            self.change_damage(|damage| {
-                damage.is_recopying = true;
-                damage.mark_stale(start);
-                damage.mark_undecided(start..self.log_end_offset());
-            });
+            self.recopy_segments();
             return Ok(start);
         }
 
@@ -225,7 +224,7 @@ impl Log {
             });
         }
         let old = std::slice::from_ref(segment);
-        if !matches!(mode, Mode::Repair) && output.size() < segment.size() {
+        if !matches!(mode, Mode::Repair) && drops_bytes {
             let whole = LogTail { offset: segment.base, segments: old, position: 0 };
             if let Err(error) = whole.keep(self.health.disk(), &self.dir) {
                 tracing::warn!(%error, "could not save a copy of the damaged segment");

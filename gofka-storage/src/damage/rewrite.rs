@@ -7,7 +7,9 @@ use std::ops::Range;
 use std::sync::atomic::Ordering;
 
 use gofka_core::ids::{LeaderEpoch, Offset};
-use gofka_core::record::{BatchHeader, BatchView, EndTransactionMarker, FOREIGN_COORDINATOR_EPOCH};
+use gofka_core::record::{
+    BATCH_HEADER_SIZE, BatchHeader, BatchView, EndTransactionMarker, FOREIGN_COORDINATOR_EPOCH,
+};
 use gofka_core::time::TimestampMs;
 
 use super::accept::{LOSS_PRODUCER, Outcome, Settlement};
@@ -59,6 +61,8 @@ pub(super) struct Rewrite<'a> {
     lost: Damage,
     still_missing: Damage,
     has_new_epochs: bool,
+    /// The bytes of the old file's batches that the replacement has too.
+    kept_bytes: u64,
 }
 
 /// What the log has to know about a finished replacement.
@@ -70,6 +74,8 @@ pub(super) struct Rewritten {
     pub(super) has_new_aborts: bool,
     /// It has batches of leader epochs that the log does not have at their offsets.
     pub(super) has_new_epochs: bool,
+    /// The old file has more than the replacement took over, and than the marks of missing offsets.
+    pub(super) drops_bytes: bool,
 }
 
 impl<'a> Rewrite<'a> {
@@ -96,6 +102,7 @@ impl<'a> Rewrite<'a> {
             lost: Damage::default(),
             still_missing: Damage::default(),
             has_new_epochs: false,
+            kept_bytes: 0,
         })
     }
 
@@ -130,11 +137,13 @@ impl<'a> Rewrite<'a> {
         self.output.finish()?;
 
         let has_new_aborts = !self.copied_aborts.is_empty();
+        let marks = self.damage.within(self.segment.base..end).count() * BATCH_HEADER_SIZE;
         Ok(Rewritten {
             end,
             still_missing: self.still_missing,
             has_new_aborts,
             has_new_epochs: self.has_new_epochs,
+            drops_bytes: self.segment.size() > self.kept_bytes + marks as u64,
         })
     }
 
@@ -284,6 +293,7 @@ impl<'a> Rewrite<'a> {
             None => {}
         }
 
+        self.kept_bytes += header.size() as u64;
         self.output.push(&BatchView { header, payload })
     }
 }

@@ -3,6 +3,7 @@
 use std::ops::Range;
 
 use gofka_core::ids::{LeaderEpoch, Offset};
+use gofka_core::time::TimestampMs;
 use serde::{Deserialize, Serialize};
 
 /// The damage of one log.
@@ -22,8 +23,12 @@ pub(crate) struct Damage {
     pub(crate) lost_epochs: Vec<(LeaderEpoch, Offset)>,
     /// The log end offset when an operator last accepted a loss.
     pub(crate) accepted_at: Option<Offset>,
+    /// When this log was created in place of one of which nothing is known.
+    pub(crate) replaced_at: Option<TimestampMs>,
     /// Segments may be missing before the first one.
     pub(crate) has_unconfirmed_start: bool,
+    /// Compacted segments before this offset may be missing or outdated.
+    pub(crate) unverified_end: Option<Offset>,
 }
 
 impl Damage {

@@ -14,6 +14,7 @@ use gofka_core::record::{BatchHeader, BatchView, EndTransactionMarker};
 
 use super::intact::{IntactBatches, Item};
 use crate::dirs;
+use crate::disk;
 use crate::epoch_cache::EpochCache;
 use crate::error::StorageError;
 use crate::index::TxnEntry;
@@ -36,6 +37,8 @@ const CHECKED_AT_READ_BYTES_MAX: u64 = 128 << 20;
 struct Findings {
     missing: Vec<Range<Offset>>,
     digest: u32,
+    /// The size of the intact batches.
+    bytes: u64,
     /// The batches with another leader epoch than the log has for their offset.
     wrong_epochs: u64,
     /// The first offset of each open transaction in this segment.
@@ -144,6 +147,9 @@ impl Log {
             if stored != self.manifest.lock().stored {
                 self.note_manifest_change();
             }
+
+            // Who deletes old files by their age must not delete the evidence too.
+            disk::touch(&self.dir.join(names::MANIFEST));
         }
         Ok(())
     }
@@ -153,12 +159,16 @@ impl Log {
         let offsets = segment.base..self.end_of(segment);
         let mut findings = self.read_findings(segment, offsets.end, pace)?;
 
-        let Expected { size, digest } = *segment.expected.lock();
-        let is_another_file = digest.is_some_and(|digest| {
-            size.is_some() || (findings.missing.is_empty() && digest != findings.digest)
-        });
-        if is_another_file {
+        let expected = *segment.expected.lock();
+        let size = expected.size;
+        if self.is_another_file(expected, &findings) {
             findings.missing = vec![offsets.clone()];
+        }
+
+        // The manifest must not take the size of a shortened file for the right one.
+        let lacks_end = findings.missing.last().is_some_and(|last| last.end == offsets.end);
+        if lacks_end && size.is_none() && !self.has_gaps() && offsets.end < self.log_end_offset() {
+            segment.expect(Expected::LONGER);
         }
 
         let is_unlinked = segment.is_unlinked() && !self.reopen_if_empty(segment)?;
@@ -192,6 +202,19 @@ impl Log {
             self.aborted_in(segment)?;
         }
         Ok(())
+    }
+
+    /// Whether valid batches are not those of this segment, but older ones or another partition's.
+    fn is_another_file(&self, expected: Expected, findings: &Findings) -> bool {
+        let is_complete = findings.missing.is_empty();
+        if let Some(digest) = expected.digest {
+            return expected.size.is_some() || (is_complete && digest != findings.digest);
+        }
+
+        is_complete
+            && !self.has_gaps()
+            && self.accepted_loss_at().is_none()
+            && expected.known_size().is_some_and(|size| size != findings.bytes)
     }
 
     /// An empty segment cannot be rolled, and only needs a file with its name.
@@ -301,6 +324,7 @@ impl Findings {
     fn add(&mut self, batch: &BatchView<'_>, epochs: &EpochCache) {
         let header = &batch.header;
         self.digest = extend_digest(self.digest, header);
+        self.bytes += header.size() as u64;
 
         let epoch = epochs.epoch_of(header.base_offset);
         self.wrong_epochs += u64::from(epoch != LeaderEpoch::NONE && epoch != header.leader_epoch);

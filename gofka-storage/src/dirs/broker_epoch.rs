@@ -146,10 +146,9 @@ pub(super) fn registered(path: &Path) -> Result<Option<(i64, bool)>, StorageErro
     Ok(epoch.parse().ok().map(|epoch| (epoch, is_kept)))
 }
 
-/// Whether the last process had recovered the logs in `path`, and its page cache was kept.
-pub(super) fn has_all_writes(path: &Path) -> bool {
-    matches!(registered(path), Ok(Some((_, true))))
-        && std::fs::read(path.join(names::REGISTRATION)).is_ok_and(|text| text.ends_with(b"\n\n"))
+/// Whether the last process had recovered the logs in `path`. Releases up to 0.5.0 do not mark that.
+pub(super) fn was_loaded(path: &Path) -> bool {
+    std::fs::read(path.join(names::REGISTRATION)).is_ok_and(|text| text.ends_with(b"\n\n"))
 }
 
 /// The text of `.kafka_cleanshutdown`, as Kafka writes it.

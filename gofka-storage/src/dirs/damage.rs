@@ -8,9 +8,10 @@ use std::sync::Arc;
 use std::sync::atomic::Ordering;
 
 use gofka_core::ids::{Offset, TopicId};
+use gofka_core::time::TimestampMs;
 
 use super::checkpoints::find;
-use super::{LogDirs, inspect, meta};
+use super::{Dir, LogDirs, inspect, meta};
 use crate::damage::{RepairError, RepairRun};
 use crate::error::StorageError;
 use crate::health::DirHealth;
@@ -80,6 +81,23 @@ impl LogDirs {
         let dir = self.dir_of(log);
         let raised = self.raise_recovery_point(dir, log, log.sealed_end(Offset(i64::MAX)));
         raised.map_err(|error| dir.health.judge_write(error))
+    }
+
+    /// Reports the new `log` of a sole replica, for which the start has found neither a directory
+    /// nor a recovery point. It reports nothing if a power loss or a restore can explain that.
+    pub fn report_missing(&self, log: &Log, now: TimestampMs) {
+        let is_new = |dir: &Dir| dir.is_new;
+        let has_new_disk = self.dirs.iter().any(is_new) && !self.dirs.iter().all(is_new);
+        if !has_new_disk && !self.dirs.iter().all(|dir| dir.keeps_page_cache) {
+            return;
+        }
+
+        self.has_lost_synced_records.store(true, Ordering::Relaxed);
+        log.change_damage(|damage| damage.replaced_at = Some(now));
+        tracing::error!(partition = %log.partition,
+            "the directory of a partition's only replica is missing, so its log starts again at \
+             offset 0. If a disk is not mounted, mount it and restart. Otherwise, restore the \
+             topic, or reset the offsets of its consumer groups");
     }
 
     /// Creates an empty log in place of one that had reached `end`.

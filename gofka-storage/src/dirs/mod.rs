@@ -132,8 +132,8 @@ struct Dir {
     is_new: bool,
     /// All that the process before this one wrote is there, synced or not: nothing can be lost.
     keeps_page_cache: bool,
-    /// That process had also recovered the logs, so no file has a trace of a power loss.
-    has_all_writes: bool,
+    /// That process had recovered the logs, and was of a release that writes manifests.
+    was_loaded: bool,
     /// Held as long as the process lives; none for a directory that could not be used.
     _lock: Option<DirLock>,
     /// The last contents of each checkpoint, sorted, so that an idle broker writes nothing.

@@ -1,7 +1,8 @@
 //! Partitions that an operator has put into a directory since it was closed
 //! (`docs/guides/disks.md`). Compaction may have left gaps in them, far above their recovery
 //! points. Recovery would take the first gap for a loss, and truncate the log there. So they are
-//! listed like compacted logs, with no records known to be synced.
+//! listed like compacted logs, with no records known to be synced. A log whose manifest rules gaps
+//! out is not listed: an older copy of the checkpoints must not turn its damage into gaps.
 //!
 //! Called by `load`, before it changes anything and when it is done.
 
@@ -10,6 +11,7 @@ use super::{Dir, LogDirs};
 use crate::disk;
 use crate::error::StorageError;
 use crate::log::Log;
+use crate::manifest::Manifest;
 use crate::names::{self, DirKind};
 use gofka_core::ids::{Offset, TopicPartition};
 use std::collections::HashMap;
@@ -32,6 +34,13 @@ pub(super) fn find_moved(
         }
     }
     Ok(moved)
+}
+
+/// Whether the log in `directory` may have gaps, as far as its manifest says.
+pub(super) fn may_have_gaps(directory: &Path) -> bool {
+    let bytes = disk::read_file(&directory.join(names::MANIFEST)).ok().flatten();
+    let manifest = bytes.and_then(|bytes| Manifest::decode(&bytes));
+    manifest.is_none_or(|manifest| manifest.outline.has_gaps)
 }
 
 /// Whether there are records in a segment that begins above `point`, or where none had been.
@@ -70,7 +79,7 @@ impl LogDirs {
             if moved.is_empty() {
                 return Ok(());
             }
-            for log in moved {
+            for log in moved.into_iter().filter(|log| may_have_gaps(log.dir())) {
                 log.note_compacted();
             }
             write(dir, names::CLEANER_OFFSETS, || first_dirty(&logs, is_open))?;

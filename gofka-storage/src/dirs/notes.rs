@@ -51,7 +51,9 @@ impl Notes {
         let named = self.first_dirty.get_or_insert_default();
         for partition in moved {
             points.remove(&partition);
-            named.entry(partition).or_insert(Offset::ZERO);
+            if moved::may_have_gaps(&dir.health.path().join(partition.to_string())) {
+                named.entry(partition).or_insert(Offset::ZERO);
+            }
         }
         let stored = write(dir, names::CLEANER_OFFSETS, || sorted(named));
         let stored = stored.and_then(|()| write(dir, names::RECOVERY_POINTS, || sorted(points)));
@@ -86,7 +88,8 @@ impl Notes {
         let is_untold = was_copy && point.is_none();
         RecoveryInput {
             clean: self.clean,
-            has_all_writes: dir.has_all_writes && point.is_some(),
+            has_all_writes: dir.keeps_page_cache && dir.was_loaded && point.is_some(),
+            expects_manifest: dir.was_loaded,
             recovery_point: point.unwrap_or(Offset::ZERO),
             start: offset_in(&self.starts, partition).unwrap_or(Offset::ZERO),
             compacted: is_untold || self.may_have_holes(partition),

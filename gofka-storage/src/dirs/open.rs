@@ -83,7 +83,7 @@ impl LogDirs {
                 id,
                 is_new,
                 keeps_page_cache: matches!(broker_epoch::registered(path), Ok(Some((_, true)))),
-                has_all_writes: broker_epoch::has_all_writes(path),
+                was_loaded: broker_epoch::was_loaded(path),
                 _lock: lock,
                 written: Mutex::default(),
                 recovery_points: Mutex::default(),

@@ -374,6 +374,15 @@ pub(crate) fn read_file(path: &Path) -> Result<Option<Vec<u8>>, StorageError> {
     }
 }
 
+/// Sets the modification time of a file to now, if that is possible.
+pub(crate) fn touch(path: &Path) {
+    use rustix::fs::{AtFlags, CWD, Timespec, Timestamps, UTIME_NOW};
+
+    let now = Timespec { tv_sec: 0, tv_nsec: UTIME_NOW };
+    let times = Timestamps { last_access: now, last_modification: now };
+    let _ = rustix::fs::utimensat(CWD, path, &times, AtFlags::empty());
+}
+
 /// The sorted names in a directory. Names that are not UTF-8 are not Gofka's.
 pub(crate) fn list(path: &Path) -> Result<Vec<String>, StorageError> {
     let mut names = Vec::new();

@@ -7,6 +7,7 @@ use std::sync::Arc;
 
 use gofka_core::ids::Offset;
 
+use super::RecoveryInput;
 use crate::error::StorageError;
 use crate::index::TxnChecksum;
 use crate::log::LogLocation;
@@ -27,7 +28,7 @@ impl FoundFiles<'_> {
     /// old copy of it is restored, or if Kafka or an earlier release has used the directory.
     pub(super) fn read_manifest(
         &self,
-        recovery_point: Offset,
+        before: &RecoveryInput,
     ) -> Result<Option<Manifest>, StorageError> {
         if !self.has(names::MANIFEST) {
             return Ok(None);
@@ -36,7 +37,9 @@ impl FoundFiles<'_> {
             return Ok(None);
         };
 
-        let unlisted = manifest.outline.sealed_end.plus(1)..recovery_point;
+        // A clean shutdown lists all segments.
+        let listed_end = if before.clean { Offset(i64::MAX) } else { before.recovery_point };
+        let unlisted = manifest.outline.sealed_end.plus(1)..listed_end;
         let has_rolled = self.segments.iter().any(|segment| unlisted.contains(&segment.base));
         if has_rolled || listed_bases(&manifest).any(|base| self.is_inside_a_segment(base)) {
             tracing::warn!(dir = %self.place.dir.display(),
@@ -52,7 +55,13 @@ impl FoundFiles<'_> {
     pub(super) fn start(&self, manifest: &Manifest, is_clean: bool) -> Offset {
         let start = manifest.outline.start;
         let is_undone = is_clean && self.find(start).is_ok_and(|index| index > 0);
-        if is_undone { Offset::ZERO } else { start }
+        if !is_undone {
+            return start;
+        }
+
+        tracing::warn!(dir = %self.place.dir.display(), %start,
+            "segments below the log start offset were put back, so their records are served again");
+        Offset::ZERO
     }
 
     /// Replaces the missing segments from `start` on, and tells all what they should contain.
@@ -89,6 +98,18 @@ impl FoundFiles<'_> {
             }
         }
         Ok(())
+    }
+
+    /// For a compacted log that has lost its manifest, the end of the segments that it had listed.
+    pub(super) fn unverified_end(&self, before: &RecoveryInput) -> Option<Offset> {
+        let has_gaps = before.compacted || self.place.config.cleanup_policy.compact;
+        let had_manifest = before.expects_manifest || self.has(names::MANIFEST);
+        if !has_gaps || !had_manifest {
+            return None;
+        }
+
+        let mut ends = self.segments.iter().skip(1).map(|segment| segment.base);
+        ends.rfind(|end| before.clean || *end < before.recovery_point)
     }
 
     /// Notes the segments without an index of aborted transactions, unless all their indexes were

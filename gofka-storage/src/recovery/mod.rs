@@ -45,6 +45,8 @@ pub(crate) struct RecoveryInput {
     pub(crate) clean: bool,
     /// No write was lost, so only the last one can be incomplete.
     pub(crate) has_all_writes: bool,
+    /// The last process in its directory wrote manifests.
+    pub(crate) expects_manifest: bool,
     /// Everything below was on the disk.
     pub(crate) recovery_point: Offset,
     /// Log start offset as it was checkpointed.
@@ -63,6 +65,7 @@ impl RecoveryInput {
     pub(crate) const UNKNOWN: Self = Self {
         clean: false,
         has_all_writes: false,
+        expects_manifest: false,
         recovery_point: Offset::ZERO,
         start: Offset::ZERO,
         compacted: false,
@@ -114,7 +117,7 @@ pub(crate) fn load_files(
     let mut segments = find_segments(&disk, &place.dir, &names)?;
 
     let mut found = FoundFiles { place, names: &names, segments: &mut segments };
-    let manifest = found.read_manifest(before.recovery_point)?;
+    let manifest = found.read_manifest(&before)?;
     let mut durable_end = before.recovery_point;
     if let Some(manifest) = &manifest {
         before.start = before.start.max(found.start(manifest, before.clean));
@@ -126,6 +129,7 @@ pub(crate) fn load_files(
         found.apply_indexes(before.start)?;
     }
     found.note_absent_indexes();
+    let unverified_end = if manifest.is_none() { found.unverified_end(&before) } else { None };
     remove_leftovers(&disk, &place.dir, &names, &segments)?;
 
     let mut recovery = Recovery {
@@ -161,6 +165,7 @@ pub(crate) fn load_files(
     let mut damage = recovery.damage;
     damage.limit_to(start..recovery.end);
     damage.has_unconfirmed_start |= manifest.is_none() && start > before.start;
+    damage.unverified_end = damage.unverified_end.or(unverified_end);
     damage.lost_end = (recovery.end < recovery.durable_end).then_some(recovery.durable_end);
     if let Some(Manifest { epochs, .. }) = &manifest {
         let lost = epochs.starts().filter(|start| (recovery.end..durable_end).contains(start));

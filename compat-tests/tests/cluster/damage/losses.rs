@@ -64,6 +64,28 @@ fn lost_directories_cause_no_reuse_of_offsets_or_schema_ids() {
 }
 
 #[test]
+fn a_replaced_disk_is_reported_and_causes_no_reuse_of_schema_ids() {
+    let mut nodes = Nodes::start(1, &[]);
+    let lost_id = until_ok(|| register(&nodes.all[0], "lost"));
+    nodes.stop();
+
+    // Nothing is left of the partition, as if it had been on the second disk.
+    let first = nodes.all[0].data_dir();
+    let second = tempfile::tempdir().expect("a directory");
+    remove(&nodes.directory(0, SCHEMAS));
+    remove(&first.join("recovery-point-offset-checkpoint"));
+    nodes.all[0].set("log.dirs", &format!("{},{}", first.display(), second.path().display()));
+    nodes.resume();
+
+    let output = nodes.all[0].output();
+    assert!(output.lines().any(|line| line.contains("is missing") && line.contains(SCHEMAS)));
+    assert!(shell::output_at(&nodes.all[0], "doctor").contains("records were missing"));
+    let new_id = until_ok(|| register(&nodes.all[0], "new"));
+    assert!(new_id > lost_id, "the new schema has the ID {new_id}, and the lost one had {lost_id}");
+    nodes.stop();
+}
+
+#[test]
 fn a_loss_is_reported_across_restarts_until_it_is_accepted() {
     let mut nodes = orders::start(1, &[]);
     nodes.stop();

@@ -105,7 +105,7 @@ fn a_removed_middle_segment_leaves_no_gap_in_a_new_replica() {
 }
 
 /// The last line of each key.
-fn latest_values(nodes: &Nodes) -> BTreeMap<String, String> {
+pub(super) fn latest_values(nodes: &Nodes) -> BTreeMap<String, String> {
     let mut values = BTreeMap::new();
     for line in read(nodes) {
         values.insert(line.split([' ', '=']).nth(1).expect("a key").to_owned(), line);

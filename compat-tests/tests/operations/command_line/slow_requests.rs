@@ -117,6 +117,11 @@ fn requests_of_other_clients_require_describe_on_the_cluster() {
     node.add("alice", "--topics orders --groups billing --read");
     let refused = node.as_user("alice", "doctor --slow");
     assert!(refused.contains("--allow describe --cluster"), "{refused}");
+
+    let settings = node.file("alice", "librdkafka.conf");
+    let checked = shell::run(&format!("doctor --command-config {}", settings.display()), "").out;
+    assert!(checked.contains("disk\twarning\tnot checked"), "{checked}");
+
     node.shell.output("acl add alice --allow describe --cluster", "");
     assert_eq!(node.as_user("alice", "doctor --slow"), "");
 }

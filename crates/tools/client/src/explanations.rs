@@ -109,6 +109,7 @@ fn next_step(code: ErrorCode) -> Option<&'static str> {
         ErrorCode::KafkaStorageError | ErrorCode::LogDirNotFound => {
             "run gofka doctor to check the disks"
         }
+        ErrorCode::CorruptMessage => "run gofka doctor, which names missing or corrupt records",
         ErrorCode::UnknownServerError => "check the broker's log for details",
         _ => return None,
     })

@@ -147,3 +147,43 @@ fn only_what_all_replicas_lack_is_given_up_and_they_end_equal() {
         assert!(replica.batches().unwrap() == other.batches().unwrap(), "{lost}");
     }
 }
+
+#[test]
+fn a_segment_of_another_partition_with_the_same_offsets_is_damage() {
+    let [home, other] = ["own", "of another topic"].map(|value| {
+        let replica = Replica::open(Home::in_memory(config()));
+        for _ in 0..2 {
+            append(&replica.log, &batch(value, 3));
+            replica.log.roll().unwrap();
+        }
+        replica.stop()
+    });
+    let path = segments(&home).remove(0).1;
+    let own = fs::read(&path).unwrap();
+    fs::copy(&segments(&other)[0].1, &path).unwrap();
+
+    let replica = Replica::open(Replica::open(home).stop());
+    assert_eq!(replica.verify(), [(0, 3)]);
+
+    let home = replica.stop();
+    fs::write(&path, own).unwrap();
+    assert_eq!(Replica::open(home).damaged(), []);
+}
+
+#[test]
+fn a_segment_that_all_replicas_lack_leaves_no_saved_file() {
+    let whole = Replica::open(Home::in_memory(config()));
+    for _ in 0..3 {
+        append(&whole.log, &batch("plain", 3));
+        whole.log.roll().unwrap();
+    }
+    let home = whole.stop();
+    fs::remove_file(&segments(&home)[1].1).unwrap();
+
+    let source = Replica::open(copy_of(&home));
+    let replica = Replica::open(home);
+    with_sources(&[&source.log], |run| replica.dirs.accept_loss(&replica.log, run)).unwrap();
+
+    assert_eq!(replica.damaged(), []);
+    assert_eq!(replica.dirs.kept_truncations(), 0);
+}

@@ -89,3 +89,22 @@ fn a_missing_index_does_not_make_compaction_keep_an_aborted_record() {
     assert!(compact(&replica, 0));
     assert_eq!(values(&replica)[&b"key"[..]], Some("committed".into()));
 }
+
+#[test]
+fn a_log_with_a_corrupt_manifest_stays_unverified_until_it_is_copied() {
+    let [replica, source] = [with_tombstone(), with_tombstone()];
+    let home = replica.stop();
+    let (_, tombstone) = &segments(&home)[1];
+    for extension in [names::LOG, names::INDEX, names::TIME_INDEX] {
+        fs::remove_file(tombstone.with_extension(extension)).unwrap();
+    }
+    fs::write(home.log_dir().join(names::MANIFEST), "corrupt").unwrap();
+
+    let replica = Replica::open(Replica::open(home).stop());
+    assert!(replica.log.is_unverified());
+
+    replica.log.recopy_segments();
+    replica.repair_from(&[&source]).unwrap();
+    assert_eq!(replica.log.unverified_end(), None);
+    assert_eq!(values(&replica), values(&source));
+}

@@ -149,3 +149,13 @@ fn the_check_reads_the_disk_and_leaves_the_page_cache_as_it_was() {
     let uncached = blocks_after(&|| ());
     assert!(blocks_after(&|| assert_eq!(replica.verify(), [])) >= uncached / 2);
 }
+
+#[test]
+fn the_check_keeps_the_manifest_newer_than_the_segments() {
+    let replica = Replica::open(Replica::filled().stop());
+    let manifest = fs::File::open(replica.home.log_dir().join(names::MANIFEST)).unwrap();
+    manifest.set_modified(std::time::UNIX_EPOCH).unwrap();
+
+    assert_eq!(replica.verify(), []);
+    assert!(manifest.metadata().unwrap().modified().unwrap() > std::time::UNIX_EPOCH);
+}

@@ -107,9 +107,9 @@ impl SchemaLeader {
         (self.0.is_stopped() && !partition.is_being_repaired()).then_some(damage)
     }
 
-    /// The log end offset when an operator last accepted a loss of records in `_schemas`.
-    pub fn accepted_loss_at(&self) -> Option<Offset> {
-        self.0.partition().log().accepted_loss_at()
+    /// A number that changes whenever `_schemas` loses records for good.
+    pub fn last_loss(&self) -> Option<i64> {
+        self.0.partition().log().last_loss()
     }
 
     /// Appends the records of a decision that was made on a snapshot of this shard.

@@ -246,8 +246,8 @@ impl MetadataChange<'_> {
         let name =
             TopicPartition { topic: topic.name.clone(), partition: PartitionIndex(index as i32) };
         let found = self.loaded.as_mut().map(|loaded| loaded.remove(&name));
-        let found_unconfirmed_start =
-            matches!(&found, Some(Some(log)) if log.has_unconfirmed_start());
+        let is_missing = matches!(found, Some(None));
+        let is_unverified = matches!(&found, Some(Some(log)) if log.is_unverified());
         let may_be_lost = !matches!(&found, Some(Some(log)) if log.lost_end().is_none());
         let log = match found {
             Some(Some(log)) => Ok(log),
@@ -267,6 +267,10 @@ impl MetadataChange<'_> {
                 return Err(error);
             }
         };
+        if is_missing && topic.partitions[index].replicas.len() == 1 {
+            options.dirs.report_missing(&log, options.clock.now().wall);
+        }
+
         let shared = self.inner.shared();
         let metrics = options.metrics.partition(&name);
         let committed = options.dirs.checkpointed_high_watermark(&name);
@@ -280,7 +284,7 @@ impl MetadataChange<'_> {
             partition.note_lost_log();
         }
         partition.set_awaits_repair(partition.log.is_damaged());
-        partition.set_awaits_start_check(found_unconfirmed_start);
+        partition.set_awaits_check(is_unverified);
         self.set_stored(std::iter::once(&partition));
         self.set_leadership(&partition, &topic.partitions[index]);
         Ok(Slot::Here(partition))

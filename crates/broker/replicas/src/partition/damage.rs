@@ -19,19 +19,25 @@ impl Partition {
     /// Has the segment that `error` names verified. For known damage, that is the first damaged
     /// one, because a disk that has failed to read it may work again.
     pub(super) fn suspect(&self, error: &StorageError) {
-        if let Some(base) = error.segment() {
-            let offset = base.max(self.log.log_start_offset());
-            self.shared.repairs.report(self.name(), Some(offset..offset.plus(1)));
+        if let Some(offsets) = self.suspected_by(error) {
+            self.shared.repairs.report(self.name(), Some(offsets));
         } else if matches!(error, StorageError::Corrupt { .. }) {
             self.shared.repairs.report(self.name(), self.log.damaged_offsets().into_iter().take(1));
         }
     }
 
+    /// The first offset of the segment that `error` names.
+    fn suspected_by(&self, error: &StorageError) -> Option<Range<Offset>> {
+        let offset = error.segment()?.max(self.log.log_start_offset());
+        Some(offset..offset.plus(1))
+    }
+
     /// Whether `error` is about damage that was logged when it was found.
     pub(super) fn is_known_damage(&self, error: &StorageError) -> bool {
-        matches!(error, StorageError::Corrupt { .. })
-            && error.segment().is_none()
-            && self.log.is_damaged()
+        match self.suspected_by(error) {
+            Some(offsets) => self.shared.repairs.suspects(self.name(), &offsets),
+            None => matches!(error, StorageError::Corrupt { .. }) && self.log.is_damaged(),
+        }
     }
 
     /// Whether a read that has met damage should be tried again, because a repair may succeed.
@@ -52,14 +58,29 @@ impl Partition {
     /// Whether this leader does not say yet where the partition starts, because other replicas may
     /// have earlier records that it has lost.
     pub fn awaits_start_check(&self) -> bool {
-        self.awaits_start_check.load(Ordering::Relaxed)
+        self.awaits_check.load(Ordering::Relaxed)
             && self.log.has_unconfirmed_start()
             && self.is_replicated()
             && self.leads()
     }
 
-    pub(crate) fn set_awaits_start_check(&self, awaits: bool) {
-        self.awaits_start_check.store(awaits, Ordering::Relaxed);
+    /// Whether a read from `from` on has to wait, because the compacted segments there may be
+    /// replaced by those of another replica.
+    pub(super) fn awaits_verified_segments(&self, from: Offset) -> bool {
+        (self.awaits_check.load(Ordering::Relaxed) || self.awaits_repair())
+            && self.is_replicated()
+            && self.log.unverified_end().is_some_and(|end| from < end)
+    }
+
+    pub(crate) fn set_awaits_check(&self, awaits: bool) {
+        self.awaits_check.store(awaits, Ordering::Relaxed);
+    }
+
+    /// Has all sealed segments copied from the other replicas.
+    pub(crate) fn recopy_segments(&self) {
+        self.set_awaits_repair(true);
+        self.log.recopy_segments();
+        self.shared.repairs.report(self.name(), None);
     }
 
     /// Has the records repaired that are `lost` before an unconfirmed start. Waits for the disk.

@@ -59,6 +59,14 @@ impl Partition {
         if self.is_suspended() {
             return Followed::Later;
         }
+        if self.has_missed_compaction(asked, answer, &records, now) {
+            log::warn!(partition = %self.name(),
+                "copying a compacted replica again, because it is older than delete.retention.ms, \
+                 and may have records whose tombstones the leader has removed");
+            self.recopy_segments();
+            return Followed::Later;
+        }
+
         let log = LogInDirs { dirs, log: &self.log, now };
         let runner = self.leadership.runner();
 

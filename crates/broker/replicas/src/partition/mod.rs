@@ -21,6 +21,7 @@ mod leadership;
 mod lease;
 mod lost_log;
 mod map;
+mod missed_compaction;
 mod moves;
 mod parked;
 mod partitions;

@@ -171,6 +171,10 @@ impl Partition {
                 downloading: None,
             });
         }
+        if self.awaits_verified_segments(request.from) {
+            return Err(ErrorCode::CorruptMessage);
+        }
+
         let read = self
             .log
             .read(request.from, request.max_bytes, up_to, request.at_least_one_batch)

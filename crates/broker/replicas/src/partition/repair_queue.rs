@@ -99,6 +99,12 @@ impl RepairQueue {
         }
     }
 
+    /// Whether these offsets of `name` wait for a check already.
+    pub(super) fn suspects(&self, name: &TopicPartition, offsets: &Range<Offset>) -> bool {
+        let state = self.0.state.lock();
+        state.entries.get(name).is_some_and(|entry| entry.suspects.contains(offsets))
+    }
+
     /// Waits for the next replica that is due.
     pub async fn next(&self) -> RepairJob {
         loop {

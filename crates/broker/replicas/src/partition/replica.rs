@@ -67,8 +67,10 @@ pub struct Partition {
     pub(super) validates_schemas: AtomicBool,
     /// See [`Partition::awaits_repair`].
     pub(super) awaits_repair: AtomicBool,
-    /// See [`Partition::awaits_start_check`].
-    pub(super) awaits_start_check: AtomicBool,
+    /// Reads wait while the other replicas are asked about an unverified log.
+    pub(super) awaits_check: AtomicBool,
+    /// This follower is catching up, and its records fit the leader's compaction.
+    pub(super) expects_gaps: AtomicBool,
     pub(super) leadership: Leadership,
     pub(super) tier: Tier,
     flush_state: FlushState,
@@ -102,7 +104,8 @@ impl Partition {
             leadership,
             tier: Tier::default(),
             awaits_repair: AtomicBool::new(false),
-            awaits_start_check: AtomicBool::new(false),
+            awaits_check: AtomicBool::new(false),
+            expects_gaps: AtomicBool::new(false),
             flush_state: FlushState::default(),
             queued_for_background_flush: AtomicBool::new(false),
             flushed_early: AtomicU64::new(u64::MAX),

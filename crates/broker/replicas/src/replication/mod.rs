@@ -3,7 +3,7 @@
 //!
 //! Owned by `Broker`. One task assigns partitions to fetchers (`assign`), and each fetcher has two
 //! that receive records (`fetcher` and `stream`). Further tasks request ISR changes (`isr`), repair
-//! damaged logs (`repair`, `start_check`), query the offsets of remote partitions (`peer_lag`), and
+//! damaged logs (`repair`, `unverified`), query the offsets of remote partitions (`peer_lag`), and
 //! renew the leader lease (`leader_lease`). [`Replication::stop`] joins them before the logs close.
 //! `gofka_core::replica` makes the decisions, through `partition/`.
 
@@ -21,8 +21,8 @@ mod repair;
 mod repair_sources;
 mod session;
 mod stalls;
-mod start_check;
 pub mod stream;
+mod unverified;
 mod wire;
 
 use std::sync::Arc;
@@ -68,7 +68,7 @@ impl Replication {
             Box::pin(isr::run(options.clone()))
                 as std::pin::Pin<Box<dyn Future<Output = ()> + Send>>,
             Box::pin(peer_lag::run(options.clone(), peer_lag.clone())),
-            Box::pin(start_check::run(options.clone())),
+            Box::pin(unverified::run(options.clone())),
             Box::pin(assign::run(options, tasks.clone())),
         ] {
             let stop = stop.clone();

@@ -165,7 +165,7 @@ fn log_outcome(partition: &Partition, outcome: &RepairOutcome, gives_up: bool) {
     let partition = partition.name();
     match outcome {
         RepairOutcome::Repaired => {
-            log::warn!(%partition, "repaired a damaged replica; check this node's disk");
+            log::warn!(%partition, "repaired a replica; if files were damaged, check the disk");
         }
         RepairOutcome::Failed(error) if gives_up => log::error!(%partition, %error,
             "could not repair a damaged replica, so reads of its damaged offsets fail. The node \

@@ -269,8 +269,8 @@ fn for_new_ids<'a>(
     shard: Option<&SchemaLeader>,
 ) -> Cow<'a, Store> {
     let topic = image.topic(SCHEMAS).map(|topic| topic.id).unwrap_or_default();
-    if let Some(offset) = shard.and_then(SchemaLeader::accepted_loss_at) {
-        return Cow::Owned(store.with_own_range(&format!("{} {offset}", image.cluster_id), topic));
+    if let Some(loss) = shard.and_then(SchemaLeader::last_loss) {
+        return Cow::Owned(store.with_own_range(&format!("{} {loss}", image.cluster_id), topic));
     }
 
     // The first mirror sets this feature. It outlasts the mirror, and is part of a backup.

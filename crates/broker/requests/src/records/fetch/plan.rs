@@ -8,6 +8,7 @@ use gofka_core::fetch_session::{FetchTarget, PartitionKey, SessionRequest, Topic
 use gofka_core::ids::{
     BrokerEpoch, LeaderEpoch, NodeId, Offset, PartitionIndex, TopicId, TopicName, TopicPartition,
 };
+use gofka_core::tagged_fields;
 use gofka_replicas::partition::{Isolation, Partition, PartitionMap};
 use kafka_protocol::messages::FetchRequest;
 
@@ -31,6 +32,8 @@ pub(super) struct Limits {
     pub(super) isolation: Isolation,
     /// Followers may serve the fetch too, up to their high watermark (KIP-392).
     pub(super) from_any_replica: bool,
+    /// See [`tagged_fields::ONLY_VERIFIED`].
+    pub(super) only_verified: bool,
 }
 
 impl Limits {
@@ -62,6 +65,9 @@ impl Limits {
                 Isolation::ReadUncommitted
             },
             from_any_replica: false,
+            only_verified: request
+                .unknown_tagged_fields
+                .contains_key(&tagged_fields::ONLY_VERIFIED),
         }
     }
 }

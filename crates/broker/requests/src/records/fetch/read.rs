@@ -156,7 +156,9 @@ pub(super) fn read_all(
                     isolation: limits.isolation,
                     at_least_one_batch: nothing_yet && !is_held_back,
                 };
-                let read = if limits.from_any_replica {
+                let read = if limits.only_verified && partition.log().unverified_end().is_some() {
+                    Err(ErrorCode::CorruptMessage)
+                } else if limits.from_any_replica {
                     read_or_redirect(partition, target, &request, selector)
                 } else {
                     let led = || partition.check_leader(target.current_leader_epoch);

@@ -41,7 +41,7 @@ fn advice(replica: &DamagedReplica) -> String {
     let Some(error) = repair_error else { return "the node is trying to repair it".to_owned() };
 
     format!(
-        "the repair has failed: {error}. The node keeps trying. If no replica or backup has the \
-         records, run: gofka partition accept-loss --topic={topic} -p {partition}"
+        "the repair has failed: {error}. Start any offline replica, or stop this node and copy the \
+         segment back from a backup. Only if nothing has the records, run: gofka partition accept-loss --topic={topic} -p {partition}"
     )
 }

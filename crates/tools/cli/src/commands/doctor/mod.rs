@@ -20,6 +20,7 @@ use clap::Parser;
 use gofka_admin::storage::Reports;
 use gofka_admin::{Result, clock, cluster_status, fail, security};
 use gofka_client::blocking::{Client, wait};
+use gofka_client::explanations::explained;
 use gofka_client::{Connection, dial, name_of};
 use gofka_core::security::{EXPOSED_CA_KEY, PlainAccess, SecurityRequest, SecurityStatus};
 use gofka_core::tagged_fields::{NODE_FACTS, NodeFacts};
@@ -209,6 +210,11 @@ fn cluster_id(connection: &mut Connection) -> Result<Option<StrBytes>> {
 }
 
 fn check_disks(id: i32, response: &DescribeLogDirsResponse, findings: &mut Findings) {
+    if response.error_code != 0 {
+        let why = explained(response.error_code, "");
+        findings.warn(format!("node {id}: disk"), format!("not checked, nor its records: {why}"));
+    }
+
     for dir in &response.results {
         let check = format!("node {id}: disk");
         let name = dir.log_dir.as_str();

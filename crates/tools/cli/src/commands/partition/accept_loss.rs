@@ -84,13 +84,14 @@ impl AcceptLoss {
         for node in offline {
             user_messages::say(&format!(
                 "before node {node} ever starts again, move the directories of these partitions \
-                 out of its log directory; otherwise the replicas differ"
+                 out of its log directory; otherwise the replicas differ. Keep them, because they \
+                 may have the lost records, which `gofka log dump DIR --records` prints"
             ));
         }
         if damaged.iter().any(|(_, replica)| replica.undecided.is_some()) {
             user_messages::say(
                 "transactions that were open at the undecided offsets may have lost their \
-                 markers, so their records there are removed too",
+                 markers, so their records there are removed too, and saved in a .truncated file",
             );
         }
         confirm::data_loss(self.yes, "Give up the records at these offsets?")?;

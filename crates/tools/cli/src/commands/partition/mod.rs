@@ -53,6 +53,9 @@ pub(crate) enum Action {
     /// Consumers get an error at such records until you restore them or run this command. After it,
     /// they skip these offsets. A node still copies all records that another replica has.
     ///
+    /// The column UNDECIDED has intact offsets with transactions whose markers may be lost. The
+    /// records of those transactions are removed too, and saved in a .truncated file.
+    ///
     /// Example: gofka partition accept-loss orders -p 0
     AcceptLoss(accept_loss::AcceptLoss),
     /// Remove the replication throttles from all topics and all live nodes

@@ -1,7 +1,7 @@
-//! A log start offset that only the name of the first segment shows.
+//! What a log cannot verify by itself if it was opened without its manifest.
 //!
-//! Without its manifest, a log cannot tell lost first segments from retention. It keeps such a start
-//! from its followers, until the broker has compared it with that of the other replicas.
+//! Lost first segments look like retention, and lost or outdated compacted segments look like
+//! compaction. The log remembers these doubts until the broker has asked the other replicas.
 
 use std::ops::Range;
 use std::sync::atomic::Ordering;
@@ -13,6 +13,46 @@ use crate::error::StorageError;
 use crate::log::Log;
 
 impl Log {
+    /// Whether the start or the compacted segments have to be compared with other replicas.
+    pub fn is_unverified(&self) -> bool {
+        let damage = self.damage.lock();
+        damage.has_unconfirmed_start || (damage.unverified_end.is_some() && !damage.is_recopying)
+    }
+
+    /// The end of the compacted segments whose manifest was lost, until they are copied or trusted.
+    pub fn unverified_end(&self) -> Option<Offset> {
+        self.damage.lock().unverified_end
+    }
+
+    /// Accepts those segments as they are.
+    pub fn trust_segments(&self) {
+        self.change_damage(|damage| damage.unverified_end = None);
+    }
+
+    /// Whether a tombstone or a marker after the newest record can have expired by `now`. Blocks.
+    pub fn is_older_than_tombstones(&self, now: TimestampMs) -> bool {
+        let mut newest = TimestampMs::NONE;
+        for segment in self.all_segments() {
+            if let Ok(Some((largest, _))) = segment.largest() {
+                newest = newest.max(largest);
+            }
+        }
+
+        age_ms(newest, now) >= self.config().delete_retention_ms
+    }
+
+    /// Has the next repair replace all sealed segments.
+    pub fn recopy_segments(&self) {
+        let start = self.log_start_offset();
+
+        self.published.first_dirty.store(start.0, Ordering::Release);
+        self.change_damage(|damage| {
+            damage.is_recopying = true;
+            damage.mark_stale(start);
+            damage.mark_undecided(start..self.log_end_offset());
+        });
+    }
+
     /// Whether no retention or DeleteRecords is known to have caused the log start offset.
     pub fn has_unconfirmed_start(&self) -> bool {
         self.published.unconfirmed_start.load(Ordering::Acquire)
@@ -33,9 +73,8 @@ impl Log {
     pub fn has_expired_before_start(&self, newest: TimestampMs, now: TimestampMs) -> bool {
         let config = self.config();
         let retention = config.retention();
-        let age_ms = u64::try_from(now.0.saturating_sub(newest.0)).unwrap_or(0);
 
-        let is_too_old = retention.ms.is_some_and(|limit| age_ms > limit);
+        let is_too_old = retention.ms.is_some_and(|limit| age_ms(newest, now) > limit);
         let is_too_large = retention.bytes.is_some_and(|limit| self.size_bytes() >= limit);
         config.cleanup_policy.delete && (is_too_old || is_too_large)
     }
@@ -60,4 +99,8 @@ impl Log {
         });
         Ok(())
     }
+}
+
+fn age_ms(time: TimestampMs, now: TimestampMs) -> u64 {
+    u64::try_from(now.0.saturating_sub(time.0)).unwrap_or(0)
 }

@@ -1,0 +1,64 @@
+//! A follower that has been away while its leader compacted the records that it lacks (ADR 44).
+//!
+//! The leader may have removed a tombstone or an abort marker whose records the follower still has.
+//! These would then count again, so the follower first replaces its segments.
+
+use std::sync::atomic::Ordering;
+
+use bytes::Bytes;
+use gofka_core::error::ErrorCode;
+use gofka_core::ids::Offset;
+use gofka_core::record::split;
+use gofka_core::replica::{Following, LeaderResponse};
+use gofka_core::time::TimestampMs;
+
+use super::replica::Partition;
+
+impl Partition {
+    /// Whether the leader's `records` must not be appended to the present segments. It is true at
+    /// most once until the follower has caught up.
+    pub(super) fn has_missed_compaction(
+        &self,
+        asked: &Following,
+        answer: &LeaderResponse,
+        records: &Bytes,
+        now: TimestampMs,
+    ) -> bool {
+        let end = asked.position.offset;
+        if answer.error != ErrorCode::None || answer.diverging.is_some() {
+            return false;
+        }
+        if answer.high_watermark <= end {
+            self.expects_gaps.store(false, Ordering::Relaxed);
+            return false;
+        }
+
+        if asked.log_start == end {
+            self.expects_gaps.store(true, Ordering::Relaxed);
+        }
+        if self.expects_gaps.load(Ordering::Relaxed)
+            || !self.config().cleanup_policy.compact
+            || self.following().is_none_or(|current| current.position != asked.position)
+            || !has_gap(end, records)
+        {
+            return false;
+        }
+
+        self.expects_gaps.store(true, Ordering::Relaxed);
+        self.log.is_older_than_tombstones(now)
+    }
+}
+
+/// Whether compaction has removed any record from `from` up to the end of `records`.
+fn has_gap(from: Offset, records: &Bytes) -> bool {
+    let mut next = from;
+    for batch in split(records.clone()).unwrap_or_default() {
+        let header = batch.header;
+        if header.base_offset > next || header.record_count <= header.last_offset_delta {
+            return true;
+        }
+        next = header.next_offset();
+    }
+
+    false
+}
