@@ -118,8 +118,8 @@ pub(crate) struct Published {
     pub(crate) compacted: AtomicBool,
     /// `damage` needs a repair.
     pub(crate) damaged: AtomicBool,
-    /// See [`Log::has_unconfirmed_start`].
-    pub(crate) unconfirmed_start: AtomicBool,
+    /// `damage` has an unconfirmed start or unverified segments.
+    pub(crate) unverified: AtomicBool,
     pub(crate) size: AtomicU64,
 }
 
@@ -217,7 +217,7 @@ impl Log {
             first_dirty: AtomicI64::new(opened.start.0),
             compacted: AtomicBool::new(opened.has_gaps),
             damaged: AtomicBool::new(opened.damage.needs_repair()),
-            unconfirmed_start: AtomicBool::new(opened.damage.has_unconfirmed_start),
+            unverified: AtomicBool::new(opened.damage.is_unverified()),
             size: AtomicU64::new(opened.segments.iter().map(|segment| segment.size()).sum()),
         };
         Self {

@@ -77,9 +77,8 @@ impl Log {
         drop(writer);
         self.change_damage(|damage| {
             damage.note_rebuilt_state();
-            damage.is_recopying = false;
+            damage.note_replaced_segments();
             damage.has_unconfirmed_start = false;
-            damage.unverified_end = None;
         });
         self.store_epochs_and_manifest(true)
     }

@@ -131,7 +131,7 @@ impl Log {
         }
 
         self.published.damaged.store(damage.needs_repair(), Ordering::Release);
-        self.published.unconfirmed_start.store(damage.has_unconfirmed_start, Ordering::Release);
+        self.published.unverified.store(damage.is_unverified(), Ordering::Release);
         let mut new = damage.ranges().to_vec();
         drop(damage);
 

@@ -160,8 +160,8 @@ impl Log {
 
         result?;
         self.change_damage(|damage| {
-            if std::mem::take(&mut damage.is_recopying) {
-                damage.unverified_end = None;
+            if damage.is_recopying {
+                damage.note_replaced_segments();
             }
         });
         Ok(())

@@ -156,7 +156,8 @@ impl<'a> Rewrite<'a> {
         self.log.check_wanted(self.run)?;
         let wanted = self.next..end;
         let damaged = self.damage.first_in(wanted.clone()).unwrap_or(end..end);
-        let is_intact = damaged.start > self.next;
+        let is_outdated = self.damage.is_outdated && matches!(self.mode, Mode::Repair);
+        let is_intact = damaged.start > self.next && !is_outdated;
 
         let gives_up = matches!(self.mode, Mode::GiveUp(_));
         let fetched = if gives_up { Fetched::Missing } else { self.log.fetch(&wanted, self.run) };

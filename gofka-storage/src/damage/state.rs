@@ -17,6 +17,8 @@ pub(crate) struct Damage {
     pub(crate) undecided: Option<Range<Offset>>,
     /// A repair is replacing all sealed segments of this compacted log.
     pub(crate) is_recopying: bool,
+    /// That repair must keep none of the log's own batches, which have missed tombstones.
+    pub(crate) is_outdated: bool,
     /// The log has once reached this offset, and ends before it now.
     pub(crate) lost_end: Option<Offset>,
     /// The leader epochs that began in that lost part, each with its first offset.
@@ -34,6 +36,10 @@ pub(crate) struct Damage {
 impl Damage {
     pub(crate) fn needs_repair(&self) -> bool {
         !self.ranges.is_empty() || self.stale_from.is_some()
+    }
+
+    pub(crate) const fn is_unverified(&self) -> bool {
+        self.has_unconfirmed_start || self.unverified_end.is_some()
     }
 
     pub(crate) fn ranges(&self) -> &[Range<Offset>] {
@@ -119,6 +125,12 @@ impl Damage {
     /// Forgets the damage outside of the offsets that the log has.
     pub(crate) fn limit_to(&mut self, offsets: Range<Offset>) {
         self.ranges = self.within(offsets).collect();
+    }
+
+    pub(crate) const fn note_replaced_segments(&mut self) {
+        self.is_recopying = false;
+        self.is_outdated = false;
+        self.unverified_end = None;
     }
 
     pub(crate) fn note_rebuilt_state(&mut self) {

@@ -34,11 +34,23 @@ impl Log {
         let mut newest = TimestampMs::NONE;
         for segment in self.all_segments() {
             if let Ok(Some((largest, _))) = segment.largest() {
-                newest = newest.max(largest);
+                // Producers can set timestamps that lie ahead.
+                let modified = segment.modified().unwrap_or(largest);
+                newest = newest.max(largest.min(modified));
             }
         }
 
         age_ms(newest, now) >= self.config().delete_retention_ms
+    }
+
+    /// Whether the sealed segments have missed tombstones, and have not been replaced yet.
+    pub fn is_outdated(&self) -> bool {
+        self.is_damaged() && self.damage.lock().is_outdated
+    }
+
+    /// Keeps the next repair from using the log's own batches.
+    pub fn mark_outdated(&self) {
+        self.change_damage(|damage| damage.is_outdated = true);
     }
 
     /// Has the next repair replace all sealed segments.
@@ -55,7 +67,15 @@ impl Log {
 
     /// Whether no retention or DeleteRecords is known to have caused the log start offset.
     pub fn has_unconfirmed_start(&self) -> bool {
-        self.published.unconfirmed_start.load(Ordering::Acquire)
+        self.published.unverified.load(Ordering::Acquire)
+            && self.damage.lock().has_unconfirmed_start
+    }
+
+    /// Whether a read from `offset` on could miss records that other replicas have.
+    pub fn is_unverified_at(&self, offset: Offset) -> bool {
+        self.published.unverified.load(Ordering::Acquire)
+            && (self.unverified_end().is_some_and(|end| offset < end)
+                || (self.has_unconfirmed_start() && offset < self.log_start_offset()))
     }
 
     /// The offset below which followers may remove their records.

@@ -212,7 +212,6 @@ impl Log {
         }
 
         is_complete
-            && !self.has_gaps()
             && self.accepted_loss_at().is_none()
             && expected.known_size().is_some_and(|size| size != findings.bytes)
     }

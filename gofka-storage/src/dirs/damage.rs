@@ -83,21 +83,22 @@ impl LogDirs {
         raised.map_err(|error| dir.health.judge_write(error))
     }
 
-    /// Reports the new `log` of a sole replica, for which the start has found neither a directory
-    /// nor a recovery point. It reports nothing if a power loss or a restore can explain that.
-    pub fn report_missing(&self, log: &Log, now: TimestampMs) {
+    /// Notes that `log` replaces a sole replica of which the start has found neither a directory
+    /// nor a recovery point. Unless a disk is new, a crash may just have interrupted its creation.
+    pub fn note_missing(&self, log: &Log, now: TimestampMs) {
         let is_new = |dir: &Dir| dir.is_new;
         let has_new_disk = self.dirs.iter().any(is_new) && !self.dirs.iter().all(is_new);
-        if !has_new_disk && !self.dirs.iter().all(|dir| dir.keeps_page_cache) {
-            return;
+        if has_new_disk || self.dirs.iter().all(|dir| dir.keeps_page_cache) {
+            log.change_damage(|damage| damage.replaced_at = Some(now));
         }
 
-        self.has_lost_synced_records.store(true, Ordering::Relaxed);
-        log.change_damage(|damage| damage.replaced_at = Some(now));
-        tracing::error!(partition = %log.partition,
-            "the directory of a partition's only replica is missing, so its log starts again at \
-             offset 0. If a disk is not mounted, mount it and restart. Otherwise, restore the \
-             topic, or reset the offsets of its consumer groups");
+        if has_new_disk {
+            self.has_lost_synced_records.store(true, Ordering::Relaxed);
+            tracing::error!(partition = %log.partition,
+                "the directory of a partition's only replica is missing, so its log starts empty \
+                 and may assign offsets again. If a disk is not mounted, mount it and restart. \
+                 Otherwise, restore the topic, or reset the offsets of its consumer groups");
+        }
     }
 
     /// Creates an empty log in place of one that had reached `end`.

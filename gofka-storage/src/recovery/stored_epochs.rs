@@ -59,7 +59,9 @@ pub(super) fn load(
 
 /// Compares `epochs` with the first and the last batch of the log and of each epoch.
 fn fit_batches(epochs: &EpochCache, segments: &[Arc<Segment>], synced: &Range<Offset>) -> bool {
-    let borders = epochs.starts().chain([synced.start, synced.end]);
+    // If the log has lost its end, the last segment's start shows the epochs that a copy lacks.
+    let last_base = segments.last().map(|last| last.base);
+    let borders = epochs.starts().chain([synced.start, synced.end]).chain(last_base);
     let offsets = borders.flat_map(|border| [border.plus(-1), border]);
 
     offsets.filter(|offset| synced.contains(offset)).all(|offset| {

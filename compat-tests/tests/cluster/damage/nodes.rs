@@ -90,7 +90,11 @@ impl Nodes {
                     return Err((topic, Some(partition)));
                 }
                 if partition.leader != 0 {
-                    Client::connect(node.address()).elect_preferred(topic, 0);
+                    // The controller moves a replica whose log directory is gone to the end.
+                    let mut client = Client::connect(node.address());
+                    if client.elect_preferred(topic, 0) != NONE {
+                        client.reassign(topic, 0, &[0, 1, 2][..replicas]);
+                    }
                     return Err((topic, Some(partition)));
                 }
             }

@@ -5,7 +5,9 @@ use std::ops::Range;
 
 use compat_tests::batch::{self, now_ms};
 use compat_tests::damage_report::{REPAIRS, false_alarms, metric};
+use compat_tests::process::eventually;
 use compat_tests::raw::{Client, Isolation, NONE};
+use compat_tests::time_limits::HANG;
 
 use super::data::append;
 use super::files;
@@ -190,6 +192,31 @@ fn a_backup_that_is_copied_over_a_node_leaves_no_gap() {
     for (name, bytes) in backup {
         fs::write(data_dir.join(name), bytes).expect("a writable file");
     }
+
+    assert_repaired(&mut nodes, 3, 100);
+}
+
+#[test]
+fn a_lagging_follower_does_not_restart_at_an_unconfirmed_start() {
+    let mut nodes = cluster();
+    // So node 0 may lead alone after its restart.
+    assert_eq!(nodes.client().alter(TOPIC, &[("min.insync.replicas", "1")]), NONE);
+    nodes.all[2].stop();
+    write(&nodes, 60..100);
+    nodes.all[1].stop();
+    nodes.all[0].stop();
+    for segment in &nodes.files(0, TOPIC, "log")[..5] {
+        remove_segment(segment);
+    }
+    remove(&nodes.directory(0, TOPIC).join(MANIFEST));
+
+    // Clients learn the start when the leader has stopped waiting for node 1.
+    for node in [0, 2] {
+        nodes.all[node].launch();
+    }
+    nodes.all[0].wait_until_it_answers();
+    let mut client = nodes.client();
+    assert!(eventually(HANG, || client.list_offset(TOPIC, 0, -2).offset == 75));
 
     assert_repaired(&mut nodes, 3, 100);
 }

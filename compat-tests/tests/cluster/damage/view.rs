@@ -100,6 +100,12 @@ pub(super) fn differences(
             Query::Batch(Isolation::Uncommitted, offset) if expected.is_some() => {
                 !has_result && lost.iter().any(|range| range.contains(offset))
             }
+            // If the only record of the open transaction is lost, nothing holds back the plain ones.
+            Query::Batch(Isolation::Committed, offset) if expected.is_none() => {
+                let open = lost_stable_end(control, lost);
+                let stored = control.get(&Query::Batch(Isolation::Uncommitted, *offset));
+                !has_result || (open.is_some_and(|open| *offset > open) && actual == stored)
+            }
             // These are derived from the records, and so change with a loss.
             Query::Earliest
             | Query::End(Isolation::Committed)
@@ -112,6 +118,13 @@ pub(super) fn differences(
         }
     }
     found
+}
+
+/// The undamaged last stable offset, if it is among the `lost` ones.
+fn lost_stable_end(control: &View, lost: &[RangeInclusive<i64>]) -> Option<i64> {
+    let end = control.get(&Query::End(Isolation::Committed))?.as_ref().ok()?;
+    let end: i64 = end.parse().expect("an offset");
+    lost.iter().any(|range| range.contains(&end)).then_some(end)
 }
 
 /// The batches that a node serves from its own replica, from `start` on.

@@ -268,7 +268,7 @@ impl MetadataChange<'_> {
             }
         };
         if is_missing && topic.partitions[index].replicas.len() == 1 {
-            options.dirs.report_missing(&log, options.clock.now().wall);
+            options.dirs.note_missing(&log, options.clock.now().wall);
         }
 
         let shared = self.inner.shared();

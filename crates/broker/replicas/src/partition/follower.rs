@@ -59,13 +59,8 @@ impl Partition {
         if self.is_suspended() {
             return Followed::Later;
         }
-        if self.has_missed_compaction(asked, answer, &records, now) {
-            log::warn!(partition = %self.name(),
-                "copying a compacted replica again, because it is older than delete.retention.ms, \
-                 and may have records whose tombstones the leader has removed");
-            self.recopy_segments();
-            return Followed::Later;
-        }
+        let is_outdated = self.check_outdated(asked, answer, &records, now);
+        let records = if is_outdated { Bytes::new() } else { records };
 
         let log = LogInDirs { dirs, log: &self.log, now };
         let runner = self.leadership.runner();
@@ -78,6 +73,7 @@ impl Partition {
                 }
                 Followed::Later
             }
+            Ok(_) if is_outdated => Followed::Later,
             Ok(_) => Followed::Onward,
             Err(error) => {
                 self.tell_unfit(error);

@@ -11,13 +11,32 @@ use gofka_core::ids::Offset;
 use gofka_core::record::split;
 use gofka_core::replica::{Following, LeaderResponse};
 use gofka_core::time::TimestampMs;
+use gofka_node::log;
 
 use super::replica::Partition;
 
 impl Partition {
-    /// Whether the leader's `records` must not be appended to the present segments. It is true at
-    /// most once until the follower has caught up.
-    pub(super) fn has_missed_compaction(
+    /// Whether the leader's `records` must not be appended until a repair has replaced the segments.
+    pub(super) fn check_outdated(
+        &self,
+        asked: &Following,
+        answer: &LeaderResponse,
+        records: &Bytes,
+        now: TimestampMs,
+    ) -> bool {
+        if self.has_missed_compaction(asked, answer, records, now) {
+            log::warn!(partition = %self.name(),
+                "copying a compacted replica again, because it is older than delete.retention.ms, \
+                 and may have records whose tombstones the leader has removed");
+            self.log.mark_outdated();
+            self.recopy_segments();
+        }
+
+        self.log.is_outdated()
+    }
+
+    /// True at most once until the follower has caught up.
+    fn has_missed_compaction(
         &self,
         asked: &Following,
         answer: &LeaderResponse,

@@ -77,7 +77,8 @@ impl Repairer {
             return Ok(RepairOutcome::NothingFound);
         }
 
-        self.copy(partition, LogDirs::repair).await?;
+        let sources = Sources::new(self.options.clone(), partition.clone()).without_outdated();
+        self.copy(partition, sources, LogDirs::repair).await?;
         Ok(RepairOutcome::Repaired)
     }
 
@@ -85,7 +86,8 @@ impl Repairer {
     pub(super) async fn accept_loss(&self, partition: &Arc<Partition>) -> Result<(), RepairError> {
         let Some(damage) = partition.damage() else { return Ok(()) };
 
-        self.copy(partition, LogDirs::accept_loss).await?;
+        let sources = Sources::new(self.options.clone(), partition.clone());
+        self.copy(partition, sources, LogDirs::accept_loss).await?;
         log::warn!(partition = %partition.name(), offsets = damage.describe_offsets(),
             "an operator has accepted the loss of records; consumers now skip their offsets");
 
@@ -97,9 +99,10 @@ impl Repairer {
     async fn copy(
         &self,
         partition: &Arc<Partition>,
+        sources: Sources,
         operation: Operation,
     ) -> Result<(), RepairError> {
-        let sources = Arc::new(Sources::new(self.options.clone(), partition.clone()));
+        let sources = Arc::new(sources);
         let mut copied =
             pin!(self.clone().copy_from(sources.clone(), partition.clone(), operation));
 

@@ -63,6 +63,16 @@ impl Sources {
         Self { options, partition, all, has_in_sync_copy: AtomicBool::new(false) }
     }
 
+    /// Leaves out the replicas outside the ISR if the log is compacted. They may have missed a
+    /// tombstone that no other replica has any more.
+    pub(super) fn without_outdated(mut self) -> Self {
+        if self.partition.config().cleanup_policy.compact {
+            self.all.retain(|(source, _)| !matches!(source, Source::OutOfSync(_)));
+        }
+
+        self
+    }
+
     pub(super) fn count(&self) -> usize {
         self.all.len()
     }
@@ -100,8 +110,9 @@ impl Sources {
     async fn read_replica(&self, node: NodeId, from: Offset) -> Option<Bytes> {
         let ReplicationSettings { partition_max_bytes, response_max_bytes, .. } =
             self.options.settings;
-        let key = self.partition.id();
-        let body = wire::encode_copy(key, from, partition_max_bytes, response_max_bytes, wire::ALL);
+        let max_bytes = partition_max_bytes.min(response_max_bytes);
+        let only_verified = self.partition.log().unverified_end().is_some();
+        let body = wire::encode_repair(self.partition.id(), from, max_bytes, only_verified);
 
         let response = self.options.links.call(node, wire::FETCH, body, ANSWER_LIMIT).await.ok()?;
         let fetched = wire::decode(response)?.partitions.into_iter().next()?;

@@ -9,8 +9,10 @@ use std::time::Duration;
 use gofka_core::error::ErrorCode;
 use gofka_core::ids::{NodeId, Offset};
 use gofka_core::record::split;
+use gofka_node::clock::timer_now;
 use gofka_node::log;
 use gofka_node::tasks::blocking;
+use tokio::time::Instant;
 
 use super::ReplicationOptions;
 use super::options::ANSWER_LIMIT;
@@ -19,36 +21,27 @@ use crate::partition::Partition;
 
 /// How long clients wait for a check, because the other replicas may just be starting.
 const CLIENTS_WAIT: Duration = Duration::from_secs(5);
+/// How long a live replica gets to join the ISR, before a leader decides without it.
+const JOIN_WAIT: Duration = Duration::from_secs(5);
 const FIRST_PAUSE: Duration = Duration::from_millis(50);
 const PAUSE_MAX: Duration = Duration::from_secs(1);
 
 pub(super) async fn run(options: Arc<ReplicationOptions>) {
     let map = options.partitions.snapshot();
     let unverified = map.here().filter(|partition| partition.log().is_unverified());
-    let partitions: Vec<_> = unverified.map(Arc::downgrade).collect();
+    let mut undecided: Vec<_> = unverified.map(Undecided::new).collect();
     drop(map);
 
-    let stop_waiting = async {
-        tokio::time::sleep(CLIENTS_WAIT).await;
-        for partition in partitions.iter().filter_map(Weak::upgrade) {
-            partition.set_awaits_check(false);
-        }
-    };
-    tokio::join!(check_all(&options, &partitions), stop_waiting);
-}
-
-async fn check_all(options: &ReplicationOptions, partitions: &[Weak<Partition>]) {
-    let mut undecided = partitions.to_vec();
     let mut pause = FIRST_PAUSE;
-
     while !undecided.is_empty() {
-        for partition in std::mem::take(&mut undecided).iter().filter_map(Weak::upgrade) {
-            if let Some(check) = Check::new(options, &partition) {
+        for mut replica in std::mem::take(&mut undecided) {
+            let Some(partition) = replica.partition.upgrade() else { continue };
+            if let Some(check) = replica.next_check(&options, &partition) {
                 check.run().await;
             }
 
             if partition.log().is_unverified() {
-                undecided.push(Arc::downgrade(&partition));
+                undecided.push(replica);
             } else {
                 partition.wake_waiters();
             }
@@ -59,30 +52,66 @@ async fn check_all(options: &ReplicationOptions, partitions: &[Weak<Partition>])
     }
 }
 
-/// One attempt to decide about a log.
-struct Check<'a> {
-    options: &'a ReplicationOptions,
-    partition: &'a Arc<Partition>,
-    /// The other in-sync replicas; empty for a sole replica.
-    others: Vec<NodeId>,
+/// A replica whose log is still unverified.
+struct Undecided {
+    partition: Weak<Partition>,
+    has_leader_since: Option<Instant>,
+    all_live_since: Option<Instant>,
 }
 
-impl<'a> Check<'a> {
-    /// `None` while the partition has other replicas, and none of them is in sync.
-    fn new(options: &'a ReplicationOptions, partition: &'a Arc<Partition>) -> Option<Self> {
+impl Undecided {
+    fn new(partition: &Arc<Partition>) -> Self {
+        Self { partition: Arc::downgrade(partition), has_leader_since: None, all_live_since: None }
+    }
+
+    /// `None` while no replica can be asked, but one may still join the ISR.
+    fn next_check<'a>(
+        &mut self,
+        options: &'a ReplicationOptions,
+        partition: &'a Arc<Partition>,
+    ) -> Option<Check<'a>> {
         let name = partition.name();
         let image = options.partitions.applied().borrow().clone();
         let known = image.partition(name.topic.as_str(), name.partition)?;
 
+        if has_held(&mut self.has_leader_since, known.leader.is_some(), CLIENTS_WAIT) {
+            partition.set_awaits_check(false);
+        }
+
+        // A live replica that stays outside the ISR needs the records that this leader withholds.
+        let are_live = known.replicas.iter().all(|node| image.is_live(*node));
+        let are_withheld =
+            has_held(&mut self.all_live_since, are_live && partition.leads(), JOIN_WAIT);
+
         let mut others = known.isr.clone();
         others.retain(|node| *node != options.node);
-        if others.is_empty() && known.replicas.len() > 1 {
+        let is_final = are_withheld || others.len() + 1 >= known.replicas.len();
+        if others.is_empty() && !is_final {
             return None;
         }
 
-        Some(Self { options, partition, others })
+        Some(Check { options, partition, others, is_final })
     }
+}
 
+/// Whether `condition` has been true in all calls for at least `duration`.
+fn has_held(since: &mut Option<Instant>, condition: bool, duration: Duration) -> bool {
+    let now = timer_now();
+    *since = condition.then(|| since.unwrap_or(now));
+    since.is_some_and(|since| now >= since + duration)
+}
+
+/// One attempt to decide about a log.
+struct Check<'a> {
+    options: &'a ReplicationOptions,
+    partition: &'a Arc<Partition>,
+    /// The other in-sync replicas.
+    others: Vec<NodeId>,
+    /// No further replica is expected to join the ISR before the decision.
+    is_final: bool,
+}
+
+impl Check<'_> {
     async fn run(&self) {
         let log = self.partition.log();
         if log.has_unconfirmed_start() {
@@ -133,17 +162,17 @@ impl<'a> Check<'a> {
         Some(if has_expired { start } else { before.answer.log_start })
     }
 
-    /// Has the compacted segments copied, unless another replica cannot verify its own. So replicas
-    /// that have all lost their manifests never copy from each other at the same time.
+    /// Has the compacted segments copied, if another replica can verify its own. So replicas that
+    /// have all lost their manifests never copy from each other at the same time.
     async fn check_segments(&self) {
         let (partition, log) = (self.partition.name(), self.partition.log());
 
-        let mut has_source = !self.others.is_empty();
+        let mut has_source = false;
         for &node in &self.others {
             let probed = self.probe(node, log.log_start_offset(), true).await;
             match probed.map(|probed| probed.answer.error) {
-                Some(ErrorCode::None | ErrorCode::OffsetOutOfRange) => {}
-                Some(ErrorCode::CorruptMessage) => has_source = false,
+                Some(ErrorCode::None | ErrorCode::OffsetOutOfRange) => has_source = true,
+                Some(ErrorCode::CorruptMessage) => {}
                 _ => return,
             }
         }
@@ -153,7 +182,7 @@ impl<'a> Check<'a> {
                 "copying a compacted replica from the other replicas, because its manifest was \
                  lost, and nothing else shows whether it is complete");
             self.partition.recopy_segments();
-        } else {
+        } else if self.is_final {
             log::warn!(%partition,
                 "cannot verify that a compacted replica is complete, because its manifest was \
                  lost; if segments were deleted or replaced too, restore them from a backup");
@@ -167,7 +196,7 @@ impl<'a> Check<'a> {
         from: Offset,
         only_verified: bool,
     ) -> Option<FetchedPartition> {
-        let body = wire::encode_probe(self.partition.id(), from, only_verified);
+        let body = wire::encode_repair(self.partition.id(), from, 1, only_verified);
         let response = self.options.links.call(node, wire::FETCH, body, ANSWER_LIMIT).await.ok()?;
         wire::decode(response)?.partitions.into_iter().next()
     }

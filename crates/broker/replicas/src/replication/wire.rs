@@ -99,9 +99,14 @@ pub(super) fn encode_copy(
     call_body(&request.with_isolation_level(isolation), VERSION)
 }
 
-/// The same for one batch. See [`ONLY_VERIFIED`] for `only_verified`.
-pub(super) fn encode_probe(key: Key, from: Offset, only_verified: bool) -> Vec<u8> {
-    let mut request = copy_request(key, from, 1).with_max_bytes(1);
+/// The same for all records, with at least one batch. See [`ONLY_VERIFIED`] for `only_verified`.
+pub(super) fn encode_repair(
+    key: Key,
+    from: Offset,
+    max_bytes: i32,
+    only_verified: bool,
+) -> Vec<u8> {
+    let mut request = copy_request(key, from, max_bytes).with_max_bytes(max_bytes);
     if only_verified {
         request.unknown_tagged_fields.insert(ONLY_VERIFIED, Bytes::new());
     }

@@ -231,6 +231,12 @@ fn read_as_leader(
     target: &FetchTarget,
     request: &ReadRequest,
 ) -> Result<Outcome, ErrorCode> {
+    // A follower would keep what it copies, also after this log has been repaired.
+    if request.isolation == Isolation::Everything && partition.log().is_unverified_at(request.from)
+    {
+        return Err(ErrorCode::ReplicaNotAvailable);
+    }
+
     let read = read(partition, target, request);
     // Asked afterwards, because the records may leave the disk at any moment.
     let start =
