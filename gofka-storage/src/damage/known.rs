@@ -203,7 +203,7 @@ impl Log {
     }
 
     /// Whether compaction, or an accepted loss, may have left offsets without records.
-    pub(crate) fn has_gaps(&self) -> bool {
+    pub fn has_gaps(&self) -> bool {
         self.was_compacted() || self.config().cleanup_policy.compact
     }
 

@@ -146,7 +146,7 @@ pub(super) fn registered(path: &Path) -> Result<Option<(i64, bool)>, StorageErro
     Ok(epoch.parse().ok().map(|epoch| (epoch, is_kept)))
 }
 
-/// Whether the last process had recovered the logs in `path`. Releases up to 0.5.0 do not mark that.
+/// Whether the last process had recovered the logs in `path`. Releases up to 0.5.0 never say so.
 pub(super) fn was_loaded(path: &Path) -> bool {
     std::fs::read(path.join(names::REGISTRATION)).is_ok_and(|text| text.ends_with(b"\n\n"))
 }

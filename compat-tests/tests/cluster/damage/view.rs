@@ -100,7 +100,7 @@ pub(super) fn differences(
             Query::Batch(Isolation::Uncommitted, offset) if expected.is_some() => {
                 !has_result && lost.iter().any(|range| range.contains(offset))
             }
-            // If the only record of the open transaction is lost, nothing holds back the plain ones.
+            // If the open transaction's only record is lost, nothing holds back the plain ones.
             Query::Batch(Isolation::Committed, offset) if expected.is_none() => {
                 let open = lost_stable_end(control, lost);
                 let stored = control.get(&Query::Batch(Isolation::Uncommitted, *offset));

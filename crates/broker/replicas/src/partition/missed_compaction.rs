@@ -16,7 +16,7 @@ use gofka_node::log;
 use super::replica::Partition;
 
 impl Partition {
-    /// Whether the leader's `records` must not be appended until a repair has replaced the segments.
+    /// Whether the leader's `records` have to wait until a repair has replaced the segments.
     pub(super) fn check_outdated(
         &self,
         asked: &Following,
@@ -56,7 +56,7 @@ impl Partition {
             self.expects_gaps.store(true, Ordering::Relaxed);
         }
         if self.expects_gaps.load(Ordering::Relaxed)
-            || !self.config().cleanup_policy.compact
+            || !self.log.has_gaps()
             || self.following().is_none_or(|current| current.position != asked.position)
             || !has_gap(end, records)
         {

@@ -42,6 +42,7 @@ fn advice(replica: &DamagedReplica) -> String {
 
     format!(
         "the repair has failed: {error}. Start any offline replica, or stop this node and copy the \
-         segment back from a backup. Only if nothing has the records, run: gofka partition accept-loss --topic={topic} -p {partition}"
+         segment back from a backup. Only if nothing has the records, run: \
+         gofka partition accept-loss --topic={topic} -p {partition}"
     )
 }
