@@ -77,11 +77,13 @@ fn a_replaced_disk_is_reported_and_causes_no_reuse_of_schema_ids() {
     nodes.all[0].set("log.dirs", &format!("{},{}", first.display(), second.path().display()));
     nodes.resume();
 
+    // A node responds before it has created the missing logs. The registry waits for its own.
+    let new_id = until_ok(|| register(&nodes.all[0], "new"));
+    assert!(new_id > lost_id, "the new schema has the ID {new_id}, and the lost one had {lost_id}");
+
     let output = nodes.all[0].output();
     assert!(output.lines().any(|line| line.contains("is missing") && line.contains(SCHEMAS)));
     assert!(shell::output_at(&nodes.all[0], "doctor").contains("records were missing"));
-    let new_id = until_ok(|| register(&nodes.all[0], "new"));
-    assert!(new_id > lost_id, "the new schema has the ID {new_id}, and the lost one had {lost_id}");
     nodes.stop();
 }
 
