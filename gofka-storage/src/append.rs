@@ -158,6 +158,9 @@ impl Log {
         now: TimestampMs,
     ) -> Result<(), StorageError> {
         let mut position = active.size();
+        if position == 0 {
+            active.set_first_crc(batches.first().map(|batch| batch.header.crc));
+        }
         for batch in batches {
             let header = &batch.header;
             let interval = u64::from(config.index_interval_bytes);

@@ -120,6 +120,8 @@ pub(crate) struct Published {
     pub(crate) damaged: AtomicBool,
     /// `damage` has an unconfirmed start or unverified segments.
     pub(crate) unverified: AtomicBool,
+    /// See [`Log::keep_tombstones_until`].
+    pub(crate) keeps_tombstones_until: AtomicI64,
     pub(crate) size: AtomicU64,
 }
 
@@ -218,6 +220,7 @@ impl Log {
             compacted: AtomicBool::new(opened.has_gaps),
             damaged: AtomicBool::new(opened.damage.needs_repair()),
             unverified: AtomicBool::new(opened.damage.is_unverified()),
+            keeps_tombstones_until: AtomicI64::new(i64::MIN),
             size: AtomicU64::new(opened.segments.iter().map(|segment| segment.size()).sum()),
         };
         Self {

@@ -45,6 +45,8 @@ pub(crate) const RESTORING: &str = ".gofka_restoring";
 pub(crate) const JOURNAL: [&str; 2] = [".gofka_journal_0", ".gofka_journal_1"];
 /// Not Kafka's: the summaries of the directory's idle logs.
 pub(crate) const SUMMARIES: &str = ".gofka_summaries";
+/// Not Kafka's: the synced segments of the directory's logs.
+pub(crate) const SEGMENT_LIST: &str = ".gofka_segments";
 pub(crate) const RECOVERY_POINTS: &str = "recovery-point-offset-checkpoint";
 pub(crate) const LOG_STARTS: &str = "log-start-offset-checkpoint";
 pub(crate) const HIGH_WATERMARKS: &str = "replication-offset-checkpoint";

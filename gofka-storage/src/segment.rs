@@ -40,6 +40,9 @@ pub(crate) struct Segment {
     pub(crate) expected: Mutex<Expected>,
     /// The file has not been compared with [`Expected::digest`] yet.
     pub(crate) has_unchecked_digest: AtomicBool,
+    /// See [`Segment::first_crc`].
+    pub(crate) first_crc: Mutex<Option<u32>>,
+    pub(crate) has_unchecked_first_batch: AtomicBool,
     /// Its records are intact, but its file has lost its name or has a wrong leader epoch.
     pub(crate) needs_rewrite: AtomicBool,
     /// The offset that no source had when its last repair failed.
@@ -125,6 +128,8 @@ impl Segment {
             epochs: OnceLock::new(),
             expected: Mutex::default(),
             has_unchecked_digest: AtomicBool::new(false),
+            first_crc: Mutex::default(),
+            has_unchecked_first_batch: AtomicBool::new(false),
             needs_rewrite: AtomicBool::new(false),
             unavailable_at: Mutex::default(),
             replaced: AtomicBool::new(false),

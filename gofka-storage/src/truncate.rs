@@ -32,6 +32,7 @@ impl Log {
             .find(|range| range.contains(&offset.plus(-1)))
             .map_or(offset, |range| range.start);
 
+        let listed = self.listed_segments(offset);
         self.unlist_from(offset)?;
         self.cut_files(offset).map_err(|error| self.health.judge_write(error))?;
         // The remaining state is recovered as at a start, so that there is only one way to do it.
@@ -40,6 +41,7 @@ impl Log {
             has_all_writes: true,
             expects_manifest: false,
             recovery_point: self.recovery_point().min(offset),
+            listed: &listed,
             start: self.log_start_offset().min(offset),
             compacted: self.was_compacted(),
             holes_are_synced: false,

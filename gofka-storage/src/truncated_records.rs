@@ -68,6 +68,18 @@ pub(crate) fn keep(
     Ok(())
 }
 
+/// Renames the file of `segment` to a saved file, and returns its new path.
+pub(crate) fn set_aside(segment: &Segment, dir: &Path) -> Result<PathBuf, StorageError> {
+    let disk = segment.log.disk();
+    let path = unused_path(dir, segment.base);
+
+    segment.retire();
+    disk.rename(segment.log.path(), &path)?;
+    disk.sync_dir(dir)?;
+    disk.kept_truncations.fetch_add(1, Ordering::Relaxed);
+    Ok(path)
+}
+
 /// The saved files in `dir`, each with its first offset.
 fn saved_files(dir: &Path) -> Result<Vec<(Offset, PathBuf)>, StorageError> {
     let mut saved = Vec::new();

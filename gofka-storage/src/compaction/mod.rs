@@ -124,7 +124,7 @@ impl Log {
         // A power loss must not take what replaces a record when the record is gone already.
         self.sync_files()?;
         let aborted = self.aborted(up_to)?;
-        segments.iter().try_for_each(|segment| self.check_digest(segment))?;
+        segments.iter().try_for_each(|segment| self.check_identity(segment))?;
         // A missing record may be the newer value of a key, or the marker of a transaction.
         if self.is_damaged() {
             return Ok(None);
@@ -135,6 +135,8 @@ impl Log {
         let rules = Rules {
             now,
             delete_retention_ms: i64::try_from(config.delete_retention_ms).unwrap_or(i64::MAX),
+            keeps_tombstones: now.0
+                <= self.published.keeps_tombstones_until.load(Ordering::Acquire),
             offset_map,
             aborted,
             producers: self.writer.lock().producers.last_records(),

@@ -12,6 +12,8 @@ use std::collections::HashMap;
 pub(super) struct Rules {
     pub(super) now: TimestampMs,
     pub(super) delete_retention_ms: i64,
+    /// Another replica is copying the log, and may need tombstones and markers past their horizon.
+    pub(super) keeps_tombstones: bool,
     pub(super) offset_map: OffsetMap,
     pub(super) aborted: Aborted,
     pub(super) producers: HashMap<ProducerId, LastRecords>,
@@ -40,8 +42,14 @@ impl Rules {
         if self.offset_map.is_superseded(key, record.hash, record.offset) {
             return false;
         }
-        let is_over = header.attributes.has_delete_horizon() && self.now >= header.base_timestamp;
-        record.has_value || !is_over
+        record.has_value || !self.has_expired(header)
+    }
+
+    /// Whether the tombstones or the marker of a batch may be removed.
+    pub(super) fn has_expired(&self, header: &BatchHeader) -> bool {
+        !self.keeps_tombstones
+            && header.attributes.has_delete_horizon()
+            && self.now >= header.base_timestamp
     }
 }
 

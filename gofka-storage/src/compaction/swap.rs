@@ -44,6 +44,9 @@ impl Log {
         let digest =
             if self.config().cleanup_policy.compact { cleaned.read_digest().ok() } else { None };
         *new.expected.lock() = Expected { size: None, digest };
+        if digest.is_none() {
+            new.set_first_crc(cleaned.first_header().map(|header| header.crc));
+        }
         *new.largest.lock() = *cleaned.largest.lock();
         new.txns.expect(cleaned.txns.checksum()?);
 

@@ -78,10 +78,10 @@ impl OpenProducers {
             MarkerAction::Stays
         } else if !header.attributes.has_delete_horizon() {
             MarkerAction::GoesLater
-        } else if rules.now < header.base_timestamp {
-            MarkerAction::Stays
-        } else {
+        } else if rules.has_expired(header) {
             MarkerAction::Goes
+        } else {
+            MarkerAction::Stays
         }
     }
 }

@@ -4,6 +4,7 @@
 //! repair writes the segment again, from its intact batches and those of other replicas.
 
 mod accept;
+mod foreign;
 mod intact;
 mod known;
 mod rebuild;
@@ -15,10 +16,12 @@ mod state;
 mod unverified;
 mod verify;
 
+pub(crate) use foreign::FirstBatches;
 pub(crate) use intact::{IntactBatches, Item};
 pub(crate) use replay::Replay;
 pub use sources::{RepairError, RepairRun, SourceRecords};
 pub(crate) use state::Damage;
+pub use state::Recopy;
 pub use verify::Pace;
 
 #[cfg(test)]

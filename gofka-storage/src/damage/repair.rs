@@ -11,6 +11,7 @@ use gofka_core::ids::Offset;
 use super::accept::Settlement;
 use super::rewrite::{Mode, Rewrite, Rewritten};
 use super::sources::{Fetched, RepairError, RepairRun};
+use super::state::Recopy;
 use crate::compaction::Output;
 use crate::error::StorageError;
 use crate::log::Log;
@@ -143,7 +144,7 @@ impl Log {
         {
             self.check_wanted(run)?;
             next = self.end_of(&segment);
-            let is_recopying = self.damage.lock().is_recopying;
+            let is_recopying = self.damage.lock().recopy.is_some();
             if !is_recopying && !self.is_to_be_replaced(&segment, mode.settlements()) {
                 continue;
             }
@@ -160,7 +161,7 @@ impl Log {
 
         result?;
         self.change_damage(|damage| {
-            if damage.is_recopying {
+            if damage.recopy.is_some() {
                 damage.note_replaced_segments();
             }
         });
@@ -203,7 +204,7 @@ impl Log {
         let start = self.log_start_offset();
 
         if matches!(mode, Mode::Repair) && self.mixes_compactions(segment, &output.segment)? {
-            self.recopy_segments();
+            self.recopy_segments(Recopy::Unverified);
             return Ok(start);
         }
 
@@ -254,7 +255,7 @@ impl Log {
         let is_compacted = self.config().cleanup_policy.compact
             || digest.is_some()
             || (self.has_gaps() && self.accepted_loss_at().is_some());
-        if !is_compacted || self.damage.lock().is_recopying {
+        if !is_compacted || self.damage.lock().recopy.is_some() {
             return Ok(false);
         }
 

@@ -15,7 +15,7 @@ use gofka_core::time::TimestampMs;
 use super::accept::{LOSS_PRODUCER, Outcome, Settlement};
 use super::intact::{IntactBatches, Item};
 use super::sources::{Fetched, RepairError, RepairRun};
-use super::state::Damage;
+use super::state::{Damage, Recopy};
 use crate::compaction::Output;
 use crate::error::StorageError;
 use crate::log::Log;
@@ -51,7 +51,8 @@ pub(super) struct Rewrite<'a> {
     run: &'a RepairRun<'a>,
     mode: Mode<'a>,
     damage: Damage,
-    own: IntactBatches<'a>,
+    /// `None` if the file is another log's.
+    own: Option<IntactBatches<'a>>,
     /// An own batch that was read too early.
     pending: Option<(BatchHeader, Vec<u8>)>,
     output: &'a mut Output,
@@ -86,7 +87,13 @@ impl<'a> Rewrite<'a> {
         mode: Mode<'a>,
         output: &'a mut Output,
     ) -> Result<Self, StorageError> {
-        let own = IntactBatches::new(segment, log.end_of(segment), log.has_gaps())?;
+        let end = log.end_of(segment);
+        let own = if segment.is_foreign() {
+            log.change_damage(|damage| damage.add(segment.base..end));
+            None
+        } else {
+            Some(IntactBatches::new(segment, end, log.has_gaps())?)
+        };
 
         Ok(Self {
             log,
@@ -111,7 +118,7 @@ impl<'a> Rewrite<'a> {
         let aborted = self.log.aborted_in(self.segment)?;
         let mut end = self.log.end_of(self.segment);
         let offsets = self.segment.base.max(self.log.log_start_offset())..end;
-        let wanted = if self.damage.is_recopying {
+        let wanted = if self.damage.recopy.is_some() {
             vec![offsets]
         } else {
             self.damage.within(offsets).collect()
@@ -156,7 +163,8 @@ impl<'a> Rewrite<'a> {
         self.log.check_wanted(self.run)?;
         let wanted = self.next..end;
         let damaged = self.damage.first_in(wanted.clone()).unwrap_or(end..end);
-        let is_outdated = self.damage.is_outdated && matches!(self.mode, Mode::Repair);
+        let is_outdated =
+            self.damage.recopy == Some(Recopy::Outdated) && matches!(self.mode, Mode::Repair);
         let is_intact = damaged.start > self.next && !is_outdated;
 
         let gives_up = matches!(self.mode, Mode::GiveUp(_));
@@ -257,8 +265,9 @@ impl<'a> Rewrite<'a> {
             return Ok(Some(pending));
         }
 
+        let Some(own) = &mut self.own else { return Ok(None) };
         loop {
-            let missing = match self.own.next_item()? {
+            let missing = match own.next_item()? {
                 None => return Ok(None),
                 Some(Item::Batch(batch)) => {
                     return Ok(Some((batch.header, batch.payload.to_vec())));

@@ -6,6 +6,15 @@ use gofka_core::ids::{LeaderEpoch, Offset};
 use gofka_core::time::TimestampMs;
 use serde::{Deserialize, Serialize};
 
+/// Why all sealed segments of a compacted log are copied again. The stricter reason is greater.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+pub enum Recopy {
+    /// They may be incomplete. The log keeps those of its own batches that no source has.
+    Unverified,
+    /// They may have missed tombstones, so the log keeps none of its own batches.
+    Outdated,
+}
+
 /// The damage of one log.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct Damage {
@@ -16,9 +25,7 @@ pub(crate) struct Damage {
     /// Intact records, of which some are in transactions whose markers may be lost.
     pub(crate) undecided: Option<Range<Offset>>,
     /// A repair is replacing all sealed segments of this compacted log.
-    pub(crate) is_recopying: bool,
-    /// That repair must keep none of the log's own batches, which have missed tombstones.
-    pub(crate) is_outdated: bool,
+    pub(crate) recopy: Option<Recopy>,
     /// The log has once reached this offset, and ends before it now.
     pub(crate) lost_end: Option<Offset>,
     /// The leader epochs that began in that lost part, each with its first offset.
@@ -128,8 +135,7 @@ impl Damage {
     }
 
     pub(crate) const fn note_replaced_segments(&mut self) {
-        self.is_recopying = false;
-        self.is_outdated = false;
+        self.recopy = None;
         self.unverified_end = None;
     }
 

@@ -6,17 +6,20 @@
 use std::ops::Range;
 use std::sync::atomic::Ordering;
 
+use gofka_core::config::TimestampType;
 use gofka_core::ids::Offset;
 use gofka_core::time::TimestampMs;
 
+use super::state::Recopy;
 use crate::error::StorageError;
 use crate::log::Log;
+use crate::retention::age_ms;
 
 impl Log {
     /// Whether the start or the compacted segments have to be compared with other replicas.
-    pub fn is_unverified(&self) -> bool {
+    pub fn needs_comparison(&self) -> bool {
         let damage = self.damage.lock();
-        damage.has_unconfirmed_start || (damage.unverified_end.is_some() && !damage.is_recopying)
+        damage.has_unconfirmed_start || (damage.unverified_end.is_some() && damage.recopy.is_none())
     }
 
     /// The end of the compacted segments whose manifest was lost, until they are copied or trusted.
@@ -34,32 +37,37 @@ impl Log {
         let mut newest = TimestampMs::NONE;
         for segment in self.all_segments() {
             if let Ok(Some((largest, _))) = segment.largest() {
-                // Producers can set timestamps that lie ahead.
-                let modified = segment.modified().unwrap_or(largest);
-                newest = newest.max(largest.min(modified));
+                newest = newest.max(largest);
             }
         }
 
-        age_ms(newest, now) >= self.config().delete_retention_ms
+        // A producer's timestamp can lie this far ahead of the time of the append.
+        let config = self.config();
+        let ahead_ms = match config.timestamp_type {
+            TimestampType::CreateTime => config.timestamp_after_max_ms,
+            TimestampType::LogAppendTime => 0,
+        };
+        let appended = TimestampMs(newest.0.saturating_sub_unsigned(ahead_ms));
+        age_ms(appended, now) >= config.delete_retention_ms
+    }
+
+    /// Keeps the runs of the cleaner that begin until `time` from removing tombstones and markers.
+    pub fn keep_tombstones_until(&self, time: TimestampMs) {
+        self.published.keeps_tombstones_until.fetch_max(time.0, Ordering::AcqRel);
     }
 
     /// Whether the sealed segments have missed tombstones, and have not been replaced yet.
     pub fn is_outdated(&self) -> bool {
-        self.is_damaged() && self.damage.lock().is_outdated
-    }
-
-    /// Keeps the next repair from using the log's own batches.
-    pub fn mark_outdated(&self) {
-        self.change_damage(|damage| damage.is_outdated = true);
+        self.is_damaged() && self.damage.lock().recopy == Some(Recopy::Outdated)
     }
 
     /// Has the next repair replace all sealed segments.
-    pub fn recopy_segments(&self) {
+    pub fn recopy_segments(&self, reason: Recopy) {
         let start = self.log_start_offset();
 
         self.published.first_dirty.store(start.0, Ordering::Release);
         self.change_damage(|damage| {
-            damage.is_recopying = true;
+            damage.recopy = damage.recopy.max(Some(reason));
             damage.mark_stale(start);
             damage.mark_undecided(start..self.log_end_offset());
         });
@@ -119,8 +127,4 @@ impl Log {
         });
         Ok(())
     }
-}
-
-fn age_ms(time: TimestampMs, now: TimestampMs) -> u64 {
-    u64::try_from(now.0.saturating_sub(time.0)).unwrap_or(0)
 }

@@ -37,6 +37,8 @@ const CHECKED_AT_READ_BYTES_MAX: u64 = 128 << 20;
 struct Findings {
     missing: Vec<Range<Offset>>,
     digest: u32,
+    /// The checksum of the batch at the start of the file, if it is intact.
+    first_crc: Option<u32>,
     /// The size of the intact batches.
     bytes: u64,
     /// The batches with another leader epoch than the log has for their offset.
@@ -161,7 +163,8 @@ impl Log {
 
         let expected = *segment.expected.lock();
         let size = expected.size;
-        if self.is_another_file(expected, &findings) {
+        let is_foreign = segment.first_crc().zip(findings.first_crc).is_some_and(|(a, b)| a != b);
+        if is_foreign || self.is_another_file(expected, &findings) {
             findings.missing = vec![offsets.clone()];
         }
 
@@ -182,6 +185,7 @@ impl Log {
             }
         });
         segment.has_unchecked_digest.store(false, Ordering::Release);
+        segment.has_unchecked_first_batch.store(false, Ordering::Release);
         drop(no_change);
 
         // All batches of an imported segment can have epochs that the log does not know.
@@ -191,6 +195,9 @@ impl Log {
             return Ok(());
         }
 
+        if expected.digest.is_none() && segment.first_crc().is_none() {
+            self.remember_first_batch(segment, findings.first_crc);
+        }
         if size.is_some() {
             segment.expected.lock().size = None;
             self.note_manifest_change();
@@ -204,7 +211,20 @@ impl Log {
         Ok(())
     }
 
-    /// Whether valid batches are not those of this segment, but older ones or another partition's.
+    /// For a segment that an earlier release has written, or that a crash has left unlisted.
+    fn remember_first_batch(&self, segment: &Segment, crc: Option<u32>) {
+        if crc.is_none() {
+            return;
+        }
+
+        segment.set_first_crc(crc);
+        if self.needs_manifest() {
+            self.note_manifest_change();
+        }
+        self.health.note_synced_more();
+    }
+
+    /// Whether the size or the digest shows that valid batches are not those of this segment.
     fn is_another_file(&self, expected: Expected, findings: &Findings) -> bool {
         let is_complete = findings.missing.is_empty();
         if let Some(digest) = expected.digest {
@@ -260,18 +280,30 @@ impl Log {
         if pace(rest) { Ok(findings) } else { Err(StorageError::Closed) }
     }
 
-    /// Before the first read of a compacted segment, checks that it is the file that compaction
-    /// wrote.
+    /// Before the first read of a segment, checks that it is the file that this log wrote.
     pub(crate) fn check_before_read(&self, segment: &Segment) -> Result<(), StorageError> {
         if segment.size() > CHECKED_AT_READ_BYTES_MAX {
-            return Ok(());
+            return self.check_first_batch(segment);
         }
 
-        self.check_digest(segment)
+        self.check_identity(segment)
     }
 
-    /// The same for a segment of any size. A difference is noted as damage.
-    pub(crate) fn check_digest(&self, segment: &Segment) -> Result<(), StorageError> {
+    fn check_first_batch(&self, segment: &Segment) -> Result<(), StorageError> {
+        if !segment.has_unchecked_first_batch.load(Ordering::Acquire) {
+            return Ok(());
+        }
+        if segment.is_foreign() {
+            return self.verify_segment(segment, &|_| true);
+        }
+
+        segment.has_unchecked_first_batch.store(false, Ordering::Release);
+        Ok(())
+    }
+
+    /// Compares the first batch and the digest of a segment. A difference is noted as damage.
+    pub(crate) fn check_identity(&self, segment: &Segment) -> Result<(), StorageError> {
+        self.check_first_batch(segment)?;
         if !segment.has_unchecked_digest.load(Ordering::Acquire) {
             return Ok(());
         }
@@ -322,6 +354,9 @@ fn extend_digest(digest: u32, header: &BatchHeader) -> u32 {
 impl Findings {
     fn add(&mut self, batch: &BatchView<'_>, epochs: &EpochCache) {
         let header = &batch.header;
+        if self.bytes == 0 && self.missing.is_empty() {
+            self.first_crc = Some(header.crc);
+        }
         self.digest = extend_digest(self.digest, header);
         self.bytes += header.size() as u64;
 

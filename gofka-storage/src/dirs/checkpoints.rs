@@ -214,6 +214,8 @@ pub(super) fn write_recovery_points(
     // Taken before the epochs are stored, so the epochs of all earlier records are then on disk.
     let points: Vec<Offset> = logs.iter().map(|log| log.recovery_point()).collect();
     store_epochs(dir, logs)?;
+    let listed = logs.iter().zip(points.iter().copied()).filter(|(log, _)| which(log));
+    dir.segment_list.lock().store(&dir.health, listed)?;
     dir.lacks_summaries.store(true, Ordering::Relaxed);
     write(dir, names::RECOVERY_POINTS, || {
         let all = logs.iter().zip(points).filter(|(log, _)| which(log));

@@ -48,7 +48,7 @@ pub(super) fn repair(
         return Ok(());
     }
     let names = disk::list(partition_dir)?;
-    if names.iter().any(|name| name == names::MANIFEST) {
+    if !before.listed.is_empty() || names.iter().any(|name| name == names::MANIFEST) {
         return Ok(());
     }
     let files = || names.iter().filter_map(|name| names::parse_file(name));

@@ -9,6 +9,7 @@ use crate::disk;
 use crate::error::StorageError;
 use crate::journal::{FoundJournal, JournaledBatches};
 use crate::log::{LoadedLog, Log, LogLocation};
+use crate::manifest::ListedSegment;
 use crate::names::{self, DirKind};
 use crate::own_files::remove_log_dir;
 use crate::recovery::{self, RecoveryInput};
@@ -49,7 +50,8 @@ pub enum Claim {
 /// A log that is to be opened.
 struct Pending {
     place: LogLocation,
-    before: RecoveryInput,
+    before: RecoveryInput<'static>,
+    listed: Vec<ListedSegment>,
     first_dirty: Offset,
     journal: JournaledBatches,
     summary: Option<Box<LogSummary>>,
@@ -233,7 +235,7 @@ impl LogDirs {
         unwanted: &mut BTreeSet<TopicPartition>,
         now: TimestampMs,
     ) -> Result<Vec<Pending>, StorageError> {
-        let notes = read_notes(dir)?;
+        let mut notes = read_notes(dir)?;
         let mut pending = Vec::new();
         for found in self.inspect(dir)? {
             let FoundLog { partition, path, topic_id, is_unused_copy, summary } = match found {
@@ -285,8 +287,9 @@ impl LogDirs {
             let before = RecoveryInput { newest_epoch, now, ..known };
             let (first_dirty, health) = (notes.first_dirty(&partition), Arc::clone(&dir.health));
             let journal = journal.take(topic_id, partition.partition);
+            let listed = notes.take_listed(&partition, topic_id);
             let place = LogLocation { partition, topic_id, dir: path, health, config };
-            pending.push(Pending { place, before, first_dirty, journal, summary });
+            pending.push(Pending { place, before, listed, first_dirty, journal, summary });
         }
         // Another log of that name may be in another directory by now.
         let mut known = notes.high_watermarks.unwrap_or_default();
@@ -360,17 +363,18 @@ fn check_unique(pending: &[Pending]) -> Result<(), StorageError> {
 }
 
 fn load_one(pending: &Pending) -> Result<LoadedLog, StorageError> {
+    let before = RecoveryInput { listed: &pending.listed, ..pending.before };
     if pending.journal.is_empty()
         && let Some(summary) = &pending.summary
-        && let Some(loaded) = summary.load(&pending.place, &pending.before)
+        && let Some(loaded) = summary.load(&pending.place, &before)
     {
         return Ok(loaded);
     }
     let LogLocation { config, health, dir, .. } = &pending.place;
     if compacted_start::keeps_its_start(config) {
-        unless_full(compacted_start::repair(health.disk(), dir, &pending.before))?;
+        unless_full(compacted_start::repair(health.disk(), dir, &before))?;
     }
-    recovery::load_files(&pending.place, pending.before, &pending.journal)
+    recovery::load_files(&pending.place, before, &pending.journal)
 }
 
 fn open_one(pending: &Pending) -> Result<Log, StorageError> {

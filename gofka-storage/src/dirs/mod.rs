@@ -34,6 +34,7 @@ use crate::error::StorageError;
 use crate::health::DirHealth;
 use crate::journal::{FoundJournal, Journal, OutsideJournal};
 use crate::log::Log;
+use crate::manifest::SegmentList;
 use crate::names;
 use crate::summary::{FoundSummaries, SummaryFile};
 pub(crate) use damage::restore_partition_metadata;
@@ -138,6 +139,8 @@ struct Dir {
     _lock: Option<DirLock>,
     /// The last contents of each checkpoint, sorted, so that an idle broker writes nothing.
     written: Mutex<HashMap<&'static str, Vec<(TopicPartition, Offset)>>>,
+    /// Locked after `recovery_points`.
+    segment_list: Mutex<SegmentList>,
     /// Held while the recovery points are written or one is lowered, and taken before `written`:
     /// another thread may be syncing data that must be on disk before them.
     recovery_points: Mutex<()>,

@@ -9,9 +9,10 @@ use crate::checkpoint;
 use crate::disk;
 use crate::error::StorageError;
 use crate::journal;
+use crate::manifest::{ListedLogs, ListedSegment};
 use crate::names;
 use crate::recovery::RecoveryInput;
-use gofka_core::ids::{Offset, TopicPartition};
+use gofka_core::ids::{Offset, TopicId, TopicPartition};
 use std::collections::HashMap;
 
 /// The checkpoints and markers of a directory.
@@ -21,6 +22,7 @@ pub(super) struct Notes {
     starts: Checkpoint,
     pub(super) high_watermarks: Checkpoint,
     first_dirty: Checkpoint,
+    listed: ListedLogs,
 }
 
 /// The entries of a checkpoint; `None` if it is missing or corrupt.
@@ -81,7 +83,7 @@ impl Notes {
         dir: &Dir,
         partition: &TopicPartition,
         was_copy: bool,
-    ) -> RecoveryInput {
+    ) -> RecoveryInput<'static> {
         let point = offset_in(&self.recovery_points, partition);
         let holes_are_synced = self.holes_are_synced(partition, dir.keeps_page_cache);
         // Checkpoints that were written since an interrupted move do not cover its gaps.
@@ -96,6 +98,19 @@ impl Notes {
             holes_are_synced: !self.clean && !is_untold && holes_are_synced,
             ..RecoveryInput::UNKNOWN
         }
+    }
+
+    /// Takes the listed segments of a log that begin below its recovery point.
+    pub(super) fn take_listed(
+        &mut self,
+        partition: &TopicPartition,
+        topic_id: TopicId,
+    ) -> Vec<ListedSegment> {
+        let point = offset_in(&self.recovery_points, partition).unwrap_or(Offset::ZERO);
+
+        let mut listed = self.listed.remove(&(topic_id, partition.partition)).unwrap_or_default();
+        listed.retain(|segment| segment.base < point);
+        listed
     }
 
     pub(super) fn first_dirty(&self, partition: &TopicPartition) -> Offset {
@@ -143,6 +158,7 @@ pub(super) fn read_notes(dir: &Dir) -> Result<Notes, StorageError> {
         starts: offsets(names::LOG_STARTS)?,
         high_watermarks: offsets(names::HIGH_WATERMARKS)?,
         first_dirty: offsets(names::CLEANER_OFFSETS)?,
+        listed: dir.segment_list.lock().read(root)?,
     };
     notes.remember(dir);
     if notes.clean {

@@ -86,6 +86,7 @@ impl LogDirs {
                 was_loaded: broker_epoch::was_loaded(path),
                 _lock: lock,
                 written: Mutex::default(),
+                segment_list: Mutex::default(),
                 recovery_points: Mutex::default(),
                 log_count: AtomicUsize::default(),
             });

@@ -173,9 +173,11 @@ fn open_copy(
 ) -> Result<LoadedLog, Failure> {
     let place =
         LogLocation { dir: folder.to_owned(), health: Arc::clone(&target.health), ..log.place() };
+    let listed = log.listed_segments(log.log_end_offset());
     let before = RecoveryInput {
         clean: true,
         recovery_point: log.log_end_offset(),
+        listed: &listed,
         start: log.log_start_offset(),
         compacted: log.was_compacted(),
         now,

@@ -1,14 +1,11 @@
-//! The contents and the format of `.gofka_manifest`.
-//!
-//! ```text
-//! 0 "GOFKAM06" | 8 CRC-32C of the body u32 | 12 body: a `Manifest` in postcard
-//! ```
+//! The contents of `.gofka_manifest`.
 
 use std::path::Path;
 
 use gofka_core::ids::{Offset, TopicId};
 use serde::{Deserialize, Serialize};
 
+use super::checksummed;
 use crate::damage::Damage;
 use crate::disk;
 use crate::epoch_cache::EpochCache;
@@ -63,6 +60,8 @@ pub(crate) struct SegmentRecord {
     pub(crate) size: u64,
     /// See [`Expected::digest`].
     pub(crate) digest: Option<u32>,
+    /// See [`Segment::first_crc`].
+    pub(crate) first_crc: Option<u32>,
     pub(crate) aborted: Option<TxnChecksum>,
     /// The last entry of the time index, if the log has read or written it.
     pub(crate) largest: Option<TimeEntry>,
@@ -83,17 +82,11 @@ impl Manifest {
     }
 
     pub(crate) fn decode(bytes: &[u8]) -> Option<Self> {
-        let (checksum, body) = bytes.strip_prefix(MAGIC)?.split_first_chunk()?;
-        if crc32c::crc32c(body) != u32::from_be_bytes(*checksum) {
-            return None;
-        }
-
-        postcard::from_bytes(body).ok()
+        checksummed::decode(MAGIC, bytes)
     }
 
     pub(crate) fn encode(&self) -> Vec<u8> {
-        let body = postcard::to_stdvec(self).expect("its lengths are known");
-        [MAGIC, &crc32c::crc32c(&body).to_be_bytes(), &body].concat()
+        checksummed::encode(MAGIC, self)
     }
 
     /// The state of a log that has not changed since this manifest.
@@ -121,6 +114,7 @@ impl SegmentRecord {
             end,
             size: size.unwrap_or_else(|| segment.size()),
             digest,
+            first_crc: segment.first_crc(),
             aborted: segment.txns.checksum().ok(),
             largest,
         }

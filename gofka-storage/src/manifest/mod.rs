@@ -3,7 +3,10 @@
 //! **Invariant:** a manifest lists only what is synced, and is replaced before any of that is
 //! removed. So a difference between the manifest and the files is never the result of a crash.
 
+mod checksummed;
 mod file;
+mod segment_list;
 mod store;
 
 pub(crate) use file::{Manifest, ManifestState};
+pub(crate) use segment_list::{ListedLogs, ListedSegment, SegmentList};

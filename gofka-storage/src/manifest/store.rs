@@ -7,6 +7,7 @@ use std::sync::Arc;
 use gofka_core::ids::Offset;
 
 use super::file::{Manifest, ManifestState, Outline, SegmentRecord};
+use super::segment_list::SegmentList;
 use crate::error::StorageError;
 use crate::log::Log;
 use crate::names;
@@ -141,10 +142,11 @@ impl Log {
         }
     }
 
-    /// Removes the manifest until the next checkpoint.
+    /// Removes the manifest until the next checkpoint, and the list that would take its place.
     pub(crate) fn remove_manifest(&self) -> Result<(), StorageError> {
         self.note_manifest_change();
 
+        SegmentList::remove(&self.health)?;
         let disk = self.health.disk();
         disk.remove(&self.dir.join(names::MANIFEST))?;
         disk.sync_dir(&self.dir)

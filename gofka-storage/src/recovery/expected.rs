@@ -1,4 +1,4 @@
-//! Compares the segments in a directory with the log's manifest.
+//! Compares the segments in a directory with the log's manifest, or with the segment list.
 //!
 //! A missing segment is replaced by an empty file. So the log keeps its start and the segment's
 //! other files, and a missing segment is just a shortened one.
@@ -8,12 +8,17 @@ use std::sync::Arc;
 use gofka_core::ids::Offset;
 
 use super::RecoveryInput;
+use crate::damage::FirstBatches;
 use crate::error::StorageError;
 use crate::index::TxnChecksum;
 use crate::log::LogLocation;
 use crate::manifest::Manifest;
 use crate::names;
 use crate::segment::{Expected, Segment};
+use crate::truncated_records;
+
+/// The segment list is written every few seconds, so it is newer than files that stay this long.
+const LIST_AGE_MAX_MS: u64 = 30_000;
 
 /// The files that recovery has found.
 pub(super) struct FoundFiles<'a> {
@@ -84,6 +89,99 @@ impl FoundFiles<'_> {
         Ok(())
     }
 
+    /// The stored checksums of the segments' first batches.
+    pub(super) fn first_batches<'a>(
+        &self,
+        manifest: Option<&'a Manifest>,
+        before: &RecoveryInput<'a>,
+    ) -> FirstBatches<'a> {
+        let may_be_rewritten = manifest.is_none() && self.has_gaps(before);
+        let unchanged_from = match self.segments.last() {
+            Some(last) if may_be_rewritten => last.base,
+            _ => Offset::ZERO,
+        };
+
+        FirstBatches { manifest, listed: before.listed, unchanged_from }
+    }
+
+    /// Renames the newest known segment if it is another log's, before recovery derives the end of
+    /// the log from it. It then counts as missing. Older ones are checked at their first read.
+    pub(super) fn set_aside_foreign(
+        &mut self,
+        known: &FirstBatches<'_>,
+    ) -> Result<(), StorageError> {
+        let is_known = |segment: &Arc<Segment>| known.crc_at(segment.base).is_some();
+        let Some(index) = self.segments.iter().rposition(is_known) else { return Ok(()) };
+
+        let segment = &self.segments[index];
+        segment.set_first_crc(known.crc_at(segment.base));
+        if !segment.is_foreign() {
+            // Recovery reads the last segment next.
+            if index + 1 < self.segments.len() {
+                segment.log.close();
+            }
+            return Ok(());
+        }
+
+        let saved = truncated_records::set_aside(segment, &self.place.dir)?;
+        tracing::error!(partition = %self.place.partition, file = %saved.display(),
+            "a segment file has other records than this partition wrote, probably because it was \
+             copied from another partition. It was renamed, and the segment counts as missing");
+        self.segments.remove(index);
+        Ok(())
+    }
+
+    pub(super) fn expect_first_batches(&self, known: &FirstBatches<'_>) {
+        for segment in self.segments.iter() {
+            segment.expect_first_crc(known.crc_at(segment.base));
+        }
+    }
+
+    /// Without a manifest, the segment list shows missing segments.
+    pub(super) fn apply_list(&mut self, before: &RecoveryInput) -> Result<(), StorageError> {
+        let Some(first) = self.segments.first().map(|first| first.base) else { return Ok(()) };
+        let last = self.segments.last().map_or(first, |last| last.base);
+        if self.has_unlisted_segment(before) {
+            return Ok(());
+        }
+
+        for (index, listed) in before.listed.iter().enumerate() {
+            let base = listed.base;
+            let end = before.listed.get(index + 1).map_or(last, |next| next.base);
+            // Before a crash, compaction may have merged segments, and retention removed them.
+            let should_exist = before.clean || (base < first && !self.may_have_expired(base));
+
+            if should_exist
+                && base < last
+                && end > before.start
+                && self.find(base).is_err()
+                && !self.is_inside_a_segment(base)
+            {
+                self.find_or_replace(base)?.expect(Expected::LONGER);
+            }
+        }
+        Ok(())
+    }
+
+    /// Whether the list is older than the log, as after Kafka or an earlier release has used it.
+    fn has_unlisted_segment(&self, before: &RecoveryInput) -> bool {
+        let Some(first) = before.listed.first() else { return false };
+
+        self.segments.iter().any(|segment| {
+            (first.base..before.recovery_point).contains(&segment.base)
+                && before.listed.binary_search_by_key(&segment.base, |one| one.base).is_err()
+        })
+    }
+
+    /// Whether retention or DeleteRecords may have removed a segment after the list was written.
+    fn may_have_expired(&self, base: Offset) -> bool {
+        let config = &self.place.config;
+        let is_trimmed = config.cleanup_policy.delete || config.tiering.is_some();
+        let leaves_no_file = is_trimmed && config.file_delete_delay_ms < LIST_AGE_MAX_MS;
+
+        leaves_no_file || self.has(&format!("{}.{}", names::file(base, names::LOG), names::DELETED))
+    }
+
     /// Without a manifest, an index that a clean shutdown has left shows a missing segment.
     pub(super) fn apply_indexes(&mut self, start: Offset) -> Result<(), StorageError> {
         let Some(last) = self.segments.last().map(|last| last.base) else { return Ok(()) };
@@ -102,9 +200,9 @@ impl FoundFiles<'_> {
 
     /// For a compacted log that has lost its manifest, the end of the segments that it had listed.
     pub(super) fn unverified_end(&self, before: &RecoveryInput) -> Option<Offset> {
-        let has_gaps = before.compacted || self.place.config.cleanup_policy.compact;
-        let had_manifest = before.expects_manifest || self.has(names::MANIFEST);
-        if !has_gaps || !had_manifest {
+        let had_manifest =
+            before.expects_manifest || self.has(names::MANIFEST) || !before.listed.is_empty();
+        if !self.has_gaps(before) || !had_manifest {
             return None;
         }
 
@@ -121,6 +219,10 @@ impl FoundFiles<'_> {
                 segment.txns.expect(TxnChecksum::EMPTY);
             }
         }
+    }
+
+    fn has_gaps(&self, before: &RecoveryInput) -> bool {
+        before.compacted || self.place.config.cleanup_policy.compact
     }
 
     fn has(&self, name: &str) -> bool {

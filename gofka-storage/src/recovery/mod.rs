@@ -24,7 +24,7 @@ use crate::epoch_cache::EpochCache;
 use crate::error::StorageError;
 use crate::journal::JournaledBatches;
 use crate::log::{IndexFiles, LoadedLog, Log, LogLocation, LogOptions, Writer};
-use crate::manifest::{Manifest, ManifestState};
+use crate::manifest::{ListedSegment, Manifest, ManifestState};
 use crate::names;
 use crate::producer_state::ProducerState;
 use crate::scan::Headers;
@@ -40,7 +40,7 @@ use std::sync::Arc;
 /// What is known of a log before its files are opened.
 #[expect(clippy::struct_excessive_bools, reason = "independent facts from different files")]
 #[derive(Clone, Copy, Debug)]
-pub(crate) struct RecoveryInput {
+pub(crate) struct RecoveryInput<'a> {
     /// It was closed properly.
     pub(crate) clean: bool,
     /// No write was lost, so only the last one can be incomplete.
@@ -49,6 +49,8 @@ pub(crate) struct RecoveryInput {
     pub(crate) expects_manifest: bool,
     /// Everything below was on the disk.
     pub(crate) recovery_point: Offset,
+    /// Its segments below that offset, by the list of its log directory.
+    pub(crate) listed: &'a [ListedSegment],
     /// Log start offset as it was checkpointed.
     pub(crate) start: Offset,
     /// It may have holes, whatever it is set to now.
@@ -60,13 +62,14 @@ pub(crate) struct RecoveryInput {
     pub(crate) now: TimestampMs,
 }
 
-impl RecoveryInput {
+impl RecoveryInput<'_> {
     /// Nothing is known.
     pub(crate) const UNKNOWN: Self = Self {
         clean: false,
         has_all_writes: false,
         expects_manifest: false,
         recovery_point: Offset::ZERO,
+        listed: &[],
         start: Offset::ZERO,
         compacted: false,
         holes_are_synced: false,
@@ -118,6 +121,9 @@ pub(crate) fn load_files(
 
     let mut found = FoundFiles { place, names: &names, segments: &mut segments };
     let manifest = found.read_manifest(&before)?;
+    let first_batches = found.first_batches(manifest.as_ref(), &before);
+    found.set_aside_foreign(&first_batches)?;
+
     let mut durable_end = before.recovery_point;
     if let Some(manifest) = &manifest {
         before.start = before.start.max(found.start(manifest, before.clean));
@@ -125,9 +131,13 @@ pub(crate) fn load_files(
         before.recovery_point = before.recovery_point.max(manifest.synced);
         durable_end = before.recovery_point.max(manifest.damage.lost_end.unwrap_or_default());
         found.apply(manifest, before.start)?;
-    } else if before.clean {
-        found.apply_indexes(before.start)?;
+    } else {
+        found.apply_list(&before)?;
+        if before.clean {
+            found.apply_indexes(before.start)?;
+        }
     }
+    found.expect_first_batches(&first_batches);
     found.note_absent_indexes();
     let unverified_end = if manifest.is_none() { found.unverified_end(&before) } else { None };
     remove_leftovers(&disk, &place.dir, &names, &segments)?;

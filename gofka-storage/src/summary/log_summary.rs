@@ -9,6 +9,7 @@ use gofka_core::time::TimestampMs;
 use serde::{Deserialize, Serialize};
 
 use super::stamp::Stamp;
+use crate::damage::FirstBatches;
 use crate::epoch_cache::EpochCache;
 use crate::index::{OffsetEntry, TimeEntry, TxnChecksum};
 use crate::log::{Extent, IndexFiles, LoadedLog, Log, LogLocation, Writer};
@@ -186,7 +187,9 @@ impl LogSummary {
             .map(|(base, size)| Arc::new(Segment::on_disk(disk, &place.dir, base, size)))
             .collect();
         let manifest = self.manifest.as_deref();
+        let known = FirstBatches { manifest, listed: before.listed, unchanged_from: Offset::ZERO };
         for segment in &segments {
+            segment.set_first_crc(known.crc_at(segment.base));
             match manifest.and_then(|manifest| manifest.record_at(segment.base)) {
                 Some(record) => record.apply(segment),
                 None if manifest.is_none() => segment.txns.expect(TxnChecksum::EMPTY),

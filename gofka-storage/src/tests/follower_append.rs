@@ -172,6 +172,7 @@ fn the_start_of_a_compacted_replica_of_an_earlier_release_is_repaired() {
         dirs.close(no_watermark).unwrap();
         drop((dirs, log));
         fs::remove_file(home.log_dir().join(crate::names::MANIFEST)).unwrap();
+        fs::remove_file(home.root.path().join(crate::names::SEGMENT_LIST)).unwrap();
         if !is_in_checkpoint {
             fs::remove_file(home.root.path().join("log-start-offset-checkpoint")).unwrap();
         }

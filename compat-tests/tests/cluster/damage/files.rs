@@ -106,6 +106,7 @@ fn role(directory: &str, name: &str) -> Role {
             | ".gofka_registration"
             | ".gofka_incarnation"
             | ".gofka_summaries"
+            | ".gofka_segments"
             | "recovery-point-offset-checkpoint"
             | "log-start-offset-checkpoint"
             | "replication-offset-checkpoint"

@@ -52,6 +52,26 @@ fn a_removed_first_segment_does_not_move_the_log_start() {
     assert_repaired(&mut nodes, 3, 60);
 }
 
+#[test]
+fn segments_that_were_copied_from_another_partition_are_replaced() {
+    let mut nodes = orders::start(3, &[]);
+    nodes.create("other", &[("internal.segment.bytes", "2600"), SMALL_SEGMENTS[1]]);
+    let mut client = nodes.client();
+    for _ in 0..55 {
+        append(&mut client, "other", &record("k", "other"));
+    }
+
+    // The sealed segment has the same size, and the active one is shorter.
+    nodes.all[0].stop();
+    for index in [1, 3] {
+        let [from, to] = ["other", TOPIC].map(|topic| nodes.files(0, topic, "log").remove(index));
+        assert_eq!(from.file_name(), to.file_name());
+        fs::copy(from, to).expect("a writable file");
+    }
+
+    assert_repaired(&mut nodes, 3, 60);
+}
+
 /// `damage` gets an older and the current text of the epoch file, and returns the damaged one.
 fn survive_wrong_epochs(damage: fn(&str, &str) -> String) {
     let mut nodes = orders::start(3, &[]);

@@ -2,6 +2,7 @@
 
 use std::fs;
 use std::ops::Range;
+use std::path::Path;
 
 use compat_tests::batch::{self, now_ms};
 use compat_tests::damage_report::{REPAIRS, false_alarms, metric};
@@ -10,13 +11,11 @@ use compat_tests::raw::{Client, Isolation, NONE};
 use compat_tests::time_limits::HANG;
 
 use super::data::append;
-use super::files;
+use super::files::{self, Listing};
 use super::harm::remove;
 use super::nodes::{COMPACTED, Nodes, SMALL_SEGMENTS, until_ok};
 use super::orders::{self, TOPIC, lines, read, record, remove_segment, write};
 use super::repairs::{assert_repaired, latest_values};
-
-const MANIFEST: &str = ".gofka_manifest";
 
 /// Three nodes whose topic has Kafka's default retention.
 fn cluster() -> Nodes {
@@ -27,7 +26,20 @@ fn cluster() -> Nodes {
 
 fn remove_with_manifest(nodes: &Nodes, segment: usize) {
     remove_segment(&nodes.files(0, TOPIC, "log")[segment]);
-    remove(&nodes.directory(0, TOPIC).join(MANIFEST));
+    remove_manifest(nodes, 0);
+}
+
+/// Removes the segment list too, so that only the other replicas know what the log should contain.
+fn remove_manifest(nodes: &Nodes, node: usize) {
+    remove(&nodes.directory(node, TOPIC).join(".gofka_manifest"));
+    remove(&nodes.all[node].data_dir().join(".gofka_segments"));
+}
+
+/// Writes the files of an older `copy` over those in `directory`, and leaves the newer ones.
+fn copy_over(directory: &Path, copy: Listing) {
+    for (name, bytes) in copy {
+        fs::write(directory.join(name), bytes).expect("a writable file");
+    }
 }
 
 #[test]
@@ -57,7 +69,7 @@ fn deleted_records_are_no_damage_in_logs_without_manifests() {
     assert_eq!(nodes.client().delete_records(TOPIC, 0, 30), NONE);
     nodes.stop();
     for node in 0..3 {
-        remove(&nodes.directory(node, TOPIC).join(MANIFEST));
+        remove_manifest(&nodes, node);
     }
 
     nodes.resume();
@@ -116,9 +128,7 @@ fn an_older_copy_over_a_compacted_directory_loses_no_key() {
     nodes.wait_for_cleaner(0, TOPIC);
 
     nodes.all[0].stop();
-    for (name, bytes) in older {
-        fs::write(directory.join(name), bytes).expect("a writable file");
-    }
+    copy_over(&directory, older);
 
     nodes.resume();
     assert_eq!(latest_values(&nodes), expected);
@@ -131,7 +141,7 @@ fn compacted_replicas_that_have_all_lost_their_manifests_do_not_copy_from_each_o
     let expected = latest_values(&nodes);
     nodes.stop();
     for node in 0..3 {
-        remove(&nodes.directory(node, TOPIC).join(MANIFEST));
+        remove_manifest(&nodes, node);
     }
 
     nodes.resume();
@@ -169,9 +179,7 @@ fn a_replica_that_has_missed_a_tombstone_brings_no_deleted_key_back() {
     nodes.all[0].stop();
     remove(&directory);
     fs::create_dir(&directory).expect("a new directory");
-    for (name, bytes) in older {
-        fs::write(directory.join(name), bytes).expect("a writable file");
-    }
+    copy_over(&directory, older);
 
     nodes.resume();
     assert_eq!(latest_values(&nodes), expected);
@@ -189,9 +197,7 @@ fn a_backup_that_is_copied_over_a_node_leaves_no_gap() {
     nodes.resume();
     write(&nodes, 65..100);
     nodes.all[0].stop();
-    for (name, bytes) in backup {
-        fs::write(data_dir.join(name), bytes).expect("a writable file");
-    }
+    copy_over(&data_dir, backup);
 
     assert_repaired(&mut nodes, 3, 100);
 }
@@ -208,7 +214,7 @@ fn a_lagging_follower_does_not_restart_at_an_unconfirmed_start() {
     for segment in &nodes.files(0, TOPIC, "log")[..5] {
         remove_segment(segment);
     }
-    remove(&nodes.directory(0, TOPIC).join(MANIFEST));
+    remove_manifest(&nodes, 0);
 
     // Clients learn the start when the leader has stopped waiting for node 1.
     for node in [0, 2] {

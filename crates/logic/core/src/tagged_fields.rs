@@ -101,9 +101,12 @@ pub const MARKER_LEADER_EPOCHS: i32 = 7_031;
 /// The response is empty, or says why the replica is still damaged.
 pub const ACCEPT_LOSS: i32 = 7_032;
 
-/// In Fetch between brokers, empty: a replica that cannot verify its compacted segments responds
-/// with `CORRUPT_MESSAGE`.
-pub const ONLY_VERIFIED: i32 = 7_033;
+/// In Fetch between brokers: a repair is reading, so the replica keeps its tombstones. If the value
+/// is [`ONLY_VERIFIED`], one that cannot verify its compacted segments responds with
+/// `CORRUPT_MESSAGE`.
+pub const REPAIR: i32 = 7_033;
+/// See [`REPAIR`].
+pub const ONLY_VERIFIED: &[u8] = &[1];
 
 /// A replica with missing or corrupt records.
 #[derive(Clone, Debug, PartialEq, Eq, serde::Serialize, serde::Deserialize)]

@@ -59,6 +59,32 @@ fn a_repair_from_a_replica_that_has_compacted_more_or_less_revives_no_key() {
 }
 
 #[test]
+fn the_cleaner_keeps_an_expired_tombstone_while_another_replica_needs_it() {
+    let replica = with_tombstone();
+    let has_tombstone =
+        || read_all(&replica.log, Offset::ZERO, 1000).iter().any(|r| r.value.is_none());
+    replica.log.keep_tombstones_until(TimestampMs(NOW.0 + 10_000));
+
+    assert!(compact(&replica, 0) && compact(&replica, 10));
+    assert!(has_tombstone());
+
+    assert!(compact(&replica, 11));
+    assert!(!has_tombstone());
+}
+
+#[test]
+fn a_timestamp_that_lies_ahead_does_not_make_a_replica_look_recent() {
+    const HOUR_MS: i64 = 3_600_000;
+    let config = TopicConfig { delete_retention_ms: 2 * HOUR_MS as u64, ..compacted() };
+    assert_eq!(config.timestamp_after_max_ms, HOUR_MS as u64);
+    let replica = Replica::open(Home::in_memory(config));
+    append(&replica.log, &batch_of(&[("key", Some("v"), NOW.0 + HOUR_MS)]));
+
+    assert!(!replica.log.is_older_than_tombstones(TimestampMs(NOW.0 + 2 * HOUR_MS - 1)));
+    assert!(replica.log.is_older_than_tombstones(TimestampMs(NOW.0 + 2 * HOUR_MS)));
+}
+
+#[test]
 fn another_file_of_the_same_size_is_found_before_its_first_read() {
     let replica = with_tombstone();
     assert!(compact(&replica, 0));
@@ -99,11 +125,12 @@ fn a_log_with_a_corrupt_manifest_stays_unverified_until_it_is_copied() {
         fs::remove_file(tombstone.with_extension(extension)).unwrap();
     }
     fs::write(home.log_dir().join(names::MANIFEST), "corrupt").unwrap();
+    fs::remove_file(home.root.path().join(names::SEGMENT_LIST)).unwrap();
 
     let replica = Replica::open(Replica::open(home).stop());
-    assert!(replica.log.is_unverified());
+    assert!(replica.log.needs_comparison());
 
-    replica.log.recopy_segments();
+    replica.log.recopy_segments(Recopy::Unverified);
     replica.repair_from(&[&source]).unwrap();
     assert_eq!(replica.log.unverified_end(), None);
     assert_eq!(values(&replica), values(&source));

@@ -129,6 +129,7 @@ fn first_segments_that_are_lost_with_the_manifest_leave_the_start_unconfirmed() 
             fs::remove_file(home.log_dir().join(name)).unwrap();
         }
     }
+    fs::remove_file(home.root.path().join(names::SEGMENT_LIST)).unwrap();
 
     // The manifest that the first start writes must not confirm the start.
     let replica = Replica::open(Replica::open(home).stop());

@@ -3,6 +3,8 @@
 mod accepted;
 mod compacted;
 mod every_file;
+mod foreign;
+mod lost_manifest;
 mod while_open;
 
 use std::collections::HashSet;
@@ -15,7 +17,7 @@ use gofka_core::config::TopicConfig;
 use gofka_core::ids::{LeaderEpoch, Offset};
 use gofka_core::record::{self, Batch};
 
-use super::{RepairError, RepairRun, SourceRecords};
+use super::{Recopy, RepairError, RepairRun, SourceRecords};
 use crate::dirs::LogDirs;
 use crate::error::ReadError;
 use crate::log::Log;

@@ -247,7 +247,7 @@ impl MetadataChange<'_> {
             TopicPartition { topic: topic.name.clone(), partition: PartitionIndex(index as i32) };
         let found = self.loaded.as_mut().map(|loaded| loaded.remove(&name));
         let is_missing = matches!(found, Some(None));
-        let is_unverified = matches!(&found, Some(Some(log)) if log.is_unverified());
+        let is_unverified = matches!(&found, Some(Some(log)) if log.needs_comparison());
         let may_be_lost = !matches!(&found, Some(Some(log)) if log.lost_end().is_none());
         let log = match found {
             Some(Some(log)) => Ok(log),

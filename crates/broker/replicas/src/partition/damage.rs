@@ -10,7 +10,7 @@ use gofka_core::ids::Offset;
 use gofka_core::replica::LeaderAndIsr;
 use gofka_core::tagged_fields::DamagedReplica;
 use gofka_node::log;
-use gofka_storage::{LogDirs, StorageError};
+use gofka_storage::{LogDirs, Recopy, StorageError};
 
 use super::partitions::Partitions;
 use super::replica::Partition;
@@ -77,9 +77,9 @@ impl Partition {
     }
 
     /// Has all sealed segments copied from the other replicas.
-    pub(crate) fn recopy_segments(&self) {
+    pub(crate) fn recopy_segments(&self, reason: Recopy) {
         self.set_awaits_repair(true);
-        self.log.recopy_segments();
+        self.log.recopy_segments(reason);
         self.shared.repairs.report(self.name(), None);
     }
 

@@ -254,8 +254,12 @@ fn compact_one(partitions: &Partitions, partition: &Partition) {
             .unwrap_or(f64::MAX)
     };
     let now = || partitions.now().monotonic;
+    let started = partitions.now().wall;
+    if partitions.has_lagging_replica(partition) {
+        partition.log().keep_tombstones_until(started);
+    }
     let run = CompactionRun {
-        now: partitions.now().wall,
+        now: started,
         up_to,
         map_bytes: map_bytes.unwrap_or(usize::MAX),
         pace: &|bytes, wanted| partitions.cleaner_throttle().pass(bytes, per_second(), now, wanted),

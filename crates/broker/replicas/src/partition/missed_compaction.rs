@@ -1,7 +1,8 @@
 //! A follower that has been away while its leader compacted the records that it lacks (ADR 44).
 //!
 //! The leader may have removed a tombstone or an abort marker whose records the follower still has.
-//! These would then count again, so the follower first replaces its segments.
+//! These would then count again, so the follower first replaces its segments. While it copies them,
+//! the other replicas keep their tombstones and markers.
 
 use std::sync::atomic::Ordering;
 
@@ -12,10 +13,32 @@ use gofka_core::record::split;
 use gofka_core::replica::{Following, LeaderResponse};
 use gofka_core::time::TimestampMs;
 use gofka_node::log;
+use gofka_storage::Recopy;
 
+use super::partitions::Partitions;
 use super::replica::Partition;
 
+/// Longer than the pauses between the reads of one repair.
+const REPAIR_PAUSE_MAX_MS: i64 = 10_000;
+
+impl Partitions {
+    /// Whether a running broker has a replica of `partition` that is outside the ISR.
+    pub(super) fn has_lagging_replica(&self, partition: &Partition) -> bool {
+        let image = self.applied().borrow().clone();
+        let name = partition.name();
+
+        image.partition(name.topic.as_str(), name.partition).is_some_and(|known| {
+            known.replicas.iter().any(|node| image.is_live(*node) && !known.isr.contains(node))
+        })
+    }
+}
+
 impl Partition {
+    /// Keeps the tombstones while another broker repairs its replica from this one.
+    pub fn note_repair_read(&self, now: TimestampMs) {
+        self.log.keep_tombstones_until(TimestampMs(now.0 + REPAIR_PAUSE_MAX_MS));
+    }
+
     /// Whether the leader's `records` have to wait until a repair has replaced the segments.
     pub(super) fn check_outdated(
         &self,
@@ -26,10 +49,9 @@ impl Partition {
     ) -> bool {
         if self.has_missed_compaction(asked, answer, records, now) {
             log::warn!(partition = %self.name(),
-                "copying a compacted replica again, because it is older than delete.retention.ms, \
-                 and may have records whose tombstones the leader has removed");
-            self.log.mark_outdated();
-            self.recopy_segments();
+                "copying a compacted replica again, because it may be older than \
+                 delete.retention.ms, and have records whose tombstones the leader has removed");
+            self.recopy_segments(Recopy::Outdated);
         }
 
         self.log.is_outdated()
@@ -80,4 +102,18 @@ fn has_gap(from: Offset, records: &Bytes) -> bool {
     }
 
     false
+}
+
+#[cfg(test)]
+mod tests {
+    use crate::partition::testing::NODE;
+    use crate::partition::testing_pair::{BOTH, pair};
+
+    #[tokio::test]
+    async fn a_live_replica_outside_the_isr_is_lagging() {
+        for (isr, is_lagging) in [(&BOTH[..], false), (&[NODE], true)] {
+            let (leader, _follower) = pair("page-cache", isr).await;
+            assert_eq!(leader.partitions.has_lagging_replica(&leader.partition(0)), is_lagging);
+        }
+    }
 }

@@ -253,8 +253,7 @@ impl Fetcher {
                     // The next look has it rest.
                     self.options.partitions.take(bytes, limit);
                 }
-                let may_have_holes =
-                    !follower.is_in_sync && follower.partition.config().cleanup_policy.compact;
+                let may_have_holes = !follower.is_in_sync && follower.partition.log().has_gaps();
                 let FetchedPartition { key, answer, records, .. } = answered;
                 let is_plain = answer.error == ErrorCode::None && answer.diverging.is_none();
                 keys.push((key, follower.is_in_sync && is_plain));

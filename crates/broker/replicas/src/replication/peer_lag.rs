@@ -185,8 +185,7 @@ impl<'a> LagQuery<'a> {
 
     /// Reads the batch at `from`.
     async fn read(&self, from: Offset, isolation: i8) -> Result<wire::FetchedPartition, String> {
-        const ONE_BATCH: i32 = 1;
-        let body = wire::encode_copy(self.key, from, ONE_BATCH, ONE_BATCH, isolation);
+        let body = wire::encode_batch(self.key, from, isolation);
         let answer = self.options.links.call(self.leader, wire::FETCH, body, ANSWER_LIMIT).await;
         let response = wire::decode(answer.map_err(|error| error.to_string())?);
         let answered = response.and_then(|response| response.partitions.into_iter().next());

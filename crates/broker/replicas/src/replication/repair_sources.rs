@@ -14,6 +14,7 @@ use gofka_core::record::split;
 use gofka_storage::SourceRecords;
 
 use super::options::ANSWER_LIMIT;
+use super::wire::FetchedPartition;
 use super::{ReplicationOptions, ReplicationSettings, wire};
 use crate::partition::Partition;
 
@@ -31,6 +32,9 @@ pub(super) struct Sources {
 
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 enum Source {
+    /// It comes first because a follower continues with the leader's records. Another replica may
+    /// still have values whose later tombstones the leader has removed.
+    Leader(NodeId),
     InSync(NodeId),
     ObjectStore,
     OutOfSync(NodeId),
@@ -45,8 +49,9 @@ impl Sources {
         if let Some(known) = image.partition(name.topic.as_str(), name.partition) {
             for &node in &known.replicas {
                 if node != options.node && image.is_live(node) && !known.is_lost(node) {
-                    let is_in_sync = known.isr.contains(&node);
-                    all.push(if is_in_sync {
+                    all.push(if known.leader == Some(node) {
+                        Source::Leader(node)
+                    } else if known.isr.contains(&node) {
                         Source::InSync(node)
                     } else {
                         Source::OutOfSync(node)
@@ -66,7 +71,7 @@ impl Sources {
     /// Leaves out the replicas outside the ISR if the log is compacted. They may have missed a
     /// tombstone that no other replica has any more.
     pub(super) fn without_outdated(mut self) -> Self {
-        if self.partition.config().cleanup_policy.compact {
+        if self.partition.log().has_gaps() {
             self.all.retain(|(source, _)| !matches!(source, Source::OutOfSync(_)));
         }
 
@@ -90,7 +95,9 @@ impl Sources {
         }
 
         let records = match *source {
-            Source::InSync(node) | Source::OutOfSync(node) => self.read_replica(node, from).await,
+            Source::Leader(node) | Source::InSync(node) | Source::OutOfSync(node) => {
+                self.read_replica(node, from).await
+            }
             Source::ObjectStore => {
                 tokio::time::timeout(DOWNLOAD_LIMIT, self.download(from)).await.ok().flatten()
             }
@@ -98,7 +105,7 @@ impl Sources {
         has_failed.store(records.is_none(), Ordering::Relaxed);
 
         let batches = split(records?).unwrap_or_default();
-        let is_in_sync = matches!(source, Source::InSync(_));
+        let is_in_sync = matches!(source, Source::Leader(_) | Source::InSync(_));
         let may_skip = self.partition.config().cleanup_policy.compact;
         let has_offset =
             batches.first().is_some_and(|first| may_skip || first.header.base_offset <= from);
@@ -114,8 +121,7 @@ impl Sources {
         let only_verified = self.partition.log().unverified_end().is_some();
         let body = wire::encode_repair(self.partition.id(), from, max_bytes, only_verified);
 
-        let response = self.options.links.call(node, wire::FETCH, body, ANSWER_LIMIT).await.ok()?;
-        let fetched = wire::decode(response)?.partitions.into_iter().next()?;
+        let fetched = fetch_one(&self.options, node, body).await?;
         match fetched.answer.error {
             ErrorCode::None => Some(fetched.records),
             ErrorCode::CorruptMessage
@@ -134,4 +140,14 @@ impl Sources {
             }
         }
     }
+}
+
+/// Sends a Fetch for one partition to `node`; `None` if it does not respond.
+pub(super) async fn fetch_one(
+    options: &ReplicationOptions,
+    node: NodeId,
+    body: Vec<u8>,
+) -> Option<FetchedPartition> {
+    let response = options.links.call(node, wire::FETCH, body, ANSWER_LIMIT).await.ok()?;
+    wire::decode(response)?.partitions.into_iter().next()
 }

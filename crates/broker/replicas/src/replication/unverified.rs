@@ -12,10 +12,11 @@ use gofka_core::record::split;
 use gofka_node::clock::timer_now;
 use gofka_node::log;
 use gofka_node::tasks::blocking;
+use gofka_storage::Recopy;
 use tokio::time::Instant;
 
 use super::ReplicationOptions;
-use super::options::ANSWER_LIMIT;
+use super::repair_sources::fetch_one;
 use super::wire::{self, FetchedPartition};
 use crate::partition::Partition;
 
@@ -28,7 +29,7 @@ const PAUSE_MAX: Duration = Duration::from_secs(1);
 
 pub(super) async fn run(options: Arc<ReplicationOptions>) {
     let map = options.partitions.snapshot();
-    let unverified = map.here().filter(|partition| partition.log().is_unverified());
+    let unverified = map.here().filter(|partition| partition.log().needs_comparison());
     let mut undecided: Vec<_> = unverified.map(Undecided::new).collect();
     drop(map);
 
@@ -40,7 +41,7 @@ pub(super) async fn run(options: Arc<ReplicationOptions>) {
                 check.run().await;
             }
 
-            if partition.log().is_unverified() {
+            if partition.log().needs_comparison() {
                 undecided.push(replica);
             } else {
                 partition.wake_waiters();
@@ -117,7 +118,7 @@ impl Check<'_> {
         if log.has_unconfirmed_start() {
             self.check_start().await;
         }
-        if !log.has_unconfirmed_start() && log.is_unverified() {
+        if !log.has_unconfirmed_start() && log.needs_comparison() {
             self.check_segments().await;
         }
     }
@@ -181,7 +182,7 @@ impl Check<'_> {
             log::warn!(%partition,
                 "copying a compacted replica from the other replicas, because its manifest was \
                  lost, and nothing else shows whether it is complete");
-            self.partition.recopy_segments();
+            self.partition.recopy_segments(Recopy::Unverified);
         } else if self.is_final {
             log::warn!(%partition,
                 "cannot verify that a compacted replica is complete, because its manifest was \
@@ -197,7 +198,6 @@ impl Check<'_> {
         only_verified: bool,
     ) -> Option<FetchedPartition> {
         let body = wire::encode_repair(self.partition.id(), from, 1, only_verified);
-        let response = self.options.links.call(node, wire::FETCH, body, ANSWER_LIMIT).await.ok()?;
-        wire::decode(response)?.partitions.into_iter().next()
+        fetch_one(self.options, node, body).await
     }
 }

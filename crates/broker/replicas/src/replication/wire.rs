@@ -6,7 +6,7 @@ use bytes::Bytes;
 use gofka_core::error::ErrorCode;
 use gofka_core::ids::{LeaderEpoch, Offset, PartitionIndex, ProducerId, TopicId, TopicPartition};
 use gofka_core::replica::LeaderResponse;
-use gofka_core::tagged_fields::ONLY_VERIFIED;
+use gofka_core::tagged_fields::{ONLY_VERIFIED, REPAIR};
 use gofka_wire::ApiKey;
 use gofka_wire::messages::list_offsets::{
     ListOffsetsPartition, ListOffsetsRequest, ListOffsetsResponse, ListOffsetsTopic,
@@ -86,42 +86,37 @@ pub(super) fn encode(options: &ReplicationOptions, request: &Request, wait: Dura
     call_body(&request, VERSION)
 }
 
-/// The body of a request for one partition's committed records from `from` on, which any replica
-/// answers: it is a consumer's, without a session.
-pub(super) fn encode_copy(
-    key: Key,
-    from: Offset,
-    partition_max_bytes: i32,
-    max_bytes: i32,
-    isolation: i8,
-) -> Vec<u8> {
-    let request = copy_request(key, from, partition_max_bytes).with_max_bytes(max_bytes);
-    call_body(&request.with_isolation_level(isolation), VERSION)
+/// The body of a request for one partition's committed batch at `from`, which any replica answers:
+/// it is a consumer's, without a session.
+pub(super) fn encode_batch(key: Key, from: Offset, isolation: i8) -> Vec<u8> {
+    call_body(&consumer_request(key, from, 1).with_isolation_level(isolation), VERSION)
 }
 
-/// The same for all records, with at least one batch. See [`ONLY_VERIFIED`] for `only_verified`.
+/// The same for `max_bytes` of all records. See [`REPAIR`] for `only_verified`.
 pub(super) fn encode_repair(
     key: Key,
     from: Offset,
     max_bytes: i32,
     only_verified: bool,
 ) -> Vec<u8> {
-    let mut request = copy_request(key, from, max_bytes).with_max_bytes(max_bytes);
-    if only_verified {
-        request.unknown_tagged_fields.insert(ONLY_VERIFIED, Bytes::new());
-    }
+    let value = Bytes::from_static(if only_verified { ONLY_VERIFIED } else { &[] });
 
+    let mut request = consumer_request(key, from, max_bytes);
+    request.unknown_tagged_fields.insert(REPAIR, value);
     call_body(&request, VERSION)
 }
 
-fn copy_request((topic, index): Key, from: Offset, partition_max_bytes: i32) -> FetchRequest {
+fn consumer_request((topic, index): Key, from: Offset, max_bytes: i32) -> FetchRequest {
     const NO_SESSION: i32 = -1;
     let partition = FetchPartition::default()
         .with_partition(index.0)
         .with_fetch_offset(from.0)
-        .with_partition_max_bytes(partition_max_bytes);
+        .with_partition_max_bytes(max_bytes);
     let topic = FetchTopic::default().with_topic_id(topic.0).with_partitions(vec![partition]);
-    FetchRequest::default().with_session_epoch(NO_SESSION).with_topics(vec![topic])
+    FetchRequest::default()
+        .with_session_epoch(NO_SESSION)
+        .with_max_bytes(max_bytes)
+        .with_topics(vec![topic])
 }
 
 /// The body of a ListOffsets for the offset of `partition` that stands for `timestamp`.

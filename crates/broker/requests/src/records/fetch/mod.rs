@@ -67,6 +67,9 @@ pub async fn handle(context: &RequestContext, request: FetchRequest) -> Outcome 
     let partitions = &context.broker.partitions;
     let most = context.fetch_bytes_max(partitions.settings().fetch_max_bytes);
     let mut limits = Limits::of(&request, most, context.broker.tiering.fetch_wait());
+    if context.listener().kind == ListenerKind::Internal {
+        limits.repair = plan::Repair::from_request(&request, context.now.wall);
+    }
     let follower = plan::follower(&request, context.api_version);
     let selector = ReplicaSelector::of(context, &request.rack_id).filter(|_| follower.is_none());
     let session = plan::session_request(request, context.api_version);

@@ -9,6 +9,7 @@ use gofka_core::ids::{
     BrokerEpoch, LeaderEpoch, NodeId, Offset, PartitionIndex, TopicId, TopicName, TopicPartition,
 };
 use gofka_core::tagged_fields;
+use gofka_core::time::TimestampMs;
 use gofka_replicas::partition::{Isolation, Partition, PartitionMap};
 use kafka_protocol::messages::FetchRequest;
 
@@ -32,8 +33,21 @@ pub(super) struct Limits {
     pub(super) isolation: Isolation,
     /// Followers may serve the fetch too, up to their high watermark (KIP-392).
     pub(super) from_any_replica: bool,
-    /// See [`tagged_fields::ONLY_VERIFIED`].
+    pub(super) repair: Option<Repair>,
+}
+
+/// A fetch of another broker that repairs its replica. See [`tagged_fields::REPAIR`].
+#[derive(Clone, Copy, Debug)]
+pub(super) struct Repair {
     pub(super) only_verified: bool,
+    pub(super) received: TimestampMs,
+}
+
+impl Repair {
+    pub(super) fn from_request(request: &FetchRequest, received: TimestampMs) -> Option<Self> {
+        let value = request.unknown_tagged_fields.get(&tagged_fields::REPAIR)?;
+        Some(Self { only_verified: value == tagged_fields::ONLY_VERIFIED, received })
+    }
 }
 
 impl Limits {
@@ -65,9 +79,7 @@ impl Limits {
                 Isolation::ReadUncommitted
             },
             from_any_replica: false,
-            only_verified: request
-                .unknown_tagged_fields
-                .contains_key(&tagged_fields::ONLY_VERIFIED),
+            repair: None,
         }
     }
 }

@@ -10,7 +10,7 @@ use gofka_core::replica::{self, Position};
 use gofka_replicas::partition::{Isolation, Partition, PartitionRead, ReadRequest};
 use gofka_storage::{AbortedTransaction, Records};
 
-use super::plan::{Limits, Source};
+use super::plan::{Limits, Repair, Source};
 use super::replica_selector::ReplicaSelector;
 use crate::leader_hint::LeaderHint;
 
@@ -156,7 +156,7 @@ pub(super) fn read_all(
                     isolation: limits.isolation,
                     at_least_one_batch: nothing_yet && !is_held_back,
                 };
-                let read = if limits.only_verified && partition.log().unverified_end().is_some() {
+                let read = if limits.repair.is_some_and(|repair| !admit_repair(partition, repair)) {
                     Err(ErrorCode::CorruptMessage)
                 } else if limits.from_any_replica {
                     read_or_redirect(partition, target, &request, selector)
@@ -223,6 +223,16 @@ fn read_or_redirect(
     let at_the_end = ReadRequest { from: partition.readable_end(request.isolation), ..*request };
     let told = read(partition, target, &at_the_end)?;
     Ok(Outcome { preferred_replica: Some(replica), is_urgent: true, ..told })
+}
+
+/// Whether another broker may repair its replica from this one.
+fn admit_repair(partition: &Partition, repair: Repair) -> bool {
+    if repair.only_verified && partition.log().unverified_end().is_some() {
+        return false;
+    }
+
+    partition.note_repair_read(repair.received);
+    true
 }
 
 /// Reads for a follower, or for a consumer that knows only the leader.

@@ -1,0 +1,120 @@
+//! A segment is replaced by the file with the same name from another partition.
+
+use super::*;
+
+/// Has `count` records with the value `text`, in segments of 10.
+fn with_records(config: TopicConfig, text: &str, count: usize) -> Replica {
+    let replica = Replica::open(Home::in_memory(config));
+    for offset in 0..count {
+        if offset > 0 && offset % 10 == 0 {
+            replica.log.roll().unwrap();
+        }
+        append(&replica.log, &batch_of(&[(&offset.to_string(), Some(text), NOW.0)]));
+    }
+
+    replica
+}
+
+fn copy_segment(from: &Home, to: &Home, index: usize) {
+    fs::copy(&segments(from)[index].1, &segments(to)[index].1).unwrap();
+}
+
+fn saved_files(home: &Home) -> usize {
+    home.files().iter().filter(|name| name.ends_with(".truncated")).count()
+}
+
+#[test]
+fn a_sealed_segment_of_the_same_size_is_found_at_its_first_read_and_repaired() {
+    for config in [config(), compacted()] {
+        for end in [Replica::stop, Replica::kill] {
+            let other = with_records(config.clone(), "theirs", 35).stop();
+            let source = with_records(config.clone(), "values", 35);
+            let home = end(with_records(config.clone(), "values", 35));
+            copy_segment(&other, &home, 1);
+
+            let replica = Replica::open(home);
+            assert!(replica.batches().is_err());
+            let replica = Replica::open(end(replica));
+            assert_eq!(replica.verify(), [(10, 20)]);
+
+            replica.repair_from(&[&source]).unwrap();
+            assert_eq!(replica.batches().unwrap(), source.batches().unwrap());
+            assert_eq!(Replica::open(end(replica)).verify(), []);
+        }
+    }
+}
+
+#[test]
+fn a_sealed_segment_is_found_without_the_manifest() {
+    let other = with_records(config(), "theirs", 35).stop();
+    let home = with_records(config(), "values", 35).kill();
+    copy_segment(&other, &home, 1);
+    fs::remove_file(home.log_dir().join(names::MANIFEST)).unwrap();
+
+    assert_eq!(Replica::open(home).verify(), [(10, 20)]);
+}
+
+#[test]
+fn an_active_segment_of_any_length_is_saved_and_counts_as_lost() {
+    // A log with 5 records has no manifest.
+    for (count, other_count) in [(5, 3), (5, 5), (5, 8), (25, 23), (25, 25), (25, 28)] {
+        for end in [Replica::stop, Replica::kill] {
+            let other = with_records(config(), "theirs", other_count).stop();
+            let home = end(with_records(config(), "values", count));
+            copy_segment(&other, &home, count / 10);
+
+            let replica = Replica::open(home);
+            assert_eq!(replica.log.log_end_offset(), Offset(count as i64 - 5));
+            assert_eq!(replica.log.lost_end(), Some(Offset(count as i64)));
+            assert_eq!(saved_files(&replica.home), 1);
+        }
+    }
+}
+
+#[test]
+fn an_accepted_loss_keeps_no_record_of_the_other_partition() {
+    let other = with_records(config(), "theirs", 35).stop();
+    let home = with_records(config(), "values", 35).stop();
+    copy_segment(&other, &home, 1);
+
+    let replica = Replica::open(home);
+    assert_eq!(replica.verify(), [(10, 20)]);
+    replica.accept_loss();
+
+    let replica = Replica::open(replica.kill());
+    let offsets: Vec<i64> = (0..10).chain(20..35).collect();
+    assert_eq!(replica.committed().unwrap(), offsets);
+    assert_eq!(replica.verify(), []);
+    assert_eq!(saved_files(&replica.home), 1);
+}
+
+#[test]
+fn the_background_check_learns_the_segments_of_an_earlier_release() {
+    let other = with_records(config(), "theirs", 35).stop();
+    let home = with_records(config(), "values", 35).stop();
+    fs::remove_file(home.log_dir().join(names::MANIFEST)).unwrap();
+    fs::remove_file(home.root.path().join(names::SEGMENT_LIST)).unwrap();
+
+    let replica = Replica::open(home);
+    assert_eq!(replica.verify(), []);
+    let home = replica.kill();
+    copy_segment(&other, &home, 1);
+
+    assert_eq!(Replica::open(home).verify(), [(10, 20)]);
+}
+
+#[test]
+fn records_that_replace_truncated_ones_are_not_foreign() {
+    let replica = with_records(config(), "values", 25);
+    let replica = Replica::open(replica.stop());
+    replica.dirs.truncate(&replica.log, Offset::ZERO, NOW).unwrap();
+    append(&replica.log, &batch("others", 30));
+    replica.log.sync().unwrap();
+
+    // The list on the disk still has the old first batch.
+    let Replica { home, dirs, log } = replica;
+    drop((dirs, log));
+    let replica = Replica::open(home);
+    assert_eq!(replica.log.log_end_offset(), Offset(30));
+    assert_eq!(replica.verify(), []);
+}

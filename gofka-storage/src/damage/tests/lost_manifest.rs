@@ -1,0 +1,67 @@
+//! The segment list of the log directory shows which segments were lost with a manifest.
+
+use super::*;
+
+/// Has the segments 0, 10, 20 and 30.
+fn with_segments(config: TopicConfig) -> Replica {
+    let replica = Replica::open(Home::in_memory(config));
+    for offset in 0..35 {
+        if offset > 0 && offset % 10 == 0 {
+            replica.log.roll().unwrap();
+        }
+        append(&replica.log, &batch_of(&[(&offset.to_string(), Some("v"), NOW.0)]));
+    }
+
+    replica
+}
+
+/// Removes the manifest, and every file whose name begins with one of these offsets.
+fn remove_with_manifest(home: &Home, offsets: Range<i64>) {
+    for name in home.files() {
+        let is_lost = names::parse_file(&name).is_some_and(|(base, _)| offsets.contains(&base.0));
+        if is_lost || name == names::MANIFEST {
+            fs::remove_file(home.log_dir().join(name)).unwrap();
+        }
+    }
+}
+
+#[test]
+fn first_segments_are_missed() {
+    for config in [config(), compacted()] {
+        for end in [Replica::stop, Replica::kill] {
+            let home = end(with_segments(config.clone()));
+            remove_with_manifest(&home, 0..20);
+
+            let replica = Replica::open(home);
+            assert_eq!(replica.log.log_start_offset(), Offset::ZERO);
+            assert_eq!(replica.damaged(), [(0, 20)]);
+        }
+    }
+}
+
+#[test]
+fn a_compacted_segment_is_missed_after_a_stop_and_doubted_after_a_kill() {
+    let home = with_segments(compacted()).stop();
+    remove_with_manifest(&home, 10..20);
+    assert_eq!(Replica::open(home).damaged(), [(10, 20)]);
+
+    // No registration says that the last process wrote manifests.
+    let home = with_segments(compacted()).kill();
+    remove_with_manifest(&home, 10..20);
+    assert!(Replica::open(home).log.needs_comparison());
+}
+
+#[test]
+fn segments_that_were_deleted_after_the_last_checkpoint_are_not_missed() {
+    for file_delete_delay_ms in [0, 60_000] {
+        let home = with_segments(TopicConfig { file_delete_delay_ms, ..config() }).stop();
+        let Replica { dirs, log, home } = Replica::open(home);
+        log.set_log_start_offset(Offset(20)).unwrap();
+        drop((dirs, log));
+        remove_with_manifest(&home, 0..0);
+
+        let replica = Replica::open(home);
+        assert_eq!(replica.log.log_start_offset(), Offset(20));
+        assert_eq!(replica.verify(), []);
+    }
+}

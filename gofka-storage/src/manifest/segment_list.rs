@@ -1,0 +1,107 @@
+//! `.gofka_segments`: the synced segments of all logs in one log directory.
+//!
+//! It covers the segments that no manifest covers: active ones, and those of a log that has no
+//! manifest or has lost it. It is written before the recovery points, so an entry counts only below
+//! the stored recovery point. After a crash, it can still list segments that were removed.
+
+use std::collections::HashMap;
+use std::path::Path;
+use std::sync::Arc;
+
+use gofka_core::ids::{Offset, PartitionIndex, TopicId};
+use serde::{Deserialize, Serialize};
+
+use super::checksummed;
+use crate::disk;
+use crate::error::StorageError;
+use crate::health::DirHealth;
+use crate::log::Log;
+use crate::names;
+
+const MAGIC: &[u8] = b"GOFKAL06";
+
+/// One segment in the list. A change of its fields needs another [`MAGIC`].
+#[derive(Clone, Copy, Debug, Serialize, Deserialize)]
+pub(crate) struct ListedSegment {
+    pub(crate) base: Offset,
+    /// See [`crate::segment::Segment::first_crc`].
+    pub(crate) first_crc: Option<u32>,
+}
+
+type Entries = Vec<((TopicId, PartitionIndex), Vec<ListedSegment>)>;
+
+/// The segments of each log, sorted.
+pub(crate) type ListedLogs = HashMap<(TopicId, PartitionIndex), Vec<ListedSegment>>;
+
+/// What a log directory remembers about its list, so that an idle broker writes nothing.
+#[derive(Debug, Default)]
+pub(crate) struct SegmentList {
+    stored: Vec<u8>,
+}
+
+impl SegmentList {
+    /// The list in the log directory `root`; empty if it is missing or corrupt.
+    pub(crate) fn read(&mut self, root: &Path) -> Result<ListedLogs, StorageError> {
+        let path = root.join(names::SEGMENT_LIST);
+        let Some(bytes) = disk::read_file(&path)? else { return Ok(ListedLogs::new()) };
+
+        let Some(entries) = checksummed::decode::<Entries>(MAGIC, &bytes) else {
+            tracing::warn!(path = %path.display(), "rebuilding a corrupt list of segments");
+            return Ok(ListedLogs::new());
+        };
+
+        self.stored = bytes;
+        Ok(entries.into_iter().collect())
+    }
+
+    /// Writes and syncs the list, unless it is unchanged. Each log comes with its recovery point.
+    pub(crate) fn store<'a>(
+        &mut self,
+        health: &Arc<DirHealth>,
+        logs: impl Iterator<Item = (&'a Arc<Log>, Offset)>,
+    ) -> Result<(), StorageError> {
+        let mut entries = Entries::new();
+        for (log, recovery_point) in logs {
+            let segments = log.listed_segments(recovery_point);
+            if !segments.is_empty() && Arc::ptr_eq(&log.health, health) {
+                entries.push(((log.topic_id, log.partition.partition), segments));
+            }
+        }
+
+        let path = health.path().join(names::SEGMENT_LIST);
+        let bytes = checksummed::encode(MAGIC, &entries);
+        let is_current = if path.exists() { bytes == self.stored } else { entries.is_empty() };
+        if is_current {
+            return Ok(());
+        }
+
+        self.stored.clear();
+        match health.disk().replace(&path, &bytes, true) {
+            Ok(()) => self.stored = bytes,
+            Err(StorageError::Full { .. }) => Self::remove(health)?,
+            Err(error) => return Err(error),
+        }
+        Ok(())
+    }
+
+    /// Removes the list until the next checkpoint.
+    pub(super) fn remove(health: &DirHealth) -> Result<(), StorageError> {
+        health.disk().remove(&health.path().join(names::SEGMENT_LIST))?;
+        health.disk().sync_dir(health.path())
+    }
+}
+
+impl Log {
+    /// The segments that have offsets from the log start offset up to `end`.
+    pub(crate) fn listed_segments(&self, end: Offset) -> Vec<ListedSegment> {
+        let start = self.log_start_offset();
+        let segments = self.segments.read();
+        let first = segments.partition_point(|segment| segment.base <= start).saturating_sub(1);
+
+        segments[first..]
+            .iter()
+            .take_while(|segment| segment.base < end)
+            .map(|segment| ListedSegment { base: segment.base, first_crc: segment.first_crc() })
+            .collect()
+    }
+}
