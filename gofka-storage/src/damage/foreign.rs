@@ -8,6 +8,7 @@ use std::sync::atomic::Ordering;
 use gofka_core::ids::Offset;
 use gofka_core::record::{BATCH_HEADER_SIZE, BatchHeader};
 
+use crate::log::Log;
 use crate::manifest::{ListedSegment, Manifest};
 use crate::scan::BatchPosition;
 use crate::segment::Segment;
@@ -32,8 +33,31 @@ impl FirstBatches<'_> {
             return None;
         }
 
-        let index = self.listed.binary_search_by_key(&base, |segment| segment.base).ok()?;
-        self.listed[index].first_crc
+        if let Ok(index) = self.listed.binary_search_by_key(&base, |segment| segment.base) {
+            return self.listed[index].first_crc;
+        }
+
+        let manifest = self.manifest.filter(|manifest| base < manifest.synced)?;
+        manifest.active.filter(|active| active.base == base)?.first_crc
+    }
+}
+
+impl Log {
+    /// The first offsets of the open segments that were overwritten with another log's file. The
+    /// closed ones are compared again at their next read.
+    pub fn find_overwritten_segments(&self) -> Vec<Offset> {
+        let mut overwritten = Vec::new();
+        for segment in self.all_segments() {
+            if !segment.log.is_open() {
+                segment.has_unchecked_first_batch.store(true, Ordering::Release);
+            } else if segment.is_foreign()
+                && self.check_intact(segment.base..self.end_of(&segment)).is_ok()
+            {
+                overwritten.push(segment.base.max(self.log_start_offset()));
+            }
+        }
+
+        overwritten
     }
 }
 

@@ -57,6 +57,12 @@ struct Pending {
     summary: Option<Box<LogSummary>>,
 }
 
+impl Pending {
+    fn has_manifest(&self) -> bool {
+        self.place.dir.join(names::MANIFEST).exists()
+    }
+}
+
 impl LogDirs {
     /// Opens every log that is there and claimed, recovering those that were not closed. `claim` is
     /// called with the topic's id in the log's directory, or [`TopicId::NONE`] where that cannot be
@@ -291,6 +297,13 @@ impl LogDirs {
             let place = LogLocation { partition, topic_id, dir: path, health, config };
             pending.push(Pending { place, before, listed, first_dirty, journal, summary });
         }
+        // If the registration is lost, any manifest shows that the last process wrote them.
+        if !dir.was_loaded && pending.iter().any(Pending::has_manifest) {
+            for one in &mut pending {
+                one.before.expects_manifest = true;
+            }
+        }
+
         // Another log of that name may be in another directory by now.
         let mut known = notes.high_watermarks.unwrap_or_default();
         let here = pending.iter().filter_map(|one| known.remove_entry(&one.place.partition));

@@ -26,6 +26,8 @@ pub(crate) struct ListedSegment {
     pub(crate) base: Offset,
     /// See [`crate::segment::Segment::first_crc`].
     pub(crate) first_crc: Option<u32>,
+    /// `None` for the active segment.
+    pub(crate) size: Option<u64>,
 }
 
 type Entries = Vec<((TopicId, PartitionIndex), Vec<ListedSegment>)>;
@@ -98,10 +100,19 @@ impl Log {
         let segments = self.segments.read();
         let first = segments.partition_point(|segment| segment.base <= start).saturating_sub(1);
 
-        segments[first..]
-            .iter()
-            .take_while(|segment| segment.base < end)
-            .map(|segment| ListedSegment { base: segment.base, first_crc: segment.first_crc() })
-            .collect()
+        let mut listed = Vec::new();
+        for (index, segment) in segments.iter().enumerate().skip(first) {
+            if segment.base >= end {
+                break;
+            }
+
+            let size = segment.expected.lock().size.unwrap_or_else(|| segment.size());
+            listed.push(ListedSegment {
+                base: segment.base,
+                first_crc: segment.first_crc(),
+                size: (index + 1 < segments.len()).then_some(size),
+            });
+        }
+        listed
     }
 }

@@ -57,9 +57,10 @@ impl FoundFiles<'_> {
 
     /// The log start offset by `manifest`. An operator can undo retention by renaming the
     /// `.deleted` files of a stopped node.
-    pub(super) fn start(&self, manifest: &Manifest, is_clean: bool) -> Offset {
+    pub(super) fn start(&self, manifest: &Manifest, before: &RecoveryInput) -> Offset {
         let start = manifest.outline.start;
-        let is_undone = is_clean && self.find(start).is_ok_and(|index| index > 0);
+        let is_undone =
+            before.clean && before.start < start && self.find(start).is_ok_and(|index| index > 0);
         if !is_undone {
             return start;
         }
@@ -95,7 +96,8 @@ impl FoundFiles<'_> {
         manifest: Option<&'a Manifest>,
         before: &RecoveryInput<'a>,
     ) -> FirstBatches<'a> {
-        let may_be_rewritten = manifest.is_none() && self.has_gaps(before);
+        let is_current = before.clean && !self.has_unlisted_segment(before);
+        let may_be_rewritten = manifest.is_none() && self.has_gaps(before) && !is_current;
         let unchanged_from = match self.segments.last() {
             Some(last) if may_be_rewritten => last.base,
             _ => Offset::ZERO,
@@ -137,10 +139,11 @@ impl FoundFiles<'_> {
         }
     }
 
-    /// Without a manifest, the segment list shows missing segments.
+    /// Without a manifest, the segment list shows missing and shortened segments.
     pub(super) fn apply_list(&mut self, before: &RecoveryInput) -> Result<(), StorageError> {
         let Some(first) = self.segments.first().map(|first| first.base) else { return Ok(()) };
         let last = self.segments.last().map_or(first, |last| last.base);
+        self.warn_if_unknown(before);
         if self.has_unlisted_segment(before) {
             return Ok(());
         }
@@ -151,16 +154,32 @@ impl FoundFiles<'_> {
             // Before a crash, compaction may have merged segments, and retention removed them.
             let should_exist = before.clean || (base < first && !self.may_have_expired(base));
 
-            if should_exist
-                && base < last
-                && end > before.start
-                && self.find(base).is_err()
-                && !self.is_inside_a_segment(base)
-            {
+            if !should_exist || base >= last || end <= before.start {
+                continue;
+            }
+
+            if let Ok(found) = self.find(base) {
+                let segment = &self.segments[found];
+                let size = listed.size.filter(|size| *size != segment.size());
+                segment.expect(Expected { size, digest: None });
+            } else if listed.size != Some(0) && !self.is_inside_a_segment(base) {
                 self.find_or_replace(base)?.expect(Expected::LONGER);
             }
         }
         Ok(())
+    }
+
+    /// Warns if neither the manifest nor the list is left of a log that had both.
+    fn warn_if_unknown(&self, before: &RecoveryInput) {
+        let second = self.segments.get(1);
+        let had_manifest = before.expects_manifest
+            && second.is_some_and(|second| second.base < before.recovery_point);
+
+        if had_manifest && before.listed.is_empty() {
+            tracing::warn!(dir = %self.place.dir.display(),
+                "cannot verify that the segments are this partition's own, because its manifest \
+                 and the list of segments are both lost; if files were copied here, check them");
+        }
     }
 
     /// Whether the list is older than the log, as after Kafka or an earlier release has used it.

@@ -126,7 +126,7 @@ pub(crate) fn load_files(
 
     let mut durable_end = before.recovery_point;
     if let Some(manifest) = &manifest {
-        before.start = before.start.max(found.start(manifest, before.clean));
+        before.start = before.start.max(found.start(manifest, &before));
         before.compacted |= manifest.outline.has_gaps;
         before.recovery_point = before.recovery_point.max(manifest.synced);
         durable_end = before.recovery_point.max(manifest.damage.lost_end.unwrap_or_default());

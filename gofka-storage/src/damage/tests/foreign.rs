@@ -47,11 +47,24 @@ fn a_sealed_segment_of_the_same_size_is_found_at_its_first_read_and_repaired() {
 #[test]
 fn a_sealed_segment_is_found_without_the_manifest() {
     let other = with_records(config(), "theirs", 35).stop();
-    let home = with_records(config(), "values", 35).kill();
-    copy_segment(&other, &home, 1);
-    fs::remove_file(home.log_dir().join(names::MANIFEST)).unwrap();
+    let killed = with_records(config(), "values", 35).kill();
+    let stopped = with_records(compacted(), "values", 35).stop();
 
-    assert_eq!(Replica::open(home).verify(), [(10, 20)]);
+    for home in [killed, stopped] {
+        copy_segment(&other, &home, 1);
+        fs::remove_file(home.log_dir().join(names::MANIFEST)).unwrap();
+        assert_eq!(Replica::open(home).verify(), [(10, 20)]);
+    }
+}
+
+#[test]
+fn an_active_segment_is_found_without_the_list() {
+    let other = with_records(config(), "theirs", 35).stop();
+    let home = with_records(config(), "values", 35).kill();
+    copy_segment(&other, &home, 3);
+    fs::remove_file(home.root.path().join(names::SEGMENT_LIST)).unwrap();
+
+    assert_eq!(Replica::open(home).log.log_end_offset(), Offset(30));
 }
 
 #[test]
@@ -69,6 +82,23 @@ fn an_active_segment_of_any_length_is_saved_and_counts_as_lost() {
             assert_eq!(saved_files(&replica.home), 1);
         }
     }
+}
+
+#[test]
+fn a_segment_that_is_overwritten_while_the_log_is_open_is_found() {
+    let other = with_records(config(), "theirs", 35).stop();
+    let replica = with_records(config(), "values", 35);
+    replica.batches().unwrap();
+    assert_eq!(replica.log.find_overwritten_segments(), []);
+
+    replica.log.segment_at(Offset(20)).unwrap().log.close();
+    for index in [1, 2] {
+        copy_segment(&other, &replica.home, index);
+    }
+
+    assert_eq!(replica.log.find_overwritten_segments(), [Offset(10)]);
+    assert!(read(&replica.log, Offset(25)).is_err());
+    assert_eq!(replica.damaged(), [(20, 30)]);
 }
 
 #[test]

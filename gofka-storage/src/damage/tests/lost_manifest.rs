@@ -1,5 +1,7 @@
 //! The segment list of the log directory shows which segments were lost with a manifest.
 
+use gofka_core::ids::TopicPartition;
+
 use super::*;
 
 /// Has the segments 0, 10, 20 and 30.
@@ -49,6 +51,35 @@ fn a_compacted_segment_is_missed_after_a_stop_and_doubted_after_a_kill() {
     let home = with_segments(compacted()).kill();
     remove_with_manifest(&home, 10..20);
     assert!(Replica::open(home).log.needs_comparison());
+}
+
+#[test]
+fn a_compacted_segment_that_is_cut_between_two_batches_is_found_after_a_stop() {
+    let home = with_segments(compacted()).stop();
+    remove_with_manifest(&home, 0..0);
+    let (_, path) = &segments(&home)[1];
+    let bytes = fs::read(path).unwrap();
+    fs::write(path, &bytes[..bytes.len() / 2]).unwrap();
+
+    assert_eq!(Replica::open(home).damaged(), [(15, 20)]);
+}
+
+#[test]
+fn the_manifest_of_another_log_shows_that_one_is_lost() {
+    let replica = with_segments(compacted());
+    let name = TopicPartition::new("other", 0);
+    let other = replica.dirs.create(&name, TOPIC_ID, Arc::new(config())).unwrap();
+    append(&other, &batch("v", 1));
+    other.roll().unwrap();
+    drop(other);
+
+    let home = replica.kill();
+    remove_with_manifest(&home, 10..20);
+    fs::remove_file(home.root.path().join(names::SEGMENT_LIST)).unwrap();
+
+    let dirs = open_dirs(home.root.path());
+    dirs.load(claim(&home.config), NOW).unwrap();
+    assert!(dirs.get(&partition()).unwrap().needs_comparison());
 }
 
 #[test]

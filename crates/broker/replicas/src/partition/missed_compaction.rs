@@ -22,13 +22,15 @@ use super::replica::Partition;
 const REPAIR_PAUSE_MAX_MS: i64 = 10_000;
 
 impl Partitions {
-    /// Whether a running broker has a replica of `partition` that is outside the ISR.
+    /// Whether a replica of `partition` is online, but outside the ISR.
     pub(super) fn has_lagging_replica(&self, partition: &Partition) -> bool {
         let image = self.applied().borrow().clone();
         let name = partition.name();
 
         image.partition(name.topic.as_str(), name.partition).is_some_and(|known| {
-            known.replicas.iter().any(|node| image.is_live(*node) && !known.isr.contains(node))
+            known.replicas.iter().any(|node| {
+                image.is_live(*node) && !known.is_lost(*node) && !known.isr.contains(node)
+            })
         })
     }
 }
