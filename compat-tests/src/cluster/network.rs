@@ -121,6 +121,14 @@ impl Network {
         run(&format!("tc -n {name} qdisc add dev eth0 root tbf {LITTLE}"));
     }
 
+    /// Limits the traffic to a host to `rate`, such as `10mbit`, with a short queue.
+    pub fn limit(&self, host: usize, rate: &str) {
+        run(&format!(
+            "tc qdisc add dev {} root tbf rate {rate} burst 16kb latency 50ms",
+            cable(host)
+        ));
+    }
+
     /// Sends what `host` has for the other hosts through the TUN device `device`, which moves into
     /// its namespace. Clients still reach it through the bridge.
     pub fn route_through(&self, host: usize, device: &str) {

@@ -10,7 +10,7 @@ use compat_tests::cluster::network::{self, Network};
 use compat_tests::cluster::{Cluster, Environment, NODES};
 use compat_tests::faults::namespace;
 use compat_tests::process::{Process, eventually};
-use compat_tests::raw::{Client, NONE};
+use compat_tests::raw::{Client, Isolation, NONE};
 use compat_tests::setup::{self, Tool};
 use compat_tests::time_limits::HANG;
 use compat_tests::wire;
@@ -68,6 +68,27 @@ fn a_slow_follower_stays_out_of_the_isr_until_it_is_quick_again() {
     writeln!(input, "0ms").expect("the forwarder runs");
     assert!(cluster.is_in_sync(TOPIC), "{}", cluster.output());
     assert!(cluster.output().contains("is quick again"), "{}", cluster.output());
+}
+
+#[test]
+fn a_follower_receives_a_response_that_takes_longer_than_its_timeout() {
+    if !namespace::is_private() {
+        return namespace::test_again(&[], 3 * HANG);
+    }
+    let cluster = with_topic(&[]);
+    let (leader, controller) = (cluster.leader(TOPIC).expect("a leader"), cluster.controller());
+    let slow = (0..NODES).find(|node| *node != leader && Some(*node) != controller);
+    let slow = slow.expect("a third node");
+
+    // The batch takes 13 s, and a fetch times out after 10 s without a byte.
+    cluster.network.as_ref().expect("hosts").limit(slow, "600kbit");
+    let mut client = Client::connect(cluster.nodes[leader].address());
+    assert_eq!(client.send(TOPIC, 0, &[&vec![b'x'; 1_000_000]]).0, NONE);
+
+    let mut client = Client::connect(cluster.nodes[slow].address());
+    let has_record =
+        || client.consume(TOPIC, 1, Isolation::Uncommitted).is_ok_and(|read| read.end == 1);
+    assert!(eventually(2 * HANG, has_record), "{}", cluster.output());
 }
 
 #[test]

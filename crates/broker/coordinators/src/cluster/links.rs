@@ -8,7 +8,7 @@ use gofka_core::ids::{BrokerEpoch, NodeId, Offset};
 use gofka_core::leader_lease::QuorumContact;
 use gofka_node::transport::Duplex;
 use gofka_raft::{AlterPartitions, Controller, IsrChange, PartitionState, PeerError};
-use gofka_replicas::replication::{Links, Reply};
+use gofka_replicas::replication::{Arrivals, Links, Reply};
 
 use super::internal::{Calls, Destination};
 
@@ -45,6 +45,20 @@ impl Links for ClusterLinks {
         Box::pin(async move {
             let address = self.address_of(node)?;
             self.calls.call_member(self.destination(node, &address), api, &body, limit).await
+        })
+    }
+
+    fn transfer<'a>(
+        &'a self,
+        node: NodeId,
+        api: (i16, i16),
+        body: Vec<u8>,
+        limit: Duration,
+        arrivals: &'a Arrivals,
+    ) -> Reply<'a, Bytes, PeerError> {
+        Box::pin(async move {
+            let address = self.address_of(node)?;
+            self.calls.transfer(self.destination(node, &address), api, &body, limit, arrivals).await
         })
     }
 

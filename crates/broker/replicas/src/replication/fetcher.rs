@@ -1,9 +1,9 @@
 //! The fetch loop for the partitions that this broker follows at one leader.
 //!
 //! Each fetcher is a task that `assign` starts, updates and stops. A fetch waits at the leader for
-//! records. It is abandoned when partitions are added, because a new leader commits nothing until
-//! its followers have fetched. An in-sync partition moves to the stream after a response without an
-//! error, and returns if it leaves the stream.
+//! records. It is abandoned when partitions change, because a new leader commits nothing until its
+//! followers have fetched, but not while its response is arriving. An in-sync partition moves to
+//! the stream after a response without an error, and returns if it leaves the stream.
 
 use std::collections::{HashMap, HashSet};
 use std::pin::pin;
@@ -21,7 +21,6 @@ use gofka_raft::PeerError;
 use tokio::sync::watch;
 use tokio::time::Instant;
 
-use super::ReplicationOptions;
 use super::apply::{Work, apply};
 use super::assigned::{Assigned, Follower};
 use super::catch_up::Round;
@@ -29,12 +28,15 @@ use super::options::ANSWER_LIMIT;
 use super::session::{Key, Session};
 use super::stream::Handover;
 use super::wire::{self, FetchedPartition};
+use super::{Arrivals, ReplicationOptions};
 use crate::partition::{Followed, Following, ReplicationLimit};
 
 /// The first pause after something has failed; it doubles up to `replica.fetch.backoff.ms`.
 const FAILURE_PAUSE: Duration = Duration::from_millis(20);
 /// How long a change waits for the first fetch after the change before it.
 const FIRST_FETCH_WAIT: Duration = Duration::from_millis(250);
+/// How long a change waits for more bytes of a response that has begun to arrive.
+const ARRIVAL_WAIT: Duration = Duration::from_secs(3);
 /// Before a log directory that is full or stalled is checked again.
 const CROWDED_PAUSE: Duration = Duration::from_secs(1);
 /// Before it is checked again whether a replica has been repaired.
@@ -95,18 +97,26 @@ impl Fetcher {
     /// `None` after a fetch, or else whether anything is still assigned.
     async fn fetch_until_change(&self, state: &mut FetcherState) -> Option<bool> {
         let (mut assigned, ends_soon) = (self.assigned.clone(), AtomicBool::new(false));
-        let mut fetched = pin!(self.fetch(state, &ends_soon));
+        let arrivals = Arrivals::default();
+        let mut fetched = pin!(self.fetch(state, &ends_soon, &arrivals));
         let is_assigned = tokio::select! {
             () = &mut fetched => return None,
             changed = assigned.changed() => changed.is_ok(),
             () = self.handover.returned() => true,
         };
-        if is_assigned && ends_soon.load(Ordering::Relaxed) {
-            // Otherwise no partition would reach the stream while the metadata keeps changing, and
-            // each change would cost as much as all before it.
-            let _late = tokio::time::timeout(FIRST_FETCH_WAIT, fetched).await;
+        if !is_assigned {
+            return Some(false);
         }
-        Some(is_assigned)
+
+        // Otherwise no partition would reach the stream while the metadata keeps changing, and each
+        // change would cost as much as all before it.
+        let has_ended = ends_soon.load(Ordering::Relaxed)
+            && tokio::time::timeout(FIRST_FETCH_WAIT, &mut fetched).await.is_ok();
+        // On a slow link, the ISR changes more often than a response arrives.
+        if !has_ended && arrivals.bytes() > 0 {
+            arrivals.while_arriving(ARRIVAL_WAIT, fetched).await;
+        }
+        Some(true)
     }
 
     fn not_streamed(&mut self) -> Vec<Follower> {
@@ -116,7 +126,7 @@ impl Fetcher {
 
     /// One fetch, or a pause where there is nothing to fetch. Sets `ends_soon` while it waits for
     /// a response that the leader sends at once.
-    async fn fetch(&self, state: &mut FetcherState, ends_soon: &AtomicBool) {
+    async fn fetch(&self, state: &mut FetcherState, ends_soon: &AtomicBool, arrivals: &Arrivals) {
         let now = timer_now();
         state.wake(now);
         if self.syncs {
@@ -142,7 +152,8 @@ impl Fetcher {
         ends_soon.store(is_first, Ordering::Relaxed);
         let body = wire::encode(&self.options, &request, wait);
         let limit = wait + ANSWER_LIMIT;
-        let answer = self.options.links.call(self.leader, wire::FETCH, body, limit).await;
+        let answer =
+            self.options.links.transfer(self.leader, wire::FETCH, body, limit, arrivals).await;
         match answer {
             Ok(body) => {
                 self.take(state, body).await;

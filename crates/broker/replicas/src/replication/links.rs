@@ -14,6 +14,8 @@ use gofka_node::transport::Duplex;
 use gofka_raft::{IsrChange, PartitionState, PeerError};
 use kafka_protocol::protocol::Encodable;
 
+use super::Arrivals;
+
 /// An answer to come.
 pub type Reply<'a, T, E> = Pin<Box<dyn Future<Output = Result<T, E>> + Send + 'a>>;
 
@@ -28,7 +30,7 @@ pub fn call_body(request: &impl Encodable, version: i16) -> Vec<u8> {
 /// The way to other brokers and to the controller.
 pub trait Links: std::fmt::Debug + Send + Sync + 'static {
     /// Sends a request to the internal listener of `node`: key and version of the API, and bodies,
-    /// are as on the wire.
+    /// are as on the wire. It fails once no byte of the response has arrived for `limit`.
     fn call(
         &self,
         node: NodeId,
@@ -36,6 +38,16 @@ pub trait Links: std::fmt::Debug + Send + Sync + 'static {
         body: Vec<u8>,
         limit: Duration,
     ) -> Reply<'_, Bytes, PeerError>;
+
+    /// The same for a caller that follows the progress in `arrivals`.
+    fn transfer<'a>(
+        &'a self,
+        node: NodeId,
+        api: (i16, i16),
+        body: Vec<u8>,
+        limit: Duration,
+        arrivals: &'a Arrivals,
+    ) -> Reply<'a, Bytes, PeerError>;
 
     /// Opens a replication stream to `node`, which gets `opening` first.
     fn open_stream(&self, node: NodeId, opening: Vec<u8>) -> Reply<'_, Duplex, PeerError>;

@@ -8,6 +8,7 @@
 //! `gofka_core::replica` makes the decisions, through `partition/`.
 
 mod apply;
+mod arrivals;
 mod assign;
 mod assigned;
 mod catch_up;
@@ -27,6 +28,7 @@ mod wire;
 
 use std::sync::Arc;
 
+pub use arrivals::Arrivals;
 use gofka_node::quorum_runtime::QuorumRuntime;
 use gofka_node::tasks::Tasks;
 use gofka_storage::RepairError;

@@ -12,7 +12,7 @@ use prometheus_client::metrics::counter::Counter;
 use super::links::Links;
 use crate::partition::Partitions;
 
-/// What a response may take beyond the time that it may wait for records.
+/// How long no byte of a response may arrive, beyond the time that it may wait for records.
 pub(super) const ANSWER_LIMIT: Duration = Duration::from_secs(10);
 
 /// How long a new high watermark waits for records that take it along to a follower.

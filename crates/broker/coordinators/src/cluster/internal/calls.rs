@@ -4,6 +4,7 @@
 
 use std::collections::HashMap;
 use std::io;
+use std::pin::pin;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -16,6 +17,7 @@ use gofka_node::security::trust::keyring::Keyring;
 use gofka_node::transport::{Duplex, Transport};
 use gofka_raft::image::trust::{Encryption, Fingerprint};
 use gofka_raft::{Handshake, PeerApi, PeerError, PeerReply, Peers, RpcServer};
+use gofka_replicas::replication::Arrivals;
 use parking_lot::Mutex;
 use rustls::ClientConfig;
 use tokio::net::TcpStream;
@@ -119,10 +121,22 @@ impl Calls {
     /// The same for a request that no other node may receive.
     pub async fn call_member(
         &self,
+        destination: Destination<'_>,
+        api: (i16, i16),
+        body: &[u8],
+        limit: Duration,
+    ) -> Result<Bytes, PeerError> {
+        self.transfer(destination, api, body, limit, &Arrivals::default()).await
+    }
+
+    /// The same, counting the bytes of the response in `arrivals`. They extend the `limit`.
+    pub async fn transfer(
+        &self,
         Destination { address, directory }: Destination<'_>,
         (key, version): (i16, i16),
         body: &[u8],
         limit: Duration,
+        arrivals: &Arrivals,
     ) -> Result<Bytes, PeerError> {
         let deadline =
             if deadline::applies_to(key) { timer_now().checked_add(limit) } else { None };
@@ -130,7 +144,7 @@ impl Calls {
             if let Some(mut kept) = self.take(address)
                 && kept.check_node(directory).await.is_ok()
             {
-                match kept.call((key, version), body, deadline).await {
+                match kept.call((key, version), body, deadline, arrivals).await {
                     Ok(answer) => {
                         self.keep(address, kept);
                         return Ok(answer);
@@ -144,13 +158,13 @@ impl Calls {
             }
             let mut new = self.open(address).await?;
             new.check_node(directory).await?;
-            let answer = new.call((key, version), body, deadline).await;
+            let answer = new.call((key, version), body, deadline, arrivals).await;
             let answer = answer.map_err(|error| PeerError::NoAnswer(error.to_string()))?;
             self.keep(address, new);
             Ok(answer)
         };
-        let answered = tokio::time::timeout(limit, work).await;
-        answered.unwrap_or_else(|_| Err(PeerError::NoAnswer("the request timed out".to_owned())))
+        let answered = arrivals.while_arriving(limit, pin!(work)).await;
+        answered.unwrap_or_else(|| Err(PeerError::NoAnswer("the request timed out".to_owned())))
     }
 
     /// Turns a connection to the member at `address` into a replication stream.
@@ -175,7 +189,7 @@ impl Calls {
         };
         connection.check_node(directory).await?;
         connection.reset_on_close();
-        let accepted = connection.call((key, 0), opening, None).await;
+        let accepted = connection.call((key, 0), opening, None, &Arrivals::default()).await;
         accepted.map_err(|error| PeerError::NoAnswer(error.to_string()))?;
         let (link, calls) = (Arc::new(connection.link), self.clone());
         Ok(Duplex::new(link.clone(), move || calls.may_use(&link)))
@@ -259,7 +273,8 @@ impl Connection {
             return Ok(());
         }
         let request = gofka_raft::message(Uuid::nil(), &());
-        let response = self.call((PeerApi::Greet as i16, 0), &request, None).await;
+        let response =
+            self.call((PeerApi::Greet as i16, 0), &request, None, &Arrivals::default()).await;
         let response = response.map_err(|error| PeerError::Unreachable(error.to_string()))?;
         self.directory = gofka_raft::read_answer::<Handshake>(&response)?.directory;
         if self.directory == directory {
@@ -277,16 +292,18 @@ impl Connection {
 
     async fn call(
         &mut self,
-        api: (i16, i16),
+        (key, version): (i16, i16),
         body: &[u8],
         deadline: Option<Instant>,
+        arrivals: &Arrivals,
     ) -> io::Result<Bytes> {
         if deadline.is_some() {
             self.reset_on_close();
         }
 
         let correlation_id = self.deadlines.send(deadline, timer_now());
-        frame::call(&self.link, api, correlation_id, body).await
+        frame::send(&self.link, frame::request(key, version, correlation_id, body)).await?;
+        frame::receive_reply(&self.link, correlation_id, arrivals).await
     }
 }
 

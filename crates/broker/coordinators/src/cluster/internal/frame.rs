@@ -5,6 +5,7 @@ use std::io;
 
 use bytes::{Buf, BufMut, Bytes, BytesMut};
 use gofka_node::transport::{MEMBER_FRAME_BYTES_MAX, Transport, send_parts};
+use gofka_replicas::replication::Arrivals;
 use gofka_wire::Part;
 
 /// More than anything that a caller says before it is known: strangers get no memory.
@@ -75,13 +76,13 @@ pub async fn read_request(
 
 /// The next frame, without its length.
 pub async fn read_bytes(stream: &impl Transport, bytes_max: usize) -> io::Result<Option<Bytes>> {
-    read_frame(stream, BytesMut::with_capacity(SIZE_BYTES), bytes_max).await
+    read_frame(stream, BytesMut::with_capacity(SIZE_BYTES), bytes_max, &Arrivals::default()).await
 }
 
 /// The same of a member, which sends nothing more before it has the answer. Only its proof of the
 /// secret is followed by a request at once.
 pub async fn read_lone_request(stream: &impl Transport) -> io::Result<Option<Request>> {
-    read_lone_frame(stream).await?.as_ref().map(parse_request).transpose()
+    read_lone_frame(stream, &Arrivals::default()).await?.as_ref().map(parse_request).transpose()
 }
 
 fn parse_request(frame: &Bytes) -> io::Result<Request> {
@@ -108,7 +109,16 @@ fn parse_request(frame: &Bytes) -> io::Result<Request> {
 
 /// The body of the answer to `correlation_id`.
 pub async fn read_reply(stream: &impl Transport, correlation_id: i32) -> io::Result<Bytes> {
-    let frame = read_lone_frame(stream).await?.ok_or(io::ErrorKind::UnexpectedEof)?;
+    receive_reply(stream, correlation_id, &Arrivals::default()).await
+}
+
+/// The same, counting its bytes in `arrivals`.
+pub(super) async fn receive_reply(
+    stream: &impl Transport,
+    correlation_id: i32,
+    arrivals: &Arrivals,
+) -> io::Result<Bytes> {
+    let frame = read_lone_frame(stream, arrivals).await?.ok_or(io::ErrorKind::UnexpectedEof)?;
     match frame.split_first_chunk::<4>() {
         Some((id, _)) if i32::from_be_bytes(*id) == correlation_id => Ok(frame.slice(4..)),
         _ => Err(io::Error::new(
@@ -119,12 +129,15 @@ pub async fn read_reply(stream: &impl Transport, correlation_id: i32) -> io::Res
 }
 
 /// A frame that no other follows. A small one takes one system call, with its size.
-async fn read_lone_frame(stream: &impl Transport) -> io::Result<Option<Bytes>> {
+async fn read_lone_frame(
+    stream: &impl Transport,
+    arrivals: &Arrivals,
+) -> io::Result<Option<Bytes>> {
     // A member that never pauses must not keep the thread.
     tokio::task::consume_budget().await;
     let mut received = BytesMut::new();
-    receive(stream, &mut received, None).await?;
-    read_frame(stream, received, MEMBER_FRAME_BYTES_MAX).await
+    arrivals.add(receive(stream, &mut received, None).await?);
+    read_frame(stream, received, MEMBER_FRAME_BYTES_MAX, arrivals).await
 }
 
 /// The frame that begins with `received`.
@@ -132,8 +145,9 @@ async fn read_frame(
     stream: &impl Transport,
     mut received: BytesMut,
     bytes_max: usize,
+    arrivals: &Arrivals,
 ) -> io::Result<Option<Bytes>> {
-    match fill(stream, &mut received, SIZE_BYTES).await {
+    match fill(stream, &mut received, SIZE_BYTES, arrivals).await {
         Err(error) if error.kind() == io::ErrorKind::UnexpectedEof && received.is_empty() => {
             return Ok(None);
         }
@@ -153,19 +167,25 @@ async fn read_frame(
         ));
     }
     received.reserve(size.min(FIRST_BYTES).saturating_sub(received.len()));
-    fill(stream, &mut received, size).await?;
+    fill(stream, &mut received, size, arrivals).await?;
     Ok(Some(received.freeze()))
 }
 
 /// Receives until there are `end` bytes; the room for them doubles as they come.
-async fn fill(stream: &impl Transport, received: &mut BytesMut, end: usize) -> io::Result<()> {
+async fn fill(
+    stream: &impl Transport,
+    received: &mut BytesMut,
+    end: usize,
+    arrivals: &Arrivals,
+) -> io::Result<()> {
     while received.len() < end {
         if received.capacity() == received.len() {
             received.reserve(received.len().clamp(1, end - received.len()));
         }
         let end = end.min(received.capacity());
-        if receive(stream, received, Some(end)).await? == 0 {
-            return Err(io::ErrorKind::UnexpectedEof.into());
+        match receive(stream, received, Some(end)).await? {
+            0 => return Err(io::ErrorKind::UnexpectedEof.into()),
+            bytes => arrivals.add(bytes),
         }
     }
     Ok(())

@@ -20,6 +20,7 @@ use super::Handover;
 use super::messages::{self, FromFollower, FromLeader, Id};
 use crate::partition::Partition;
 use crate::partition::testing::{EPOCH, Fixture, NODE, batch};
+use crate::replication::Arrivals;
 use crate::replication::assigned::Follower;
 use crate::replication::links::{Links, Reply};
 use crate::replication::options::{ReplicationOptions, ReplicationSettings};
@@ -45,6 +46,17 @@ impl Links for StreamsTo {
         _: Vec<u8>,
         _: Duration,
     ) -> Reply<'_, Bytes, PeerError> {
+        unreachable!()
+    }
+
+    fn transfer<'a>(
+        &'a self,
+        _: NodeId,
+        _: (i16, i16),
+        _: Vec<u8>,
+        _: Duration,
+        _: &'a Arrivals,
+    ) -> Reply<'a, Bytes, PeerError> {
         unreachable!()
     }
 
