@@ -5,7 +5,8 @@
 //! makes the controller time some TCP handshakes with it. The kernel completes those, so a busy
 //! process or a slow disk does not count. Neither does a broker that was always far away, nor one
 //! that is cut off: its lease has to end first. The broker stays out until it has been quick for a
-//! while. One task, owned by the controller.
+//! while. It hands over its leaderships itself, because only it knows which acknowledged records
+//! its followers lack. One task, owned by the controller.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -101,13 +102,19 @@ async fn check(node: &Node, proposer: &Proposer, broker: NodeId) {
         return;
     }
     let find = || partitions_that_can_spare(&node.image(), broker, (node.id, &proposer.fixed));
-    let partitions = crate::long_work::run(image.partition_count(), find);
+    let mut partitions = crate::long_work::run(image.partition_count(), find);
     if partitions.is_empty() {
+        return;
+    }
+
+    let image = node.image();
+    partitions.retain(|id| image.partition_by_id(*id).is_some_and(|it| it.leader != Some(broker)));
+    if partitions.is_empty() && registered.is_slow() {
         return;
     }
     tracing::warn!(%broker, partitions = partitions.len(),
         "the network of a broker has become too slow: removing it from the in-sync replicas, and \
-         moving its leaderships to other brokers");
+         asking it to hand over its leaderships");
     let (epoch, partitions) = (BrokerEpoch(registered.epoch), Some(partitions));
     if let Err(error) = proposer.propose(&SetSlow { broker, epoch, partitions }.into()).await {
         tracing::warn!(%broker, ?error, "could not remove the slow broker from the ISRs");

@@ -20,7 +20,7 @@ use tokio_util::sync::CancellationToken;
 
 use super::balancer::Balancer;
 use super::log_comparison::LogCollector;
-use super::slow_link;
+use super::slow_link::SlowLink;
 
 /// For others to take over what this broker leads.
 const LEAVE_LIMIT: Duration = Duration::from_secs(10);
@@ -28,8 +28,6 @@ const LEAVE_LIMIT: Duration = Duration::from_secs(10);
 const ANSWER_LIMIT: Duration = Duration::from_secs(if cfg!(test) { 30 } else { 3 });
 /// For the partitions here to follow the metadata.
 const FOLLOW_LIMIT: Duration = Duration::from_secs(30);
-/// So long after its lease has run out, a broker that falls behind takes its network for slow.
-const SLOW_LINK_WINDOW: Duration = Duration::from_secs(15);
 /// Before the controller is asked again.
 const RETRY_PAUSE: Duration = Duration::from_millis(100);
 
@@ -185,8 +183,7 @@ async fn confirm(
 
 async fn stay(controller: Controller, node: NodeId, epoch: BrokerEpoch, partitions: Partitions) {
     let mut images = partitions.applied();
-    // A broker that still catches up after its start has not fallen behind.
-    let mut has_kept_up = false;
+    let mut slow_link = SlowLink::default();
     loop {
         let image = images.borrow_and_update().clone();
         let lost = partitions.lost();
@@ -234,14 +231,8 @@ async fn stay(controller: Controller, node: NodeId, epoch: BrokerEpoch, partitio
                 };
                 step_aside(partitions.without_room(), "the disk is full").await;
                 step_aside(partitions.damaged_leaders(), "replicas are being repaired").await;
-                has_kept_up = has_kept_up || !slow_link::is_left_behind(&image, node);
-                let mut disks = partitions.dirs().pending_io().iter();
-                let blames_disk =
-                    partitions.has_suspended() || disks.any(|disk| !disk.wait().is_zero());
-                if has_kept_up && !blames_disk && partitions.lease_lapsed_within(SLOW_LINK_WINDOW) {
-                    let led = slow_link::to_hand_over(&image, node);
-                    step_aside(led, "the network of this broker is too slow").await;
-                }
+                let drained = slow_link.update(&image, &partitions);
+                step_aside(drained, "the network of this broker is too slow").await;
                 if own.is_live() && !confirm(&controller, (node, epoch), &image).await {
                     tokio::time::sleep(RETRY_PAUSE).await;
                     continue;
@@ -252,6 +243,7 @@ async fn stay(controller: Controller, node: NodeId, epoch: BrokerEpoch, partitio
         tokio::select! {
             changed = images.changed() => if changed.is_err() { return },
             () = partitions.more_unavailable() => {}
+            () = tokio::time::sleep(RETRY_PAUSE), if slow_link.is_draining() => {}
         }
     }
 }

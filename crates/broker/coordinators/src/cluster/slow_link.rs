@@ -1,40 +1,129 @@
-//! Detects that this broker's network is too slow for it to lead partitions.
+//! Hands over the partitions of a broker whose network is too slow for it to lead them.
 //!
-//! Such a broker still responds to the controller, so it is not fenced, and its followers keep up
-//! because its producers get nothing through. The symptom is that it falls behind other leaders
-//! whose other followers do not. `lifecycle.rs` checks this only if the broker's lease has expired
-//! recently, because a slow or full disk also causes lag, but does not affect the other disks.
+//! The controller marks such a broker if it can measure that. Otherwise the symptom is that the
+//! broker falls behind other leaders whose other followers do not. That counts only if its lease has
+//! expired recently, because a slow or full disk also causes lag. A full link looks the same, and
+//! then the followers are far behind, so each partition is drained first. Called by `lifecycle.rs`.
 
 use std::collections::BTreeSet;
+use std::sync::Arc;
+use std::time::Duration;
 
 use gofka_core::ids::{NodeId, PartitionIndex, TopicId};
 use gofka_raft::{MetadataImage, PartitionImage};
+use gofka_replicas::partition::{Partition, Partitions};
 
 /// One leader that has dropped this broker may be the slow one itself.
 const LEADERS_MIN: usize = 2;
+/// So long after its lease has run out, a broker that falls behind takes its network for slow.
+const LAPSE_WINDOW: Duration = Duration::from_secs(15);
+
+/// The partitions that this broker is about to hand over.
+#[derive(Default)]
+pub(super) struct SlowLink {
+    /// A broker that still catches up after its start has not fallen behind.
+    has_kept_up: bool,
+    draining: Vec<Arc<Partition>>,
+}
+
+impl SlowLink {
+    /// Drains the partitions that should move, and no others. Returns those that are drained.
+    pub(super) fn update(
+        &mut self,
+        image: &MetadataImage,
+        partitions: &Partitions,
+    ) -> Vec<(TopicId, PartitionIndex)> {
+        let wanted = self.choose(image, partitions);
+        let ids: BTreeSet<_> = wanted.iter().map(|partition| partition.id()).collect();
+        for partition in std::mem::replace(&mut self.draining, wanted) {
+            if !ids.contains(&partition.id()) {
+                partition.end_drain();
+            }
+        }
+
+        let drained = self.draining.iter().filter(|partition| partition.drain());
+        drained.map(|partition| partition.id()).collect()
+    }
+
+    /// Whether [`SlowLink::update`] has to be called again soon.
+    pub(super) fn is_draining(&self) -> bool {
+        !self.draining.is_empty()
+    }
+
+    fn choose(&mut self, image: &MetadataImage, partitions: &Partitions) -> Vec<Arc<Partition>> {
+        let node = partitions.node();
+        let is_behind = is_left_behind(image, node);
+        self.has_kept_up |= !is_behind;
+
+        let mut disks = partitions.dirs().pending_io().iter();
+        let blames_disk = partitions.has_suspended() || disks.any(|disk| !disk.wait().is_zero());
+        let has_fallen_behind = is_behind
+            && self.has_kept_up
+            && !blames_disk
+            && partitions.lease_lapsed_within(LAPSE_WINDOW);
+        let is_marked = image.brokers.get(&node).is_some_and(|broker| broker.is_slow());
+        if !has_fallen_behind && !is_marked {
+            return Vec::new();
+        }
+
+        let map = partitions.snapshot();
+        let mut chosen = Vec::new();
+        for ((topic, index), in_sync) in with_healthier_successors(image, node) {
+            if let Ok(partition) = map.topic_by_id(topic).and_then(|topic| topic.get(index))
+                && (has_fallen_behind
+                    || in_sync > partition.config().min_insync_replicas.max(2) as usize)
+            {
+                chosen.push(Arc::clone(partition));
+            }
+        }
+        chosen
+    }
+}
 
 /// Whether other leaders do not wait for `node` any more.
-pub(super) fn is_left_behind(image: &MetadataImage, node: NodeId) -> bool {
-    let has_dropped = |it: &&PartitionImage| {
-        let is_expected =
-            it.replicas.contains(&node) && !it.adding.contains(&node) && !it.is_lost(node);
-        is_expected && !it.isr.contains(&node) && it.isr.len() > 1
-    };
-    let all = image.unsteady_topics().flat_map(|topic| &topic.partitions);
-    let leaders: BTreeSet<NodeId> = all.filter(has_dropped).filter_map(|it| it.leader).collect();
+fn is_left_behind(image: &MetadataImage, node: NodeId) -> bool {
+    let mut leaders = BTreeSet::new();
+    for partition in image.unsteady_topics().flat_map(|topic| &topic.partitions) {
+        if partition.isr.len() > 1 && lagging(partition).any(|replica| replica == node) {
+            leaders.extend(partition.leader);
+        }
+    }
+
     leaders.len() >= LEADERS_MIN
 }
 
-/// The partitions that `node` leads and others can, where it is left behind.
-pub(super) fn to_hand_over(image: &MetadataImage, node: NodeId) -> Vec<(TopicId, PartitionIndex)> {
-    if !is_left_behind(image, node) {
-        return Vec::new();
+/// The replicas that should be in sync, and are not.
+fn lagging(partition: &PartitionImage) -> impl Iterator<Item = NodeId> {
+    partition.replicas.iter().copied().filter(|replica| {
+        !partition.isr.contains(replica)
+            && !partition.adding.contains(replica)
+            && !partition.is_lost(*replica)
+    })
+}
+
+/// The partitions that `node` leads and that have successors, each with the size of its ISR. No
+/// successor may lag behind another leader: if all links are full, a new leader would not help.
+fn with_healthier_successors(
+    image: &MetadataImage,
+    node: NodeId,
+) -> Vec<((TopicId, PartitionIndex), usize)> {
+    let unsteady = image.unsteady_topics().flat_map(|topic| &topic.partitions);
+    let behind: BTreeSet<NodeId> =
+        unsteady.filter(|partition| partition.leader != Some(node)).flat_map(lagging).collect();
+
+    let mut found = Vec::new();
+    for topic in image.topics.values() {
+        for (index, partition) in (0..).zip(&topic.partitions) {
+            let mut successors = partition.isr.iter().filter(|replica| **replica != node);
+            if partition.leader == Some(node)
+                && partition.isr.len() > 1
+                && successors.all(|replica| !behind.contains(replica))
+            {
+                found.push(((topic.id, PartitionIndex(index)), partition.isr.len()));
+            }
+        }
     }
-    let all = image.topics.values().flat_map(|topic| {
-        (0..).zip(&topic.partitions).map(|(index, it)| ((topic.id, PartitionIndex(index)), it))
-    });
-    let led = all.filter(|(_, it)| it.leader == Some(node) && it.isr.len() > 1);
-    led.map(|(partition, _)| partition).collect()
+    found
 }
 
 #[cfg(test)]
@@ -62,16 +151,21 @@ mod tests {
 
     #[test]
     fn a_broker_hands_over_once_two_leaders_go_on_without_it() {
-        let cases: [(&[&[i32]], &[i32]); 4] = [
+        let cases: [(&[&[i32]], &[i32]); 6] = [
             (&[&[0, 1], &[1, 0], &[2, 0, 1], &[2]], &[2]),
             (&[&[0, 1], &[0, 1], &[1, 0, 2], &[2, 0, 1]], &[]),
+            // Node 1 lags too, so only node 0 is healthier.
+            (&[&[0, 1], &[1, 0], &[0, 2], &[2, 0, 1], &[2, 1]], &[]),
+            (&[&[0, 1], &[1, 0], &[0, 2], &[2, 0]], &[3]),
             // These two have lost all followers.
             (&[&[0], &[1], &[2, 0, 1]], &[]),
             (&[&[0, 1, 2], &[1, 0, 2], &[2, 0, 1]], &[]),
         ];
         for (in_sync, expected) in cases {
-            let found = to_hand_over(&image(in_sync), NodeId(2));
-            let found: Vec<i32> = found.iter().map(|(_, index)| index.0).collect();
+            let image = image(in_sync);
+            let mut found = with_healthier_successors(&image, NodeId(2));
+            found.retain(|_| is_left_behind(&image, NodeId(2)));
+            let found: Vec<i32> = found.iter().map(|((_, index), _)| index.0).collect();
             assert_eq!(found, expected, "{in_sync:?}");
         }
     }

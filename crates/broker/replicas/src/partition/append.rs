@@ -34,6 +34,8 @@ pub struct AppendOptions {
     condition: Option<Condition>,
     /// It waits for all in-sync replicas, and so wants enough of them.
     waits_for_all: bool,
+    /// A client has asked for `acks=1`.
+    is_acknowledged_alone: bool,
     /// In no other epoch.
     epoch: Option<LeaderEpoch>,
 }
@@ -47,6 +49,7 @@ impl AppendOptions {
             zstd_known,
             condition: None,
             waits_for_all: true,
+            is_acknowledged_alone: false,
             epoch: None,
         }
     }
@@ -74,6 +77,7 @@ impl AppendOptions {
     #[must_use]
     pub fn with_acks(mut self, acks: i16) -> Self {
         self.waits_for_all = acks == ALL;
+        self.is_acknowledged_alone = acks == 1 && self.origin == Origin::Client;
         self
     }
 
@@ -149,6 +153,9 @@ impl Partition {
         if self.awaits_producer_state() {
             return Err(BatchRejection::new(ErrorCode::NotLeaderOrFollower, ""));
         }
+        if options.is_acknowledged_alone {
+            self.drain.check().map_err(|code| BatchRejection::new(code, ""))?;
+        }
         let config = self.config.load();
         if matches!(config.schema_rule, SchemaRule::RegistryStore)
             && options.origin == Origin::Client
@@ -176,6 +183,10 @@ impl Partition {
             let bytes = batches.iter().map(|batch| batch.header.size() as u64).sum();
             let records = batches.iter().map(|batch| i64::from(batch.header.record_count)).sum();
             self.appended(bytes, records);
+        }
+        if options.is_acknowledged_alone {
+            let noted = self.drain.acknowledge(info.last_offset.plus(1));
+            noted.map_err(|code| BatchRejection::new(code, ""))?;
         }
         let start = info.log_start_offset;
         Ok(Appended {

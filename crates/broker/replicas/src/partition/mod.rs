@@ -9,6 +9,7 @@ mod append;
 mod apply_metadata;
 mod clean_now;
 mod damage;
+mod drain;
 mod fetch_sessions;
 mod flusher;
 mod follower;

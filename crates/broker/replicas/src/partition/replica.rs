@@ -17,6 +17,7 @@ use gofka_node::log;
 use gofka_node::metrics::PartitionMetrics;
 use gofka_storage::{DirNumbers, Log, StorageError};
 
+use super::drain::Drain;
 use super::flusher::{FlushState, Flusher};
 use super::isr_changes::IsrChanges;
 use super::leadership::Leadership;
@@ -71,6 +72,7 @@ pub struct Partition {
     pub(super) awaits_check: AtomicBool,
     /// This follower is catching up, and its records fit the leader's compaction.
     pub(super) expects_gaps: AtomicBool,
+    pub(super) drain: Drain,
     pub(super) leadership: Leadership,
     pub(super) tier: Tier,
     flush_state: FlushState,
@@ -106,6 +108,7 @@ impl Partition {
             awaits_repair: AtomicBool::new(false),
             awaits_check: AtomicBool::new(false),
             expects_gaps: AtomicBool::new(false),
+            drain: Drain::default(),
             flush_state: FlushState::default(),
             queued_for_background_flush: AtomicBool::new(false),
             flushed_early: AtomicU64::new(u64::MAX),
