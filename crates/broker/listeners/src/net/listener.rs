@@ -307,7 +307,9 @@ fn open(
 fn login_place(shared: &ConnectionContext, info: &ConnectionInfo) -> Option<HandshakeSlot> {
     let (now, lost) = (shared.clock.monotonic(), shared.stopping.child_token());
     let connection = (info.id, info.peer.ip());
-    let place = shared.login_budget.enter(connection, shared.quota.total_max(), now, lost);
+    let has_backlog = shared.handshake_threads.has_backlog();
+    let place =
+        shared.login_budget.enter(connection, shared.quota.total_max(), has_backlog, now, lost);
     let closed = place.as_ref().map_or(Some(info.peer.ip()), |place| place.taken_from);
     if let Some(address) = closed {
         let problem = "connection closed: too many connections have not finished their TLS \

@@ -3,7 +3,8 @@
 //!
 //! Called by `net/listener.rs`; `net/connection.rs` releases the slot once the client is admitted.
 //! A full budget does not simply reject the next client, because stalled connections could then
-//! block everybody. It evicts the oldest connection of the address that has the most.
+//! block everybody. It evicts the oldest connection of the address that has the most. But while
+//! handshakes wait for this node, old connections are not stalled, and are the next to finish.
 
 use std::collections::{BTreeMap, HashMap};
 use std::net::IpAddr;
@@ -48,10 +49,12 @@ pub struct HandshakeSlot {
 
 impl HandshakeBudget {
     /// A slot for the new connection `id`, if available. `lost` must be unique to this connection.
+    /// `has_backlog` says that handshakes are waiting for this node, not for their clients.
     pub fn enter(
         &self,
         (id, address): (u64, IpAddr),
         connections_max: usize,
+        has_backlog: bool,
         now: MonotonicMs,
         lost: CancellationToken,
     ) -> Option<HandshakeSlot> {
@@ -69,7 +72,8 @@ impl HandshakeBudget {
         let taken_from = crowded.map(|(address, _)| *address);
         if let Some((&other, places)) = crowded {
             let (&oldest, (since, ending)) = places.first_key_value()?;
-            if now.since(*since) < GRACE && places.len() <= own + 1 {
+            let is_stalled = !has_backlog && now.since(*since) >= GRACE;
+            if !is_stalled && places.len() <= own + 1 {
                 return None;
             }
             ending.cancel();
@@ -106,13 +110,15 @@ mod tests {
     struct Door {
         budget: HandshakeBudget,
         places: Vec<HandshakeSlot>,
+        has_backlog: bool,
     }
 
     impl Door {
         fn enter(&mut self, address: &str, at_ms: u64) -> bool {
             let connection = (self.places.len() as u64, address.parse().unwrap());
             let lost = CancellationToken::new();
-            let place = self.budget.enter(connection, 16, MonotonicMs(at_ms), lost);
+            let place =
+                self.budget.enter(connection, 16, self.has_backlog, MonotonicMs(at_ms), lost);
             place.map(|place| self.places.push(place)).is_some()
         }
 
@@ -132,6 +138,18 @@ mod tests {
         door.places.clear();
         let state = door.budget.0.lock();
         assert!(state.places.is_empty() && state.total == 0);
+    }
+
+    #[test]
+    fn connections_that_wait_for_the_node_yield_only_to_another_address() {
+        let mut door = Door { has_backlog: true, ..Door::default() };
+        for address in ["10.0.0.1", "10.0.0.1", "10.0.0.2", "10.0.0.3"] {
+            assert!(door.enter(address, 0), "{address}");
+        }
+
+        assert!(!door.enter("10.0.0.1", 20_000) && door.thrown_out().is_empty());
+        assert!(door.enter("10.0.0.4", 20_000));
+        assert_eq!(door.thrown_out(), [0]);
     }
 
     #[test]

@@ -1,5 +1,5 @@
-//! Computes the TLS handshakes of clients on blocking threads, oldest first, with at most one
-//! thread per two cores.
+//! Computes the TLS handshakes of clients on blocking threads, with at most one thread per two
+//! cores. The oldest handshake comes first, so that a backlog does not keep all from finishing.
 //!
 //! Called by `tls.rs`. A key exchange and a signature take as long as ten requests, and any client
 //! can trigger them. On the threads that serve connections, they would delay every request.
@@ -22,11 +22,15 @@ pub struct HandshakeThreads {
 
 #[derive(Default)]
 struct State {
-    /// In arrival order.
+    /// In the order in which the handshakes began.
     waiting: BTreeMap<u64, Box<dyn FnOnce() + Send>>,
-    steps: u64,
+    handshakes: u64,
     threads: usize,
 }
+
+/// The position of one handshake in the queue, which all its steps have.
+#[derive(Debug, Default)]
+pub struct Position(Option<u64>);
 
 /// Removes a step that has not started from the queue when its caller stops waiting.
 struct Waiting<'a>(&'a Mutex<State>, u64);
@@ -43,15 +47,23 @@ impl HandshakeThreads {
         Self { threads_max: cores.div_ceil(2), state: Arc::default() }
     }
 
+    /// Whether handshakes are waiting for a thread.
+    pub fn has_backlog(&self) -> bool {
+        !self.state.lock().waiting.is_empty()
+    }
+
     /// Returns the result of `step`, or `None` if it panicked.
-    pub fn run<T: Send + 'static>(
+    pub fn run<T: Send + 'static, Step: FnOnce() -> T + Send + 'static>(
         &self,
-        step: impl FnOnce() -> T + Send + 'static,
-    ) -> impl Future<Output = Option<T>> {
+        position: &mut Position,
+        step: Step,
+    ) -> impl Future<Output = Option<T>> + use<'_, T, Step> {
         let (done, result) = oneshot::channel();
         let mut state = self.state.lock();
-        state.steps += 1;
-        let number = state.steps;
+        let number = *position.0.get_or_insert_with(|| {
+            state.handshakes += 1;
+            state.handshakes
+        });
         state.waiting.insert(number, Box::new(move || drop(done.send(step()))));
         let needs_thread = state.threads < self.threads_max;
         state.threads += usize::from(needs_thread);
@@ -104,10 +116,10 @@ mod tests {
         let threads = one_thread();
         let (go_on, held) = mpsc::channel::<()>();
         let done = Arc::new(Mutex::new(Vec::new()));
-        let first = threads.run(move || held.recv().is_err());
+        let first = threads.run(&mut Position::default(), move || held.recv().is_err());
         let [second, third, fourth] = [2, 3, 4].map(|number| {
             let done = done.clone();
-            threads.run(move || done.lock().push(number))
+            threads.run(&mut Position::default(), move || done.lock().push(number))
         });
         assert_eq!(threads.state.lock().threads, 1);
         drop((third, go_on));
@@ -116,9 +128,41 @@ mod tests {
     }
 
     #[tokio::test]
+    async fn a_handshake_that_has_begun_comes_before_newer_ones() {
+        let threads = one_thread();
+        let mut oldest = Position::default();
+        threads.run(&mut oldest, || ()).await;
+
+        let (go_on, held) = mpsc::channel::<()>();
+        let (running, is_running) = oneshot::channel();
+        let blocker = threads.run(&mut Position::default(), move || {
+            running.send(()).unwrap();
+            held.recv()
+        });
+        is_running.await.unwrap();
+
+        let order = Arc::new(Mutex::new(Vec::new()));
+        let note = |name| {
+            let order = order.clone();
+            move || order.lock().push(name)
+        };
+        let new = threads.run(&mut Position::default(), note("new"));
+        let old = threads.run(&mut oldest, note("old"));
+        assert!(threads.has_backlog());
+
+        drop(go_on);
+        tokio::join!(blocker, new, old);
+        assert_eq!(*order.lock(), ["old", "new"]);
+        assert!(!threads.has_backlog());
+    }
+
+    #[tokio::test]
     async fn a_step_that_panics_leaves_the_thread_to_the_next() {
         let threads = one_thread();
-        assert_eq!(threads.run(|| panic!("on purpose")).await, None::<()>);
-        assert_eq!(threads.run(|| 7).await, Some(7));
+        assert_eq!(
+            threads.run(&mut Position::default(), || panic!("on purpose")).await,
+            None::<()>
+        );
+        assert_eq!(threads.run(&mut Position::default(), || 7).await, Some(7));
     }
 }

@@ -24,7 +24,7 @@ use rustls::{
 };
 use tokio::net::TcpStream;
 
-use super::handshake_threads::HandshakeThreads;
+use super::handshake_threads::{HandshakeThreads, Position};
 use super::low_watermark::LowWatermark;
 use super::socket::{SCRATCH_BYTES, Transport, try_drain};
 
@@ -160,6 +160,7 @@ impl Handshake {
             incoming: BytesMut::new(),
             low_watermark: LowWatermark::default(),
         });
+        let mut position = Position::default();
         loop {
             match session.flush(socket) {
                 Err(error) if error.kind() == io::ErrorKind::WouldBlock => {
@@ -181,7 +182,9 @@ impl Handshake {
             };
             let step = move || (session.shake_hands(), session);
             let done = match threads {
-                Some(threads) => threads.run(step).await.ok_or(io::ErrorKind::Other)?,
+                Some(threads) => {
+                    threads.run(&mut position, step).await.ok_or(io::ErrorKind::Other)?
+                }
                 None => step(),
             };
             session = done.1;
