@@ -13,6 +13,7 @@ mod journal;
 mod life_of_a_log;
 mod many_partitions;
 mod one_disk_fails;
+mod open_files;
 mod other_stores;
 mod power_loss;
 mod restore;

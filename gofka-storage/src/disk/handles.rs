@@ -158,7 +158,10 @@ impl FileSlot {
 
     /// Closes the handle of a dirty file. The next sync still learns of a failed write.
     fn evict_dirty(&self) {
-        let mut open = self.open.lock();
+        self.close_dirty(&mut self.open.lock());
+    }
+
+    fn close_dirty(&self, open: &mut Option<Arc<File>>) {
         let Some(file) = open.take() else { return };
         if self.disk.may_close_unsynced.load(Ordering::Relaxed) {
             let number = self.disk.closed_unsynced.fetch_add(1, Ordering::AcqRel) + 1;
@@ -224,9 +227,32 @@ impl Handles {
         }
     }
 
-    /// Closes a few files that nothing holds open, used or not, for one that cannot be opened
-    /// otherwise; whether there were any.
+    /// Closes a few files for one that cannot be opened otherwise; whether there were any.
     pub(super) fn make_room(&self) -> bool {
+        self.close_some_unpinned() || self.close_one_dirty()
+    }
+
+    fn close_one_dirty(&self) -> bool {
+        let count = self.open.lock().slots.len();
+        for _ in 0..count {
+            // The list is not locked during a sync.
+            let Some(oldest) = self.open.lock().slots.pop_front() else { break };
+            let Some(slot) = oldest.upgrade() else { continue };
+
+            // The caller holds the lock of the slot that it is opening.
+            let Some(mut open) = slot.open.try_lock() else {
+                self.open.lock().slots.push_back(oldest);
+                continue;
+            };
+            if open.is_some() {
+                slot.close_dirty(&mut open);
+                return true;
+            }
+        }
+        false
+    }
+
+    fn close_some_unpinned(&self) -> bool {
         let open = &mut self.open.lock().slots;
         let mut closed = 0;
         for _ in 0..open.len() {
@@ -288,7 +314,7 @@ mod tests {
     }
 
     #[test]
-    fn unpinned_files_are_closed_to_open_others() {
+    fn unpinned_files_are_closed_first_to_open_others() {
         let dir = tempfile::tempdir().unwrap();
         let disk = Disk::new(10);
         let slots: Vec<_> =
@@ -299,10 +325,13 @@ mod tests {
         slots[1].pin();
         let opening = slots[2].open.lock();
         assert!(disk.handles.make_room());
+        assert!(!slots[0].is_open() && slots[1].is_open());
+        assert!(disk.handles.make_room());
         assert!(!disk.handles.make_room());
         drop(opening);
-        let open = slots.iter().map(|slot| slot.open.lock().is_some());
-        assert_eq!(open.collect::<Vec<_>>(), [false, true, true]);
+        let open = slots.iter().map(|slot| slot.is_open());
+        assert_eq!(open.collect::<Vec<_>>(), [false, false, true]);
+        slots[1].sync().unwrap();
         assert!(disk.handles.make_room());
         slots[0].file().unwrap();
     }

@@ -151,13 +151,14 @@ impl Disk {
         Ok(file)
     }
 
-    /// If the process has too many open files, some idle ones are closed.
+    /// If the process has too many open files, the logs close some of theirs.
     fn open_with(&self, options: &OpenOptions, path: &Path) -> Result<File, StorageError> {
-        match options.open(path).map_err(|e| fail(path, e)) {
-            Err(StorageError::OpenFiles { .. }) if self.handles.make_room() => {
-                options.open(path).map_err(|e| fail(path, e))
+        loop {
+            match options.open(path).map_err(|e| fail(path, e)) {
+                // Another thread may take the free descriptors first.
+                Err(StorageError::OpenFiles { .. }) if self.handles.make_room() => {}
+                other => return other,
             }
-            other => other,
         }
     }
 

@@ -12,8 +12,11 @@ const OPEN_MAX: u64 = 10_240;
 /// What logs may use where the limit is high; sealed segments beyond are opened again when read.
 const FOR_LOGS_MAX: u64 = 8_192;
 
-/// What neither logs nor connections use: the metadata, HTTP, locks, standard streams.
+/// What neither logs nor connections use: the metadata, locks, standard streams.
 const FOR_OTHERS: u64 = 32;
+/// The logs leave a quarter of their share, up to this many, to the connections between nodes, to
+/// HTTP, and to files that are open only briefly.
+const RESERVE_MAX: usize = 256;
 
 /// The memory of the machine, or what the process's control group allows of it. Without `/proc`
 /// there is no limit: it only lowers defaults, on machines with less memory than any Mac has.
@@ -58,14 +61,20 @@ fn memory_limit_files(groups: &str) -> Vec<String> {
 
 /// The connections' share of open files, once the limit is raised.
 pub fn open_files_for_connections() -> usize {
-    let logs = open_files_for_logs();
+    let logs = share_of_logs();
     let current = getrlimit(Resource::Nofile).current.unwrap_or(ENOUGH);
     let left = usize::try_from(current.saturating_sub(FOR_OTHERS)).unwrap_or(usize::MAX);
     left.saturating_sub(logs).max(16)
 }
 
-/// Raises the limit and returns the logs' share of it: connections need the rest.
+/// Raises the limit, and returns how many files the logs may keep open.
 pub fn open_files_for_logs() -> usize {
+    let share = share_of_logs();
+    share - RESERVE_MAX.min(share / 4)
+}
+
+/// Raises the limit and returns the logs' share of it: connections need the rest.
+fn share_of_logs() -> usize {
     let limit = getrlimit(Resource::Nofile);
     let allowed = limit.maximum.unwrap_or(u64::MAX).min(ENOUGH);
     let mut current = limit.current.unwrap_or(u64::MAX);
