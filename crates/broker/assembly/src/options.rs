@@ -7,6 +7,11 @@ use gofka_core::config::{ConfigLayers, Setting, broker_setting};
 use gofka_replicas::partition::PartitionSettings;
 use gofka_replicas::replication::ReplicationSettings;
 
+use super::limits;
+
+/// Requests and responses may take a quarter of the memory each, and the cleaner an eighth.
+const CLEANER_MEMORY_PARTS: usize = 8;
+
 /// How this broker fetches what others lead.
 pub(super) fn replication(config: &ServerConfig) -> ReplicationSettings {
     let millis = |setting: Setting<i64>| {
@@ -35,6 +40,7 @@ pub(super) fn partitions(layers: &ConfigLayers<'_>) -> PartitionSettings {
         retention_interval: millis(broker_setting::LOG_RETENTION_CHECK_INTERVAL_MS),
         checkpoint_interval: millis(broker_setting::LOG_FLUSH_OFFSET_CHECKPOINT_INTERVAL_MS),
         cleaner_enabled: layers.is_on(broker_setting::LOG_CLEANER_ENABLE),
+        cleaner_default_bytes_max: limits::memory_bytes() / CLEANER_MEMORY_PARTS,
         producer_check_interval: millis(broker_setting::PRODUCER_ID_EXPIRATION_CHECK_INTERVAL_MS),
         journal_bytes: size(broker_setting::LOG_DIR_JOURNAL_BYTES) as u64,
         fetch_max_bytes: size(broker_setting::FETCH_MAX_BYTES),

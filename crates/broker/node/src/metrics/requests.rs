@@ -103,6 +103,13 @@ impl RequestMetrics {
         };
     }
 
+    /// The number of requests so far, of the known APIs and versions.
+    pub fn received_total(&self) -> u64 {
+        let apis = self.apis.iter().filter_map(OnceLock::get);
+        let counters = apis.flat_map(|api| &api.received).filter_map(OnceLock::get);
+        counters.map(|counter| counter.get()).sum()
+    }
+
     /// Counts how long a request took.
     pub fn finished(&self, api_key: i16, took: Duration) {
         if let Some(api) = self.api(api_key) {

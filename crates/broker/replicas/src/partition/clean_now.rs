@@ -1,6 +1,5 @@
 //! Retention and compaction on request, for `gofka fault`. Runs on a blocking thread.
 
-use gofka_core::config::broker_setting;
 use gofka_storage::{CompactionRun, StorageError};
 
 use super::partitions::Partitions;
@@ -29,8 +28,7 @@ impl Partitions {
                     format!("{name} starts at offset {}", partition.log_start_offset())
                 }
                 Cleanup::Compaction => {
-                    let map_bytes = self.number_now(broker_setting::LOG_CLEANER_DEDUPE_BUFFER_SIZE);
-                    let map_bytes = map_bytes.unwrap_or(usize::MAX);
+                    let map_bytes = self.cleaner_map_bytes();
                     let run = CompactionRun { now, up_to, map_bytes, pace: &|_, _| true };
                     match partition.trimming(|log| self.dirs().compact_any(log, &run))? {
                         Some(done) => {

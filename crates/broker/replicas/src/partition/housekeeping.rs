@@ -247,7 +247,6 @@ fn compact_one(partitions: &Partitions, partition: &Partition) {
     // from being sealed, retention tells.
     let _ = partition.log().roll_if_old(partitions.now().wall);
     let up_to = partition.readable_end(Isolation::ReadCommitted);
-    let map_bytes = partitions.number_now(broker_setting::LOG_CLEANER_DEDUPE_BUFFER_SIZE);
     let per_second = || {
         partitions
             .number_now(broker_setting::LOG_CLEANER_IO_MAX_BYTES_PER_SECOND)
@@ -261,7 +260,7 @@ fn compact_one(partitions: &Partitions, partition: &Partition) {
     let run = CompactionRun {
         now: started,
         up_to,
-        map_bytes: map_bytes.unwrap_or(usize::MAX),
+        map_bytes: partitions.cleaner_map_bytes(),
         pace: &|bytes, wanted| partitions.cleaner_throttle().pass(bytes, per_second(), now, wanted),
     };
     match partition.trimming(|log| partitions.dirs().compact(log, &run)) {

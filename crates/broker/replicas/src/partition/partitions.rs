@@ -371,6 +371,24 @@ impl Partitions {
         Duration::from_millis(self.number_now(setting).unwrap_or(0))
     }
 
+    /// The memory for the keys of one compaction.
+    pub(super) fn cleaner_map_bytes(&self) -> usize {
+        let image = self.inner.applied_images.borrow().clone();
+        let layers = image.broker_layers(self.inner.options.node, &self.inner.options.fixed);
+
+        let setting = broker_setting::LOG_CLEANER_DEDUPE_BUFFER_SIZE;
+        let bytes = layers.number(setting).unwrap_or(usize::MAX);
+        if layers.is_set(setting.name()) {
+            return bytes;
+        }
+        bytes.min(self.settings().cleaner_default_bytes_max)
+    }
+
+    /// The number of requests that this broker has read.
+    pub(crate) fn request_count(&self) -> u64 {
+        self.inner.options.metrics.requests.received_total()
+    }
+
     pub(super) fn cleaner_throttle(&self) -> &Throttle {
         &self.inner.cleaner_throttle
     }

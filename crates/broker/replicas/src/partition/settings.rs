@@ -12,6 +12,8 @@ pub struct PartitionSettings {
     pub checkpoint_interval: Duration,
     /// `log.cleaner.enable`
     pub cleaner_enabled: bool,
+    /// Limits the default of `log.cleaner.dedupe.buffer.size`.
+    pub cleaner_default_bytes_max: usize,
     /// `producer.id.expiration.check.interval.ms`
     pub producer_check_interval: Duration,
     /// Logs that are synced at the same time.
@@ -32,6 +34,7 @@ impl Default for PartitionSettings {
             retention_interval: Duration::from_secs(300),
             checkpoint_interval: Duration::from_secs(60),
             cleaner_enabled: true,
+            cleaner_default_bytes_max: usize::MAX,
             producer_check_interval: Duration::from_secs(600),
             sync_threads: 8,
             journal_bytes: 64 << 20,

@@ -191,7 +191,10 @@ async fn open(
         node,
         dirs: Arc::new(dirs),
         fixed: Arc::new(StaticConfig(fixed)),
-        settings: PartitionSettings::default(),
+        settings: PartitionSettings {
+            cleaner_default_bytes_max: 16 << 20,
+            ..PartitionSettings::default()
+        },
         clock: Clock::start(),
         metrics: Arc::new(Metrics::new()),
         removed: gofka_raft::RemovedTopics::default(),

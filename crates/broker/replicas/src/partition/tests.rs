@@ -278,6 +278,15 @@ async fn the_cleaner_gets_each_partition_of_a_compacted_topic_and_no_other() {
 }
 
 #[tokio::test]
+async fn the_memory_of_the_node_limits_only_the_default_of_the_cleaner() {
+    let mut fixture = Fixture::with_topic(1).await;
+    assert_eq!(fixture.partitions.cleaner_map_bytes(), 16 << 20);
+
+    fixture.configure_cluster("log.cleaner.dedupe.buffer.size", "67108864").await;
+    assert_eq!(fixture.partitions.cleaner_map_bytes(), 64 << 20);
+}
+
+#[tokio::test]
 async fn no_log_is_deleted_once_the_logs_are_being_closed() {
     let mut fixture = Fixture::with_topic(1).await;
     let partition = fixture.partition(0);

@@ -1,5 +1,6 @@
 //! Notices on the quorum's thread that no thread serves requests.
 //!
+//! A busy runtime runs a probe late too, but it keeps reading requests, and is left alone.
 //! If a write or a sync is the cause, the server's watchdog acts instead, within its own limit.
 
 use std::sync::mpsc::{Receiver, RecvTimeoutError, TryRecvError, sync_channel};
@@ -13,7 +14,8 @@ use tokio::time::Instant;
 use crate::partition::Partitions;
 
 const CHECK_INTERVAL: Duration = Duration::from_millis(500);
-/// A busy runtime runs a new task after a few others, which takes much less time.
+const PROGRESS_INTERVAL: Duration = Duration::from_millis(20);
+/// How late a probe has to be.
 const STALL_MAX: Duration = Duration::from_millis(700);
 
 /// An empty task on the runtime of requests.
@@ -23,11 +25,13 @@ pub(super) struct Probe {
     requests: Option<Handle>,
     /// When the last task was spawned, and a channel that it closes.
     last: Option<(Instant, Receiver<()>)>,
+    /// The number of requests when a task was last found waiting.
+    requests_seen: u64,
 }
 
 impl Probe {
     pub(super) fn new(requests: Option<&Handle>) -> Self {
-        Self { requests: requests.cloned(), last: None }
+        Self { requests: requests.cloned(), last: None, requests_seen: 0 }
     }
 
     /// For how long the last task has been waiting to run. If it has run, this spawns the next.
@@ -45,21 +49,45 @@ impl Probe {
         Duration::ZERO
     }
 
-    fn block_during_stall(&mut self, waits_for_disk: impl Fn() -> bool) {
-        if self.delay() < STALL_MAX || waits_for_disk() {
+    /// `requests` counts the requests that have been read.
+    fn block_during_stall(
+        &mut self,
+        waits_for_disk: impl Fn() -> bool,
+        requests: impl Fn() -> u64,
+    ) {
+        let delay = self.delay();
+        if delay.is_zero() {
             return;
         }
+
+        let count = requests();
+        let has_progressed = std::mem::replace(&mut self.requests_seen, count) != count;
+        if has_progressed || delay < STALL_MAX || waits_for_disk() {
+            return;
+        }
+
         // A process that was frozen as a whole finds its task late too.
-        if let Some((_, ended)) = &self.last
-            && ended.recv_timeout(STALL_MAX) == Err(RecvTimeoutError::Timeout)
-            && !waits_for_disk()
-        {
+        if self.stalls_for(STALL_MAX, &requests) && !waits_for_disk() {
             log::warn!(
                 "no thread of this broker is serving requests, possibly because a disk hangs; its \
                  heartbeats are paused, so that other brokers can take over"
             );
-            let _closed = ended.recv();
+            self.stalls_for(Duration::MAX, &requests);
         }
+    }
+
+    /// Blocks for `duration`. Returns false as soon as the task runs, or a request is read.
+    fn stalls_for(&self, duration: Duration, requests: &impl Fn() -> u64) -> bool {
+        let Some((_, ended)) = &self.last else { return false };
+
+        let began = timer_now();
+        while began.elapsed() < duration {
+            let has_run = ended.recv_timeout(PROGRESS_INTERVAL) != Err(RecvTimeoutError::Timeout);
+            if has_run || requests() != self.requests_seen {
+                return false;
+            }
+        }
+        true
     }
 }
 
@@ -71,17 +99,37 @@ pub(super) async fn watch(mut probe: Probe, partitions: Partitions) {
     let disks = partitions.dirs().pending_io();
     while images.wait_for(|image| image.brokers.len() > 1).await.is_ok() {
         tokio::time::sleep(CHECK_INTERVAL).await;
-        probe.block_during_stall(|| disks.iter().any(|disk| !disk.wait().is_zero()));
+        probe.block_during_stall(
+            || disks.iter().any(|disk| !disk.wait().is_zero()),
+            || partitions.request_count(),
+        );
     }
 }
 
 #[cfg(test)]
 mod tests {
+    use std::cell::RefCell;
     use std::sync::atomic::{AtomicBool, Ordering};
 
     use tokio::runtime::Builder;
 
     use super::*;
+
+    #[test]
+    fn a_runtime_that_reads_requests_is_only_busy() {
+        let requests = Builder::new_current_thread().build().unwrap();
+        let mut probe = Probe::new(Some(requests.handle()));
+        probe.delay();
+        probe.last.as_mut().unwrap().0 -= STALL_MAX;
+
+        // The first call sees a new request at once, and the second one while it blocks.
+        let counts = RefCell::new([1, 1, 1, 2].into_iter());
+        for remaining in [3, 0] {
+            probe.block_during_stall(|| false, || counts.borrow_mut().next().unwrap());
+            assert_eq!(counts.borrow().len(), remaining);
+        }
+        assert!(probe.delay() >= STALL_MAX);
+    }
 
     #[test]
     fn the_probe_blocks_until_a_stalled_runtime_runs_again() {
@@ -90,12 +138,12 @@ mod tests {
         assert_eq!(probe.delay(), Duration::ZERO);
         probe.last.as_mut().unwrap().0 -= STALL_MAX;
         assert!(probe.delay() >= STALL_MAX);
-        probe.block_during_stall(|| true);
+        probe.block_during_stall(|| true, || 0);
         let has_run = AtomicBool::new(false);
         std::thread::scope(|scope| {
             let has_run = &has_run;
             let checking = scope.spawn(move || {
-                probe.block_during_stall(|| false);
+                probe.block_during_stall(|| false, || 0);
                 has_run.load(Ordering::SeqCst)
             });
             let (_open, never) = sync_channel::<()>(0);
