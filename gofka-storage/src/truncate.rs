@@ -39,6 +39,7 @@ impl Log {
         let before = RecoveryInput {
             clean: false,
             has_all_writes: true,
+            is_open: true,
             expects_manifest: false,
             recovery_point: self.recovery_point().min(offset),
             listed: &listed,

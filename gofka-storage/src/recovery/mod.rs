@@ -45,6 +45,8 @@ pub(crate) struct RecoveryInput<'a> {
     pub(crate) clean: bool,
     /// No write was lost, so only the last one can be incomplete.
     pub(crate) has_all_writes: bool,
+    /// It is open and has just written its manifest, so its file of leader epochs may be older.
+    pub(crate) is_open: bool,
     /// The last process in its directory wrote manifests.
     pub(crate) expects_manifest: bool,
     /// Everything below was on the disk.
@@ -67,6 +69,7 @@ impl RecoveryInput<'_> {
     pub(crate) const UNKNOWN: Self = Self {
         clean: false,
         has_all_writes: false,
+        is_open: false,
         expects_manifest: false,
         recovery_point: Offset::ZERO,
         listed: &[],
@@ -290,7 +293,10 @@ impl Recovery<'_> {
         let first = self.segments.first().map_or(before.start, |first| first.base);
         let synced = first.max(before.start)..self.synced;
         let in_manifest = manifest.map(|manifest| &manifest.epochs);
-        let stored = stored_epochs::load(&self.dir, &self.segments, in_manifest, &synced)?;
+        let stored = match in_manifest {
+            Some(epochs) if before.is_open => Some(epochs.clone()),
+            _ => stored_epochs::load(&self.dir, &self.segments, in_manifest, &synced)?,
+        };
 
         let Some(last) = self.segments.last().cloned() else {
             self.load_epochs(stored, self.end, before);
