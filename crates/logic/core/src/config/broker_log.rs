@@ -107,7 +107,8 @@ pub(super) const LOG: &[ConfigKey] = &[
         Kind::Long(1_048_576, i64::MAX),
         Some("134217728"),
         "The memory that holds record keys while a log is compacted. The cleaner stores complete \
-         keys; keys that do not fit are handled in the next run.",
+         keys; keys that do not fit are handled in the next run. The default is at most an eighth \
+         of the memory of the machine or container.",
     )
     .unit(Unit::Bytes)
     .dynamic(Dynamic::ClusterWide),
