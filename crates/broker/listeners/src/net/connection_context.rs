@@ -16,8 +16,10 @@ use gofka_node::tasks::Tasks;
 use gofka_node::transport::handshake_threads::HandshakeThreads;
 use gofka_node::transport::{HandshakePace, LogLimiter, MemoryBudget};
 use gofka_requests::{ConnectionInfo, Entry};
+use tokio::runtime::Handle;
 use tokio_util::sync::CancellationToken;
 
+use super::admission::Admission;
 use super::options::NetOptions;
 use super::quota::ConnectionQuota;
 use super::revocation::Revocation;
@@ -32,6 +34,7 @@ pub(crate) struct ConnectionContext {
     pub(crate) metrics: Arc<Metrics>,
     pub(crate) clock: Clock,
     pub(crate) options: NetOptions,
+    pub(crate) admission: Admission,
     pub(crate) request_memory: MemoryBudget,
     pub(crate) reply_memory: MemoryBudget,
     /// For large messages of unauthenticated clients.
@@ -83,6 +86,7 @@ impl ConnectionContext {
             metrics: broker.metrics.clone(),
             clock: broker.clock,
             broker,
+            admission: Admission::new(Handle::current().metrics().num_workers()),
             request_memory: MemoryBudget::new(options.request_memory_bytes),
             reply_memory: MemoryBudget::new(options.reply_memory_bytes),
             login_memory: MemoryBudget::new(LOGIN_MEMORY_BYTES),

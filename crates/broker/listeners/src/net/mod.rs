@@ -7,6 +7,7 @@
 //! (`queue.rs`) and sent (`writer.rs`). A watchdog closes connections that time out.
 
 mod activity;
+mod admission;
 mod authentication;
 mod bind;
 mod close_reason;

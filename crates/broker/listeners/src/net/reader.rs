@@ -21,6 +21,7 @@ use kafka_protocol::messages::ApiKey;
 use tokio_util::sync::CancellationToken;
 
 use super::activity::Activity;
+use super::admission::{Admission, Usage};
 use super::close_reason::CloseReason;
 use super::connection_context::ConnectionContext;
 use super::frames::{Frame, Frames, SMALL_BYTES};
@@ -32,6 +33,9 @@ use super::timing;
 
 /// After a request that took this long in its stage one, other connections get the thread.
 const YIELD_AFTER: Duration = Duration::from_millis(5);
+
+/// A client whose request has waited this long for a thread is named in the log.
+const LOGGED_WAIT: Duration = Duration::from_secs(1);
 
 /// How the reader ends.
 pub(crate) enum ReaderEnd {
@@ -60,6 +64,7 @@ pub(crate) struct Reader<'a, 's> {
     /// Cached, because clients do not change their id.
     client_id: Option<Arc<str>>,
     plain: Option<PlainConnection<'a>>,
+    usage: Usage,
 }
 
 impl<'a, 's> Reader<'a, 's> {
@@ -70,7 +75,16 @@ impl<'a, 's> Reader<'a, 's> {
         activity: &'a Activity,
         session: Option<Box<Session<'s>>>,
     ) -> Self {
-        Self { shared, info, queue, activity, session, client_id: None, plain: None }
+        Self {
+            shared,
+            info,
+            queue,
+            activity,
+            session,
+            client_id: None,
+            plain: None,
+            usage: Usage::default(),
+        }
     }
 
     /// Takes requests until there are no more, or `ending` is cancelled.
@@ -129,6 +143,11 @@ impl<'a, 's> Reader<'a, 's> {
             info.unanswered.settle().await;
             started = shared.clock.stopwatch();
         }
+        let is_produce = key == ApiKey::Produce as i16;
+        if is_produce && shared.admission.must_wait(shared.clock.monotonic_at(started)) {
+            Box::pin(self.await_admission(frame.bytes)).await;
+            started = shared.clock.stopwatch();
+        }
         activity.stage_one(true);
         let handled = self.handle(frame, has_quotas).await;
         activity.stage_one(false);
@@ -138,6 +157,9 @@ impl<'a, 's> Reader<'a, 's> {
         let done = shared.clock.stopwatch();
         let now = shared.clock.monotonic_at(done);
         activity.touch(now);
+        if is_produce {
+            Admission::note_spent(done.since(started));
+        }
         if let Some(plain) = &mut self.plain {
             plain.note(self.client_id.as_deref(), key, now);
         }
@@ -156,6 +178,17 @@ impl<'a, 's> Reader<'a, 's> {
             tokio::task::consume_budget().await;
         }
         None
+    }
+
+    async fn await_admission(&mut self, bytes: usize) {
+        let ConnectionContext { admission, clock, log_limiter, .. } = &**self.shared;
+
+        // The clients that send most wait longest.
+        if admission.wait(clock, &mut self.usage, bytes).await >= LOGGED_WAIT {
+            let problem = "this node is short of CPU, so it delays the Produce requests of its \
+                           busiest clients, such as this one. Add CPU or nodes, or set a quota";
+            log_limiter.warn(clock.monotonic(), self.info.peer, problem);
+        }
     }
 
     /// Stage one.
