@@ -1,9 +1,9 @@
 //! Hands over the partitions of a broker whose network is too slow for it to lead them.
 //!
 //! The controller marks such a broker if it can measure that. Otherwise the symptom is that the
-//! broker falls behind other leaders whose other followers do not. That counts only if its lease has
-//! expired recently, because a slow or full disk also causes lag. A full link looks the same, and
-//! then the followers are far behind, so each partition is drained first. Called by `lifecycle.rs`.
+//! broker falls behind other leaders whose other followers do not. That counts only if its lease
+//! has expired recently, because a slow or full disk also causes lag. A full link looks the same,
+//! but the followers are far behind, so each partition is drained first. Called by `lifecycle.rs`.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -132,6 +132,8 @@ mod tests {
 
     use gofka_core::ids::TopicName;
     use gofka_raft::TopicImage;
+    use gofka_replicas::partition::AppendOptions;
+    use gofka_replicas::partition::testing::{Fixture, NODE, NOW, batch};
 
     use super::*;
 
@@ -147,6 +149,34 @@ mod tests {
         let topic = TopicImage { id: TopicId::NONE, name: name.clone(), partitions };
         let topics = BTreeMap::from([(name, topic.into())]).into();
         MetadataImage { topics, ..MetadataImage::default() }
+    }
+
+    #[tokio::test]
+    async fn a_marked_leader_hands_over_only_what_its_followers_have() {
+        let mut fixture = Fixture::with_topic(2).await;
+        let nodes = [NODE, NodeId(8), NodeId(9)];
+        fixture.register(&nodes).await;
+        for index in 0..2 {
+            let replicate = |partition: &mut PartitionImage| {
+                partition.replicas = nodes.into();
+                partition.isr = nodes.into();
+            };
+            fixture.change(index, replicate).await;
+        }
+        let options = AppendOptions::client(NOW, true).with_acks(1);
+        let is_accepted = |index| fixture.partition(index).append(batch(1), options).is_ok();
+        assert!(is_accepted(0));
+
+        let mut marked = fixture.image.clone();
+        let broker = Arc::make_mut(&mut marked.brokers).get_mut(&NODE).unwrap();
+        Arc::make_mut(broker).features.insert("gofka.slow.network".to_owned(), (0, 0));
+
+        let mut slow_link = SlowLink::default();
+        assert_eq!(slow_link.update(&marked, &fixture.partitions), [fixture.partition(1).id()]);
+        assert!(slow_link.is_draining() && !is_accepted(0) && !is_accepted(1));
+
+        assert_eq!(slow_link.update(&fixture.image, &fixture.partitions), []);
+        assert!(!slow_link.is_draining() && is_accepted(0) && is_accepted(1));
     }
 
     #[test]

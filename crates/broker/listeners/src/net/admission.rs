@@ -1,8 +1,8 @@
 //! Queues Produce requests while the threads are overloaded (ADR 46).
 //!
 //! A runtime polls its ready tasks in turn. With hundreds of busy producers, replication and every
-//! other client would wait for all of them at each step. So the producers wait here instead, and the
-//! one that has sent the fewest bytes goes first. Called by `reader.rs`.
+//! other client would wait for all of them at each step. So the producers wait here instead, and
+//! the one that has sent the fewest bytes goes first. Called by `reader.rs`.
 
 use std::cell::Cell;
 use std::collections::BTreeMap;

@@ -8,8 +8,6 @@ use std::sync::atomic::{AtomicBool, AtomicI64, Ordering};
 use gofka_core::error::ErrorCode;
 use gofka_core::ids::Offset;
 
-use super::replica::Partition;
-
 /// The state of one partition.
 #[derive(Debug, Default)]
 pub(super) struct Drain {
@@ -33,20 +31,15 @@ impl Drain {
         self.acknowledged_end.fetch_max(end.0, Ordering::SeqCst);
         self.check()
     }
-}
 
-impl Partition {
-    /// Refuses writes with `acks=1` until [`Partition::end_drain`]. Returns whether all in-sync
-    /// replicas have the acknowledged records.
-    pub fn drain(&self) -> bool {
-        self.drain.is_draining.store(true, Ordering::SeqCst);
-
-        let acknowledged_end = Offset(self.drain.acknowledged_end.load(Ordering::SeqCst));
-        acknowledged_end.min(self.log.log_end_offset()) <= self.high_watermark()
+    /// Returns the end of the records that have been acknowledged.
+    pub(super) fn begin(&self) -> Offset {
+        self.is_draining.store(true, Ordering::SeqCst);
+        Offset(self.acknowledged_end.load(Ordering::SeqCst))
     }
 
-    pub fn end_drain(&self) {
-        self.drain.is_draining.store(false, Ordering::SeqCst);
+    pub(super) fn end(&self) {
+        self.is_draining.store(false, Ordering::SeqCst);
     }
 }
 
