@@ -121,6 +121,11 @@ impl Log {
             return Ok(());
         }
 
+        // A sealed segment becomes active. The list may be from before that segment was rewritten.
+        if self.segments.read().last().is_some_and(|active| end <= active.base) {
+            SegmentList::remove(&self.health).map_err(|error| self.health.judge_write(error))?;
+        }
+
         let mut manifest = self.to_manifest(self.recovery_point().min(end.plus(-1)));
         manifest.sealed.retain(|record| record.end < end);
         manifest.outline.start = manifest.outline.start.min(end);

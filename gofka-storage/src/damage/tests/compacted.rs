@@ -85,6 +85,22 @@ fn a_timestamp_that_lies_ahead_does_not_make_a_replica_look_recent() {
 }
 
 #[test]
+fn a_compacted_segment_that_a_truncation_makes_active_is_not_taken_for_another_file() {
+    let replica = Replica::open(with_tombstone().stop());
+    replica.dirs.checkpoint(0, no_watermark).unwrap();
+
+    // The first batch goes, and no checkpoint follows.
+    assert!(compact(&replica, 0));
+    replica.dirs.truncate(&replica.log, Offset(5), NOW).unwrap();
+    let Replica { dirs, log, home } = replica;
+    drop((dirs, log));
+
+    let replica = Replica::open(home);
+    assert_eq!(replica.log.log_end_offset(), Offset(5));
+    assert_eq!(replica.verify(), []);
+}
+
+#[test]
 fn another_file_of_the_same_size_is_found_before_its_first_read() {
     let replica = with_tombstone();
     assert!(compact(&replica, 0));
