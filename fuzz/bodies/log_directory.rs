@@ -15,7 +15,7 @@ use gofka_core::time::TimestampMs;
 use gofka_storage::{Claim, DirOptions, Log, LogDirs};
 
 pub(crate) const NOW: TimestampMs = TimestampMs(1_700_000_000_000);
-const NAMES: [&str; 17] = [
+const NAMES: [&str; 18] = [
     "meta.properties",
     "recovery-point-offset-checkpoint",
     "log-start-offset-checkpoint",
@@ -33,6 +33,7 @@ const NAMES: [&str; 17] = [
     "t-0/00000000000000000004.log.swap",
     "t-0/00000000000000000008.snapshot",
     ".gofka_segments",
+    ".gofka_new_segments",
 ];
 
 pub(crate) fn open(dir: &Path) -> Option<(LogDirs, Option<Arc<Log>>)> {

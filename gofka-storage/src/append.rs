@@ -6,6 +6,7 @@
 
 use crate::error::{AppendError, StorageError};
 use crate::log::{AppendInfo, Log, Writer};
+use crate::manifest::NewSegment;
 use crate::producer_state::{BatchMetadata, Condition, ProducerEntry, Verdict};
 use crate::roll::index_is_full;
 use crate::segment::Segment;
@@ -117,6 +118,12 @@ impl Log {
         let active = self
             .segment_for(writer, config, batches, size)
             .map_err(|error| self.health.judge_write(error))?;
+        if active.size() == 0 {
+            let segment = NewSegment { base: active.base, first_crc: first.header.crc };
+            let noted = self.health.new_segments().add(self, segment);
+            noted.map_err(|error| self.health.judge_write(error))?;
+        }
+
         let mut slices = Vec::with_capacity(2 * batches.len());
         for batch in batches {
             slices.push(IoSlice::new(&batch.head));

@@ -5,9 +5,11 @@
 
 use crate::disk::{Disk, FileSystem};
 use crate::error::StorageError;
+use crate::manifest::NewSegments;
 use crate::names;
 use crate::removed::RemovedFiles;
 use crate::space::Space;
+use parking_lot::{Mutex, MutexGuard};
 use std::path::{Path, PathBuf};
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::sync::{Arc, OnceLock};
@@ -19,6 +21,7 @@ pub(crate) struct DirHealth {
     disk: Arc<Disk>,
     space: Space,
     removed: RemovedFiles,
+    new_segments: Mutex<NewSegments>,
     /// Set if this kind of file system must be probed after each sync.
     file_system: OnceLock<FileSystem>,
     offline: OnceLock<Arc<str>>,
@@ -34,6 +37,7 @@ impl DirHealth {
     pub(crate) fn new(path: PathBuf, disk: Arc<Disk>, min_free_bytes: u64) -> Arc<Self> {
         Arc::new(Self {
             closed_files_synced: AtomicU64::new(0),
+            new_segments: Mutex::new(NewSegments::new(&disk, &path)),
             path,
             disk,
             space: Space::new(min_free_bytes),
@@ -67,6 +71,10 @@ impl DirHealth {
     /// The files of removed segments that are still there.
     pub(crate) fn removed(&self) -> &RemovedFiles {
         &self.removed
+    }
+
+    pub(crate) fn new_segments(&self) -> MutexGuard<'_, NewSegments> {
+        self.new_segments.lock()
     }
 
     /// Notes that the recovery point of one of its logs has risen.

@@ -47,6 +47,8 @@ pub(crate) const JOURNAL: [&str; 2] = [".gofka_journal_0", ".gofka_journal_1"];
 pub(crate) const SUMMARIES: &str = ".gofka_summaries";
 /// Not Kafka's: the synced segments of the directory's logs.
 pub(crate) const SEGMENT_LIST: &str = ".gofka_segments";
+/// Not Kafka's: the segments that are too new for that list.
+pub(crate) const NEW_SEGMENTS: &str = ".gofka_new_segments";
 pub(crate) const RECOVERY_POINTS: &str = "recovery-point-offset-checkpoint";
 pub(crate) const LOG_STARTS: &str = "log-start-offset-checkpoint";
 pub(crate) const HIGH_WATERMARKS: &str = "replication-offset-checkpoint";

@@ -42,7 +42,8 @@ pub(crate) struct Segment {
     pub(crate) has_unchecked_digest: AtomicBool,
     /// See [`Segment::first_crc`].
     pub(crate) first_crc: Mutex<Option<u32>>,
-    pub(crate) has_unchecked_first_batch: AtomicBool,
+    /// The position and the checksum of the last batch that was indexed, or of the first one.
+    pub(crate) indexed_batch: AtomicU64,
     /// Its records are intact, but its file has lost its name or has a wrong leader epoch.
     pub(crate) needs_rewrite: AtomicBool,
     /// The offset that no source had when its last repair failed.
@@ -129,7 +130,7 @@ impl Segment {
             expected: Mutex::default(),
             has_unchecked_digest: AtomicBool::new(false),
             first_crc: Mutex::default(),
-            has_unchecked_first_batch: AtomicBool::new(false),
+            indexed_batch: AtomicU64::new(u64::MAX),
             needs_rewrite: AtomicBool::new(false),
             unavailable_at: Mutex::default(),
             replaced: AtomicBool::new(false),
@@ -267,6 +268,9 @@ impl Segment {
             self.offsets.push(OffsetEntry { relative, position: position as u32 });
             self.push_time(growth.largest);
             growth.unindexed = 0;
+        }
+        if growth.unindexed == 0 {
+            self.note_indexed_batch(position, header);
         }
         growth.unindexed += header.size() as u64;
     }

@@ -28,10 +28,10 @@ impl Segment {
             return None;
         }
         let bytes = self.read_bytes(span.start, len as usize).ok()?;
-        let last_of_first = BatchHeader::parse(&bytes).ok()?.last_offset();
-        let fits_index = entry.is_none_or(|entry| self.offset_of(entry) == last_of_first);
+        let indexed = BatchHeader::parse(&bytes).ok()?;
+        let fits_index = entry.is_none_or(|entry| self.offset_of(entry) == indexed.last_offset());
         // They may have come from the disk just now.
-        if !fits_index || !self.verified.covers(&span) {
+        if !fits_index || !self.is_own_from(span.start, &indexed) || !self.verified.covers(&span) {
             return None;
         }
         let (before, first) = whole_batches(&bytes, self.base, wanted.start);

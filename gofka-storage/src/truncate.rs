@@ -43,6 +43,8 @@ impl Log {
             expects_manifest: false,
             recovery_point: self.recovery_point().min(offset),
             listed: &listed,
+            new_segments: &[],
+            knows_new_segments: false,
             start: self.log_start_offset().min(offset),
             compacted: self.was_compacted(),
             holes_are_synced: false,

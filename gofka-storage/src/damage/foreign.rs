@@ -1,15 +1,14 @@
 //! Tells a segment from the file of another log that was copied over it.
 //!
 //! All partitions have segments with the same names, and their batches are valid in any of them. So
-//! a log remembers the checksum of each segment's first batch.
+//! a log remembers the checksum of each segment's first batch, and each read compares it.
 
 use std::sync::atomic::Ordering;
 
 use gofka_core::ids::Offset;
 use gofka_core::record::{BATCH_HEADER_SIZE, BatchHeader};
 
-use crate::log::Log;
-use crate::manifest::{ListedSegment, Manifest};
+use crate::manifest::{ListedSegment, Manifest, NewSegment};
 use crate::scan::BatchPosition;
 use crate::segment::Segment;
 
@@ -17,6 +16,7 @@ use crate::segment::Segment;
 pub(crate) struct FirstBatches<'a> {
     pub(crate) manifest: Option<&'a Manifest>,
     pub(crate) listed: &'a [ListedSegment],
+    pub(crate) new: &'a [NewSegment],
     /// Segments before this offset may have been rewritten since they were listed.
     pub(crate) unchanged_from: Offset,
 }
@@ -37,27 +37,12 @@ impl FirstBatches<'_> {
             return self.listed[index].first_crc;
         }
 
-        let manifest = self.manifest.filter(|manifest| base < manifest.synced)?;
-        manifest.active.filter(|active| active.base == base)?.first_crc
-    }
-}
-
-impl Log {
-    /// The first offsets of the open segments that were overwritten with another log's file. The
-    /// closed ones are compared again at their next read.
-    pub fn find_overwritten_segments(&self) -> Vec<Offset> {
-        let mut overwritten = Vec::new();
-        for segment in self.all_segments() {
-            if !segment.log.is_open() {
-                segment.has_unchecked_first_batch.store(true, Ordering::Release);
-            } else if segment.is_foreign()
-                && self.check_intact(segment.base..self.end_of(&segment)).is_ok()
-            {
-                overwritten.push(segment.base.max(self.log_start_offset()));
-            }
+        if let Some(new) = self.new.iter().rfind(|new| new.base == base) {
+            return Some(new.first_crc);
         }
 
-        overwritten
+        let manifest = self.manifest.filter(|manifest| base < manifest.synced)?;
+        manifest.active.filter(|active| active.base == base)?.first_crc
     }
 }
 
@@ -68,23 +53,31 @@ impl Segment {
         *self.first_crc.lock()
     }
 
-    /// Notes the checksum of a first batch that this process has written or verified.
+    /// Notes the checksum of a first batch that was stored, written or verified.
     pub(crate) fn set_first_crc(&self, crc: Option<u32>) {
         *self.first_crc.lock() = crc;
     }
 
-    /// Notes a stored checksum, which the first read compares with the file.
-    pub(crate) fn expect_first_crc(&self, crc: Option<u32>) {
-        self.set_first_crc(crc);
-        self.has_unchecked_first_batch.store(crc.is_some(), Ordering::Release);
+    /// Notes a batch at which a read of the segment's end can begin.
+    pub(crate) fn note_indexed_batch(&self, position: u64, header: &BatchHeader) {
+        self.indexed_batch.store(position << 32 | u64::from(header.crc), Ordering::Relaxed);
+    }
+
+    /// Whether the batches from `header` at `position` on are this segment's. That needs no system
+    /// call for a reader that keeps up.
+    pub(crate) fn is_own_from(&self, position: u64, header: &BatchHeader) -> bool {
+        self.indexed_batch.load(Ordering::Relaxed) == position << 32 | u64::from(header.crc)
+            || !self.is_foreign()
     }
 
     /// Whether the file begins with a valid batch that is not this segment's.
     pub(crate) fn is_foreign(&self) -> bool {
-        let Some(expected) = self.first_crc() else { return false };
+        self.first_crc().is_some_and(|expected| self.begins_with_other_than(expected))
+    }
 
+    pub(crate) fn begins_with_other_than(&self, crc: u32) -> bool {
         self.first_header().is_some_and(|header| {
-            header.crc != expected && self.load(&BatchPosition { position: 0, header }).is_ok()
+            header.crc != crc && self.load(&BatchPosition { position: 0, header }).is_ok()
         })
     }
 

@@ -185,7 +185,6 @@ impl Log {
             }
         });
         segment.has_unchecked_digest.store(false, Ordering::Release);
-        segment.has_unchecked_first_batch.store(false, Ordering::Release);
         drop(no_change);
 
         // All batches of an imported segment can have epochs that the log does not know.
@@ -280,7 +279,7 @@ impl Log {
         if pace(rest) { Ok(findings) } else { Err(StorageError::Closed) }
     }
 
-    /// Before the first read of a segment, checks that it is the file that this log wrote.
+    /// Before each read of a segment, checks that it is the file that this log wrote.
     pub(crate) fn check_before_read(&self, segment: &Segment) -> Result<(), StorageError> {
         if segment.size() > CHECKED_AT_READ_BYTES_MAX {
             return self.check_first_batch(segment);
@@ -290,14 +289,9 @@ impl Log {
     }
 
     fn check_first_batch(&self, segment: &Segment) -> Result<(), StorageError> {
-        if !segment.has_unchecked_first_batch.load(Ordering::Acquire) {
-            return Ok(());
-        }
-        if segment.is_foreign() {
+        if segment.is_foreign() && self.check_intact(segment.base..self.end_of(segment)).is_ok() {
             return self.verify_segment(segment, &|_| true);
         }
-
-        segment.has_unchecked_first_batch.store(false, Ordering::Release);
         Ok(())
     }
 

@@ -217,11 +217,16 @@ pub(super) fn write_recovery_points(
     let listed = logs.iter().zip(points.iter().copied()).filter(|(log, _)| which(log));
     dir.segment_list.lock().store(&dir.health, listed)?;
     dir.lacks_summaries.store(true, Ordering::Relaxed);
-    write(dir, names::RECOVERY_POINTS, || {
-        let all = logs.iter().zip(points).filter(|(log, _)| which(log));
+
+    let stored = || {
+        let all = logs.iter().zip(&points).filter(|(log, _)| which(log));
         // One may have been cut since.
-        all.map(|(log, point)| (log.partition().clone(), point.min(log.recovery_point()))).collect()
-    })
+        all.map(|(log, point)| (log, log.recovery_point().min(*point)))
+    };
+    write(dir, names::RECOVERY_POINTS, || {
+        stored().map(|(log, point)| (log.partition().clone(), point)).collect()
+    })?;
+    dir.health.new_segments().remove_listed(stored())
 }
 
 /// Puts the leader epochs and the manifests that have changed on the disk.

@@ -9,7 +9,7 @@ use crate::disk;
 use crate::error::StorageError;
 use crate::journal::{FoundJournal, JournaledBatches};
 use crate::log::{LoadedLog, Log, LogLocation};
-use crate::manifest::ListedSegment;
+use crate::manifest::{ListedSegment, NewSegment};
 use crate::names::{self, DirKind};
 use crate::own_files::remove_log_dir;
 use crate::recovery::{self, RecoveryInput};
@@ -52,6 +52,7 @@ struct Pending {
     place: LogLocation,
     before: RecoveryInput<'static>,
     listed: Vec<ListedSegment>,
+    new_segments: Vec<NewSegment>,
     first_dirty: Offset,
     journal: JournaledBatches,
     summary: Option<Box<LogSummary>>,
@@ -294,8 +295,17 @@ impl LogDirs {
             let (first_dirty, health) = (notes.first_dirty(&partition), Arc::clone(&dir.health));
             let journal = journal.take(topic_id, partition.partition);
             let listed = notes.take_listed(&partition, topic_id);
+            let new_segments = notes.take_new_segments(&partition, topic_id);
             let place = LogLocation { partition, topic_id, dir: path, health, config };
-            pending.push(Pending { place, before, listed, first_dirty, journal, summary });
+            pending.push(Pending {
+                place,
+                before,
+                listed,
+                new_segments,
+                first_dirty,
+                journal,
+                summary,
+            });
         }
         // If the registration is lost, any manifest shows that the last process wrote them.
         if !dir.was_loaded && pending.iter().any(Pending::has_manifest) {
@@ -376,7 +386,11 @@ fn check_unique(pending: &[Pending]) -> Result<(), StorageError> {
 }
 
 fn load_one(pending: &Pending) -> Result<LoadedLog, StorageError> {
-    let before = RecoveryInput { listed: &pending.listed, ..pending.before };
+    let before = RecoveryInput {
+        listed: &pending.listed,
+        new_segments: &pending.new_segments,
+        ..pending.before
+    };
     if pending.journal.is_empty()
         && let Some(summary) = &pending.summary
         && let Some(loaded) = summary.load(&pending.place, &before)

@@ -9,7 +9,7 @@ use crate::checkpoint;
 use crate::disk;
 use crate::error::StorageError;
 use crate::journal;
-use crate::manifest::{ListedLogs, ListedSegment};
+use crate::manifest::{ListedLogs, ListedSegment, NewLogs, NewSegment};
 use crate::names;
 use crate::recovery::RecoveryInput;
 use gofka_core::ids::{Offset, TopicId, TopicPartition};
@@ -23,6 +23,7 @@ pub(super) struct Notes {
     pub(super) high_watermarks: Checkpoint,
     first_dirty: Checkpoint,
     listed: ListedLogs,
+    new_segments: NewLogs,
 }
 
 /// The entries of a checkpoint; `None` if it is missing or corrupt.
@@ -90,7 +91,8 @@ impl Notes {
         let is_untold = was_copy && point.is_none();
         RecoveryInput {
             clean: self.clean,
-            has_all_writes: dir.keeps_page_cache && dir.was_loaded && point.is_some(),
+            has_all_writes: dir.has_all_writes() && point.is_some(),
+            knows_new_segments: dir.has_all_writes(),
             expects_manifest: dir.was_loaded,
             recovery_point: point.unwrap_or(Offset::ZERO),
             start: offset_in(&self.starts, partition).unwrap_or(Offset::ZERO),
@@ -113,6 +115,20 @@ impl Notes {
         listed
     }
 
+    /// Takes the segments of a log that began after the list was written.
+    pub(super) fn take_new_segments(
+        &mut self,
+        partition: &TopicPartition,
+        topic_id: TopicId,
+    ) -> Vec<NewSegment> {
+        let point = offset_in(&self.recovery_points, partition).unwrap_or(Offset::ZERO);
+
+        let mut new =
+            self.new_segments.remove(&(topic_id, partition.partition)).unwrap_or_default();
+        new.retain(|segment| segment.base >= point);
+        new
+    }
+
     pub(super) fn first_dirty(&self, partition: &TopicPartition) -> Offset {
         offset_in(&self.first_dirty, partition).unwrap_or(Offset::ZERO)
     }
@@ -133,6 +149,13 @@ impl Notes {
             Some(_) => !self.may_have_holes(partition),
             None => !self.may_have_holes(partition) && !keeps_page_cache,
         })
+    }
+}
+
+impl Dir {
+    /// Whether the last process was running normally, and no write of it was lost.
+    fn has_all_writes(&self) -> bool {
+        self.keeps_page_cache && self.was_loaded
     }
 }
 
@@ -159,6 +182,7 @@ pub(super) fn read_notes(dir: &Dir) -> Result<Notes, StorageError> {
         high_watermarks: offsets(names::HIGH_WATERMARKS)?,
         first_dirty: offsets(names::CLEANER_OFFSETS)?,
         listed: dir.segment_list.lock().read(root)?,
+        new_segments: dir.health.new_segments().load(dir.has_all_writes())?,
     };
     notes.remember(dir);
     if notes.clean {

@@ -5,8 +5,10 @@
 
 mod checksummed;
 mod file;
+mod new_segments;
 mod segment_list;
 mod store;
 
 pub(crate) use file::{Manifest, ManifestState};
+pub(crate) use new_segments::{NewLogs, NewSegment, NewSegments};
 pub(crate) use segment_list::{ListedLogs, ListedSegment, SegmentList};

@@ -5,6 +5,7 @@
 //! the stored recovery point. After a crash, it can still list segments that were removed.
 
 use std::collections::HashMap;
+use std::hash::{BuildHasher, BuildHasherDefault, DefaultHasher};
 use std::path::Path;
 use std::sync::Arc;
 
@@ -38,7 +39,8 @@ pub(crate) type ListedLogs = HashMap<(TopicId, PartitionIndex), Vec<ListedSegmen
 /// What a log directory remembers about its list, so that an idle broker writes nothing.
 #[derive(Debug, Default)]
 pub(crate) struct SegmentList {
-    stored: Vec<u8>,
+    /// The hash of the file.
+    stored: Option<u64>,
 }
 
 impl SegmentList {
@@ -52,7 +54,7 @@ impl SegmentList {
             return Ok(ListedLogs::new());
         };
 
-        self.stored = bytes;
+        self.stored = Some(hash(&bytes));
         Ok(entries.into_iter().collect())
     }
 
@@ -72,14 +74,15 @@ impl SegmentList {
 
         let path = health.path().join(names::SEGMENT_LIST);
         let bytes = checksummed::encode(MAGIC, &entries);
-        let is_current = if path.exists() { bytes == self.stored } else { entries.is_empty() };
+        let wanted = Some(hash(&bytes));
+        let is_current = if path.exists() { wanted == self.stored } else { entries.is_empty() };
         if is_current {
             return Ok(());
         }
 
-        self.stored.clear();
+        self.stored = None;
         match health.disk().replace(&path, &bytes, true) {
-            Ok(()) => self.stored = bytes,
+            Ok(()) => self.stored = wanted,
             Err(StorageError::Full { .. }) => Self::remove(health)?,
             Err(error) => return Err(error),
         }
@@ -91,6 +94,10 @@ impl SegmentList {
         health.disk().remove(&health.path().join(names::SEGMENT_LIST))?;
         health.disk().sync_dir(health.path())
     }
+}
+
+fn hash(bytes: &[u8]) -> u64 {
+    BuildHasherDefault::<DefaultHasher>::default().hash_one(bytes)
 }
 
 impl Log {

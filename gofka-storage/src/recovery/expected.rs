@@ -3,6 +3,7 @@
 //! A missing segment is replaced by an empty file. So the log keeps its start and the segment's
 //! other files, and a missing segment is just a shortened one.
 
+use std::collections::HashMap;
 use std::sync::Arc;
 
 use gofka_core::ids::Offset;
@@ -103,7 +104,8 @@ impl FoundFiles<'_> {
             _ => Offset::ZERO,
         };
 
-        FirstBatches { manifest, listed: before.listed, unchanged_from }
+        let new = if before.knows_new_segments { before.new_segments } else { &[] };
+        FirstBatches { manifest, listed: before.listed, new, unchanged_from }
     }
 
     /// Renames the newest known segment if it is another log's, before recovery derives the end of
@@ -135,7 +137,24 @@ impl FoundFiles<'_> {
 
     pub(super) fn expect_first_batches(&self, known: &FirstBatches<'_>) {
         for segment in self.segments.iter() {
-            segment.expect_first_crc(known.crc_at(segment.base));
+            segment.set_first_crc(known.crc_at(segment.base));
+        }
+    }
+
+    /// After a power loss, an entry for a new segment can be outdated, so it decides nothing.
+    pub(super) fn warn_if_new_segment_differs(&self, before: &RecoveryInput) {
+        if before.knows_new_segments {
+            return;
+        }
+
+        let newest: HashMap<_, _> =
+            before.new_segments.iter().map(|new| (new.base, new.first_crc)).collect();
+        for segment in self.segments.iter().filter(|segment| segment.first_crc().is_none()) {
+            if newest.get(&segment.base).is_some_and(|crc| segment.begins_with_other_than(*crc)) {
+                tracing::warn!(file = %segment.log.path().display(),
+                    "a segment may have other records than this partition wrote before the crash; \
+                     if the file was copied here, stop the node and remove the file");
+            }
         }
     }
 

@@ -12,10 +12,13 @@ mod aborted;
 mod decisive;
 mod epochs;
 mod expected;
+mod files;
+mod input;
 mod recent_batches;
 mod scan;
 mod stored_epochs;
 
+pub(crate) use input::RecoveryInput;
 pub(crate) use stored_epochs::read_epochs;
 
 use crate::damage::{Damage, Replay};
@@ -24,62 +27,18 @@ use crate::epoch_cache::EpochCache;
 use crate::error::StorageError;
 use crate::journal::JournaledBatches;
 use crate::log::{IndexFiles, LoadedLog, Log, LogLocation, LogOptions, Writer};
-use crate::manifest::{ListedSegment, Manifest, ManifestState};
+use crate::manifest::{Manifest, ManifestState};
 use crate::names;
 use crate::producer_state::ProducerState;
 use crate::scan::Headers;
 use crate::segment::{Growth, Segment};
 use epochs::RecoveredEpochs;
 use expected::FoundFiles;
+use files::{find_segments, remove_leftovers};
 use gofka_core::ids::{LeaderEpoch, Offset};
 use gofka_core::time::TimestampMs;
-use std::os::unix::fs::MetadataExt;
-use std::path::{Path, PathBuf};
+use std::path::PathBuf;
 use std::sync::Arc;
-
-/// What is known of a log before its files are opened.
-#[expect(clippy::struct_excessive_bools, reason = "independent facts from different files")]
-#[derive(Clone, Copy, Debug)]
-pub(crate) struct RecoveryInput<'a> {
-    /// It was closed properly.
-    pub(crate) clean: bool,
-    /// No write was lost, so only the last one can be incomplete.
-    pub(crate) has_all_writes: bool,
-    /// It is open and has just written its manifest, so its file of leader epochs may be older.
-    pub(crate) is_open: bool,
-    /// The last process in its directory wrote manifests.
-    pub(crate) expects_manifest: bool,
-    /// Everything below was on the disk.
-    pub(crate) recovery_point: Offset,
-    /// Its segments below that offset, by the list of its log directory.
-    pub(crate) listed: &'a [ListedSegment],
-    /// Log start offset as it was checkpointed.
-    pub(crate) start: Offset,
-    /// It may have holes, whatever it is set to now.
-    pub(crate) compacted: bool,
-    /// They are all below the recovery point: others are losses.
-    pub(crate) holes_are_synced: bool,
-    /// The newest leader epoch, if it is known.
-    pub(crate) newest_epoch: Option<LeaderEpoch>,
-    pub(crate) now: TimestampMs,
-}
-
-impl RecoveryInput<'_> {
-    /// Nothing is known.
-    pub(crate) const UNKNOWN: Self = Self {
-        clean: false,
-        has_all_writes: false,
-        is_open: false,
-        expects_manifest: false,
-        recovery_point: Offset::ZERO,
-        listed: &[],
-        start: Offset::ZERO,
-        compacted: false,
-        holes_are_synced: false,
-        newest_epoch: None,
-        now: TimestampMs::NONE,
-    };
-}
 
 impl Log {
     /// Opens a log outside of any [`crate::LogDirs`], checking every byte of it.
@@ -141,6 +100,7 @@ pub(crate) fn load_files(
         }
     }
     found.expect_first_batches(&first_batches);
+    found.warn_if_new_segment_differs(&before);
     found.note_absent_indexes();
     let unverified_end = if manifest.is_none() { found.unverified_end(&before) } else { None };
     remove_leftovers(&disk, &place.dir, &names, &segments)?;
@@ -202,47 +162,6 @@ pub(crate) fn load_files(
         end: recovery.end,
         synced,
     })
-}
-
-/// The segments in a directory, sorted.
-fn find_segments(
-    disk: &Arc<Disk>,
-    dir: &Path,
-    names: &[String],
-) -> Result<Vec<Arc<Segment>>, StorageError> {
-    let is_log = |name: &String| matches!(names::parse_file(name), Some((_, names::LOG)));
-    let mut segments = Vec::new();
-    for name in names.iter().filter(|name| is_log(name)) {
-        let Some((base, _)) = names::parse_file(name) else { continue };
-        let path = dir.join(name);
-        let metadata = std::fs::metadata(&path).map_err(|e| StorageError::io(&path, e))?;
-        let segment = Segment::on_disk(disk, dir, base, metadata.len());
-        segment.note_found(metadata.blocks().saturating_mul(512));
-        segments.push(Arc::new(segment));
-    }
-    Ok(segments)
-}
-
-/// Removes the files that belong to none of `segments`.
-fn remove_leftovers(
-    disk: &Disk,
-    dir: &Path,
-    names: &[String],
-    segments: &[Arc<Segment>],
-) -> Result<(), StorageError> {
-    for name in names {
-        let leftover = match names::parse_file(name) {
-            Some((base, names::INDEX | names::TIME_INDEX | names::TXN_INDEX)) => {
-                segments.binary_search_by_key(&base, |segment| segment.base).is_err()
-            }
-            Some((_, extension)) => extension.ends_with(names::DELETED),
-            None => false,
-        };
-        if (leftover || name.ends_with(names::TEMPORARY)) && names::is_own_file(name) {
-            disk.remove(&dir.join(name))?;
-        }
-    }
-    Ok(())
 }
 
 struct Recovery<'a> {

@@ -187,7 +187,12 @@ impl LogSummary {
             .map(|(base, size)| Arc::new(Segment::on_disk(disk, &place.dir, base, size)))
             .collect();
         let manifest = self.manifest.as_deref();
-        let known = FirstBatches { manifest, listed: before.listed, unchanged_from: Offset::ZERO };
+        let known = FirstBatches {
+            manifest,
+            listed: before.listed,
+            new: &[],
+            unchanged_from: Offset::ZERO,
+        };
         for segment in &segments {
             segment.set_first_crc(known.crc_at(segment.base));
             match manifest.and_then(|manifest| manifest.record_at(segment.base)) {

@@ -87,7 +87,7 @@ fn an_append_does_not_sync_another_log_and_that_log_still_learns_of_a_failed_wri
         log
     };
     let logs: Vec<Log> = (0..100).map(written).collect();
-    assert_eq!(calls.0.lock().len(), logs.len(), "one write each, and no sync");
+    assert_eq!(calls.0.lock().len(), 2 * logs.len(), "the batch and its checksum, and no sync");
     assert_eq!(logs[99].sync().unwrap(), Offset(1), "its file is still open");
     assert!(logs[0].sync().is_err() && logs[0].is_offline());
     assert_eq!(logs[0].synced_offset(), Offset::ZERO);

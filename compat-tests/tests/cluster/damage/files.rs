@@ -107,6 +107,7 @@ fn role(directory: &str, name: &str) -> Role {
             | ".gofka_incarnation"
             | ".gofka_summaries"
             | ".gofka_segments"
+            | ".gofka_new_segments"
             | "recovery-point-offset-checkpoint"
             | "log-start-offset-checkpoint"
             | "replication-offset-checkpoint"

@@ -3,16 +3,19 @@
 use super::*;
 
 /// Has `count` records with the value `text`, in segments of 10.
-fn with_records(config: TopicConfig, text: &str, count: usize) -> Replica {
+pub(super) fn with_records(config: TopicConfig, text: &str, count: usize) -> Replica {
     let replica = Replica::open(Home::in_memory(config));
+    fill(&replica, text, count);
+    replica
+}
+
+fn fill(replica: &Replica, text: &str, count: usize) {
     for offset in 0..count {
         if offset > 0 && offset % 10 == 0 {
             replica.log.roll().unwrap();
         }
         append(&replica.log, &batch_of(&[(&offset.to_string(), Some(text), NOW.0)]));
     }
-
-    replica
 }
 
 fn copy_segment(from: &Home, to: &Home, index: usize) {
@@ -85,20 +88,72 @@ fn an_active_segment_of_any_length_is_saved_and_counts_as_lost() {
 }
 
 #[test]
-fn a_segment_that_is_overwritten_while_the_log_is_open_is_found() {
+fn a_segment_that_is_overwritten_while_the_log_is_open_is_found_by_the_next_read() {
     let other = with_records(config(), "theirs", 35).stop();
-    let replica = with_records(config(), "values", 35);
-    replica.batches().unwrap();
-    assert_eq!(replica.log.find_overwritten_segments(), []);
-
-    replica.log.segment_at(Offset(20)).unwrap().log.close();
-    for index in [1, 2] {
+    for (index, offsets) in [(1, (10, 20)), (3, (30, 35))] {
+        let replica = with_records(config(), "values", 35);
+        replica.batches().unwrap();
         copy_segment(&other, &replica.home, index);
-    }
 
-    assert_eq!(replica.log.find_overwritten_segments(), [Offset(10)]);
-    assert!(read(&replica.log, Offset(25)).is_err());
-    assert_eq!(replica.damaged(), [(20, 30)]);
+        assert!(read(&replica.log, Offset(offsets.0 + 4)).is_err());
+        assert_eq!(replica.damaged(), [offsets]);
+    }
+}
+
+/// Has 35 records that no checkpoint covers, and whose process is killed.
+fn killed_early(text: &str) -> Home {
+    let replica = Replica::open(Home::in_memory(config()));
+    replica.dirs.note_registration(1).unwrap();
+    fill(&replica, text, 35);
+    replica.home
+}
+
+#[test]
+fn a_segment_that_began_just_before_a_kill_is_found() {
+    let other = with_records(config(), "theirs", 35).stop();
+
+    let home = killed_early("values");
+    copy_segment(&other, &home, 3);
+    let replica = Replica::open(home);
+    assert_eq!(replica.log.log_end_offset(), Offset(30));
+    assert_eq!(saved_files(&replica.home), 1);
+
+    let home = killed_early("values");
+    copy_segment(&other, &home, 1);
+    let replica = Replica::open(home);
+    assert!(read(&replica.log, Offset(15)).is_err());
+    assert_eq!(replica.damaged(), [(10, 20)]);
+}
+
+#[test]
+fn the_newest_entry_for_a_new_segment_counts_until_a_checkpoint() {
+    let replica = Replica::open(killed_early("values"));
+    replica.dirs.note_registration(2).unwrap();
+    replica.dirs.truncate(&replica.log, Offset(30), NOW).unwrap();
+    append(&replica.log, &batch("others", 7));
+    let Replica { home, dirs, log } = replica;
+    drop((dirs, log));
+
+    let replica = Replica::open(home);
+    assert_eq!(replica.log.log_end_offset(), Offset(37));
+    assert_eq!(replica.verify(), []);
+
+    let path = replica.home.root.path().join(names::NEW_SEGMENTS);
+    assert!(path.exists());
+    let _home = replica.kill();
+    assert!(!path.exists());
+}
+
+#[test]
+fn an_entry_that_a_power_loss_may_have_left_behind_removes_nothing() {
+    let other = with_records(config(), "theirs", 35).stop();
+    let home = killed_early("values");
+    copy_segment(&other, &home, 3);
+    fs::remove_file(home.root.path().join(names::REGISTRATION)).unwrap();
+
+    let replica = Replica::open(home);
+    assert_eq!(replica.log.log_end_offset(), Offset(35));
+    assert!(!replica.home.root.path().join(names::NEW_SEGMENTS).exists());
 }
 
 #[test]

@@ -6,15 +6,7 @@ use super::*;
 
 /// Has the segments 0, 10, 20 and 30.
 fn with_segments(config: TopicConfig) -> Replica {
-    let replica = Replica::open(Home::in_memory(config));
-    for offset in 0..35 {
-        if offset > 0 && offset % 10 == 0 {
-            replica.log.roll().unwrap();
-        }
-        append(&replica.log, &batch_of(&[(&offset.to_string(), Some("v"), NOW.0)]));
-    }
-
-    replica
+    foreign::with_records(config, "v", 35)
 }
 
 /// Removes the manifest, and every file whose name begins with one of these offsets.

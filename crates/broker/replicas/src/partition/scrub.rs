@@ -32,7 +32,7 @@ impl Partitions {
     /// How often [`Partitions::find_removed_files`] runs.
     pub(super) const FILES_INTERVAL: Duration = Duration::from_secs(5);
 
-    /// Looks for segments that someone has removed or overwritten, long before the next pass would.
+    /// Looks for segments that someone has removed, long before the next pass would.
     /// A removed file that is still open can then be saved even without another replica.
     pub(super) fn find_removed_files(&self, dir: usize) {
         let map = self.snapshot();
@@ -42,9 +42,7 @@ impl Partitions {
 
         for partition in map.here().skip(turn).step_by(turns) {
             if self.dirs().number_of(partition.log()) == dir {
-                let mut suspects = partition.log().find_removed_segments();
-                suspects.extend(partition.log().find_overwritten_segments());
-                for offset in suspects {
+                for offset in partition.log().find_removed_segments() {
                     self.repairs().report(partition.name(), Some(offset..offset.plus(1)));
                 }
             }

@@ -1,0 +1,56 @@
+//! What the checkpoints, the markers and the metadata say about a log before it is opened.
+
+use gofka_core::ids::{LeaderEpoch, Offset};
+use gofka_core::time::TimestampMs;
+
+use crate::manifest::{ListedSegment, NewSegment};
+
+/// What is known of a log before its files are opened.
+#[expect(clippy::struct_excessive_bools, reason = "independent facts from different files")]
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct RecoveryInput<'a> {
+    /// It was closed properly.
+    pub(crate) clean: bool,
+    /// No write was lost, so only the last one can be incomplete.
+    pub(crate) has_all_writes: bool,
+    /// It is open and has just written its manifest, so its file of leader epochs may be older.
+    pub(crate) is_open: bool,
+    /// The last process in its directory wrote manifests.
+    pub(crate) expects_manifest: bool,
+    /// Everything below was on the disk.
+    pub(crate) recovery_point: Offset,
+    /// Its segments below that offset, by the list of its log directory.
+    pub(crate) listed: &'a [ListedSegment],
+    /// Its segments from that offset on, oldest entry first.
+    pub(crate) new_segments: &'a [NewSegment],
+    /// No such entry was lost, so the newest one for an offset is right.
+    pub(crate) knows_new_segments: bool,
+    /// Log start offset as it was checkpointed.
+    pub(crate) start: Offset,
+    /// It may have holes, whatever it is set to now.
+    pub(crate) compacted: bool,
+    /// They are all below the recovery point: others are losses.
+    pub(crate) holes_are_synced: bool,
+    /// The newest leader epoch, if it is known.
+    pub(crate) newest_epoch: Option<LeaderEpoch>,
+    pub(crate) now: TimestampMs,
+}
+
+impl RecoveryInput<'_> {
+    /// Nothing is known.
+    pub(crate) const UNKNOWN: Self = Self {
+        clean: false,
+        has_all_writes: false,
+        is_open: false,
+        expects_manifest: false,
+        recovery_point: Offset::ZERO,
+        listed: &[],
+        new_segments: &[],
+        knows_new_segments: false,
+        start: Offset::ZERO,
+        compacted: false,
+        holes_are_synced: false,
+        newest_epoch: None,
+        now: TimestampMs::NONE,
+    };
+}
