@@ -38,13 +38,13 @@ impl Log {
         // The remaining state is recovered as at a start, so that there is only one way to do it.
         let before = RecoveryInput {
             clean: false,
-            has_all_writes: true,
+            is_checkpointed: true,
+            knows_new_segments: true,
             is_open: true,
             expects_manifest: false,
             recovery_point: self.recovery_point().min(offset),
             listed: &listed,
             new_segments: &[],
-            knows_new_segments: false,
             start: self.log_start_offset().min(offset),
             compacted: self.was_compacted(),
             holes_are_synced: false,

@@ -17,7 +17,7 @@ pub(crate) struct FirstBatches<'a> {
     pub(crate) manifest: Option<&'a Manifest>,
     pub(crate) listed: &'a [ListedSegment],
     pub(crate) new: &'a [NewSegment],
-    /// Segments before this offset may have been rewritten since they were listed.
+    /// The `listed` segments before this offset may have been rewritten since.
     pub(crate) unchanged_from: Offset,
 }
 
@@ -29,16 +29,18 @@ impl FirstBatches<'_> {
             let index = manifest.sealed.binary_search_by_key(&base, |record| record.base).ok()?;
             return manifest.sealed[index].first_crc;
         }
+
+        // Compaction changes nothing above the stored recovery point.
+        if let Some(new) = self.new.iter().rfind(|new| new.base == base) {
+            return Some(new.first_crc);
+        }
+
         if base < self.unchanged_from {
             return None;
         }
 
         if let Ok(index) = self.listed.binary_search_by_key(&base, |segment| segment.base) {
             return self.listed[index].first_crc;
-        }
-
-        if let Some(new) = self.new.iter().rfind(|new| new.base == base) {
-            return Some(new.first_crc);
         }
 
         let manifest = self.manifest.filter(|manifest| base < manifest.synced)?;

@@ -157,6 +157,16 @@ impl Log {
     }
 
     fn verify_segment(&self, segment: &Segment, pace: Pace<'_>) -> Result<(), StorageError> {
+        // New records must not go into a file that counts as lost.
+        let is_active = self.segments.read().last().is_some_and(|last| last.base == segment.base);
+        if is_active
+            && segment.is_foreign()
+            && let Err(error) = self.roll()
+        {
+            tracing::warn!(partition = %self.partition, %error,
+                "could not begin a new segment after the damaged one");
+        }
+
         // In this order: the segment's size then includes all batches before the end.
         let offsets = segment.base..self.end_of(segment);
         let mut findings = self.read_findings(segment, offsets.end, pace)?;

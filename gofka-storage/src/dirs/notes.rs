@@ -91,7 +91,7 @@ impl Notes {
         let is_untold = was_copy && point.is_none();
         RecoveryInput {
             clean: self.clean,
-            has_all_writes: dir.has_all_writes() && point.is_some(),
+            is_checkpointed: point.is_some(),
             knows_new_segments: dir.has_all_writes(),
             expects_manifest: dir.was_loaded,
             recovery_point: point.unwrap_or(Offset::ZERO),

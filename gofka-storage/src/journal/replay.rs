@@ -96,6 +96,11 @@ impl JournaledBatches {
         Some(BatchHeader::parse(&self.0.first()?.batches).ok()?.base_offset)
     }
 
+    /// The offset after the last of these batches; zero if there are none.
+    pub(crate) fn end_offset(&self) -> Offset {
+        self.0.last().map_or(Offset::ZERO, |entry| entry.header.end)
+    }
+
     /// Writes the batches that follow the valid ones of `segment`, which end at `position` and
     /// before the offset `next`. Returns whether there were any.
     pub(crate) fn continue_segment(

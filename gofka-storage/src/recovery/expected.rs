@@ -108,31 +108,45 @@ impl FoundFiles<'_> {
         FirstBatches { manifest, listed: before.listed, new, unchanged_from }
     }
 
-    /// Renames the newest known segment if it is another log's, before recovery derives the end of
-    /// the log from it. It then counts as missing. Older ones are checked at their first read.
+    /// Renames the files of other logs that recovery would read: the newest known segment, and
+    /// those that reach past the `recovery_point`. They then count as missing. Older ones are
+    /// checked at their first read. If the log has lost its last segment, returns its base offset.
     pub(super) fn set_aside_foreign(
         &mut self,
         known: &FirstBatches<'_>,
-    ) -> Result<(), StorageError> {
+        recovery_point: Offset,
+    ) -> Result<Option<Offset>, StorageError> {
         let is_known = |segment: &Arc<Segment>| known.crc_at(segment.base).is_some();
-        let Some(index) = self.segments.iter().rposition(is_known) else { return Ok(()) };
+        let Some(newest) = self.segments.iter().rposition(is_known) else { return Ok(None) };
+        let after_point = self.segments.partition_point(|segment| segment.base <= recovery_point);
+        let oldest = newest.min(after_point.saturating_sub(1));
 
-        let segment = &self.segments[index];
-        segment.set_first_crc(known.crc_at(segment.base));
-        if !segment.is_foreign() {
-            // Recovery reads the last segment next.
-            if index + 1 < self.segments.len() {
-                segment.log.close();
+        let mut lost_last = None;
+        for index in (oldest..=newest).rev() {
+            let segment = Arc::clone(&self.segments[index]);
+            let is_last = index + 1 == self.segments.len();
+            segment.set_first_crc(known.crc_at(segment.base));
+            if !segment.is_foreign() {
+                // Recovery reads the last segment next.
+                if !is_last {
+                    segment.log.close();
+                }
+                continue;
             }
-            return Ok(());
-        }
 
-        let saved = truncated_records::set_aside(segment, &self.place.dir)?;
-        tracing::error!(partition = %self.place.partition, file = %saved.display(),
-            "a segment file has other records than this partition wrote, probably because it was \
-             copied from another partition. It was renamed, and the segment counts as missing");
-        self.segments.remove(index);
-        Ok(())
+            let saved = truncated_records::set_aside(&segment, &self.place.dir)?;
+            tracing::error!(partition = %self.place.partition, file = %saved.display(),
+                "a segment file has other records than this partition wrote, probably because it \
+                 was copied from another partition. It was renamed, and the segment counts as \
+                 missing");
+            self.segments.remove(index);
+            if is_last {
+                lost_last = lost_last.or(Some(segment.base));
+            } else {
+                self.find_or_replace(segment.base)?.expect(Expected::LONGER);
+            }
+        }
+        Ok(lost_last)
     }
 
     pub(super) fn expect_first_batches(&self, known: &FirstBatches<'_>) {

@@ -11,8 +11,8 @@ use crate::manifest::{ListedSegment, NewSegment};
 pub(crate) struct RecoveryInput<'a> {
     /// It was closed properly.
     pub(crate) clean: bool,
-    /// No write was lost, so only the last one can be incomplete.
-    pub(crate) has_all_writes: bool,
+    /// The stored recovery points have it.
+    pub(crate) is_checkpointed: bool,
     /// It is open and has just written its manifest, so its file of leader epochs may be older.
     pub(crate) is_open: bool,
     /// The last process in its directory wrote manifests.
@@ -23,7 +23,8 @@ pub(crate) struct RecoveryInput<'a> {
     pub(crate) listed: &'a [ListedSegment],
     /// Its segments from that offset on, oldest entry first.
     pub(crate) new_segments: &'a [NewSegment],
-    /// No such entry was lost, so the newest one for an offset is right.
+    /// The last process in its directory has lost no write, so the newest such entry for an offset
+    /// is right.
     pub(crate) knows_new_segments: bool,
     /// Log start offset as it was checkpointed.
     pub(crate) start: Offset,
@@ -37,10 +38,16 @@ pub(crate) struct RecoveryInput<'a> {
 }
 
 impl RecoveryInput<'_> {
+    /// Whether only its last write can be incomplete. That is unknown for a log that an operator
+    /// has put here.
+    pub(crate) const fn has_all_writes(&self) -> bool {
+        self.knows_new_segments && (self.is_checkpointed || !self.new_segments.is_empty())
+    }
+
     /// Nothing is known.
     pub(crate) const UNKNOWN: Self = Self {
         clean: false,
-        has_all_writes: false,
+        is_checkpointed: false,
         is_open: false,
         expects_manifest: false,
         recovery_point: Offset::ZERO,

@@ -84,7 +84,7 @@ pub(crate) fn load_files(
     let mut found = FoundFiles { place, names: &names, segments: &mut segments };
     let manifest = found.read_manifest(&before)?;
     let first_batches = found.first_batches(manifest.as_ref(), &before);
-    found.set_aside_foreign(&first_batches)?;
+    let lost_last = found.set_aside_foreign(&first_batches, before.recovery_point)?;
 
     let mut durable_end = before.recovery_point;
     if let Some(manifest) = &manifest {
@@ -98,6 +98,9 @@ pub(crate) fn load_files(
         if before.clean {
             found.apply_indexes(before.start)?;
         }
+    }
+    if let Some(base) = lost_last {
+        durable_end = durable_end.max(base.plus(1)).max(journal.end_offset());
     }
     found.expect_first_batches(&first_batches);
     found.warn_if_new_segment_differs(&before);
@@ -119,7 +122,7 @@ pub(crate) fn load_files(
         holes_are_synced: before.holes_are_synced,
         synced: before.recovery_point,
         durable_end,
-        has_all_writes: before.has_all_writes,
+        has_all_writes: before.has_all_writes(),
         damage: manifest.as_ref().map(|manifest| manifest.damage.clone()).unwrap_or_default(),
         now: before.now,
         segments,

@@ -121,7 +121,10 @@ impl Recovery<'_> {
     fn skip_damaged_end(&mut self, at: usize, end: &End) -> bool {
         let Some(next) = self.segments.get(at + 1).map(|next| next.base) else { return false };
         let is_incomplete = self.contiguous || !matches!(end, End::Whole);
-        let is_damaged = if self.end < self.durable_end {
+        let was_emptied = self.segments[at].size() == 0 && self.segments[at].first_crc().is_some();
+        let is_damaged = if was_emptied {
+            true
+        } else if self.end < self.durable_end {
             is_incomplete || self.loses_to(next)
         } else {
             is_incomplete && self.has_all_writes

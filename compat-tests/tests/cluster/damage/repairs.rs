@@ -291,6 +291,28 @@ fn the_background_check_repairs_a_running_follower() {
 }
 
 #[test]
+fn a_leader_that_has_lost_an_uncommitted_record_hands_over() {
+    let mut nodes = orders::start(3, &[]);
+    nodes.create("other", &[("internal.segment.bytes", "2600"), SMALL_SEGMENTS[1]]);
+    let mut client = nodes.client();
+    assert_eq!(client.alter(TOPIC, &[("index.interval.bytes", "4096")]), NONE);
+    write(&nodes, 60..61);
+    for _ in 0..61 {
+        append(&mut client, "other", &record("k", "other"));
+    }
+
+    // The next record goes into the other partition's file. It has no index entry, so the read for
+    // the followers begins at the foreign batch, and fails.
+    let [from, to] = ["other", TOPIC].map(|topic| nodes.files(0, topic, "log").remove(4));
+    fs::copy(from, to).expect("a writable file");
+    client.acks = 1;
+    assert_eq!(client.send(TOPIC, 0, &[b"lost"]), (NONE, 61));
+
+    assert!(eventually(HANG, || nodes.all[0].output().contains("truncating the log")));
+    assert_repaired(&mut nodes, 3, 61);
+}
+
+#[test]
 fn a_directory_that_is_removed_under_a_running_leader_returns_and_writes_continue() {
     let mut nodes = orders::start(3, &[("log.scrub.io.max.bytes.per.second", "0")]);
     let directory = nodes.directory(0, TOPIC);

@@ -102,7 +102,11 @@ fn a_segment_that_is_overwritten_while_the_log_is_open_is_found_by_the_next_read
 
 /// Has 35 records that no checkpoint covers, and whose process is killed.
 fn killed_early(text: &str) -> Home {
-    let replica = Replica::open(Home::in_memory(config()));
+    killed_early_with(config(), text)
+}
+
+fn killed_early_with(config: TopicConfig, text: &str) -> Home {
+    let replica = Replica::open(Home::in_memory(config));
     replica.dirs.note_registration(1).unwrap();
     fill(&replica, text, 35);
     replica.home
@@ -116,13 +120,47 @@ fn a_segment_that_began_just_before_a_kill_is_found() {
     copy_segment(&other, &home, 3);
     let replica = Replica::open(home);
     assert_eq!(replica.log.log_end_offset(), Offset(30));
+    assert_eq!(replica.log.lost_end(), Some(Offset(31)));
     assert_eq!(saved_files(&replica.home), 1);
+}
 
-    let home = killed_early("values");
-    copy_segment(&other, &home, 1);
-    let replica = Replica::open(home);
-    assert!(read(&replica.log, Offset(15)).is_err());
-    assert_eq!(replica.damaged(), [(10, 20)]);
+#[test]
+fn a_new_sealed_segment_of_any_length_costs_only_its_own_records() {
+    for config in [config(), compacted()] {
+        for other_count in [13, 35] {
+            let other = with_records(config.clone(), "theirs", other_count).stop();
+            let home = killed_early_with(config.clone(), "values");
+            copy_segment(&other, &home, 1);
+
+            // The second start comes before a checkpoint too.
+            let mut replica = Replica::open(home);
+            for registration in 2..4 {
+                assert_eq!(replica.damaged(), [(10, 20)]);
+                assert_eq!(replica.log.log_end_offset(), Offset(35));
+
+                replica.dirs.note_registration(registration).unwrap();
+                let Replica { home, dirs, log } = replica;
+                drop((dirs, log));
+                replica = Replica::open(home);
+            }
+        }
+    }
+}
+
+#[test]
+fn records_that_follow_the_discovery_of_an_overwritten_active_segment_stay() {
+    let other = with_records(config(), "theirs", 35).stop();
+    for end in [Replica::stop, Replica::kill] {
+        let replica = with_records(config(), "values", 35);
+        copy_segment(&other, &replica.home, 3);
+        assert!(read(&replica.log, Offset(30)).is_err());
+        append(&replica.log, &batch("later", 3));
+
+        let replica = Replica::open(end(replica));
+        assert_eq!(replica.verify(), [(30, 35)]);
+        assert_eq!(replica.log.log_end_offset(), Offset(38));
+        assert!(read(&replica.log, Offset(35)).is_ok());
+    }
 }
 
 #[test]

@@ -78,8 +78,18 @@ impl Repairer {
         }
 
         let sources = Sources::new(self.options.clone(), partition.clone()).without_outdated();
-        self.copy(partition, sources, LogDirs::repair).await?;
-        Ok(RepairOutcome::Repaired)
+        let copied = self.copy(partition, sources, LogDirs::repair).await;
+
+        // The followers cannot pass an uncommitted record that is lost, so nothing more would be
+        // committed. Another leader ends before that record.
+        if let Err(RepairError::Unavailable { offset }) = copied
+            && offset >= partition.high_watermark()
+            && partition.is_replicated()
+            && partition.is_established()
+        {
+            partition.hand_over();
+        }
+        copied.map(|()| RepairOutcome::Repaired)
     }
 
     /// Repairs what the other copies have, and gives up the other damaged records.
