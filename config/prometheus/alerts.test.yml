@@ -178,6 +178,20 @@ tests:
               runbook: docs/guides/alerts.md#gofkadiskstalled
       - {alertname: GofkaDiskStalled, eval_time: 12m}
 
+  - name: a lasting overload, and a short burst
+    interval: 1m
+    input_series:
+      - {series: 'gofka_overload_requests_total{job="gofka",instance="one",resource="cpu"}', values: "0+5x20"}
+      - {series: 'gofka_overload_requests_total{job="gofka",instance="one",resource="disk"}', values: "0x10 90x10"}
+    alert_rule_test:
+      - alertname: GofkaOverloaded
+        eval_time: 14m
+        exp_alerts:
+          - exp_labels: {severity: warning, job: gofka, instance: one, resource: cpu}
+            exp_annotations:
+              summary: one delays or refuses requests because of an overload (cpu). gofka doctor names the clients.
+              runbook: docs/guides/alerts.md#gofkaoverloaded
+
   - name: a disk with free space, and one that fills up
     interval: 1m
     input_series:

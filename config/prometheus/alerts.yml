@@ -95,6 +95,14 @@ groups:
           summary: "The disk of {{ $labels.dir }} on {{ $labels.instance }} has stopped responding."
           runbook: docs/guides/alerts.md#gofkadiskstalled
 
+      - alert: GofkaOverloaded
+        expr: rate(gofka_overload_requests_total[5m]) > 0
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} delays or refuses requests because of an overload ({{ $labels.resource }}). gofka doctor names the clients."
+          runbook: docs/guides/alerts.md#gofkaoverloaded
+
       - alert: GofkaDiskFillsUp
         expr: gofka_log_dir_free_bytes / gofka_log_dir_total_bytes < 0.1
         for: 15m

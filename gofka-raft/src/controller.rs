@@ -26,8 +26,9 @@ use tokio_util::sync::CancellationToken;
 use tokio_util::task::TaskTracker;
 
 use crate::election::Election;
+use crate::handovers::{self, Handovers};
 use crate::image::MetadataImage;
-use crate::leader_tasks::LeaderTasks;
+use crate::leader_tasks::{LeaderTasks, configured_extra_time};
 use crate::log::{RemovedTopics, finish_rebuild};
 use crate::membership::Locator;
 use crate::membership::slow_brokers;
@@ -245,6 +246,11 @@ impl Controller {
         &self.inner.node.log.disk_space().pending_io
     }
 
+    /// Decides whether this node hands over its partitions because of a stall.
+    pub fn handovers(&self) -> &Arc<Handovers> {
+        &self.inner.node.handovers
+    }
+
     /// Lets another voter become the active controller, if the metadata directory is stalled.
     pub fn resign_if_stalled(&self) -> BoxFuture<'_, ()> {
         Box::pin(resignation::resign_if_stalled(&self.inner.node))
@@ -376,15 +382,16 @@ impl Inner {
 
     /// Starts the tasks that run until [`Controller::shutdown`].
     fn run_tasks(&self, options: &ControllerOptions) {
+        let image = MetadataImage::default();
+        let layers = image.broker_layers(options.node_id, &options.fixed);
         let leader_tasks = LeaderTasks {
             node: self.node.clone(),
             proposer: self.proposer.clone(),
             voters: self.quorum.voters.clone(),
             dead_brokers: self.dead_brokers.clone(),
             hang_ups: options.rpc_server.hang_ups(),
+            configured_extra_time: configured_extra_time(&layers),
         };
-        let image = MetadataImage::default();
-        let layers = image.broker_layers(options.node_id, &options.fixed);
         let snapshot_bytes = layers
             .number(broker_setting::METADATA_LOG_MAX_RECORD_BYTES_BETWEEN_SNAPSHOTS)
             .unwrap_or(u64::MAX);
@@ -404,6 +411,7 @@ impl Inner {
         self.spawn(feature);
         let slow_brokers = slow_brokers::run(node(), self.proposer.clone());
         self.spawn(slow_brokers);
+        self.spawn(handovers::run(node()));
         self.spawn(witness::run(node()));
         self.spawn(divergence::run(node()));
     }

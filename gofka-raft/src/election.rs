@@ -123,7 +123,11 @@ impl Election {
 
     /// The time until this member stands for election, unless a leader contacts it.
     fn time_left(&self) -> Duration {
-        let timeout = ELECTION_TIMEOUT * self.slowness() + self.turn();
+        let leader = self.node.raft.metrics().borrow().current_leader.map(node_of);
+        let contacts = &self.node.peers.contacts;
+        let extra_time = leader.map_or(Duration::ZERO, |leader| contacts.extra_time(leader));
+
+        let timeout = ELECTION_TIMEOUT * self.slowness() + self.turn() + extra_time;
         timeout.saturating_sub(self.silence_of_leader())
     }
 

@@ -8,9 +8,10 @@ use std::sync::Arc;
 use std::sync::atomic::Ordering;
 use std::time::Duration;
 
-use gofka_core::config::broker_setting;
+use gofka_core::config::{ConfigLayers, broker_setting};
 use gofka_core::ids::{NodeId, Offset};
 use gofka_core::leader_lease::BrokerLeases;
+use gofka_core::leader_lease::times::BROKER_LEASE;
 use gofka_core::time::MonotonicMs;
 use tokio::sync::Notify;
 
@@ -41,6 +42,18 @@ pub(crate) struct LeaderTasks {
     pub(crate) dead_brokers: Arc<DeadBrokers>,
     /// Notified when another member's connection has ended, because its process may have ended too.
     pub(crate) hang_ups: Arc<Notify>,
+    /// See [`configured_extra_time`].
+    pub(crate) configured_extra_time: Duration,
+}
+
+/// By how much an explicit `broker.session.timeout.ms` lengthens the lease of every broker.
+pub(crate) fn configured_extra_time(layers: &ConfigLayers<'_>) -> Duration {
+    let setting = broker_setting::BROKER_SESSION_TIMEOUT_MS;
+    if !layers.is_set(setting.name()) {
+        return Duration::ZERO;
+    }
+
+    Duration::from_millis(layers.number(setting).unwrap_or(0)).saturating_sub(BROKER_LEASE)
 }
 
 impl LeaderTasks {
@@ -70,7 +83,7 @@ impl LeaderTasks {
                             BrokerLeases::new(node.now(), None)
                         }
                         Some((_, leases)) => leases.checked(node.now()),
-                        None => BrokerLeases::new(self.begin_term().await, predecessor),
+                        None => BrokerLeases::new(self.begin_term(predecessor).await, predecessor),
                     };
                     leases = Some((term, current));
                     self.fence_lost(&current).await;
@@ -95,8 +108,13 @@ impl LeaderTasks {
     }
 
     /// The first thing that a new leader does; when its term began.
-    async fn begin_term(&self) -> MonotonicMs {
+    async fn begin_term(&self, predecessor: Option<NodeId>) -> MonotonicMs {
         tracing::info!(node = %self.node.id, "this node is now the active controller");
+        if let Some(predecessor) = predecessor {
+            let members = self.node.members().into_keys();
+            self.node.peers.contacts.inherit_patience(predecessor, members, self.node.now());
+        }
+
         if let Err(error) = self.proposer.request(FinalizeFeatures {}).await {
             tracing::warn!(%error, "failed to finalize the feature levels");
         }
@@ -124,7 +142,8 @@ impl LeaderTasks {
         let others = image.brokers.values().filter(|one| !one.fenced && one.id != node.id);
         let loss = |broker: NodeId| {
             let contact = node.peers.contacts.of(broker);
-            leases.loss(broker, contact, then).map(|why| (broker, why))
+            let extra_time = node.peers.contacts.extra_time(broker).max(self.configured_extra_time);
+            leases.loss(broker, contact, extra_time, then).map(|why| (broker, why))
         };
         others.filter_map(|other| loss(other.id)).collect()
     }
@@ -189,7 +208,10 @@ async fn sleep(wait: Option<Duration>) {
 
 #[cfg(test)]
 mod tests {
+    use gofka_core::config::StaticConfig;
+
     use super::*;
+    use crate::image::MetadataImage;
 
     /// The second of the first election, with the newest broker epoch at each second.
     fn first_election(epoch_at: fn(u64) -> i64) -> Option<u64> {
@@ -198,6 +220,20 @@ mod tests {
             let now = MonotonicMs(0).after(Duration::from_secs(*second));
             checks.is_time_to_balance(epoch_at(*second), Duration::from_secs(300), now)
         })
+    }
+
+    #[test]
+    fn only_an_explicit_and_longer_session_timeout_lengthens_the_leases() {
+        for (value, expected_ms) in
+            [(None, 0), (Some("9000"), 7_500), (Some("100"), 0), (Some("-1"), 0)]
+        {
+            let mut fixed = StaticConfig::default();
+            fixed.0.extend(value.map(|ms| ("broker.session.timeout.ms".to_owned(), ms.to_owned())));
+
+            let image = MetadataImage::default();
+            let extra_time = configured_extra_time(&image.broker_layers(NodeId(0), &fixed));
+            assert_eq!(extra_time.as_millis(), expected_ms, "{value:?}");
+        }
     }
 
     #[test]

@@ -9,6 +9,7 @@ pub mod balancer;
 mod controller;
 pub mod decisions;
 mod election;
+mod handovers;
 pub mod image;
 mod leader_tasks;
 mod log;
@@ -39,6 +40,7 @@ pub use decisions::{
     RECOVERY_FEATURE, RECOVERY_LEVEL_MAX, SECURITY_FEATURE, SHARE_FEATURE, STREAMS_FEATURE,
     began_to_sync, list_reassignments,
 };
+pub use handovers::{Handovers, Symptom};
 pub use image::{
     BACKUP_FEATURE, BrokerImage, ConfigResource, Endpoint, MIRROR_FEATURE, MIRROR_LEVEL_MAX,
     MetadataImage, MirrorImage, PartitionImage, PartitionList, ResourceKind, TIERING_FEATURE,

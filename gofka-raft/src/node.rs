@@ -14,6 +14,7 @@ use openraft::{Membership, ServerState};
 use parking_lot::Mutex;
 use tokio::sync::{Notify, watch};
 
+use crate::handovers::Handovers;
 use crate::image::MetadataImage;
 use crate::log::LogStore;
 use crate::network::messages::{Admission, Handshake};
@@ -51,6 +52,7 @@ pub(crate) struct Node {
     pub(crate) caught_up: Notify,
     /// Notified when another voter has begun a new generation.
     pub(crate) new_generation: Notify,
+    pub(crate) handovers: Arc<Handovers>,
 }
 
 /// Whether the node with this id and directory is among the voters of `members`.

@@ -21,12 +21,16 @@ use crate::node::Node;
 
 /// A network that is slow for less costs less than an election.
 const SLOW_FOR: Duration = Duration::from_secs(2);
+/// A link that brings this many bytes of records is only full, as that of a successor may be next.
+const BUSY_BYTES_PER_SECOND: f64 = 250_000.0;
 /// For a voter to say whether it can lead, over a slow network and a new connection.
 const QUESTION_TIMEOUT: Duration = Duration::from_secs(5);
 /// For the other voters to elect a leader.
 const SUCCESSION_TIMEOUT: Duration = Duration::from_secs(4);
 /// A voter that has taken no entries for this long cannot vote: its disk is full or hangs.
 const VOTER_SILENCE: Duration = Duration::from_secs(10);
+/// A voter whose disk has taken this long may be about to stall too.
+const DISK_WAIT_MAX: Duration = Duration::from_secs(1);
 /// Before the same member resigns again: it may be the role that makes a member slow.
 const RESIGNATION_PAUSE: Duration = Duration::from_secs(30);
 /// After a check that has found no reason.
@@ -75,17 +79,20 @@ pub(crate) async fn resign(node: &Node) {
     node.peers.is_resigning.store(false, Ordering::Relaxed);
 }
 
-/// Whether this member is slow at each try within [`SLOW_FOR`], and another voter is quick between
-/// two of these.
+/// Whether this member is slow and another voter is quick, at each try within [`SLOW_FOR`]. If all
+/// links are full, any of them can be quick for a moment.
 pub(crate) async fn should_resign(node: &Node) -> bool {
     let begun = node.now();
-    let is_slow = async || round_trip(node, None).await > SLOW_ROUND_TRIP;
-    if !others_can_elect(node) || !is_slow().await || !has_successor(node).await {
+    if !others_can_elect(node) {
         return false;
     }
-    while is_slow().await {
-        if node.now().since(begun) >= SLOW_FOR {
-            return true;
+
+    let bytes_before = node.handovers.replicated_bytes();
+    while round_trip(node, None).await > SLOW_ROUND_TRIP && has_successor(node).await {
+        let elapsed = node.now().since(begun);
+        if elapsed >= SLOW_FOR {
+            let bytes = node.handovers.replicated_bytes() - bytes_before;
+            return (bytes as f64) < BUSY_BYTES_PER_SECOND * elapsed.as_secs_f64();
         }
         tokio::time::sleep(CHECK_DELAY).await;
     }
@@ -112,9 +119,17 @@ async fn has_successor(node: &Node) -> bool {
 /// Whether this member can stand for election, and reaches a majority quickly without `leader`.
 pub(crate) async fn can_lead(node: &Node, leader: NodeId) -> bool {
     let is_quick = async || round_trip(node, Some(leader)).await <= QUICK_ROUND_TRIP;
-    let can_stand = node.has_vote() && node.log.disk_space().can_write();
+    let disk = node.log.disk_space();
+    if !node.has_vote() || !disk.can_write() || disk.pending_io.wait() >= DISK_WAIT_MAX {
+        return false;
+    }
+
     // The first time, connections are opened.
-    can_stand && (is_quick().await || is_quick().await)
+    let can_lead = is_quick().await || is_quick().await;
+    if can_lead {
+        node.peers.contacts.expect_silence(leader, node.now());
+    }
+    can_lead
 }
 
 /// The time until a majority of the voters, this member included, has returned a handshake; the

@@ -242,7 +242,8 @@ impl RpcServer {
             | PeerApi::Quorum
             | PeerApi::CanLead
             | PeerApi::Digest
-            | PeerApi::Metadata => is_member(),
+            | PeerApi::Metadata
+            | PeerApi::Symptoms => is_member(),
             PeerApi::Append | PeerApi::Snapshot | PeerApi::Vote | PeerApi::PreVote => {
                 let may_be_behind = || !node.hears_quorum() || !node.knows_itself();
                 is_member() || may_be_behind() || self.followed.lock().as_ref() == Some(key)
@@ -314,6 +315,9 @@ impl Services {
                 Ok((from, tail)) => answer(&only_voter::respond(node, from, &tail).await),
                 Err(refusal) => answer::<()>(&Err(refusal)),
             },
+            PeerApi::Symptoms => {
+                answer(&self.open::<()>(body).map(|_| node.handovers.severities()))
+            }
             PeerApi::Greet => {
                 if matches!(self.open::<bool>(body), Ok((_, true))) {
                     node.new_generation.notify_one();

@@ -14,6 +14,7 @@ use tokio::sync::{Notify, watch};
 
 use crate::decisions::FIRST_NAMED_NODE;
 use crate::election::{RAFT_INTERVAL_MS, VOTE_LEASE_MS};
+use crate::handovers::Handovers;
 use crate::image::MetadataImage;
 use crate::log::{
     LogStore, QuorumState, QuorumStateFile, RemovedTopics, StateMachine, adopt_snapshot,
@@ -29,6 +30,8 @@ use crate::start_error::StartError;
 
 /// A quorum of one settles in milliseconds; longer than this, something is wrong.
 const SETTLE_TIMEOUT: Duration = Duration::from_secs(30);
+/// Each part of a snapshot has two seconds, also on a link that is slow or full.
+const SNAPSHOT_CHUNK_BYTES: u64 = 128 << 10;
 pub(crate) const FIRST_TERM: u64 = 1;
 
 /// A started member.
@@ -211,6 +214,7 @@ pub(crate) async fn start(options: &ControllerOptions) -> Result<Started, StartE
         evidence_file: Arc::default(),
         caught_up: Notify::new(),
         new_generation: Notify::new(),
+        handovers: Arc::new(Handovers::new(options.node_id, options.clock.clone())),
     };
     Ok(Started { node, removed, alone, diverged })
 }
@@ -228,6 +232,7 @@ fn config() -> Result<Config, StartError> {
         // Snapshots are asked for by the bytes written since the last one.
         snapshot_policy: SnapshotPolicy::Never,
         max_in_snapshot_log_to_keep: 0,
+        snapshot_max_chunk_size: SNAPSHOT_CHUNK_BYTES,
         ..Config::default()
     };
     config.validate().map_err(|error| StartError::Raft(error.to_string()))

@@ -207,7 +207,7 @@ impl Log {
             // The batch is in the log: an index that lacks it would show aborted records.
             appended.map_err(|error| self.health.fail(&error))?;
         }
-        self.publish_unstable(writer);
+        self.publish_producers(writer);
         Ok(())
     }
 

@@ -70,7 +70,7 @@ pub use group_commit::sync_together;
 pub use journal::Journal;
 pub use log::{AbortedTransaction, AppendInfo, Log, LogOptions};
 pub use lookup::LOADED_BYTES_MAX;
-pub use producer_state::{Condition, ProducerStatus, VerificationGuard};
+pub use producer_state::{Condition, PRODUCER_RETRY_TIME_MS, ProducerStatus, VerificationGuard};
 pub use range::LogRange;
 pub use read::{LogRead, Records};
 pub use replica_log::LogInDirs;

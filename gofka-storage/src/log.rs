@@ -112,6 +112,7 @@ pub(crate) struct Published {
     pub(crate) recovery_point: AtomicI64,
     /// `i64::MAX` when nothing is unstable.
     pub(crate) first_unstable: AtomicI64,
+    pub(crate) producer_bytes: AtomicUsize,
     /// The first offset that was never compacted.
     pub(crate) first_dirty: AtomicI64,
     /// It may have been compacted: the cleaner's checkpoint names it.
@@ -216,6 +217,7 @@ impl Log {
             synced: AtomicI64::new(opened.synced.0),
             recovery_point: AtomicI64::new(opened.synced.0),
             first_unstable: AtomicI64::new(unstable.map_or(i64::MAX, |offset| offset.0)),
+            producer_bytes: AtomicUsize::new(opened.writer.producers.memory_bytes()),
             first_dirty: AtomicI64::new(opened.start.0),
             compacted: AtomicBool::new(opened.has_gaps),
             damaged: AtomicBool::new(opened.damage.needs_repair()),
@@ -281,13 +283,14 @@ impl Log {
         }
         let mut writer = self.writer.lock();
         writer.producers.note_high_watermark(high_watermark);
-        self.publish_unstable(&writer);
+        self.publish_producers(&writer);
     }
 
-    pub(crate) fn publish_unstable(&self, writer: &Writer) {
+    pub(crate) fn publish_producers(&self, writer: &Writer) {
         let unstable = writer.producers.first_unstable_offset();
         let unstable = unstable.map_or(i64::MAX, |offset| offset.0);
         self.published.first_unstable.store(unstable, Ordering::Release);
+        self.published.producer_bytes.store(writer.producers.memory_bytes(), Ordering::Relaxed);
     }
 
     /// Bytes of all segments.

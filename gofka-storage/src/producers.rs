@@ -10,9 +10,24 @@ use gofka_core::time::TimestampMs;
 use std::sync::atomic::Ordering;
 
 impl Log {
-    /// Forgets producers that were silent for longer than `expiration_ms`.
-    pub fn expire_producers(&self, now: TimestampMs, expiration_ms: i64) {
-        self.writer.lock().producers.expire(now, expiration_ms);
+    /// Forgets the producers that have been idle for `expiration_ms`, and returns their number.
+    pub fn expire_producers(&self, now: TimestampMs, expiration_ms: i64) -> usize {
+        let mut writer = self.writer.lock();
+        let before = writer.producers.len();
+
+        writer.producers.expire(now, expiration_ms);
+        self.publish_producers(&writer);
+        before - writer.producers.len()
+    }
+
+    /// Whether the log has the state of `producer`.
+    pub fn knows_producer(&self, producer: ProducerId) -> bool {
+        self.writer.lock().producers.contains(producer)
+    }
+
+    /// The memory for the state of all producers. Lock-free.
+    pub fn producer_bytes(&self) -> usize {
+        self.published.producer_bytes.load(Ordering::Relaxed)
     }
 
     /// How many producers the log knows.

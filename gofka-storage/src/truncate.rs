@@ -162,7 +162,7 @@ impl Log {
         // all.
         writer.dirty.extend(before.dirty.into_iter().filter(|slot| !slot.is_retired()));
         writer.new_entries |= before.new_entries;
-        self.publish_unstable(writer);
+        self.publish_producers(writer);
         self.published.size.store(size, Ordering::Relaxed);
         self.published.synced.fetch_min(opened.end.0, Ordering::AcqRel);
         self.published.recovery_point.fetch_min(opened.end.0, Ordering::AcqRel);

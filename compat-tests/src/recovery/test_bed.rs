@@ -123,6 +123,11 @@ impl TestBed {
         &mut self.drives[self.victim]
     }
 
+    /// The drives of all nodes.
+    pub fn drives(&mut self) -> &mut [Drive] {
+        &mut self.drives
+    }
+
     /// The ids of all nodes, starting with the victim.
     pub fn node_ids(&self) -> [usize; NODES] {
         std::array::from_fn(|index| (self.victim + index) % NODES)

@@ -205,6 +205,29 @@ fn a_sole_replica_keeps_leading() {
 }
 
 #[test]
+fn no_leader_changes_if_all_disks_stall() {
+    if !namespace::is_private() {
+        return run_in_namespaces();
+    }
+    let mut bed = start(DriveUse::Everything, Xfs, 2);
+    let writer = bed.create_topic("load", NODES);
+    let before = bed.wait_for("metadata", || bed.partition("load"));
+
+    bed.drives().iter_mut().for_each(Drive::hang);
+    bed.wait_until("the leader's decision", || {
+        bed.victim_node().output().contains("most brokers have a stalled disk")
+    });
+    bed.drives().iter_mut().for_each(Drive::resume);
+
+    assert_no_stall_is_reported(&mut bed);
+    bed.wait_for_write(&writer);
+    let after = bed.wait_for("metadata", || bed.partition("load"));
+    let log = bed.cluster.output();
+    assert_eq!((after.leader, after.epoch), (before.leader, before.epoch), "{log}");
+    bed.assert_nothing_lost(&writer);
+}
+
+#[test]
 fn a_slow_disk_causes_no_leader_change() {
     if !namespace::is_private() {
         return run_in_namespaces();

@@ -17,6 +17,7 @@ mod late_requests;
 mod mixed_releases;
 mod new_addresses;
 mod outages;
+mod overload;
 mod queues;
 mod quiet_partitions;
 mod racks;

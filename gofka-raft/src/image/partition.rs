@@ -37,6 +37,12 @@ pub struct PartitionImage {
 }
 
 impl PartitionImage {
+    /// The replicas that have their log and are outside the ISR.
+    pub fn out_of_sync(&self) -> impl Iterator<Item = NodeId> {
+        let replicas = self.replicas.iter().copied();
+        replicas.filter(|replica| !self.isr.contains(replica) && !self.is_lost(*replica))
+    }
+
     /// Whether it has a leader, all replicas are in sync, and no move or election has left anything
     /// to do.
     pub fn is_steady(&self) -> bool {

@@ -7,11 +7,19 @@ use std::time::Duration;
 use gofka_core::config::{ConfigLayers, broker_setting};
 use gofka_core::ids::{NodeId, PartitionIndex};
 
-use super::{MetadataImage, PartitionImage, TopicImage};
+use super::{BrokerImage, MetadataImage, PartitionImage, TopicImage};
 use crate::decisions::RECOVERY_FEATURE;
 
 /// From this level of [`RECOVERY_FEATURE`] on, voters raise their generation each second.
 const LIMITED_WAITS_LEVEL: i16 = 2;
+/// From this level on, a broker responds to [`crate::PeerApi::Symptoms`].
+const SYMPTOMS_LEVEL: i16 = 3;
+
+impl BrokerImage {
+    pub(crate) fn reports_symptoms(&self) -> bool {
+        self.features.get(RECOVERY_FEATURE).is_some_and(|range| range.1 >= SYMPTOMS_LEVEL)
+    }
+}
 
 impl MetadataImage {
     /// Whether all nodes run a release that compares logs before a restarted replica leads.

@@ -28,6 +28,8 @@ use crate::requests::SetSlow;
 const HANDSHAKES: usize = 6;
 /// A handshake that takes longer was sent again, and may have waited for the end of an outage.
 const HANDSHAKE_TIMEOUT: Duration = Duration::from_millis(950);
+/// A member with more extra time has just had a heartbeat that was over 200 ms late.
+const LATE_EXTRA_TIME: Duration = Duration::from_secs(2);
 /// After each check.
 const CHECK_PAUSE: Duration = Duration::from_millis(200);
 /// How long a slow broker has to be quick before it rejoins. Each relapse doubles that.
@@ -98,7 +100,10 @@ async fn readmit(node: &Node, proposer: &Proposer) {
 async fn check(node: &Node, proposer: &Proposer, broker: NodeId) {
     let image = node.image();
     let Some(registered) = image.brokers.get(&broker).filter(|it| it.is_live()) else { return };
-    if !is_slow(node, broker).await || node.leading_term().await.is_none() {
+    if are_most_late(node, broker)
+        || !is_slow(node, broker).await
+        || node.leading_term().await.is_none()
+    {
         return;
     }
     let find = || partitions_that_can_spare(&node.image(), broker, (node.id, &proposer.fixed));
@@ -119,6 +124,15 @@ async fn check(node: &Node, proposer: &Proposer, broker: NodeId) {
     if let Err(error) = proposer.propose(&SetSlow { broker, epoch, partitions }.into()).await {
         tracing::warn!(%broker, ?error, "could not remove the slow broker from the ISRs");
     }
+}
+
+/// Whether the heartbeats of most other members have been late too. All links may be full then.
+fn are_most_late(node: &Node, broker: NodeId) -> bool {
+    let mut others: Vec<NodeId> = node.members().into_keys().collect();
+    others.retain(|id| ![node.id, broker].contains(id));
+
+    let late = others.iter().filter(|id| node.peers.contacts.extra_time(**id) > LATE_EXTRA_TIME);
+    late.count() * 2 > others.len()
 }
 
 /// Whether `broker` was quick before, and is slow now while another member is quick.

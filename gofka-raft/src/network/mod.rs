@@ -310,7 +310,12 @@ impl RaftNetwork<Types> for Network {
         if !matches!(answer, AppendEntriesResponse::HigherVote(_)) {
             self.caller.contacts.followed(self.target, sent);
         }
-        let is_late = (self.caller.clock)().monotonic.since(sent) > SLOW_ROUND_TRIP;
+        let now = (self.caller.clock)().monotonic;
+        if rpc.entries.is_empty() {
+            self.caller.contacts.note_round_trip(self.target, now.since(sent), now);
+        }
+
+        let is_late = now.since(sent) > SLOW_ROUND_TRIP;
         if is_late && self.caller.silence_of_majority() > SLOW_ROUND_TRIP {
             self.caller.contacts.majority_late.notify_one();
         }

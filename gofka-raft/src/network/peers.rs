@@ -41,10 +41,12 @@ pub enum PeerApi {
     Digest = 20_010,
     /// A snapshot of all committed metadata, for a voter that was restored.
     Metadata = 20_011,
+    /// Whether the disks or threads of a broker are stalled too.
+    Symptoms = 20_012,
 }
 
 impl PeerApi {
-    const ALL: [Self; 12] = [
+    const ALL: [Self; 13] = [
         Self::Append,
         Self::Vote,
         Self::Snapshot,
@@ -57,6 +59,7 @@ impl PeerApi {
         Self::CanLead,
         Self::Digest,
         Self::Metadata,
+        Self::Symptoms,
     ];
 
     /// The API of this key, if it is one of these.

@@ -459,6 +459,7 @@ fn keys_of_the_internal_listener() {
         CanLead {} = 20_009,
         Digest {} = 20_010,
         Metadata {} = 20_011,
+        Symptoms {} = 20_012,
     });
 }
 

@@ -110,7 +110,7 @@ impl Log {
         replay.producers.keep_marker_fences(&writer.producers);
         writer.producers = replay.producers;
         writer.last_snapshot = None;
-        self.publish_unstable(&writer);
+        self.publish_producers(&writer);
 
         self.change_damage(Damage::note_rebuilt_state);
         Ok(())

@@ -5,6 +5,9 @@ use gofka_core::record::{BatchHeader, EndTransactionMarker};
 use gofka_core::time::TimestampMs;
 use serde::{Deserialize, Serialize};
 
+/// By default, no client retries a batch for longer. This is librdkafka's `message.timeout.ms`.
+pub const PRODUCER_RETRY_TIME_MS: i64 = 300_000;
+
 /// Batches remembered of each producer, as many as a client has in flight at most.
 const BATCHES: usize = 5;
 
@@ -40,6 +43,8 @@ pub(crate) struct ProducerEntry {
     pub(crate) last_timestamp: TimestampMs,
     /// The time of its last write. Not stored: after a restart, it is the time of the restart.
     pub(crate) last_seen: TimestampMs,
+    /// It comes from a snapshot, and has not written since.
+    pub(crate) is_restored: bool,
     pub(crate) current_txn_start: Option<Offset>,
     /// Its last marker. Not stored: it shows whether a marker came since a verification.
     pub(crate) last_marker: Offset,
@@ -50,6 +55,17 @@ pub(crate) struct ProducerEntry {
 }
 
 impl ProducerEntry {
+    /// Whether it has written nothing for `time_ms`. After a restart, only its own timestamp tells.
+    /// That can be wrong, so the producer first gets time to write again.
+    pub(super) fn is_idle_for(&self, time_ms: i64, now: TimestampMs) -> bool {
+        let unseen_ms = now.0 - self.last_seen.0;
+        let looks_idle = self.is_restored
+            && self.last_timestamp.0 >= 0
+            && now.0 - self.last_timestamp.0 >= time_ms;
+
+        unseen_ms >= time_ms || (looks_idle && unseen_ms >= PRODUCER_RETRY_TIME_MS)
+    }
+
     pub(super) fn new(epoch: ProducerEpoch) -> Self {
         Self {
             epoch,

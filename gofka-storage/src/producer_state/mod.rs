@@ -8,6 +8,7 @@ mod entry;
 mod snapshot;
 mod summary;
 
+pub use entry::PRODUCER_RETRY_TIME_MS;
 pub(crate) use entry::{BatchMetadata, ProducerEntry};
 pub(crate) use summary::ProducerSummary;
 
@@ -259,6 +260,7 @@ impl ProducerState {
         now: TimestampMs,
     ) -> Option<CompletedTxn> {
         next.last_seen = now;
+        next.is_restored = false;
         if !self.awaited.is_empty() {
             self.awaited.remove(&header.producer_id);
         }
@@ -397,8 +399,9 @@ impl ProducerState {
             // Compaction keeps the last marker of a known producer, and new replicas need it.
             *id == PRODUCER_RESET
                 || entry.current_txn_start.is_some()
-                || now.0 - entry.last_seen.0 < expiration_ms
+                || !entry.is_idle_for(expiration_ms, now)
         });
+        self.producers.shrink_to_fit();
     }
 
     /// The records that must stay in the log, so that each producer is known without a snapshot.
@@ -408,6 +411,15 @@ impl ProducerState {
             marker: entry.last_marker,
         };
         self.producers.iter().map(|(id, entry)| (*id, last_records(entry))).collect()
+    }
+
+    pub(crate) fn contains(&self, producer: ProducerId) -> bool {
+        self.producers.contains_key(&producer)
+    }
+
+    /// An upper bound: after it has doubled, a hash table has 16 slots for 7 entries.
+    pub(crate) fn memory_bytes(&self) -> usize {
+        self.producers.len() * (size_of::<(ProducerId, ProducerEntry)>() * 16 / 7)
     }
 
     pub(crate) fn len(&self) -> usize {

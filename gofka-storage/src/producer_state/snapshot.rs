@@ -115,6 +115,7 @@ fn read_entry(mut bytes: &[u8], now: TimestampMs) -> (ProducerId, ProducerEntry)
     let txn_start = Offset(i64::from_be_bytes(take(&mut bytes)));
     entry.last_timestamp = timestamp;
     entry.last_seen = now;
+    entry.is_restored = true;
     entry.current_txn_start = (txn_start >= Offset::ZERO).then_some(txn_start);
     if last_offset >= Offset::ZERO {
         entry.push(BatchMetadata { last_sequence, last_offset, offset_delta, timestamp });

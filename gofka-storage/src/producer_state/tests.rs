@@ -219,3 +219,26 @@ fn a_second_copy_of_a_marker_does_not_end_the_next_transaction() {
     assert_eq!(is_duplicate(-1, false), Ok(false), "an administrator's marker has no number");
     assert_eq!(is_duplicate(5, false), Ok(true));
 }
+
+#[test]
+fn a_restart_does_not_keep_an_idle_producer_for_another_day() {
+    const DAY_MS: i64 = 86_400_000;
+    let mut state = ProducerState::default();
+    accept(&mut state, &batch(0, 0, 1, 0));
+    let restart = TimestampMs(2 * DAY_MS);
+
+    for (writes_again, after_ms, expected) in [
+        (false, PRODUCER_RETRY_TIME_MS - 1, 1),
+        (false, PRODUCER_RETRY_TIME_MS, 0),
+        (true, DAY_MS - 1, 1),
+    ] {
+        let mut state = ProducerState::from_snapshot(&state.to_snapshot(), restart).unwrap();
+        if writes_again {
+            // The batch has an old timestamp too.
+            state.replay(&batch(0, 1, 1, 1), None, restart);
+        }
+
+        state.expire(TimestampMs(restart.0 + after_ms), DAY_MS);
+        assert_eq!(state.len(), expected, "after {after_ms} ms");
+    }
+}

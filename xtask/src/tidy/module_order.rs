@@ -24,6 +24,7 @@ const ORDER: &[(&str, &[&str])] = &[
             "audit",
             "metrics",
             "client_quotas",
+            "state_budget",
             "logging",
             "wire",
             "quorum_runtime",

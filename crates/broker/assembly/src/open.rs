@@ -22,6 +22,7 @@ use gofka_node::client_quotas::ClientQuotas;
 use gofka_node::logging::Logging;
 use gofka_node::quorum_runtime::QuorumRuntime;
 use gofka_node::security::plain_clients::PlainClients;
+use gofka_node::state_budget::StateBudget;
 use gofka_node::telemetry::Telemetry;
 use gofka_node::trace::Trace;
 use gofka_node::transport::{ClientSockets, LogLimiter};
@@ -85,6 +86,7 @@ async fn open_partitions(
 
 fn start_replication(
     Common { config, clock, metrics, quorum, .. }: &Common,
+    controller: &Controller,
     epoch: BrokerEpoch,
     partitions: &Partitions,
     links: Arc<dyn Links>,
@@ -95,6 +97,7 @@ fn start_replication(
         settings: options::replication(config),
         partitions: partitions.clone(),
         links,
+        handovers: controller.handovers().clone(),
         streamed_bytes: metrics.streamed_bytes.clone(),
         clock: *clock,
     };
@@ -183,7 +186,7 @@ pub async fn open_broker(
     let (epoch, image, partitions) =
         Box::pin(register_and_open(&common, &controller, &dirs, endpoints)).await?;
     let links = Arc::new(ClusterLinks { controller: controller.clone(), calls, epoch });
-    let replication = start_replication(&common, epoch, &partitions, links.clone());
+    let replication = start_replication(&common, &controller, epoch, &partitions, links.clone());
     listen()?;
     let lifecycle = Lifecycle::serve(controller.clone(), epoch, partitions.clone());
     let options = CoordinatorOptions {
@@ -193,6 +196,7 @@ pub async fn open_broker(
         controller: controller.clone(),
         clock,
         metrics: metrics.clone(),
+        state_budget: StateBudget::new(partitions.settings().client_state_bytes_max),
     };
     let schemas = Schemas::start(options.clone(), config.clone(), links.clone(), &image);
     let (groups, transactions, shares) = coordinators(options.clone(), links.clone(), &image);

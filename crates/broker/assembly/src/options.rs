@@ -11,6 +11,8 @@ use super::limits;
 
 /// Requests and responses may take a quarter of the memory each, and the cleaner an eighth.
 const CLEANER_MEMORY_PARTS: usize = 8;
+/// After a failover, one of three nodes can have the groups of all, which must still fit.
+const STATE_MEMORY_PARTS: usize = 8;
 
 /// How this broker fetches what others lead.
 pub(super) fn replication(config: &ServerConfig) -> ReplicationSettings {
@@ -46,6 +48,10 @@ pub(super) fn partitions(layers: &ConfigLayers<'_>) -> PartitionSettings {
         fetch_max_bytes: size(broker_setting::FETCH_MAX_BYTES),
         fetch_session_slots: size(broker_setting::MAX_INCREMENTAL_FETCH_SESSION_CACHE_SLOTS),
         replica_lag_max: millis(broker_setting::REPLICA_LAG_TIME_MAX_MS),
+        backlog_max: millis(broker_setting::PRODUCE_BACKLOG_MAX_MS),
+        client_state_bytes_max: layers
+            .number(broker_setting::CLIENT_STATE_MAX_BYTES)
+            .unwrap_or_else(|| limits::memory_bytes() / STATE_MEMORY_PARTS),
         ..PartitionSettings::default()
     }
 }

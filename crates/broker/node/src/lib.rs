@@ -9,6 +9,7 @@ pub mod metrics;
 pub mod platform;
 pub mod quorum_runtime;
 pub mod security;
+pub mod state_budget;
 pub mod tasks;
 pub mod telemetry;
 pub mod trace;

@@ -13,7 +13,9 @@ use gofka_auth::principal::Principal;
 use gofka_coordinators::share::SessionOwner;
 use gofka_core::time::Now;
 use gofka_node::audit;
+use gofka_node::metrics::Resource;
 use gofka_node::transport::MemoryBudget;
+use gofka_node::transport::Usage;
 use gofka_wire::ApiKey;
 use gofka_wire::messages::Body;
 use kafka_protocol::protocol::{Encodable, HeaderVersion};
@@ -40,6 +42,8 @@ pub struct ListenerInfo {
     pub kind: ListenerKind,
 }
 
+const DESCRIBED_ID_CHARS_MAX: usize = 100;
+
 /// One connection, for as long as it lives.
 #[derive(Debug)]
 pub struct ConnectionInfo {
@@ -57,6 +61,8 @@ pub struct ConnectionInfo {
     pub software: OnceLock<(String, String)>,
     /// The records that the connection has produced with `acks=0`.
     pub unanswered: UnacknowledgedWrites,
+    /// The bytes that it has produced while producers had to wait for a backlog.
+    pub backlog_usage: Usage,
     /// Until when the connection is throttled.
     pub mute: Mute,
     /// The time that has not been charged to the `request_percentage` quota yet.
@@ -82,6 +88,7 @@ impl ConnectionInfo {
             principal: OnceLock::new(),
             software: OnceLock::new(),
             unanswered: UnacknowledgedWrites::default(),
+            backlog_usage: Usage::default(),
             mute: Mute::default(),
             work_time: WorkTime::default(),
             has_password: false.into(),
@@ -89,6 +96,12 @@ impl ConnectionInfo {
             allowed_topics: AllowedTopics::default(),
             share_sessions: OnceLock::new(),
         }
+    }
+
+    /// Names the client in a message about an overload.
+    pub fn describe_client(&self, client_id: &str) -> String {
+        let client_id: String = client_id.chars().take(DESCRIBED_ID_CHARS_MAX).collect();
+        format!("client {client_id:?} at {}", self.peer.ip())
     }
 
     /// Whether the client has connected through loopback, and so counts as a local program.
@@ -144,6 +157,13 @@ impl RequestContext {
     /// The client id, empty when there is none.
     pub fn client_id(&self) -> &str {
         self.client_id.as_deref().unwrap_or_default()
+    }
+
+    /// Reports that this request of `bytes` was delayed or refused because `resource` is short.
+    pub fn note_shortage(&self, resource: Resource, bytes: usize) {
+        let client = self.connection.describe_client(self.client_id());
+        let now = self.broker.clock.monotonic();
+        self.broker.metrics.shortages.note(resource, client, bytes, now);
     }
 
     /// The client id for log lines, truncated if it is very long.

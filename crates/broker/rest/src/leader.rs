@@ -7,6 +7,7 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use gofka_assembly::Broker;
+use gofka_assembly::limits::memory_bytes;
 use gofka_auth::principal::Principal;
 use gofka_core::error::ErrorCode;
 use gofka_core::ids::{LeaderEpoch, PartitionIndex, TopicId, Uuid};
@@ -61,7 +62,7 @@ impl Leader {
             find_api,
             listener,
             client_id: REST_CLIENT_ID.into(),
-            reply_memory: MemoryBudget::new(REPLY_BYTES),
+            reply_memory: MemoryBudget::new(REPLY_BYTES.min(memory_bytes() / 16)),
             lease_check: tokio::sync::Mutex::default(),
         }
     }

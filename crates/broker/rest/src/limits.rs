@@ -5,6 +5,7 @@ use std::sync::Arc;
 
 use bytes::Bytes;
 use gofka_assembly::Broker;
+use gofka_assembly::limits::memory_bytes;
 use gofka_core::config::broker_setting;
 use gofka_core::ids::NodeId;
 use gofka_node::metrics::Metrics;
@@ -15,14 +16,16 @@ use gofka_rest_format::{Error, Result};
 use parking_lot::Mutex;
 use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 
-/// The bodies of all requests.
+/// The bodies of all requests, up to a sixteenth of the memory.
 const BODIES_BYTES: usize = 128 << 20;
-/// The responses that clients have not read yet, and the batches of writes.
+/// The responses that clients have not read yet, and the batches of writes, up to an eighth.
 const RESPONSES_BYTES: usize = 512 << 20;
 /// A body or a response of this size is not counted, so that nobody can hold it up.
 pub(crate) const SMALL_BYTES: usize = 32 << 10;
 /// The fetches from one leader at a time. One record may wake thousands of readers.
 const FETCHES_MAX: usize = 64;
+/// A fetch can hold several copies of a batch of 1 MiB, so each needs this much of the memory.
+const MEMORY_PER_FETCH: usize = 32 << 20;
 /// The threads that decompress or parse large input at a time.
 const THREADS_MAX: usize = 4;
 
@@ -30,6 +33,8 @@ pub(crate) struct Limits {
     pub(crate) body_bytes_max: usize,
     pub(crate) bodies: MemoryBudget,
     responses: MemoryBudget,
+    responses_bytes: usize,
+    fetches_max: usize,
     waiting: Arc<Semaphore>,
     threads: Arc<Semaphore>,
     /// By leader, so that one that hangs holds up no others.
@@ -69,10 +74,14 @@ impl AsRef<[u8]> for Counted {
 impl Limits {
     pub(crate) fn new(broker: &Broker, open_files_max: usize) -> Self {
         let waiting_max = broker.config.integer(broker_setting::REST_MAX_WAITING_REQUESTS) as usize;
+        let memory = memory_bytes();
+        let responses_bytes = RESPONSES_BYTES.min(memory / 8);
         Self {
             body_bytes_max: broker.config.integer(broker_setting::REST_MAX_BODY_BYTES) as usize,
-            bodies: MemoryBudget::new(BODIES_BYTES),
-            responses: MemoryBudget::new(RESPONSES_BYTES),
+            bodies: MemoryBudget::new(BODIES_BYTES.min(memory / 16)),
+            responses: MemoryBudget::new(responses_bytes),
+            responses_bytes,
+            fetches_max: (memory / MEMORY_PER_FETCH).clamp(2, FETCHES_MAX),
             waiting: Semaphore::new(waiting_max.min(open_files_max / 4 * 3)).into(),
             threads: Semaphore::new(THREADS_MAX).into(),
             fetches: Mutex::default(),
@@ -96,7 +105,7 @@ impl Limits {
             .fetches
             .lock()
             .entry(leader)
-            .or_insert_with(|| Semaphore::new(FETCHES_MAX).into())
+            .or_insert_with(|| Semaphore::new(self.fetches_max).into())
             .clone();
         turns.acquire_owned().await.expect("it is never closed")
     }
@@ -125,7 +134,11 @@ impl Limits {
 
     /// The `usual` size of a response, or a small one while slow readers hold much memory.
     pub(crate) fn page_bytes(&self, usual: usize) -> usize {
-        if self.responses.available_bytes() < RESPONSES_BYTES / 2 { SMALL_BYTES / 4 } else { usual }
+        if self.responses.available_bytes() < self.responses_bytes / 2 {
+            SMALL_BYTES / 4
+        } else {
+            usual
+        }
     }
 
     /// Counts a response until it is sent, or refuses it. Waiting would keep it in memory.
@@ -141,7 +154,8 @@ impl Limits {
     /// Memory for a response, and for the work that leads to it.
     pub(crate) fn reserve(&self, bytes: usize) -> Result<MemoryPermit> {
         let mut memory = self.responses.permit();
-        if bytes > SMALL_BYTES && !memory.try_hold(bytes) {
+        // On a small node, one request can need more than there is. It then runs alone.
+        if bytes > SMALL_BYTES && !memory.try_hold(bytes.min(self.responses_bytes)) {
             return Err(Error::new(
                 503,
                 "this broker is serving too many large requests. Try again",

@@ -11,6 +11,7 @@ pub mod disk_stall;
 pub mod error;
 pub mod exported;
 pub mod fetch_session;
+pub mod handover;
 pub mod ids;
 pub mod java_pattern;
 pub mod leader_lease;

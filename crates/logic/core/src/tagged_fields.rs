@@ -215,4 +215,7 @@ pub struct NodeFacts {
     /// One sentence for each follower that refuses to truncate committed records.
     #[serde(default)]
     pub refused_truncations: Vec<String>,
+    /// The cause, the main clients and the remedy of each overload of the last minute.
+    #[serde(default)]
+    pub shortages: Vec<String>,
 }

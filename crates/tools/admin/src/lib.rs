@@ -26,6 +26,7 @@ pub mod range_reader;
 pub mod record_json;
 pub mod registry;
 pub mod security;
+pub mod shortages;
 pub mod slow_requests;
 pub mod storage;
 pub mod topics;

@@ -115,6 +115,7 @@ export const cluster = (page) => ({
     const online = brokers.filter((node) => !isOffline(node))
     return [
       risk !== null && notice('bad', risk),
+      ...status.shortages.map(([node, shortage]) => notice('bad', `Node ${node}: ${shortage}.`)),
       list(leaderless, `${count(leaderless.length, 'partition')} without a leader`),
       list(lacking, count(lacking.length, 'under-replicated partition')),
       stats({

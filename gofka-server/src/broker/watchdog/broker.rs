@@ -10,9 +10,11 @@ use std::time::Duration;
 
 use gofka_assembly::{Broker, Common};
 use gofka_core::disk_stall::DiskState;
+use gofka_core::handover::Handover;
 use gofka_core::ids::Offset;
 use gofka_node::log;
 use gofka_node::tasks::blocking;
+use gofka_raft::Symptom;
 use gofka_replicas::partition::Suspensions;
 use tokio::runtime::Handle;
 
@@ -24,6 +26,8 @@ use super::workers::{Stuck, Workers};
 /// Waiting requests fail after the failover, so that their responses name the new leader. This is
 /// how long they wait for it.
 const FAILOVER_WAIT: Duration = Duration::from_millis(500);
+/// From this wait on, other brokers are told about a disk, and are asked about theirs.
+const SYMPTOM_WAIT: Duration = Duration::from_secs(1);
 /// During a stall, metadata that is not applied within this time waits for the disk.
 const APPLY_LIMIT: Duration = Duration::from_millis(1_500);
 
@@ -35,9 +39,11 @@ pub(in crate::broker) struct BrokerWatch {
     applied: Offset,
     /// For how long `applied` has not moved although there is newer metadata.
     behind_for: Duration,
+    has_logged_common_stall: bool,
     failover: Job,
     lease_check: Job,
     wake_up: Job,
+    log_line: Job,
 }
 
 impl BrokerWatch {
@@ -56,9 +62,11 @@ impl BrokerWatch {
             spare_threads,
             applied: Offset::NONE,
             behind_for: Duration::ZERO,
+            has_logged_common_stall: false,
             failover: Job::new(common.quorum.handle()),
             lease_check: Job::new(&requests),
             wake_up: Job::new(&requests),
+            log_line: Job::new(&requests),
         }
     }
 
@@ -66,12 +74,13 @@ impl BrokerWatch {
         let states: Vec<_> = self.disks.iter_mut().map(|disk| disk.check(elapsed)).collect();
         let is_stalled = states.contains(&DiskState::Stalled);
         let is_blocked = self.is_blocked(is_stalled, elapsed);
+        let handover = self.decide_handover(is_stalled);
         if is_stalled || self.broker.partitions.has_suspended() {
-            self.update_replicas(&states, is_stalled && is_blocked);
+            self.update_replicas(&states, is_stalled && is_blocked, &handover);
         }
         if self.broker.is_blocked.swap(is_blocked, Ordering::Relaxed) != is_blocked {
             if is_blocked {
-                self.move_clients();
+                self.move_clients(&handover);
             } else {
                 self.spare_threads.stop_serving();
             }
@@ -88,6 +97,34 @@ impl BrokerWatch {
         for disk in &mut self.disks {
             disk.log_change("log directory");
         }
+    }
+
+    fn decide_handover(&mut self, is_stalled: bool) -> Handover {
+        let Broker { partitions, controller, .. } = &*self.broker;
+        let disks = partitions.dirs().pending_io().iter().chain([controller.pending_io()]);
+        let wait = disks.map(|disk| disk.wait()).max().unwrap_or_default();
+        if wait >= SYMPTOM_WAIT {
+            controller.handovers().note(Symptom::Disk, wait);
+        }
+        if !is_stalled {
+            self.has_logged_common_stall = false;
+            return Handover::Later;
+        }
+
+        let handover = controller.handovers().decide(Symptom::Disk);
+        if handover == Handover::Useless
+            && !controller.is_alone()
+            && !std::mem::replace(&mut self.has_logged_common_stall, true)
+        {
+            // The node's log may be on the stalled disk, so another thread writes this.
+            self.log_line.start(async {
+                log::warn!(
+                    "this broker keeps its partitions although its disk is stalled, because most \
+                     brokers have a stalled disk or do not respond"
+                );
+            });
+        }
+        handover
     }
 
     fn is_blocked(&mut self, is_stalled: bool, elapsed: Duration) -> bool {
@@ -107,14 +144,14 @@ impl BrokerWatch {
         }
     }
 
-    fn update_replicas(&mut self, states: &[DiskState], is_blocked: bool) {
+    fn update_replicas(&mut self, states: &[DiskState], is_blocked: bool, handover: &Handover) {
         if !states.contains(&DiskState::Stalled) && !self.failover.ends_within(Duration::ZERO) {
             // No replica resumes while another broker may be about to lead it.
             return;
         }
         let Broker { partitions, controller, lifecycle, .. } = &*self.broker;
         let Suspensions { in_sync, new } =
-            partitions.update_suspensions(&controller.image(), states, is_blocked);
+            partitions.update_suspensions(&controller.image(), states, is_blocked, handover);
         if !in_sync.is_empty() {
             let controller = controller.clone();
             let epoch = lifecycle.epoch();
@@ -134,9 +171,10 @@ impl BrokerWatch {
         }
     }
 
-    fn move_clients(&mut self) {
-        // Without another broker or disk, a client gains nothing by reconnecting.
-        if !self.broker.controller.is_alone() || self.disks.len() > 1 {
+    fn move_clients(&mut self, handover: &Handover) {
+        // Without a healthier broker or another disk, a client gains nothing by reconnecting.
+        let has_successor = !self.broker.controller.is_alone() && *handover != Handover::Useless;
+        if has_successor || self.disks.len() > 1 {
             self.broker.client_sockets.abort_all();
         }
         match self.spare_threads.serve() {

@@ -78,6 +78,7 @@ fn node_facts(context: &RequestContext, dirs: &[DirDescription]) -> Option<NodeF
         unreadable_offsets: unreadable.collect(),
         damaged_replicas: Some(damaged),
         refused_truncations: broker.partitions.refused_truncations(),
+        shortages: broker.metrics.shortages.describe(broker.clock.monotonic()),
     })
 }
 

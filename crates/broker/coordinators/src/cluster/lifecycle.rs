@@ -183,7 +183,7 @@ async fn confirm(
 
 async fn stay(controller: Controller, node: NodeId, epoch: BrokerEpoch, partitions: Partitions) {
     let mut images = partitions.applied();
-    let mut slow_link = SlowLink::default();
+    let mut slow_link = SlowLink::new(node);
     loop {
         let image = images.borrow_and_update().clone();
         let lost = partitions.lost();
@@ -243,7 +243,7 @@ async fn stay(controller: Controller, node: NodeId, epoch: BrokerEpoch, partitio
         tokio::select! {
             changed = images.changed() => if changed.is_err() { return },
             () = partitions.more_unavailable() => {}
-            () = tokio::time::sleep(RETRY_PAUSE), if slow_link.is_draining() => {}
+            () = tokio::time::sleep(RETRY_PAUSE), if slow_link.is_handing_over() => {}
         }
     }
 }

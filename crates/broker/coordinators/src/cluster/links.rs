@@ -42,10 +42,7 @@ impl Links for ClusterLinks {
         body: Vec<u8>,
         limit: Duration,
     ) -> Reply<'_, Bytes, PeerError> {
-        Box::pin(async move {
-            let address = self.address_of(node)?;
-            self.calls.call_member(self.destination(node, &address), api, &body, limit).await
-        })
+        Box::pin(async move { self.transfer(node, api, body, limit, &Arrivals::default()).await })
     }
 
     fn transfer<'a>(

@@ -9,6 +9,7 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::Duration;
 
+use gofka_core::handover::{Handover, HandoverPolicy, Peer};
 use gofka_core::ids::{NodeId, PartitionIndex, TopicId};
 use gofka_raft::{MetadataImage, PartitionImage};
 use gofka_replicas::partition::{Partition, Partitions};
@@ -17,16 +18,24 @@ use gofka_replicas::partition::{Partition, Partitions};
 const LEADERS_MIN: usize = 2;
 /// So long after its lease has run out, a broker that falls behind takes its network for slow.
 const LAPSE_WINDOW: Duration = Duration::from_secs(15);
+/// The metadata only tells whether a broker is slow, so all slow ones count as equal.
+const SEVERITY: Duration = Duration::from_secs(1);
 
 /// The partitions that this broker is about to hand over.
-#[derive(Default)]
 pub(super) struct SlowLink {
+    policy: HandoverPolicy,
+    awaits_turn: bool,
     /// A broker that still catches up after its start has not fallen behind.
     has_kept_up: bool,
     draining: Vec<Arc<Partition>>,
 }
 
 impl SlowLink {
+    pub(super) fn new(node: NodeId) -> Self {
+        let policy = HandoverPolicy::new(node);
+        Self { policy, awaits_turn: false, has_kept_up: false, draining: Vec::new() }
+    }
+
     /// Drains the partitions that should move, and no others. Returns those that are drained.
     pub(super) fn update(
         &mut self,
@@ -46,12 +55,13 @@ impl SlowLink {
     }
 
     /// Whether [`SlowLink::update`] has to be called again soon.
-    pub(super) fn is_draining(&self) -> bool {
-        !self.draining.is_empty()
+    pub(super) fn is_handing_over(&self) -> bool {
+        self.awaits_turn || !self.draining.is_empty()
     }
 
     fn choose(&mut self, image: &MetadataImage, partitions: &Partitions) -> Vec<Arc<Partition>> {
         let node = partitions.node();
+        self.awaits_turn = false;
         let is_behind = is_left_behind(image, node);
         self.has_kept_up |= !is_behind;
 
@@ -66,9 +76,14 @@ impl SlowLink {
             return Vec::new();
         }
 
+        let now = partitions.now().monotonic;
+        self.policy.note(SEVERITY, now);
+        let handover = self.policy.decide(&peers(image, node), now);
+        self.awaits_turn = handover == Handover::Later;
+
         let map = partitions.snapshot();
         let mut chosen = Vec::new();
-        for ((topic, index), in_sync) in with_healthier_successors(image, node) {
+        for ((topic, index), in_sync) in with_successors(image, node, &handover) {
             if let Ok(partition) = map.topic_by_id(topic).and_then(|topic| topic.get(index))
                 && (has_fallen_behind
                     || in_sync > partition.config().min_insync_replicas.max(2) as usize)
@@ -92,32 +107,43 @@ fn is_left_behind(image: &MetadataImage, node: NodeId) -> bool {
     leaders.len() >= LEADERS_MIN
 }
 
-/// The replicas that should be in sync, and are not.
-fn lagging(partition: &PartitionImage) -> impl Iterator<Item = NodeId> {
-    partition.replicas.iter().copied().filter(|replica| {
-        !partition.isr.contains(replica)
-            && !partition.adding.contains(replica)
-            && !partition.is_lost(*replica)
-    })
+/// The other live brokers. One is slow too if it is marked, or lags behind another leader.
+fn peers(image: &MetadataImage, node: NodeId) -> Vec<Peer> {
+    let mut behind = BTreeSet::new();
+    for partition in image.unsteady_topics().flat_map(|topic| &topic.partitions) {
+        if partition.leader != Some(node) {
+            behind.extend(lagging(partition));
+        }
+    }
+
+    let mut peers = Vec::new();
+    for broker in image.live_brokers().filter(|broker| broker.id != node) {
+        let is_slow = broker.is_slow() || behind.contains(&broker.id);
+        let severity = if is_slow { SEVERITY } else { Duration::ZERO };
+        peers.push(Peer { node: broker.id, severity: Some(severity) });
+    }
+    peers
 }
 
-/// The partitions that `node` leads and that have successors, each with the size of its ISR. No
-/// successor may lag behind another leader: if all links are full, a new leader would not help.
-fn with_healthier_successors(
+/// The replicas that should be in sync, and are not. A new replica is still being copied.
+fn lagging(partition: &PartitionImage) -> impl Iterator<Item = NodeId> {
+    partition.out_of_sync().filter(|replica| !partition.adding.contains(replica))
+}
+
+/// The partitions that `node` leads and that have successors, each with the size of its ISR. The
+/// controller may choose any of them, so `handover` has to accept all.
+fn with_successors(
     image: &MetadataImage,
     node: NodeId,
+    handover: &Handover,
 ) -> Vec<((TopicId, PartitionIndex), usize)> {
-    let unsteady = image.unsteady_topics().flat_map(|topic| &topic.partitions);
-    let behind: BTreeSet<NodeId> =
-        unsteady.filter(|partition| partition.leader != Some(node)).flat_map(lagging).collect();
-
     let mut found = Vec::new();
     for topic in image.topics.values() {
         for (index, partition) in (0..).zip(&topic.partitions) {
             let mut successors = partition.isr.iter().filter(|replica| **replica != node);
             if partition.leader == Some(node)
                 && partition.isr.len() > 1
-                && successors.all(|replica| !behind.contains(replica))
+                && successors.all(|replica| handover.accepts(*replica))
             {
                 found.push(((topic.id, PartitionIndex(index)), partition.isr.len()));
             }
@@ -131,6 +157,7 @@ mod tests {
     use std::collections::BTreeMap;
 
     use gofka_core::ids::TopicName;
+    use gofka_core::time::MonotonicMs;
     use gofka_raft::TopicImage;
     use gofka_replicas::partition::AppendOptions;
     use gofka_replicas::partition::testing::{Fixture, NODE, NOW, batch};
@@ -171,29 +198,37 @@ mod tests {
         let broker = Arc::make_mut(&mut marked.brokers).get_mut(&NODE).unwrap();
         Arc::make_mut(broker).features.insert("gofka.slow.network".to_owned(), (0, 0));
 
-        let mut slow_link = SlowLink::default();
+        let mut slow_link = SlowLink::new(NODE);
         assert_eq!(slow_link.update(&marked, &fixture.partitions), [fixture.partition(1).id()]);
-        assert!(slow_link.is_draining() && !is_accepted(0) && !is_accepted(1));
+        assert!(slow_link.is_handing_over() && !is_accepted(0) && !is_accepted(1));
 
         assert_eq!(slow_link.update(&fixture.image, &fixture.partitions), []);
-        assert!(!slow_link.is_draining() && is_accepted(0) && is_accepted(1));
+        assert!(!slow_link.is_handing_over() && is_accepted(0) && is_accepted(1));
     }
 
-    #[test]
-    fn a_broker_hands_over_once_two_leaders_go_on_without_it() {
+    #[tokio::test]
+    async fn a_broker_hands_over_once_two_leaders_go_on_without_it() {
+        let mut fixture = Fixture::with_topic(1).await;
+        fixture.register(&[0, 1, 2].map(NodeId)).await;
+        let brokers = fixture.image.brokers.clone();
+
         let cases: [(&[&[i32]], &[i32]); 6] = [
             (&[&[0, 1], &[1, 0], &[2, 0, 1], &[2]], &[2]),
             (&[&[0, 1], &[0, 1], &[1, 0, 2], &[2, 0, 1]], &[]),
-            // Node 1 lags too, so only node 0 is healthier.
+            // Node 1 lags too, so most nodes have the symptom.
             (&[&[0, 1], &[1, 0], &[0, 2], &[2, 0, 1], &[2, 1]], &[]),
-            (&[&[0, 1], &[1, 0], &[0, 2], &[2, 0]], &[3]),
+            (&[&[0, 1], &[1, 0], &[0, 2], &[2, 0]], &[]),
             // These two have lost all followers.
             (&[&[0], &[1], &[2, 0, 1]], &[]),
             (&[&[0, 1, 2], &[1, 0, 2], &[2, 0, 1]], &[]),
         ];
         for (in_sync, expected) in cases {
-            let image = image(in_sync);
-            let mut found = with_healthier_successors(&image, NodeId(2));
+            let image = MetadataImage { brokers: brokers.clone(), ..image(in_sync) };
+            let mut policy = HandoverPolicy::new(NodeId(2));
+            policy.note(SEVERITY, MonotonicMs(0));
+            let handover = policy.decide(&peers(&image, NodeId(2)), MonotonicMs(0));
+
+            let mut found = with_successors(&image, NodeId(2), &handover);
             found.retain(|_| is_left_behind(&image, NodeId(2)));
             let found: Vec<i32> = found.iter().map(|((_, index), _)| index.0).collect();
             assert_eq!(found, expected, "{in_sync:?}");

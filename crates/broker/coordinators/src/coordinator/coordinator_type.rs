@@ -6,7 +6,7 @@ use std::fmt;
 use std::sync::Arc;
 
 use gofka_core::config::ConfigLayers;
-use gofka_core::coordinator::StateMachine;
+use gofka_core::coordinator::{Growth, StateMachine};
 use gofka_core::ids::{Offset, TopicId, TopicName};
 use gofka_core::time::Now;
 use gofka_raft::{MetadataImage, TopicImage};
@@ -48,6 +48,16 @@ pub trait CoordinatorType:
     /// Whether a command asks for nothing but a change that is kept, in vain while nothing is
     /// committed.
     fn only_writes(command: &Self::Command) -> bool;
+
+    /// An estimate of the state that counts towards `client.state.max.bytes`.
+    fn state_bytes(&self) -> usize {
+        0
+    }
+
+    /// What `command` would add to that state.
+    fn growth(&self, _command: &Self::Command) -> Option<Growth> {
+        None
+    }
 
     /// The command that tells a shard of `image`, where it has to know.
     fn follow(_reporter: &Self::Reporter, _image: &Arc<MetadataImage>) -> Option<Self::Command> {

@@ -16,7 +16,8 @@ use gofka_replicas::partition::{Isolation, Partition, ReadRequest};
 
 use super::coordinator_type::CoordinatorType;
 
-const READ_BYTES: usize = 4 << 20;
+/// All shards load at the same time, and there are usually 50 for each coordinator.
+const READ_BYTES: usize = 256 << 10;
 /// The pause before a log that is being repaired is read again.
 const REPAIR_PAUSE: Duration = Duration::from_millis(100);
 

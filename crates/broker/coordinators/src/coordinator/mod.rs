@@ -35,6 +35,7 @@ use gofka_core::ids::{NodeId, Offset, PartitionIndex};
 use gofka_core::time::Now;
 use gofka_node::clock::Clock;
 use gofka_node::metrics::Metrics;
+use gofka_node::state_budget::StateBudget;
 use gofka_node::tasks::Tasks;
 use gofka_raft::{Controller, MetadataImage};
 use gofka_replicas::partition::Partitions;
@@ -64,6 +65,8 @@ pub struct CoordinatorOptions {
     pub clock: Clock,
     /// Counts what happens.
     pub metrics: Arc<Metrics>,
+    /// The memory for the state of all coordinators.
+    pub state_budget: Arc<StateBudget>,
 }
 
 /// A cheap handle; clones share the shards.
@@ -106,6 +109,8 @@ impl<C: CoordinatorType> Coordinator<C> {
         let shared = Shared {
             settings: C::topic_settings(&layers),
             reporter,
+            state_budget: options.state_budget.clone(),
+            metrics: options.metrics.clone(),
             timers: ShardTimers::default(),
             reload: Notify::new(),
             stop: CancellationToken::new(),

@@ -11,6 +11,8 @@ use gofka_core::error::ErrorCode;
 use gofka_core::ids::{LeaderEpoch, PartitionIndex};
 use gofka_core::time::{MonotonicMs, Now};
 use gofka_node::log;
+use gofka_node::metrics::{Metrics, Resource};
+use gofka_node::state_budget::{StateBudget, StateShare};
 use gofka_node::tasks::Tasks;
 use gofka_replicas::partition::{Appended, Ended, Partition};
 use gofka_storage::VerificationGuard;
@@ -24,11 +26,16 @@ use super::pending::{Pending, coordinator_error};
 use super::settings::TopicSettings;
 use super::shard_timers::ShardTimers;
 
+/// Existing groups may grow up to this percentage of the limit, at which new ones are refused.
+const GROWTH_PERCENT_MAX: usize = 125;
+
 /// What shards share with their coordinator.
 #[derive(Debug)]
 pub(super) struct Shared<C: CoordinatorType> {
     pub(super) settings: TopicSettings,
     pub(super) reporter: C::Reporter,
+    pub(super) state_budget: Arc<StateBudget>,
+    pub(super) metrics: Arc<Metrics>,
     pub(super) timers: ShardTimers,
     /// A shard failed and has to be loaded again.
     pub(super) reload: Notify,
@@ -65,6 +72,7 @@ struct Active<C: CoordinatorType> {
     armed: Option<MonotonicMs>,
     /// It was loaded from a mirror's copy, which refuses the records that follow a load.
     is_read_only: bool,
+    memory: StateShare,
 }
 
 impl<C: CoordinatorType> ShardRuntime<C> {
@@ -139,7 +147,8 @@ impl<C: CoordinatorType> ShardRuntime<C> {
         let is_read_only = self.partition.config().read_only.is_some();
         let events =
             if is_read_only { Ok(Vec::new()) } else { runner.start(&mut self.log(now), now) };
-        *state = State::Active(Active { runner, armed: None, is_read_only });
+        let memory = self.shared.state_budget.share();
+        *state = State::Active(Active { runner, armed: None, is_read_only, memory });
         self.follow_up(&mut state, now, events);
         self.has_started.store(true, Relaxed);
         for command in later {
@@ -203,13 +212,31 @@ impl<C: CoordinatorType> ShardRuntime<C> {
             State::Stopped => return Pending::refused(ErrorCode::NotCoordinator),
             State::Active(active) => active,
         };
-        if let Err(error) = may() {
+        if let Err(error) = may().and_then(|()| self.check_memory(active, &command, now)) {
             return Pending::refused(error);
         }
         let (sender, receiver) = oneshot::channel();
         let events = active.runner.submit(&mut self.log(now), now, sender, command);
         self.follow_up(&mut state, now, events);
         Pending::waiting(receiver, self.clone(), self.shared.settings.commit_timeout)
+    }
+
+    /// Refuses a command that would add state for which there is no memory (ADR 46).
+    fn check_memory(
+        &self,
+        active: &Active<C>,
+        command: &C::Command,
+        now: Now,
+    ) -> Result<(), ErrorCode> {
+        let budget = &self.shared.state_budget;
+        if budget.has_reached(100)
+            && let Some(growth) = active.runner.machine().growth(command)
+            && (growth.is_new || budget.has_reached(GROWTH_PERCENT_MAX))
+        {
+            self.shared.metrics.shortages.note(Resource::Memory, growth.owner, 1, now.monotonic);
+            return Err(ErrorCode::ThrottlingQuotaExceeded);
+        }
+        Ok(())
     }
 
     /// Ends a transaction that may have written here.
@@ -269,6 +296,7 @@ impl<C: CoordinatorType> ShardRuntime<C> {
         if !events.is_empty() {
             C::report(self, now, events, active.runner.end());
         }
+        active.memory.set(active.runner.machine().state_bytes());
         self.arm(active);
     }
 

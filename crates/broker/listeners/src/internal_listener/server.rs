@@ -11,6 +11,7 @@ use std::time::Duration;
 use bytes::Bytes;
 use gofka_assembly::Broker;
 use gofka_assembly::Served;
+use gofka_assembly::limits;
 use gofka_auth::principal::Principal;
 use gofka_coordinators::cluster::internal::frame::{self, Request};
 use gofka_coordinators::cluster::internal::keys::{
@@ -112,7 +113,7 @@ impl InternalServer {
             log_limiter: LogLimiter::default(),
             handshake_pace: HandshakePace::new(CONNECTIONS_MAX / 4),
             listener: Arc::new(info),
-            reply_memory: MemoryBudget::new(REPLY_BYTES),
+            reply_memory: MemoryBudget::new(REPLY_BYTES.min(limits::memory_bytes() / 8)),
             streams: SharedTasks::new(tasks.clone(), stop.clone()),
             requests,
             stop: stop.clone(),

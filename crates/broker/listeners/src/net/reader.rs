@@ -13,15 +13,16 @@ use bytes::Bytes;
 use gofka_api::cluster::api_versions;
 use gofka_core::time::MonotonicMs;
 use gofka_node::clock::Stopwatch;
+use gofka_node::metrics::{NOTABLE_DELAY, Resource};
 use gofka_node::security::plain_clients::PlainConnection;
 use gofka_node::trace::{CompletedRequest, Marks};
-use gofka_node::transport::{MemoryPermit, Transport};
+use gofka_node::transport::{MemoryPermit, Transport, Usage};
 use gofka_requests::{Api, ConnectionInfo, Cost, Outcome, RequestContext, States, counted};
 use kafka_protocol::messages::ApiKey;
 use tokio_util::sync::CancellationToken;
 
 use super::activity::Activity;
-use super::admission::{Admission, Usage};
+use super::admission::Admission;
 use super::close_reason::CloseReason;
 use super::connection_context::ConnectionContext;
 use super::frames::{Frame, Frames, SMALL_BYTES};
@@ -33,9 +34,6 @@ use super::timing;
 
 /// After a request that took this long in its stage one, other connections get the thread.
 const YIELD_AFTER: Duration = Duration::from_millis(5);
-
-/// A client whose request has waited this long for a thread is named in the log.
-const LOGGED_WAIT: Duration = Duration::from_secs(1);
 
 /// How the reader ends.
 pub(crate) enum ReaderEnd {
@@ -171,8 +169,8 @@ impl<'a, 's> Reader<'a, 's> {
             pause(shared, info, activity).await;
         }
         // A client that never pauses must not keep the thread from the others, nor one whose
-        // requests take long: batches that must be opened, long lists.
-        if done.since(started) >= YIELD_AFTER {
+        // requests take long. For Produce requests, the admission yields.
+        if !is_produce && done.since(started) >= YIELD_AFTER {
             tokio::task::yield_now().await;
         } else {
             tokio::task::consume_budget().await;
@@ -181,13 +179,12 @@ impl<'a, 's> Reader<'a, 's> {
     }
 
     async fn await_admission(&mut self, bytes: usize) {
-        let ConnectionContext { admission, clock, log_limiter, .. } = &**self.shared;
+        let ConnectionContext { admission, clock, metrics, .. } = &**self.shared;
 
         // The clients that send most wait longest.
-        if admission.wait(clock, &mut self.usage, bytes).await >= LOGGED_WAIT {
-            let problem = "this node is short of CPU, so it delays the Produce requests of its \
-                           busiest clients, such as this one. Add CPU or nodes, or set a quota";
-            log_limiter.warn(clock.monotonic(), self.info.peer, problem);
+        if admission.wait(clock, &self.usage, bytes).await >= NOTABLE_DELAY {
+            let client = self.info.describe_client(self.client_id.as_deref().unwrap_or_default());
+            metrics.shortages.note(Resource::Cpu, client, bytes, clock.monotonic());
         }
     }
 

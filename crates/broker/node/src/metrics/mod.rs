@@ -17,6 +17,7 @@ mod requests;
 mod rest;
 mod schemas;
 mod series;
+mod shortages;
 mod state;
 mod totals;
 
@@ -42,6 +43,7 @@ pub use requests::RequestMetrics;
 pub use rest::RestMetrics;
 pub use schemas::SchemaMetrics;
 use series::Series;
+pub use shortages::{NOTABLE_DELAY, Resource, Shortages};
 use state::StateCollector;
 pub use state::{
     DiskWait, Lag, LogDirSpace, PartitionSize, RaftMetrics, RaftRole, ReplicationMetrics,
@@ -86,6 +88,8 @@ pub struct Metrics {
     pub schemas: SchemaMetrics,
     /// Requests to the REST API.
     pub rest: RestMetrics,
+    /// Requests that were delayed or refused because of an overload.
+    pub shortages: Shortages,
     /// Bytes read from client connections, frames' length fields included.
     pub bytes_received: Counter,
     /// Bytes written to client connections.
@@ -127,6 +131,7 @@ impl Metrics {
         let access = AccessMetrics::register(gofka);
         let schemas = SchemaMetrics::register(gofka);
         let rest = RestMetrics::register(gofka);
+        let shortages = Shortages::register(gofka);
         let bytes_received = counter(gofka, "bytes_received", "Bytes read from clients");
         let bytes_sent = counter(gofka, "bytes_sent", "Bytes written to clients");
         let help = "Bytes of record batches that leaders have streamed to this broker";
@@ -171,6 +176,7 @@ impl Metrics {
             access,
             schemas,
             rest,
+            shortages,
             bytes_received,
             bytes_sent,
             streamed_bytes,

@@ -4,6 +4,7 @@
 mod client_sockets;
 mod connection_pool;
 mod duplex;
+mod fair_queue;
 pub(crate) mod handshake_pace;
 pub mod handshake_threads;
 mod log_limiter;
@@ -16,6 +17,7 @@ pub use client_sockets::{ClientSockets, RegisteredSocket};
 pub use connection_pool::{ConnectionPool, FIRST_BYTES_GRACE, Slot};
 pub use duplex::Duplex;
 pub use duplex::MEMBER_FRAME_BYTES_MAX;
+pub use fair_queue::{FairQueue, Turn, Usage};
 pub use handshake_pace::HandshakePace;
 pub use log_limiter::LogLimiter;
 pub use memory::{MemoryBudget, MemoryPermit};

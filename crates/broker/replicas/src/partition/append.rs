@@ -173,6 +173,9 @@ impl Partition {
             let bytes = batches.iter().map(|batch| batch.header.size() as u64).sum();
             let room = self.log.check_space(bytes);
             room.map_err(|error| self.refusal(&error.into()))?;
+            for batch in &batches {
+                self.check_producer_memory(&batch.header, options.now)?;
+            }
         }
         let appended = match options.condition {
             Some(condition) => self.log.append_if(&batches, epoch, options.now, condition),
@@ -183,6 +186,9 @@ impl Partition {
             let bytes = batches.iter().map(|batch| batch.header.size() as u64).sum();
             let records = batches.iter().map(|batch| i64::from(batch.header.record_count)).sum();
             self.appended(bytes, records);
+            if options.origin == Origin::Client && self.high_watermark() <= info.last_offset {
+                self.add_to_backlog(bytes);
+            }
         }
         if options.is_acknowledged_alone {
             let noted = self.drain.acknowledge(info.last_offset.plus(1));

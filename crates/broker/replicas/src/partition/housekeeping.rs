@@ -32,6 +32,8 @@ const PURGE_INTERVAL: Duration = Duration::from_secs(1);
 /// How often what is in memory is compared once more before it is given to a client: what others
 /// than this process have read from a disk may have changed there.
 const TRUST_INTERVAL: Duration = Duration::from_secs(10 * 60);
+/// How often idle producers are removed while their state is close to its limit.
+const EARLY_EXPIRY_INTERVAL: Duration = Duration::from_secs(5);
 /// How often logs that could not be made are tried again.
 const RETRY_INTERVAL: Duration = Duration::from_secs(5);
 /// How often followers are looked for that lag, at least twice in the time that they may.
@@ -63,7 +65,10 @@ pub(super) fn spawn(partitions: &Partitions) {
         );
         every(Partitions::scrub_interval, Work::InDirectory(Partitions::scrub, dir));
     }
-    every(|p| p.settings().producer_check_interval, Work::Blocking(expire_producers));
+    every(|p| p.settings().producer_check_interval, Work::Blocking(Partitions::expire_producers));
+    let expire_early =
+        Work::BlockingIf(Partitions::has_many_producers, Partitions::expire_producers_early);
+    every(|_| EARLY_EXPIRY_INTERVAL, expire_early);
     every(|_| PURGE_INTERVAL, Work::BlockingIf(|p| p.dirs().has_deleted(), purge));
     every(|_| TRUST_INTERVAL, Work::Blocking(let_trust_age));
     every(|_| RETRY_INTERVAL, Work::MakeFailed);
@@ -197,15 +202,6 @@ fn checkpoint_recovery_points(partitions: &Partitions, dir: usize) {
     }
 }
 
-fn expire_producers(partitions: &Partitions) {
-    let now = partitions.now().wall;
-    let expiration =
-        partitions.number_now(broker_setting::PRODUCER_ID_EXPIRATION_MS).unwrap_or(i64::MAX);
-    for partition in partitions.snapshot().here() {
-        partition.log().expire_producers(now, expiration);
-    }
-}
-
 fn look_at_space(partitions: &Partitions) {
     partitions.dirs().look_at_space();
     if partitions.dirs().is_any_offline() {
@@ -217,7 +213,7 @@ fn look_at_space(partitions: &Partitions) {
 fn look_at_lag(partitions: &Partitions) {
     let now = partitions.now().monotonic;
     for partition in partitions.unsettled().take() {
-        if partitions.must_keep_isr(&partition) {
+        if partitions.must_keep_isr(&partition) || partition.has_busy_followers(now) {
             partitions.unsettled().add(&partition);
         } else {
             partition.tell_time(now);

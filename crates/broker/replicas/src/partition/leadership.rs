@@ -56,6 +56,12 @@ impl Leadership {
         &self.runner
     }
 
+    /// About how many bytes are above the high watermark.
+    pub(super) fn unannounced_bytes(&self) -> u64 {
+        let appended = self.appended_bytes.load(Ordering::Acquire);
+        appended.saturating_sub(self.announced_bytes.load(Ordering::Acquire))
+    }
+
     /// The requests that wait for this partition.
     pub(super) fn waiters(&self) -> &Waiters {
         &self.waiters
@@ -145,9 +151,7 @@ impl Partition {
     /// About how many bytes have become readable. At least one, so that a consumer is woken that
     /// waits for any. Records that are appended and not committed yet keep their share.
     fn newly_readable(&self, from: i64, up_to: i64) -> u64 {
-        let appended = self.leadership.appended_bytes.load(Ordering::Acquire);
-        let announced = self.leadership.announced_bytes.load(Ordering::Acquire);
-        let all = appended.saturating_sub(announced);
+        let all = self.leadership.unannounced_bytes();
         let end = self.log.log_end_offset().0.max(up_to);
         let share = (up_to - from) as f64 / (end - from) as f64;
         let bytes = if end == up_to { all } else { (all as f64 * share) as u64 };
@@ -159,6 +163,7 @@ impl Partition {
     /// they are committed.
     pub(super) fn note_append(self: &Arc<Self>, bytes: u64) {
         let before = self.leadership.appended_bytes.fetch_add(bytes, Ordering::AcqRel);
+        self.count_producers();
         if self.is_replicated() {
             self.leadership.waiters.appended();
         }
@@ -180,6 +185,7 @@ impl Partition {
         if self.prepare_to_lead(&told, dirs, now) && self.settle_lost_end(&told, dirs) {
             self.leadership.runner.set_leadership(&mut Owner(self), &told, now.monotonic);
         }
+        self.leave_backlog();
         self.tell_removed();
     }
 

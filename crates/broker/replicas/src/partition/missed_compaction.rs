@@ -27,11 +27,8 @@ impl Partitions {
         let image = self.applied().borrow().clone();
         let name = partition.name();
 
-        image.partition(name.topic.as_str(), name.partition).is_some_and(|known| {
-            known.replicas.iter().any(|node| {
-                image.is_live(*node) && !known.is_lost(*node) && !known.isr.contains(node)
-            })
-        })
+        let known = image.partition(name.topic.as_str(), name.partition);
+        known.is_some_and(|known| known.out_of_sync().any(|node| image.is_live(node)))
     }
 }
 

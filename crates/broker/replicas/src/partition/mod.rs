@@ -7,6 +7,8 @@
 
 mod append;
 mod apply_metadata;
+mod back_pressure;
+mod backlog;
 mod clean_now;
 mod damage;
 mod drain;
@@ -20,13 +22,16 @@ mod journal_threads;
 mod kept_timer;
 mod leadership;
 mod lease;
+mod lease_changes;
 mod lost_log;
 mod map;
 mod missed_compaction;
 mod moves;
 mod parked;
 mod partitions;
+mod producer_budget;
 mod producer_ids;
+mod producer_memory;
 mod purgatory;
 mod read;
 mod remote;
@@ -49,6 +54,7 @@ mod unsynced;
 mod wait_conditions;
 
 pub use append::{AppendOptions, Appended, Ended};
+pub use backlog::Backlog;
 pub use clean_now::Cleanup;
 pub use fetch_sessions::{FetchSessionTable, FollowerSession};
 pub use follower::Followed;

@@ -15,7 +15,6 @@ use gofka_core::config::TopicConfig;
 use gofka_core::config::{Numeric, Setting, StaticConfig, broker_setting};
 use gofka_core::error::ErrorCode;
 use gofka_core::ids::{NodeId, Offset, PartitionIndex, ProducerId, TopicId, TopicPartition};
-use gofka_core::leader_lease::LeaderLease;
 use gofka_core::rate::Rate;
 use gofka_core::time::Now;
 use gofka_node::clock::Clock;
@@ -28,12 +27,14 @@ use tokio::sync::{Mutex, Notify, watch};
 use tokio_util::sync::CancellationToken;
 
 use super::apply_metadata::MetadataChange;
+use super::backlog::Backlogs;
 use super::flusher::Flusher;
 use super::housekeeping;
 use super::isr_changes::IsrChanges;
 use super::journal_threads::JournalThreads;
 use super::lease::BrokerLease;
 use super::map::PartitionMap;
+use super::producer_budget::ProducerBudget;
 use super::repair_queue::RepairQueue;
 use super::replica::{Partition, PartitionShared};
 use super::replica_reports::UnavailableReplicas;
@@ -89,6 +90,8 @@ pub(super) struct Inner {
     applied_images: watch::Sender<Arc<MetadataImage>>,
     /// By which this broker leads.
     lease: Arc<BrokerLease>,
+    backlogs: Arc<Backlogs>,
+    producer_budget: Arc<ProducerBudget>,
     has_suspended: AtomicBool,
     scrub_passes: AtomicU64,
     stop: CancellationToken,
@@ -129,6 +132,8 @@ impl Partitions {
         let lease = BrokerLease::new(options.clock);
         let inner = Arc::new(Inner {
             dir_numbers: options.dirs.numbers(),
+            backlogs: Arc::new(Backlogs::new(options.settings.backlog_max, options.clock)),
+            producer_budget: Arc::new(ProducerBudget::new(options.settings.client_state_bytes_max)),
             options,
             flushers,
             unsynced,
@@ -231,60 +236,6 @@ impl Partitions {
         self.inner.applied_images.subscribe()
     }
 
-    /// Takes over a lease that is renewed.
-    pub fn renew_lease(&self, lease: &LeaderLease) {
-        self.inner.lease.store(lease);
-    }
-
-    /// The same where the lease may be over, or holds again: each partition finds out whether
-    /// clients are served without it. While the process has just stood still, requests that wait go
-    /// on waiting: the metadata and the followers may be there at once.
-    pub fn change_lease(&self, lease: &LeaderLease) {
-        self.renew_lease(lease);
-        let now = self.now().monotonic;
-        if !lease.holds(now) && lease.is_waking(now) {
-            return;
-        }
-        let followed_since = lease.followed_since(now);
-        if followed_since.is_some() {
-            self.inner.lease.note_lapse();
-            self.unavailable_replicas().wake();
-        }
-        // A partition's lock may be held while its log waits for the disk.
-        gofka_raft::long_work::blocking(|| {
-            self.snapshot().here().for_each(|partition| partition.tell_lease(followed_since));
-        });
-    }
-
-    /// Tells the partitions about an expired lease in place of the lease's own task, whose thread
-    /// may be waiting for the metadata disk. Blocks.
-    pub fn enforce_lease(&self) {
-        let lease = &self.inner.lease;
-        for partition in self.snapshot().here() {
-            partition.tell_lease(lease.followed_since());
-            // The lease's task may have returned just now, and will not come here again.
-            if !lease.is_over() {
-                partition.tell_lease(None);
-            }
-        }
-    }
-
-    /// The time since the lease has expired; zero while it is valid.
-    pub fn lease_expired_for(&self) -> Duration {
-        self.inner.lease.expired_for()
-    }
-
-    /// Whether the lease has been over at some moment of the last `time`.
-    pub fn lease_lapsed_within(&self, time: Duration) -> bool {
-        self.inner.lease.lapsed_within(time)
-    }
-
-    /// Whether the lease of this broker is over: other brokers may lead its partitions by now, and
-    /// it has not heard of them. True also where its process stood still.
-    pub fn may_be_replaced(&self) -> bool {
-        self.inner.lease.is_over()
-    }
-
     /// Every topic and partition at this moment.
     pub fn snapshot(&self) -> Arc<PartitionMap> {
         self.inner.map.load_full()
@@ -328,6 +279,14 @@ impl Partitions {
     /// Changes of in-sync replicas that the leaders here want.
     pub fn isr_changes(&self) -> &IsrChanges<Partition> {
         &self.inner.isr_changes
+    }
+
+    pub(super) fn producer_budget(&self) -> &ProducerBudget {
+        &self.inner.producer_budget
+    }
+
+    pub(super) fn broker_lease(&self) -> &BrokerLease {
+        &self.inner.lease
     }
 
     pub(super) fn unsettled(&self) -> &Unsettled<Partition> {
@@ -398,7 +357,8 @@ impl Partitions {
         self.inner.options.node
     }
 
-    pub(super) fn now(&self) -> Now {
+    /// Both clocks.
+    pub fn now(&self) -> Now {
         self.inner.options.clock.now()
     }
 
@@ -461,6 +421,8 @@ impl Inner {
             repairs: self.repairs.clone(),
             unavailable_replicas: self.unavailable_replicas.clone(),
             lease: self.lease.clone(),
+            backlogs: self.backlogs.clone(),
+            producer_budget: self.producer_budget.clone(),
             replica_lag_max: self.options.settings.replica_lag_max,
         }
     }

@@ -8,20 +8,23 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicI64, AtomicU64, Ordering};
 use std::time::Duration;
 
-use arc_swap::ArcSwap;
+use arc_swap::{ArcSwap, ArcSwapOption};
 use gofka_core::config::{Durability, TopicConfig};
 use gofka_core::error::ErrorCode;
 use gofka_core::ids::{LeaderEpoch, NodeId, Offset, PartitionIndex, TopicId, TopicPartition};
 use gofka_core::replica::counts_unsynced;
 use gofka_node::log;
 use gofka_node::metrics::PartitionMetrics;
+use gofka_node::state_budget::StateShare;
 use gofka_storage::{DirNumbers, Log, StorageError};
 
+use super::backlog::{Backlogs, Membership};
 use super::drain::Drain;
 use super::flusher::{FlushState, Flusher};
 use super::isr_changes::IsrChanges;
 use super::leadership::Leadership;
 use super::lease::BrokerLease;
+use super::producer_budget::ProducerBudget;
 use super::repair_queue::RepairQueue;
 use super::replica_reports::UnavailableReplicas;
 use super::tier::Tier;
@@ -54,6 +57,8 @@ pub(super) struct PartitionShared {
     pub(super) unavailable_replicas: UnavailableReplicas,
     /// By which this broker leads.
     pub(super) lease: Arc<BrokerLease>,
+    pub(super) backlogs: Arc<Backlogs>,
+    pub(super) producer_budget: Arc<ProducerBudget>,
     /// `replica.lag.time.max.ms`
     pub(super) replica_lag_max: Duration,
 }
@@ -73,6 +78,8 @@ pub struct Partition {
     /// This follower is catching up, and its records fit the leader's compaction.
     pub(super) expects_gaps: AtomicBool,
     pub(super) drain: Drain,
+    pub(super) backlog: ArcSwapOption<Membership>,
+    pub(super) producer_share: StateShare,
     pub(super) leadership: Leadership,
     pub(super) tier: Tier,
     flush_state: FlushState,
@@ -99,6 +106,7 @@ impl Partition {
         log.set_config(config.clone());
         let leadership = Leadership::unknown(shared.node, &log, committed);
         let partition = Arc::new(Self {
+            producer_share: shared.producer_budget.bytes.share(),
             log,
             shared,
             validates_schemas: AtomicBool::new(config.validates_schemas()),
@@ -109,12 +117,14 @@ impl Partition {
             awaits_check: AtomicBool::new(false),
             expects_gaps: AtomicBool::new(false),
             drain: Drain::default(),
+            backlog: ArcSwapOption::empty(),
             flush_state: FlushState::default(),
             queued_for_background_flush: AtomicBool::new(false),
             flushed_early: AtomicU64::new(u64::MAX),
             synced_last: AtomicI64::new(Offset::NONE.0),
             metrics,
         });
+        partition.count_producers();
         if partition.log.synced_offset() < partition.log.log_end_offset() {
             partition.flusher().request(&partition);
         }
@@ -160,6 +170,7 @@ impl Partition {
     pub fn set_config(self: &Arc<Self>, config: Arc<TopicConfig>) {
         self.log.set_config(config.clone());
         self.change_rules(config);
+        self.leave_backlog();
         // From `page-cache` to `fsync`: what is not synced yet becomes part of the promise.
         if self.log.synced_offset() < self.log.log_end_offset() {
             self.flusher().request(self);

@@ -26,6 +26,10 @@ pub struct PartitionSettings {
     pub fetch_session_slots: usize,
     /// `replica.lag.time.max.ms`
     pub replica_lag_max: Duration,
+    /// `produce.backlog.max.ms`
+    pub backlog_max: Duration,
+    /// `client.state.max.bytes`
+    pub client_state_bytes_max: usize,
 }
 
 impl Default for PartitionSettings {
@@ -41,6 +45,8 @@ impl Default for PartitionSettings {
             fetch_max_bytes: 55 << 20,
             fetch_session_slots: 1_000,
             replica_lag_max: Duration::from_secs(30),
+            backlog_max: Duration::from_secs(1),
+            client_state_bytes_max: usize::MAX,
         }
     }
 }

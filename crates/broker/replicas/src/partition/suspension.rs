@@ -8,6 +8,7 @@ use std::sync::atomic::Ordering;
 use std::time::Duration;
 
 use gofka_core::disk_stall::{DiskState, ReplicaOnDisk};
+use gofka_core::handover::Handover;
 use gofka_core::ids::{PartitionIndex, TopicId};
 use gofka_raft::MetadataImage;
 
@@ -36,11 +37,13 @@ impl Partition {
 impl Partitions {
     /// Suspends and resumes replicas by the state of each log directory. `image` is the latest
     /// metadata, which may not be applied. If the broker `is_blocked`, no replica can be relied on.
+    /// A replica is suspended only if `handover` accepts another in-sync replica.
     pub fn update_suspensions(
         &self,
         image: &MetadataImage,
         disks: &[DiskState],
         is_blocked: bool,
+        handover: &Handover,
     ) -> Suspensions {
         let node = self.node();
         let mut suspensions = Suspensions::default();
@@ -60,7 +63,8 @@ impl Partitions {
                 others_in_sync: others.count(),
                 min_insync_replicas: (config.min_insync_replicas as usize).min(known.copies()),
             };
-            if replica.must_suspend() {
+            let has_successor = known.isr.iter().any(|id| handover.accepts(*id));
+            if replica.must_suspend() && (replica.is_suspended || has_successor) {
                 partition.leadership.runner().set_suspended(true);
                 if !replica.is_suspended {
                     suspensions.new.push(partition.clone());
@@ -106,6 +110,10 @@ mod tests {
     const STALLED: &[DiskState] = &[DiskState::Stalled];
     const WORKING: &[DiskState] = &[DiskState::Working];
 
+    fn to_any() -> Handover {
+        Handover::To(BOTH.to_vec())
+    }
+
     fn append(partition: &Arc<Partition>) -> Result<(), ErrorCode> {
         let options = AppendOptions::client(NOW, true).with_acks(1);
         partition.append(batch(1), options).map(drop).map_err(|refused| refused.error)
@@ -116,7 +124,8 @@ mod tests {
         let (mut leader, mut follower) = pair("fsync", &BOTH).await;
         let partition = leader.partition(0);
         append(&partition).unwrap();
-        let suspensions = leader.partitions.update_suspensions(&leader.image, STALLED, false);
+        let suspensions =
+            leader.partitions.update_suspensions(&leader.image, STALLED, false, &to_any());
         assert_eq!(suspensions.in_sync, [partition.id()]);
         assert_eq!(append(&partition), Err(ErrorCode::NotLeaderOrFollower));
         assert_eq!(partition.is_committed(Offset(1), EPOCH), Err(ErrorCode::NotLeaderOrFollower));
@@ -126,17 +135,32 @@ mod tests {
             image.leader_epoch = LeaderEpoch(EPOCH.0 + 1);
         });
         failover.await;
-        leader.partitions.update_suspensions(&follower.image, WORKING, false);
+        leader.partitions.update_suspensions(&follower.image, WORKING, false, &to_any());
         assert_eq!(append(&partition), Err(ErrorCode::NotLeaderOrFollower));
         leader.follow(&follower).await;
-        leader.partitions.update_suspensions(&follower.image, WORKING, false);
+        leader.partitions.update_suspensions(&follower.image, WORKING, false, &to_any());
         assert!(!leader.partitions.has_suspended());
+    }
+
+    #[tokio::test]
+    async fn a_leader_without_a_healthier_follower_keeps_leading() {
+        let (leader, _follower) = pair("fsync", &BOTH).await;
+        for handover in [Handover::Useless, Handover::Later, Handover::To(Vec::new())] {
+            leader.partitions.update_suspensions(&leader.image, STALLED, true, &handover);
+            append(&leader.partition(0)).unwrap();
+        }
     }
 
     #[tokio::test]
     async fn the_last_in_sync_replica_keeps_leading() {
         let (leader, _follower) = pair("fsync", &[NODE]).await;
-        assert!(leader.partitions.update_suspensions(&leader.image, STALLED, true).new.is_empty());
+        assert!(
+            leader
+                .partitions
+                .update_suspensions(&leader.image, STALLED, true, &to_any())
+                .new
+                .is_empty()
+        );
         append(&leader.partition(0)).unwrap();
     }
 
@@ -147,7 +171,7 @@ mod tests {
         for (disks, followed, end) in
             [(STALLED, Followed::Later, 0), (WORKING, Followed::Onward, 1)]
         {
-            follower.partitions.update_suspensions(&follower.image, disks, false);
+            follower.partitions.update_suspensions(&follower.image, disks, false, &to_any());
             assert_eq!(fetch(&leader, &follower).await, followed);
             assert_eq!(follower.partition(0).log().log_end_offset(), Offset(end));
         }

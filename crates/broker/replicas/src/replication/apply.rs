@@ -28,6 +28,7 @@ pub(super) struct Work {
 /// Returns one result for each item of `work`, in the same order.
 pub(super) async fn apply(options: &ReplicationOptions, work: Vec<Work>) -> Vec<Followed> {
     let bytes: usize = work.iter().map(|one| one.records.len()).sum();
+    options.handovers.note_replicated(bytes);
     let blocks = |one: &Work| one.may_have_holes || one.partition.follow_blocks(&one.answer);
     let blocks = bytes > INLINE_BYTES_MAX || work.iter().any(blocks);
     let (dirs, now) = (options.partitions.dirs().clone(), options.clock.now().wall);

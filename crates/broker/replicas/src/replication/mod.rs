@@ -60,7 +60,8 @@ impl Replication {
         let probe = || stalls::Probe::new(quorum.requests());
         let lease = leader_lease::run(options.clone(), probe());
         tasks.spawn_on(stop.clone().run_until_cancelled_owned(lease), quorum.handle());
-        let watchdog = stalls::watch(probe(), options.partitions.clone());
+        let watchdog =
+            stalls::watch(probe(), options.partitions.clone(), options.handovers.clone());
         tasks.spawn_on(stop.clone().run_until_cancelled_owned(watchdog), quorum.handle());
         let repairer = Repairer { options: options.clone(), stop: stop.clone() };
         for _ in 0..repair::TASKS {

@@ -7,6 +7,7 @@ use std::time::Duration;
 
 use gofka_core::ids::{BrokerEpoch, NodeId};
 use gofka_node::clock::Clock;
+use gofka_raft::Handovers;
 use prometheus_client::metrics::counter::Counter;
 
 use super::links::Links;
@@ -46,6 +47,8 @@ pub struct ReplicationOptions {
     pub partitions: Partitions,
     /// The way to other brokers and to the controller.
     pub links: Arc<dyn Links>,
+    /// Decides whether stalled threads are a reason to hand over.
+    pub handovers: Arc<Handovers>,
     /// Counts the bytes of records that arrive in streams.
     pub streamed_bytes: Counter,
     /// Reads both clocks.

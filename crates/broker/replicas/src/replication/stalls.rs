@@ -3,11 +3,14 @@
 //! A busy runtime runs a probe late too, but it keeps reading requests, and is left alone.
 //! If a write or a sync is the cause, the server's watchdog acts instead, within its own limit.
 
+use std::sync::Arc;
 use std::sync::mpsc::{Receiver, RecvTimeoutError, TryRecvError, sync_channel};
 use std::time::Duration;
 
+use gofka_core::handover::Handover;
 use gofka_node::clock::timer_now;
 use gofka_node::log;
+use gofka_raft::{Handovers, Symptom};
 use tokio::runtime::Handle;
 use tokio::time::Instant;
 
@@ -49,9 +52,10 @@ impl Probe {
         Duration::ZERO
     }
 
-    /// `requests` counts the requests that have been read.
+    /// `requests` counts the requests that have been read. `may_hand_over` gets each delay.
     fn block_during_stall(
         &mut self,
+        may_hand_over: impl Fn(Duration) -> bool,
         waits_for_disk: impl Fn() -> bool,
         requests: impl Fn() -> u64,
     ) {
@@ -60,9 +64,10 @@ impl Probe {
             return;
         }
 
+        let has_successor = may_hand_over(delay);
         let count = requests();
         let has_progressed = std::mem::replace(&mut self.requests_seen, count) != count;
-        if has_progressed || delay < STALL_MAX || waits_for_disk() {
+        if has_progressed || delay < STALL_MAX || !has_successor || waits_for_disk() {
             return;
         }
 
@@ -94,12 +99,16 @@ impl Probe {
 /// Stops the quorum's thread during a stall. The node then misses its heartbeats like a frozen
 /// process, and other brokers take over. This is a task of its own, because a task that takes the
 /// locks of partitions can wait for the same disk.
-pub(super) async fn watch(mut probe: Probe, partitions: Partitions) {
+pub(super) async fn watch(mut probe: Probe, partitions: Partitions, handovers: Arc<Handovers>) {
     let mut images = partitions.applied();
     let disks = partitions.dirs().pending_io();
     while images.wait_for(|image| image.brokers.len() > 1).await.is_ok() {
         tokio::time::sleep(CHECK_INTERVAL).await;
         probe.block_during_stall(
+            |delay| {
+                handovers.note(Symptom::Threads, delay);
+                matches!(handovers.decide(Symptom::Threads), Handover::To(_))
+            },
             || disks.iter().any(|disk| !disk.wait().is_zero()),
             || partitions.request_count(),
         );
@@ -125,7 +134,7 @@ mod tests {
         // The first call sees a new request at once, and the second one while it blocks.
         let counts = RefCell::new([1, 1, 1, 2].into_iter());
         for remaining in [3, 0] {
-            probe.block_during_stall(|| false, || counts.borrow_mut().next().unwrap());
+            probe.block_during_stall(|_| true, || false, || counts.borrow_mut().next().unwrap());
             assert_eq!(counts.borrow().len(), remaining);
         }
         assert!(probe.delay() >= STALL_MAX);
@@ -138,12 +147,13 @@ mod tests {
         assert_eq!(probe.delay(), Duration::ZERO);
         probe.last.as_mut().unwrap().0 -= STALL_MAX;
         assert!(probe.delay() >= STALL_MAX);
-        probe.block_during_stall(|| true, || 0);
+        probe.block_during_stall(|_| true, || true, || 0);
+        probe.block_during_stall(|_| false, || false, || 0);
         let has_run = AtomicBool::new(false);
         std::thread::scope(|scope| {
             let has_run = &has_run;
             let checking = scope.spawn(move || {
-                probe.block_during_stall(|| false, || 0);
+                probe.block_during_stall(|_| true, || false, || 0);
                 has_run.load(Ordering::SeqCst)
             });
             let (_open, never) = sync_channel::<()>(0);

@@ -108,7 +108,7 @@ impl Controller {
         let live = self.image.brokers.values().filter(|broker| !broker.fenced);
         let others: Vec<NodeId> = live.map(|b| b.id).filter(|id| *id != environment.node).collect();
         for id in others {
-            let is_lost = self.leases.loss(id, member.contact(id), now).is_some();
+            let is_lost = self.leases.loss(id, member.contact(id), Duration::ZERO, now).is_some();
             // Else it is the controller that is cut off.
             if is_lost && member.hears_quorum(now) {
                 let fenced = decisions::fence_broker(&self.image, environment, id);

@@ -26,6 +26,15 @@ pub(super) const CLUSTER: &[ConfigKey] = &[
          across racks.",
     ),
     ConfigKey::new(
+        "broker.session.timeout.ms",
+        Kind::Int(i32::MIN, i32::MAX),
+        Some("9000"),
+        "If this is set, the active controller waits at least this long for a silent broker before \
+         it fences the broker. Otherwise it waits 1.5 s, and up to 9 s for a broker whose recent \
+         heartbeats were late. A broker whose process has exited is always fenced at once.",
+    )
+    .unit(Unit::Milliseconds),
+    ConfigKey::new(
         "process.roles",
         Kind::ListOf(&["broker", "controller"]),
         Some("broker,controller"),

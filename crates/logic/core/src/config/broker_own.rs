@@ -38,6 +38,16 @@ pub(super) const OWN: &[ConfigKey] = &[
          without peers always does so.",
     ),
     ConfigKey::new(
+        "client.state.max.bytes",
+        Kind::Long(1 << 20, i64::MAX),
+        None,
+        "The memory for groups, committed offsets and transactional IDs. The state of idempotent \
+         producers gets the same amount. A broker at this limit refuses new ones with \
+         THROTTLING_QUOTA_EXCEEDED. By default, it is an eighth of the memory of the machine or \
+         container.",
+    )
+    .unit(Unit::Bytes),
+    ConfigKey::new(
         "cluster.secret",
         Kind::Password,
         None,
@@ -146,6 +156,15 @@ pub(super) const OWN: &[ConfigKey] = &[
          commas. This node joins their cluster. All nodes can have the same list: the first node \
          in it creates the cluster once a majority of them runs without one.",
     ),
+    ConfigKey::new(
+        "produce.backlog.max.ms",
+        Kind::Long(0, 3_600_000),
+        Some("1000"),
+        "A leader delays its producers while more bytes wait for followers or for a sync than it \
+         has committed in this much time. A higher value absorbs longer bursts with `acks=1`, but \
+         a failover can lose more of those records. 0 turns the limit off.",
+    )
+    .unit(Unit::Milliseconds),
     ConfigKey::new(
         "raft.addr",
         Kind::NonEmptyText,

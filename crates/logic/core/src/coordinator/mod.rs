@@ -12,6 +12,7 @@
 //! No clocks, no randomness, no IO: time and fresh ids come with the calls.
 
 mod append;
+mod growth;
 mod replay;
 mod runner;
 mod timers;
@@ -28,6 +29,7 @@ use crate::time::{MonotonicMs, Now};
 
 pub use append::ShardLog;
 pub use append::batch_bytes;
+pub use growth::Growth;
 pub use replay::{Skipped, replay_batch};
 pub use runner::{DecidedReply, Runner};
 pub use timers::Timers;

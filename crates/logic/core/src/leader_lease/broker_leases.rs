@@ -1,5 +1,7 @@
 //! Which brokers count as lost, as the active controller decides it.
 
+use std::time::Duration;
+
 use super::times::{BROKER_LEASE, CONTROLLER_STANDSTILL, PREDECESSOR_TIMEOUT};
 use crate::ids::NodeId;
 use crate::time::MonotonicMs;
@@ -40,11 +42,13 @@ impl BrokerLeases {
 
     /// Why `broker` counts as lost, if it does. Before its term, this controller had no contact
     /// with most brokers, so their leases begin with the term. Only its predecessor sent heartbeats
-    /// all the time: that silence caused the election, and counts.
+    /// all the time: that silence caused the election, and counts. `extra_time` lengthens the lease
+    /// here only, so the broker still stops leading first.
     pub fn loss(
         &self,
         broker: NodeId,
         contact: Option<Contact>,
+        extra_time: Duration,
         now: MonotonicMs,
     ) -> Option<&'static str> {
         let had_time = now.since(self.began) > PREDECESSOR_TIMEOUT;
@@ -58,6 +62,6 @@ impl BrokerLeases {
         };
         let had_to_answer = self.predecessor == Some(broker) && had_time;
         let since = if had_to_answer { heard } else { heard.max(self.began) };
-        (now.since(since) > BROKER_LEASE).then_some("it does not respond")
+        (now.since(since) > BROKER_LEASE + extra_time).then_some("it does not respond")
     }
 }

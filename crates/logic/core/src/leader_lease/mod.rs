@@ -14,6 +14,7 @@
 //! are down, because a firewall can refuse it too.
 
 mod broker_leases;
+mod patience;
 #[cfg(test)]
 mod tests;
 pub mod times;
@@ -21,6 +22,7 @@ pub mod times;
 use std::time::Duration;
 
 pub use broker_leases::{BrokerLeases, Contact};
+pub use patience::Patience;
 use times::{
     BROKER_STANDSTILL, CONTROLLER_LEASE, FOLLOWER_LEASE, LEADER_LEASE, LEASE_CHECK, QUORUM_TIMEOUT,
     RARE_LEASE_CHECK,

@@ -52,7 +52,7 @@ fn lease_ends(begin: u64, last: u64, is_leader: bool) -> u64 {
 
 /// When a controller takes from `BROKER` what it leads.
 fn lost_at(leases: BrokerLeases, contact: Option<Contact>) -> u64 {
-    first(0, |now| leases.loss(BROKER, contact, at(*now)).is_some())
+    first(0, |now| leases.loss(BROKER, contact, Duration::ZERO, at(*now)).is_some())
 }
 
 #[test]
@@ -208,7 +208,8 @@ fn the_silence_that_has_ended_the_last_term_counts_in_the_next_one() {
     let leases = BrokerLeases::new(MonotonicMs(10_000), Some(NodeId(1)));
     let heard = |ms| Contact::Heard(at(ms));
     let check = |broker, contact, lost_at: u64| {
-        let is_lost = |now| leases.loss(NodeId(broker), contact, MonotonicMs(now)).is_some();
+        let is_lost =
+            |now| leases.loss(NodeId(broker), contact, Duration::ZERO, MonotonicMs(now)).is_some();
         assert!(!is_lost(lost_at - 1) && is_lost(lost_at), "{broker} {contact:?}");
     };
     check(2, None, 11_501);
@@ -219,7 +220,7 @@ fn the_silence_that_has_ended_the_last_term_counts_in_the_next_one() {
     check(1, Some(heard(10_200)), 11_701);
     check(1, None, 11_501);
     let gone = |ms| Some(Contact::Gone(at(ms)));
-    assert!(leases.loss(NodeId(2), gone(9_990), MonotonicMs(10_000)).is_some());
+    assert!(leases.loss(NodeId(2), gone(9_990), Duration::MAX / 2, MonotonicMs(10_000)).is_some());
     check(2, gone(5_000), 10_301);
 }
 
@@ -227,7 +228,7 @@ fn the_silence_that_has_ended_the_last_term_counts_in_the_next_one() {
 fn a_paused_controller_fences_no_broker_at_once() {
     let leases = BrokerLeases::new(MonotonicMs(0), None).checked(MonotonicMs(500));
     let is_lost = |leases: &BrokerLeases, now| {
-        leases.loss(NodeId(2), Some(Contact::Heard(at(10_000))), at(now)).is_some()
+        leases.loss(NodeId(2), Some(Contact::Heard(at(10_000))), Duration::ZERO, at(now)).is_some()
     };
     assert!(is_lost(&leases, 15_000));
     let awake = leases.checked(MonotonicMs(15_000));

@@ -13,7 +13,7 @@ use super::record::TransactionRecord;
 use super::settings::TransactionSettings;
 use super::transaction::{State, Transaction};
 use super::{PendingReply, Step};
-use crate::coordinator::{LogRecord, ReplyTo, StateMachine, Timers, Wait};
+use crate::coordinator::{Growth, LogRecord, ReplyTo, StateMachine, Timers, Wait};
 use crate::error::ErrorCode;
 use crate::ids::{Offset, ProducerId, ProducerIdAndEpoch, TransactionalId};
 use crate::time::{MonotonicMs, Now, TimestampMs};
@@ -25,12 +25,16 @@ const RETURN_TIME: Duration = Duration::from_secs(10);
 
 /// Longest id that a record can hold.
 const ID_BYTES_MAX: usize = 32_000;
+/// The memory of an idle transactional ID, without its name.
+const STORED_BYTES: usize = 400;
 
 /// The transactions of one partition.
 #[derive(Debug)]
 pub struct Shard {
     settings: Arc<TransactionSettings>,
     transactions: BTreeMap<TransactionalId, Stored>,
+    /// An estimate of the memory of `transactions`.
+    memory_bytes: usize,
     last_record: Option<Offset>,
     /// When each transaction has to have ended.
     timers: Timers<TransactionalId>,
@@ -69,8 +73,14 @@ impl StateMachine for Shard {
     type Event = Event;
 
     fn new(settings: Arc<TransactionSettings>) -> Self {
-        let (transactions, timers) = (BTreeMap::new(), Timers::default());
-        Self { settings, transactions, last_record: None, timers, early_adds: EarlyAdds::default() }
+        Self {
+            settings,
+            transactions: BTreeMap::new(),
+            memory_bytes: 0,
+            last_record: None,
+            timers: Timers::default(),
+            early_adds: EarlyAdds::default(),
+        }
     }
 
     fn unavailable(error: ErrorCode) -> Reply {
@@ -83,12 +93,18 @@ impl StateMachine for Shard {
 
     fn replay(&mut self, at: Offset, _producer: Option<ProducerId>, record: TransactionRecord) {
         self.last_record = Some(at);
+
+        let bytes = STORED_BYTES + record.id.as_str().len();
         match record.value {
             Some(transaction) => {
-                self.transactions.insert(record.id, Stored { transaction, at });
+                if self.transactions.insert(record.id, Stored { transaction, at }).is_none() {
+                    self.memory_bytes += bytes;
+                }
             }
             None => {
-                self.transactions.remove(&record.id);
+                if self.transactions.remove(&record.id).is_some() {
+                    self.memory_bytes -= bytes;
+                }
             }
         }
     }
@@ -187,6 +203,21 @@ impl StateMachine for Shard {
 }
 
 impl Shard {
+    /// An estimate of the memory of the transactional IDs.
+    pub fn memory_bytes(&self) -> usize {
+        self.memory_bytes
+    }
+
+    /// What `command` would add to that.
+    pub fn growth_by(&self, command: &Command) -> Option<Growth> {
+        match command {
+            Command::Init(init) if !self.transactions.contains_key(&init.id) => {
+                Some(Growth::new("transactional ID", init.id.as_str(), true))
+            }
+            _ => None,
+        }
+    }
+
     /// Turns a decision about `id` into a step.
     fn settle(
         &mut self,

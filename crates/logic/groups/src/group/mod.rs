@@ -10,7 +10,7 @@
 //! 2. `assignor`, `pattern`, `settings`, `moves` and `interval`: functions and limits.
 //! 3. `durable`: the state that replaying the log produces, and `restore`, which amends it.
 //! 4. `classic`: the classic protocol, whose groups live in memory.
-//! 5. `table`: all groups of a shard, and their offsets.
+//! 5. `table`: all groups of a shard, and their offsets; `growth`: their memory.
 //! 6. `consumer`, `share` and `streams`: one protocol each, with a context that borrows the table.
 //! 7. `shard`: the dispatch of commands, timers and follow-ups.
 
@@ -18,6 +18,7 @@ pub mod assignor;
 mod classic;
 mod consumer;
 mod durable;
+mod growth;
 mod interval;
 mod moves;
 pub mod pattern;

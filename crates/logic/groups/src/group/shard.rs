@@ -4,7 +4,7 @@
 
 use std::sync::Arc;
 
-use gofka_core::coordinator::{ReplyTo, StateMachine, Wait};
+use gofka_core::coordinator::{Growth, ReplyTo, StateMachine, Wait};
 use gofka_core::error::ErrorCode;
 use gofka_core::ids::{Offset, ProducerId};
 use gofka_core::time::{MonotonicMs, Now};
@@ -256,6 +256,16 @@ impl Shard {
         self.table.all_groups().map(|(id, group)| {
             group.summary(id, self.table.durable.group(id).map(|durable| &durable.offsets))
         })
+    }
+
+    /// An estimate of the memory of the groups and their offsets.
+    pub fn memory_bytes(&self) -> usize {
+        self.table.memory_bytes()
+    }
+
+    /// What `command` would add to that.
+    pub fn growth_by(&self, command: &Command) -> Option<Growth> {
+        self.table.growth(command)
     }
 
     /// How many groups there are.

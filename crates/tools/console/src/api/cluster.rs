@@ -9,7 +9,7 @@ use gofka_admin::mirrors::{cut_over_notes, describe, item_list, mirror_list, top
 use gofka_admin::moves::{self, Move, MoveKind};
 use gofka_admin::storage::Reports;
 use gofka_admin::storage::lists::{node_list, partition_list};
-use gofka_admin::{Result, balancer, clock, slow_requests, trace};
+use gofka_admin::{Result, balancer, clock, shortages, slow_requests, trace};
 use gofka_balance::Request;
 use gofka_client::blocking::Client;
 use gofka_core::tagged_fields::HISTORY;
@@ -34,9 +34,15 @@ fn status_of(client: &mut Client) -> Result<Value> {
     Ok(found)
 }
 
-/// Like `status`, with the log directories of each node.
+/// Like `status`, with the log directories and the shortages of each node.
 pub(crate) fn nodes(settings: &ClientSettings) -> Result<Value> {
-    Ok(with_log_dirs(&mut settings.connect()?)?.0)
+    let mut client = settings.connect()?;
+    let (mut status, sizes) = with_log_dirs(&mut client)?;
+
+    // A node that has just failed to respond would delay the page a second time.
+    let timeout = if sizes.failures.is_empty() { SHORT_WAIT } else { SHORT_WAIT / 4 };
+    status["shortages"] = json!(shortages::query(&mut client, timeout)?);
+    Ok(status)
 }
 
 fn with_log_dirs(client: &mut Client) -> Result<(Value, LogDirs)> {

@@ -14,6 +14,7 @@ use std::sync::Arc;
 
 use consumers::{Consumers, Members};
 use gofka_core::config::ConfigLayers;
+use gofka_core::coordinator::Growth;
 use gofka_core::error::ErrorCode;
 use gofka_core::ids::{LeaderEpoch, Offset, PartitionIndex, TopicName};
 use gofka_core::time::{Now, TimestampMs};
@@ -86,6 +87,14 @@ impl CoordinatorType for Shard {
             shard.spawn(shares.change_state((shard.clone(), decided), group, operations));
         }
         events::report(shard.reporter(), now.wall, events);
+    }
+
+    fn state_bytes(&self) -> usize {
+        self.memory_bytes()
+    }
+
+    fn growth(&self, command: &Command) -> Option<Growth> {
+        self.growth_by(command)
     }
 
     fn only_writes(command: &Command) -> bool {

@@ -16,6 +16,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use gofka_core::config::{ConfigLayers, broker_setting};
+use gofka_core::coordinator::Growth;
 use gofka_core::error::ErrorCode;
 use gofka_core::ids::{LeaderEpoch, Offset, PartitionIndex};
 use gofka_core::time::Now;
@@ -67,6 +68,14 @@ impl CoordinatorType for Shard {
                 Event::Expired(count) => log::info!(count, "transactional ids expired"),
             }
         }
+    }
+
+    fn state_bytes(&self) -> usize {
+        self.memory_bytes()
+    }
+
+    fn growth(&self, command: &Command) -> Option<Growth> {
+        self.growth_by(command)
     }
 
     fn only_writes(command: &Command) -> bool {

@@ -115,6 +115,7 @@ impl Stream {
             },
             partitions: follower.partitions.clone(),
             links: Arc::new(StreamsTo(listener.local_addr().unwrap())),
+            handovers: Arc::new(gofka_raft::Handovers::new(NODE, Arc::new(Default::default))),
             streamed_bytes: Counter::default(),
             clock: Clock::start(),
         };

@@ -2,9 +2,11 @@
 //!
 //! A producer often reaches a new leader before the metadata does, so a follower catches up with
 //! the controller before it refuses records. And a topic with `schema.validation` may have to ask
-//! the schema registry. The connection's next request waits for both.
+//! the schema registry. Under overload, a batch waits for its partition's backlog. The connection's
+//! next request waits for all of these.
 
 use std::sync::Arc;
+use std::time::Duration;
 
 use gofka_core::config::SchemaRule;
 use gofka_core::ids::{Offset, PartitionIndex};
@@ -14,7 +16,8 @@ use gofka_replicas::partition::{Partition, TopicEntry};
 use kafka_protocol::messages::ProduceResponse;
 use kafka_protocol::messages::produce_request::PartitionProduceData;
 
-use super::{MANY, Work};
+use super::back_pressure::{self, TimedOut};
+use super::{AcksOne, MANY, Work};
 use crate::{ListenerKind, RequestContext};
 
 /// A batch that is appended after the others of its request.
@@ -27,7 +30,11 @@ pub(super) struct Deferred {
 
 /// Whether the batch for this partition has to be deferred.
 pub(super) fn is_needed(entry: &TopicEntry, index: i32) -> bool {
-    entry.get(PartitionIndex(index)).is_ok_and(|it| is_follower(it) || it.validates_schemas())
+    entry.get(PartitionIndex(index)).is_ok_and(|partition| {
+        is_follower(partition)
+            || partition.validates_schemas()
+            || partition.full_backlog().is_some()
+    })
 }
 
 /// Whether this broker is not known to be the leader of its replica.
@@ -60,16 +67,24 @@ pub(super) async fn append(
     context: &RequestContext,
     work: &mut Work,
     response: &mut ProduceResponse,
-) {
+    time_limit: Duration,
+) -> Result<(), TimedOut> {
+    let began = context.broker.clock.stopwatch();
     let (broker, deferred) = (&context.broker, std::mem::take(&mut work.deferred));
     if deferred.iter().filter_map(Deferred::partition).any(|it| is_follower(it)) {
         broker.catch_up.run(&broker.controller, &broker.partitions).await;
     }
     let mut validated = Vec::with_capacity(deferred.len());
     let deadline = broker.schemas.validator.deadline();
+    let mut held = Vec::new();
     for batch in deferred {
-        validated.push((batch.validate(context, deadline).await, batch));
+        let verdict = batch.validate(context, deadline).await;
+        match batch.partition().and_then(Partition::full_backlog) {
+            Some(backlog) if verdict.is_ok() => held.push((backlog, batch)),
+            _ => validated.push((verdict, batch)),
+        }
     }
+
     let is_many = validated.len() >= MANY;
     let append = || {
         for (verdict, Deferred { entry, data, at }) in validated {
@@ -79,5 +94,21 @@ pub(super) async fn append(
             };
         }
     };
-    if is_many { tokio::task::block_in_place(append) } else { append() }
+    if is_many {
+        tokio::task::block_in_place(append);
+    } else {
+        append();
+    }
+
+    for (backlog, Deferred { entry, data, at }) in held {
+        let bytes = data.records.as_ref().map_or(0, bytes::Bytes::len);
+        let _turn = back_pressure::wait(context, &backlog, bytes, (began, time_limit)).await?;
+
+        work.now = broker.clock.now().wall;
+        if work.acks == 1 && broker.partitions.may_be_replaced() {
+            work.one = AcksOne::All;
+        }
+        response.responses[at.0].partition_responses[at.1] = work.append_at(Ok(&entry), data, at);
+    }
+    Ok(())
 }

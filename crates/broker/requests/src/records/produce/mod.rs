@@ -7,9 +7,9 @@
 //! leader, so `acks=1` waits too (Kafka does not). `acks=0` gets no response; an error closes the
 //! connection, as in Kafka. A batch is stored unchanged or refused; partitions do not affect each
 //! other. A transactional batch is appended once the partition is part of the transaction
-//! (`transaction.rs`). `deferred.rs` covers a new leader and `schema.validation`. Versions 0-2 are
-//! advertised, since older librdkafka looks for them, but the dispatch responds to them with
-//! UNSUPPORTED_VERSION.
+//! (`transaction.rs`). `deferred.rs` covers a new leader, `schema.validation` and back-pressure.
+//! Versions 0-2 are advertised, since older librdkafka looks for them, but the dispatch responds to
+//! them with UNSUPPORTED_VERSION.
 //!
 //! ACLs: Write on each topic. Transactional records also require Write on the transactional id;
 //! without it, the whole request is refused.
@@ -18,6 +18,7 @@
 //! flexible, 10 adds leader hints (KIP-951), 12 allows implicit AddPartitionsToTxn (KIP-890),
 //! 13 names topics by id (KIP-516).
 
+mod back_pressure;
 mod deferred;
 mod leaders;
 mod request;
@@ -33,6 +34,7 @@ use gofka_core::ids::{Offset, PartitionIndex, TopicId};
 use gofka_core::record::BatchRejection;
 use gofka_core::time::TimestampMs;
 use gofka_core::topic_name::is_internal;
+use gofka_node::metrics::Resource;
 use gofka_node::trace::Waits;
 use gofka_replicas::partition::{
     AppendOptions, Appended, Partition, PartitionMap, TopicEntry, with_shared_sync,
@@ -95,8 +97,13 @@ pub async fn handle(context: &RequestContext, request: ProduceRequest) -> Outcom
     } else {
         append()
     };
-    if !work.deferred.is_empty() {
-        Box::pin(deferred::append(context, &mut work, &mut response)).await;
+    if !work.deferred.is_empty()
+        && Box::pin(deferred::append(context, &mut work, &mut response, time_limit)).await.is_err()
+    {
+        return Outcome::Close;
+    }
+    if work.lacked_memory {
+        context.note_shortage(Resource::Memory, 1);
     }
     if work.missed_leader {
         leaders::add_leaders(context, &map, &mut response);
@@ -147,6 +154,8 @@ struct Work {
     deferred: Vec<deferred::Deferred>,
     /// Another broker leads one of the partitions.
     missed_leader: bool,
+    /// A partition had no memory for a new producer.
+    lacked_memory: bool,
 }
 
 impl Work {
@@ -161,6 +170,7 @@ impl Work {
             waiting: Vec::new(),
             deferred: Vec::new(),
             missed_leader: false,
+            lacked_memory: false,
         }
     }
 
@@ -283,6 +293,7 @@ impl Work {
     }
 
     fn failure(&mut self, refused: BatchRejection, start: Offset) -> PartitionProduceResponse {
+        self.lacked_memory |= refused.error == ErrorCode::ThrottlingQuotaExceeded;
         self.missed_leader |=
             refused.error == ErrorCode::NotLeaderOrFollower && self.version >= LEADER_HINT_SINCE;
         let mut answer = PartitionProduceResponse::default()

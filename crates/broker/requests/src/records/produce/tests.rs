@@ -21,6 +21,7 @@ fn work(version: i16) -> Work {
         waiting: Vec::new(),
         deferred: Vec::new(),
         missed_leader: false,
+        lacked_memory: false,
     }
 }
 

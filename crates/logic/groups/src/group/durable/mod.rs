@@ -8,6 +8,7 @@ mod instances;
 pub(super) mod share;
 pub(super) mod streams;
 
+use std::collections::btree_map::Entry;
 use std::collections::{BTreeMap, BTreeSet};
 
 use gofka_core::ids::{Offset, PartitionIndex, ProducerId, TopicName};
@@ -21,6 +22,11 @@ use super::types::record::{
 };
 use crate::collect_tree::CollectTree as _;
 
+/// The first node of a group's map for one topic, which has room for 11 offsets.
+const TOPIC_BYTES: usize = 1_000;
+/// An offset without its metadata, in a node that is half full.
+const OFFSET_BYTES: usize = 180;
+
 /// Committed offsets of one group.
 pub type OffsetsByTopic = BTreeMap<TopicName, BTreeMap<PartitionIndex, StoredOffset>>;
 
@@ -31,6 +37,12 @@ pub struct StoredOffset {
     pub committed: CommittedOffset,
     /// Position of its record in the shard's log.
     pub recorded_at: Offset,
+}
+
+impl StoredOffset {
+    fn memory_bytes(&self) -> usize {
+        OFFSET_BYTES + self.committed.metadata.len()
+    }
 }
 
 /// The durable part of one group.
@@ -59,6 +71,8 @@ pub struct Durable {
     /// The offsets of open transactions.
     pending: BTreeMap<ProducerId, PendingOffsets>,
     last_record: Option<Offset>,
+    /// The memory of the group IDs and of the committed offsets.
+    variable_bytes: usize,
     /// See [`GroupRecord::StateEpochBase`].
     pub(in crate::group) state_epoch_base: i32,
 }
@@ -90,8 +104,7 @@ impl Durable {
                     let pending = self.pending.entry(producer).or_default();
                     pending.insert((group, topic, partition), stored);
                 } else {
-                    let offsets = &mut self.group_mut(group, at).offsets;
-                    offsets.entry(topic).or_default().insert(partition, stored);
+                    self.store_offset((group, topic, partition), stored, at);
                 }
             }
             GroupRecord::Offset { group, topic, partition, value: None } => {
@@ -172,15 +185,28 @@ impl Durable {
         self.last_record = Some(at);
         let pending = self.pending.remove(&producer).filter(|_| committed).unwrap_or_default();
         let groups = pending.keys().map(|(group, _, _)| group.clone()).collect_tree();
-        for ((group, topic, partition), stored) in pending {
-            let offsets = self.group_mut(group, at).offsets.entry(topic).or_default();
-            // A later non-transactional commit wins, whatever the order of the markers.
-            let newer = offsets.get(&partition).is_some_and(|o| o.recorded_at > stored.recorded_at);
-            if !newer {
-                offsets.insert(partition, stored);
-            }
+        for (key, stored) in pending {
+            self.store_offset(key, stored, at);
         }
         groups
+    }
+
+    fn store_offset(
+        &mut self,
+        (group, topic, partition): (GroupId, TopicName, PartitionIndex),
+        stored: StoredOffset,
+        at: Offset,
+    ) {
+        let offsets = self.group_mut(group, at).offsets.entry(topic).or_default();
+        // A later non-transactional commit wins, whatever the order of the markers.
+        if offsets.get(&partition).is_some_and(|other| other.recorded_at > stored.recorded_at) {
+            return;
+        }
+
+        let added = stored.memory_bytes() + if offsets.is_empty() { TOPIC_BYTES } else { 0 };
+        let replaced = offsets.insert(partition, stored);
+        self.variable_bytes += added;
+        self.variable_bytes -= replaced.map_or(0, |replaced| replaced.memory_bytes());
     }
 
     fn forget_offset(
@@ -199,8 +225,10 @@ impl Durable {
         let Some(durable) = self.groups.get_mut(group) else { return };
         durable.last_record = at;
         if let Some(partitions) = durable.offsets.get_mut(topic) {
-            partitions.remove(&partition);
+            let removed = partitions.remove(&partition);
+            self.variable_bytes -= removed.map_or(0, |removed| removed.memory_bytes());
             if partitions.is_empty() {
+                self.variable_bytes -= TOPIC_BYTES;
                 durable.offsets.remove(topic);
             }
         }
@@ -208,7 +236,12 @@ impl Durable {
     }
 
     fn group_mut(&mut self, group: GroupId, at: Offset) -> &mut DurableGroup {
-        let durable = self.groups.entry(group).or_insert_with(|| DurableGroup {
+        let entry = self.groups.entry(group);
+        if matches!(entry, Entry::Vacant(_)) {
+            self.variable_bytes += entry.key().as_str().len();
+        }
+
+        let durable = entry.or_insert_with(|| DurableGroup {
             metadata: None,
             consumer: None,
             share: None,
@@ -230,7 +263,17 @@ impl Durable {
         };
         if self.groups.get(group).is_some_and(blank) {
             self.groups.remove(group);
+            self.variable_bytes -= group.as_str().len();
         }
+    }
+
+    pub(super) fn group_count(&self) -> usize {
+        self.groups.len()
+    }
+
+    /// An estimate of the memory of the group IDs and of the committed offsets.
+    pub(super) fn variable_bytes(&self) -> usize {
+        self.variable_bytes
     }
 
     /// The durable part of `group`.

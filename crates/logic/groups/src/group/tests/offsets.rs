@@ -173,3 +173,25 @@ fn a_listing_is_filtered_by_state_and_type() {
         assert_eq!(groups.len(), expected, "{states:?} {types:?}");
     }
 }
+
+#[test]
+fn only_new_groups_and_new_offsets_need_memory() {
+    let mut world = World::default();
+    let is_new = |world: &World, topic| {
+        let command = Command::Commit(commit(outsider(), topic, 2));
+        world.shard.growth_by(&command).map(|growth| growth.is_new)
+    };
+    assert_eq!(is_new(&world, "t"), Some(true));
+
+    world.commit(outsider(), "t", 1);
+    let bytes = world.shard.memory_bytes();
+    assert_eq!([is_new(&world, "t"), is_new(&world, "other")], [None, Some(false)]);
+
+    world.commit(outsider(), "t", 2);
+    assert_eq!(world.shard.memory_bytes(), bytes);
+    world.commit(outsider(), "other", 1);
+    assert!(world.shard.memory_bytes() > bytes);
+
+    world.ask(Command::DeleteGroup(GroupId::new(GROUP)));
+    assert_eq!(world.shard.memory_bytes(), 0);
+}

@@ -258,6 +258,9 @@ fn check_facts(id: i32, facts: &NodeFacts, between: (i64, i64), findings: &mut F
     }
     half_dead::check_facts(id, facts, findings);
     lost_records::check(id, facts, findings);
+    for shortage in &facts.shortages {
+        findings.warn(format!("node {id}: load"), shortage);
+    }
     let check = format!("node {id}: open files");
     let NodeFacts { open_files, open_files_max, .. } = facts;
     let detail = format!("{open_files} of {open_files_max}");

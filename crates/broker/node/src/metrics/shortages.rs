@@ -1,0 +1,222 @@
+//! Which resource is short on this node, and for which clients (ADR 46).
+//!
+//! Whoever delays or refuses a request reports it here. The log, a metric, `gofka doctor` and the
+//! console then name the cause.
+
+use std::cmp::Reverse;
+use std::collections::HashMap;
+use std::time::Duration;
+
+use gofka_core::time::MonotonicMs;
+use parking_lot::Mutex;
+use prometheus_client::encoding::EncodeLabelSet;
+use prometheus_client::metrics::counter::Counter;
+use prometheus_client::registry::Registry;
+
+use super::series::Series;
+use crate::log;
+
+/// A shorter delay is not reported.
+pub const NOTABLE_DELAY: Duration = Duration::from_secs(1);
+/// A shortage is reported for this long after its last request, and logged once in this time.
+const PERIOD: Duration = Duration::from_secs(60);
+/// The first delayed request may be that of a quiet client, so delays are logged a little later.
+const FIRST_LINE_AFTER: Duration = Duration::from_secs(2);
+const CLIENTS_KEPT_MAX: usize = 1_000;
+const CLIENTS_SHOWN: usize = 3;
+
+/// What a node can be short of.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Resource {
+    Cpu,
+    Disk,
+    Replication,
+    Memory,
+}
+
+impl Resource {
+    const ALL: [Self; 4] = [Self::Cpu, Self::Disk, Self::Replication, Self::Memory];
+
+    fn label(self) -> &'static str {
+        match self {
+            Self::Cpu => "cpu",
+            Self::Disk => "disk",
+            Self::Replication => "replication",
+            Self::Memory => "memory",
+        }
+    }
+
+    fn problem(self) -> &'static str {
+        match self {
+            Self::Cpu => "the node is short of CPU, so it delays its busiest producers",
+            Self::Disk => "the node's disk cannot keep up, so it delays its busiest producers",
+            Self::Replication => {
+                "the node's followers cannot keep up, so it delays its busiest producers"
+            }
+            Self::Memory => {
+                "the node is short of memory for client state, so it refuses new groups, \
+                 transactional IDs or idempotent producers"
+            }
+        }
+    }
+
+    fn advice(self) -> &'static str {
+        match self {
+            Self::Cpu => "Add CPU or nodes, or set a quota",
+            Self::Disk => "Use a faster disk, add nodes, or set a quota",
+            Self::Replication => "Check the network and the followers' disks, or set a quota",
+            Self::Memory => {
+                "Reuse producers and IDs, delete unused groups, add memory, or raise \
+                 client.state.max.bytes"
+            }
+        }
+    }
+}
+
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, EncodeLabelSet)]
+struct ResourceLabels {
+    resource: &'static str,
+}
+
+/// The recent shortages of all resources.
+#[derive(Debug)]
+pub struct Shortages {
+    requests: Series<ResourceLabels, Counter>,
+    /// By [`Resource`].
+    recent: Mutex<[Option<Shortage>; Resource::ALL.len()]>,
+}
+
+#[derive(Debug, Default)]
+struct Shortage {
+    last_request: MonotonicMs,
+    next_line: MonotonicMs,
+    /// The bytes of each client's requests. They are halved with each log line.
+    clients: HashMap<String, u64>,
+}
+
+impl Shortages {
+    pub(super) fn register(registry: &mut Registry) -> Self {
+        let requests = Series::new(Counter::default as fn() -> Counter);
+        let help = "Requests and batches that were refused, or delayed for over a second, because \
+                    a resource was short: cpu, disk, replication or memory";
+        registry.register("overload_requests", help, requests.clone());
+
+        // A series that began with its first request would have no rate for that request.
+        for resource in Resource::ALL {
+            requests.with(ResourceLabels { resource: resource.label() });
+        }
+        Self { requests, recent: Mutex::default() }
+    }
+
+    /// Notes a request of `bytes` that was refused, or delayed for [`NOTABLE_DELAY`].
+    pub fn note(&self, resource: Resource, client: String, bytes: usize, now: MonotonicMs) {
+        self.requests.with(ResourceLabels { resource: resource.label() }).inc();
+
+        let mut recent = self.recent.lock();
+        let slot = &mut recent[resource as usize];
+        slot.take_if(|shortage| shortage.is_over(now));
+        let shortage = slot.get_or_insert_with(|| Shortage {
+            next_line: if resource == Resource::Memory { now } else { now.after(FIRST_LINE_AFTER) },
+            ..Shortage::default()
+        });
+        shortage.add(client, bytes, now);
+        if now < shortage.next_line {
+            return;
+        }
+
+        let line = shortage.describe(resource);
+        shortage.begin_period(now);
+        drop(recent);
+        log::warn!("{line}");
+    }
+
+    /// The cause, the main clients and the remedy of each shortage of the last minute.
+    pub fn describe(&self, now: MonotonicMs) -> Vec<String> {
+        let recent = self.recent.lock();
+
+        let mut lines = Vec::new();
+        for (resource, shortage) in Resource::ALL.into_iter().zip(&*recent) {
+            if let Some(shortage) = shortage.as_ref().filter(|shortage| !shortage.is_over(now)) {
+                lines.push(shortage.describe(resource));
+            }
+        }
+        lines
+    }
+}
+
+impl Shortage {
+    fn is_over(&self, now: MonotonicMs) -> bool {
+        now.since(self.last_request) > PERIOD
+    }
+
+    fn add(&mut self, client: String, bytes: usize, now: MonotonicMs) {
+        self.last_request = now;
+        if self.clients.len() < CLIENTS_KEPT_MAX || self.clients.contains_key(&client) {
+            *self.clients.entry(client).or_default() += bytes.max(1) as u64;
+        }
+    }
+
+    /// Lets earlier requests count less, and makes room for other clients.
+    fn begin_period(&mut self, now: MonotonicMs) {
+        self.next_line = now.after(PERIOD);
+
+        let mut largest = self.largest();
+        largest.truncate(CLIENTS_KEPT_MAX / 2);
+        let halved = largest.into_iter().map(|(client, bytes)| (client.clone(), bytes.div_ceil(2)));
+        self.clients = halved.collect();
+    }
+
+    fn largest(&self) -> Vec<(&String, u64)> {
+        let mut clients: Vec<_> = self.clients.iter().map(|(name, bytes)| (name, *bytes)).collect();
+        clients.sort_unstable_by_key(|(name, bytes)| (Reverse(*bytes), *name));
+        clients
+    }
+
+    fn describe(&self, resource: Resource) -> String {
+        let total: u64 = self.clients.values().sum();
+
+        let mut names = Vec::new();
+        for (client, bytes) in self.largest().into_iter().take(CLIENTS_SHOWN) {
+            let percent = bytes * 100 / total;
+            if percent > 0 {
+                names.push(format!("{client} ({percent}%)"));
+            } else if names.is_empty() {
+                names.push(format!("{client} and many others"));
+                break;
+            }
+        }
+        format!("{}, above all {}. {}", resource.problem(), names.join(", "), resource.advice())
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_shortage_names_its_largest_clients_until_it_is_over() {
+        let shortages = Shortages::register(&mut Registry::default());
+        for (client, bytes) in [("a", 100), ("b", 600), ("c", 50), ("d", 150), ("b", 100)] {
+            shortages.note(Resource::Disk, client.to_owned(), bytes, MonotonicMs(5_000));
+        }
+
+        let expected = "the node's disk cannot keep up, so it delays its busiest producers, above \
+                        all b (70%), d (15%), a (10%). Use a faster disk, add nodes, or set a \
+                        quota";
+        assert_eq!(shortages.describe(MonotonicMs(65_000)), [expected]);
+        assert!(shortages.describe(MonotonicMs(65_001)).is_empty());
+    }
+
+    #[test]
+    fn many_small_clients_hide_a_large_one_for_at_most_a_period() {
+        let shortages = Shortages::register(&mut Registry::default());
+        for client in 0..5_000 {
+            shortages.note(Resource::Cpu, client.to_string(), 1, MonotonicMs(0));
+        }
+        for _ in 0..2 {
+            shortages.note(Resource::Cpu, "large".to_owned(), 1_000, MonotonicMs(60_000));
+        }
+
+        assert!(shortages.describe(MonotonicMs(60_000))[0].contains("above all large"));
+    }
+}

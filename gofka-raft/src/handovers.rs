@@ -1,0 +1,141 @@
+//! Compares this node's symptoms with those of the other brokers, for `gofka_core::handover`.
+//!
+//! One task, owned by the controller, asks the other brokers. It sleeps while this node is well.
+
+use std::fmt;
+use std::sync::Arc;
+use std::sync::atomic::{AtomicU64, Ordering};
+use std::time::Duration;
+
+use futures_util::future::join_all;
+use gofka_core::handover::{Handover, HandoverPolicy, Peer};
+use gofka_core::ids::NodeId;
+use gofka_core::time::{MonotonicMs, Now};
+use parking_lot::Mutex;
+use tokio::sync::Notify;
+
+use crate::image::BrokerImage;
+use crate::network::peers::PeerApi;
+use crate::node::Node;
+use crate::raft::ANSWER_LIMIT;
+
+const SURVEY_PAUSE: Duration = Duration::from_millis(500);
+
+/// A problem that only the node itself can see. The number is its position in a response.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Symptom {
+    /// A write or a sync does not finish.
+    Disk = 0,
+    /// No thread serves requests.
+    Threads = 1,
+}
+
+/// The symptoms of this node and of the others. Its lock is never held while a disk is used.
+pub struct Handovers {
+    clock: Arc<dyn Fn() -> Now + Send + Sync>,
+    state: Mutex<State>,
+    noted: Notify,
+    replicated_bytes: AtomicU64,
+}
+
+struct State {
+    /// By [`Symptom`].
+    policies: [HandoverPolicy; 2],
+    /// `None` until the live brokers have been asked.
+    peers: Option<Vec<(NodeId, Severities)>>,
+}
+
+/// By [`Symptom`]; `None` if the broker has not responded.
+type Severities = Option<Vec<Duration>>;
+
+impl fmt::Debug for Handovers {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_struct("Handovers").finish_non_exhaustive()
+    }
+}
+
+impl Handovers {
+    pub fn new(node: NodeId, clock: Arc<dyn Fn() -> Now + Send + Sync>) -> Self {
+        let state = State { policies: [HandoverPolicy::new(node); 2], peers: None };
+        Self {
+            clock,
+            state: Mutex::new(state),
+            noted: Notify::new(),
+            replicated_bytes: AtomicU64::new(0),
+        }
+    }
+
+    /// To be called at least once a second, from well before a handover is wanted.
+    pub fn note(&self, symptom: Symptom, severity: Duration) {
+        self.state.lock().policies[symptom as usize].note(severity, self.now());
+        self.noted.notify_one();
+    }
+
+    /// To be called when the symptom is bad enough for a handover.
+    pub fn decide(&self, symptom: Symptom) -> Handover {
+        let mut state = self.state.lock();
+        let Some(surveyed) = &state.peers else { return Handover::Later };
+
+        let mut peers = Vec::new();
+        for (node, severities) in surveyed {
+            let severity = severities
+                .as_ref()
+                .map(|severities| severities.get(symptom as usize).copied().unwrap_or_default());
+            peers.push(Peer { node: *node, severity });
+        }
+        state.policies[symptom as usize].decide(&peers, self.now())
+    }
+
+    /// Counts records that have arrived from a leader. They tell a full link from a broken one.
+    pub fn note_replicated(&self, bytes: usize) {
+        self.replicated_bytes.fetch_add(bytes as u64, Ordering::Relaxed);
+    }
+
+    pub(crate) fn replicated_bytes(&self) -> u64 {
+        self.replicated_bytes.load(Ordering::Relaxed)
+    }
+
+    /// The response to [`PeerApi::Symptoms`].
+    pub(crate) fn severities(&self) -> Vec<Duration> {
+        let now = self.now();
+        self.state.lock().policies.iter().map(|policy| policy.severity(now)).collect()
+    }
+
+    fn now(&self) -> MonotonicMs {
+        (self.clock)().monotonic
+    }
+}
+
+/// Asks the other brokers for their symptoms while this node has one.
+pub(crate) async fn run(node: Arc<Node>) {
+    let handovers = &node.handovers;
+    loop {
+        handovers.noted.notified().await;
+
+        while handovers.severities().iter().any(|severity| !severity.is_zero()) {
+            survey(&node).await;
+            tokio::time::sleep(SURVEY_PAUSE).await;
+        }
+        handovers.state.lock().peers = None;
+    }
+}
+
+async fn survey(node: &Node) {
+    let image = node.image();
+    let others = image.live_brokers().filter(|broker| broker.id != node.id);
+    let responses = join_all(others.map(|broker| ask(node, broker))).await;
+
+    node.handovers.state.lock().peers = Some(responses);
+}
+
+async fn ask(node: &Node, broker: &BrokerImage) -> (NodeId, Severities) {
+    if !broker.reports_symptoms() {
+        return (broker.id, Some(Vec::new()));
+    }
+    let Some(member) = node.member(broker.id) else { return (broker.id, None) };
+
+    match node.peers.call(broker.id, &member, PeerApi::Symptoms, &(), ANSWER_LIMIT).await {
+        Ok(Ok(severities)) => (broker.id, Some(severities)),
+        Ok(Err(_)) | Err(_) => (broker.id, None),
+    }
+}
