@@ -111,11 +111,16 @@ fn a_node_refuses_new_producers_at_its_limit_and_serves_the_others() {
     assert_eq!(send(&mut client, &mut first), None);
 
     let error = (0..1_000).find_map(|_| {
+        let mut client = Client::connect(node.address());
         let mut producer = Producer::new(&mut client, None);
         send(&mut client, &mut producer)
     });
     assert_eq!(error, Some(THROTTLING_QUOTA_EXCEEDED));
     assert_eq!(send(&mut client, &mut first), None);
     assert_eq!(client.send(TOPIC, 0, &[b"not idempotent"]).0, NONE);
+
+    // A running client can still begin to write to other partitions.
+    let mut second = Producer::new(&mut client, None);
+    assert_eq!(send(&mut client, &mut second), None);
     assert_shortage_is_reported(&node, "memory", "short of memory");
 }

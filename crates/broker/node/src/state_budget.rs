@@ -6,6 +6,9 @@
 use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering::Relaxed};
 
+/// Existing groups and producers may grow up to this percentage of the limit.
+pub const GROWTH_PERCENT_MAX: usize = 125;
+
 /// The limit and the total of one kind of state.
 #[derive(Debug)]
 pub struct StateBudget {

@@ -4,7 +4,7 @@
 
 use std::fmt;
 use std::net::SocketAddr;
-use std::sync::atomic::{AtomicBool, AtomicU32};
+use std::sync::atomic::{AtomicBool, AtomicU32, AtomicU64};
 use std::sync::{Arc, OnceLock};
 
 use gofka_assembly::Broker;
@@ -14,8 +14,7 @@ use gofka_coordinators::share::SessionOwner;
 use gofka_core::time::Now;
 use gofka_node::audit;
 use gofka_node::metrics::Resource;
-use gofka_node::transport::MemoryBudget;
-use gofka_node::transport::Usage;
+use gofka_node::transport::{MemoryBudget, Usage};
 use gofka_wire::ApiKey;
 use gofka_wire::messages::Body;
 use kafka_protocol::protocol::{Encodable, HeaderVersion};
@@ -63,6 +62,10 @@ pub struct ConnectionInfo {
     pub unanswered: UnacknowledgedWrites,
     /// The bytes that it has produced while producers had to wait for a backlog.
     pub backlog_usage: Usage,
+    /// From this time on, a small batch of it may pass a full backlog again.
+    pub next_free_batch_ms: AtomicU64,
+    /// Whether a batch of it has been appended.
+    pub has_produced: AtomicBool,
     /// Until when the connection is throttled.
     pub mute: Mute,
     /// The time that has not been charged to the `request_percentage` quota yet.
@@ -89,6 +92,8 @@ impl ConnectionInfo {
             software: OnceLock::new(),
             unanswered: UnacknowledgedWrites::default(),
             backlog_usage: Usage::default(),
+            next_free_batch_ms: 0.into(),
+            has_produced: false.into(),
             mute: Mute::default(),
             work_time: WorkTime::default(),
             has_password: false.into(),

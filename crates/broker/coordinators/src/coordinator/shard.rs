@@ -12,7 +12,7 @@ use gofka_core::ids::{LeaderEpoch, PartitionIndex};
 use gofka_core::time::{MonotonicMs, Now};
 use gofka_node::log;
 use gofka_node::metrics::{Metrics, Resource};
-use gofka_node::state_budget::{StateBudget, StateShare};
+use gofka_node::state_budget::{GROWTH_PERCENT_MAX, StateBudget, StateShare};
 use gofka_node::tasks::Tasks;
 use gofka_replicas::partition::{Appended, Ended, Partition};
 use gofka_storage::VerificationGuard;
@@ -25,9 +25,6 @@ use super::partition_log::PartitionLog;
 use super::pending::{Pending, coordinator_error};
 use super::settings::TopicSettings;
 use super::shard_timers::ShardTimers;
-
-/// Existing groups may grow up to this percentage of the limit, at which new ones are refused.
-const GROWTH_PERCENT_MAX: usize = 125;
 
 /// What shards share with their coordinator.
 #[derive(Debug)]

@@ -9,9 +9,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use bytes::Bytes;
-use gofka_assembly::Broker;
-use gofka_assembly::Served;
-use gofka_assembly::limits;
+use gofka_assembly::{Broker, Served, limits};
 use gofka_auth::principal::Principal;
 use gofka_coordinators::cluster::internal::frame::{self, Request};
 use gofka_coordinators::cluster::internal::keys::{

@@ -66,7 +66,7 @@ impl Resource {
             Self::Disk => "Use a faster disk, add nodes, or set a quota",
             Self::Replication => "Check the network and the followers' disks, or set a quota",
             Self::Memory => {
-                "Reuse producers and IDs, delete unused groups, add memory, or raise \
+                "Create fewer of them, add memory, or raise \
                  client.state.max.bytes"
             }
         }

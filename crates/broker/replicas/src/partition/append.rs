@@ -25,6 +25,7 @@ const REGISTRY_STORE: &str = "only Gofka's schema registry writes to this topic.
                               to another registry, set registry.store=false on it";
 
 /// Who appends, and when.
+#[expect(clippy::struct_excessive_bools, reason = "independent facts about a request")]
 #[derive(Clone, Copy, Debug)]
 pub struct AppendOptions {
     origin: Origin,
@@ -36,6 +37,8 @@ pub struct AppendOptions {
     waits_for_all: bool,
     /// A client has asked for `acks=1`.
     is_acknowledged_alone: bool,
+    /// The client has written before, so it is no new producer.
+    is_established: bool,
     /// In no other epoch.
     epoch: Option<LeaderEpoch>,
 }
@@ -50,6 +53,7 @@ impl AppendOptions {
             condition: None,
             waits_for_all: true,
             is_acknowledged_alone: false,
+            is_established: false,
             epoch: None,
         }
     }
@@ -78,6 +82,13 @@ impl AppendOptions {
     pub fn with_acks(mut self, acks: i16) -> Self {
         self.waits_for_all = acks == ALL;
         self.is_acknowledged_alone = acks == 1 && self.origin == Origin::Client;
+        self
+    }
+
+    /// Notes whether the client has written before, to any partition.
+    #[must_use]
+    pub fn established(mut self, is_established: bool) -> Self {
+        self.is_established = is_established;
         self
     }
 
@@ -173,8 +184,9 @@ impl Partition {
             let bytes = batches.iter().map(|batch| batch.header.size() as u64).sum();
             let room = self.log.check_space(bytes);
             room.map_err(|error| self.refusal(&error.into()))?;
+            let is_established = options.is_established || options.condition.is_some();
             for batch in &batches {
-                self.check_producer_memory(&batch.header, options.now)?;
+                self.check_producer_memory(&batch.header, is_established, options.now)?;
             }
         }
         let appended = match options.condition {

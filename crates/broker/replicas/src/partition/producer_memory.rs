@@ -1,7 +1,8 @@
 //! Keeps the state of idempotent producers within `client.state.max.bytes` (ADR 46).
 //!
-//! Near the limit, idle producers expire early. At the limit, a leader refuses producers that the
-//! partition does not know. A producer that is active, or has an open transaction, always stays.
+//! Near the limit, idle producers expire early. At the limit, a leader refuses new producers, and
+//! somewhat later also those that are only new to the partition. A producer that is active, or has
+//! an open transaction, always stays.
 
 use std::sync::atomic::Ordering;
 
@@ -11,6 +12,7 @@ use gofka_core::ids::{ProducerId, Sequence};
 use gofka_core::record::{BatchHeader, BatchRejection};
 use gofka_core::time::TimestampMs;
 use gofka_node::log;
+use gofka_node::state_budget::GROWTH_PERCENT_MAX;
 use gofka_storage::PRODUCER_RETRY_TIME_MS;
 
 use super::partitions::Partitions;
@@ -30,6 +32,7 @@ impl Partition {
     pub(super) fn check_producer_memory(
         &self,
         header: &BatchHeader,
+        is_established: bool,
         now: TimestampMs,
     ) -> Result<(), BatchRejection> {
         if header.producer_id == ProducerId::NONE {
@@ -37,7 +40,7 @@ impl Partition {
         }
 
         let ProducerBudget { bytes, refused_at_ms } = &*self.shared.producer_budget;
-        let is_full = bytes.has_reached(100);
+        let is_full = bytes.has_reached(if is_established { GROWTH_PERCENT_MAX } else { 100 });
         let may_overtake = header.base_sequence > Sequence(0)
             && (now.0 - refused_at_ms.load(Ordering::Relaxed)).abs() < IN_FLIGHT_MS;
         if !(is_full || may_overtake) || self.log.knows_producer(header.producer_id) {

@@ -26,6 +26,7 @@ mod transaction;
 mod waiting;
 
 use std::sync::Arc;
+use std::sync::atomic::Ordering;
 use std::time::Duration;
 
 use gofka_auth::authorizer::{Operation, ResourceType};
@@ -102,6 +103,7 @@ pub async fn handle(context: &RequestContext, request: ProduceRequest) -> Outcom
     {
         return Outcome::Close;
     }
+    context.connection.has_produced.store(work.has_produced, Ordering::Relaxed);
     if work.lacked_memory {
         context.note_shortage(Resource::Memory, 1);
     }
@@ -141,6 +143,7 @@ enum AcksOne {
 }
 
 /// Stage one.
+#[expect(clippy::struct_excessive_bools, reason = "independent facts about a request")]
 struct Work {
     version: i16,
     now: TimestampMs,
@@ -156,6 +159,8 @@ struct Work {
     missed_leader: bool,
     /// A partition had no memory for a new producer.
     lacked_memory: bool,
+    /// The connection has had a batch appended.
+    has_produced: bool,
 }
 
 impl Work {
@@ -171,6 +176,7 @@ impl Work {
             deferred: Vec::new(),
             missed_leader: false,
             lacked_memory: false,
+            has_produced: context.connection.has_produced.load(Ordering::Relaxed),
         }
     }
 
@@ -229,6 +235,7 @@ impl Work {
         let index = data.index;
         let mut response = match self.append_partition(entry, data) {
             Ok((partition, appended)) => {
+                self.has_produced = true;
                 if self.waits_for(&partition) {
                     let (up_to, epoch) = (appended.commit_offset(), appended.epoch);
                     self.waiting.push(Waiting { partition, up_to, epoch, at });
@@ -265,7 +272,7 @@ impl Work {
             return Err(refuse(ErrorCode::InvalidTopicException));
         }
         let options = AppendOptions::client(self.now, self.version >= ZSTD_SINCE);
-        let mut options = options.with_acks(self.acks);
+        let mut options = options.with_acks(self.acks).established(self.has_produced);
         if let Some(transaction) = &self.transaction
             && let Some(seen) = transaction.look(partition.name())
         {

@@ -22,6 +22,7 @@ fn work(version: i16) -> Work {
         deferred: Vec::new(),
         missed_leader: false,
         lacked_memory: false,
+        has_produced: false,
     }
 }
 
