@@ -184,6 +184,7 @@ tests:
       - {series: 'gofka_overload_requests_total{job="gofka",instance="one",resource="cpu"}', values: "0+5x20"}
       - {series: 'gofka_overload_requests_total{job="gofka",instance="one",resource="disk"}', values: "0x10 90x10"}
     alert_rule_test:
+      - {alertname: GofkaOverloaded, eval_time: 9m}
       - alertname: GofkaOverloaded
         eval_time: 14m
         exp_alerts:
