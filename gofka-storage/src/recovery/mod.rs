@@ -119,6 +119,7 @@ pub(crate) fn load_files(
             .collect(),
         index_interval: u64::from(place.config.index_interval_bytes),
         contiguous: !place.config.cleanup_policy.compact && !before.compacted,
+        was_compacted: before.compacted,
         holes_are_synced: before.holes_are_synced,
         synced: before.recovery_point,
         durable_end,
@@ -167,6 +168,7 @@ pub(crate) fn load_files(
     })
 }
 
+#[expect(clippy::struct_excessive_bools, reason = "independent facts from different files")]
 struct Recovery<'a> {
     disk: Arc<Disk>,
     dir: PathBuf,
@@ -178,6 +180,8 @@ struct Recovery<'a> {
     index_interval: u64,
     /// Offsets have no gaps: the log was never compacted.
     contiguous: bool,
+    /// It may have gaps, whatever its cleanup policy is.
+    was_compacted: bool,
     /// Where it was compacted, all gaps are below the recovery point.
     holes_are_synced: bool,
     /// The recovery point: everything below was on the disk.

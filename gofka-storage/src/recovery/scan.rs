@@ -236,7 +236,12 @@ impl Recovery<'_> {
         loop {
             let found = batches.next_batch()?;
             if let Some((placed, marker)) = doubtful.take() {
-                if matches!(found, Found::Bad(_)) && is_overlapped(segment, &placed)? {
+                let has_moved = match found {
+                    Found::Bad(_) => is_overlapped(segment, &placed)?,
+                    Found::End | Found::Zeros => self.has_last_batch_moved(at, &placed.header),
+                    Found::Batch(..) | Found::Old(_) => false,
+                };
+                if has_moved {
                     return Ok((size, End::Bad(BadBatch::AfterGap)));
                 }
                 self.enter(segment, &placed.header, marker, placed.position)?;
@@ -249,7 +254,8 @@ impl Recovery<'_> {
                 Found::Batch(position, batch) => {
                     let marker = EndTransactionMarker::of(&batch.header, batch.payload);
                     // A gap below the recovery point is accepted.
-                    let may_have_moved = self.contiguous || batch.header.base_offset >= self.synced;
+                    let may_have_moved =
+                        self.contiguous || batch.header.next_offset() > self.synced;
                     if may_have_moved && batch.header.base_offset != self.end {
                         doubtful = Some((BatchPosition { position, header: batch.header }, marker));
                         continue;
@@ -281,6 +287,16 @@ impl Recovery<'_> {
     fn leaves_gap(&self, at: usize, header: &BatchHeader) -> bool {
         let follows = header.base_offset == self.end || header.next_offset() <= self.synced;
         self.is_contiguous(at) && !follows
+    }
+
+    /// The same for the last batch of a log with compaction, which no later batch contradicts. The
+    /// gap before it is a flipped bit if the batch would end at the recovery point without the gap,
+    /// or if the log has had no gap so far.
+    fn has_last_batch_moved(&self, at: usize, header: &BatchHeader) -> bool {
+        let unmoved_end = self.end.plus(i64::from(header.last_offset_delta) + 1);
+        let has_no_gaps = self.holes_are_synced && !self.was_compacted;
+
+        at + 1 == self.segments.len() && (unmoved_end == self.synced || has_no_gaps)
     }
 
     /// Whether what was between here and a segment that begins at `offset` was never compacted, but

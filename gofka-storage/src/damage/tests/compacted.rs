@@ -151,3 +151,28 @@ fn a_log_with_a_corrupt_manifest_stays_unverified_until_it_is_copied() {
     assert_eq!(replica.log.unverified_end(), None);
     assert_eq!(values(&replica), values(&source));
 }
+
+#[test]
+fn a_flipped_bit_in_the_offset_of_the_last_batch_moves_no_record() {
+    for end in [Replica::stop, Replica::kill] {
+        // The batch moves from offset 8 to 65,544, or by less than its length to 9.
+        for byte in [5, 7] {
+            let replica = Replica::open(Home::in_memory(compacted()));
+            for _ in 0..3 {
+                let records = ["a", "b", "c", "d"].map(|key| (key, Some("value"), NOW.0));
+                append(&replica.log, &batch_of(&records));
+            }
+            let size = replica.log.size_bytes() as usize;
+            let home = end(replica);
+
+            let path = &segments(&home)[0].1;
+            let mut bytes = fs::read(path).unwrap();
+            bytes[size / 3 * 2 + byte] ^= 1;
+            fs::write(path, bytes).unwrap();
+
+            let replica = Replica::open(home);
+            assert_eq!(replica.log.log_end_offset(), Offset(8));
+            assert_eq!(replica.log.lost_end(), Some(Offset(12)));
+        }
+    }
+}
