@@ -109,12 +109,19 @@ impl Recovery<'_> {
         // The last batch is truncated, but its offsets may have been acknowledged.
         if was_complete
             && let Some(header) = batches.header_at(invalid)?
-            && header.base_offset == self.end
+            && self.was_at_end(&header)
             && header.last_offset_delta.checked_add(1) == Some(header.record_count)
         {
-            self.durable_end = self.durable_end.max(header.next_offset());
+            self.durable_end = self.durable_end.max(self.end.plus(i64::from(header.record_count)));
         }
         Ok(None)
+    }
+
+    /// Whether the batch began at the log's end, apart from one flipped bit. After compaction, such
+    /// a difference can also be a copied gap whose append was interrupted.
+    fn was_at_end(&self, header: &BatchHeader) -> bool {
+        let flipped_bits = (header.base_offset.0 ^ self.end.0).count_ones();
+        flipped_bits == 0 || flipped_bits == 1 && !self.was_compacted
     }
 
     /// Continues with the next segment if this one ends too early, and no crash explains that.
@@ -290,13 +297,14 @@ impl Recovery<'_> {
     }
 
     /// The same for the last batch of a log with compaction, which no later batch contradicts. The
-    /// gap before it is a flipped bit if the batch would end at the recovery point without the gap,
-    /// or if the log has had no gap so far.
+    /// gap before it is a flipped bit if the batch would end at the recovery point without the gap.
+    /// Any other gap above that point is a flipped bit too, or part of an interrupted append.
     fn has_last_batch_moved(&self, at: usize, header: &BatchHeader) -> bool {
         let unmoved_end = self.end.plus(i64::from(header.last_offset_delta) + 1);
-        let has_no_gaps = self.holes_are_synced && !self.was_compacted;
+        let ends_synced_gap = self.was_compacted && header.base_offset == self.synced;
+        let is_unsynced_gap = self.holes_are_synced && !ends_synced_gap;
 
-        at + 1 == self.segments.len() && (unmoved_end == self.synced || has_no_gaps)
+        at + 1 == self.segments.len() && (unmoved_end == self.synced || is_unsynced_gap)
     }
 
     /// Whether what was between here and a segment that begins at `offset` was never compacted, but

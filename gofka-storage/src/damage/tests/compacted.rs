@@ -176,3 +176,36 @@ fn a_flipped_bit_in_the_offset_of_the_last_batch_moves_no_record() {
         }
     }
 }
+
+#[test]
+fn a_flipped_offset_above_the_recovery_point_moves_no_record() {
+    for (config, has_gaps) in [(config(), false), (compacted(), false), (compacted(), true)] {
+        for byte in [5, 7] {
+            let replica = if has_gaps {
+                with_tombstone()
+            } else {
+                Replica::open(Home::in_memory(config.clone()))
+            };
+            assert!(!has_gaps || compact(&replica, 0));
+            let replica = Replica::open(replica.stop());
+            replica.dirs.note_registration(1).unwrap();
+
+            let records = ["a", "b", "c", "d"].map(|key| (key, Some("value"), NOW.0));
+            let batch = batch_of(&records);
+            append(&replica.log, &batch);
+            let start = replica.log.log_end_offset();
+            append(&replica.log, &batch);
+            let Replica { dirs, log, home } = replica;
+            drop((dirs, log));
+
+            let (_, path) = segments(&home).pop().unwrap();
+            let mut bytes = fs::read(&path).unwrap();
+            bytes[batch.header.size() + byte] ^= 1;
+            fs::write(path, bytes).unwrap();
+
+            let replica = Replica::open(home);
+            assert_eq!(replica.log.log_end_offset(), start);
+            assert_eq!(replica.log.lost_end(), (!has_gaps).then_some(start.plus(4)));
+        }
+    }
+}
