@@ -9,7 +9,7 @@ use gofka_admin::mirrors::{cut_over_notes, describe, item_list, mirror_list, top
 use gofka_admin::moves::{self, Move, MoveKind};
 use gofka_admin::storage::Reports;
 use gofka_admin::storage::lists::{node_list, partition_list};
-use gofka_admin::{Result, balancer, clock, shortages, slow_requests, trace};
+use gofka_admin::{Result, balancer, clock, node_facts, slow_requests, trace};
 use gofka_balance::Request;
 use gofka_client::blocking::Client;
 use gofka_core::tagged_fields::HISTORY;
@@ -41,7 +41,7 @@ pub(crate) fn nodes(settings: &ClientSettings) -> Result<Value> {
 
     // A node that has just failed to respond would delay the page a second time.
     let timeout = if sizes.failures.is_empty() { SHORT_WAIT } else { SHORT_WAIT / 4 };
-    status["shortages"] = json!(shortages::query(&mut client, timeout)?);
+    status["shortages"] = json!(node_facts::shortages(&mut client, timeout)?);
     Ok(status)
 }
 

@@ -2,10 +2,9 @@
 
 use std::time::Duration;
 
-use bytes::Bytes;
+use gofka_admin::node_facts;
 use gofka_client::blocking::{Client, wait};
-use gofka_core::tagged_fields::{NODE_FACTS, NodeFacts};
-use kafka_protocol::messages::DescribeLogDirsRequest;
+use gofka_core::tagged_fields::NodeFacts;
 
 use super::findings::Findings;
 
@@ -14,13 +13,8 @@ const FENCED_TIMEOUT: Duration = Duration::from_secs(2);
 
 /// Reports a fenced node, with the reason if the node can tell it.
 pub(super) fn check_fenced(client: &mut Client, id: i32, findings: &mut Findings) {
-    let request = DescribeLogDirsRequest::default()
-        .with_topics(Some(Vec::new()))
-        .with_unknown_tagged_field(NODE_FACTS, Bytes::new());
-    let facts: Option<NodeFacts> = wait(client.ask_registered(id, 4, &request, FENCED_TIMEOUT))
-        .and_then(|response| {
-            serde_json::from_slice(response.unknown_tagged_fields.get(&NODE_FACTS)?).ok()
-        });
+    let response = wait(client.ask_registered(id, 4, &node_facts::request(), FENCED_TIMEOUT));
+    let facts = response.as_ref().and_then(node_facts::parse);
     let check = format!("node {id}: address");
     if let Some(facts) = facts.filter(|facts| facts.node == id) {
         findings.wrong(check, "the node is running, but the controller has fenced it");

@@ -15,15 +15,14 @@ mod storage;
 
 use std::collections::BTreeMap;
 
-use bytes::Bytes;
 use clap::Parser;
 use gofka_admin::storage::Reports;
-use gofka_admin::{Result, clock, cluster_status, fail, security};
+use gofka_admin::{Result, clock, cluster_status, fail, node_facts, security};
 use gofka_client::blocking::{Client, wait};
 use gofka_client::explanations::explained;
 use gofka_client::{Connection, dial, name_of};
 use gofka_core::security::{EXPOSED_CA_KEY, PlainAccess, SecurityRequest, SecurityStatus};
-use gofka_core::tagged_fields::{NODE_FACTS, NodeFacts};
+use gofka_core::tagged_fields::NodeFacts;
 use kafka_protocol::messages::describe_configs_request::DescribeConfigsResource;
 use kafka_protocol::messages::metadata_response::MetadataResponseTopic;
 use kafka_protocol::messages::{
@@ -152,15 +151,14 @@ fn check_node(
         return Ok(());
     }
     let version = 4;
-    let mut request = DescribeLogDirsRequest::default().with_topics(Some(Vec::new()));
-    if connection.supports::<DescribeLogDirsRequest>(2) {
-        request.unknown_tagged_fields.insert(NODE_FACTS, Bytes::new());
+    let mut request = node_facts::request();
+    if !connection.supports::<DescribeLogDirsRequest>(2) {
+        request.unknown_tagged_fields.clear();
     }
     let before_ms = clock::now().0;
     let response = connection.call(version, &request)?;
     let after_ms = clock::now().0;
-    let facts = response.unknown_tagged_fields.get(&NODE_FACTS);
-    let facts = facts.and_then(|json| serde_json::from_slice::<NodeFacts>(json).ok());
+    let facts = node_facts::parse(&response);
     if let Some(other) = facts.as_ref().map(|facts| facts.node).filter(|other| *other != id) {
         let detail =
             format!("the node advertises {address}, but that address belongs to node {other}");

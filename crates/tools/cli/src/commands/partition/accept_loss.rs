@@ -2,13 +2,12 @@
 
 use std::collections::{BTreeSet, HashMap};
 
-use bytes::Bytes;
 use clap::Args;
-use gofka_admin::{List, Result, fail};
+use gofka_admin::{List, Result, fail, node_facts};
 use gofka_client::blocking::Client;
-use gofka_core::tagged_fields::{ACCEPT_LOSS, DamagedReplica, NODE_FACTS, NodeFacts};
+use gofka_core::tagged_fields::{ACCEPT_LOSS, DamagedReplica, NodeFacts};
 use gofka_core::user_messages;
-use kafka_protocol::messages::{AlterReplicaLogDirsRequest, DescribeLogDirsRequest};
+use kafka_protocol::messages::AlterReplicaLogDirsRequest;
 
 use super::elect::print_if_any;
 use super::selection::Selection;
@@ -100,14 +99,10 @@ impl AcceptLoss {
 }
 
 fn damaged_replicas(client: &mut Client, node: i32) -> Result<Vec<DamagedReplica>> {
-    let request = DescribeLogDirsRequest::default()
-        .with_topics(Some(Vec::new()))
-        .with_unknown_tagged_field(NODE_FACTS, Bytes::new());
-    let response = client.node(node)?.call(4, &request)?;
+    let response = client.node(node)?.call(4, &node_facts::request())?;
 
-    let facts = response.unknown_tagged_fields.get(&NODE_FACTS);
-    match facts.map(|json| serde_json::from_slice(json)) {
-        Some(Ok(NodeFacts { damaged_replicas: Some(damaged), .. })) => Ok(damaged),
+    match node_facts::parse(&response) {
+        Some(NodeFacts { damaged_replicas: Some(damaged), .. }) => Ok(damaged),
         _ => fail!(
             "node {node} does not list its damaged replicas: this command needs a later release \
              than Gofka 0.5.0, and the Describe and Alter permissions on the cluster"
