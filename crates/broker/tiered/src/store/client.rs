@@ -24,8 +24,6 @@ use super::settings::{Credentials, Location, Provider, StoreSettings};
 use super::{Condition, Download, Listing, Response, Store, Version, directory};
 use crate::error::StoreError;
 
-/// An upload gets one more timeout for each multiple of this size.
-const BYTES_PER_TIMEOUT: usize = 8 << 20;
 /// The callers try again later, so a request gives up soon.
 const RETRIES: usize = 2;
 /// A server's error page is cut to this many characters.
@@ -231,7 +229,7 @@ impl Store for Client {
         let bytes: usize = parts.iter().map(Bytes::len).sum();
         let (store, path, key) = (self.store.clone(), self.path(key), key.to_owned());
         let root = self.directory.clone();
-        self.deadline.times(1 + (bytes / BYTES_PER_TIMEOUT) as u32).within(async move {
+        self.deadline.upload_within(bytes, async move {
             if let Some(root) = root {
                 directory::protect(root, &key).await?;
             }
