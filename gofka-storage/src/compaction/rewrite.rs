@@ -33,6 +33,9 @@ use std::sync::Arc;
 
 /// Bytes collected before they are written: few enough to be in the core's own cache still.
 const CHUNK: usize = 256 << 10;
+/// The new segment is synced after this many bytes. One sync of all of it would hold up the syncs of
+/// clients' records for seconds on a slow disk.
+const SYNC_STEP_BYTES: u64 = 4 << 20;
 
 impl Log {
     /// Cleans one group of segments.
@@ -366,9 +369,14 @@ impl Output {
     }
 
     fn write(&mut self) -> Result<(), StorageError> {
+        let size_before = self.segment.size();
         self.segment.write(&mut [IoSlice::new(&self.buffer)])?;
-        self.segment.publish(self.segment.size() + self.buffer.len() as u64);
+        self.segment.publish(size_before + self.buffer.len() as u64);
         self.buffer.clear();
+
+        if self.segment.size() / SYNC_STEP_BYTES > size_before / SYNC_STEP_BYTES {
+            self.segment.log.sync()?;
+        }
         Ok(())
     }
 

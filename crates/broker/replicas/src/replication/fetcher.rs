@@ -24,6 +24,7 @@ use tokio::time::Instant;
 use super::apply::{Work, apply};
 use super::assigned::{Assigned, Follower};
 use super::catch_up::Round;
+use super::copy_steps::{Copied, CopySteps};
 use super::options::ANSWER_LIMIT;
 use super::session::{Key, Session};
 use super::stream::Handover;
@@ -59,6 +60,9 @@ pub(super) struct Fetcher {
 struct FetcherState {
     followers: HashMap<Key, Follower>,
     session: Session,
+    /// Whether any of `followers` is not in sync.
+    is_copying: bool,
+    steps: CopySteps,
     /// Partitions that may have moved since the last fetch.
     moved: Vec<Key>,
     /// In-sync partitions whose last response had no error: the stream can take them over.
@@ -87,7 +91,8 @@ impl Fetcher {
                     let next = FetcherState::new(&self.not_streamed(), &state.rounds);
                     let mut session = state.session;
                     session.restart();
-                    state = FetcherState { session, ..next };
+                    let steps = if next.is_copying { state.steps } else { CopySteps::new() };
+                    state = FetcherState { session, steps, ..next };
                 }
                 Some(false) => return,
             }
@@ -127,6 +132,10 @@ impl Fetcher {
     /// One fetch, or a pause where there is nothing to fetch. Sets `ends_soon` while it waits for
     /// a response that the leader sends at once.
     async fn fetch(&self, state: &mut FetcherState, ends_soon: &AtomicBool, arrivals: &Arrivals) {
+        if state.steps.is_step_full() {
+            state.steps.end_step().await;
+        }
+
         let now = timer_now();
         state.wake(now);
         if self.syncs {
@@ -150,13 +159,18 @@ impl Fetcher {
         let is_first = std::mem::take(&mut state.is_new);
         let wait = if is_first { Duration::ZERO } else { wait };
         ends_soon.store(is_first, Ordering::Relaxed);
-        let body = wire::encode(&self.options, &request, wait);
+        let max_bytes = if state.is_copying { state.steps.fetch_bytes_max() } else { i32::MAX };
+        let body = wire::encode(&self.options, &request, wait, max_bytes);
         let limit = wait + ANSWER_LIMIT;
         let answer =
             self.options.links.transfer(self.leader, wire::FETCH, body, limit, arrivals).await;
         match answer {
             Ok(body) => {
-                self.take(state, body).await;
+                let bytes = body.len() as u64;
+                let copied = self.take(state, body).await;
+                if state.is_copying {
+                    state.steps.note(copied, bytes, now.elapsed());
+                }
                 // Those that were tried again, and have not failed again.
                 state.resting.retain(|_, (until, _)| *until > now);
                 self.hand_over(state);
@@ -232,8 +246,8 @@ impl Fetcher {
         tokio::time::sleep(pause).await;
     }
 
-    /// Takes in an answer.
-    async fn take(&self, state: &mut FetcherState, body: Bytes) {
+    /// Applies a response, and returns what it had for replicas that are not in sync.
+    async fn take(&self, state: &mut FetcherState, body: Bytes) -> Vec<Copied> {
         let response = match wire::decode(body) {
             Some(response) if response.error == ErrorCode::None => response,
             Some(response) => {
@@ -244,17 +258,19 @@ impl Fetcher {
                 if response.error != ErrorCode::FetchSessionIdNotFound {
                     self.pause(state, &error).await;
                 }
-                return;
+                return Vec::new();
             }
             None => {
                 let error = PeerError::NoAnswer("the response could not be decoded".to_owned());
-                return self.pause(state, &error).await;
+                self.pause(state, &error).await;
+                return Vec::new();
             }
         };
         state.failures = 0;
         state.session.answered(response.session_id);
         state.is_idle = response.partitions.is_empty();
         let (mut work, mut keys) = (Vec::with_capacity(response.partitions.len()), Vec::new());
+        let mut copied = Vec::new();
         for answered in response.partitions {
             let asked = state.session.asked(&answered.key);
             let follower = asked.and_then(|asked| state.follower(&answered, &asked));
@@ -263,6 +279,9 @@ impl Fetcher {
                 if let Some(limit) = follower.limit {
                     // The next look has it rest.
                     self.options.partitions.take(bytes, limit);
+                }
+                if !follower.is_in_sync {
+                    copied.push(Copied { partition: follower.partition.clone(), bytes });
                 }
                 let may_have_holes = !follower.is_in_sync && follower.partition.log().has_gaps();
                 let FetchedPartition { key, answer, records, .. } = answered;
@@ -284,6 +303,7 @@ impl Fetcher {
                 state.fail(key, self.options.settings.backoff_max);
             }
         }
+        copied
     }
 }
 
@@ -303,6 +323,8 @@ impl FetcherState {
             moved: followers.keys().copied().collect(),
             followers,
             session: Session::new(),
+            is_copying: assigned.iter().any(|follower| !follower.is_in_sync),
+            steps: CopySteps::new(),
             caught_up: HashSet::new(),
             rounds,
             resting: HashMap::new(),

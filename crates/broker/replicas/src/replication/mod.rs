@@ -12,6 +12,7 @@ mod arrivals;
 mod assign;
 mod assigned;
 mod catch_up;
+mod copy_steps;
 mod fetcher;
 mod isr;
 mod leader_lease;

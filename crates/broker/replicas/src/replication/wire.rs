@@ -57,8 +57,14 @@ pub(super) struct Response {
     pub(super) partitions: Vec<FetchedPartition>,
 }
 
-/// The body of `request`, which waits for records at most so long.
-pub(super) fn encode(options: &ReplicationOptions, request: &Request, wait: Duration) -> Vec<u8> {
+/// The body of `request`, which waits for records at most so long, and asks for `max_bytes` unless
+/// the settings allow less.
+pub(super) fn encode(
+    options: &ReplicationOptions,
+    request: &Request,
+    wait: Duration,
+    max_bytes: i32,
+) -> Vec<u8> {
     let settings = &options.settings;
     let mut topics: Vec<FetchTopic> = Vec::new();
     for ((topic, index), following) in &request.changed {
@@ -78,7 +84,7 @@ pub(super) fn encode(options: &ReplicationOptions, request: &Request, wait: Dura
         .with_replica_state(replica)
         .with_max_wait_ms(i32::try_from(wait.as_millis()).unwrap_or(i32::MAX))
         .with_min_bytes(settings.min_bytes)
-        .with_max_bytes(settings.response_max_bytes)
+        .with_max_bytes(settings.response_max_bytes.min(max_bytes))
         .with_session_id(request.session_id)
         .with_session_epoch(request.session_epoch)
         .with_topics(topics)

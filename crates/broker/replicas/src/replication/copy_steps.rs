@@ -1,0 +1,162 @@
+//! Divides the copying of replicas that are not in sync into short steps (ADR 46).
+//!
+//! A step fetches records and syncs them. Its size follows its duration, so a client's write waits
+//! for about one step on a link or a disk of any speed. There is no pause between steps, so a copy
+//! always advances.
+
+use std::collections::HashMap;
+use std::sync::Arc;
+use std::time::Duration;
+
+use gofka_node::clock::timer_now;
+
+use super::session::Key;
+use crate::partition::Partition;
+
+/// How much longer a step may take than the quickest one, which shows the mere latency.
+const STEP_TIME: Duration = Duration::from_millis(100);
+const STEP_BYTES_MIN: u64 = 64 << 10;
+/// Fewer bytes of one partition are not worth a sync of their own.
+const SYNCED_BYTES_MIN: u64 = STEP_BYTES_MIN / 4;
+/// A disk that hangs must not stop the fetcher's partitions on other disks.
+const SYNC_WAIT_MAX: Duration = Duration::from_secs(1);
+
+/// The steps of one fetcher.
+#[derive(Debug)]
+pub(super) struct CopySteps {
+    size: StepSize,
+    /// What the current step has fetched, and how long that took.
+    bytes: u64,
+    time: Duration,
+    unsynced: HashMap<Key, Arc<Partition>>,
+}
+
+/// What one response has brought for a replica that is not in sync.
+pub(super) struct Copied {
+    pub(super) partition: Arc<Partition>,
+    pub(super) bytes: u64,
+}
+
+impl CopySteps {
+    pub(super) fn new() -> Self {
+        Self { size: StepSize::new(), bytes: 0, time: Duration::ZERO, unsynced: HashMap::new() }
+    }
+
+    /// The most that a response should have.
+    pub(super) fn fetch_bytes_max(&self) -> i32 {
+        i32::try_from(self.size.bytes).unwrap_or(i32::MAX)
+    }
+
+    /// Notes a response that was fetched and appended within `time`.
+    pub(super) fn note(&mut self, copied: Vec<Copied>, response_bytes: u64, time: Duration) {
+        let is_behind = |one: &Copied| one.partition.lacks().is_some_and(|records| records > 0);
+        if response_bytes < self.size.bytes / 2 && !copied.iter().any(is_behind) {
+            // The replicas have caught up or are throttled, so the time was spent waiting.
+            return;
+        }
+
+        self.bytes += response_bytes;
+        self.time += time;
+        for Copied { partition, bytes } in copied {
+            if bytes >= SYNCED_BYTES_MIN {
+                self.unsynced.insert(partition.id(), partition);
+            }
+        }
+    }
+
+    /// Whether the step has about its size. A response ends before a batch that does not fit.
+    pub(super) fn is_step_full(&self) -> bool {
+        self.bytes >= self.size.bytes / 2
+    }
+
+    /// Syncs the records of the step, and begins the next one.
+    pub(super) async fn end_step(&mut self) {
+        let began = timer_now();
+        let syncs = self.unsynced.values().map(|partition| {
+            // A partition whose sync fails has closed, and is not fetched.
+            partition.synced(partition.log().log_end_offset())
+        });
+        drop(tokio::time::timeout(SYNC_WAIT_MAX, futures_util::future::join_all(syncs)).await);
+
+        self.size.adapt(self.bytes, self.time + began.elapsed());
+        self.bytes = 0;
+        self.time = Duration::ZERO;
+        self.unsynced.clear();
+    }
+}
+
+#[derive(Debug)]
+struct StepSize {
+    bytes: u64,
+    quickest: Duration,
+}
+
+impl StepSize {
+    fn new() -> Self {
+        Self { bytes: STEP_BYTES_MIN, quickest: Duration::MAX }
+    }
+
+    /// Learns from a step that has copied `bytes` within `time`.
+    fn adapt(&mut self, bytes: u64, time: Duration) {
+        let time = time.max(Duration::from_millis(1));
+        self.quickest = self.quickest.min(time);
+
+        let fitting = bytes as f64 * (self.quickest + STEP_TIME).div_duration_f64(time);
+        self.bytes = (fitting as u64).clamp(STEP_BYTES_MIN, 2 * self.bytes);
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::partition::AppendOptions;
+    use crate::partition::testing::{NOW, batch};
+    use crate::partition::testing_pair::{BOTH, fetch, pair};
+
+    #[tokio::test]
+    async fn a_step_ends_with_a_sync_even_if_a_throttle_has_interrupted_it() {
+        let (leader, follower) = pair("page-cache", &BOTH).await;
+        leader.partition(0).append(batch(1), AppendOptions::client(NOW, true)).unwrap();
+        fetch(&leader, &follower).await;
+        let partition = follower.partition(0);
+
+        let mut steps = CopySteps::new();
+        let copied = Copied { partition: partition.clone(), bytes: STEP_BYTES_MIN };
+        steps.note(vec![copied], STEP_BYTES_MIN, Duration::ZERO);
+        steps.note(Vec::new(), 0, Duration::ZERO);
+        assert!(steps.is_step_full() && steps.unsynced.contains_key(&partition.id()));
+
+        steps.end_step().await;
+        assert!(!steps.is_step_full() && steps.unsynced.is_empty());
+    }
+
+    /// The duration of the 30th step, in milliseconds.
+    fn settle(size: &mut StepSize, latency_ms: u64, bytes_per_ms: u64) -> u64 {
+        let mut time_ms = 0;
+        for _ in 0..30 {
+            time_ms = latency_ms + size.bytes / bytes_per_ms;
+            size.adapt(size.bytes, Duration::from_millis(time_ms));
+        }
+        time_ms
+    }
+
+    #[test]
+    fn a_step_takes_a_tenth_of_a_second_beyond_the_latency_at_any_speed() {
+        for latency_ms in [1, 10, 200] {
+            for bytes_per_ms in [20_000, 1_000_000] {
+                let time_ms = settle(&mut StepSize::new(), latency_ms, bytes_per_ms);
+                assert!((95..=105).contains(&(time_ms - latency_ms)), "{latency_ms}: {time_ms}");
+            }
+        }
+    }
+
+    #[test]
+    fn steps_shrink_when_clients_take_the_capacity_but_never_end() {
+        let mut size = StepSize::new();
+        settle(&mut size, 1, 20_000);
+        assert!(size.bytes > 1_900_000);
+
+        settle(&mut size, 1, 10);
+        assert_eq!(size.bytes, STEP_BYTES_MIN);
+    }
+}
