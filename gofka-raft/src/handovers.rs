@@ -35,6 +35,7 @@ pub struct Handovers {
     clock: Arc<dyn Fn() -> Now + Send + Sync>,
     state: Mutex<State>,
     noted: Notify,
+    leader_return: Notify,
     replicated_bytes: AtomicU64,
 }
 
@@ -61,6 +62,7 @@ impl Handovers {
             clock,
             state: Mutex::new(state),
             noted: Notify::new(),
+            leader_return: Notify::new(),
             replicated_bytes: AtomicU64::new(0),
         }
     }
@@ -84,6 +86,16 @@ impl Handovers {
             peers.push(Peer { node: *node, severity });
         }
         state.policies[symptom as usize].decide(&peers, self.now())
+    }
+
+    /// Waits until the active controller wants this broker to return partitions to their preferred
+    /// leaders.
+    pub async fn leader_return_requested(&self) {
+        self.leader_return.notified().await;
+    }
+
+    pub(crate) fn request_leader_return(&self) {
+        self.leader_return.notify_one();
     }
 
     /// Counts records that have arrived from a leader. They tell a full link from a broken one.
@@ -129,7 +141,7 @@ async fn survey(node: &Node) {
 }
 
 async fn ask(node: &Node, broker: &BrokerImage) -> (NodeId, Severities) {
-    if !broker.reports_symptoms() {
+    if !broker.coordinates_handovers() {
         return (broker.id, Some(Vec::new()));
     }
     let Some(member) = node.member(broker.id) else { return (broker.id, None) };

@@ -15,20 +15,15 @@ use gofka_core::leader_lease::times::BROKER_LEASE;
 use gofka_core::time::MonotonicMs;
 use tokio::sync::Notify;
 
+use crate::leader_return::{self, LeaderReturn};
 use crate::membership::{DeadBrokers, Voters};
 use crate::node::Node;
 use crate::propose::Proposer;
 use crate::raft::node_of;
-use crate::requests::{BalanceLeaders, FenceBroker, FinalizeFeatures, RaiseReplication};
+use crate::requests::{FenceBroker, FinalizeFeatures, RaiseReplication};
 
 /// The most partitions that get more replicas at the same time.
 const COPIED_AT_ONCE: usize = 50;
-/// Leaders that change with one decision.
-const ELECTED_AT_ONCE: usize = 1000;
-/// Kubernetes' DNS and a Java client each cache an address for 30 s.
-const DNS_CACHE_TIME: Duration = Duration::from_secs(60);
-/// A broker that keeps restarting delays the election of preferred leaders for this many intervals.
-const POSTPONEMENTS_MAX: u32 = 10;
 /// Between two checks of the brokers.
 const CHECK_PAUSE: Duration = Duration::from_millis(50);
 /// Between two checks, where no lease of a broker can end before the next one.
@@ -59,6 +54,15 @@ pub(crate) fn configured_extra_time(layers: &ConfigLayers<'_>) -> Duration {
 impl LeaderTasks {
     /// Does the tasks whenever this member leads.
     pub(crate) async fn run(self) {
+        // A slow broker must not delay the checks.
+        let elections_due = Notify::new();
+        tokio::select! {
+            () = self.check(&elections_due) => {}
+            () = leader_return::run(&self.node, &self.proposer, &elections_due) => {}
+        }
+    }
+
+    async fn check(&self, elections_due: &Notify) {
         let node = &self.node;
         // Every decision here uses these metrics: raft publishes its other metrics later, and
         // nothing would wake this task again.
@@ -67,6 +71,7 @@ impl LeaderTasks {
         let mut leases: Option<(u64, BrokerLeases)> = None;
         let mut predecessor = None;
         let mut partitions = PartitionChecks::default();
+        let mut leader_return = LeaderReturn::default();
         loop {
             let leader = metrics.borrow_and_update().current_leader.map(node_of);
             let other = leader.filter(|leader| *leader != node.id);
@@ -89,6 +94,9 @@ impl LeaderTasks {
                     self.fence_lost(&current).await;
                     self.voters.raise_voters().await;
                     partitions.look_after(node, &self.proposer).await;
+                    if leader_return.is_due(node, &self.proposer.fixed) {
+                        elections_due.notify_one();
+                    }
                     let can_be_lost = !self.lost(&current, RARE_CHECK_PAUSE).is_empty();
                     Some(if can_be_lost { CHECK_PAUSE } else { RARE_CHECK_PAUSE })
                 }
@@ -154,47 +162,15 @@ impl LeaderTasks {
 struct PartitionChecks {
     /// The metadata in which no partition lacked a copy.
     complete_at: Option<Offset>,
-    balanced: MonotonicMs,
-    /// The epoch of the latest registration of a broker, and when it was first seen.
-    registered: (i64, MonotonicMs),
 }
 
 impl PartitionChecks {
-    /// Whether to elect preferred leaders now. A broker that has just registered with
-    /// `newest_epoch` may have an address that the clients' DNS caches do not know yet.
-    fn is_time_to_balance(
-        &mut self,
-        newest_epoch: i64,
-        interval: Duration,
-        now: MonotonicMs,
-    ) -> bool {
-        if self.registered.0 != newest_epoch {
-            self.registered = (newest_epoch, now);
-        }
-        let waited = now.since(self.balanced);
-        let is_settled = now.since(self.registered.1) >= DNS_CACHE_TIME.min(interval);
-        waited >= interval && (is_settled || waited >= interval.saturating_mul(POSTPONEMENTS_MAX))
-    }
-
-    /// Adds the replicas that a larger cluster can have, and elects preferred leaders.
+    /// Adds the replicas that a larger cluster can have.
     async fn look_after(&mut self, node: &Node, proposer: &Proposer) {
         let image = node.image();
         if self.complete_at != Some(image.offset) {
             let lacking = proposer.request(RaiseReplication { most: COPIED_AT_ONCE }).await;
             self.complete_at = lacking.is_ok_and(|lacking| lacking == 0).then_some(image.offset);
-        }
-        let layers = image.broker_layers(node.id, &proposer.fixed);
-        let seconds =
-            layers.number(broker_setting::LEADER_IMBALANCE_CHECK_INTERVAL_SECONDS).unwrap_or(300);
-        let now = node.now();
-        let newest_epoch = image.brokers.values().map(|broker| broker.epoch).max().unwrap_or(0);
-        if !self.is_time_to_balance(newest_epoch, Duration::from_secs(seconds), now) {
-            return;
-        }
-        self.balanced = now;
-        if layers.is_on(broker_setting::AUTO_LEADER_REBALANCE_ENABLE) {
-            let balance = || proposer.request(BalanceLeaders { most: ELECTED_AT_ONCE });
-            while balance().await.unwrap_or(false) {}
         }
     }
 }
@@ -213,15 +189,6 @@ mod tests {
     use super::*;
     use crate::image::MetadataImage;
 
-    /// The second of the first election, with the newest broker epoch at each second.
-    fn first_election(epoch_at: fn(u64) -> i64) -> Option<u64> {
-        let mut checks = PartitionChecks::default();
-        (0..10_000).find(|second| {
-            let now = MonotonicMs(0).after(Duration::from_secs(*second));
-            checks.is_time_to_balance(epoch_at(*second), Duration::from_secs(300), now)
-        })
-    }
-
     #[test]
     fn only_an_explicit_and_longer_session_timeout_lengthens_the_leases() {
         for (value, expected_ms) in
@@ -234,12 +201,5 @@ mod tests {
             let extra_time = configured_extra_time(&image.broker_layers(NodeId(0), &fixed));
             assert_eq!(extra_time.as_millis(), expected_ms, "{value:?}");
         }
-    }
-
-    #[test]
-    fn preferred_leaders_wait_for_a_restarted_broker_but_not_for_ever() {
-        assert_eq!(first_election(|_| 1), Some(300));
-        assert_eq!(first_election(|second| if second < 290 { 1 } else { 2 }), Some(350));
-        assert_eq!(first_election(|second| (second / 10).cast_signed()), Some(3_000));
     }
 }

@@ -11,6 +11,7 @@ pub mod decisions;
 mod election;
 mod handovers;
 pub mod image;
+mod leader_return;
 mod leader_tasks;
 mod log;
 pub mod long_work;

@@ -12,6 +12,7 @@ use std::time::Duration;
 
 use futures_util::stream::FuturesUnordered;
 use futures_util::{StreamExt, future};
+use gofka_core::disk_stall::SUSPECT_WAIT;
 use gofka_core::ids::NodeId;
 use openraft::ServerState;
 
@@ -29,8 +30,6 @@ const QUESTION_TIMEOUT: Duration = Duration::from_secs(5);
 const SUCCESSION_TIMEOUT: Duration = Duration::from_secs(4);
 /// A voter that has taken no entries for this long cannot vote: its disk is full or hangs.
 const VOTER_SILENCE: Duration = Duration::from_secs(10);
-/// A voter whose disk has taken this long may be about to stall too.
-const DISK_WAIT_MAX: Duration = Duration::from_secs(1);
 /// Before the same member resigns again: it may be the role that makes a member slow.
 const RESIGNATION_PAUSE: Duration = Duration::from_secs(30);
 /// After a check that has found no reason.
@@ -120,7 +119,7 @@ async fn has_successor(node: &Node) -> bool {
 pub(crate) async fn can_lead(node: &Node, leader: NodeId) -> bool {
     let is_quick = async || round_trip(node, Some(leader)).await <= QUICK_ROUND_TRIP;
     let disk = node.log.disk_space();
-    if !node.has_vote() || !disk.can_write() || disk.pending_io.wait() >= DISK_WAIT_MAX {
+    if !node.has_vote() || !disk.can_write() || disk.pending_io.wait() >= SUSPECT_WAIT {
         return false;
     }
 

@@ -243,7 +243,8 @@ impl RpcServer {
             | PeerApi::CanLead
             | PeerApi::Digest
             | PeerApi::Metadata
-            | PeerApi::Symptoms => is_member(),
+            | PeerApi::Symptoms
+            | PeerApi::ReturnLeaders => is_member(),
             PeerApi::Append | PeerApi::Snapshot | PeerApi::Vote | PeerApi::PreVote => {
                 let may_be_behind = || !node.hears_quorum() || !node.knows_itself();
                 is_member() || may_be_behind() || self.followed.lock().as_ref() == Some(key)
@@ -317,6 +318,9 @@ impl Services {
             },
             PeerApi::Symptoms => {
                 answer(&self.open::<()>(body).map(|_| node.handovers.severities()))
+            }
+            PeerApi::ReturnLeaders => {
+                answer(&self.open::<()>(body).map(|_| node.handovers.request_leader_return()))
             }
             PeerApi::Greet => {
                 if matches!(self.open::<bool>(body), Ok((_, true))) {

@@ -4,6 +4,7 @@ use std::thread;
 
 use compat_tests::batch;
 use compat_tests::broker::{Broker, Kind, gofka_command};
+use compat_tests::cluster::admin_client::AdminClient;
 use compat_tests::cluster::{Cluster, Environment, NODES};
 use compat_tests::faults::namespace;
 use compat_tests::process::eventually;
@@ -31,6 +32,71 @@ fn assert_shortage_is_reported(node: &Broker, resource: &str, words: &str) {
     assert!(findings.contains(words), "{findings}");
 }
 
+/// Returns the leader too. A follower can take ten records of 100 kB a second.
+fn start_with_slow_followers(settings: &[(&str, &str)]) -> (Cluster, usize) {
+    let cluster = Cluster::start(Kind::Gofka, settings, Environment::Hosts);
+    assert_eq!(Client::connect(cluster.nodes[0].address()).create(TOPIC, 1, &[]), NONE);
+    assert!(cluster.is_in_sync(TOPIC), "{}", cluster.output());
+
+    let leader = cluster.leader(TOPIC).expect("a leader");
+    for follower in (0..NODES).filter(|node| *node != leader) {
+        cluster.network.as_ref().expect("hosts").limit(follower, "8mbit");
+    }
+    (cluster, leader)
+}
+
+/// Writes with `acks=1` until a record is refused, and returns how many were acknowledged.
+fn write_alone(node: &Broker, records_max: usize) -> i64 {
+    let mut client = Client::connect(node.address());
+    client.acks = 1;
+
+    let value = vec![b'x'; 100_000];
+    (0..records_max).take_while(|_| client.send(TOPIC, 0, &[&value]).0 == NONE).count() as i64
+}
+
+fn assert_successor_has(cluster: &Cluster, former_leader: usize, records: i64) {
+    let has_all = eventually(HANG, || {
+        let Some(leader) = cluster.leader(TOPIC).filter(|node| *node != former_leader) else {
+            return false;
+        };
+        let epoch = cluster.view(TOPIC).map_or(-1, |view| view.partitions[0].epoch);
+        let ends = AdminClient::connect(cluster.nodes[leader].address())
+            .and_then(|mut admin| admin.ends(TOPIC, &[(0, epoch)]));
+        ends.is_ok_and(|ends| ends.first().is_some_and(|(_, end)| *end >= records))
+    });
+    assert!(has_all, "{records} records were acknowledged\n{}", cluster.output());
+}
+
+#[test]
+fn a_leader_that_stops_loses_no_record_with_acks_1() {
+    if !namespace::is_private() {
+        return namespace::test_again(&[], 3 * HANG);
+    }
+    let (mut cluster, leader) = start_with_slow_followers(&[]);
+
+    assert_eq!(write_alone(&cluster.nodes[leader], 4), 4);
+    cluster.nodes[leader].stop();
+
+    assert_successor_has(&cluster, leader, 4);
+}
+
+#[test]
+fn the_return_to_the_preferred_leader_loses_no_record_with_acks_1() {
+    if !namespace::is_private() {
+        return namespace::test_again(&[], 3 * HANG);
+    }
+    let (cluster, leader) =
+        start_with_slow_followers(&[("leader.imbalance.check.interval.seconds", "1")]);
+    let node = &cluster.nodes[leader];
+    assert_eq!(write_alone(node, 10), 10);
+
+    let replicas = [1, 2, 0].map(|step| ((leader + step) % NODES) as i32);
+    assert_eq!(Client::connect(node.address()).reassign(TOPIC, 0, &replicas), NONE);
+    let acknowledged = 10 + write_alone(node, 1_000);
+
+    assert_successor_has(&cluster, leader, acknowledged);
+}
+
 #[test]
 fn producers_with_acks_1_wait_for_slow_followers() {
     const PRODUCERS: i64 = 40;
@@ -38,16 +104,9 @@ fn producers_with_acks_1_wait_for_slow_followers() {
     if !namespace::is_private() {
         return namespace::test_again(&[], 3 * HANG);
     }
-    let cluster = Cluster::start(Kind::Gofka, &[], Environment::Hosts);
-    assert_eq!(Client::connect(cluster.nodes[0].address()).create(TOPIC, 1, &[]), NONE);
-    assert!(cluster.is_in_sync(TOPIC), "{}", cluster.output());
-    let leader = cluster.leader(TOPIC).expect("a leader");
+    let (cluster, leader) = start_with_slow_followers(&[]);
     let address = cluster.nodes[leader].address();
 
-    // A follower can take ten records a second.
-    for follower in (0..NODES).filter(|node| *node != leader) {
-        cluster.network.as_ref().expect("hosts").limit(follower, "8mbit");
-    }
     let produce = || {
         let mut client = Client::connect(address);
         client.acks = 1;

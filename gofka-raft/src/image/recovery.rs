@@ -12,12 +12,12 @@ use crate::decisions::RECOVERY_FEATURE;
 
 /// From this level of [`RECOVERY_FEATURE`] on, voters raise their generation each second.
 const LIMITED_WAITS_LEVEL: i16 = 2;
-/// From this level on, a broker responds to [`crate::PeerApi::Symptoms`].
-const SYMPTOMS_LEVEL: i16 = 3;
+/// From this level on, a broker responds to [`crate::PeerApi::Symptoms`] and `ReturnLeaders`.
+const HANDOVERS_LEVEL: i16 = 3;
 
 impl BrokerImage {
-    pub(crate) fn reports_symptoms(&self) -> bool {
-        self.features.get(RECOVERY_FEATURE).is_some_and(|range| range.1 >= SYMPTOMS_LEVEL)
+    pub(crate) fn coordinates_handovers(&self) -> bool {
+        self.features.get(RECOVERY_FEATURE).is_some_and(|range| range.1 >= HANDOVERS_LEVEL)
     }
 }
 

@@ -43,10 +43,12 @@ pub enum PeerApi {
     Metadata = 20_011,
     /// Whether the disks or threads of a broker are stalled too.
     Symptoms = 20_012,
+    /// A broker should return the partitions that it leads to their preferred leaders.
+    ReturnLeaders = 20_013,
 }
 
 impl PeerApi {
-    const ALL: [Self; 13] = [
+    const ALL: [Self; 14] = [
         Self::Append,
         Self::Vote,
         Self::Snapshot,
@@ -60,6 +62,7 @@ impl PeerApi {
         Self::Digest,
         Self::Metadata,
         Self::Symptoms,
+        Self::ReturnLeaders,
     ];
 
     /// The API of this key, if it is one of these.

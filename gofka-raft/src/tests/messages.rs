@@ -460,6 +460,7 @@ fn keys_of_the_internal_listener() {
         Digest {} = 20_010,
         Metadata {} = 20_011,
         Symptoms {} = 20_012,
+        ReturnLeaders {} = 20_013,
     });
 }
 

@@ -4,6 +4,8 @@
 
 use std::time::Duration;
 
+/// A disk whose operation takes this long may be about to stall.
+pub const SUSPECT_WAIT: Duration = Duration::from_secs(1);
 /// A longer time between two samples was a pause of the process, and says nothing about the disk.
 const SAMPLE_GAP_MAX: Duration = Duration::from_secs(1);
 /// While other syncs finish, one operation may take this many times the limit.

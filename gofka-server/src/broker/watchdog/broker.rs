@@ -9,7 +9,7 @@ use std::sync::atomic::Ordering;
 use std::time::Duration;
 
 use gofka_assembly::{Broker, Common};
-use gofka_core::disk_stall::DiskState;
+use gofka_core::disk_stall::{DiskState, SUSPECT_WAIT};
 use gofka_core::handover::Handover;
 use gofka_core::ids::Offset;
 use gofka_node::log;
@@ -26,8 +26,6 @@ use super::workers::{Stuck, Workers};
 /// Waiting requests fail after the failover, so that their responses name the new leader. This is
 /// how long they wait for it.
 const FAILOVER_WAIT: Duration = Duration::from_millis(500);
-/// From this wait on, other brokers are told about a disk, and are asked about theirs.
-const SYMPTOM_WAIT: Duration = Duration::from_secs(1);
 /// During a stall, metadata that is not applied within this time waits for the disk.
 const APPLY_LIMIT: Duration = Duration::from_millis(1_500);
 
@@ -103,7 +101,7 @@ impl BrokerWatch {
         let Broker { partitions, controller, .. } = &*self.broker;
         let disks = partitions.dirs().pending_io().iter().chain([controller.pending_io()]);
         let wait = disks.map(|disk| disk.wait()).max().unwrap_or_default();
-        if wait >= SYMPTOM_WAIT {
+        if wait >= SUSPECT_WAIT {
             controller.handovers().note(Symptom::Disk, wait);
         }
         if !is_stalled {

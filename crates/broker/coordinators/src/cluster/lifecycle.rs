@@ -14,11 +14,12 @@ use gofka_core::ids::NodeId;
 use gofka_node::log;
 use gofka_node::tasks::Tasks;
 use gofka_raft::{BrokerEpoch, BrokerHeartbeat, BrokerHeartbeatResult, Controller, MetadataImage};
-use gofka_replicas::partition::Partitions;
+use gofka_replicas::partition::{Draining, Partitions};
 use tokio::sync::watch;
 use tokio_util::sync::CancellationToken;
 
 use super::balancer::Balancer;
+use super::leader_return::{self, DRAIN_LIMIT, applied_here, led_where};
 use super::log_comparison::LogCollector;
 use super::slow_link::SlowLink;
 
@@ -37,6 +38,7 @@ pub struct Lifecycle {
     controller: Controller,
     node: NodeId,
     epoch: BrokerEpoch,
+    partitions: Partitions,
     stop: CancellationToken,
     tasks: Tasks,
 }
@@ -46,7 +48,12 @@ impl Lifecycle {
     pub fn serve(controller: Controller, epoch: BrokerEpoch, partitions: Partitions) -> Self {
         let (stop, tasks) = (CancellationToken::new(), Tasks::new());
         let node = controller.node();
-        let lifecycle = Self { controller, node, epoch, stop, tasks };
+        let lifecycle =
+            Self { controller, node, epoch, partitions: partitions.clone(), stop, tasks };
+
+        let returning = leader_return::run(lifecycle.controller.clone(), partitions.clone());
+        lifecycle.tasks.spawn(lifecycle.stop.clone().run_until_cancelled_owned(returning));
+
         let asked = lifecycle.controller.clone();
         let images = (asked.subscribe(), partitions.applied());
         let keep_up = async move {
@@ -93,13 +100,19 @@ impl Lifecycle {
         if self.controller.image().brokers.len() < 2 {
             return;
         }
+
+        let with_successor = led_where(&self.partitions, |partition| partition.isr.len() > 1);
+        let _drains = Draining::all(with_successor, DRAIN_LIMIT).await;
+
         let left = async {
             loop {
                 let image = self.controller.image();
                 let asked = heartbeat(self.node, self.epoch, &image, true);
                 let asked = self.controller.heartbeat(asked);
                 match tokio::time::timeout(ANSWER_LIMIT, asked).await {
-                    Ok(Ok(BrokerHeartbeatResult { should_shut_down: true, .. })) => return,
+                    Ok(Ok(BrokerHeartbeatResult { should_shut_down: true, .. })) => {
+                        return applied_here(&self.controller, &self.partitions).await;
+                    }
                     Ok(Ok(_)) => tokio::time::sleep(RETRY_PAUSE).await,
                     Ok(Err(error)) => {
                         log::warn!(

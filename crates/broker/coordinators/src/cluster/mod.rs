@@ -8,6 +8,7 @@ pub mod balancer;
 pub mod catch_up;
 pub mod disk_report;
 pub mod internal;
+mod leader_return;
 pub mod lifecycle;
 pub mod links;
 pub mod log_comparison;

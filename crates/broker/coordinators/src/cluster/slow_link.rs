@@ -12,7 +12,7 @@ use std::time::Duration;
 use gofka_core::handover::{Handover, HandoverPolicy, Peer};
 use gofka_core::ids::{NodeId, PartitionIndex, TopicId};
 use gofka_raft::{MetadataImage, PartitionImage};
-use gofka_replicas::partition::{Partition, Partitions};
+use gofka_replicas::partition::{Draining, Partition, Partitions};
 
 /// One leader that has dropped this broker may be the slow one itself.
 const LEADERS_MIN: usize = 2;
@@ -27,7 +27,7 @@ pub(super) struct SlowLink {
     awaits_turn: bool,
     /// A broker that still catches up after its start has not fallen behind.
     has_kept_up: bool,
-    draining: Vec<Arc<Partition>>,
+    draining: Vec<Draining>,
 }
 
 impl SlowLink {
@@ -42,16 +42,10 @@ impl SlowLink {
         image: &MetadataImage,
         partitions: &Partitions,
     ) -> Vec<(TopicId, PartitionIndex)> {
-        let wanted = self.choose(image, partitions);
-        let ids: BTreeSet<_> = wanted.iter().map(|partition| partition.id()).collect();
-        for partition in std::mem::replace(&mut self.draining, wanted) {
-            if !ids.contains(&partition.id()) {
-                partition.end_drain();
-            }
-        }
+        self.draining = self.choose(image, partitions).into_iter().map(Draining::begin).collect();
 
-        let drained = self.draining.iter().filter(|partition| partition.drain());
-        drained.map(|partition| partition.id()).collect()
+        let drained = self.draining.iter().filter(|drain| drain.is_complete());
+        drained.map(|drain| drain.partition().id()).collect()
     }
 
     /// Whether [`SlowLink::update`] has to be called again soon.

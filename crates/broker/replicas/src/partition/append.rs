@@ -217,17 +217,6 @@ impl Partition {
         })
     }
 
-    /// Refuses writes with `acks=1` until [`Partition::end_drain`]. Returns whether all in-sync
-    /// replicas have the acknowledged records.
-    pub fn drain(&self) -> bool {
-        self.drain.begin().min(self.log.log_end_offset()) <= self.high_watermark()
-    }
-
-    /// Accepts writes with `acks=1` again.
-    pub fn end_drain(&self) {
-        self.drain.end();
-    }
-
     /// Appends the end of a transaction, unless it is there already.
     pub fn append_marker(
         self: &Arc<Self>,

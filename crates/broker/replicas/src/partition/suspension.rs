@@ -5,18 +5,14 @@
 
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
-use std::time::Duration;
 
-use gofka_core::disk_stall::{DiskState, ReplicaOnDisk};
+use gofka_core::disk_stall::{DiskState, ReplicaOnDisk, SUSPECT_WAIT};
 use gofka_core::handover::Handover;
 use gofka_core::ids::{PartitionIndex, TopicId};
 use gofka_raft::MetadataImage;
 
 use super::partitions::Partitions;
 use super::replica::Partition;
-
-/// A disk that takes this long may be the reason why followers seem to lag.
-const SUSPECT_WAIT: Duration = Duration::from_secs(1);
 
 /// What remains to be done after [`Partitions::update_suspensions`].
 #[derive(Debug, Default)]

@@ -1,0 +1,93 @@
+//! A drain of one partition, which lasts while its owner hands the partition over (see `drain`).
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use gofka_core::ids::Offset;
+use gofka_node::clock::timer_now;
+
+use super::replica::Partition;
+
+const CHECK_PAUSE: Duration = Duration::from_millis(5);
+
+/// The partition refuses writes with `acks=1` until this is dropped.
+#[derive(Debug)]
+pub struct Draining {
+    partition: Arc<Partition>,
+    acknowledged_end: Offset,
+}
+
+impl Draining {
+    pub fn begin(partition: Arc<Partition>) -> Self {
+        let acknowledged_end = partition.drain.begin();
+        Self { partition, acknowledged_end }
+    }
+
+    /// Drains `partitions`, and waits for at most `limit` until all drains are complete.
+    pub async fn all(partitions: Vec<Arc<Partition>>, limit: Duration) -> Vec<Self> {
+        let drains: Vec<Self> = partitions.into_iter().map(Self::begin).collect();
+
+        let began = timer_now();
+        for drain in &drains {
+            while !drain.is_complete() && drain.partition.leads() && began.elapsed() < limit {
+                tokio::time::sleep(CHECK_PAUSE).await;
+            }
+        }
+        drains
+    }
+
+    pub fn partition(&self) -> &Arc<Partition> {
+        &self.partition
+    }
+
+    /// Whether all in-sync replicas have the acknowledged records.
+    pub fn is_complete(&self) -> bool {
+        let end = self.acknowledged_end.min(self.partition.log().log_end_offset());
+        end <= self.partition.high_watermark()
+    }
+}
+
+impl Drop for Draining {
+    fn drop(&mut self) {
+        self.partition.drain.end();
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use gofka_core::error::ErrorCode;
+
+    use super::*;
+    use crate::partition::AppendOptions;
+    use crate::partition::testing::{NOW, batch};
+    use crate::partition::testing_pair::{BOTH, fetch, pair};
+
+    #[tokio::test]
+    async fn a_drain_ends_when_the_follower_has_what_the_leader_acknowledged_alone() {
+        let (leader, follower) = pair("page-cache", &BOTH).await;
+        let partition = leader.partition(0);
+        let append = |acks| {
+            let options = AppendOptions::client(NOW, true).with_acks(acks);
+            partition.append(batch(1), options).map(drop).map_err(|refused| refused.error)
+        };
+
+        append(1).unwrap();
+        let drain = Draining::all(vec![partition.clone()], Duration::ZERO).await.remove(0);
+        assert!(!drain.is_complete());
+        assert_eq!(append(1), Err(ErrorCode::NotLeaderOrFollower));
+        assert_eq!(partition.log().log_end_offset(), Offset(1));
+
+        // The second fetch tells the leader what the follower has.
+        for _ in 0..2 {
+            fetch(&leader, &follower).await;
+        }
+        append(-1).unwrap();
+        append(0).unwrap();
+        assert!(drain.is_complete());
+
+        drop(Draining::begin(partition.clone()));
+        assert_eq!(append(1), Err(ErrorCode::NotLeaderOrFollower));
+        drop(drain);
+        append(1).unwrap();
+    }
+}
