@@ -30,6 +30,8 @@ pub(crate) const INCOMPLETE: &str = ".gofka_incomplete";
 
 /// Not Kafka's: what the directory of a log should contain.
 pub(crate) const MANIFEST: &str = ".gofka_manifest";
+/// Exists while an append puts a gap above the recovery point.
+pub(crate) const UNFINISHED_GAP: &str = ".gofka_gap";
 pub(crate) const META_PROPERTIES: &str = "meta.properties";
 pub(crate) const LOCK: &str = ".lock";
 pub(crate) const CLEAN_SHUTDOWN: &str = ".kafka_cleanshutdown";
@@ -79,7 +81,8 @@ pub(crate) fn is_own_file(name: &str) -> bool {
         Some((_, LOG | INDEX | TIME_INDEX | TXN_INDEX | SNAPSHOT)) => true,
         Some((_, other)) => other.strip_suffix(".truncated").is_some_and(is_plain_number),
         None => {
-            [LEADER_EPOCHS, PARTITION_METADATA, UNUSED_COPY, INCOMPLETE, MANIFEST].contains(&stem)
+            [LEADER_EPOCHS, PARTITION_METADATA, UNUSED_COPY, INCOMPLETE, MANIFEST, UNFINISHED_GAP]
+                .contains(&stem)
         }
     }
 }

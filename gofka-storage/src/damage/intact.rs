@@ -134,6 +134,11 @@ impl<'a> IntactBatches<'a> {
         // Usually its length is right. A search could take a record's value for a batch.
         if let Some(corrupt) = self.header_at(invalid)? {
             self.position = invalid + corrupt.size() as u64;
+            if let Some(next) = self.header_at(self.position)?
+                && self.may_have_fallen(&next, (invalid, corrupt))?
+            {
+                self.position += next.size() as u64;
+            }
             if self.position == self.size {
                 return Ok(None);
             }
@@ -154,6 +159,25 @@ impl<'a> IntactBatches<'a> {
         }
 
         Ok(None)
+    }
+
+    /// Whether `next` overlaps the batch before it, and either of them can have a flipped offset.
+    /// If that batch would exactly fill its gap, only it has moved.
+    fn may_have_fallen(
+        &mut self,
+        next: &BatchHeader,
+        (position, header): (u64, BatchHeader),
+    ) -> Result<bool, StorageError> {
+        let unmoved_end = self.offsets.start.plus(i64::from(header.last_offset_delta) + 1);
+        if header.base_offset <= self.offsets.start
+            || !(self.offsets.start..header.next_offset()).contains(&next.base_offset)
+            || next.base_offset == unmoved_end
+        {
+            return Ok(false);
+        }
+
+        let payload = &self.bytes(position, header.size())?[BATCH_HEADER_SIZE..];
+        Ok(BatchView { header, payload }.check_crc().is_ok())
     }
 
     /// The unverified header at `position`, if its batch is within the file.

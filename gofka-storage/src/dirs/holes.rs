@@ -87,8 +87,13 @@ impl LogDirs {
         let dir = self.dir_of(log);
         let judge = |error| AppendError::from(dir.health.judge_write(error));
         self.note_compacted(dir, log).map_err(judge)?;
+
+        // Without this mark, a start would take the gap for a flipped bit of an offset.
+        let mark = log.dir.join(names::UNFINISHED_GAP);
+        dir.health.disk().open(&mark, true).map_err(judge)?;
         let end = log.append_numbered(batches, epoch, now)?;
         self.raise_recovery_point(dir, log, end).map_err(judge)?;
+        dir.health.disk().remove(&mark).map_err(judge)?;
         Ok(end)
     }
 

@@ -109,19 +109,12 @@ impl Recovery<'_> {
         // The last batch is truncated, but its offsets may have been acknowledged.
         if was_complete
             && let Some(header) = batches.header_at(invalid)?
-            && self.was_at_end(&header)
+            && flipped_bits(header.base_offset, self.end) <= 1
             && header.last_offset_delta.checked_add(1) == Some(header.record_count)
         {
             self.durable_end = self.durable_end.max(self.end.plus(i64::from(header.record_count)));
         }
         Ok(None)
-    }
-
-    /// Whether the batch began at the log's end, apart from one flipped bit. After compaction, such
-    /// a difference can also be a copied gap whose append was interrupted.
-    fn was_at_end(&self, header: &BatchHeader) -> bool {
-        let flipped_bits = (header.base_offset.0 ^ self.end.0).count_ones();
-        flipped_bits == 0 || flipped_bits == 1 && !self.was_compacted
     }
 
     /// Continues with the next segment if this one ends too early, and no crash explains that.
@@ -203,7 +196,7 @@ impl Recovery<'_> {
                     format!("the batch at position {} has unexpected offsets", placed.position);
                 return Err(StorageError::corrupt(segment.log.path(), what));
             }
-            is_doubtful = self.contiguous && header.base_offset != self.end;
+            is_doubtful = header.base_offset != self.end;
             if last_headers.is_decisive(header) || header.understates_time() {
                 let batch = segment.load(&placed)?;
                 let marker = EndTransactionMarker::of(header, batch.payload());
@@ -219,7 +212,9 @@ impl Recovery<'_> {
         if let Some(last) = &last {
             let bytes = segment.read_bytes(last.position, last.header.size())?.into();
             reached &= Batch { header: last.header, bytes }.check_crc().is_ok();
-            reached &= !is_doubtful || !is_overlapped(segment, last)?;
+            if is_doubtful {
+                reached &= !is_overlapped(segment, last)? && !self.has_fallen(at, &last.header);
+            }
         }
         if !reached {
             let what = format!("no batch ends at the recovery point {}", self.synced);
@@ -260,14 +255,12 @@ impl Recovery<'_> {
                 }
                 Found::Batch(position, batch) => {
                     let marker = EndTransactionMarker::of(&batch.header, batch.payload);
-                    // A gap below the recovery point is accepted.
-                    let may_have_moved =
-                        self.contiguous || batch.header.next_offset() > self.synced;
-                    if may_have_moved && batch.header.base_offset != self.end {
-                        doubtful = Some((BatchPosition { position, header: batch.header }, marker));
+                    let header = corrected_header(&batch);
+                    if header.base_offset != self.end {
+                        doubtful = Some((BatchPosition { position, header }, marker));
                         continue;
                     }
-                    self.enter(segment, &corrected_header(&batch), marker, position)?;
+                    self.enter(segment, &header, marker, position)?;
                     size = position + batch.header.size() as u64;
                 }
                 Found::Bad(problem) => return Ok((size, End::Bad(problem))),
@@ -297,14 +290,28 @@ impl Recovery<'_> {
     }
 
     /// The same for the last batch of a log with compaction, which no later batch contradicts. The
-    /// gap before it is a flipped bit if the batch would end at the recovery point without the gap.
-    /// Any other gap above that point is a flipped bit too, or part of an interrupted append.
+    /// gap before it is a flipped bit if the batch would end at the recovery point without the gap,
+    /// or if the gap is above that point and no append was interrupted.
     fn has_last_batch_moved(&self, at: usize, header: &BatchHeader) -> bool {
+        if !self.contiguous && header.next_offset() <= self.synced {
+            return self.has_fallen(at, header);
+        }
+
         let unmoved_end = self.end.plus(i64::from(header.last_offset_delta) + 1);
         let ends_synced_gap = self.was_compacted && header.base_offset == self.synced;
-        let is_unsynced_gap = self.holes_are_synced && !ends_synced_gap;
+        let was_interrupted = self.names.iter().any(|name| name == names::UNFINISHED_GAP);
+        let is_unsynced_gap = self.holes_are_synced && !ends_synced_gap && !was_interrupted;
 
         at + 1 == self.segments.len() && (unmoved_end == self.synced || is_unsynced_gap)
+    }
+
+    /// Whether the last batch of the log would end at the recovery point if it had one more bit.
+    fn has_fallen(&self, at: usize, header: &BatchHeader) -> bool {
+        let unmoved = self.synced.plus(-1 - i64::from(header.last_offset_delta));
+
+        at + 1 == self.segments.len()
+            && unmoved > header.base_offset
+            && flipped_bits(unmoved, header.base_offset) == 1
     }
 
     /// Whether what was between here and a segment that begins at `offset` was never compacted, but
@@ -436,8 +443,12 @@ impl Recovery<'_> {
     }
 }
 
+fn flipped_bits(first: Offset, second: Offset) -> u32 {
+    (first.0 ^ second.0).count_ones()
+}
+
 /// Whether the batch after `placed`, which came after a gap, begins before `placed` ends: then
-/// it is `placed` that has moved.
+/// `placed` may have moved.
 fn is_overlapped(segment: &Segment, placed: &BatchPosition) -> Result<bool, StorageError> {
     let (position, end) = (placed.end(), segment.size());
     let mut headers = Headers::new(&segment.log, position, end, segment.base)?;

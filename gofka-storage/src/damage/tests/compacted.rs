@@ -205,7 +205,81 @@ fn a_flipped_offset_above_the_recovery_point_moves_no_record() {
 
             let replica = Replica::open(home);
             assert_eq!(replica.log.log_end_offset(), start);
-            assert_eq!(replica.log.lost_end(), (!has_gaps).then_some(start.plus(4)));
+            assert_eq!(replica.log.lost_end(), Some(start.plus(4)));
         }
     }
+}
+
+/// A follower's log with a batch of five records at each of these offsets, in one segment.
+fn copied_at(offsets: &[i64]) -> Replica {
+    let config = TopicConfig { segment_bytes: 1 << 20, ..compacted() };
+    let replica = Replica::open(Home::in_memory(config));
+
+    let batches: Vec<Batch> = offsets.iter().map(|offset| five_records_at(*offset)).collect();
+    replica.dirs.append_as_follower(&replica.log, &batches, NOW).unwrap();
+    replica.log.note_high_watermark(replica.log.log_end_offset());
+    replica
+}
+
+fn five_records_at(offset: i64) -> Batch {
+    let mut batch = batch_of(&["a", "b", "c", "d", "e"].map(|key| (key, Some("value"), NOW.0)));
+    batch.header.base_offset = Offset(offset);
+    batch.header.leader_epoch = LeaderEpoch(0);
+    batch
+}
+
+fn move_batch(home: &Home, index: usize, to: i64) {
+    let path = &segments(home)[0].1;
+    let mut bytes = fs::read(path).unwrap();
+    bytes[index * five_records_at(0).header.size()..][..8].copy_from_slice(&to.to_be_bytes());
+    fs::write(path, bytes).unwrap();
+}
+
+#[test]
+fn of_two_overlapping_batches_none_is_served_at_a_wrong_offset() {
+    let cases: [(&[i64], usize, i64, (i64, i64)); 2] =
+        [(&[0, 20, 25, 30], 2, 27, (25, 30)), (&[0, 40, 60, 80, 100], 3, 64, (45, 100))];
+
+    for end in [Replica::stop, Replica::kill] {
+        for (offsets, index, to, damaged) in cases {
+            let home = end(copied_at(offsets));
+            move_batch(&home, index, to);
+
+            let replica = Replica::open(home);
+            assert_eq!(replica.verify(), [damaged]);
+
+            replica.repair_from(&[&copied_at(offsets)]).unwrap();
+            let batches = replica.batches().unwrap();
+            let found: Vec<i64> = batches.iter().map(|batch| batch.header.base_offset.0).collect();
+            assert_eq!(found, offsets);
+        }
+    }
+}
+
+#[test]
+fn a_last_batch_that_has_fallen_into_its_gap_is_lost() {
+    for end in [Replica::stop, Replica::kill] {
+        let home = end(copied_at(&[0, 80, 100]));
+        move_batch(&home, 2, 96);
+
+        let log = Replica::open(home).log;
+        assert_eq!((log.log_end_offset(), log.lost_end()), (Offset(85), Some(Offset(105))));
+    }
+}
+
+#[test]
+fn a_gap_whose_append_was_interrupted_is_no_damage() {
+    let replica = Replica::open(copied_at(&[0, 20]).stop());
+    replica.dirs.note_registration(1).unwrap();
+    let mark = replica.home.log_dir().join(names::UNFINISHED_GAP);
+    assert!(!mark.exists());
+
+    fs::write(&mark, "").unwrap();
+    replica.log.append_numbered(&[five_records_at(27)], None, NOW).unwrap();
+    let Replica { dirs, log, home } = replica;
+    drop((dirs, log));
+
+    let log = Replica::open(home).log;
+    assert_eq!((log.log_end_offset(), log.lost_end()), (Offset(32), None));
+    assert!(!mark.exists());
 }
