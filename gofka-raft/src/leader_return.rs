@@ -48,8 +48,10 @@ impl LeaderReturn {
         let interval = Duration::from_secs(layers.number(interval_setting).unwrap_or(300));
         let now = node.now();
 
-        // An operator who has set the interval gets no other elections.
-        if !layers.is_set(interval_setting.name()) {
+        // An operator who has set the interval gets no other elections. Nor does a cluster with an
+        // earlier release, whose elections can lose records with `acks=1`.
+        let can_drain = image.brokers.values().all(|broker| broker.coordinates_handovers());
+        if can_drain && !layers.is_set(interval_setting.name()) {
             if self.impaired.0 != image.offset {
                 self.impaired = (image.offset, impaired_brokers(&image));
             }
