@@ -13,7 +13,7 @@ use std::time::Duration;
 
 use gofka_auth::principal::Principal;
 use gofka_auth::sasl::LoginRules;
-use gofka_node::metrics::CERTIFICATE_LOGIN;
+use gofka_node::metrics::{CERTIFICATE_LOGIN, Resource};
 use gofka_node::security::handshake_budget::HandshakeSlot;
 use gofka_node::transport::Transport;
 use gofka_node::transport::tls::{Handshake, HandshakeError};
@@ -64,6 +64,15 @@ pub(crate) async fn run_with_tls(
     };
     let stream = match agreed.unwrap_or(Err(HandshakeError::TooLate)) {
         Ok(handshake) => handshake.into_stream(socket),
+        Err(problem) if problem.is_overload() => {
+            let client = format!("clients at {}", info.peer.ip());
+            return shared.metrics.shortages.note(
+                Resource::Logins,
+                client,
+                1,
+                shared.clock.monotonic(),
+            );
+        }
         Err(problem) => {
             shared.handshake_pace.failed(info.peer.ip(), shared.clock.monotonic());
             return CloseReason::Tls(problem).tell(&shared, &info);

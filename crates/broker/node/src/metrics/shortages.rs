@@ -32,10 +32,11 @@ pub enum Resource {
     Disk,
     Replication,
     Memory,
+    Logins,
 }
 
 impl Resource {
-    const ALL: [Self; 4] = [Self::Cpu, Self::Disk, Self::Replication, Self::Memory];
+    const ALL: [Self; 5] = [Self::Cpu, Self::Disk, Self::Replication, Self::Memory, Self::Logins];
 
     fn label(self) -> &'static str {
         match self {
@@ -43,6 +44,7 @@ impl Resource {
             Self::Disk => "disk",
             Self::Replication => "replication",
             Self::Memory => "memory",
+            Self::Logins => "logins",
         }
     }
 
@@ -57,6 +59,9 @@ impl Resource {
                 "the node is short of memory for client state, so it refuses new groups, \
                  transactional IDs or idempotent producers"
             }
+            Self::Logins => {
+                "the node is short of CPU for TLS handshakes, so it closes new connections"
+            }
         }
     }
 
@@ -69,6 +74,7 @@ impl Resource {
                 "Create fewer of them, add memory, or raise \
                  client.state.max.bytes"
             }
+            Self::Logins => "Let clients keep their connections, or add CPU or nodes",
         }
     }
 }
@@ -98,7 +104,7 @@ impl Shortages {
     pub(super) fn register(registry: &mut Registry) -> Self {
         let requests = Series::new(Counter::default as fn() -> Counter);
         let help = "Requests and batches that were refused, or delayed for over a second, because \
-                    a resource was short: cpu, disk, replication or memory";
+                    a resource was short: cpu, disk, replication, memory or logins";
         registry.register("overload_requests", help, requests.clone());
 
         // A series that began with its first request would have no rate for that request.

@@ -8,15 +8,33 @@ use std::collections::BTreeMap;
 use std::num::NonZero;
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::sync::Arc;
+use std::time::Duration;
 
 use gofka_core::containment::contain;
 use parking_lot::Mutex;
-use tokio::sync::oneshot;
+use tokio::sync::{Semaphore, oneshot};
+
+/// Clients give up after 10 s. With a longer queue, all work would be for clients that have left.
+const FIRST_STEP_WAIT_MAX: Duration = Duration::from_secs(6);
+
+/// How many first steps may wait for each thread, or for their connection's task afterwards.
+const FIRST_STEPS_PER_THREAD: usize = 4;
+
+/// Why a step has no result.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum StepError {
+    Panicked,
+    /// The handshake has waited too long to begin.
+    Busy,
+}
 
 /// The queued handshake steps and their threads. A connection has one step at a time, so
 /// `security/handshake_budget.rs` limits the number of steps.
 pub struct HandshakeThreads {
     threads_max: usize,
+    /// The rest of a login runs on the runtime. If that is behind, permits return late, so fewer
+    /// logins begin and the others finish.
+    first_steps: Semaphore,
     state: Arc<Mutex<State>>,
 }
 
@@ -44,16 +62,37 @@ impl Default for HandshakeThreads {
 impl HandshakeThreads {
     pub fn new() -> Self {
         let cores = std::thread::available_parallelism().map_or(1, NonZero::get);
-        Self { threads_max: cores.div_ceil(2), state: Arc::default() }
+        Self::with_threads(cores.div_ceil(2))
+    }
+
+    fn with_threads(threads_max: usize) -> Self {
+        let first_steps = Semaphore::new(threads_max * FIRST_STEPS_PER_THREAD);
+        Self { threads_max, first_steps, state: Arc::default() }
     }
 
     /// Whether handshakes are waiting for a thread.
     pub fn has_backlog(&self) -> bool {
-        !self.state.lock().waiting.is_empty()
+        self.first_steps.available_permits() == 0 || !self.state.lock().waiting.is_empty()
     }
 
-    /// Returns the result of `step`, or `None` if it panicked.
-    pub fn run<T: Send + 'static, Step: FnOnce() -> T + Send + 'static>(
+    /// Returns the result of `step`.
+    pub async fn run<T: Send + 'static>(
+        &self,
+        position: &mut Position,
+        step: impl FnOnce() -> T + Send + 'static,
+    ) -> Result<T, StepError> {
+        let _permit = if position.0.is_none() {
+            let permit = tokio::time::timeout(FIRST_STEP_WAIT_MAX, self.first_steps.acquire());
+            Some(permit.await.map_err(|_| StepError::Busy)?)
+        } else {
+            None
+        };
+
+        self.queue(position, step).await.ok_or(StepError::Panicked)
+    }
+
+    /// Returns `None` if `step` has panicked.
+    fn queue<T: Send + 'static, Step: FnOnce() -> T + Send + 'static>(
         &self,
         position: &mut Position,
         step: Step,
@@ -108,7 +147,7 @@ mod tests {
     use super::*;
 
     fn one_thread() -> HandshakeThreads {
-        HandshakeThreads { threads_max: 1, state: Arc::default() }
+        HandshakeThreads::with_threads(1)
     }
 
     #[tokio::test]
@@ -116,10 +155,10 @@ mod tests {
         let threads = one_thread();
         let (go_on, held) = mpsc::channel::<()>();
         let done = Arc::new(Mutex::new(Vec::new()));
-        let first = threads.run(&mut Position::default(), move || held.recv().is_err());
+        let first = threads.queue(&mut Position::default(), move || held.recv().is_err());
         let [second, third, fourth] = [2, 3, 4].map(|number| {
             let done = done.clone();
-            threads.run(&mut Position::default(), move || done.lock().push(number))
+            threads.queue(&mut Position::default(), move || done.lock().push(number))
         });
         assert_eq!(threads.state.lock().threads, 1);
         drop((third, go_on));
@@ -131,11 +170,11 @@ mod tests {
     async fn a_handshake_that_has_begun_comes_before_newer_ones() {
         let threads = one_thread();
         let mut oldest = Position::default();
-        threads.run(&mut oldest, || ()).await;
+        threads.queue(&mut oldest, || ()).await;
 
         let (go_on, held) = mpsc::channel::<()>();
         let (running, is_running) = oneshot::channel();
-        let blocker = threads.run(&mut Position::default(), move || {
+        let blocker = threads.queue(&mut Position::default(), move || {
             running.send(()).unwrap();
             held.recv()
         });
@@ -146,8 +185,8 @@ mod tests {
             let order = order.clone();
             move || order.lock().push(name)
         };
-        let new = threads.run(&mut Position::default(), note("new"));
-        let old = threads.run(&mut oldest, note("old"));
+        let new = threads.queue(&mut Position::default(), note("new"));
+        let old = threads.queue(&mut oldest, note("old"));
         assert!(threads.has_backlog());
 
         drop(go_on);
@@ -160,9 +199,20 @@ mod tests {
     async fn a_step_that_panics_leaves_the_thread_to_the_next() {
         let threads = one_thread();
         assert_eq!(
-            threads.run(&mut Position::default(), || panic!("on purpose")).await,
+            threads.queue(&mut Position::default(), || panic!("on purpose")).await,
             None::<()>
         );
-        assert_eq!(threads.run(&mut Position::default(), || 7).await, Some(7));
+        assert_eq!(threads.queue(&mut Position::default(), || 7).await, Some(7));
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn only_a_handshake_that_has_not_begun_is_given_up() {
+        let threads = HandshakeThreads::with_threads(0);
+        assert!(threads.has_backlog());
+        assert_eq!(threads.run(&mut Position::default(), || ()).await, Err(StepError::Busy));
+
+        let mut begun = Position(Some(1));
+        let later_step = threads.run(&mut begun, || ());
+        assert!(tokio::time::timeout(2 * FIRST_STEP_WAIT_MAX, later_step).await.is_err());
     }
 }

@@ -24,7 +24,7 @@ use rustls::{
 };
 use tokio::net::TcpStream;
 
-use super::handshake_threads::{HandshakeThreads, Position};
+use super::handshake_threads::{HandshakeThreads, Position, StepError};
 use super::low_watermark::LowWatermark;
 use super::socket::{SCRATCH_BYTES, Transport, try_drain};
 
@@ -85,6 +85,11 @@ impl HandshakeError {
     /// Whether this is a disconnect or a probe, which is routine and needs no warning.
     pub fn is_everyday(&self) -> bool {
         matches!(self, Self::Io(_))
+    }
+
+    /// Whether this node had no time for the handshake.
+    pub fn is_overload(&self) -> bool {
+        matches!(self, Self::Io(error) if error.kind() == io::ErrorKind::ResourceBusy)
     }
 
     /// Whether the client failed to authenticate with a certificate.
@@ -183,7 +188,10 @@ impl Handshake {
             let step = move || (session.shake_hands(), session);
             let done = match threads {
                 Some(threads) => {
-                    threads.run(&mut position, step).await.ok_or(io::ErrorKind::Other)?
+                    threads.run(&mut position, step).await.map_err(|error| match error {
+                        StepError::Busy => io::ErrorKind::ResourceBusy,
+                        StepError::Panicked => io::ErrorKind::Other,
+                    })?
                 }
                 None => step(),
             };
