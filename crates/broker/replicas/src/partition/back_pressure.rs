@@ -11,6 +11,10 @@ use super::replica::Partition;
 impl Partition {
     /// The backlog that a client's batch has to wait for, if any.
     pub fn full_backlog(self: &Arc<Self>) -> Option<Arc<Backlog>> {
+        if !self.shared.backlogs.is_enabled() {
+            return None;
+        }
+
         self.with_membership(|membership| {
             let backlog = membership.full_backlog()?;
             self.can_commit().then(|| backlog.clone())

@@ -19,8 +19,9 @@ use gofka_node::transport::{FairQueue, Turn, Usage};
 use parking_lot::Mutex;
 
 /// What an idle leader accepts before it has committed anything.
-const WINDOW_BYTES_MIN: i64 = 512 << 10;
-/// Followers that take the smallest window within this time are busy, and not broken.
+const WINDOW_BYTES_MIN: i64 = 128 << 10;
+/// Followers that take this many bytes within [`STEP_TIME_MAX`] are busy, and not broken.
+const STEP_BYTES: i64 = 512 << 10;
 const STEP_TIME_MAX: Duration = Duration::from_secs(4);
 const FIRST_PAUSE: Duration = Duration::from_millis(1);
 const PAUSE_MAX: Duration = Duration::from_millis(16);
@@ -220,7 +221,7 @@ impl Backlog {
     }
 
     /// Updates the limit, unless that was just done.
-    fn measure(&self) {
+    pub fn measure(&self) {
         let now = self.clock.monotonic();
         let mut state = self.state.lock();
         if now < state.next_measurement {
@@ -272,7 +273,7 @@ impl Progress {
     /// Notes that a producer waits. Returns until when the backlog counts as moving.
     fn note_wait(&mut self, committed: i64, now: MonotonicMs) -> MonotonicMs {
         let is_first = self.last_wait.replace(now).is_none_or(|at| now.since(at) > STEP_TIME_MAX);
-        if is_first || committed >= self.step.0 + WINDOW_BYTES_MIN {
+        if is_first || committed >= self.step.0 + STEP_BYTES {
             self.step = (committed, now);
         }
 

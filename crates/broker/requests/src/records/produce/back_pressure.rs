@@ -34,6 +34,8 @@ pub(super) async fn wait<'a>(
     let next_free_batch_ms = &context.connection.next_free_batch_ms;
     if bytes <= FREE_BATCH_BYTES_MAX && now.0 >= next_free_batch_ms.load(Ordering::Relaxed) {
         next_free_batch_ms.store(now.after(FREE_BATCH_INTERVAL).0, Ordering::Relaxed);
+        // Otherwise the backlog would stay full for as long as all batches are free.
+        backlog.measure();
         return Ok(None);
     }
 
