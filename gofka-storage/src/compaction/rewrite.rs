@@ -33,8 +33,8 @@ use std::sync::Arc;
 
 /// Bytes collected before they are written: few enough to be in the core's own cache still.
 const CHUNK: usize = 256 << 10;
-/// The new segment is synced after this many bytes. One sync of all of it would hold up the syncs of
-/// clients' records for seconds on a slow disk.
+/// The new segment is synced after this many bytes. One sync of all of it would hold up the syncs
+/// of clients' records for seconds on a slow disk.
 const SYNC_STEP_BYTES: u64 = 4 << 20;
 
 impl Log {

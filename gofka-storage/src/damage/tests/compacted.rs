@@ -237,8 +237,8 @@ fn move_batch(home: &Home, index: usize, to: i64) {
 
 #[test]
 fn of_two_overlapping_batches_none_is_served_at_a_wrong_offset() {
-    let cases: [(&[i64], usize, i64, (i64, i64)); 2] =
-        [(&[0, 20, 25, 30], 2, 27, (25, 30)), (&[0, 40, 60, 80, 100], 3, 64, (45, 100))];
+    let cases =
+        [(&[0, 20, 25, 30][..], 2, 27, (25, 30)), (&[0, 40, 60, 80, 100], 3, 64, (45, 100))];
 
     for end in [Replica::stop, Replica::kill] {
         for (offsets, index, to, damaged) in cases {
