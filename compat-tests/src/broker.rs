@@ -67,6 +67,8 @@ pub struct Broker {
     jvm: &'static [&'static str],
     /// The file that it sees as `/etc/hosts`.
     hosts_file: Option<PathBuf>,
+    /// The directories of the cgroups that its process joins.
+    cgroups: Vec<PathBuf>,
     /// Its disk was emptied after it had been a member.
     is_wiped: bool,
 }
@@ -105,6 +107,7 @@ impl Broker {
             program,
             jvm,
             hosts_file: None,
+            cgroups: Vec::new(),
             is_wiped,
             process,
         };
@@ -148,6 +151,11 @@ impl Broker {
     /// Resolves names only with this file from the next start on. Needs root.
     pub fn use_hosts_file(&mut self, file: &Path) {
         self.hosts_file = Some(file.to_owned());
+    }
+
+    /// Runs in the cgroup with this directory from the next start on. Needs root.
+    pub fn join_cgroup(&mut self, dir: &Path) {
+        self.cgroups.push(dir.to_owned());
     }
 
     /// Runs on another host from the next start on. A Kafka node must listen on a name for this.
@@ -248,6 +256,10 @@ impl Broker {
         }
         if let Some(file) = &self.hosts_file {
             command = with_hosts_file(file, &command);
+        }
+        for dir in &self.cgroups {
+            let join = r#"echo $$ > "$0/cgroup.procs" && exec "$@""#;
+            command = behind(&["sh", "-c", join, &dir.to_string_lossy()], &command);
         }
         if !ahead.is_zero() {
             crate::wrong_clock::put_ahead_by(&mut command, self.dir.path(), ahead);

@@ -8,11 +8,12 @@ use clap::Arg;
 use crate::step;
 
 /// The commands of `gofka-bench`.
-pub const COMMANDS: [&str; 9] = [
+pub const COMMANDS: [&str; 10] = [
     "compare",
     "headline",
     "pair",
     "recovery",
+    "overload",
     "registry",
     "tiering",
     "micro",

@@ -151,6 +151,17 @@ pub(crate) fn target() -> PathBuf {
     root().join(named)
 }
 
+/// The absolute path of the binary for a benchmark: `named`, `GOFKA_BIN`, or a new release build.
+pub fn measured_binary(named: Option<PathBuf>) -> Result<PathBuf, String> {
+    let named = named.or_else(|| std::env::var_os("GOFKA_BIN").map(PathBuf::from));
+    if named.is_none() {
+        release_build()?;
+    }
+
+    let path = named.unwrap_or_else(release_binary);
+    path.canonicalize().map_err(|cause| format!("{}: {cause}", path.display()))
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;

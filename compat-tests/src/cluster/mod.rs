@@ -301,7 +301,7 @@ pub(crate) fn node_address(id: usize, environment: Environment) -> NodeAddress {
 }
 
 /// Kills the running nodes. No node gets the time to notice that another one is gone.
-pub(crate) fn kill_all(nodes: &mut [Broker]) {
+pub fn kill_all(nodes: &mut [Broker]) {
     let is_running = |node: &Broker| node.pid().is_some();
     nodes.iter().filter(|node| is_running(node)).for_each(Broker::pause);
     nodes.iter_mut().filter(|node| is_running(node)).for_each(Broker::kill);

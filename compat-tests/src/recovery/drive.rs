@@ -93,6 +93,11 @@ impl Drive {
         self.set("slow").expect("the drive's server runs");
     }
 
+    /// Limits writes to this rate, and to 300 separate ones a second.
+    pub fn limit(&mut self, megabytes_per_second: u32) {
+        self.set(&format!("limited {megabytes_per_second}")).expect("the drive's server runs");
+    }
+
     /// Completes the waiting requests, and restores full speed.
     pub fn resume(&mut self) {
         // If the server has ended, nothing waits for it.

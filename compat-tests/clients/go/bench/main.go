@@ -30,6 +30,7 @@ type options struct {
 	consumers                        int
 	bucket, file, config             string
 	every                            time.Duration
+	gzip, leaderAck                  bool
 }
 
 func parse(words []string) options {
@@ -53,6 +54,8 @@ func parse(words []string) options {
 	set.StringVar(&o.file, "file", "", "upload this file, and compare checksums")
 	set.StringVar(&o.config, "config", "", "a setting of a new topic, as NAME=VALUE")
 	set.DurationVar(&o.every, "every", 0, "the time from the start of one upload to the next")
+	set.BoolVar(&o.gzip, "gzip", false, "write text, and compress it")
+	set.BoolVar(&o.leaderAck, "leader-ack", false, "write with acks=1")
 	must(set.Parse(words))
 	return o
 }
@@ -94,8 +97,8 @@ func main() {
 		"led-again":    ledAgain,
 		"scale-create": scaleCreate, "scale-write": scaleWrite,
 		"scale-in-sync": scaleInSync, "scale-topic": scaleTopic,
-		"logins": logins,
-		"cold":   cold, "idle": idle, "heartbeats": heartbeats,
+		"logins": logins, "overload": overload,
+		"cold": cold, "idle": idle, "heartbeats": heartbeats,
 		"workers": workers, "queue": queue, "given-back": givenBack,
 		"s3-upload": s3Upload, "s3-download": s3Download,
 		"uploaded": uploaded, "offloaded": offloaded, "history": history,

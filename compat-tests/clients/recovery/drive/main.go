@@ -4,8 +4,9 @@
 //	drive IMAGE DIRECTORY
 //
 // The image appears as DIRECTORY/image. Each line of standard input sets the state: "working",
-// "slow" or "hung". The program prints "ok" after the mount and after each line, and exits when
-// its input closes. The kernel then fails all waiting requests.
+// "slow", "hung" or "limited N", which allows N MB and 300 separate writes a second. The program
+// prints "ok" after the mount and after each line, and exits when its input closes. The kernel then
+// fails all waiting requests.
 package main
 
 import (
@@ -14,6 +15,8 @@ import (
 	"fmt"
 	"log"
 	"os"
+	"strconv"
+	"strings"
 	"sync"
 	"syscall"
 	"time"
@@ -25,12 +28,42 @@ import (
 // A sync that commits the file system's journal flushes twice, and so takes about a second.
 const slowFlush = 500 * time.Millisecond
 
+// The time of one separate write of a limited drive.
+const operationTime = time.Second / 300
+
+// limit delays writes like a cloud disk, which has separate budgets for bytes and operations.
+type limit struct {
+	lock                        sync.Mutex
+	bytesUntil, operationsUntil time.Time
+	// A write that begins here continues the previous one.
+	end int64
+}
+
+// spend returns how long this write has to wait.
+func (l *limit) spend(megabytesPerSecond, bytes int, offset int64) time.Duration {
+	l.lock.Lock()
+	defer l.lock.Unlock()
+
+	// Some unused time carries over, because a sleep takes longer than it should.
+	earliest := time.Now().Add(-5 * time.Millisecond)
+	later := func(a, b time.Time) time.Time { return a.Add(max(0, b.Sub(a))) }
+
+	cost := time.Duration(bytes) * time.Microsecond / time.Duration(megabytesPerSecond)
+	l.bytesUntil = later(l.bytesUntil, earliest).Add(cost)
+	if offset != l.end {
+		l.operationsUntil = later(l.operationsUntil, earliest).Add(operationTime)
+	}
+	l.end = offset + int64(bytes)
+	return time.Until(later(l.bytesUntil, l.operationsUntil))
+}
+
 type drive struct {
 	fs.Inode
 	image   *os.File
 	size    uint64
 	changed *sync.Cond
 	state   string
+	limit   limit
 }
 
 func (d *drive) set(state string) {
@@ -72,7 +105,13 @@ func (d *drive) Read(
 func (d *drive) Write(
 	_ context.Context, _ fs.FileHandle, data []byte, offset int64,
 ) (uint32, syscall.Errno) {
-	d.wait()
+	if rate, isLimited := strings.CutPrefix(d.wait(), "limited "); isLimited {
+		megabytesPerSecond, err := strconv.Atoi(rate)
+		if err != nil {
+			log.Fatal(err)
+		}
+		time.Sleep(d.limit.spend(megabytesPerSecond, len(data), offset))
+	}
 	written, err := d.image.WriteAt(data, offset)
 	return uint32(written), fs.ToErrno(err)
 }

@@ -14,6 +14,7 @@ mod load;
 mod merge;
 mod micro;
 mod options;
+mod overload;
 mod pair;
 mod partition;
 mod plan;
@@ -60,6 +61,8 @@ enum Command {
     Pair(pair::Options),
     /// Measure how soon default clients work again after each fault of a node (as root)
     Recovery(recovery::Options),
+    /// Measure what a cluster does at several times its capacity (as root)
+    Overload(overload::Options),
     /// Measure the schema registry, optionally beside another registry
     Registry(registry::Options),
     /// Measure tiered storage and restores, beside a plain S3 client on the same store
@@ -87,6 +90,7 @@ fn main() -> ExitCode {
         Command::Headline(options) => headline::run(&options),
         Command::Pair(options) => pair::run(&options),
         Command::Recovery(options) => recovery::run(&options),
+        Command::Overload(options) => overload::run(&options),
         Command::Registry(options) => registry::run(&options),
         Command::Tiering(options) => tiering::run(&options),
         Command::Micro(options) => micro::run(&options),

@@ -133,7 +133,8 @@ pub(crate) fn run(options: &Options) -> Result<(), String> {
     for tool in [Tool::Network, Tool::Kcat, Tool::Probes, Tool::Drive] {
         tool.install().map_err(|cause| format!("cannot install {tool:?}: {cause}"))?;
     }
-    let binary = binary(options)?;
+    let binary =
+        if options.kafka { None } else { Some(builds::measured_binary(options.binary.clone())?) };
     let results =
         tempfile::tempdir().map_err(|cause| format!("no temporary directory: {cause}"))?;
     let failures = run_rows(options, binary.as_deref(), results.path());
@@ -153,19 +154,6 @@ pub(crate) fn run(options: &Options) -> Result<(), String> {
     println!("{text}");
     document::keep(if options.kafka { "recovery-kafka" } else { "recovery" }, &text)?;
     if failures == 0 { Ok(()) } else { Err(format!("{failures} rows failed: see above")) }
-}
-
-/// The absolute path of the Gofka binary, if one is measured.
-fn binary(options: &Options) -> Result<Option<PathBuf>, String> {
-    if options.kafka {
-        return Ok(None);
-    }
-    let named = options.binary.clone().or_else(|| env::var_os("GOFKA_BIN").map(PathBuf::from));
-    if named.is_none() {
-        builds::release_build()?;
-    }
-    let path = named.unwrap_or_else(builds::release_binary);
-    path.canonicalize().map(Some).map_err(|cause| format!("{}: {cause}", path.display()))
 }
 
 /// Runs a child process for each row, and returns how many have failed.
