@@ -41,7 +41,7 @@ pub(super) fn remove_leftovers(
                 segments.binary_search_by_key(&base, |segment| segment.base).is_err()
             }
             Some((_, extension)) => extension.ends_with(names::DELETED),
-            None => name == names::UNFINISHED_GAP,
+            None => false,
         };
         if (leftover || name.ends_with(names::TEMPORARY)) && names::is_own_file(name) {
             disk.remove(&dir.join(name))?;

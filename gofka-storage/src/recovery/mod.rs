@@ -134,6 +134,10 @@ pub(crate) fn load_files(
         end: before.start,
     };
     recovery.run(&before, manifest.as_ref())?;
+    // The next start needs the mark too, until the recovery point has passed the gap.
+    if recovery.end <= before.recovery_point && recovery.has_unfinished_gap() {
+        recovery.disk.remove(&place.dir.join(names::UNFINISHED_GAP))?;
+    }
     journal.keep_after(&recovery.disk, &place.dir, recovery.end);
     let first = recovery.segments.first().map(|segment| segment.base);
     let start = first.unwrap_or(Offset::ZERO).max(before.start);
@@ -200,6 +204,10 @@ struct Recovery<'a> {
 impl Recovery<'_> {
     fn has_file(&self, base: Offset, extension: &str) -> bool {
         self.names.binary_search(&names::file(base, extension)).is_ok()
+    }
+
+    fn has_unfinished_gap(&self) -> bool {
+        self.names.iter().any(|name| name == names::UNFINISHED_GAP)
     }
 
     fn has_index_files(&self, base: Offset) -> bool {

@@ -299,8 +299,8 @@ impl Recovery<'_> {
 
         let unmoved_end = self.end.plus(i64::from(header.last_offset_delta) + 1);
         let ends_synced_gap = self.was_compacted && header.base_offset == self.synced;
-        let was_interrupted = self.names.iter().any(|name| name == names::UNFINISHED_GAP);
-        let is_unsynced_gap = self.holes_are_synced && !ends_synced_gap && !was_interrupted;
+        let is_unsynced_gap =
+            self.holes_are_synced && !ends_synced_gap && !self.has_unfinished_gap();
 
         at + 1 == self.segments.len() && (unmoved_end == self.synced || is_unsynced_gap)
     }

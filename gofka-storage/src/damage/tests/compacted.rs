@@ -279,7 +279,11 @@ fn a_gap_whose_append_was_interrupted_is_no_damage() {
     let Replica { dirs, log, home } = replica;
     drop((dirs, log));
 
-    let log = Replica::open(home).log;
-    assert_eq!((log.log_end_offset(), log.lost_end()), (Offset(32), None));
+    let Replica { dirs, log, home } = Replica::open(home);
+    drop((dirs, log));
+    let replica = Replica::open(home);
+    assert_eq!((replica.log.log_end_offset(), replica.log.lost_end()), (Offset(32), None));
+
+    Replica::open(replica.kill());
     assert!(!mark.exists());
 }
