@@ -2,11 +2,9 @@ package gofka.compat;
 
 import java.io.IOException;
 import java.time.Duration;
-import java.util.Collection;
 import java.util.List;
 import java.util.Map;
 import org.apache.kafka.clients.consumer.CommitFailedException;
-import org.apache.kafka.clients.consumer.ConsumerRebalanceListener;
 import org.apache.kafka.clients.consumer.ConsumerRecords;
 import org.apache.kafka.clients.consumer.KafkaConsumer;
 import org.apache.kafka.clients.producer.KafkaProducer;
@@ -20,18 +18,6 @@ import org.apache.kafka.common.serialization.StringSerializer;
  * transaction. compat-tests/dev/test_applications.py runs it.
  */
 record Payments(KafkaConsumer<String, String> consumer, KafkaProducer<String, String> producer) {
-    /**
-     * Without a listener, the client's background thread removes the partitions of a fenced member
-     * at any time, and a running poll() can throw. With one, that thread waits for poll().
-     */
-    private static class Rebalances implements ConsumerRebalanceListener {
-        @Override
-        public void onPartitionsRevoked(Collection<TopicPartition> partitions) {}
-
-        @Override
-        public void onPartitionsAssigned(Collection<TopicPartition> partitions) {}
-    }
-
     public static void main(String[] arguments) throws IOException {
         String servers = System.getenv("KAFKA_BOOTSTRAP_SERVERS");
         Map<String, Object> reading = Map.of(
@@ -44,13 +30,24 @@ record Payments(KafkaConsumer<String, String> consumer, KafkaProducer<String, St
         try (var consumer = new KafkaConsumer<>(reading, decoder, decoder);
                 var producer = new KafkaProducer<>(writing, encoder, encoder)) {
             producer.initTransactions();
-            consumer.subscribe(List.of("orders"), new Rebalances());
+            consumer.subscribe(List.of("orders"));
             while (System.in.available() == 0) {
-                var orders = consumer.poll(Duration.ofMillis(100));
+                var orders = poll(consumer);
                 if (!orders.isEmpty()) {
                     new Payments(consumer, producer).pay(orders, arguments[0].equals("fixed"));
                 }
             }
+        }
+    }
+
+    private static ConsumerRecords<String, String> poll(KafkaConsumer<String, String> consumer) {
+        try {
+            return consumer.poll(Duration.ofMillis(100));
+        } catch (IllegalStateException revoked) {
+            // The client's background thread removes the partitions of a fenced member even while
+            // poll() reads their positions. Their next owner starts at the committed offset.
+            System.err.println("the poll has failed: " + revoked);
+            return ConsumerRecords.empty();
         }
     }
 
