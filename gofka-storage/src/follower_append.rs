@@ -43,7 +43,8 @@ impl Log {
         if let Some(epoch) = epoch.filter(|epoch| *epoch < writer.epoch) {
             return Err(AppendError::Fenced { epoch, current: writer.epoch });
         }
-        let mut end = self.log_end_offset();
+        let old_end = self.log_end_offset();
+        let mut end = old_end;
         for batch in batches {
             let got = batch.header.base_offset;
             if got < end {
@@ -67,6 +68,7 @@ impl Log {
             size += more;
         }
         self.write(&mut writer, &config, &pending, now)?;
+        self.note_gaps(old_end, batches);
         Ok(self.log_end_offset())
     }
 }

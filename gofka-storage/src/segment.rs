@@ -3,6 +3,7 @@
 //! Called by `log` and its parts. One thread at a time appends (it holds the log's writer);
 //! any number read what is published. **Invariant:** the bytes below `size` never change.
 
+use crate::damage::Gaps;
 use crate::disk::{Disk, FileSlot};
 use crate::epoch_cache::EpochCache;
 use crate::error::StorageError;
@@ -38,7 +39,9 @@ pub(crate) struct Segment {
     /// The log's leader epochs, once the log has read from this segment.
     pub(crate) epochs: OnceLock<Arc<RwLock<EpochCache>>>,
     pub(crate) expected: Mutex<Expected>,
-    /// The file has not been compared with [`Expected::digest`] yet.
+    /// `None` for most segments, which have no gaps.
+    pub(crate) gaps: Mutex<Option<Box<Gaps>>>,
+    /// The file has not been compared with [`Expected::digest`] or [`Segment::prefix`] yet.
     pub(crate) has_unchecked_digest: AtomicBool,
     /// See [`Segment::first_crc`].
     pub(crate) first_crc: Mutex<Option<u32>>,
@@ -128,6 +131,7 @@ impl Segment {
             verified: Arc::new(VerifiedRanges::new(size)),
             epochs: OnceLock::new(),
             expected: Mutex::default(),
+            gaps: Mutex::default(),
             has_unchecked_digest: AtomicBool::new(false),
             first_crc: Mutex::default(),
             indexed_batch: AtomicU64::new(u64::MAX),
@@ -160,7 +164,7 @@ impl Segment {
 
     pub(crate) fn expect(&self, expected: Expected) {
         *self.expected.lock() = expected;
-        self.has_unchecked_digest.store(expected.digest.is_some(), Ordering::Release);
+        self.has_unchecked_digest.fetch_or(expected.digest.is_some(), Ordering::Release);
     }
 
     pub(crate) fn set_being_replaced(&self, is_replaced: bool) {

@@ -5,6 +5,7 @@
 
 mod accept;
 mod foreign;
+mod gaps;
 mod intact;
 mod known;
 mod rebuild;
@@ -17,6 +18,7 @@ mod unverified;
 mod verify;
 
 pub(crate) use foreign::FirstBatches;
+pub(crate) use gaps::{Gaps, Prefix};
 pub(crate) use intact::{IntactBatches, Item};
 pub(crate) use replay::Replay;
 pub use sources::{RepairError, RepairRun, SourceRecords};

@@ -259,6 +259,9 @@ impl Log {
             return Ok(false);
         }
 
+        if old.prefix().is_some_and(|prefix| !new.begins_with(prefix)) {
+            return Ok(true);
+        }
         match digest {
             Some(digest) => Ok(new.read_digest()? != digest),
             None => Ok(new.size() != size.unwrap_or_else(|| old.size())),

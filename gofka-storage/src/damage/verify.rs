@@ -12,6 +12,7 @@ use std::sync::atomic::Ordering;
 use gofka_core::ids::{LeaderEpoch, Offset, ProducerId};
 use gofka_core::record::{BatchHeader, BatchView, EndTransactionMarker};
 
+use super::gaps::Prefix;
 use super::intact::{IntactBatches, Item};
 use crate::dirs;
 use crate::disk;
@@ -37,6 +38,11 @@ const CHECKED_AT_READ_BYTES_MAX: u64 = 128 << 20;
 struct Findings {
     missing: Vec<Range<Offset>>,
     digest: u32,
+    /// Where the intact batches end, and the last one of them that follows a gap.
+    end: Offset,
+    gap_end: Option<Offset>,
+    /// The batches that take the place of [`Segment::prefix`].
+    prefix: Option<Prefix>,
     /// The checksum of the batch at the start of the file, if it is intact.
     first_crc: Option<u32>,
     /// The size of the intact batches.
@@ -167,15 +173,22 @@ impl Log {
                 "could not begin a new segment after the damaged one");
         }
 
-        // In this order: the segment's size then includes all batches before the end.
+        // In this order: each of the prefix, the end and the size then includes the one before.
+        let prefix = segment.prefix();
         let offsets = segment.base..self.end_of(segment);
-        let mut findings = self.read_findings(segment, offsets.end, pace)?;
+        let mut findings = self.read_findings(segment, offsets.end, prefix, pace)?;
 
         let expected = *segment.expected.lock();
         let size = expected.size;
         let is_foreign = segment.first_crc().zip(findings.first_crc).is_some_and(|(a, b)| a != b);
         if is_foreign || self.is_another_file(expected, &findings) {
             findings.missing = vec![offsets.clone()];
+        } else if let Some(prefix) = prefix
+            && findings.missing.is_empty()
+            && findings.prefix != Some(prefix)
+        {
+            let found_end = findings.prefix.map_or(prefix.end, |found| found.end);
+            findings.missing.push(offsets.start..prefix.end.max(found_end));
         }
 
         // The manifest must not take the size of a shortened file for the right one.
@@ -206,6 +219,15 @@ impl Log {
 
         if expected.digest.is_none() && segment.first_crc().is_none() {
             self.remember_first_batch(segment, findings.first_crc);
+        }
+        // An earlier release, a crash or a truncation can leave a gap without a digest.
+        let gap_end =
+            if findings.end < offsets.end { Some(findings.end) } else { findings.gap_end };
+        if let Some(end) = gap_end
+            && expected.digest.is_none()
+            && end > prefix.map_or(segment.base, |prefix| prefix.end)
+        {
+            self.note_gap(segment, end);
         }
         if size.is_some() {
             segment.expected.lock().size = None;
@@ -262,17 +284,20 @@ impl Log {
         &self,
         segment: &Segment,
         end: Offset,
+        prefix: Option<Prefix>,
         pace: Pace<'_>,
     ) -> Result<Findings, StorageError> {
         let epochs = self.epochs.read().clone();
         let mut batches = IntactBatches::new(segment, end, self.has_gaps())?;
         batches.bypass_page_cache();
 
-        let mut findings = Findings::default();
+        let mut findings = Findings { end: segment.base, ..Findings::default() };
+        findings.prefix = prefix.map(|prefix| Prefix::empty(prefix.base));
+        let prefix_size = prefix.map_or(0, |prefix| prefix.size);
         let mut paced = 0;
         while let Some(item) = batches.next_item()? {
             match item {
-                Item::Batch(batch) => findings.add(&batch, &epochs),
+                Item::Batch(batch) => findings.add(&batch, &epochs, prefix_size),
                 Item::Missing(offsets) => findings.missing.push(offsets),
             }
 
@@ -291,7 +316,10 @@ impl Log {
 
     /// Before each read of a segment, checks that it is the file that this log wrote.
     pub(crate) fn check_before_read(&self, segment: &Segment) -> Result<(), StorageError> {
-        if segment.size() > CHECKED_AT_READ_BYTES_MAX {
+        if segment.has_unchecked_digest.load(Ordering::Acquire)
+            && segment.prefix().map_or(segment.size(), |prefix| prefix.size)
+                > CHECKED_AT_READ_BYTES_MAX
+        {
             return self.check_first_batch(segment);
         }
 
@@ -305,15 +333,17 @@ impl Log {
         Ok(())
     }
 
-    /// Compares the first batch and the digest of a segment. A difference is noted as damage.
+    /// Compares the first batch and the digests of a segment. A difference is noted as damage.
     pub(crate) fn check_identity(&self, segment: &Segment) -> Result<(), StorageError> {
         self.check_first_batch(segment)?;
         if !segment.has_unchecked_digest.load(Ordering::Acquire) {
             return Ok(());
         }
 
-        let found = segment.read_digest().ok();
-        if found != segment.expected.lock().digest {
+        let digest = segment.expected.lock().digest;
+        if digest.is_some_and(|digest| segment.read_digest().ok() != Some(digest))
+            || segment.prefix().is_some_and(|prefix| !segment.begins_with(prefix))
+        {
             return self.verify_segment(segment, &|_| true);
         }
 
@@ -350,19 +380,27 @@ impl Segment {
     }
 }
 
-fn extend_digest(digest: u32, header: &BatchHeader) -> u32 {
+pub(super) fn extend_digest(digest: u32, header: &BatchHeader) -> u32 {
     let digest = crc32c::crc32c_append(digest, &header.base_offset.0.to_be_bytes());
     crc32c::crc32c_append(digest, &header.crc.to_be_bytes())
 }
 
 impl Findings {
-    fn add(&mut self, batch: &BatchView<'_>, epochs: &EpochCache) {
+    fn add(&mut self, batch: &BatchView<'_>, epochs: &EpochCache, prefix_size: u64) {
         let header = &batch.header;
         if self.bytes == 0 && self.missing.is_empty() {
             self.first_crc = Some(header.crc);
         }
         self.digest = extend_digest(self.digest, header);
         self.bytes += header.size() as u64;
+
+        if let Some(prefix) = self.prefix.as_mut().filter(|prefix| prefix.size < prefix_size) {
+            prefix.add(header);
+        }
+        if header.base_offset > self.end {
+            self.gap_end = Some(header.next_offset());
+        }
+        self.end = header.next_offset();
 
         let epoch = epochs.epoch_of(header.base_offset);
         self.wrong_epochs += u64::from(epoch != LeaderEpoch::NONE && epoch != header.leader_epoch);

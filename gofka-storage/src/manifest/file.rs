@@ -1,12 +1,13 @@
 //! The contents of `.gofka_manifest`.
 
 use std::path::Path;
+use std::sync::Arc;
 
 use gofka_core::ids::{Offset, TopicId};
 use serde::{Deserialize, Serialize};
 
 use super::checksummed;
-use crate::damage::Damage;
+use crate::damage::{Damage, Prefix};
 use crate::disk;
 use crate::epoch_cache::EpochCache;
 use crate::error::StorageError;
@@ -30,6 +31,8 @@ pub(crate) struct Manifest {
     pub(crate) active: Option<SegmentRecord>,
     /// The checksum of its offset and time indexes, which are not rebuilt while it grows.
     pub(crate) active_indexes: Option<u32>,
+    /// Of the segments with gaps, active or sealed.
+    pub(crate) prefixes: Vec<Prefix>,
     pub(crate) damage: Damage,
 }
 
@@ -92,6 +95,19 @@ impl Manifest {
     /// The state of a log that has not changed since this manifest.
     pub(crate) const fn state(&self) -> ManifestState {
         ManifestState { stored: Some(self.outline), is_needed: true }
+    }
+
+    /// Tells the recovered `segments` which batches they should begin with. If the last one has
+    /// lost some of them, the recovery has noted that, and it will get others.
+    pub(crate) fn apply_prefixes(&self, segments: &[Arc<Segment>]) {
+        for prefix in &self.prefixes {
+            let Ok(index) = segments.binary_search_by_key(&prefix.base, |one| one.base) else {
+                continue;
+            };
+            if index + 1 < segments.len() || prefix.size <= segments[index].size() {
+                segments[index].expect_prefix(*prefix);
+            }
+        }
     }
 
     /// The record of the segment at `base`.

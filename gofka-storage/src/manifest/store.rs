@@ -75,6 +75,15 @@ impl Log {
             }
         }
 
+        let mut prefixes = Vec::new();
+        for segment in &segments {
+            if let Some(prefix) = segment.prefix()
+                && (!segment.is_being_replaced() || damage.contains(prefix.end.plus(-1)))
+            {
+                prefixes.push(prefix);
+            }
+        }
+
         let active = segments.last().map(|last| SegmentRecord::new(last, self.log_end_offset()));
         let active_indexes = segments.last().and_then(|last| last.index_checksum().ok());
         let mut epochs = self.epochs.read().clone();
@@ -88,6 +97,7 @@ impl Log {
             sealed,
             active,
             active_indexes,
+            prefixes,
             damage,
         }
     }
@@ -98,6 +108,7 @@ impl Log {
         let outline = self.outline(&self.segments.read(), self.recovery_point());
         *self.manifest.lock() = ManifestState { stored: Some(outline), is_needed: true };
 
+        self.extend_prefixes();
         let manifest = self.to_manifest(self.recovery_point());
         self.write_manifest(&manifest, sync || self.is_damaged())
     }
@@ -128,6 +139,7 @@ impl Log {
 
         let mut manifest = self.to_manifest(self.recovery_point().min(end.plus(-1)));
         manifest.sealed.retain(|record| record.end < end);
+        manifest.prefixes.retain(|prefix| prefix.end <= end);
         manifest.outline.start = manifest.outline.start.min(end);
         manifest.synced = manifest.synced.min(manifest.outline.sealed_end);
         manifest.active = None;

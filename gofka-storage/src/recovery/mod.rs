@@ -134,6 +134,9 @@ pub(crate) fn load_files(
         end: before.start,
     };
     recovery.run(&before, manifest.as_ref())?;
+    if let Some(manifest) = &manifest {
+        manifest.apply_prefixes(&recovery.segments);
+    }
     // The next start needs the mark too, until the recovery point has passed the gap.
     if recovery.end <= before.recovery_point && recovery.has_unfinished_gap() {
         recovery.disk.remove(&place.dir.join(names::UNFINISHED_GAP))?;

@@ -201,6 +201,9 @@ impl LogSummary {
                 None => {}
             }
         }
+        if let Some(manifest) = manifest {
+            manifest.apply_prefixes(&segments);
+        }
         if let Some(active) = segments.last() {
             active.offsets.restart(self.index.iter().map(|(entry, _)| *entry).collect());
             active.times.restart(Vec::new());

@@ -249,11 +249,98 @@ fn of_two_overlapping_batches_none_is_served_at_a_wrong_offset() {
             assert_eq!(replica.verify(), [damaged]);
 
             replica.repair_from(&[&copied_at(offsets)]).unwrap();
-            let batches = replica.batches().unwrap();
-            let found: Vec<i64> = batches.iter().map(|batch| batch.header.base_offset.0).collect();
-            assert_eq!(found, offsets);
+            assert_eq!(base_offsets(&replica), offsets);
         }
     }
+}
+
+fn base_offsets(replica: &Replica) -> Vec<i64> {
+    replica.batches().unwrap().iter().map(|batch| batch.header.base_offset.0).collect()
+}
+
+#[test]
+fn no_flipped_bit_in_a_copied_offset_moves_a_record() {
+    let offsets = [0, 20, 25, 60, 80, 100, 105];
+    let source = copied_at(&offsets);
+
+    for end in [Replica::stop, Replica::kill] {
+        for (index, offset) in offsets.into_iter().enumerate() {
+            for bit in 0..8 {
+                let home = end(copied_at(&offsets));
+                move_batch(&home, index, offset ^ (1 << bit));
+
+                let replica = Replica::open(home);
+                if replica.batches().is_err() {
+                    assert_ne!(replica.verify(), []);
+                    replica.repair_from(&[&source]).unwrap();
+                }
+
+                // Replication copies a lost end again.
+                let found = base_offsets(&replica);
+                assert!(offsets.starts_with(&found), "{offset}, bit {bit}: {found:?}");
+                assert_eq!(replica.log.lost_end().is_some(), found != offsets);
+            }
+        }
+    }
+}
+
+#[test]
+fn a_batch_that_moves_inside_its_gap_is_found_after_any_history() {
+    fn append_later(replica: Replica) -> Replica {
+        for offset in [45, 70, 75] {
+            replica.dirs.append_as_follower(&replica.log, &[five_records_at(offset)], NOW).unwrap();
+        }
+        replica
+    }
+    fn truncate_after_gaps(replica: Replica) -> Replica {
+        replica.dirs.append_as_follower(&replica.log, &[five_records_at(45)], NOW).unwrap();
+        replica.dirs.truncate(&replica.log, Offset(45), NOW).unwrap();
+        replica
+    }
+    fn truncate_a_gap(replica: Replica) -> Replica {
+        let replica = append_later(replica);
+        replica.dirs.truncate(&replica.log, Offset(50), NOW).unwrap();
+        assert_eq!(replica.verify(), []);
+        replica
+    }
+    fn roll(replica: Replica) -> Replica {
+        replica.log.roll().unwrap();
+        append_later(replica)
+    }
+    fn lose_manifest(replica: Replica) -> Replica {
+        let home = replica.stop();
+        fs::remove_file(home.log_dir().join(names::MANIFEST)).unwrap();
+        let replica = Replica::open(home);
+        assert_eq!(replica.verify(), []);
+        replica
+    }
+
+    for history in [append_later, truncate_after_gaps, truncate_a_gap, roll, lose_manifest] {
+        for end in [Replica::stop, Replica::kill] {
+            let replica = Replica::open(end(history(copied_at(&[0, 20, 40]))));
+            assert_eq!(replica.verify(), []);
+
+            let home = end(replica);
+            move_batch(&home, 1, 21);
+            let replica = Replica::open(home);
+            assert!(replica.log.is_damaged() || replica.batches().is_err());
+            assert!(matches!(replica.damaged()[..], [(0, 45..)]));
+        }
+    }
+}
+
+#[test]
+fn a_batch_that_moves_into_the_gap_before_the_next_segment_is_found() {
+    let replica = Replica::open(Home::in_memory(compacted()));
+    let count = compacted().segment_bytes as i64 / five_records_at(0).header.size() as i64;
+    let offsets = (0..count).map(|index| 5 * index).chain([1000, 1005]);
+    let batches: Vec<Batch> = offsets.map(five_records_at).collect();
+    replica.dirs.append_as_follower(&replica.log, &batches, NOW).unwrap();
+
+    let home = replica.kill();
+    assert_eq!(segments(&home).len(), 2);
+    move_batch(&home, count as usize - 1, 5 * (count - 1) + 512);
+    assert!(Replica::open(home).batches().is_err());
 }
 
 #[test]
