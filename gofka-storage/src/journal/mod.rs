@@ -55,9 +55,14 @@ impl Journal {
         self.current.lock().used
     }
 
+    /// The logs that have entries in that file.
+    pub fn log_count(&self) -> usize {
+        self.current.lock().log_count()
+    }
+
     /// Whether its logs take a large share of the open files. Each keeps one until it is cleared.
     pub fn has_many_logs(&self) -> bool {
-        self.current.lock().log_count() >= self.health.disk().open_files_per_dir() / 4
+        self.log_count() >= self.health.disk().open_files_per_dir() / 4
     }
 
     /// Syncs the segments of all logs that have entries, and discards the entries. Commits continue

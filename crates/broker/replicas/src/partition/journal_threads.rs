@@ -15,6 +15,7 @@ use gofka_node::log;
 use gofka_storage::{Journal, Log};
 use parking_lot::{Condvar, Mutex};
 
+use super::journal_fill::FillLimit;
 use super::shared_sync;
 
 /// The time after which a journal with many logs is cleared. Any other waits for its next trim.
@@ -42,6 +43,7 @@ pub(super) struct JournalThreads<P> {
     journal: Arc<Journal>,
     /// For each of the journal's two files; 0 turns the journal off.
     file_bytes_max: u64,
+    fill_limit: Mutex<FillLimit>,
     clock: Clock,
     state: Mutex<State<P>>,
     has_partitions: Arc<Condvar>,
@@ -96,7 +98,16 @@ impl<P: Journaled> JournalThreads<P> {
             Mutex::new(State { partitions, activity, clearing, threads, is_stopping: false });
         let (has_partitions, has_entries) = Default::default();
         let file_bytes_max = bytes_max / 2;
-        Arc::new(Self { journal, file_bytes_max, clock, state, has_partitions, has_entries })
+        let fill_limit = Mutex::new(FillLimit::new(file_bytes_max));
+        Arc::new(Self {
+            journal,
+            file_bytes_max,
+            fill_limit,
+            clock,
+            state,
+            has_partitions,
+            has_entries,
+        })
     }
 
     /// Queues `partition`, unless the journal is not in use.
@@ -141,9 +152,10 @@ impl<P: Journaled> JournalThreads<P> {
             for (partition, synced) in partitions.into_iter().zip(results) {
                 partition.end(synced);
             }
-            // The rest of the file is for the commits until the files have changed places.
-            let is_filled = self.journal.used_bytes() >= self.file_bytes_max / 4 * 3;
-            self.want_clearing(if is_filled {
+
+            let log_count = self.journal.log_count();
+            let limit = self.fill_limit.lock().bytes(log_count);
+            self.want_clearing(if self.journal.used_bytes() >= limit {
                 Clearing::Now
             } else if self.journal.has_many_logs() {
                 Clearing::Soon
@@ -188,10 +200,16 @@ impl<P: Journaled> JournalThreads<P> {
             }
             state.clearing = Clearing::Never;
             drop(state);
-            // Any other error has taken the directory offline, and was logged.
-            if self.journal.clear().is_err_and(|error| error.is_transient()) {
-                self.want_clearing(Clearing::Soon);
+
+            let bytes = self.journal.used_bytes();
+            let watch = self.clock.stopwatch();
+            match self.journal.clear() {
+                Ok(()) => self.fill_limit.lock().note_cleared(bytes, watch.elapsed()),
+                Err(error) if error.is_transient() => self.want_clearing(Clearing::Soon),
+                // It has taken the directory offline, and was logged.
+                Err(_) => {}
             }
+
             let now = self.clock.monotonic();
             if now >= due {
                 let has_files = self.journal.trim().unwrap_or_else(|error| error.is_transient());

@@ -19,6 +19,7 @@ mod follower;
 mod housekeeping;
 mod imported_logs;
 mod isr_changes;
+mod journal_fill;
 mod journal_threads;
 mod kept_timer;
 mod leadership;
