@@ -64,7 +64,7 @@ pub(crate) async fn run_with_tls(
     };
     let stream = match agreed.unwrap_or(Err(HandshakeError::TooLate)) {
         Ok(handshake) => handshake.into_stream(socket),
-        Err(problem) if problem.is_overload() => {
+        Err(HandshakeError::Busy) => {
             let client = format!("clients at {}", info.peer.ip());
             return shared.metrics.shortages.note(
                 Resource::Logins,

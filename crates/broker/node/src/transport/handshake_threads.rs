@@ -12,21 +12,13 @@ use std::time::Duration;
 
 use gofka_core::containment::contain;
 use parking_lot::Mutex;
-use tokio::sync::{Semaphore, oneshot};
+use tokio::sync::{Semaphore, SemaphorePermit, oneshot};
 
 /// Clients give up after 10 s. With a longer queue, all work would be for clients that have left.
 const FIRST_STEP_WAIT_MAX: Duration = Duration::from_secs(6);
 
 /// How many first steps may wait for each thread, or for their connection's task afterwards.
 const FIRST_STEPS_PER_THREAD: usize = 4;
-
-/// Why a step has no result.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum StepError {
-    Panicked,
-    /// The handshake has waited too long to begin.
-    Busy,
-}
 
 /// The queued handshake steps and their threads. A connection has one step at a time, so
 /// `security/handshake_budget.rs` limits the number of steps.
@@ -48,7 +40,11 @@ struct State {
 
 /// The position of one handshake in the queue, which all its steps have.
 #[derive(Debug, Default)]
-pub struct Position(Option<u64>);
+pub struct Position<'a> {
+    number: Option<u64>,
+    /// Held until the first step has returned.
+    permit: Option<SemaphorePermit<'a>>,
+}
 
 /// Removes a step that has not started from the queue when its caller stops waiting.
 struct Waiting<'a>(&'a Mutex<State>, u64);
@@ -75,31 +71,30 @@ impl HandshakeThreads {
         self.first_steps.available_permits() == 0 || !self.state.lock().waiting.is_empty()
     }
 
-    /// Returns the result of `step`.
-    pub async fn run<T: Send + 'static>(
-        &self,
-        position: &mut Position,
-        step: impl FnOnce() -> T + Send + 'static,
-    ) -> Result<T, StepError> {
-        let _permit = if position.0.is_none() {
-            let permit = tokio::time::timeout(FIRST_STEP_WAIT_MAX, self.first_steps.acquire());
-            Some(permit.await.map_err(|_| StepError::Busy)?)
-        } else {
-            None
-        };
-
-        self.queue(position, step).await.ok_or(StepError::Panicked)
+    /// Waits until a handshake may begin. Returns `None` if that takes too long.
+    pub async fn admit(&self) -> Option<Position<'_>> {
+        let permit = tokio::time::timeout(FIRST_STEP_WAIT_MAX, self.first_steps.acquire()).await;
+        Some(Position { number: None, permit: permit.ok()?.ok() })
     }
 
-    /// Returns `None` if `step` has panicked.
+    /// Returns the result of `step`, or `None` if it has panicked.
+    pub async fn run<T: Send + 'static>(
+        &self,
+        position: &mut Position<'_>,
+        step: impl FnOnce() -> T + Send + 'static,
+    ) -> Option<T> {
+        let _permit = position.permit.take();
+        self.queue(position, step).await
+    }
+
     fn queue<T: Send + 'static, Step: FnOnce() -> T + Send + 'static>(
         &self,
-        position: &mut Position,
+        position: &mut Position<'_>,
         step: Step,
     ) -> impl Future<Output = Option<T>> + use<'_, T, Step> {
         let (done, result) = oneshot::channel();
         let mut state = self.state.lock();
-        let number = *position.0.get_or_insert_with(|| {
+        let number = *position.number.get_or_insert_with(|| {
             state.handshakes += 1;
             state.handshakes
         });
@@ -209,9 +204,9 @@ mod tests {
     async fn only_a_handshake_that_has_not_begun_is_given_up() {
         let threads = HandshakeThreads::with_threads(0);
         assert!(threads.has_backlog());
-        assert_eq!(threads.run(&mut Position::default(), || ()).await, Err(StepError::Busy));
+        assert!(threads.admit().await.is_none());
 
-        let mut begun = Position(Some(1));
+        let mut begun = Position { number: Some(1), permit: None };
         let later_step = threads.run(&mut begun, || ());
         assert!(tokio::time::timeout(2 * FIRST_STEP_WAIT_MAX, later_step).await.is_err());
     }

@@ -24,7 +24,7 @@ use rustls::{
 };
 use tokio::net::TcpStream;
 
-use super::handshake_threads::{HandshakeThreads, Position, StepError};
+use super::handshake_threads::{HandshakeThreads, Position};
 use super::low_watermark::LowWatermark;
 use super::socket::{SCRATCH_BYTES, Transport, try_drain};
 
@@ -77,6 +77,8 @@ pub enum HandshakeError {
     Tls(rustls::Error),
     #[error("connection closed: the TLS handshake timed out")]
     TooLate,
+    #[error("connection closed: this node had no time for the TLS handshake")]
+    Busy,
     #[error("connection closed before the TLS handshake finished: {}", plain(.0))]
     Io(io::Error),
 }
@@ -85,11 +87,6 @@ impl HandshakeError {
     /// Whether this is a disconnect or a probe, which is routine and needs no warning.
     pub fn is_everyday(&self) -> bool {
         matches!(self, Self::Io(_))
-    }
-
-    /// Whether this node had no time for the handshake.
-    pub fn is_overload(&self) -> bool {
-        matches!(self, Self::Io(error) if error.kind() == io::ErrorKind::ResourceBusy)
     }
 
     /// Whether the client failed to authenticate with a certificate.
@@ -146,8 +143,13 @@ impl Handshake {
         config: &TlsConfig,
         threads: &HandshakeThreads,
     ) -> Result<Self, HandshakeError> {
+        // A client that sends nothing holds nobody up, and one that is refused costs no session.
+        socket.peek(&mut [0]).await?;
+        let position = threads.admit().await.ok_or(HandshakeError::Busy)?;
+
         let tls = ServerConnection::new(config.server()).map_err(HandshakeError::Tls)?;
-        let Self { mut session, .. } = Self::agree(socket, tls.into(), Some(threads)).await?;
+        let agreed = Self::agree(socket, tls.into(), Some((threads, position)));
+        let Self { mut session, .. } = agreed.await?;
         let rules = &config.keys().settings.principal_mapping;
         let named = session.peer_certificate().map(|shown| name_of(shown, rules)).transpose();
         let client_name = named.inspect_err(|_| session.end(socket))?;
@@ -158,14 +160,13 @@ impl Handshake {
     async fn agree(
         socket: &TcpStream,
         tls: Connection,
-        threads: Option<&HandshakeThreads>,
+        mut threads: Option<(&HandshakeThreads, Position<'_>)>,
     ) -> io::Result<Self> {
         let mut session = Box::new(Session {
             tls,
             incoming: BytesMut::new(),
             low_watermark: LowWatermark::default(),
         });
-        let mut position = Position::default();
         loop {
             match session.flush(socket) {
                 Err(error) if error.kind() == io::ErrorKind::WouldBlock => {
@@ -186,12 +187,9 @@ impl Handshake {
                 received => received?,
             };
             let step = move || (session.shake_hands(), session);
-            let done = match threads {
-                Some(threads) => {
-                    threads.run(&mut position, step).await.map_err(|error| match error {
-                        StepError::Busy => io::ErrorKind::ResourceBusy,
-                        StepError::Panicked => io::ErrorKind::Other,
-                    })?
+            let done = match &mut threads {
+                Some((threads, position)) => {
+                    threads.run(position, step).await.ok_or(io::ErrorKind::Other)?
                 }
                 None => step(),
             };
