@@ -19,7 +19,7 @@ use crate::propose::{Proposer, REQUEST_TIMEOUT};
 use crate::requests::BalanceLeaders;
 
 /// Leaders that change with one decision.
-const ELECTED_AT_ONCE: usize = 1000;
+pub const ELECTED_AT_ONCE: usize = 1000;
 /// Kubernetes' DNS and a Java client each cache an address for 30 s.
 const DNS_CACHE_TIME: Duration = Duration::from_secs(60);
 /// A broker has recovered once it has been live and in all of its ISRs for this long.
@@ -84,13 +84,13 @@ impl LeaderReturn {
     }
 }
 
-/// The brokers that are not live, or are missing from an ISR. A new replica is still being copied.
+/// The brokers that are not live, or are missing from an ISR.
 fn impaired_brokers(image: &MetadataImage) -> BTreeSet<NodeId> {
     let down = image.brokers.values().filter(|broker| !broker.is_live());
     let mut impaired: BTreeSet<NodeId> = down.map(|broker| broker.id).collect();
 
     for partition in image.unsteady_topics().flat_map(|topic| &topic.partitions) {
-        impaired.extend(partition.out_of_sync().filter(|node| !partition.adding.contains(node)));
+        impaired.extend(partition.lagging());
     }
     impaired
 }

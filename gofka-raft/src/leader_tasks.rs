@@ -70,7 +70,7 @@ impl LeaderTasks {
         // With the term that they belong to.
         let mut leases: Option<(u64, BrokerLeases)> = None;
         let mut predecessor = None;
-        let mut partitions = PartitionChecks::default();
+        let mut complete_at = None;
         let mut leader_return = LeaderReturn::default();
         loop {
             let leader = metrics.borrow_and_update().current_leader.map(node_of);
@@ -93,7 +93,7 @@ impl LeaderTasks {
                     leases = Some((term, current));
                     self.fence_lost(&current).await;
                     self.voters.raise_voters().await;
-                    partitions.look_after(node, &self.proposer).await;
+                    complete_at = raise_replication(node, &self.proposer, complete_at).await;
                     if leader_return.is_due(node, &self.proposer.fixed) {
                         elections_due.notify_one();
                     }
@@ -157,22 +157,20 @@ impl LeaderTasks {
     }
 }
 
-/// When the partitions were last checked.
-#[derive(Default)]
-struct PartitionChecks {
-    /// The metadata in which no partition lacked a copy.
+/// Adds the replicas that a larger cluster can have. Takes and returns the offset of the metadata
+/// in which no partition lacks one.
+async fn raise_replication(
+    node: &Node,
+    proposer: &Proposer,
     complete_at: Option<Offset>,
-}
-
-impl PartitionChecks {
-    /// Adds the replicas that a larger cluster can have.
-    async fn look_after(&mut self, node: &Node, proposer: &Proposer) {
-        let image = node.image();
-        if self.complete_at != Some(image.offset) {
-            let lacking = proposer.request(RaiseReplication { most: COPIED_AT_ONCE }).await;
-            self.complete_at = lacking.is_ok_and(|lacking| lacking == 0).then_some(image.offset);
-        }
+) -> Option<Offset> {
+    let offset = node.image().offset;
+    if complete_at == Some(offset) {
+        return complete_at;
     }
+
+    let lacking = proposer.request(RaiseReplication { most: COPIED_AT_ONCE }).await;
+    lacking.is_ok_and(|lacking| lacking == 0).then_some(offset)
 }
 
 async fn sleep(wait: Option<Duration>) {

@@ -47,6 +47,7 @@ pub use image::{
     MetadataImage, MirrorImage, PartitionImage, PartitionList, ResourceKind, TIERING_FEATURE,
     TopicImage,
 };
+pub use leader_return::ELECTED_AT_ONCE;
 pub use log::{RemovedTopics, read_stopped, replace_file};
 pub use membership::outward_address;
 pub use network::messages::{

@@ -5,7 +5,7 @@ use gofka_core::ids::TopicPartition;
 
 use super::partition_change::{self, Election, Rules};
 use super::{Decision, Draft, Environment};
-use crate::image::{MetadataImage, PartitionImage};
+use crate::image::MetadataImage;
 use crate::record::MetadataRecord;
 use crate::request_types::ElectionKind;
 
@@ -59,7 +59,7 @@ fn elect(
         .ok_or_else(|| unknown(format!("No such partition as {partition}")))?;
     let (needless, election, code, why) = match kind {
         ElectionKind::Preferred => (
-            prefers(now),
+            now.has_preferred_leader(),
             Election::Preferred,
             ErrorCode::PreferredLeaderNotAvailable,
             "The preferred leader was not available.",
@@ -81,11 +81,6 @@ fn elect(
     revision.record(topic.id, partition.partition).ok_or_else(|| ApiError::new(code, why))
 }
 
-/// Whether the leader is the first replica.
-fn prefers(partition: &PartitionImage) -> bool {
-    partition.leader.is_some() && partition.leader == partition.replicas.first().copied()
-}
-
 /// Gives at most `most` partitions back to their preferred leaders where these are in sync. Returns
 /// whether there are more.
 pub fn balance_leaders(
@@ -97,7 +92,7 @@ pub fn balance_leaders(
         image,
         environment,
         most.saturating_add(1),
-        |partition| !prefers(partition),
+        |partition| !partition.has_preferred_leader(),
         |revision| revision.election = Election::Preferred,
     );
     let more = records.len() > most;

@@ -43,6 +43,16 @@ impl PartitionImage {
         replicas.filter(|replica| !self.isr.contains(replica) && !self.is_lost(*replica))
     }
 
+    /// The replicas that should be in sync, and are not. A new replica is still being copied.
+    pub fn lagging(&self) -> impl Iterator<Item = NodeId> {
+        self.out_of_sync().filter(|replica| !self.adding.contains(replica))
+    }
+
+    /// Whether the leader is the first replica.
+    pub fn has_preferred_leader(&self) -> bool {
+        self.leader.is_some() && self.leader == self.replicas.first().copied()
+    }
+
     /// Whether it has a leader, all replicas are in sync, and no move or election has left anything
     /// to do.
     pub fn is_steady(&self) -> bool {

@@ -19,9 +19,7 @@ pub(crate) struct Options {
 }
 
 pub(crate) fn run(options: &Options) -> Result<(), String> {
-    if std::env::var_os("GOFKA_BIN").is_none() {
-        builds::release_build()?;
-    }
+    builds::measured_binary(None)?;
     process::allow_many_files()?;
     let broker = Broker::start(Kind::Gofka, &[]);
     println!("{}\n", document::describe("cargo xtask apply"));

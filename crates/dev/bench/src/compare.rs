@@ -93,10 +93,7 @@ pub(crate) fn run(options: &Options, selection: Selection) -> Result<(), String>
 }
 
 pub(crate) fn prepare() -> Result<(), String> {
-    // `GOFKA_BIN` names one that is there.
-    if std::env::var_os("GOFKA_BIN").is_none() {
-        builds::release_build()?;
-    }
+    builds::measured_binary(None)?;
     for tool in [Tool::Kafka, Tool::Python, Tool::Go, Tool::Java] {
         tool.ensure();
     }

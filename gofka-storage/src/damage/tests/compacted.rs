@@ -332,7 +332,7 @@ fn a_batch_that_moves_inside_its_gap_is_found_after_any_history() {
 #[test]
 fn a_batch_that_moves_into_the_gap_before_the_next_segment_is_found() {
     let replica = Replica::open(Home::in_memory(compacted()));
-    let count = compacted().segment_bytes as i64 / five_records_at(0).header.size() as i64;
+    let count = i64::from(compacted().segment_bytes) / five_records_at(0).header.size() as i64;
     let offsets = (0..count).map(|index| 5 * index).chain([1000, 1005]);
     let batches: Vec<Batch> = offsets.map(five_records_at).collect();
     replica.dirs.append_as_follower(&replica.log, &batches, NOW).unwrap();

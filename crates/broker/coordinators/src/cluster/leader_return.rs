@@ -7,13 +7,11 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use gofka_node::log;
-use gofka_raft::{Controller, ElectionKind, PartitionImage};
+use gofka_raft::{Controller, ELECTED_AT_ONCE, ElectionKind, PartitionImage};
 use gofka_replicas::partition::{Draining, Partition, Partitions};
 
 /// Followers need about `produce.backlog.max.ms`. Clients with `acks=1` wait for this long at most.
 pub(super) const DRAIN_LIMIT: Duration = Duration::from_secs(3);
-/// The partitions of one election.
-const ELECTED_AT_ONCE: usize = 1000;
 
 pub(super) async fn run(controller: Controller, partitions: Partitions) {
     loop {
@@ -45,8 +43,8 @@ pub(super) fn led_where(
 }
 
 fn has_preferred_follower(partition: &PartitionImage) -> bool {
-    let preferred = partition.replicas.first().copied();
-    preferred != partition.leader && preferred.is_some_and(|node| partition.isr.contains(&node))
+    let is_in_sync = partition.replicas.first().is_some_and(|node| partition.isr.contains(node));
+    is_in_sync && !partition.has_preferred_leader()
 }
 
 /// A partition whose drain does not complete keeps its leader until the next request.

@@ -11,7 +11,7 @@ use std::time::Duration;
 
 use gofka_core::handover::{Handover, HandoverPolicy, Peer};
 use gofka_core::ids::{NodeId, PartitionIndex, TopicId};
-use gofka_raft::{MetadataImage, PartitionImage};
+use gofka_raft::MetadataImage;
 use gofka_replicas::partition::{Draining, Partition, Partitions};
 
 /// One leader that has dropped this broker may be the slow one itself.
@@ -93,7 +93,7 @@ impl SlowLink {
 fn is_left_behind(image: &MetadataImage, node: NodeId) -> bool {
     let mut leaders = BTreeSet::new();
     for partition in image.unsteady_topics().flat_map(|topic| &topic.partitions) {
-        if partition.isr.len() > 1 && lagging(partition).any(|replica| replica == node) {
+        if partition.isr.len() > 1 && partition.lagging().any(|replica| replica == node) {
             leaders.extend(partition.leader);
         }
     }
@@ -106,7 +106,7 @@ fn peers(image: &MetadataImage, node: NodeId) -> Vec<Peer> {
     let mut behind = BTreeSet::new();
     for partition in image.unsteady_topics().flat_map(|topic| &topic.partitions) {
         if partition.leader != Some(node) {
-            behind.extend(lagging(partition));
+            behind.extend(partition.lagging());
         }
     }
 
@@ -117,11 +117,6 @@ fn peers(image: &MetadataImage, node: NodeId) -> Vec<Peer> {
         peers.push(Peer { node: broker.id, severity: Some(severity) });
     }
     peers
-}
-
-/// The replicas that should be in sync, and are not. A new replica is still being copied.
-fn lagging(partition: &PartitionImage) -> impl Iterator<Item = NodeId> {
-    partition.out_of_sync().filter(|replica| !partition.adding.contains(replica))
 }
 
 /// The partitions that `node` leads and that have successors, each with the size of its ISR. The
@@ -148,6 +143,7 @@ fn with_successors(
 
 #[cfg(test)]
 mod tests {
+    use gofka_raft::PartitionImage;
     use std::collections::BTreeMap;
 
     use gofka_core::ids::TopicName;

@@ -124,10 +124,20 @@ mod tests {
         let copied = Copied { partition: partition.clone(), bytes: STEP_BYTES_MIN };
         steps.note(vec![copied], STEP_BYTES_MIN, Duration::ZERO);
         steps.note(Vec::new(), 0, Duration::ZERO);
-        assert!(steps.is_step_full() && steps.unsynced.contains_key(&partition.id()));
+        assert!(steps.is_step_full());
+        assert!(partition.log().synced_offset() < partition.log().log_end_offset());
 
         steps.end_step().await;
-        assert!(!steps.is_step_full() && steps.unsynced.is_empty());
+        assert!(!steps.is_step_full());
+
+        // The step waits for a second at most.
+        let mut look = tokio::time::interval(Duration::from_millis(5));
+        let synced = async {
+            while partition.log().synced_offset() < partition.log().log_end_offset() {
+                look.tick().await;
+            }
+        };
+        tokio::time::timeout(Duration::from_secs(60), synced).await.expect("a sync");
     }
 
     /// The duration of the 30th step, in milliseconds.

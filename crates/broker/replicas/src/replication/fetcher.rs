@@ -60,9 +60,8 @@ pub(super) struct Fetcher {
 struct FetcherState {
     followers: HashMap<Key, Follower>,
     session: Session,
-    /// Whether any of `followers` is not in sync.
-    is_copying: bool,
-    steps: CopySteps,
+    /// `None` if all `followers` are in sync.
+    steps: Option<CopySteps>,
     /// Partitions that may have moved since the last fetch.
     moved: Vec<Key>,
     /// In-sync partitions whose last response had no error: the stream can take them over.
@@ -88,10 +87,10 @@ impl Fetcher {
             match changed {
                 None => {}
                 Some(true) => {
-                    let next = FetcherState::new(&self.not_streamed(), &state.rounds);
+                    let mut next = FetcherState::new(&self.not_streamed(), &state.rounds);
                     let mut session = state.session;
                     session.restart();
-                    let steps = if next.is_copying { state.steps } else { CopySteps::new() };
+                    let steps = next.steps.take().map(|new| state.steps.unwrap_or(new));
                     state = FetcherState { session, steps, ..next };
                 }
                 Some(false) => return,
@@ -132,8 +131,8 @@ impl Fetcher {
     /// One fetch, or a pause where there is nothing to fetch. Sets `ends_soon` while it waits for
     /// a response that the leader sends at once.
     async fn fetch(&self, state: &mut FetcherState, ends_soon: &AtomicBool, arrivals: &Arrivals) {
-        if state.steps.is_step_full() {
-            state.steps.end_step().await;
+        if let Some(steps) = state.steps.as_mut().filter(|steps| steps.is_step_full()) {
+            steps.end_step().await;
         }
 
         let now = timer_now();
@@ -159,7 +158,7 @@ impl Fetcher {
         let is_first = std::mem::take(&mut state.is_new);
         let wait = if is_first { Duration::ZERO } else { wait };
         ends_soon.store(is_first, Ordering::Relaxed);
-        let max_bytes = if state.is_copying { state.steps.fetch_bytes_max() } else { i32::MAX };
+        let max_bytes = state.steps.as_ref().map_or(i32::MAX, CopySteps::fetch_bytes_max);
         let body = wire::encode(&self.options, &request, wait, max_bytes);
         let limit = wait + ANSWER_LIMIT;
         let answer =
@@ -168,8 +167,8 @@ impl Fetcher {
             Ok(body) => {
                 let bytes = body.len() as u64;
                 let copied = self.take(state, body).await;
-                if state.is_copying {
-                    state.steps.note(copied, bytes, now.elapsed());
+                if let Some(steps) = &mut state.steps {
+                    steps.note(copied, bytes, now.elapsed());
                 }
                 // Those that were tried again, and have not failed again.
                 state.resting.retain(|_, (until, _)| *until > now);
@@ -323,8 +322,7 @@ impl FetcherState {
             moved: followers.keys().copied().collect(),
             followers,
             session: Session::new(),
-            is_copying: assigned.iter().any(|follower| !follower.is_in_sync),
-            steps: CopySteps::new(),
+            steps: assigned.iter().any(|follower| !follower.is_in_sync).then(CopySteps::new),
             caught_up: HashSet::new(),
             rounds,
             resting: HashMap::new(),

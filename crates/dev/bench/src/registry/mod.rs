@@ -81,9 +81,7 @@ impl Table {
 }
 
 pub(crate) fn run(options: &Options) -> Result<(), String> {
-    if std::env::var_os("GOFKA_BIN").is_none() {
-        builds::release_build()?;
-    }
+    builds::measured_binary(None)?;
     let other = options.other_url.as_deref().zip(options.other_program.as_deref());
     let other = other.map(|(url, program)| OtherRegistry::new(url, program)).transpose()?;
     let mut table = Table(vec!["| Measurement | Of | Result |\n|---|---|---|".to_owned()]);

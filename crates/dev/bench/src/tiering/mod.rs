@@ -79,9 +79,7 @@ impl Benchmark {
 
 pub(crate) fn run(options: &Options) -> Result<(), String> {
     let benchmarks = selected(options)?;
-    if std::env::var_os("GOFKA_BIN").is_none() {
-        builds::release_build()?;
-    }
+    builds::measured_binary(None)?;
     Tool::Go.install().map_err(|error| error.to_string())?;
     process::allow_many_files()?;
     let heading = document::describe("cargo xtask tiering");
