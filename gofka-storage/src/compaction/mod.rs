@@ -267,13 +267,22 @@ fn is_worth_it(
     now: TimestampMs,
 ) -> Result<bool, StorageError> {
     let clean_count = segments.partition_point(|segment| segment.base < first_dirty);
-    let (clean, dirty) = segments.split_at(clean_count);
+    let (clean, mut dirty) = segments.split_at(clean_count);
     let size = |part: &[Arc<Segment>]| part.iter().map(|segment| segment.size()).sum::<u64>();
-    let (clean, dirty_size) = (size(clean), size(dirty));
+    let mut dirty_size = size(dirty);
+
+    // A run whose keys have filled its memory ends inside a segment.
+    if let Some(last) = clean.last().filter(|last| first_dirty < last.end_offset())
+        && let Some(place) = last.locate(first_dirty)?
+    {
+        dirty_size += last.size() - place.position;
+        dirty = &segments[clean_count - 1..];
+    }
     if dirty_size == 0 {
         return Ok(false);
     }
-    let ratio = dirty_size as f64 / (clean + dirty_size) as f64;
+
+    let ratio = dirty_size as f64 / size(segments) as f64;
     if ratio > dirty_ratio {
         return Ok(true);
     }

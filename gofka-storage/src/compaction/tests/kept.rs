@@ -237,6 +237,26 @@ proptest! {
 }
 
 #[test]
+fn a_segment_with_more_keys_than_the_memory_takes_is_compacted_to_its_end() {
+    let config = gofka_core::config::TopicConfig { segment_bytes: 1 << 20, ..compacted() };
+    let home = Home::in_memory(config);
+    let (_dirs, log) = home.open();
+    for n in 0..200 {
+        put(&log, &format!("key-{}", n % 100), Some("v"));
+    }
+    log.roll().unwrap();
+
+    let mut runs = 0;
+    while compact_log(&log, NOW, log.log_end_offset(), 1_000).unwrap().is_some() {
+        runs += 1;
+        assert!(runs < 200, "each run advances");
+    }
+
+    assert!(runs > 2);
+    assert_eq!(contents(&log).len(), 100);
+}
+
+#[test]
 fn what_compaction_has_emptied_does_not_stop_retention() {
     let home = Home::new(compacted_and_expiring());
     let (_dirs, log) = home.open();
