@@ -149,6 +149,9 @@ impl Segment {
             // A fast disk may have delivered these unnoticed.
             self.verified.mark_unverified(position + good as u64..position + bytes.len() as u64);
         }
+        if good > 0 {
+            self.check_runs(&(position..position + good as u64))?;
+        }
         self.verified.mark_verified(position..position + good as u64);
         match problem {
             Some(problem) if good == 0 => Err(self.changed(position, &problem)),

@@ -112,7 +112,10 @@ impl Log {
     /// are verified again at their next read. Another program may have made the kernel read them
     /// from the disk again, which the kernel does not report.
     pub fn expire_verified_ranges(&self) {
-        self.all_segments().iter().for_each(|segment| segment.verified.expire());
+        for segment in self.all_segments() {
+            segment.verified.expire();
+            segment.distrust_runs();
+        }
     }
 
     /// Retries if a segment was removed or replaced since it was looked up.
@@ -159,7 +162,7 @@ impl Log {
         let mut segment = self.segment_at(from);
         while let Some(this) = segment {
             self.check_before_read(&this)?;
-            if let Some(place) = self.locate_past_damage(&this, from)? {
+            if let Some(place) = self.locate_with_right_offsets(&this, from)? {
                 self.check_intact(from..place.header.next_offset())?;
                 return Ok(Some((this, place)));
             }

@@ -42,6 +42,7 @@ pub(crate) struct Headers {
     end: u64,
     /// No batch may begin below.
     floor: Offset,
+    checks_order: bool,
     /// Notified of bytes that come from the disk.
     verified: Option<Arc<VerifiedRanges>>,
     window: Vec<u8>,
@@ -64,6 +65,7 @@ impl Headers {
             position,
             end,
             floor,
+            checks_order: true,
             verified: None,
             window: Vec::new(),
             window_at: 0,
@@ -74,6 +76,11 @@ impl Headers {
     /// The same, telling `verified` of what comes from the disk.
     pub(crate) fn noting(self, verified: &Arc<VerifiedRanges>) -> Self {
         Self { verified: Some(Arc::clone(verified)), ..self }
+    }
+
+    /// The same, whatever the offsets of the batches are.
+    pub(crate) fn in_any_order(self) -> Self {
+        Self { checks_order: false, ..self }
     }
 
     /// Where the next batch begins.
@@ -97,7 +104,8 @@ impl Headers {
         if placed.end() > self.end {
             return Err(self.corrupt("the batch extends past the end of the segment"));
         }
-        if placed.header.base_offset < self.floor || placed.header.last_offset_delta < 0 {
+        let header = &placed.header;
+        if (header.base_offset < self.floor || header.last_offset_delta < 0) && self.checks_order {
             return Err(self.corrupt("the offsets decrease"));
         }
         self.position = placed.end();

@@ -3,7 +3,7 @@
 //! Called by `log` and its parts. One thread at a time appends (it holds the log's writer);
 //! any number read what is published. **Invariant:** the bytes below `size` never change.
 
-use crate::damage::Gaps;
+use crate::damage::Runs;
 use crate::disk::{Disk, FileSlot};
 use crate::epoch_cache::EpochCache;
 use crate::error::StorageError;
@@ -23,6 +23,7 @@ use std::ops::Range;
 use std::path::{Path, PathBuf};
 use std::sync::atomic::{AtomicBool, AtomicI64, AtomicU64, Ordering};
 use std::sync::{Arc, OnceLock};
+use std::time::SystemTime;
 
 /// One segment of a log.
 #[derive(Debug)]
@@ -40,9 +41,13 @@ pub(crate) struct Segment {
     pub(crate) epochs: OnceLock<Arc<RwLock<EpochCache>>>,
     pub(crate) expected: Mutex<Expected>,
     /// `None` for most segments, which have no gaps.
-    pub(crate) gaps: Mutex<Option<Box<Gaps>>>,
-    /// The file has not been compared with [`Expected::digest`] or [`Segment::prefix`] yet.
+    pub(crate) runs: Mutex<Option<Box<Runs>>>,
+    /// The file has not been compared with [`Expected::digest`] yet.
     pub(crate) has_unchecked_digest: AtomicBool,
+    /// Its size and the time of its last change, when [`Log::find_removed_segments`] last looked.
+    ///
+    /// [`Log::find_removed_segments`]: crate::Log::find_removed_segments
+    pub(crate) last_look: Mutex<Option<(u64, SystemTime)>>,
     /// See [`Segment::first_crc`].
     pub(crate) first_crc: Mutex<Option<u32>>,
     /// The position and the checksum of the last batch that was indexed, or of the first one.
@@ -131,8 +136,9 @@ impl Segment {
             verified: Arc::new(VerifiedRanges::new(size)),
             epochs: OnceLock::new(),
             expected: Mutex::default(),
-            gaps: Mutex::default(),
+            runs: Mutex::default(),
             has_unchecked_digest: AtomicBool::new(false),
+            last_look: Mutex::default(),
             first_crc: Mutex::default(),
             indexed_batch: AtomicU64::new(u64::MAX),
             needs_rewrite: AtomicBool::new(false),
@@ -164,7 +170,7 @@ impl Segment {
 
     pub(crate) fn expect(&self, expected: Expected) {
         *self.expected.lock() = expected;
-        self.has_unchecked_digest.fetch_or(expected.digest.is_some(), Ordering::Release);
+        self.has_unchecked_digest.store(expected.digest.is_some(), Ordering::Release);
     }
 
     pub(crate) fn set_being_replaced(&self, is_replaced: bool) {

@@ -124,7 +124,7 @@ impl Log {
         // A power loss must not take what replaces a record when the record is gone already.
         self.sync_files()?;
         let aborted = self.aborted(up_to)?;
-        segments.iter().try_for_each(|segment| self.check_identity(segment))?;
+        segments.iter().try_for_each(|segment| self.check_before_compaction(segment))?;
         // A missing record may be the newer value of a key, or the marker of a transaction.
         if self.is_damaged() {
             return Ok(None);

@@ -46,9 +46,11 @@ impl Log {
         *new.expected.lock() = Expected { size: None, digest };
         if digest.is_none() {
             new.set_first_crc(cleaned.first_header().map(|header| header.crc));
-            if let Some(last) = group.last().filter(|_| self.has_gaps()) {
-                self.note_gap(&new, self.end_of(last));
-            }
+        }
+        if self.has_gaps()
+            && let Ok(runs) = cleaned.read_runs(Vec::new(), Offset(i64::MAX))
+        {
+            new.expect_runs(runs);
         }
         *new.largest.lock() = *cleaned.largest.lock();
         new.txns.expect(cleaned.txns.checksum()?);

@@ -1,80 +1,64 @@
-//! Tells the offset gaps that a log has copied from those that a flipped bit has made.
-//!
-//! No batch's checksum covers its base offset, and a batch beside a gap can move without touching
-//! its neighbours. So the manifest has a digest of each segment up to its last gap. A segment that
-//! compaction has written needs none, because it has a digest of all its batches.
+//! Keeps the [runs](super::runs) of each segment complete up to its last offset gap.
 
-use std::sync::atomic::Ordering;
+use std::ops::Range;
 
 use gofka_core::ids::Offset;
 use gofka_core::record::{Batch, BatchHeader};
-use serde::{Deserialize, Serialize};
 
-use super::verify::extend_digest;
-use crate::error::StorageError;
+use super::runs::Run;
 use crate::log::Log;
-use crate::scan::Headers;
 use crate::segment::Segment;
 
-/// The first batches of a segment.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub(crate) struct Prefix {
-    /// The segment's base offset.
-    pub(crate) base: Offset,
-    pub(crate) end: Offset,
-    pub(crate) size: u64,
-    /// As [`crate::segment::Expected::digest`].
-    digest: u32,
+/// Compares the runs of a segment with its batches, which a check reads from the first one on.
+#[derive(Default)]
+pub(super) struct GapCheck {
+    /// What each run should be, and what it is.
+    runs: Vec<(Run, Run)>,
+    position: u64,
+    end: Offset,
+    /// The end of the last batch that follows a gap.
+    gap_end: Option<Offset>,
 }
 
-/// What a segment knows about its gaps.
-#[derive(Debug, Default)]
-pub(crate) struct Gaps {
-    /// These batches are synced.
-    prefix: Option<Prefix>,
-    /// The prefix has to be extended to this offset, once that is synced.
-    wanted_end: Option<Offset>,
-}
-
-impl Prefix {
-    pub(super) const fn empty(base: Offset) -> Self {
-        Self { base, end: base, size: 0, digest: 0 }
+impl GapCheck {
+    pub(super) fn new(base: Offset, known: &[Run]) -> Self {
+        let runs = known.iter().map(|run| (run.clone(), Run::empty_at(run.bytes.start))).collect();
+        Self { runs, position: 0, end: base, gap_end: None }
     }
 
     pub(super) fn add(&mut self, header: &BatchHeader) {
-        self.end = header.next_offset();
-        self.size += header.size() as u64;
-        self.digest = extend_digest(self.digest, header);
-    }
-}
-
-impl Segment {
-    /// The batches that the file should begin with, if it has gaps.
-    pub(crate) fn prefix(&self) -> Option<Prefix> {
-        self.gaps.lock().as_ref()?.prefix
-    }
-
-    /// Has the file compared with `prefix` before its first read.
-    pub(crate) fn expect_prefix(&self, prefix: Prefix) {
-        *self.gaps.lock() = Some(Box::new(Gaps { prefix: Some(prefix), wanted_end: None }));
-        self.has_unchecked_digest.store(true, Ordering::Release);
-    }
-
-    /// Whether the file begins with the batches of `prefix`.
-    pub(super) fn begins_with(&self, prefix: Prefix) -> bool {
-        self.read_prefix(Prefix::empty(self.base), prefix.end).is_ok_and(|found| found == prefix)
-    }
-
-    /// Extends `prefix` by the batches before `end`.
-    fn read_prefix(&self, mut prefix: Prefix, end: Offset) -> Result<Prefix, StorageError> {
-        let mut headers = Headers::new(&self.log, prefix.size, self.size(), prefix.end)?;
-        while prefix.end < end
-            && let Some(placed) = headers.next_header()?
-        {
-            prefix.add(&placed.header);
+        let index = self.runs.partition_point(|(known, _)| known.bytes.end <= self.position);
+        if let Some((_, found)) = self.runs.get_mut(index) {
+            found.add(header);
         }
 
-        Ok(prefix)
+        if header.base_offset > self.end {
+            self.gap_end = Some(header.next_offset());
+        }
+        self.position += header.size() as u64;
+        self.end = header.next_offset();
+    }
+
+    /// The offsets of the runs that differ, in the segment at `base`.
+    pub(super) fn changed_offsets(&self, base: Offset) -> Vec<Range<Offset>> {
+        let mut changed = Vec::new();
+
+        let mut start = base;
+        for (known, found) in &self.runs {
+            if !found.has_sums_of(known) {
+                changed.push(start..known.end.max(found.end));
+            }
+            start = known.end;
+        }
+        changed
+    }
+
+    /// How far the runs have to be extended, if at all, in a segment that ends at `segment_end`.
+    pub(super) fn wanted_end(&self, segment_end: Offset) -> Option<Offset> {
+        let ends_with_gap = self.position > 0 && self.end < segment_end;
+        let wanted = if ends_with_gap { self.end } else { self.gap_end? };
+
+        self.runs.last().is_none_or(|(last, _)| last.end < wanted).then_some(wanted)
     }
 }
 
@@ -94,19 +78,19 @@ impl Log {
         }
     }
 
-    /// Has a digest of the segment's batches before `end` stored with the next manifest.
-    pub(crate) fn note_gap(&self, segment: &Segment, end: Offset) {
-        let mut gaps = segment.gaps.lock();
-        let gaps = gaps.get_or_insert_default();
-        gaps.wanted_end = gaps.wanted_end.max(Some(end));
+    /// Has the runs of the segment's batches before `end` stored with the next manifest.
+    pub(super) fn note_gap(&self, segment: &Segment, end: Offset) {
+        let mut runs = segment.runs.lock();
+        let runs = runs.get_or_insert_default();
+        runs.wanted_end = runs.wanted_end.max(Some(end));
 
         self.note_manifest_change();
     }
 
-    /// Extends the prefixes over the gaps that are synced. The caller holds `syncing`.
-    pub(crate) fn extend_prefixes(&self) {
+    /// Extends the runs over the gaps that are synced. The caller holds `syncing`.
+    pub(crate) fn extend_runs(&self) {
         for segment in self.all_segments() {
-            let wanted_end = segment.gaps.lock().as_ref().and_then(|gaps| gaps.wanted_end);
+            let wanted_end = segment.runs.lock().as_ref().and_then(|runs| runs.wanted_end);
             let Some(end) = wanted_end else { continue };
             if end > self.recovery_point() {
                 self.note_manifest_change();
@@ -114,13 +98,10 @@ impl Log {
             }
 
             // After an error, the background check finds the damage, or notes the gap again.
-            let known = segment.prefix().unwrap_or(Prefix::empty(segment.base));
-            let extended = segment.read_prefix(known, end).ok().filter(|prefix| prefix.size > 0);
-
-            let mut gaps = segment.gaps.lock();
-            let gaps = gaps.get_or_insert_default();
-            gaps.prefix = extended.or(gaps.prefix);
-            gaps.wanted_end.take_if(|wanted| *wanted == end);
+            if let Ok(extended) = segment.read_runs(segment.known_runs(), end) {
+                segment.expect_runs(extended);
+            }
+            segment.runs.lock().get_or_insert_default().wanted_end.take_if(|wanted| *wanted == end);
         }
     }
 }

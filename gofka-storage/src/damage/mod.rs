@@ -12,15 +12,16 @@ mod rebuild;
 mod repair;
 mod replay;
 mod rewrite;
+mod runs;
 mod sources;
 mod state;
 mod unverified;
 mod verify;
 
 pub(crate) use foreign::FirstBatches;
-pub(crate) use gaps::{Gaps, Prefix};
 pub(crate) use intact::{IntactBatches, Item};
 pub(crate) use replay::Replay;
+pub(crate) use runs::{Run, Runs};
 pub use sources::{RepairError, RepairRun, SourceRecords};
 pub(crate) use state::Damage;
 pub use state::Recopy;

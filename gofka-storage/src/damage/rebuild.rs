@@ -60,7 +60,7 @@ impl Log {
     }
 
     /// The offset at which the segment after `segment` begins, or would begin.
-    pub(crate) fn end_of(&self, segment: &Segment) -> Offset {
+    pub(super) fn end_of(&self, segment: &Segment) -> Offset {
         let segments = self.segments.read();
         let after = segments.partition_point(|other| other.base <= segment.base);
         segments.get(after).map_or(self.log_end_offset(), |next| next.base)

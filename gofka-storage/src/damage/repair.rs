@@ -259,9 +259,13 @@ impl Log {
             return Ok(false);
         }
 
-        if old.prefix().is_some_and(|prefix| !new.begins_with(prefix)) {
+        let runs = old.known_runs();
+        if let Some(last) = runs.last()
+            && new.read_runs(Vec::new(), last.end)? != runs
+        {
             return Ok(true);
         }
+
         match digest {
             Some(digest) => Ok(new.read_digest()? != digest),
             None => Ok(new.size() != size.unwrap_or_else(|| old.size())),

@@ -12,8 +12,9 @@ use std::sync::atomic::Ordering;
 use gofka_core::ids::{LeaderEpoch, Offset, ProducerId};
 use gofka_core::record::{BatchHeader, BatchView, EndTransactionMarker};
 
-use super::gaps::Prefix;
+use super::gaps::GapCheck;
 use super::intact::{IntactBatches, Item};
+use super::runs::Run;
 use crate::dirs;
 use crate::disk;
 use crate::epoch_cache::EpochCache;
@@ -22,6 +23,7 @@ use crate::index::TxnEntry;
 use crate::log::Log;
 use crate::manifest::Manifest;
 use crate::names;
+use crate::scan::BatchPosition;
 use crate::segment::{Expected, Segment};
 
 /// Is called with the bytes that were read, and may wait. False ends the check.
@@ -38,11 +40,9 @@ const CHECKED_AT_READ_BYTES_MAX: u64 = 128 << 20;
 struct Findings {
     missing: Vec<Range<Offset>>,
     digest: u32,
-    /// Where the intact batches end, and the last one of them that follows a gap.
-    end: Offset,
-    gap_end: Option<Offset>,
-    /// The batches that take the place of [`Segment::prefix`].
-    prefix: Option<Prefix>,
+    gaps: GapCheck,
+    /// All batches are valid, but `missing` has those whose offsets are not the stored ones.
+    has_other_offsets: bool,
     /// The checksum of the batch at the start of the file, if it is intact.
     first_crc: Option<u32>,
     /// The size of the intact batches.
@@ -102,11 +102,16 @@ impl Log {
     }
 
     /// The first offsets of the segments whose files were removed or replaced since the last call.
-    /// It reads only the directory's inode, unless that has changed.
+    /// It reads only the inodes of the directory and of the open segments, unless the directory has
+    /// changed. A segment that another program has written to is verified at its next read.
     pub fn find_removed_segments(&self) -> Vec<Offset> {
         if self.segment_count() == 0 || self.check_usable().is_err() {
             return Vec::new();
         }
+        for segment in self.all_segments().iter().filter(|segment| segment.log.is_open()) {
+            segment.distrust_if_overwritten();
+        }
+
         let modified = self.dir.metadata().and_then(|dir| dir.modified()).ok();
         if modified.is_some()
             && std::mem::replace(&mut *self.dir_modified.lock(), modified) == modified
@@ -173,22 +178,19 @@ impl Log {
                 "could not begin a new segment after the damaged one");
         }
 
-        // In this order: each of the prefix, the end and the size then includes the one before.
-        let prefix = segment.prefix();
+        // In this order: the end then includes the runs, and the size all batches before the end.
+        let runs = segment.known_runs();
         let offsets = segment.base..self.end_of(segment);
-        let mut findings = self.read_findings(segment, offsets.end, prefix, pace)?;
+        let mut findings = self.read_findings(segment, offsets.end, &runs, pace)?;
+        if !findings.missing.is_empty() && self.correct_offsets(segment)? {
+            findings = self.read_findings(segment, offsets.end, &runs, pace)?;
+        }
 
         let expected = *segment.expected.lock();
         let size = expected.size;
         let is_foreign = segment.first_crc().zip(findings.first_crc).is_some_and(|(a, b)| a != b);
         if is_foreign || self.is_another_file(expected, &findings) {
             findings.missing = vec![offsets.clone()];
-        } else if let Some(prefix) = prefix
-            && findings.missing.is_empty()
-            && findings.prefix != Some(prefix)
-        {
-            let found_end = findings.prefix.map_or(prefix.end, |found| found.end);
-            findings.missing.push(offsets.start..prefix.end.max(found_end));
         }
 
         // The manifest must not take the size of a shortened file for the right one.
@@ -208,6 +210,9 @@ impl Log {
             }
         });
         segment.has_unchecked_digest.store(false, Ordering::Release);
+        if let Some(runs) = segment.runs.lock().as_mut() {
+            runs.is_damaged = !findings.missing.is_empty();
+        }
         drop(no_change);
 
         // All batches of an imported segment can have epochs that the log does not know.
@@ -220,13 +225,8 @@ impl Log {
         if expected.digest.is_none() && segment.first_crc().is_none() {
             self.remember_first_batch(segment, findings.first_crc);
         }
-        // An earlier release, a crash or a truncation can leave a gap without a digest.
-        let gap_end =
-            if findings.end < offsets.end { Some(findings.end) } else { findings.gap_end };
-        if let Some(end) = gap_end
-            && expected.digest.is_none()
-            && end > prefix.map_or(segment.base, |prefix| prefix.end)
-        {
+        // An earlier release, a crash or a truncation can leave a gap outside of the runs.
+        if let Some(end) = findings.gaps.wanted_end(offsets.end) {
             self.note_gap(segment, end);
         }
         if size.is_some() {
@@ -240,6 +240,21 @@ impl Log {
             self.aborted_in(segment)?;
         }
         Ok(())
+    }
+
+    /// Returns whether any batch had moved, and is back at its offset.
+    fn correct_offsets(&self, segment: &Segment) -> Result<bool, StorageError> {
+        let corrections = segment.find_corrections();
+        if corrections.is_empty() {
+            return Ok(false);
+        }
+
+        let _no_truncation = self.writer.lock();
+        segment.check_present()?;
+        match segment.correct(&corrections) {
+            Err(error) if !segment.log.is_retired() => Err(self.health.judge_sync(error)),
+            corrected => corrected.map(|()| true),
+        }
     }
 
     /// For a segment that an earlier release has written, or that a crash has left unlisted.
@@ -257,7 +272,7 @@ impl Log {
 
     /// Whether the size or the digest shows that valid batches are not those of this segment.
     fn is_another_file(&self, expected: Expected, findings: &Findings) -> bool {
-        let is_complete = findings.missing.is_empty();
+        let is_complete = findings.missing.is_empty() || findings.has_other_offsets;
         if let Some(digest) = expected.digest {
             return expected.size.is_some() || (is_complete && digest != findings.digest);
         }
@@ -284,20 +299,19 @@ impl Log {
         &self,
         segment: &Segment,
         end: Offset,
-        prefix: Option<Prefix>,
+        runs: &[Run],
         pace: Pace<'_>,
     ) -> Result<Findings, StorageError> {
         let epochs = self.epochs.read().clone();
         let mut batches = IntactBatches::new(segment, end, self.has_gaps())?;
         batches.bypass_page_cache();
 
-        let mut findings = Findings { end: segment.base, ..Findings::default() };
-        findings.prefix = prefix.map(|prefix| Prefix::empty(prefix.base));
-        let prefix_size = prefix.map_or(0, |prefix| prefix.size);
+        let mut findings =
+            Findings { gaps: GapCheck::new(segment.base, runs), ..Findings::default() };
         let mut paced = 0;
         while let Some(item) = batches.next_item()? {
             match item {
-                Item::Batch(batch) => findings.add(&batch, &epochs, prefix_size),
+                Item::Batch(batch) => findings.add(&batch, &epochs),
                 Item::Missing(offsets) => findings.missing.push(offsets),
             }
 
@@ -310,16 +324,18 @@ impl Log {
             }
         }
 
+        if findings.missing.is_empty() {
+            findings.missing = findings.gaps.changed_offsets(segment.base);
+            findings.has_other_offsets = !findings.missing.is_empty();
+        }
+
         let rest = batches.position().saturating_sub(paced).max(SEGMENT_COST_BYTES);
         if pace(rest) { Ok(findings) } else { Err(StorageError::Closed) }
     }
 
     /// Before each read of a segment, checks that it is the file that this log wrote.
     pub(crate) fn check_before_read(&self, segment: &Segment) -> Result<(), StorageError> {
-        if segment.has_unchecked_digest.load(Ordering::Acquire)
-            && segment.prefix().map_or(segment.size(), |prefix| prefix.size)
-                > CHECKED_AT_READ_BYTES_MAX
-        {
+        if segment.size() > CHECKED_AT_READ_BYTES_MAX {
             return self.check_first_batch(segment);
         }
 
@@ -333,17 +349,48 @@ impl Log {
         Ok(())
     }
 
-    /// Compares the first batch and the digests of a segment. A difference is noted as damage.
-    pub(crate) fn check_identity(&self, segment: &Segment) -> Result<(), StorageError> {
+    /// [`Log::locate_past_damage`], after correcting a batch that has moved near `offset`.
+    pub(crate) fn locate_with_right_offsets(
+        &self,
+        segment: &Segment,
+        offset: Offset,
+    ) -> Result<Option<BatchPosition>, StorageError> {
+        // The lookup comes first, because it notices pages that come from the disk.
+        let place = self.locate_past_damage(segment, offset);
+        let has_moved = match place {
+            Ok(_) => segment.has_moved_batch_near(offset),
+            Err(_) => segment.has_moved_batch(&(0..segment.size())),
+        };
+        if !has_moved {
+            return place;
+        }
+
+        if !self.correct_offsets(segment)? {
+            self.verify_segment(segment, &|_| true)?;
+        }
+        self.locate_past_damage(segment, offset)
+    }
+
+    /// Compaction would make a wrong offset permanent, so it relies on no earlier comparison.
+    pub(crate) fn check_before_compaction(&self, segment: &Segment) -> Result<(), StorageError> {
+        segment.distrust_runs();
+        if segment.has_moved_batch(&(0..segment.size())) {
+            return self.verify_segment(segment, &|_| true);
+        }
+
+        segment.distrust_runs();
+        self.check_identity(segment)
+    }
+
+    /// Compares the first batch and the digest of a segment. A difference is noted as damage.
+    fn check_identity(&self, segment: &Segment) -> Result<(), StorageError> {
         self.check_first_batch(segment)?;
         if !segment.has_unchecked_digest.load(Ordering::Acquire) {
             return Ok(());
         }
 
-        let digest = segment.expected.lock().digest;
-        if digest.is_some_and(|digest| segment.read_digest().ok() != Some(digest))
-            || segment.prefix().is_some_and(|prefix| !segment.begins_with(prefix))
-        {
+        let found = segment.read_digest().ok();
+        if found != segment.expected.lock().digest {
             return self.verify_segment(segment, &|_| true);
         }
 
@@ -365,6 +412,21 @@ impl Segment {
         Ok(digest)
     }
 
+    /// The page cache has no checksums. This process changes a file only together with its size,
+    /// or seldom enough for another verification.
+    fn distrust_if_overwritten(&self) {
+        let size = self.size();
+        let Ok(modified) = self.log.path().metadata().and_then(|file| file.modified()) else {
+            return;
+        };
+
+        let last = self.last_look.lock().replace((size, modified));
+        if last.is_some_and(|last| last.0 == size && last.1 != modified) {
+            self.verified.mark_unverified(0..size);
+            self.distrust_runs();
+        }
+    }
+
     /// Whether an operator has put another file under its name since the start.
     pub(super) fn was_put_back(&self) -> bool {
         self.log
@@ -380,27 +442,20 @@ impl Segment {
     }
 }
 
-pub(super) fn extend_digest(digest: u32, header: &BatchHeader) -> u32 {
+fn extend_digest(digest: u32, header: &BatchHeader) -> u32 {
     let digest = crc32c::crc32c_append(digest, &header.base_offset.0.to_be_bytes());
     crc32c::crc32c_append(digest, &header.crc.to_be_bytes())
 }
 
 impl Findings {
-    fn add(&mut self, batch: &BatchView<'_>, epochs: &EpochCache, prefix_size: u64) {
+    fn add(&mut self, batch: &BatchView<'_>, epochs: &EpochCache) {
         let header = &batch.header;
         if self.bytes == 0 && self.missing.is_empty() {
             self.first_crc = Some(header.crc);
         }
         self.digest = extend_digest(self.digest, header);
+        self.gaps.add(header);
         self.bytes += header.size() as u64;
-
-        if let Some(prefix) = self.prefix.as_mut().filter(|prefix| prefix.size < prefix_size) {
-            prefix.add(header);
-        }
-        if header.base_offset > self.end {
-            self.gap_end = Some(header.next_offset());
-        }
-        self.end = header.next_offset();
 
         let epoch = epochs.epoch_of(header.base_offset);
         self.wrong_epochs += u64::from(epoch != LeaderEpoch::NONE && epoch != header.leader_epoch);

@@ -7,7 +7,7 @@ use gofka_core::ids::{Offset, TopicId};
 use serde::{Deserialize, Serialize};
 
 use super::checksummed;
-use crate::damage::{Damage, Prefix};
+use crate::damage::{Damage, Run};
 use crate::disk;
 use crate::epoch_cache::EpochCache;
 use crate::error::StorageError;
@@ -31,8 +31,8 @@ pub(crate) struct Manifest {
     pub(crate) active: Option<SegmentRecord>,
     /// The checksum of its offset and time indexes, which are not rebuilt while it grows.
     pub(crate) active_indexes: Option<u32>,
-    /// Of the segments with gaps, active or sealed.
-    pub(crate) prefixes: Vec<Prefix>,
+    /// By the base offset of each segment with gaps, active or sealed.
+    pub(crate) runs: Vec<(Offset, Vec<Run>)>,
     pub(crate) damage: Damage,
 }
 
@@ -97,15 +97,11 @@ impl Manifest {
         ManifestState { stored: Some(self.outline), is_needed: true }
     }
 
-    /// Tells the recovered `segments` which batches they should begin with. If the last one has
-    /// lost some of them, the recovery has noted that, and it will get others.
-    pub(crate) fn apply_prefixes(&self, segments: &[Arc<Segment>]) {
-        for prefix in &self.prefixes {
-            let Ok(index) = segments.binary_search_by_key(&prefix.base, |one| one.base) else {
-                continue;
-            };
-            if index + 1 < segments.len() || prefix.size <= segments[index].size() {
-                segments[index].expect_prefix(*prefix);
+    /// Tells the `segments` with gaps which offsets they should have.
+    pub(crate) fn apply_runs(&self, segments: &[Arc<Segment>]) {
+        for (base, runs) in &self.runs {
+            if let Ok(index) = segments.binary_search_by_key(base, |segment| segment.base) {
+                segments[index].expect_runs(runs.clone());
             }
         }
     }

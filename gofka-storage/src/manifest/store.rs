@@ -64,6 +64,15 @@ impl Log {
         let outline = self.outline(&segments, synced);
         let damage = self.damage.lock().clone();
 
+        let mut runs = Vec::new();
+        for segment in &segments {
+            let known = segment.known_runs();
+            let Some(last) = known.last() else { continue };
+            if !segment.is_being_replaced() || damage.first_in(segment.base..last.end).is_some() {
+                runs.push((segment.base, known));
+            }
+        }
+
         let mut sealed = Vec::new();
         for pair in segments.windows(2) {
             let (segment, end) = (&pair[0], pair[1].base);
@@ -72,15 +81,6 @@ impl Log {
             let is_stable = end <= outline.sealed_end && !segment.is_being_replaced();
             if end > outline.start && (is_stable || is_damaged) {
                 sealed.push(SegmentRecord::new(segment, end));
-            }
-        }
-
-        let mut prefixes = Vec::new();
-        for segment in &segments {
-            if let Some(prefix) = segment.prefix()
-                && (!segment.is_being_replaced() || damage.contains(prefix.end.plus(-1)))
-            {
-                prefixes.push(prefix);
             }
         }
 
@@ -97,7 +97,7 @@ impl Log {
             sealed,
             active,
             active_indexes,
-            prefixes,
+            runs,
             damage,
         }
     }
@@ -108,7 +108,7 @@ impl Log {
         let outline = self.outline(&self.segments.read(), self.recovery_point());
         *self.manifest.lock() = ManifestState { stored: Some(outline), is_needed: true };
 
-        self.extend_prefixes();
+        self.extend_runs();
         let manifest = self.to_manifest(self.recovery_point());
         self.write_manifest(&manifest, sync || self.is_damaged())
     }
@@ -139,7 +139,9 @@ impl Log {
 
         let mut manifest = self.to_manifest(self.recovery_point().min(end.plus(-1)));
         manifest.sealed.retain(|record| record.end < end);
-        manifest.prefixes.retain(|prefix| prefix.end <= end);
+        for (_, runs) in &mut manifest.runs {
+            runs.retain(|run| run.end <= end);
+        }
         manifest.outline.start = manifest.outline.start.min(end);
         manifest.synced = manifest.synced.min(manifest.outline.sealed_end);
         manifest.active = None;

@@ -93,6 +93,7 @@ pub(crate) fn load_files(
         before.recovery_point = before.recovery_point.max(manifest.synced);
         durable_end = before.recovery_point.max(manifest.damage.lost_end.unwrap_or_default());
         found.apply(manifest, before.start)?;
+        manifest.apply_runs(found.segments);
     } else {
         found.apply_list(&before)?;
         if before.clean {
@@ -134,9 +135,6 @@ pub(crate) fn load_files(
         end: before.start,
     };
     recovery.run(&before, manifest.as_ref())?;
-    if let Some(manifest) = &manifest {
-        manifest.apply_prefixes(&recovery.segments);
-    }
     // The next start needs the mark too, until the recovery point has passed the gap.
     if recovery.end <= before.recovery_point && recovery.has_unfinished_gap() {
         recovery.disk.remove(&place.dir.join(names::UNFINISHED_GAP))?;
@@ -246,6 +244,9 @@ impl Recovery<'_> {
             Some(()) => self.segments.len(),
             None => self.first_in_doubt(before.recovery_point),
         };
+        for segment in &self.segments[scan_from..] {
+            segment.correct(&segment.find_corrections())?;
+        }
         self.rebuild_aborted(scan_from)?;
         let doubt_from = self.segments.get(scan_from).map_or(self.end, |segment| segment.base);
         let epochs_known = stored.is_some();
@@ -265,6 +266,7 @@ impl Recovery<'_> {
                 break;
             }
         }
+        self.forget_lost_runs();
         // A lookup above may have written them since the directory was listed.
         let lacks_indexes = |active: &Arc<Segment>| {
             !self.has_index_files(active.base) && !active.offsets.slot().path().exists()
@@ -281,6 +283,17 @@ impl Recovery<'_> {
         self.remove_snapshots(|offset| {
             offset > end || bases.binary_search(&offset).is_err() && Some(offset) != newest
         })
+    }
+
+    /// The last segment gets other batches in the place of those that it has lost.
+    fn forget_lost_runs(&self) {
+        let Some(last) = self.segments.last() else { return };
+
+        let mut runs = last.known_runs();
+        if runs.last().is_some_and(|run| run.bytes.end > last.size()) {
+            runs.retain(|run| run.bytes.end <= last.size());
+            last.expect_runs(runs);
+        }
     }
 
     fn load_epochs(

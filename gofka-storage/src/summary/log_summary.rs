@@ -202,7 +202,7 @@ impl LogSummary {
             }
         }
         if let Some(manifest) = manifest {
-            manifest.apply_prefixes(&segments);
+            manifest.apply_runs(&segments);
         }
         if let Some(active) = segments.last() {
             active.offsets.restart(self.index.iter().map(|(entry, _)| *entry).collect());

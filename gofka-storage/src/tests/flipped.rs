@@ -92,6 +92,7 @@ impl Known {
 fn forget(log: &Log) {
     for segment in log.all_segments() {
         segment.verified.mark_unverified(0..u64::MAX);
+        segment.distrust_runs();
         if !segment.offsets.is_growing() {
             *segment.largest.lock() = crate::segment::Largest::Unknown;
             segment.offsets.forget();
@@ -322,7 +323,7 @@ fn a_flipped_bit_of_an_index_does_no_harm() {
 /// Compaction leaves gaps: a batch that has moved within one cannot be told from one that has not,
 /// and of two batches that overlap either may have moved.
 #[test]
-fn a_flipped_bit_in_a_compacted_segment_is_found_if_it_is_detectable() {
+fn a_flipped_bit_in_a_compacted_segment_is_found_or_corrected() {
     let home = Home::new(TopicConfig { index_interval_bytes: 150, ..settings(&compacted()) });
     let (_dirs, log) = home.open();
     for n in 0..150_i64 {
@@ -341,8 +342,9 @@ fn a_flipped_bit_in_a_compacted_segment_is_found_if_it_is_detectable() {
         for bit in telling_bits() {
             forget(&log);
             let mut damage = flip(&known, victim, bit);
-            if BASE_OFFSET.contains(&(bit / 8)) && !damage.is_undetected {
-                damage.lost = victim - 1..victim + 2;
+            if BASE_OFFSET.contains(&(bit / 8)) {
+                // It is corrected. Until then, a read that begins in another run may fail.
+                damage = Damage { lost: known.inside.start..victim + 2, ..Damage::none(&known) };
             }
             let case = format!("batch {victim}, bit {} of byte {}", bit % 8, bit / 8);
             judge(&log, &known, &damage, &case);

@@ -106,8 +106,16 @@ fn another_file_of_the_same_size_is_found_before_its_first_read() {
     assert!(compact(&replica, 0));
     let home = replica.stop();
 
-    // The batch moves from offset 1 into the gap at offset 0.
-    flip(&home, 1, 7);
+    // Its last batch is a valid one with another key.
+    let path = &segments(&home)[0].1;
+    let mut batches = record::split(fs::read(path).unwrap().into()).unwrap();
+    let last = batches.pop().unwrap().header;
+    let mut other = batch_of(&[("x-9", Some("v"), 0)]);
+    (other.header.base_offset, other.header.leader_epoch) = (last.base_offset, last.leader_epoch);
+    assert_eq!(other.header.size(), last.size());
+    batches.push(other);
+    fs::write(path, batches.iter().flat_map(Batch::to_bytes).collect::<Vec<u8>>()).unwrap();
+
     let replica = Replica::open(home);
     assert!(replica.batches().is_err());
     assert_eq!(replica.damaged(), [(0, 11)]);
@@ -208,169 +216,4 @@ fn a_flipped_offset_above_the_recovery_point_moves_no_record() {
             assert_eq!(replica.log.lost_end(), Some(start.plus(4)));
         }
     }
-}
-
-/// A follower's log with a batch of five records at each of these offsets, in one segment.
-fn copied_at(offsets: &[i64]) -> Replica {
-    let config = TopicConfig { segment_bytes: 1 << 20, ..compacted() };
-    let replica = Replica::open(Home::in_memory(config));
-
-    let batches: Vec<Batch> = offsets.iter().map(|offset| five_records_at(*offset)).collect();
-    replica.dirs.append_as_follower(&replica.log, &batches, NOW).unwrap();
-    replica.log.note_high_watermark(replica.log.log_end_offset());
-    replica
-}
-
-fn five_records_at(offset: i64) -> Batch {
-    let mut batch = batch_of(&["a", "b", "c", "d", "e"].map(|key| (key, Some("value"), NOW.0)));
-    batch.header.base_offset = Offset(offset);
-    batch.header.leader_epoch = LeaderEpoch(0);
-    batch
-}
-
-fn move_batch(home: &Home, index: usize, to: i64) {
-    let path = &segments(home)[0].1;
-    let mut bytes = fs::read(path).unwrap();
-    bytes[index * five_records_at(0).header.size()..][..8].copy_from_slice(&to.to_be_bytes());
-    fs::write(path, bytes).unwrap();
-}
-
-#[test]
-fn of_two_overlapping_batches_none_is_served_at_a_wrong_offset() {
-    let cases =
-        [(&[0, 20, 25, 30][..], 2, 27, (25, 30)), (&[0, 40, 60, 80, 100], 3, 64, (45, 100))];
-
-    for end in [Replica::stop, Replica::kill] {
-        for (offsets, index, to, damaged) in cases {
-            let home = end(copied_at(offsets));
-            move_batch(&home, index, to);
-
-            let replica = Replica::open(home);
-            assert_eq!(replica.verify(), [damaged]);
-
-            replica.repair_from(&[&copied_at(offsets)]).unwrap();
-            assert_eq!(base_offsets(&replica), offsets);
-        }
-    }
-}
-
-fn base_offsets(replica: &Replica) -> Vec<i64> {
-    replica.batches().unwrap().iter().map(|batch| batch.header.base_offset.0).collect()
-}
-
-#[test]
-fn no_flipped_bit_in_a_copied_offset_moves_a_record() {
-    let offsets = [0, 20, 25, 60, 80, 100, 105];
-    let source = copied_at(&offsets);
-
-    for end in [Replica::stop, Replica::kill] {
-        for (index, offset) in offsets.into_iter().enumerate() {
-            for bit in 0..8 {
-                let home = end(copied_at(&offsets));
-                move_batch(&home, index, offset ^ (1 << bit));
-
-                let replica = Replica::open(home);
-                if replica.batches().is_err() {
-                    assert_ne!(replica.verify(), []);
-                    replica.repair_from(&[&source]).unwrap();
-                }
-
-                // Replication copies a lost end again.
-                let found = base_offsets(&replica);
-                assert!(offsets.starts_with(&found), "{offset}, bit {bit}: {found:?}");
-                assert_eq!(replica.log.lost_end().is_some(), found != offsets);
-            }
-        }
-    }
-}
-
-#[test]
-fn a_batch_that_moves_inside_its_gap_is_found_after_any_history() {
-    fn append_later(replica: Replica) -> Replica {
-        for offset in [45, 70, 75] {
-            replica.dirs.append_as_follower(&replica.log, &[five_records_at(offset)], NOW).unwrap();
-        }
-        replica
-    }
-    fn truncate_after_gaps(replica: Replica) -> Replica {
-        replica.dirs.append_as_follower(&replica.log, &[five_records_at(45)], NOW).unwrap();
-        replica.dirs.truncate(&replica.log, Offset(45), NOW).unwrap();
-        replica
-    }
-    fn truncate_a_gap(replica: Replica) -> Replica {
-        let replica = append_later(replica);
-        replica.dirs.truncate(&replica.log, Offset(50), NOW).unwrap();
-        assert_eq!(replica.verify(), []);
-        replica
-    }
-    fn roll(replica: Replica) -> Replica {
-        replica.log.roll().unwrap();
-        append_later(replica)
-    }
-    fn lose_manifest(replica: Replica) -> Replica {
-        let home = replica.stop();
-        fs::remove_file(home.log_dir().join(names::MANIFEST)).unwrap();
-        let replica = Replica::open(home);
-        assert_eq!(replica.verify(), []);
-        replica
-    }
-
-    for history in [append_later, truncate_after_gaps, truncate_a_gap, roll, lose_manifest] {
-        for end in [Replica::stop, Replica::kill] {
-            let replica = Replica::open(end(history(copied_at(&[0, 20, 40]))));
-            assert_eq!(replica.verify(), []);
-
-            let home = end(replica);
-            move_batch(&home, 1, 21);
-            let replica = Replica::open(home);
-            assert!(replica.log.is_damaged() || replica.batches().is_err());
-            assert!(matches!(replica.damaged()[..], [(0, 45..)]));
-        }
-    }
-}
-
-#[test]
-fn a_batch_that_moves_into_the_gap_before_the_next_segment_is_found() {
-    let replica = Replica::open(Home::in_memory(compacted()));
-    let count = i64::from(compacted().segment_bytes) / five_records_at(0).header.size() as i64;
-    let offsets = (0..count).map(|index| 5 * index).chain([1000, 1005]);
-    let batches: Vec<Batch> = offsets.map(five_records_at).collect();
-    replica.dirs.append_as_follower(&replica.log, &batches, NOW).unwrap();
-
-    let home = replica.kill();
-    assert_eq!(segments(&home).len(), 2);
-    move_batch(&home, count as usize - 1, 5 * (count - 1) + 512);
-    assert!(Replica::open(home).batches().is_err());
-}
-
-#[test]
-fn a_last_batch_that_has_fallen_into_its_gap_is_lost() {
-    for end in [Replica::stop, Replica::kill] {
-        let home = end(copied_at(&[0, 80, 100]));
-        move_batch(&home, 2, 96);
-
-        let log = Replica::open(home).log;
-        assert_eq!((log.log_end_offset(), log.lost_end()), (Offset(85), Some(Offset(105))));
-    }
-}
-
-#[test]
-fn a_gap_whose_append_was_interrupted_is_no_damage() {
-    let replica = Replica::open(copied_at(&[0, 20]).stop());
-    replica.dirs.note_registration(1).unwrap();
-    let mark = replica.home.log_dir().join(names::UNFINISHED_GAP);
-    assert!(!mark.exists());
-
-    fs::write(&mark, "").unwrap();
-    replica.log.append_numbered(&[five_records_at(27)], None, NOW).unwrap();
-    let Replica { dirs, log, home } = replica;
-    drop((dirs, log));
-
-    let Replica { dirs, log, home } = Replica::open(home);
-    drop((dirs, log));
-    let replica = Replica::open(home);
-    assert_eq!((replica.log.log_end_offset(), replica.log.lost_end()), (Offset(32), None));
-
-    Replica::open(replica.kill());
-    assert!(!mark.exists());
 }

@@ -4,6 +4,7 @@ mod accepted;
 mod compacted;
 mod every_file;
 mod foreign;
+mod gaps;
 mod lost_manifest;
 mod while_open;
 
