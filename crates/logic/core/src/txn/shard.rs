@@ -27,6 +27,8 @@ const RETURN_TIME: Duration = Duration::from_secs(10);
 const ID_BYTES_MAX: usize = 32_000;
 /// The memory of an idle transactional ID, without its name.
 const STORED_BYTES: usize = 400;
+/// The memory of a partition in a transaction, without the name of its topic.
+const PARTITION_BYTES: usize = 60;
 
 /// The transactions of one partition.
 #[derive(Debug)]
@@ -46,6 +48,14 @@ pub struct Shard {
 struct Stored {
     transaction: Transaction,
     at: Offset,
+}
+
+impl Stored {
+    fn memory_bytes(&self) -> usize {
+        let partitions = self.transaction.partitions.iter();
+        let bytes: usize = partitions.map(|one| PARTITION_BYTES + one.topic.as_str().len()).sum();
+        STORED_BYTES + bytes
+    }
 }
 
 /// The outcome of a command.
@@ -94,19 +104,16 @@ impl StateMachine for Shard {
     fn replay(&mut self, at: Offset, _producer: Option<ProducerId>, record: TransactionRecord) {
         self.last_record = Some(at);
 
-        let bytes = STORED_BYTES + record.id.as_str().len();
-        match record.value {
+        let id_bytes = record.id.as_str().len();
+        let replaced = match record.value {
             Some(transaction) => {
-                if self.transactions.insert(record.id, Stored { transaction, at }).is_none() {
-                    self.memory_bytes += bytes;
-                }
+                let stored = Stored { transaction, at };
+                self.memory_bytes += id_bytes + stored.memory_bytes();
+                self.transactions.insert(record.id, stored)
             }
-            None => {
-                if self.transactions.remove(&record.id).is_some() {
-                    self.memory_bytes -= bytes;
-                }
-            }
-        }
+            None => self.transactions.remove(&record.id),
+        };
+        self.memory_bytes -= replaced.map_or(0, |replaced| id_bytes + replaced.memory_bytes());
     }
 
     /// No transaction writes to this topic.

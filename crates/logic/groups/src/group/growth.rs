@@ -12,7 +12,7 @@ const GROUP_BYTES: usize = 2_000;
 const USUAL_METADATA_BYTES: usize = 128;
 
 impl GroupTable {
-    /// Members are not counted, because they expire within their session timeout.
+    /// A member of a classic group counts from its first generation on.
     pub(super) fn memory_bytes(&self) -> usize {
         let groups = self.classic.len().max(self.durable.group_count());
         groups * GROUP_BYTES + self.durable.variable_bytes()
@@ -34,10 +34,33 @@ impl GroupTable {
         };
 
         let is_new = self.group(group).is_none();
-        if !is_new && !offsets.is_some_and(|topics| self.needs_memory(group, topics)) {
-            return None;
-        }
-        Some(Growth::new("group", group.as_str(), is_new))
+        let grows = match offsets {
+            Some(topics) => self.needs_memory(group, topics),
+            None => self.adds_another_member(group, command),
+        };
+        (is_new || grows).then(|| Growth::new("group", group.as_str(), is_new))
+    }
+
+    /// The first member is never refused, so that an existing group can always consume.
+    fn adds_another_member(&self, group: &GroupId, command: &Command) -> bool {
+        let Some(durable) = self.durable.group(group) else { return false };
+
+        let (member, instance) = match command {
+            Command::Join(join) if join.member.as_str().is_empty() => {
+                (&join.member, join.instance.as_ref())
+            }
+            Command::ConsumerHeartbeat(heartbeat) => {
+                (&heartbeat.member.member, heartbeat.member.instance.as_ref())
+            }
+            Command::StreamsHeartbeat(heartbeat) => {
+                (&heartbeat.member.member, heartbeat.member.instance.as_ref())
+            }
+            Command::Share(_, ShareCommand::Heartbeat(heartbeat)) => (&heartbeat.member, None),
+            _ => return false,
+        };
+
+        // A static member usually replaces itself.
+        instance.is_none() && durable.has_members() && durable.member_bytes(member) == 0
     }
 
     /// Whether any of these offsets is new, or has much more metadata than the stored one.

@@ -5,6 +5,7 @@
 
 pub(super) mod consumer;
 mod instances;
+mod memory;
 pub(super) mod share;
 pub(super) mod streams;
 
@@ -60,6 +61,9 @@ pub struct DurableGroup {
     pub streams: Option<Box<StreamsGroup>>,
     /// Position of the last record about it.
     pub last_record: Offset,
+    /// An estimate of its memory without the offsets, and the part of that in members' records.
+    bytes: usize,
+    members_bytes: usize,
 }
 
 type PendingOffsets = BTreeMap<(GroupId, TopicName, PartitionIndex), StoredOffset>;
@@ -71,7 +75,7 @@ pub struct Durable {
     /// The offsets of open transactions.
     pending: BTreeMap<ProducerId, PendingOffsets>,
     last_record: Option<Offset>,
-    /// The memory of the group IDs and of the committed offsets.
+    /// The memory of the group IDs, the members and the committed offsets.
     variable_bytes: usize,
     /// See [`GroupRecord::StateEpochBase`].
     pub(in crate::group) state_epoch_base: i32,
@@ -80,6 +84,27 @@ pub struct Durable {
 impl Durable {
     /// Applies the record at `at`. `producer` is set for a record of an open transaction.
     pub fn replay(&mut self, at: Offset, producer: Option<ProducerId>, record: GroupRecord) {
+        if matches!(record, GroupRecord::Offset { .. }) {
+            return self.apply(at, producer, record);
+        }
+
+        let id = record.group().clone();
+        let member = memory::member_of(&record).cloned();
+        let mut member_bytes = 0;
+        if let Some(group) = self.groups.get(&id) {
+            self.variable_bytes -= group.bytes;
+            member_bytes = member.as_ref().map_or(0, |member| group.member_bytes(member));
+        }
+
+        self.apply(at, producer, record);
+
+        if let Some(group) = self.groups.get_mut(&id) {
+            group.estimate(member.as_ref(), member_bytes);
+            self.variable_bytes += group.bytes;
+        }
+    }
+
+    fn apply(&mut self, at: Offset, producer: Option<ProducerId>, record: GroupRecord) {
         self.last_record = Some(at);
         match record {
             GroupRecord::Group { group, value: Some(metadata) } => {
@@ -248,6 +273,8 @@ impl Durable {
             offsets: OffsetsByTopic::new(),
             streams: None,
             last_record: at,
+            bytes: 0,
+            members_bytes: 0,
         });
         durable.last_record = at;
         durable
@@ -271,7 +298,7 @@ impl Durable {
         self.groups.len()
     }
 
-    /// An estimate of the memory of the group IDs and of the committed offsets.
+    /// An estimate of the memory of the group IDs, the members and the committed offsets.
     pub(super) fn variable_bytes(&self) -> usize {
         self.variable_bytes
     }
