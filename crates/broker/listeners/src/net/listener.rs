@@ -4,8 +4,9 @@
 //! one tracker that shutdown waits for.
 
 use std::io;
-use std::net::SocketAddr;
+use std::net::{IpAddr, SocketAddr};
 use std::os::fd::AsFd as _;
+use std::pin::pin;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -16,6 +17,7 @@ use gofka_core::quota::QuotaKey;
 use gofka_core::security::TLS_LISTENER;
 use gofka_node::audit::SUM_UP_EVERY;
 use gofka_node::log;
+use gofka_node::metrics::{NOTABLE_DELAY, Resource};
 use gofka_node::security::handshake_budget::HandshakeSlot;
 use gofka_node::security::{certificate_reload, policy};
 use gofka_raft::MetadataImage;
@@ -221,7 +223,7 @@ async fn accept_one(
     match socket.accept().await {
         Ok((stream, peer)) => {
             *pauses = false;
-            let slot = shared.quota.admit(peer.ip()).await;
+            let slot = wait_for_slot(shared, peer.ip()).await;
             let now = shared.clock.monotonic();
             let Some(slot) = slot else {
                 let problem = "connection refused: the client's address has reached \
@@ -244,6 +246,20 @@ async fn accept_one(
             tokio::time::sleep(ACCEPT_PAUSE).await;
             None
         }
+    }
+}
+
+/// Reports the shortage while a connection waits, because its client only sees a timeout.
+async fn wait_for_slot(shared: &ConnectionContext, address: IpAddr) -> Option<ConnectionSlot> {
+    let mut admitted = pin!(shared.quota.admit(address));
+    loop {
+        if let Ok(slot) = tokio::time::timeout(NOTABLE_DELAY, &mut admitted).await {
+            return slot;
+        }
+
+        let holders = shared.quota.holders_if_full().into_iter();
+        let holders = holders.map(|(address, count)| (format!("clients at {address}"), count));
+        shared.metrics.shortages.note_all(Resource::Connections, holders, shared.clock.monotonic());
     }
 }
 

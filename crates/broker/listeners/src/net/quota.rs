@@ -94,6 +94,16 @@ impl ConnectionQuota {
         self.0.state.lock().limits.total_max
     }
 
+    /// The addresses with their numbers of connections, if no slot is free.
+    pub(crate) fn holders_if_full(&self) -> Vec<(IpAddr, usize)> {
+        let state = self.0.state.lock();
+        if state.total < state.limits.total_max {
+            return Vec::new();
+        }
+
+        state.by_address.iter().map(|(address, count)| (*address, *count)).collect()
+    }
+
     /// Waits for a slot for a connection from `address`. Returns `None` at once if that address has
     /// reached its limit.
     pub(crate) async fn admit(&self, address: IpAddr) -> Option<ConnectionSlot> {
@@ -171,7 +181,9 @@ mod tests {
         let waiting = quota.admit("::1".parse().unwrap());
         tokio::pin!(waiting);
         assert!(waiting.as_mut().now_or_never().is_none());
+        assert_eq!(quota.holders_if_full(), [("::1".parse().unwrap(), 1)]);
         drop(slot);
+        assert_eq!(quota.holders_if_full(), []);
         assert!(waiting.now_or_never().flatten().is_some());
     }
 

@@ -33,10 +33,12 @@ pub enum Resource {
     Replication,
     Memory,
     Logins,
+    Connections,
 }
 
 impl Resource {
-    const ALL: [Self; 5] = [Self::Cpu, Self::Disk, Self::Replication, Self::Memory, Self::Logins];
+    const ALL: [Self; 6] =
+        [Self::Cpu, Self::Disk, Self::Replication, Self::Memory, Self::Logins, Self::Connections];
 
     fn label(self) -> &'static str {
         match self {
@@ -45,6 +47,7 @@ impl Resource {
             Self::Replication => "replication",
             Self::Memory => "memory",
             Self::Logins => "logins",
+            Self::Connections => "connections",
         }
     }
 
@@ -62,6 +65,10 @@ impl Resource {
             Self::Logins => {
                 "the node is short of CPU for TLS handshakes, so it closes new connections"
             }
+            Self::Connections => {
+                "the node has reached max.connections, so new clients wait for the connections of \
+                 others"
+            }
         }
     }
 
@@ -75,6 +82,9 @@ impl Resource {
                  client.state.max.bytes"
             }
             Self::Logins => "Let clients keep their connections, or add CPU or nodes",
+            Self::Connections => {
+                "Close idle clients, or raise max.connections and the limit of open files"
+            }
         }
     }
 }
@@ -104,7 +114,7 @@ impl Shortages {
     pub(super) fn register(registry: &mut Registry) -> Self {
         let requests = Series::new(Counter::default as fn() -> Counter);
         let help = "Requests and batches that were refused, or delayed for over a second, because \
-                    a resource was short: cpu, disk, replication, memory or logins";
+                    a resource was short: cpu, disk, replication, memory, logins or connections";
         registry.register("overload_requests", help, requests.clone());
 
         // A series that began with its first request would have no rate for that request.
@@ -116,6 +126,20 @@ impl Shortages {
 
     /// Notes a request of `bytes` that was refused, or delayed for [`NOTABLE_DELAY`].
     pub fn note(&self, resource: Resource, client: String, bytes: usize, now: MonotonicMs) {
+        self.note_all(resource, [(client, bytes)], now);
+    }
+
+    /// The same for a request that waits for what these `clients` use, unless there are none.
+    pub fn note_all(
+        &self,
+        resource: Resource,
+        clients: impl IntoIterator<Item = (String, usize)>,
+        now: MonotonicMs,
+    ) {
+        let mut clients = clients.into_iter().peekable();
+        if clients.peek().is_none() {
+            return;
+        }
         self.requests.with(ResourceLabels { resource: resource.label() }).inc();
 
         let mut recent = self.recent.lock();
@@ -125,7 +149,7 @@ impl Shortages {
             next_line: if resource == Resource::Memory { now } else { now.after(FIRST_LINE_AFTER) },
             ..Shortage::default()
         });
-        shortage.add(client, bytes, now);
+        clients.for_each(|(client, bytes)| shortage.add(client, bytes, now));
         if now < shortage.next_line {
             return;
         }
