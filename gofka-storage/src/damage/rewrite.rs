@@ -53,6 +53,8 @@ pub(super) struct Rewrite<'a> {
     damage: Damage,
     /// `None` if the file is another log's.
     own: Option<IntactBatches<'a>>,
+    /// The bytes of own batches that may have wrong offsets. They count as missing.
+    misplaced: Vec<Range<u64>>,
     /// An own batch that was read too early.
     pending: Option<(BatchHeader, Vec<u8>)>,
     output: &'a mut Output,
@@ -88,10 +90,15 @@ impl<'a> Rewrite<'a> {
         output: &'a mut Output,
     ) -> Result<Self, StorageError> {
         let end = log.end_of(segment);
+        let mut misplaced = Vec::new();
         let own = if segment.is_foreign() {
             log.change_damage(|damage| damage.add(segment.base..end));
             None
         } else {
+            for (bytes, offsets) in segment.changed_runs() {
+                log.change_damage(|damage| damage.add(offsets));
+                misplaced.push(bytes);
+            }
             Some(IntactBatches::new(segment, end, log.has_gaps())?)
         };
 
@@ -102,6 +109,7 @@ impl<'a> Rewrite<'a> {
             mode,
             damage: log.damage.lock().clone(),
             own,
+            misplaced,
             pending: None,
             output,
             next: segment.base,
@@ -270,7 +278,12 @@ impl<'a> Rewrite<'a> {
             let missing = match own.next_item()? {
                 None => return Ok(None),
                 Some(Item::Batch(batch)) => {
-                    return Ok(Some((batch.header, batch.payload.to_vec())));
+                    let batch = (batch.header, batch.payload.to_vec());
+                    let last_byte = own.position() - 1;
+                    if self.misplaced.iter().any(|bytes| bytes.contains(&last_byte)) {
+                        continue;
+                    }
+                    return Ok(Some(batch));
                 }
                 Some(Item::Missing(missing)) => missing,
             };

@@ -189,9 +189,41 @@ impl Segment {
         Ok(headers.noting(&self.verified).in_any_order())
     }
 
+    /// The bytes and the offsets of the runs in which batches have moved. None in another file.
+    pub(super) fn changed_runs(&self) -> Vec<(Range<u64>, Range<Offset>)> {
+        let mut changed = Vec::new();
+        if self.expected.lock().size.is_some() {
+            return changed;
+        }
+
+        let mut start = self.base;
+        for run in self.known_runs() {
+            if self.read_run(&run).is_some_and(|found| !found.has_sums_of(&run)) {
+                changed.push((run.bytes, start..run.end));
+            }
+            start = run.end;
+        }
+        changed
+    }
+
     /// One correction for each run in which exactly one batch has moved.
     pub(crate) fn find_corrections(&self) -> Vec<Correction> {
-        self.known_runs().iter().filter_map(|run| self.find_correction(run)).collect()
+        let runs = self.known_runs();
+        let in_runs = runs.iter().filter_map(|run| self.find_correction(run));
+
+        in_runs.chain(runs.last().and_then(|last| self.correction_after(last))).collect()
+    }
+
+    /// No gap follows the `last` run. If the next batch overlaps it, both would count as damaged.
+    fn correction_after(&self, last: &Run) -> Option<Correction> {
+        let Ok(Some(next)) = self.headers(last.bytes.end).ok()?.in_any_order().next_header() else {
+            return None;
+        };
+
+        let found = next.header.base_offset;
+        let has_fallen =
+            found < last.end && (found.0 ^ last.end.0).cast_unsigned().is_power_of_two();
+        (has_fallen && self.load(&next).is_ok()).then_some((next.position, last.end))
     }
 
     fn find_correction(&self, run: &Run) -> Option<Correction> {

@@ -185,6 +185,9 @@ impl Log {
         if !findings.missing.is_empty() && self.correct_offsets(segment)? {
             findings = self.read_findings(segment, offsets.end, &runs, pace)?;
         }
+        if !findings.missing.is_empty() {
+            findings.missing.extend(segment.changed_runs().into_iter().map(|(_, offsets)| offsets));
+        }
 
         let expected = *segment.expected.lock();
         let size = expected.size;
@@ -272,12 +275,12 @@ impl Log {
 
     /// Whether the size or the digest shows that valid batches are not those of this segment.
     fn is_another_file(&self, expected: Expected, findings: &Findings) -> bool {
-        let is_complete = findings.missing.is_empty() || findings.has_other_offsets;
+        let is_complete = findings.missing.is_empty();
         if let Some(digest) = expected.digest {
             return expected.size.is_some() || (is_complete && digest != findings.digest);
         }
 
-        is_complete
+        (is_complete || findings.has_other_offsets)
             && self.accepted_loss_at().is_none()
             && expected.known_size().is_some_and(|size| size != findings.bytes)
     }
@@ -355,6 +358,13 @@ impl Log {
         segment: &Segment,
         offset: Offset,
     ) -> Result<Option<BatchPosition>, StorageError> {
+        if segment.runs.lock().is_none() {
+            return self.locate_past_damage(segment, offset);
+        }
+
+        // A follower checks the CRCs, but would copy a wrong offset.
+        segment.distrust_if_overwritten();
+
         // The lookup comes first, because it notices pages that come from the disk.
         let place = self.locate_past_damage(segment, offset);
         let has_moved = match place {
@@ -421,7 +431,11 @@ impl Segment {
         };
 
         let last = self.last_look.lock().replace((size, modified));
-        if last.is_some_and(|last| last.0 == size && last.1 != modified) {
+        let is_in_doubt = match last {
+            Some(last) => last.0 == size && last.1 != modified,
+            None => self.runs.lock().is_some(),
+        };
+        if is_in_doubt {
             self.verified.mark_unverified(0..size);
             self.distrust_runs();
         }

@@ -59,8 +59,13 @@ fn compact(replica: &Replica) {
 #[test]
 fn a_sole_replica_corrects_any_flipped_bit_of_an_offset() {
     for end in [Replica::stop, Replica::kill] {
-        for (index, offset) in OFFSETS[..6].iter().enumerate() {
+        for (index, offset) in OFFSETS.iter().enumerate() {
             for bit in [0, 1, 2, 3, 4, 5, 6, 40, 63] {
+                // The last batch is beside no gap. If it rises, it is lost as in any log.
+                if index == 6 && offset ^ (1 << bit) > *offset {
+                    continue;
+                }
+
                 let home = end(copied_at(&OFFSETS));
                 move_batch(&home, index, offset ^ (1 << bit));
 
@@ -98,15 +103,24 @@ fn a_batch_that_moves_while_the_log_is_open_is_never_served() {
 
 #[test]
 fn another_programs_write_into_the_page_cache_is_noticed() {
+    let change = |replica: &Replica, index, to| {
+        move_batch(&replica.home, index, to);
+        let file = fs::File::options().write(true).open(&segments(&replica.home)[0].1).unwrap();
+        file.set_modified(std::time::UNIX_EPOCH).unwrap();
+    };
+
+    // With gaps, the next read notices it.
     let replica = copied_at(&OFFSETS);
-    assert_eq!(replica.log.find_removed_segments(), []);
-
-    move_batch(&replica.home, 1, 16);
-    let file = fs::File::options().write(true).open(&segments(&replica.home)[0].1).unwrap();
-    file.set_modified(std::time::UNIX_EPOCH).unwrap();
-
-    assert_eq!(replica.log.find_removed_segments(), []);
+    replica.log.roll().unwrap();
     assert_eq!(base_offsets(&replica), OFFSETS);
+    change(&replica, 1, 16);
+    assert_eq!(base_offsets(&replica), OFFSETS);
+
+    let replica = copied_at(&[0, 5, 10]);
+    assert_eq!(replica.log.find_removed_segments(), []);
+    change(&replica, 1, 7);
+    assert_eq!(replica.log.find_removed_segments(), []);
+    assert!(replica.batches().is_err());
 }
 
 #[test]
@@ -134,6 +148,22 @@ fn two_moved_batches_in_one_run_are_damage_that_another_replica_repairs() {
 
     replica.repair_from(&[&copied_at(&OFFSETS)]).unwrap();
     assert_eq!(base_offsets(&replica), OFFSETS);
+}
+
+#[test]
+fn an_accepted_loss_keeps_no_batch_that_may_have_moved() {
+    for (first, second) in [(1, 16), (1, 21), (4, 22)] {
+        let home = copied_at(&OFFSETS).stop();
+        move_batch(&home, 0, first);
+        move_batch(&home, 1, second);
+
+        let replica = Replica::open(home);
+        assert_eq!(replica.verify(), [(0, 65)]);
+        replica.accept_loss();
+
+        assert_eq!(base_offsets(&replica), OFFSETS[4..]);
+        assert!(replica.home.files().iter().any(|name| name.ends_with(".truncated")));
+    }
 }
 
 #[test]
