@@ -1,8 +1,9 @@
 //! The copy of a log's files that grows in another directory while the log is written (KIP-113).
 //!
-//! Called by `dirs/future_logs.rs`, one call at a time. The bytes of a segment never change:
-//! compaction, truncation and repairs make new ones. So what was copied of a segment is valid while
-//! the log has that very segment. All that is written here is synced at once.
+//! Called by `dirs/future_logs.rs`, one call at a time. Compaction, truncation and repairs make new
+//! segments, so what was copied of a segment is valid while the log has that very segment. A batch
+//! whose offset was corrected meanwhile is corrected again in the copy.
+//! All that is written here is synced at once.
 
 use crate::disk::{self, Disk};
 use crate::error::StorageError;

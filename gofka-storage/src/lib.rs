@@ -13,6 +13,7 @@ mod corrupt_lookup;
 mod damage;
 pub mod dirs;
 mod disk;
+mod edits;
 mod epoch_cache;
 pub mod error;
 mod export;

@@ -150,7 +150,7 @@ impl Segment {
             self.verified.mark_unverified(position + good as u64..position + bytes.len() as u64);
         }
         if good > 0 {
-            self.check_runs(&(position..position + good as u64))?;
+            self.check_spans(&(position..position + good as u64))?;
         }
         self.verified.mark_verified(position..position + good as u64);
         match problem {

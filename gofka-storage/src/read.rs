@@ -114,7 +114,7 @@ impl Log {
     pub fn expire_verified_ranges(&self) {
         for segment in self.all_segments() {
             segment.verified.expire();
-            segment.distrust_runs();
+            segment.end_watch_if_idle();
         }
     }
 

@@ -1,10 +1,12 @@
 //! One segment: a file of batches, and the indexes beside it.
 //!
 //! Called by `log` and its parts. One thread at a time appends (it holds the log's writer);
-//! any number read what is published. **Invariant:** the bytes below `size` never change.
+//! any number read what is published. **Invariant:** the bytes below `size` are written again only
+//! to undo damage.
 
-use crate::damage::Runs;
-use crate::disk::{Disk, FileSlot};
+use crate::damage::Spans;
+use crate::disk::{Disk, FileSlot, Watch};
+use crate::edits::Stamp;
 use crate::epoch_cache::EpochCache;
 use crate::error::StorageError;
 use crate::index::{IndexFile, OffsetEntry, TimeEntry, TxnEntry, TxnIndex};
@@ -23,7 +25,6 @@ use std::ops::Range;
 use std::path::{Path, PathBuf};
 use std::sync::atomic::{AtomicBool, AtomicI64, AtomicU64, Ordering};
 use std::sync::{Arc, OnceLock};
-use std::time::SystemTime;
 
 /// One segment of a log.
 #[derive(Debug)]
@@ -41,13 +42,11 @@ pub(crate) struct Segment {
     pub(crate) epochs: OnceLock<Arc<RwLock<EpochCache>>>,
     pub(crate) expected: Mutex<Expected>,
     /// `None` for most segments, which have no gaps.
-    pub(crate) runs: Mutex<Option<Box<Runs>>>,
+    pub(crate) spans: Mutex<Option<Box<Spans>>>,
     /// The file has not been compared with [`Expected::digest`] yet.
     pub(crate) has_unchecked_digest: AtomicBool,
-    /// Its size and the time of its last change, when [`Log::find_removed_segments`] last looked.
-    ///
-    /// [`Log::find_removed_segments`]: crate::Log::find_removed_segments
-    pub(crate) last_look: Mutex<Option<(u64, SystemTime)>>,
+    /// Its file when [`crate::edits`] last looked.
+    pub(crate) stamp: Mutex<Option<Stamp>>,
     /// See [`Segment::first_crc`].
     pub(crate) first_crc: Mutex<Option<u32>>,
     /// The position and the checksum of the last batch that was indexed, or of the first one.
@@ -136,9 +135,9 @@ impl Segment {
             verified: Arc::new(VerifiedRanges::new(size)),
             epochs: OnceLock::new(),
             expected: Mutex::default(),
-            runs: Mutex::default(),
+            spans: Mutex::default(),
             has_unchecked_digest: AtomicBool::new(false),
-            last_look: Mutex::default(),
+            stamp: Mutex::default(),
             first_crc: Mutex::default(),
             indexed_batch: AtomicU64::new(u64::MAX),
             needs_rewrite: AtomicBool::new(false),
@@ -231,6 +230,10 @@ impl Segment {
     /// file is as before, as far as the disk lets it.
     pub(crate) fn write(&self, slices: &mut [IoSlice<'_>]) -> Result<(), StorageError> {
         let file = self.log.file().or_else(|error| self.replace_removed_file(error))?;
+        if self.log.watch_state() == Watch::Off {
+            self.begin_watch();
+        }
+
         let (path, disk, end) = (self.log.path(), self.log.disk(), self.size());
         disk.write_at(&file, path, slices, end).inspect_err(|_| {
             // Recovery cuts a torn tail as well; this spares the reader of the file the sight.

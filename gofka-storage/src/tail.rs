@@ -24,6 +24,7 @@ impl Segment {
         let entry = self.offsets.floor(self.relative(wanted.start)).ok()?;
         let span = entry.map_or(0, |entry| u64::from(entry.position))..self.size();
         let len = span.end.checked_sub(span.start).filter(|len| *len <= SPAN_MAX)?;
+        self.distrust_if_edited();
         if !self.verified.covers(&span) {
             return None;
         }

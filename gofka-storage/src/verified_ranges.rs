@@ -41,6 +41,9 @@ struct Gaps {
     /// Bytes that were neither written nor verified since the last expiry: the next one adds them
     /// to `unverified`.
     expiring: Ranges,
+    /// The unread rest of the span whose offsets were compared last (`damage::spans`). A sequential
+    /// reader thus compares each span once.
+    compared: Range<u64>,
 }
 
 /// Ranges of bytes, sorted, none of which touches another one.
@@ -59,7 +62,8 @@ pub(crate) const READ_AHEAD_MAX: u64 = 4 << 20;
 impl VerifiedRanges {
     /// For a file that was found with `size` bytes, none of which is verified.
     pub(crate) fn new(size: u64) -> Self {
-        let gaps = Gaps { unverified: Ranges::of(0..size), expiring: Ranges::default() };
+        let gaps =
+            Gaps { unverified: Ranges::of(0..size), expiring: Ranges::default(), compared: 0..0 };
         let (is_active, has_streamed) = Default::default();
         Self { end: AtomicU64::new(size), is_active, has_streamed, gaps: Mutex::new(gaps) }
     }
@@ -87,6 +91,9 @@ impl VerifiedRanges {
         let mut gaps = self.gaps.lock();
         gaps.unverified.remove(&bytes);
         gaps.expiring.remove(&bytes);
+        if gaps.compared.start < bytes.end {
+            gaps.compared.start = bytes.end.min(gaps.compared.end);
+        }
     }
 
     /// Notes that the pages of `bytes` were read from the disk, or are about to be.
@@ -103,6 +110,21 @@ impl VerifiedRanges {
         let mut gaps = self.gaps.lock();
         let old = std::mem::replace(&mut gaps.expiring, Ranges::of(0..end));
         old.0.into_iter().for_each(|old| gaps.unverified.add(old));
+        gaps.compared = 0..0;
+    }
+
+    /// Has every byte and every offset verified again at its next read.
+    pub(crate) fn distrust_all(&self) {
+        self.mark_unverified(0..u64::MAX);
+        self.set_compared(0..0);
+    }
+
+    pub(crate) fn compared(&self) -> Range<u64> {
+        self.gaps.lock().compared.clone()
+    }
+
+    pub(crate) fn set_compared(&self, bytes: Range<u64>) {
+        self.gaps.lock().compared = bytes;
     }
 
     /// Whether the page at `position` can be read without waiting for the disk.

@@ -48,9 +48,9 @@ impl Log {
             new.set_first_crc(cleaned.first_header().map(|header| header.crc));
         }
         if self.has_gaps()
-            && let Ok(runs) = cleaned.read_runs(Vec::new(), Offset(i64::MAX))
+            && let Ok(spans) = cleaned.read_spans(Vec::new(), Offset(i64::MAX))
         {
-            new.expect_runs(runs);
+            new.expect_spans(spans);
         }
         *new.largest.lock() = *cleaned.largest.lock();
         new.txns.expect(cleaned.txns.checksum()?);

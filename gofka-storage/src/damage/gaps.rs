@@ -1,19 +1,19 @@
-//! Keeps the [runs](super::runs) of each segment complete up to its last offset gap.
+//! Keeps the [spans](super::spans) of each segment complete up to its last offset gap.
 
 use std::ops::Range;
 
 use gofka_core::ids::Offset;
 use gofka_core::record::{Batch, BatchHeader};
 
-use super::runs::Run;
+use super::spans::Span;
 use crate::log::Log;
 use crate::segment::Segment;
 
-/// Compares the runs of a segment with its batches, which a check reads from the first one on.
+/// Compares the spans of a segment with its batches, which a check reads from the first one on.
 #[derive(Default)]
 pub(super) struct GapCheck {
-    /// What each run should be, and what it is.
-    runs: Vec<(Run, Run)>,
+    /// What each span should be, and what it is.
+    spans: Vec<(Span, Span)>,
     position: u64,
     end: Offset,
     /// The end of the last batch that follows a gap.
@@ -21,14 +21,15 @@ pub(super) struct GapCheck {
 }
 
 impl GapCheck {
-    pub(super) fn new(base: Offset, known: &[Run]) -> Self {
-        let runs = known.iter().map(|run| (run.clone(), Run::empty_at(run.bytes.start))).collect();
-        Self { runs, position: 0, end: base, gap_end: None }
+    pub(super) fn new(base: Offset, known: &[Span]) -> Self {
+        let spans =
+            known.iter().map(|span| (span.clone(), Span::empty_at(span.bytes.start))).collect();
+        Self { spans, position: 0, end: base, gap_end: None }
     }
 
     pub(super) fn add(&mut self, header: &BatchHeader) {
-        let index = self.runs.partition_point(|(known, _)| known.bytes.end <= self.position);
-        if let Some((_, found)) = self.runs.get_mut(index) {
+        let index = self.spans.partition_point(|(known, _)| known.bytes.end <= self.position);
+        if let Some((_, found)) = self.spans.get_mut(index) {
             found.add(header);
         }
 
@@ -39,12 +40,12 @@ impl GapCheck {
         self.end = header.next_offset();
     }
 
-    /// The offsets of the runs that differ, in the segment at `base`.
+    /// The offsets of the spans that differ, in the segment at `base`.
     pub(super) fn changed_offsets(&self, base: Offset) -> Vec<Range<Offset>> {
         let mut changed = Vec::new();
 
         let mut start = base;
-        for (known, found) in &self.runs {
+        for (known, found) in &self.spans {
             if !found.has_sums_of(known) {
                 changed.push(start..known.end.max(found.end));
             }
@@ -53,12 +54,12 @@ impl GapCheck {
         changed
     }
 
-    /// How far the runs have to be extended, if at all, in a segment that ends at `segment_end`.
+    /// How far the spans have to be extended, if at all, in a segment that ends at `segment_end`.
     pub(super) fn wanted_end(&self, segment_end: Offset) -> Option<Offset> {
         let ends_with_gap = self.position > 0 && self.end < segment_end;
         let wanted = if ends_with_gap { self.end } else { self.gap_end? };
 
-        self.runs.last().is_none_or(|(last, _)| last.end < wanted).then_some(wanted)
+        self.spans.last().is_none_or(|(last, _)| last.end < wanted).then_some(wanted)
     }
 }
 
@@ -78,19 +79,19 @@ impl Log {
         }
     }
 
-    /// Has the runs of the segment's batches before `end` stored with the next manifest.
+    /// Has the spans of the segment's batches before `end` stored with the next manifest.
     pub(super) fn note_gap(&self, segment: &Segment, end: Offset) {
-        let mut runs = segment.runs.lock();
-        let runs = runs.get_or_insert_default();
-        runs.wanted_end = runs.wanted_end.max(Some(end));
+        let mut spans = segment.spans.lock();
+        let spans = spans.get_or_insert_default();
+        spans.wanted_end = spans.wanted_end.max(Some(end));
 
         self.note_manifest_change();
     }
 
-    /// Extends the runs over the gaps that are synced. The caller holds `syncing`.
-    pub(crate) fn extend_runs(&self) {
+    /// Extends the spans over the gaps that are synced. The caller holds `syncing`.
+    pub(crate) fn extend_spans(&self) {
         for segment in self.all_segments() {
-            let wanted_end = segment.runs.lock().as_ref().and_then(|runs| runs.wanted_end);
+            let wanted_end = segment.spans.lock().as_ref().and_then(|spans| spans.wanted_end);
             let Some(end) = wanted_end else { continue };
             if end > self.recovery_point() {
                 self.note_manifest_change();
@@ -98,10 +99,15 @@ impl Log {
             }
 
             // After an error, the background check finds the damage, or notes the gap again.
-            if let Ok(extended) = segment.read_runs(segment.known_runs(), end) {
-                segment.expect_runs(extended);
+            if let Ok(extended) = segment.read_spans(segment.known_spans(), end) {
+                segment.expect_spans(extended);
             }
-            segment.runs.lock().get_or_insert_default().wanted_end.take_if(|wanted| *wanted == end);
+            segment
+                .spans
+                .lock()
+                .get_or_insert_default()
+                .wanted_end
+                .take_if(|wanted| *wanted == end);
         }
     }
 }

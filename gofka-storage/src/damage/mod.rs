@@ -4,16 +4,18 @@
 //! repair writes the segment again, from its intact batches and those of other replicas.
 
 mod accept;
+mod before_read;
 mod foreign;
 mod gaps;
 mod intact;
 mod known;
 mod rebuild;
+mod removed_files;
 mod repair;
 mod replay;
 mod rewrite;
-mod runs;
 mod sources;
+mod spans;
 mod state;
 mod unverified;
 mod verify;
@@ -21,8 +23,8 @@ mod verify;
 pub(crate) use foreign::FirstBatches;
 pub(crate) use intact::{IntactBatches, Item};
 pub(crate) use replay::Replay;
-pub(crate) use runs::{Run, Runs};
 pub use sources::{RepairError, RepairRun, SourceRecords};
+pub(crate) use spans::{Span, Spans};
 pub(crate) use state::Damage;
 pub use state::Recopy;
 pub use verify::Pace;

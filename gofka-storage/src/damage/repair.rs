@@ -259,9 +259,9 @@ impl Log {
             return Ok(false);
         }
 
-        let runs = old.known_runs();
-        if let Some(last) = runs.last()
-            && new.read_runs(Vec::new(), last.end)? != runs
+        let spans = old.known_spans();
+        if let Some(last) = spans.last()
+            && new.read_spans(Vec::new(), last.end)? != spans
         {
             return Ok(true);
         }

@@ -95,7 +95,7 @@ impl<'a> Rewrite<'a> {
             log.change_damage(|damage| damage.add(segment.base..end));
             None
         } else {
-            for (bytes, offsets) in segment.changed_runs() {
+            for (bytes, offsets) in segment.changed_spans() {
                 log.change_damage(|damage| damage.add(offsets));
                 misplaced.push(bytes);
             }

@@ -5,8 +5,6 @@
 
 use std::collections::{HashMap, HashSet};
 use std::ops::Range;
-use std::os::unix::fs::MetadataExt;
-use std::sync::Arc;
 use std::sync::atomic::Ordering;
 
 use gofka_core::ids::{LeaderEpoch, Offset, ProducerId};
@@ -14,7 +12,7 @@ use gofka_core::record::{BatchHeader, BatchView, EndTransactionMarker};
 
 use super::gaps::GapCheck;
 use super::intact::{IntactBatches, Item};
-use super::runs::Run;
+use super::spans::Span;
 use crate::dirs;
 use crate::disk;
 use crate::epoch_cache::EpochCache;
@@ -23,7 +21,6 @@ use crate::index::TxnEntry;
 use crate::log::Log;
 use crate::manifest::Manifest;
 use crate::names;
-use crate::scan::BatchPosition;
 use crate::segment::{Expected, Segment};
 
 /// Is called with the bytes that were read, and may wait. False ends the check.
@@ -32,8 +29,6 @@ pub type Pace<'a> = &'a dyn Fn(u64) -> bool;
 const PACE_BYTES: u64 = 256 << 10;
 /// What a segment counts as, at least, for opening its files.
 const SEGMENT_COST_BYTES: u64 = 64 << 10;
-/// A larger segment would delay its first read too long, and is left to the background check.
-const CHECKED_AT_READ_BYTES_MAX: u64 = 128 << 20;
 
 /// What the batches of one segment have shown.
 #[derive(Default)]
@@ -101,38 +96,6 @@ impl Log {
         Ok(())
     }
 
-    /// The first offsets of the segments whose files were removed or replaced since the last call.
-    /// It reads only the inodes of the directory and of the open segments, unless the directory has
-    /// changed. A segment that another program has written to is verified at its next read.
-    pub fn find_removed_segments(&self) -> Vec<Offset> {
-        if self.segment_count() == 0 || self.check_usable().is_err() {
-            return Vec::new();
-        }
-        for segment in self.all_segments().iter().filter(|segment| segment.log.is_open()) {
-            segment.distrust_if_overwritten();
-        }
-
-        let modified = self.dir.metadata().and_then(|dir| dir.modified()).ok();
-        if modified.is_some()
-            && std::mem::replace(&mut *self.dir_modified.lock(), modified) == modified
-        {
-            return Vec::new();
-        }
-
-        let is_removed = |segment: &&Arc<Segment>| {
-            let size = segment.size();
-            !segment.log.path().metadata().is_ok_and(|file| file.len() >= size)
-                || (segment.log.is_open() && segment.is_unlinked())
-                || segment.needs_rewrite.load(Ordering::Relaxed)
-        };
-        let start = self.log_start_offset();
-        self.all_segments()
-            .iter()
-            .filter(is_removed)
-            .map(|segment| segment.base.max(start))
-            .collect()
-    }
-
     /// Whether a check has found a segment that [`crate::LogDirs::repair`] can write again without
     /// another replica.
     pub fn needs_rewrite(&self) -> bool {
@@ -167,7 +130,11 @@ impl Log {
         Ok(())
     }
 
-    fn verify_segment(&self, segment: &Segment, pace: Pace<'_>) -> Result<(), StorageError> {
+    pub(super) fn verify_segment(
+        &self,
+        segment: &Segment,
+        pace: Pace<'_>,
+    ) -> Result<(), StorageError> {
         // New records must not go into a file that counts as lost.
         let is_active = self.segments.read().last().is_some_and(|last| last.base == segment.base);
         if is_active
@@ -178,15 +145,17 @@ impl Log {
                 "could not begin a new segment after the damaged one");
         }
 
-        // In this order: the end then includes the runs, and the size all batches before the end.
-        let runs = segment.known_runs();
+        // In this order: the end then includes the spans, and the size all batches before the end.
+        let spans = segment.known_spans();
         let offsets = segment.base..self.end_of(segment);
-        let mut findings = self.read_findings(segment, offsets.end, &runs, pace)?;
+        let mut findings = self.read_findings(segment, offsets.end, &spans, pace)?;
         if !findings.missing.is_empty() && self.correct_offsets(segment)? {
-            findings = self.read_findings(segment, offsets.end, &runs, pace)?;
+            findings = self.read_findings(segment, offsets.end, &spans, pace)?;
         }
         if !findings.missing.is_empty() {
-            findings.missing.extend(segment.changed_runs().into_iter().map(|(_, offsets)| offsets));
+            findings
+                .missing
+                .extend(segment.changed_spans().into_iter().map(|(_, offsets)| offsets));
         }
 
         let expected = *segment.expected.lock();
@@ -213,8 +182,8 @@ impl Log {
             }
         });
         segment.has_unchecked_digest.store(false, Ordering::Release);
-        if let Some(runs) = segment.runs.lock().as_mut() {
-            runs.is_damaged = !findings.missing.is_empty();
+        if let Some(spans) = segment.spans.lock().as_mut() {
+            spans.is_damaged = !findings.missing.is_empty();
         }
         drop(no_change);
 
@@ -228,7 +197,7 @@ impl Log {
         if expected.digest.is_none() && segment.first_crc().is_none() {
             self.remember_first_batch(segment, findings.first_crc);
         }
-        // An earlier release, a crash or a truncation can leave a gap outside of the runs.
+        // An earlier release, a crash or a truncation can leave a gap outside of the spans.
         if let Some(end) = findings.gaps.wanted_end(offsets.end) {
             self.note_gap(segment, end);
         }
@@ -246,7 +215,7 @@ impl Log {
     }
 
     /// Returns whether any batch had moved, and is back at its offset.
-    fn correct_offsets(&self, segment: &Segment) -> Result<bool, StorageError> {
+    pub(super) fn correct_offsets(&self, segment: &Segment) -> Result<bool, StorageError> {
         let corrections = segment.find_corrections();
         if corrections.is_empty() {
             return Ok(false);
@@ -302,7 +271,7 @@ impl Log {
         &self,
         segment: &Segment,
         end: Offset,
-        runs: &[Run],
+        spans: &[Span],
         pace: Pace<'_>,
     ) -> Result<Findings, StorageError> {
         let epochs = self.epochs.read().clone();
@@ -310,7 +279,7 @@ impl Log {
         batches.bypass_page_cache();
 
         let mut findings =
-            Findings { gaps: GapCheck::new(segment.base, runs), ..Findings::default() };
+            Findings { gaps: GapCheck::new(segment.base, spans), ..Findings::default() };
         let mut paced = 0;
         while let Some(item) = batches.next_item()? {
             match item {
@@ -335,78 +304,6 @@ impl Log {
         let rest = batches.position().saturating_sub(paced).max(SEGMENT_COST_BYTES);
         if pace(rest) { Ok(findings) } else { Err(StorageError::Closed) }
     }
-
-    /// Before each read of a segment, checks that it is the file that this log wrote.
-    pub(crate) fn check_before_read(&self, segment: &Segment) -> Result<(), StorageError> {
-        if segment.size() > CHECKED_AT_READ_BYTES_MAX {
-            return self.check_first_batch(segment);
-        }
-
-        self.check_identity(segment)
-    }
-
-    fn check_first_batch(&self, segment: &Segment) -> Result<(), StorageError> {
-        if segment.is_foreign() && self.check_intact(segment.base..self.end_of(segment)).is_ok() {
-            return self.verify_segment(segment, &|_| true);
-        }
-        Ok(())
-    }
-
-    /// [`Log::locate_past_damage`], after correcting a batch that has moved near `offset`.
-    pub(crate) fn locate_with_right_offsets(
-        &self,
-        segment: &Segment,
-        offset: Offset,
-    ) -> Result<Option<BatchPosition>, StorageError> {
-        if segment.runs.lock().is_none() {
-            return self.locate_past_damage(segment, offset);
-        }
-
-        // A follower checks the CRCs, but would copy a wrong offset.
-        segment.distrust_if_overwritten();
-
-        // The lookup comes first, because it notices pages that come from the disk.
-        let place = self.locate_past_damage(segment, offset);
-        let has_moved = match place {
-            Ok(_) => segment.has_moved_batch_near(offset),
-            Err(_) => segment.has_moved_batch(&(0..segment.size())),
-        };
-        if !has_moved {
-            return place;
-        }
-
-        if !self.correct_offsets(segment)? {
-            self.verify_segment(segment, &|_| true)?;
-        }
-        self.locate_past_damage(segment, offset)
-    }
-
-    /// Compaction would make a wrong offset permanent, so it relies on no earlier comparison.
-    pub(crate) fn check_before_compaction(&self, segment: &Segment) -> Result<(), StorageError> {
-        segment.distrust_runs();
-        if segment.has_moved_batch(&(0..segment.size())) {
-            return self.verify_segment(segment, &|_| true);
-        }
-
-        segment.distrust_runs();
-        self.check_identity(segment)
-    }
-
-    /// Compares the first batch and the digest of a segment. A difference is noted as damage.
-    fn check_identity(&self, segment: &Segment) -> Result<(), StorageError> {
-        self.check_first_batch(segment)?;
-        if !segment.has_unchecked_digest.load(Ordering::Acquire) {
-            return Ok(());
-        }
-
-        let found = segment.read_digest().ok();
-        if found != segment.expected.lock().digest {
-            return self.verify_segment(segment, &|_| true);
-        }
-
-        segment.has_unchecked_digest.store(false, Ordering::Release);
-        Ok(())
-    }
 }
 
 impl Segment {
@@ -420,39 +317,6 @@ impl Segment {
         }
 
         Ok(digest)
-    }
-
-    /// The page cache has no checksums. This process changes a file only together with its size,
-    /// or seldom enough for another verification.
-    fn distrust_if_overwritten(&self) {
-        let size = self.size();
-        let Ok(modified) = self.log.path().metadata().and_then(|file| file.modified()) else {
-            return;
-        };
-
-        let last = self.last_look.lock().replace((size, modified));
-        let is_in_doubt = match last {
-            Some(last) => last.0 == size && last.1 != modified,
-            None => self.runs.lock().is_some(),
-        };
-        if is_in_doubt {
-            self.verified.mark_unverified(0..size);
-            self.distrust_runs();
-        }
-    }
-
-    /// Whether an operator has put another file under its name since the start.
-    pub(super) fn was_put_back(&self) -> bool {
-        self.log
-            .path()
-            .metadata()
-            .is_ok_and(|named| named.len() > self.size() || self.is_unlinked())
-    }
-
-    /// Whether the file was removed or replaced while it was open.
-    fn is_unlinked(&self) -> bool {
-        let Ok(Ok(open)) = self.log.file().map(|file| file.metadata()) else { return false };
-        !self.log.path().metadata().is_ok_and(|named| named.ino() == open.ino())
     }
 }
 

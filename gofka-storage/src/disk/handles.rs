@@ -7,6 +7,7 @@
 //! only closed, because the caller is usually serving a request.
 
 use super::Disk;
+use super::watch::Writers;
 use crate::error::StorageError;
 use parking_lot::Mutex;
 use std::collections::VecDeque;
@@ -29,6 +30,7 @@ pub(crate) struct FileSlot {
     pins: AtomicU32,
     /// [`Disk::closed_unsynced`] when this file was last closed in that way.
     closed_unsynced: AtomicU64,
+    pub(super) writers: Writers,
 }
 
 impl FileSlot {
@@ -43,6 +45,7 @@ impl FileSlot {
             failed: OnceLock::new(),
             pins: AtomicU32::new(0),
             closed_unsynced: AtomicU64::new(0),
+            writers: Writers::default(),
         })
     }
 
@@ -105,7 +108,13 @@ impl FileSlot {
 
     /// Closes the handle. Readers keep theirs.
     pub(crate) fn close(&self) {
-        *self.open.lock() = None;
+        self.take_file(&mut self.open.lock());
+    }
+
+    fn take_file(&self, open: &mut Option<Arc<File>>) -> Option<Arc<File>> {
+        let file = open.take()?;
+        self.writers.expects_own_close.store(true, Ordering::Release);
+        Some(file)
     }
 
     /// Closes the handle permanently, because another file may get the name. Opening this one fails
@@ -148,7 +157,7 @@ impl FileSlot {
     /// the list of open files, which the caller holds.
     pub(crate) fn close_unpinned(&self) -> bool {
         let open = self.open.try_lock().filter(|_| self.pins.load(Ordering::Acquire) == 0);
-        open.is_some_and(|mut open| open.take().is_some())
+        open.is_some_and(|mut open| self.take_file(&mut open).is_some())
     }
 
     /// The argument for `DirHealth::check_closed_file`, which has to follow a sync of this file.
@@ -162,7 +171,7 @@ impl FileSlot {
     }
 
     fn close_dirty(&self, open: &mut Option<Arc<File>>) {
-        let Some(file) = open.take() else { return };
+        let Some(file) = self.take_file(open) else { return };
         if self.disk.may_close_unsynced.load(Ordering::Relaxed) {
             let number = self.disk.closed_unsynced.fetch_add(1, Ordering::AcqRel) + 1;
             self.closed_unsynced.store(number, Ordering::Release);

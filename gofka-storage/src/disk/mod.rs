@@ -8,6 +8,7 @@ mod handles;
 mod pending_io;
 mod platform;
 mod power_loss;
+mod watch;
 mod write_probe;
 
 pub(crate) use file_system::FileSystem;
@@ -18,6 +19,7 @@ pub(crate) use platform::{
     stream_into_page_cache,
 };
 pub use power_loss::PowerLoss;
+pub(crate) use watch::Watch;
 pub use write_probe::WriteProbe;
 
 use crate::error::StorageError;

@@ -7,7 +7,7 @@ use gofka_core::ids::{Offset, TopicId};
 use serde::{Deserialize, Serialize};
 
 use super::checksummed;
-use crate::damage::{Damage, Run};
+use crate::damage::{Damage, Span};
 use crate::disk;
 use crate::epoch_cache::EpochCache;
 use crate::error::StorageError;
@@ -32,7 +32,7 @@ pub(crate) struct Manifest {
     /// The checksum of its offset and time indexes, which are not rebuilt while it grows.
     pub(crate) active_indexes: Option<u32>,
     /// By the base offset of each segment with gaps, active or sealed.
-    pub(crate) runs: Vec<(Offset, Vec<Run>)>,
+    pub(crate) spans: Vec<(Offset, Vec<Span>)>,
     pub(crate) damage: Damage,
 }
 
@@ -98,10 +98,10 @@ impl Manifest {
     }
 
     /// Tells the `segments` with gaps which offsets they should have.
-    pub(crate) fn apply_runs(&self, segments: &[Arc<Segment>]) {
-        for (base, runs) in &self.runs {
+    pub(crate) fn apply_spans(&self, segments: &[Arc<Segment>]) {
+        for (base, spans) in &self.spans {
             if let Ok(index) = segments.binary_search_by_key(base, |segment| segment.base) {
-                segments[index].expect_runs(runs.clone());
+                segments[index].expect_spans(spans.clone());
             }
         }
     }

@@ -64,12 +64,12 @@ impl Log {
         let outline = self.outline(&segments, synced);
         let damage = self.damage.lock().clone();
 
-        let mut runs = Vec::new();
+        let mut spans = Vec::new();
         for segment in &segments {
-            let known = segment.known_runs();
+            let known = segment.known_spans();
             let Some(last) = known.last() else { continue };
             if !segment.is_being_replaced() || damage.first_in(segment.base..last.end).is_some() {
-                runs.push((segment.base, known));
+                spans.push((segment.base, known));
             }
         }
 
@@ -97,7 +97,7 @@ impl Log {
             sealed,
             active,
             active_indexes,
-            runs,
+            spans,
             damage,
         }
     }
@@ -108,7 +108,7 @@ impl Log {
         let outline = self.outline(&self.segments.read(), self.recovery_point());
         *self.manifest.lock() = ManifestState { stored: Some(outline), is_needed: true };
 
-        self.extend_runs();
+        self.extend_spans();
         let manifest = self.to_manifest(self.recovery_point());
         self.write_manifest(&manifest, sync || self.is_damaged())
     }
@@ -139,8 +139,8 @@ impl Log {
 
         let mut manifest = self.to_manifest(self.recovery_point().min(end.plus(-1)));
         manifest.sealed.retain(|record| record.end < end);
-        for (_, runs) in &mut manifest.runs {
-            runs.retain(|run| run.end <= end);
+        for (_, spans) in &mut manifest.spans {
+            spans.retain(|span| span.end <= end);
         }
         manifest.outline.start = manifest.outline.start.min(end);
         manifest.synced = manifest.synced.min(manifest.outline.sealed_end);

@@ -93,7 +93,7 @@ pub(crate) fn load_files(
         before.recovery_point = before.recovery_point.max(manifest.synced);
         durable_end = before.recovery_point.max(manifest.damage.lost_end.unwrap_or_default());
         found.apply(manifest, before.start)?;
-        manifest.apply_runs(found.segments);
+        manifest.apply_spans(found.segments);
     } else {
         found.apply_list(&before)?;
         if before.clean {
@@ -266,7 +266,7 @@ impl Recovery<'_> {
                 break;
             }
         }
-        self.forget_lost_runs();
+        self.forget_lost_spans();
         // A lookup above may have written them since the directory was listed.
         let lacks_indexes = |active: &Arc<Segment>| {
             !self.has_index_files(active.base) && !active.offsets.slot().path().exists()
@@ -286,13 +286,13 @@ impl Recovery<'_> {
     }
 
     /// The last segment gets other batches in the place of those that it has lost.
-    fn forget_lost_runs(&self) {
+    fn forget_lost_spans(&self) {
         let Some(last) = self.segments.last() else { return };
 
-        let mut runs = last.known_runs();
-        if runs.last().is_some_and(|run| run.bytes.end > last.size()) {
-            runs.retain(|run| run.bytes.end <= last.size());
-            last.expect_runs(runs);
+        let mut spans = last.known_spans();
+        if spans.last().is_some_and(|span| span.bytes.end > last.size()) {
+            spans.retain(|span| span.bytes.end <= last.size());
+            last.expect_spans(spans);
         }
     }
 

@@ -202,7 +202,7 @@ impl LogSummary {
             }
         }
         if let Some(manifest) = manifest {
-            manifest.apply_runs(&segments);
+            manifest.apply_spans(&segments);
         }
         if let Some(active) = segments.last() {
             active.offsets.restart(self.index.iter().map(|(entry, _)| *entry).collect());

@@ -91,8 +91,7 @@ impl Known {
 
 fn forget(log: &Log) {
     for segment in log.all_segments() {
-        segment.verified.mark_unverified(0..u64::MAX);
-        segment.distrust_runs();
+        segment.verified.distrust_all();
         if !segment.offsets.is_growing() {
             *segment.largest.lock() = crate::segment::Largest::Unknown;
             segment.offsets.forget();

@@ -37,7 +37,7 @@ fn base_offsets(replica: &Replica) -> Vec<i64> {
 }
 
 /// As if an earlier release had copied the log.
-fn without_runs(home: Home) -> Home {
+fn without_spans(home: Home) -> Home {
     fs::remove_file(home.log_dir().join(names::MANIFEST)).unwrap();
     home
 }
@@ -52,8 +52,8 @@ fn forget_verified(replica: &Replica) {
 fn compact(replica: &Replica) {
     replica.log.roll().unwrap();
     let now = TimestampMs(NOW.0 + 1_000);
-    let run = CompactionRun { now, up_to: ALL.end, map_bytes: 1 << 20, pace: &|_, _| true };
-    assert!(replica.dirs.compact(&replica.log, &run).unwrap().is_some());
+    let span = CompactionRun { now, up_to: ALL.end, map_bytes: 1 << 20, pace: &|_, _| true };
+    assert!(replica.dirs.compact(&replica.log, &span).unwrap().is_some());
 }
 
 #[test]
@@ -70,7 +70,7 @@ fn a_sole_replica_corrects_any_flipped_bit_of_an_offset() {
                 move_batch(&home, index, offset ^ (1 << bit));
 
                 let replica = Replica::open(home);
-                // A read that ends just before that batch's run fails, which causes a check.
+                // A read that ends just before that batch's span fails, which causes a check.
                 if replica.batches().is_err() {
                     assert_eq!((index, replica.verify()), (4, Vec::new()));
                 }
@@ -136,7 +136,7 @@ fn compaction_keeps_no_wrong_offset_and_protects_its_own_gaps() {
 }
 
 #[test]
-fn two_moved_batches_in_one_run_are_damage_that_another_replica_repairs() {
+fn two_moved_batches_in_one_span_are_damage_that_another_replica_repairs() {
     let home = copied_at(&OFFSETS).stop();
     move_batch(&home, 0, 1);
     move_batch(&home, 1, 16);
@@ -224,13 +224,13 @@ fn a_batch_that_moves_into_the_gap_before_the_next_segment_is_corrected() {
 }
 
 #[test]
-fn without_runs_of_two_overlapping_batches_none_is_served_at_a_wrong_offset() {
+fn without_spans_of_two_overlapping_batches_none_is_served_at_a_wrong_offset() {
     let cases =
         [(&[0, 20, 25, 30][..], 2, 27, (25, 30)), (&[0, 40, 60, 80, 100], 3, 64, (45, 100))];
 
     for end in [Replica::stop, Replica::kill] {
         for (offsets, index, to, damaged) in cases {
-            let home = without_runs(end(copied_at(offsets)));
+            let home = without_spans(end(copied_at(offsets)));
             move_batch(&home, index, to);
 
             let replica = Replica::open(home);
@@ -243,9 +243,9 @@ fn without_runs_of_two_overlapping_batches_none_is_served_at_a_wrong_offset() {
 }
 
 #[test]
-fn without_runs_a_last_batch_that_has_fallen_into_its_gap_is_lost() {
+fn without_spans_a_last_batch_that_has_fallen_into_its_gap_is_lost() {
     for end in [Replica::stop, Replica::kill] {
-        let home = without_runs(end(copied_at(&[0, 80, 100])));
+        let home = without_spans(end(copied_at(&[0, 80, 100])));
         move_batch(&home, 2, 96);
 
         let log = Replica::open(home).log;

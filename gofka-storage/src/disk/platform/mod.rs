@@ -8,8 +8,10 @@ mod linux;
 mod page_cache;
 #[cfg(any(not(target_os = "linux"), feature = "portable"))]
 mod portable;
+#[cfg(all(target_os = "linux", not(feature = "portable")))]
+mod writers;
 
 #[cfg(any(not(target_os = "linux"), feature = "portable"))]
 pub(crate) use portable::*;
 #[cfg(all(target_os = "linux", not(feature = "portable")))]
-pub(crate) use {linux::*, page_cache::page_cache_id};
+pub(crate) use {linux::*, page_cache::page_cache_id, writers::*};

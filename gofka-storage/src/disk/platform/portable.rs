@@ -9,6 +9,9 @@ use std::fs::File;
 use std::io;
 use std::ops::Range;
 use std::path::Path;
+use std::sync::Arc;
+
+use crate::disk::FileSlot;
 
 /// Leaves the kernel's readahead on, because no page that it could load is trusted.
 pub(crate) fn limit_readahead(_file: &File) {}
@@ -64,3 +67,10 @@ pub(crate) fn page_cache_id(_path: &Path) -> Option<String> {
 pub(crate) fn open_direct(_file: &File) -> Option<File> {
     None
 }
+
+/// No watch is needed, because every read is verified.
+pub(crate) fn watch_writers(_slot: &Arc<FileSlot>) -> Option<i32> {
+    None
+}
+
+pub(crate) fn unwatch_writers(_slot: &FileSlot, _id: i32) {}

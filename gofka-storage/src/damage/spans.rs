@@ -1,7 +1,7 @@
 //! Finds and corrects a base offset that has changed in a segment with offset gaps.
 //!
 //! No batch's checksum covers its base offset, and a batch beside a gap can move without touching
-//! its neighbours. So the manifest has two sums for each run of such a segment's batches. The sum
+//! its neighbours. So the manifest has two sums for each span of such a segment's batches. The sum
 //! of the offsets shows how far a batch has moved, and the sum of their hashes shows which one.
 //!
 //! A read compares the sums whenever it verifies batches, and compaction does before it begins.
@@ -17,12 +17,12 @@ use crate::error::StorageError;
 use crate::scan::{BatchPosition, Headers};
 use crate::segment::Segment;
 
-/// A read that needs one batch of a run has to read all its headers.
-const RUN_BYTES: u64 = if cfg!(test) { 400 } else { 4 << 20 };
+/// A read that needs one batch of a span has to read all its headers.
+const SPAN_BYTES: u64 = if cfg!(test) { 400 } else { 4 << 20 };
 
 /// Consecutive batches of a segment.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub(crate) struct Run {
+pub(crate) struct Span {
     pub(crate) bytes: Range<u64>,
     /// The offset after its last batch.
     pub(crate) end: Offset,
@@ -32,13 +32,11 @@ pub(crate) struct Run {
 
 /// What a segment with gaps knows about its offsets.
 #[derive(Debug, Default)]
-pub(crate) struct Runs {
+pub(crate) struct Spans {
     /// From the start of the file up to its last gap at least. Their batches are synced.
-    pub(super) known: Vec<Run>,
+    pub(super) known: Vec<Span>,
     /// They have to be extended to this offset, once that is synced.
     pub(super) wanted_end: Option<Offset>,
-    /// The rest of the run that was compared last. A sequential reader thus compares each run once.
-    compared: Range<u64>,
     /// The log knows which offsets are damaged, and has to serve the others.
     pub(super) is_damaged: bool,
 }
@@ -46,7 +44,7 @@ pub(crate) struct Runs {
 /// A batch's position, and the base offset that it was written with.
 pub(crate) type Correction = (u64, Offset);
 
-impl Run {
+impl Span {
     pub(super) const fn empty_at(position: u64) -> Self {
         Self { bytes: position..position, end: Offset::ZERO, offset_sum: 0, hash_sum: 0 }
     }
@@ -62,7 +60,7 @@ impl Run {
         (self.offset_sum, self.hash_sum) == (other.offset_sum, other.hash_sum)
     }
 
-    /// The offset of `batch` that would give `found` the sums of this run, if there is one.
+    /// The offset of `batch` that would give `found` the sums of this span, if there is one.
     fn correction(&self, found: &Self, batch: &BatchPosition) -> Option<Correction> {
         let distance = self.offset_sum.wrapping_sub(found.offset_sum);
         let wrong = batch.header.base_offset;
@@ -86,136 +84,128 @@ fn hash(position: u64, offset: Offset) -> u64 {
 }
 
 impl Segment {
-    pub(crate) fn known_runs(&self) -> Vec<Run> {
-        self.runs.lock().as_ref().map(|runs| runs.known.clone()).unwrap_or_default()
+    pub(crate) fn known_spans(&self) -> Vec<Span> {
+        self.spans.lock().as_ref().map(|spans| spans.known.clone()).unwrap_or_default()
     }
 
-    pub(crate) fn expect_runs(&self, known: Vec<Run>) {
-        self.runs.lock().get_or_insert_default().known = known;
+    pub(crate) fn expect_spans(&self, known: Vec<Span>) {
+        self.spans.lock().get_or_insert_default().known = known;
     }
 
-    /// Extends `runs` by the batches before `end`.
-    pub(crate) fn read_runs(
+    /// Extends `spans` by the batches before `end`.
+    pub(crate) fn read_spans(
         &self,
-        mut runs: Vec<Run>,
+        mut spans: Vec<Span>,
         end: Offset,
-    ) -> Result<Vec<Run>, StorageError> {
-        let mut headers = self.headers(runs.last().map_or(0, |last| last.bytes.end))?;
+    ) -> Result<Vec<Span>, StorageError> {
+        let mut headers = self.headers(spans.last().map_or(0, |last| last.bytes.end))?;
 
-        while runs.last().is_none_or(|last| last.end < end)
+        while spans.last().is_none_or(|last| last.end < end)
             && let Some(placed) = headers.next_header()?
         {
-            let open = runs.pop_if(|last| last.bytes.end - last.bytes.start < RUN_BYTES);
-            let mut run = open.unwrap_or_else(|| Run::empty_at(placed.position));
-            run.add(&placed.header);
-            runs.push(run);
+            let open = spans.pop_if(|last| last.bytes.end - last.bytes.start < SPAN_BYTES);
+            let mut span = open.unwrap_or_else(|| Span::empty_at(placed.position));
+            span.add(&placed.header);
+            spans.push(span);
         }
-        Ok(runs)
+        Ok(spans)
     }
 
-    /// Whether the run that should have `offset` has changed since its bytes were verified.
+    /// Whether the span that should have `offset` has changed since its bytes were verified.
     pub(super) fn has_moved_batch_near(&self, offset: Offset) -> bool {
         let bytes = {
-            let runs = self.runs.lock();
-            let Some(known) = runs.as_ref().map(|runs| &runs.known) else { return false };
-            let index = known.partition_point(|run| run.end <= offset);
-            let Some(run) = known.get(index) else { return false };
-            run.bytes.clone()
+            let spans = self.spans.lock();
+            let Some(known) = spans.as_ref().map(|spans| &spans.known) else { return false };
+            let index = known.partition_point(|span| span.end <= offset);
+            let Some(span) = known.get(index) else { return false };
+            span.bytes.clone()
         };
 
         !self.verified.covers(&bytes) && self.has_moved_batch(&(bytes.end - 1..bytes.end))
     }
 
-    /// Fails if a run with any of `bytes` has changed. The caller then marks them as verified.
-    pub(crate) fn check_runs(&self, bytes: &Range<u64>) -> Result<(), StorageError> {
+    /// Fails if a span with any of `bytes` has changed. The caller then marks them as verified.
+    pub(crate) fn check_spans(&self, bytes: &Range<u64>) -> Result<(), StorageError> {
         if self.has_moved_batch(bytes) {
             return Err(
                 self.changed(bytes.start, "its offset, or that of a batch nearby, is wrong")
             );
         }
-
-        if let Some(runs) = self.runs.lock().as_mut() {
-            runs.compared.start = runs.compared.start.max(bytes.end);
-        }
         Ok(())
     }
 
-    /// Has each run compared again at its next use.
-    pub(crate) fn distrust_runs(&self) {
-        if let Some(runs) = self.runs.lock().as_mut() {
-            runs.compared = 0..0;
-        }
-    }
-
     pub(super) fn has_moved_batch(&self, bytes: &Range<u64>) -> bool {
-        for run in self.uncompared_runs(bytes) {
-            if self.read_run(&run).is_some_and(|found| !found.has_sums_of(&run)) {
+        for span in self.uncompared_spans(bytes) {
+            if self.read_span(&span).is_some_and(|found| !found.has_sums_of(&span)) {
                 return true;
             }
-            self.runs.lock().get_or_insert_default().compared = run.bytes;
+            self.verified.set_compared(span.bytes);
         }
         false
     }
 
-    fn uncompared_runs(&self, bytes: &Range<u64>) -> Vec<Run> {
-        let runs = self.runs.lock();
-        let Some(runs) = runs.as_ref().filter(|runs| !runs.is_damaged) else { return Vec::new() };
-        let first = runs.known.partition_point(|run| run.bytes.end <= bytes.start);
+    fn uncompared_spans(&self, bytes: &Range<u64>) -> Vec<Span> {
+        let spans = self.spans.lock();
+        let Some(spans) = spans.as_ref().filter(|spans| !spans.is_damaged) else {
+            return Vec::new();
+        };
+        let first = spans.known.partition_point(|span| span.bytes.end <= bytes.start);
 
+        let compared = self.verified.compared();
         let mut uncompared = Vec::new();
-        for run in runs.known[first..].iter().take_while(|run| run.bytes.start < bytes.end) {
-            let is_compared = run.bytes.end == runs.compared.end
-                && runs.compared.start <= bytes.start.max(run.bytes.start);
+        for span in spans.known[first..].iter().take_while(|span| span.bytes.start < bytes.end) {
+            let is_compared = span.bytes.end == compared.end
+                && compared.start <= bytes.start.max(span.bytes.start);
             if !is_compared {
-                uncompared.push(run.clone());
+                uncompared.push(span.clone());
             }
         }
         uncompared
     }
 
-    /// What the file has in the place of `run`. `None` after other damage, which other checks find.
-    fn read_run(&self, run: &Run) -> Option<Run> {
-        let mut headers = self.headers_of(run).ok()?;
+    /// What the file has in the place of `span`. `None` after other damage, which others find.
+    fn read_span(&self, span: &Span) -> Option<Span> {
+        let mut headers = self.headers_of(span).ok()?;
 
-        let mut found = Run::empty_at(run.bytes.start);
+        let mut found = Span::empty_at(span.bytes.start);
         while let Some(placed) = headers.next_header().ok()? {
             found.add(&placed.header);
         }
         Some(found)
     }
 
-    fn headers_of(&self, run: &Run) -> Result<Headers, StorageError> {
-        let headers = Headers::new(&self.log, run.bytes.start, run.bytes.end, self.base)?;
+    fn headers_of(&self, span: &Span) -> Result<Headers, StorageError> {
+        let headers = Headers::new(&self.log, span.bytes.start, span.bytes.end, self.base)?;
         Ok(headers.noting(&self.verified).in_any_order())
     }
 
-    /// The bytes and the offsets of the runs in which batches have moved. None in another file.
-    pub(super) fn changed_runs(&self) -> Vec<(Range<u64>, Range<Offset>)> {
+    /// The bytes and the offsets of the spans in which batches have moved. None in another file.
+    pub(super) fn changed_spans(&self) -> Vec<(Range<u64>, Range<Offset>)> {
         let mut changed = Vec::new();
         if self.expected.lock().size.is_some() {
             return changed;
         }
 
         let mut start = self.base;
-        for run in self.known_runs() {
-            if self.read_run(&run).is_some_and(|found| !found.has_sums_of(&run)) {
-                changed.push((run.bytes, start..run.end));
+        for span in self.known_spans() {
+            if self.read_span(&span).is_some_and(|found| !found.has_sums_of(&span)) {
+                changed.push((span.bytes, start..span.end));
             }
-            start = run.end;
+            start = span.end;
         }
         changed
     }
 
-    /// One correction for each run in which exactly one batch has moved.
+    /// One correction for each span in which exactly one batch has moved.
     pub(crate) fn find_corrections(&self) -> Vec<Correction> {
-        let runs = self.known_runs();
-        let in_runs = runs.iter().filter_map(|run| self.find_correction(run));
+        let spans = self.known_spans();
+        let in_spans = spans.iter().filter_map(|span| self.find_correction(span));
 
-        in_runs.chain(runs.last().and_then(|last| self.correction_after(last))).collect()
+        in_spans.chain(spans.last().and_then(|last| self.correction_after(last))).collect()
     }
 
-    /// No gap follows the `last` run. If the next batch overlaps it, both would count as damaged.
-    fn correction_after(&self, last: &Run) -> Option<Correction> {
+    /// No gap follows the `last` span. If the next batch overlaps it, both would count as damaged.
+    fn correction_after(&self, last: &Span) -> Option<Correction> {
         let Ok(Some(next)) = self.headers(last.bytes.end).ok()?.in_any_order().next_header() else {
             return None;
         };
@@ -226,12 +216,12 @@ impl Segment {
         (has_fallen && self.load(&next).is_ok()).then_some((next.position, last.end))
     }
 
-    fn find_correction(&self, run: &Run) -> Option<Correction> {
-        let found = self.read_run(run).filter(|found| !found.has_sums_of(run))?;
+    fn find_correction(&self, span: &Span) -> Option<Correction> {
+        let found = self.read_span(span).filter(|found| !found.has_sums_of(span))?;
 
-        let mut headers = self.headers_of(run).ok()?;
+        let mut headers = self.headers_of(span).ok()?;
         while let Ok(Some(placed)) = headers.next_header() {
-            if let Some(correction) = run.correction(&found, &placed) {
+            if let Some(correction) = span.correction(&found, &placed) {
                 return Some(correction);
             }
         }

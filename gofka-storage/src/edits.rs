@@ -1,0 +1,197 @@
+//! Notices that another program has written to a segment, whose cached bytes the node trusts.
+//!
+//! A file that this process does not append to must keep its size and its time. One that it appends
+//! to is watched ([`FileSlot::watch`]). After an edit, each byte is verified at its next read.
+//!
+//! [`FileSlot::watch`]: crate::disk::FileSlot::watch
+
+use std::fs::Metadata;
+use std::time::SystemTime;
+
+use crate::disk::Watch;
+use crate::segment::Segment;
+
+/// What a write changes about a file.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) struct Stamp {
+    len: u64,
+    modified: Option<SystemTime>,
+}
+
+impl Segment {
+    /// Before a read. It makes no system call for a file that is being appended to.
+    pub(crate) fn distrust_if_edited(&self) {
+        if self.log.take_edit() {
+            self.verified.distrust_all();
+        }
+
+        if self.log.watch_state() != Watch::On
+            && let Ok(Ok(file)) = self.log.file().map(|file| file.metadata())
+        {
+            self.compare_stamp(&file);
+        }
+    }
+
+    /// Before the first append after a pause.
+    #[cold]
+    pub(crate) fn begin_watch(&self) {
+        self.look_for_edit();
+        self.log.watch();
+    }
+
+    /// Gives up the watch of a file that had no append since the last look.
+    pub(crate) fn end_watch_if_idle(&self) {
+        if self.log.watch_state() != Watch::Off && self.look_for_edit() {
+            self.log.unwatch();
+        }
+    }
+
+    /// Also finds the edit of a program that keeps the file open, if no append has followed it.
+    /// Returns whether the file is unchanged since the last look.
+    pub(crate) fn look_for_edit(&self) -> bool {
+        self.log.path().metadata().is_ok_and(|file| self.compare_stamp(&file))
+    }
+
+    fn compare_stamp(&self, file: &Metadata) -> bool {
+        let stamp = Stamp { len: file.len(), modified: file.modified().ok() };
+        let mut last_stamp = self.stamp.lock();
+        let last = last_stamp.replace(stamp);
+        if last == Some(stamp) {
+            return true;
+        }
+
+        let has_grown = last.is_some_and(|last| last.len < stamp.len);
+        if !has_grown || self.log.watch_state() == Watch::Off {
+            self.verified.distrust_all();
+        }
+        false
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::fs::File;
+    use std::os::unix::fs::FileExt;
+    use std::time::UNIX_EPOCH;
+
+    use gofka_core::config::TopicConfig;
+    use gofka_core::ids::Offset;
+
+    use crate::log::Log;
+    use crate::testing::*;
+
+    fn home() -> Home {
+        Home::new(TopicConfig { segment_bytes: 1 << 20, ..config() })
+    }
+
+    /// Changes the value of the first record, and returns the open file.
+    fn edit(log: &Log) -> File {
+        let segment = log.segment_at(Offset(0)).unwrap();
+        let file = File::options().write(true).open(segment.log.path()).unwrap();
+        let position = batch("value", 1).header.size() as u64 - 3;
+        file.write_all_at(b"X", position).unwrap();
+
+        // The kernel's clock may not have advanced since the last append.
+        file.set_modified(UNIX_EPOCH).unwrap();
+        file
+    }
+
+    fn is_served(log: &Log) -> bool {
+        log.read(Offset(0), 1, Offset(1), true).is_ok_and(|read| read.records.load().is_ok())
+    }
+
+    #[test]
+    fn an_edit_after_a_start_is_found_at_the_next_read_even_after_an_append() {
+        for appends in 0..2 {
+            let home = home();
+            let (dirs, log) = home.open();
+            append(&log, &batch("value", 1));
+            log.close().unwrap();
+            drop((dirs, log));
+
+            let (_dirs, log) = home.open();
+            assert!(is_served(&log));
+            let _open = edit(&log);
+            for _ in 0..appends {
+                append(&log, &batch("later", 1));
+            }
+            assert!(!is_served(&log), "after {appends} appends");
+        }
+    }
+
+    #[test]
+    fn an_edit_through_a_file_that_stays_open_is_found_at_the_next_look() {
+        let home = home();
+        let (_dirs, log) = home.open();
+        append(&log, &batch("value", 1));
+        assert_eq!(log.find_removed_segments(), []);
+
+        let _open = edit(&log);
+        assert_eq!(log.find_removed_segments(), []);
+        assert!(!is_served(&log));
+    }
+
+    #[cfg(all(target_os = "linux", not(feature = "portable")))]
+    mod watched {
+        use super::*;
+        use crate::disk::Watch;
+
+        /// Another thread reports the edit.
+        fn wait_until_refused(log: &Log) {
+            for _ in 0..10_000 {
+                if !is_served(log) {
+                    return;
+                }
+                std::thread::park_timeout(std::time::Duration::from_millis(1));
+            }
+            panic!("the edited record is still served");
+        }
+
+        #[test]
+        fn an_edit_between_appends_is_found_at_the_next_read() {
+            let home = home();
+            let (_dirs, log) = home.open();
+            append(&log, &batch("value", 1));
+            assert!(is_served(&log));
+
+            drop(edit(&log));
+            append(&log, &batch("later", 1));
+            wait_until_refused(&log);
+        }
+
+        #[test]
+        fn appends_a_roll_and_closing_the_own_file_are_no_edits() {
+            let [home, other_home] = [home(), home()];
+            let (_dirs, log) = home.open();
+            let (_other_dirs, other) = other_home.open();
+            append(&other, &batch("value", 1));
+            append(&log, &batch("value", 1));
+            let segment = log.segment_at(Offset(0)).unwrap();
+            segment.log.close();
+            append(&log, &batch("later", 1));
+            log.roll().unwrap();
+
+            // Events are reported in order.
+            drop(edit(&other));
+            wait_until_refused(&other);
+
+            segment.distrust_if_edited();
+            assert!(segment.verified.covers(&(0..segment.size())));
+        }
+
+        #[test]
+        fn a_file_is_watched_only_while_it_grows() {
+            let home = home();
+            let (_dirs, log) = home.open();
+            append(&log, &batch("value", 1));
+            let segment = log.segment_at(Offset(0)).unwrap();
+
+            log.expire_verified_ranges();
+            assert_eq!(segment.log.watch_state(), Watch::On);
+            log.expire_verified_ranges();
+            assert_eq!(segment.log.watch_state(), Watch::Off);
+            append(&log, &batch("later", 1));
+            assert_eq!(segment.log.watch_state(), Watch::On);
+        }
+    }
+}
