@@ -10,6 +10,7 @@ use std::task::{Context, Poll};
 use std::time::Duration;
 
 use gofka_node::clock::{Clock, timer_now};
+use gofka_node::platform;
 use gofka_node::transport::{ConnectionPool, FIRST_BYTES_GRACE, Slot};
 use rustix::process::{Resource, getrlimit};
 use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
@@ -27,6 +28,8 @@ pub(super) const CONNECTIONS_MIN: usize = 128;
 const IDLE_MAX: Duration = Duration::from_secs(90);
 /// In a full pool, a request that takes longer than this counts as silence.
 const REQUEST_GRACE: Duration = Duration::from_secs(1);
+/// Otherwise the node would render 4 MB for each client that does not read, outside its budget.
+const UNSENT_BYTES_MAX: u32 = 32 << 10;
 /// The wait after a failure that is not the connection's own.
 const ACCEPT_PAUSE: Duration = Duration::from_millis(100);
 
@@ -72,6 +75,7 @@ impl axum::serve::Listener for Limited {
         let (stream, peer) = self.waiting.take().expect("the loop has accepted one");
         // An event must not wait until the client has acknowledged the previous one.
         let _ = stream.set_nodelay(true);
+        platform::limit_unsent(&stream, UNSENT_BYTES_MAX);
         let (idle, idle_max) = (Box::pin(sleep(self.idle_max)), self.idle_max);
         let evicted = Box::pin(slot.evicted().clone().cancelled_owned());
         (Connection { stream, idle, idle_max, is_answered: true, slot, evicted }, peer)
@@ -237,6 +241,21 @@ mod tests {
         assert!(timeout(LIMIT, limited.accept()).await.is_ok());
         let closed = connections[0].0.read_u8().await.unwrap_err();
         assert_eq!(closed.kind(), io::ErrorKind::ConnectionAborted);
+    }
+
+    #[tokio::test]
+    #[cfg(all(target_os = "linux", not(feature = "portable")))]
+    async fn the_kernel_takes_little_for_a_client_that_does_not_read() {
+        let mut limited = listen().await;
+        let _client = TcpStream::connect(limited.local_addr().unwrap()).await.unwrap();
+        let (connection, _) = limited.accept().await;
+        connection.stream.writable().await.unwrap();
+
+        let mut taken = 0;
+        while let Ok(count) = connection.stream.try_write(&[0; 16 << 10]) {
+            taken += count;
+        }
+        assert!((1..512 << 10).contains(&taken), "{taken} bytes");
     }
 
     #[tokio::test]

@@ -57,6 +57,13 @@ pub struct Item {
 }
 
 impl Item {
+    /// The size of its key, its value and the values of its headers.
+    pub fn data_bytes(&self) -> usize {
+        let headers = self.headers.iter().map(|(_, value)| value);
+        let all = [&self.key, &self.value].into_iter().chain(headers);
+        all.filter_map(Data::bytes).map(<[u8]>::len).sum()
+    }
+
     fn new(partition: i32, header: &BatchHeader, record: &RecordView<'_>) -> Self {
         let mut headers = record.headers().map(|(name, value)| (name.to_vec(), value.into()));
         Self {

@@ -14,6 +14,12 @@ use tokio::net::{TcpStream, UnixListener};
 /// Whether `SO_RCVLOWAT` is used. Linux wakes the reader anyway when the sender has to wait.
 pub const HAS_LOW_WATERMARK: bool = true;
 
+/// Keeps the kernel from buffering more than about `bytes` that the peer has no room for yet.
+pub fn limit_unsent(stream: &TcpStream, bytes: u32) {
+    // This fails only if the connection is closed.
+    let _ = socket2::SockRef::from(stream).set_tcp_notsent_lowat(bytes);
+}
+
 /// Sends `slices`, and tells the kernel whether more data follows.
 #[inline]
 pub fn send_slices(

@@ -19,6 +19,9 @@ thread_local! {
     static COPY: RefCell<Box<[u8]>> = RefCell::new(vec![0; COPY_BYTES].into());
 }
 
+/// Leaves the size of the send buffer to the kernel.
+pub fn limit_unsent(_stream: &TcpStream, _bytes: u32) {}
+
 /// Sends `slices`. Rust programs ignore SIGPIPE, so a closed connection is an ordinary error.
 pub fn send_slices(
     stream: &TcpStream,

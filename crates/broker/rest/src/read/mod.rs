@@ -53,9 +53,9 @@ pub(crate) async fn serve(
     if is_stream {
         return stream::open(reader).await;
     }
-    let items = reader
+    let records = reader
         .next(query.limit.unwrap_or(DEFAULT_LIMIT), PAGE_BYTES, timer_now() + query.wait)
         .await?;
-    let text = reader.renderer().page(&items, &reader.cursor);
+    let text = reader.render(records, |renderer, items, next| renderer.page(items, next)).await;
     Ok(responses::json(reader.client.gateway.limits.count_response(text, None)?))
 }

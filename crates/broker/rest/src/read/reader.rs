@@ -8,7 +8,7 @@ use gofka_core::error::ErrorCode;
 use gofka_node::clock::timer_now;
 use gofka_raft::{MetadataImage, TopicImage};
 use gofka_rest_format::cursor::Cursor;
-use gofka_rest_format::fetched::{Fetched, Item, Page, epoch_before};
+use gofka_rest_format::fetched::{Fetched, Item, LIGHT_BYTES_MAX, Page, epoch_before};
 use gofka_rest_format::render::{Format, Renderer};
 use gofka_rest_format::routes::check_partition;
 use gofka_rest_format::{Error, Result};
@@ -40,13 +40,21 @@ pub(super) struct Reader {
     verified: HashMap<i32, u32>,
 }
 
+/// Records that have to be rendered.
+#[derive(Default)]
+pub(super) struct Records {
+    pub(super) items: Vec<Item>,
+    /// The turn of their fetch, which bounds their memory.
+    turn: Option<OwnedSemaphorePermit>,
+}
+
 /// The result of asking the leaders once.
 struct Round {
     page: Page,
     /// A leader has records beyond the cursor.
     is_behind: bool,
     failure: Option<Error>,
-    /// Held until the records are decoded, which bounds their memory.
+    /// Held while the page has records.
     turn: Option<OwnedSemaphorePermit>,
 }
 
@@ -78,8 +86,21 @@ impl Reader {
         }
     }
 
-    pub(super) fn renderer(&self) -> Renderer<'_> {
-        Renderer { topic: &self.topic, format: self.format }
+    /// Runs `render` with the cursor after the records, on another thread if they are large.
+    pub(super) async fn render(
+        &self,
+        records: Records,
+        render: impl FnOnce(Renderer<'_>, &[Item], &Cursor) -> String + Send + 'static,
+    ) -> String {
+        let bytes: usize = records.items.iter().map(Item::data_bytes).sum();
+        let (topic, format, cursor) = (self.topic.clone(), self.format, self.cursor.clone());
+
+        let work = move || {
+            let text = render(Renderer { topic: &topic, format }, &records.items, &cursor);
+            drop(records.turn);
+            text
+        };
+        self.client.gateway.limits.run(bytes > LIGHT_BYTES_MAX, work).await
     }
 
     /// The next records. None means that the cursor is at the end, and `deadline` has passed.
@@ -88,7 +109,7 @@ impl Reader {
         records: usize,
         bytes: usize,
         deadline: Instant,
-    ) -> Result<Vec<Item>> {
+    ) -> Result<Records> {
         let gateway = self.client.gateway.clone();
         let mut backoff = Backoff::default();
         loop {
@@ -118,7 +139,7 @@ impl Reader {
             let was_woken =
                 matches!(std::mem::replace(&mut self.woken, Woken::Changed), Woken::By(_));
             if !round.page.items.is_empty() {
-                return Ok(round.page.items);
+                return Ok(Records { items: round.page.items, turn: round.turn });
             } else if has_moved {
                 // There were only markers and aborted records.
                 backoff = Backoff::default();
@@ -131,7 +152,7 @@ impl Reader {
             } else if was_woken {
                 backoff.pause().await;
             } else if timer_now() >= deadline {
-                return Ok(Vec::new());
+                return Ok(Records::default());
             } else {
                 backoff.succeeded();
                 self.client.start_waiting(&mut self.waiting)?;
@@ -148,7 +169,7 @@ impl Reader {
                 self.woken =
                     gateway.wait(gateway.watch_all(watches), &image, &self.topic, deadline).await;
                 if self.woken == Woken::Deadline {
-                    return Ok(Vec::new());
+                    return Ok(Records::default());
                 }
             }
         }
@@ -186,7 +207,9 @@ impl Reader {
         if self.format == Format::Schema {
             round.page.items = schemas::decode(&self.client, &self.topic, round.page.items).await?;
         }
-        round.turn = None;
+        if round.page.items.is_empty() {
+            round.turn = None;
+        }
         Ok(round)
     }
 

@@ -76,9 +76,9 @@ impl Events {
             .topic_by_id(before.topic)
             .map_or(1, |topic| topic.partitions.len());
         let records = bytes.div_ceil(48 + 4 * before.only().map_or(partitions, |_| 1));
-        let items = reader.next(records, bytes, timer_now() + wait).await?;
-        let text = if !items.is_empty() {
-            reader.renderer().events(&items, before, &reader.cursor)
+        let found = reader.next(records, bytes, timer_now() + wait).await?;
+        let text = if !found.items.is_empty() {
+            reader.render(found, |renderer, items, next| renderer.events(items, before, next)).await
         } else if before != reader.cursor {
             cursor_event(&reader.cursor)
         } else {
