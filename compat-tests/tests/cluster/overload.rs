@@ -149,6 +149,7 @@ fn a_node_refuses_new_groups_at_its_limit_and_keeps_the_others() {
     node.kill();
     node.resume();
     let mut client = Client::connect(node.address());
+    assert!(!commit(&mut client, accepted, 1), "while the shards load");
     assert!((0..accepted).all(|group| commit(&mut client, group, 1)));
     assert!(!commit(&mut client, accepted, 1));
 }

@@ -8,17 +8,21 @@ use std::sync::atomic::{AtomicUsize, Ordering::Relaxed};
 
 /// Existing groups and producers may grow up to this percentage of the limit.
 pub const GROWTH_PERCENT_MAX: usize = 125;
+/// Higher still, so that groups alone never stop a transactional producer.
+pub const TRANSACTION_PERCENT_MAX: usize = 150;
 
 /// The limit and the total of one kind of state.
 #[derive(Debug)]
 pub struct StateBudget {
     limit: usize,
     used: AtomicUsize,
+    /// What the state that is being loaded may take.
+    loading: AtomicUsize,
 }
 
 impl StateBudget {
     pub fn new(limit: usize) -> Arc<Self> {
-        Arc::new(Self { limit, used: AtomicUsize::new(0) })
+        Arc::new(Self { limit, used: AtomicUsize::new(0), loading: AtomicUsize::new(0) })
     }
 
     /// Whether the state has reached this percentage of its limit.
@@ -26,9 +30,33 @@ impl StateBudget {
         self.used.load(Relaxed) >= (self.limit / 100).saturating_mul(percent)
     }
 
+    /// Whether the state may have reached its limit once all of it is loaded.
+    pub fn may_be_full(&self) -> bool {
+        self.used.load(Relaxed).saturating_add(self.loading.load(Relaxed)) >= self.limit
+    }
+
+    /// Expects up to `bytes` of state, until the result is dropped.
+    pub fn expect(self: &Arc<Self>, bytes: usize) -> ExpectedState {
+        self.loading.fetch_add(bytes, Relaxed);
+        ExpectedState { budget: self.clone(), bytes }
+    }
+
     /// A share of zero bytes.
     pub fn share(self: &Arc<Self>) -> StateShare {
         StateShare { budget: self.clone(), bytes: AtomicUsize::new(0) }
+    }
+}
+
+/// State that is being loaded.
+#[derive(Debug)]
+pub struct ExpectedState {
+    budget: Arc<StateBudget>,
+    bytes: usize,
+}
+
+impl Drop for ExpectedState {
+    fn drop(&mut self) {
+        self.budget.loading.fetch_sub(self.bytes, Relaxed);
     }
 }
 
@@ -57,6 +85,19 @@ impl Drop for StateShare {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn state_that_is_being_loaded_may_fill_the_budget() {
+        let budget = StateBudget::new(1_000);
+        let share = budget.share();
+        share.set(400);
+
+        let expected = budget.expect(600);
+        assert!(budget.may_be_full() && !budget.has_reached(41));
+
+        drop(expected);
+        assert!(!budget.may_be_full());
+    }
 
     #[test]
     fn the_total_follows_the_shares() {

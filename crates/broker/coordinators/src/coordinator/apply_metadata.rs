@@ -120,6 +120,9 @@ fn begin<C: CoordinatorType>(
         return Some(shard);
     }
     let (loading, inner) = (shard.clone(), inner.clone());
+    // A repair can take long, and must not keep new groups out of other shards.
+    let log_bytes = if log.is_damaged() { 0 } else { log.size_bytes() as usize };
+    let expected = inner.shared.state_budget.expect(log_bytes * STATE_PER_LOG_BYTE);
     let tasks = inner.shared.tasks.clone();
     tasks.spawn(async move {
         tokio::select! {
@@ -134,6 +137,7 @@ fn begin<C: CoordinatorType>(
                         partition = %name, %error,
                         "could not load the coordinator state; retrying"
                     );
+                    drop(expected);
                     loading.stop();
                     let pause = tokio::time::timeout(RETRY_PAUSE, load::end_of_damage(&partition));
                     inner.shared.stop.run_until_cancelled(pause).await;
@@ -146,6 +150,8 @@ fn begin<C: CoordinatorType>(
 }
 
 const RECORD_ROOM: usize = 1024;
+/// The worst case: a group with one offset takes 3 kB of memory, and about 120 bytes of the log.
+const STATE_PER_LOG_BYTE: usize = 25;
 
 /// Has the shards forget what they keep of deleted topics. A topic that is made anew under the same
 /// name has another id.

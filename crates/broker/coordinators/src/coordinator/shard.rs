@@ -6,13 +6,15 @@
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering::Relaxed};
 
-use gofka_core::coordinator::{DecidedReply, Runner};
+use gofka_core::coordinator::{DecidedReply, GrowthKind, Runner};
 use gofka_core::error::ErrorCode;
 use gofka_core::ids::{LeaderEpoch, PartitionIndex};
 use gofka_core::time::{MonotonicMs, Now};
 use gofka_node::log;
 use gofka_node::metrics::{Metrics, Resource};
-use gofka_node::state_budget::{GROWTH_PERCENT_MAX, StateBudget, StateShare};
+use gofka_node::state_budget::{
+    GROWTH_PERCENT_MAX, StateBudget, StateShare, TRANSACTION_PERCENT_MAX,
+};
 use gofka_node::tasks::Tasks;
 use gofka_replicas::partition::{Appended, Ended, Partition};
 use gofka_storage::VerificationGuard;
@@ -226,12 +228,24 @@ impl<C: CoordinatorType> ShardRuntime<C> {
         now: Now,
     ) -> Result<(), ErrorCode> {
         let budget = &self.shared.state_budget;
-        if budget.has_reached(100)
-            && let Some(growth) = active.runner.machine().growth(command)
-            && (growth.is_new || budget.has_reached(GROWTH_PERCENT_MAX))
-        {
+        if !budget.may_be_full() {
+            return Ok(());
+        }
+        let Some(growth) = active.runner.machine().growth(command) else { return Ok(()) };
+
+        let percent_max = match growth.kind {
+            GrowthKind::NewOwner => 100,
+            GrowthKind::Lasting => GROWTH_PERCENT_MAX,
+            GrowthKind::Temporary => TRANSACTION_PERCENT_MAX,
+        };
+        if budget.has_reached(percent_max) {
             self.shared.metrics.shortages.note(Resource::Memory, growth.owner, 1, now.monotonic);
             return Err(ErrorCode::ThrottlingQuotaExceeded);
+        }
+
+        // Otherwise each restart would let more state in, until the other shards have loaded.
+        if growth.kind == GrowthKind::NewOwner {
+            return Err(ErrorCode::CoordinatorLoadInProgress);
         }
         Ok(())
     }

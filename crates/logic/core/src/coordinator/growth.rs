@@ -8,14 +8,24 @@ const NAME_CHARS_MAX: usize = 100;
 pub struct Growth {
     /// That group or ID, for messages.
     pub owner: String,
-    /// Whether the command would create it.
-    pub is_new: bool,
+    pub kind: GrowthKind,
+}
+
+/// In the order in which a node that is short of memory refuses them.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum GrowthKind {
+    /// The command would create the group or ID.
+    NewOwner,
+    /// It would add offsets or members.
+    Lasting,
+    /// It would add partitions to a transaction, whose end frees them.
+    Temporary,
 }
 
 impl Growth {
-    /// `kind` is a word such as "group".
-    pub fn new(kind: &str, name: &str, is_new: bool) -> Self {
+    /// `noun` is a word such as "group".
+    pub fn new(noun: &str, name: &str, kind: GrowthKind) -> Self {
         let name: String = name.chars().take(NAME_CHARS_MAX).collect();
-        Self { owner: format!("{kind} {name:?}"), is_new }
+        Self { owner: format!("{noun} {name:?}"), kind }
     }
 }

@@ -29,7 +29,7 @@ use crate::time::{MonotonicMs, Now};
 
 pub use append::ShardLog;
 pub use append::batch_bytes;
-pub use growth::Growth;
+pub use growth::{Growth, GrowthKind};
 pub use replay::{Skipped, replay_batch};
 pub use runner::{DecidedReply, Runner};
 pub use timers::Timers;

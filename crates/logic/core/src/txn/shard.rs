@@ -13,7 +13,7 @@ use super::record::TransactionRecord;
 use super::settings::TransactionSettings;
 use super::transaction::{State, Transaction};
 use super::{PendingReply, Step};
-use crate::coordinator::{Growth, LogRecord, ReplyTo, StateMachine, Timers, Wait};
+use crate::coordinator::{Growth, GrowthKind, LogRecord, ReplyTo, StateMachine, Timers, Wait};
 use crate::error::ErrorCode;
 use crate::ids::{Offset, ProducerId, ProducerIdAndEpoch, TransactionalId};
 use crate::time::{MonotonicMs, Now, TimestampMs};
@@ -219,7 +219,14 @@ impl Shard {
     pub fn growth_by(&self, command: &Command) -> Option<Growth> {
         match command {
             Command::Init(init) if !self.transactions.contains_key(&init.id) => {
-                Some(Growth::new("transactional ID", init.id.as_str(), true))
+                Some(Growth::new("transactional ID", init.id.as_str(), GrowthKind::NewOwner))
+            }
+            Command::Add(add) if !add.only_asks => {
+                let known = &self.transactions.get(&add.id)?.transaction.partitions;
+                let grows = add.partitions.iter().any(|partition| !known.contains(partition));
+                grows.then(|| {
+                    Growth::new("transactional ID", add.id.as_str(), GrowthKind::Temporary)
+                })
             }
             _ => None,
         }

@@ -10,7 +10,7 @@ use super::{
     Add, Command, End, Event, Init, ListFilter, Marker, Reply, Shard, State, Step, Transaction,
     TransactionRecord, TransactionSettings,
 };
-use crate::coordinator::{Decoded, LogRecord, ReplyTo, StateMachine, Wait};
+use crate::coordinator::{Decoded, GrowthKind, LogRecord, ReplyTo, StateMachine, Wait};
 use crate::error::ErrorCode;
 use crate::ids::{
     Offset, ProducerEpoch, ProducerId, ProducerIdAndEpoch, TopicPartition, TransactionalId,
@@ -474,4 +474,16 @@ fn ids_are_listed_and_expire_when_they_are_unused() {
     assert_eq!(world.shard.states().count(), 0);
     world.restart();
     assert_eq!(world.shard.states().count(), 0);
+}
+
+#[test]
+fn only_a_partition_that_a_transaction_lacks_counts_as_growth() {
+    let mut world = World::new();
+    let producer = world.init(None).unwrap();
+    assert_eq!(world.add(producer, 0), ErrorCode::None);
+
+    let kind = |command| world.shard.growth_by(&command).map(|growth| growth.kind);
+    assert_eq!(kind(add(producer, 0, false)), None);
+    assert_eq!(kind(add(producer, 1, true)), None);
+    assert_eq!(kind(add(producer, 1, false)), Some(GrowthKind::Temporary));
 }

@@ -1,6 +1,6 @@
 //! Estimates the memory of a shard, and tells which commands would raise it (ADR 46).
 
-use gofka_core::coordinator::Growth;
+use gofka_core::coordinator::{Growth, GrowthKind};
 
 use super::table::GroupTable;
 use super::types::command::{ByTopic, Command, OffsetToCommit, ShareCommand};
@@ -38,7 +38,8 @@ impl GroupTable {
             Some(topics) => self.needs_memory(group, topics),
             None => self.adds_another_member(group, command),
         };
-        (is_new || grows).then(|| Growth::new("group", group.as_str(), is_new))
+        let kind = if is_new { GrowthKind::NewOwner } else { GrowthKind::Lasting };
+        (is_new || grows).then(|| Growth::new("group", group.as_str(), kind))
     }
 
     /// The first member is never refused, so that an existing group can always consume.

@@ -179,7 +179,8 @@ fn only_new_groups_and_new_offsets_need_memory() {
     let mut world = World::default();
     let is_new = |world: &World, topic| {
         let command = Command::Commit(commit(outsider(), topic, 2));
-        world.shard.growth_by(&command).map(|growth| growth.is_new)
+        let growth = world.shard.growth_by(&command)?;
+        Some(growth.kind == gofka_core::coordinator::GrowthKind::NewOwner)
     };
     assert_eq!(is_new(&world, "t"), Some(true));
 
