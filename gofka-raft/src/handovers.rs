@@ -18,8 +18,13 @@ use crate::image::BrokerImage;
 use crate::network::peers::PeerApi;
 use crate::node::Node;
 use crate::raft::ANSWER_LIMIT;
+use crate::resignation::QUESTION_TIMEOUT;
 
 const SURVEY_PAUSE: Duration = Duration::from_millis(500);
+/// The position of [`Handovers::busy_for`] in a response, after the symptoms.
+const BUSY_POSITION: usize = 2;
+/// The queue of a full link outlasts the producers' last wait.
+const BUSY_LASTS: Duration = Duration::from_secs(5);
 
 /// A problem that only the node itself can see. The number is its position in a response.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -42,6 +47,7 @@ pub struct Handovers {
 struct State {
     /// By [`Symptom`].
     policies: [HandoverPolicy; 2],
+    busy_until: MonotonicMs,
     /// `None` until the live brokers have been asked.
     peers: Option<Vec<(NodeId, Severities)>>,
 }
@@ -57,7 +63,8 @@ impl fmt::Debug for Handovers {
 
 impl Handovers {
     pub fn new(node: NodeId, clock: Arc<dyn Fn() -> Now + Send + Sync>) -> Self {
-        let state = State { policies: [HandoverPolicy::new(node); 2], peers: None };
+        let policies = [HandoverPolicy::new(node); 2];
+        let state = State { policies, busy_until: MonotonicMs(0), peers: None };
         Self {
             clock,
             state: Mutex::new(state),
@@ -107,8 +114,25 @@ impl Handovers {
         self.replicated_bytes.load(Ordering::Relaxed)
     }
 
+    /// Notes that producers wait here although their records are being committed. This node's link
+    /// may then be slow only because it is full.
+    pub fn note_busy(&self) {
+        self.state.lock().busy_until = self.now().after(BUSY_LASTS);
+    }
+
+    /// For how much longer this node counts as busy.
+    pub(crate) fn busy_for(&self) -> Duration {
+        self.state.lock().busy_until.since(self.now())
+    }
+
     /// The response to [`PeerApi::Symptoms`].
-    pub(crate) fn severities(&self) -> Vec<Duration> {
+    pub(crate) fn report(&self) -> Vec<Duration> {
+        let mut report = self.severities();
+        report.insert(BUSY_POSITION, self.busy_for());
+        report
+    }
+
+    fn severities(&self) -> Vec<Duration> {
         let now = self.now();
         self.state.lock().policies.iter().map(|policy| policy.severity(now)).collect()
     }
@@ -135,18 +159,24 @@ pub(crate) async fn run(node: Arc<Node>) {
 async fn survey(node: &Node) {
     let image = node.image();
     let others = image.live_brokers().filter(|broker| broker.id != node.id);
-    let responses = join_all(others.map(|broker| ask(node, broker))).await;
+    let responses = join_all(others.map(|broker| ask(node, broker, ANSWER_LIMIT))).await;
 
     node.handovers.state.lock().peers = Some(responses);
 }
 
-async fn ask(node: &Node, broker: &BrokerImage) -> (NodeId, Severities) {
+/// Whether `broker` says that it is busy (see [`Handovers::note_busy`]).
+pub(crate) async fn is_busy(node: &Node, broker: &BrokerImage) -> bool {
+    let (_, report) = ask(node, broker, QUESTION_TIMEOUT).await;
+    report.unwrap_or_default().get(BUSY_POSITION).is_some_and(|time| !time.is_zero())
+}
+
+async fn ask(node: &Node, broker: &BrokerImage, limit: Duration) -> (NodeId, Severities) {
     if !broker.coordinates_handovers() {
         return (broker.id, Some(Vec::new()));
     }
     let Some(member) = node.member(broker.id) else { return (broker.id, None) };
 
-    match node.peers.call(broker.id, &member, PeerApi::Symptoms, &(), ANSWER_LIMIT).await {
+    match node.peers.call(broker.id, &member, PeerApi::Symptoms, &(), limit).await {
         Ok(Ok(severities)) => (broker.id, Some(severities)),
         Ok(Err(_)) | Err(_) => (broker.id, None),
     }

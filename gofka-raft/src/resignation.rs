@@ -24,8 +24,8 @@ use crate::node::Node;
 const SLOW_FOR: Duration = Duration::from_secs(2);
 /// A link that brings this many bytes of records is only full, as that of a successor may be next.
 const BUSY_BYTES_PER_SECOND: f64 = 250_000.0;
-/// For a voter to say whether it can lead, over a slow network and a new connection.
-const QUESTION_TIMEOUT: Duration = Duration::from_secs(5);
+/// For a member's response, over a slow network and a new connection.
+pub(crate) const QUESTION_TIMEOUT: Duration = Duration::from_secs(5);
 /// For the other voters to elect a leader.
 const SUCCESSION_TIMEOUT: Duration = Duration::from_secs(4);
 /// A voter that has taken no entries for this long cannot vote: its disk is full or hangs.
@@ -91,7 +91,8 @@ pub(crate) async fn should_resign(node: &Node) -> bool {
         let elapsed = node.now().since(begun);
         if elapsed >= SLOW_FOR {
             let bytes = node.handovers.replicated_bytes() - bytes_before;
-            return (bytes as f64) < BUSY_BYTES_PER_SECOND * elapsed.as_secs_f64();
+            let is_full = bytes as f64 >= BUSY_BYTES_PER_SECOND * elapsed.as_secs_f64();
+            return !is_full && node.handovers.busy_for().is_zero();
         }
         tokio::time::sleep(CHECK_DELAY).await;
     }

@@ -316,9 +316,7 @@ impl Services {
                 Ok((from, tail)) => answer(&only_voter::respond(node, from, &tail).await),
                 Err(refusal) => answer::<()>(&Err(refusal)),
             },
-            PeerApi::Symptoms => {
-                answer(&self.open::<()>(body).map(|_| node.handovers.severities()))
-            }
+            PeerApi::Symptoms => answer(&self.open::<()>(body).map(|_| node.handovers.report())),
             PeerApi::ReturnLeaders => {
                 answer(&self.open::<()>(body).map(|_| node.handovers.request_leader_return()))
             }

@@ -130,11 +130,12 @@ impl Network {
     }
 
     /// The same only for the traffic from the other hosts, and with a queue of 100 ms.
-    pub fn limit_peers(&self, host: usize, rate: &str) {
+    pub fn limit_peers(&self, host: usize, rate: &str, queue_ms: u32) {
         let device = format!("dev {}", cable(host));
         run(&format!("tc qdisc add {device} root handle 1: htb default 1"));
         run(&format!("tc class add {device} parent 1: classid 1:1 htb rate 1gbit quantum 65536"));
-        run(&format!("tc qdisc add {device} parent 1:1 tbf rate {rate} burst 32kb latency 100ms"));
+        let limit = format!("tbf rate {rate} burst 32kb latency {queue_ms}ms");
+        run(&format!("tc qdisc add {device} parent 1:1 {limit}"));
 
         // The handle of the queue itself bypasses its classes.
         let from_clients = format!("protocol ip u32 match ip src {AT_BRIDGE}/32");

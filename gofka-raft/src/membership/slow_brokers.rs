@@ -3,10 +3,10 @@
 //!
 //! Such a broker still responds to the active controller, so it is not fenced. A late response
 //! makes the controller time some TCP handshakes with it. The kernel completes those, so a busy
-//! process or a slow disk does not count. Neither does a broker that was always far away, nor one
-//! that is cut off: its lease has to end first. The broker stays out until it has been quick for a
-//! while. It hands over its leaderships itself, because only it knows which acknowledged records
-//! its followers lack. One task, owned by the controller.
+//! process or a slow disk does not count. Neither does a broker that was always far away, one that
+//! slows its producers down, or one that is cut off: its lease has to end first. The broker stays
+//! out until it has been quick for a while. It hands over its leaderships itself, because only it
+//! knows which acknowledged records its followers lack. One task, owned by the controller.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -18,7 +18,8 @@ use gofka_core::ids::{BrokerEpoch, NodeId};
 use gofka_core::time::MonotonicMs;
 
 use crate::decisions::partitions_that_can_spare;
-use crate::image::MetadataImage;
+use crate::handovers;
+use crate::image::{BrokerImage, MetadataImage};
 use crate::network::{QUICK_ROUND_TRIP, SLOW_ROUND_TRIP};
 use crate::node::Node;
 use crate::propose::Proposer;
@@ -100,10 +101,7 @@ async fn readmit(node: &Node, proposer: &Proposer) {
 async fn check(node: &Node, proposer: &Proposer, broker: NodeId) {
     let image = node.image();
     let Some(registered) = image.brokers.get(&broker).filter(|it| it.is_live()) else { return };
-    if are_most_late(node, broker)
-        || !is_slow(node, broker).await
-        || node.leading_term().await.is_none()
-    {
+    if !is_slow_without_load(node, registered).await || node.leading_term().await.is_none() {
         return;
     }
     let find = || partitions_that_can_spare(&node.image(), broker, (node.id, &proposer.fixed));
@@ -124,6 +122,16 @@ async fn check(node: &Node, proposer: &Proposer, broker: NodeId) {
     if let Err(error) = proposer.propose(&SetSlow { broker, epoch, partitions }.into()).await {
         tracing::warn!(%broker, ?error, "could not remove the slow broker from the ISRs");
     }
+}
+
+/// A full link is slow too, but a handover would only fill another one.
+pub(crate) async fn is_slow_without_load(node: &Node, broker: &BrokerImage) -> bool {
+    if are_most_late(node, broker.id) || !is_slow(node, broker.id).await {
+        return false;
+    }
+
+    // The other links may have filled up meanwhile.
+    !handovers::is_busy(node, broker).await && !are_most_late(node, broker.id)
 }
 
 /// Whether the heartbeats of most other members have been late too. All links may be full then.

@@ -5,7 +5,9 @@ use std::time::Duration;
 use gofka_core::ids::NodeId;
 
 use crate::MemberRole;
-use crate::membership::slow_brokers::is_slow;
+use crate::decisions::RECOVERY_FEATURE;
+use crate::decisions::testing::registration;
+use crate::membership::slow_brokers::{is_slow, is_slow_without_load};
 use crate::resignation::{resign, should_resign};
 use crate::tests::net::{Net, Node};
 use crate::tests::quorum::{eventually, leader};
@@ -60,6 +62,27 @@ async fn a_member_is_slow_only_if_its_own_network_is() {
     net.slow.lock().clear();
     net.cut.lock().insert(nodes[1].address.clone());
     assert!(!is_slow(leads, suspect).await, "it is cut off");
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_broker_that_slows_its_producers_down_has_a_full_link_and_no_slow_one() {
+    let net = Net::default();
+    let nodes = leader_first(&net).await;
+    let leads = &nodes[0].controller.inner.node;
+    let suspect = &nodes[1].controller;
+    let mut registration = registration(suspect.node().0, 1);
+    let levels = crate::FeatureRange { min: 0, max: 3 };
+    registration.features.insert(RECOVERY_FEATURE.to_owned(), levels);
+    suspect.register_broker(registration).await.unwrap();
+    let broker = leads.image().brokers[&suspect.node()].clone();
+
+    eventually(|| leads.peers.contacts.was_quick(broker.id)).await;
+    net.slow.lock().insert(nodes[1].address.clone());
+    let found = async { while !is_slow_without_load(leads, &broker).await {} };
+    tokio::time::timeout(Duration::from_secs(60), found).await.expect("it is slow");
+
+    suspect.handovers().note_busy();
+    assert!(!is_slow_without_load(leads, &broker).await);
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]

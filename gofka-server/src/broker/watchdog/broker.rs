@@ -13,6 +13,7 @@ use gofka_core::disk_stall::{DiskState, SUSPECT_WAIT};
 use gofka_core::handover::Handover;
 use gofka_core::ids::Offset;
 use gofka_node::log;
+use gofka_node::metrics::Resource;
 use gofka_node::tasks::blocking;
 use gofka_raft::Symptom;
 use gofka_replicas::partition::Suspensions;
@@ -92,7 +93,14 @@ impl BrokerWatch {
             // The thread that polls all sockets may be stuck. A new task wakes another one.
             self.wake_up.start(async {});
         }
+        if partitions.is_busy() {
+            controller.handovers().note_busy();
+        }
         for disk in &mut self.disks {
+            if let Some(dir) = disk.ended_stall() {
+                let (dir, now) = (dir.display().to_string(), partitions.now().monotonic);
+                self.broker.metrics.shortages.note(Resource::StalledDisk, dir, 1, now);
+            }
             disk.log_change("log directory");
         }
     }

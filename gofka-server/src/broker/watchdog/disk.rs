@@ -1,5 +1,6 @@
 //! Samples one directory, and publishes and logs its state.
 
+use std::path::Path;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -27,6 +28,11 @@ impl DiskWatch {
         let state = self.detector.state();
         self.pending.publish(self.detector.wait(), state == DiskState::Stalled);
         state
+    }
+
+    /// The directory, if [`DiskWatch::log_change`] is about to report the end of a stall.
+    pub(super) fn ended_stall(&self) -> Option<&Path> {
+        (self.has_logged_stall && !self.pending.is_stalled()).then(|| self.pending.dir())
     }
 
     /// Called after the watchdog has acted, because the node's log may be on the same disk.

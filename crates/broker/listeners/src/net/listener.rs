@@ -252,14 +252,23 @@ async fn accept_one(
 /// Reports the shortage while a connection waits, because its client only sees a timeout.
 async fn wait_for_slot(shared: &ConnectionContext, address: IpAddr) -> Option<ConnectionSlot> {
     let mut admitted = pin!(shared.quota.admit(address));
+    let mut is_counted = false;
     loop {
         if let Ok(slot) = tokio::time::timeout(NOTABLE_DELAY, &mut admitted).await {
             return slot;
         }
 
-        let holders = shared.quota.holders_if_full().into_iter();
+        let holders = shared.quota.holders_if_full();
+        if holders.is_empty() {
+            continue;
+        }
+        if !std::mem::replace(&mut is_counted, true) {
+            shared.metrics.shortages.count(Resource::Connections);
+        }
+
+        let holders = holders.into_iter();
         let holders = holders.map(|(address, count)| (format!("clients at {address}"), count));
-        shared.metrics.shortages.note_all(Resource::Connections, holders, shared.clock.monotonic());
+        shared.metrics.shortages.blame(Resource::Connections, holders, shared.clock.monotonic());
     }
 }
 

@@ -34,16 +34,25 @@ pub enum Resource {
     Memory,
     Logins,
     Connections,
+    /// Its "clients" are log directories.
+    StalledDisk,
 }
 
 impl Resource {
-    const ALL: [Self; 6] =
-        [Self::Cpu, Self::Disk, Self::Replication, Self::Memory, Self::Logins, Self::Connections];
+    const ALL: [Self; 7] = [
+        Self::Cpu,
+        Self::Disk,
+        Self::Replication,
+        Self::Memory,
+        Self::Logins,
+        Self::Connections,
+        Self::StalledDisk,
+    ];
 
     fn label(self) -> &'static str {
         match self {
             Self::Cpu => "cpu",
-            Self::Disk => "disk",
+            Self::Disk | Self::StalledDisk => "disk",
             Self::Replication => "replication",
             Self::Memory => "memory",
             Self::Logins => "logins",
@@ -60,7 +69,7 @@ impl Resource {
             }
             Self::Memory => {
                 "the node is short of memory for client state, so it refuses new groups, \
-                 transactional IDs or idempotent producers"
+                 members, transactions or idempotent producers"
             }
             Self::Logins => {
                 "the node is short of CPU for TLS handshakes, so it closes new connections"
@@ -69,6 +78,7 @@ impl Resource {
                 "the node has reached max.connections, so new clients wait for the connections of \
                  others"
             }
+            Self::StalledDisk => "requests have waited for a disk that stalled for several seconds",
         }
     }
 
@@ -85,6 +95,7 @@ impl Resource {
             Self::Connections => {
                 "Close idle clients, or raise max.connections and the limit of open files"
             }
+            Self::StalledDisk => "Check the drive, its limits and dmesg",
         }
     }
 }
@@ -126,22 +137,22 @@ impl Shortages {
 
     /// Notes a request of `bytes` that was refused, or delayed for [`NOTABLE_DELAY`].
     pub fn note(&self, resource: Resource, client: String, bytes: usize, now: MonotonicMs) {
-        self.note_all(resource, [(client, bytes)], now);
+        self.count(resource);
+        self.blame(resource, [(client, bytes)], now);
     }
 
-    /// The same for a request that waits for what these `clients` use, unless there are none.
-    pub fn note_all(
+    /// Counts a request that waits for what other clients use. [`Shortages::blame`] names those.
+    pub fn count(&self, resource: Resource) {
+        self.requests.with(ResourceLabels { resource: resource.label() }).inc();
+    }
+
+    /// Notes that the shortage goes on because of these `clients`, each with its share.
+    pub fn blame(
         &self,
         resource: Resource,
         clients: impl IntoIterator<Item = (String, usize)>,
         now: MonotonicMs,
     ) {
-        let mut clients = clients.into_iter().peekable();
-        if clients.peek().is_none() {
-            return;
-        }
-        self.requests.with(ResourceLabels { resource: resource.label() }).inc();
-
         let mut recent = self.recent.lock();
         let slot = &mut recent[resource as usize];
         slot.take_if(|shortage| shortage.is_over(now));
@@ -149,7 +160,9 @@ impl Shortages {
             next_line: if resource == Resource::Memory { now } else { now.after(FIRST_LINE_AFTER) },
             ..Shortage::default()
         });
-        clients.for_each(|(client, bytes)| shortage.add(client, bytes, now));
+        for (client, bytes) in clients {
+            shortage.add(client, bytes, now);
+        }
         if now < shortage.next_line {
             return;
         }

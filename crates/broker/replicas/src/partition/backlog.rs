@@ -111,6 +111,11 @@ impl Backlogs {
         !self.period.is_zero()
     }
 
+    /// Whether producers wait for any backlog that moves.
+    pub(super) fn is_any_busy(&self, now: MonotonicMs) -> bool {
+        self.all.lock().values().filter_map(Weak::upgrade).any(|backlog| backlog.is_busy(now))
+    }
+
     pub(super) fn join(&self, awaited: Awaited, partition: Weak<dyn Member>) -> Arc<Membership> {
         Arc::new(Membership {
             backlog: self.find_or_create(awaited),
@@ -141,7 +146,7 @@ impl Membership {
 
     /// Whether producers wait although the backlog moves.
     pub(super) fn is_busy(&self, now: MonotonicMs) -> bool {
-        now.0 < self.backlog.busy_until_ms.load(Ordering::Relaxed)
+        self.backlog.is_busy(now)
     }
 
     /// For how long these calls have seen `high_watermark`.
@@ -211,6 +216,10 @@ impl Backlog {
             tokio::time::sleep(pause).await;
             pause = (pause * 2).min(PAUSE_MAX);
         }
+    }
+
+    fn is_busy(&self, now: MonotonicMs) -> bool {
+        now.0 < self.busy_until_ms.load(Ordering::Relaxed)
     }
 
     /// With much room, requests pass the queue. Otherwise it would never empty on a busy broker.

@@ -302,6 +302,11 @@ impl Partitions {
         &self.inner.scrub_passes
     }
 
+    /// Whether producers wait here although their records are being committed.
+    pub fn is_busy(&self) -> bool {
+        self.inner.backlogs.is_any_busy(self.now().monotonic)
+    }
+
     pub(super) fn suspended_flag(&self) -> &AtomicBool {
         &self.inner.has_suspended
     }

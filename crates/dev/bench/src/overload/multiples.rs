@@ -19,6 +19,7 @@ const DISK_MEGABYTES_PER_SECOND: u32 = 10;
 pub(super) enum Resource {
     Cpu,
     Link { waits_for_all: bool },
+    LinkWithLongQueue,
     Disk,
     Logins,
 }
@@ -29,6 +30,7 @@ impl Resource {
             Self::Cpu => "cpu",
             Self::Link { waits_for_all: true } => "link",
             Self::Link { waits_for_all: false } => "link-acks1",
+            Self::LinkWithLongQueue => "link-queue",
             Self::Disk => "disk",
             Self::Logins => "logins",
         }
@@ -65,9 +67,10 @@ impl Plan<'_> {
         clients.create_topics(3)?;
 
         match self.resource {
-            Resource::Link { .. } => {
+            Resource::Link { .. } | Resource::LinkWithLongQueue => {
+                let queue_ms = if self.resource == Resource::LinkWithLongQueue { 400 } else { 100 };
                 for host in 0..NODES {
-                    nodes.bed.network().limit_peers(host, "10mbit");
+                    nodes.bed.network().limit_peers(host, "10mbit", queue_ms);
                 }
             }
             Resource::Disk => {
