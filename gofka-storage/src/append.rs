@@ -235,8 +235,15 @@ impl Log {
             _ => false,
         };
         let is_out_of_range = last.last_offset() >= active.offsets_range().end;
-        if (active.size() > 0 && (full || old)) || is_out_of_range {
+        let is_nameless = active.has_lost_its_name();
+        if (active.size() > 0 && (full || old || is_nameless)) || is_out_of_range {
             return self.roll_to(writer, first.base_offset);
+        }
+
+        if is_nameless {
+            // An empty segment cannot be rolled. The write opens the file by its name.
+            active.log.close();
+            writer.new_entries = true;
         }
         Ok(active)
     }

@@ -1,12 +1,12 @@
 //! Notices that another program has written to a segment, whose cached bytes the node trusts.
 //!
-//! A file that this process does not append to must keep its size and its time. One that it appends
+//! A file that this process does not append to must keep its size and its ctime. One that it appends
 //! to is watched ([`FileSlot::watch`]). After an edit, each byte is verified at its next read.
 //!
 //! [`FileSlot::watch`]: crate::disk::FileSlot::watch
 
 use std::fs::Metadata;
-use std::time::SystemTime;
+use std::os::unix::fs::MetadataExt;
 
 use crate::disk::Watch;
 use crate::segment::Segment;
@@ -15,7 +15,8 @@ use crate::segment::Segment;
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct Stamp {
     len: u64,
-    modified: Option<SystemTime>,
+    /// Seconds and nanoseconds of the ctime, which `cp -p` cannot set back.
+    changed: (i64, i64),
 }
 
 impl Segment {
@@ -30,6 +31,13 @@ impl Segment {
         {
             self.compare_stamp(&file);
         }
+    }
+
+    /// Whether an append would go to a file that another program has removed or replaced. That ends
+    /// a watch, so a watched file needs no system call.
+    #[inline]
+    pub(crate) fn has_lost_its_name(&self) -> bool {
+        self.log.watch_state() == Watch::Off && self.log.is_open() && self.is_unlinked()
     }
 
     /// Before the first append after a pause.
@@ -48,12 +56,12 @@ impl Segment {
 
     /// Also finds the edit of a program that keeps the file open, if no append has followed it.
     /// Returns whether the file is unchanged since the last look.
-    pub(crate) fn look_for_edit(&self) -> bool {
+    fn look_for_edit(&self) -> bool {
         self.log.path().metadata().is_ok_and(|file| self.compare_stamp(&file))
     }
 
     fn compare_stamp(&self, file: &Metadata) -> bool {
-        let stamp = Stamp { len: file.len(), modified: file.modified().ok() };
+        let stamp = Stamp { len: file.len(), changed: (file.ctime(), file.ctime_nsec()) };
         let mut last_stamp = self.stamp.lock();
         let last = last_stamp.replace(stamp);
         if last == Some(stamp) {
@@ -71,8 +79,7 @@ impl Segment {
 #[cfg(test)]
 mod tests {
     use std::fs::File;
-    use std::os::unix::fs::FileExt;
-    use std::time::UNIX_EPOCH;
+    use std::os::unix::fs::{FileExt, MetadataExt};
 
     use gofka_core::config::TopicConfig;
     use gofka_core::ids::Offset;
@@ -89,10 +96,13 @@ mod tests {
         let segment = log.segment_at(Offset(0)).unwrap();
         let file = File::options().write(true).open(segment.log.path()).unwrap();
         let position = batch("value", 1).header.size() as u64 - 3;
-        file.write_all_at(b"X", position).unwrap();
 
         // The kernel's clock may not have advanced since the last append.
-        file.set_modified(UNIX_EPOCH).unwrap();
+        let changed = || file.metadata().map(|it| (it.ctime(), it.ctime_nsec())).unwrap();
+        let before = changed();
+        while changed() == before {
+            file.write_all_at(b"X", position).unwrap();
+        }
         file
     }
 
@@ -131,20 +141,63 @@ mod tests {
         assert!(!is_served(&log));
     }
 
+    #[test]
+    fn an_edit_of_an_idle_segment_is_found_although_the_file_is_open_and_has_its_old_time() {
+        let home = home();
+        let (_dirs, log) = home.open();
+        append(&log, &batch("value", 1));
+        for _ in 0..2 {
+            assert_eq!(log.find_removed_segments(), []);
+        }
+        assert!(is_served(&log));
+
+        let path = log.segment_at(Offset(0)).unwrap().log.path().to_owned();
+        let modified = path.metadata().unwrap().modified().unwrap();
+        let open = edit(&log);
+        open.set_modified(modified).unwrap();
+        assert!(!is_served(&log));
+    }
+
     #[cfg(all(target_os = "linux", not(feature = "portable")))]
     mod watched {
         use super::*;
         use crate::disk::Watch;
 
-        /// Another thread reports the edit.
-        fn wait_until_refused(log: &Log) {
+        /// Another thread reports the events.
+        fn wait_until(is_reported: impl Fn() -> bool) {
             for _ in 0..10_000 {
-                if !is_served(log) {
+                if is_reported() {
                     return;
                 }
                 std::thread::park_timeout(std::time::Duration::from_millis(1));
             }
-            panic!("the edited record is still served");
+            panic!("the change was not reported");
+        }
+
+        #[test]
+        fn records_that_follow_a_replacement_of_the_file_survive_a_kill() {
+            for records_before in 0..2 {
+                let home = home();
+                let (dirs, log) = home.open();
+                append(&log, &batch("first", 1));
+                log.roll().unwrap();
+                for _ in 0..records_before {
+                    append(&log, &batch("value", 1));
+                }
+
+                // As `sed -i` does it.
+                let active = log.segment_at(Offset(1)).unwrap();
+                let copy = active.log.path().with_extension("copy");
+                std::fs::copy(active.log.path(), &copy).unwrap();
+                std::fs::rename(&copy, active.log.path()).unwrap();
+                wait_until(|| active.log.watch_state() == Watch::Off);
+                append(&log, &batch("later", 1));
+                drop((active, dirs, log));
+
+                let (_dirs, log) = home.open();
+                assert_eq!(log.log_end_offset(), Offset(records_before + 2));
+                assert!(!log.is_damaged());
+            }
         }
 
         #[test]
@@ -156,7 +209,7 @@ mod tests {
 
             drop(edit(&log));
             append(&log, &batch("later", 1));
-            wait_until_refused(&log);
+            wait_until(|| !is_served(&log));
         }
 
         #[test]
@@ -173,7 +226,7 @@ mod tests {
 
             // Events are reported in order.
             drop(edit(&other));
-            wait_until_refused(&other);
+            wait_until(|| !is_served(&other));
 
             segment.distrust_if_edited();
             assert!(segment.verified.covers(&(0..segment.size())));
@@ -186,9 +239,9 @@ mod tests {
             append(&log, &batch("value", 1));
             let segment = log.segment_at(Offset(0)).unwrap();
 
-            log.expire_verified_ranges();
+            log.find_removed_segments();
             assert_eq!(segment.log.watch_state(), Watch::On);
-            log.expire_verified_ranges();
+            log.find_removed_segments();
             assert_eq!(segment.log.watch_state(), Watch::Off);
             append(&log, &batch("later", 1));
             assert_eq!(segment.log.watch_state(), Watch::On);

@@ -114,7 +114,6 @@ impl Log {
     pub fn expire_verified_ranges(&self) {
         for segment in self.all_segments() {
             segment.verified.expire();
-            segment.end_watch_if_idle();
         }
     }
 

@@ -11,14 +11,14 @@ use crate::segment::Segment;
 
 impl Log {
     /// The first offsets of the segments whose files were removed or replaced since the last call.
-    /// It reads only the inodes of the directory and of the open segments, unless the directory has
+    /// It reads only the inodes of the directory and of the growing segments, unless the directory has
     /// changed. A segment that another program has written to is verified at its next read.
     pub fn find_removed_segments(&self) -> Vec<Offset> {
         if self.segment_count() == 0 || self.check_usable().is_err() {
             return Vec::new();
         }
-        for segment in self.all_segments().iter().filter(|segment| segment.log.is_open()) {
-            segment.look_for_edit();
+        for segment in self.all_segments() {
+            segment.end_watch_if_idle();
         }
 
         let modified = self.dir.metadata().and_then(|dir| dir.modified()).ok();
@@ -53,7 +53,7 @@ impl Segment {
     }
 
     /// Whether the file was removed or replaced while it was open.
-    pub(super) fn is_unlinked(&self) -> bool {
+    pub(crate) fn is_unlinked(&self) -> bool {
         let Ok(Ok(open)) = self.log.file().map(|file| file.metadata()) else { return false };
         !self.log.path().metadata().is_ok_and(|named| named.ino() == open.ino())
     }

@@ -59,12 +59,8 @@ impl FileSlot {
 impl FileSlot {
     pub(super) fn note_closed_writer(&self) {
         if !self.writers.expects_own_close.swap(false, Ordering::AcqRel) {
-            self.note_edit();
+            self.writers.has_edit.store(true, Ordering::Release);
         }
-    }
-
-    pub(super) fn note_edit(&self) {
-        self.writers.has_edit.store(true, Ordering::Release);
     }
 }
 

@@ -1,6 +1,6 @@
-//! Reports when a program closes a file that it had opened for writing, with inotify.
+//! Reports when a program closes a file that it had opened for writing, or removes or renames it.
 //!
-//! Own appends hide another program's change of the file's time, so only this shows an edit of a
+//! Own appends hide another program's change of the file's time, so only inotify shows an edit of a
 //! file that is growing. One thread, started at first use, serves the process until it ends.
 
 use std::collections::HashMap;
@@ -19,6 +19,9 @@ use crate::disk::FileSlot;
 const SHARE: usize = 4;
 /// The smallest default of `fs.inotify.max_user_watches`.
 const DEFAULT_LIMIT: usize = 8192;
+
+/// The kernel reports the removal of an open file as a change of its attributes.
+const MAY_LOSE_NAME: WatchFlags = WatchFlags::ATTRIB.union(WatchFlags::MOVE_SELF);
 
 static WATCHER: LazyLock<io::Result<Arc<Watcher>>> = LazyLock::new(Watcher::start);
 
@@ -81,7 +84,8 @@ impl Watcher {
             return Err(io::Error::other(format!("{} files are watched", self.slots_max)));
         }
 
-        let id = inotify::add_watch(&self.inotify, slot.path(), WatchFlags::CLOSE_WRITE)?;
+        let events = WatchFlags::CLOSE_WRITE | MAY_LOSE_NAME;
+        let id = inotify::add_watch(&self.inotify, slot.path(), events)?;
         self.slots.lock().insert(id, Arc::downgrade(slot));
         Ok(id)
     }
@@ -107,13 +111,18 @@ impl Watcher {
         if events.contains(ReadFlags::QUEUE_OVERFLOW) {
             let slots: Vec<_> = self.slots.lock().values().cloned().collect();
             for slot in slots.iter().filter_map(Weak::upgrade) {
-                slot.note_edit();
+                slot.unwatch();
             }
-        } else if events.contains(ReadFlags::CLOSE_WRITE) {
-            let slot = self.slots.lock().get(&id).cloned();
-            if let Some(slot) = slot.as_ref().and_then(Weak::upgrade) {
-                slot.note_closed_writer();
-            }
+            return;
+        }
+
+        let slot = self.slots.lock().get(&id).cloned();
+        let Some(slot) = slot.as_ref().and_then(Weak::upgrade) else { return };
+        if events.contains(ReadFlags::CLOSE_WRITE) {
+            slot.note_closed_writer();
+        } else {
+            // The next read or append then looks at the file.
+            slot.unwatch();
         }
     }
 }

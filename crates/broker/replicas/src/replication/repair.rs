@@ -45,10 +45,11 @@ impl Repairer {
                 continue;
             };
 
+            let was_outdated = partition.log().is_outdated();
             let outcome =
                 self.attempt(&partition, &job).await.unwrap_or_else(RepairOutcome::Failed);
             let gives_up = queue.finish(job, &outcome);
-            log_outcome(&partition, &outcome, gives_up);
+            log_outcome(&partition, &outcome, was_outdated, gives_up);
 
             // If no replica is whole, this one is as good as the others, and the ISR needs it.
             partition.set_awaits_repair(match outcome {
@@ -174,9 +175,12 @@ impl Repairer {
     }
 }
 
-fn log_outcome(partition: &Partition, outcome: &RepairOutcome, gives_up: bool) {
+fn log_outcome(partition: &Partition, outcome: &RepairOutcome, was_outdated: bool, gives_up: bool) {
     let partition = partition.name();
     match outcome {
+        RepairOutcome::Repaired if was_outdated => {
+            log::info!(%partition, "copied a compacted replica again, which had missed tombstones");
+        }
         RepairOutcome::Repaired => {
             log::warn!(%partition, "repaired a replica; if files were damaged, check the disk");
         }
