@@ -30,7 +30,7 @@ use super::queue::Queue;
 use super::reader::{Reader, ReaderEnd};
 use super::reauthentication::Session;
 use super::revocation::Watch;
-use super::{authentication, reset, watchdog, writer};
+use super::{authentication, listener, reset, watchdog, writer};
 
 /// The timeout of the TLS handshake.
 const HANDSHAKE_LIMIT: Duration = Duration::from_secs(30);
@@ -51,7 +51,11 @@ pub(crate) async fn run_with_tls(
 ) {
     let accepting = async {
         shared.handshake_pace.turn(info.peer.ip(), shared.clock.monotonic()).await?;
-        Handshake::accept(&socket, &config, &shared.handshake_threads).await
+        let position = Handshake::wait_for_turn(&socket, &shared.handshake_threads).await?;
+
+        // Not before, so that a connection that is refused costs little.
+        listener::set_up(&socket, listener::is_same_machine(&info), &shared.options);
+        Handshake::accept(&socket, &config, &shared.handshake_threads, position).await
     };
     let accepting = tokio::time::timeout(HANDSHAKE_LIMIT, accepting);
     let agreed = tokio::select! {

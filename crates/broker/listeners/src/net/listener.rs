@@ -309,7 +309,9 @@ fn open(
         Some(shared.aborting.clone())
     };
     let Some(end) = end else { return };
-    set_up(&stream, peer.ip().is_loopback() || peer.ip() == local.ip(), &shared.options);
+    if tls.is_none() {
+        set_up(&stream, is_same_machine(&info), &shared.options);
+    }
     let counted = Counted::new(shared.clone(), info.id, Some(slot));
     let shared = shared.clone();
     // Each case has its own task type, so that plaintext connections use no memory for TLS.
@@ -379,8 +381,12 @@ fn spawn<F: Future<Output = ()> + Send + 'static>(
     }
 }
 
+pub(super) fn is_same_machine(info: &ConnectionInfo) -> bool {
+    info.peer.ip().is_loopback() || info.peer.ip() == info.local.ip()
+}
+
 /// Ignores errors: they mean that the connection is closed, which its reader detects.
-fn set_up(stream: &TcpStream, is_same_machine: bool, options: &NetOptions) {
+pub(super) fn set_up(stream: &TcpStream, is_same_machine: bool, options: &NetOptions) {
     // Replies are written whole; waiting to fill a packet only delays them.
     let _ = stream.set_nodelay(true);
     let socket = SockRef::from(stream);

@@ -66,6 +66,20 @@ impl FairQueue {
         turn
     }
 
+    /// Waits for a turn ahead of all requests that wait now.
+    pub async fn take_next_turn(&self) -> Turn<'_> {
+        let (sender, admitted) = oneshot::channel();
+        let turn = Turn { queue: self, position: self.0.lock().enter_first(sender) };
+
+        let _ = admitted.await;
+        turn
+    }
+
+    /// Whether a new request would have to wait.
+    pub fn is_full(&self) -> bool {
+        self.0.lock().free == 0
+    }
+
     /// How many requests have got their turn so far.
     pub fn admitted(&self) -> u64 {
         self.0.lock().admitted
@@ -80,6 +94,15 @@ impl State {
         self.arrivals += 1;
 
         let position = (bytes, self.arrivals);
+        self.waiting.insert(position, sender);
+        self.admit();
+        position
+    }
+
+    fn enter_first(&mut self, sender: oneshot::Sender<()>) -> Position {
+        self.arrivals += 1;
+
+        let position = (0, u64::MAX - self.arrivals);
         self.waiting.insert(position, sender);
         self.admit();
         position

@@ -1,5 +1,6 @@
 //! Computes the TLS handshakes of clients on blocking threads, with at most one thread per two
-//! cores. The oldest handshake comes first, so that a backlog does not keep all from finishing.
+//! cores. Handshakes that have begun finish in their order. Of the others, the newest begins first,
+//! because its client has the most time left.
 //!
 //! Called by `tls.rs`. A key exchange and a signature take as long as ten requests, and any client
 //! can trigger them. On the threads that serve connections, they would delay every request.
@@ -12,9 +13,11 @@ use std::time::Duration;
 
 use gofka_core::containment::contain;
 use parking_lot::Mutex;
-use tokio::sync::{Semaphore, SemaphorePermit, oneshot};
+use tokio::sync::oneshot;
 
-/// Clients give up after 10 s. With a longer queue, all work would be for clients that have left.
+use super::{FairQueue, Turn};
+
+/// Most clients give up after 10 s. One that is refused at once would only connect again sooner.
 const FIRST_STEP_WAIT_MAX: Duration = Duration::from_secs(6);
 
 /// How many first steps may wait for each thread, or for their connection's task afterwards.
@@ -24,9 +27,9 @@ const FIRST_STEPS_PER_THREAD: usize = 4;
 /// `security/handshake_budget.rs` limits the number of steps.
 pub struct HandshakeThreads {
     threads_max: usize,
-    /// The rest of a login runs on the runtime. If that is behind, permits return late, so fewer
+    /// The rest of a login runs on the runtime. If that is behind, turns end late, so fewer
     /// logins begin and the others finish.
-    first_steps: Semaphore,
+    first_steps: FairQueue,
     state: Arc<Mutex<State>>,
 }
 
@@ -43,7 +46,7 @@ struct State {
 pub struct Position<'a> {
     number: Option<u64>,
     /// Held until the first step has returned.
-    permit: Option<SemaphorePermit<'a>>,
+    turn: Option<Turn<'a>>,
 }
 
 /// Removes a step that has not started from the queue when its caller stops waiting.
@@ -62,19 +65,19 @@ impl HandshakeThreads {
     }
 
     fn with_threads(threads_max: usize) -> Self {
-        let first_steps = Semaphore::new(threads_max * FIRST_STEPS_PER_THREAD);
+        let first_steps = FairQueue::new(threads_max * FIRST_STEPS_PER_THREAD);
         Self { threads_max, first_steps, state: Arc::default() }
     }
 
     /// Whether handshakes are waiting for a thread.
     pub fn has_backlog(&self) -> bool {
-        self.first_steps.available_permits() == 0 || !self.state.lock().waiting.is_empty()
+        self.first_steps.is_full() || !self.state.lock().waiting.is_empty()
     }
 
     /// Waits until a handshake may begin. Returns `None` if that takes too long.
     pub async fn admit(&self) -> Option<Position<'_>> {
-        let permit = tokio::time::timeout(FIRST_STEP_WAIT_MAX, self.first_steps.acquire()).await;
-        Some(Position { number: None, permit: permit.ok()?.ok() })
+        let turn = tokio::time::timeout(FIRST_STEP_WAIT_MAX, self.first_steps.take_next_turn());
+        Some(Position { number: None, turn: Some(turn.await.ok()?) })
     }
 
     /// Returns the result of `step`, or `None` if it has panicked.
@@ -83,7 +86,7 @@ impl HandshakeThreads {
         position: &mut Position<'_>,
         step: impl FnOnce() -> T + Send + 'static,
     ) -> Option<T> {
-        let _permit = position.permit.take();
+        let _turn = position.turn.take();
         self.queue(position, step).await
     }
 
@@ -139,6 +142,9 @@ impl Drop for Waiting<'_> {
 mod tests {
     use std::sync::mpsc;
 
+    use futures_util::FutureExt;
+    use futures_util::future::join_all;
+
     use super::*;
 
     fn one_thread() -> HandshakeThreads {
@@ -191,6 +197,20 @@ mod tests {
     }
 
     #[tokio::test]
+    async fn the_newest_connection_begins_first() {
+        let threads = one_thread();
+        let mut begun = join_all((0..FIRST_STEPS_PER_THREAD).map(|_| threads.admit())).await;
+        let mut waiting = [Box::pin(threads.admit()), Box::pin(threads.admit())];
+        let mut admitted = |index: usize| waiting[index].as_mut().now_or_never().flatten();
+        assert!(admitted(0).is_none() && admitted(1).is_none());
+
+        begun.pop();
+        assert!(admitted(0).is_none());
+        drop(admitted(1).expect("the newer one"));
+        assert!(admitted(0).is_some());
+    }
+
+    #[tokio::test]
     async fn a_step_that_panics_leaves_the_thread_to_the_next() {
         let threads = one_thread();
         assert_eq!(
@@ -206,7 +226,7 @@ mod tests {
         assert!(threads.has_backlog());
         assert!(threads.admit().await.is_none());
 
-        let mut begun = Position { number: Some(1), permit: None };
+        let mut begun = Position { number: Some(1), turn: None };
         let later_step = threads.run(&mut begun, || ());
         assert!(tokio::time::timeout(2 * FIRST_STEP_WAIT_MAX, later_step).await.is_err());
     }

@@ -22,6 +22,7 @@ use rustls::{
     AlertDescription, CertificateError, Connection, InvalidMessage, ProtocolVersion,
     ServerConnection,
 };
+use tokio::io::Interest;
 use tokio::net::TcpStream;
 
 use super::handshake_threads::{HandshakeThreads, Position};
@@ -137,16 +138,26 @@ pub struct Handshake {
 }
 
 impl Handshake {
+    /// Waits until the client has sent something, and its handshake may begin.
+    pub async fn wait_for_turn<'a>(
+        socket: &TcpStream,
+        threads: &'a HandshakeThreads,
+    ) -> Result<Position<'a>, HandshakeError> {
+        socket.readable().await?;
+        let has_to_wait = threads.has_backlog();
+        let position = threads.admit().await.ok_or(HandshakeError::Busy)?;
+
+        let has_given_up = has_to_wait && socket.ready(Interest::READABLE).await?.is_read_closed();
+        if has_given_up { Err(HandshakeError::Busy) } else { Ok(position) }
+    }
+
     /// Performs the server side of the handshake.
     pub async fn accept(
         socket: &TcpStream,
         config: &TlsConfig,
         threads: &HandshakeThreads,
+        position: Position<'_>,
     ) -> Result<Self, HandshakeError> {
-        // A client that sends nothing holds nobody up, and one that is refused costs no session.
-        socket.peek(&mut [0]).await?;
-        let position = threads.admit().await.ok_or(HandshakeError::Busy)?;
-
         let tls = ServerConnection::new(config.server()).map_err(HandshakeError::Tls)?;
         let agreed = Self::agree(socket, tls.into(), Some((threads, position)));
         let Self { mut session, .. } = agreed.await?;

@@ -70,7 +70,9 @@ impl Authority {
         let kept = socket2::SockRef::from(&dialled).try_clone().unwrap();
         let client = TlsStream::agree(dialled, self.client(client).into());
         let threads = HandshakeThreads::new();
-        let (verdict, _) = tokio::join!(Handshake::accept(&accepted, &listener, &threads), client);
+        let server =
+            Handshake::accept(&accepted, &listener, &threads, threads.admit().await.unwrap());
+        let (verdict, _) = tokio::join!(server, client);
         drop(kept);
         verdict.map(drop)
     }
