@@ -159,7 +159,7 @@ pub(super) const OWN: &[ConfigKey] = &[
     ConfigKey::new(
         "produce.backlog.max.ms",
         Kind::Long(0, 3_600_000),
-        Some("500"),
+        Some("300"),
         "A leader delays its producers while more bytes wait for followers or for a sync than it \
          has committed in this much time. A higher value absorbs longer bursts with `acks=1`, but \
          a failover can lose more of those records. 0 turns the limit off.",
