@@ -20,7 +20,7 @@ pub(crate) struct Stamp {
 }
 
 impl Segment {
-    /// Before a read. It makes no system call for a file that is being appended to.
+    /// Before a read. It makes one system call.
     pub(crate) fn distrust_if_edited(&self) {
         if self.log.take_edit() {
             self.verified.distrust_all();
@@ -163,17 +163,6 @@ mod tests {
         use super::*;
         use crate::disk::Watch;
 
-        /// Another thread reports the events.
-        fn wait_until(is_reported: impl Fn() -> bool) {
-            for _ in 0..10_000 {
-                if is_reported() {
-                    return;
-                }
-                std::thread::park_timeout(std::time::Duration::from_millis(1));
-            }
-            panic!("the change was not reported");
-        }
-
         #[test]
         fn records_that_follow_a_replacement_of_the_file_survive_a_kill() {
             for records_before in 0..2 {
@@ -190,7 +179,8 @@ mod tests {
                 let copy = active.log.path().with_extension("copy");
                 std::fs::copy(active.log.path(), &copy).unwrap();
                 std::fs::rename(&copy, active.log.path()).unwrap();
-                wait_until(|| active.log.watch_state() == Watch::Off);
+                // The watcher's thread may not have run yet.
+                active.distrust_if_edited();
                 append(&log, &batch("later", 1));
                 drop((active, dirs, log));
 
@@ -209,24 +199,18 @@ mod tests {
 
             drop(edit(&log));
             append(&log, &batch("later", 1));
-            wait_until(|| !is_served(&log));
+            assert!(!is_served(&log));
         }
 
         #[test]
         fn appends_a_roll_and_closing_the_own_file_are_no_edits() {
-            let [home, other_home] = [home(), home()];
+            let home = home();
             let (_dirs, log) = home.open();
-            let (_other_dirs, other) = other_home.open();
-            append(&other, &batch("value", 1));
             append(&log, &batch("value", 1));
             let segment = log.segment_at(Offset(0)).unwrap();
             segment.log.close();
             append(&log, &batch("later", 1));
             log.roll().unwrap();
-
-            // Events are reported in order.
-            drop(edit(&other));
-            wait_until(|| !is_served(&other));
 
             segment.distrust_if_edited();
             assert!(segment.verified.covers(&(0..segment.size())));

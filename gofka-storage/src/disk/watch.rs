@@ -48,8 +48,12 @@ impl FileSlot {
         }
     }
 
-    /// Whether an edit was reported since the last call.
+    /// Whether another writer has closed the file since the last call.
     pub(crate) fn take_edit(&self) -> bool {
+        if self.watch_state() == Watch::On {
+            platform::report_writers();
+        }
+
         let has_edit = &self.writers.has_edit;
         has_edit.load(Ordering::Acquire) && has_edit.swap(false, Ordering::AcqRel)
     }

@@ -112,10 +112,6 @@ fn another_programs_write_into_the_page_cache_is_noticed() {
     // With gaps, the next read notices it.
     let replica = copied_at(&OFFSETS);
     replica.log.roll().unwrap();
-    // The second look ends the watch, whose reports come from another thread.
-    for _ in 0..2 {
-        assert_eq!(replica.log.find_removed_segments(), []);
-    }
     assert_eq!(base_offsets(&replica), OFFSETS);
     change(&replica, 1, 16);
     assert_eq!(base_offsets(&replica), OFFSETS);

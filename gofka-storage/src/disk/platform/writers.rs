@@ -1,17 +1,20 @@
 //! Reports when a program closes a file that it had opened for writing, or removes or renames it.
 //!
 //! Own appends hide another program's change of the file's time, so only inotify shows an edit of a
-//! file that is growing. One thread, started at first use, serves the process until it ends.
+//! file that is growing. One thread, started at first use, reads the events until the process ends.
+//! On a busy machine it can be late, so a read of a segment first takes the events that wait.
 
 use std::collections::HashMap;
 use std::io;
 use std::mem::MaybeUninit;
 use std::os::fd::OwnedFd;
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, LazyLock, Once, Weak};
 
 use parking_lot::Mutex;
+use rustix::event::{PollFd, PollFlags, poll};
 use rustix::fs::inotify::{self, CreateFlags, ReadFlags, Reader, WatchFlags};
-use rustix::io::Errno;
+use rustix::io::{Errno, ioctl_fionread};
 
 use crate::disk::FileSlot;
 
@@ -29,6 +32,10 @@ struct Watcher {
     inotify: OwnedFd,
     slots: Mutex<HashMap<i32, Weak<FileSlot>>>,
     slots_max: usize,
+    /// Held while events are read and reported.
+    reporting: Mutex<()>,
+    /// Whether events have left the kernel's queue, and may not be reported yet.
+    is_reporting: AtomicBool,
 }
 
 /// Calls [`FileSlot::note_closed_writer`] from now on. Returns the ID for [`unwatch_writers`].
@@ -64,14 +71,27 @@ pub(crate) fn unwatch_writers(slot: &FileSlot, id: i32) {
     }
 }
 
+/// Returns once all events that have happened so far are reported.
+pub(crate) fn report_writers() {
+    let Ok(watcher) = &*WATCHER else { return };
+
+    // In this order, because an event leaves the queue only while the flag is set.
+    if ioctl_fionread(&watcher.inotify) != Ok(0) || watcher.is_reporting.load(Ordering::SeqCst) {
+        // The watcher's thread logs a failure.
+        let _ = watcher.report_all();
+    }
+}
+
 impl Watcher {
     fn start() -> io::Result<Arc<Self>> {
         let limit = std::fs::read_to_string("/proc/sys/fs/inotify/max_user_watches");
         let limit = limit.unwrap_or_default().trim().parse().unwrap_or(DEFAULT_LIMIT);
         let watcher = Arc::new(Self {
-            inotify: inotify::init(CreateFlags::CLOEXEC)?,
+            inotify: inotify::init(CreateFlags::CLOEXEC | CreateFlags::NONBLOCK)?,
             slots: Mutex::default(),
             slots_max: limit / SHARE,
+            reporting: Mutex::default(),
+            is_reporting: AtomicBool::new(false),
         });
 
         let shared = Arc::clone(&watcher);
@@ -91,19 +111,34 @@ impl Watcher {
     }
 
     fn run(&self) {
-        let mut buffer = [MaybeUninit::uninit(); 4096];
-        let mut reader = Reader::new(&self.inotify, &mut buffer);
-
         loop {
-            match reader.next() {
-                Ok(event) => self.report(event.wd(), event.events()),
-                Err(Errno::INTR) => {}
+            let polled = poll(&mut [PollFd::new(&self.inotify, PollFlags::IN)], None);
+            match polled.and_then(|_| self.report_all()) {
+                Ok(()) | Err(Errno::INTR) => {}
                 Err(error) => {
                     tracing::error!(%error, "stopped watching the active segments for edits");
                     return;
                 }
             }
         }
+    }
+
+    #[cold]
+    fn report_all(&self) -> Result<(), Errno> {
+        let mut buffer = [MaybeUninit::uninit(); 4096];
+        let mut reader = Reader::new(&self.inotify, &mut buffer);
+
+        let _only_reader = self.reporting.lock();
+        self.is_reporting.store(true, Ordering::SeqCst);
+        let end = loop {
+            match reader.next() {
+                Ok(event) => self.report(event.wd(), event.events()),
+                Err(end) => break end,
+            }
+        };
+        self.is_reporting.store(false, Ordering::SeqCst);
+
+        if end == Errno::AGAIN { Ok(()) } else { Err(end) }
     }
 
     /// Dropping a slot takes the lock, so no slot is upgraded under it.
