@@ -14,6 +14,7 @@ use gofka_requests::{ConnectionInfo, RequestContext, decode};
 use gofka_rest_format::{Error, Result};
 use gofka_wire::{ApiKey, response};
 use kafka_protocol::protocol::{HeaderVersion, Request, StrBytes};
+use tokio::sync::OwnedSemaphorePermit;
 use tokio::time::{sleep, timeout};
 
 use crate::Admitted;
@@ -91,6 +92,15 @@ impl Client {
             *place = Some(self.gateway.limits.start_waiting(self.admitted.slot.clone())?);
         }
         Ok(())
+    }
+
+    /// Counts a response until it is sent, or refuses it. `turn` is held for as long.
+    pub(crate) fn count_response(
+        &self,
+        text: String,
+        turn: Option<OwnedSemaphorePermit>,
+    ) -> Result<Bytes> {
+        self.gateway.limits.count_response(&self.admitted, text, turn)
     }
 
     /// Sends a Kafka request to `node`, which may be this broker.

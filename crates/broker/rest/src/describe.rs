@@ -31,7 +31,7 @@ pub(crate) async fn serve(
         }
         _ => one_topic(client, action, target).await?,
     };
-    Ok(responses::json(client.gateway.limits.count_response(description.to_string(), None)?))
+    Ok(responses::json(client.count_response(description.to_string(), None)?))
 }
 
 async fn one_topic(client: &Client, action: Action, target: &Target<'_>) -> Result<Value> {

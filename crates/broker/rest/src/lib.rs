@@ -21,6 +21,7 @@ mod responses;
 mod schemas;
 mod topics;
 mod tunnel;
+mod unsent;
 mod write;
 
 pub use caller::{Admitted, Caller};

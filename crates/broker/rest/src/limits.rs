@@ -2,19 +2,24 @@
 
 use std::collections::HashMap;
 use std::sync::Arc;
+use std::time::Duration;
 
 use bytes::Bytes;
 use gofka_assembly::Broker;
 use gofka_assembly::limits::memory_bytes;
 use gofka_core::config::broker_setting;
 use gofka_core::ids::NodeId;
-use gofka_node::metrics::Metrics;
+use gofka_node::clock::Clock;
+use gofka_node::metrics::{Metrics, Resource};
 use gofka_node::tasks::blocking;
 use gofka_node::transport::{MemoryBudget, MemoryPermit, Slot};
 use gofka_rest_format::fetched::{Fetched, Page};
 use gofka_rest_format::{Error, Result};
 use parking_lot::Mutex;
 use tokio::sync::{OwnedSemaphorePermit, Semaphore};
+
+use crate::caller::Admitted;
+use crate::unsent::{Listed, UnsentResponses};
 
 /// The bodies of all requests, up to a sixteenth of the memory.
 const BODIES_BYTES: usize = 128 << 20;
@@ -28,18 +33,22 @@ const FETCHES_MAX: usize = 64;
 const MEMORY_PER_FETCH: usize = 32 << 20;
 /// The threads that decompress or parse large input at a time.
 const THREADS_MAX: usize = 4;
+/// A client that has taken no byte of its response for this long has stopped reading.
+const STALL_TIME: Duration = Duration::from_secs(2);
 
 pub(crate) struct Limits {
     pub(crate) body_bytes_max: usize,
     pub(crate) bodies: MemoryBudget,
     responses: MemoryBudget,
     responses_bytes: usize,
+    unsent: UnsentResponses,
     fetches_max: usize,
     waiting: Arc<Semaphore>,
     threads: Arc<Semaphore>,
     /// By leader, so that one that hangs holds up no others.
     fetches: Mutex<HashMap<NodeId, Arc<Semaphore>>>,
     metrics: Arc<Metrics>,
+    clock: Clock,
 }
 
 /// The place of a stream or a long poll. Meanwhile, its connection takes no slot of the HTTP port.
@@ -63,6 +72,7 @@ struct Counted {
     text: String,
     _memory: MemoryPermit,
     _turn: Option<OwnedSemaphorePermit>,
+    _listed: Option<Listed>,
 }
 
 impl AsRef<[u8]> for Counted {
@@ -81,11 +91,13 @@ impl Limits {
             bodies: MemoryBudget::new(BODIES_BYTES.min(memory / 16)),
             responses: MemoryBudget::new(responses_bytes),
             responses_bytes,
+            unsent: UnsentResponses::default(),
             fetches_max: (memory / MEMORY_PER_FETCH).clamp(2, FETCHES_MAX),
             waiting: Semaphore::new(waiting_max.min(open_files_max / 4 * 3)).into(),
             threads: Semaphore::new(THREADS_MAX).into(),
             fetches: Mutex::default(),
             metrics: broker.metrics.clone(),
+            clock: broker.clock,
         }
     }
 
@@ -144,11 +156,16 @@ impl Limits {
     /// Counts a response until it is sent, or refuses it. Waiting would keep it in memory.
     pub(crate) fn count_response(
         &self,
+        client: &Admitted,
         text: String,
         turn: Option<OwnedSemaphorePermit>,
     ) -> Result<Bytes> {
         let memory = self.reserve(text.len())?;
-        Ok(Bytes::from_owner(Counted { text, _memory: memory, _turn: turn }))
+
+        let slot = client.slot.as_ref().filter(|_| text.len() > SMALL_BYTES);
+        let listed =
+            slot.map(|slot| self.unsent.add(slot.clone(), client.caller.peer.ip(), text.len()));
+        Ok(Bytes::from_owner(Counted { text, _memory: memory, _turn: turn, _listed: listed }))
     }
 
     /// Memory for a response, and for the work that leads to it.
@@ -156,6 +173,7 @@ impl Limits {
         let mut memory = self.responses.permit();
         // On a small node, one request can need more than there is. It then runs alone.
         if bytes > SMALL_BYTES && !memory.try_hold(bytes.min(self.responses_bytes)) {
+            self.make_room();
             return Err(Error::new(
                 503,
                 "this broker is serving too many large requests. Try again",
@@ -163,10 +181,19 @@ impl Limits {
         }
         Ok(memory)
     }
+
+    /// Frees memory for the client's next attempt, and reports the shortage.
+    fn make_room(&self) {
+        let holders = self.unsent.close_stalled(STALL_TIME).into_iter();
+        let holders = holders.map(|(address, bytes)| (format!("clients at {address}"), bytes));
+
+        self.metrics.shortages.count(Resource::HttpMemory);
+        self.metrics.shortages.blame(Resource::HttpMemory, holders, self.clock.monotonic());
+    }
 }
 
 /// A response whose `memory` was reserved before, because it must not be refused.
 pub(crate) fn reserved_response(text: String, mut memory: MemoryPermit) -> Bytes {
     memory.release_to(text.len());
-    Bytes::from_owner(Counted { text, _memory: memory, _turn: None })
+    Bytes::from_owner(Counted { text, _memory: memory, _turn: None, _listed: None })
 }

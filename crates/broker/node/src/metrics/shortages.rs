@@ -36,10 +36,11 @@ pub enum Resource {
     Connections,
     /// Its "clients" are log directories.
     StalledDisk,
+    HttpMemory,
 }
 
 impl Resource {
-    const ALL: [Self; 7] = [
+    const ALL: [Self; 8] = [
         Self::Cpu,
         Self::Disk,
         Self::Replication,
@@ -47,6 +48,7 @@ impl Resource {
         Self::Logins,
         Self::Connections,
         Self::StalledDisk,
+        Self::HttpMemory,
     ];
 
     fn label(self) -> &'static str {
@@ -54,7 +56,7 @@ impl Resource {
             Self::Cpu => "cpu",
             Self::Disk | Self::StalledDisk => "disk",
             Self::Replication => "replication",
-            Self::Memory => "memory",
+            Self::Memory | Self::HttpMemory => "memory",
             Self::Logins => "logins",
             Self::Connections => "connections",
         }
@@ -79,6 +81,10 @@ impl Resource {
                  others"
             }
             Self::StalledDisk => "requests have waited for a disk that stalled for several seconds",
+            Self::HttpMemory => {
+                "the node is short of memory for large HTTP requests, so it refuses some, and \
+                 disconnects clients that have stopped reading"
+            }
         }
     }
 
@@ -96,6 +102,7 @@ impl Resource {
                 "Close idle clients, or raise max.connections and the limit of open files"
             }
             Self::StalledDisk => "Check the drive, its limits and dmesg",
+            Self::HttpMemory => "Check the HTTP clients, or add memory",
         }
     }
 }
@@ -160,8 +167,9 @@ impl Shortages {
             next_line: if resource == Resource::Memory { now } else { now.after(FIRST_LINE_AFTER) },
             ..Shortage::default()
         });
+        shortage.last_request = now;
         for (client, bytes) in clients {
-            shortage.add(client, bytes, now);
+            shortage.add(client, bytes);
         }
         if now < shortage.next_line {
             return;
@@ -192,8 +200,7 @@ impl Shortage {
         now.since(self.last_request) > PERIOD
     }
 
-    fn add(&mut self, client: String, bytes: usize, now: MonotonicMs) {
-        self.last_request = now;
+    fn add(&mut self, client: String, bytes: usize) {
         if self.clients.len() < CLIENTS_KEPT_MAX || self.clients.contains_key(&client) {
             *self.clients.entry(client).or_default() += bytes.max(1) as u64;
         }
@@ -227,6 +234,9 @@ impl Shortage {
                 names.push(format!("{client} and many others"));
                 break;
             }
+        }
+        if names.is_empty() {
+            return format!("{}. {}", resource.problem(), resource.advice());
         }
         format!("{}, above all {}. {}", resource.problem(), names.join(", "), resource.advice())
     }

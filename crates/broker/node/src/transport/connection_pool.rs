@@ -83,6 +83,11 @@ impl Slot {
         self.entry.silent_from.store(self.pool.clock.monotonic().after(time).0, Relaxed);
     }
 
+    /// The time since the connection began to count as silent.
+    pub fn silent_for(&self) -> Duration {
+        self.pool.clock.monotonic().since(MonotonicMs(self.entry.silent_from.load(Relaxed)))
+    }
+
     /// Frees the slot while another limit counts the connection.
     pub fn leave_pool(&self) {
         self.pool.state.lock().open.remove(&self.id);

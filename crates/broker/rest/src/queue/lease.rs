@@ -167,7 +167,7 @@ impl Attempt<'_> {
             items = Box::pin(schemas::decode(self.client, topic, items)).await?;
         }
         let text = Renderer { topic, format: self.query.format }.jobs(&items, locks);
-        self.client.gateway.limits.count_response(text, None)
+        self.client.count_response(text, None)
     }
 
     fn request(&self, lease: Uuid, led: &Led) -> ShareFetchRequest {

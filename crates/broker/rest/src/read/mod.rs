@@ -57,5 +57,5 @@ pub(crate) async fn serve(
         .next(query.limit.unwrap_or(DEFAULT_LIMIT), PAGE_BYTES, timer_now() + query.wait)
         .await?;
     let text = reader.render(records, |renderer, items, next| renderer.page(items, next)).await;
-    Ok(responses::json(reader.client.gateway.limits.count_response(text, None)?))
+    Ok(responses::json(reader.client.count_response(text, None)?))
 }

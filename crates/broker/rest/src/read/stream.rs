@@ -84,6 +84,6 @@ impl Events {
         } else {
             KEEP_ALIVE.to_owned()
         };
-        reader.client.gateway.limits.count_response(text, turn)
+        reader.client.count_response(text, turn)
     }
 }
