@@ -23,8 +23,11 @@ use crate::resignation::QUESTION_TIMEOUT;
 const SURVEY_PAUSE: Duration = Duration::from_millis(500);
 /// The position of [`Handovers::busy_for`] in a response, after the symptoms.
 const BUSY_POSITION: usize = 2;
-/// The queue of a full link outlasts the producers' last wait.
+/// The queue of a full link outlasts the load.
 const BUSY_LASTS: Duration = Duration::from_secs(5);
+/// A link that brings this many bytes of records is not broken.
+const BUSY_BYTES_PER_SECOND: f64 = 250_000.0;
+const RATE_PERIOD: Duration = Duration::from_secs(1);
 
 /// A problem that only the node itself can see. The number is its position in a response.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -41,6 +44,7 @@ pub struct Handovers {
     state: Mutex<State>,
     noted: Notify,
     leader_return: Notify,
+    /// Since [`State::counted_since`].
     replicated_bytes: AtomicU64,
 }
 
@@ -48,6 +52,7 @@ struct State {
     /// By [`Symptom`].
     policies: [HandoverPolicy; 2],
     busy_until: MonotonicMs,
+    counted_since: MonotonicMs,
     /// `None` until the live brokers have been asked.
     peers: Option<Vec<(NodeId, Severities)>>,
 }
@@ -64,7 +69,12 @@ impl fmt::Debug for Handovers {
 impl Handovers {
     pub fn new(node: NodeId, clock: Arc<dyn Fn() -> Now + Send + Sync>) -> Self {
         let policies = [HandoverPolicy::new(node); 2];
-        let state = State { policies, busy_until: MonotonicMs(0), peers: None };
+        let state = State {
+            policies,
+            busy_until: MonotonicMs(0),
+            counted_since: MonotonicMs(0),
+            peers: None,
+        };
         Self {
             clock,
             state: Mutex::new(state),
@@ -110,14 +120,24 @@ impl Handovers {
         self.replicated_bytes.fetch_add(bytes as u64, Ordering::Relaxed);
     }
 
-    pub(crate) fn replicated_bytes(&self) -> u64 {
-        self.replicated_bytes.load(Ordering::Relaxed)
-    }
+    /// To be called several times a second. The node is busy while `producers_wait` for records that
+    /// are being committed, or while many records arrive. Its link may then be slow only because it
+    /// is full.
+    pub fn note_load(&self, producers_wait: bool) {
+        let now = self.now();
+        let mut state = self.state.lock();
 
-    /// Notes that producers wait here although their records are being committed. This node's link
-    /// may then be slow only because it is full.
-    pub fn note_busy(&self) {
-        self.state.lock().busy_until = self.now().after(BUSY_LASTS);
+        let mut is_busy = producers_wait;
+        let period = now.since(state.counted_since);
+        if period >= RATE_PERIOD {
+            state.counted_since = now;
+            let bytes = self.replicated_bytes.swap(0, Ordering::Relaxed);
+            is_busy |= bytes as f64 >= BUSY_BYTES_PER_SECOND * period.as_secs_f64();
+        }
+
+        if is_busy {
+            state.busy_until = now.after(BUSY_LASTS);
+        }
     }
 
     /// For how much longer this node counts as busy.
@@ -164,7 +184,7 @@ async fn survey(node: &Node) {
     node.handovers.state.lock().peers = Some(responses);
 }
 
-/// Whether `broker` says that it is busy (see [`Handovers::note_busy`]).
+/// Whether `broker` says that it is busy (see [`Handovers::note_load`]).
 pub(crate) async fn is_busy(node: &Node, broker: &BrokerImage) -> bool {
     let (_, report) = ask(node, broker, QUESTION_TIMEOUT).await;
     report.unwrap_or_default().get(BUSY_POSITION).is_some_and(|time| !time.is_zero())
@@ -179,5 +199,34 @@ async fn ask(node: &Node, broker: &BrokerImage, limit: Duration) -> (NodeId, Sev
     match node.peers.call(broker.id, &member, PeerApi::Symptoms, &(), limit).await {
         Ok(Ok(severities)) => (broker.id, Some(severities)),
         Ok(Err(_)) | Err(_) => (broker.id, None),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use gofka_core::time::TimestampMs;
+
+    use super::*;
+
+    #[test]
+    fn a_follower_is_busy_while_many_records_arrive() {
+        let time = Arc::new(AtomicU64::new(0));
+        let read = time.clone();
+        let clock = move || Now {
+            monotonic: MonotonicMs(read.load(Ordering::Relaxed)),
+            wall: TimestampMs(0),
+        };
+        let handovers = Handovers::new(NodeId(1), Arc::new(clock));
+        let is_busy_after = |bytes, at_ms| {
+            handovers.note_replicated(bytes);
+            time.store(at_ms, Ordering::Relaxed);
+            handovers.note_load(false);
+            !handovers.busy_for().is_zero()
+        };
+
+        assert!(!is_busy_after(400_000, 2_000));
+        assert!(is_busy_after(300_000, 3_000));
+        assert!(is_busy_after(0, 7_999));
+        assert!(!is_busy_after(0, 8_000));
     }
 }

@@ -22,8 +22,6 @@ use crate::node::Node;
 
 /// A network that is slow for less costs less than an election.
 const SLOW_FOR: Duration = Duration::from_secs(2);
-/// A link that brings this many bytes of records is only full, as that of a successor may be next.
-const BUSY_BYTES_PER_SECOND: f64 = 250_000.0;
 /// For a member's response, over a slow network and a new connection.
 pub(crate) const QUESTION_TIMEOUT: Duration = Duration::from_secs(5);
 /// For the other voters to elect a leader.
@@ -86,13 +84,10 @@ pub(crate) async fn should_resign(node: &Node) -> bool {
         return false;
     }
 
-    let bytes_before = node.handovers.replicated_bytes();
     while round_trip(node, None).await > SLOW_ROUND_TRIP && has_successor(node).await {
-        let elapsed = node.now().since(begun);
-        if elapsed >= SLOW_FOR {
-            let bytes = node.handovers.replicated_bytes() - bytes_before;
-            let is_full = bytes as f64 >= BUSY_BYTES_PER_SECOND * elapsed.as_secs_f64();
-            return !is_full && node.handovers.busy_for().is_zero();
+        if node.now().since(begun) >= SLOW_FOR {
+            // A full link is slow too, and that of a successor may be next.
+            return node.handovers.busy_for().is_zero();
         }
         tokio::time::sleep(CHECK_DELAY).await;
     }

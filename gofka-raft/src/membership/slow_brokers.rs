@@ -3,8 +3,8 @@
 //!
 //! Such a broker still responds to the active controller, so it is not fenced. A late response
 //! makes the controller time some TCP handshakes with it. The kernel completes those, so a busy
-//! process or a slow disk does not count. Neither does a broker that was always far away, one that
-//! slows its producers down, or one that is cut off: its lease has to end first. The broker stays
+//! process or a slow disk does not count. Neither does a broker that was always far away, one whose
+//! link is full of records, or one that is cut off: its lease has to end first. The broker stays
 //! out until it has been quick for a while. It hands over its leaderships itself, because only it
 //! knows which acknowledged records its followers lack. One task, owned by the controller.
 

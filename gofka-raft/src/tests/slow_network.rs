@@ -81,7 +81,7 @@ async fn a_broker_that_slows_its_producers_down_has_a_full_link_and_no_slow_one(
     let found = async { while !is_slow_without_load(leads, &broker).await {} };
     tokio::time::timeout(Duration::from_secs(60), found).await.expect("it is slow");
 
-    suspect.handovers().note_busy();
+    suspect.handovers().note_load(true);
     assert!(!is_slow_without_load(leads, &broker).await);
 }
 

@@ -111,8 +111,8 @@ impl Connection {
         let request = ApiVersionsRequest::default();
         let Ok(response) = timeout(CONNECT_TIMEOUT, new.exchange(0, &request)).await else {
             return Err(Error::Handshake(format!(
-                "the broker at {address} accepts connections but does not respond yet; check the \
-                 broker's log for the cause"
+                "the broker at {address} accepts connections but does not respond yet; it may be \
+                 starting, or have reached max.connections. Its log has the cause"
             )));
         };
         new.newest = response?.api_keys.iter().map(|api| (api.api_key, api.max_version)).collect();

@@ -93,9 +93,7 @@ impl BrokerWatch {
             // The thread that polls all sockets may be stuck. A new task wakes another one.
             self.wake_up.start(async {});
         }
-        if partitions.is_busy() {
-            controller.handovers().note_busy();
-        }
+        controller.handovers().note_load(partitions.is_busy());
         for disk in &mut self.disks {
             if let Some(dir) = disk.ended_stall() {
                 let (dir, now) = (dir.display().to_string(), partitions.now().monotonic);
