@@ -120,9 +120,9 @@ impl Handovers {
         self.replicated_bytes.fetch_add(bytes as u64, Ordering::Relaxed);
     }
 
-    /// To be called several times a second. The node is busy while `producers_wait` for records that
-    /// are being committed, or while many records arrive. Its link may then be slow only because it
-    /// is full.
+    /// To be called several times a second. The node is busy while `producers_wait` for records
+    /// that are being committed, or while many records arrive. Its link may then be slow only
+    /// because it is full.
     pub fn note_load(&self, producers_wait: bool) {
         let now = self.now();
         let mut state = self.state.lock();

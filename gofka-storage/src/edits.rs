@@ -1,7 +1,8 @@
 //! Notices that another program has written to a segment, whose cached bytes the node trusts.
 //!
-//! A file that this process does not append to must keep its size and its ctime. One that it appends
-//! to is watched ([`FileSlot::watch`]). After an edit, each byte is verified at its next read.
+//! A file that this process does not append to must keep its size and its ctime. One that it
+//! appends to is watched ([`FileSlot::watch`]). After an edit, each byte is verified at its next
+//! read.
 //!
 //! [`FileSlot::watch`]: crate::disk::FileSlot::watch
 

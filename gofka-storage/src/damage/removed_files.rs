@@ -11,8 +11,8 @@ use crate::segment::Segment;
 
 impl Log {
     /// The first offsets of the segments whose files were removed or replaced since the last call.
-    /// It reads only the inodes of the directory and of the growing segments, unless the directory has
-    /// changed. A segment that another program has written to is verified at its next read.
+    /// It reads only the inodes of the directory and of the growing segments, unless the directory
+    /// has changed. A segment that another program has written to is verified at its next read.
     pub fn find_removed_segments(&self) -> Vec<Offset> {
         if self.segment_count() == 0 || self.check_usable().is_err() {
             return Vec::new();

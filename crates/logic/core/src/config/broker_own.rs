@@ -159,10 +159,11 @@ pub(super) const OWN: &[ConfigKey] = &[
     ConfigKey::new(
         "produce.backlog.max.ms",
         Kind::Long(0, 3_600_000),
-        Some("300"),
+        Some("200"),
         "A leader delays its producers while more bytes wait for followers or for a sync than it \
-         has committed in this much time. A higher value absorbs longer bursts with `acks=1`, but \
-         a failover can lose more of those records. 0 turns the limit off.",
+         has committed in this much time. Keep it above the round trip to the followers. A higher \
+         value absorbs longer bursts with `acks=1`, but a failover can lose more of those records. \
+         0 turns the limit off.",
     )
     .unit(Unit::Milliseconds),
     ConfigKey::new(
