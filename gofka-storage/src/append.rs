@@ -241,9 +241,7 @@ impl Log {
         }
 
         if is_nameless {
-            // An empty segment cannot be rolled. The write opens the file by its name.
-            active.log.close();
-            writer.new_entries = true;
+            active.reopen_by_name(writer)?;
         }
         Ok(active)
     }

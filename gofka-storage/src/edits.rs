@@ -1,15 +1,14 @@
 //! Notices that another program has written to a segment, whose cached bytes the node trusts.
 //!
 //! A file that this process does not append to must keep its size and its ctime. One that it
-//! appends to is watched ([`FileSlot::watch`]). After an edit, each byte is verified at its next
-//! read.
+//! appends to is watched ([`FileSlot::begin_growth`]), and is not trusted while another program has
+//! it open. After an edit, each byte is verified at its next read.
 //!
-//! [`FileSlot::watch`]: crate::disk::FileSlot::watch
+//! [`FileSlot::begin_growth`]: crate::disk::FileSlot::begin_growth
 
 use std::fs::Metadata;
 use std::os::unix::fs::MetadataExt;
 
-use crate::disk::Watch;
 use crate::segment::Segment;
 
 /// What a write changes about a file.
@@ -21,13 +20,13 @@ pub(crate) struct Stamp {
 }
 
 impl Segment {
-    /// Before a read. It makes one system call.
+    /// Before a read that does not verify what it returns.
     pub(crate) fn distrust_if_edited(&self) {
-        if self.log.take_edit() {
+        if self.log.may_be_edited() {
             self.verified.distrust_all();
         }
 
-        if self.log.watch_state() != Watch::On
+        if !(self.log.is_growing() && self.log.is_watched())
             && let Ok(Ok(file)) = self.log.file().map(|file| file.metadata())
         {
             self.compare_stamp(&file);
@@ -35,22 +34,32 @@ impl Segment {
     }
 
     /// Whether an append would go to a file that another program has removed or replaced. That ends
-    /// a watch, so a watched file needs no system call.
+    /// its growth, so a growing file needs no system call.
     #[inline]
     pub(crate) fn has_lost_its_name(&self) -> bool {
-        self.log.watch_state() == Watch::Off && self.log.is_open() && self.is_unlinked()
+        !self.log.is_growing() && self.is_open_without_name()
     }
 
     /// Before the first append after a pause.
     #[cold]
     pub(crate) fn begin_watch(&self) {
         self.look_for_edit();
-        self.log.watch();
+        self.log.begin_growth();
     }
 
-    /// Gives up the watch of a file that had no append since the last look.
+    /// Notes a file that had no append since the last look. The active segment keeps its watch if
+    /// there are enough, because a new watch would miss a program that has opened the file before.
     pub(crate) fn end_watch_if_idle(&self) {
-        if self.log.watch_state() != Watch::Off && self.look_for_edit() {
+        if self.log.is_growing() {
+            if !self.look_for_edit() {
+                return;
+            }
+            self.log.end_growth();
+        }
+
+        if self.offsets.is_growing() {
+            self.log.unwatch_if_scarce();
+        } else {
             self.log.unwatch();
         }
     }
@@ -70,7 +79,7 @@ impl Segment {
         }
 
         let has_grown = last.is_some_and(|last| last.len < stamp.len);
-        if !has_grown || self.log.watch_state() == Watch::Off {
+        if !has_grown || !self.log.is_growing() {
             self.verified.distrust_all();
         }
         false
@@ -107,6 +116,7 @@ mod tests {
         file
     }
 
+    /// Whether the first batch is sent. It exceeds the limit, so `read_tail` does not serve it.
     fn is_served(log: &Log) -> bool {
         log.read(Offset(0), 1, Offset(1), true).is_ok_and(|read| read.records.load().is_ok())
     }
@@ -162,7 +172,6 @@ mod tests {
     #[cfg(all(target_os = "linux", not(feature = "portable")))]
     mod watched {
         use super::*;
-        use crate::disk::Watch;
 
         #[test]
         fn records_that_follow_a_replacement_of_the_file_survive_a_kill() {
@@ -204,6 +213,57 @@ mod tests {
         }
 
         #[test]
+        fn an_edit_between_appends_is_found_while_the_file_stays_open() {
+            for looks in [0, 2] {
+                let home = home();
+                let (_dirs, log) = home.open();
+                append(&log, &batch("value", 1));
+                for _ in 0..looks {
+                    log.find_removed_segments();
+                }
+
+                let segment = log.segment_at(Offset(0)).unwrap();
+                let open = File::options().write(true).open(segment.log.path()).unwrap();
+                append(&log, &batch("later", 1));
+                // Neither another reader nor the node's own descriptors end the distrust.
+                assert!(is_served(&log));
+                std::fs::read(segment.log.path()).unwrap();
+                segment.log.close();
+                log.verify(Offset(0)..Offset(2), &|_| true).unwrap();
+                assert!(is_served(&log));
+
+                open.write_all_at(b"X", batch("value", 1).header.size() as u64 - 3).unwrap();
+                append(&log, &batch("later", 1));
+                assert!(!is_served(&log), "after {looks} looks");
+            }
+        }
+
+        #[test]
+        fn the_trust_returns_when_a_reader_has_closed_the_file() {
+            let home = home();
+            let (_dirs, log) = home.open();
+            append(&log, &batch("value", 1));
+            let segment = log.segment_at(Offset(0)).unwrap();
+
+            let open = File::open(segment.log.path()).unwrap();
+            assert!(segment.log.may_be_edited());
+            drop(open);
+            assert!(!segment.log.may_be_edited());
+        }
+
+        #[test]
+        fn the_background_check_is_no_other_program() {
+            let home = home();
+            let (_dirs, log) = home.open();
+            append(&log, &batch("value", 1));
+            let segment = log.segment_at(Offset(0)).unwrap();
+
+            segment.log.close();
+            log.verify(Offset(0)..Offset(1), &|_| !segment.log.may_be_edited()).unwrap();
+            assert!(!segment.log.may_be_edited());
+        }
+
+        #[test]
         fn appends_a_roll_and_closing_the_own_file_are_no_edits() {
             let home = home();
             let (_dirs, log) = home.open();
@@ -218,18 +278,20 @@ mod tests {
         }
 
         #[test]
-        fn a_file_is_watched_only_while_it_grows() {
+        fn a_file_is_watched_until_it_is_sealed_and_idle() {
             let home = home();
             let (_dirs, log) = home.open();
             append(&log, &batch("value", 1));
-            let segment = log.segment_at(Offset(0)).unwrap();
+            let file = &log.segment_at(Offset(0)).unwrap().log;
+            let after_look = || {
+                log.find_removed_segments();
+                (file.is_growing(), file.is_watched())
+            };
 
-            log.find_removed_segments();
-            assert_eq!(segment.log.watch_state(), Watch::On);
-            log.find_removed_segments();
-            assert_eq!(segment.log.watch_state(), Watch::Off);
+            assert_eq!([after_look(), after_look()], [(true, true), (false, true)]);
             append(&log, &batch("later", 1));
-            assert_eq!(segment.log.watch_state(), Watch::On);
+            log.roll().unwrap();
+            assert_eq!([after_look(), after_look()], [(true, true), (false, false)]);
         }
     }
 }

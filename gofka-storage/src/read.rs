@@ -142,7 +142,9 @@ impl Log {
         at_least_one_batch: bool,
     ) -> Result<LogRead, StorageError> {
         let up_to_damage = self.intact_end(from..up_to)?;
-        let tail = self.segment_at(from).and_then(|it| it.read_tail(max_bytes, from..up_to_damage));
+        let tail = self.segment_at(from).and_then(|segment| {
+            segment.read_tail(max_bytes, from..up_to_damage, |offset| self.epoch_of(offset))
+        });
         if let Some(tail) = tail {
             return Ok(tail);
         }

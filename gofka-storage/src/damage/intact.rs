@@ -13,7 +13,6 @@ use gofka_core::ids::Offset;
 use gofka_core::record::{BATCH_HEADER_SIZE, BatchHeader, BatchView};
 use rustix::io::Errno;
 
-use crate::disk;
 use crate::error::StorageError;
 use crate::scan::BatchPosition;
 use crate::segment::Segment;
@@ -79,7 +78,8 @@ impl<'a> IntactBatches<'a> {
 
     /// Reads from the disk itself and leaves the page cache as it is, if the file system can.
     pub(crate) fn bypass_page_cache(&mut self) {
-        let Some(direct) = self.file.as_deref().and_then(disk::open_direct) else { return };
+        let direct = self.file.as_deref().and_then(|file| self.segment.log.open_direct(file));
+        let Some(direct) = direct else { return };
         let cached = self.file.replace(Arc::new(direct));
         self.is_direct = true;
 

@@ -6,7 +6,8 @@ use std::sync::atomic::Ordering;
 
 use gofka_core::ids::Offset;
 
-use crate::log::Log;
+use crate::error::StorageError;
+use crate::log::{Log, Writer};
 use crate::segment::Segment;
 
 impl Log {
@@ -31,7 +32,7 @@ impl Log {
         let is_removed = |segment: &&Arc<Segment>| {
             let size = segment.size();
             !segment.log.path().metadata().is_ok_and(|file| file.len() >= size)
-                || (segment.log.is_open() && segment.is_unlinked())
+                || segment.is_open_without_name()
                 || segment.needs_rewrite.load(Ordering::Relaxed)
         };
         let start = self.log_start_offset();
@@ -40,6 +41,15 @@ impl Log {
             .filter(is_removed)
             .map(|segment| segment.base.max(start))
             .collect()
+    }
+
+    /// The first offsets of the segments whose records only this process can still reach.
+    pub(crate) fn segments_without_name(&self) -> Vec<Offset> {
+        let start = self.log_start_offset();
+
+        let mut segments = self.all_segments();
+        segments.retain(|segment| segment.is_open_without_name());
+        segments.iter().map(|segment| segment.base.max(start)).collect()
     }
 }
 
@@ -50,6 +60,19 @@ impl Segment {
             .path()
             .metadata()
             .is_ok_and(|named| named.len() > self.size() || self.is_unlinked())
+    }
+
+    /// For an empty segment that has lost its name. It cannot be rolled, and only needs a file.
+    #[cold]
+    pub(crate) fn reopen_by_name(&self, writer: &mut Writer) -> Result<(), StorageError> {
+        self.log.close();
+        self.log.file_or_create()?;
+        writer.new_entries = true;
+        Ok(())
+    }
+
+    pub(crate) fn is_open_without_name(&self) -> bool {
+        self.log.is_open() && self.is_unlinked()
     }
 
     /// Whether the file was removed or replaced while it was open.

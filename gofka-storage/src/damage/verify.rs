@@ -254,16 +254,13 @@ impl Log {
             && expected.known_size().is_some_and(|size| size != findings.bytes)
     }
 
-    /// An empty segment cannot be rolled, and only needs a file with its name.
     fn reopen_if_empty(&self, segment: &Segment) -> Result<bool, StorageError> {
         let mut writer = self.writer.lock();
         if segment.size() > 0 {
             return Ok(false);
         }
 
-        segment.log.close();
-        segment.log.file_or_create()?;
-        writer.new_entries = true;
+        segment.reopen_by_name(&mut writer)?;
         Ok(true)
     }
 

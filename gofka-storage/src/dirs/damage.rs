@@ -30,6 +30,26 @@ impl LogDirs {
         self.repair_alone(log, run)
     }
 
+    /// Writes the segments of `log` again whose open files another program has removed or replaced.
+    /// Closing such a file would lose its records, so this has to precede [`LogDirs::close`].
+    pub fn save_removed_segments(
+        &self,
+        log: &Log,
+        high_watermark: &dyn Fn() -> Offset,
+        now: TimestampMs,
+    ) -> Result<(), RepairError> {
+        let removed = log.segments_without_name();
+        if removed.is_empty() {
+            return Ok(());
+        }
+
+        for offset in removed {
+            log.verify(offset..offset.plus(1), &|_| true)?;
+        }
+        let (fetch, is_wanted) = (&|_, _| None, &|| true);
+        self.repair(log, &RepairRun { source_count: 0, fetch, is_wanted, high_watermark, now })
+    }
+
     fn repair_alone(&self, log: &Log, run: &RepairRun<'_>) -> Result<(), RepairError> {
         log.check_repairable(run)?;
         log.repair_below(self.prepare_repair(log)?, run)

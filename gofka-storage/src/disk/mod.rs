@@ -15,11 +15,10 @@ pub(crate) use file_system::FileSystem;
 pub(crate) use handles::FileSlot;
 pub use pending_io::{IoGuard, PendingIo};
 pub(crate) use platform::{
-    blocks_read, fill_from_page_cache, is_in_page_cache, open_direct, page_cache_id, read_ahead,
+    blocks_read, fill_from_page_cache, is_in_page_cache, page_cache_id, read_ahead,
     stream_into_page_cache,
 };
 pub use power_loss::PowerLoss;
-pub(crate) use watch::Watch;
 pub use write_probe::WriteProbe;
 
 use crate::error::StorageError;

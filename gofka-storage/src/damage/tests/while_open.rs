@@ -96,6 +96,24 @@ fn a_removed_file_that_is_still_open_is_written_again_without_another_replica() 
 }
 
 #[test]
+fn records_in_a_file_that_was_removed_or_replaced_survive_a_stop() {
+    for is_replaced in [false, true] {
+        let replica = Replica::filled();
+        let path = segments(&replica.home).pop().unwrap().1;
+        let good = bytes(&replica);
+        fs::remove_file(&path).unwrap();
+        if is_replaced {
+            fs::write(&path, b"").unwrap();
+        }
+
+        replica.dirs.save_removed_segments(&replica.log, &|| Offset::ZERO, NOW).unwrap();
+        let replica = Replica::open(replica.stop());
+        assert_eq!(replica.verify(), []);
+        assert!(bytes(&replica) == good);
+    }
+}
+
+#[test]
 fn a_follower_can_truncate_before_at_and_after_a_corrupt_batch() {
     for is_known in [false, true] {
         for (to, end) in [(16, 16), (17, 17), (18, 17), (21, 21)] {

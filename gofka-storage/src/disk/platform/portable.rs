@@ -75,4 +75,8 @@ pub(crate) fn watch_writers(_slot: &Arc<FileSlot>) -> Option<i32> {
 
 pub(crate) fn unwatch_writers(_slot: &FileSlot, _id: i32) {}
 
+pub(crate) fn are_watches_scarce() -> bool {
+    false
+}
+
 pub(crate) fn report_writers() {}

@@ -1,8 +1,8 @@
-//! Reports when a program closes a file that it had opened for writing, or removes or renames it.
+//! Reports when a program opens, closes, removes or renames a file.
 //!
 //! Own appends hide another program's change of the file's time, so only inotify shows an edit of a
 //! file that is growing. One thread, started at first use, reads the events until the process ends.
-//! On a busy machine it can be late, so a read of a segment first takes the events that wait.
+//! On a busy machine it can be late, so a read that trusts the file first takes the waiting events.
 
 use std::collections::HashMap;
 use std::io;
@@ -38,7 +38,7 @@ struct Watcher {
     is_reporting: AtomicBool,
 }
 
-/// Calls [`FileSlot::note_closed_writer`] from now on. Returns the ID for [`unwatch_writers`].
+/// Reports the file's events to `slot` from now on. Returns the ID for [`unwatch_writers`].
 pub(crate) fn watch_writers(slot: &Arc<FileSlot>) -> Option<i32> {
     static WARNING: Once = Once::new();
 
@@ -69,6 +69,11 @@ pub(crate) fn unwatch_writers(slot: &FileSlot, id: i32) {
         // The kernel has already removed the watch of a deleted file.
         let _ = inotify::remove_watch(&watcher.inotify, id);
     }
+}
+
+/// Whether half of this process's watches are in use.
+pub(crate) fn are_watches_scarce() -> bool {
+    WATCHER.as_ref().is_ok_and(|watcher| watcher.slots.lock().len() > watcher.slots_max / 2)
 }
 
 /// Returns once all events that have happened so far are reported.
@@ -104,7 +109,7 @@ impl Watcher {
             return Err(io::Error::other(format!("{} files are watched", self.slots_max)));
         }
 
-        let events = WatchFlags::CLOSE_WRITE | MAY_LOSE_NAME;
+        let events = WatchFlags::OPEN | WatchFlags::CLOSE | MAY_LOSE_NAME;
         let id = inotify::add_watch(&self.inotify, slot.path(), events)?;
         self.slots.lock().insert(id, Arc::downgrade(slot));
         Ok(id)
@@ -146,15 +151,19 @@ impl Watcher {
         if events.contains(ReadFlags::QUEUE_OVERFLOW) {
             let slots: Vec<_> = self.slots.lock().values().cloned().collect();
             for slot in slots.iter().filter_map(Weak::upgrade) {
-                slot.unwatch();
+                slot.note_unknown_events();
             }
             return;
         }
 
         let slot = self.slots.lock().get(&id).cloned();
         let Some(slot) = slot.as_ref().and_then(Weak::upgrade) else { return };
-        if events.contains(ReadFlags::CLOSE_WRITE) {
+        if events.contains(ReadFlags::OPEN) {
+            slot.note_opened();
+        } else if events.contains(ReadFlags::CLOSE_WRITE) {
             slot.note_closed_writer();
+        } else if events.contains(ReadFlags::CLOSE_NOWRITE) {
+            slot.note_closed_reader();
         } else {
             // The next read or append then looks at the file.
             slot.unwatch();

@@ -393,6 +393,7 @@ impl Partitions {
         let partitions = self.clone();
         blocking(move || {
             partitions.unsynced().flush(Partition::background_flush);
+            partitions.save_removed_files();
             partitions.inner.flushers.iter().for_each(Flusher::stop);
             let dirs = &partitions.inner.options.dirs;
             let closed = dirs.close(|name| partitions.high_watermark_of(name));

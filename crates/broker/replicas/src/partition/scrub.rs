@@ -13,7 +13,7 @@ use gofka_core::config::broker_setting;
 use gofka_core::ids::Offset;
 use gofka_core::time::MonotonicMs;
 use gofka_node::log;
-use gofka_storage::StorageError;
+use gofka_storage::{RepairError, StorageError};
 
 use super::partitions::Partitions;
 
@@ -45,6 +45,21 @@ impl Partitions {
                 for offset in partition.log().find_removed_segments() {
                     self.repairs().report(partition.name(), Some(offset..offset.plus(1)));
                 }
+            }
+        }
+    }
+
+    /// At a stop, saves the records of the open files that were removed since the last search.
+    pub(super) fn save_removed_files(&self) {
+        let now = self.now().wall;
+
+        for partition in self.snapshot().here() {
+            let high_watermark = || partition.high_watermark();
+            match self.dirs().save_removed_segments(partition.log(), &high_watermark, now) {
+                Ok(()) | Err(RepairError::Storage(StorageError::Offline { .. })) => {}
+                Err(error) => log::error!(partition = %partition.name(), %error,
+                    "could not save a segment whose file was removed or replaced; the next start \
+                     repairs it from another replica, or reports the missing offsets"),
             }
         }
     }
