@@ -10,11 +10,11 @@ const ENOUGH: u64 = 65_536;
 /// macOS starts with 256, and may refuse more than this although its hard limit is infinite.
 const OPEN_MAX: u64 = 10_240;
 /// What logs may use where the limit is high; sealed segments beyond are opened again when read.
-const FOR_LOGS_MAX: u64 = 8_192;
+const FOR_LOGS_MAX: usize = 8_192;
 
 /// What neither logs nor connections use: the metadata, locks, standard streams.
-const FOR_OTHERS: u64 = 32;
-/// The logs leave a quarter of their share, up to this many, to the connections between nodes, to
+const FOR_OTHERS: usize = 32;
+/// The logs leave a third of their share, up to this many, to the connections between nodes, to
 /// HTTP, and to files that are open only briefly.
 const RESERVE_MAX: usize = 256;
 
@@ -61,35 +61,59 @@ fn memory_limit_files(groups: &str) -> Vec<String> {
 
 /// The connections' share of open files, once the limit is raised.
 pub fn open_files_for_connections() -> usize {
-    let logs = share_of_logs();
-    let current = getrlimit(Resource::Nofile).current.unwrap_or(ENOUGH);
-    let left = usize::try_from(current.saturating_sub(FOR_OTHERS)).unwrap_or(usize::MAX);
-    left.saturating_sub(logs).max(16)
+    divide(raise_open_files()).connections
 }
 
 /// Raises the limit, and returns how many files the logs may keep open.
 pub fn open_files_for_logs() -> usize {
-    let share = share_of_logs();
-    share - RESERVE_MAX.min(share / 4)
+    divide(raise_open_files()).logs
 }
 
-/// Raises the limit and returns the logs' share of it: connections need the rest.
-fn share_of_logs() -> usize {
+struct OpenFiles {
+    logs: usize,
+    connections: usize,
+}
+
+/// Connections get the larger part, because a log can close a file and open it again.
+fn divide(limit: usize) -> OpenFiles {
+    let share = (limit / 3).clamp(16, FOR_LOGS_MAX);
+
+    OpenFiles {
+        logs: share - RESERVE_MAX.min(share / 3),
+        connections: limit.saturating_sub(FOR_OTHERS + share).max(16),
+    }
+}
+
+/// Returns the new limit.
+fn raise_open_files() -> usize {
     let limit = getrlimit(Resource::Nofile);
     let allowed = limit.maximum.unwrap_or(u64::MAX).min(ENOUGH);
-    let mut current = limit.current.unwrap_or(u64::MAX);
+    let mut current = limit.current.unwrap_or(ENOUGH);
     for wanted in [allowed, allowed.min(OPEN_MAX)] {
         let raised = Rlimit { current: Some(wanted), maximum: limit.maximum };
         if current < wanted && setrlimit(Resource::Nofile, raised).is_ok() {
             current = wanted;
         }
     }
-    usize::try_from((current / 2).clamp(16, FOR_LOGS_MAX)).unwrap_or(usize::MAX)
+    usize::try_from(current).unwrap_or(usize::MAX)
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn open_files_are_divided_as_the_guide_says() {
+        for (limit, logs, connections) in [
+            (1_024, 228, 651),
+            (4_096, 1_109, 2_699),
+            (16_384, 5_205, 10_891),
+            (65_536, 7_936, 57_312),
+        ] {
+            let files = divide(limit);
+            assert_eq!((files.logs, files.connections), (logs, connections));
+        }
+    }
 
     #[test]
     fn limits_of_memory_are_looked_for_in_every_group_around() {
