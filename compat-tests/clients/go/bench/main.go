@@ -102,7 +102,8 @@ func main() {
 		"workers": workers, "queue": queue, "given-back": givenBack,
 		"s3-upload": s3Upload, "s3-download": s3Download,
 		"uploaded": uploaded, "offloaded": offloaded, "history": history,
-		"single-writes": singleWrites, "transactions": transactions, "relay": relay, "services": services,
+		"counted-writes": countedWrites,
+		"single-writes":  singleWrites, "transactions": transactions, "relay": relay, "services": services,
 	}
 	command, known := commands[os.Args[1]]
 	if !known {

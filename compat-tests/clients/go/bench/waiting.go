@@ -1,5 +1,7 @@
-// Applications that wait for each write or transaction. Each command runs for --seconds.
+// Applications that wait for each write or transaction. A command without --count runs for
+// --seconds.
 //
+//	bench counted-writes --count N      one producer sends N records, and waits for each
 //	bench single-writes --producers N   each producer sends one record and waits for it
 //	bench transactions --producers N    each commits transactions of three records
 //	bench relay                         the time from a write until a read_committed consumer has
@@ -60,6 +62,15 @@ func singleWrites(o options) map[string]float64 {
 		})
 	}
 	return inLoops(o, operations...)
+}
+
+func countedWrites(o options) map[string]float64 {
+	c, value := client(o), payload(o.size)
+	ready()
+	for range o.count {
+		must(c.ProduceSync(context.Background(), &kgo.Record{Value: value}).FirstErr())
+	}
+	return map[string]float64{}
 }
 
 func transactions(o options) map[string]float64 {

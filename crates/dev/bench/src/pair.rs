@@ -57,7 +57,7 @@ const ONE_NODE: &[Work] = &[
     Work {
         row: "one record at a time, us a request",
         spawn: Load::spawn_go,
-        load: "latency --count 10000 --warm 0",
+        load: "counted-writes --count 10000",
         factor: 1e6 / 10_000.0,
     },
 ];
@@ -72,7 +72,7 @@ const THREE_NODES: &[Work] = &[
     Work {
         row: "three replicas, one record at a time, us a request",
         spawn: Load::spawn_go,
-        load: "latency --count 4000 --warm 0",
+        load: "counted-writes --count 4000",
         factor: 1e6 / 4000.0,
     },
 ];
