@@ -129,7 +129,7 @@ impl Network {
         ));
     }
 
-    /// The same only for the traffic from the other hosts, and with a queue of 100 ms.
+    /// The same only for the traffic from the other hosts, and with a queue of `queue_ms`.
     pub fn limit_peers(&self, host: usize, rate: &str, queue_ms: u32) {
         let device = format!("dev {}", cable(host));
         run(&format!("tc qdisc add {device} root handle 1: htb default 1"));

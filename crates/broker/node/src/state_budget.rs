@@ -27,7 +27,7 @@ impl StateBudget {
 
     /// Whether the state has reached this percentage of its limit.
     pub fn has_reached(&self, percent: usize) -> bool {
-        self.used.load(Relaxed) >= (self.limit / 100).saturating_mul(percent)
+        self.used.load(Relaxed) >= self.limit.saturating_mul(percent) / 100
     }
 
     /// Whether the state may have reached its limit once all of it is loaded.

@@ -10,7 +10,7 @@ use gofka_assembly::limits::memory_bytes;
 use gofka_core::config::broker_setting;
 use gofka_core::ids::NodeId;
 use gofka_node::clock::Clock;
-use gofka_node::metrics::{Metrics, Resource};
+use gofka_node::metrics::{Metrics, Resource, clients_at};
 use gofka_node::tasks::blocking;
 use gofka_node::transport::{MemoryBudget, MemoryPermit, Slot};
 use gofka_rest_format::fetched::{Fetched, Page};
@@ -185,7 +185,7 @@ impl Limits {
     /// Frees memory for the client's next attempt, and reports the shortage.
     fn make_room(&self) {
         let holders = self.unsent.close_stalled(STALL_TIME).into_iter();
-        let holders = holders.map(|(address, bytes)| (format!("clients at {address}"), bytes));
+        let holders = holders.map(|(address, bytes)| (clients_at(address), bytes));
 
         self.metrics.shortages.count(Resource::HttpMemory);
         self.metrics.shortages.blame(Resource::HttpMemory, holders, self.clock.monotonic());

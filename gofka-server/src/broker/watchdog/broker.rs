@@ -95,11 +95,10 @@ impl BrokerWatch {
         }
         controller.handovers().note_load(partitions.is_busy());
         for disk in &mut self.disks {
-            if let Some(dir) = disk.ended_stall() {
+            if let Some(dir) = disk.log_change("log directory") {
                 let (dir, now) = (dir.display().to_string(), partitions.now().monotonic);
                 self.broker.metrics.shortages.note(Resource::StalledDisk, dir, 1, now);
             }
-            disk.log_change("log directory");
         }
     }
 

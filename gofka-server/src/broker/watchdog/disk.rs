@@ -30,15 +30,11 @@ impl DiskWatch {
         state
     }
 
-    /// The directory, if [`DiskWatch::log_change`] is about to report the end of a stall.
-    pub(super) fn ended_stall(&self) -> Option<&Path> {
-        (self.has_logged_stall && !self.pending.is_stalled()).then(|| self.pending.dir())
-    }
-
     /// Called after the watchdog has acted, because the node's log may be on the same disk.
-    pub(super) fn log_change(&mut self, role: &str) {
+    /// Returns the directory if its stall has ended.
+    pub(super) fn log_change(&mut self, role: &str) -> Option<&Path> {
         if self.pending.is_stalled() == self.has_logged_stall {
-            return;
+            return None;
         }
         self.has_logged_stall = self.pending.is_stalled();
         if let Some(stall) = self.pending.describe_stall() {
@@ -47,10 +43,12 @@ impl DiskWatch {
                 "{stall}. Other nodes take over where they can. Check the drive and dmesg; this \
                  node resumes when the disk does"
             );
-        } else {
-            let dir = self.pending.dir().display();
-            let probation = self.detector.probation();
-            log::info!(role, ?probation, "the disk of {dir} responds again");
+            return None;
         }
+
+        let dir = self.pending.dir();
+        let probation = self.detector.probation();
+        log::info!(role, ?probation, "the disk of {} responds again", dir.display());
+        Some(dir)
     }
 }

@@ -13,7 +13,7 @@ use std::time::Duration;
 
 use gofka_auth::principal::Principal;
 use gofka_auth::sasl::LoginRules;
-use gofka_node::metrics::{CERTIFICATE_LOGIN, Resource};
+use gofka_node::metrics::{CERTIFICATE_LOGIN, Resource, clients_at};
 use gofka_node::security::handshake_budget::HandshakeSlot;
 use gofka_node::transport::Transport;
 use gofka_node::transport::tls::{Handshake, HandshakeError};
@@ -69,7 +69,7 @@ pub(crate) async fn run_with_tls(
     let stream = match agreed.unwrap_or(Err(HandshakeError::TooLate)) {
         Ok(handshake) => handshake.into_stream(socket),
         Err(HandshakeError::Busy) => {
-            let client = format!("clients at {}", info.peer.ip());
+            let client = clients_at(info.peer.ip());
             return shared.metrics.shortages.note(
                 Resource::Logins,
                 client,

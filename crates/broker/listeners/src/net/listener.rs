@@ -17,7 +17,7 @@ use gofka_core::quota::QuotaKey;
 use gofka_core::security::TLS_LISTENER;
 use gofka_node::audit::SUM_UP_EVERY;
 use gofka_node::log;
-use gofka_node::metrics::{NOTABLE_DELAY, Resource};
+use gofka_node::metrics::{NOTABLE_DELAY, Resource, clients_at};
 use gofka_node::security::handshake_budget::HandshakeSlot;
 use gofka_node::security::{certificate_reload, policy};
 use gofka_raft::MetadataImage;
@@ -267,7 +267,7 @@ async fn wait_for_slot(shared: &ConnectionContext, address: IpAddr) -> Option<Co
         }
 
         let holders = holders.into_iter();
-        let holders = holders.map(|(address, count)| (format!("clients at {address}"), count));
+        let holders = holders.map(|(address, count)| (clients_at(address), count));
         shared.metrics.shortages.blame(Resource::Connections, holders, shared.clock.monotonic());
     }
 }

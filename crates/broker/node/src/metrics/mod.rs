@@ -43,7 +43,7 @@ pub use requests::RequestMetrics;
 pub use rest::RestMetrics;
 pub use schemas::SchemaMetrics;
 use series::Series;
-pub use shortages::{NOTABLE_DELAY, Resource, Shortages};
+pub use shortages::{NOTABLE_DELAY, Resource, Shortages, clients_at};
 use state::StateCollector;
 pub use state::{
     DiskWait, Lag, LogDirSpace, PartitionSize, RaftMetrics, RaftRole, ReplicationMetrics,

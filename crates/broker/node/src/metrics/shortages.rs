@@ -5,6 +5,7 @@
 
 use std::cmp::Reverse;
 use std::collections::HashMap;
+use std::net::IpAddr;
 use std::time::Duration;
 
 use gofka_core::time::MonotonicMs;
@@ -24,6 +25,11 @@ const PERIOD: Duration = Duration::from_secs(60);
 const FIRST_LINE_AFTER: Duration = Duration::from_secs(2);
 const CLIENTS_KEPT_MAX: usize = 1_000;
 const CLIENTS_SHOWN: usize = 3;
+
+/// The name for clients of which the node knows only the address.
+pub fn clients_at(address: IpAddr) -> String {
+    format!("clients at {address}")
+}
 
 /// What a node can be short of.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -91,8 +97,14 @@ impl Resource {
     fn advice(self) -> &'static str {
         match self {
             Self::Cpu => "Add CPU or nodes, or set a quota",
-            Self::Disk => "Use a faster disk, add nodes, or set a quota",
-            Self::Replication => "Check the network and the followers' disks, or set a quota",
+            Self::Disk => {
+                "Use a faster disk, add nodes, or set a quota. If a single write takes over 100 ms \
+                 without load, raise produce.backlog.max.ms"
+            }
+            Self::Replication => {
+                "Check the network and the followers' disks, or set a quota. If a single write \
+                 takes over 100 ms without load, raise produce.backlog.max.ms"
+            }
             Self::Memory => {
                 "Create fewer of them, add memory, or raise \
                  client.state.max.bytes"
@@ -153,7 +165,7 @@ impl Shortages {
         self.requests.with(ResourceLabels { resource: resource.label() }).inc();
     }
 
-    /// Notes that the shortage goes on because of these `clients`, each with its share.
+    /// Records the `clients` that use the short resource, each with the amount that it uses.
     pub fn blame(
         &self,
         resource: Resource,
@@ -255,9 +267,22 @@ mod tests {
 
         let expected = "the node's disk cannot keep up, so it delays its busiest producers, above \
                         all b (70%), d (15%), a (10%). Use a faster disk, add nodes, or set a \
-                        quota";
+                        quota. If a single write takes over 100 ms without load, raise \
+                        produce.backlog.max.ms";
         assert_eq!(shortages.describe(MonotonicMs(65_000)), [expected]);
         assert!(shortages.describe(MonotonicMs(65_001)).is_empty());
+    }
+
+    #[test]
+    fn a_stall_names_its_directory_and_counts_as_a_shortage_of_the_disk() {
+        let shortages = Shortages::register(&mut Registry::default());
+        shortages.note(Resource::StalledDisk, "/data".to_owned(), 1, MonotonicMs(0));
+
+        let [line] = &shortages.describe(MonotonicMs(0))[..] else {
+            panic!("one line is expected")
+        };
+        assert!(line.contains("stalled") && line.contains("/data"), "{line}");
+        assert_eq!(shortages.requests.with(ResourceLabels { resource: "disk" }).get(), 1);
     }
 
     #[test]

@@ -93,16 +93,15 @@ impl State {
         usage.bytes.store(bytes, Ordering::Relaxed);
         self.arrivals += 1;
 
-        let position = (bytes, self.arrivals);
-        self.waiting.insert(position, sender);
-        self.admit();
-        position
+        self.enter_at((bytes, self.arrivals), sender)
     }
 
     fn enter_first(&mut self, sender: oneshot::Sender<()>) -> Position {
         self.arrivals += 1;
+        self.enter_at((0, u64::MAX - self.arrivals), sender)
+    }
 
-        let position = (0, u64::MAX - self.arrivals);
+    fn enter_at(&mut self, position: Position, sender: oneshot::Sender<()>) -> Position {
         self.waiting.insert(position, sender);
         self.admit();
         position

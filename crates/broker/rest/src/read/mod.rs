@@ -56,7 +56,10 @@ pub(crate) async fn serve(
     let records = reader
         .next(query.limit.unwrap_or(DEFAULT_LIMIT), PAGE_BYTES, timer_now() + query.wait)
         .await?;
-    #[expect(clippy::redundant_closure_for_method_calls, reason = "the method fits one lifetime")]
+    #[expect(
+        clippy::redundant_closure_for_method_calls,
+        reason = "the method's path is not generic over the renderer's lifetime"
+    )]
     let text = reader.render(records, |renderer, items, next| renderer.page(items, next)).await;
     Ok(responses::json(reader.client.count_response(text, None)?))
 }
